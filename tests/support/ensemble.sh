@@ -9,6 +9,22 @@
 #     ensemble_leader           prints the leader's name, as soon as there is one
 #
 # MEMBER_OPTIONS: more options for all of them.  ENSEMBLE_DIR and ENDPOINTS say where it is.  Everything is stopped and removed when the script ends.
+#
+# Set these before ensemble_start:
+#
+#     ENSEMBLE_SECURE=yes|no    TLS and access control, also for members that join later.  SYNOD_CREDENTIALS is
+#                               exported and names the user "admin"; ENSEMBLE_PKI is the directory of `synod init`
+#     ENSEMBLE_GATEWAYS=yes     every member serves HTTP at MEMBER_HTTP[name] and DNS at MEMBER_DNS[name]
+#     MEMBER_EXTRA[name]="..."  more options for one member
+#
+# With ENSEMBLE_SECURE=yes:
+#
+#     ensemble_user ann read,watch /app    issue a client certificate, and grant any PERMISSIONS PATH pairs
+#     as_user ann synod get /app/x         run a command with that user's credentials
+#     member_curl a ann /v1/members -f     curl to a member's HTTP gateway as that user
+#
+# The script fails at its end if a member wrote a sanitizer report.  A script with its own EXIT trap must call
+# ensemble_cleanup from it.
 
 : "${SYNOD_BIN:?names the directory of synodd and synod}"
 
@@ -17,8 +33,11 @@ unset SYNOD_ENDPOINTS SYNOD_CREDENTIALS SYNOD_AUTHORITY SYNOD_CERTIFICATE SYNOD_
 unset SYNOD_USER SYNOD_PASSWORD SYNOD_TOKEN SYNOD_ACCESS_KEY
 unset "${!CONSUL_@}"
 
-declare -A MEMBER_PID=() MEMBER_CLIENTS=() MEMBER_JOIN=()
+declare -A MEMBER_PID=() MEMBER_CLIENTS=() MEMBER_JOIN=() MEMBER_HTTP=() MEMBER_DNS=() MEMBER_EXTRA=()
 MEMBER_OPTIONS=()
+: "${ENSEMBLE_SECURE:=no}" "${ENSEMBLE_GATEWAYS:=no}"
+ENSEMBLE_SYNOD=$SYNOD_BIN/synod # makes the certificates, also while SYNOD_BIN names an older release
+ENSEMBLE_PKI=
 ENSEMBLE_DIR=
 ENDPOINTS=
 ENSEMBLE_PEERS=
@@ -35,10 +54,25 @@ kill_own() {
 	return 0
 }
 
+# Prints the members' sanitizer reports; false if there are none.  UBSan writes to standard error despite log_path.
+ensemble_sanitizer_reports() {
+	local file found=1
+	for file in "$ENSEMBLE_DIR"/sanitizer-* "$ENSEMBLE_DIR"/*.log; do
+		grep -saE -m 1 -A 80 '(ERROR|WARNING): [A-Za-z]+Sanitizer|: runtime error: ' "$file" || continue
+		echo "the sanitizer report above is from ${file##*/}"
+		found=0
+	done
+	return "$found"
+}
+
 ensemble_cleanup() {
+	local reported=no
 	kill_own KILL "${MEMBER_PID[@]}"
 	wait 2>/dev/null
-	[ -z "$ENSEMBLE_DIR" ] || rm -rf "$ENSEMBLE_DIR"
+	[ -n "$ENSEMBLE_DIR" ] || return 0
+	! ensemble_sanitizer_reports >&2 || reported=yes
+	rm -rf "$ENSEMBLE_DIR"
+	[ "$reported" = no ] || exit 1
 }
 
 # Ports below those that the system gives to outgoing connections, so that a member that is down
@@ -75,12 +109,45 @@ free_port() {
 	return 1
 }
 
-# member_start NAME: in the background, its log in ENSEMBLE_DIR/NAME.log.
+# Creates the CAs, the certificates of the first members and the administrator's credentials.
+ensemble_certificates() {
+	local name members=''
+	for name in "$@"; do
+		members+=,$name=${MEMBER_CLIENTS[$name]}
+	done
+	ENSEMBLE_PKI=$ENSEMBLE_DIR/pki
+	"$ENSEMBLE_SYNOD" init "$ENSEMBLE_PKI" --member "${members#,}" >/dev/null || return
+	export SYNOD_CREDENTIALS=$ENSEMBLE_PKI/admin/credentials
+}
+
+# member_command NAME: sets the array MEMBER_COMMAND to the command line that starts the member.
+member_command() {
+	local name=$1 join=${MEMBER_JOIN[$1]:-} pki=$ENSEMBLE_PKI/$1 extra
+	MEMBER_COMMAND=(synodd --name "$name" --peers "$ENSEMBLE_PEERS")
+	[ -z "$join" ] || read -ra MEMBER_COMMAND <<<"${join/ -f $name\// -f $pki/}"
+	MEMBER_COMMAND[0]=$SYNOD_BIN/${MEMBER_COMMAND[0]}
+	MEMBER_COMMAND+=(--data "$ENSEMBLE_DIR/$name" --clients "${MEMBER_CLIENTS[$name]}")
+	if [ -n "$ENSEMBLE_PKI" ]; then
+		[ -d "$pki" ] ||
+			"$ENSEMBLE_SYNOD" cert issue --member "$name=${MEMBER_CLIENTS[$name]}" --dir "$ENSEMBLE_PKI" >/dev/null || return
+		MEMBER_COMMAND+=(--tls on --tls-certificate "$pki/$name.crt" --tls-key "$pki/$name.key"
+			--tls-members "$pki/members.crt" --tls-clients "$pki/clients.crt")
+		[ -n "$join" ] || MEMBER_COMMAND+=(--owner admin)
+	fi
+	if [ "$ENSEMBLE_GATEWAYS" = yes ]; then
+		: "${MEMBER_HTTP[$name]:=127.0.0.1:$(free_port)}" "${MEMBER_DNS[$name]:=127.0.0.1:$(free_port)}"
+		MEMBER_COMMAND+=(--http "${MEMBER_HTTP[$name]}" --dns "${MEMBER_DNS[$name]}")
+	fi
+	read -ra extra <<<"${MEMBER_EXTRA[$name]:-}"
+	MEMBER_COMMAND+=("${MEMBER_OPTIONS[@]}" "${extra[@]}")
+}
+
+# member_start NAME [OPTION...]: in the background, its log in ENSEMBLE_DIR/NAME.log.
 member_start() {
-	local member_command=(synodd --name "$1" --peers "$ENSEMBLE_PEERS")
-	[ -z "${MEMBER_JOIN[$1]:-}" ] || read -ra member_command <<<"${MEMBER_JOIN[$1]}"
-	"$SYNOD_BIN/${member_command[0]}" "${member_command[@]:1}" --data "$ENSEMBLE_DIR/$1" --clients "${MEMBER_CLIENTS[$1]}" \
-		"${MEMBER_OPTIONS[@]}" </dev/null >>"$ENSEMBLE_DIR/$1.log" 2>&1 &
+	local reports=log_path=$ENSEMBLE_DIR/sanitizer-$1
+	member_command "$1" || return
+	ASAN_OPTIONS=${ASAN_OPTIONS:-}:$reports TSAN_OPTIONS=${TSAN_OPTIONS:-}:$reports \
+		"${MEMBER_COMMAND[@]}" "${@:2}" </dev/null >>"$ENSEMBLE_DIR/$1.log" 2>&1 &
 	MEMBER_PID[$1]=$!
 }
 
@@ -141,6 +208,47 @@ ensemble_serves() {
 	return 1
 }
 
+# Waits until access control is enabled on every member, and lets the DNS gateway read the services.
+ensemble_secured() {
+	local admin=("$ENSEMBLE_SYNOD" -q -e "$ENDPOINTS")
+	[ -n "$ENSEMBLE_PKI" ] || return 0
+	for _ in {1..600}; do
+		if "${admin[@]}" stat /synod/access/closed >/dev/null 2>&1; then
+			[ "$ENSEMBLE_GATEWAYS" = no ] || "${admin[@]}" access grant dns read,watch /services >/dev/null 2>&1 || return
+			ensemble_agrees 60
+			return
+		fi
+		sleep 0.1
+	done
+	return 1
+}
+
+# ensemble_user NAME [PERMISSIONS PATH]...
+ensemble_user() {
+	local name=$1
+	shift
+	[ -d "$ENSEMBLE_PKI/$name" ] || "$ENSEMBLE_SYNOD" cert issue "$name" --dir "$ENSEMBLE_PKI" >/dev/null || return
+	while [ $# != 0 ]; do
+		"$ENSEMBLE_SYNOD" -q -e "$ENDPOINTS" access grant "$name" "$1" "$2" || return
+		shift 2
+	done
+}
+
+# as_user NAME COMMAND...
+as_user() {
+	SYNOD_CREDENTIALS=$ENSEMBLE_PKI/$1/credentials "${@:2}"
+}
+
+# member_curl MEMBER USER PATH [CURL OPTION...]: USER is ignored by an ensemble without TLS.
+member_curl() {
+	local address=${MEMBER_HTTP[$1]} pki=$ENSEMBLE_PKI/$2
+	if [ -z "$ENSEMBLE_PKI" ]; then
+		curl -sS "${@:4}" "http://$address$3"
+	else
+		curl -sS --cacert "$pki/members.crt" --cert "$pki/$2.crt" --key "$pki/$2.key" "${@:4}" "https://$address$3"
+	fi
+}
+
 ensemble_start() {
 	local name
 	ENSEMBLE_DIR=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX") || return
@@ -149,15 +257,18 @@ ensemble_start() {
 	# Somebody may take a port between the look and the start: then once more, with others.
 	for _ in 1 2 3; do
 		ensemble_ports "$@" || return
+		ENSEMBLE_PKI=
+		[ "$ENSEMBLE_SECURE" = no ] || ensemble_certificates "$@" || return
 		for name in "$@"; do
 			member_start "$name"
 		done
-		ensemble_serves "$@" && return
+		ensemble_serves "$@" && ensemble_secured && return
 		for name in "$@"; do
 			member_runs "$name" && member_kill "$name"
 		done
 		grep -qs 'in use' "$ENSEMBLE_DIR"/*.log || break
 		rm -rf "${ENSEMBLE_DIR:?}"/*
+		MEMBER_HTTP=() MEMBER_DNS=()
 	done
 	echo "the members did not start; the ends of their logs:" >&2
 	tail -n 5 "$ENSEMBLE_DIR"/*.log >&2

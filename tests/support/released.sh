@@ -1,28 +1,53 @@
-# The programs and the library of the first release, built from the history: sourced, not run.
+# The programs and libraries of earlier releases, built from the git history: sourced, not run.
 # shellcheck shell=bash
+# shellcheck disable=SC2034 # the variables are for the scripts
 #
-# released_build makes them in the directory RELEASED; SYNOD_RELEASED may name one that is there.  It fails
-# if the history does not reach back that far.
+#     released_build            builds 0.1.0 into the directory RELEASED
+#     released_build 0.2.0      builds 0.2.0 into the directory RELEASED_0_2
+#     released_directory 0.2.0  prints the directory of a release
+#
+# released_build returns false if the history does not contain the release.  Each release is built once, without
+# sanitizers, and all build flavours share it.  SYNOD_RELEASES may name another directory for these builds, and
+# SYNOD_RELEASED an existing build of 0.1.0.
 
 : "${B:?names the build directory}"
 
-RELEASED=${SYNOD_RELEASED:-$PWD/$B/released/build/release}
-RELEASED_COMMIT=9824e5ea014212546252eb4ee1c3f55d81bf4c18 # the sources of 0.1.0
+declare -A RELEASED_COMMITS=(
+	[0.1.0]=9824e5ea014212546252eb4ee1c3f55d81bf4c18
+	[0.2.0]=c0e265de45926afe62c13267283c461aa9f48198
+)
+RELEASES=${SYNOD_RELEASES:-$(realpath -m "$B/../released")}
 
-# Several tests may want them at the same time: the first one makes them.
+released_directory() {
+	if [ "$1" = 0.1.0 ] && [ -n "${SYNOD_RELEASED:-}" ]; then
+		echo "$SYNOD_RELEASED"
+	else
+		echo "$RELEASES/$1/build/release"
+	fi
+}
+
+RELEASED=$(released_directory 0.1.0)
+RELEASED_0_2=$(released_directory 0.2.0)
+RELEASED_COMMIT=${RELEASED_COMMITS[0.1.0]}
+
+# Several tests may need a release at the same time: the first one builds it.
+# shellcheck disable=SC2120 # the version is optional
 released_build() {
-	git rev-parse -q --verify "$RELEASED_COMMIT^{commit}" >/dev/null 2>&1 || return
-	mkdir -p "$B/log"
+	local version=${1:-0.1.0}
+	local commit=${RELEASED_COMMITS[$version]} tree=$RELEASES/$version
+	git rev-parse -q --verify "$commit^{commit}" >/dev/null 2>&1 || return
+	[ "$(released_directory "$version")" = "$tree/build/release" ] || return 0
+	mkdir -p "$RELEASES"
 	(
 		flock 8
-		[ ! -x "$RELEASED/synodd" ] || [ ! -e "$RELEASED/libsynod.so.0" ] || exit 0
-		rm -rf "$B/released"
-		mkdir -p "$B/released"
-		git archive "$RELEASED_COMMIT" | tar -x -C "$B/released"
-		env -u B -u FLAVOUR -u MAKEFLAGS -u MAKELEVEL -u CFLAGS -u LDFLAGS -u VERSION \
-			make -C "$B/released" -j2 all >"$B/log/released.log" 2>&1
-	) 8>"$B/released.lock" || {
-		tail -n 20 "$B/log/released.log"
+		[ ! -e "$tree/built" ] || exit 0
+		rm -rf "$tree"
+		mkdir "$tree"
+		git archive "$commit" | tar -x -C "$tree"
+		env -u B -u BUILD -u FLAVOUR -u MAKEFLAGS -u MAKELEVEL -u CFLAGS -u LDFLAGS -u VERSION -u WERROR \
+			make -C "$tree" -j2 all >"$tree.log" 2>&1 && touch "$tree/built"
+	) 8>"$tree.lock" || {
+		tail -n 20 "$tree.log"
 		exit 1
 	}
 }
