@@ -126,7 +126,8 @@ NEEDS_fuzz  := clang=!clang \
                libclang-rt-14-dev=@/usr/lib/llvm-*/lib/clang/*/lib/linux/libclang_rt.fuzzer-*.a
 NEEDS_pc    := pkg-config=!pkg-config
 NEEDS_package := dpkg-dev=!dpkg-shlibdeps
-NEEDS_lint  := clang-format=!clang-format shellcheck=!shellcheck mandoc=!mandoc
+NEEDS_lint  := clang-format=!clang-format shellcheck=!shellcheck mandoc=!mandoc clang-tidy=!clang-tidy \
+               flake8=!flake8 mypy=!mypy
 NEEDS_cppcheck := cppcheck=!cppcheck
 
 HEADER_DIRS := $(wildcard /usr/include /usr/include/*-linux-gnu /usr/local/include)
@@ -402,8 +403,12 @@ format: deps-lint ## put every source into the common form
 	clang-format -i $(SOURCES)
 
 .PHONY: lint
-lint: deps-lint ## check layers, doors, form, scripts and man pages
+lint: analyze ## check layers, doors, form, scripts and man pages, and run the static analysis
 	+$(Q)VERSION=$(VERSION) tests/lint.sh
+
+.PHONY: analyze
+analyze: deps-lint $(SCHEMA) $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%) ## clang-tidy, flake8 and mypy; FILES="..." for some files only
+	+$(Q)ANALYZE_FLAGS='-std=c11 -I$(B)/gen -I$(B)/include $(subst ',,$(REAL_CPPFLAGS))' tests/analyze.sh $(FILES)
 
 .PHONY: cppcheck
 cppcheck: deps-cppcheck ## static analysis

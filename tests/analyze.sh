@@ -1,0 +1,69 @@
+#!/usr/bin/env bash
+# Static analysis: clang-tidy for C, flake8 for Python, and mypy for Python outside tests/.
+#
+#     make analyze                  every source that tests/analyze-exempt.txt does not list
+#     make analyze FILES="a.c b.py" these files, exempt or not
+#
+# The Makefile passes the compiler's flags in ANALYZE_FLAGS.
+set -u
+cd "$(dirname "$0")/.." || exit 1
+: "${ANALYZE_FLAGS:?is not set: run make analyze}"
+exempt=tests/analyze-exempt.txt
+failed=0
+
+sources() {
+	find shared server client tests examples etc -type f \( -name '*.[ch]' -o -name '*.py' \) \
+		! -path 'tests/data/*' ! -path 'tests/fuzz/corpus/*' | sort
+}
+
+# An entry that outlives its file would exempt a new file of the same name.
+check_exemptions() {
+	local stale
+	stale=$(grep -v '^#' "$exempt" | grep -vxFf <(sources))
+	[ -z "$stale" ] && return
+	printf '%s lists files that do not exist:\n%s\n' "$exempt" "$stale" >&2
+	return 1
+}
+
+# tidy FILE: prints the findings in one piece, because several run in parallel.
+# shellcheck disable=SC2317 # called through xargs
+tidy() {
+	local flags output
+	read -ra flags <<<"$ANALYZE_FLAGS"
+	# This header tells the analyzer that a failed cmocka assertion does not return.
+	[[ $1 != tests/*.c ]] || ! grep -q 'assert_' "$1" || flags+=(-include tests/support/analyzer.h)
+	output=$(clang-tidy --quiet "$1" -- -x c "${flags[@]}" 2>&1) && return
+	grep -v ' generated\.$' <<<"$output" >&2
+	return 1
+}
+export -f tidy
+
+files=("$@")
+if [ $# = 0 ]; then
+	check_exemptions || failed=1
+	mapfile -t files < <(sources | grep -vxFf "$exempt")
+fi
+
+c=()
+python=()
+typed=()
+for file in "${files[@]}"; do
+	case $file in
+	*.[ch]) c+=("$file") ;;
+	tests/*.py) python+=("$file") ;;
+	*.py) python+=("$file") typed+=("$file") ;;
+	*) echo "$file: neither C nor Python" >&2 && failed=1 ;;
+	esac
+done
+
+# shellcheck disable=SC2016 # the inner shell expands it
+[ ${#c[@]} = 0 ] || printf '%s\0' "${c[@]}" | xargs -0 -n 1 -P "$(nproc)" bash -c 'tidy "$1"' tidy || failed=1
+[ ${#python[@]} = 0 ] || flake8 "${python[@]}" || failed=1
+# One at a time: two scripts may have the same name.  Imported modules are read but not judged.
+for file in "${typed[@]}"; do
+	MYPYPATH=client/python mypy --strict --allow-untyped-calls --follow-imports=silent --no-error-summary \
+		--cache-dir=/dev/null "$file" || failed=1
+done
+
+[ "$failed" = 0 ] && echo "analyze: no findings in ${#c[@]} C and ${#python[@]} Python files"
+exit "$failed"
