@@ -3,6 +3,8 @@
 # stand there, only from this repository.
 set -eu
 cd "$(dirname "$0")/.."
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 SYNOD_BIN=${BUILD:-$PWD/build}/release # with a member to talk to
 unset MAKEFLAGS MAKELEVEL MFLAGS BUILD
 url=file://$PWD
@@ -34,7 +36,7 @@ cp examples/quickstart.c "$place/program.c"
 cd "$place"
 quietly bash -eu build.sh
 programs=(./program)
-if command -v cmake >/dev/null; then
+if have_tool cmake; then
 	# The clone that there is already does for this one, too.
 	quietly cmake -S . -B cmake "-DFETCHCONTENT_SOURCE_DIR_SYNOD=$place/synod"
 	quietly cmake --build cmake

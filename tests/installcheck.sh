@@ -3,6 +3,8 @@
 # installed, run it against the installed member, and uninstall again.
 set -eu
 cd "$(dirname "$0")/.."
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 place=$(mktemp -d)
 : "${MAKE_PROGRAM:=make}" "${CC:=cc}"
 unset MAKEFLAGS MAKELEVEL MFLAGS
@@ -39,7 +41,7 @@ $CC examples/quickstart.c $(pkg-config --cflags synod) "$root/lib/libsynod.a" \
 $CC examples/caller.c $(pkg-config --cflags --libs synod) -o "$place/caller"
 ldd "$place/shared" | grep -q "$root/lib/libsynod.so" || { echo "not linked with the installed library"; exit 1; }
 
-if command -v man >/dev/null; then
+if have_tool man man-db; then
 	for page in synod_put synod_watch_options synod_resolver_pick; do
 		MANPATH=$root/share/man man 3 "$page" 2>&1 | grep -q "$page" || { echo "there is no manual page $page"; exit 1; }
 	done
@@ -104,11 +106,13 @@ if [ "$(id -u)" = 0 ] && unshare -mn true 2>/dev/null; then
 		echo "the installed unit cannot start"
 		exit 1
 	}
-	if command -v systemd-analyze >/dev/null; then
+	if have_tool systemd-analyze systemd; then
 		sed 's|/opt/synod/sbin/synodd|/bin/true|' "$root/lib/systemd/system/synodd.service" >"$place/synodd.service"
 		found=$(systemd-analyze verify --man=no "$place/synodd.service" 2>&1 | grep synodd.service || true)
 		[ -z "$found" ] || { echo "$found"; exit 1; }
 	fi
+else
+	skip_part "starting the systemd unit needs root and namespaces"
 fi
 
 quietly "$MAKE_PROGRAM" "${options[@]}" uninstall

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # What the compiler does not check: who includes whom, one door for each
 # dependency, the common form of sources, scripts and man pages, one version.
-# Tools that are not installed are left out; `make lint` installs them.
+# A check whose tool is not installed is reported as skipped; `make lint` installs the tools.
 set -u
 cd "$(dirname "$0")/.." || exit 1
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 failed=0
 list=$(mktemp)
 trap 'rm -f "$list"' EXIT
@@ -130,7 +132,7 @@ check_version() {
 check_places() {
 	local found
 	found=$(git ls-files 2>/dev/null | sed 's,/.*,/,' | sort -u | grep -vxE \
-		'(server|client|shared|tests|examples|etc|docs|\.ci|\.github)/|Makefile|[A-Z_]+(\.md)?|\.(clang-format|editorconfig|gitattributes|gitignore)')
+		'(server|client|shared|tests|examples|etc|docs|\.ci|\.github)/|Makefile|[A-Z_]+(\.md)?|\.(clang-format|clang-tidy|flake8|editorconfig|gitattributes|gitignore)')
 	[ -z "$found" ] || complain "these do not belong at the top: $found"
 }
 
@@ -145,24 +147,18 @@ check_form() {
 $(cat "$list")"
 		return
 	done
-	echo "clang-format 14 is not installed: form not checked"
+	missing_tool "clang-format 14" clang-format-14
 }
 
 check_scripts() {
-	if ! command -v shellcheck >/dev/null 2>&1; then
-		echo "shellcheck is not installed: scripts not checked"
-		return
-	fi
+	have_tool shellcheck || return
 	find tests examples etc .ci -name '*.sh' -print0 -o -path .ci/run -print0 |
 		xargs -0 shellcheck || complain "shellcheck has found faults"
 }
 
 check_pages() {
 	local page found made
-	if ! command -v mandoc >/dev/null 2>&1; then
-		echo "mandoc is not installed: man pages not checked"
-		return
-	fi
+	have_tool mandoc || return
 	made=$(mktemp -d)
 	etc/man/pages.sh "$made" || complain "the headers' comments make no manual pages"
 	for page in etc/man/*.[1-8] $(grep -L '^\.so ' "$made"/*); do

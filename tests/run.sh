@@ -4,6 +4,7 @@
 #     B=build/release tests/run.sh unit/paxos/ballot scenario fuzz/path system/kill tests/lint.sh
 #
 # Counts come from cmocka's summary, or that of the stories; a program without one counts as one test.
+# Exit status 77 means skipped; tests/support/skip.sh has the functions for scripts.
 # Unit tests, stories and fuzz replays run side by side.  So do tests of real processes where each can
 # have a network of its own (as root), or their ports could meet; else one by one, as all the rest.
 # The last line is "N passed, M failed"; the exit status says the same.
@@ -47,16 +48,21 @@ run_one() {
 		failed=${BASH_REMATCH[2]}
 		passed=$((BASH_REMATCH[1] - failed))
 	fi
+	if [ "$status" = 77 ] && [ "$failed" = 0 ]; then
+		[ "$skipped" != 0 ] || skipped=1
 	# A program that died before its summary: what it had finished still counts.
-	if [ "$status" != 0 ] && [ "$failed" = 0 ]; then
+	elif [ "$status" != 0 ] && [ "$failed" = 0 ]; then
 		passed=$(grep -c '^\[       OK \]' "$log")
 		failed=1
 	elif [ "$status" = 0 ] && [ $((passed + failed + skipped)) = 0 ]; then
 		passed=1
 	fi
+	skipped=$((skipped + $(grep -c '^skipped part: ' "$log")))
 	verdict=ok
 	if [ "$failed" != 0 ]; then
 		verdict=FAIL
+	elif [ "$passed" = 0 ]; then
+		verdict=skip
 	fi
 	echo "$passed $failed $skipped $name" >"$result"
 	{
@@ -64,6 +70,7 @@ run_one() {
 		[ "$failed" = 0 ] || printf ', %d failed' "$failed"
 		[ "$skipped" = 0 ] || printf ', %d skipped' "$skipped"
 		printf '  %s s\n' "$seconds"
+		sed -n 's/^\(skipped\( part\)\{0,1\}: \|\[  SKIPPED \] 1 test(s): \)/     skipped: /p' "$log"
 		if [ "$verdict" = FAIL ]; then
 			[ "$status" != 124 ] || echo "     stopped after $timeout_s s"
 			echo "     exit status $status; the end of $log:"

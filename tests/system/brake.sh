@@ -7,14 +7,11 @@
 # however it ends, and nothing of the machine's is touched: root, or the right to make users' namespaces.
 # shellcheck disable=SC2317 # the parts are called by their names
 set -eu
-
-skip() {
-	echo "[  SKIPPED ] 1 test(s): $*"
-	exit 0
-}
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 
 if [ "${1:-}" != inside ]; then
-	command -v ip >/dev/null || skip "the program ip (Debian: iproute2) is missing"
+	need_tool ip iproute2
 	isolated=(unshare --net --mount --pid --fork --kill-child)
 	[ "$(id -u)" = 0 ] || isolated+=(--user --map-root-user)
 	code=0

@@ -3,6 +3,8 @@
 # node that it stands for, and nothing in a name is ever run.
 # shellcheck disable=SC2016,SC1003 # nothing here is to be expanded
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -138,7 +140,7 @@ zsh_completes_when_sourced() {
 }
 
 fish_completes() {
-	command -v fish >/dev/null || { echo 'fish is not installed: its completion is not tried'; return; }
+	have_tool fish || return 0
 	export XDG_CONFIG_HOME=$out/fish XDG_DATA_HOME=$out/fish
 	# Without this directory fish fills it from the manual pages, beyond its own end.
 	mkdir -p "$out/fish/fish/generated_completions"

@@ -2,6 +2,8 @@
 # What goes from nodes to files and back: exports, imports, transactions that editors saved.
 # shellcheck disable=SC2317 # the parts are called by their names
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -132,7 +134,7 @@ reports() {
 	has "$out/refused" '^synod: /bad/: the path is not valid'
 	[ ! -s "$out/report" ]
 	exits 2 synod import --json "$out/single" /bad/ 2>/dev/null | grep -q '^{"nodes":0,'
-	command -v script >/dev/null || return 0
+	have_tool script bsdutils || return 0
 	on_terminal "'$SYNOD_BIN/synod' export --force /single '$out/single'" >"$out/report"
 	has "$out/report" '^1 node, 1 B in '
 }

@@ -2,6 +2,8 @@
 # What the command line says to people: examples that work as printed, guesses, whom it cannot reach.
 # shellcheck disable=SC2317 # the parts are called by their names
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -111,7 +113,7 @@ text_stays_text() {
 	synod --json get "/text/$evil" | grep -qF "$evil"
 	refuses 3 "$(printf '/text/x%s' "${shown//\\/\\\\}")" get "/text/x$evil"
 	refuses 2 "no command 'x${shown//\\/\\\\}'" "x$evil"
-	command -v script >/dev/null || return 0
+	have_tool script bsdutils || return 0
 	for words in 'ls /text' 'ls -l /text' 'tree /text' 'dump /text' 'log -r /text' "get '/text/$evil'" \
 		"stat '/text/$evil'" 'watch -r --from 1 -n 2 /text'; do
 		on_terminal "$SYNOD_BIN/synod $words" >"$out/shown"

@@ -3,6 +3,8 @@
 #
 # The default ports are fixed: when somebody listens there already, this is only told, not tried.
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 home=$(mktemp -d)
 pid=
 cleanup() {
@@ -14,8 +16,7 @@ trap cleanup EXIT
 . tests/support/ensemble.sh
 for port in 7400 7401; do
 	if port_is_taken "$port"; then
-		echo "port $port is taken; not tried"
-		exit 0
+		skip "port $port is taken"
 	fi
 done
 

@@ -2,6 +2,8 @@
 # Commands below `synod lock` and `synod run`: whatever befalls synod, they are gone before anybody else holds.
 # shellcheck disable=SC2016,SC2317 # shells of the commands expand their texts; the parts are called by their names
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -83,7 +85,7 @@ set_uid() {
 	chmod 4755 "$programs/sleep"
 	if [ "$(id -u)" != 0 ] || [ "$(setpriv --reuid "$user" "$(command -v id)" -u)" != "$user" ] ||
 		! setpriv --reuid "$user" --clear-groups test -x "$SYNOD_BIN/synod"; then
-		echo "skipped: no other user can run synod here"
+		skip_part "no other user can run synod here"
 	else
 		setpriv --reuid "$user" --clear-groups "$SYNOD_BIN/synod" lock --session-timeout 6 /locks/set-uid -- \
 			"$programs/sleep" 1000 2>"$out/set-uid" &
@@ -158,7 +160,7 @@ container() {
 	local isolated=(unshare --pid --fork --kill-child --mount-proc)
 	[ "$(id -u)" = 0 ] || isolated+=(--user --map-root-user)
 	"${isolated[@]}" true || {
-		echo "skipped: no namespaces here"
+		skip_part "no namespaces here"
 		return
 	}
 	"${isolated[@]}" "$SYNOD_BIN/synod" run --service container --port 1 -- bash -c '

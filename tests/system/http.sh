@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # The HTTP door: what programs send and get, on a member of three; who cannot listen says so.
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -16,10 +18,8 @@ ensemble_agrees 30
 export SYNOD_ENDPOINTS=$ENDPOINTS
 python3 tests/programs/http_door.py "$http" "$SYNOD_BIN/synod" "${ENDPOINTS%%,*}"
 python3 tests/programs/http_description.py "$http"
-if command -v validate-api >/dev/null; then
+if have_tool validate-api "@seriousme/openapi-schema-validator from npm"; then
 	validate-api docs/openapi.json
-else
-	echo "validate-api (npm: @seriousme/openapi-schema-validator) is not installed: docs/openapi.json is not validated"
 fi
 
 # The traceparent of a slow request is in the member's own log, in the leader's, and in the audit trail.  More than a

@@ -2,6 +2,8 @@
 # What operators are told: every figure that the alerts and the dashboard go by is in /metrics, and each
 # alert comes when it has to.
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -92,9 +94,6 @@ start_member
 figures_exist
 locks_are_counted
 dashboard_as_rules >"$out/dashboard.yml"
-if ! command -v promtool >/dev/null; then
-	echo "promtool (Debian: prometheus) is not installed: the alerts are not tried"
-	exit 0
-fi
+have_tool promtool prometheus || exit 0
 promtool check rules etc/prometheus/synod.rules.yml "$out/dashboard.yml"
 promtool test rules etc/prometheus/synod.test.yml

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # A member whose service runs as a user of its own is run once by root: that user can go on with what root made.
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 
@@ -10,7 +12,7 @@ fail() {
 	exit 1
 }
 
-[ "$(id -u)" = 0 ] || exit 0
+[ "$(id -u)" = 0 ] || skip "only root can start a member as another user"
 
 # run USER: the member, until it serves.
 run() {

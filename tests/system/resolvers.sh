@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # Programs of others, as they are, find the instances of a service: HAProxy, nginx, musl's resolver behind
-# dnsmasq, and the command line of Consul.  Those that are not installed are left out.
+# dnsmasq, and the command line of Consul.  Those that are not installed are reported as skipped.
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -28,13 +30,6 @@ curl -fsS -T "$base/service-[1-$count]" "http://$http/v1/agent/service/register?
 "$SYNOD_BIN/synod" register web --port "$port" --address 127.0.0.1 >"$base/web.log" 2>&1 &
 MEMBER_PID[web]=$!
 until_true synod resolve web
-
-# has_program NAME: else its part is left out.
-has_program() {
-	command -v "$1" >/dev/null && return
-	echo "left out: $1 is not installed"
-	return 1
-}
 
 run_haproxy() {
 	local listen
@@ -133,10 +128,12 @@ run_consul() {
 }
 
 chosen=()
-! has_program haproxy || chosen+=(run_haproxy)
-! has_program nginx || chosen+=(run_nginx)
-! has_program consul || chosen+=(run_consul)
+! have_tool haproxy || chosen+=(run_haproxy)
+! have_tool nginx nginx-light || chosen+=(run_nginx)
+! have_tool consul "consul from conda-forge" || chosen+=(run_consul)
 # Only root has a port 53, and a file of resolvers of its own.
-if has_program musl-gcc && has_program dnsmasq && unshare --mount true; then chosen+=(run_musl); fi
+if have_tool musl-gcc musl-tools && have_tool dnsmasq dnsmasq-base; then
+	if unshare --mount true; then chosen+=(run_musl); else skip_part "musl's resolver needs a mount namespace"; fi
+fi
 parts_start "${chosen[@]}"
 parts_wait

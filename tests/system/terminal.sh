@@ -1,17 +1,14 @@
 #!/usr/bin/env bash
 # Commands that run below synod, in a terminal with a shell: job control is as with any other command.
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 
-skip() {
-	echo "skipped: $*"
-	exit 0
-}
-
-command -v script >/dev/null || skip "the program script (Debian: bsdutils) is missing"
+need_tool script bsdutils
 
 # terminal: an interactive shell in a terminal of its own; what it shows goes to $shown.
 terminal() {

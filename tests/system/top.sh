@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # `synod top`, in a terminal and without one.
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -64,6 +66,6 @@ ends_by() {
 	tail -n 1 "$out/screen" | grep -qF $'\033[?7h\033[?25h\033[?1049lcode 0'
 }
 
-command -v script >/dev/null || exit 0 # Debian: bsdutils
+have_tool script bsdutils || exit 0
 ends_by q
 ends_by '\x03'

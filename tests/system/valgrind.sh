@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # A program that uses one of everything, under valgrind: no error, and no memory left behind.
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 : "${SYNOD_BIN:?names the directory of libsynod.so}" "${CC:=cc}"
-command -v valgrind >/dev/null || { echo "[  SKIPPED ] 1 test(s): valgrind is not installed"; exit 0; }
+need_tool valgrind
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 mkdir -p "$SYNOD_BIN/programs"
