@@ -70,10 +70,10 @@ extern "C" {
 
 /* ---- versions and errors ---- */
 
-#define SYNOD_VERSION "0.2.0"
+#define SYNOD_VERSION "0.3.0"
 
 /* The same as a number that grows: major * 1,000,000 + minor * 1,000 + patch. */
-#define SYNOD_VERSION_NUMBER 2000
+#define SYNOD_VERSION_NUMBER 3000
 
 /* Functions and structures share names, as in POSIX's stat(). */
 #if defined __cplusplus && defined __GNUC__

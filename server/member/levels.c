@@ -142,6 +142,17 @@ everybody_knows(const struct member *member, unsigned level, bool are_all_awaite
 	return true;
 }
 
+/* Return the highest level that the members support; levels in between are skipped. */
+static unsigned
+common_level(const struct member *member, bool are_all_awaited)
+{
+	unsigned level = LEVEL_NEWEST;
+
+	while (level > 0 && !everybody_knows(member, level, are_all_awaited))
+		level--;
+	return level;
+}
+
 /* An id of its own, so that no other ensemble with the same peers is taken for this one. */
 static void
 name_ensemble(struct member *member)
@@ -229,19 +240,21 @@ levels_check(struct member *member, const struct request *request)
 void
 levels_tick(struct member *member)
 {
-	unsigned next = member->level + 1;
 	bool is_new = !member->identity.has_ensemble_id;
+	unsigned next;
 
 	if (!member->view.is_serving || !member->is_surveyed ||
 	    member->now_ms < member->levels->again_ms)
 		return;
-	if (next > LEVEL_NEWEST && member->identity.has_ensemble_id)
+	if (member->level == LEVEL_NEWEST && !is_new)
 		return;
 	/* In a new ensemble nobody can have an older state. */
-	if (next <= LEVEL_NEWEST && !everybody_knows(member, next, !is_new))
+	next = common_level(member, !is_new);
+	/* Members of level 0 cannot apply the record that names the ensemble. */
+	if (next <= member->level && (!is_new || member->level == 0))
 		return;
 	member->levels->again_ms = member->now_ms + PROPOSE_AGAIN_MS;
-	if (next <= LEVEL_NEWEST)
+	if (next > member->level)
 		propose(member, next, "every member");
 	if (is_new)
 		name_ensemble(member);

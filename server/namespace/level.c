@@ -7,8 +7,8 @@
 #include "shared/check.h"
 #include "shared/error.h"
 
-static const char *const releases[] = {"0.1.0", "0.2.0"};
-static const uint8_t numbers[] = {0, 1};
+static const char *const releases[] = {"0.1.0", "0.2.0", "0.3.0"};
+static const uint8_t numbers[] = {0, 1, 2};
 
 _Static_assert(sizeof releases / sizeof releases[0] == LEVEL_NEWEST + 1, "a release for each");
 _Static_assert(sizeof numbers == LEVEL_NEWEST + 1, "a number for each");
@@ -78,6 +78,13 @@ level_take(struct namespace *namespace, const struct command *record)
 	namespace->is_level_new |= level > namespace->level;
 	namespace->level = level;
 	return SYNOD_OK;
+}
+
+bool
+level_is_superseded(const struct namespace *namespace, const struct command *record)
+{
+	return namespace->level >= 2 && record->member == RECORD_LEVEL &&
+	       level_of_record(record) < namespace->level;
 }
 
 unsigned

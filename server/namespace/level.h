@@ -11,8 +11,9 @@
  *     1    0.2.0   a sequential node takes the next free number; sequence_min counts;
  *                  what goes in masses goes in smaller slices, large subtrees too (cut.c);
  *                  leases contend for locks
+ *     2    0.3.0   leases obey permissions; writes that only remove or revoke pass a full quota
  *
- * The leader proposes the next level (RECORD_LEVEL in command.h) once every voter
+ * The leader proposes a higher level (RECORD_LEVEL in command.h) once every voter
  * is linked with it and has said in its HELLO that it knows that level.  Whoever
  * has the proposal in its journal lets in nobody who does not know the level, and
  * older versions do not open its data directory (storage/identity.h): a member that
@@ -27,7 +28,7 @@
 
 #include "server/namespace/command.h"
 
-#define LEVEL_NEWEST       1 /* that this version knows */
+#define LEVEL_NEWEST       2 /* that this version knows */
 #define LEVEL_RELEASE_SIZE 16
 
 /* The release that brings LEVEL, which is known here: "0.2.0". */
@@ -41,5 +42,11 @@ struct command level_command(unsigned level);
  * (LEVEL_RELEASE_SIZE bytes, may be NULL) receives the release that it names.  Cheap: called for
  * every value that is written. */
 unsigned level_of_value(struct slice value, char *release);
+
+struct namespace;
+
+/* Return true if RECORD names a level below the current one.  A delayed proposal must not lower
+ * the level, so such a record is ignored. */
+bool level_is_superseded(const struct namespace *namespace, const struct command *record);
 
 #endif

@@ -120,6 +120,8 @@ member_record(struct namespace *namespace, const struct command *command, struct
 	if (command->member == RECORD_ENSEMBLE && namespace->has_ensemble_id)
 		return answer_error(answer, SYNOD_EXISTS, NULL);
 	pack_array(answer->result, 0);
+	if (level_is_superseded(namespace, command))
+		return SYNOD_OK;
 	return records_write(namespace, command);
 }
 

@@ -30,8 +30,8 @@ says() {
 	(until_true has "$ENSEMBLE_DIR/$1.log" "$2") || fail "$1 does not say '$2': $(tail -n 5 "$ENSEMBLE_DIR/$1.log")"
 }
 
-is_at_level_1() {
-	[ "$(synod status --json | grep -o '"level":1' | wc -l)" = 3 ]
+is_at_newest_level() {
+	[ "$(synod status --json | grep -o '"level":2' | wc -l)" = 3 ]
 }
 
 # nothing_is_lost NAME: as that member itself has it.
@@ -48,7 +48,7 @@ ensemble_start a b c || fail "no ensemble"
 export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR/out
 mkdir "$out"
-until_true is_at_level_1
+until_true is_at_newest_level
 head -c 300000 /dev/urandom | base64 -w 0 >"$out/large"
 echo >>"$out/large"
 for i in {1..60}; do

@@ -43,6 +43,24 @@ the_level_is_a_part_of_the_state(void **state)
 	fixture_close(&fixture);
 }
 
+static void
+a_delayed_proposal_does_not_lower_the_level(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	fixture_open(&fixture);
+	assert_int_equal(raise_to(&fixture, 2), SYNOD_OK);
+	assert_int_equal(raise_to(&fixture, 1), SYNOD_OK);
+	assert_int_equal(namespace_level(fixture.namespace), 2);
+	commit(&fixture);
+	namespace_close(fixture.namespace);
+	execute(fixture.db, "COMMIT");
+	open_namespace(&fixture);
+	assert_int_equal(namespace_level(fixture.namespace), 2);
+	fixture_close(&fixture);
+}
+
 /* With that commit the database gets its checksums: a new one, before there is much in it. */
 static void
 a_commit_follows_at_once(void **state)
@@ -268,6 +286,7 @@ main(void)
 		cmocka_unit_test(a_counter_is_taken_over_from_level_1_on),
 		cmocka_unit_test(a_counter_never_goes_back_and_has_room_to_go_on),
 		cmocka_unit_test(a_transaction_that_fails_puts_the_counter_back),
+		cmocka_unit_test(a_delayed_proposal_does_not_lower_the_level),
 		cmocka_unit_test(no_other_value_raises_the_level),
 	};
 
