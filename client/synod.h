@@ -588,7 +588,12 @@ struct synod_write_options {
 	 * that a copy of a node gives out no number again.  It never goes back; 10^18 is the most.
 	 * Without effect until every member has version 0.2.0. */
 	uint64_t sequence_min;
-	uint64_t reserved[7];
+	/* Sequential create, outside transactions; or NULL.  If the same user has created a node
+	 * with the same PATH and key within a day, nothing is created: the result has that node's
+	 * path and, with want_stat, its revision in stat.created.  SYNOD_UNSUPPORTED until every
+	 * member has version 0.3.0; SYNOD_EXISTS if the key was used over HTTP before that. */
+	const char *idempotency_key;
+	uint64_t reserved[6];
 };
 
 /*
@@ -751,7 +756,10 @@ struct synod_watch_options {
 	void *context;
 	char *message; /* or NULL.  BAD_PATH: what is wrong with the path */
 	size_t message_size;
-	uint64_t reserved[2];
+	/* Not 0: a member without a quorum starts the watch from its local database, which may be
+	 * out of date; synod_problem() reports that.  Members before 0.3.0 wait for a quorum. */
+	uint64_t allow_stale;
+	uint64_t reserved[1];
 };
 
 /*
