@@ -102,6 +102,11 @@ struct transport_ops {
 	 * within STREAM_FINISH_MS.  (Closing with unread input would reset the connection, and the
 	 * peer would never see the last words.)  Only on_close follows. */
 	void (*finish)(struct stream *stream);
+	/* Before start: keep the stream open when the peer ends its own direction (half-close).
+	 * on_data is then called one last time, with no bytes, and writing goes on until the stream
+	 * is closed or the peer resets it.  Over TLS, finish sends close_notify on such a stream.
+	 * NULL: this implementation always closes the stream at the end of the input. */
+	void (*allow_half_close)(struct stream *stream);
 	void (*retain)(struct stream *stream);
 	void (*release)(struct stream *stream);
 	/* "HOST:PORT" of the other end, for logs; "?" when unknown. */

@@ -28,6 +28,7 @@ const struct transport_ops transport_epoll_ops = {
 	.pending = epoll_pending,
 	.close = epoll_close,
 	.finish = epoll_finish,
+	.allow_half_close = epoll_allow_half_close,
 	.retain = epoll_retain,
 	.release = epoll_release,
 	.peer_address = epoll_peer_address,

@@ -97,6 +97,8 @@ struct epoll_stream {
 	uint64_t turn_number; /* counts the handler calls */
 	bool is_readable;     /* since the socket was last found empty */
 	bool has_ended;       /* the peer sends no more: read to the end, no further event comes */
+	bool allows_half_close;
+	bool is_half_closed; /* the end of the input was reported, and the stream is still open */
 
 	struct outgoing output; /* `sending` is of the one who set is_sending */
 	bool is_sending;
@@ -161,6 +163,7 @@ void epoll_flush(struct stream *stream);
 size_t epoll_pending(struct stream *stream);
 void epoll_close(struct stream *stream);
 void epoll_finish(struct stream *stream);
+void epoll_allow_half_close(struct stream *stream);
 void epoll_retain(struct stream *stream);
 void epoll_release(struct stream *stream);
 void epoll_peer_address(struct stream *stream, char *text, size_t size);

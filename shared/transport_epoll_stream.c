@@ -238,6 +238,13 @@ read_once(struct epoll_stream *stream)
 			tell(stream, &bytes);
 			return;
 		}
+	} else if (got == 0 && stream->allows_half_close && !stream->is_finishing &&
+	           !stream->is_closing) {
+		struct slice none = {NULL, 0};
+
+		stream->is_half_closed = true;
+		tell(stream, &none);
+		return;
 	} else if (got == 0) {
 		epoll_stream_fail(stream, SYNOD_CLOSED, NULL, 0);
 	} else if (error == EINTR) {
@@ -252,7 +259,8 @@ read_once(struct epoll_stream *stream)
 static void
 read_on(struct epoll_stream *stream)
 {
-	while (stream->turn == EPOLL_TURN_SOCKET && stream->is_readable && !stream->is_closing)
+	while (stream->turn == EPOLL_TURN_SOCKET && stream->is_readable && !stream->is_closing &&
+	       !stream->is_half_closed)
 		read_once(stream);
 }
 
@@ -314,7 +322,11 @@ send_all(struct epoll_stream *stream)
 	while (!stream->is_closing && !stream->is_full && outgoing_take_filled(&stream->output))
 		send_once(stream);
 	stream->is_sending = false;
-	if (stream->is_finishing && !stream->is_closing && !stream->is_full)
+	if (!stream->is_finishing || stream->is_closing || stream->is_full)
+		return;
+	if (stream->is_half_closed)
+		epoll_stream_fail(stream, SYNOD_CLOSED, NULL, 0);
+	else
 		shutdown(stream->socket.descriptor.fd, SHUT_WR);
 }
 
@@ -388,6 +400,9 @@ on_events(struct watched *socket, uint32_t events)
 	if (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
 		stream->has_ended = true;
 	read_on(stream);
+	/* recv() keeps returning 0 after the end of the input, even when a reset has followed. */
+	if (stream->is_half_closed && (events & (EPOLLHUP | EPOLLERR)))
+		epoll_stream_fail(stream, SYNOD_CLOSED, NULL, 0);
 	epoll_stream_settle(stream);
 	epoll_stream_release(stream);
 }
@@ -473,6 +488,16 @@ epoll_finish(struct stream *base)
 	}
 	epoll_stream_settle(stream);
 	epoll_flush(base);
+}
+
+void
+epoll_allow_half_close(struct stream *base)
+{
+	struct epoll_stream *stream = (struct epoll_stream *)base;
+
+	pthread_mutex_lock(&stream->mutex);
+	stream->allows_half_close = true;
+	pthread_mutex_unlock(&stream->mutex);
 }
 
 /* ---- references, names ---- */
