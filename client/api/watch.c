@@ -245,6 +245,13 @@ synod_watch_close(struct synod_watch *watch)
 	synod = watch->synod;
 	if (synod_enter(synod) != SYNOD_OK)
 		return; /* it goes with the handle */
+	/* With no callback running there is nothing to wait for.  Waiting would dispatch, and run
+	 * the application's other callbacks in the middle of its own cleanup. */
+	if (session->options.loop != NULL && loop_is_idle(session->options.loop)) {
+		actor_post(session->actor, &watch->close_item);
+		synod_leave(synod);
+		return;
+	}
 	waiter_init(&waiter, false);
 	/* The watch is closed before this function returns. */
 	/* cppcheck-suppress autoVariables */

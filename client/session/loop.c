@@ -93,6 +93,15 @@ loop_run(struct loop *loop)
 	loop_stir(loop);
 }
 
+bool
+loop_is_idle(struct loop *loop)
+{
+	if (pthread_mutex_trylock(&loop->running) != 0)
+		return false;
+	pthread_mutex_unlock(&loop->running);
+	return true;
+}
+
 void
 loop_stir(struct loop *loop)
 {

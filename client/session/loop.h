@@ -44,6 +44,9 @@ int loop_fd(const struct loop *loop);
 /* Do what there is to do. */
 void loop_run(struct loop *loop);
 
+/* Return true if no thread is running the loop, and so no callback either, at this moment. */
+bool loop_is_idle(struct loop *loop);
+
 /* Threads that wait in loop_turn() return, as after a turn. */
 void loop_stir(struct loop *loop);
 

@@ -137,6 +137,28 @@ waits_for_the_events_of_a_watch(void **state)
 	synod_watch_close(watch);
 }
 
+static void
+closing_a_watch_runs_no_other_callback(void **state)
+{
+	struct pollfd readable = {.fd = synod_fd(synod), .events = POLLIN};
+	struct synod_watch *watch;
+
+	(void)state;
+	assert_int_equal(synod_put(synod, "/a", "x", 1, NULL, NULL), SYNOD_OK);
+	put_many(1);
+	/* Each close would be one turn of the loop, and one of them would deliver the result. */
+	for (unsigned i = 0; i < 20; i++) {
+		assert_int_equal(synod_watch_open(synod, "/a", NULL, &watch), SYNOD_OK);
+		synod_watch_close(watch);
+		usleep(5000);
+	}
+	assert_int_equal(done_count, 0);
+	while (done_count == 0) {
+		assert_int_equal(poll(&readable, 1, PATIENCE_MS), 1);
+		assert_int_equal(synod_dispatch(synod), SYNOD_OK);
+	}
+}
+
 static int in_callback_error;
 
 static void
@@ -212,6 +234,7 @@ main(void)
 		TEST(does_nothing_by_itself),
 		TEST(dispatches_while_it_waits),
 		TEST(waits_for_the_events_of_a_watch),
+		TEST(closing_a_watch_runs_no_other_callback),
 		TEST(refuses_to_dispatch_where_it_cannot),
 		TEST(may_be_run_by_several_threads),
 	};
