@@ -27,10 +27,11 @@ add_step(struct plan *plan, enum synod_op op, const char *path)
 	struct synod_operation *operation = &plan->operations[plan->count];
 	struct step *step = &plan->steps[plan->count];
 
-	if (plan->count == TXN_OPERATIONS_MAX - 1)
-		plan->is_full = true; /* the last one is written over */
+	if (plan->count == TXN_OPERATIONS_MAX)
+		plan->is_full = true;
 	else
 		plan->count++;
+	*step = (struct step){0};
 	snprintf(step->path, sizeof step->path, "%s", path);
 	step->write.conditions = step->conditions;
 	*operation = (struct synod_operation){.op = op, .path = step->path, .write = &step->write};

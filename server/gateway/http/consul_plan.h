@@ -16,8 +16,9 @@ struct plan {
 	struct deal *deal;
 	size_t count;
 	bool is_full; /* it has more steps than a transaction can */
-	struct synod_operation operations[TXN_OPERATIONS_MAX];
-	struct step steps[TXN_OPERATIONS_MAX];
+	/* The last of each takes the steps that do not fit. */
+	struct synod_operation operations[TXN_OPERATIONS_MAX + 1];
+	struct step steps[TXN_OPERATIONS_MAX + 1];
 };
 
 /* What DEAL wants, as far as is known.  Wishes that cannot be say so. */
