@@ -108,6 +108,9 @@ gate_leave(struct gate *gate)
 		link = &(*link)->next_stirred;
 	if (*link != NULL)
 		*link = gate->next_stirred;
+	/* Another thread closes the handle and frees GATE: no event may point to it any more. */
+	if (gate->synod != NULL)
+		epoll_ctl(gate->whole->ready, EPOLL_CTL_DEL, synod_fd(gate->synod), NULL);
 	gate->whole = NULL;
 }
 

@@ -54,7 +54,10 @@ order_answer(struct exchange *exchange, unsigned status, const char *type, struc
 {
 	struct order *order = exchange->order;
 
-	CHECK(!order->is_done);
+	if (order->is_done) {
+		buffer_fini(text);
+		return;
+	}
 	order->status = status;
 	order->type = type;
 	order->text = *text;
@@ -67,7 +70,8 @@ order_fail(struct exchange *exchange, int error, const char *why)
 {
 	struct order *order = exchange->order;
 
-	CHECK(!order->is_done);
+	if (order->is_done)
+		return;
 	order->error = error;
 	order->why = why != NULL ? check_strdup(why) : NULL;
 	order->is_done = true;
@@ -280,6 +284,8 @@ finish(struct order *order)
 	struct exchange *exchange = order->exchange;
 	struct buffer *fields = &order->stand_in.fields;
 
+	exchange->on_gone = NULL;
+	exchange->work = NULL;
 	exchange->told = order->stand_in.told;
 	if (order->error != SYNOD_OK) {
 		exchange_fail(exchange, order->error, order->why);
@@ -288,6 +294,7 @@ finish(struct order *order)
 		exchange_answer_text(exchange, order->status, order->type, &order->text);
 	}
 	buffer_fini(fields);
+	buffer_fini(&order->text);
 	free(order->why);
 	free(order);
 }

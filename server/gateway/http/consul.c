@@ -120,8 +120,10 @@ struct crowd {
 static void
 disperse(struct crowd *crowd)
 {
-	for (size_t i = 0; i < 2; i++)
+	for (size_t i = 0; i < 2; i++) {
 		synod_watch_close(crowd->watches[i]);
+		crowd->watches[i] = NULL;
+	}
 	free(crowd->question);
 	crowd->question = NULL;
 }
@@ -208,6 +210,7 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 	exchange->at_least = event->kind == SYNOD_EVENT_END ? 0 : event->revision;
 	synod_trace_use(exchange->trace.text);
 	crowd->route->function(exchange);
+	synod_trace_use(NULL);
 }
 
 static int

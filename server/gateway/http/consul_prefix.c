@@ -90,8 +90,10 @@ end_search(struct search *search)
 static void
 on_gone(struct exchange *exchange)
 {
-	if (exchange->alike != NULL && !atomic_load(&exchange->door->gate.is_closing))
+	if (exchange->alike != NULL && !atomic_load(&exchange->door->gate.is_closing)) {
+		exchange->on_gone = on_gone;
 		return;
+	}
 	end_search(exchange->work);
 	exchange_fail(exchange, SYNOD_CLOSED, NULL);
 }
@@ -331,7 +333,8 @@ is_in_vain(const struct synod_result *result, const char *name)
 {
 	if (result->node.stat.children_modified == 0 || count_meant(result, name) > 0)
 		return false;
-	return !result->more || strcmp(result->children[result->child_count - 1].path, name) > 0;
+	return !result->more || (result->child_count > 0 &&
+	                         strcmp(result->children[result->child_count - 1].path, name) > 0);
 }
 
 /* The names that are meant have been seen: one node, or several, or none. */

@@ -27,80 +27,63 @@ static const struct listener_handler listener_handler = {visitor_accept, on_unhe
 /* ---- turns ---- */
 
 static void
-free_gone(struct door *door)
-{
-	while (door->gone != NULL) {
-		struct visitor *visitor = door->gone;
-
-		door->gone = visitor->next;
-		visitor_free(visitor);
-	}
-}
-
-static void
 tick(struct door *door)
 {
-	struct visitor *visitor = door->visitors;
-
 	if (door->gate.now_ms < door->ticked_ms + TICK_MS)
 		return;
 	door->ticked_ms = door->gate.now_ms;
-	while (visitor != NULL) {
-		struct visitor *next = visitor->next;
-
+	for (struct visitor *visitor = door->visitors; visitor != NULL; visitor = visitor->next)
 		visitor_tick(visitor, door->gate.now_ms);
-		visitor = next;
-	}
 	if (door->filter != NULL)
 		transport_tls_review(door->filter);
+	exchanges_cancel_orphans(door);
 	wings_tick(door);
 }
 
+static int
+pause_ms(struct door *door)
+{
+	if (door->is_handing_out || door->scheduled_count > 0)
+		return 0;
+	if (wings_are_in_a_hurry(door) || atomic_load(&door->gate.is_closing))
+		return HURRY_MS;
+	return door->visitors == NULL && TAILQ_EMPTY(&door->wing_list) ? -1 : TICK_MS;
+}
+
+/* Connections and exchanges are freed in the last two steps, and nowhere else (exchange.h). */
 static void
 turn(struct door *door)
 {
-	bool is_idle = door->visitors == NULL && TAILQ_EMPTY(&door->wing_list) &&
-	               !atomic_load(&door->gate.is_closing);
-
-	gate_turn(&door->gate, door->is_handing_out         ? 0
-	                       : wings_are_in_a_hurry(door) ? HURRY_MS
-	                       : is_idle                    ? -1
-	                                                    : TICK_MS);
+	gate_turn(&door->gate, pause_ms(door));
 	tick(door);
 	wings_turn(door);
 	door->is_handing_out = parcels_turn(door);
-	free_gone(door);
+	visitors_turn(door);
+	exchanges_reap(door);
 }
 
 /* Close the connections of those who only listen, or of everybody. */
 static void
 cut_off(struct door *door, bool is_for_all)
 {
-	struct visitor *visitor = door->visitors;
-
-	while (visitor != NULL) {
-		struct visitor *next = visitor->next;
-
+	for (struct visitor *visitor = door->visitors; visitor != NULL; visitor = visitor->next)
 		if (is_for_all || visitor->state == VISITOR_LISTENS)
-			stream_close(visitor->stream);
-		visitor = next;
-	}
+			visitor_close(visitor);
 }
 
-/* Who still waits for a watch waits in vain: watches go with their handle. */
+/* Cancel what waits for a watch: watches go with their handle, without a last event. */
 static void
 abandon(struct door *door)
 {
 	for (struct visitor *visitor = door->visitors; visitor != NULL; visitor = visitor->next) {
 		struct exchange *exchange = visitor->exchange;
 
-		if (exchange == NULL || exchange->on_gone == NULL)
-			continue;
-		visitor->exchange = NULL;
-		visitor->state = VISITOR_WAITS;
-		exchange->visitor = NULL;
-		exchange->on_gone(exchange);
+		if (exchange != NULL && exchange->on_gone != NULL) {
+			exchange_orphan(exchange);
+			visitor_close(visitor);
+		}
 	}
+	exchanges_cancel_orphans(door);
 }
 
 /* Nobody new is let in; those who wait are answered, and the rest is cut off. */
@@ -119,10 +102,10 @@ wind_up(struct door *door)
 	wings_close(door);
 	synod_close(door->gate.synod); /* answers what is left */
 	door->gate.synod = NULL;
-	cut_off(door, true);
-	while (door->visitors != NULL || !door->is_unheard)
+	do {
+		cut_off(door, true);
 		turn(door);
-	free_gone(door); /* the last may have left between two turns */
+	} while (door->visitors != NULL || !door->is_unheard);
 }
 
 static void *
@@ -221,6 +204,7 @@ door_open(const char *address, const char *name, const struct gate_options *opti
 	door->wings = wings_new();
 	TAILQ_INIT(&door->wing_list);
 	TAILQ_INIT(&door->takers);
+	TAILQ_INIT(&door->scheduled);
 	if (error == SYNOD_OK)
 		error = make_filter(door);
 	if (error == SYNOD_OK)

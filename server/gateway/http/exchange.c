@@ -124,25 +124,94 @@ exchange_new(struct door *door, struct slice head, struct exchange **result, con
 	return status != 0 ? status : exchange_decode(exchange, why);
 }
 
+/* ---- lifetime: see "Ownership" in exchange.h ---- */
+
+static void
+detach(struct exchange *exchange)
+{
+	if (exchange->visitor != NULL)
+		exchange->visitor->exchange = NULL;
+	exchange->visitor = NULL;
+}
+
 void
 exchange_free(struct exchange *exchange)
 {
-	struct door *whole = door_whole(exchange->door);
-
 	if (exchange->order != NULL) {
 		order_fail(exchange, SYNOD_CANCELLED, NULL);
 		return;
 	}
-	whole->exchange_count--;
-	whole->bodies_size -= exchange->body.size;
-	if (exchange->door != whole)
-		exchange->door->served--;
-	buffer_fini(&exchange->text);
-	buffer_fini(&exchange->body);
-	buffer_fini(&exchange->fields);
-	free(exchange->decoded);
-	free(exchange);
+	if (exchange->is_finished)
+		return;
+	exchange->is_finished = true;
+	exchange->on_gone = NULL;
+	exchange->go_on = NULL;
+	detach(exchange);
+	if (exchange->is_orphaned)
+		LIST_REMOVE(exchange, link);
+	LIST_INSERT_HEAD(&door_whole(exchange->door)->finished, exchange, link);
 }
+
+static void
+cancel(struct exchange *exchange)
+{
+	void (*on_gone)(struct exchange * exchange) = exchange->on_gone;
+
+	exchange->on_gone = NULL;
+	if (on_gone != NULL)
+		on_gone(exchange);
+}
+
+void
+exchange_orphan(struct exchange *exchange)
+{
+	detach(exchange);
+	exchange->is_orphaned = true;
+	LIST_INSERT_HEAD(&door_whole(exchange->door)->orphans, exchange, link);
+	cancel(exchange);
+}
+
+/* One on_gone may finish any number of orphans, which unlinks them: so no pointer is kept. */
+void
+exchanges_cancel_orphans(struct door *door)
+{
+	struct exchange_list waiting = LIST_HEAD_INITIALIZER(waiting);
+	struct exchange *exchange;
+
+	while ((exchange = LIST_FIRST(&door->orphans)) != NULL) {
+		LIST_REMOVE(exchange, link);
+		LIST_INSERT_HEAD(&waiting, exchange, link);
+	}
+	while ((exchange = LIST_FIRST(&waiting)) != NULL) {
+		LIST_REMOVE(exchange, link);
+		LIST_INSERT_HEAD(&door->orphans, exchange, link);
+		cancel(exchange);
+	}
+}
+
+void
+exchanges_reap(struct door *door)
+{
+	struct exchange *next = LIST_FIRST(&door->finished);
+
+	LIST_INIT(&door->finished);
+	while (next != NULL) {
+		struct exchange *exchange = next;
+
+		next = LIST_NEXT(exchange, link);
+		door->exchange_count--;
+		door->bodies_size -= exchange->body.size;
+		if (exchange->door != door)
+			exchange->door->served--;
+		buffer_fini(&exchange->text);
+		buffer_fini(&exchange->body);
+		buffer_fini(&exchange->fields);
+		free(exchange->decoded);
+		free(exchange);
+	}
+}
+
+/* ---- parameters ---- */
 
 const char *
 exchange_parameter(const struct exchange *exchange, const char *name)
@@ -368,8 +437,9 @@ write_head(struct exchange *exchange, unsigned status, const char *type, bool ha
 	struct stream *stream = exchange->visitor->stream;
 	char text[400];
 
-	snprintf(text, sizeof text, "HTTP/1.1 %u %s\r\n", status, reason_of(status));
-	stream_write(stream, slice_of(text));
+	snprintf(text, sizeof text, STATUS_LINE_START "%u %s\r\n", status, reason_of(status));
+	stream_write(stream, slice_of(text + exchange->visitor->probed));
+	exchange->visitor->probed = 0;
 	if (type != NULL)
 		exchange_field(exchange, "Content-Type", type);
 	exchange_field(exchange, "X-Content-Type-Options", "nosniff");
@@ -411,7 +481,6 @@ give(struct exchange *exchange, unsigned status, const char *type, struct slice 
 	bool is_last = exchange->head.is_last;
 	bool has_body = exchange->head.method != METHOD_HEAD && body.size > 0;
 
-	exchange->on_gone = NULL; /* writing may find that the visitor has gone */
 	answer_alike(exchange, status, type, body, parcel);
 	count(exchange, status);
 	if (visitor != NULL) {
@@ -421,12 +490,10 @@ give(struct exchange *exchange, unsigned status, const char *type, struct slice 
 		stream_flush(visitor->stream);
 	}
 	exchange_free(exchange);
-	if (visitor != NULL && has_body && parcel != NULL) {
-		visitor->exchange = NULL;
+	if (visitor != NULL && has_body && parcel != NULL)
 		parcel_give(visitor, parcel, is_last);
-	} else if (visitor != NULL) {
+	else if (visitor != NULL)
 		visitor_on_answered(visitor, is_last);
-	}
 }
 
 /* The visitor listens already, and goes on doing so. */
@@ -587,7 +654,7 @@ exchange_write(struct exchange *exchange, struct slice piece, size_t unread_max)
 {
 	struct visitor *visitor = exchange->visitor;
 
-	if (visitor == NULL)
+	if (visitor == NULL || visitor->is_gone)
 		return false;
 	if (visitor->stream->ops->pending(visitor->stream) > unread_max)
 		return false;

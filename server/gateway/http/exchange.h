@@ -2,12 +2,26 @@
  * One request over HTTP, and its answer.
  *
  * A route's function is called once the request is whole.  It answers at once, or
- * keeps the exchange until a call of the library has its result.  Each exchange is
- * answered exactly once, by exchange_answer(), exchange_fail() or exchange_end(), and is gone
- * after it.  Everything runs on the door's thread.
+ * keeps the exchange until a call of the library has its result.  Everything runs on the thread
+ * of the HTTP server.
+ *
+ * Ownership.  The event loop owns every exchange and every connection, and is the only code that
+ * frees one: at the end of a turn, when no handler is running.  A route only *finishes* its
+ * exchange, with exchange_answer(), exchange_fail(), exchange_end() or exchange_free().  The memory
+ * stays valid until the handler returns to the loop, and finishing it again has no effect.
+ *
+ * Handlers (routes, library callbacks, on_gone, timers) run to completion, never one inside
+ * another.  Writing to a connection can only mark it closed, and finishing an exchange only
+ * schedules the next request of its connection; the loop acts on both later.  Closing a watch
+ * runs no callback.  So the state of a route cannot change under it, whatever it calls.
+ *
+ * A client that disconnects does not finish the exchange: `visitor` becomes NULL, and the loop
+ * calls on_gone, if the route has set it or sets it later.
  */
 #ifndef SERVER_GATEWAY_HTTP_EXCHANGE_H
 #define SERVER_GATEWAY_HTTP_EXCHANGE_H
+
+#include <sys/queue.h>
 
 #include "client/synod.h"
 #include "server/gateway/http/chunks.h"
@@ -27,6 +41,9 @@ struct parameter {
 };
 
 struct exchange {
+	LIST_ENTRY(exchange) link; /* among the server's orphaned or finished exchanges */
+	bool is_orphaned;          /* its client has disconnected */
+	bool is_finished;          /* it is freed at the end of the turn */
 	struct door *door;
 	struct visitor *visitor; /* who asked; NULL: has gone, and the answer goes nowhere */
 	struct buffer text;      /* the head, as it came */
@@ -118,7 +135,14 @@ void exchange_waited(struct exchange *exchange);
  */
 unsigned exchange_new(struct door *door, struct slice head, struct exchange **exchange,
                       const char **why);
+/* Finish EXCHANGE without an answer. */
 void exchange_free(struct exchange *exchange);
+/* Detach EXCHANGE from its connection, and call its on_gone.  For the event loop only. */
+void exchange_orphan(struct exchange *exchange);
+/* Call on_gone where it was set after the client had disconnected.  For the event loop only. */
+void exchanges_cancel_orphans(struct door *door);
+/* Free the finished exchanges.  For the event loop only, at the end of a turn. */
+void exchanges_reap(struct door *door);
 /* The path and the parameters.  0, or a status. */
 unsigned exchange_decode(struct exchange *exchange, const char **why);
 

@@ -15,6 +15,8 @@
 
 TAILQ_HEAD(wing_list, door);
 TAILQ_HEAD(taker_list, visitor);
+TAILQ_HEAD(visitor_queue, visitor);
+LIST_HEAD(exchange_list, exchange);
 
 struct door {
 	struct gate gate;
@@ -27,7 +29,10 @@ struct door {
 	char *machine;            /* whole; NULL: nobody has needed it yet */
 	struct listener *listener;
 	struct visitor *visitors;
-	struct visitor *gone; /* to be freed at the end of the turn */
+	struct visitor_queue scheduled; /* connections to serve at the end of the turn */
+	size_t scheduled_count;
+	struct exchange_list orphans;  /* unfinished, and their clients have disconnected */
+	struct exchange_list finished; /* to be freed at the end of the turn */
 	size_t visitor_count;
 	size_t bodies_size; /* of all of them */
 	size_t exchange_count;
@@ -82,6 +87,8 @@ int lease_keep_once(struct door *door, uint64_t lease, uint64_t ttl_ms, lease_ke
                     void *context, struct keeping **keeping);
 /* Call them.  Once a turn. */
 void leases_turn(struct door *door);
+/* Fail all renewals with SYNOD_CLOSED: the handle has been closed. */
+void leases_end(struct door *door);
 
 /* Keep LEASE until it is released as often as it was held; without being told of its end. SYNOD_OK,
  * or LIMIT. */

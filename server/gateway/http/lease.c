@@ -259,6 +259,19 @@ lease_release(struct door *door, uint64_t lease)
 }
 
 void
+leases_end(struct door *door)
+{
+	while (door->keepings != NULL) {
+		struct keeping *keeping = door->keepings;
+
+		door->keepings = keeping->next;
+		if (keeping->done != NULL)
+			keeping->done(keeping->context, SYNOD_CLOSED, keeping->lease, 0);
+		free(keeping);
+	}
+}
+
+void
 leases_turn(struct door *door)
 {
 	struct keeping **link = &door->keepings;

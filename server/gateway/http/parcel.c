@@ -39,8 +39,6 @@ parcel_release(struct parcel *parcel)
 void
 parcel_give(struct visitor *visitor, struct parcel *parcel, bool is_last)
 {
-	if (visitor->is_gone)
-		return;
 	parcel->holders++;
 	visitor->parcel = parcel;
 	visitor->handed = 0;
@@ -79,7 +77,7 @@ hand_on(struct visitor *visitor)
 {
 	struct slice rest = buffer_slice(&visitor->parcel->text);
 
-	if (visitor->stream->ops->pending(visitor->stream) > PARCEL_PIECE_SIZE)
+	if (visitor->is_gone || visitor->stream->ops->pending(visitor->stream) > PARCEL_PIECE_SIZE)
 		return 0;
 	rest.bytes += visitor->handed;
 	rest.size -= visitor->handed;

@@ -16,6 +16,7 @@
 #define SLOW_MS       30000 /* for a head; for a body, with a millisecond for each byte that came */
 #define IDLE_MS       90000 /* between two requests */
 #define SIGN_MS       15000 /* of life in an endless answer */
+#define PROBE_MS      250   /* from a half-close to the first probe */
 
 #define TLS_HANDSHAKE 0x16 /* the first byte of who speaks TLS */
 #define FRAME_BEGINS  0x00 /* ... and of who takes this for the port of libsynod */
@@ -181,99 +182,99 @@ is_reading(const struct visitor *visitor)
 	return visitor->stream->ops->pending(visitor->stream) <= UNREAD_MAX;
 }
 
-/* Answers may be given at once, and lead back here: then the loop goes on. */
 static void
-go_on(struct visitor *visitor)
+schedule(struct visitor *visitor)
 {
-	bool has_more = true;
-
-	if (visitor->is_at_work)
+	if (visitor->is_scheduled)
 		return;
-	visitor->is_at_work = true;
-	while (has_more && !visitor->is_gone) {
-		if (visitor->state == VISITOR_ASKS)
-			has_more = is_reading(visitor) && read_head(visitor);
-		else if (visitor->state == VISITOR_SENDS)
-			has_more = read_body(visitor);
+	visitor->is_scheduled = true;
+	TAILQ_INSERT_TAIL(&visitor->door->scheduled, visitor, scheduling);
+	visitor->door->scheduled_count++;
+}
+
+void
+visitor_on_answered(struct visitor *visitor, bool is_last)
+{
+	is_last = is_last || atomic_load(&visitor->door->gate.is_closing);
+	enter(visitor, is_last ? VISITOR_LEAVES : VISITOR_ASKS);
+	schedule(visitor);
+}
+
+/* Some clients send an empty line after a body (RFC 9112, 2.2): that begins no request. */
+static bool
+has_text(struct slice bytes)
+{
+	for (size_t i = 0; i < bytes.size; i++)
+		if (bytes.bytes[i] != '\r' && bytes.bytes[i] != '\n')
+			return true;
+	return false;
+}
+
+static bool
+has_begun_request(const struct visitor *visitor)
+{
+	return has_text(buffer_slice(&visitor->input));
+}
+
+static void
+refuse_incomplete(struct visitor *visitor, unsigned status, const char *why)
+{
+	const char *ignored;
+
+	if (visitor->state == VISITOR_ASKS)
+		make_exchange(visitor, 0, &ignored);
+	turn_away(visitor, status, why, "send it again");
+}
+
+/* Handle at most one request: the next one waits until other connections have had their turn. */
+static void
+read_request(struct visitor *visitor)
+{
+	if (visitor->state == VISITOR_ASKS && (!is_reading(visitor) || !read_head(visitor))) {
+		if (!visitor->is_half_closed || !is_reading(visitor))
+			return;
+		if (has_begun_request(visitor))
+			refuse_incomplete(visitor, 400,
+			                  "the request ends in the middle of its header");
 		else
-			has_more = false;
+			enter(visitor, VISITOR_LEAVES);
+	} else if (visitor->state == VISITOR_SENDS && !read_body(visitor) &&
+	           visitor->is_half_closed) {
+		refuse_incomplete(visitor, 400, "the request ends in the middle of its body");
 	}
-	visitor->is_at_work = false;
-}
-
-/* The bytes that arrived last are used: the next ones may come, or the end.  The visitor may be
- * gone after it. */
-static void
-receive(struct visitor *visitor)
-{
-	if (visitor->is_armed)
-		return;
-	visitor->is_armed = true;
-	stream_receive(visitor->stream);
-}
-
-static void
-take_more(struct visitor *visitor)
-{
-	if (visitor->state == VISITOR_LEAVES || visitor->input.size <= AHEAD_MAX)
-		receive(visitor);
 }
 
 /* Ending a stream gives what was written little time: a slow reader gets all of it before. */
 static void
 leave(struct visitor *visitor)
 {
-	if (!visitor->is_finishing && visitor->stream->ops->pending(visitor->stream) == 0) {
-		visitor->is_finishing = true;
-		stream_finish(visitor->stream);
-	}
-	if (!visitor->is_at_work)
-		receive(visitor);
+	if (visitor->is_finishing || visitor->stream->ops->pending(visitor->stream) > 0)
+		return;
+	visitor->is_finishing = true;
+	stream_finish(visitor->stream);
 }
 
-void
-visitor_on_answered(struct visitor *visitor, bool is_last)
+/* Do what the input allows, and ask for more.  Never called from inside a route or callback. */
+static void
+serve(struct visitor *visitor)
 {
-	visitor->exchange = NULL;
-	if (visitor->is_gone)
-		return;
-	if (is_last || atomic_load(&visitor->door->gate.is_closing)) {
-		enter(visitor, VISITOR_LEAVES);
+	visitor->is_at_work = true;
+	read_request(visitor);
+	if (visitor->state == VISITOR_LEAVES)
 		leave(visitor);
-		return;
+	if (!visitor->is_armed &&
+	    (visitor->state == VISITOR_LEAVES || visitor->input.size <= AHEAD_MAX)) {
+		visitor->is_armed = true;
+		stream_receive(visitor->stream);
 	}
-	enter(visitor, VISITOR_ASKS);
-	if (visitor->is_at_work)
-		return;
-	go_on(visitor);
-	take_more(visitor);
-}
-
-/* ---- the stream's ---- */
-
-static void
-on_data(void *context, struct slice bytes)
-{
-	struct visitor *visitor = context;
-
-	visitor->is_armed = false;
-	/* Who listens to an answer without an end, or leaves, has nothing more to say. */
-	if (visitor->state != VISITOR_LISTENS && visitor->state != VISITOR_LEAVES)
-		buffer_append(&visitor->input, bytes.bytes, bytes.size);
-	CHECK(!visitor->input.failed);
-	go_on(visitor);
-	take_more(visitor);
+	visitor->is_at_work = false;
 }
 
 static void
-on_close(void *context, int error)
+drop(struct visitor *visitor)
 {
-	struct visitor *visitor = context;
-	struct exchange *exchange = visitor->exchange;
 	struct door *door = visitor->door;
 
-	(void)error;
-	visitor->is_gone = true;
 	if (visitor->previous != NULL)
 		visitor->previous->next = visitor->next;
 	else
@@ -281,29 +282,79 @@ on_close(void *context, int error)
 	if (visitor->next != NULL)
 		visitor->next->previous = visitor->previous;
 	door->visitor_count--;
-	visitor->next = door->gone;
-	door->gone = visitor;
-	visitor->exchange = NULL;
 	parcel_take_back(visitor);
-	if (exchange == NULL)
-		return;
-	exchange->visitor = NULL;
-	if (visitor->state == VISITOR_ASKS || visitor->state == VISITOR_SENDS)
-		exchange_free(exchange);
-	else if (exchange->on_gone != NULL)
-		exchange->on_gone(exchange);
-}
-
-static const struct stream_handler handler = {NULL, on_data, on_close};
-
-void
-visitor_free(struct visitor *visitor)
-{
+	if (visitor->exchange != NULL && visitor->state == VISITOR_SENDS)
+		exchange_free(visitor->exchange); /* no route has seen it */
+	else if (visitor->exchange != NULL)
+		exchange_orphan(visitor->exchange);
 	stream_release(visitor->stream);
 	buffer_fini(&visitor->input);
 	free(visitor->name);
 	free(visitor);
 }
+
+void
+visitors_turn(struct door *door)
+{
+	for (size_t count = door->scheduled_count; count > 0; count--) {
+		struct visitor *visitor = TAILQ_FIRST(&door->scheduled);
+
+		TAILQ_REMOVE(&door->scheduled, visitor, scheduling);
+		door->scheduled_count--;
+		visitor->is_scheduled = false;
+		if (visitor->is_gone)
+			drop(visitor);
+		else
+			serve(visitor);
+	}
+}
+
+void
+visitor_close(struct visitor *visitor)
+{
+	leave(visitor);
+	stream_close(visitor->stream);
+}
+
+/* ---- the stream's ---- */
+
+/* Called by the poller, or inside serve(), when that asks for more input. */
+static void
+on_data(void *context, struct slice bytes)
+{
+	struct visitor *visitor = context;
+	uint64_t now_ms = visitor->door->gate.now_ms;
+
+	visitor->is_armed = false;
+	if (bytes.size == 0) {
+		visitor->is_half_closed = true;
+		visitor->probe_ms = now_ms + PROBE_MS;
+	}
+	/* The time for a request counts from its first byte, not from the last response. */
+	if (visitor->state == VISITOR_ASKS && !has_begun_request(visitor) && has_text(bytes))
+		visitor->since_ms = now_ms;
+	/* Who listens to an answer without an end, or leaves, has nothing more to say. */
+	if (visitor->state != VISITOR_LISTENS && visitor->state != VISITOR_LEAVES)
+		buffer_append(&visitor->input, bytes.bytes, bytes.size);
+	CHECK(!visitor->input.failed);
+	if (visitor->is_at_work || visitor->is_scheduled)
+		schedule(visitor);
+	else
+		serve(visitor);
+}
+
+/* Called from inside any write to the stream, so it only takes note. */
+static void
+on_close(void *context, int error)
+{
+	struct visitor *visitor = context;
+
+	(void)error;
+	visitor->is_gone = true;
+	schedule(visitor);
+}
+
+static const struct stream_handler handler = {NULL, on_data, on_close};
 
 void
 visitor_accept(void *context, struct stream *stream)
@@ -324,22 +375,54 @@ visitor_accept(void *context, struct stream *stream)
 	enter(visitor, door->visitor_count > VISITORS_MAX ? VISITOR_LEAVES : VISITOR_ASKS);
 	if (visitor->state == VISITOR_LEAVES)
 		stream_write(stream, slice_of(full));
+	if (stream->ops->allow_half_close != NULL)
+		stream->ops->allow_half_close(stream);
 	stream_start(stream, &handler, visitor);
-	if (visitor->state == VISITOR_LEAVES)
-		leave(visitor);
+	if (visitor->state == VISITOR_LEAVES) {
+		stream_flush(stream);
+		schedule(visitor);
+	}
 }
 
 /* ---- time ---- */
 
-/* Who sends a byte now and then would hold the room of others. */
 static void
-refuse_slow(struct visitor *visitor)
+tick_between_requests(struct visitor *visitor, uint64_t waited_ms)
 {
-	const char *why;
+	if (visitor->input.size > 0 || visitor->is_half_closed)
+		schedule(visitor); /* it may have read its answers */
+	if (!has_begun_request(visitor)) {
+		if (waited_ms > IDLE_MS)
+			visitor_on_answered(visitor, true);
+	} else if (waited_ms > SLOW_MS && !is_reading(visitor)) {
+		stream_close(visitor->stream);
+	} else if (waited_ms > SLOW_MS && head_size(buffer_slice(&visitor->input), 0) == 0) {
+		refuse_incomplete(visitor, 408, "the request did not come in time");
+	}
+}
 
-	if (visitor->state == VISITOR_ASKS)
-		make_exchange(visitor, 0, &why);
-	turn_away(visitor, 408, "the request did not come in time", "send it again");
+/* Is it time to find out whether a half-closed client is still there? */
+static bool
+is_probe_due(struct visitor *visitor, uint64_t now_ms)
+{
+	if (!visitor->is_half_closed || now_ms < visitor->probe_ms)
+		return false;
+	visitor->probe_ms = now_ms + SIGN_MS;
+	return true;
+}
+
+/* Only requests that can be cancelled wait long enough to be worth a probe. */
+static void
+probe(struct visitor *visitor, uint64_t now_ms)
+{
+	static const char start[] = STATUS_LINE_START;
+
+	if (visitor->exchange->on_gone == NULL || visitor->probed == sizeof start - 1 ||
+	    !is_probe_due(visitor, now_ms))
+		return;
+	stream_write(visitor->stream,
+	             (struct slice){(const uint8_t *)start + visitor->probed++, 1});
+	stream_flush(visitor->stream);
 }
 
 void
@@ -347,40 +430,28 @@ visitor_tick(struct visitor *visitor, uint64_t now_ms)
 {
 	uint64_t waited_ms = now_ms - visitor->since_ms;
 
+	if (visitor->is_gone)
+		return;
 	switch (visitor->state) {
-	case VISITOR_ASKS:
-		if (visitor->input.size > 0) {
-			go_on(visitor); /* it may have read its answers */
-			waited_ms = visitor->state == VISITOR_ASKS ? waited_ms : 0;
-		}
-		if (visitor->input.size > 0 && waited_ms > SLOW_MS && is_reading(visitor)) {
-			refuse_slow(visitor);
-			break;
-		}
-		if (waited_ms > (visitor->input.size > 0 ? SLOW_MS : IDLE_MS)) {
-			enter(visitor, VISITOR_LEAVES);
-			stream_close(visitor->stream);
-		}
-		take_more(visitor);
-		break;
+	case VISITOR_ASKS: tick_between_requests(visitor, waited_ms); break;
 	case VISITOR_SENDS:
 		if (waited_ms > SLOW_MS + visitor->exchange->body.size)
-			refuse_slow(visitor);
+			refuse_incomplete(visitor, 408, "the request did not come in time");
 		break;
 	case VISITOR_LISTENS:
-		if (waited_ms >= SIGN_MS)
+		if (is_probe_due(visitor, now_ms) || waited_ms >= SIGN_MS)
 			exchange_write(visitor->exchange, slice_of(":\n\n"), SIZE_MAX);
 		break;
 	case VISITOR_LEAVES:
 		if (waited_ms > SLOW_MS)
 			stream_close(visitor->stream);
 		else
-			leave(visitor);
+			schedule(visitor);
 		break;
 	case VISITOR_TAKES:
 		if (waited_ms > IDLE_MS)
 			stream_close(visitor->stream);
 		break;
-	case VISITOR_WAITS: break;
+	case VISITOR_WAITS: probe(visitor, now_ms); break;
 	}
 }

@@ -137,6 +137,8 @@ close_wing(struct door *wing)
 	wing->offers = offers_new();
 	synod_close(wing->gate.synod);
 	wing->gate.synod = NULL;
+	leases_end(wing);
+	annexes_free(wing); /* the last callbacks may have started one */
 }
 
 static void
@@ -375,7 +377,7 @@ wings_tick(struct door *door)
 {
 	struct door *wing = TAILQ_FIRST(&door->wing_list);
 
-	while (wing != NULL) {
+	while (wing != NULL && !door->wings->is_ending) {
 		struct door *next = TAILQ_NEXT(wing, order);
 		bool is_over = door->gate.now_ms >= wing->until_ms ||
 		               door->gate.now_ms >= wing->used_ms + IDLE_MS;
@@ -409,6 +411,7 @@ wings_close(struct door *door)
 {
 	struct door *wing;
 
+	door->wings->busy = NULL; /* some of those in it are about to be freed */
 	TAILQ_FOREACH(wing, &door->wing_list, order)
 	{
 		if (!is_in_use(wing))
