@@ -1,0 +1,43 @@
+/*
+ * Whether a member can serve clients.  The member's strand writes this (server/member/watchdog.c),
+ * and the gateways read it on their own threads.
+ */
+#ifndef SHARED_READINESS_H
+#define SHARED_READINESS_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+
+enum readiness_state {
+	READINESS_OK,
+	READINESS_NO_LEADER, /* not blocked: local reads still work */
+	/* In the following states the member is blocked. */
+	READINESS_JOURNAL_HUNG,
+	READINESS_DATABASE_HUNG,
+	READINESS_BEHIND,
+	READINESS_REFUSED,
+};
+
+struct readiness {
+	atomic_int state; /* enum readiness_state */
+	/* The member is blocked and other members may do better, so clients are sent away. */
+	atomic_bool is_shedding;
+};
+
+/* Describe STATE for logs and error messages. */
+static inline const char *
+readiness_text(enum readiness_state state)
+{
+	switch (state) {
+	case READINESS_OK: return "the member is ready";
+	case READINESS_NO_LEADER:
+		return "the member has no contact with a leader that has a quorum";
+	case READINESS_JOURNAL_HUNG: return "the disk of the member's journal does not respond";
+	case READINESS_DATABASE_HUNG: return "the member's database does not respond";
+	case READINESS_BEHIND: return "the member does not keep up with the leader's writes";
+	case READINESS_REFUSED: return "the member is new, and a member in its peers refuses it";
+	}
+	return "the member is in an unknown state";
+}
+
+#endif
