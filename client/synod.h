@@ -1090,6 +1090,13 @@ struct synod_figures {
 	uint64_t count;
 };
 
+/* More status of a member.  Only the library allocates it, so later versions may append fields. */
+struct synod_member_details {
+	/* How long the member has been unable to make progress; `problem` has the reason.  0: it is
+	 * not blocked. */
+	uint64_t blocked_ms;
+};
+
 struct synod_member_status {
 	int error; /* SYNOD_OK, or why the member could not be asked */
 	const char *endpoint;
@@ -1129,7 +1136,7 @@ struct synod_member_status {
 	/* Where other machines reach it, as a client or over HTTP: HOST:PORT, as it listens; empty
 	 * if only its own does. */
 	const char *outside;
-	uint64_t reserved[1];
+	const struct synod_member_details *details; /* never NULL; freed with the status */
 };
 
 struct synod_status {
