@@ -74,8 +74,14 @@ struct tls_stream {
 	bool is_dialled;
 	enum tls_state state;
 	enum tls_turn turn;
-	bool is_armed;        /* the reader has asked for bytes, ever */
-	bool is_finishing;    /* the last words have been written */
+	bool is_armed;     /* the reader has asked for bytes, ever */
+	bool is_finishing; /* the last words have been written */
+	bool allows_half_close;
+	enum {
+		TLS_INPUT_OPEN,
+		TLS_INPUT_ENDED,   /* by close_notify, or the end of the stream below */
+		TLS_INPUT_REPORTED /* and the reader has been told */
+	} input_state;
 	struct slice arrived; /* what OpenSSL has not read yet */
 	struct buffer input;  /* decrypted */
 	struct buffer plain;  /* written, not yet encrypted */
@@ -264,6 +270,11 @@ fail_by_engine(struct tls_stream *stream, int result)
 
 	if (cause == SSL_ERROR_WANT_READ)
 		return;
+	if (cause == SSL_ERROR_ZERO_RETURN && stream->allows_half_close &&
+	    stream->state == TLS_OPEN && stream->input_state == TLS_INPUT_OPEN) {
+		stream->input_state = TLS_INPUT_ENDED;
+		return;
+	}
 	if (cause == SSL_ERROR_ZERO_RETURN) {
 		fail(stream, SYNOD_CLOSED, NULL);
 		return;
@@ -326,7 +337,7 @@ encrypt(struct tls_stream *stream)
 static void
 decrypt(struct tls_stream *stream)
 {
-	while (stream->state == TLS_OPEN) {
+	while (stream->state == TLS_OPEN && stream->input_state == TLS_INPUT_OPEN) {
 		size_t room = stream->arrived.size > INPUT_ROOM_MIN ? stream->arrived.size
 		                                                    : INPUT_ROOM_MIN;
 		uint8_t *out = buffer_reserve(&stream->input, room);
@@ -445,6 +456,10 @@ hand_up(struct tls_stream *stream, struct slice bytes)
 		return;
 	}
 	stream->turn = bytes.size > 0 && !is_last ? TLS_TURN_READER : TLS_TURN_BELOW;
+	if (bytes.size == 0 && !is_last && stream->input_state == TLS_INPUT_ENDED) {
+		stream->input_state = TLS_INPUT_REPORTED;
+		stream->turn = TLS_TURN_READER;
+	}
 	if (stream->turn == TLS_TURN_READER) {
 		pthread_mutex_unlock(&stream->mutex);
 		stream->handler->on_data(stream->context, bytes);
@@ -467,6 +482,16 @@ end_below(struct tls_stream *stream)
 	pthread_mutex_lock(&stream->mutex);
 }
 
+/* Locked.  The peer has ended its direction of the stream below, with or without close_notify. */
+static void
+end_input(struct tls_stream *stream)
+{
+	if (stream->state != TLS_OPEN && stream->state != TLS_PLAIN)
+		fail(stream, SYNOD_CLOSED, NULL);
+	else if (stream->input_state == TLS_INPUT_OPEN)
+		stream->input_state = TLS_INPUT_ENDED;
+}
+
 static void
 on_data(void *context, struct slice bytes)
 {
@@ -475,7 +500,10 @@ on_data(void *context, struct slice bytes)
 	pthread_mutex_lock(&stream->mutex);
 	stream->turn = TLS_TURN_FILTER;
 	stream->arrived = bytes;
-	work(stream);
+	if (bytes.size > 0)
+		work(stream);
+	else
+		end_input(stream);
 	stream->arrived = (struct slice){NULL, 0};
 	hand_down(stream);
 	end_below(stream);
@@ -577,7 +605,10 @@ tls_receive(struct stream *base)
 	pthread_mutex_lock(&stream->mutex);
 	was_armed = stream->is_armed;
 	stream->is_armed = true;
-	if (stream->turn == TLS_TURN_READER) {
+	if (stream->turn == TLS_TURN_READER && stream->input_state == TLS_INPUT_ENDED) {
+		buffer_fini(&stream->input); /* close_notify came right behind these bytes */
+		hand_up(stream, (struct slice){NULL, 0});
+	} else if (stream->turn == TLS_TURN_READER) {
 		stream->turn = TLS_TURN_BELOW;
 		buffer_fini(&stream->input);
 		pthread_mutex_unlock(&stream->mutex);
@@ -660,6 +691,19 @@ be_patient(struct tls_transport *transport)
 	transport->patience->ops->timer_set(transport->patience, STREAM_FINISH_MS);
 }
 
+/* Locked; unlocks in between.  Send close_notify (RFC 8446, 6.1).  Peers that speak Synod's own
+ * protocol get none: they discard data that arrives together with it. */
+static void
+notify_close(struct tls_stream *stream)
+{
+	if (!stream->allows_half_close || stream->state != TLS_OPEN || !tls_enter())
+		return;
+	SSL_shutdown(stream->ssl);
+	ERR_clear_error();
+	tls_leave();
+	hand_down(stream);
+}
+
 /* The last words leave as soon as both sides have agreed, which must not take long. */
 static void
 tls_finish(struct stream *base)
@@ -670,6 +714,8 @@ tls_finish(struct stream *base)
 
 	tls_flush(base);
 	pthread_mutex_lock(&stream->mutex);
+	if (!stream->is_finishing)
+		notify_close(stream);
 	stream->is_finishing = true;
 	is_early = stream->state == TLS_SILENT || stream->state == TLS_SHAKING;
 	pthread_mutex_unlock(&stream->mutex);
@@ -681,6 +727,16 @@ tls_finish(struct stream *base)
 	stream->waits = 1;
 	be_patient(transport);
 	pthread_mutex_unlock(&transport->mutex);
+}
+
+static void
+tls_allow_half_close(struct stream *base)
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+
+	stream->allows_half_close = true;
+	if (stream->inner->ops->allow_half_close != NULL)
+		stream->inner->ops->allow_half_close(stream->inner);
 }
 
 static void
@@ -977,6 +1033,7 @@ static const struct transport_ops tls_ops = {
 	.pending = tls_pending,
 	.close = tls_close,
 	.finish = tls_finish,
+	.allow_half_close = tls_allow_half_close,
 	.retain = tls_retain_stream,
 	.release = tls_release_stream,
 	.peer_address = tls_peer_address,
