@@ -14,6 +14,7 @@
 #include <stdatomic.h>
 
 #include "client/synod.h"
+#include "shared/readiness.h"
 #include "shared/tally.h"
 #include "shared/transport.h"
 
@@ -30,6 +31,8 @@ struct gate_options {
 	struct tallies *tallies;  /* of all requests */
 	atomic_bool *is_closed;   /* rules say who may do what */
 	unsigned slow_request_ms; /* those that take longer are logged; 0: none */
+	/* Whether the member can serve clients; NULL: it is assumed to. */
+	const struct readiness *readiness;
 };
 
 /* Who asks; the texts are the gate's.  Nothing at all: the ensemble itself, which may do
