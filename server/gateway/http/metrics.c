@@ -356,6 +356,7 @@ tell_metrics(const struct exchange *exchange, struct document *document)
 #define STATUS_STALLS(field)
 #define STATUS_FIGURES(field, label, about) add_figures(text, #field, #label, about, own->field);
 #define STATUS_NUMBER(field, about)         add_number(text, #field, "gauge", about, own->field);
+#define STATUS_DETAIL(field, about)         add_number(text, #field, "gauge", about, own->details->field);
 #define STATUS_COUNTER(field, about)        add_number(text, #field, "counter", about, own->field);
 #include "shared/status.def"
 	}
