@@ -51,6 +51,7 @@ add_member(struct document *document, const struct synod_member_status *member)
 	document_text(document, "error", member->error ? error_name(member->error) : NULL);
 #define STATUS_TEXT(field, text)           document_text(document, #field, member->field);
 #define STATUS_NUMBER(field, text)         document_number(document, #field, member->field);
+#define STATUS_DETAIL(field, text)         document_number(document, #field, member->details->field);
 #define STATUS_ROLE(field)                 document_text(document, #field, member->field);
 #define STATUS_STALLS(field)               add_stalls(document, member);
 #define STATUS_FIGURES(field, label, text) add_figures(document, #field, #label, member->field);
