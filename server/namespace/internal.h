@@ -11,6 +11,7 @@
 
 #include "server/namespace/configuration.h"
 #include "server/namespace/level.h"
+#include "server/namespace/listings.h"
 #include "server/namespace/namespace.h"
 #include "server/namespace/quotas.h"
 
@@ -845,6 +846,7 @@ struct namespace
 	struct lock_table locks;
 	struct counts counts;
 	struct access access;
+	struct listings listings; /* not part of the state */
 
 	/* Room to build in, kept from one command to the next. */
 	struct buffer items;    /* of a page */

@@ -21,7 +21,9 @@ namespace_read(struct namespace *namespace, struct slice user, uint8_t op, struc
 	if (code != SYNOD_OK) {
 		answer_error(&answer, code, why);
 	} else {
+		namespace->listings.is_standalone_read = op == OP_LIST;
 		code = operation_run(namespace, &operation, &answer);
+		namespace->listings.is_standalone_read = false;
 		if (code != SYNOD_OK)
 			return code;
 	}
