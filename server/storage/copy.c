@@ -99,8 +99,11 @@ read_log(const struct copy *copy, uint64_t first, unsigned count, struct copy_pi
 		uint64_t page = (uint64_t)frame[0] << 24 | (uint64_t)frame[1] << 16 |
 		                (uint64_t)frame[2] << 8 | frame[3];
 
-		if (page == 0 || page > copy->file_pages)
+		if (page == 0)
 			return SYNOD_CORRUPT;
+		/* A later commit has shrunk the database; a checkpoint skips such frames too. */
+		if (page > copy->file_pages)
+			continue;
 		piece->runs[piece->run_count++] =
 			(struct copy_run){page - 1, frame + FRAME_HEADER_BYTES, COPY_PAGE_BYTES};
 	}

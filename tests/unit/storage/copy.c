@@ -170,6 +170,26 @@ every_page_has_its_checksum(void **state)
 	assert_copy("PRAGMA integrity_check", "ok");
 }
 
+static void
+skips_log_pages_beyond_the_end_of_a_shrunk_database(void **state)
+{
+	struct copy copy;
+
+	(void)state;
+	assert_int_equal(database_protect(database), SYNOD_OK);
+	fill(3000);
+	uint64_t pages = database_pages(database);
+	run("DELETE FROM t WHERE id > 10; PRAGMA incremental_vacuum");
+	assert_int_equal(database_commit(database), SYNOD_OK);
+	assert_int_equal(copy_begin(&copy, database), SYNOD_OK);
+	assert_true(copy.file_pages < pages / 10);
+	assert_true(copy.log_pages > pages / 2);
+	fetch(&copy, true);
+	copy_end(&copy);
+	assert_copy("PRAGMA integrity_check", "ok");
+	assert_copy("SELECT count(*) || ' ' || sum(version) FROM t", "10 0");
+}
+
 /* A copy must not spread what this disk has lost. */
 static void
 a_damaged_page_is_not_copied(void **state)
@@ -341,6 +361,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(has_one_commit_while_others_follow),
 		TEST(every_page_has_its_checksum),
+		TEST(skips_log_pages_beyond_the_end_of_a_shrunk_database),
 		TEST(a_damaged_page_is_not_copied),
 		TEST(two_copies_are_of_their_own_commits),
 		TEST(the_main_file_stays_until_the_last_copy_has_ended),
