@@ -191,6 +191,7 @@ fill_facts(struct namespace *namespace, sqlite3 *db, struct backup_facts *facts)
 
 	backup_number(db, "SELECT count(*) FROM session WHERE is_lease != 0", &leases);
 	*facts = (struct backup_facts){
+		.applied = namespace_applied(namespace),
 		.revision = namespace_revision(namespace),
 		.nodes = namespace_nodes(namespace),
 		.sessions = namespace_sessions(namespace),
@@ -251,9 +252,9 @@ check_database(sqlite3 *db, const char *path, struct backup_facts *facts, char *
 /* ---- opening ---- */
 
 int
-backup_open(const char *path, int flags, sqlite3 **db, char *why)
+backup_open(const char *path, const char *vfs, int flags, sqlite3 **db, char *why)
 {
-	int result = sqlite3_open_v2(path, db, flags | SQLITE_OPEN_NOMUTEX, NULL);
+	int result = sqlite3_open_v2(path, db, flags | SQLITE_OPEN_NOMUTEX, vfs);
 
 	if (result == SQLITE_OK)
 		result = sqlite3_exec(*db, BACKUP_SETTINGS, NULL, NULL, NULL);
@@ -282,8 +283,14 @@ describe(sqlite3 *db, const struct backup_facts *facts)
 int
 backup_complete(const char *path, struct backup_facts *facts, char *why)
 {
+	return backup_complete_in(path, NULL, facts, why);
+}
+
+int
+backup_complete_in(const char *path, const char *vfs, struct backup_facts *facts, char *why)
+{
 	sqlite3 *db = NULL;
-	int error = backup_open(path, SQLITE_OPEN_READWRITE, &db, why);
+	int error = backup_open(path, vfs, SQLITE_OPEN_READWRITE, &db, why);
 
 	if (!error)
 		error = check_database(db, path, facts, why);
@@ -372,12 +379,18 @@ is_readable_file(const char *path, char *why)
 int
 backup_verify(const char *path, struct backup_facts *facts, char *why)
 {
+	return backup_verify_in(path, NULL, facts, why);
+}
+
+int
+backup_verify_in(const char *path, const char *vfs, struct backup_facts *facts, char *why)
+{
 	sqlite3 *db = NULL;
 	int error;
 
-	if (!is_readable_file(path, why))
+	if (!vfs && !is_readable_file(path, why))
 		return SYNOD_NOT_FOUND;
-	error = backup_open(path, SQLITE_OPEN_READONLY, &db, why);
+	error = backup_open(path, vfs, SQLITE_OPEN_READONLY, &db, why);
 	if (!error)
 		error = check_format(db, path, why);
 	if (!error)

@@ -21,6 +21,7 @@
 #define BACKUP_HASH_SIZE   33         /* 32 hex digits, as `synod status` shows it */
 
 struct backup_facts {
+	uint64_t applied; /* the last slot */
 	uint64_t revision;
 	uint64_t nodes;
 	uint64_t sessions;
@@ -36,9 +37,9 @@ int backup_complete(const char *path, struct backup_facts *facts, char *why);
  * SYNOD_WRONG_PROTOCOL: of a newer version; SYNOD_CORRUPT: damaged, cut short or altered. */
 int backup_verify(const char *path, struct backup_facts *facts, char *why);
 
-/* Revisions, fencing tokens and ids go on so much higher in a restored ensemble: above all that
- * the old one can have given out after the backup. */
-#define RESTORE_JUMP UINT64_C(1000000000000)
+/* Do the same through the SQLite VFS named VFS; NULL selects the default. */
+int backup_complete_in(const char *path, const char *vfs, struct backup_facts *facts, char *why);
+int backup_verify_in(const char *path, const char *vfs, struct backup_facts *facts, char *why);
 
 struct restored {
 	struct backup_facts facts; /* of the backup */
@@ -46,12 +47,7 @@ struct restored {
 	unsigned level;            /* of features */
 };
 
-/*
- * Make DATABASE, which does not exist, the beginning of a new ensemble, from the backup at PATH,
- * which is verified first: the sessions are gone, with what they owned, and so are the old
- * ensemble's members, its id and its history.  The same backup gives the same rows on every
- * member.  VFS as for database_open().  Durable, except for its name in the directory.
- */
+/* Run both steps of restore.h without a clock. */
 int backup_restore(const char *path, const char *database, const char *vfs,
                    struct restored *restored, char *why);
 

@@ -12,7 +12,7 @@
 	"PRAGMA cache_size=-16384; BEGIN"
 
 /* With a transaction open.  *DB is to be closed in any case. */
-int backup_open(const char *path, int flags, sqlite3 **db, char *why);
+int backup_open(const char *path, const char *vfs, int flags, sqlite3 **db, char *why);
 
 /* What RESULT of SQLite means for the backup at PATH. */
 int backup_fault(sqlite3 *db, const char *path, int result, char *why);

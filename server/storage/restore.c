@@ -1,27 +1,235 @@
 /* Restoring: a backup becomes the database with which a new ensemble begins. */
-#include <stdio.h>
-#include <stdlib.h>
+#include "server/storage/restore.h"
 
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+
+#include "server/namespace/configuration.h"
 #include "server/namespace/level.h"
 #include "server/namespace/namespace.h"
+#include "server/namespace/sessions_end.h"
 #include "server/storage/backup_open.h"
 #include "server/storage/database.h"
 #include "server/storage/pages.h"
-#include "shared/check.h"
 #include "shared/error.h"
+#include "shared/planted.h"
 
-#define SECRET_SIZE 32
+/* ---- the first slot ---- */
+
+/*
+ * The first slot is the number of microseconds since 2020.  No ensemble sustains a million
+ * commands a second, so its slots stay behind the clock.  They have 15 digits until 2051, and a
+ * double (JSON) holds them exactly for centuries.
+ */
+#define ORIGIN_MS    UINT64_C(1577836800000)
+#define SLOTS_PER_MS 1000
+#define EARLIEST_MS  UINT64_C(1609459200000) /* 2021: a clock before this was never set */
+#define LATEST_MS    UINT64_C(7258118400000) /* 2200 */
+
+/* Slots that are ahead of the clock stay ahead, so they follow it at a fraction of its rate. */
+#define AHEAD_SHARE 100
+
+static uint64_t
+slot_of_time(uint64_t wall_ms)
+{
+	if (wall_ms < EARLIEST_MS || wall_ms > LATEST_MS || PLANTED(RESTORE_IGNORES_CLOCK))
+		return 0;
+	return (wall_ms - ORIGIN_MS) * SLOTS_PER_MS;
+}
+
+bool
+restore_clock_is_usable(uint64_t applied, uint64_t wall_ms)
+{
+	return slot_of_time(wall_ms) > applied;
+}
+
+uint64_t
+restore_first_slot(uint64_t applied, uint64_t wall_ms)
+{
+	if (restore_clock_is_usable(applied, wall_ms))
+		return slot_of_time(wall_ms);
+	return applied + RESTORE_JUMP + slot_of_time(wall_ms) / AHEAD_SHARE;
+}
+
+/* ---- the record ---- */
+
+int
+restore_read_origin(sqlite3 *db, struct restore_origin *origin)
+{
+	static const char sql[] = "SELECT name = 'restoring', CAST(peer_address AS INTEGER),"
+				  " applied, client_address FROM member, meta WHERE id = ?";
+	sqlite3_stmt *row = NULL;
+	size_t size = 0;
+	int result = sqlite3_prepare_v2(db, sql, -1, &row, NULL);
+
+	*origin = (struct restore_origin){0};
+	if (result == SQLITE_OK)
+		result = sqlite3_bind_int64(row, 1, (int64_t)RECORD_RESTORED);
+	if (result == SQLITE_OK)
+		result = sqlite3_step(row);
+	if (result == SQLITE_ROW) {
+		const char *hex = (const char *)sqlite3_column_text(row, 3);
+
+		origin->is_pending = sqlite3_column_int(row, 0) != 0;
+		origin->wall_ms = (uint64_t)sqlite3_column_int64(row, 1);
+		origin->applied = (uint64_t)sqlite3_column_int64(row, 2);
+		origin->has_lineage = hex != NULL &&
+		                      sodium_hex2bin(origin->lineage, LINEAGE_SIZE, hex,
+		                                     strlen(hex), NULL, &size, NULL) == 0 &&
+		                      size == LINEAGE_SIZE;
+	}
+	sqlite3_finalize(row);
+	return result == SQLITE_ROW || result == SQLITE_DONE ? SQLITE_OK : result;
+}
+
+/* ---- changing the state; WHY stays empty where SQLite has the message ---- */
+
+static int
+run_sql(sqlite3 *db, const char *sql)
+{
+	return database_error(db, sqlite3_exec(db, sql, NULL, NULL, NULL));
+}
+
+static int
+close_namespace(struct namespace *namespace, int error, char *why)
+{
+	if (error)
+		snprintf(why, BACKUP_WHY_SIZE, "%s", namespace_why(namespace));
+	namespace_close(namespace);
+	return error;
+}
+
+/* Set the last slot, and begin an empty history after it. */
+static int
+move_to(sqlite3 *db, uint64_t slot)
+{
+	char sql[512];
+
+	snprintf(sql, sizeof sql,
+	         "DELETE FROM change; UPDATE cut SET chunk=0;"
+	         "UPDATE meta SET applied=%" PRIu64 ", revision=%" PRIu64 ", ballot_epoch=0,"
+	         " ballot_round=0, ballot_member=0, change_next=1, change_from=%" PRIu64 ","
+	         " change_count=0, change_bytes=0",
+	         slot, slot, slot + 1);
+	return run_sql(db, sql);
+}
+
+static int
+update_state_hash(sqlite3 *db, char *why)
+{
+	struct namespace *namespace;
+	struct state_hash hash = {0};
+	char sql[128];
+	int error = namespace_open(&namespace, db, NULL, why);
+
+	if (error)
+		return error;
+	error = close_namespace(namespace, namespace_hash_rows(namespace, &hash), why);
+	snprintf(sql, sizeof sql, "UPDATE meta SET hash_low=%lld, hash_high=%lld",
+	         (long long)hash.low, (long long)hash.high);
+	return error ? error : run_sql(db, sql);
+}
+
+/* An ensemble founded by 0.1.0 has no recorded id: its clients know it by the hash of its peers. */
+static void
+format_lineage(const struct namespace *namespace, char hex[2 * LINEAGE_SIZE + 1])
+{
+	const struct configuration *configuration = namespace_configuration(namespace);
+	uint8_t id[CLUSTER_ID_SIZE];
+
+	hex[0] = '\0';
+	if (namespace_ensemble(namespace, id) != ENSEMBLE_NAMED) {
+		if (configuration->version == 0)
+			return;
+		memcpy(id, configuration->cluster_id, sizeof id);
+	}
+	sodium_bin2hex(hex, 2 * LINEAGE_SIZE + 1, id + LINEAGE_OFFSET, LINEAGE_SIZE);
+}
+
+static int
+remove_old_ensemble(sqlite3 *db, const struct backup_facts *facts, char *why)
+{
+	struct namespace *namespace;
+	char lineage[2 * LINEAGE_SIZE + 1];
+	char sql[512];
+	int error = namespace_open(&namespace, db, NULL, why);
+
+	if (error)
+		return error;
+	uint64_t applied = namespace_applied(namespace);
+	format_lineage(namespace, lineage);
+	namespace_close(namespace);
+	snprintf(sql, sizeof sql,
+	         "DROP VIEW nodes; DROP VIEW owners; DROP VIEW members; DROP TABLE backup;"
+	         "PRAGMA application_id=0; DELETE FROM member WHERE id != %" PRIu64 ";"
+	         "INSERT INTO member VALUES (%" PRIu64 ", 'restoring', '', '%s', x'%s')",
+	         RECORD_LEVEL, RECORD_RESTORED, lineage, facts->state_hash);
+	error = run_sql(db, sql);
+	if (!error)
+		error = move_to(db, applied);
+	return error ? error : update_state_hash(db, why);
+}
+
+static int
+end_sessions(sqlite3 *db, uint64_t wall_ms, char *why)
+{
+	struct namespace *namespace;
+	int error = namespace_open(&namespace, db, NULL, why);
+
+	if (error)
+		return error;
+	error = namespace_end_sessions(namespace, wall_ms);
+	if (!error)
+		error = namespace_write_back(namespace);
+	return close_namespace(namespace, error, why);
+}
+
+/* The sessions end after the jump: a lock that passes to a waiting lease gets a new token. */
+static int
+begin_new_ensemble(sqlite3 *db, uint64_t wall_ms, char *why)
+{
+	struct restore_origin origin;
+	char sql[160];
+	int error = database_error(db, restore_read_origin(db, &origin));
+	uint64_t slot = restore_first_slot(origin.applied, wall_ms);
+
+	if (!error && !PLANTED(RESTORE_GRANTS_OLD_TOKEN))
+		error = move_to(db, slot - 1);
+	if (!error)
+		error = end_sessions(db, wall_ms, why);
+	if (!error)
+		error = move_to(db, slot);
+	snprintf(sql, sizeof sql,
+	         "UPDATE member SET name='restored', peer_address='%" PRIu64 "' WHERE id=%" PRIu64,
+	         wall_ms, RECORD_RESTORED);
+	if (!error)
+		error = run_sql(db, sql);
+	return error ? error : update_state_hash(db, why);
+}
 
 /* ---- copying ---- */
+
+/* Returns a result code of SQLite. */
+static int
+copy_pages(sqlite3 *from, sqlite3 *to)
+{
+	sqlite3_backup *copy = sqlite3_backup_init(to, "main", from, "main");
+
+	if (!copy)
+		return sqlite3_errcode(to);
+	int result = sqlite3_backup_step(copy, -1);
+	int finished = sqlite3_backup_finish(copy);
+	return result == SQLITE_DONE ? finished : result;
+}
 
 static int
 copy_database(const char *path, const char *database, const char *vfs, char *why)
 {
 	int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
 	sqlite3 *from = NULL, *to = NULL;
-	int error = backup_open(path, SQLITE_OPEN_READONLY, &from, why);
+	int error = backup_open(path, vfs, SQLITE_OPEN_READONLY, &from, why);
 	int result = error ? SQLITE_ERROR : sqlite3_open_v2(database, &to, flags, pages_vfs(vfs));
-	sqlite3_backup *copy = NULL;
 	int reserved = -1; /* asks, and changes nothing */
 
 	/* Pages are not written in their order, so the first one may tell too late. */
@@ -30,13 +238,7 @@ copy_database(const char *path, const char *database, const char *vfs, char *why
 	if (result == SQLITE_OK && reserved == PAGES_RESERVED)
 		result = sqlite3_file_control(to, "main", PAGES_GET_CHECKSUMS, NULL);
 	if (result == SQLITE_OK)
-		copy = sqlite3_backup_init(to, "main", from, "main");
-	if (copy) {
-		sqlite3_backup_step(copy, -1);
-		result = sqlite3_backup_finish(copy);
-	} else if (result == SQLITE_OK) {
-		result = sqlite3_errcode(to);
-	}
+		result = copy_pages(from, to);
 	if (!error && result != SQLITE_OK)
 		error = backup_fault(to, database, result, why);
 	sqlite3_close(from);
@@ -44,175 +246,138 @@ copy_database(const char *path, const char *database, const char *vfs, char *why
 	return error;
 }
 
-/* ---- ending the sessions ---- */
+/* ---- the two steps ---- */
 
-/*
- * The old sessions are revoked by a session of our own, with the commands that clients
- * have for that: whatever hangs on them goes the usual way.  No clock is read, so
- * that every member that restores the backup arrives at the same state.
- */
-struct ending {
-	struct namespace *namespace;
-	uint64_t *sessions;
-	size_t count;
-	uint64_t own;
-	uint64_t seq;
-	struct buffer value, body, result;
-};
-
-static void
-note_session(void *context, uint64_t session, uint64_t generation, uint64_t timeout_ms)
-{
-	struct ending *ending = context;
-
-	(void)generation;
-	(void)timeout_ms;
-	if (namespace_is_lease(ending->namespace, session))
-		return;
-	ending->sessions[ending->count++] = session;
-}
-
+/* Commit durably unless there is an ERROR already, and close OPENED. */
 static int
-run(struct ending *ending, const struct operation *operation, struct applied *applied)
+commit_and_close(struct database *opened, const char *database, int error, char *why)
 {
-	bool has_session = operation->op != OP_SESSION_OPEN;
-	struct command command = {
-		.type = COMMAND_CLIENT,
-		.uptime_ms = namespace_uptime_ms(ending->namespace),
-		.session = ending->own,
-		.seq = has_session ? ++ending->seq : 0,
-		.acknowledged = has_session ? ending->seq - 1 : 0,
-		.op = operation->op,
-	};
+	char cause[BACKUP_WHY_SIZE / 2];
 
-	buffer_clear(&ending->body);
-	buffer_clear(&ending->value);
-	buffer_clear(&ending->result);
-	request_body_encode(&ending->body, operation);
-	command.body = buffer_slice(&ending->body);
-	command_encode(&ending->value, &command);
-	int error = namespace_apply(ending->namespace, namespace_applied(ending->namespace) + 1,
-	                            buffer_slice(&ending->value), applied, &ending->result);
-	return error ? error : applied->error;
-}
-
-static int
-revoke_all(struct ending *ending)
-{
-	static const uint8_t secret[SECRET_SIZE];
-	struct operation open = {.op = OP_SESSION_OPEN, .secret = {secret, sizeof secret}};
-	struct operation close = {.op = OP_SESSION_CLOSE};
-	struct applied applied;
-	int error = run(ending, &open, &applied);
-
-	ending->own = applied.session_opened;
-	for (size_t i = 0; i < ending->count && !error; i++) {
-		struct operation revoke = {
-			.op = OP_REVOKE, .owner = ending->sessions[i], .is_session = true};
-
-		error = run(ending, &revoke, &applied);
+	database_want_checkpoint(opened);
+	if (!error)
+		error = database_commit(opened);
+	if (!error && !database_is_settled(opened))
+		error = SYNOD_NO_SPACE;
+	if (error == SYNOD_NO_SPACE || error == SYNOD_CLOSED) {
+		error = SYNOD_NO_SPACE;
+		snprintf(why, BACKUP_WHY_SIZE,
+		         "%s: no space is left for the restore. Free some, and try again",
+		         database);
+	} else if (error) {
+		snprintf(cause, sizeof cause, "%.250s",
+		         why[0] ? why : sqlite3_errmsg(database_handle(opened)));
+		snprintf(why, BACKUP_WHY_SIZE, "%s: the restore failed: %s", database, cause);
 	}
-	return error ? error : run(ending, &close, &applied);
+	database_close(opened);
+	return error;
 }
 
-static int
-end_sessions(struct namespace *namespace)
+int
+restore_prepare(const char *path, const char *database, const char *vfs, struct backup_facts *facts,
+                char *why)
 {
-	uint64_t count = namespace_sessions(namespace);
-	struct ending ending = {.namespace = namespace};
-
-	if (count == 0)
-		return SYNOD_OK;
-	ending.sessions = check_calloc(count, sizeof *ending.sessions);
-	int error = namespace_each_session(namespace, note_session, &ending);
+	struct database *opened = NULL;
+	int error = backup_verify_in(path, vfs, facts, why);
 
 	if (!error)
-		error = revoke_all(&ending);
-	free(ending.sessions);
-	buffer_fini(&ending.value);
-	buffer_fini(&ending.body);
-	buffer_fini(&ending.result);
-	return error ? error : namespace_write_back(namespace);
+		error = copy_database(path, database, vfs, why);
+	if (!error)
+		error = database_open(database, vfs, &opened, why);
+	if (error)
+		return error;
+	error = remove_old_ensemble(database_handle(opened), facts, why);
+	return commit_and_close(opened, database, error, why);
 }
 
-/* ---- beginning anew ---- */
-
-static const char remove_description[] = "DROP VIEW nodes; DROP VIEW owners; DROP VIEW members;"
-					 "DROP TABLE backup; PRAGMA application_id=0";
-
-/* Where the new ensemble begins, and what it must not take for its own. */
-static int
-begin_anew(sqlite3 *db, const struct restored *restored)
+int
+restore_finish(const char *database, const char *vfs, uint64_t wall_ms, char *why)
 {
-	char sql[1024];
-	long long applied = (long long)restored->applied;
-
-	snprintf(
-		sql, sizeof sql,
-		"DELETE FROM change; UPDATE cut SET chunk=0; DELETE FROM member WHERE id != %lld;"
-		"INSERT INTO member VALUES (%lld, 'restored', '', '', x'%s');"
-		"UPDATE meta SET applied=%lld, revision=%lld, ballot_epoch=0, ballot_round=0,"
-		" ballot_member=0, change_next=1, change_from=%lld, change_count=0, change_bytes=0",
-		(long long)RECORD_LEVEL, (long long)RECORD_RESTORED, restored->facts.state_hash,
-		applied, applied, applied + 1);
-	return sqlite3_exec(db, sql, NULL, NULL, NULL);
-}
-
-static int
-write_hash(sqlite3 *db, struct state_hash hash)
-{
-	char sql[128];
-
-	snprintf(sql, sizeof sql, "UPDATE meta SET hash_low=%lld, hash_high=%lld",
-	         (long long)hash.low, (long long)hash.high);
-	return sqlite3_exec(db, sql, NULL, NULL, NULL);
-}
-
-static int
-change_state(sqlite3 *db, struct restored *restored, char *why)
-{
-	struct namespace *namespace;
-	struct state_hash hash = {0};
-	int error = namespace_open(&namespace, db, NULL, why);
+	struct database *opened = NULL;
+	int error = database_open(database, vfs, &opened, why);
 
 	if (error)
 		return error;
-	error = end_sessions(namespace);
-	restored->applied = namespace_applied(namespace) + RESTORE_JUMP;
-	restored->level = namespace_level(namespace);
-	namespace_close(namespace);
-	if (error || begin_anew(db, restored) != SQLITE_OK)
-		return error ? error : SYNOD_IO;
-	error = namespace_open(&namespace, db, NULL, why);
-	if (error)
-		return error;
-	error = namespace_hash_rows(namespace, &hash);
-	namespace_close(namespace);
-	return error || write_hash(db, hash) == SQLITE_OK ? error : SYNOD_IO;
+	error = begin_new_ensemble(database_handle(opened), wall_ms, why);
+	return commit_and_close(opened, database, error, why);
 }
 
 int
 backup_restore(const char *path, const char *database, const char *vfs, struct restored *restored,
                char *why)
 {
-	struct database *opened = NULL;
-	int error = backup_verify(path, &restored->facts, why);
+	int error = restore_prepare(path, database, vfs, &restored->facts, why);
+
+	restored->applied = restore_first_slot(restored->facts.applied, 0);
+	restored->level = LEVEL_NEWEST;
+	return error ? error : restore_finish(database, vfs, 0, why);
+}
+
+/* ---- the trial ---- */
+
+static int
+run_trial(sqlite3 *from, sqlite3 *trial, const struct backup_facts *facts, uint64_t wall_ms,
+          char *why)
+{
+	struct backup_facts restored;
+	int error = run_sql(trial, "PRAGMA journal_mode=OFF");
 
 	if (!error)
-		error = copy_database(path, database, vfs, why);
-	if (error)
-		return error;
-	error = database_open(database, vfs, &opened, why);
-	if (error)
-		return error;
-	sqlite3 *db = database_handle(opened);
-	int result = sqlite3_exec(db, remove_description, NULL, NULL, NULL);
-	error = result == SQLITE_OK ? change_state(db, restored, why) : SYNOD_IO;
+		error = database_error(trial, copy_pages(from, trial));
 	if (!error)
-		error = database_commit(opened);
-	if (error && !why[0])
-		snprintf(why, BACKUP_WHY_SIZE, "%s: %s (%s). Free space there, and try again",
-		         database, error_text(error), sqlite3_errmsg(db));
-	database_close(opened);
+		error = run_sql(trial,
+		                "PRAGMA trusted_schema=OFF; PRAGMA cell_size_check=ON; BEGIN");
+	if (!error)
+		error = remove_old_ensemble(trial, facts, why);
+	if (!error)
+		error = begin_new_ensemble(trial, wall_ms, why);
+	if (!error)
+		error = backup_check(trial, &restored, why);
+	if (!error && (restored.sessions != 0 || restored.leases != facts->leases)) {
+		snprintf(why, BACKUP_WHY_SIZE, "the result has the wrong sessions or leases");
+		return SYNOD_CORRUPT;
+	}
+	return error;
+}
+
+static void
+explain_trial(const char *path, sqlite3 *trial, int error, const char *cause, char *why)
+{
+	int result = sqlite3_errcode(trial) & 0xff;
+
+	if (!cause[0])
+		cause = sqlite3_errmsg(trial);
+	if (error == SYNOD_NO_SPACE || result == SQLITE_CANTOPEN || result == SQLITE_IOERR)
+		snprintf(why, BACKUP_WHY_SIZE,
+		         "%s is intact, but the temporary copy for a trial restore cannot be "
+		         "written (%.200s). Set TMPDIR to a directory with room for the backup",
+		         path, cause);
+	else
+		snprintf(
+			why, BACKUP_WHY_SIZE,
+			"%s cannot be restored: %.200s. Use another copy of it, or an older backup",
+			path, cause);
+}
+
+int
+restore_try(const char *path, uint64_t wall_ms, struct backup_facts *facts, char *why)
+{
+	int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
+	char cause[BACKUP_WHY_SIZE] = "";
+	sqlite3 *from = NULL, *trial = NULL;
+	int error = backup_verify(path, facts, why);
+
+	if (!error)
+		error = backup_open(path, NULL, SQLITE_OPEN_READONLY, &from, why);
+	if (!error) {
+		int result = sqlite3_open_v2("", &trial, flags, NULL);
+
+		error = result == SQLITE_OK ? run_trial(from, trial, facts, wall_ms, cause)
+		                            : SYNOD_NO_MEMORY;
+		if (error)
+			explain_trial(path, trial, error, cause, why);
+	}
+	sqlite3_close(from);
+	sqlite3_close(trial);
 	return error;
 }

@@ -12,7 +12,7 @@
 
 #include "server/member/recovery.h"
 #include "server/member/state.h"
-#include "server/storage/backup.h"
+#include "server/storage/restore.h"
 #include "server/storage/pledge.h"
 #include "shared/check.h"
 #include "shared/error.h"

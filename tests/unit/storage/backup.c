@@ -5,6 +5,7 @@
 
 #include "server/storage/backup.h"
 #include "server/storage/database.h"
+#include "server/storage/restore.h"
 
 static char directory[64];
 static char path[80];
@@ -198,24 +199,36 @@ no_flipped_bit_passes_for_another_state(void **state)
 
 /* ---- restoring ---- */
 
+#define NOW_MS UINT64_C(1800000000000)
+
 static struct state_hash
-restore(struct restored *restored)
+restore(uint64_t wall_ms, uint64_t *applied)
 {
 	struct namespace *namespace;
+	struct restore_origin origin;
 	struct state_hash hash, kept;
 	struct database *database;
+	struct backup_facts found;
 	uint8_t id[CLUSTER_ID_SIZE];
 
-	assert_int_equal(backup_restore(path, other, NULL, restored, why), SYNOD_OK);
+	unlink(other);
+	assert_int_equal(restore_try(path, wall_ms, &found, why), SYNOD_OK);
+	assert_int_equal(restore_prepare(path, other, NULL, &found, why), SYNOD_OK);
+	assert_string_equal(found.state_hash, facts.state_hash);
+	assert_int_equal(restore_finish(other, NULL, wall_ms, why), SYNOD_OK);
 	assert_int_equal(database_open(other, NULL, &database, why), SYNOD_OK);
+	assert_int_equal(restore_read_origin(database_handle(database), &origin), SQLITE_OK);
+	assert_false(origin.is_pending);
+	assert_int_equal(origin.wall_ms, wall_ms);
 	assert_int_equal(namespace_open(&namespace, database_handle(database), NULL, why),
 	                 SYNOD_OK);
 	kept = namespace_hash(namespace);
 	assert_int_equal(namespace_rehash(namespace, &hash), SYNOD_OK);
 	assert_true(hash_equal(hash, kept));
-	assert_int_equal(namespace_applied(namespace), restored->applied);
-	assert_int_equal(namespace_revision(namespace), restored->applied);
-	assert_int_equal(namespace_history_from(namespace), restored->applied + 1);
+	*applied = namespace_applied(namespace);
+	assert_int_equal(*applied, restore_first_slot(facts.applied, wall_ms));
+	assert_int_equal(namespace_revision(namespace), *applied);
+	assert_int_equal(namespace_history_from(namespace), *applied + 1);
 	assert_int_equal(namespace_sessions(namespace), 0);
 	assert_int_equal(namespace_ensemble(namespace, id), ENSEMBLE_UNNAMED);
 	namespace_close(namespace);
@@ -226,12 +239,11 @@ restore(struct restored *restored)
 static void
 a_new_ensemble_begins_with_all_but_the_sessions(void **state)
 {
-	struct restored restored;
+	uint64_t applied;
 
 	(void)state;
-	restore(&restored);
-	assert_true(restored.applied > facts.revision + RESTORE_JUMP);
-	assert_string_equal(restored.facts.state_hash, facts.state_hash);
+	restore(NOW_MS, &applied);
+	assert_true(applied > facts.revision + RESTORE_JUMP);
 	assert_text(other, "SELECT group_concat(name, ' ') FROM node", " a synod b");
 	assert_text(other, "SELECT version || ' ' || data FROM node WHERE name = 'b'", "1 two");
 	assert_text(other, "SELECT count(*) || max(is_lease) FROM session", "11");
@@ -241,14 +253,33 @@ a_new_ensemble_begins_with_all_but_the_sessions(void **state)
 static void
 every_member_begins_with_the_same(void **state)
 {
-	struct restored first, second;
+	uint64_t first, second;
 	struct state_hash hash;
 
 	(void)state;
-	hash = restore(&first);
-	unlink(other);
-	assert_true(hash_equal(hash, restore(&second)));
-	assert_int_equal(first.applied, second.applied);
+	hash = restore(NOW_MS, &first);
+	assert_true(hash_equal(hash, restore(NOW_MS, &second)));
+	assert_int_equal(first, second);
+}
+
+static void
+first_slot_is_above_the_backup_and_above_earlier_restores(void **state)
+{
+	const uint64_t second_ms = 1000, slots_per_second = 1000000;
+	uint64_t first = restore_first_slot(500, NOW_MS);
+	uint64_t again = restore_first_slot(500, NOW_MS + second_ms);
+
+	(void)state;
+	assert_true(again >= first + slots_per_second);
+	/* A backup of the restored ensemble, and then an older one. */
+	assert_true(restore_first_slot(first + 7, NOW_MS + second_ms) >= first + slots_per_second);
+	assert_true(restore_first_slot(3, NOW_MS + 2 * second_ms) >= again + slots_per_second);
+	/* A clock that is unset, absurd or behind the backup. */
+	assert_int_equal(restore_first_slot(500, 1), 500 + RESTORE_JUMP);
+	assert_int_equal(restore_first_slot(500, INT64_MAX), 500 + RESTORE_JUMP);
+	assert_false(restore_clock_is_usable(again, NOW_MS));
+	assert_true(restore_first_slot(again, NOW_MS) > again + RESTORE_JUMP);
+	assert_true(restore_first_slot(again, NOW_MS) > restore_first_slot(again, NOW_MS - 1));
 }
 
 /* With all features, at `path`. */
@@ -267,10 +298,10 @@ fixture_at_level(const struct namespace_options *options)
 static struct fixture
 open_restored(void)
 {
-	struct restored restored;
 	struct fixture fixture = {0};
+	uint64_t applied;
 
-	restore(&restored);
+	restore(NOW_MS, &applied);
 	assert_int_equal(sqlite3_open(other, &fixture.db), SQLITE_OK);
 	open_namespace(&fixture);
 	return fixture;
@@ -326,12 +357,21 @@ large_values_are_in_it_and_restored(void **state)
 static void
 nothing_is_restored_from_damage(void **state)
 {
-	struct restored restored;
-
 	(void)state;
 	change("UPDATE node SET version = 7 WHERE name = 'b'");
-	assert_int_equal(backup_restore(path, other, NULL, &restored, why), SYNOD_CORRUPT);
+	assert_int_equal(restore_prepare(path, other, NULL, &facts, why), SYNOD_CORRUPT);
 	assert_int_equal(access(other, F_OK), -1);
+}
+
+/* The checksums cover the rows but not the schema. */
+static void
+trial_restore_finds_what_the_checksums_miss(void **state)
+{
+	(void)state;
+	change("DROP VIEW owners");
+	assert_int_equal(backup_verify(path, &facts, why), SYNOD_OK);
+	assert_int_not_equal(restore_try(path, NOW_MS, &facts, why), SYNOD_OK);
+	assert_non_null(strstr(why, "cannot be restored: no such view: owners"));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -350,6 +390,8 @@ main(void)
 		TEST(a_subtree_that_was_deleted_goes_on_going),
 		TEST(large_values_are_in_it_and_restored),
 		TEST(nothing_is_restored_from_damage),
+		TEST(first_slot_is_above_the_backup_and_above_earlier_restores),
+		TEST(trial_restore_finds_what_the_checksums_miss),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
