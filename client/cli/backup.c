@@ -7,15 +7,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/cli/backup_stream.h"
 #include "client/cli/cli.h"
 #include "client/cli/json.h"
 #include "client/cli/memory.h"
 #include "client/cli/progress.h"
 #include "client/cli/units.h"
-#include "server/storage/backup.h"
+#include "server/storage/restore.h"
+#include "shared/clock.h"
 #include "shared/error.h"
 
 /* What is being written has this behind its name: it is no backup yet. */
@@ -27,7 +28,8 @@
 
 struct writing {
 	struct cli *cli;
-	const char *name;
+	const char *name; /* for messages */
+	struct backup_target target;
 	char *part;
 	int file;
 	int system_error; /* with which writing ended */
@@ -76,14 +78,7 @@ fail_to_write(const char *name, int system_error)
 static int
 open_part(struct writing *writing)
 {
-	struct stat status;
-
-	if (lstat(writing->name, &status) == 0 && !writing->cli->options.given[OPTION_FORCE]) {
-		int code = cli_fail_system(writing->name, EEXIST);
-
-		fputs("  choose another name, or replace it with --force\n", stderr);
-		return code;
-	}
+	writing->part = must_format("%s" PART, writing->target.path);
 	writing->file = open(writing->part, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (writing->file < 0)
 		return fail_to_write(writing->part, errno);
@@ -92,6 +87,29 @@ open_part(struct writing *writing)
 		                  "wait for its end, or choose another name");
 	set_signals(writing);
 	return ftruncate(writing->file, 0) == 0 ? 0 : fail_to_write(writing->part, errno);
+}
+
+static int
+open_temporary(struct writing *writing)
+{
+	writing->part = backup_temporary_name();
+	writing->file = mkostemp(writing->part, O_CLOEXEC);
+	if (writing->file < 0) {
+		int code = cli_fail_system(writing->part, errno);
+
+		fputs("  set TMPDIR to a directory with room for the backup\n", stderr);
+		free(writing->part);
+		return code;
+	}
+	set_signals(writing);
+	return 0;
+}
+
+/* The name to report when the file that is being filled cannot be written. */
+static const char *
+file_name(const struct writing *writing)
+{
+	return writing->target.path ? writing->name : writing->part;
 }
 
 /* ---- fetching ---- */
@@ -129,7 +147,7 @@ static int
 fail_copy(const struct writing *writing, int error, const struct synod_copy *copy)
 {
 	if (writing->system_error)
-		return fail_to_write(writing->name, writing->system_error);
+		return fail_to_write(file_name(writing), writing->system_error);
 	if (error == SYNOD_UNSUPPORTED)
 		return cli_refuse(writing->name, error,
 		                  "no member that answers can make a backup: they are older than "
@@ -166,7 +184,7 @@ fetch(struct writing *writing)
 	if (error)
 		return fail_copy(writing, error, &copy);
 	if (ftruncate(writing->file, (off_t)copy.size_bytes) != 0)
-		return fail_to_write(writing->name, errno);
+		return fail_to_write(file_name(writing), errno);
 	return 0;
 }
 
@@ -194,6 +212,19 @@ fail_file(int error, const char *why)
 	return EXIT_ERROR;
 }
 
+/* The name goes first, so that nothing stays behind if the reader ends this process. */
+static int
+send_to_stream(struct writing *writing)
+{
+	unlink(writing->part);
+	int error = backup_stream_copy(writing->file, writing->target.stream);
+
+	/* The stream may be a file; pipes and most devices cannot be synced. */
+	if (!error && fsync(writing->target.stream) != 0 && errno != EINVAL && errno != EROFS)
+		error = errno;
+	return error ? fail_to_write(writing->name, error) : 0;
+}
+
 static int
 finish(struct writing *writing, struct backup_facts *facts)
 {
@@ -202,9 +233,11 @@ finish(struct writing *writing, struct backup_facts *facts)
 
 	if (error)
 		return fail_file(error, why);
-	if (fsync(writing->file) != 0 || rename(writing->part, writing->name) != 0)
+	if (!writing->target.path)
+		return send_to_stream(writing);
+	if (fsync(writing->file) != 0 || rename(writing->part, writing->target.path) != 0)
 		return fail_to_write(writing->name, errno);
-	return sync_parent(writing->name);
+	return sync_parent(writing->target.path);
 }
 
 static void
@@ -230,7 +263,7 @@ report(const struct cli *cli, const char *what, const struct backup_facts *facts
 }
 
 static int
-verify(struct cli *cli)
+verify_file(struct cli *cli, const char *path)
 {
 	struct progress progress;
 	struct backup_facts facts;
@@ -238,7 +271,7 @@ verify(struct cli *cli)
 	int error;
 
 	progress_start(&progress, cli);
-	error = backup_verify(cli->words[0], &facts, why);
+	error = restore_try(path, clock_wall_ms(clock_real()), &facts, why);
 	progress_end(&progress);
 	if (error)
 		return fail_file(error, why);
@@ -246,32 +279,58 @@ verify(struct cli *cli)
 	return 0;
 }
 
+static int
+verify_standard_input(struct cli *cli)
+{
+	struct writing writing = {.cli = cli, .name = "-"};
+	int code = open_temporary(&writing);
+
+	if (code)
+		return code;
+	int error = backup_stream_copy(STDIN_FILENO, writing.file);
+	code = error ? fail_to_write(writing.part, error) : verify_file(cli, writing.part);
+	unlink(writing.part);
+	close(writing.file);
+	return code;
+}
+
+static int
+write_backup(struct writing *writing)
+{
+	struct backup_facts facts;
+
+	progress_start(&writing->progress, writing->cli);
+	int code = writing->target.path ? open_part(writing) : open_temporary(writing);
+	if (code == 0) {
+		code = fetch(writing);
+		if (code == 0)
+			code = finish(writing, &facts);
+		if (code != 0)
+			unlink(writing->part);
+	}
+	progress_end(&writing->progress);
+	if (writing->file >= 0)
+		close(writing->file);
+	if (code == 0)
+		report(writing->cli, "written", &facts, progress_seconds(&writing->progress));
+	return code; /* the name of the part stays for the signals */
+}
+
 int
 command_backup(struct cli *cli)
 {
 	struct writing writing = {.cli = cli, .name = cli->words[0], .file = -1};
-	struct backup_facts facts;
-	int code;
 
 	if (cli->options.given[OPTION_VERIFY])
-		return verify(cli);
-	code = cli_open(cli);
-	if (code)
-		return code;
-	writing.part = must_format("%s" PART, writing.name);
-	progress_start(&writing.progress, cli);
-	code = open_part(&writing);
-	if (code == 0) {
-		code = fetch(&writing);
-		if (code == 0)
-			code = finish(&writing, &facts);
-		if (code != 0)
-			unlink(writing.part);
-	}
-	progress_end(&writing.progress);
-	if (writing.file >= 0)
-		close(writing.file);
+		return strcmp(writing.name, "-") == 0 ? verify_standard_input(cli)
+		                                      : verify_file(cli, writing.name);
+	int code = backup_target_open(cli, writing.name, &writing.target);
 	if (code == 0)
-		report(cli, "written", &facts, progress_seconds(&writing.progress));
-	return code; /* the name of the part stays for the signals */
+		code = cli_open(cli);
+	if (code == 0)
+		code = write_backup(&writing);
+	if (writing.target.stream >= 0)
+		close(writing.target.stream);
+	free(writing.target.path);
+	return code;
 }
