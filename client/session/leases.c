@@ -7,6 +7,7 @@
 #include "client/session/request.h"
 #include "client/session/session.h"
 #include "shared/error.h"
+#include "shared/lineage.h"
 #include "shared/planted.h"
 
 void
@@ -212,8 +213,8 @@ on_confirmed(struct leases *leases, uint64_t id, uint64_t sent_us, uint64_t ttl_
 	pthread_mutex_unlock(&leases->lock);
 }
 
-void
-leases_end_all(struct leases *leases)
+static void
+end_all(struct leases *leases)
 {
 	unsigned left;
 
@@ -228,6 +229,33 @@ leases_end_all(struct leases *leases)
 		pthread_mutex_unlock(&leases->lock);
 		leases_on_ended(leases, id);
 	}
+}
+
+void
+leases_on_up(struct leases *leases, const uint8_t id[CLUSTER_ID_SIZE])
+{
+	memcpy(leases->ensemble_id, id, CLUSTER_ID_SIZE);
+}
+
+void
+leases_on_other_ensemble(struct leases *leases, const uint8_t id[CLUSTER_ID_SIZE])
+{
+	/* An ensemble that 0.1.0 founds again on the same addresses has the very same id. */
+	bool is_restored = memcmp(leases->ensemble_id, id, CLUSTER_ID_SIZE) != 0 &&
+	                   lineage_is_shared(leases->ensemble_id, id);
+
+	memcpy(leases->ensemble_id, id, CLUSTER_ID_SIZE);
+	if (!is_restored) {
+		end_all(leases);
+		return;
+	}
+	/* The backup may lack a lease, so none can be counted on until it is confirmed again. */
+	pthread_mutex_lock(&leases->lock);
+	for (unsigned i = 0; i < leases->count; i++) {
+		leases->kept[i].next_us = 0;
+		leases->kept[i].deadline_us = 0;
+	}
+	pthread_mutex_unlock(&leases->lock);
 }
 
 void

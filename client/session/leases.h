@@ -15,6 +15,7 @@
 
 #include "client/synod.h"
 #include "shared/pack.h"
+#include "shared/protocol.h"
 
 struct call;
 struct session;
@@ -58,6 +59,7 @@ struct leases {
 	/* The actor's. */
 	struct lease_frame frames[KEEPALIVES_REMEMBERED];
 	uint64_t unanswered_us; /* the first unanswered keepalive was sent then; 0: none */
+	uint8_t ensemble_id[CLUSTER_ID_SIZE]; /* of the ensemble that they are renewed in */
 };
 
 void leases_init(struct leases *leases);
@@ -88,8 +90,12 @@ void leases_on_alive(struct leases *leases, uint64_t number, uint64_t sent_us, u
 /* A member has seen the end of LEASE. */
 void leases_on_ended(struct leases *leases, uint64_t lease);
 
-/* Nobody knows any of them any more. */
-void leases_end_all(struct leases *leases);
+/* The connection to the ensemble with this ID is up. */
+void leases_on_up(struct leases *leases, const uint8_t id[CLUSTER_ID_SIZE]);
+
+/* The ensemble was replaced by the one with this ID.  If that was restored from a backup of the
+ * same lineage, ask it at once which leases it has; otherwise all of them have ended. */
+void leases_on_other_ensemble(struct leases *leases, const uint8_t id[CLUSTER_ID_SIZE]);
 
 /* When the first of those that can still be counted on cannot any more; UINT64_MAX: never. */
 uint64_t leases_lost_us(struct leases *leases, uint64_t now_us);

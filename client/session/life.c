@@ -358,13 +358,13 @@ void
 life_in_other_ensemble(struct session *session)
 {
 	session_log(session, SYNOD_LOG_WARNING,
-	            "the ensemble was set up anew: sessions, leases and revisions of before are "
-	            "void");
+	            "the ensemble was set up anew: sessions and revisions of before are void, and "
+	            "so are leases unless it was restored from a backup that has them");
 	session->has_moved = true;
 	session->seen_revision = 0;
 	session->read_revision = 0;
 	watches_in_other_ensemble(session);
-	leases_end_all(&session->leases);
+	leases_on_other_ensemble(&session->leases, session->uplink.cluster_id);
 	if (session->life == LIFE_OPEN)
 		life_end(session);
 	else if (session->life == LIFE_OPENING)
@@ -432,6 +432,7 @@ void
 life_on_up(struct session *session)
 {
 	session->is_attached = false;
+	leases_on_up(&session->leases, session->uplink.cluster_id);
 	life_ask_members(session);
 	session->probe_us = session->read_revision != 0 ? session->now_us : UINT64_MAX;
 	probe(session);
