@@ -653,7 +653,10 @@ SYNOD_API int synod_list(struct synod *synod, const char *path,
                          const struct synod_read_options *options, struct synod_result **result);
 
 /* The changes of a node or subtree, oldest first.  SYNOD_COMPACTED when FROM is no longer kept.  A
- * limit may cut a revision (`more`): leave out its changes, and go on from it. */
+ * limit may cut a revision (`more`): leave out its changes, and go on from it.
+ *
+ * A user without the admin permission on PATH sees changes only from the last change of their
+ * permissions there.  If that withholds any, the result's `message` says so, also with SYNOD_OK. */
 SYNOD_API int synod_log(struct synod *synod, const char *path,
                         const struct synod_read_options *options, struct synod_result **result);
 
@@ -1030,6 +1033,11 @@ struct synod_leader {
 	const void *value;
 	size_t size;
 	uint64_t revision; /* at which this is so */
+	/* SYNOD_DENIED or SYNOD_WRONG_LOGIN: the observer may no longer watch the election, so the
+	 * leader is unknown and TOKEN is 0.  It keeps trying, and reports the leader once it can.
+	 */
+	int error;
+	const char *message; /* explains the error, or NULL */
 };
 
 /* Who leads now: *RESULT's node is the contender; SYNOD_NOT_FOUND: nobody. */
