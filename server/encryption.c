@@ -25,7 +25,9 @@ read_certificates(struct encryption *encryption, const struct config *config, ch
 	const struct tls_options members = {
 		.certificate = config->tls_certificate,
 		.key = named(config->tls_key),
-		.authority = config->tls_members,
+		.authority = named(config->tls_clients), /* to refuse what comes from there */
+		.members = config->tls_members,
+		.admits_members_only = true,
 	};
 	const struct tls_options clients = {
 		.certificate = config->tls_certificate,
@@ -127,6 +129,21 @@ has_name(const char *list, const char *name)
 	return false;
 }
 
+static bool
+is_of_another_ca(const struct config *config, char *text, size_t size)
+{
+	struct encryption encryption = {0};
+	char why[TLS_WHY_SIZE];
+	bool is_refused = read_certificates(&encryption, config, why) == SYNOD_OK &&
+	                  !tls_is_own_of_member(encryption.members, why);
+
+	if (is_refused)
+		snprintf(text, size, "members that trust %.200s refuse this member: %.400s",
+		         config->tls_members, why);
+	encryption_close(&encryption);
+	return is_refused;
+}
+
 bool
 encryption_is_of_another(const struct config *config, char *text, size_t size)
 {
@@ -134,9 +151,10 @@ encryption_is_of_another(const struct config *config, char *text, size_t size)
 	char why[TLS_WHY_SIZE];
 
 	if (config->tls == CONFIG_TLS_OFF ||
-	    tls_look(config->tls_certificate, &facts, why) != SYNOD_OK ||
-	    strcmp(facts.name, config->name) == 0 || has_name(facts.hosts, config->name))
+	    tls_look(config->tls_certificate, &facts, why) != SYNOD_OK)
 		return false;
+	if (strcmp(facts.name, config->name) == 0 || has_name(facts.hosts, config->name))
+		return is_of_another_ca(config, text, size);
 	snprintf(text, size, "%s is for \"%s\": other members refuse \"%s\" with it",
 	         config->tls_certificate, facts.name, config->name);
 	return true;
@@ -148,10 +166,13 @@ static void
 read_again(struct encryption *encryption)
 {
 	char why[TLS_WHY_SIZE];
+	char other_why[TLS_WHY_SIZE];
 	int error = tls_reload(encryption->members, why);
+	/* Also after a failure, or the same files would be reported again at every tick. */
+	int other_error = tls_reload(encryption->clients, error == SYNOD_OK ? why : other_why);
 
 	if (error == SYNOD_OK)
-		error = tls_reload(encryption->clients, why);
+		error = other_error;
 	if (error == SYNOD_OK)
 		log_info("read the certificates again: new connections use them");
 	else
@@ -159,20 +180,39 @@ read_again(struct encryption *encryption)
 	encryption->warned_s = 0;
 }
 
+static void
+describe_expiry(const struct tls_expiry *expiry, int64_t left_s, char *text, size_t size)
+{
+	static const char *const settings[] = {
+		[TLS_SOURCE_CHAIN] = "tls_certificate",
+		[TLS_SOURCE_AUTHORITY] = "tls_clients",
+		[TLS_SOURCE_MEMBERS] = "tls_members",
+	};
+	char when[40] = "has ended";
+
+	if (left_s > 0)
+		snprintf(when, sizeof when, "ends in %ld day%s", (long)(left_s / DAY_S),
+		         left_s / DAY_S == 1 ? "" : "s");
+	if (expiry->source == TLS_SOURCE_OWN)
+		snprintf(text, size, "this member's certificate %s: `synod cert renew`", when);
+	else
+		snprintf(text, size, "the CA certificate \"%.48s\" in %s %s: replace it",
+		         expiry->name, settings[expiry->source], when);
+}
+
 uint64_t
 encryption_certificate(void *context, char *problem, size_t size)
 {
 	struct encryption *encryption = context;
-	int64_t end_s = tls_end_s(encryption->members), left_s = end_s - time(NULL);
+	struct tls_expiry expiry;
+	int64_t left_s;
 
+	tls_expiry(encryption->members, &expiry);
+	left_s = expiry.end_s - time(NULL);
 	problem[0] = '\0';
-	if (left_s <= 0)
-		snprintf(problem, size, "this member's certificate has ended: `synod cert renew`");
-	else if (left_s <= WARN_S)
-		snprintf(problem, size,
-		         "this member's certificate ends in %ld day%s: `synod cert renew`",
-		         (long)(left_s / DAY_S), left_s / DAY_S == 1 ? "" : "s");
-	return (uint64_t)end_s;
+	if (left_s <= WARN_S)
+		describe_expiry(&expiry, left_s, problem, size);
+	return (uint64_t)expiry.end_s;
 }
 
 static void

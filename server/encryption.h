@@ -31,7 +31,7 @@ int encryption_open(struct encryption *encryption, const struct config *config,
 /* Would encryption_open() find certificates that it can use?  As there. */
 int encryption_check(const struct config *config, char *why);
 
-/* Would the other members refuse this one, since its certificate is for somebody else?  Then TEXT
+/* Would the other members refuse this one, since its certificate has another name or CA?  Then TEXT
  * says so. */
 bool encryption_is_of_another(const struct config *config, char *text, size_t size);
 
@@ -40,8 +40,8 @@ bool encryption_is_of_another(const struct config *config, char *text, size_t si
 void encryption_revoke(void *context, const uint8_t (*fingerprints)[TLS_FINGERPRINT_SIZE],
                        size_t count);
 
-/* When this member's certificate ends, in seconds since 1970, and in PROBLEM, if that is near, so
- * in words.  Any thread; CONTEXT is the encryption. */
+/* When the first of this member's certificates and CAs expires, in seconds since 1970; if that is
+ * near, PROBLEM says which one.  Any thread; CONTEXT is the encryption. */
 uint64_t encryption_certificate(void *context, char *problem, size_t size);
 
 /* Look whether files have changed; IS_ASKED: read them in any case.  Warn of an end that is near.

@@ -13,6 +13,7 @@
 
 #include "shared/error.h"
 #include "shared/planted.h"
+#include "shared/tls_authorities.h"
 #include "shared/tls_engine.h"
 #include "shared/tls_known.h"
 
@@ -35,8 +36,9 @@ struct tls {
 	pthread_mutex_t mutex;      /* for all below */
 	struct trace traces[FILE_COUNT];
 	SSL_CTX *context;
-	STACK_OF(X509) * members;
+	struct tls_authorities *authorities; /* NULL: members are not told from others */
 	int64_t end_s;
+	struct tls_expiry expiry;
 	uint8_t (*revoked)[TLS_FINGERPRINT_SIZE]; /* sorted */
 	size_t revoked_count;
 	unsigned revoked_revision;
@@ -51,7 +53,12 @@ static struct {
 	bool is_over;
 } library = {.once = PTHREAD_ONCE_INIT, .lock = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP};
 
-/* Called by OpenSSL when it cleans up: somebody else has asked for that. */
+/* Called before OpenSSL cleans up, if the host program has asked for that.  OpenSSL 4 does so in
+ * a destructor, which runs after those of the libraries that depend on it; the priority puts this
+ * one after the destructor that closes the handles. */
+#if OPENSSL_VERSION_MAJOR >= 4
+__attribute__((destructor(101)))
+#endif
 static void
 on_cleanup(void)
 {
@@ -84,7 +91,9 @@ static void
 begin(void)
 {
 	OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
+#if OPENSSL_VERSION_MAJOR < 4
 	OPENSSL_atexit(on_cleanup);
+#endif
 	pthread_atfork(before_fork, in_parent, in_child);
 }
 
@@ -128,15 +137,6 @@ tls_is_revoked(struct tls *tls, X509 *certificate)
 	return is_revoked;
 }
 
-static bool
-is_among(STACK_OF(X509) * certificates, X509 *one)
-{
-	for (int i = 0; i < sk_X509_num(certificates); i++)
-		if (X509_cmp(sk_X509_value(certificates, i), one) == 0)
-			return true;
-	return false;
-}
-
 static struct tls_verdict *
 verdict_of(X509_STORE_CTX *store)
 {
@@ -158,14 +158,6 @@ refuse(X509_STORE_CTX *store)
 	if (X509_STORE_CTX_get_error(store) == X509_V_ERR_CERT_NOT_YET_VALID)
 		X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_HAS_EXPIRED);
 	return 0;
-}
-
-static int64_t
-seconds_of(const ASN1_TIME *text, int64_t otherwise)
-{
-	struct tm time;
-
-	return ASN1_TIME_to_tm(text, &time) == 1 ? timegm(&time) : otherwise;
 }
 
 /* What the verdict depends on, but for time and the files. */
@@ -191,12 +183,48 @@ take_time(STACK_OF(X509) * chain, struct tls_known_row *row)
 	row->end_s = INT64_MAX;
 	for (int i = 0; i < sk_X509_num(chain); i++) {
 		int64_t begin_s =
-			seconds_of(X509_get0_notBefore(sk_X509_value(chain, i)), INT64_MAX);
-		int64_t end_s = seconds_of(X509_get0_notAfter(sk_X509_value(chain, i)), 0);
+			tls_seconds(X509_get0_notBefore(sk_X509_value(chain, i)), INT64_MAX);
+		int64_t end_s = tls_seconds(X509_get0_notAfter(sk_X509_value(chain, i)), 0);
 
 		row->begin_s = begin_s > row->begin_s ? begin_s : row->begin_s;
 		row->end_s = end_s < row->end_s ? end_s : row->end_s;
 	}
+}
+
+/* A peer that proves this program's own key is this program, whatever address was dialled.  A
+ * member's gateways reach it at its listening address, which its certificate need not name. */
+static void
+accept_own_key_at_any_host(X509_STORE_CTX *store)
+{
+	X509 *own = SSL_get_certificate(
+		X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+	X509_VERIFY_PARAM *parameters = X509_STORE_CTX_get0_param(store);
+
+	if (own == NULL || EVP_PKEY_eq(X509_get0_pubkey(own),
+	                               X509_get0_pubkey(X509_STORE_CTX_get0_cert(store))) != 1)
+		return;
+	X509_VERIFY_PARAM_set1_host(parameters, NULL, 0);
+	X509_VERIFY_PARAM_set1_ip(parameters, NULL, 0);
+}
+
+/* Verify the chain in STORE and find the role of its certificate.  On failure STORE has the error.
+ */
+static bool
+verify(struct tls *tls, X509_STORE_CTX *store, bool *is_member)
+{
+	enum tls_role role = TLS_ROLE_CLIENT;
+
+	if (X509_verify_cert(store) <= 0)
+		return false;
+	pthread_mutex_lock(&tls->mutex);
+	if (tls->authorities != NULL)
+		role = tls_authorities_role(tls->authorities, X509_STORE_CTX_get0_chain(store));
+	pthread_mutex_unlock(&tls->mutex);
+	*is_member = role == TLS_ROLE_MEMBER;
+	if (*is_member || (role == TLS_ROLE_CLIENT && !tls->options.admits_members_only))
+		return true;
+	X509_STORE_CTX_set_error(store, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY);
+	return false;
 }
 
 static int
@@ -204,7 +232,8 @@ judge_anew(struct tls *tls, X509_STORE_CTX *store, struct tls_known_row *row)
 {
 	STACK_OF(X509) * chain;
 
-	if (X509_verify_cert(store) <= 0)
+	accept_own_key_at_any_host(store);
+	if (!verify(tls, store, &row->is_member))
 		return refuse(store);
 	chain = X509_STORE_CTX_get0_chain(store);
 	for (int i = 0; i < sk_X509_num(chain); i++) {
@@ -214,9 +243,6 @@ judge_anew(struct tls *tls, X509_STORE_CTX *store, struct tls_known_row *row)
 		}
 	}
 	take_time(chain, row);
-	pthread_mutex_lock(&tls->mutex);
-	row->is_member = is_among(tls->members, sk_X509_value(chain, sk_X509_num(chain) - 1));
-	pthread_mutex_unlock(&tls->mutex);
 	return 1;
 }
 
@@ -295,6 +321,8 @@ make_context(struct tls *tls, const struct tls_files *files)
 		goto fail;
 	if (files->authority == NULL && files->members == NULL)
 		SSL_CTX_set_default_verify_paths(context);
+	else /* an intermediate CA is a trust anchor, too */
+		X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
 	if (files->certificate != NULL &&
 	    SSL_CTX_use_cert_and_key(context, files->certificate, files->key, files->chain, 1) != 1)
 		goto fail;
@@ -307,7 +335,7 @@ fail:
 static int64_t
 end_of(X509 *certificate)
 {
-	return seconds_of(X509_get0_notAfter(certificate), INT64_MAX);
+	return tls_seconds(X509_get0_notAfter(certificate), INT64_MAX);
 }
 
 static int64_t
@@ -366,6 +394,11 @@ check_end(const struct tls *tls, const struct tls_files *files, char *why)
 
 	if (tls->context == NULL || files->certificate == NULL || first_end(files) > time(NULL))
 		return SYNOD_OK;
+	if (end_of(files->certificate) > time(NULL)) {
+		snprintf(why, TLS_WHY_SIZE, "%.300s: a CA certificate in this file has expired",
+		         tls->options.certificate);
+		return SYNOD_BAD_CONFIG;
+	}
 	tls_format_time(X509_get0_notAfter(files->certificate), end, sizeof end);
 	snprintf(why, TLS_WHY_SIZE, "%.300s: this certificate ended on %s",
 	         tls->options.certificate, end);
@@ -378,6 +411,7 @@ load(struct tls *tls, char *why)
 {
 	struct trace traces[FILE_COUNT];
 	struct tls_files files;
+	struct tls_authorities *authorities = NULL;
 	SSL_CTX *context = NULL;
 	int error;
 
@@ -385,6 +419,8 @@ load(struct tls *tls, char *why)
 	error = tls_files_read(&tls->options, &files, why);
 	if (error == SYNOD_OK)
 		error = check_end(tls, &files, why);
+	if (error == SYNOD_OK && files.members != NULL)
+		error = tls_authorities_new(&tls->options, &files, &authorities, why);
 	if (error == SYNOD_OK && (context = make_context(tls, &files)) == NULL) {
 		const char *reason = ERR_reason_error_string(ERR_peek_last_error());
 
@@ -398,16 +434,18 @@ load(struct tls *tls, char *why)
 	pthread_mutex_lock(&tls->mutex);
 	memcpy(tls->traces, traces, sizeof traces);
 	if (error == SYNOD_OK) {
-		STACK_OF(X509) *old = tls->members;
+		struct tls_authorities *old = tls->authorities;
 
 		SSL_CTX_free(tls->context);
 		tls->context = context;
-		tls->members = files.members;
-		files.members = old;
+		tls->authorities = authorities;
+		authorities = old;
+		tls_first_expiry(&files, &tls->expiry);
 		tls->end_s = first_end(&files);
 		tls_known_clear(&tls->known);
 	}
 	pthread_mutex_unlock(&tls->mutex);
+	tls_authorities_free(authorities);
 	tls_files_fini(&files);
 	return error;
 }
@@ -438,6 +476,7 @@ copy_options(const struct tls_options *from, struct tls_options *to)
 {
 	bool is_done = copy_text(from->certificate, &to->certificate);
 
+	to->admits_members_only = from->admits_members_only;
 	is_done = copy_text(from->key, &to->key) && is_done;
 	is_done = copy_text(from->authority, &to->authority) && is_done;
 	return copy_text(from->members, &to->members) && is_done;
@@ -480,7 +519,7 @@ tls_release(struct tls *tls)
 		return;
 	if (tls_enter()) {
 		SSL_CTX_free(tls->context);
-		sk_X509_pop_free(tls->members, X509_free);
+		tls_authorities_free(tls->authorities);
 		tls_leave();
 	}
 	pthread_mutex_destroy(&tls->mutex);
@@ -503,6 +542,56 @@ tls_end_s(struct tls *tls)
 	end_s = tls->end_s;
 	pthread_mutex_unlock(&tls->mutex);
 	return end_s;
+}
+
+void
+tls_expiry(struct tls *tls, struct tls_expiry *expiry)
+{
+	pthread_mutex_lock(&tls->mutex);
+	*expiry = tls->expiry;
+	pthread_mutex_unlock(&tls->mutex);
+}
+
+/* Inside.  Validity periods are left to tls_expiry(). */
+static bool
+verify_own(struct tls *tls, SSL *ssl, X509_STORE_CTX *store, char *why)
+{
+	X509 *own = SSL_get_certificate(ssl);
+	STACK_OF(X509) *chain = NULL;
+	bool is_member = false;
+
+	SSL_get0_chain_certs(ssl, &chain);
+	if (own == NULL || X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl)),
+	                                       own, chain) != 1)
+		return false;
+	X509_STORE_CTX_set_flags(store, X509_V_FLAG_NO_CHECK_TIME);
+	if (verify(tls, store, &is_member) && !is_member)
+		X509_STORE_CTX_set_error(store, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY);
+	if (!is_member)
+		tls_explain_verdict(X509_STORE_CTX_get_error(store), own, why, TLS_WHY_SIZE);
+	return is_member;
+}
+
+bool
+tls_is_own_of_member(struct tls *tls, char *why)
+{
+	X509_STORE_CTX *store;
+	bool is_member;
+	SSL *ssl;
+
+	snprintf(why, TLS_WHY_SIZE, "its certificate cannot be checked");
+	if (!tls_enter())
+		return false;
+	pthread_mutex_lock(&tls->mutex);
+	ssl = SSL_new(tls->context);
+	pthread_mutex_unlock(&tls->mutex);
+	store = X509_STORE_CTX_new();
+	is_member = ssl != NULL && store != NULL && verify_own(tls, ssl, store, why);
+	X509_STORE_CTX_free(store);
+	SSL_free(ssl);
+	ERR_clear_error();
+	tls_leave();
+	return is_member;
 }
 
 void
@@ -546,7 +635,7 @@ expect_host(SSL *ssl, const struct address *host)
 
 	SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
 	if (!host->is_number)
-		return SSL_set1_host(ssl, host->host) == 1 &&
+		return X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl), host->host, 0) == 1 &&
 		       SSL_set_tlsext_host_name(ssl, host->host) == 1;
 	snprintf(number, sizeof number, "%.*s", (int)strcspn(host->host, "%"), host->host);
 	return X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), number) == 1;
@@ -556,7 +645,8 @@ SSL *
 tls_engine_new(struct tls *tls, bool is_dialled, const struct address *host,
                struct tls_verdict *verdict)
 {
-	bool asks = is_dialled || tls->options.authority != NULL;
+	bool asks =
+		is_dialled || tls->options.authority != NULL || tls->options.admits_members_only;
 	SSL *ssl;
 
 	pthread_mutex_lock(&tls->mutex);

@@ -31,8 +31,25 @@ struct tls_options {
 	/* Those whom the certificates of others come from.  NULL: whoever connects need not show
 	 * one; who is dialled needs one that the system's authorities vouch for. */
 	const char *authority;
-	/* Another one, of members.  NULL: members are not told from others. */
+	/* Another one, of members.  NULL: members are not told from others.  With it the issuing CA
+	 * decides what a peer is: shared/tls_authorities.h. */
 	const char *members;
+	bool admits_members_only; /* every peer must show a member's certificate */
+};
+
+/* Where a certificate was read from. */
+enum tls_source {
+	TLS_SOURCE_OWN,
+	TLS_SOURCE_CHAIN, /* a CA in the file of the own certificate */
+	TLS_SOURCE_AUTHORITY,
+	TLS_SOURCE_MEMBERS,
+};
+
+/* The first certificate to expire among all the files. */
+struct tls_expiry {
+	int64_t end_s; /* since 1970; 0: there are no certificates */
+	enum tls_source source;
+	char name[65];
 };
 
 /* With one reference.  An error has words in WHY (TLS_WHY_SIZE bytes), with the next step;
@@ -48,6 +65,11 @@ bool tls_is_outdated(struct tls *tls);
 
 /* When the own certificate, or one that it needs, ends: seconds since 1970; 0: there is none. */
 int64_t tls_end_s(struct tls *tls);
+void tls_expiry(struct tls *tls, struct tls_expiry *expiry);
+
+/* Check that members with these same files accept the own certificate as a member's.  If they do
+ * not, return false with the reason in WHY (TLS_WHY_SIZE). */
+bool tls_is_own_of_member(struct tls *tls, char *why);
 
 /* Certificates of these fingerprints are not believed any more; they replace those of before. */
 void tls_revoke(struct tls *tls, const uint8_t (*fingerprints)[TLS_FINGERPRINT_SIZE], size_t count);

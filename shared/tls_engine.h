@@ -65,6 +65,13 @@ void tls_format_time(const ASN1_TIME *time, char *text, size_t size);
 /* Inside.  The addresses that CERTIFICATE is for: "a.example, 10.0.0.1"; empty: it says none. */
 void tls_hosts(X509 *certificate, char *text, size_t size);
 
+/* Inside.  Convert TIME to seconds since 1970; return OTHERWISE if it is malformed. */
+int64_t tls_seconds(const ASN1_TIME *time, int64_t otherwise);
+
+/* Inside.  Write the last, most specific common name of NAME as UTF-8; TEXT is empty if that name
+ * is malformed or contains a zero byte.  Returns false if NAME has no common name. */
+bool tls_common_name(const X509_NAME *name, char *text, size_t size);
+
 /* Inside.  The name that CERTIFICATE is for: its subject's, else its first address. */
 void tls_name(X509 *certificate, char *text, size_t size);
 

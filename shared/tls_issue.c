@@ -76,7 +76,7 @@ extend_hosts(struct making *making)
 		size_t size = strcspn(hosts, ",");
 
 		is_done = add_host(names, hosts, size);
-		hosts += size + (hosts[size] == ',');
+		hosts += size + strspn(hosts + size, ", "); /* tls_hosts() writes blanks */
 	}
 	is_done = is_done && X509_add1_ext_i2d(making->certificate, NID_subject_alt_name, names, 0,
 	                                       X509V3_ADD_DEFAULT) == 1;
@@ -133,26 +133,36 @@ set_times(struct making *making)
 
 	if (ASN1_TIME_set(X509_getm_notBefore(certificate), making->order->begin_s) == NULL)
 		return false;
-	if (authority != NULL && X509_cmp_time(X509_get0_notAfter(authority), &end) < 0)
+	if (authority != NULL && tls_seconds(X509_get0_notAfter(authority), 0) < end)
 		return X509_set1_notAfter(certificate, X509_get0_notAfter(authority)) == 1;
 	return ASN1_TIME_set(X509_getm_notAfter(certificate), end) != NULL;
+}
+
+/* OpenSSL 4 does not let a certificate's name be changed in place. */
+static bool
+set_subject(X509 *certificate, const char *name)
+{
+	X509_NAME *subject = X509_NAME_new();
+	bool is_done = subject != NULL &&
+	               X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
+	                                          (const unsigned char *)name, -1, -1, 0) == 1 &&
+	               X509_set_subject_name(certificate, subject) == 1;
+
+	X509_NAME_free(subject);
+	return is_done;
 }
 
 static bool
 compose(struct making *making)
 {
 	X509 *authority = making->authority.certificate;
-	X509_NAME *subject = X509_get_subject_name(making->certificate);
+	X509 *issuer = authority != NULL ? authority : making->certificate;
 	EVP_PKEY *signer = authority != NULL ? making->authority.key : making->key;
 
 	return X509_set_version(making->certificate, X509_VERSION_3) == 1 &&
 	       set_serial(making->certificate) &&
-	       X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
-	                                  (const unsigned char *)making->order->name, -1, -1,
-	                                  0) == 1 &&
-	       X509_set_issuer_name(making->certificate, authority != NULL
-	                                                         ? X509_get_subject_name(authority)
-	                                                         : subject) == 1 &&
+	       set_subject(making->certificate, making->order->name) &&
+	       X509_set_issuer_name(making->certificate, X509_get_subject_name(issuer)) == 1 &&
 	       set_times(making) && X509_set_pubkey(making->certificate, making->key) == 1 &&
 	       extend_all(making) &&
 	       X509_sign(making->certificate, signer,
@@ -238,14 +248,6 @@ tls_issue(const struct tls_order *order, struct buffer *certificate, struct buff
 
 /* ---- looking ---- */
 
-static int64_t
-seconds_of(const ASN1_TIME *time)
-{
-	struct tm parts;
-
-	return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
-}
-
 static enum tls_use
 use_of(X509 *certificate)
 {
@@ -269,12 +271,11 @@ tls_look(const char *file, struct tls_facts *facts, char *why)
 		X509 *first = sk_X509_value(certificates, 0);
 
 		tls_name(first, facts->name, sizeof facts->name);
-		X509_NAME_get_text_by_NID(X509_get_issuer_name(first), NID_commonName,
-		                          facts->issuer, sizeof facts->issuer);
+		tls_common_name(X509_get_issuer_name(first), facts->issuer, sizeof facts->issuer);
 		tls_hosts(first, facts->hosts, sizeof facts->hosts);
 		facts->use = use_of(first);
-		facts->begin_s = seconds_of(X509_get0_notBefore(first));
-		facts->end_s = seconds_of(X509_get0_notAfter(first));
+		facts->begin_s = tls_seconds(X509_get0_notBefore(first), 0);
+		facts->end_s = tls_seconds(X509_get0_notAfter(first), 0);
 		X509_digest(first, EVP_sha256(), facts->fingerprint, NULL);
 	}
 	sk_X509_pop_free(certificates, X509_free);

@@ -2,6 +2,7 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
@@ -18,6 +19,44 @@ tls_format_time(const ASN1_TIME *time, char *text, size_t size)
 		snprintf(text, size, "?");
 }
 
+int64_t
+tls_seconds(const ASN1_TIME *time, int64_t otherwise)
+{
+	struct tm parts;
+
+	return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : otherwise;
+}
+
+/* A name with a zero byte must not pass for the part before it. */
+static bool
+copy_name(const unsigned char *bytes, int length, char *text, size_t size)
+{
+	text[0] = '\0';
+	if (length <= 0 || memchr(bytes, '\0', (size_t)length) != NULL)
+		return false;
+	snprintf(text, size, "%.*s", length, (const char *)bytes);
+	return true;
+}
+
+/* RFC 2818, 3.1: "the (most specific) Common Name field", which is the last one. */
+bool
+tls_common_name(const X509_NAME *name, char *text, size_t size)
+{
+	unsigned char *utf8 = NULL;
+	int last = -1, length;
+
+	text[0] = '\0';
+	for (int at = -1; (at = X509_NAME_get_index_by_NID(name, NID_commonName, at)) >= 0;)
+		last = at;
+	if (last < 0)
+		return false;
+	length = ASN1_STRING_to_UTF8(&utf8,
+	                             X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, last)));
+	copy_name(utf8, length, text, size);
+	OPENSSL_free(utf8);
+	return true;
+}
+
 /* One of the names that CERTIFICATE is for. */
 static bool
 format_name(const GENERAL_NAME *name, char *text, size_t size)
@@ -26,13 +65,14 @@ format_name(const GENERAL_NAME *name, char *text, size_t size)
 
 	if (name->type == GEN_DNS || name->type == GEN_URI || name->type == GEN_EMAIL) {
 		value = name->d.ia5;
-		snprintf(text, size, "%.*s", ASN1_STRING_length(value),
-		         (const char *)ASN1_STRING_get0_data(value));
-		return true;
+		return copy_name(ASN1_STRING_get0_data(value), ASN1_STRING_length(value), text,
+		                 size);
 	}
 	if (name->type != GEN_IPADD)
 		return false;
 	value = name->d.iPAddress;
+	if (ASN1_STRING_length(value) != 4 && ASN1_STRING_length(value) != 16)
+		return false;
 	return inet_ntop(ASN1_STRING_length(value) == 4 ? AF_INET : AF_INET6,
 	                 ASN1_STRING_get0_data(value), text, (socklen_t)size) != NULL;
 }
@@ -59,10 +99,8 @@ tls_name(X509 *certificate, char *text, size_t size)
 {
 	GENERAL_NAMES *names;
 
-	if (X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, text,
-	                              (int)size) > 0)
+	if (tls_common_name(X509_get_subject_name(certificate), text, size))
 		return;
-	text[0] = '\0';
 	names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
 	for (int i = 0; i < sk_GENERAL_NAME_num(names) && text[0] == '\0'; i++)
 		format_name(sk_GENERAL_NAME_value(names, i), text, size);
@@ -107,8 +145,7 @@ tls_explain_verdict(int error, X509 *certificate, char *text, size_t size)
 	case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
 	case X509_V_ERR_CERT_SIGNATURE_FAILURE:
 		if (certificate != NULL)
-			X509_NAME_get_text_by_NID(X509_get_issuer_name(certificate), NID_commonName,
-			                          issuer, sizeof issuer);
+			tls_common_name(X509_get_issuer_name(certificate), issuer, sizeof issuer);
 		snprintf(text, size,
 		         "its certificate comes from \"%s\", which is not among the authorities "
 		         "trusted here",

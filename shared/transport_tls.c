@@ -786,8 +786,7 @@ is_for(X509 *certificate, const char *name)
 {
 	char subject[PROOF_NAME_SIZE] = "";
 
-	X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, subject,
-	                          sizeof subject);
+	tls_common_name(X509_get_subject_name(certificate), subject, sizeof subject);
 	return strcmp(subject, name) == 0 ||
 	       X509_check_host(certificate, name, 0,
 	                       X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT,
