@@ -18,6 +18,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "shared/revocation.h"
+
 #define TLS_WHY_SIZE         768
 #define TLS_FINGERPRINT_SIZE 32 /* SHA-256 of a certificate */
 

@@ -51,6 +51,12 @@ SSL *tls_engine_new(struct tls *tls, bool is_dialled, const struct address *host
 /* Inside.  Is CERTIFICATE revoked? */
 bool tls_is_revoked(struct tls *tls, X509 *certificate);
 
+/* ---- tls_issue.c ---- */
+
+/* Inside.  Fill ID for CERTIFICATE.  The time of issue is that in the serial number if Synod has
+ * issued it, otherwise notBefore.  Returns false without memory. */
+bool tls_identify(X509 *certificate, struct certificate_id *id);
+
 /* ---- tls_words.c ---- */
 
 /* Inside.  Why the handshake, or later the connection, failed, unless there is a verdict. */

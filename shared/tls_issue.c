@@ -13,7 +13,11 @@
 #include "shared/error.h"
 #include "shared/tls_engine.h"
 
-#define SERIAL_SIZE 16
+#define SERIAL_SIZE      20
+#define SERIAL_MARK_SIZE 4
+#define SERIAL_TIME_SIZE 6
+
+static const uint8_t serial_mark[SERIAL_MARK_SIZE] = {'S', 'Y', 'N', '1'};
 
 struct making {
 	const struct tls_order *order;
@@ -111,12 +115,18 @@ static bool
 set_serial(X509 *certificate)
 {
 	uint8_t serial[SERIAL_SIZE];
+	struct timespec now;
+	uint64_t now_ms;
 	BIGNUM *number;
 	bool is_done;
 
 	if (RAND_bytes(serial, sizeof serial) != 1)
 		return false;
-	serial[0] = (serial[0] & 0x7f) | 0x40; /* positive, and always of one length */
+	clock_gettime(CLOCK_REALTIME, &now);
+	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+	memcpy(serial, serial_mark, sizeof serial_mark);
+	for (unsigned i = SERIAL_TIME_SIZE; i-- > 0; now_ms >>= 8)
+		serial[SERIAL_MARK_SIZE + i] = (uint8_t)now_ms;
 	number = BN_bin2bn(serial, sizeof serial, NULL);
 	is_done = number != NULL &&
 	          BN_to_ASN1_INTEGER(number, X509_get_serialNumber(certificate)) != NULL;
@@ -248,6 +258,29 @@ tls_issue(const struct tls_order *order, struct buffer *certificate, struct buff
 
 /* ---- looking ---- */
 
+static uint64_t
+issued_ms_of(X509 *certificate)
+{
+	const ASN1_INTEGER *serial = X509_get0_serialNumber(certificate);
+	const uint8_t *bytes = ASN1_STRING_get0_data(serial);
+	int64_t begin_s = tls_seconds(X509_get0_notBefore(certificate), 0);
+	uint64_t issued_ms = 0;
+
+	if (ASN1_STRING_length(serial) != SERIAL_SIZE ||
+	    memcmp(bytes, serial_mark, sizeof serial_mark) != 0)
+		return begin_s > 0 ? (uint64_t)begin_s * 1000 : 0;
+	for (unsigned i = 0; i < SERIAL_TIME_SIZE; i++)
+		issued_ms = issued_ms << 8 | bytes[SERIAL_MARK_SIZE + i];
+	return issued_ms;
+}
+
+bool
+tls_identify(X509 *certificate, struct certificate_id *id)
+{
+	id->issued_ms = issued_ms_of(certificate);
+	return X509_digest(certificate, EVP_sha256(), id->fingerprint, NULL) == 1;
+}
+
 static enum tls_use
 use_of(X509 *certificate)
 {
@@ -276,6 +309,7 @@ tls_look(const char *file, struct tls_facts *facts, char *why)
 		facts->use = use_of(first);
 		facts->begin_s = tls_seconds(X509_get0_notBefore(first), 0);
 		facts->end_s = tls_seconds(X509_get0_notAfter(first), 0);
+		facts->issued_ms = issued_ms_of(first);
 		X509_digest(first, EVP_sha256(), facts->fingerprint, NULL);
 	}
 	sk_X509_pop_free(certificates, X509_free);

@@ -1,13 +1,18 @@
 /*
  * Certificates made here: an authority, and what it vouches for.
  *
- * Keys are on P-256, serial numbers random.  Members' certificates are good for both
- * sides of a connection, clients' for the one that dials.
+ * Keys are on P-256.  Members' certificates are good for both sides of a connection,
+ * clients' for the one that dials.
+ *
+ * A serial number has 20 bytes: "SYN1", the time of issue in milliseconds since 1970 (6 bytes,
+ * big-endian), and 10 random bytes.  notBefore is backdated to allow for clock skew, so it cannot
+ * tell whether a certificate was issued before or after a revocation.
  */
 #ifndef SHARED_TLS_ISSUE_H
 #define SHARED_TLS_ISSUE_H
 
 #include "shared/buffer.h"
+#include "shared/revocation.h"
 #include "shared/tls.h"
 
 enum tls_use {
@@ -41,6 +46,7 @@ struct tls_facts {
 	enum tls_use use;
 	int64_t begin_s, end_s;
 	uint8_t fingerprint[TLS_FINGERPRINT_SIZE];
+	uint64_t issued_ms; /* as in struct certificate_id */
 };
 
 /* The first certificate in FILE. */

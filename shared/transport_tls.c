@@ -780,6 +780,26 @@ tls_proof(struct stream *base, struct proof *proof)
 	pthread_mutex_unlock(&stream->mutex);
 }
 
+void
+transport_tls_certificate(struct stream *base, char text[CERTIFICATE_ID_SIZE])
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+	struct certificate_id id;
+	X509 *certificate;
+
+	text[0] = '\0';
+	if (base->ops != &tls_ops)
+		return;
+	pthread_mutex_lock(&stream->mutex);
+	if (stream->ssl != NULL && tls_enter()) {
+		certificate = SSL_get0_peer_certificate(stream->ssl);
+		if (certificate != NULL && tls_identify(certificate, &id))
+			certificate_id_format(&id, text);
+		tls_leave();
+	}
+	pthread_mutex_unlock(&stream->mutex);
+}
+
 /* Names of members are short words, which no authority gives away as host names. */
 static bool
 is_for(X509 *certificate, const char *name)

@@ -40,6 +40,10 @@ struct transport_tls_options {
 /* NULL when memory runs out. */
 struct transport *transport_tls_new(const struct transport_tls_options *options);
 
+/* Write the struct certificate_id of the peer's certificate as text.  TEXT is empty if the peer has
+ * shown none, or STREAM belongs to another kind of transport. */
+void transport_tls_certificate(struct stream *stream, char text[CERTIFICATE_ID_SIZE]);
+
 /* Close those whose certificate has been revoked since the last call. */
 void transport_tls_review(struct transport *transport);
 

@@ -16,8 +16,13 @@
 #include "shared/error.h"
 #include "shared/log.h"
 #include "shared/path.h"
+#include "shared/transport_tls.h"
 
 #define FAILURES_LOG_MS 1000
+
+/* How long a member that has just started waits for a leader before it relies on its own database
+ * to say which credentials are revoked. */
+#define LEADER_WAIT_MS 3000
 
 /* ---- the end ---- */
 
@@ -86,15 +91,33 @@ become(struct member *member, struct pending *pending, const char *user, const c
 
 /* ---- the request ---- */
 
+/* A gateway sends "ADDRESS" or "ADDRESS CERTIFICATE", the latter as a struct certificate_id. */
+static struct slice
+split_origin(struct slice origin, struct slice *certificate)
+{
+	const uint8_t *blank = origin.size > 0 ? memrchr(origin.bytes, ' ', origin.size) : NULL;
+	struct certificate_id id;
+	struct slice last;
+
+	*certificate = (struct slice){NULL, 0};
+	if (blank == NULL)
+		return origin;
+	last = (struct slice){blank + 1, origin.size - (size_t)(blank + 1 - origin.bytes)};
+	if (!certificate_id_parse(last, &id))
+		return origin;
+	*certificate = last;
+	return (struct slice){origin.bytes, (size_t)(blank - origin.bytes)};
+}
+
 /* Where the secret came from: the client's address, unless it speaks for somebody else. */
 static void
 source_of(const struct pending *pending, const struct operation *login, char *text, size_t size)
 {
 	struct stream *stream = pending->connection->stream;
+	struct slice certificate, address = split_origin(login->address, &certificate);
 
-	if (login->key.size > 0 && login->address.size > 0 && login->address.size < size)
-		snprintf(text, size, "%.*s", (int)login->address.size,
-		         (const char *)login->address.bytes);
+	if (login->key.size > 0 && address.size > 0 && address.size < size)
+		snprintf(text, size, "%.*s", (int)address.size, (const char *)address.bytes);
 	else
 		stream->ops->peer_address(stream, text, size);
 }
@@ -161,6 +184,17 @@ look_up(struct member *member, struct pending *pending, const struct request *re
 		logins_look_here(member, pending);
 }
 
+static void
+become_by_key(struct member *member, struct pending *pending, const struct operation *login,
+              const char *user, const char *source)
+{
+	struct slice certificate;
+
+	split_origin(login->address, &certificate);
+	pending->admission = admission_by_key(slice_of(user), certificate);
+	become(member, pending, user, source);
+}
+
 void
 logins_take(struct member *member, struct pending *pending, const struct request *request)
 {
@@ -191,7 +225,7 @@ logins_take(struct member *member, struct pending *pending, const struct request
 	else if (login.secret.size == 0 && is_for_anybody(&login))
 		become(member, pending, "", source);
 	else if (login.secret.size == 0)
-		become(member, pending, user[0] ? user : ACCESS_ENSEMBLE, source);
+		become_by_key(member, pending, &login, user[0] ? user : ACCESS_ENSEMBLE, source);
 	else
 		look_up(member, pending, request);
 }
@@ -276,6 +310,72 @@ logins_on_verified(struct member *member, struct verification *verification)
 		       "wrong user or password");
 	}
 	verification_free(verification);
+}
+
+/* ---- credentials that may have been revoked ---- */
+
+/* Write the id of the certificate that names the user of CLIENT, or "". */
+static void
+certificate_of(const struct client *client, char text[CERTIFICATE_ID_SIZE])
+{
+	text[0] = '\0';
+	if (client->admission != NULL)
+		memcpy(text, client->admission->certificate, CERTIFICATE_ID_SIZE);
+	else if (client->user[0] != '\0')
+		transport_tls_certificate(client->connection->stream, text);
+}
+
+struct slice
+logins_for_session(const struct member *member, const struct pending *pending,
+                   char text[ACCESS_LOGIN_MAX + 1])
+{
+	char certificate[CERTIFICATE_ID_SIZE] = "";
+
+	if (member->level >= 2 && pending->client != NULL)
+		certificate_of(pending->client, certificate);
+	if (certificate[0] == '\0')
+		return pending_login(pending);
+	snprintf(text, ACCESS_LOGIN_MAX + 1, "%s//%s", pending->client->user, certificate);
+	return slice_of(text);
+}
+
+bool
+logins_may_be_revoked(const struct member *member, const struct client *client)
+{
+	char certificate[CERTIFICATE_ID_SIZE];
+
+	if (paxos_stale_ms(member->paxos, member->now_ms) != PAXOS_UNKNOWN_MS ||
+	    (member->view.leader == 0 && member->now_ms >= member->started_ms + LEADER_WAIT_MS))
+		return false;
+	certificate_of(client, certificate);
+	return certificate[0] != '\0' ||
+	       (client->admission != NULL && client->admission->has_secret);
+}
+
+/* Could REQUEST succeed without waiting until this member has applied what the others have? */
+static bool
+relies_on_local_state(const struct member *member, const struct request *request)
+{
+	switch (request->op) {
+	case OP_BACKUP:
+	case OP_SESSIONS: return true;
+	case OP_SESSION_OPEN: /* the session would not be tied to the certificate */
+		return member->level < 2;
+	case OP_WATCH: return request->consistency == CONSISTENCY_LOCAL;
+	default:
+		return op_class(request->op) == OP_CLASS_READ &&
+		       request->consistency != CONSISTENCY_LINEARIZABLE;
+	}
+}
+
+const char *
+logins_defer(const struct member *member, const struct client *client,
+             const struct request *request)
+{
+	if (relies_on_local_state(member, request) && logins_may_be_revoked(member, client))
+		return "this member has just started, and does not know yet which credentials "
+		       "have been revoked";
+	return NULL;
 }
 
 /* ---- (executor) ---- */

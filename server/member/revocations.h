@@ -10,10 +10,13 @@
 #define SERVER_MEMBER_REVOCATIONS_H
 
 #include "server/namespace/namespace.h"
+#include "shared/revocation.h"
 
-#define REVOCATIONS_PATH    "/synod/revoked"
-#define REVOCATION_SIZE     32
 #define REVOCATIONS_LOOK_MS 1000
+
+/* Receives the whole list whenever it has changed. */
+typedef void revocations_handler(void *context, const uint8_t (*fingerprints)[REVOCATION_SIZE],
+                                 size_t count);
 
 struct revocations {
 	uint64_t looked_ms;

@@ -56,10 +56,26 @@ admissions_add(struct admissions *admissions, struct slice login)
 		sweep(admissions);
 	admission->size = (uint8_t)login.size;
 	memcpy(admission->login, login.bytes, login.size);
+	admission->has_secret = true;
 	admission->references = 2;
 	admission->next = admissions->first;
 	admissions->first = admission;
 	admissions->count++;
+	return admission;
+}
+
+struct admission *
+admission_by_key(struct slice user, struct slice certificate)
+{
+	struct admission *admission = check_calloc(1, sizeof *admission + user.size);
+
+	CHECK(user.size <= ACCESS_NAME_MAX);
+	CHECK(certificate.size < sizeof admission->certificate);
+	admission->size = (uint8_t)user.size;
+	memcpy(admission->login, user.bytes, user.size);
+	if (certificate.size > 0)
+		memcpy(admission->certificate, certificate.bytes, certificate.size);
+	admission->references = 1;
 	return admission;
 }
 

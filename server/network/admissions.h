@@ -11,11 +11,15 @@
 #include <stdatomic.h>
 
 #include "shared/access.h"
+#include "shared/revocation.h"
 
 struct admission {
 	struct admission *next;
 	atomic_uint references;
 	const char *_Atomic end; /* why it has ended, a static text; NULL: it holds */
+	/* Of a login with the member's key: the certificate that a gateway has verified, or "". */
+	char certificate[CERTIFICATE_ID_SIZE];
+	bool has_secret; /* a password or a token */
 	uint8_t size;
 	char login[]; /* struct access_login */
 };
@@ -28,6 +32,8 @@ struct admissions {
 
 /* For the caller: one reference. */
 struct admission *admissions_add(struct admissions *admissions, struct slice login);
+/* Make one for a login with the member's key, in any actor.  It is in no list and never ends. */
+struct admission *admission_by_key(struct slice user, struct slice certificate);
 /* Have JUDGE look at all that hold: *WHY not, or NULL.  *HAS_ENDED: one does no more.  Returns
  * SYNOD_OK, or the fault that JUDGE has met. */
 int admissions_judge(struct admissions *admissions,
