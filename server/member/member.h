@@ -43,6 +43,9 @@ struct member_options {
 	bool manual;         /* actors run only in member_run() */
 	/* A failed durable write, or a damaged state: stop the process now.  Any thread. */
 	void (*fatal)(void *context, int error, const char *why);
+	/* Stop this member and start it again without RESTORE: see restoring.h.  Must not block.
+	 * Any thread; NULL: the next start finishes the restore. */
+	void (*restart)(void *context);
 	void *context;
 
 	/* The certificates that are revoked, by their fingerprints, when they are not those of

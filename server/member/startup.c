@@ -111,8 +111,8 @@ mark_restored(struct identity *identity, const struct restored *restored)
 	identity_cluster_id(&mark, 1, identity->cluster_id);
 }
 
-static int
-make_journal(struct member *member, uint64_t base, char *why)
+int
+startup_make_journal(struct member *member, uint64_t base, char *why)
 {
 	char path[4096];
 	struct journal_options options = {
@@ -168,7 +168,7 @@ restore(struct member *member, char *why)
 		snprintf(member->identity.release, sizeof member->identity.release, "%s",
 		         level_release(restored.level));
 	}
-	error = make_journal(member, restored.applied, why);
+	error = startup_make_journal(member, restored.applied, why);
 	if (!error)
 		log_info("restored %lu nodes of revision %lu from %s; revisions go on above %lu",
 		         (unsigned long)restored.facts.nodes,
@@ -419,7 +419,7 @@ follow_announced(struct member *member, struct opened *opened, char *why)
 		         options->disk->ops->why(options->disk));
 		return error;
 	}
-	error = make_journal(member, facts.applied, why);
+	error = startup_make_journal(member, facts.applied, why);
 	if (!error)
 		error = snapshot_decide(options->disk, options->data);
 	return error;

@@ -9,6 +9,7 @@
 #include "server/member/keeper.h"
 #include "server/member/member.h"
 #include "server/member/recorder.h"
+#include "server/member/restoring.h"
 #include "server/member/sessions.h"
 #include "server/member/status.h"
 #include "server/member/verifier.h"
@@ -55,6 +56,7 @@ struct member {
 	struct identity identity;
 	struct revocations revocations; /* the executor's, as the next one */
 	struct allowances allowances;
+	struct restoring restoring;
 	struct disk_file *lock;
 	struct actor *actor;
 	struct timer *timer;
@@ -181,6 +183,8 @@ int startup_lock(const struct member_options *options, struct disk_file **lock, 
 /* For the executor: the database and the namespace only.  CONTEXT is the member. */
 int startup_reopen(void *context, struct namespace **namespace, struct database **database);
 int startup_set_aside(void *context); /* the same: it is damaged */
+/* Make the journal begin after slot BASE, creating it if it is missing. */
+int startup_make_journal(struct member *member, uint64_t base, char *why);
 /* The same, of the snapshot that has come: snapshot_announce(); snapshot_decide(), or
  * snapshot_withdraw() where FACTS are NULL. */
 int startup_announce(void *context, const struct snapshot_facts *facts);
