@@ -40,7 +40,7 @@ fail(const struct member_options *options, int error, const char *what, char *wh
 
 struct names {
 	bool has_promise, has_saved, has_moving, has_aside;
-	char other[NAME_SIZE]; /* something else */
+	char other[NAME_SIZE]; /* another file of a member */
 	char state[NAME_SIZE]; /* of that, something which a new member begins with */
 };
 
@@ -48,6 +48,23 @@ static bool
 begins_with(const char *name, const char *start)
 {
 	return strncmp(name, start, strlen(start)) == 0;
+}
+
+/* Certificates, settings and logs may be in the directory too, and must stay where they are. */
+static bool
+is_member_file(const char *name)
+{
+	static const char *const starts[] = {"namespace.db", "promise.",  "pledges",
+	                                     "snapshot.",    "snapshot-", "restore-vote"};
+	static const char *const names[] = {"journal", "joining", "ballast", "access.key", SAVING};
+
+	for (size_t i = 0; i < sizeof starts / sizeof starts[0]; i++)
+		if (begins_with(name, starts[i]))
+			return true;
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+		if (strcmp(name, names[i]) == 0)
+			return true;
+	return false;
 }
 
 static void
@@ -61,8 +78,7 @@ note_name(void *context, const char *name)
 		names->has_moving = true;
 	else if (strcmp(name, ASIDE) == 0)
 		names->has_aside = true;
-	else if (strcmp(name, "lock") != 0 && strcmp(name, "lost+found") != 0 &&
-	         strlen(name) < NAME_SIZE)
+	else if (is_member_file(name) && strlen(name) < NAME_SIZE)
 		memcpy(names->other, name, strlen(name) + 1);
 	if (strcmp(name, "promise.a") == 0 || strcmp(name, "promise.b") == 0)
 		names->has_promise = true;
@@ -207,7 +223,14 @@ recovery_look(const struct member_options *options, struct recovery *recovery, c
 	recovery->wall_ms = newest_ms(&opened.recovered);
 	memcpy(recovery->known, pledges_of(member, 0), sizeof recovery->known);
 	close_member(member, &opened, NULL);
-	return SYNOD_OK;
+	if (recovery->last > 0)
+		return SYNOD_OK;
+	snprintf(why, MEMBER_WHY_SIZE,
+	         "%.512s holds none of the ensemble's data: its member had not received the "
+	         "database "
+	         "yet, or has lost it. Recover another member, or restore a backup",
+	         options->data);
+	return SYNOD_NOT_FOUND;
 }
 
 /* The rule by which a new leader chooses a log: server/paxos/proposer.c. */
@@ -421,6 +444,7 @@ describe(const struct member_options *options, struct member *member, char *why)
 	if (!options->peers_are_default && options->peer_count == 1 &&
 	    strcmp(options->peers[0].name, member->options.peers[0].name) == 0)
 		member->options.peers[0] = options->peers[0];
+	member->options.peers[0].part = PART_VOTER; /* it may have been a learner, or removed */
 	member->options.peer_count = 1;
 	member->options.peers_are_default = false;
 	snprintf(member->name, sizeof member->name, "%s", member->options.peers[0].name);

@@ -15,7 +15,7 @@
  *   recovered.db          the backup of all that was there, whole as soon as it has this name
  *   before-recovery.part  takes the member's files, the promise files first: from then on
  *                         nobody can start the old member here
- *   before-recovery       has them all; what else there is belongs to the new member
+ *   before-recovery       has them all; a member's files outside it belong to the new member
  *   promise.a             the new member is whole
  *
  * Recovered.db goes to the others last.  Whatever interrupts this, the next recovery goes

@@ -131,18 +131,23 @@ update_state_hash(sqlite3 *db, char *why)
 	return error ? error : run_sql(db, sql);
 }
 
-/* An ensemble founded by 0.1.0 has no recorded id: its clients know it by the hash of its peers. */
+/* An ensemble founded by 0.1.0 has no recorded id: its clients know it by the hash of its peers.
+ * One that was restored and has had no leader yet has only the lineage in its ORIGIN. */
 static void
-format_lineage(const struct namespace *namespace, char hex[2 * LINEAGE_SIZE + 1])
+format_lineage(const struct namespace *namespace, const struct restore_origin *origin,
+               char hex[2 * LINEAGE_SIZE + 1])
 {
 	const struct configuration *configuration = namespace_configuration(namespace);
 	uint8_t id[CLUSTER_ID_SIZE];
 
 	hex[0] = '\0';
 	if (namespace_ensemble(namespace, id) != ENSEMBLE_NAMED) {
-		if (configuration->version == 0)
+		if (origin->has_lineage)
+			memcpy(id + LINEAGE_OFFSET, origin->lineage, LINEAGE_SIZE);
+		else if (configuration->version > 0)
+			memcpy(id, configuration->cluster_id, sizeof id);
+		else
 			return;
-		memcpy(id, configuration->cluster_id, sizeof id);
 	}
 	sodium_bin2hex(hex, 2 * LINEAGE_SIZE + 1, id + LINEAGE_OFFSET, LINEAGE_SIZE);
 }
@@ -152,13 +157,16 @@ remove_old_ensemble(sqlite3 *db, const struct backup_facts *facts, char *why)
 {
 	struct namespace *namespace;
 	char lineage[2 * LINEAGE_SIZE + 1];
+	struct restore_origin origin;
 	char sql[512];
-	int error = namespace_open(&namespace, db, NULL, why);
+	int error = database_error(db, restore_read_origin(db, &origin));
 
+	if (!error)
+		error = namespace_open(&namespace, db, NULL, why);
 	if (error)
 		return error;
 	uint64_t applied = namespace_applied(namespace);
-	format_lineage(namespace, lineage);
+	format_lineage(namespace, &origin, lineage);
 	namespace_close(namespace);
 	snprintf(sql, sizeof sql,
 	         "DROP VIEW nodes; DROP VIEW owners; DROP VIEW members; DROP TABLE backup;"

@@ -12,8 +12,8 @@
 
 #include "server/member/recovery.h"
 #include "server/member/state.h"
-#include "server/storage/restore.h"
 #include "server/storage/pledge.h"
+#include "server/storage/restore.h"
 #include "shared/check.h"
 #include "shared/error.h"
 #include "shared/log.h"
