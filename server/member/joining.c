@@ -124,7 +124,9 @@ write_words(struct round *round, const uint8_t disk_id[DISK_ID_SIZE])
 	CHECK(!round->body.failed);
 }
 
-/* Another member, or the same one later, may have a better answer. */
+/* Another member, or the same one later, may have a better answer.  That includes UNSUPPORTED: the
+ * token shows that the ensemble can admit members, but a member of 0.2.0 denies it while it
+ * rebuilds its database. */
 static bool
 is_passing(int error)
 {
@@ -132,8 +134,7 @@ is_passing(int error)
 	case SYNOD_NO_MEMBER:
 	case SYNOD_WRONG_TOKEN:
 	case SYNOD_JOINED:
-	case SYNOD_BAD_ARGUMENT:
-	case SYNOD_UNSUPPORTED: return false;
+	case SYNOD_BAD_ARGUMENT: return false;
 	default: return true;
 	}
 }

@@ -207,6 +207,35 @@ gives_up_who_is_away(const struct member *member, const struct request *request)
 	return false;
 }
 
+/* Has this leader proposed to leave level 0, or is it about to? */
+static bool
+is_level_rising(const struct member *member)
+{
+	return member->now_ms < member->levels->again_ms ||
+	       common_level(member, member->identity.has_ensemble_id) > 0;
+}
+
+/* Level 0 here may only mean that this member has not applied the log yet, as while it rebuilds its
+ * database.  So the leader decides, unless it is too old to know the request. */
+static int
+check_at_follower(const struct member *member)
+{
+	uint64_t leader = member->view.leader;
+
+	if (leader == member->identity.self || !member_find(member, leader))
+		return SYNOD_OK;
+	return levels_of(member, member_index(member, leader)) == 0 ? SYNOD_UNSUPPORTED : SYNOD_OK;
+}
+
+/* Is REQUEST a write that level 0 refuses because of its path or arguments? */
+static bool
+is_refused_at_level_0(const struct member *member, const struct request *request)
+{
+	int error = requests_check_write(member, request);
+
+	return error == SYNOD_RESERVED || error == SYNOD_UNSUPPORTED;
+}
+
 /*
  * A member that is gone for good would keep the ensemble at its level for ever, where nobody can
  * replace it.  So who replaces or removes it raises the level first, with those that are there.
@@ -214,26 +243,22 @@ gives_up_who_is_away(const struct member *member, const struct request *request)
 int
 levels_check(struct member *member, const struct request *request)
 {
-	uint64_t leader = member->view.leader;
+	bool needs_level = (op_row(request->op)->traits & OP_OF_LEVEL_1) != 0;
 
-	if ((op_row(request->op)->traits & OP_OF_LEVEL_1) == 0)
-		return SYNOD_OK;
 	if (member->level > 0)
-		return member_leads(member) && !changes_are_recorded(member) ? SYNOD_RETRY
-		                                                             : SYNOD_OK;
-	if (!gives_up_who_is_away(member, request))
-		return SYNOD_UNSUPPORTED;
-	if (!member_leads(member)) /* the leader decides, if it knows the request */
-		return member_find(member, leader) &&
-		                       levels_of(member, member_index(member, leader)) == 0
-		               ? SYNOD_UNSUPPORTED
+		return needs_level && member_leads(member) && !changes_are_recorded(member)
+		               ? SYNOD_RETRY
 		               : SYNOD_OK;
-	if (!everybody_knows(member, 1, false))
+	if (!member_leads(member))
+		return needs_level ? check_at_follower(member) : SYNOD_OK;
+	if (is_level_rising(member) && (needs_level || is_refused_at_level_0(member, request)))
+		return SYNOD_RETRY;
+	if (!needs_level)
+		return SYNOD_OK;
+	if (!gives_up_who_is_away(member, request) || !everybody_knows(member, 1, false))
 		return SYNOD_UNSUPPORTED;
-	if (member->now_ms >= member->levels->again_ms) {
-		member->levels->again_ms = member->now_ms + PROPOSE_AGAIN_MS;
-		propose(member, 1, "every member that is not away");
-	}
+	member->levels->again_ms = member->now_ms + PROPOSE_AGAIN_MS;
+	propose(member, 1, "every member that is not away");
 	return SYNOD_RETRY;
 }
 

@@ -129,6 +129,15 @@ asks_the_next_member_if_one_is_away_or_cannot_answer_now(void **state)
 }
 
 static void
+retries_when_a_member_has_not_applied_the_level(void **state)
+{
+	(void)state;
+	refuse(SYNOD_UNSUPPORTED, "every member must run synod 0.2.0 first");
+	answer(0, STANDING_LEARNER);
+	assert_int_equal(join(fake_member_address(member)), SYNOD_OK);
+}
+
+static void
 a_wrong_token_is_no_reason_to_ask_again(void **state)
 {
 	(void)state;
@@ -179,6 +188,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(asks_until_the_members_count_on_it),
 		TEST(asks_the_next_member_if_one_is_away_or_cannot_answer_now),
+		TEST(retries_when_a_member_has_not_applied_the_level),
 		TEST(a_wrong_token_is_no_reason_to_ask_again),
 		TEST(says_whom_it_could_not_reach_when_it_is_given_up),
 		cmocka_unit_test(the_disk_keeps_its_id_until_it_is_forgotten),
