@@ -5,6 +5,7 @@
 #include "client/api/query.h"
 #include "shared/error.h"
 #include "shared/fields.h"
+#include "shared/naming.h"
 
 /* Public structures with the memory behind them; each starts with the public part. */
 struct status_block {
@@ -72,8 +73,9 @@ convert_figures(struct arena *arena, const struct figure_list *from)
 
 static void
 convert_status(struct arena *arena, const struct member_status *from,
-               struct synod_member_status *to)
+               struct synod_member_status *to, struct synod_member_details *details)
 {
+#define STATUS_DETAIL(field, text)         details->field = from->field;
 #define STATUS_TEXT(field, text)           to->field = text_of(arena, from->field);
 #define STATUS_NUMBER(field, text)         to->field = from->field;
 #define STATUS_ROLE(field)                 to->field = role_name(from->field);
@@ -90,13 +92,15 @@ fill_unreachable(struct arena *arena, const struct answer *answer, struct synod_
 	to->problem = text_of(arena, slice_of(answer->text));
 }
 
-/* The same member under a second address is not told twice. */
+/* The same member under a second address is not told twice.  Ids are unique within one ensemble
+ * only. */
 static bool
-is_told(const struct synod_status *status, uint64_t member_id)
+is_told(const struct synod_status *status, const struct member_status *member)
 {
 	for (size_t i = 0; i < status->member_count; i++)
 		if (status->members[i].error == SYNOD_OK &&
-		    status->members[i].member_id == member_id)
+		    status->members[i].member_id == member->member_id &&
+		    slice_equal(slice_of(status->members[i].cluster_id), member->cluster_id))
 			return true;
 	return false;
 }
@@ -105,17 +109,22 @@ static void
 add_status(struct status_block *block, const struct answer *answer)
 {
 	struct synod_member_status *to = &block->status.members[block->status.member_count];
+	struct synod_member_details *details = arena_alloc(&block->arena, sizeof *details);
 	struct member_status from;
 	int error = answer->error;
 
+	if (details == NULL)
+		return;
+	*details = (struct synod_member_details){0};
 	if (error == SYNOD_OK)
 		error = member_status_decode(answer->result, &from);
-	if (error == SYNOD_OK && is_told(&block->status, from.member_id))
+	if (error == SYNOD_OK && is_told(&block->status, &from))
 		return;
 	to->error = error;
+	to->details = details;
 	to->endpoint = text_of(&block->arena, slice_of(answer->address));
 	if (error == SYNOD_OK)
-		convert_status(&block->arena, &from, to);
+		convert_status(&block->arena, &from, to, details);
 	else
 		fill_unreachable(&block->arena, answer, to);
 	block->status.member_count++;
@@ -370,6 +379,63 @@ is_worth_going_on(int error)
 	       (error >= SYNOD_WRONG_PROTOCOL && error <= SYNOD_UNTRUSTED);
 }
 
+/* Return the client address of the leader in MEMBERS, or NULL if it has none that can be dialled.
+ */
+static const char *
+leader_address(const struct synod_members *members)
+{
+	for (size_t i = 0; i < members->member_count; i++) {
+		const struct synod_member *member = &members->members[i];
+
+		if (strcmp(member->role, "leader") == 0 && member->client_address[0] &&
+		    !naming_host_is_any(member->client_address))
+			return member->client_address;
+	}
+	return NULL;
+}
+
+/* Ask the follower at ADDRESS for its leader, and send TRANSFER there.  Returns the leader's
+ * answer, or SYNOD_RETRY if it could not be asked. */
+static int
+transfer_at_leader(struct synod *synod, const char *address, struct slice transfer,
+                   unsigned timeout_ms)
+{
+	struct answer follower = {.address = address}, leader = {0};
+	struct buffer body = BUFFER_EMPTY;
+	struct members_block *block = NULL;
+	int error = SYNOD_RETRY;
+
+	pack_array(&body, 0);
+	if (!body.failed &&
+	    query(synod, &follower, 1, OP_MEMBERS, buffer_slice(&body), timeout_ms) == SYNOD_OK &&
+	    choose_members(&follower, 1, &block) == SYNOD_OK && block != NULL)
+		leader.address = leader_address(&block->members);
+	if (leader.address != NULL &&
+	    query(synod, &leader, 1, OP_TRANSFER, transfer, timeout_ms) == SYNOD_OK &&
+	    leader.frame.size > 0)
+		error = leader.error;
+	members_replace(&block, NULL);
+	answer_fini(&leader);
+	answer_fini(&follower);
+	buffer_fini(&body);
+	return error;
+}
+
+/* None of the COUNT members that were asked has done the transfer. */
+static int
+transfer_elsewhere(struct synod *synod, const struct answer *answers, unsigned count,
+                   struct slice transfer, unsigned timeout_ms)
+{
+	int error = SYNOD_RETRY;
+
+	if (answers[count - 1].frame.size > 0 && !is_worth_going_on(answers[count - 1].error))
+		return answers[count - 1].error;
+	for (unsigned i = 0; i < count && error == SYNOD_RETRY; i++)
+		if (answers[i].error == SYNOD_RETRY)
+			error = transfer_at_leader(synod, answers[i].address, transfer, timeout_ms);
+	return error == SYNOD_RETRY ? query_error(synod, answers, count) : error;
+}
+
 /* One after the other: only the leader can do it, the others say so or pass it on. */
 int
 synod_transfer(struct synod *synod, const char *name, unsigned timeout_ms)
@@ -397,7 +463,8 @@ synod_transfer(struct synod *synod, const char *name, unsigned timeout_ms)
 			break;
 	}
 	if (error == SYNOD_OK && answers[asked - 1].error != SYNOD_OK)
-		error = query_error(synod, answers, asked);
+		error = transfer_elsewhere(synod, answers, asked, buffer_slice(&body),
+		                           query_timeout_ms(timeout_ms));
 	answers_free(answers, count);
 	buffer_fini(&body);
 	query_end(synod);

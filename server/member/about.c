@@ -1,5 +1,6 @@
 /* Requests about the member itself: STATUS, MEMBERS, TRANSFER, SESSIONS, BACKUP. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "server/member/state.h"
@@ -71,6 +72,34 @@ about_outside(const struct member *member)
 	return http != NULL && !naming_host_is_loopback(http) ? http : NULL;
 }
 
+/* Write the most specific reason why the member does not work as usual; false: there is none. */
+static bool
+describe_problem(const struct member *member, char *text, size_t size)
+{
+	enum readiness_state state = member->watchdog.state;
+	bool is_hung = state == READINESS_JOURNAL_HUNG || state == READINESS_DATABASE_HUNG;
+	const char *problem = NULL;
+
+	if (is_hung)
+		problem = readiness_text(state);
+	else if (member->is_full)
+		problem = "disk full: not accepting values";
+	else if (member->is_low)
+		problem = "disk nearly full: refusing growth";
+	else if (snapshots_describe(member, text, size) || bootstrap_describe(member, text, size))
+		return true;
+	else if (!member_find(member, member->view.leader))
+		problem = "no leader is known";
+	else if (member->unchosen_ms != 0 &&
+	         member->now_ms >= member->unchosen_ms + WATCHDOG_LIMIT_MS)
+		problem = "writes wait: a majority of the voters does not write them to disk";
+	if (problem == NULL && state == READINESS_BEHIND)
+		problem = readiness_text(state);
+	if (problem != NULL)
+		snprintf(text, size, "%s", problem);
+	return problem != NULL;
+}
+
 static struct status_half *
 status_half_of(struct member *member)
 {
@@ -97,25 +126,39 @@ status_half_of(struct member *member)
 	half->uptime_ms = member->now_ms - member->started_ms;
 	half->clock_ms = clock_wall_ms(member->options.clock);
 	half->leader_changes = member->leader_changes;
+	half->blocked_ms = watchdog_blocked_ms(member);
 	half->voters = changes_voters(member);
 	half->role = half->view.is_learner ? ROLE_LEARNER : (uint8_t)half->view.role;
 	fill_members(member, half);
 	for (unsigned i = 0; i < half->member_count; i++)
-		reachable += half->members[i].is_reachable &&
+		reachable += peers_is_working(member, i) &&
 		             member->identity.members[i].part == PART_VOTER;
 	half->tolerates = reachable > quorum ? reachable - quorum : 0;
 	if (member->options.certificate)
 		half->certificate_ends = member->options.certificate(member->options.certificates,
 		                                                     complaint, sizeof complaint);
-	if (member->is_full)
-		snprintf(half->problem, sizeof half->problem, "disk full: not accepting values");
-	else if (member->is_low)
-		snprintf(half->problem, sizeof half->problem, "disk nearly full: refusing growth");
-	else if (!snapshots_describe(member, half->problem, sizeof half->problem) && !leader)
-		snprintf(half->problem, sizeof half->problem, "no leader is known");
-	if (!half->problem[0])
+	if (!describe_problem(member, half->problem, sizeof half->problem))
 		memcpy(half->problem, complaint, sizeof complaint);
 	return half;
+}
+
+/* A client that knows only this member needs the answer to find another one. */
+void
+about_members_without_database(struct member *member, struct pending *pending)
+{
+	struct status_half *half;
+
+	if (member->is_restricted && pending_user(pending).size == 0) {
+		pending_fail(member, pending, SYNOD_DENIED, NULL);
+		return;
+	}
+	half = status_half_of(member);
+	buffer_clear(&member->body);
+	response_encode_head(&member->body, pending->xid, SYNOD_OK, 0, 0);
+	members_encode_configured(&member->body, half, changes_configuration(member));
+	CHECK(!member->body.failed);
+	free(half);
+	pending_answer_packed(member, pending, buffer_slice(&member->body));
 }
 
 static void
@@ -140,6 +183,11 @@ transfer_to(struct member *member, struct pending *pending, struct slice body)
 	if (member->view.role != ROLE_LEADER) {
 		pending_fail(member, pending, SYNOD_RETRY,
 		             "this member does not lead: ask the leader");
+		return;
+	}
+	if (target && member->peer_facts[target - member->identity.members].is_blocked) {
+		pending_fail(member, pending, SYNOD_NOT_READY,
+		             "that member cannot make progress: `synod status` shows why");
 		return;
 	}
 	event.transfer = target ? target->id : 0;

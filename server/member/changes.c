@@ -67,6 +67,12 @@ changes_are_recorded(const struct member *member)
 	return member->changes->configuration.version > 0;
 }
 
+const struct configuration *
+changes_configuration(const struct member *member)
+{
+	return &member->changes->configuration;
+}
+
 bool
 changes_has_others(const struct member *member, enum part part)
 {
@@ -155,6 +161,7 @@ take_members(struct member *member, const struct identity *next)
 	part_with(member, next);
 	changes_move_rows(member, next, member->client_addresses,
 	                  sizeof member->client_addresses[0]);
+	changes_move_rows(member, next, member->peer_facts, sizeof member->peer_facts[0]);
 	pledges_on_members(member, next);
 	levels_on_members(member, next);
 	changes_move_rows(member, next, member->changes->applied, sizeof(uint64_t));
@@ -302,7 +309,7 @@ is_ready(const void *context, uint64_t id)
 
 	if (id == member->identity.self)
 		return true;
-	if (!links_is_up(member->links, id))
+	if (!member_find(member, id) || !peers_is_working(member, member_index(member, id)))
 		return false;
 	for (unsigned i = 0; i < progress->count; i++) {
 		const struct paxos_voter *row = &progress->rows[i];

@@ -360,6 +360,8 @@ tell_stalls(struct member *member)
 {
 	unsigned journal_ms = 0, namespace_ms = feed_stalled_ms(member);
 
+	if (member->watchdog.state == READINESS_DATABASE_HUNG)
+		namespace_ms = (unsigned)member->watchdog.database_silent_ms;
 	if (member->durable_token != member->posted_token)
 		journal_ms = (unsigned)(member->now_ms - member->persist_progress_ms);
 	if (namespace_ms < CHECKPOINT_GRACE_MS)
@@ -483,6 +485,8 @@ housekeep(struct member *member)
 	changes_tick(member);
 	snapshots_tick(member);
 	tell_stalls(member);
+	watchdog_tick(member);
+	links_set_eager(member->links, bootstrap_is_founding(member));
 	log_touch(member);
 	executor_answer_on(member->executor);
 	/* Again: whoever could take over may have been started a moment ago. */
@@ -534,13 +538,22 @@ on_tick(struct member *member)
 	member->armed_ms = 0;
 }
 
+static uint64_t
+core_deadline_ms(const struct member *member)
+{
+	uint64_t deadline_ms = paxos_deadline(member->paxos);
+	uint64_t quiet_ms = bootstrap_quiet_until_ms(member);
+
+	return deadline_ms > quiet_ms ? deadline_ms : quiet_ms;
+}
+
 /* On a machine that has too much to do the timer may ring much later than this member runs. */
 static void
 do_what_is_due(struct member *member)
 {
 	if (PLANTED(TIMER_AWAITED) && member->armed_ms != 0)
 		return;
-	if (member->now_ms >= paxos_deadline(member->paxos))
+	if (member->now_ms >= core_deadline_ms(member))
 		step_simple(member, EVENT_TICK);
 	housekeep(member);
 }
@@ -665,7 +678,7 @@ arm_timer(struct member *member)
 {
 	uint64_t deadline_ms = member->housekept_ms + HOUSEKEEPING_MS;
 
-	deadline_ms = earliest(deadline_ms, paxos_deadline(member->paxos));
+	deadline_ms = earliest(deadline_ms, core_deadline_ms(member));
 	if (member->armed_ms != 0 && member->armed_ms <= deadline_ms)
 		return;
 	member->armed_ms = deadline_ms;
@@ -777,6 +790,7 @@ look(void *context, struct namespace *namespace)
 
 	uint64_t now_ms = clock_now_ms(member->options.clock);
 
+	atomic_fetch_add(&member->watchdog.database_ticks, 1);
 	if (member->options.revoke)
 		revocations_look(&member->revocations, namespace, now_ms, member->options.revoke,
 		                 member->options.certificates);
@@ -964,6 +978,7 @@ member_new(const struct member_options *options, struct member **result, char *w
 	free(opened.recovered.tail); /* the core has the entries now */
 	paxos_view(member->paxos, &member->view);
 	member->chosen_ballot = member->view.ballot;
+	bootstrap_init(member);
 	start_actors(member, &opened);
 	member->timer = member->options.clients_transport->ops->timer_new(
 		member->options.clients_transport, fire, member);

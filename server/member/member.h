@@ -27,6 +27,7 @@
 #include "server/paxos/paxos.h"
 #include "server/storage/disk.h"
 #include "shared/clock.h"
+#include "shared/readiness.h"
 #include "shared/tally.h"
 
 struct member;
@@ -59,6 +60,7 @@ struct member_options {
 	/* Set while rules say who may do what, before anybody is told of it; NULL: nobody wants to
 	 * know. */
 	atomic_bool *is_closed;
+	struct readiness *readiness; /* kept current for the gateways; may be NULL */
 	struct tallies *tallies; /* counts the requests of clients; NULL: nobody wants to know */
 
 	/* A line of the audit trail (audit.h), with its line feed; or NULL: one had to be left out.

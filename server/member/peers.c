@@ -7,6 +7,7 @@
 #include "server/paxos/codec.h"
 #include "shared/check.h"
 #include "shared/error.h"
+#include "shared/fields.h"
 #include "shared/log.h"
 #include "shared/planted.h"
 
@@ -15,6 +16,8 @@
 void
 peers_send_messages(struct member *member)
 {
+	if (bootstrap_is_waiting(member))
+		return;
 	for (uint32_t i = 0; i < member->update.message_count; i++) {
 		const struct paxos_message *message = &member->update.messages[i];
 
@@ -79,9 +82,11 @@ on_paxos(struct member *member, uint64_t from, struct slice body)
 
 	if (paxos_message_decode(body, &message))
 		return SYNOD_BAD_MESSAGE;
+	bootstrap_on_message(member, &message);
 	if (message.from == from && contradicts_chosen(member, &message)) {
 		stop_for_contradiction(member, from);
-	} else if (message.from == from && message.to == member->identity.self) {
+	} else if (message.from == from && message.to == member->identity.self &&
+	           !bootstrap_is_waiting(member)) {
 		pledges_note(member, from, &message);
 		changes_note(member, from, &message);
 		event.message = &message;
@@ -223,17 +228,44 @@ peers_on_survey(struct member *member, struct survey_item *item)
 /* ---- facts ---- */
 
 static void
+send_facts(struct member *member, uint64_t peer)
+{
+	unsigned self = member_index(member, member->identity.self);
+
+	buffer_clear(&member->scratch);
+	pack_array(&member->scratch, 3);
+	pack_string(&member->scratch, slice_of(member->client_addresses[self]));
+	pack_string(&member->scratch, slice_of(member->identity.members[self].address));
+	pack_bool(&member->scratch, watchdog_blocked_ms(member) > 0);
+	links_send(member->links, peer, FRAME_FACTS, buffer_slice(&member->scratch));
+}
+
+void
+peers_send_facts(struct member *member)
+{
+	for (unsigned i = 0; i < member->identity.member_count; i++)
+		send_facts(member, member->identity.members[i].id);
+}
+
+bool
+peers_is_working(const struct member *member, unsigned index)
+{
+	uint64_t id = member->identity.members[index].id;
+
+	if (id == member->identity.self)
+		return watchdog_blocked_ms(member) == 0;
+	return links_is_up(member->links, id) && !member->peer_facts[index].is_blocked;
+}
+
+static void
 on_up(void *owner, uint64_t peer)
 {
 	struct member *member = owner;
-	unsigned self = member_index(member, member->identity.self);
 
+	member->peer_facts[member_index(member, peer)] = (struct peer_facts){0};
 	log_info("linked with member %s", member_find(member, peer)->name);
 	pledges_on_up(member, peer); /* before anything that it could answer */
-	buffer_clear(&member->scratch);
-	pack_array(&member->scratch, 1);
-	pack_string(&member->scratch, slice_of(member->client_addresses[self]));
-	links_send(member->links, peer, FRAME_FACTS, buffer_slice(&member->scratch));
+	send_facts(member, peer);
 }
 
 static void
@@ -252,15 +284,23 @@ static int
 on_facts(struct member *member, uint64_t from, struct slice body)
 {
 	char *address = member->client_addresses[member_index(member, from)];
+	struct peer_facts facts = {0};
 	struct cursor cursor;
-	struct slice text;
+	struct fields fields;
+	struct slice text, peer_address;
 
 	cursor_init(&cursor, body);
-	if (cursor_array(&cursor) < 1)
+	fields = fields_enter(&cursor, 1);
+	text = field_string(&fields);
+	peer_address = field_optional_string(&fields);
+	facts.is_blocked = fields_next(&fields) && cursor_bool(&cursor);
+	if (cursor.failed || text.size > MEMBER_ADDRESS_MAX ||
+	    peer_address.size > MEMBER_ADDRESS_MAX)
 		return SYNOD_BAD_MESSAGE;
-	text = cursor_string(&cursor);
-	if (cursor.failed || text.size > MEMBER_ADDRESS_MAX)
-		return SYNOD_BAD_MESSAGE;
+	if (peer_address.size > 0)
+		memcpy(facts.address, peer_address.bytes, peer_address.size);
+	member->peer_facts[member_index(member, from)] = facts;
+	bootstrap_on_accepted(member, from); /* it sends this only on a link that it has accepted */
 	if (!slice_equal(slice_of(address), text))
 		member->members_news++;
 	memcpy(address, text.bytes, text.size);
@@ -293,11 +333,19 @@ on_frame(void *owner, uint64_t from, const struct frame *frame)
 static void
 on_refused(void *owner, uint64_t peer, int error)
 {
+	bootstrap_on_refused(owner, peer, error);
 	changes_on_refused(owner, peer, error);
+}
+
+static void
+on_foreign_hello(void *owner, const struct hello *hello)
+{
+	bootstrap_on_foreign_hello(owner, hello);
 }
 
 const struct links_handler peers_handler = {
 	.on_refused = on_refused,
+	.on_foreign_hello = on_foreign_hello,
 	.on_hello = on_hello,
 	.on_up = on_up,
 	.on_down = on_down,

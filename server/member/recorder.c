@@ -50,6 +50,7 @@ struct recorder {
 	_Atomic uint64_t idle_slot; /* the database no longer needs the journal up to here */
 	bool cannot_trim;           /* and that was told */
 	atomic_bool is_ticking;
+	_Atomic uint64_t ticks;
 	struct actor_item tick_item;
 	_Atomic uint64_t journal_bytes;
 	atomic_bool is_whole;
@@ -485,6 +486,7 @@ on_item(void *owner, struct actor_item *item)
 		if (!recorder->is_full)
 			commit(recorder);
 		tick(recorder);
+		recorder->ticks++;
 		return;
 	default: CHECK(!"an item that the recorder knows");
 	}
@@ -583,6 +585,12 @@ recorder_tick(struct recorder *recorder)
 		return;
 	recorder->tick_item.kind = ITEM_TICK;
 	actor_post(recorder->actor, &recorder->tick_item);
+}
+
+uint64_t
+recorder_ticks(const struct recorder *recorder)
+{
+	return recorder->ticks;
 }
 
 bool

@@ -98,6 +98,8 @@ void recorder_bind(struct recorder *recorder, const struct identity *identity);
 void recorder_trim(struct recorder *recorder, uint64_t slot);
 /* Time passed: look at the free space, try again, prepare the next segment. */
 void recorder_tick(struct recorder *recorder);
+/* Return how many ticks have been handled.  Any thread. */
+uint64_t recorder_ticks(const struct recorder *recorder);
 
 bool recorder_run(struct recorder *recorder);
 /* Manual mode, apart from the above: the journal has work for a thread of its own. */

@@ -204,13 +204,22 @@ least_slot(const struct member *member)
 	return member->applied + (member->view.chosen - member->applied) / 2;
 }
 
+/* A member that came or moved while this one was down is not at an address known here. */
+static const char *
+address_of(const struct member *member, unsigned index)
+{
+	const char *reported = member->peer_facts[index].address;
+
+	return reported[0] != '\0' ? reported : member->identity.members[index].address;
+}
+
 static bool
 may_send(const struct member *member, unsigned index)
 {
 	uint64_t id = member->identity.members[index].id;
 
 	return id != member->identity.self && levels_of(member, index) > 0 &&
-	       links_is_up(member->links, id);
+	       links_is_up(member->links, id) && address_of(member, index)[0] != '\0';
 }
 
 /* The one that has failed least; the leader, which has enough to do, after the others. */
@@ -223,6 +232,8 @@ choose_sender(const struct member *member, unsigned *index)
 		bool is_leader = member->identity.members[i].id == member->view.leader;
 		unsigned cost = 2 * member->snapshots->failures[i] + is_leader;
 
+		if (member->peer_facts[i].is_blocked)
+			cost += 2;
 		if (!may_send(member, i) || cost >= least)
 			continue;
 		*index = i;
@@ -248,13 +259,16 @@ begin(struct member *member, unsigned index)
 {
 	struct snapshots *snapshots = member->snapshots;
 	const struct member_identity *sender = &member->identity.members[index];
+	struct identity identity = member->identity;
 
+	snprintf(identity.members[index].address, sizeof identity.members[index].address, "%s",
+	         address_of(member, index));
 	snapshots->from = index;
 	snapshots->is_fetching = true;
 	snapshots->begun_ms = snapshots->told_ms = member->now_ms;
 	log_warning("the database is at slot %lu, and %s: fetching that of member %s",
 	            (unsigned long)member->applied, reason(member), sender->name);
-	fetcher_begin(snapshots->fetcher, &member->identity, sender->id, least_slot(member));
+	fetcher_begin(snapshots->fetcher, &identity, sender->id, least_slot(member));
 }
 
 static void

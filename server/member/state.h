@@ -4,6 +4,7 @@
 
 #include "server/member/allowances.h"
 #include "server/member/audit.h"
+#include "server/member/bootstrap.h"
 #include "server/member/endings.h"
 #include "server/member/executor.h"
 #include "server/member/keeper.h"
@@ -13,6 +14,7 @@
 #include "server/member/sessions.h"
 #include "server/member/status.h"
 #include "server/member/verifier.h"
+#include "server/member/watchdog.h"
 #include "server/network/flusher.h"
 
 struct keepalive_batch;
@@ -97,6 +99,8 @@ struct member {
 	struct levels *levels;
 	struct checkpoints *checkpoints;
 	struct expiry *expiry;
+	struct watchdog watchdog;
+	struct bootstrap bootstrap;
 	uint64_t applied; /* by the executor */
 	uint64_t told;    /* what became of sessions and leases up to this slot is known here */
 	uint64_t damaged; /* this slot of the journal cannot be read, nor perhaps some before it */
@@ -129,6 +133,11 @@ struct member {
 
 	/* Other members. */
 	char client_addresses[MEMBERS_MAX][MEMBER_ADDRESS_MAX + 1]; /* as identity.members */
+	/* What each has reported on its present link; as identity.members. */
+	struct peer_facts {
+		bool is_blocked;
+		char address[MEMBER_ADDRESS_MAX + 1]; /* for members; empty: not reported */
+	} peer_facts[MEMBERS_MAX];
 	uint64_t members_news; /* from 1; grows when anything changes that clients are told of them
 	                        */
 	bool is_binding;       /* a new list is being written down */
@@ -280,6 +289,8 @@ void reads_on_answer(struct member *member);
 
 /* about.c: STATUS, MEMBERS, TRANSFER, SESSIONS, BACKUP. */
 void about_take(struct member *member, struct pending *pending, const struct request *request);
+/* Answer MEMBERS on the strand, and free PENDING. */
+void about_members_without_database(struct member *member, struct pending *pending);
 /* Where others than this machine reach the member, or NULL. */
 const char *about_outside(const struct member *member);
 /* After a step before which CHOSEN was chosen: how long had a majority, or a leader, been missing?
@@ -408,6 +419,8 @@ void changes_free(struct member *member);
 unsigned changes_voters(const struct member *member);
 /* Does the state say who belongs to the ensemble?  At a level above 0 it soon does. */
 bool changes_are_recorded(const struct member *member);
+/* The configuration that was applied last; version 0: none was. */
+const struct configuration *changes_configuration(const struct member *member);
 /* Is there another voter, who has what is chosen; or, with PART_LEARNER, anybody who may have it?
  */
 bool changes_has_others(const struct member *member, enum part part);
@@ -432,6 +445,10 @@ void changes_move_rows(const struct member *member, const struct identity *next,
 /* peers.c: the links to the other members. */
 extern const struct links_handler peers_handler;
 void peers_send_messages(struct member *member);
+/* Report this member's addresses, and whether it is blocked, to all linked members. */
+void peers_send_facts(struct member *member);
+/* Is member INDEX, as identity.members, this member or linked with it, and not blocked? */
+bool peers_is_working(const struct member *member, unsigned index);
 void peers_on_identity(struct member *member, struct identity_item *item);
 void peers_on_survey(struct member *member, struct survey_item *item);
 

@@ -120,6 +120,7 @@ status_encode(struct buffer *out, const struct status_half *half, struct namespa
 		.access = namespace_is_closed(namespace) ? 2 : 1,
 		.leader_changes = half->leader_changes,
 		.watches = watches,
+		.blocked_ms = half->blocked_ms,
 	};
 
 	namespace_cache_use(namespace, &status.cache_lookups, &status.cache_hits);
@@ -183,7 +184,7 @@ encode_member(struct buffer *out, const struct status_half *half, struct namespa
 
 	if (member == NULL)
 		member = &nobody;
-	if (!member->client_address[0])
+	if (!member->client_address[0] && namespace != NULL)
 		error = namespace_each_member(namespace, find_recorded, &recorded);
 	pack_array(out, 10);
 	pack_u64(out, configured->id);
@@ -212,10 +213,11 @@ founder_of(const struct status_member *member)
 	return founder;
 }
 
-int
-members_encode(struct buffer *out, const struct status_half *half, struct namespace *namespace)
+/* NAMESPACE may be NULL. */
+static int
+encode_members(struct buffer *out, const struct status_half *half,
+               const struct configuration *configuration, struct namespace *namespace)
 {
-	const struct configuration *configuration = namespace_configuration(namespace);
 	bool is_recorded = configuration->version > 0;
 	unsigned count = is_recorded ? configuration->count : half->member_count;
 	int error = SYNOD_OK;
@@ -228,6 +230,19 @@ members_encode(struct buffer *out, const struct status_half *half, struct namesp
 		error = encode_member(out, half, namespace, &member);
 	}
 	return error;
+}
+
+int
+members_encode(struct buffer *out, const struct status_half *half, struct namespace *namespace)
+{
+	return encode_members(out, half, namespace_configuration(namespace), namespace);
+}
+
+void
+members_encode_configured(struct buffer *out, const struct status_half *half,
+                          const struct configuration *configuration)
+{
+	CHECK(encode_members(out, half, configuration, NULL) == SYNOD_OK);
 }
 
 struct page {

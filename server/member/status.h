@@ -32,6 +32,7 @@ struct status_half {
 	uint64_t certificate_ends;
 	uint64_t clock_ms;
 	uint64_t leader_changes;
+	uint64_t blocked_ms;
 	uint64_t epoch;
 	uint8_t cluster_id[CLUSTER_ID_SIZE];
 	struct stalls *stalls; /* looked at by the executor: what has held it is the news */
@@ -54,6 +55,9 @@ void status_encode(struct buffer *out, const struct status_half *half, struct na
                    struct slice user, uint64_t database_bytes, uint64_t watches);
 /* SYNOD_OK, or a fault of the namespace. */
 int members_encode(struct buffer *out, const struct status_half *half, struct namespace *namespace);
+/* The same from CONFIGURATION, without the client addresses that only the database has. */
+void members_encode_configured(struct buffer *out, const struct status_half *half,
+                               const struct configuration *configuration);
 
 /* BODY: the request's, [after id, limit], checked.  Packs [[[id, is lease, timeout_ms]...], more].
  */

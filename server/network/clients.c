@@ -253,6 +253,17 @@ clients_end_logins(struct clients *clients)
 		end_login(client);
 }
 
+void
+clients_refuse_all(struct clients *clients, int error, const char *why)
+{
+	for (struct client *client = clients->first; client != NULL; client = client->next) {
+		if (client->is_gone || !client->connection->is_up)
+			continue;
+		entry_of(client)->is_logged = true; /* the caller logs one line for all */
+		connection_refuse(client->connection, error, why);
+	}
+}
+
 static void
 tell_login(const struct entry *entry, int error, const char *why)
 {

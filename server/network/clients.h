@@ -111,6 +111,9 @@ bool clients_become(struct clients *clients, struct client *client, const char *
 /* Some admissions have ended: refuse whom they had let in. */
 void clients_end_logins(struct clients *clients);
 
+/* Close every connection that is up, with ERROR and WHY.  New connections are still accepted. */
+void clients_refuse_all(struct clients *clients, int error, const char *why);
+
 struct limits *clients_limits(const struct clients *clients);
 
 /* A request of CLIENT has been answered (or dropped). */

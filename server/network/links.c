@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "server/network/greeting.h"
 #include "server/network/listening.h"
@@ -43,8 +44,9 @@ struct link {
 	struct peer *current;  /* up */
 	struct peer *dialling; /* on its way */
 	unsigned backoff_ms;
-	uint64_t dial_ms; /* not before */
-	uint64_t down_ms; /* since then */
+	uint64_t dial_ms;   /* not before */
+	uint64_t down_ms;   /* since then */
+	member_id occupant; /* another member that answered at its address; 0: none has */
 };
 
 struct links {
@@ -59,6 +61,7 @@ struct links {
 	unsigned patience; /* times options.silence_ms */
 	struct buffer scratch;
 	struct refusal_log refusals;
+	bool is_eager;
 	bool is_closing;
 	bool is_unheard; /* the listener is gone */
 };
@@ -171,12 +174,30 @@ link_down(struct links *links, struct link *link, int error)
 	links->options.handler->on_down(links->options.owner, link->member, error);
 }
 
+/* RETRY is part of every first contact: the other end is recorded durably before it is let in. */
+static void
+log_refusal(struct peer *peer, const char *what, int error, const char *why)
+{
+	if (error == SYNOD_RETRY)
+		log_debug("%s: %s", what, why);
+	else
+		refusal_log(&peer->links->refusals, now(peer->links), what, peer->connection, error,
+		            why);
+}
+
+static void
+report_refusal(struct peer *peer, int error)
+{
+	const struct links_options *options = &peer->links->options;
+
+	if (peer->member != 0 && options->handler->on_refused != NULL)
+		options->handler->on_refused(options->owner, peer->member, error);
+}
+
 static void
 refuse(struct peer *peer, int error, const char *why)
 {
-	struct links *links = peer->links;
-
-	refusal_log(&links->refusals, now(links), "refused a member", peer->connection, error, why);
+	log_refusal(peer, "refused a member", error, why);
 	peer->is_logged = true;
 	connection_refuse(peer->connection, error, why);
 }
@@ -196,6 +217,7 @@ on_closed(struct connection *connection, int error)
 		connection_why(connection, error, why, sizeof why);
 		refusal_log(&links->refusals, now(links), "no trust between members", connection,
 		            error, why);
+		report_refusal(peer, error);
 	}
 	if (!peer->is_dialled && !connection->is_up)
 		links->stranger_count--;
@@ -245,6 +267,8 @@ link_up(struct links *links, struct link *link, struct peer *peer)
 		connection_close(old->connection);
 	}
 	link->current = peer;
+	if (peer->is_dialled)
+		link->occupant = 0;
 	link->backoff_ms = BACKOFF_MIN_MS;
 	links->options.handler->on_up(links->options.owner, link->member);
 }
@@ -264,7 +288,10 @@ check_purpose(struct peer *peer, const struct hello *hello, char *why)
 			greeting_member(links->options.identity, peer->member);
 		const struct member_identity *found =
 			greeting_member(links->options.identity, hello->member_id);
+		struct link *link = find_link(links, peer->member);
 
+		if (link != NULL)
+			link->occupant = hello->member_id;
 		snprintf(why, GREETING_WHY_MAX, "member '%s' answers at the address of member '%s'",
 		         found != NULL ? found->name : "?", wanted != NULL ? wanted->name : "?");
 		return SYNOD_WRONG_MEMBER;
@@ -294,6 +321,8 @@ on_hello(struct peer *peer, const struct frame *frame)
 	int error = greeting_check(frame, HELLO_MEMBER, links->options.identity, &hello, why);
 
 	make_links(links);
+	if (error == SYNOD_WRONG_CLUSTER && links->options.handler->on_foreign_hello != NULL)
+		links->options.handler->on_foreign_hello(links->options.owner, &hello);
 	if (error == SYNOD_OK)
 		error = greeting_prove(peer->connection, links->options.identity, &hello, why);
 	if (error == SYNOD_OK)
@@ -316,12 +345,9 @@ on_refused(struct peer *peer, const struct frame *frame)
 	char text[GREETING_WHY_MAX];
 	int error = connection_refusal(frame, text, sizeof text);
 
-	refusal_log(&peer->links->refusals, now(peer->links), "refused by a member",
-	            peer->connection, error, text);
+	log_refusal(peer, "refused by a member", error, text);
 	connection_close(peer->connection);
-	if (peer->member != 0 && peer->links->options.handler->on_refused != NULL)
-		peer->links->options.handler->on_refused(peer->links->options.owner, peer->member,
-		                                         error);
+	report_refusal(peer, error);
 }
 
 /* Usual times, as TCP reckons them: each one counts for an eighth (RFC 6298). */
@@ -504,18 +530,47 @@ tick_stranger(struct peer *peer, uint64_t now_ms)
 	return UINT64_MAX;
 }
 
+/* Is the address of LINK's member, WANTED, probably that of OTHER now? */
+static bool
+has_taken_address(struct links *links, const struct link *link,
+                  const struct member_identity *wanted, const struct member_identity *other)
+{
+	const struct link *other_link = find_link(links, other->id);
+	bool is_same = strcmp(other->address, wanted->address) == 0;
+
+	if (other_link == NULL)
+		return is_same && other->id == links->options.identity->self;
+	if (other_link->current != NULL)
+		return is_same || link->occupant == other->id;
+	/* A replacement has the higher id.  It is expected there until the old member answers. */
+	return is_same && other->id > wanted->id && other->part != PART_OUTSIDER &&
+	       other_link->occupant != wanted->id;
+}
+
+static bool
+is_address_taken(struct links *links, const struct link *link, const struct member_identity *wanted)
+{
+	const struct identity *identity = links->options.identity;
+
+	for (unsigned i = 0; i < identity->member_count; i++)
+		if (identity->members[i].id != wanted->id &&
+		    has_taken_address(links, link, wanted, &identity->members[i]))
+			return true;
+	return false;
+}
+
 /* Each pair has one that dials, and another one that does if that does not help.  Where members of
  * later epochs are, nobody knows here. */
 static bool
-is_dialler(const struct links *links, const struct link *link, uint64_t now_ms)
+is_dialler(struct links *links, const struct link *link, uint64_t now_ms)
 {
 	const struct member_identity *other =
 		greeting_member(links->options.identity, link->member);
 
-	if (other == NULL || other->address[0] == '\0')
+	if (other == NULL || other->address[0] == '\0' || is_address_taken(links, link, other))
 		return false;
 	return link->member < links->options.identity->self ||
-	       now_ms >= link->down_ms + LINKS_LONELY_MS;
+	       now_ms >= link->down_ms + (links->is_eager ? LINKS_EAGER_MS : LINKS_LONELY_MS);
 }
 
 static uint64_t
@@ -650,6 +705,12 @@ void
 links_set_patience(struct links *links, unsigned times)
 {
 	links->patience = times;
+}
+
+void
+links_set_eager(struct links *links, bool is_eager)
+{
+	links->is_eager = is_eager;
 }
 
 const char *

@@ -4,7 +4,8 @@
  * The member with the higher id dials the one with the lower id: a fresh dialer
  * per attempt, its own deadline, back-off with jitter from 50 ms to 1 s.  After
  * LINKS_LONELY_MS without a link the other one dials, too: its address may have
- * changed while the first was away.  HELLO
+ * changed while the first was away.  A member is not dialled at an address that
+ * another one has taken over: each such attempt would replace the link with that one.  HELLO
  * carries cluster, epoch, member and disk identity; both ends check it and refuse
  * what does not fit.  Each side sends a PING when it has sent nothing for
  * SILENCE/4, and one every LINKS_MEASURE_MS in any case, to know how long it takes; a link that is
@@ -29,6 +30,8 @@ struct links_handler {
 	 * membership are already checked by links; disk ids are the member's business (they must be
 	 * bound durably before the first message counts). */
 	int (*on_hello)(void *owner, const struct hello *hello, char *why);
+	/* HELLO arrived from a member of another ensemble, which is refused.  May be NULL. */
+	void (*on_foreign_hello)(void *owner, const struct hello *hello);
 	/* MEMBER will not be linked with this one, for ERROR. */
 	void (*on_refused)(void *owner, uint64_t member, int error);
 	/* HELLO went both ways.  A new connection in place of one that is up: first on_down. */
@@ -44,6 +47,7 @@ struct links_handler {
 
 #define LINKS_SILENCE_MS 1000
 #define LINKS_LONELY_MS  5000
+#define LINKS_EAGER_MS   1000
 #define LINKS_MEASURE_MS 1000
 
 struct links_options {
@@ -97,6 +101,10 @@ struct connection *links_connection(struct links *links, uint64_t member);
 /* Others may be silent for so many times SILENCE, as the machines are slow at present; pings go on
  * as before. */
 void links_set_patience(struct links *links, unsigned times);
+
+/* While IS_EAGER, dial every member after LINKS_EAGER_MS instead of LINKS_LONELY_MS: only the
+ * dialling end learns that the other belongs to another ensemble. */
+void links_set_eager(struct links *links, bool is_eager);
 
 /* Dial, ping, close what is silent.  Returns the time of the next call, at most 50 ms ahead. */
 uint64_t links_tick(struct links *links, uint64_t now_ms);

@@ -206,6 +206,20 @@ first_leads_all(void *context)
 	return true;
 }
 
+/* The first member usually wins the first election.  If not, leadership is handed to it. */
+static void
+await_first_leader(struct stage *stage)
+{
+	struct paxos_event transfer = {.type = EVENT_TRANSFER, .transfer = 1};
+
+	for (unsigned waited_ms = 0; !stage_run_until(stage, 500, first_leads_all, stage);
+	     waited_ms += 500) {
+		CHECK(waited_ms < PATIENCE_MS);
+		if (stage_leader(stage) > 0)
+			member_step(stage->members[stage_leader(stage)].member, &transfer);
+	}
+}
+
 struct other {
 	struct stage *stage;
 	unsigned index;
@@ -329,7 +343,7 @@ stage_restore(struct stage *stage, const char *backup)
 		CHECK(stage_start(stage, i) == SYNOD_OK);
 	}
 	stage->restore = NULL;
-	CHECK(stage_run_until(stage, PATIENCE_MS, first_leads_all, stage));
+	await_first_leader(stage);
 }
 
 static struct stage *
@@ -348,7 +362,7 @@ make_stage(unsigned count, bool is_on_files)
 		prepare(stage, i);
 	for (unsigned i = 0; i < count; i++)
 		CHECK(stage_start(stage, i) == SYNOD_OK);
-	CHECK(stage_run_until(stage, PATIENCE_MS, first_leads_all, stage));
+	await_first_leader(stage);
 	return stage;
 }
 

@@ -209,6 +209,72 @@ a_member_that_has_lost_its_disk_is_replaced_in_one_change(void **state)
 	end();
 }
 
+struct steady_links {
+	struct connection *of[2]; /* of the first and the third member with the fourth */
+};
+
+static bool
+a_link_has_changed(void *context)
+{
+	const struct steady_links *steady = context;
+	bool has_changed = false;
+
+	for (size_t i = 0; i < 2; i++) {
+		struct connection *now = links_connection(stage->members[2 * i].member->links, 4);
+
+		has_changed = has_changed || now != steady->of[i];
+		if (now != NULL)
+			connection_release(now);
+	}
+	return has_changed;
+}
+
+static void
+replacement_at_the_same_address_keeps_its_links(void **state)
+{
+	struct steady_links steady;
+
+	(void)state;
+	begin(3);
+	stage_stop(stage, 1);
+	stage_run(stage, LINKS_LONELY_MS);
+	assert_int_equal(
+		ask(&caller, &(struct operation){.op = OP_MEMBER_ADD,
+	                                         .member = slice_of("d"),
+	                                         .address = slice_of(stage->members[1].peers),
+	                                         .secret = slice_of(STAGE_TOKEN),
+	                                         .replaced = slice_of("b")}),
+		SYNOD_OK);
+	assert_int_equal(stage_join(stage), SYNOD_OK); /* it listens where the ensemble says */
+	assert_becomes(3, "a c d");
+	stage_run(stage, 1000);
+	for (size_t i = 0; i < 2; i++) {
+		steady.of[i] = links_connection(stage->members[2 * i].member->links, 4);
+		assert_non_null(steady.of[i]);
+	}
+	assert_false(stage_run_until(stage, 2 * LINKS_LONELY_MS, a_link_has_changed, &steady));
+	for (size_t i = 0; i < 2; i++)
+		connection_release(steady.of[i]);
+	end();
+}
+
+/* A follower that has not applied the level yet, as while it rebuilds its database. */
+static void
+follower_without_the_level_forwards_a_change_of_members(void **state)
+{
+	(void)state;
+	begin(3);
+	caller_close(&caller);
+	caller_open(&caller, stage, 1);
+	caller_open_session(&caller, 60000);
+	stage->members[1].is_executor_stuck = true;
+	stage_run(stage, 10);
+	stage->members[1].member->level = 0;
+	assert_int_equal(add("d", 0, ""), SYNOD_OK);
+	stage->members[1].is_executor_stuck = false;
+	end();
+}
+
 /* ---- going ---- */
 
 static void
@@ -340,6 +406,8 @@ main(void)
 		cmocka_unit_test(a_new_member_votes_only_once_it_has_applied_what_it_has),
 		cmocka_unit_test(one_that_is_to_learn_stays_a_learner),
 		cmocka_unit_test(a_member_that_has_lost_its_disk_is_replaced_in_one_change),
+		cmocka_unit_test(replacement_at_the_same_address_keeps_its_links),
+		cmocka_unit_test(follower_without_the_level_forwards_a_change_of_members),
 		cmocka_unit_test(whoever_is_removed_is_let_go_and_says_so),
 		cmocka_unit_test(whoever_was_removed_meanwhile_is_told_when_it_comes_back),
 		cmocka_unit_test(whoever_lags_sends_no_later_member_away),

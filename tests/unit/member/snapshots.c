@@ -351,6 +351,54 @@ a_database_of_a_later_epoch_brings_its_members(void **state)
 }
 
 /* Of two that have no state neither asks the other again and again. */
+static bool
+was_removed(void *context)
+{
+	return ((const struct stage_member *)context)->fatal_count > 0;
+}
+
+/* The caller is at the first member. */
+static void
+replace_member(unsigned index, const char *name)
+{
+	const struct operation operation = {
+		.op = OP_MEMBER_ADD,
+		.member = slice_of(name),
+		.address = slice_of(stage_next_peers(stage)),
+		.secret = slice_of(STAGE_TOKEN),
+		.replaced = slice_of(stage->members[index].name),
+	};
+
+	assert_int_equal(caller_result(&caller, caller_request(&caller, &operation)), SYNOD_OK);
+	assert_int_equal(stage_join(stage), SYNOD_OK);
+	assert_true(stage_run_until(stage, PATIENCE_MS, was_removed, &stage->members[index]));
+	stage_stop(stage, index);
+	stage_run(stage, 2000);
+}
+
+static bool
+third_is_as_the_fourth(void *context)
+{
+	(void)context;
+	return has_the_same_state(stage->members[2].member, stage->members[3].member);
+}
+
+static void
+snapshot_comes_from_members_that_joined_meanwhile(void **state)
+{
+	(void)state;
+	stage_run(stage, 2000);
+	stage_stop(stage, 2);
+	write_nodes(40, "unseen");
+	replace_member(1, "d");
+	replace_member(0, "e");
+	forget_journal(3);
+	forget_journal(4);
+	assert_int_equal(stage_start(stage, 2), SYNOD_OK);
+	await(third_is_as_the_fourth);
+	assert_true(stage->members[2].member->view.base > 0);
+}
+
 static void
 a_damaged_database_is_set_aside_and_replaced(void **state)
 {
@@ -410,6 +458,8 @@ main(void)
 		TEST(what_nobody_keeps_comes_with_a_database_and_the_journal_begins_behind_it),
 		TEST(a_start_goes_on_with_what_was_announced),
 		TEST(a_database_of_a_later_epoch_brings_its_members),
+		cmocka_unit_test_setup_teardown(snapshot_comes_from_members_that_joined_meanwhile,
+	                                        set_up_whole, tear_down),
 	};
 
 	alarm(300);

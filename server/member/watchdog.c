@@ -1,0 +1,164 @@
+/* Detects that the member cannot make progress, and sheds its clients meanwhile. */
+#include "server/member/watchdog.h"
+
+#include "server/member/state.h"
+#include "shared/error.h"
+#include "shared/log.h"
+#include "shared/planted.h"
+
+static bool
+is_blocked(enum readiness_state state)
+{
+	return state > READINESS_NO_LEADER;
+}
+
+uint64_t
+watchdog_blocked_ms(const struct member *member)
+{
+	const struct watchdog *watchdog = &member->watchdog;
+
+	if (!is_blocked(watchdog->state))
+		return 0;
+	return member->now_ms - watchdog->blocked_since_ms + WATCHDOG_LIMIT_MS;
+}
+
+static void
+measure(struct member *member)
+{
+	struct watchdog *watchdog = &member->watchdog;
+	uint64_t step_ms = member->now_ms - watchdog->checked_ms;
+	uint64_t journal_signs = recorder_ticks(member->recorder) + member->durable_token;
+	uint64_t database_signs = atomic_load(&watchdog->database_ticks) + member->applied;
+
+	if (step_ms > WATCHDOG_STEP_MAX_MS)
+		step_ms = WATCHDOG_STEP_MAX_MS;
+	watchdog->checked_ms = member->now_ms;
+	watchdog->journal_silent_ms += step_ms;
+	watchdog->database_silent_ms += step_ms;
+	watchdog->contact_ms += step_ms;
+	if (journal_signs != watchdog->journal_signs)
+		watchdog->journal_silent_ms = 0;
+	/* A full disk closes the database too.  That only matters once the member is behind. */
+	if (database_signs != watchdog->database_signs || member->lacks_commit)
+		watchdog->database_silent_ms = 0;
+	if (paxos_away_ms(member->paxos, member->now_ms) > 0)
+		watchdog->contact_ms = 0;
+	watchdog->journal_signs = journal_signs;
+	watchdog->database_signs = database_signs;
+}
+
+/* A blocked member stays blocked until it has caught up, also across an election. */
+static bool
+is_behind(const struct member *member)
+{
+	const struct watchdog *watchdog = &member->watchdog;
+	uint64_t behind_ms = paxos_behind_ms(member->paxos, member->now_ms);
+
+	if (member->view.role == ROLE_LEADER)
+		return false;
+	if (is_blocked(watchdog->state) && watchdog->state != READINESS_REFUSED)
+		return paxos_stale_ms(member->paxos, member->now_ms) >= WATCHDOG_LIMIT_MS &&
+		       (behind_ms > 0 || watchdog->contact_ms > 0);
+	return behind_ms >= WATCHDOG_LIMIT_MS && watchdog->contact_ms >= WATCHDOG_LIMIT_MS;
+}
+
+static enum readiness_state
+present_state(const struct member *member)
+{
+	const struct watchdog *watchdog = &member->watchdog;
+
+	if (watchdog->database_silent_ms >= WATCHDOG_LIMIT_MS)
+		return READINESS_DATABASE_HUNG;
+	if (watchdog->journal_silent_ms >= WATCHDOG_LIMIT_MS)
+		return READINESS_JOURNAL_HUNG;
+	if (bootstrap_refuser(member) != NULL)
+		return READINESS_REFUSED;
+	if (is_behind(member))
+		return READINESS_BEHIND;
+	if (paxos_away_ms(member->paxos, member->now_ms) >= WATCHDOG_LIMIT_MS)
+		return READINESS_NO_LEADER;
+	return READINESS_OK;
+}
+
+static void
+log_change(const struct member *member, enum readiness_state state, bool is_shedding)
+{
+	if (is_blocked(state))
+		log_warning("cannot make progress: %s; %s clients=%u applied=%lu",
+		            readiness_text(state),
+		            is_shedding ? "clients are sent to other members"
+		                        : "requests wait, because no other member votes",
+		            clients_count(member->clients), (unsigned long)member->applied);
+	else if (is_blocked(member->watchdog.state))
+		log_warning("making progress again, clients are accepted: blocked_ms=%lu",
+		            (unsigned long)watchdog_blocked_ms(member));
+}
+
+void
+watchdog_tick(struct member *member)
+{
+	struct watchdog *watchdog = &member->watchdog;
+	struct readiness *published = member->options.readiness;
+	bool was_blocked = is_blocked(watchdog->state), was_shedding = watchdog->is_shedding;
+	enum readiness_state state;
+
+	measure(member);
+	state = present_state(member);
+	watchdog->is_shedding = is_blocked(state) && changes_has_others(member, PART_VOTER) &&
+	                        !PLANTED(BLOCKED_KEEPS_CLIENTS);
+	if (state != watchdog->state)
+		log_change(member, state, watchdog->is_shedding);
+	watchdog->state = state;
+	if (published != NULL) {
+		atomic_store(&published->state, (int)state);
+		atomic_store(&published->is_shedding, watchdog->is_shedding);
+	}
+	if (is_blocked(state) && !was_blocked)
+		watchdog->blocked_since_ms = member->now_ms;
+	if (is_blocked(state) != was_blocked)
+		peers_send_facts(member);
+	if (watchdog->is_shedding && !was_shedding)
+		clients_refuse_all(member->clients, SYNOD_RETRY, readiness_text(state));
+}
+
+/* Without a secret, a login is decided by the member's key alone and needs no database. */
+static bool
+is_login_by_key(const struct request *request)
+{
+	struct operation login;
+
+	return request->op == OP_LOGIN &&
+	       request_body_decode(OP_LOGIN, request->body, &login, NULL) == SYNOD_OK &&
+	       login.secret.size == 0;
+}
+
+static bool
+is_served_while_shedding(enum readiness_state state, const struct request *request)
+{
+	if (is_login_by_key(request))
+		return true;
+	if (state == READINESS_DATABASE_HUNG)
+		return false;
+	if (request->op == OP_STATUS || request->op == OP_MEMBERS)
+		return true;
+	/* The empty database of a refused founder is not an earlier state of the ensemble. */
+	return op_class(request->op) == OP_CLASS_READ &&
+	       request->consistency == CONSISTENCY_LOCAL && state != READINESS_REFUSED;
+}
+
+bool
+watchdog_intercept(struct member *member, struct pending *pending, const struct request *request)
+{
+	const struct watchdog *watchdog = &member->watchdog;
+	bool is_hung = watchdog->state == READINESS_DATABASE_HUNG;
+
+	if (is_hung && request->op == OP_MEMBERS) {
+		about_members_without_database(member, pending);
+		return true;
+	}
+	if (watchdog->is_shedding ? is_served_while_shedding(watchdog->state, request)
+	                          : !is_hung || request->op != OP_STATUS)
+		return false;
+	pending_fail(member, pending, SYNOD_RETRY, readiness_text(watchdog->state));
+	return true;
+}
