@@ -201,6 +201,7 @@ void
 uplink_was_useful(struct uplink *uplink)
 {
 	uplink->was_useful = true;
+	uplink->is_bound = true;
 	uplink->failures = 0;
 }
 
@@ -277,14 +278,14 @@ check_cluster(struct uplink *uplink, struct slice id, uint64_t now_us, const cha
 			*why = "it belongs to another ensemble";
 		if (!is_given && id.bytes != NULL)
 			return SYNOD_WRONG_CLUSTER;
-		if (id.bytes == NULL || !may_follow(uplink, now_us))
+		if (id.bytes == NULL || (uplink->is_bound && !may_follow(uplink, now_us)))
 			return SYNOD_RETRY;
 	}
 	if (id.bytes == NULL)
 		return SYNOD_OK;
 	memcpy(uplink->cluster_id, id.bytes, CLUSTER_ID_SIZE);
 	uplink->knows_cluster = true;
-	if (is_other)
+	if (is_other && uplink->is_bound)
 		uplink->handler->on_other_ensemble(uplink->owner);
 	return SYNOD_OK;
 }
@@ -297,6 +298,16 @@ check_hello(const struct hello *hello)
 	if (hello->role != HELLO_MEMBER)
 		return SYNOD_BAD_MESSAGE;
 	return SYNOD_OK;
+}
+
+/* A new client with a choice asks first whether the member has a quorum.  The answer then precedes
+ * that to a local read, which a leftover member of an earlier ensemble would serve. */
+static bool
+is_choosing(const struct uplink *uplink)
+{
+	unsigned count = endpoints_count(uplink->endpoints);
+
+	return !uplink->is_bound && count > 1 && uplink->failures < count;
 }
 
 static void
@@ -313,6 +324,8 @@ go_up(struct uplink *uplink, uint64_t now_us)
 	uplink->members_version = 0;
 	uplink->next_ping_us = now_us; /* is it in touch? */
 	uplink->was_useful = false;
+	if (is_choosing(uplink))
+		uplink_ask(uplink, now_us);
 	uplink->handler->on_up(uplink->owner);
 }
 
@@ -446,6 +459,8 @@ on_frame_up(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
 {
 	int error = SYNOD_OK;
 
+	if (frame->type == FRAME_ALIVE || frame->type == FRAME_EVENT)
+		uplink->is_bound = true;
 	switch (frame->type) {
 	case FRAME_HELLO: break;
 	case FRAME_PING: on_ping(uplink, frame); break;

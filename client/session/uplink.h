@@ -28,7 +28,8 @@
  * Which ensemble.  An address that was only learnt from members must show the id that
  * is known, else it is passed over: it may mean something else from here than from there.
  * An address that the user gave leads to another ensemble when no member of the old one
- * answers any more: it was set up anew.
+ * answers any more: it was set up anew.  The first id is only provisional until a member has
+ * answered a call, so that a leftover member without a quorum does not bind a new client.
  *
  * Who it is.  With a login, it is up only once the member has agreed.  Where that is wrong, all
  * members will say the same, so there are pauses of 10 s, doubling to 5 min; only a key is
@@ -130,6 +131,7 @@ struct uplink {
 		uint64_t next_us; /* not before then */
 	} beside;
 	bool knows_cluster;
+	bool is_bound; /* the owner has results from that ensemble */
 	uint8_t cluster_id[CLUSTER_ID_SIZE];
 	int error; /* why the last attempt failed; SYNOD_OK: none has */
 	/* Of each endpoint, since it was last up; an empty text: nothing. */
