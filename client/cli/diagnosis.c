@@ -117,6 +117,12 @@ diagnose_ensemble(struct diagnosis *diagnosis, const struct synod_status *status
                   const struct verdict *verdict)
 {
 	judge_quorum(diagnosis, verdict, verdict_refusal(status));
+	if (verdict->foreign > 0)
+		add(diagnosis, "ensemble", "identity",
+		    "stop the members that do not belong, or take their addresses out of the "
+		    "endpoints; `synod status --json` shows the cluster_id of each",
+		    "members of different ensembles answer at these endpoints: clients may see "
+		    "different data");
 	judge_versions(diagnosis, status);
 	if (verdict->hashes == HASHES_DIFFER)
 		add(diagnosis, "ensemble", "state",
@@ -143,7 +149,10 @@ judge_health(struct diagnosis *diagnosis, const struct synod_member_status *memb
 {
 	char why[VERDICT_WHY_SIZE];
 
-	if (member->problem && member->problem[0])
+	if (verdict_is_foreign(verdict, member) && verdict_is_idle(verdict, member, why))
+		add(diagnosis, member->name, "health",
+		    "stop it, or take its address out of the endpoints", "%s", why);
+	else if (member->problem && member->problem[0])
 		add(diagnosis, member->name, "health", "synodd(8) says what to do about each", "%s",
 		    member->problem);
 	else if (verdict_is_idle(verdict, member, why))
@@ -224,6 +233,11 @@ judge_silence(struct diagnosis *diagnosis, const struct synod_member_status *mem
 	if (verdict_is_refusal(member->error))
 		add(diagnosis, name_of(member), "health", error_hint(member->error),
 		    "does not let this command in: %s", why);
+	else if (member->error == SYNOD_RETRY)
+		add(diagnosis, name_of(member), "health",
+		    "look at its log and its disk; if the disk does not come back, stop it and "
+		    "use `synod member replace`",
+		    "runs, but cannot make progress: %s", why);
 	else if (are_all_there)
 		add(diagnosis, name_of(member), "health",
 		    "take this address out of SYNOD_ENDPOINTS, or of `endpoints` in the "
@@ -271,7 +285,9 @@ diagnose_members(struct diagnosis *diagnosis, const struct synod_status *status,
 	for (size_t i = 0; i < status->member_count; i++) {
 		/* One that was given by two addresses is one. */
 		if (i > 0 && !members[i]->error && !members[i - 1]->error &&
-		    members[i]->member_id == members[i - 1]->member_id)
+		    members[i]->member_id == members[i - 1]->member_id &&
+		    !verdict_is_foreign(verdict, members[i]) &&
+		    !verdict_is_foreign(verdict, members[i - 1]))
 			continue;
 		if (members[i]->error)
 			judge_silence(diagnosis, members[i], are_all_there);

@@ -141,6 +141,15 @@ member_transfer(struct cli *cli)
 	if (error == SYNOD_BAD_ARGUMENT && name)
 		return cli_refuse(name, error, "no member has this name",
 		                  "`synod member list` shows the members and their names");
+	if (error == SYNOD_RETRY)
+		return cli_refuse(
+			name ? name : "member transfer", error,
+			"only the leader can do this, and it was not reached",
+			"give the leader's address with --endpoints: `synod status` shows "
+			"which member leads");
+	if (error == SYNOD_NOT_READY && name)
+		return cli_refuse(name, error, "this member cannot make progress",
+		                  "`synod status` shows why; choose another member");
 	if (error)
 		return cli_fail(cli, name ? name : "member transfer", error, NULL);
 	if (cli->json)

@@ -29,6 +29,8 @@ static const struct table_column status_columns[] = {
 uint64_t
 status_lag(const struct synod_member_status *member, const struct verdict *verdict)
 {
+	if (verdict_is_foreign(verdict, member))
+		return 0;
 	return verdict->chosen > member->applied ? verdict->chosen - member->applied : 0;
 }
 
@@ -38,7 +40,7 @@ add_unreachable(struct table *table, const struct synod_member_status *member)
 	bool has_reason = member->problem && member->problem[0];
 
 	table_add(table, "%s", table_or_dash(member->name));
-	table_add(table, "unreachable");
+	table_add(table, member->error == SYNOD_RETRY ? "blocked" : "unreachable");
 	table_add(table, "%s: %s (%s)", table_or_dash(member->endpoint),
 	          has_reason ? member->problem : error_text(member->error),
 	          error_name(member->error));
@@ -97,6 +99,11 @@ print_nobody(const struct cli *cli, const struct synod_status *status)
 static void
 print_summary(const struct cli *cli, const struct verdict *verdict)
 {
+	if (verdict->foreign > 0)
+		printf("%sDIFFERENT ENSEMBLES answer at these endpoints: stop the members that do "
+		       "not belong, or take their addresses out; the next line is about that of "
+		       "id %.32s%s\n",
+		       cli_red(cli), verdict->reference->cluster_id, cli_plain(cli));
 	printf("%" PRIu64 " of %" PRIu64 " members reachable; ", verdict->reachable,
 	       verdict->voters);
 	if (verdict->taking_part < verdict->reachable)
@@ -257,6 +264,8 @@ member_json(const struct synod_member_status *member, const struct verdict *verd
 	json_add_text(json, "problem", member->problem);
 	json_add_text(json, "takes_no_part", verdict_is_idle(verdict, member, why) ? why : NULL);
 	json_add_text(json, "cluster_id", member->cluster_id);
+	json_add_bool(json, "in_other_ensemble", verdict_is_foreign(verdict, member));
+	json_add_number(json, "blocked_ms", member->details->blocked_ms);
 	json_add_number(json, "voters", member->voters);
 	json_add_number(json, "tolerates", member->tolerates);
 	json_add_number(json, "level", member->level);
@@ -291,6 +300,7 @@ print_status_json(const struct synod_status *status, const struct verdict *verdi
 	json_add_number(json, "voters", verdict->voters);
 	json_add_number(json, "reachable", verdict->reachable);
 	json_add_number(json, "taking_part", verdict->taking_part);
+	json_add_number(json, "in_other_ensembles", verdict->foreign);
 	json_add_number(json, "more_may_fail", verdict->more_may_fail);
 	json_add_bool(json, "has_quorum", verdict->has_quorum);
 	json_add_text(json, "leader", verdict->leader);
@@ -314,7 +324,7 @@ exit_code_of(const struct cli *cli, const struct verdict *verdict)
 {
 	if (!verdict->has_quorum || !verdict->leader)
 		return EXIT_NO_QUORUM;
-	if (verdict->hashes == HASHES_DIFFER)
+	if (verdict->hashes == HASHES_DIFFER || verdict->foreign > 0)
 		return EXIT_ERROR;
 	if (cli->options.given[OPTION_WAIT] && !verdict_is_settled(verdict))
 		return EXIT_ERROR;
@@ -396,9 +406,31 @@ status_ask(struct cli *cli, struct synod_status **status, struct verdict *verdic
 	}
 }
 
+/* Give the rows of members that did not answer the names that the others know for their addresses.
+ * Returns the list that holds those names, or NULL. */
+static struct synod_members *
+name_unreachable(struct cli *cli, struct synod_status *status, const struct verdict *verdict)
+{
+	struct synod_members *members = NULL;
+
+	for (size_t i = 0; i < status->member_count && verdict->reachable > 0; i++) {
+		struct synod_member_status *row = &status->members[i];
+
+		if (!row->error)
+			continue;
+		if (members == NULL && synod_members(cli->synod, LIST_MS, &members) != SYNOD_OK)
+			return NULL;
+		for (size_t k = 0; k < members->member_count; k++)
+			if (strcmp(members->members[k].client_address, row->endpoint) == 0)
+				row->name = members->members[k].name;
+	}
+	return members;
+}
+
 int
 command_status(struct cli *cli)
 {
+	struct synod_members *members;
 	struct synod_status *status = NULL;
 	struct verdict verdict;
 	int code = cli_open(cli);
@@ -407,11 +439,13 @@ command_status(struct cli *cli)
 		code = status_ask(cli, &status, &verdict);
 	if (code)
 		return code;
+	members = name_unreachable(cli, status, &verdict);
 	if (cli->json)
 		print_status_json(status, &verdict);
 	else
 		print_status(cli, status, &verdict);
 	code = exit_code_of(cli, &verdict);
+	synod_members_free(members);
 	synod_status_free(status);
 	return code;
 }

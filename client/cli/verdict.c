@@ -8,17 +8,49 @@
 /* Slots that a member in good order may lack for a moment. */
 #define LAG_MAX 10000
 
+static uint64_t
+blocked_ms(const struct synod_member_status *member)
+{
+	return member->details != NULL ? member->details->blocked_ms : 0;
+}
+
+/* A new member reports zeroes until it has learned the id of its ensemble. */
+static bool
+has_ensemble_id(const struct synod_member_status *member)
+{
+	const char *id = member->cluster_id;
+
+	return !member->error && id != NULL && id[strspn(id, "0")] != '\0';
+}
+
+bool
+verdict_is_foreign(const struct verdict *verdict, const struct synod_member_status *member)
+{
+	const struct synod_member_status *reference = verdict->reference;
+
+	if (member->error || reference == NULL)
+		return false;
+	if (has_ensemble_id(member))
+		return strcmp(member->cluster_id, reference->cluster_id) != 0;
+	/* A refused founder that counts other voters was set up for another ensemble. */
+	return blocked_ms(member) > 0 && member->chosen == 0 && member->epoch == 1 &&
+	       member->voters != reference->voters;
+}
+
 /* True if member INDEX answered, and is not the same as one before it in the list: an ensemble may
  * be given by several addresses of one member. */
 static bool
-counts(const struct synod_status *status, size_t index)
+counts(const struct synod_status *status, size_t index, const struct verdict *verdict)
 {
 	const struct synod_member_status *member = &status->members[index];
 
-	if (member->error)
+	if (member->error || verdict_is_foreign(verdict, member))
 		return false;
 	for (size_t i = 0; i < index; i++) {
-		if (!status->members[i].error && status->members[i].member_id == member->member_id)
+		const struct synod_member_status *other = &status->members[i];
+
+		if (!other->error && !verdict_is_foreign(verdict, other) &&
+		    other->member_id == member->member_id)
 			return false;
 	}
 	return true;
@@ -47,7 +79,7 @@ compare_hashes_at(const struct synod_status *status, size_t index, struct verdic
 	for (size_t i = 0; i < status->member_count; i++) {
 		const struct synod_member_status *other = &status->members[i];
 
-		if (!counts(status, i) || other->applied != member->applied)
+		if (!counts(status, i, verdict) || other->applied != member->applied)
 			continue;
 		same++;
 		if (strcmp(other->state_hash, member->state_hash) != 0)
@@ -67,7 +99,22 @@ verdict_is_idle(const struct verdict *verdict, const struct synod_member_status 
 {
 	const char *leader = member->leader;
 
-	if (!verdict->leader || (is_leader(member) && member->name == verdict->leader))
+	if (verdict_is_foreign(verdict, member)) {
+		snprintf(why, VERDICT_WHY_SIZE,
+		         "at %.100s it belongs to another ensemble (id %.32s)", member->endpoint,
+		         has_ensemble_id(member) ? member->cluster_id : "not yet assigned");
+		return true;
+	}
+	if (!verdict->leader)
+		return false;
+	/* A refused founder is blocked too; that it knows no leader says more. */
+	if (blocked_ms(member) > 0 && (!leader || leader[0])) {
+		snprintf(why, VERDICT_WHY_SIZE,
+		         "it has been unable to make progress for %" PRIu64 " s",
+		         blocked_ms(member) / 1000);
+		return true;
+	}
+	if (is_leader(member) && member->name == verdict->leader)
 		return false;
 	if (leader && !leader[0]) {
 		snprintf(why, VERDICT_WHY_SIZE,
@@ -94,8 +141,45 @@ count_taking_part(const struct synod_status *status, struct verdict *verdict)
 	char why[VERDICT_WHY_SIZE];
 
 	for (size_t i = 0; i < status->member_count; i++)
-		verdict->taking_part += counts(status, i) && is_voter(&status->members[i]) &&
+		verdict->taking_part += counts(status, i, verdict) &&
+		                        is_voter(&status->members[i]) &&
 		                        !verdict_is_idle(verdict, &status->members[i], why);
+}
+
+/* Rank the ensemble of MEMBER: first by having a leader, then by its members that answered. */
+static size_t
+rank_ensemble(const struct synod_status *status, const struct synod_member_status *member)
+{
+	size_t count = 0;
+	bool has_leader = false;
+
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct synod_member_status *other = &status->members[i];
+
+		if (!has_ensemble_id(other) || strcmp(other->cluster_id, member->cluster_id) != 0)
+			continue;
+		count++;
+		has_leader = has_leader || is_leader(other);
+	}
+	return has_leader ? status->member_count + count : count;
+}
+
+static const struct synod_member_status *
+choose_reference(const struct synod_status *status)
+{
+	const struct synod_member_status *best = NULL;
+	size_t best_rank = 0;
+
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct synod_member_status *member = &status->members[i];
+		size_t rank = has_ensemble_id(member) ? rank_ensemble(status, member) : 0;
+
+		if (rank > best_rank) {
+			best = member;
+			best_rank = rank;
+		}
+	}
+	return best;
 }
 
 void
@@ -105,10 +189,12 @@ verdict_of(const struct synod_status *status, struct verdict *verdict)
 	uint64_t quorum;
 
 	*verdict = (struct verdict){.applied = UINT64_MAX, .awaited = UINT64_MAX};
+	verdict->reference = choose_reference(status);
 	for (size_t i = 0; i < status->member_count; i++) {
 		const struct synod_member_status *member = &status->members[i];
 
-		if (!counts(status, i))
+		verdict->foreign += verdict_is_foreign(verdict, member);
+		if (!counts(status, i, verdict))
 			continue;
 		verdict->reachable += is_voter(member);
 		if (is_voter(member) && member->applied < verdict->applied)
@@ -141,7 +227,7 @@ verdict_is_settled(const struct verdict *verdict)
 		(verdict->hashes != HASHES_DIFFER && verdict->applied >= verdict->awaited);
 
 	return verdict->has_quorum && verdict->taking_part == verdict->voters && verdict->leader &&
-	       all_agree;
+	       all_agree && verdict->foreign == 0;
 }
 
 bool

@@ -13,7 +13,10 @@ enum hash_verdict {
 	HASHES_DIFFER,
 };
 
+/* If members of several ensembles answer, all figures are of one: that with a working leader. */
 struct verdict {
+	const struct synod_member_status *reference; /* a member of it; NULL: none has its id yet */
+	uint64_t foreign;                            /* members that belong to other ensembles */
 	uint64_t voters;      /* of the ensemble, as the reachable members say */
 	uint64_t reachable;   /* different members that answered */
 	uint64_t taking_part; /* of these, the leader and those that follow it closely */
@@ -31,6 +34,9 @@ struct verdict {
 
 /* Judge STATUS.  The texts point into it. */
 void verdict_of(const struct synod_status *status, struct verdict *verdict);
+
+/* Return true if MEMBER answered, and belongs to another ensemble than the one that is judged. */
+bool verdict_is_foreign(const struct verdict *verdict, const struct synod_member_status *member);
 
 /* Why a member that answered is of no use to the ensemble at the moment, in WHY; false: it takes
  * part, or nobody leads. */

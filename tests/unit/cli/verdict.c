@@ -233,6 +233,55 @@ a_member_that_takes_no_part_is_not_counted(void **state)
 	assert_non_null(strstr(why, "49980 slots"));
 }
 
+static void
+blocked_member_is_not_counted_on(void **state)
+{
+	const struct synod_member_details blocked = {.blocked_ms = 7000};
+	struct synod_member_status members[] = {
+		member(1, "leader", 10, "aa"),
+		member(2, "follower", 10, "aa"),
+		member(3, "follower", 10, "aa"),
+	};
+	struct verdict verdict;
+
+	(void)state;
+	members[2].details = &blocked;
+	verdict = judge(members, 3);
+	assert_int_equal(verdict.taking_part, 2);
+	assert_int_equal(verdict.more_may_fail, 0);
+	assert_false(verdict_is_settled(&verdict));
+}
+
+static void
+judges_the_ensemble_with_a_leader_and_counts_the_others(void **state)
+{
+	const struct synod_member_details blocked = {.blocked_ms = 7000};
+	struct synod_member_status members[] = {
+		member(1, "follower", 10, "bb"), /* left over from another ensemble */
+		member(1, "leader", 10, "aa"),
+		member(2, "follower", 0, "00"), /* a refused founder of a larger one */
+	};
+	struct verdict verdict;
+
+	(void)state;
+	members[0].cluster_id = "0b";
+	members[1].cluster_id = "0a";
+	members[1].voters = 1;
+	members[2].cluster_id = "00";
+	members[2].epoch = 1;
+	members[2].details = &blocked;
+	verdict = judge(members, 3);
+	assert_int_equal(verdict.foreign, 2);
+	assert_int_equal(verdict.reachable, 1);
+	assert_true(verdict.has_quorum);
+	assert_int_equal(verdict.hashes, HASHES_NOT_COMPARABLE);
+	assert_false(verdict_is_settled(&verdict));
+
+	members[2].details = NULL; /* a member that is only new */
+	verdict = judge(members, 3);
+	assert_int_equal(verdict.foreign, 1);
+}
+
 int
 main(void)
 {
@@ -242,6 +291,8 @@ main(void)
 		cmocka_unit_test(compares_hashes_at_equal_slots_only),
 		cmocka_unit_test(is_settled_where_writes_go_on_once_all_have_what_was_written),
 		cmocka_unit_test(reports_hashes_that_differ_even_if_others_agree),
+		cmocka_unit_test(blocked_member_is_not_counted_on),
+		cmocka_unit_test(judges_the_ensemble_with_a_leader_and_counts_the_others),
 		cmocka_unit_test(sees_a_lost_quorum),
 		cmocka_unit_test(a_member_that_takes_no_part_is_not_counted),
 		cmocka_unit_test(counts_a_member_with_two_addresses_once),
