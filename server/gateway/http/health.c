@@ -1,4 +1,6 @@
 /* /livez and /readyz, for those who start, stop and route to members. */
+#include "server/gateway/http/health.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -7,6 +9,58 @@
 #include "shared/error.h"
 
 #define READY_MS 2000
+
+static enum readiness_state
+state_of(const struct door *door)
+{
+	const struct readiness *readiness = door->gate.options.readiness;
+
+	return readiness != NULL ? (enum readiness_state)atomic_load(&readiness->state)
+	                         : READINESS_OK;
+}
+
+static bool
+is_shedding(const struct door *door)
+{
+	const struct readiness *readiness = door->gate.options.readiness;
+
+	return readiness != NULL && atomic_load(&readiness->is_shedding);
+}
+
+/* The probes, the console's files and what describes the members help to find the cause. */
+static bool
+is_diagnostic(const char *path)
+{
+	return strncmp(path, "/v1/", 4) != 0 || strcmp(path, "/v1/status") == 0 ||
+	       strcmp(path, "/v1/members") == 0 || strcmp(path, "/v1/openapi.json") == 0;
+}
+
+bool
+health_admits(struct exchange *exchange)
+{
+	if (!is_shedding(exchange->door) || is_diagnostic(exchange->path))
+		return true;
+	exchange_fail(exchange, SYNOD_RETRY, readiness_text(state_of(exchange->door)));
+	return false;
+}
+
+bool
+health_ends_wait(const struct visitor *visitor)
+{
+	const struct exchange *exchange = visitor->exchange;
+	bool is_stream = visitor->state == VISITOR_LISTENS;
+	struct synod *synod;
+
+	if (exchange == NULL)
+		return false;
+	if (is_shedding(visitor->door))
+		return is_stream || (visitor->state == VISITOR_WAITS && exchange->on_gone != NULL);
+	if (!is_stream || state_of(visitor->door) != READINESS_NO_LEADER)
+		return false;
+	/* With TLS the gateway's client may have moved to a member that has a leader. */
+	synod = exchange->door->gate.synod;
+	return synod != NULL && synod_problem(synod, NULL, 0) != SYNOD_OK;
+}
 
 /* Whoever reads this is answered by a thread of the process. */
 void
@@ -34,6 +88,20 @@ on_committed(void *context, const struct synod_result *result)
 	                slice_of(text));
 }
 
+static void
+answer_not_ready(struct exchange *exchange, enum readiness_state state)
+{
+	char text[600];
+
+	if (state == READINESS_NO_LEADER)
+		snprintf(text, sizeof text, "[+] process\n[-] write: %s; %s\nnot ready\n",
+		         error_text(SYNOD_NO_QUORUM), error_hint(SYNOD_NO_QUORUM));
+	else
+		snprintf(text, sizeof text, "[+] process\n[-] progress: %s\nnot ready\n",
+		         readiness_text(state));
+	exchange_answer(exchange, 503, "text/plain; charset=utf-8", slice_of(text));
+}
+
 /* A transaction that changes nothing is committed like every other write: it needs a quorum, a
  * leader, and room on the disks.  Those who ask meanwhile get the same answer: anybody may ask, and
  * as often as he likes. */
@@ -45,8 +113,14 @@ readyz_get(struct exchange *exchange)
 	struct synod_transaction nothing = {0};
 	struct synod_write_options options = {
 		.call = {.done = on_committed, .context = exchange, .timeout_ms = READY_MS}};
+	enum readiness_state state = state_of(exchange->door);
 	int error = SYNOD_NO_MEMORY;
 
+	/* The write alone would not show this: other members may commit it. */
+	if (state != READINESS_OK) {
+		answer_not_ready(exchange, state);
+		return;
+	}
 	if (*first != NULL) {
 		exchange->alike = (*first)->alike;
 		(*first)->alike = exchange;
