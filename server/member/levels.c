@@ -168,6 +168,7 @@ name_ensemble(struct member *member)
 	};
 
 	member->options.clock->ops->random(member->options.clock, id, sizeof id);
+	restoring_inherit_lineage(member, id);
 	proposals_add_command(member, &command);
 }
 
