@@ -9,20 +9,27 @@
 #include "shared/error.h"
 #include "shared/log.h"
 
-/* A restored or recovered ensemble has another id than its list of peers gives.  Leftover members
- * of the ensemble before it may have the configured list, and must not stop it. */
+/* Return false for a restored or recovered ensemble, whose id depends on its backup as well. */
+static bool
+is_named_after_peers(const struct identity *identity)
+{
+	uint8_t id[CLUSTER_ID_SIZE];
+
+	identity_cluster_id(identity->members, identity->member_count, id);
+	return memcmp(id, identity->cluster_id, CLUSTER_ID_SIZE) == 0;
+}
+
+/* After a restore or recovery, leftover members may have the configured list.  They are no reason
+ * to stop. */
 static void
 note_rival(struct member *member)
 {
 	const struct identity *identity = &member->identity;
 	const struct member_options *options = &member->options;
 	char text[FOUNDING_TEXT_SIZE];
-	uint8_t founded[CLUSTER_ID_SIZE];
 
-	if (founding_judge(identity, options, text) != FOUNDING_SETTLED)
-		return;
-	identity_cluster_id(identity->members, identity->member_count, founded);
-	if (memcmp(founded, identity->cluster_id, CLUSTER_ID_SIZE) != 0)
+	if (founding_judge(identity, options, text) != FOUNDING_SETTLED ||
+	    !is_named_after_peers(identity))
 		return;
 	member->bootstrap.has_rival_id = true;
 	identity_cluster_id(options->peers, options->peer_count, member->bootstrap.rival_id);
@@ -34,8 +41,8 @@ bootstrap_init(struct member *member)
 	const struct identity *identity = &member->identity;
 
 	member->bootstrap.begun_ms = clock_now_ms(member->options.clock);
-	member->bootstrap.is_founder =
-		identity->version == 0 && identity->member_count > 1 && member->view.length == 0;
+	member->bootstrap.is_founder = identity->version == 0 && identity->member_count > 1 &&
+	                               is_named_after_peers(identity);
 	note_rival(member);
 }
 

@@ -16,7 +16,7 @@
 void
 peers_send_messages(struct member *member)
 {
-	if (bootstrap_is_waiting(member))
+	if (bootstrap_is_waiting(member) || restoring_is_pending(member))
 		return;
 	for (uint32_t i = 0; i < member->update.message_count; i++) {
 		const struct paxos_message *message = &member->update.messages[i];
@@ -80,6 +80,8 @@ on_paxos(struct member *member, uint64_t from, struct slice body)
 	struct paxos_event event = {.type = EVENT_MESSAGE};
 	struct paxos_message message;
 
+	if (restoring_is_pending(member))
+		return SYNOD_OK;
 	if (paxos_message_decode(body, &message))
 		return SYNOD_BAD_MESSAGE;
 	bootstrap_on_message(member, &message);
@@ -264,6 +266,7 @@ on_up(void *owner, uint64_t peer)
 
 	member->peer_facts[member_index(member, peer)] = (struct peer_facts){0};
 	log_info("linked with member %s", member_find(member, peer)->name);
+	restoring_on_up(member, peer);
 	pledges_on_up(member, peer); /* before anything that it could answer */
 	send_facts(member, peer);
 }
@@ -276,6 +279,7 @@ on_down(void *owner, uint64_t peer, int error)
 	log_info("link with member %s is down: %s", member_find(member, peer)->name,
 	         error_text(error));
 	forward_on_link_down(member, peer);
+	restoring_on_down(member);
 	if (peer == member->view.leader)
 		keepalives_on_leader_change(member);
 }
@@ -323,6 +327,7 @@ on_frame(void *owner, uint64_t from, const struct frame *frame)
 		[FRAME_FACTS] = on_facts,
 		[FRAME_CHECKPOINT] = checkpoints_on_frame,
 		[FRAME_PLEDGES] = pledges_on_news,
+		[FRAME_RESTORE] = restoring_on_frame,
 	};
 
 	if (frame->type >= sizeof handlers / sizeof handlers[0] || !handlers[frame->type])
