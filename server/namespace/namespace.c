@@ -36,6 +36,7 @@ static const struct namespace_options defaults = {
 	.commit_operations = 20000,
 	.commit_nodes = 2000,
 	.row_bytes = 850, /* SQLite has up to 999 in one page, numbers included */
+	.page_bytes = LIST_PAGE_SIZE_MAX,
 	.cut_nodes = NAMESPACE_CUT_NODES,
 	.purge_nodes = NAMESPACE_PURGE_NODES,
 	.count_nodes = NAMESPACE_COUNT_NODES,
@@ -59,6 +60,7 @@ set_options(struct namespace_options *options, const struct namespace_options *g
 	OR_DEFAULT(options, commit_operations);
 	OR_DEFAULT(options, commit_nodes);
 	OR_DEFAULT(options, row_bytes);
+	OR_DEFAULT(options, page_bytes);
 	OR_DEFAULT(options, cut_nodes);
 	OR_DEFAULT(options, purge_nodes);
 	OR_DEFAULT(options, count_nodes);
@@ -270,6 +272,7 @@ namespace_close(struct namespace *namespace)
 	undo_fini(&namespace->undo);
 	access_fini(&namespace->access);
 	history_fini(namespace);
+	listings_fini(&namespace->listings);
 	buffer_fini(&namespace->items);
 	buffer_fini(&namespace->results);
 	buffer_fini(&namespace->previous);

@@ -344,8 +344,11 @@ node_begin_change(struct namespace *namespace, struct node *node)
 {
 	undo_record(namespace, node);
 	hash_subtract(&namespace->hash, node->hash);
-	if (node->exists)
-		counts_add(namespace, node_path(node), &node->stat, -1);
+	if (!node->exists)
+		return;
+	counts_add(namespace, node_path(node), &node->stat, -1);
+	listings_on_change(&namespace->listings, node_path(node), &node->stat, node_data(node),
+	                   namespace->uptime_ms);
 }
 
 void

@@ -60,55 +60,121 @@ has_moved_on(struct namespace *namespace, const struct operation *operation,
 	return error;
 }
 
-/* The next child that who asks may know of; *PATH gets its path. */
+/* The children in the order of their names: the current rows, merged with a snapshot's versions. */
+struct scan {
+	enum statement which;
+	const struct listing_snapshot *snapshot; /* or NULL */
+	size_t next_saved;
+	bool needs_step; /* the statement's row has been used */
+	bool has_row;
+	/* The current child.  Without a snapshot, stat and data are read only if they are wanted.
+	 */
+	struct slice name;
+	struct slice path;
+	struct slice data;
+	struct node_stat stat;
+	bool needs_columns;
+};
+
+/* Advance to the next saved child or row, whichever has the lower name. */
 static int
-next_child(struct namespace *namespace, const struct operation *operation, enum statement which,
-           struct slice *path, bool *has_child)
+scan_step(struct namespace *namespace, struct scan *scan, bool *has_child)
+{
+	sqlite3_stmt *statement = statement_of(namespace, scan->which);
+	const struct saved_child *saved = NULL;
+	int order = -1;
+
+	if (scan->needs_step) {
+		int error = statement_step(namespace, scan->which, &scan->has_row);
+
+		if (error != SYNOD_OK)
+			return error;
+	}
+	if (scan->snapshot != NULL && scan->next_saved < scan->snapshot->count)
+		saved = scan->snapshot->saved[scan->next_saved];
+	*has_child = saved != NULL || scan->has_row;
+	if (scan->has_row) {
+		scan->name = column_text(statement, 0);
+		order = saved != NULL ? slice_compare(saved->name, scan->name) : 1;
+	}
+	scan->needs_step = order >= 0;
+	if (saved != NULL && order <= 0) {
+		scan->next_saved++;
+		scan->name = saved->name;
+		scan->stat = saved->stat;
+		scan->data = saved->data;
+	} else if (scan->has_row && scan->needs_columns) {
+		node_of_row(statement, 1, &scan->stat, &scan->data);
+	}
+	return SYNOD_OK;
+}
+
+static bool
+is_newer_than_snapshot(const struct scan *scan)
+{
+	return scan->snapshot != NULL && scan->stat.created > scan->snapshot->revision &&
+	       !PLANTED(LISTING_SHOWS_NEW);
+}
+
+/* Advance to the next child that the user may read. */
+static int
+next_child(struct namespace *namespace, const struct operation *operation, struct scan *scan,
+           bool *has_child)
 {
 	struct buffer *room = &namespace->name;
 	int error;
 
 	do {
-		error = statement_step(namespace, which, has_child);
+		error = scan_step(namespace, scan, has_child);
 		if (error != SYNOD_OK || !*has_child)
 			return error;
 		buffer_clear(room);
-		path_join(room, operation->path, column_text(statement_of(namespace, which), 0));
+		path_join(room, operation->path, scan->name);
 		CHECK(!room->failed);
-		*path = buffer_slice(room);
-	} while (!access_permits(namespace, ACCESS_READ, *path) && !PLANTED(LISTING_UNGUARDED));
+		scan->path = buffer_slice(room);
+	} while (is_newer_than_snapshot(scan) ||
+	         (!access_permits(namespace, ACCESS_READ, scan->path) &&
+	          !PLANTED(LISTING_UNGUARDED)));
 	return SYNOD_OK;
 }
 
 static void
-pack_child(struct namespace *namespace, const struct operation *operation, sqlite3_stmt *statement,
-           struct slice path)
+pack_child(struct namespace *namespace, const struct operation *operation, const struct scan *scan)
 {
 	struct buffer *out = &namespace->items;
-	bool with_stat = (operation->flags & OP_WITH_STAT) != 0;
 	bool with_data = (operation->flags & OP_WITH_DATA) != 0;
-	struct node_stat stat;
-	struct slice data = {NULL, 0};
 
-	if (with_stat || with_data)
-		node_of_row(statement, 1, &stat, &data);
 	pack_array(out, 3);
-	pack_string(out, column_text(statement, 0));
-	if (with_stat)
-		access_show_stat(namespace, out, path, &stat);
+	pack_string(out, scan->name);
+	if ((operation->flags & OP_WITH_STAT) != 0)
+		access_show_stat(namespace, out, scan->path, &scan->stat);
 	else
 		pack_nil(out);
-	pack_binary(out, with_data ? access_show_data(path, data) : (struct slice){NULL, 0});
+	pack_binary(out,
+	            with_data ? access_show_data(scan->path, scan->data) : (struct slice){NULL, 0});
+}
+
+static uint64_t
+page_limit(const struct operation *operation)
+{
+	return operation->limit > 0 ? operation->limit : LIST_LIMIT_MAX;
 }
 
 /* Fill namespace->items; at least one child, however large. */
 static int
-gather(struct namespace *namespace, const struct operation *operation, uint32_t *count, bool *more)
+gather(struct namespace *namespace, const struct operation *operation,
+       const struct listing_snapshot *snapshot, uint32_t *count, bool *more)
 {
 	uint64_t horizon = cuts_horizon(namespace, operation->path);
-	enum statement which = horizon != 0 ? STATEMENT_CHILDREN_OF_ERA : STATEMENT_CHILDREN;
-	sqlite3_stmt *statement = statement_of(namespace, which);
-	uint64_t limit = operation->limit > 0 ? operation->limit : LIST_LIMIT_MAX;
+	struct scan scan = {
+		.which = horizon != 0 ? STATEMENT_CHILDREN_OF_ERA : STATEMENT_CHILDREN,
+		.snapshot = snapshot,
+		.next_saved = snapshot != NULL ? listing_seek(snapshot, operation->after) : 0,
+		.needs_step = true,
+		.needs_columns =
+			snapshot != NULL || (operation->flags & (OP_WITH_STAT | OP_WITH_DATA)) != 0,
+	};
+	sqlite3_stmt *statement = statement_of(namespace, scan.which);
 	struct buffer *items = &namespace->items;
 	int error;
 
@@ -120,19 +186,18 @@ gather(struct namespace *namespace, const struct operation *operation, uint32_t 
 		bind_u64(statement, 3, horizon);
 	for (;;) {
 		size_t before = items->size;
-		struct slice path;
 
-		error = next_child(namespace, operation, which, &path, more);
-		if (error != SYNOD_OK || !*more || *count == limit)
+		error = next_child(namespace, operation, &scan, more);
+		if (error != SYNOD_OK || !*more || *count == page_limit(operation))
 			break;
-		pack_child(namespace, operation, statement, path);
-		if (items->size > LIST_PAGE_SIZE_MAX && *count > 0) {
+		pack_child(namespace, operation, &scan);
+		if (items->size > namespace->options.page_bytes && *count > 0) {
 			items->size = before;
 			break;
 		}
 		(*count)++;
 	}
-	statement_reset(namespace, which);
+	statement_reset(namespace, scan.which);
 	return error;
 }
 
@@ -147,28 +212,73 @@ answer_page(struct namespace *namespace, const struct operation *operation, stru
 	pack_bool(out, more);
 }
 
+/* A new permission must not reveal what a snapshot has saved from before it was granted. */
+static bool
+have_permissions_changed(const struct namespace *namespace, const struct operation *operation)
+{
+	return namespace->listings.is_standalone_read && operation->as_of != 0 &&
+	       namespace->access.since > operation->as_of &&
+	       !access_permits(namespace, ACCESS_ADMIN, operation->path) &&
+	       namespace_told_from(namespace, namespace->user, operation->path) >
+	               operation->as_of + 1 &&
+	       !PLANTED(LISTING_IGNORES_RULES);
+}
+
+/* Return the snapshot that an earlier page has opened, if its parent is still the same node. */
+static struct listing_snapshot *
+find_snapshot(struct namespace *namespace, const struct operation *operation,
+              const struct node_stat *parent)
+{
+	if (!namespace->listings.is_standalone_read || parent->created > operation->as_of)
+		return NULL;
+	return listings_find(&namespace->listings, operation->path, operation->as_of,
+	                     (operation->flags & OP_WITH_DATA) != 0);
+}
+
+/* Keep a snapshot while another page is expected: not if the caller's own limit ended this one. */
+static void
+update_snapshot(struct namespace *namespace, const struct operation *operation,
+                struct listing_snapshot *snapshot, const struct node_stat *parent, uint32_t count,
+                bool more)
+{
+	bool continues = more && (count < page_limit(operation) || count == LIST_LIMIT_MAX);
+	bool is_current = operation->as_of == 0 || operation->as_of == namespace->revision;
+
+	if (snapshot != NULL && !continues)
+		listings_release(&namespace->listings, snapshot);
+	else if (snapshot == NULL && continues && is_current &&
+	         namespace->listings.is_standalone_read)
+		listings_open(&namespace->listings, operation->path, namespace->revision,
+		              (operation->flags & OP_WITH_DATA) != 0, parent);
+}
+
 int
 op_list(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
+	struct listing_snapshot *snapshot;
 	struct node_stat parent;
 	struct node *node;
 	uint32_t count;
-	bool flag;
+	bool has_changed = false, more;
 	int error = operation_target(namespace, operation, answer, &node);
 
 	if (node == NULL)
 		return error;
-	parent = node->stat;
-	error = has_moved_on(namespace, operation, &parent, &flag);
+	snapshot = find_snapshot(namespace, operation, &node->stat);
+	parent = snapshot != NULL ? snapshot->parent : node->stat;
+	if (snapshot == NULL)
+		error = has_moved_on(namespace, operation, &parent, &has_changed);
 	if (error != SYNOD_OK)
 		return error;
-	if (flag)
+	if (has_changed || have_permissions_changed(namespace, operation))
 		return answer_error(answer, SYNOD_CONFLICT,
 		                    "the listing has changed since its first page");
 	error = nodes_write_back(namespace);
 	if (error == SYNOD_OK)
-		error = gather(namespace, operation, &count, &flag);
-	if (error == SYNOD_OK)
-		answer_page(namespace, operation, answer->result, &parent, count, flag);
-	return error;
+		error = gather(namespace, operation, snapshot, &count, &more);
+	if (error != SYNOD_OK)
+		return error;
+	answer_page(namespace, operation, answer->result, &parent, count, more);
+	update_snapshot(namespace, operation, snapshot, &parent, count, more);
+	return SYNOD_OK;
 }

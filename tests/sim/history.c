@@ -146,6 +146,9 @@ check_order(struct world *world, const struct record *record)
 
 	if (world->has_forgotten || (!is_write && record->consistency != SYNOD_LINEARIZABLE))
 		return;
+	/* A listing has the revision of its first page, and completes with its last. */
+	if (record->kind == RECORD_LIST && world->options.page_bytes > 0)
+		return;
 	if (last->incarnation == host->incarnation && record->revision < last->revision)
 		world_fail(world, "order", "%s was told #%u at revision %lu before #%u at %lu",
 		           host->name, last->id, (unsigned long)last->revision, record->id,

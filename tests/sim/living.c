@@ -42,6 +42,7 @@ living_free(struct living *living)
 	holds_free(living);
 	guests_free(living);
 	claims_free(living);
+	free(living->listed);
 	free(living->endings);
 	check_brake_free(living->brake);
 	service_world_fini(&living->services);
@@ -176,6 +177,7 @@ act(struct living_client *client)
 		{o->l_service, service_act},     {o->l_resolve, resolver_act},
 		{o->l_rule, guest_act_rule},     {o->l_claim, claim_act},
 		{o->l_quota, quota_act},         {o->l_secret, login_act_secret},
+		{o->l_list, listing_act},
 	};
 	uint64_t total = 0, drawn;
 
@@ -407,6 +409,7 @@ living_check(struct living *living)
 	}
 	check_guest(living);
 	check_login(living);
+	check_listings(living);
 	check_watch(living);
 	check_lock(living);
 	check_owner(living);

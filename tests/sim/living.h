@@ -159,6 +159,8 @@ struct living {
 	size_t claim_count, claim_capacity;
 	struct sighting **sightings;
 	size_t sighting_count, sighting_capacity;
+	struct listed *listed;
+	size_t listed_count, listed_capacity;
 	struct ending *endings; /* sessions and leases whose end was asked for */
 	size_t ending_count, ending_capacity;
 	/* Who might do what, when (living_guest.c), and what guests were answered. */
@@ -312,6 +314,11 @@ void login_on_change(struct living *living, const struct chronicled *change);
 bool login_is_lost(const struct living *living, const struct secret *secret, uint64_t revision);
 /* When one last changed, up to REVISION; 0: never. */
 uint64_t login_set_revision(const struct living *living, uint64_t revision);
+
+/* ---- listings: living_listing.c ---- */
+
+void listing_act(struct living_client *client);
+void check_listings(struct living *living);
 
 /* ---- quotas: living_quota.c ---- */
 

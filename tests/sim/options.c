@@ -428,9 +428,20 @@ draw_rows(struct options *options, struct random *random)
 	options->row_bytes = ONE_OF(0, 1, 2, 100);
 }
 
+/* In half of the seeds with living clients, listings have pages of one or a few children. */
+static void
+draw_listings(struct options *options, struct random *random)
+{
+	if (options->living == 0 || random_below(random, 2) != 0)
+		return;
+	options->page_bytes = ONE_OF(1, 1, 200);
+	options->l_list = random_between(random, 1, 6);
+}
+
 void
 options_draw(struct options *options, uint64_t seed)
 {
+	struct random listing_random = random_for(seed, 'L');
 	struct random row_random = random_for(seed, 'w');
 	struct random change_random = random_for(seed, 'm');
 	struct random slice_random = random_for(seed, 'x');
@@ -471,6 +482,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_slices(options, &slice_random);
 	draw_rows(options, &row_random);
 	draw_load(options, &load_random);
+	draw_listings(options, &listing_random);
 	leave_a_leader(options);
 	fit_demand(options);
 	fit_bursts(options);
