@@ -114,6 +114,7 @@ check_main(struct checked *checked, const uint8_t *bytes, uint64_t size, uint64_
 	/* SQLite believes the header before it has read the page. */
 	if (offset == 0 && size >= HEADER_BYTES && !is_header_sound(bytes))
 		return damaged(checked, 1, 0);
+	/* Only the header, or a read that began before the file had checksums: see widen(). */
 	if (size % PAGES_SIZE != 0 || offset % PAGES_SIZE != 0)
 		return SQLITE_OK;
 	for (uint64_t at = 0; at < size; at += PAGES_SIZE) {
@@ -158,8 +159,9 @@ check_log(struct checked *checked, const uint8_t *bytes, uint64_t size, uint64_t
 	return SQLITE_OK;
 }
 
+/* The range cuts no page that has a checksum: see widen(). */
 static int
-read_checked(sqlite3_file *file, void *bytes, int size, sqlite3_int64 offset)
+read_pages(sqlite3_file *file, void *bytes, int size, sqlite3_int64 offset)
 {
 	struct checked *checked = (struct checked *)file;
 	sqlite3_file *inner = inner_of(file);
@@ -177,6 +179,64 @@ read_checked(sqlite3_file *file, void *bytes, int size, sqlite3_int64 offset)
 		return check_main(checked, bytes, (uint64_t)size, (uint64_t)offset);
 	return checked->is_log ? check_log(checked, bytes, (uint64_t)size, (uint64_t)offset)
 	                       : SQLITE_OK;
+}
+
+/* If OFFSET lies strictly inside a page that can be verified, set *START to where it begins. */
+static bool
+cuts_page(struct checked *checked, uint64_t offset, uint64_t *start)
+{
+	if (checked->is_main) {
+		*start = offset - offset % PAGES_SIZE;
+		return *start != offset;
+	}
+	uint64_t next = first_frame(offset);
+
+	if (next == 0)
+		return false;
+	*start = page_offset(next - 1);
+	return offset < *start + PAGES_SIZE && share_frame(checked->share, next - 1) != 0;
+}
+
+/*
+ * Extend the range from *BEGIN to *END to whole pages.  The database header is exempt: SQLite
+ * reads it before it opens the WAL, which may hold the valid version of a torn page 1.
+ */
+static void
+widen(struct checked *checked, uint64_t *begin, uint64_t *end)
+{
+	uint64_t start;
+
+	if (checked->is_trusted || !checked->share)
+		return;
+	if (checked->is_main && (!checked->share->has_checksums || *end <= HEADER_BYTES))
+		return;
+	if (cuts_page(checked, *begin, &start))
+		*begin = start;
+	if (cuts_page(checked, *end, &start))
+		*end = start + PAGES_SIZE;
+}
+
+/* Since 3.45, SQLite reads the parts of overflow pages that it needs directly from the file. */
+static int
+read_checked(sqlite3_file *file, void *bytes, int size, sqlite3_int64 offset)
+{
+	uint64_t begin = (uint64_t)offset, end = begin + (uint64_t)size;
+	uint8_t page[PAGES_SIZE];
+
+	widen((struct checked *)file, &begin, &end);
+	if (end - begin == (uint64_t)size)
+		return read_pages(file, bytes, size, offset);
+
+	uint8_t *pages = end - begin <= sizeof page ? page : check_malloc(end - begin);
+	int result = read_pages(file, pages, (int)(end - begin), (sqlite3_int64)begin);
+
+	if (result == SQLITE_OK || result == SQLITE_IOERR_SHORT_READ)
+		memcpy(bytes, pages + ((uint64_t)offset - begin), (size_t)size);
+	else
+		memset(bytes, 0, (size_t)size);
+	if (pages != page)
+		free(pages);
+	return result;
 }
 
 /* A page that is written in parts is not known; SQLite does not do that here. */

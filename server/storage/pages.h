@@ -10,8 +10,9 @@
  *
  * so that a page which was written to another place is not taken either.  Every
  * page gets it when it is written to the main file, and is checked whenever it is
- * read from there.  A page cut off the end of the file counts as damaged; SQLite
- * would take it for zeroes.
+ * read from there.  A read of part of a page reads and verifies the whole page.
+ * A page cut off the end of the file counts as damaged; SQLite would take it for
+ * zeroes.
  *
  * The frames of the log have checksums of SQLite, which it looks at only when it
  * opens the log.  So the hash of each page in the log is kept in memory, from the

@@ -6,10 +6,13 @@
 #include <string.h>
 
 #include "shared/check.h"
+#include "shared/log.h"
 #include "shared/planted.h"
 
-#define PATH_SIZE  4200
-#define PIECE_SIZE (1 << 20)
+#define PATH_SIZE 4200
+
+/* The unix VFS fails a write of 128 KiB or more with SQLITE_FULL. */
+#define PIECE_SIZE (64 << 10)
 
 /* SQLite's names of files end with several zeros, behind which parameters could stand. */
 static void
@@ -51,6 +54,10 @@ unsynced_note(sqlite3_vfs *vfs, const char *log)
 	name_beside(name, log, strlen(log) - strlen("-wal"), "unsynced");
 	if (open_file(vfs, name, SQLITE_OPEN_CREATE | SQLITE_OPEN_MAIN_JOURNAL, &file) == SQLITE_OK)
 		close_file(file);
+	else
+		log_error("cannot create %s to record the failed sync of %s: reboot the machine "
+		          "before you restart the member",
+		          name, log);
 }
 
 static int
@@ -71,24 +78,41 @@ write_again(sqlite3_file *log)
 	return result == SQLITE_OK ? log->pMethods->xSync(log, SQLITE_SYNC_FULL) : result;
 }
 
+static int
+rewrite_log(sqlite3_vfs *vfs, const char *name)
+{
+	sqlite3_file *log;
+	int exists = 0;
+	int result = vfs->xAccess(vfs, name, SQLITE_ACCESS_EXISTS, &exists);
+
+	if (result != SQLITE_OK || !exists)
+		return result;
+	result = open_file(vfs, name, SQLITE_OPEN_WAL, &log);
+	if (result != SQLITE_OK)
+		return result;
+	result = write_again(log);
+	close_file(log);
+	return result;
+}
+
 int
 unsynced_mend(sqlite3_vfs *vfs, const char *path)
 {
 	char note[PATH_SIZE], name[PATH_SIZE];
-	sqlite3_file *log;
-	int is_noted = 0, exists = 0, result;
+	int is_noted = 0;
 
 	name_beside(note, path, strlen(path), "unsynced");
 	name_beside(name, path, strlen(path), "wal");
-	vfs->xAccess(vfs, note, SQLITE_ACCESS_EXISTS, &is_noted);
-	if (!is_noted || PLANTED(LOST_SYNC_FORGOTTEN))
-		return SQLITE_OK;
-	result = vfs->xAccess(vfs, name, SQLITE_ACCESS_EXISTS, &exists);
-	if (result == SQLITE_OK && exists)
-		result = open_file(vfs, name, SQLITE_OPEN_WAL, &log);
-	if (result == SQLITE_OK && exists) {
-		result = write_again(log);
-		close_file(log);
+	/* The marker is empty, and to SQLITE_ACCESS_EXISTS an empty file does not exist. */
+	int result = vfs->xAccess(vfs, note, SQLITE_ACCESS_READWRITE, &is_noted);
+	if (result != SQLITE_OK || !is_noted || PLANTED(LOST_SYNC_FORGOTTEN))
+		return result;
+	result = rewrite_log(vfs, name);
+	if (result != SQLITE_OK) {
+		log_error("cannot rewrite %s after a failed sync: %s", name,
+		          sqlite3_errstr(result));
+		return result;
 	}
-	return result == SQLITE_OK ? vfs->xDelete(vfs, note, 0) : result;
+	log_warning("rewrote %s because a sync failed before the last stop: check the disk", name);
+	return vfs->xDelete(vfs, note, 0);
 }
