@@ -3,8 +3,10 @@ import base64
 import http.server
 import json
 import os
+import shutil
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 import urllib.request
@@ -27,9 +29,14 @@ class Browser:
             os.dup2(ends[0], 3)
             os.dup2(ends[1], 4)
 
-        self.process = subprocess.Popen(
-            [PROGRAM, "--no-sandbox", "--remote-debugging-pipe", "--window-size=1300,900", "--disable-gpu"],
-            close_fds=False, preexec_fn=take_pipes, stderr=subprocess.DEVNULL)
+        # A new profile keeps the developer's own out of the test; Chromium refuses remote debugging without one.
+        self.profile = tempfile.mkdtemp(prefix="synod-browser-")
+        options = ["--headless", "--user-data-dir=" + self.profile, "--remote-debugging-pipe", "--window-size=1300,900",
+                   "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update",
+                   "--disable-sync", "--disable-quic", "--disable-extensions", "--password-store=basic"]
+        if os.geteuid() == 0:
+            options.append("--no-sandbox")  # Chromium does not start as root with its sandbox
+        self.process = subprocess.Popen([PROGRAM, *options], close_fds=False, preexec_fn=take_pipes)
         os.close(to_browser)
         os.close(from_browser)
         self.number, self.session, self.rest, self.faults = 0, None, b"", []
@@ -104,6 +111,7 @@ class Browser:
     def end(self):
         self.process.terminate()
         self.process.wait()
+        shutil.rmtree(self.profile, ignore_errors=True)
 
 
 def synod(*words):
