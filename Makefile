@@ -48,6 +48,7 @@ FLAVOUR_CFLAGS_release := -O2 -g
 FLAVOUR_CFLAGS_asan    := -O1 -g $(SANITIZE_ADDRESS) -fno-omit-frame-pointer
 FLAVOUR_CFLAGS_tsan    := -O1 -g -fsanitize=thread
 FLAVOUR_CFLAGS_fuzz    := -O1 -g -fsanitize=fuzzer-no-link $(SANITIZE_ADDRESS)
+FLAVOUR_CFLAGS_coverage := -Og -g --coverage -fprofile-update=atomic
 HARDENING_release      := -D_FORTIFY_SOURCE=2 -fstack-protector-strong
 HARDENING_LD_release   := -Wl,-z,relro,-z,now
 
@@ -58,15 +59,28 @@ WARNINGS += -Werror
 endif
 
 # The prefix map keeps the build's directory out of the programs, so that they can be reproduced.
-REAL_CPPFLAGS = -I. -D_GNU_SOURCE -DSYNOD_RELEASE='"$(VERSION)"' $(CPPFLAGS)
+REAL_CPPFLAGS = -I. -D_GNU_SOURCE -DSYNOD_RELEASE='"$(VERSION)"' $(CPPFLAGS) $(CFLAGS_libraries)
 REAL_CFLAGS   = -std=c11 -fPIC -fvisibility=hidden -pthread -ffile-prefix-map=$(CURDIR)=. $(WARNINGS) \
                 $(FLAVOUR_CFLAGS_$(FLAVOUR)) $(HARDENING_$(FLAVOUR)) $(CFLAGS)
 REAL_LDFLAGS  = -pthread $(FLAVOUR_CFLAGS_$(FLAVOUR)) $(HARDENING_LD_$(FLAVOUR)) $(LDFLAGS)
 
 # Each dependency has one door; see tests/lint.sh.
-LIBS_shared := -lmsgpackc -lxxhash -lssl -lcrypto
-LIBS_server := -lnng -lsqlite3 -lsodium -lconfuse -lldns -lm
-LIBS_client := -lcjson
+LIBRARIES_shared := msgpack-c xxhash libssl libcrypto
+LIBRARIES_server := nng sqlite libsodium libconfuse ldns
+LIBRARIES_client := cjson
+
+# Flags are looked up once, when a recipe first uses them: by then missing packages have been installed.
+PKG_CONFIG  ?= pkg-config
+DEPENDENCIES = CC='$(CC)' CPPFLAGS='$(subst ',,$(CPPFLAGS) $(CFLAGS))' LDFLAGS='$(subst ',,$(LDFLAGS))' PKG_CONFIG='$(PKG_CONFIG)' \
+               PKG_CONFIG_PATH='$(PKG_CONFIG_PATH)' etc/dependencies.sh
+flags = $(if $(filter undefined,$(origin found_$(1))),$(eval found_$(1) := $$(shell $$(DEPENDENCIES) $(2))))$(found_$(1))
+
+CFLAGS_libraries = $(call flags,cflags,cflags $(LIBRARIES_shared) $(LIBRARIES_client) $(LIBRARIES_server) libcurl cmocka)
+LIBS_shared  = $(call flags,shared,libs $(LIBRARIES_shared))
+LIBS_server  = $(call flags,server,libs $(LIBRARIES_server)) -lm
+LIBS_client  = $(call flags,client,libs $(LIBRARIES_client))
+LIBS_cli     = $(call flags,cli,libs sqlite libsodium) -lm
+LIBS_private = $(call flags,private,static-libs $(LIBRARIES_client) $(LIBRARIES_shared)) -pthread
 
 ifeq ($(V),1)
 Q :=
@@ -111,39 +125,26 @@ libraries: $(B)/libsynod.a $(B)/libsynod.so $(B)/synod.pc $(PUBLIC_HEADERS:clien
 
 # ---- dependencies ----
 #
-# PACKAGE=WHAT IT BRINGS: a header, or "!" and a program, or "@" and a file.  Looked up without
-# starting a process, so that it costs nothing when all is there.  DEPS=no skips the look.
+# Libraries and DEBIAN_PACKAGE=PROGRAM, as etc/dependencies.sh describes.  DEPS=no skips the check.
 
-NEEDS_library := gcc=!cc libc6-dev=stdio.h libmsgpack-dev=msgpack.h libcurl4-openssl-dev=curl/curl.h \
-                 libxxhash-dev=xxhash.h libcjson-dev=cjson/cJSON.h libssl-dev=openssl/ssl.h
-NEEDS_server  := libnng-dev=nng/nng.h libsqlite3-dev=sqlite3.h libsodium-dev=sodium.h libconfuse-dev=confuse.h libldns-dev=ldns/ldns.h
+NEEDS_library := $(if $(findstring clang,$(CC)),clang,gcc)=$(firstword $(filter-out ccache,$(CC))) \
+                 libc $(LIBRARIES_shared) $(LIBRARIES_client) libcurl
 is_library    := $(if $(MAKECMDGOALS),$(if $(filter-out libraries install-library,$(MAKECMDGOALS)),,yes))
-NEEDS_build   := $(NEEDS_library) $(if $(is_library),,$(NEEDS_server))
-NEEDS_test  := libcmocka-dev=cmocka.h g++=!g++ iproute2=!ip zsh=!zsh abigail-tools=!abidiff \
-               python3=!python3 libuv1-dev=uv.h valgrind=!valgrind ldnsutils=!drill \
-               python3-consul=@/usr/lib/python3/dist-packages/consul/__init__.py
-NEEDS_fuzz  := clang=!clang \
-               libclang-rt-14-dev=@/usr/lib/llvm-*/lib/clang/*/lib/linux/libclang_rt.fuzzer-*.a
-NEEDS_pc    := pkg-config=!pkg-config
-NEEDS_package := dpkg-dev=!dpkg-shlibdeps
-NEEDS_lint  := clang-format=!clang-format shellcheck=!shellcheck mandoc=!mandoc clang-tidy=!clang-tidy \
-               flake8=!flake8 mypy=!mypy
-NEEDS_cppcheck := cppcheck=!cppcheck
+NEEDS_build   := $(NEEDS_library) $(if $(is_library),,$(LIBRARIES_server))
+NEEDS_test    := cmocka libuv g++=g++ iproute2=ip zsh=zsh abigail-tools=abidiff python3=python3 valgrind=valgrind \
+                 ldnsutils=drill curl=curl python3-consul=python:consul
+NEEDS_fuzz    := clang=clang libclang-rt-dev=clang:libclang_rt.fuzzer
+NEEDS_pc      := pkg-config=pkg-config
+NEEDS_package := dpkg-dev=dpkg-shlibdeps
+NEEDS_lint    := clang-format=clang-format shellcheck=shellcheck mandoc=mandoc clang-tidy=clang-tidy \
+                 flake8=flake8 mypy=mypy
+NEEDS_cppcheck := cppcheck=cppcheck
 
-HEADER_DIRS := $(wildcard /usr/include /usr/include/*-linux-gnu /usr/local/include)
-lookup  = $(wildcard $(if $(filter !%,$(1)),$(addsuffix /$(1:!%=%),$(subst :, ,$(PATH))),\
-          $(if $(filter @%,$(1)),$(1:@%=%),$(addsuffix /$(1),$(HEADER_DIRS)))))
-missing = $(strip $(foreach need,$(NEEDS_$(1)),\
-          $(if $(call lookup,$(word 2,$(subst =, ,$(need)))),,$(word 1,$(subst =, ,$(need))))))
-
-# One rule per group, each after the one before it: two apt-get cannot run at once.
 define dependency_rule
 .PHONY: deps-$(1)
 deps-$(1): $(2)
 ifneq ($(DEPS),no)
-ifneq ($$(call missing,$(1)),)
-	+@tests/install-packages.sh $$(call missing,$(1))
-endif
+	+@$$(DEPENDENCIES) require $$(NEEDS_$(1))
 endif
 	@:
 endef
@@ -151,9 +152,9 @@ $(eval $(call dependency_rule,build,))
 $(eval $(call dependency_rule,test,deps-build))
 $(eval $(call dependency_rule,pc,deps-test))
 $(eval $(call dependency_rule,package,deps-pc))
-$(eval $(call dependency_rule,fuzz,deps-package))
-$(eval $(call dependency_rule,lint,deps-fuzz))
-$(eval $(call dependency_rule,cppcheck,deps-lint))
+$(eval $(call dependency_rule,fuzz,deps-test))
+$(eval $(call dependency_rule,lint,deps-test))
+$(eval $(call dependency_rule,cppcheck,deps-build))
 
 .PHONY: deps
 deps: deps-test ## install the Debian packages needed to build and test (as root)
@@ -197,7 +198,7 @@ $(B)/synodd: $(B)/obj/server/main.o $(call archives,$(SERVER_LAYERS) gateway) $(
 # Backups are checked by what members check their databases with.
 $(B)/synod: $(B)/obj/client/cli/main.o $(call archives,cli discovery client storage namespace paxos shared)
 	$(call say,LD   $@)
-	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_client) -lsqlite3 -lsodium -lm $(LIBS_shared)
+	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_client) $(LIBS_cli) $(LIBS_shared)
 
 # One object in which only what the public headers declare is visible: our internal names cannot meet those of
 # the program that links it.
@@ -237,9 +238,10 @@ $(B)/man/libsynod.3: etc/man/pages.sh etc/man/pages.awk client/synod.h client/di
 
 # Written anew each time, because the directories can change from one call to the next.
 .PHONY: always
-$(B)/synod.pc: etc/synod.pc.in always
+$(B)/synod.pc: etc/synod.pc.in always | deps-build
 	@mkdir -p $(@D)
 	$(Q)sed -e 's|@PREFIX@|$(PREFIX)|' -e 's|@LIBDIR@|$(LIBDIR)|' -e 's|@INCLUDEDIR@|$(INCLUDEDIR)|' \
+	    -e 's|@LIBS_PRIVATE@|$(LIBS_private)|' \
 	    -e 's|@VERSION@|$(VERSION)|' -e 's|@RPATH@|$(if $(RPATH), $(RPATH))|' $< >$@
 
 # The examples see what an application sees: the public headers and the library.
@@ -278,7 +280,7 @@ ARCHIVES_FOR_client    := client shared fakes
 ARCHIVES_FOR_discovery := discovery client shared fakes
 ARCHIVES_FOR_cli       := cli discovery client storage namespace paxos shared
 
-LIBS_test := -lcmocka $(LIBS_client) $(LIBS_server) $(LIBS_shared)
+LIBS_test = $(call flags,test,libs cmocka) $(LIBS_client) $(LIBS_server) $(LIBS_shared)
 
 UNIT_TESTS   := $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/*/*.c))
 STORIES      := $(wildcard tests/scenario/*.story)
@@ -287,6 +289,9 @@ FUZZ_TARGETS := $(patsubst tests/fuzz/%.c,%,$(filter-out tests/fuzz/replay.c,$(w
 SYSTEM_TESTS := $(patsubst tests/system/%.c,%,$(wildcard tests/system/*.c))
 # Scripts are run where the programs are the user's: sanitizers would only slow them down.
 SCRIPT_TESTS := $(if $(filter release,$(FLAVOUR)),$(wildcard tests/system/*.sh))
+ifeq ($(FLAVOUR),coverage)
+SCRIPT_TESTS := $(filter-out $(addprefix tests/system/,abi.sh symbols.sh valgrind.sh),$(wildcard tests/system/*.sh))
+endif
 
 $(call objects,$(wildcard tests/*/*.c tests/unit/*/*.c)): | deps-test
 
@@ -337,18 +342,56 @@ THREADED   := $(patsubst tests/%.c,%,$(shell grep -l pthread_create $(wildcard t
 SUITE      := $(filter-out $(THREADLESS:%=unit/%/%),$(filter unit/%,$(SUITE))) \
               $(filter $(THREADLESS:%=unit/%/%),$(THREADED)) $(filter system/%,$(SUITE))
 endif
-RUN_ENV = B=$(B) SYNOD_BIN=$(abspath $(B)) VERSION=$(VERSION) MAKE_PROGRAM="$(MAKE)" \
+RUN_ENV = B=$(B) SYNOD_BIN=$(abspath $(B)) VERSION=$(VERSION) MAKE_PROGRAM="$(MAKE)" SHARED_LIBS="$(LIBS_shared)" \
           $(if $(wildcard tests/tsan.supp),TSAN_OPTIONS="suppressions=$(CURDIR)/tests/tsan.supp $$TSAN_OPTIONS") \
           $(if $(wildcard tests/lsan.supp),LSAN_OPTIONS="suppressions=$(CURDIR)/tests/lsan.supp print_suppressions=0 $$LSAN_OPTIONS")
 
 .PHONY: suite-build
 suite-build: programs libraries examples $(B)/abi/interface.so $(addprefix $(B)/,$(SUITE))
 
+# ONLY="unit/storage/% tests/system/dns.sh" selects tests by name or pattern, and builds only what they need.
+ALL_TESTS    = $(SUITE) $(if $(filter release,$(FLAVOUR)),tests/lint.sh) $(SCRIPT_TESTS)
+CHOSEN_TESTS = $(if $(ONLY),$(or $(filter $(ONLY),$(ALL_TESTS)),$(error no test matches ONLY="$(ONLY)")),$(ALL_TESTS))
+CHOSEN_BUILD = deps-test $(addprefix $(B)/,$(filter $(SUITE),$(CHOSEN_TESTS))) \
+               $(if $(filter system/% tests/system/%,$(CHOSEN_TESTS)),programs) \
+               $(if $(filter tests/system/%,$(CHOSEN_TESTS)),libraries examples $(B)/abi/interface.so) \
+               $(if $(filter tests/sim/%,$(CHOSEN_TESTS)),$(B)/synod-sim)
+
 .PHONY: check
-check: deps-test ## build and run every test
-	+$(Q)$(MAKE) -k suite-build || built=no; \
-	$(RUN_ENV) tests/run.sh $(SUITE) $(if $(filter release,$(FLAVOUR)),tests/lint.sh) $(SCRIPT_TESTS) && \
+check: deps-test ## build and run every test, or ONLY="unit/storage/% tests/system/dns.sh"
+	+$(Q)$(MAKE) -k $(if $(ONLY),$(CHOSEN_BUILD),suite-build) || built=no; \
+	$(RUN_ENV) tests/run.sh $(CHOSEN_TESTS) && \
 	{ [ "$$built" != no ] || { echo "not everything could be built: see above"; exit 1; }; }
+
+# Remove $(NEWEST) to get versions that were released since it was created.
+NEWEST       := $(abspath $(BUILD))/newest
+NEWEST_TESTS := unit/storage/% unit/network/% unit/shared/tls% unit/shared/transport% unit/shared/pack \
+                $(addprefix tests/system/,backup.sh damage.sh damage_alone.sh encryption.sh http_tls.sh snapshots.sh)
+$(NEWEST)/prefix/complete:
+	@command -v micromamba >/dev/null || { echo "micromamba is missing: it installs the libraries from conda-forge"; exit 1; }
+	$(Q)rm -rf $(NEWEST)
+	$(Q)micromamba create -y -q -p $(@D) --override-channels -c conda-forge libsqlite openssl nng msgpack-c
+	$(Q)touch $@
+.PHONY: check-newest
+check-newest: deps-pc $(NEWEST)/prefix/complete ## run the storage and TLS tests with the newest libraries from conda-forge
+	@cd $(NEWEST)/prefix/conda-meta && echo "testing with" $$(ls libsqlite-* openssl-* nng-* msgpack-c-* | sed 's/-[^-]*$$//')
+	+$(Q)$(MAKE) BUILD=$(BUILD)/newest PKG_CONFIG_PATH=$(NEWEST)/prefix/lib/pkgconfig ONLY="$(or $(ONLY),$(NEWEST_TESTS))" \
+		CPPFLAGS="$(CPPFLAGS) -isystem$(NEWEST)/prefix/include" \
+		LDFLAGS="$(LDFLAGS) -L$(NEWEST)/prefix/lib -Wl,-rpath,$(NEWEST)/prefix/lib" check
+
+# Members that are killed keep their counters: see tests/coverage/survivor.c.
+ifeq ($(FLAVOUR),coverage)
+$(B)/synodd: $(B)/obj/tests/coverage/survivor.o
+$(B)/obj/tests/%.o: FLAVOUR_CFLAGS_coverage := -Og -g
+endif
+COVERAGE := $(abspath $(BUILD))/coverage
+.PHONY: coverage coverage-report
+coverage: ## run the tests, or ONLY="...", and report line coverage per folder
+	$(Q)mkdir -p $(COVERAGE) && find $(COVERAGE) -name '*.gcda' -delete
+	+$(Q)GCOV_ERROR_FILE=$(COVERAGE)/gcov.log $(MAKE) FLAVOUR=coverage check; status=$$?; \
+	python3 tests/coverage/report.py $(COVERAGE)/obj $(FOLDER) && exit $$status
+coverage-report: ## report the last run again; FOLDER=server/storage lists its uncovered lines
+	$(Q)python3 tests/coverage/report.py $(COVERAGE)/obj $(FOLDER)
 
 .PHONY: asan tsan
 asan: ## run the tests under AddressSanitizer and UndefinedBehaviorSanitizer
