@@ -84,6 +84,17 @@ on_fatal(void *context, int error, const char *why)
 	_exit(fatal_status());
 }
 
+static atomic_bool wants_restart;
+
+/* SIGHUP only wakes the main thread here. */
+static void
+on_restart(void *context)
+{
+	(void)context;
+	wants_restart = true;
+	kill(getpid(), SIGHUP);
+}
+
 static void
 fill_options(const struct config *config, struct member_options *options)
 {
@@ -91,6 +102,7 @@ fill_options(const struct config *config, struct member_options *options)
 		.disk = disk_real(),
 		.clock = clock_real(),
 		.fatal = on_fatal,
+		.restart = on_restart,
 		.name = config->name,
 		.data = config->data,
 		.restore = config->restore,
@@ -134,8 +146,9 @@ fill_options(const struct config *config, struct member_options *options)
 }
 
 /* Until SIGTERM or SIGINT.  SIGHUP opens log and audit trail, and reads certificates anew.  All
- * signals are blocked in every thread and taken here, so that no handler ever runs. */
-static void
+ * signals are blocked in every thread and taken here, so that no handler ever runs.  Returns
+ * true if the member wants to be restarted instead. */
+static bool
 wait_for_the_end(const sigset_t *signals, struct encryption *encryption)
 {
 	const struct timespec tick = {.tv_nsec = 0, .tv_sec = ENCRYPTION_TICK_MS / 1000};
@@ -144,6 +157,8 @@ wait_for_the_end(const sigset_t *signals, struct encryption *encryption)
 		int received = encryption->members != NULL ? sigtimedwait(signals, NULL, &tick)
 		                                           : sigwaitinfo(signals, NULL);
 
+		if (received == SIGHUP && atomic_exchange(&wants_restart, false))
+			return true;
 		if (received == SIGHUP) {
 			log_reopen();
 			trail_reopen(trail);
@@ -152,7 +167,7 @@ wait_for_the_end(const sigset_t *signals, struct encryption *encryption)
 			encryption_tick(encryption, received == SIGHUP);
 		} else if (received > 0) {
 			log_info("stopping: %s", strsignal(received));
-			return;
+			return false;
 		}
 	}
 }
@@ -349,7 +364,7 @@ close_network(struct network *network)
 }
 
 static int
-run(const struct config *config, const sigset_t *signals)
+run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 {
 	struct member_options options;
 	struct invitation invitation = {.config = config};
@@ -362,6 +377,9 @@ run(const struct config *config, const sigset_t *signals)
 
 	key_draw(key);
 	fill_options(config, &options);
+	if (*is_restarting)
+		options.restore = NULL;
+	*is_restarting = false;
 	options.key = key;
 	options.connections_max = room_for_clients(config);
 	options.audit = trail != NULL ? trail_put : NULL;
@@ -404,14 +422,14 @@ run(const struct config *config, const sigset_t *signals)
 		            why);
 	error = open_doors(config, member, network.encryption.clients, &doors, why);
 	if (error == SYNOD_OK)
-		wait_for_the_end(signals, &network.encryption);
+		*is_restarting = wait_for_the_end(signals, &network.encryption);
 	else
 		fail_to_start(error, why, hint_for_start(error, why, config));
 	close_doors(&doors);
 	member_stop(member);
 	member_free(member);
 	close_network(&network);
-	if (error == SYNOD_OK)
+	if (error == SYNOD_OK && !*is_restarting)
 		log_info("stopped");
 	return error == SYNOD_OK ? 0 : 1;
 }
@@ -438,6 +456,7 @@ open_trail(const struct config *config)
 static int
 start(const struct config *config)
 {
+	bool is_restarting = false;
 	unsigned wanted, found;
 	sigset_t signals;
 	int status;
@@ -479,7 +498,9 @@ start(const struct config *config)
 	check_on_failure = say_last_words;
 	for (unsigned i = 0; i < config->warning_count; i++)
 		log_warning("%s", config->warnings[i]);
-	status = open_trail(config) == SYNOD_OK ? run(config, &signals) : 1;
+	status = open_trail(config) == SYNOD_OK ? run(config, &signals, &is_restarting) : 1;
+	while (status == 0 && is_restarting)
+		status = run(config, &signals, &is_restarting);
 	trail_close(trail);
 	log_close();
 	return status;
