@@ -45,6 +45,7 @@ static bool is_log_in_file;
 static struct trail *trail;    /* NULL: there is none */
 static struct tallies tallies; /* of all requests, however they come */
 static atomic_bool is_closed;  /* rules say who may do what */
+static struct readiness readiness;
 
 /* The log has it, even if it is blocked; and the terminal, if that is another place. */
 static void
@@ -292,6 +293,7 @@ open_doors(const struct config *config, const struct member *member, struct tls 
 		.space_reserve_bytes = config->space_reserve_bytes,
 		.tallies = &tallies,
 		.is_closed = &is_closed,
+		.readiness = &readiness,
 		.slow_request_ms = (unsigned)config->slow_request_ms,
 	};
 	int error;
@@ -387,6 +389,7 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 	options.audits_writes = config->audit_writes;
 	options.tallies = &tallies;
 	options.is_closed = &is_closed;
+	options.readiness = &readiness;
 	error = open_network(&network, config, &options, why);
 	if (error) {
 		close_network(&network);
