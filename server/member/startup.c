@@ -6,7 +6,6 @@
 #include "server/member/founding.h"
 #include "server/member/joining.h"
 #include "server/member/state.h"
-#include "server/storage/backup.h"
 #include "server/storage/damage.h"
 #include "server/storage/snapshot.h"
 #include "shared/check.h"
@@ -92,25 +91,6 @@ sync_parent(struct disk *disk, const char *path)
 	return disk->ops->sync_directory(disk, parent);
 }
 
-/* Members that began with different states must never take each other for their own: what they
- * know the ensemble by depends on the backup as well. */
-static void
-mark_restored(struct identity *identity, const struct restored *restored)
-{
-	char text[3 * CLUSTER_ID_SIZE + BACKUP_HASH_SIZE + 32];
-	struct member_identity mark = {0};
-	size_t used = 0;
-
-	for (unsigned i = 0; i < CLUSTER_ID_SIZE; i++)
-		used += (size_t)snprintf(text + used, sizeof text - used, "%02x",
-		                         identity->cluster_id[i]);
-	snprintf(text + used, sizeof text - used, " %s %lu", restored->facts.state_hash,
-	         (unsigned long)restored->applied);
-	snprintf(mark.name, sizeof mark.name, "restored");
-	snprintf(mark.address, sizeof mark.address, "%s", text);
-	identity_cluster_id(&mark, 1, identity->cluster_id);
-}
-
 int
 startup_make_journal(struct member *member, uint64_t base, char *why)
 {
@@ -132,49 +112,6 @@ startup_make_journal(struct member *member, uint64_t base, char *why)
 	journal_recovered_fini(&recovered);
 	journal_close(journal);
 	return SYNOD_OK;
-}
-
-/* What was not restored whole must not be in the way of the next try. */
-static void
-remove_database(struct disk *disk, const char *database)
-{
-	static const char *const ends[] = {"-wal", "-journal", ""};
-	char path[4096 + 16];
-
-	for (unsigned i = 0; i < sizeof ends / sizeof ends[0]; i++) {
-		snprintf(path, sizeof path, "%s%s", database, ends[i]);
-		disk->ops->remove(disk, path);
-	}
-}
-
-/* The promise files come last: a directory without them, where this was interrupted, never
- * starts. */
-static int
-restore(struct member *member, char *why)
-{
-	const struct member_options *options = &member->options;
-	struct restored restored;
-	char path[4096];
-
-	join(path, sizeof path, options->data, "namespace.db");
-	int error = backup_restore(options->restore, path, options->vfs, &restored, why);
-	if (error) {
-		remove_database(options->disk, path);
-		return error == SYNOD_NO_SPACE || error == SYNOD_IO ? error : SYNOD_BAD_ARGUMENT;
-	}
-	mark_restored(&member->identity, &restored);
-	if (restored.level > 0) {
-		member->identity.level = restored.level;
-		snprintf(member->identity.release, sizeof member->identity.release, "%s",
-		         level_release(restored.level));
-	}
-	error = startup_make_journal(member, restored.applied, why);
-	if (!error)
-		log_info("restored %lu nodes of revision %lu from %s; revisions go on above %lu",
-		         (unsigned long)restored.facts.nodes,
-		         (unsigned long)restored.facts.revision, options->restore,
-		         (unsigned long)restored.applied);
-	return error;
 }
 
 /* What a member has promised, or the rest of a restoration, is not overwritten. */
@@ -261,7 +198,7 @@ format(struct member *member, struct opened *opened, char *why)
 	if (options->join)
 		error = join_ensemble(member, why);
 	else if (options->restore)
-		error = restore(member, why);
+		error = restoring_prepare(member, why);
 	if (error)
 		return error;
 	return identity_create(options->disk, options->data, &member->identity,
@@ -731,9 +668,13 @@ startup_open(struct member *member, struct opened *opened, char *why)
 	if (!error)
 		error = joining_forget(disk, options->data);
 	if (!error)
+		error = restoring_resume(member, why);
+	if (!error)
 		error = follow_announced(member, opened, why);
 	if (!error)
 		error = open_database(member, opened, why);
+	if (!error)
+		error = restoring_load(member, opened, why);
 	if (!error)
 		error = open_journal(member, opened, why);
 	if (!error)

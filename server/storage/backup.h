@@ -41,14 +41,4 @@ int backup_verify(const char *path, struct backup_facts *facts, char *why);
 int backup_complete_in(const char *path, const char *vfs, struct backup_facts *facts, char *why);
 int backup_verify_in(const char *path, const char *vfs, struct backup_facts *facts, char *why);
 
-struct restored {
-	struct backup_facts facts; /* of the backup */
-	uint64_t applied;          /* the slot behind which the new ensemble begins */
-	unsigned level;            /* of features */
-};
-
-/* Run both steps of restore.h without a clock. */
-int backup_restore(const char *path, const char *database, const char *vfs,
-                   struct restored *restored, char *why);
-
 #endif

@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "server/namespace/configuration.h"
-#include "server/namespace/level.h"
 #include "server/namespace/namespace.h"
 #include "server/namespace/sessions_end.h"
 #include "server/storage/backup_open.h"
@@ -308,17 +307,6 @@ restore_finish(const char *database, const char *vfs, uint64_t wall_ms, char *wh
 		return error;
 	error = begin_new_ensemble(database_handle(opened), wall_ms, why);
 	return commit_and_close(opened, database, error, why);
-}
-
-int
-backup_restore(const char *path, const char *database, const char *vfs, struct restored *restored,
-               char *why)
-{
-	int error = restore_prepare(path, database, vfs, &restored->facts, why);
-
-	restored->applied = restore_first_slot(restored->facts.applied, 0);
-	restored->level = LEVEL_NEWEST;
-	return error ? error : restore_finish(database, vfs, 0, why);
 }
 
 /* ---- the trial ---- */
