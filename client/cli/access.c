@@ -82,6 +82,8 @@ access_disable(struct cli *cli)
 
 /* ---- rules ---- */
 
+#define DNS_USER "dns" /* built in: the DNS gateway of every member */
+
 struct grant {
 	const char *subject;
 	const char *path;
@@ -134,7 +136,8 @@ plan_grant(struct cli *cli, struct rights *rights, void *context)
 	struct rule *rule = find_rule(rights, grant->path, grant->subject);
 	char text[ACCESS_TEXT_SIZE];
 
-	grant->is_known = rights_find_person(rights, grant->subject) ||
+	grant->is_known = strcmp(grant->subject, DNS_USER) == 0 ||
+	                  rights_find_person(rights, grant->subject) ||
 	                  rights_is_role(rights, grant->subject) ||
 	                  !access_name_is_good(slice_of(grant->subject), NULL);
 	if (!rule)

@@ -46,6 +46,8 @@ log_page(struct cli *cli, struct synod_read_options *options, uint64_t *left, in
 		synod_result_free(page);
 		return 0;
 	}
+	if (page->message)
+		cli_warn(path, "%s", page->message);
 	if (count > *left)
 		count = *left;
 	for (size_t i = 0; i < count; i++)

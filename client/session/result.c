@@ -322,6 +322,24 @@ read_changes(struct outcome *outcome, struct cursor *cursor)
 	cursor_leave(cursor);
 }
 
+static bool
+is_string(const struct cursor *cursor)
+{
+	uint8_t code = cursor->at < cursor->end ? *cursor->at : 0;
+
+	return (code >= 0xa0 && code <= 0xbf) || (code >= 0xd9 && code <= 0xdb);
+}
+
+/* For an error: nil, or a text that says what was wrong, or something newer than we know. */
+static void
+read_message(struct arena *arena, struct cursor *cursor, struct synod_result *result)
+{
+	if (is_string(cursor))
+		result->message = arena_copy(arena, cursor_string(cursor));
+	else
+		cursor_skip(cursor, 1);
+}
+
 static void
 read_log(struct outcome *outcome, struct cursor *cursor)
 {
@@ -331,6 +349,8 @@ read_log(struct outcome *outcome, struct cursor *cursor)
 	read_changes(outcome, cursor);
 	outcome->result.oldest_revision = field_u64(&fields);
 	outcome->result.more = fields_next(&fields) && cursor_bool(cursor);
+	if (fields_next(&fields)) /* why earlier changes are withheld */
+		read_message(&outcome->arena, cursor, &outcome->result);
 	fields_leave(&fields);
 }
 
@@ -429,24 +449,6 @@ read_simple(struct arena *arena, uint8_t op, struct cursor *cursor, struct synod
 	}
 }
 
-static bool
-is_string(const struct cursor *cursor)
-{
-	uint8_t code = cursor->at < cursor->end ? *cursor->at : 0;
-
-	return (code >= 0xa0 && code <= 0xbf) || (code >= 0xd9 && code <= 0xdb);
-}
-
-/* For an error: nil, or a text that says what was wrong, or something newer than we know. */
-static void
-read_message(struct arena *arena, struct cursor *cursor, struct synod_result *result)
-{
-	if (is_string(cursor))
-		result->message = arena_copy(arena, cursor_string(cursor));
-	else
-		cursor_skip(cursor, 1);
-}
-
 static void
 read_pair(struct arena *arena, const struct operation *operation, struct cursor *cursor,
           struct synod_result *result)
@@ -515,6 +517,8 @@ read_txn(struct outcome *outcome, struct slice body, struct cursor *cursor)
 		read_pairs(outcome, cursor, transaction.then_operations, transaction.then_count);
 	else
 		read_pairs(outcome, cursor, transaction.else_operations, transaction.else_count);
+	if (fields_next(&fields))
+		read_message(&outcome->arena, cursor, result);
 	fields_leave(&fields);
 	/* Who failed names the error, unless the response has named it already. */
 	if (result->failed_index < 0 || result->error != SYNOD_OK)

@@ -6,6 +6,7 @@
  * for all of its children, but for rules of their own, until a rule or a role changes.
  */
 #include <string.h>
+#include <xxhash.h>
 
 #include "server/namespace/rules.h"
 #include "shared/check.h"
@@ -193,6 +194,46 @@ namespace_permits_some(const struct namespace *namespace, struct slice user, uns
 	return has_below(place, &asker, rights_for(access, &asker, path), rights, true);
 }
 
+static uint64_t
+visibility_below(const struct access_place *place, const struct asker *asker, unsigned above,
+                 unsigned rights, unsigned depth)
+{
+	const struct access_place *child;
+	uint64_t sum = 0;
+
+	if (depth == 0)
+		return 0;
+	LIST_FOREACH(child, &place->children, link)
+	{
+		unsigned given = rights_below(child, asker, above);
+
+		if (((rights & ~given) == 0) != ((rights & ~above) == 0))
+			sum += XXH3_64bits(child->path, child->path_size);
+		sum += visibility_below(child, asker, given, rights, depth - 1);
+	}
+	return sum;
+}
+
+uint64_t
+namespace_visibility(const struct namespace *namespace, struct slice user, unsigned rights,
+                     struct slice path, unsigned depth)
+{
+	const struct access *access = &namespace->access;
+	const struct access_place *place = rules_find(access, path);
+	uint64_t sum = 0;
+	struct asker asker;
+
+	if (depth == 0 || namespace_permits(namespace, user, ACCESS_ADMIN, slice_of("/")))
+		return 0;
+	if (path_is_root(path)) /* the reserved subtree is hidden */
+		sum = 1;
+	if (place == NULL)
+		return sum;
+	asker = asker_of(access, user);
+	return sum +
+	       visibility_below(place, &asker, rights_for(access, &asker, path), rights, depth);
+}
+
 /* Rules below PATH may take RIGHTS away again. */
 bool
 access_permits_below(const struct namespace *namespace, unsigned rights, struct slice path)
@@ -257,6 +298,25 @@ access_sees_children(const struct namespace *namespace, struct slice path)
 	return sees_children(namespace, namespace->user, path);
 }
 
+int
+access_count_hidden(struct namespace *namespace, struct slice path, uint64_t *count)
+{
+	const struct access_place *place = rules_find(&namespace->access, path), *child;
+	int error = SYNOD_OK;
+
+	*count = path_is_root(path) && !access_permits(namespace, ACCESS_ADMIN, path); /* /synod */
+	for (child = place != NULL ? LIST_FIRST(&place->children) : NULL;
+	     child != NULL && error == SYNOD_OK; child = LIST_NEXT(child, link)) {
+		struct node *node = NULL;
+
+		if (!path_is_reserved(rules_path(child)) &&
+		    !access_permits(namespace, ACCESS_READ, rules_path(child)))
+			error = node_find(namespace, rules_path(child), &node);
+		*count += node != NULL;
+	}
+	return error;
+}
+
 void
 access_show_stat(const struct namespace *namespace, struct buffer *out, struct slice path,
                  const struct node_stat *stat)
@@ -277,11 +337,13 @@ uint64_t
 namespace_told_from(const struct namespace *namespace, struct slice user, struct slice path)
 {
 	const struct access *access = &namespace->access;
+	uint64_t changed;
 
 	if (access->since < namespace->history.from || PLANTED(HISTORY_UNGUARDED) ||
 	    namespace_permits(namespace, user, ACCESS_ADMIN, path))
 		return namespace->history.from;
-	return access->since + 1;
+	changed = rule_changes_last(access, user, path);
+	return changed < namespace->history.from ? namespace->history.from : changed + 1;
 }
 
 uint64_t
@@ -349,9 +411,47 @@ check_reserved(struct namespace *namespace, const struct operation *operation,
 	if (error == SYNOD_OK && path.size > 0)
 		is_permitted = access_permits(namespace, ACCESS_ADMIN, buffer_slice(&path));
 	buffer_fini(&path);
-	return is_permitted || error != SYNOD_OK
-	               ? error
-	               : deny(answer, "only those who administer the ensemble may");
+	if (is_permitted || error != SYNOD_OK)
+		return error;
+	return deny(answer, denial_at(namespace, ACCESS_ADMIN, operation->path,
+	                              "only those who administer the ensemble may"));
+}
+
+/* A contender may leave after its user has lost the lock permission: otherwise it would block all
+ * others for as long as its session lives. */
+static int
+releases_own_contender(struct namespace *namespace, const struct operation *operation, bool *is_own)
+{
+	uint64_t owner = lock_owner(namespace, operation);
+	const struct session *session = session_find(namespace, owner);
+	struct lock *lock = NULL;
+	int error = SYNOD_OK;
+
+	if (session != NULL && session_is_own(namespace, session))
+		error = lock_find(namespace, operation->path, &lock);
+	*is_own = error == SYNOD_OK && lock != NULL && lock_contender_of(lock, owner) != NULL;
+	return error;
+}
+
+static int
+check_path(struct namespace *namespace, const struct operation *operation, unsigned rights,
+           struct answer *answer)
+{
+	const char *old_text = namespace->user.size > 0 ? NULL : ACCESS_LOG_IN;
+	bool is_permitted = access_permits(namespace, rights, operation->path);
+	int error = SYNOD_OK;
+
+	if (!is_permitted && operation->op == OP_RELEASE && namespace->level >= 2)
+		error = releases_own_contender(namespace, operation, &is_permitted);
+	if (error != SYNOD_OK)
+		return error;
+	if (!is_permitted)
+		return deny(answer, denial_at(namespace, rights, operation->path, old_text));
+	if (operation->op == OP_DELETE &&
+	    !access_permits_below(namespace, ACCESS_DELETE, operation->path))
+		return deny(answer,
+		            denial_below(namespace, ACCESS_DELETE, operation->path, old_text));
+	return SYNOD_OK;
 }
 
 int
@@ -370,11 +470,7 @@ access_check(struct namespace *namespace, const struct operation *operation, str
 	/* Under which name it is created is decided later: op_create.c. */
 	if ((operation->flags & OP_SEQUENTIAL) != 0)
 		return SYNOD_OK;
-	if (!access_permits(namespace, rights, operation->path) ||
-	    (operation->op == OP_DELETE &&
-	     !access_permits_below(namespace, ACCESS_DELETE, operation->path)))
-		return deny(answer, namespace->user.size > 0 ? NULL : ACCESS_LOG_IN);
-	return SYNOD_OK;
+	return check_path(namespace, operation, rights, answer);
 }
 
 /* What a condition says of a node is as good as reading it. */
@@ -442,7 +538,9 @@ op_access(struct namespace *namespace, const struct operation *operation, struct
 		return error;
 	if (!slice_equal(user, namespace->user) &&
 	    !access_permits(namespace, ACCESS_ADMIN, operation->path))
-		return deny(answer, "only those who administer a path may ask for others there");
+		return deny(answer,
+		            denial_at(namespace, ACCESS_ADMIN, operation->path,
+		                      "only those who administer a path may ask for others there"));
 	pack_array(answer->result, 4);
 	pack_bool(answer->result, access->is_closed);
 	pack_u64(answer->result, slice_equal(user, slice_of(ACCESS_ENSEMBLE))
@@ -478,4 +576,62 @@ bool
 namespace_is_closed(const struct namespace *namespace)
 {
 	return namespace->access.is_closed;
+}
+
+struct rule_visit {
+	void (*each)(void *context, struct slice path, struct slice subject, unsigned rights);
+	void *context;
+};
+
+/* Report the rules at PLACE: all of them without MEMBER, else those for the roles of MEMBER. */
+static void
+visit_place(const struct access_place *place, const struct access_member *member,
+            const struct rule_visit *visit)
+{
+	if (place == NULL)
+		return;
+	for (uint32_t i = 0; member == NULL && i < place->count; i++)
+		visit->each(visit->context, rules_path(place),
+		            (struct slice){place->rules[i].subject, place->rules[i].size},
+		            place->rules[i].rights);
+	for (uint32_t i = 0; member != NULL && i < member->count; i++) {
+		const struct rule *role = &member->roles[i];
+		const struct rule *rule = rule_find(place->rules, place->count,
+		                                    (struct slice){role->subject, role->size});
+
+		if (rule != NULL)
+			visit->each(visit->context, rules_path(place),
+			            (struct slice){member->user, member->size}, rule->rights);
+	}
+}
+
+static void
+visit_lease_places(const struct access *access, const struct access_member *member,
+                   const struct rule_visit *visit)
+{
+	const struct access_place *leases = rules_find(access, slice_of(LEASES_PATH)), *child;
+
+	visit_place(rules_find(access, slice_of("/")), member, visit);
+	if (leases == NULL)
+		return;
+	visit_place(leases, member, visit);
+	LIST_FOREACH(child, &leases->children, link)
+	{
+		visit_place(child, member, visit);
+	}
+}
+
+void
+namespace_each_lease_rule(const struct namespace *namespace,
+                          void (*each)(void *context, struct slice path, struct slice subject,
+                                       unsigned rights),
+                          void *context)
+{
+	const struct access *access = &namespace->access;
+	const struct rule_visit visit = {each, context};
+
+	visit_lease_places(access, NULL, &visit);
+	for (size_t i = 0; access->members != NULL && i < RULES_BUCKETS; i++)
+		for (const struct access_member *at = access->members[i]; at != NULL; at = at->next)
+			visit_lease_places(access, at, &visit);
 }

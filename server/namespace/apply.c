@@ -55,7 +55,8 @@ run_write(struct namespace *namespace, const struct command *command, struct ans
 	if (op_row(command->op)->right == RIGHT_ADMIN &&
 	    !access_permits(namespace, ACCESS_ADMIN, slice_of("/")))
 		return answer_error(answer, SYNOD_DENIED,
-		                    "only those who administer the ensemble may");
+		                    denial_at(namespace, ACCESS_ADMIN, slice_of("/"),
+		                              "only those who administer the ensemble may"));
 	switch (command->op) {
 	case OP_REFUSED: return run_refused(command, answer);
 	case OP_TXN: return transaction_run(namespace, command->body, answer);

@@ -22,7 +22,7 @@ clocks_encode(struct buffer *out, const struct command *command)
 static void
 client_encode(struct buffer *out, const struct command *command)
 {
-	pack_array(out, 8);
+	pack_array(out, command->space != COMMAND_SPACE_AMPLE ? 9 : 8);
 	pack_u64(out, COMMAND_CLIENT);
 	clocks_encode(out, command);
 	pack_u64(out, command->session);
@@ -30,6 +30,8 @@ client_encode(struct buffer *out, const struct command *command)
 	pack_u64(out, command->acknowledged);
 	pack_u64(out, command->op);
 	pack_raw(out, command->body);
+	if (command->space != COMMAND_SPACE_AMPLE)
+		pack_u64(out, command->space);
 }
 
 static void
@@ -154,6 +156,19 @@ fields_decode(struct cursor *cursor, struct command *command)
 	}
 }
 
+/* Older releases skip this field whatever it holds, so no value is an error. */
+static uint8_t
+space_decode(struct cursor *cursor)
+{
+	struct cursor field;
+	uint64_t space;
+
+	cursor_init(&field, cursor_raw(cursor));
+	space = cursor_u64(&field);
+	return !field.failed && space <= COMMAND_SPACE_NO_RESERVE ? (uint8_t)space
+	                                                          : COMMAND_SPACE_AMPLE;
+}
+
 int
 command_decode(struct slice bytes, struct command *command)
 {
@@ -172,8 +187,36 @@ command_decode(struct slice bytes, struct command *command)
 	known = fields_decode(&cursor, command);
 	if (count < known)
 		cursor_fail(&cursor);
+	if (!cursor.failed && command->type == COMMAND_CLIENT && count > known) {
+		command->space = space_decode(&cursor);
+		known++;
+	}
 	if (!cursor.failed)
 		cursor_skip(&cursor, count - known);
 	cursor_leave(&cursor);
 	return cursor_finish(&cursor);
+}
+
+#define GRANT_REFUSAL_MAX 256 /* bytes: the text is kept as an answer */
+
+void
+command_encode_refused_grant(struct buffer *out, const char *why)
+{
+	pack_array(out, 2);
+	pack_u64(out, LEASE_TTL_MIN_MS);
+	pack_string(out, slice_of(why));
+}
+
+struct slice
+command_grant_refusal(struct slice body)
+{
+	struct cursor cursor;
+	struct slice why;
+
+	cursor_init(&cursor, body);
+	if (cursor_array(&cursor) < 2)
+		return (struct slice){NULL, 0};
+	cursor_skip(&cursor, 1);
+	why = cursor_string(&cursor);
+	return cursor.failed || why.size > GRANT_REFUSAL_MAX ? (struct slice){NULL, 0} : why;
 }

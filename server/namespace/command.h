@@ -1,11 +1,12 @@
 /*
  * Commands: what the bytes of a chosen value mean.
  *
- *   CLIENT   [1, uptime_ms, wall_ms, session, seq, acknowledged, op, body]
+ *   CLIENT   [1, uptime_ms, wall_ms, session, seq, acknowledged, op, body, space]
  *            op and body as the client sent them (shared/protocol.h); session,
  *            seq and acknowledged 0 for SESSION_OPEN; op REFUSED with an error
  *            number as its body: a write that the leader refused, which uses up its
- *            seq and has the refusal as its answer
+ *            seq and has the refusal as its answer.  SPACE (enum command_space) is left out
+ *            when it is 0, and counts from feature level 2 on
  *   EXPIRE   [2, uptime_ms, wall_ms, session, generation, [epoch, round, member]]
  *   MEMBER   [3, uptime_ms, wall_ms, member_id, name, peer address, client address, disk_id]
  *            a member's facts, recorded at the first contact and when they change.
@@ -61,6 +62,13 @@ struct command_ballot {
 	uint64_t member;
 };
 
+/* How much room the leader's disk had when it proposed a write: see safety.h. */
+enum command_space {
+	COMMAND_SPACE_AMPLE = 0,
+	COMMAND_SPACE_LOW = 1,
+	COMMAND_SPACE_NO_RESERVE = 2, /* low, and the leader's write reserve is used up */
+};
+
 struct command {
 	uint8_t type;
 	uint64_t uptime_ms;
@@ -70,6 +78,7 @@ struct command {
 	uint64_t acknowledged;
 	uint8_t op;
 	struct slice body;
+	uint8_t space;                /* CLIENT: enum command_space */
 	uint64_t generation;          /* EXPIRE */
 	struct command_ballot ballot; /* EXPIRE, START */
 	uint64_t member;              /* MEMBER */
@@ -84,5 +93,11 @@ void command_encode(struct buffer *out, const struct command *command);
 /* SYNOD_OK or SYNOD_BAD_MESSAGE.  Slices point into BYTES.  The body of a CLIENT command is one
  * whole element; it is not checked further here. */
 int command_decode(struct slice bytes, struct command *command);
+
+/* The body of a LEASE_GRANT that a member refuses because of a limit: [ttl_ms, WHY].  From feature
+ * level 2 on it uses up the number of the write, and its answer is LIMIT with WHY. */
+void command_encode_refused_grant(struct buffer *out, const char *why);
+/* WHY of such a body; absent for any other. */
+struct slice command_grant_refusal(struct slice body);
 
 #endif

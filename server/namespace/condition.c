@@ -71,6 +71,21 @@ holds(struct namespace *namespace, const struct condition *condition, struct sli
 	return error;
 }
 
+/* Leaves the text for denial_last(). */
+static void
+explain_denial(struct namespace *namespace, const struct condition *condition, struct slice path)
+{
+	bool counts_children = condition->kind == CONDITION_CHILDREN ||
+	                       condition->kind == CONDITION_CHILDREN_VERSION;
+
+	if (counts_children && access_permits(namespace, ACCESS_READ, path))
+		denial_below(namespace, ACCESS_READ, path, NULL);
+	else if (access_permits(namespace, ACCESS_READ, path))
+		buffer_clear(&namespace->access.denial); /* no user may compare a password hash */
+	else
+		denial_at(namespace, ACCESS_READ, path, NULL);
+}
+
 /* A guard that fails outweighs everything: whoever lost the lock must not get to any branch. */
 int
 conditions_check(struct namespace *namespace, struct slice own, uint32_t count,
@@ -91,6 +106,7 @@ conditions_check(struct namespace *namespace, struct slice own, uint32_t count,
 		if (error == SYNOD_OK)
 			error = access_refresh(namespace);
 		if (error == SYNOD_OK && !access_permits_condition(namespace, &condition, path)) {
+			explain_denial(namespace, &condition, path);
 			*verdict = SYNOD_DENIED;
 			return SYNOD_OK;
 		}

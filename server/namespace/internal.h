@@ -688,6 +688,12 @@ struct access {
 	struct access_place **keys;     /* those with rules, by their node's path */
 	struct access_member **members; /* by user */
 	struct access_decision *decisions;
+	/* The latest changes of rules and roles (rule_changes.c).  Any change up to revision
+	 * `unknown_until` may have affected any user at any path. */
+	struct rule_change *changes;
+	unsigned change_count;
+	uint64_t unknown_until;
+	struct buffer denial; /* the text of the last refusal */
 };
 
 void access_fini(struct access *access);
@@ -703,6 +709,9 @@ bool access_permits(const struct namespace *namespace, unsigned rights, struct s
 bool access_permits_below(const struct namespace *namespace, unsigned rights, struct slice path);
 /* Whether it has children, and how many, may be told to namespace->user. */
 bool access_sees_children(const struct namespace *namespace, struct slice path);
+/* Count the children of PATH that rules hide from namespace->user, who may read PATH.  Returns
+ * SYNOD_OK, or a fault. */
+int access_count_hidden(struct namespace *namespace, struct slice path, uint64_t *count);
 /* Append the STAT of PATH as namespace->user may see it. */
 void access_show_stat(const struct namespace *namespace, struct buffer *out, struct slice path,
                       const struct node_stat *stat);
@@ -710,6 +719,21 @@ void access_show_stat(const struct namespace *namespace, struct buffer *out, str
 struct slice access_show_data(struct slice path, struct slice data);
 bool access_permits_condition(const struct namespace *namespace, const struct condition *condition,
                               struct slice path);
+
+/*
+ * Explain a refusal (denial.c): namespace->user lacks some of RIGHTS at PATH, or below it.  The
+ * text is valid until the next refusal.  Answers to writes are replicated state, so below feature
+ * level 2 these return OLD_TEXT, which may be NULL.
+ */
+const char *denial_at(struct namespace *namespace, unsigned rights, struct slice path,
+                      const char *old_text);
+const char *denial_below(struct namespace *namespace, unsigned rights, struct slice path,
+                         const char *old_text);
+/* The same for NO_LEASE: another user's lease looks like one that has ended. */
+const char *denial_of_lease(struct namespace *namespace, const char *old_text);
+const char *denial_of_grant(struct namespace *namespace);
+/* The text that one of them returned last, or NULL. */
+const char *denial_last(const struct namespace *namespace);
 
 /* ---- operations ---- */
 
@@ -799,6 +823,30 @@ int lease_command_grant(struct namespace *namespace, const struct command *comma
 int lease_command_revoke(struct namespace *namespace, const struct command *command,
                          struct answer *answer, struct applied *applied);
 
+/* ---- writes that a full disk or a quota must not block (safety.c) ---- */
+
+/* What the operations of the current command have done so far. */
+struct safety {
+	uint8_t space;            /* enum command_space */
+	bool is_by_administrator; /* of "/", with access control enabled */
+	bool has_removal;         /* a delete or a release */
+	bool has_withdrawal;      /* an instance became critical or began to drain */
+	bool has_marker;          /* ACCESS_PATH was written, as in every change of permissions */
+	bool has_access;          /* a rule, a password or a certificate revocation was written */
+	bool has_rewrite;         /* the record of an instance that was already out of service */
+	bool has_other;           /* any other write */
+	int64_t added_bytes;      /* of data, at most */
+};
+
+/* A write of namespace->user begins, proposed with SPACE. */
+void safety_begin(struct namespace *namespace, uint8_t space);
+/* Classify OPERATION before it runs.  Returns SYNOD_OK, or a fault. */
+int safety_note(struct namespace *namespace, const struct operation *operation);
+/* Did the command only delete, and take instances out of service? */
+bool safety_is_quota_exempt(const struct namespace *namespace);
+/* At the end of what can be undone: NO_SPACE in ANSWER if the disk has no room for the command. */
+void safety_judge(const struct namespace *namespace, struct answer *answer);
+
 /* ---- the whole ---- */
 
 struct namespace
@@ -835,6 +883,7 @@ struct namespace
 	struct slice user; /* the same, or who reads: see shared/access.h */
 	enum change_cause cause;
 	uint64_t previous_owner; /* of the node that is being taken over, or becomes suspect */
+	struct safety safety;
 
 	struct node_cache cache;
 	struct cut_table cuts;

@@ -1,6 +1,36 @@
 /* Granting and revoking leases, and ending anybody's session. */
 #include "server/namespace/internal.h"
+#include "shared/access.h"
 #include "shared/error.h"
+
+/* Leases are a limited resource.  A user without any permission has no use for one, and neither has
+ * an anonymous client that can attach nothing to it. */
+static bool
+may_grant(const struct namespace *namespace)
+{
+	unsigned useful =
+		namespace->user.size > 0 ? ACCESS_ALL : ACCESS_CREATE | ACCESS_WRITE | ACCESS_LOCK;
+
+	for (unsigned right = 1; right < ACCESS_ALL; right <<= 1)
+		if ((useful & right) != 0 &&
+		    namespace_permits_some(namespace, namespace->user, right, slice_of("/")))
+			return true;
+	return false;
+}
+
+/* From feature level 2 on: DENIED or LIMIT in ANSWER. */
+static void
+check_grant(struct namespace *namespace, const struct command *command, struct answer *answer)
+{
+	struct slice refusal = command_grant_refusal(command->body);
+
+	if (!may_grant(namespace)) {
+		answer_error(answer, SYNOD_DENIED, denial_of_grant(namespace));
+	} else if (refusal.bytes != NULL) {
+		pack_string(answer->result, refusal);
+		answer_error(answer, SYNOD_LIMIT, NULL);
+	}
+}
 
 int
 lease_command_grant(struct namespace *namespace, const struct command *command,
@@ -13,6 +43,10 @@ lease_command_grant(struct namespace *namespace, const struct command *command,
 
 	if (error != SYNOD_OK)
 		return answer_error(answer, error, why);
+	if (namespace->level >= 2)
+		check_grant(namespace, command, answer);
+	if (answer->error != SYNOD_OK)
+		return SYNOD_OK;
 	if (namespace->sessions.count >= LEASES_MAX)
 		return answer_error(answer, SYNOD_LIMIT, "too many sessions and leases");
 	lease = lease_open(namespace, namespace->slot, grant.ttl_ms);
@@ -27,12 +61,12 @@ lease_command_grant(struct namespace *namespace, const struct command *command,
 /* The caller says which of both it means, so that no session ends by a mistyped lease.  A missing
  * session is not SESSION_ENDED: that would tell the caller that its own has. */
 static void
-check_revocable(const struct namespace *namespace, const struct command *command,
+check_revocable(struct namespace *namespace, const struct command *command,
                 const struct operation *revoke, const struct session *session,
                 struct answer *answer)
 {
 	if (session == NULL || !session_is_own(namespace, session))
-		answer_error(answer, SYNOD_NO_LEASE, NULL);
+		answer_error(answer, SYNOD_NO_LEASE, denial_of_lease(namespace, NULL));
 	else if (session->is_lease && revoke->is_session)
 		answer_error(answer, SYNOD_NO_LEASE, "this is the id of a lease, not of a session");
 	else if (!session->is_lease && !revoke->is_session)

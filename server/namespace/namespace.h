@@ -155,12 +155,27 @@ uint64_t namespace_logins_changed(const struct namespace *namespace);
 /* Take out of the STAT of PATH what tells of children that USER may not read. */
 void namespace_mask(const struct namespace *namespace, struct slice user, struct slice path,
                     struct node_stat *stat);
-/* The first revision of which USER may be told what happened at PATH: not earlier than the last
- * change of who may do what, as nobody knows what he might have read before. */
+/* The first revision whose changes at and below PATH USER may see.  Earlier permissions are not
+ * recorded, so this follows the last change of permissions that may have affected USER there. */
 uint64_t namespace_told_from(const struct namespace *namespace, struct slice user,
                              struct slice path);
-/* That last change, or a later one. */
+/* The revision of the last change of any permission, or a later one. */
 uint64_t namespace_ruled(const struct namespace *namespace);
+/* A digest of the paths below PATH, down to DEPTH levels, at which rules give or take RIGHTS from
+ * USER; 0 if there are none.  It depends on the rules only. */
+uint64_t namespace_visibility(const struct namespace *namespace, struct slice user, unsigned rights,
+                              struct slice path, unsigned depth);
+/* Append a text, without a terminator, that names USER, PATH and those of RIGHTS that USER lacks
+ * there. */
+void namespace_explain_denial(const struct namespace *namespace, struct slice user, unsigned rights,
+                              struct slice path, struct buffer *out);
+/* Call EACH for every rule at the root, at LEASES_PATH and at its children.  A rule for a role is
+ * also reported for each user who has the role. */
+#define LEASES_PATH "/synod/leases"
+void namespace_each_lease_rule(const struct namespace *namespace,
+                               void (*each)(void *context, struct slice path, struct slice subject,
+                                            unsigned rights),
+                               void *context);
 
 /* Write back, with the applied slot and the hash, into the open transaction.  The caller then
  * commits the transaction (database_commit) and calls namespace_committed(). */

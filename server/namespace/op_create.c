@@ -141,7 +141,8 @@ check_absent(struct namespace *namespace, const struct operation *operation, str
 
 	if ((operation->flags & OP_SEQUENTIAL) != 0 &&
 	    !access_permits(namespace, ACCESS_CREATE, path))
-		return answer_error(answer, SYNOD_DENIED, NULL);
+		return answer_error(answer, SYNOD_DENIED,
+		                    denial_at(namespace, ACCESS_CREATE, operation->path, NULL));
 	error = parent_check(namespace, operation, path, answer);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;

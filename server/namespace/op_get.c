@@ -2,14 +2,35 @@
 #include "server/namespace/internal.h"
 #include "shared/error.h"
 
+/* Append the stat of NODE.  From feature level 2 on it counts the children that the user may read,
+ * also where rules hide others. */
+static int
+show_stat(struct namespace *namespace, struct buffer *out, const struct node *node)
+{
+	struct node_stat shown = node->stat;
+	uint64_t hidden = 0;
+	int error = SYNOD_OK;
+
+	namespace_mask(namespace, namespace->user, node_path(node), &shown);
+	if (namespace->level >= 2 && shown.children != node->stat.children) {
+		error = access_count_hidden(namespace, node_path(node), &hidden);
+		shown.children = node->stat.children - hidden;
+	}
+	stat_encode(out, &shown);
+	return error;
+}
+
 int
 op_get(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
 	struct node *node;
 	int error = operation_target(namespace, operation, answer, &node);
 
-	if (node != NULL)
-		answer_node(namespace, answer->result, node);
+	if (node == NULL)
+		return error;
+	pack_array(answer->result, 2);
+	error = show_stat(namespace, answer->result, node);
+	pack_binary(answer->result, access_show_data(node_path(node), node_data(node)));
 	return error;
 }
 
@@ -21,7 +42,7 @@ op_stat(struct namespace *namespace, const struct operation *operation, struct a
 
 	if (node != NULL) {
 		pack_array(answer->result, 1);
-		access_show_stat(namespace, answer->result, node_path(node), &node->stat);
+		error = show_stat(namespace, answer->result, node);
 	}
 	return error;
 }

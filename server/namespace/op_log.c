@@ -4,7 +4,11 @@
  * A page ends where a revision ends, so that the next one starts at the revision
  * after its last.
  */
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "server/namespace/internal.h"
+#include "shared/access.h"
 #include "shared/error.h"
 #include "shared/path.h"
 
@@ -77,10 +81,58 @@ take(void *context, const struct change *change)
 	return true;
 }
 
-static void
-answer_page(struct buffer *out, uint32_t count, struct slice items, uint64_t oldest, bool more)
+struct search {
+	const struct page *page;
+	uint64_t before;
+	bool has_found;
+};
+
+static bool
+look_for_withheld(void *context, const struct change *change)
 {
-	pack_array(out, 3);
+	struct search *search = context;
+
+	if (change->revision >= search->before)
+		return false;
+	search->has_found = is_asked_for(search->page, change->path);
+	return !search->has_found;
+}
+
+/* Would PAGE begin before revision OLDEST if permissions had not changed?  Only nodes that the user
+ * may read now count, so the result reveals nothing about hidden ones. */
+static int
+find_withheld(struct namespace *namespace, const struct page *page, uint64_t oldest,
+              bool *is_withheld)
+{
+	const struct history_range range = {.from = namespace->history.from,
+	                                    .path = page->operation->path};
+	struct search search = {.page = page, .before = oldest};
+	int error = history_each_in(namespace, &range, look_for_withheld, &search);
+
+	*is_withheld = search.has_found;
+	return error;
+}
+
+/* Explain to the user why the history before revision OLDEST is not shown. */
+static void
+pack_withheld(struct buffer *out, const struct namespace *namespace, uint64_t oldest)
+{
+	struct slice user = namespace->user.size > 0 ? namespace->user : slice_of(ACCESS_ANONYMOUS);
+	char text[ACCESS_NAME_MAX + 200];
+
+	snprintf(text, sizeof text,
+	         "history before revision %" PRIu64 " is withheld from user '%.*s' because "
+	         "permissions have changed; reading it needs the admin permission on the path",
+	         oldest, (int)user.size, (const char *)user.bytes);
+	pack_string(out, slice_of(text));
+}
+
+/* HAS_NOTICE: the caller appends the fourth field, pack_withheld(). */
+static void
+answer_page(struct buffer *out, uint32_t count, struct slice items, uint64_t oldest, bool more,
+            bool has_notice)
+{
+	pack_array(out, has_notice ? 4 : 3);
 	pack_array(out, count);
 	pack_raw(out, items);
 	pack_u64(out, oldest);
@@ -91,6 +143,7 @@ int
 op_log(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
 	uint64_t oldest = namespace_told_from(namespace, namespace->user, operation->path);
+	bool is_withheld = false;
 	struct page page = {
 		.namespace = namespace,
 		.operation = operation,
@@ -106,16 +159,26 @@ op_log(struct namespace *namespace, const struct operation *operation, struct an
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;
 	if (operation->from != 0 && operation->from < oldest) {
-		answer_page(answer->result, 0, (struct slice){NULL, 0}, oldest, false);
+		if (oldest > namespace->history.from)
+			pack_withheld(answer->result, namespace, oldest);
+		else
+			answer_page(answer->result, 0, (struct slice){NULL, 0}, oldest, false,
+			            false);
 		return answer_error(answer, SYNOD_COMPACTED, NULL);
 	}
 	buffer_clear(page.items);
-	error = history_each_in(namespace, &range, take, &page);
+	if (operation->from == 0 && oldest > namespace->history.from)
+		error = find_withheld(namespace, &page, oldest, &is_withheld);
+	if (error == SYNOD_OK)
+		error = history_each_in(namespace, &range, take, &page);
 	if (error != SYNOD_OK)
 		return error;
 	if (page.is_too_large)
 		return answer_error(answer, SYNOD_TOO_LARGE,
 		                    "the changes of the first revision do not fit in one answer");
-	answer_page(answer->result, page.count, buffer_slice(page.items), oldest, page.more);
+	answer_page(answer->result, page.count, buffer_slice(page.items), oldest, page.more,
+	            is_withheld);
+	if (is_withheld)
+		pack_withheld(answer->result, namespace, oldest);
 	return SYNOD_OK;
 }

@@ -23,15 +23,16 @@ op_set(struct namespace *namespace, const struct operation *operation, struct an
 
 /* May NODE become one of another kind? */
 static void
-check_take_over(const struct namespace *namespace, const struct node *node,
-                const struct node_life *life, struct answer *answer)
+check_take_over(struct namespace *namespace, const struct node *node, const struct node_life *life,
+                struct answer *answer)
 {
 	if (node->stat.kind == NODE_LOCK || node->stat.kind == NODE_CONTENDER)
 		answer_error(answer, SYNOD_BAD_ARGUMENT,
 		             "a lock and its contenders keep their kinds");
 	else if (life->owner != 0 && !access_sees_children(namespace, node_path(node)))
 		answer_error(answer, SYNOD_DENIED,
-		             "it may have children that this user may not see");
+		             denial_below(namespace, ACCESS_READ, node_path(node),
+		                          "it may have children that this user may not see"));
 	else if (life->owner != 0 && node->stat.children > 0)
 		answer_error(answer, SYNOD_NOT_EMPTY, NULL);
 }
@@ -70,7 +71,8 @@ put_new(struct namespace *namespace, const struct operation *operation, struct a
 
 	if (!access_permits(namespace, ACCESS_CREATE, operation->path) &&
 	    !path_is_reserved(operation->path))
-		return answer_error(answer, SYNOD_DENIED, NULL);
+		return answer_error(answer, SYNOD_DENIED,
+		                    denial_at(namespace, ACCESS_CREATE, operation->path, NULL));
 	error = parent_check(namespace, operation, operation->path, answer);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK)
 		error = operation_check(namespace, operation, answer);

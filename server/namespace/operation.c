@@ -56,7 +56,8 @@ operation_check(struct namespace *namespace, const struct operation *operation,
 	                             operation->conditions, &verdict);
 
 	if (error == SYNOD_OK && verdict != SYNOD_OK)
-		answer_error(answer, verdict, NULL);
+		answer_error(answer, verdict,
+		             verdict == SYNOD_DENIED ? denial_last(namespace) : NULL);
 	return error;
 }
 
@@ -86,7 +87,7 @@ operation_check_lease(struct namespace *namespace, uint64_t id, struct answer *a
 	const struct session *lease = session_find(namespace, id);
 
 	if (lease == NULL || !session_is_own(namespace, lease))
-		return answer_error(answer, SYNOD_NO_LEASE, NULL);
+		return answer_error(answer, SYNOD_NO_LEASE, denial_of_lease(namespace, NULL));
 	if (!lease->is_lease)
 		return answer_error(answer, SYNOD_NO_LEASE,
 		                    "this is the id of a session, not of a lease");

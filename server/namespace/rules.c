@@ -263,7 +263,9 @@ void
 access_fini(struct access *access)
 {
 	clear(access);
+	rule_changes_forget(access);
 	buffer_fini(&access->changed);
+	buffer_fini(&access->denial);
 }
 
 /* ---- from the nodes ---- */
@@ -388,7 +390,9 @@ take_item(void *context, const struct state_item *item)
 	const struct found found = {.path = item->path, .exists = true, .data = item->data};
 	struct access *access = context;
 	const struct node_stat *stat = &item->stat;
-	bool counts = take(access, &found) || path_depth(item->path) <= RULES_DEPTH + 1;
+	/* Only the node of a role records that a user has lost it. */
+	bool counts = take(access, &found) || path_depth(item->path) <= RULES_DEPTH + 1 ||
+	              path_is_within(item->path, slice_of(ACCESS_ROLES_PATH));
 
 	if (counts && stat->modified > access->since)
 		access->since = stat->modified;
@@ -411,7 +415,28 @@ read_all(struct namespace *namespace)
 	error = namespace_each_node(namespace, slice_of(ACCESS_PATH), WATCH_SUBTREE, take_item,
 	                            access);
 	access->is_whole = error == SYNOD_OK;
+	rule_changes_forget(access);
 	return error;
+}
+
+/* Record which subject and path the change of FOUND affects; call it before take(). */
+static void
+record_change(struct access *access, const struct found *found, uint64_t revision)
+{
+	const struct slice everyone = slice_of(ACCESS_EVERYONE), root = slice_of("/");
+	const struct access_place *place = find_key(access, found->path);
+	const struct access_place *parent = find_key(access, path_parent(found->path));
+
+	if (slice_equal(found->path, slice_of(ACCESS_CLOSED_PATH)))
+		rule_changes_add(access, revision, everyone, root);
+	else if (path_is_within(found->path, slice_of(ACCESS_ROLES_PATH)) &&
+	         path_depth(found->path) == RULES_DEPTH + 3)
+		rule_changes_add(access, revision, path_name(found->path), root);
+	else if (parent != NULL)
+		rule_changes_add(access, revision, path_name(found->path), rules_path(parent));
+	else if (place != NULL && place->count > 0 &&
+	         !(found->exists && rules_is_key(found->path, found->data)))
+		rule_changes_add(access, revision, everyone, rules_path(place));
 }
 
 static int
@@ -434,6 +459,8 @@ read_changed(struct namespace *namespace)
 			found.data = node_data(node);
 			found.version = node->stat.version;
 		}
+		if (error == SYNOD_OK)
+			record_change(access, &found, namespace->slot);
 		if (error == SYNOD_OK && take(access, &found))
 			access->since = namespace->slot;
 	}

@@ -66,4 +66,14 @@ bool rules_is_key(struct slice key, struct slice path);
 /* The part of PATH number INDEX, from 0; empty if it has fewer. */
 struct slice rules_part(struct slice path, unsigned index);
 
+/* rule_changes.c */
+
+/* The permissions of SUBJECT at and below PATH changed in REVISION. */
+void rule_changes_add(struct access *access, uint64_t revision, struct slice subject,
+                      struct slice path);
+/* Assume that the last change, access->since, affected every user at every path. */
+void rule_changes_forget(struct access *access);
+/* The revision of the last change that may have affected USER at or below PATH, or a later one. */
+uint64_t rule_changes_last(const struct access *access, struct slice user, struct slice path);
+
 #endif

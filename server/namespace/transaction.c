@@ -26,7 +26,8 @@ choose(struct namespace *namespace, const struct transaction *transaction, struc
 	if (error != SYNOD_OK)
 		return error;
 	if (verdict == SYNOD_FENCED || verdict == SYNOD_DENIED)
-		return answer_error(answer, verdict, NULL);
+		return answer_error(answer, verdict,
+		                    verdict == SYNOD_DENIED ? denial_last(namespace) : NULL);
 	branch->is_then = verdict == SYNOD_OK;
 	branch->count = branch->is_then ? transaction->then_count : transaction->else_count;
 	branch->operations =
@@ -64,13 +65,15 @@ run_all(struct namespace *namespace, struct branch *branch, struct answer *each,
 	return SYNOD_OK;
 }
 
+/* From feature level 2 on a fourth field explains an operation that was denied. */
 static void
-answer_branch(struct buffer *out, const struct branch *branch, const struct answer *each,
-              uint32_t done)
+answer_branch(const struct namespace *namespace, struct buffer *out, const struct branch *branch,
+              const struct answer *each, uint32_t done)
 {
 	bool has_failed = each->error != SYNOD_OK;
+	bool has_text = namespace->level >= 2 && each->error == SYNOD_DENIED && each->why != NULL;
 
-	pack_array(out, 3);
+	pack_array(out, has_text ? 4 : 3);
 	pack_bool(out, branch->is_then);
 	if (has_failed)
 		pack_u64(out, done);
@@ -79,6 +82,8 @@ answer_branch(struct buffer *out, const struct branch *branch, const struct answ
 	pack_array(out, has_failed ? 0 : done);
 	if (!has_failed)
 		pack_raw(out, buffer_slice(each->result));
+	if (has_text)
+		pack_string(out, slice_of(each->why));
 }
 
 int
@@ -109,7 +114,7 @@ transaction_run(struct namespace *namespace, struct slice body, struct answer *a
 	if (answer->error != SYNOD_OK)
 		return undo_rollback(namespace);
 	error = each.error != SYNOD_OK ? undo_rollback(namespace) : undo_forget(namespace);
-	answer_branch(answer->result, &branch, &each, done);
+	answer_branch(namespace, answer->result, &branch, &each, done);
 	answer->error = each.error;
 	return error;
 }

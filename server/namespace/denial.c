@@ -1,0 +1,148 @@
+/*
+ * The texts of refusals.  Each names the user, the permission and the path.
+ *
+ * A text depends only on the request and the rules, so it reveals nothing about hidden nodes.
+ */
+#include <string.h>
+
+#include "server/namespace/internal.h"
+#include "shared/access.h"
+#include "shared/check.h"
+#include "shared/error.h"
+#include "shared/path.h"
+
+static void
+append(struct buffer *out, const char *text)
+{
+	buffer_append(out, text, strlen(text));
+}
+
+static void
+append_user(struct buffer *out, struct slice user)
+{
+	if (user.size == 0) {
+		append(out, "user '" ACCESS_ANONYMOUS "'");
+		return;
+	}
+	append(out, "user '");
+	buffer_append(out, user.bytes, user.size);
+	append(out, "'");
+}
+
+/* RELATION stands between the permissions and the path. */
+static void
+append_lack(struct buffer *out, struct slice user, unsigned rights, const char *relation,
+            struct slice path)
+{
+	char text[ACCESS_TEXT_SIZE];
+
+	append_user(out, user);
+	append(out, " lacks the ");
+	append(out, access_format(rights, text));
+	append(out, (rights & (rights - 1)) != 0 ? " permissions " : " permission ");
+	append(out, relation);
+	buffer_append(out, path.bytes, path.size);
+}
+
+static void
+append_advice(struct buffer *out, struct slice user)
+{
+	if (user.size == 0)
+		append(out, "; " ACCESS_LOG_IN);
+}
+
+static unsigned
+missing_rights(const struct namespace *namespace, struct slice user, unsigned rights,
+               struct slice path)
+{
+	unsigned missing = 0;
+
+	for (unsigned right = 1; right < ACCESS_ALL; right <<= 1)
+		if ((rights & right) != 0 && !namespace_permits(namespace, user, right, path))
+			missing |= right;
+	return missing != 0 ? missing : rights;
+}
+
+void
+namespace_explain_denial(const struct namespace *namespace, struct slice user, unsigned rights,
+                         struct slice path, struct buffer *out)
+{
+	if (path_is_reserved(path))
+		append_lack(out, user, ACCESS_ADMIN, "on /, which is needed for ", path);
+	else
+		append_lack(out, user, missing_rights(namespace, user, rights, path), "on ", path);
+	append_advice(out, user);
+}
+
+/* Returns the buffer for a new text, or NULL if answers must stay those of earlier releases. */
+static struct buffer *
+begin(struct namespace *namespace)
+{
+	buffer_clear(&namespace->access.denial);
+	return namespace->level >= 2 ? &namespace->access.denial : NULL;
+}
+
+static const char *
+finish(struct buffer *out)
+{
+	buffer_append(out, "", 1);
+	CHECK(!out->failed);
+	return (const char *)out->bytes;
+}
+
+const char *
+denial_at(struct namespace *namespace, unsigned rights, struct slice path, const char *old_text)
+{
+	struct buffer *out = begin(namespace);
+
+	if (out == NULL)
+		return old_text;
+	namespace_explain_denial(namespace, namespace->user, rights, path, out);
+	return finish(out);
+}
+
+const char *
+denial_below(struct namespace *namespace, unsigned rights, struct slice path, const char *old_text)
+{
+	struct buffer *out = begin(namespace);
+
+	if (out == NULL)
+		return old_text;
+	append_lack(out, namespace->user, rights, "on a path below ", path);
+	append_advice(out, namespace->user);
+	return finish(out);
+}
+
+const char *
+denial_of_lease(struct namespace *namespace, const char *old_text)
+{
+	struct buffer *out = begin(namespace);
+
+	if (out == NULL || access_permits(namespace, ACCESS_ADMIN, slice_of("/")))
+		return old_text;
+	append(out, "it has ended or belongs to another user, and ");
+	append_lack(out, namespace->user, ACCESS_ADMIN, "on ", slice_of("/"));
+	return finish(out);
+}
+
+const char *
+denial_of_grant(struct namespace *namespace)
+{
+	struct buffer *out = begin(namespace);
+
+	if (out == NULL)
+		return NULL;
+	append_user(out, namespace->user);
+	append(out, " lacks the create, write or lock permission on / or a path below it, which a "
+	            "lease needs");
+	append_advice(out, namespace->user);
+	return finish(out);
+}
+
+const char *
+denial_last(const struct namespace *namespace)
+{
+	const struct buffer *text = &namespace->access.denial;
+
+	return text->size > 0 ? (const char *)text->bytes : NULL;
+}

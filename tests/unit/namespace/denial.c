@@ -1,0 +1,276 @@
+/* Refusals, withheld history and permissions on leases and locks, at feature levels 1 and 2. */
+#include "tests/unit/namespace/batch.h"
+#include "tests/unit/namespace/rules.h"
+
+static struct person root = {.name = "root"}, alice = {.name = "alice"}, anonymous = {.name = ""};
+
+/* Access control is enabled, alice may read /app, and root is the current user. */
+static void
+open_at_level(struct fixture *fixture, unsigned level)
+{
+	struct command command = level_command(level);
+
+	fixture_open(fixture);
+	anonymous.session = fixture->session;
+	close_ensemble(fixture, &root);
+	if (level > 1)
+		assert_int_equal(apply(fixture, &command), SYNOD_OK);
+	alice.session = open_session_of(fixture, "alice", 3);
+	alice.seq = anonymous.seq = 0;
+	grant(fixture, "/app", "alice", "read");
+}
+
+static bool
+result_has(const struct fixture *fixture, const char *text)
+{
+	return memmem(fixture->result.bytes, fixture->result.size, text, strlen(text)) != NULL;
+}
+
+static void
+assert_denied(const struct fixture *fixture, int error, const char *text)
+{
+	assert_int_equal(error, SYNOD_DENIED);
+	if (!result_has(fixture, text))
+		fail_msg("no \"%s\" in \"%.*s\"", text, (int)fixture->result.size,
+		         (const char *)fixture->result.bytes);
+}
+
+static int
+read_log(struct fixture *fixture, const char *user, const char *path, uint64_t from)
+{
+	const struct operation operation = {.op = OP_LOG,
+	                                    .flags = OP_RECURSIVE | OP_WITH_DATA,
+	                                    .path = slice_of(path),
+	                                    .from = from};
+
+	fixture->user = user;
+	return read_operation(fixture, &operation, NULL);
+}
+
+static int
+run_guarded_transaction(struct fixture *fixture)
+{
+	const struct condition condition = {
+		.kind = CONDITION_EXISTS, .relation = RELATION_EQUAL, .path = slice_of("/secret")};
+	struct batch batch = {0};
+
+	batch_if(&batch, &condition);
+	return batch_run(fixture, &batch);
+}
+
+static int
+run_deleting_transaction(struct fixture *fixture)
+{
+	struct batch batch = {0};
+
+	batch_add(&batch, THEN, OP_DELETE, 0, "/app/x", NULL);
+	return batch_run(fixture, &batch);
+}
+
+static void
+a_refusal_names_user_permission_and_path(void **state)
+{
+	struct fixture fixture;
+	struct fixture *f = &fixture;
+
+	(void)state;
+	open_at_level(f, 2);
+	grant(f, "/w", "alice", "write,delete");
+	grant(f, "/w/a/kept", "alice", "none");
+	become(f, &root, &alice);
+	assert_denied(f, put(f, "/app/x", "1"),
+	              "user 'alice' lacks the write permission on /app/x");
+	assert_denied(f, get(f, "/secret", NULL, NULL), "lacks the read permission on /secret");
+	assert_denied(f, write_node(f, OP_SET, OP_PREVIOUS, "/w", "1"),
+	              "the read permission on /w");
+	assert_denied(f, put(f, "/w/new", "1"), "lacks the create permission on /w/new");
+	assert_denied(f, write_node(f, OP_CREATE, OP_SEQUENTIAL, "/app/job-", NULL),
+	              "lacks the create permission on /app/job-");
+	assert_false(result_has(f, "job-0"));
+	assert_denied(f, write_node(f, OP_DELETE, OP_RECURSIVE, "/w/a", NULL),
+	              "lacks the delete permission on a path below /w/a");
+	assert_denied(f, write_node(f, OP_ACQUIRE, 0, "/app/l", NULL), "lock permission on /app/l");
+	assert_denied(f, put(f, "/synod/access/x", "1"),
+	              "admin permission on /, which is needed for /synod/access/x");
+	assert_denied(f, run_guarded_transaction(f),
+	              "'alice' lacks the read permission on /secret");
+	assert_denied(f, run_deleting_transaction(f), "lacks the delete permission on /app/x");
+	become(f, &alice, &anonymous);
+	assert_denied(f, get(f, "/app", NULL, NULL),
+	              "'anonymous' lacks the read permission on /app");
+	assert_true(result_has(f, "log in first"));
+	fixture_close(f);
+}
+
+/* Members of 0.2.0 store these answers too. */
+static void
+stored_answers_are_unchanged_at_level_1(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	open_at_level(&fixture, 1);
+	become(&fixture, &root, &alice);
+	assert_int_equal(put(&fixture, "/app/x", "1"), SYNOD_DENIED);
+	assert_int_equal(fixture.result.size, 1);
+	assert_int_equal(run_guarded_transaction(&fixture), SYNOD_DENIED);
+	assert_int_equal(fixture.result.size, 1);
+	assert_int_equal(run_deleting_transaction(&fixture), SYNOD_DENIED);
+	assert_true(batch_result(&fixture).has_failed);
+	assert_int_equal(revoke_id(&fixture, root.session, true), SYNOD_NO_LEASE);
+	assert_int_equal(fixture.result.size, 1);
+	become(&fixture, &alice, &anonymous);
+	assert_int_equal(try_grant(&fixture, 5000), SYNOD_OK);
+	fixture_close(&fixture);
+}
+
+static void
+a_lease_needs_a_permission_that_makes_it_useful(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	open_at_level(&fixture, 2);
+	grant(&fixture, "/services", ACCESS_EVERYONE, "read");
+	become(&fixture, &root, &anonymous);
+	assert_denied(&fixture, try_grant(&fixture, 5000),
+	              "user 'anonymous' lacks the create, write");
+	become(&fixture, &anonymous, &alice);
+	assert_int_equal(try_grant(&fixture, 5000), SYNOD_OK);
+	become(&fixture, &alice, &root);
+	grant(&fixture, "/locks", ACCESS_ANONYMOUS, "lock");
+	become(&fixture, &root, &anonymous);
+	assert_int_equal(try_grant(&fixture, 5000), SYNOD_OK);
+	fixture_close(&fixture);
+}
+
+static void
+a_contender_may_leave_after_losing_the_lock_permission(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	for (unsigned level = 1; level <= 2; level++) {
+		open_at_level(&fixture, level);
+		grant(&fixture, "/l", "alice", "lock");
+		become(&fixture, &root, &alice);
+		assert_int_equal(write_node(&fixture, OP_ACQUIRE, 0, "/l", NULL), SYNOD_OK);
+		become(&fixture, &alice, &root);
+		ungrant(&fixture, "/l", "alice");
+		assert_int_equal(write_node(&fixture, OP_ACQUIRE, 0, "/l", NULL), SYNOD_OK);
+		become(&fixture, &root, &alice);
+		assert_int_equal(write_node(&fixture, OP_RELEASE, 0, "/l", NULL),
+		                 level == 1 ? SYNOD_DENIED : SYNOD_OK);
+		assert_int_equal(write_node(&fixture, OP_RELEASE, 0, "/l", NULL), SYNOD_DENIED);
+		fixture_close(&fixture);
+	}
+}
+
+static void
+assert_history(struct fixture *fixture, bool is_withheld)
+{
+	assert_int_equal(read_log(fixture, "alice", "/app", 0), SYNOD_OK);
+	assert_int_equal(result_has(fixture, "blue"), !is_withheld);
+	assert_int_equal(result_has(fixture, "withheld from user 'alice'"), is_withheld);
+}
+
+static void
+unrelated_changes_of_permissions_keep_history_visible(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	open_at_level(&fixture, 2);
+	put(&fixture, "/app/colour", "blue");
+	grant(&fixture, "/app", "bob", "read");
+	grant(&fixture, "/elsewhere", "alice", "read");
+	grant(&fixture, "/", "ops", "read");
+	put(&fixture, ACCESS_ROLES_PATH "/ops/bob", "");
+	ungrant(&fixture, "/app", "bob");
+	assert_history(&fixture, false);
+	fixture_close(&fixture);
+}
+
+static void
+withheld_history_is_reported(void **state)
+{
+	static const char *const rules[][2] = {
+		{"/", "alice"}, {"/app/colour", ACCESS_EVERYONE}, {"/app", "dev"}};
+	struct fixture fixture;
+
+	(void)state;
+	open_at_level(&fixture, 2);
+	put(&fixture, ACCESS_ROLES_PATH "/dev/alice", "");
+	for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
+		put(&fixture, "/app/colour", "blue");
+		grant(&fixture, rules[i][0], rules[i][1], "read");
+		assert_history(&fixture, true);
+	}
+	put(&fixture, "/app/colour", "blue");
+	delete_node(&fixture, ACCESS_ROLES_PATH "/dev/alice");
+	assert_history(&fixture, true);
+	commit(&fixture);
+	crash(&fixture);
+	assert_history(&fixture, true);
+	assert_int_equal(read_log(&fixture, "alice", "/app", 1), SYNOD_COMPACTED);
+	assert_true(result_has(&fixture, "withheld from user 'alice'"));
+	assert_int_equal(read_log(&fixture, "root", "/app", 0), SYNOD_OK);
+	assert_true(result_has(&fixture, "blue"));
+	fixture_close(&fixture);
+}
+
+static void
+a_change_that_the_list_has_dropped_still_withholds_history(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	open_at_level(&fixture, 2);
+	put(&fixture, "/app/colour", "blue");
+	grant(&fixture, "/app", "alice", "read,watch");
+	for (int i = 0; i < 300; i++)
+		grant(&fixture, "/elsewhere", "bob", "read");
+	assert_history(&fixture, true);
+	fixture_close(&fixture);
+}
+
+static void
+hidden_nodes_show_in_neither_the_notice_nor_the_count_of_children(void **state)
+{
+	struct fixture fixture;
+
+	(void)state;
+	open_at_level(&fixture, 2);
+	put(&fixture, "/app/dir/shown", "1");
+	grant(&fixture, "/app/dir/hidden", "alice", "none");
+	grant(&fixture, "/app/dir/absent", "alice", "none");
+	grant(&fixture, "/app/other/hidden", "alice", "none");
+	fixture.user = "alice";
+	assert_int_equal(stat_of(&fixture, "/app/dir").children, 1);
+	put(&fixture, "/app/dir/hidden", "1");
+	assert_int_equal(stat_of(&fixture, "/app/dir").children, 1);
+
+	put(&fixture, "/app/other/hidden", "1");
+	assert_int_equal(read_log(&fixture, "alice", "/app/other/hidden", 0), SYNOD_DENIED);
+	grant(&fixture, "/app/other/hidden/below", "alice", "read");
+	assert_int_equal(read_log(&fixture, "alice", "/app/other/hidden/below", 0), SYNOD_OK);
+	assert_false(result_has(&fixture, "withheld"));
+	fixture_close(&fixture);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_refusal_names_user_permission_and_path),
+		cmocka_unit_test(stored_answers_are_unchanged_at_level_1),
+		cmocka_unit_test(a_lease_needs_a_permission_that_makes_it_useful),
+		cmocka_unit_test(a_contender_may_leave_after_losing_the_lock_permission),
+		cmocka_unit_test(unrelated_changes_of_permissions_keep_history_visible),
+		cmocka_unit_test(withheld_history_is_reported),
+		cmocka_unit_test(a_change_that_the_list_has_dropped_still_withholds_history),
+		cmocka_unit_test(hidden_nodes_show_in_neither_the_notice_nor_the_count_of_children),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
