@@ -7,7 +7,7 @@
  * leader is missed but those that came and went while history was not kept.
  *
  * What goes wrong (memory, a watch that the ensemble ends) is mended by beginning
- * again with the present state.
+ * again with the present state.  A missing permission may last, so it is reported too.
  */
 #include <limits.h>
 #include <stdlib.h>
@@ -46,6 +46,7 @@ struct synod_observer {
 	bool is_in_state; /* the rest of the state follows */
 	bool is_broken;   /* begin again */
 	bool has_told;
+	int told_error; /* since the last leader was reported */
 	uint64_t told_token;
 	struct value told_value;
 };
@@ -185,6 +186,7 @@ tell(struct synod_observer *observer, uint64_t revision)
 	}
 	observer->told_token = leader->token;
 	observer->has_told = true;
+	observer->told_error = SYNOD_OK;
 	news = (struct synod_leader){
 		.token = leader->token,
 		.session = leader->session,
@@ -196,6 +198,21 @@ tell(struct synod_observer *observer, uint64_t revision)
 }
 
 /* ---- events ---- */
+
+static void
+read_end(struct synod_observer *observer, const struct synod_event *event)
+{
+	const struct synod_leader unknown = {
+		.revision = event->revision, .error = event->error, .message = event->message};
+
+	observer->is_broken = true;
+	if ((event->error != SYNOD_DENIED && event->error != SYNOD_WRONG_LOGIN) ||
+	    event->error == observer->told_error)
+		return;
+	observer->told_error = event->error;
+	observer->has_told = false;
+	observer->on_leader(observer->context, &unknown);
+}
 
 static void
 read_state(struct synod_observer *observer, const struct synod_event *event)
@@ -273,7 +290,7 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 	case SYNOD_EVENT_STATE: read_state(observer, event); break;
 	case SYNOD_EVENT_CHANGES: read_changes(observer, event); break;
 	case SYNOD_EVENT_MARK: break;
-	case SYNOD_EVENT_END: observer->is_broken = true; break;
+	case SYNOD_EVENT_END: read_end(observer, event); break;
 	}
 	if (observer->is_broken)
 		synod_hook_after(observer->hook, BEGIN_AGAIN_MS);

@@ -342,6 +342,20 @@ on_told(struct session *session, struct synod_watch *watch, const struct event *
 	return error;
 }
 
+/* The optional second item of END. */
+static struct slice
+reason_of_end(const struct event *event)
+{
+	struct cursor items = event->items;
+	struct slice why;
+
+	if (event->item_count < 2)
+		return (struct slice){NULL, 0};
+	cursor_skip(&items, 1);
+	why = cursor_string(&items);
+	return items.failed ? (struct slice){NULL, 0} : why;
+}
+
 static int
 on_event_of(struct session *session, struct synod_watch *watch, const struct event *event)
 {
@@ -350,7 +364,7 @@ on_event_of(struct session *session, struct synod_watch *watch, const struct eve
 	switch (event->kind) {
 	case EVENT_CHANGES:
 	case EVENT_STATE: return on_told(session, watch, event);
-	case EVENT_END: end(session, watch, event->error, (struct slice){NULL, 0}); return SYNOD_OK;
+	case EVENT_END: end(session, watch, event->error, reason_of_end(event)); return SYNOD_OK;
 	default: return SYNOD_OK; /* newer than this library */
 	}
 }

@@ -113,12 +113,15 @@ event_write(struct watches *watches, struct watch *watch, uint8_t kind, uint64_t
 }
 
 void
-event_end(struct watches *watches, struct watch *watch, int error)
+event_end(struct watches *watches, struct watch *watch, int error, struct slice why)
 {
 	struct buffer item = BUFFER_EMPTY;
 
 	pack_u64(&item, (uint64_t)error);
-	event_write(watches, watch, EVENT_END, watches->told, false, buffer_slice(&item), 1, false);
+	if (why.size > 0)
+		pack_string(&item, why);
+	event_write(watches, watch, EVENT_END, watches->told, false, buffer_slice(&item),
+	            why.size > 0 ? 2 : 1, false);
 	buffer_fini(&item);
 }
 

@@ -169,10 +169,11 @@ make_up(struct watches *watches, struct namespace *namespace, struct watch *watc
 		return failure;
 	queue_remove(watches, watch);
 	watch_miss_nothing(watch);
+	watch->visibility = watch_visibility(namespace, watch);
 	if (!watches->state.is_too_large) {
 		state_tell(watches, watch, true);
 	} else {
-		event_end(watches, watch, SYNOD_COMPACTED);
+		event_end(watches, watch, SYNOD_COMPACTED, (struct slice){0});
 		watch_table_remove(&watches->table, watch);
 	}
 	return SYNOD_OK;
@@ -182,7 +183,7 @@ int
 watches_catch_up(struct watches *watches, struct namespace *namespace)
 {
 	struct watch *first = watches->queue;
-	int failure;
+	int failure = SYNOD_OK;
 
 	CHECK(namespace_applied(namespace) == watches->told);
 	while (first && subscriber_is_slow(watches, first->subscriber)) {
@@ -191,7 +192,9 @@ watches_catch_up(struct watches *watches, struct namespace *namespace)
 	}
 	if (!first)
 		return SYNOD_OK;
-	if (first->position.revision < watch_told_from(namespace, first))
+	if (!watch_is_permitted(namespace, first)) /* the rules came with a snapshot */
+		watch_deny(watches, namespace, first);
+	else if (first->position.revision < watch_told_from(namespace, first))
 		failure = make_up(watches, namespace, first);
 	else
 		failure = read_slice(watches, namespace, first);

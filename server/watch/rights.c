@@ -6,8 +6,45 @@
 
 #include "shared/access.h"
 #include "shared/check.h"
+#include "shared/error.h"
 #include "shared/path.h"
 #include "shared/planted.h"
+
+bool
+watch_is_permitted(const struct namespace *namespace, const struct watch *watch)
+{
+	uint64_t session;
+
+	return watch->scope == WATCH_OWNED || PLANTED(WATCH_UNGUARDED) ||
+	       namespace_permits(namespace, slice_of(watch->subscriber->user),
+	                         ACCESS_READ | ACCESS_WATCH, watch_path(watch, &session));
+}
+
+uint64_t
+watch_visibility(const struct namespace *namespace, const struct watch *watch)
+{
+	uint64_t session;
+
+	if (watch->scope != WATCH_CHILDREN && watch->scope != WATCH_SUBTREE)
+		return 0;
+	return namespace_visibility(namespace, slice_of(watch->subscriber->user),
+	                            ACCESS_READ | ACCESS_WATCH, watch_path(watch, &session),
+	                            watch->scope == WATCH_CHILDREN ? 1 : PATH_DEPTH_MAX);
+}
+
+void
+watch_deny(struct watches *watches, const struct namespace *namespace, struct watch *watch)
+{
+	struct buffer why = BUFFER_EMPTY;
+	uint64_t session;
+
+	namespace_explain_denial(namespace, slice_of(watch->subscriber->user),
+	                         ACCESS_READ | ACCESS_WATCH, watch_path(watch, &session), &why);
+	event_end(watches, watch, SYNOD_DENIED, buffer_slice(&why));
+	buffer_fini(&why);
+	queue_remove(watches, watch);
+	watch_table_remove(&watches->table, watch);
+}
 
 /* Whoever owns nodes, or did, is told what becomes of them in any case, but not what others have
  * written there. */

@@ -45,6 +45,7 @@ struct watch {
 	 * others at or below a place (NULL: none). */
 	bool has_missed_reserved;
 	struct place *missed;
+	uint64_t visibility; /* watch_visibility() when it began, or last received the state */
 };
 
 struct place {
@@ -131,6 +132,12 @@ struct slice watch_path(const struct watch *watch, uint64_t *session);
 void watch_table_match(const struct watch_table *table, const struct change *change,
                        void (*each)(void *context, struct watch *watch), void *context);
 
+/* Does the user of WATCH still have the permissions on the watched path? */
+bool watch_is_permitted(const struct namespace *namespace, const struct watch *watch);
+/* A digest of which paths in the scope of WATCH its user may watch. */
+uint64_t watch_visibility(const struct namespace *namespace, const struct watch *watch);
+/* End and remove WATCH, which is no longer permitted. */
+void watch_deny(struct watches *watches, const struct namespace *namespace, struct watch *watch);
 /* May WATCH be told of CHANGE now? */
 bool watch_may_know(const struct namespace *namespace, const struct watch *watch,
                     const struct change *change);
@@ -247,7 +254,8 @@ void run_tell(struct watches *watches, struct watch *watch);
 void event_write(struct watches *watches, struct watch *watch, uint8_t kind, uint64_t revision,
                  bool more, struct slice items, uint32_t count, bool compacted);
 void event_mark(struct watches *watches, struct subscriber *subscriber, uint64_t revision);
-void event_end(struct watches *watches, struct watch *watch, int error);
+/* WHY may be empty. */
+void event_end(struct watches *watches, struct watch *watch, int error, struct slice why);
 
 /* watch_state.c */
 int state_gather(struct watches *watches, struct namespace *namespace, const struct watch *watch);

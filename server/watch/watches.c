@@ -58,6 +58,19 @@ refuse(int *error, int refusal, const char *why, struct buffer *result)
 	return SYNOD_OK;
 }
 
+static int
+deny(const struct namespace *namespace, const struct pending *pending, struct slice path,
+     struct buffer *result)
+{
+	struct buffer why = BUFFER_EMPTY;
+
+	namespace_explain_denial(namespace, pending_user(pending), ACCESS_READ | ACCESS_WATCH, path,
+	                         &why);
+	pack_string(result, buffer_slice(&why));
+	buffer_fini(&why);
+	return SYNOD_OK;
+}
+
 static const char *
 complaint(const struct watches *watches, const struct namespace *namespace,
           const struct pending *pending, const struct watch_request *request, int *error)
@@ -72,7 +85,7 @@ complaint(const struct watches *watches, const struct namespace *namespace,
 	if (request->scope != WATCH_OWNED &&
 	    !namespace_permits(namespace, pending_user(pending), ACCESS_READ | ACCESS_WATCH,
 	                       request->path))
-		return "this user may not watch here";
+		return NULL; /* see deny() */
 	*error = SYNOD_BAD_ARGUMENT;
 	if (watch_table_find(&watches->table, pending->connection->id, request->watch))
 		return "this connection has a watch of that number";
@@ -144,10 +157,13 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
 		return refuse(error, SYNOD_CLOSED, "the watch was ended before it began", result);
 	if (*error == SYNOD_OK)
 		why = complaint(watches, namespace, pending, &request, error);
+	if (*error == SYNOD_DENIED)
+		return deny(namespace, pending, request.path, result);
 	if (*error != SYNOD_OK)
 		return refuse(error, *error, why, result);
 	from = request.from && !(request.flags & WATCH_INITIAL) ? request.from : *revision + 1;
 	watch = add(watches, pending, &request);
+	watch->visibility = watch_visibility(namespace, watch);
 	if (request.flags & WATCH_INITIAL) {
 		int failure = state_gather(watches, namespace, watch);
 
@@ -350,23 +366,40 @@ publish_large(struct watches *watches, struct namespace *namespace, uint64_t slo
 	return failure;
 }
 
-/* Who may know again what he has missed would keep for ever what went meanwhile: he gets the
- * present state. */
+/*
+ * End WATCH if it has lost its permission.  If paths in its scope became hidden or visible, send
+ * the present state: otherwise the client would keep stale copies of the hidden nodes, or never
+ * learn of the visible ones.
+ */
 static void
-make_up_for_rules(struct watches *watches, const struct namespace *namespace)
+apply_rules(struct watches *watches, const struct namespace *namespace, struct watch *watch)
 {
 	const struct position begin = {0};
+
+	if (!watch_is_permitted(namespace, watch)) {
+		watch_deny(watches, namespace, watch);
+		return;
+	}
+	if (!watch_may_make_up(namespace, watch) &&
+	    watch_visibility(namespace, watch) == watch->visibility)
+		return;
+	if (watch->queue == QUEUE_NONE)
+		queue_add(watches, watch, begin);
+	watch->position = begin;
+}
+
+static void
+apply_changed_rules(struct watches *watches, const struct namespace *namespace)
+{
+	struct watch *next;
 
 	if (namespace_ruled(namespace) == watches->ruled)
 		return;
 	watches->ruled = namespace_ruled(namespace);
 	for (struct subscriber *at = watches->table.first; at; at = at->next) {
-		for (struct watch *watch = at->watches; watch; watch = watch->next_of) {
-			if (!watch_may_make_up(namespace, watch))
-				continue;
-			if (watch->queue == QUEUE_NONE)
-				queue_add(watches, watch, begin);
-			watch->position = begin;
+		for (struct watch *watch = at->watches; watch; watch = next) {
+			next = watch->next_of;
+			apply_rules(watches, namespace, watch);
 		}
 	}
 }
@@ -398,7 +431,7 @@ watches_publish(struct watches *watches, struct namespace *namespace, uint64_t s
 	if (!has_changes || watches->table.count == 0)
 		return SYNOD_OK;
 	failure = publish(watches, namespace, slot);
-	make_up_for_rules(watches, namespace);
+	apply_changed_rules(watches, namespace);
 	return failure;
 }
 

@@ -18,6 +18,7 @@ static struct told {
 	uint64_t token;
 	uint64_t session;
 	uint64_t revision;
+	int error;
 	char value[16]; /* "-": absent */
 } told[TOLDMAX];
 static unsigned told_count;
@@ -34,6 +35,7 @@ on_leader(void *context, const struct synod_leader *leader)
 	next->token = leader->token;
 	next->session = leader->session;
 	next->revision = leader->revision;
+	next->error = leader->error;
 	snprintf(next->value, sizeof next->value, "%s",
 	         leader->value != NULL ? (const char *)leader->value : "-");
 	if (should_close)
@@ -247,6 +249,26 @@ begins_again_when_the_watch_ends(void **state)
 }
 
 static void
+reports_a_lost_permission_once_and_then_the_leader_again(void **state)
+{
+	const struct synod_event denied = {.kind = SYNOD_EVENT_END, .error = SYNOD_DENIED};
+	const struct synod_node leader = node(B, SYNOD_CONTENDER, 70, "b");
+
+	(void)state;
+	send_state(80, &leader, 1, false);
+	for (int i = 0; i < 2; i++) {
+		fake_event(&denied);
+		fake_time();
+	}
+	assert_int_equal(told_count, 2);
+	assert_told(1, 0, "-");
+	assert_int_equal(told[1].error, SYNOD_DENIED);
+	send_state(90, &leader, 1, false);
+	assert_told(2, 70, "b");
+	assert_int_equal(told[2].error, SYNOD_OK);
+}
+
+static void
 may_be_closed_by_what_it_tells(void **state)
 {
 	const struct synod_change changes[] = {
@@ -305,6 +327,7 @@ main(void)
 		TEST(what_others_do_is_not_told),
 		TEST(after_compaction_the_leader_is_told_if_it_is_another),
 		TEST(begins_again_when_the_watch_ends),
+		TEST(reports_a_lost_permission_once_and_then_the_leader_again),
 		TEST(may_be_closed_by_what_it_tells),
 		TEST(is_closed_with_its_handle),
 		TEST(refuses_nonsense),

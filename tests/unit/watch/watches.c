@@ -852,34 +852,89 @@ tells_nobody_what_he_may_not_read_at_that_moment(void **state)
 	assert_all_told(&hall, &other);
 	assert_int_equal(view_of(&onlooker, 1)->event_count, 2); /* /p came with the first */
 	assert_int_equal(view_of(&other, 1)->event_count, 2);
-	hall_grant(&hall, "/p", "alice", "read"); /* while the watch is open */
-	hall_put(&hall, "/p/shown", "3");
-	assert_all_told(&hall, &onlooker);
-	assert_int_equal(view_of(&onlooker, 1)->event_count, 2);
-	/* What went meanwhile would stay for ever with who is told of later changes only. */
-	hall_grant(&hall, "/p", "alice", "read,watch");
+	/* The new state tells the client to drop its copy of the node that is now hidden. */
+	hall_grant(&hall, "/p/shown", "alice", "none");
 	hall_settle(&hall);
 	hear_all(&hall, &onlooker);
 	assert_int_equal(view_of(&onlooker, 1)->compacted_count, 1);
+	hall_put(&hall, "/p/shown", "3");
+	assert_all_told(&hall, &onlooker);
 	assert_int_equal(view_of(&onlooker, 1)->event_count, 3);
+	/* What went meanwhile would stay for ever with who is told of later changes only. */
+	hall_grant(&hall, "/p/shown", "alice", "read,watch");
+	hall_settle(&hall);
+	hear_all(&hall, &onlooker);
+	assert_int_equal(view_of(&onlooker, 1)->compacted_count, 2);
+	assert_int_equal(view_of(&onlooker, 1)->event_count, 4);
 	hall_grant(&hall, "/elsewhere", "alice", "read");
 	hall_put(&hall, "/p/shown", "4");
 	assert_all_told(&hall, &onlooker);
 	assert_all_told(&hall, &other);
-	assert_int_equal(view_of(&onlooker, 1)->event_count, 4);
+	assert_int_equal(view_of(&onlooker, 1)->event_count, 5);
 	/* What stays hidden, and the rules themselves, are no reason to tell all anew. */
 	hall_put(&hall, "/p/hidden/a", "5");
 	hall_grant(&hall, "/elsewhere", "bob", "read");
 	hall_settle(&hall);
 	hear_all(&hall, &onlooker);
-	assert_int_equal(view_of(&onlooker, 1)->compacted_count, 1);
+	assert_int_equal(view_of(&onlooker, 1)->compacted_count, 2);
 	/* Below there may be something that is hidden no more. */
 	hall_grant(&hall, "/p/hidden/a", "alice", "read,watch");
 	hall_settle(&hall);
 	hear_all(&hall, &onlooker);
-	assert_int_equal(view_of(&onlooker, 1)->compacted_count, 2);
+	assert_int_equal(view_of(&onlooker, 1)->compacted_count, 3);
 	onlooker_go(&hall, &onlooker);
 	onlooker_go(&hall, &other);
+	hall_close(&hall);
+}
+
+static void
+assert_ended_with_denied(struct hall *hall, struct onlooker *onlooker, uint64_t number)
+{
+	const struct view *view = view_of(onlooker, number);
+
+	hall_settle(hall);
+	hear_all(hall, onlooker);
+	assert_int_equal(view->ended, SYNOD_DENIED);
+	assert_int_equal(view->event_count, 1);
+	assert_int_equal(watches_count(hall->watches), 0);
+}
+
+static void
+a_watch_that_loses_its_permission_ends_with_denied(void **state)
+{
+	struct person root = {.name = "root"};
+	struct onlooker onlooker;
+	struct hall hall;
+
+	(void)state;
+	hall_open(&hall, NULL);
+	close_ensemble(&hall.fixture, &root);
+	watches_skip(hall.watches, hall.fixture.slot);
+	onlooker_come_as(&onlooker, "alice");
+
+	hall_grant(&hall, "/p", "alice", "read,watch");
+	watch(&hall, &onlooker, 1, "/p", WATCH_SUBTREE);
+	hall_grant(&hall, "/p", "alice", "read");
+	assert_ended_with_denied(&hall, &onlooker, 1);
+
+	hall_grant(&hall, "/p", "dev", "read,watch");
+	hall_put(&hall, ACCESS_ROLES_PATH "/dev/alice", "");
+	watch(&hall, &onlooker, 2, "/p", WATCH_NODE);
+	hall_delete(&hall, ACCESS_ROLES_PATH "/dev/alice");
+	assert_ended_with_denied(&hall, &onlooker, 2);
+
+	hall_delete(&hall, ACCESS_CLOSED_PATH);
+	watch(&hall, &onlooker, 3, "/q", WATCH_CHILDREN);
+	hall_put(&hall, ACCESS_CLOSED_PATH, "");
+	assert_ended_with_denied(&hall, &onlooker, 3);
+
+	/* The rule arrives with a snapshot, whose slots are not published. */
+	hall_grant(&hall, "/p", "alice", "read,watch");
+	watch(&hall, &onlooker, 4, "/p", WATCH_SUBTREE);
+	grant(&hall.fixture, "/p", "alice", "none");
+	watches_skip(hall.watches, hall.fixture.slot);
+	assert_ended_with_denied(&hall, &onlooker, 4);
+	onlooker_go(&hall, &onlooker);
 	hall_close(&hall);
 }
 
@@ -907,6 +962,13 @@ tells_the_present_instead_of_a_past_with_other_rights(void **state)
 	hall_settle(&hall);
 	assert_all_told(&hall, &onlooker);
 	assert_int_equal(view_of(&onlooker, 1)->state_count, 0);
+	/* Rules for other users or other paths hide nothing from a watch that resumes. */
+	hall_grant(&hall, "/p", "bob", "read");
+	hall_grant(&hall, "/elsewhere", "alice", "read");
+	assert_int_equal(watch_from(&hall, &onlooker, 3, "/p", WATCH_SUBTREE, 0, from), SYNOD_OK);
+	hall_settle(&hall);
+	assert_all_told(&hall, &onlooker);
+	assert_int_equal(view_of(&onlooker, 3)->state_count, 0);
 	hall_delete(&hall, "/p/hidden");
 	hall_grant(&hall, "/p/hidden", "alice", "read,watch");
 	assert_int_equal(watch_from(&hall, &onlooker, 2, "/p", WATCH_SUBTREE, 0, from), SYNOD_OK);
@@ -923,6 +985,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(tells_nobody_what_he_may_not_read_at_that_moment),
+		cmocka_unit_test(a_watch_that_loses_its_permission_ends_with_denied),
 		cmocka_unit_test(tells_the_present_instead_of_a_past_with_other_rights),
 		cmocka_unit_test(each_scope_is_told_its_own_changes_and_no_others),
 		cmocka_unit_test(all_changes_of_a_revision_are_one_event),
