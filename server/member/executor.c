@@ -7,6 +7,7 @@
 
 #include "server/member/backups.h"
 #include "server/member/copying.h"
+#include "server/member/lease_guard.h"
 #include "server/member/logins.h"
 #include "server/member/readers.h"
 #include "server/member/status.h"
@@ -97,6 +98,7 @@ struct executor {
 	struct flusher flusher;
 	struct watches *watches;
 	struct admissions admissions;
+	struct lease_guard *lease_guard;
 	uint64_t judged; /* applied when they were last judged */
 	bool has_ended_logins;
 	struct backups backups;   /* for clients */
@@ -389,6 +391,14 @@ tell_access(struct executor *executor)
 		atomic_store(executor->options.is_closed, namespace_is_closed(executor->namespace));
 }
 
+/* While slots behind the floor are applied again, the guard keeps the newer state that it has. */
+static void
+guard_leases(struct executor *executor, uint64_t opened, uint64_t ended)
+{
+	if (namespace_applied(executor->namespace) >= executor->floor)
+		lease_guard_update(executor->lease_guard, executor->namespace, opened, ended);
+}
+
 static void
 apply_row(struct executor *executor, uint64_t slot, struct apply_row *row)
 {
@@ -413,6 +423,7 @@ apply_row(struct executor *executor, uint64_t slot, struct apply_row *row)
 		note_session(executor, applied.session_opened, applied.timeout_ms);
 	if (applied.session_ended)
 		note_session(executor, applied.session_ended, 0);
+	guard_leases(executor, applied.session_opened, applied.session_ended);
 	if (slot % CHECKPOINT_SLOTS == 0) {
 		executor->checkpoint_slot = slot;
 		executor->checkpoint = namespace_hash(executor->namespace);
@@ -519,6 +530,23 @@ may_ask(const struct namespace *namespace, const struct pending *pending)
 	       namespace_permits(namespace, user, row->right, slice_of("/"));
 }
 
+/* Writes the text of the refusal to the result. */
+static void
+explain_denial(struct executor *executor, const struct pending *pending)
+{
+	unsigned right = op_row(pending->op)->right;
+	struct buffer text = BUFFER_EMPTY;
+
+	if (right == RIGHT_LOGIN) {
+		pack_string(&executor->result, slice_of(ACCESS_LOG_IN));
+		return;
+	}
+	namespace_explain_denial(executor->namespace, pending_user(pending), right, slice_of("/"),
+	                         &text);
+	pack_string(&executor->result, buffer_slice(&text));
+	buffer_fini(&text);
+}
+
 static int
 look_up_login(struct executor *executor, struct pending *pending)
 {
@@ -547,6 +575,7 @@ read_one(struct executor *executor, struct pending *pending, int *error, uint64_
 	}
 	if (!may_ask(namespace, pending)) {
 		*error = SYNOD_DENIED;
+		explain_denial(executor, pending);
 		return SYNOD_OK;
 	}
 	switch (pending->op) {
@@ -1069,6 +1098,8 @@ reopen(struct executor *executor)
 	executor->reported = namespace_applied(executor->namespace);
 	judge_logins(executor);
 	tell_access(executor);
+	lease_guard_invalidate(executor->lease_guard);
+	guard_leases(executor, 0, 0);
 	watches_skip(executor->watches, executor->reported);
 	item = check_calloc(1, sizeof *item);
 	item->item.kind = EXECUTOR_ITEM_REWOUND;
@@ -1411,6 +1442,8 @@ executor_new(const struct executor_options *options)
 		executor->copying.tally = &options->tallies->checkpoints;
 	open_copying(executor);
 	tell_access(executor);
+	executor->lease_guard = lease_guard_new();
+	guard_leases(executor, 0, 0);
 	return executor;
 }
 
@@ -1482,6 +1515,12 @@ uint64_t
 executor_settled(const struct executor *executor)
 {
 	return executor->settled;
+}
+
+struct lease_guard *
+executor_lease_guard(const struct executor *executor)
+{
+	return executor->lease_guard;
 }
 
 bool
@@ -1604,6 +1643,7 @@ executor_free(struct executor *executor)
 		database_close(executor->database);
 	watches_free(executor->watches);
 	admissions_fini(&executor->admissions);
+	lease_guard_free(executor->lease_guard);
 	free(executor->session_events);
 	buffer_fini(&executor->result);
 	buffer_fini(&executor->scratch);

@@ -224,4 +224,7 @@ void progress_free(struct progress_item *item);
 void rewound_free(struct rewound_item *item);
 void survey_free(struct survey_item *item);
 
+/* Which user may renew which lease (lease_guard.h), at least as of the last progress report. */
+struct lease_guard *executor_lease_guard(const struct executor *executor);
+
 #endif

@@ -9,13 +9,20 @@
  *
  * Between members leases travel apart from sessions, which only their own clients
  * may keep alive: whoever knows the id of one cannot pass it off as a lease.
+ *
+ * The leader knows every lease, so it checks the permission to renew one (lease_guard.h); other
+ * members send the user along.  A lease that the user may not renew is answered like one that has
+ * ended.  Members before 0.3.0 send no users, and their clients are not checked.
  */
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/member/lease_guard.h"
 #include "server/member/state.h"
 #include "shared/check.h"
 #include "shared/error.h"
+#include "shared/log.h"
 #include "shared/planted.h"
 
 /* Rows held while no leader answers; more are dropped, their clients send new ones. */
@@ -24,6 +31,9 @@
 /* A batch without an answer for this long, or for as long as a leader may be silent at present, is
  * sent again: sooner than it can be answered would be never. */
 #define WAIT_MIN_MS 500
+
+/* Refused renewals are logged at most this often. */
+#define DENIAL_LOG_MS 10000
 
 /* One session or lease that was heard of.  A client's keepalive is a row for its session, and right
  * after it one for each of its leases. */
@@ -34,6 +44,7 @@ struct keepalive {
 	uint64_t timeout_ms; /* the leader's answer; 0: it has ended */
 	uint32_t lease_count;
 	bool is_lease;
+	char user[ACCESS_NAME_MAX + 1]; /* who renews a lease */
 };
 
 /* Keepalives of this member's clients, or of another member's (ORIGIN). */
@@ -51,6 +62,7 @@ struct keepalives {
 	struct keepalive_batch *gathered; /* not yet sent anywhere */
 	struct keepalive_batch *sent;
 	uint64_t last_id;
+	uint64_t next_denial_log_ms;
 };
 
 struct keepalives *
@@ -192,11 +204,13 @@ keepalives_on_client(void *owner, struct client *client, uint64_t number, const 
 	for (unsigned i = 0; i < lease_count; i++) {
 		struct keepalive row = {.id = leases[i], .is_lease = true};
 
+		memcpy(row.user, client->user, sizeof row.user);
 		batch_add(member->keepalives->gathered, &row);
 	}
 }
 
-/* ---- between members: [batch, [of each session...], [of each lease...]] ---- */
+/* ---- between members: [batch, [of each session...], [of each lease...]], and on the way to the
+ * leader also [the user of each lease...] ---- */
 
 static bool
 is_sent(const struct keepalive *row, bool is_lease)
@@ -232,7 +246,59 @@ pack_rows(struct buffer *out, const struct keepalive_batch *batch, bool is_lease
 	}
 }
 
+static void
+pack_users(struct buffer *out, const struct keepalive_batch *batch)
+{
+	uint32_t count = 0;
+
+	for (size_t i = 0; i < batch->count; i++)
+		count += batch->rows[i].is_lease;
+	pack_array(out, count);
+	for (size_t i = 0; i < batch->count; i++) {
+		if (batch->rows[i].is_lease)
+			pack_string(out, slice_of(batch->rows[i].user));
+	}
+}
+
+static void
+read_users(struct cursor *cursor, struct keepalive_batch *batch)
+{
+	cursor_array(cursor);
+	for (size_t i = 0; i < batch->count && !cursor->failed; i++) {
+		struct keepalive *row = &batch->rows[i];
+		struct slice user;
+
+		if (!row->is_lease)
+			continue;
+		user = cursor_string(cursor);
+		memset(row->user, 0, sizeof row->user);
+		if (user.size >= sizeof row->user)
+			cursor_fail(cursor);
+		else if (user.size > 0)
+			memcpy(row->user, user.bytes, user.size);
+	}
+	cursor_leave(cursor);
+}
+
 /* ---- on the leader ---- */
+
+static bool
+may_renew(struct member *member, const struct keepalive *row)
+{
+	char owner[ACCESS_NAME_MAX + 1];
+
+	if (!row->is_lease || lease_guard_permits(executor_lease_guard(member->executor),
+	                                          slice_of(row->user), row->id, owner))
+		return true;
+	if (member->now_ms >= member->keepalives->next_denial_log_ms) {
+		member->keepalives->next_denial_log_ms = member->now_ms + DENIAL_LOG_MS;
+		log_warning("refused to renew a lease: user '%s' lacks the write permission on "
+		            "%s/%s lease=%" PRIu64,
+		            row->user[0] != '\0' ? row->user : ACCESS_ANONYMOUS, LEASES_PATH, owner,
+		            row->id);
+	}
+	return false;
+}
 
 /* It may have begun in a slot that is chosen, of which others have been told and this actor has
  * not: then it lives at least for as long as any does.  What began before is known, or has ended.
@@ -251,8 +317,10 @@ renew(struct member *member, struct keepalive_batch *batch)
 	for (size_t i = 0; i < batch->count; i++) {
 		struct keepalive *row = &batch->rows[i];
 
-		if (!sessions_renew(member->sessions, row->id, row->is_lease, member->now_ms,
-		                    &row->timeout_ms))
+		if (!may_renew(member, row))
+			row->timeout_ms = 0;
+		else if (!sessions_renew(member->sessions, row->id, row->is_lease, member->now_ms,
+		                         &row->timeout_ms))
 			row->timeout_ms = timeout_of_unknown_ms(member, row->id);
 	}
 }
@@ -294,14 +362,15 @@ keepalives_on_confirmed(struct member *member, struct keepalive_batch *batch, in
 	answer_batch(member, batch);
 }
 
-/* One array of ids from another member. */
+/* One array of ids from another member.  They are unchecked unless users follow. */
 static void
 read_rows(struct cursor *cursor, struct keepalive_batch *batch, bool is_lease)
 {
 	uint32_t count = cursor_array(cursor);
 
 	for (uint32_t i = 0; i < count && !cursor->failed; i++) {
-		struct keepalive row = {.id = cursor_u64(cursor), .is_lease = is_lease};
+		struct keepalive row = {
+			.id = cursor_u64(cursor), .is_lease = is_lease, .user = ACCESS_ENSEMBLE};
 
 		batch_add(batch, &row);
 	}
@@ -327,6 +396,8 @@ keepalives_on_sessions(struct member *member, uint64_t from, struct slice body)
 	read_rows(&cursor, batch, false);
 	if (count > 2)
 		read_rows(&cursor, batch, true);
+	if (count > 3)
+		read_users(&cursor, batch);
 	if (cursor.failed) {
 		keepalive_batch_free(batch);
 		return SYNOD_BAD_MESSAGE;
@@ -346,10 +417,11 @@ send_to_leader(struct member *member, struct keepalive_batch *batch)
 	if (leader == 0 || leader == member->identity.self)
 		return false;
 	buffer_clear(&member->body);
-	pack_array(&member->body, 3);
+	pack_array(&member->body, 4);
 	pack_u64(&member->body, batch->id);
 	pack_rows(&member->body, batch, false, id_of);
 	pack_rows(&member->body, batch, true, id_of);
+	pack_users(&member->body, batch);
 	return links_send(member->links, leader, FRAME_SESSIONS, buffer_slice(&member->body));
 }
 

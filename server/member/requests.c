@@ -126,6 +126,21 @@ carry_out_forwarded(struct member *member, struct pending *pending, const struct
 		pending_fail(member, pending, SYNOD_RETRY, NULL);
 }
 
+/* A lease counts against the limit of sessions.  A refused write must still use up its number, so
+ * the refusal travels through the log. */
+static void
+pay_for_lease(struct member *member, struct pending *pending, struct request *request)
+{
+	char why[LIMITS_WHY_SIZE];
+
+	pending->is_paid_for = payers_take(&pending->client->payers, LIMIT_SESSIONS, why);
+	if (pending->is_paid_for)
+		return;
+	buffer_clear(&member->body);
+	command_encode_refused_grant(&member->body, why);
+	request->body = buffer_slice(&member->body);
+}
+
 void
 requests_carry_out(struct member *member, struct pending *pending, struct request *request)
 {
@@ -154,6 +169,8 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 		pending_fail(member, pending, error, "a secret has 16 to 64 bytes");
 		return;
 	}
+	if (request->op == OP_LEASE_GRANT && member->level >= 2)
+		pay_for_lease(member, pending, request);
 	if (member_leads(member))
 		proposals_add_write(member, pending, request,
 		                    requests_check_write(member, request));

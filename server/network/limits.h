@@ -26,7 +26,7 @@
 
 enum limit {
 	LIMIT_CONNECTIONS,
-	LIMIT_SESSIONS, /* opened here, until they end */
+	LIMIT_SESSIONS, /* and leases, begun here, until they end */
 	LIMIT_WATCHES,
 	LIMIT_REQUESTS, /* per second */
 	LIMIT_COUNT,

@@ -34,12 +34,13 @@ note_outcome(struct pending *pending, int error, uint64_t revision, struct slice
 	struct cursor cursor;
 
 	*outcome = (struct pending_outcome){.is_known = true, .error = error, .revision = revision};
-	if (pending->op != OP_TXN && pending->op != OP_SESSION_OPEN)
+	if (pending->op != OP_TXN && pending->op != OP_SESSION_OPEN &&
+	    pending->op != OP_LEASE_GRANT)
 		return;
 	cursor_init(&cursor, result);
 	if (cursor_array(&cursor) == 0)
 		return;
-	if (pending->op == OP_SESSION_OPEN) {
+	if (pending->op != OP_TXN) {
 		outcome->session = cursor_u64(&cursor);
 		return;
 	}

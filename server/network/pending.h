@@ -19,7 +19,7 @@ struct pending_outcome {
 	bool is_then;    /* which of both it was */
 	int error;
 	uint64_t revision;
-	uint64_t session; /* of SESSION_OPEN */
+	uint64_t session; /* of SESSION_OPEN; the lease of LEASE_GRANT */
 };
 
 struct pending {
