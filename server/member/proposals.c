@@ -2,9 +2,17 @@
 #include <stdlib.h>
 
 #include "server/member/state.h"
+#include "server/namespace/safety.h"
 #include "shared/check.h"
 #include "shared/error.h"
 #include "shared/planted.h"
+
+/* The bytes of repeatable safety writes that a leader proposes while its disk is low. */
+#define RESERVE_BYTES          (2U << 20)
+#define RESERVE_SMALL_BYTES    4096
+#define RESERVE_OVERHEAD_BYTES 256
+/* Beyond the reserve: the Consul gateway sends a record of up to 64 KiB four times. */
+#define UNRESERVED_BYTES_MAX (264U << 10)
 
 struct proposals {
 	/* Gathered in this run, proposed together. */
@@ -14,6 +22,7 @@ struct proposals {
 	/* The request of each slot proposed here and not yet fed to the executor. */
 	struct pending **slots;
 	uint64_t slot_count;
+	size_t reserve_used; /* since the disk became low */
 };
 
 struct proposals *
@@ -87,12 +96,37 @@ proposals_add_command(struct member *member, const struct command *command)
 	propose(member, entry_of_command(member, &stamped), NULL);
 }
 
-/* With the disk nearly full nothing may grow; what shrinks or ends is still taken, and the session
- * that a delete needs. */
+/* Take SIZE bytes from the reserve.  Large writes get only its first half, so that they cannot
+ * crowd out the small ones. */
 static bool
-is_growth(uint8_t op)
+take_reserve(struct proposals *proposals, size_t size)
 {
-	return (op_row(op)->traits & OP_WHEN_FULL) == 0;
+	size_t limit = size > RESERVE_SMALL_BYTES ? RESERVE_BYTES / 2 : RESERVE_BYTES;
+
+	if (proposals->reserve_used + size + RESERVE_OVERHEAD_BYTES > limit)
+		return false;
+	proposals->reserve_used += size + RESERVE_OVERHEAD_BYTES;
+	return true;
+}
+
+/* With the disk nearly full only safety writes are proposed (namespace/safety.h).  Returns SYNOD_OK
+ * and perhaps marks COMMAND, or returns SYNOD_NO_SPACE. */
+static int
+admit_on_low_disk(struct member *member, struct command *command)
+{
+	enum safety_screening screening = safety_screen(command->op, command->body);
+
+	if (screening == SAFETY_ADMIT)
+		return SYNOD_OK;
+	if (screening == SAFETY_REFUSE || member->level < 2)
+		return SYNOD_NO_SPACE;
+	if (take_reserve(member->proposals, command->body.size))
+		command->space = COMMAND_SPACE_LOW;
+	else if (screening == SAFETY_JUDGE && command->body.size <= UNRESERVED_BYTES_MAX)
+		command->space = COMMAND_SPACE_NO_RESERVE;
+	else
+		return SYNOD_NO_SPACE;
+	return SYNOD_OK;
 }
 
 /*
@@ -118,9 +152,10 @@ proposals_add_write(struct member *member, struct pending *pending, const struct
 	};
 
 	/* While somebody else is to lead who has room, what this disk held back will do. */
-	if (!refusal && member->is_low && is_growth(request->op) &&
-	    !paxos_has_roomier_voter(member->paxos))
-		refusal = SYNOD_NO_SPACE;
+	if (!member->is_low)
+		member->proposals->reserve_used = 0;
+	else if (!refusal && !paxos_has_roomier_voter(member->paxos))
+		refusal = admit_on_low_disk(member, &command);
 	if (refusal) {
 		CHECK(refusal < 128); /* one byte of MessagePack */
 		packed_refusal[0] = (uint8_t)refusal;

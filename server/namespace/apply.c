@@ -52,6 +52,7 @@ static int
 run_write(struct namespace *namespace, const struct command *command, struct answer *answer,
           struct applied *applied)
 {
+	safety_begin(namespace, command->space);
 	if (op_row(command->op)->right == RIGHT_ADMIN &&
 	    !access_permits(namespace, ACCESS_ADMIN, slice_of("/")))
 		return answer_error(answer, SYNOD_DENIED,

@@ -21,6 +21,8 @@ operation_run(struct namespace *namespace, const struct operation *operation, st
 	error = nodes_trim(namespace);
 	if (error == SYNOD_OK)
 		error = access_check(namespace, operation, answer);
+	if (error == SYNOD_OK && answer->error == SYNOD_OK)
+		error = safety_note(namespace, operation);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;
 	return functions[operation->op](namespace, operation, answer);

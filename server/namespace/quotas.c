@@ -695,6 +695,9 @@ quotas_judge(struct namespace *namespace, struct answer *answer)
 
 	CHECK(namespace->undo.is_active);
 
+	safety_judge(namespace, answer);
+	if (answer->error != SYNOD_OK)
+		return SYNOD_OK;
 	if (quotas->is_outdated && namespace->level >= 1) {
 		int error = check_definitions(namespace, answer);
 
@@ -710,7 +713,8 @@ quotas_judge(struct namespace *namespace, struct answer *answer)
 		if (use->nodes > quota->limits.nodes && use->nodes > before->nodes)
 			return refuse(namespace, quota, "node", quota->limits.nodes, use->nodes,
 			              answer);
-		if (use->bytes > quota->limits.bytes && use->bytes > before->bytes)
+		if (use->bytes > quota->limits.bytes && use->bytes > before->bytes &&
+		    !safety_is_quota_exempt(namespace))
 			return refuse(namespace, quota, "byte", quota->limits.bytes, use->bytes,
 			              answer);
 	}
@@ -737,7 +741,7 @@ may_be_refused(struct namespace *namespace, const struct operation *operation)
 	if (operation->op == OP_DELETE || operation->op == OP_RELEASE ||
 	    op_class(operation->op) != OP_CLASS_WRITE)
 		return false;
-	if (path_is_reserved(operation->path))
+	if (path_is_reserved(operation->path) || namespace->safety.space != COMMAND_SPACE_AMPLE)
 		return true;
 	if (quotas->count == 0)
 		return false;

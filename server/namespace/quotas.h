@@ -30,7 +30,8 @@
  * a quota above its limit and has added to it.  So whatever frees room is done, above the limit
  * too, and writes that make a node smaller are.  A write that is refused is undone like a
  * transaction (undo.c); for one that cannot come near a limit nothing is kept for that.  Limits
- * that a transaction sets hold from the next write on.
+ * that a transaction sets hold from the next write on.  Taking an instance out of service is exempt
+ * from the limit of bytes: safety.h.
  *
  * The soft share.  At the end of each command, a quota whose use has reached it gets the node
  * KEY/warning, and loses it when the use is a tenth below.  So whoever watches /synod/quotas is
@@ -117,7 +118,7 @@ void quotas_roll_back(struct namespace *namespace);
 /* Execute OPERATION, which stands alone, unless it goes beyond a limit. */
 int quotas_run(struct namespace *namespace, const struct operation *operation,
                struct answer *answer);
-/* At the end of what can be undone: LIMIT or BAD_ARGUMENT in ANSWER if it must be. */
+/* At the end of what can be undone: QUOTA, NO_SPACE or BAD_ARGUMENT in ANSWER if it must be. */
 int quotas_judge(struct namespace *namespace, struct answer *answer);
 
 /* At the end of each command: take over changed definitions, and warn. */

@@ -1,0 +1,316 @@
+/* Recognizes the writes that a full disk or a quota must not block; safety.h has the rules. */
+#include "server/namespace/safety.h"
+
+#include "server/namespace/internal.h"
+#include "shared/access.h"
+#include "shared/error.h"
+#include "shared/path.h"
+
+/* Where records of instances are: SERVICES/NAME/ID, and the Consul gateway's copy of each. */
+#define SERVICES_PATH        "/services"
+#define CONSUL_AGENTS_PATH   "/consul/agents"
+#define REVOKED_PATH         "/synod/revoked"
+
+#define RECORD_SIZE_MAX      (64U << 10) /* resolvers ignore larger records */
+#define ACCESS_DATA_SIZE_MAX PATH_SIZE_MAX
+#define NODE_OVERHEAD_BYTES  256 /* roughly what a row and its index entries take */
+
+/* ---- records of instances ---- */
+
+/* Returns the content of the JSON string that begins at *AT, and moves *AT to its closing quote. */
+static struct slice
+scan_string(struct slice text, size_t *at)
+{
+	size_t begin = *at + 1, end = begin;
+
+	while (end < text.size && text.bytes[end] != '"')
+		end += text.bytes[end] == '\\' ? 2 : 1;
+	*at = end < text.size ? end : text.size;
+	return (struct slice){text.bytes + begin, *at - begin};
+}
+
+/* The first string called NAME at nesting level LEVEL of the JSON in TEXT; empty if there is none.
+ * The result decides what commands do, so it must not depend on the version of a JSON library. */
+static struct slice
+field_of(struct slice text, int level, const char *name)
+{
+	bool is_value = false, is_wanted = false;
+	int depth = 0;
+
+	for (size_t at = 0; at < text.size; at++) {
+		uint8_t letter = text.bytes[at];
+		struct slice string;
+
+		depth += (letter == '{' || letter == '[') - (letter == '}' || letter == ']');
+		if (letter == ':' || letter == ',' || letter == '{' || letter == '[')
+			is_value = letter == ':';
+		if (letter != '"')
+			continue;
+		string = scan_string(text, &at);
+		if (!is_value)
+			is_wanted = depth == level && slice_equal(string, slice_of(name));
+		else if (is_wanted)
+			return string;
+	}
+	return slice_of("");
+}
+
+/* How far the instance with this RECORD is out of service.  The Consul gateway keeps the status of
+ * the check apart, so its records can be both draining and critical. */
+enum withdrawal {
+	IN_SERVICE,
+	CRITICAL,
+	DRAINING,
+	DRAINING_AND_CRITICAL,
+};
+
+static enum withdrawal
+withdrawal_of(struct slice record)
+{
+	struct slice state = field_of(record, 1, "state");
+
+	if (slice_equal(state, slice_of("critical")))
+		return CRITICAL;
+	if (!slice_equal(state, slice_of("draining")))
+		return IN_SERVICE;
+	return slice_equal(field_of(record, 2, "status"), slice_of("critical"))
+	               ? DRAINING_AND_CRITICAL
+	               : DRAINING;
+}
+
+static bool
+is_at_depth(struct slice path, const char *ancestor, unsigned depth_min, unsigned depth_max)
+{
+	unsigned depth;
+
+	if (!path_is_within(path, slice_of(ancestor)))
+		return false;
+	depth = path_depth(path) - path_depth(slice_of(ancestor));
+	return depth >= depth_min && depth <= depth_max;
+}
+
+/* Does OPERATION write the record of an instance that is out of service? */
+static bool
+writes_withdrawn_record(const struct operation *operation)
+{
+	return (operation->op == OP_SET || operation->op == OP_PUT) &&
+	       operation->data.size <= RECORD_SIZE_MAX &&
+	       (is_at_depth(operation->path, SERVICES_PATH, 2, 2) ||
+	        is_at_depth(operation->path, CONSUL_AGENTS_PATH, 2, 2)) &&
+	       withdrawal_of(operation->data) != IN_SERVICE;
+}
+
+/* ---- other operations ---- */
+
+static bool
+is_removal(const struct operation *operation)
+{
+	return operation->op == OP_DELETE || operation->op == OP_RELEASE;
+}
+
+static bool
+clears_data(const struct operation *operation)
+{
+	return operation->op == OP_SET && operation->data.bytes == NULL;
+}
+
+/* Every change of permissions writes this node, so that concurrent changes conflict. */
+static bool
+is_marker(const struct operation *operation)
+{
+	return operation->op == OP_PUT && operation->data.size == 0 &&
+	       slice_equal(operation->path, slice_of(ACCESS_PATH));
+}
+
+/* EXISTS: the node does.  New users, tokens and roles only add access, so they can wait. */
+static bool
+is_access_write(const struct operation *operation, bool exists)
+{
+	struct slice path = operation->path;
+
+	if (operation->op == OP_ACQUIRE || operation->data.size > ACCESS_DATA_SIZE_MAX)
+		return false;
+	return is_at_depth(path, REVOKED_PATH, 0, 2) ||
+	       is_at_depth(path, ACCESS_RULES_PATH, 1, 2) ||
+	       slice_equal(path, slice_of(ACCESS_CLOSED_PATH)) ||
+	       (exists && access_hides_data(path));
+}
+
+/* ---- screening, at the leader ---- */
+
+struct screen {
+	unsigned operations;
+	bool has_removal, has_marker, has_candidate, has_service, has_other;
+};
+
+static void
+screen_operation(struct screen *screen, const struct operation *operation)
+{
+	screen->operations++;
+	if (op_class(operation->op) != OP_CLASS_WRITE)
+		return;
+	if (is_removal(operation))
+		screen->has_removal = true;
+	else if (is_marker(operation))
+		screen->has_marker = true;
+	else if (clears_data(operation) || writes_withdrawn_record(operation) ||
+	         is_access_write(operation, true))
+		screen->has_candidate = true;
+	else if (operation->op != OP_CREATE || operation->kind != NODE_SERVICE ||
+	         operation->data.size > 0)
+		screen->has_other = true;
+	else /* the Consul gateway creates the service in the branch for a first instance */
+		screen->has_service = true;
+}
+
+static void
+screen_branch(struct screen *screen, struct cursor operations, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		struct operation operation;
+
+		operation_next(&operations, &operation);
+		screen_operation(screen, &operation);
+	}
+}
+
+static enum safety_screening
+screen_transaction(struct slice body)
+{
+	struct transaction transaction;
+	struct screen screen = {0};
+
+	if (transaction_decode(body, &transaction, NULL) != SYNOD_OK)
+		return SAFETY_REFUSE;
+	screen_branch(&screen, transaction.then_operations, transaction.then_count);
+	screen_branch(&screen, transaction.else_operations, transaction.else_count);
+	/* An empty transaction probes whether writes are possible, as /readyz does. */
+	if (screen.operations == 0 && transaction.condition_count == 0)
+		return SAFETY_REFUSE;
+	if (screen.has_other)
+		return screen.has_removal || screen.has_candidate ? SAFETY_JUDGE_MIXED
+		                                                  : SAFETY_REFUSE;
+	if (screen.has_candidate)
+		return SAFETY_JUDGE;
+	return screen.has_service || (screen.has_marker && !screen.has_removal) ? SAFETY_REFUSE
+	                                                                        : SAFETY_ADMIT;
+}
+
+enum safety_screening
+safety_screen(uint8_t op, struct slice body)
+{
+	struct screen screen = {0};
+	struct operation operation;
+
+	if ((op_row(op)->traits & OP_WHEN_FULL) != 0)
+		return SAFETY_ADMIT;
+	if (op == OP_TXN)
+		return screen_transaction(body);
+	if (op_row(op)->word == NULL || operation_decode(op, body, &operation, NULL) != SYNOD_OK)
+		return SAFETY_REFUSE;
+	screen_operation(&screen, &operation);
+	return screen.has_candidate ? SAFETY_JUDGE : SAFETY_REFUSE;
+}
+
+/* ---- judging, at every member ---- */
+
+/* NODE is the one that OPERATION is about to replace. */
+static void
+note_record(struct safety *safety, const struct operation *operation, const struct node *node)
+{
+	bool is_small = operation->data.size <= node->stat.data_size + SAFETY_WITHDRAWAL_GROWTH_MAX;
+
+	if (!is_small || !node->stat.has_data)
+		safety->has_other = true;
+	else if (withdrawal_of(operation->data) > withdrawal_of(node_data(node)))
+		safety->has_withdrawal = true;
+	else
+		safety->has_rewrite = true;
+}
+
+int
+safety_note(struct namespace *namespace, const struct operation *operation)
+{
+	struct safety *safety = &namespace->safety;
+	struct node *node = NULL;
+	bool is_record;
+	int error;
+
+	if (namespace->level < 2 || op_class(operation->op) != OP_CLASS_WRITE ||
+	    (safety->space == COMMAND_SPACE_AMPLE && namespace->quotas.count == 0))
+		return SYNOD_OK;
+	is_record = writes_withdrawn_record(operation);
+	if (safety->space == COMMAND_SPACE_AMPLE && !is_record) { /* spare the lookup */
+		safety->has_other |= !is_removal(operation);
+		return SYNOD_OK;
+	}
+	error = node_find(namespace, operation->path, &node);
+	if (error != SYNOD_OK)
+		return error;
+	safety->added_bytes += (int64_t)operation->data.size;
+	if (node != NULL && operation->op != OP_CREATE && operation->op != OP_ACQUIRE &&
+	    operation->op != OP_RELEASE)
+		safety->added_bytes -= (int64_t)node->stat.data_size;
+	if (is_removal(operation) ||
+	    (clears_data(operation) && node != NULL && node->stat.has_data))
+		safety->has_removal = true;
+	else if (is_record && node != NULL)
+		note_record(safety, operation, node);
+	else if (is_marker(operation))
+		safety->has_marker = true;
+	else if (is_access_write(operation, node != NULL))
+		safety->has_access = true;
+	else
+		safety->has_other = true;
+	return SYNOD_OK;
+}
+
+bool
+safety_is_quota_exempt(const struct namespace *namespace)
+{
+	const struct safety *safety = &namespace->safety;
+
+	return safety->has_withdrawal && !safety->has_rewrite && !safety->has_other;
+}
+
+static bool
+has_grown(const struct namespace *namespace)
+{
+	int64_t added_nodes = (int64_t)(namespace->nodes - namespace->undo.nodes);
+
+	return namespace->safety.added_bytes + (added_nodes * NODE_OVERHEAD_BYTES) > 0;
+}
+
+static bool
+is_admitted(const struct namespace *namespace)
+{
+	const struct safety *safety = &namespace->safety;
+	bool has_reserve = safety->space == COMMAND_SPACE_LOW;
+
+	if (safety->has_other)
+		return has_reserve && safety->has_removal && !has_grown(namespace);
+	if (safety->has_rewrite)
+		return has_reserve;
+	if (safety->has_access || (safety->has_marker && !safety->has_removal))
+		return has_reserve || safety->is_by_administrator;
+	return true;
+}
+
+void
+safety_begin(struct namespace *namespace, uint8_t space)
+{
+	namespace->safety = (struct safety){0};
+	if (namespace->level < 2 || space == COMMAND_SPACE_AMPLE)
+		return;
+	namespace->safety.space = space;
+	namespace->safety.is_by_administrator =
+		namespace->access.is_closed &&
+		access_permits(namespace, ACCESS_ADMIN, slice_of("/"));
+}
+
+void
+safety_judge(const struct namespace *namespace, struct answer *answer)
+{
+	if (namespace->safety.space != COMMAND_SPACE_AMPLE && !is_admitted(namespace))
+		answer_error(answer, SYNOD_NO_SPACE, NULL);
+}

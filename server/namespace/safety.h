@@ -1,0 +1,45 @@
+/*
+ * Safety writes: what a full disk or a quota must not block.
+ *
+ * The leader screens each write by its bytes while its disk is low.  It proposes what may be a
+ * safety write with a mark (enum command_space), and refuses the rest.  Every member then judges a
+ * marked command by its effect, and undoes it with NO_SPACE unless each executed operation is
+ *
+ *   a read or a condition;
+ *   a removal       DELETE, RELEASE, or a SET that removes the data of a node;
+ *   a withdrawal    the record of an existing instance goes from in service to critical or
+ *                   draining, or from one of these to both;
+ *   an access write a rule, an existing password, the switch for access control, or a certificate
+ *                   revocation, with a small value;
+ *   a rewrite       another change to a record that is and stays out of service; or
+ *   any other write in a transaction that also has a removal and does not grow the data, as the
+ *                   release of a Consul lock does.
+ *
+ * Removals and withdrawals cannot be repeated without a write that is refused, so the existing data
+ * bounds them.  The last three kinds can be repeated.  The leader counts their bytes against a
+ * reserve; once that is used up, only access writes of an administrator of "/" remain.
+ *
+ * A command that only removes and withdraws is also exempt from the byte limit of quotas.
+ *
+ * All of this begins with feature level 2.  Before it, the leader admits the transactions that only
+ * read and remove, which need no judgment.
+ */
+#ifndef SERVER_NAMESPACE_SAFETY_H
+#define SERVER_NAMESPACE_SAFETY_H
+
+#include "shared/protocol.h"
+
+/* A withdrawal may add this much to a record: the new state, and the output of a check. */
+#define SAFETY_WITHDRAWAL_GROWTH_MAX (4096 + 512)
+
+enum safety_screening {
+	SAFETY_REFUSE,
+	SAFETY_ADMIT,       /* it cannot add data */
+	SAFETY_JUDGE,       /* it may be a withdrawal or an access write */
+	SAFETY_JUDGE_MIXED, /* a transaction with removals and other writes */
+};
+
+/* Screen the write OP with BODY, for a leader whose disk is low. */
+enum safety_screening safety_screen(uint8_t op, struct slice body);
+
+#endif
