@@ -206,12 +206,22 @@ gate_connect(const struct gate *gate, bool has_own_loop, struct synod **synod)
 	return error;
 }
 
+void
+gate_disconnect(struct gate *gate)
+{
+	gate->is_disconnected = true;
+	synod_close(gate->synod);
+	gate->synod = NULL;
+}
+
 /* Closing the handle takes it out of the set. */
 struct synod *
 gate_synod(struct gate *gate)
 {
 	struct gate *whole = gate->whole != NULL ? gate->whole : gate;
 
+	if (gate->is_disconnected)
+		return gate->synod;
 	stir(gate);
 	if (gate->synod != NULL || gate_connect(gate, true, &gate->synod) != SYNOD_OK ||
 	    add(whole, synod_fd(gate->synod), gate))

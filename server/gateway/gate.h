@@ -59,6 +59,7 @@ struct gate {
 	 * set says so: of the whole, a list. */
 	struct gate *stirred, *next_stirred;
 	bool is_stirred;
+	bool is_disconnected; /* for good: gate_synod() opens no further handle */
 	atomic_bool is_closing;
 	pthread_t thread;
 };
@@ -83,6 +84,9 @@ void gate_turn(struct gate *gate, int pause_ms);
 
 /* The handle; NULL: there is none, for the reason in the log. */
 struct synod *gate_synod(struct gate *gate);
+
+/* Close the handle for good.  Calls in flight get their results first. */
+void gate_disconnect(struct gate *gate);
 
 /* GATE is a part that the loop serves no longer: its handle is the caller's. */
 void gate_leave(struct gate *gate);

@@ -9,7 +9,7 @@ import sys
 import urllib.parse
 
 EVERYWHERE = {"content-type", "content-length", "x-content-type-options", "cache-control", "connection",
-              "x-accel-buffering"}
+              "x-accel-buffering", "date"}
 TYPES = {"object": dict, "array": list, "string": str, "boolean": bool, "integer": int, "number": (int, float)}
 
 

@@ -470,7 +470,15 @@ def begin_slowly():
     threads = [threading.Thread(target=trickle, args=words) for words in (
         (put, b"X: y\r\n"), (put + b"Content-Length: 100\r\n\r\n", b"a"),
         (put + b"Transfer-Encoding: chunked\r\n\r\n", b"1\r\na\r\n"))]
-    future, others = [], []
+    future, others, late = [], [], []
+
+    def begin_after_a_pause():  # idle time does not count against the request that follows
+        with socket.create_connection((HOST, int(PORT)), timeout=120) as door:
+            time.sleep(31)
+            door.sendall(b"GET /livez HTTP/1.1\r\n")
+            time.sleep(1.5)
+            door.sendall(b"Host: localhost\r\n\r\n")
+            late.append(door.makefile("rb").readline())
 
     def read_beside():  # until the future is given up; a member refuses it once before
         while not future:
@@ -481,6 +489,7 @@ def begin_slowly():
 
     threads.append(threading.Thread(target=lambda: future.append(ask_json("GET", "/v1/tree?min_revision=999999999"))))
     threads.append(threading.Thread(target=read_beside))
+    threads.append(threading.Thread(target=begin_after_a_pause))
     for thread in threads:
         thread.start()
 
@@ -491,6 +500,7 @@ def begin_slowly():
         assert any(since > 6 and not is_after for since, is_after in others), others[-3:]
         assert len(answers) == 3 and all(answer.startswith(b"HTTP/1.1 408") for answer in answers), answers
         assert ask("GET", "/v1/tree/slow")[0] == 404
+        assert late == [b"HTTP/1.1 200 OK\r\n"], late
     return end
 
 

@@ -35,7 +35,8 @@ struct order {
 };
 
 struct annex {
-	struct door door; /* (thread) that its exchanges are at */
+	struct door door;     /* (thread) that its exchanges are at */
+	struct gate own_gate; /* (thread) a part of its gate */
 	enum annex_kind kind;
 	struct gate *asker;
 	pthread_mutex_t mutex;
@@ -144,6 +145,9 @@ run(void *context)
 
 	pthread_setname_np(pthread_self(), threads[annex->kind].name);
 	annex->door.offers = offers_new();
+	annex->own_gate =
+		(struct gate){.options = gate->options, .kick = gate->kick, .whole = gate};
+	annex->door.own_gate = &annex->own_gate;
 	while (!atomic_load(&gate->is_closing)) {
 		struct order *order = take(annex);
 
@@ -155,8 +159,8 @@ run(void *context)
 		hand_back(annex, order);
 	}
 	offers_free(annex->door.offers);
-	synod_close(gate->synod);
-	gate->synod = NULL;
+	gate_disconnect(gate);
+	gate_disconnect(&annex->own_gate);
 	atomic_store(&annex->is_over, true);
 	return NULL;
 }

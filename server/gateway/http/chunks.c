@@ -2,8 +2,7 @@
 #include "server/gateway/http/chunks.h"
 
 /* Extensions and trailers are read and forgotten. */
-#define EXTRA_MAX  4096
-#define DIGITS_MAX 8
+#define EXTRA_MAX 4096
 
 static int
 digit_of(uint8_t c)
@@ -12,6 +11,14 @@ digit_of(uint8_t c)
 		return c - '0';
 	c |= 0x20;
 	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+}
+
+/* A size may have any number of digits (RFC 9112, 7.1).  One that overflows is too large. */
+static void
+add_digit(struct chunks *chunks, unsigned digit)
+{
+	chunks->digits++;
+	chunks->left = chunks->left < UINT64_MAX / 16 ? chunks->left * 16 + digit : UINT64_MAX;
 }
 
 /* A character of "SIZE; extension". */
@@ -24,10 +31,10 @@ on_size(struct chunks *chunks, uint8_t c)
 		return;
 	if ((c == ';' || c == ' ' || c == '\t') && chunks->digits > 0)
 		chunks->is_in_extension = true;
-	else if (digit < 0 || ++chunks->digits > DIGITS_MAX)
+	else if (digit < 0)
 		chunks->state = CHUNKS_BROKEN;
 	else
-		chunks->left = chunks->left * 16 + (unsigned)digit;
+		add_digit(chunks, (unsigned)digit);
 }
 
 static void

@@ -54,6 +54,28 @@ in_sessions(struct exchange *exchange, struct interest *interest)
 	return true;
 }
 
+static void
+watch_folder(struct interest *interest, size_t size)
+{
+	snprintf(interest->path[0], PLACE_SIZE, "/%.*s", (int)size, interest->prefix);
+	snprintf(interest->path[1], PLACE_SIZE, "%s%s%.*s", KEYS_PLACE, size > 0 ? "/" : "",
+	         (int)size, interest->prefix);
+}
+
+/* For a user who may not watch the parent, the prefix means just the node of that name.  False:
+ * that is what is watched already. */
+static bool
+narrow_interest(struct interest *interest)
+{
+	size_t size = strlen(interest->prefix);
+
+	if (!interest->has_prefix || size == 0 || interest->prefix[size - 1] == '/' ||
+	    strcmp(interest->path[0] + 1, interest->prefix) == 0)
+		return false;
+	watch_folder(interest, size);
+	return true;
+}
+
 /* All that begin so, with what is known of them elsewhere. */
 static bool
 in_prefix(const char *prefix, struct interest *interest)
@@ -69,9 +91,7 @@ in_prefix(const char *prefix, struct interest *interest)
 	interest->has_prefix = true;
 	snprintf(interest->prefix, sizeof interest->prefix, "%s", prefix);
 	interest->scope[0] = interest->scope[1] = SYNOD_WATCH_SUBTREE;
-	snprintf(interest->path[0], PLACE_SIZE, "/%.*s", (int)size, prefix);
-	snprintf(interest->path[1], PLACE_SIZE, "%s%s%.*s", KEYS_PLACE, size > 0 ? "/" : "",
-	         (int)size, prefix);
+	watch_folder(interest, size);
 	return true;
 }
 
@@ -118,12 +138,18 @@ struct crowd {
 };
 
 static void
-disperse(struct crowd *crowd)
+close_watches(struct crowd *crowd)
 {
 	for (size_t i = 0; i < 2; i++) {
 		synod_watch_close(crowd->watches[i]);
 		crowd->watches[i] = NULL;
 	}
+}
+
+static void
+disperse(struct crowd *crowd)
+{
+	close_watches(crowd);
 	free(crowd->question);
 	crowd->question = NULL;
 }
@@ -189,6 +215,18 @@ concerns(const struct crowd *crowd, const struct synod_change *change)
 	       strncmp(path + 1, crowd->interest.prefix, strlen(crowd->interest.prefix)) == 0;
 }
 
+static int listen(struct crowd *crowd, struct synod *synod);
+
+/* After a refusal: watch less, if that is possible. */
+static bool
+listen_narrowly(struct crowd *crowd)
+{
+	if (!narrow_interest(&crowd->interest))
+		return false;
+	close_watches(crowd);
+	return listen(crowd, LIST_FIRST(&crowd->waits)->exchange->door->gate.synod) == SYNOD_OK;
+}
+
 static void
 on_event(void *context, struct synod_watch *watch, const struct synod_event *event)
 {
@@ -200,6 +238,9 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 	for (size_t i = 0; i < event->change_count && !is_ours; i++)
 		is_ours = concerns(crowd, &event->changes[i]);
 	if (!is_ours || crowd->question == NULL)
+		return;
+	if (event->kind == SYNOD_EVENT_END && event->error == SYNOD_DENIED &&
+	    listen_narrowly(crowd))
 		return;
 	exchange = take_waits(crowd, UINT64_MAX);
 	/* An index from the future is that of another ensemble: its owner gets ours. */

@@ -9,6 +9,9 @@
 #include "shared/error.h"
 #include "shared/naming.h"
 
+#define NOTE_SIZE_MAX 4096 /* of a check's output, as in Consul, and of a reason for maintenance   \
+	                    */
+
 /* ---- who and where ---- */
 
 /* The host of ADDRESS; "" if nobody else can reach it. */
@@ -192,6 +195,27 @@ consul_catalog_deregister(struct exchange *exchange)
 
 /* ---- reports ---- */
 
+/* Set FIELD to TEXT, cut after a whole character so that it takes at most NOTE_SIZE_MAX bytes in
+ * JSON.  A full disk or quota admits a record that turns critical only if it grows by little. */
+static void
+set_note(cJSON *record, const char *field, const char *text)
+{
+	char note[NOTE_SIZE_MAX + 1];
+	size_t size = 0;
+
+	for (size_t encoded = 0; text != NULL && text[size] != '\0'; size++) {
+		encoded += strchr("\"\\\n\r\t", text[size]) != NULL ? 2
+		           : (uint8_t)text[size] < ' '              ? 6
+		                                                    : 1;
+		if (encoded > NOTE_SIZE_MAX)
+			break;
+	}
+	while (size > 0 && ((uint8_t)text[size] & 0xc0) == 0x80)
+		size--;
+	snprintf(note, sizeof note, "%.*s", (int)size, text != NULL ? text : "");
+	offer_set(record, field, text != NULL ? note : NULL);
+}
+
 static bool
 has_news(const struct task *task)
 {
@@ -216,7 +240,7 @@ on_kept(void *context, int error, uint64_t lease, unsigned remaining_ms)
 		task_free(task);
 	} else if (error == SYNOD_NO_LEASE || has_news(task)) {
 		offer_set(task->record, "status", task->status);
-		offer_set(task->record, "output", task->output);
+		set_note(task->record, "output", task->output);
 		offer_judge(task->record);
 		task_store(task);
 	} else {
@@ -388,10 +412,10 @@ set_maintenance(struct task *task)
 		return;
 	}
 	task->record = cJSON_Duplicate(task->old, true);
-	offer_set(task->record, "maintenance",
-	          !is_on                                ? NULL
-	          : reason != NULL && reason[0] != '\0' ? reason
-	                                                : "Maintenance mode is enabled");
+	set_note(task->record, "maintenance",
+	         !is_on                                ? NULL
+	         : reason != NULL && reason[0] != '\0' ? reason
+	                                               : "Maintenance mode is enabled");
 	offer_judge(task->record);
 	task_store(task);
 }

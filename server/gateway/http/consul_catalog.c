@@ -21,6 +21,7 @@ struct item {
 	cJSON *record;
 	struct offered offered;
 	bool is_suspect;
+	bool is_hidden; /* a registration whose record the user may not read */
 };
 
 struct census;
@@ -35,8 +36,11 @@ struct census {
 	size_t count, size;
 	unsigned pending;
 	uint64_t revision; /* the least of all answers */
-	int error;
+	struct failure failure;
 	bool is_large; /* it is begun again in the annex */
+	/* The user may not read the agent's registrations.  The gateway reads them as itself, and
+	 * shows those whose records the user may read. */
+	bool is_delegated;
 };
 
 /* One question of several. */
@@ -390,17 +394,28 @@ answer_all(struct census *census)
 }
 
 static void
+drop_hidden(struct census *census)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < census->count; i++)
+		if (census->items[i].is_hidden)
+			cJSON_Delete(census->items[i].record);
+		else
+			census->items[kept++] = census->items[i];
+	census->count = kept;
+}
+
+static void
 settle(struct census *census)
 {
 	if (--census->pending > 0)
 		return;
-	if (census->is_large && census->error == SYNOD_OK)
+	drop_hidden(census);
+	if (census->is_large && census->failure.error == SYNOD_OK)
 		annex_send(census->exchange, census->begin);
-	else if (census->error != SYNOD_OK)
-		exchange_fail(census->exchange, census->error,
-		              census->error == SYNOD_TOO_LARGE
-		                      ? "the records of all services: ask for one of them"
-		                      : NULL);
+	else if (census->failure.error != SYNOD_OK)
+		exchange_fail(census->exchange, census->failure.error, census->failure.why);
 	else
 		answer_all(census);
 	census_free(census);
@@ -410,7 +425,7 @@ static bool
 take_result(struct census *census, const struct synod_result *result)
 {
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND)
-		census->error = result->error;
+		failure_set(&census->failure, result->error, result->message);
 	if (census->revision == 0 || result->revision < census->revision)
 		census->revision = result->revision;
 	return result->error == SYNOD_OK;
@@ -424,10 +439,11 @@ add_item(struct census *census, const char *service, const struct synod_node *no
 	struct item *item;
 
 	if (!consul_gather(census->door, &census->size, node->size))
-		census->error = SYNOD_BUSY;
+		failure_set(&census->failure, SYNOD_BUSY, NULL);
 	if (census->size > RECORDS_SIZE_MAX)
-		census->error = SYNOD_TOO_LARGE;
-	if (!cJSON_IsObject(record) || census->error != SYNOD_OK) {
+		failure_set(&census->failure, SYNOD_TOO_LARGE,
+		            "the records of all services: ask for one of them");
+	if (!cJSON_IsObject(record) || census->failure.error != SYNOD_OK) {
 		cJSON_Delete(record);
 		return NULL;
 	}
@@ -472,7 +488,8 @@ ask(struct census *census, const char *path, const char *service, synod_done *do
 {
 	struct question *question = check_calloc(1, sizeof *question);
 	struct synod_read_options options = consul_reading(census->exchange, done, question);
-	struct synod *synod = gate_synod(&census->exchange->door->gate);
+	struct synod *synod = census->is_delegated ? door_own_synod(census->door)
+	                                           : gate_synod(&census->door->gate);
 	int error = SYNOD_NO_MEMORY;
 
 	question->census = census;
@@ -487,7 +504,7 @@ ask(struct census *census, const char *path, const char *service, synod_done *do
 		return;
 	}
 	free(question);
-	census->error = error;
+	failure_set(&census->failure, error, NULL);
 }
 
 static void
@@ -561,7 +578,9 @@ on_record(void *context, const struct synod_result *result)
 	struct item *item = &census->items[question->item];
 
 	/* Without its record the time of a service has run out. */
-	item->is_suspect = !take_result(census, result) || result->node.stat.kind == SYNOD_SUSPECT;
+	item->is_hidden = result->error == SYNOD_DENIED;
+	item->is_suspect = item->is_hidden || !take_result(census, result) ||
+	                   result->node.stat.kind == SYNOD_SUSPECT;
 	free(question);
 	settle(census);
 }
@@ -584,8 +603,10 @@ ask_record(struct census *census, size_t index)
 		return;
 	}
 	free(question);
-	census->error = error;
+	failure_set(&census->failure, error, NULL);
 }
+
+static void ask_registrations(struct census *census);
 
 static void
 on_registrations(void *context, const struct synod_result *result)
@@ -594,6 +615,13 @@ on_registrations(void *context, const struct synod_result *result)
 	struct census *census = question->census;
 
 	free(question);
+	if (result->error == SYNOD_DENIED && !census->is_delegated &&
+	    !wing_is_for_nobody(census->door)) {
+		census->is_delegated = true;
+		ask_registrations(census);
+		settle(census);
+		return;
+	}
 	take_result(census, result);
 	add_items(census, "", result);
 	for (size_t i = 0; i < census->count && !census->is_large; i++) {
@@ -607,14 +635,21 @@ on_registrations(void *context, const struct synod_result *result)
 }
 
 static void
+ask_registrations(struct census *census)
+{
+	char path[PLACE_SIZE];
+
+	snprintf(path, sizeof path, "%s/%s", AGENTS_PLACE, census->door->gate.options.name);
+	ask(census, path, "", on_registrations, true);
+}
+
+static void
 count_own(struct exchange *exchange, void (*begin)(struct exchange *exchange),
           census_answer *answer)
 {
 	struct census *census = census_new(exchange, begin, answer);
-	char path[PLACE_SIZE];
 
-	snprintf(path, sizeof path, "%s/%s", AGENTS_PLACE, exchange->door->gate.options.name);
-	ask(census, path, "", on_registrations, true);
+	ask_registrations(census);
 	settle(census);
 }
 

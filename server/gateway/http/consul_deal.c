@@ -198,7 +198,7 @@ static bool
 is_there(struct deal *deal, const struct synod_result *result)
 {
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND)
-		deal->error = result->error;
+		failure_set(&deal->failure, result->error, result->message);
 	if (result->revision > deal->revision)
 		deal->revision = result->revision;
 	return result->error == SYNOD_OK;
@@ -209,8 +209,8 @@ on_fact(struct deal *deal)
 {
 	if (--deal->pending > 0)
 		return;
-	if (deal->error != SYNOD_OK)
-		fail(deal, deal->error, NULL);
+	if (deal->failure.error != SYNOD_OK)
+		fail(deal, deal->failure.error, deal->failure.why);
 	else
 		attempt(deal);
 }
@@ -298,7 +298,7 @@ ask(struct wish *wish, const char *path, synod_done *done,
 	if (error == SYNOD_OK)
 		wish->deal->pending++;
 	else
-		wish->deal->error = error;
+		failure_set(&wish->deal->failure, error, NULL);
 }
 
 static void

@@ -73,7 +73,7 @@ struct deal {
 	bool is_informed;
 	unsigned pending, attempts;
 	uint64_t revision;
-	int error;
+	struct failure failure;
 };
 
 /* With COUNT wishes, to be filled in. */

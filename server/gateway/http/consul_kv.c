@@ -42,14 +42,14 @@ struct lookup {
 	struct entry entry;
 	unsigned pending;
 	uint64_t revision;
-	int error;
+	struct failure failure;
 };
 
 static bool
 is_there(struct lookup *lookup, const struct synod_result *result)
 {
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND)
-		lookup->error = result->error;
+		failure_set(&lookup->failure, result->error, result->message);
 	if (lookup->revision == 0 || result->revision < lookup->revision)
 		lookup->revision = result->revision;
 	return result->error == SYNOD_OK;
@@ -63,8 +63,8 @@ settle(struct lookup *lookup)
 
 	if (--lookup->pending > 0)
 		return;
-	if (lookup->error != SYNOD_OK) {
-		exchange_fail(exchange, lookup->error, NULL);
+	if (lookup->failure.error != SYNOD_OK) {
+		exchange_fail(exchange, lookup->failure.error, lookup->failure.why);
 	} else if (lookup->entry.value == NULL) {
 		consul_answer_missing(exchange, lookup->revision);
 	} else {
@@ -93,7 +93,7 @@ ask(struct lookup *lookup, reading *read, const char *path, synod_done *done)
 	if (error == SYNOD_OK)
 		lookup->pending++;
 	else
-		lookup->error = error;
+		failure_set(&lookup->failure, error, NULL);
 }
 
 static void

@@ -11,6 +11,7 @@
 
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/consul_entry.h"
+#include "server/gateway/http/subtree.h"
 #include "shared/check.h"
 #include "shared/error.h"
 #include "shared/protocol.h"
@@ -18,7 +19,7 @@
 /* A state that is read, node by node. */
 struct sight {
 	struct search *search;
-	struct synod_watch *watch;
+	struct subtree_reader *reader;
 	uint64_t revision;
 	bool is_whole;
 };
@@ -76,8 +77,8 @@ compare_rows(const void *left, const void *right)
 static void
 end_search(struct search *search)
 {
-	synod_watch_close(search->keys.watch);
-	synod_watch_close(search->side.watch);
+	subtree_close(search->keys.reader);
+	subtree_close(search->side.reader);
 	free_rows(search->rows, search->row_count);
 	free_rows(search->marks, search->mark_count);
 	consul_release(search->exchange->door, search->size);
@@ -287,19 +288,13 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 static int
 look_at(struct search *search, struct sight *sight, const char *place, size_t size)
 {
-	struct synod_watch_options options = {
-		.scope = SYNOD_WATCH_SUBTREE,
-		.initial = true,
-		.with_data = sight == &search->side || !exchange_has(search->exchange, "keys"),
-		.on_event = on_event,
-		.context = sight,
-	};
+	bool with_data = sight == &search->side || !exchange_has(search->exchange, "keys");
 	char path[PLACE_SIZE];
 
 	sight->search = search;
 	snprintf(path, sizeof path, "%s%s%.*s", place, size > 0 || place[0] == '\0' ? "/" : "",
 	         (int)size, search->prefix);
-	return synod_watch_open(search->exchange->door->gate.synod, path, &options, &sight->watch);
+	return subtree_open(search->exchange, path, with_data, on_event, sight, &sight->reader);
 }
 
 /* Is NAME, of all names that begin so, the only one?  They follow each other, the shortest first.
@@ -337,15 +332,39 @@ is_in_vain(const struct synod_result *result, const char *name)
 	                         strcmp(result->children[result->child_count - 1].path, name) > 0);
 }
 
+static void on_names(void *context, const struct synod_result *result);
+
+/* The user may not list the parent, so the prefix means just the node of that name. */
+static void
+narrow_search(struct search *search)
+{
+	struct synod_read_options options = consul_reading(search->exchange, on_names, search);
+	char path[PLACE_SIZE];
+	int error;
+
+	search->folder = strlen(search->prefix);
+	options.limit = ANNEX_SMALL_MAX + 1;
+	options.with_stat = true;
+	snprintf(path, sizeof path, "/%s", search->prefix);
+	error = synod_list(search->exchange->door->gate.synod, path, &options, NULL);
+	if (error != SYNOD_OK)
+		fail(search, error, NULL);
+}
+
 /* The names that are meant have been seen: one node, or several, or none. */
 static void
 on_names(void *context, const struct synod_result *result)
 {
 	struct search *search = context;
 	struct exchange *exchange = search->exchange;
-	const char *name = search->prefix + search->folder + (search->folder > 0);
+	const char *rest = search->prefix + search->folder;
+	const char *name = rest + (search->folder > 0 && rest[0] != '\0');
 	int error = SYNOD_OK;
 
+	if (result->error == SYNOD_DENIED && name[0] != '\0') {
+		narrow_search(search);
+		return;
+	}
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND) {
 		fail(search, result->error, result->message);
 		return;
@@ -360,7 +379,7 @@ on_names(void *context, const struct synod_result *result)
 		search->folder = strlen(search->prefix);
 	exchange->work = search;
 	exchange->on_gone = on_gone;
-	search->keys.is_whole = is_in_vain(result, name);
+	search->keys.is_whole = rest[0] != '\0' && is_in_vain(result, name);
 	if (!search->keys.is_whole)
 		error = look_at(search, &search->keys, "", search->folder);
 	if (error == SYNOD_OK)
@@ -434,11 +453,13 @@ consul_prefix_get(struct exchange *exchange)
 /* Children of two nodes that begin with the same text go, so many at a time. */
 struct removal {
 	struct exchange *exchange;
-	bool is_at_side;   /* the keys are gone; now what else was known of them */
-	uint64_t revision; /* at which some were deleted there; 0: none */
+	bool is_at_side;    /* the keys are gone; now what else was known of them */
+	bool is_last_batch; /* of this place */
+	uint64_t revision;  /* at which some were deleted there; 0: none */
 };
 
 static void list_doomed(struct removal *removal);
+static void next_place(struct removal *removal);
 
 static void
 on_removed(void *context, const struct synod_result *result)
@@ -449,7 +470,10 @@ on_removed(void *context, const struct synod_result *result)
 		removal->revision = result->revision;
 	/* NOT_FOUND: somebody else has deleted some of them. */
 	if (result->error == SYNOD_OK || result->error == SYNOD_NOT_FOUND) {
-		list_doomed(removal);
+		if (removal->is_last_batch)
+			next_place(removal);
+		else
+			list_doomed(removal);
 		return;
 	}
 	exchange_fail(removal->exchange, result->error, result->message);
@@ -493,6 +517,7 @@ next_place(struct removal *removal)
 	}
 	if (!removal->is_at_side) {
 		removal->is_at_side = true;
+		removal->is_last_batch = false;
 		removal->revision = 0;
 		list_doomed(removal);
 		return;
@@ -502,9 +527,8 @@ next_place(struct removal *removal)
 }
 
 static void
-on_doomed(void *context, const struct synod_result *result)
+remove_children(struct removal *removal, const struct synod_result *result)
 {
-	struct removal *removal = context;
 	struct synod_write_options recursive = {.recursive = true};
 	struct synod_write_options options = {.call = {.done = on_removed, .context = removal}};
 	struct synod_operation operations[TXN_OPERATIONS_MAX];
@@ -531,11 +555,29 @@ on_doomed(void *context, const struct synod_result *result)
 		                  NULL);
 	free(paths);
 	if (error != SYNOD_OK) {
-		exchange_fail(removal->exchange, error, NULL);
+		exchange_fail(removal->exchange, error,
+		              error == result->error ? result->message : NULL);
 		free(removal);
 	} else if (count == 0) {
 		next_place(removal);
 	}
+}
+
+/* For a user who may not list the parent, the prefix means just the node of that name. */
+static void
+on_doomed(void *context, const struct synod_result *result)
+{
+	struct removal *removal = context;
+	const char *prefix = consul_rest(removal->exchange);
+	size_t folder = folder_of(prefix);
+	struct synod_node only = {.path = prefix + folder + (folder > 0)};
+
+	removal->is_last_batch = result->error == SYNOD_DENIED && only.path[0] != '\0';
+	if (removal->is_last_batch)
+		remove_children(removal,
+		                &(struct synod_result){.children = &only, .child_count = 1});
+	else
+		remove_children(removal, result);
 }
 
 static void

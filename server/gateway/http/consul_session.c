@@ -116,6 +116,8 @@ read_delay(const cJSON *json, uint64_t *delay_ms)
 	const cJSON *value = cJSON_GetObjectItem(json, "LockDelay");
 
 	*delay_ms = DELAY_MS;
+	if (cJSON_IsNumber(value) && value->valuedouble > DELAY_MAX_MS * 1e7)
+		return false; /* it may not even fit an integer */
 	if (cJSON_IsNumber(value) && value->valuedouble >= 0)
 		*delay_ms = (uint64_t)(value->valuedouble < 1000 ? value->valuedouble * 1000
 		                                                 : value->valuedouble / 1e6);
@@ -412,7 +414,7 @@ on_to_keep(void *context, const struct synod_result *result)
 	else if (error == SYNOD_OK)
 		on_shadow_kept(care, SYNOD_OK, 0, 0);
 	if (error != SYNOD_OK)
-		end_care(care, error, NULL);
+		end_care(care, error, error == result->error ? result->message : NULL);
 }
 
 void

@@ -77,13 +77,73 @@ task_forget_ms(const cJSON *record)
 	return forget_ms > 0 ? forget_ms : NODE_TTL_MAX_MS;
 }
 
+static void
+record_path(const cJSON *record, char path[PLACE_SIZE])
+{
+	snprintf(path, PLACE_SIZE, "/services/%s/%s", own_text(record, "service"),
+	         own_text(record, "instance"));
+}
+
+/* ---- permissions ---- */
+
+/* The handle for the registration. */
+static struct synod *
+entry_synod(struct task *task)
+{
+	struct door *door = task->exchange->door;
+
+	return task->is_delegated ? door_own_synod(door) : gate_synod(&door->gate);
+}
+
+/* Return true if the step that has ended with ERROR is to be repeated by the gateway as itself. */
+static bool
+delegate(struct task *task, int error)
+{
+	if (error != SYNOD_DENIED || task->is_delegated || wing_is_for_nobody(task->exchange->door))
+		return false;
+	task->is_delegated = true;
+	return true;
+}
+
+static void
+on_authorized(void *context, const struct synod_result *result)
+{
+	struct task *task = context;
+
+	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND)
+		fail(task, result->error, result->message);
+	else
+		task->next(task);
+}
+
+/* Go on only if the user may read the record that the registration is about. */
+static void
+authorize(struct task *task)
+{
+	struct synod_read_options options = {.call = {.done = on_authorized, .context = task}};
+	char path[PLACE_SIZE];
+	int error;
+
+	record_path(task->old, path);
+	error = synod_stat(task->exchange->door->gate.synod, path, &options, NULL);
+	if (error != SYNOD_OK)
+		fail(task, error, NULL);
+}
+
 /* ---- finding ---- */
+
+static void read_entry(struct task *task);
+static void list_checks(struct task *task);
 
 static void
 on_found(void *context, const struct synod_result *result)
 {
 	struct task *task = context;
 
+	if (delegate(task, result->error)) {
+		read_entry(task);
+		return;
+	}
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND) {
 		fail(task, result->error, result->message);
 		return;
@@ -93,7 +153,22 @@ on_found(void *context, const struct synod_result *result)
 	task->modified_ms = result->node.stat.modified_ms;
 	if (task->old != NULL)
 		task->lease = strtoull(own_text(task->old, "lease"), NULL, 10);
-	task->next(task);
+	if (task->old != NULL && task->is_delegated)
+		authorize(task);
+	else
+		task->next(task);
+}
+
+static void
+read_entry(struct task *task)
+{
+	struct synod *synod = entry_synod(task);
+	struct synod_read_options options = {.call = {.done = on_found, .context = task},
+	                                     .with_stat = true};
+	int error = synod != NULL ? synod_get(synod, task->entry, &options, NULL) : SYNOD_NO_MEMORY;
+
+	if (error != SYNOD_OK)
+		fail(task, error, NULL);
 }
 
 /* A name of a node for any text: '/' and '%' are escaped, and what is no character. */
@@ -117,21 +192,13 @@ entry_path(struct task *task, const char *id)
 void
 task_find(struct task *task, const char *id, void (*next)(struct task *task))
 {
-	struct synod *synod = gate_synod(&task->exchange->door->gate);
-	struct synod_read_options options = {.call = {.done = on_found, .context = task},
-	                                     .with_stat = true};
-	int error = SYNOD_NO_MEMORY;
-
 	task->next = next;
 	if (!entry_path(task, id)) {
 		consul_refuse(task->exchange, 400, "the ID '%.100s' is too long, or no text", id);
 		task_free(task);
 		return;
 	}
-	if (synod != NULL)
-		error = synod_get(synod, task->entry, &options, NULL);
-	if (error != SYNOD_OK)
-		fail(task, error, NULL);
+	read_entry(task);
 }
 
 static void
@@ -139,6 +206,10 @@ on_listed(void *context, const struct synod_result *result)
 {
 	struct task *task = context;
 
+	if (delegate(task, result->error)) {
+		list_checks(task);
+		return;
+	}
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND) {
 		fail(task, result->error, result->message);
 		return;
@@ -166,7 +237,7 @@ list_checks(struct task *task)
 {
 	struct synod_read_options options = {.call = {.done = on_listed, .context = task},
 	                                     .with_data = true};
-	struct synod *synod = gate_synod(&task->exchange->door->gate);
+	struct synod *synod = entry_synod(task);
 	char path[PLACE_SIZE];
 	int error = SYNOD_NO_MEMORY;
 
@@ -203,20 +274,21 @@ task_find_check(struct task *task, const char *check, void (*next)(struct task *
 
 /* ---- storing ---- */
 
-static void
-record_path(const cJSON *record, char path[PLACE_SIZE])
-{
-	snprintf(path, PLACE_SIZE, "/services/%s/%s", own_text(record, "service"),
-	         own_text(record, "instance"));
-}
-
 static void write_record(struct task *task);
+
+static bool is_withdrawal(const struct task *task);
+static void withdraw(struct task *task);
 
 static void
 on_granted(void *context, const struct synod_result *result)
 {
 	struct task *task = context;
 
+	if ((result->error == SYNOD_NO_SPACE || result->error == SYNOD_LIMIT) &&
+	    is_withdrawal(task)) {
+		withdraw(task);
+		return;
+	}
 	if (result->error != SYNOD_OK) {
 		fail(task, result->error, result->message);
 		return;
@@ -236,6 +308,81 @@ grant(struct task *task)
 		fail(task, error, NULL);
 }
 
+static struct synod_write_options
+entry_options(const struct task *task)
+{
+	return (struct synod_write_options){
+		.make_parents = true, .kind = SYNOD_TTL, .ttl_ms = task_forget_ms(task->record)};
+}
+
+static void write_entry(struct task *task);
+
+static void
+on_entry_stored(void *context, const struct synod_result *result)
+{
+	if (delegate(context, result->error))
+		write_entry(context);
+	else if (result->error != SYNOD_OK)
+		fail(context, result->error, result->message);
+	else
+		task_answer(context);
+}
+
+/* The user has written the record: if this step fails, the client's next attempt repeats both. */
+static void
+write_entry(struct task *task)
+{
+	struct synod *synod = entry_synod(task);
+	struct synod_write_options options = entry_options(task);
+	char *text = cJSON_PrintUnformatted(task->record);
+	int error = SYNOD_NO_MEMORY;
+
+	options.call = (struct synod_call){.done = on_entry_stored, .context = task};
+	if (synod != NULL && text != NULL)
+		error = synod_put(synod, task->entry, text, strlen(text), &options, NULL);
+	cJSON_free(text);
+	if (error != SYNOD_OK)
+		fail(task, error, NULL);
+}
+
+/* Does the task take a registered instance out of service? */
+static bool
+is_withdrawal(const struct task *task)
+{
+	const char *state = offer_text(task->record, "state");
+
+	return strcmp(own_text(task->old, "service"), own_text(task->record, "service")) == 0 &&
+	       (strcmp(state, "critical") == 0 || strcmp(state, "draining") == 0);
+}
+
+static void
+on_withdrawn(void *context, const struct synod_result *result)
+{
+	if (result->error == SYNOD_OK || result->error == SYNOD_NOT_FOUND)
+		write_entry(context);
+	else
+		fail(context, result->error, result->message);
+}
+
+/* There is no room for a new lease or record, which must not keep the instance in service: change
+ * only the data of its record, if that still exists. */
+static void
+withdraw(struct task *task)
+{
+	struct synod_write_options options = {.call = {.done = on_withdrawn, .context = task}};
+	char path[PLACE_SIZE];
+	char *text = cJSON_PrintUnformatted(task->record);
+	int error = SYNOD_NO_MEMORY;
+
+	record_path(task->record, path);
+	if (text != NULL)
+		error = synod_set(task->exchange->door->gate.synod, path, text, strlen(text),
+		                  &options, NULL);
+	cJSON_free(text);
+	if (error != SYNOD_OK)
+		fail(task, error, NULL);
+}
+
 static void
 on_stored(void *context, const struct synod_result *result)
 {
@@ -243,8 +390,15 @@ on_stored(void *context, const struct synod_result *result)
 
 	if (result->error == SYNOD_NO_LEASE)
 		grant(task);
+	else if ((result->error == SYNOD_NO_SPACE || result->error == SYNOD_QUOTA) &&
+	         is_withdrawal(task))
+		withdraw(task);
+	else if (delegate(task, result->error))
+		write_record(task);
 	else if (result->error != SYNOD_OK)
 		fail(task, result->error, result->message);
+	else if (task->is_delegated)
+		write_entry(task);
 	else
 		task_answer(task);
 }
@@ -259,16 +413,15 @@ write_record(struct task *task)
 	struct synod_write_options making = {.make_parents = true, .kind = SYNOD_SERVICE};
 	struct synod_write_options placing = {.kind = ttl_ms > 0 ? SYNOD_LEASED : SYNOD_PERSISTENT,
 	                                      .lease = ttl_ms > 0 ? task->lease : 0};
-	struct synod_write_options noting = {
-		.make_parents = true, .kind = SYNOD_TTL, .ttl_ms = task_forget_ms(task->record)};
+	struct synod_write_options noting = entry_options(task);
 	struct synod_condition condition = {.kind = SYNOD_IF_EXISTS, .path = service, .number = 0};
 	struct synod_operation operations[3];
 	struct synod_transaction transaction = {.conditions = &condition,
 	                                        .condition_count = 1,
 	                                        .then_operations = operations,
-	                                        .then_count = 3,
+	                                        .then_count = task->is_delegated ? 2 : 3,
 	                                        .else_operations = operations + 1,
-	                                        .else_count = 2};
+	                                        .else_count = task->is_delegated ? 1 : 2};
 	struct synod_write_options options = {.call = {.done = on_stored, .context = task}};
 	char *text;
 	int error;
@@ -347,29 +500,41 @@ task_store(struct task *task)
 
 /* ---- removing ---- */
 
+static void remove_entry(struct task *task);
+
 static void
 on_entry_removed(void *context, const struct synod_result *result)
 {
 	struct task *task = context;
 
-	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND)
+	if (delegate(task, result->error))
+		remove_entry(task);
+	else if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND)
 		fail(task, result->error, result->message);
 	else
 		task_answer(task);
 }
 
-/* The record is gone: if the next step fails, the client's next attempt finds the rest. */
+/* The record is gone: if this step fails, the client's next attempt finds the rest. */
+static void
+remove_entry(struct task *task)
+{
+	struct synod *synod = entry_synod(task);
+	struct synod_write_options options = {.call = {.done = on_entry_removed, .context = task}};
+	int error =
+		synod != NULL ? synod_delete(synod, task->entry, &options, NULL) : SYNOD_NO_MEMORY;
+
+	if (error != SYNOD_OK)
+		fail(task, error, NULL);
+}
+
 static void
 on_record_removed(void *context, const struct synod_result *result)
 {
-	struct task *task = context;
-	struct synod_write_options options = {.call = {.done = on_entry_removed, .context = task}};
-	int error = result->error;
-
-	if (error == SYNOD_OK || error == SYNOD_NOT_FOUND)
-		error = synod_delete(task->exchange->door->gate.synod, task->entry, &options, NULL);
-	if (error != SYNOD_OK)
-		fail(task, error, NULL);
+	if (result->error == SYNOD_OK || result->error == SYNOD_NOT_FOUND)
+		remove_entry(context);
+	else
+		fail(context, result->error, result->message);
 }
 
 void

@@ -4,6 +4,11 @@
  * The registration is fetched from the agent's place, changed, and written there and into
  * the service's record in one transaction.  With a TTL the record hangs on a lease,
  * which is granted anew when it has ended meanwhile.
+ *
+ * Permission on the service is enough.  Where the user has none at the agent's place, the gateway
+ * reads and writes the registration as itself, in a step of its own.  It uses what it has read only
+ * if the user may read that service's record, and changes a registration only after the user has
+ * changed the record.
  */
 #ifndef SERVER_GATEWAY_HTTP_CONSUL_TASK_H
 #define SERVER_GATEWAY_HTTP_CONSUL_TASK_H
@@ -25,6 +30,7 @@ struct task {
 	const char *check;  /* that is looked for */
 	const char *status; /* of a report */
 	const char *output;
+	bool is_delegated;  /* the gateway accesses the registration as itself */
 	bool answers_truth; /* "true", where others are answered with nothing */
 };
 

@@ -22,7 +22,19 @@ on_unheard(void *context)
 	door->is_unheard = true;
 }
 
-static const struct listener_handler listener_handler = {visitor_accept, on_unheard, NULL};
+static void write_no_plain(struct door *door);
+
+static void
+on_accept(void *context, struct stream *stream)
+{
+	struct door *door = context;
+
+	if (door->filter != NULL)
+		write_no_plain(door); /* for its date */
+	visitor_accept(door, stream);
+}
+
+static const struct listener_handler listener_handler = {on_accept, on_unheard, NULL};
 
 /* ---- turns ---- */
 
@@ -100,8 +112,7 @@ wind_up(struct door *door)
 		turn(door);
 	abandon(door);
 	wings_close(door);
-	synod_close(door->gate.synod); /* answers what is left */
-	door->gate.synod = NULL;
+	gate_disconnect(&door->gate); /* answers what is left */
 	do {
 		cut_off(door, true);
 		turn(door);
@@ -143,11 +154,13 @@ write_no_plain(struct door *door)
 	static const char body[] =
 		"{\"error\":\"WRONG_PROTOCOL\",\"message\":\"this port takes TLS "
 		"only\",\"hint\":\"ask it with https://\"}\n";
+	char date[DATE_SIZE];
 
+	exchange_format_date(date);
 	snprintf(door->no_plain, sizeof door->no_plain,
-	         "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\n"
+	         "HTTP/1.1 400 Bad Request\r\nDate: %s\r\nContent-Type: application/json\r\n"
 	         "Content-Length: %zu\r\nConnection: close\r\n\r\n%s",
-	         sizeof body - 1, body);
+	         date, sizeof body - 1, body);
 }
 
 static int

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/document.h"
@@ -13,6 +14,7 @@
 #include "shared/error.h"
 #include "shared/log.h"
 #include "shared/path.h"
+#include "shared/protocol.h"
 
 /* ---- reading ---- */
 
@@ -430,6 +432,33 @@ exchange_status_at(unsigned row)
 	return row < sizeof statuses / sizeof statuses[0] ? statuses[row].number : 0;
 }
 
+void
+exchange_format_date(char text[DATE_SIZE])
+{
+	time_t now = time(NULL);
+	struct tm parts;
+
+	/* The server never leaves the C locale, whose names are the ones that HTTP wants. */
+	if (gmtime_r(&now, &parts) == NULL ||
+	    strftime(text, DATE_SIZE, "%a, %d %b %Y %H:%M:%S GMT", &parts) == 0)
+		text[0] = '\0';
+}
+
+/* Without Cache-Control a cache may guess how long a response is fresh (RFC 9111, 4.2.2). */
+static void
+add_cache_fields(struct exchange *exchange)
+{
+	static const char name[] = "Cache-Control:";
+	const struct buffer *fields = &exchange->fields;
+	char date[DATE_SIZE];
+
+	exchange_format_date(date);
+	exchange_field(exchange, "Date", date);
+	CHECK(!fields->failed);
+	if (memmem(fields->bytes, fields->size, name, sizeof name - 1) == NULL)
+		exchange_field(exchange, "Cache-Control", "no-cache");
+}
+
 /* The first line and all fields; TYPE NULL: there is no body. */
 static void
 write_head(struct exchange *exchange, unsigned status, const char *type, bool has_end, size_t size)
@@ -440,6 +469,7 @@ write_head(struct exchange *exchange, unsigned status, const char *type, bool ha
 	snprintf(text, sizeof text, STATUS_LINE_START "%u %s\r\n", status, reason_of(status));
 	stream_write(stream, slice_of(text + exchange->visitor->probed));
 	exchange->visitor->probed = 0;
+	add_cache_fields(exchange);
 	if (type != NULL)
 		exchange_field(exchange, "Content-Type", type);
 	exchange_field(exchange, "X-Content-Type-Options", "nosniff");
@@ -597,6 +627,7 @@ hint_of(int error)
 	case SYNOD_NO_PARENT:
 		return "create the parent first, or ask for missing ones to be made, with "
 		       "`parents`";
+	case SYNOD_TOO_LARGE: return "send less in one request, or ask for less";
 	case SYNOD_NOT_EMPTY:
 		return "delete the children first, or the whole subtree, with `recurse`";
 	default: return error_hint(error);
@@ -604,10 +635,19 @@ hint_of(int error)
 }
 
 void
+failure_set(struct failure *failure, int error, const char *why)
+{
+	if (failure->error != SYNOD_OK || error == SYNOD_OK)
+		return;
+	failure->error = error;
+	snprintf(failure->why, sizeof failure->why, "%s", why != NULL ? why : "");
+}
+
+void
 exchange_fail(struct exchange *exchange, int error, const char *why)
 {
 	unsigned status;
-	char text[400];
+	char text[FAILURE_SIZE + 300];
 
 	if (exchange->order != NULL) {
 		order_fail(exchange, error, why);
@@ -625,6 +665,12 @@ exchange_fail(struct exchange *exchange, int error, const char *why)
 		snprintf(text, sizeof text, "%s: %s", error_text(error), why);
 	else
 		snprintf(text, sizeof text, "%s", error_text(error));
+	if (error == SYNOD_TOO_LARGE && exchange->body.size > DATA_SIZE_MAX)
+		snprintf(text + strlen(text), sizeof text - strlen(text),
+		         "; the request body has %zu bytes, and the limit is 1 MiB (%u bytes) for "
+		         "the "
+		         "data of a node and 2 MiB for a transaction",
+		         exchange->body.size, DATA_SIZE_MAX);
 	answer_error(exchange, status, error_name(error), text, hint_of(error));
 }
 

@@ -31,6 +31,7 @@
 
 #define BODY_SIZE_MAX  (4u << 20)
 #define PARAMETERS_MAX 32
+#define FAILURE_SIZE   1400 /* of a member's message, which may name a user and a path */
 
 struct door;
 struct visitor;
@@ -39,6 +40,15 @@ struct parameter {
 	const char *name;
 	const char *value; /* "" when there is none */
 };
+
+/* The first error of several calls that a route has in flight, with the member's message. */
+struct failure {
+	int error;
+	char why[FAILURE_SIZE];
+};
+
+/* Record ERROR and WHY (may be NULL), unless ERROR is SYNOD_OK or there is an error already. */
+void failure_set(struct failure *failure, int error, const char *why);
 
 struct exchange {
 	LIST_ENTRY(exchange) link; /* among the server's orphaned or finished exchanges */
@@ -74,6 +84,10 @@ struct exchange {
 	 * which is true at TOLD; or with an error, if there is none. */
 	void (*go_on)(struct exchange *exchange, int error, const char *why);
 	uint64_t told;
+	/* Of a conditional write: the node was looked up first, and was last modified at this
+	 * revision (0: it does not exist). */
+	bool is_looked_up;
+	uint64_t modified;
 };
 
 /* NULL: not given; "" for one without a value. */
@@ -96,6 +110,10 @@ bool exchange_id(struct exchange *exchange, uint64_t *id);
 
 /* The header field NAME, which the row of the route has; absent: there is none. */
 struct slice exchange_header(const struct exchange *exchange, const char *name);
+
+/* Write the present time as the Date field has it (RFC 9110, 5.6.7). */
+#define DATE_SIZE 32
+void exchange_format_date(char text[DATE_SIZE]);
 
 /* Add "NAME: VALUE" to the answer. */
 void exchange_field(struct exchange *exchange, const char *name, const char *value);

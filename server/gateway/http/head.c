@@ -22,19 +22,19 @@ slice_is_word(struct slice slice, const char *word)
 size_t
 head_size(struct slice bytes, size_t looked)
 {
+	const uint8_t *text = bytes.bytes;
 	size_t begin = 0;
-	const uint8_t *end;
 
 	/* Some clients send an empty line after a body (RFC 9112, 2.2). */
-	while (begin + 1 < bytes.size && bytes.bytes[begin] == '\r' &&
-	       bytes.bytes[begin + 1] == '\n')
+	while (begin + 1 < bytes.size && text[begin] == '\r' && text[begin + 1] == '\n')
 		begin += 2;
-	if (looked < begin + 3)
-		looked = begin + 3;
-	if (looked - 3 >= bytes.size)
-		return 0;
-	end = memmem(bytes.bytes + looked - 3, bytes.size - looked + 3, "\r\n\r\n", 4);
-	return end != NULL ? (size_t)(end - bytes.bytes) + 4 : 0;
+	for (size_t at = looked > begin ? looked : begin; at < bytes.size; at++) {
+		if (text[at] != '\n')
+			continue;
+		if (at == 0 || text[at - 1] != '\r' || (at >= begin + 2 && text[at - 2] == '\n'))
+			return at + 1;
+	}
+	return 0;
 }
 
 /* The characters of a token (RFC 9110, 5.6.2). */
@@ -93,22 +93,38 @@ take_line(struct slice *rest, struct slice *line)
 	return true;
 }
 
-/* Proxies are sent the whole address: what is before the path says nothing new. */
-static struct slice
-without_origin(struct slice target)
+static size_t
+scheme_size(struct slice target)
 {
-	static const char scheme[] = "http://";
-	struct slice rest = target;
+	static const char *const schemes[] = {"http://", "https://"};
 
-	if (target.size < sizeof scheme - 1 ||
-	    strncasecmp((const char *)target.bytes, scheme, sizeof scheme - 1) != 0)
-		return target;
-	rest.bytes += sizeof scheme - 1;
-	rest.size -= sizeof scheme - 1;
-	until(&rest, '/');
-	if (rest.bytes[-1] != '/')
-		return target;
-	return (struct slice){rest.bytes - 1, rest.size + 1};
+	for (size_t i = 0; i < sizeof schemes / sizeof schemes[0]; i++) {
+		struct slice start = {target.bytes, strlen(schemes[i])};
+
+		if (target.size > start.size && slice_is_word(start, schemes[i]))
+			return start.size;
+	}
+	return 0;
+}
+
+/* The authority of an absolute target replaces Host (RFC 9112, 3.2.2).  One that is empty or has
+ * user information stays in the target, which is then refused (RFC 9110, 4.2). */
+static void
+read_target(struct slice target, struct head *head)
+{
+	size_t size = scheme_size(target);
+	struct slice rest = {target.bytes + size, target.size - size};
+	struct slice host = until(&rest, '/');
+
+	head->target = target;
+	if (size == 0 || host.size == 0 || memchr(host.bytes, '@', host.size) != NULL ||
+	    memchr(host.bytes, '?', host.size) != NULL)
+		return;
+	head->host = host;
+	if (size + host.size < target.size)
+		head->target = (struct slice){rest.bytes - 1, rest.size + 1};
+	else /* an empty path means "/" */
+		head->target = (struct slice){host.bytes - 1, 1};
 }
 
 static unsigned
@@ -120,18 +136,18 @@ read_request_line(struct slice line, struct head *head, const char **why)
 	*why = "the first line is not METHOD PATH HTTP/1.1";
 	if (!is_token(method) || target.size == 0)
 		return 400;
-	if (line.size != 8 || memcmp(line.bytes, "HTTP/", 5) != 0)
+	if (line.size != 8 || memcmp(line.bytes, "HTTP/", 5) != 0 || line.bytes[7] < '0' ||
+	    line.bytes[7] > '9')
 		return 400;
 	*why = "only HTTP/1.1 and HTTP/1.0 are spoken here";
 	if (line.bytes[5] != '1' || line.bytes[6] != '.')
 		return 505;
 	head->is_old = line.bytes[7] == '0';
-	head->is_last = head->is_old;
 	for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++)
 		if (method.size == strlen(methods[i].name) &&
 		    memcmp(method.bytes, methods[i].name, method.size) == 0)
 			head->method = methods[i].method;
-	head->target = without_origin(target);
+	read_target(target, head);
 	if (head->method == METHOD_OPTIONS && slice_is_word(target, "*")) /* the server itself */
 		head->target = slice_of("/");
 	*why = "a path begins with '/'";
@@ -222,25 +238,56 @@ read_framing(struct head *head, const char **why)
 static bool
 has_plain_body(const struct head *head)
 {
-	struct slice coding = head_field(head, "content-encoding");
+	for (unsigned i = 0; i < head->field_count; i++) {
+		struct slice coding = head->fields[i].value;
 
-	return coding.size == 0 || slice_is_word(coding, "identity") ||
-	       (head->body_size == 0 && !head->has_chunks);
+		if (slice_is_word(head->fields[i].name, "content-encoding") && coding.size > 0 &&
+		    !slice_is_word(coding, "identity"))
+			return head->body_size == 0 && !head->has_chunks;
+	}
+	return true;
 }
 
-static void
-read_connection(struct head *head)
+/* Is WORD in the list that all lines of the field NAME make together (RFC 9110, 5.3)? */
+static bool
+lists(const struct head *head, const char *name, const char *word)
 {
-	struct slice words = head_field(head, "connection");
+	for (unsigned i = 0; i < head->field_count; i++) {
+		struct slice words = head->fields[i].value;
 
-	while (words.size > 0) {
-		struct slice word = trim(until(&words, ','));
-
-		if (slice_is_word(word, "close"))
-			head->is_last = true;
-		else if (slice_is_word(word, "keep-alive") && head->is_old)
-			head->is_last = false;
+		while (words.size > 0 && slice_is_word(head->fields[i].name, name))
+			if (slice_is_word(trim(until(&words, ',')), word))
+				return true;
 	}
+	return false;
+}
+
+/* What the fields say about the connection and the body, once the framing is known. */
+static unsigned
+read_meaning(struct head *head, const char **why)
+{
+	struct slice expect = head_field(head, "expect");
+
+	*why = "there must be one Host";
+	if (head_count(head, "host") != 1 && !(head->is_old && head_count(head, "host") == 0))
+		return 400;
+	if (head->host.bytes == NULL)
+		head->host = head_field(head, "host");
+	head->is_last = lists(head, "connection", "close") ||
+	                (head->is_old && !lists(head, "connection", "keep-alive"));
+	*why = "no Content-Encoding is known here: send the body as it is";
+	if (!has_plain_body(head))
+		return 415;
+	/* RFC 9110, 14.5: the part would be stored as the whole. */
+	*why = "PUT with Content-Range is not supported: send the whole value";
+	if (head->method == METHOD_PUT && head_count(head, "content-range") > 0)
+		return 400;
+	*why = "no Expect but 100-continue is known here";
+	if (expect.bytes != NULL && !slice_is_word(expect, "100-continue"))
+		return 417;
+	/* RFC 9110, 10.1.1: HTTP/1.0 has no interim responses. */
+	head->wants_continue = expect.bytes != NULL && !head->is_old;
+	return 0;
 }
 
 unsigned
@@ -266,16 +313,5 @@ head_read(struct slice bytes, struct head *head, const char **why)
 	}
 	if (status == 0)
 		status = read_framing(head, why);
-	if (status != 0)
-		return status;
-	*why = "there must be one Host";
-	if (head_count(head, "host") != 1 && !(head->is_old && head_count(head, "host") == 0))
-		return 400;
-	read_connection(head);
-	*why = "no Content-Encoding is known here: send the body as it is";
-	if (!has_plain_body(head))
-		return 415;
-	head->wants_continue = slice_is_word(head_field(head, "expect"), "100-continue");
-	*why = "no Expect but 100-continue is known here";
-	return head_field(head, "expect").bytes != NULL && !head->wants_continue ? 417 : 0;
+	return status != 0 ? status : read_meaning(head, why);
 }

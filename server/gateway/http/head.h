@@ -33,6 +33,7 @@ struct field {
 struct head {
 	enum method method;
 	struct slice target; /* "/path?query", as it came */
+	struct slice host;   /* the authority of an absolute target, else Host; may be absent */
 	bool is_last;        /* the connection ends with the answer */
 	bool is_old;         /* HTTP/1.0 */
 	bool has_chunks;
@@ -43,7 +44,8 @@ struct head {
 };
 
 /* The size of the head at the start of BYTES, empty lines before it included; 0: it is not whole.
- * Of the first LOOKED bytes that is known already. */
+ * Of the first LOOKED bytes that is known already.  A line that ends without CR ends the head, so
+ * that head_read() refuses it at once. */
 size_t head_size(struct slice bytes, size_t looked);
 
 /*

@@ -62,6 +62,7 @@ struct door {
 	/* A wing (wing.c) has the door that it belongs to, its exchanges, and for how long others
 	 * may begin there. */
 	struct door *whole;
+	struct gate *own_gate; /* see door_own_synod() */
 	size_t served;
 	uint64_t until_ms, used_ms;
 	uint64_t digest;   /* of who it is for */
@@ -73,6 +74,13 @@ struct door {
 
 /* Who keeps the counts: DOOR, or what this wing belongs to. */
 struct door *door_whole(struct door *door);
+
+/*
+ * The handle, on the thread of DOOR, with which the gateway acts as itself and may do everything;
+ * or NULL.  Only for bookkeeping that is part of an operation which the member has authorized for
+ * the user, through the user's own handle.
+ */
+struct synod *door_own_synod(struct door *door);
 
 /* Have EXCHANGE go on in the wing of who asks.  False: it was answered. */
 bool wing_enter(struct exchange *exchange);

@@ -22,6 +22,8 @@ struct claim {
 	struct synod_contend_options options;
 	struct synod_watch *watch; /* of the contender, while it waits */
 	uint64_t until_ms;
+	/* The user may take the lock but not watch it, so the gateway watches the contender. */
+	bool lacks_watch_permission;
 };
 
 static void on_place(void *context, const struct synod_result *result);
@@ -111,7 +113,9 @@ on_changes(struct claim *claim, const struct synod_event *event)
 	if (last->kind != SYNOD_DELETED && token == 0)
 		return;
 	end_wait(claim);
-	if (last->kind != SYNOD_DELETED)
+	if (last->kind != SYNOD_DELETED && claim->lacks_watch_permission)
+		contend(claim); /* the member decides whether the user still gets the token */
+	else if (last->kind != SYNOD_DELETED)
 		answer_claim(claim, last->path, token, 0);
 	else if (last->cause == SYNOD_CAUSE_REQUEST)
 		end_claim(claim, SYNOD_NOT_HELD, "somebody has taken it out of the queue");
@@ -129,6 +133,11 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 		on_changes(claim, event);
 	} else if (event->kind == SYNOD_EVENT_STATE) {
 		/* What has happened meanwhile is not kept: ask for the place once more. */
+		end_wait(claim);
+		contend(claim);
+	} else if (event->kind == SYNOD_EVENT_END && event->error == SYNOD_DENIED &&
+	           !claim->lacks_watch_permission) {
+		claim->lacks_watch_permission = true;
 		end_wait(claim);
 		contend(claim);
 	} else if (event->kind == SYNOD_EVENT_END) {
@@ -150,8 +159,9 @@ begin_wait(struct claim *claim, const struct synod_result *result)
 	    atomic_load(&door->gate.is_closing) ||
 	    lease_hold(door, claim->options.lease) != SYNOD_OK)
 		return false;
-	if (synod_watch_open(door->gate.synod, result->node.path, &options, &claim->watch) !=
-	    SYNOD_OK) {
+	if (synod_watch_open(claim->lacks_watch_permission ? door_own_synod(door)
+	                                                   : door->gate.synod,
+	                     result->node.path, &options, &claim->watch) != SYNOD_OK) {
 		lease_release(door, claim->options.lease);
 		return false;
 	}

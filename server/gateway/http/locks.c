@@ -5,6 +5,7 @@
 
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/internal.h"
+#include "server/gateway/http/subtree.h"
 #include "shared/check.h"
 #include "shared/error.h"
 
@@ -65,7 +66,7 @@ struct survey {
 	struct exchange *exchange;
 	struct place *places; /* to be looked into, the next one first */
 	unsigned asked;       /* listings that are on their way */
-	int error;
+	struct failure failure;
 	struct lock *locks;
 	size_t count;
 };
@@ -127,8 +128,8 @@ answer(struct survey *survey)
 static void
 end(struct survey *survey)
 {
-	if (survey->error != SYNOD_OK)
-		exchange_fail(survey->exchange, survey->error, NULL);
+	if (survey->failure.error != SYNOD_OK)
+		exchange_fail(survey->exchange, survey->failure.error, survey->failure.why);
 	else
 		answer(survey);
 	while (survey->places != NULL) {
@@ -151,7 +152,7 @@ keep_lock(struct survey *survey, const struct place *place, const struct synod_r
 	struct document document = {0};
 
 	if (survey->count == LOCKS_MAX) {
-		survey->error = SYNOD_LIMIT;
+		failure_set(&survey->failure, SYNOD_LIMIT, "there are more than 10,000 locks");
 		return;
 	}
 	if ((survey->count & (survey->count - 1)) == 0) /* a power of two: full */
@@ -174,7 +175,7 @@ keep_places(struct survey *survey, struct place *place, const struct synod_resul
 	for (size_t i = 0; i < result->child_count; i++) {
 		const struct synod_node *child = &result->children[i];
 
-		if (child->stat.kind == SYNOD_LOCK || child->stat.children > 0)
+		if (child->stat.kind == SYNOD_LOCK || subtree_may_have_children(&child->stat))
 			add_place(survey, place->path, child->path, &child->stat);
 	}
 }
@@ -188,7 +189,7 @@ on_listing(void *context, const struct synod_result *result)
 
 	survey->asked--;
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND)
-		survey->error = result->error;
+		failure_set(&survey->failure, result->error, result->message);
 	else if (result->error == SYNOD_OK && is_lock)
 		keep_lock(survey, place, result);
 	else if (result->error == SYNOD_OK)
@@ -218,13 +219,13 @@ ask(struct survey *survey, struct place *place)
 static void
 look_further(struct survey *survey)
 {
-	while (survey->error == SYNOD_OK && survey->places != NULL &&
+	while (survey->failure.error == SYNOD_OK && survey->places != NULL &&
 	       survey->asked < LISTINGS_MAX) {
 		struct place *place = survey->places;
 
 		survey->places = place->next;
-		survey->error = ask(survey, place);
-		if (survey->error == SYNOD_OK)
+		failure_set(&survey->failure, ask(survey, place), NULL);
+		if (survey->failure.error == SYNOD_OK)
 			survey->asked++;
 		else
 			free_place(place);
@@ -239,7 +240,7 @@ on_gone(struct exchange *exchange)
 {
 	struct survey *survey = exchange->work;
 
-	survey->error = SYNOD_CANCELLED;
+	failure_set(&survey->failure, SYNOD_CANCELLED, NULL);
 }
 
 /* How many nodes there are to look into is not known before: an annex does it. */

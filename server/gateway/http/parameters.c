@@ -101,7 +101,8 @@ parameters_check(struct exchange *exchange, const char *known)
 	return true;
 }
 
-/* Of two only one would be looked at, and nobody could say which. */
+/* Of two only one would be looked at, and nobody could say which.  Lists of entity tags may take
+ * several lines. */
 bool
 headers_check(struct exchange *exchange, const char *known)
 {
@@ -113,6 +114,8 @@ headers_check(struct exchange *exchange, const char *known)
 		struct slice field = head->fields[i].name;
 
 		snprintf(name, sizeof name, "%.*s", (int)field.size, (const char *)field.bytes);
+		if (slice_is_word(field, "if-match") || slice_is_word(field, "if-none-match"))
+			continue;
 		if (head_count(head, name) > 1 && strcasestr(known, name) != NULL)
 			return refuse(exchange, name, "is given twice", "nothing was changed");
 	}

@@ -111,6 +111,8 @@ is_own_host(struct door *door, struct slice field)
 	if (field.bytes == NULL) /* HTTP/1.0, which no browser speaks */
 		return true;
 	without_port(field, host, sizeof host);
+	if (host[0] != '\0' && host[strlen(host) - 1] == '.') /* the same name, fully qualified */
+		host[strlen(host) - 1] = '\0';
 	return is_number(host) || strcasecmp(host, "localhost") == 0 ||
 	       ends_with(host, ".localhost") || strcasecmp(host, door->host) == 0 ||
 	       (host[0] != '\0' &&
@@ -147,7 +149,7 @@ is_for_everybody(const char *path)
 static bool
 may_ask(struct exchange *exchange)
 {
-	struct slice host = head_field(&exchange->head, "host");
+	struct slice host = exchange->head.host;
 
 	if (exchange->door->tls.needs_certificate && visitor_name(exchange->visitor)[0] == '\0' &&
 	    !is_for_everybody(exchange->path)) {

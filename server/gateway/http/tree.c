@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "server/gateway/http/annex.h"
+#include "server/gateway/http/etags.h"
 #include "server/gateway/http/internal.h"
 #include "server/gateway/http/once.h"
+#include "server/gateway/http/subtree.h"
 #include "shared/check.h"
 #include "shared/error.h"
 #include "shared/path.h"
@@ -89,14 +91,22 @@ add_facts(struct exchange *exchange, const struct synod_result *result)
 	exchange_field(exchange, "Cache-Control", "no-cache");
 }
 
+/* Evaluate If-Match and If-None-Match for a read of something that exists and was MODIFIED then (0:
+ * it has no entity tag), in the order of RFC 9110, 13.2.2.  False: the exchange was answered. */
 static bool
-is_known(const struct exchange *exchange, const struct synod_stat *stat)
+check_preconditions(struct exchange *exchange, uint64_t modified)
 {
-	struct slice known = exchange_header(exchange, "If-None-Match");
-	char tag[40];
+	struct etags match, none;
 
-	snprintf(tag, sizeof tag, "\"%llu\"", (unsigned long long)stat->modified);
-	return slice_is_word(known, tag);
+	etags_read_if_match(&exchange->head, &match);
+	etags_read_if_none_match(&exchange->head, &none);
+	if (match.is_present && !etags_match(&match, modified))
+		exchange_fail(exchange, SYNOD_CONFLICT, NULL);
+	else if (etags_match(&none, modified))
+		exchange_answer(exchange, 304, NULL, (struct slice){NULL, 0});
+	else
+		return true;
+	return false;
 }
 
 static void
@@ -109,9 +119,9 @@ on_node(void *context, const struct synod_result *result)
 	if (has_failed(exchange, result))
 		return;
 	add_facts(exchange, result);
-	if (is_known(exchange, &node->stat))
-		exchange_answer(exchange, 304, NULL, (struct slice){NULL, 0});
-	else if (node->data == NULL)
+	if (!check_preconditions(exchange, node->stat.modified))
+		return;
+	if (node->data == NULL)
 		exchange_answer(exchange, 204, NULL, data);
 	else
 		exchange_answer(exchange, 200,
@@ -126,7 +136,7 @@ on_stat(void *context, const struct synod_result *result)
 	struct exchange *exchange = context;
 	struct document document = {0};
 
-	if (has_failed(exchange, result))
+	if (has_failed(exchange, result) || !check_preconditions(exchange, 0))
 		return;
 	document_open(&document, NULL, '{');
 	document_text(&document, "path", tree_path(exchange));
@@ -145,7 +155,7 @@ on_children(void *context, const struct synod_result *result)
 	bool has_data = exchange_has(exchange, "data");
 	struct document document = {0};
 
-	if (has_failed(exchange, result))
+	if (has_failed(exchange, result) || !check_preconditions(exchange, 0))
 		return;
 	if (annex_is_for(exchange, result->child_count)) {
 		annex_send(exchange, list);
@@ -198,7 +208,7 @@ list(struct exchange *exchange)
 
 struct subtree {
 	struct exchange *exchange; /* NULL: nobody waits any more */
-	struct synod_watch *watch;
+	struct subtree_reader *reader;
 	struct document document;
 	uint64_t revision;
 	bool has_data;
@@ -207,7 +217,7 @@ struct subtree {
 static void
 end_subtree(struct subtree *subtree)
 {
-	synod_watch_close(subtree->watch);
+	subtree_close(subtree->reader);
 	document_fini(&subtree->document);
 	free(subtree);
 }
@@ -273,25 +283,19 @@ on_top(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
 	struct subtree *subtree;
-	struct synod_watch_options options = {
-		.scope = SYNOD_WATCH_SUBTREE,
-		.initial = true,
-		.with_data = exchange_has(exchange, "data"),
-		.on_event = on_state,
-	};
 	int error;
 
-	if (has_failed(exchange, result))
+	if (has_failed(exchange, result) || !check_preconditions(exchange, 0))
 		return;
 	if (annex_is_for(exchange, annex_count(result))) {
 		annex_send(exchange, tree_get);
 		return;
 	}
 	subtree = check_calloc(1, sizeof *subtree);
-	*subtree = (struct subtree){.exchange = exchange, .has_data = options.with_data};
-	options.context = subtree;
-	error = synod_watch_open(exchange->door->gate.synod, tree_path(exchange), &options,
-	                         &subtree->watch);
+	*subtree =
+		(struct subtree){.exchange = exchange, .has_data = exchange_has(exchange, "data")};
+	error = subtree_open(exchange, tree_path(exchange), subtree->has_data, on_state, subtree,
+	                     &subtree->reader);
 	if (error != SYNOD_OK) {
 		free(subtree);
 		fail(exchange, error, NULL);
@@ -351,6 +355,8 @@ on_log(void *context, const struct synod_result *result)
 	document_text(&document, "path", tree_path(exchange));
 	document_number(&document, "revision", result->revision);
 	document_number(&document, "oldest_revision", result->oldest_revision);
+	if (result->message != NULL && result->message[0] != '\0')
+		document_text(&document, "withheld", result->message);
 	document_open(&document, "changes", '[');
 	for (size_t i = 0; i < result->change_count; i++) {
 		document_open(&document, NULL, '{');
@@ -387,7 +393,8 @@ changes_get(struct exchange *exchange)
 
 /* ---- writing ---- */
 
-#define CONDITIONS_ROOM 4
+#define CONDITIONS_ROOM (ETAGS_MAX + 3)
+#define NO_REVISION     INT64_MAX /* at which no node was modified */
 
 struct wish {
 	struct synod_write_options options;
@@ -401,53 +408,112 @@ add_condition(struct wish *wish, enum synod_condition_kind kind, uint64_t number
 		(struct synod_condition){.kind = kind, .number = number};
 }
 
-/* "*", or the one tag that the data has. */
-static bool
-read_tag(struct exchange *exchange, struct wish *wish, struct slice tag)
+static void
+on_looked_up(void *context, const struct synod_result *result)
 {
-	char text[24] = "";
-	uint64_t modified;
-	char *end;
+	struct exchange *exchange = context;
 
-	if (slice_is_word(tag, "*")) {
-		add_condition(wish, SYNOD_IF_EXISTS, 1);
-		return true;
-	}
-	if (tag.size > 2 && tag.size < sizeof text && tag.bytes[0] == '"')
-		memcpy(text, tag.bytes + 1, tag.size - 1);
-	modified = strtoull(text, &end, 10);
-	if (text[0] < '0' || text[0] > '9' || strcmp(end, "\"") != 0) {
-		exchange_refuse(exchange, 400, "If-Match has no tag of this server",
-		                "send the ETag of an earlier answer with its quotes, or *");
-		return false;
-	}
-	add_condition(wish, SYNOD_IF_MODIFIED, modified);
-	return true;
+	if (result->error != SYNOD_NOT_FOUND && has_failed(exchange, result))
+		return;
+	exchange->is_looked_up = true;
+	exchange->modified = result->error == SYNOD_OK ? result->node.stat.modified : 0;
+	synod_trace_use(exchange->trace.text);
+	if (exchange->head.method == METHOD_PUT)
+		tree_put(exchange);
+	else if (exchange->head.method == METHOD_POST)
+		tree_post(exchange);
+	else
+		tree_delete(exchange);
+	synod_trace_use(NULL);
 }
 
-/* What all writes may depend on.  False: it was answered. */
-static bool
-read_conditions(struct exchange *exchange, struct wish *wish)
+/* The conditions of a write cannot say "or".  So find out which alternative holds, and start the
+ * route again: the write then depends on that one. */
+static void
+look_up(struct exchange *exchange)
 {
-	struct slice match = exchange_header(exchange, "If-Match");
-	struct slice none = exchange_header(exchange, "If-None-Match");
-	uint64_t version;
+	struct synod *synod = gate_synod(&exchange->door->gate);
+	const struct synod_read_options options = {
+		.call = {.done = on_looked_up, .context = exchange}};
+	int error = synod != NULL ? synod_stat(synod, tree_path(exchange), &options, NULL)
+	                          : SYNOD_NO_MEMORY;
 
-	wish->options.conditions = wish->conditions;
-	if (match.bytes != NULL && none.bytes != NULL) {
+	if (error != SYNOD_OK)
+		fail(exchange, error, NULL);
+}
+
+static void
+add_if_match(const struct exchange *exchange, struct wish *wish, const struct etags *match)
+{
+	if (match->is_any)
+		add_condition(wish, SYNOD_IF_EXISTS, 1);
+	else if (match->count == 1)
+		add_condition(wish, SYNOD_IF_MODIFIED, match->revisions[0]);
+	else if (match->is_present)
+		add_condition(wish, SYNOD_IF_MODIFIED,
+		              etags_match(match, exchange->modified) ? exchange->modified
+		                                                     : NO_REVISION);
+}
+
+static void
+add_if_none_match(const struct exchange *exchange, struct wish *wish, const struct etags *none)
+{
+	if (none->is_any || (none->count > 0 && exchange->modified == 0)) {
+		add_condition(wish, SYNOD_IF_EXISTS, 0);
+		return;
+	}
+	for (unsigned i = 0; i < none->count; i++) {
+		add_condition(wish, SYNOD_IF_MODIFIED, none->revisions[i]);
+		wish->conditions[wish->options.condition_count - 1].relation = SYNOD_NOT_EQUAL;
+	}
+}
+
+static bool
+is_well_formed(struct exchange *exchange, const char *name, const char *fault)
+{
+	char why[120];
+
+	if (fault == NULL)
+		return true;
+	snprintf(why, sizeof why, "%s %s", name, fault);
+	exchange_refuse(exchange, 400, why,
+	                "send the ETag of an earlier answer with its quotes, or *");
+	return false;
+}
+
+/* False: the exchange was answered, or its route will be called again. */
+static bool
+read_preconditions(struct exchange *exchange, struct wish *wish)
+{
+	struct etags match, none;
+
+	if (!is_well_formed(exchange, "If-Match", etags_read_if_match(&exchange->head, &match)) ||
+	    !is_well_formed(exchange, "If-None-Match",
+	                    etags_read_if_none_match(&exchange->head, &none)))
+		return false;
+	if (match.is_present && none.is_any) {
 		exchange_refuse(exchange, 400, "If-Match and If-None-Match exclude each other",
 		                "the node cannot be there and be missing");
 		return false;
 	}
-	if (match.bytes != NULL && !read_tag(exchange, wish, match))
-		return false;
-	if (none.bytes != NULL && !slice_is_word(none, "*")) {
-		exchange_refuse(exchange, 400, "a write knows no If-None-Match but *",
-		                "* means: only if there is no such node");
+	if ((match.count > 1 || none.count > 0) && !exchange->is_looked_up) {
+		look_up(exchange);
 		return false;
 	}
-	if (none.bytes != NULL)
-		add_condition(wish, SYNOD_IF_EXISTS, 0);
+	add_if_match(exchange, wish, &match);
+	add_if_none_match(exchange, wish, &none);
+	return true;
+}
+
+/* What all writes may depend on.  False: the caller has nothing more to do. */
+static bool
+read_conditions(struct exchange *exchange, struct wish *wish)
+{
+	uint64_t version;
+
+	wish->options.conditions = wish->conditions;
+	if (!read_preconditions(exchange, wish))
+		return false;
 	if (!exchange_number(exchange, "if_version", 0, &version) ||
 	    !exchange_number(exchange, "token", 0, &wish->options.guard.token))
 		return false;

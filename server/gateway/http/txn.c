@@ -386,11 +386,13 @@ on_done(void *context, const struct synod_result *result)
 	struct script *script = exchange->work;
 	unsigned which = !result->then_taken;
 	struct document document = {0};
-	char why[100];
+	char why[FAILURE_SIZE];
 
 	if (result->error != SYNOD_OK) {
-		snprintf(why, sizeof why, "operation %d of %s; nothing was changed",
-		         result->failed_index + 1, branches[which]);
+		const char *message = result->message != NULL ? result->message : "";
+
+		snprintf(why, sizeof why, "%s%soperation %d of %s; nothing was changed", message,
+		         message[0] != '\0' ? ": " : "", result->failed_index + 1, branches[which]);
 		exchange_fail(exchange, result->error,
 		              result->failed_index >= 0 ? why : result->message);
 		script_free(script);

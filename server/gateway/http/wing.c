@@ -22,6 +22,12 @@ door_whole(struct door *door)
 	return door->whole != NULL ? door->whole : door;
 }
 
+struct synod *
+door_own_synod(struct door *door)
+{
+	return door->own_gate != NULL ? gate_synod(door->own_gate) : NULL;
+}
+
 /* ---- who asks ---- */
 
 static int

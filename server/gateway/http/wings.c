@@ -135,8 +135,7 @@ close_wing(struct door *wing)
 	annexes_free(wing);
 	offers_free(wing->offers);
 	wing->offers = offers_new();
-	synod_close(wing->gate.synod);
-	wing->gate.synod = NULL;
+	gate_disconnect(&wing->gate);
 	leases_end(wing);
 	annexes_free(wing); /* the last callbacks may have started one */
 }
@@ -293,6 +292,7 @@ add_wing(struct door *door, const struct gate_who *who, uint64_t digest)
 	struct door *wing = check_calloc(1, sizeof *wing);
 
 	wing->whole = door;
+	wing->own_gate = &door->gate;
 	wing->gate = (struct gate){
 		.options = door->gate.options,
 		.kick = door->gate.kick,

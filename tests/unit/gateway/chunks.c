@@ -54,9 +54,9 @@ static void
 refuses_what_could_be_read_in_two_ways(void **state)
 {
 	static const char *const texts[] = {
-		"5\nhello\r\n",  "5\rhello",       "5\r\nhelloX",     "5\r\nhello\n0\r\n\r\n",
-		"\r\n",          " 5\r\nhello",    "-1\r\n",          "0x5\r\nhello",
-		"123456789\r\n", "5\r\nhello\r\r", "0\r\nX: y\n\r\n", ";x\r\n",
+		"5\nhello\r\n", "5\rhello",       "5\r\nhelloX",     "5\r\nhello\n0\r\n\r\n",
+		"\r\n",         " 5\r\nhello",    "-1\r\n",          "0x5\r\nhello",
+		"1234567g\r\n", "5\r\nhello\r\r", "0\r\nX: y\n\r\n", ";x\r\n",
 	};
 	struct buffer body = BUFFER_EMPTY;
 	struct chunks chunks;
@@ -76,6 +76,8 @@ stops_before_what_is_too_much(void **state)
 	struct chunks chunks;
 
 	(void)state;
+	assert_int_equal(read_in_steps("10000000000000001\r\na", 100, &chunks, &body), 19);
+	assert_int_equal(chunks.state, CHUNKS_DATA);
 	assert_int_equal(read_in_steps("3e8\r\n", 100, &chunks, &body), 5); /* 1,000 */
 	assert_int_equal(chunks.state, CHUNKS_DATA);
 	assert_int_equal(read_in_steps("1\r\na\r\n3e8\r\nbcd", 100, &chunks, &body), 11);

@@ -20,7 +20,8 @@ read_text(const char *text)
 {
 	struct slice bytes = slice_of(text);
 
-	assert_int_equal(head_size(bytes, 0), bytes.size);
+	if (strstr(text, "a\nY") == NULL) /* a line feed without CR ends the head early */
+		assert_int_equal(head_size(bytes, 0), bytes.size);
 	return head_read(bytes, &head, &why);
 }
 
@@ -75,7 +76,12 @@ takes_the_address_that_proxies_are_sent(void **state)
 	(void)state;
 	assert_int_equal(read_text("GET http://b:1/v1/x HTTP/1.1\r\n" HOST "\r\n"), 0);
 	assert_true(slice_equal(head.target, slice_of("/v1/x")));
-	assert_int_equal(read_text("GET http://b HTTP/1.1\r\n" HOST "\r\n"), 400);
+	assert_true(slice_equal(head.host, slice_of("b:1")));
+	assert_int_equal(read_text("GET HTTPS://b HTTP/1.1\r\n" HOST "\r\n"), 0);
+	assert_true(slice_equal(head.target, slice_of("/")));
+	assert_true(slice_equal(head.host, slice_of("b")));
+	assert_int_equal(read_text("GET http:///x HTTP/1.1\r\n" HOST "\r\n"), 400);
+	assert_int_equal(read_text("GET http://user@b/x HTTP/1.1\r\n" HOST "\r\n"), 400);
 }
 
 static void
