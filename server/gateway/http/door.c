@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "server/gateway/http/health.h"
 #include "server/gateway/http/internal.h"
 #include "server/gateway/http/wings.h"
 #include "shared/address.h"
@@ -44,8 +45,12 @@ tick(struct door *door)
 	if (door->gate.now_ms < door->ticked_ms + TICK_MS)
 		return;
 	door->ticked_ms = door->gate.now_ms;
-	for (struct visitor *visitor = door->visitors; visitor != NULL; visitor = visitor->next)
-		visitor_tick(visitor, door->gate.now_ms);
+	for (struct visitor *visitor = door->visitors; visitor != NULL; visitor = visitor->next) {
+		if (health_ends_wait(visitor))
+			stream_close(visitor->stream);
+		else
+			visitor_tick(visitor, door->gate.now_ms);
+	}
 	if (door->filter != NULL)
 		transport_tls_review(door->filter);
 	exchanges_cancel_orphans(door);

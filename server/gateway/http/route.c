@@ -5,6 +5,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "server/gateway/http/health.h"
 #include "server/gateway/http/internal.h"
 #include "shared/address.h"
 #include "shared/check.h"
@@ -229,8 +230,8 @@ answer(struct exchange *exchange)
 	unsigned methods = 0;
 
 	exchange_waited(exchange);
-	if (!may_ask(exchange) || (!is_for_nobody && !wing_enter(exchange)) ||
-	    consul_route(exchange, &methods))
+	if (!may_ask(exchange) || !health_admits(exchange) ||
+	    (!is_for_nobody && !wing_enter(exchange)) || consul_route(exchange, &methods))
 		return;
 	for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++) {
 		char *rest = rest_of(&routes[i], exchange->path);
