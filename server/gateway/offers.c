@@ -309,29 +309,53 @@ offers_free(struct offers *offers)
 
 /* ---- whom to call ---- */
 
+size_t
+offers_select(struct synod_instances *instances, size_t count, offer_test *test,
+              const void *argument)
+{
+	const struct synod_instance **rows = (const struct synod_instance **)instances->instances;
+	size_t selected = 0;
+
+	/* Each row holds one reference to its record, so rows are swapped and never overwritten. */
+	for (size_t i = 0; i < count; i++) {
+		const struct synod_instance *instance = rows[i];
+
+		if (!test(instance, argument))
+			continue;
+		rows[i] = rows[selected];
+		rows[selected++] = instance;
+	}
+	return selected;
+}
+
+static bool
+is_not_suspect(const struct synod_instance *instance, const void *argument)
+{
+	(void)argument;
+	return !instance->is_suspect;
+}
+
+size_t
+offers_select_usable(struct synod_resolver *resolver, struct synod_instances *instances,
+                     size_t count)
+{
+	struct synod_resolver_status status;
+	size_t selected;
+
+	synod_resolver_status(resolver, &status);
+	if (status.brake_holds)
+		return count;
+	selected = offers_select(instances, count, is_not_suspect, NULL);
+	return selected > 0 ? selected : count;
+}
+
 int
 offers_usable(struct synod_resolver *resolver, const struct synod_filter *filter,
               struct synod_instances **instances, size_t *count)
 {
-	struct synod_resolver_status status;
-	const struct synod_instance **rows;
 	int error = synod_resolver_list(resolver, filter, instances);
 
-	if (error != SYNOD_OK)
-		return error;
-	synod_resolver_status(resolver, &status);
-	/* The order is ours until all are freed. */
-	rows = (const struct synod_instance **)(*instances)->instances;
-	*count = 0;
-	for (size_t i = 0; i < (*instances)->count; i++) {
-		const struct synod_instance *instance = rows[i];
-
-		if (instance->is_suspect && !status.brake_holds)
-			continue;
-		rows[i] = rows[*count];
-		rows[(*count)++] = instance;
-	}
-	if (*count == 0)
-		*count = (*instances)->count;
-	return SYNOD_OK;
+	if (error == SYNOD_OK)
+		*count = offers_select_usable(resolver, *instances, (*instances)->count);
+	return error;
 }

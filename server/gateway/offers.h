@@ -37,6 +37,18 @@ size_t offers_size(struct offers *offers, const char *name);
 /* Once a second. */
 void offers_tick(struct offers *offers, uint64_t now_ms);
 
+typedef bool offer_test(const struct synod_instance *instance, const void *argument);
+
+/* Among the first COUNT of INSTANCES, move those that pass TEST to the front, in their order, and
+ * return their number.  The list stays complete, as synod_instances_free() needs it. */
+size_t offers_select(struct synod_instances *instances, size_t count, offer_test *test,
+                     const void *argument);
+
+/* Select in the same way those that are not suspect, or all if there are no others or the brake
+ * holds. */
+size_t offers_select_usable(struct synod_resolver *resolver, struct synod_instances *instances,
+                            size_t count);
+
 /*
  * Those that calls should go to, of those that satisfy FILTER: the first *COUNT in INSTANCES,
  * which synod_instances_free() takes back.  Suspects are among them only if there are no

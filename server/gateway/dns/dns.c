@@ -179,43 +179,64 @@ shuffle(const struct synod_instance **instances, size_t count)
 	free(places);
 }
 
-/* Of all instances the one that was asked for. */
-static size_t
-keep_one(const struct synod_instance **instances, size_t count, const char *id)
+/* DNS names are compared without regard to letter case (RFC 4343). */
+static bool
+has_id(const struct synod_instance *instance, const void *id)
 {
-	for (size_t i = 0; i < count; i++) {
-		if (strcasecmp(instances[i]->id, id) != 0)
-			continue;
-		instances[0] = instances[i];
-		return 1;
+	return strcasecmp(instance->id, id) == 0;
+}
+
+static bool
+has_tag(const struct synod_instance *instance, const void *tag)
+{
+	for (size_t i = 0; i < instance->tag_count; i++)
+		if (strcasecmp(instance->tags[i], tag) == 0)
+			return true;
+	return false;
+}
+
+/* Return true if an instance's name lies below LABELS, as that of 10.0.0.1-80 does below 0.1-80. */
+static bool
+has_names_below(const struct synod_instances *instances, const char *labels)
+{
+	size_t size = strlen(labels);
+
+	for (size_t i = 0; i < instances->count; i++) {
+		const char *id = instances->instances[i]->id;
+		size_t id_size = strlen(id);
+
+		if (id_size > size && id[id_size - size - 1] == '.' &&
+		    strcasecmp(id + id_size - size, labels) == 0)
+			return true;
 	}
-	return 0;
+	return size == 0;
 }
 
 static void
 answer_from(struct inquiry *inquiry, struct synod_resolver *resolver)
 {
-	const struct dns_query *query = &inquiry->query;
+	static const struct synod_filter healthy;
+	struct dns_query *query = &inquiry->query;
 	bool is_for_one = query->subject == DNS_INSTANCE;
-	const char *tag = query->tag;
-	struct synod_filter filter = {
-		.health = is_for_one ? (1u << (SYNOD_DRAINING + 1)) - 1 : 0,
-		.tags = &tag,
-		.tag_count = tag[0] != '\0',
-	};
-	struct synod_instances *instances = NULL;
-	const struct synod_instance **rows;
-	size_t count = 0;
+	struct synod_instances *instances;
+	size_t count;
 
-	if (offers_usable(resolver, &filter, &instances, &count) != SYNOD_OK) {
+	if (synod_resolver_list(resolver, is_for_one ? NULL : &healthy, &instances) != SYNOD_OK) {
 		dns_query_fail(query, &inquiry->dns->out);
 		return;
 	}
-	rows = (const struct synod_instance **)instances->instances;
-	if (is_for_one)
-		count = keep_one(rows, instances->count, query->instance);
-	else
-		shuffle(rows, count);
+	count = instances->count;
+	if (is_for_one) {
+		count = offers_select(instances, count, has_id, query->instance);
+		/* NXDOMAIN would deny the names below this one, too (RFC 8020). */
+		if (count == 0 && has_names_below(instances, query->instance))
+			query->subject = DNS_BETWEEN;
+	} else {
+		if (query->tag[0] != '\0')
+			count = offers_select(instances, count, has_tag, query->tag);
+		count = offers_select_usable(resolver, instances, count);
+		shuffle((const struct synod_instance **)instances->instances, count);
+	}
 	dns_query_answer(query, instances->instances, count, true, &inquiry->dns->out);
 	synod_instances_free(instances);
 }
@@ -388,6 +409,29 @@ on_events(struct watched *socket, uint32_t events)
 		dns->is_readable = true;
 }
 
+/* Keep the source address of the response, but let the routing table choose the interface: the
+ * route back need not be the link on which the query arrived. */
+static void
+clear_interface(struct msghdr *message)
+{
+	struct cmsghdr *control = CMSG_FIRSTHDR(message);
+	struct in6_pktinfo six;
+	struct in_pktinfo four;
+
+	if (control == NULL)
+		return;
+	if (control->cmsg_level == IPPROTO_IP && control->cmsg_type == IP_PKTINFO) {
+		memcpy(&four, CMSG_DATA(control), sizeof four);
+		four.ipi_ifindex = 0;
+		memcpy(CMSG_DATA(control), &four, sizeof four);
+	} else if (control->cmsg_level == IPPROTO_IPV6 && control->cmsg_type == IPV6_PKTINFO) {
+		memcpy(&six, CMSG_DATA(control), sizeof six);
+		if (!IN6_IS_ADDR_LINKLOCAL(&six.ipi6_addr)) /* valid on its own link only */
+			six.ipi6_ifindex = 0;
+		memcpy(CMSG_DATA(control), &six, sizeof six);
+	}
+}
+
 static void
 read_datagrams(struct dns *dns)
 {
@@ -409,6 +453,7 @@ read_datagrams(struct dns *dns)
 		if (size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
 			dns->is_readable = false;
 		} else if (size > 0) {
+			clear_interface(&message);
 			way.address_size = message.msg_namelen;
 			way.control_size = message.msg_controllen;
 			answer(dns, (struct slice){bytes, (size_t)size}, &way);
@@ -672,6 +717,21 @@ listen_and_start(struct dns *dns, const char *address)
 	return error;
 }
 
+/* Store DOMAIN without a final dot.  Return false if it is not a valid domain name. */
+static bool
+set_domain(struct dns *dns, const char *domain)
+{
+	size_t size = strlen(domain);
+	ldns_rdf *name = ldns_dname_new_frm_str(domain);
+	bool is_valid = name != NULL && ldns_dname_label_count(name) > 0;
+
+	ldns_rdf_deep_free(name);
+	if (size > 0 && domain[size - 1] == '.')
+		size--;
+	snprintf(dns->domain, sizeof dns->domain, "%.*s", (int)size, domain);
+	return is_valid;
+}
+
 int
 dns_open(const char *address, const char *domain, unsigned ttl_s,
          const struct gate_options *options, struct dns **result, char *why, size_t size)
@@ -685,7 +745,11 @@ dns_open(const char *address, const char *domain, unsigned ttl_s,
 	dns->socket.descriptor = DESCRIPTOR_NONE;
 	dns->offers = offers_new();
 	dns->reverse = reverse_new();
-	snprintf(dns->domain, sizeof dns->domain, "%s", domain);
+	if (!set_domain(dns, domain)) {
+		snprintf(why, size, "dns_domain \"%s\" is not a valid domain name", domain);
+		free_all(dns);
+		return SYNOD_BAD_ARGUMENT;
+	}
 	dns->zone = (struct dns_zone){.domain = dns->domain, .ttl_s = ttl_s};
 	if (error == SYNOD_OK)
 		error = listen_and_start(dns, address);

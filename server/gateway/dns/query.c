@@ -12,8 +12,8 @@
 
 #define HEADER_SIZE 12
 #define OPT_SIZE    11
-#define RECORD_SIZE 12 /* a name that stands before it already, type, class, ttl, length */
-#define LABELS_MAX  34 /* of an address of IPv6, a digit each */
+#define RECORD_SIZE 12  /* a name that stands before it already, type, class, ttl, length */
+#define LABELS_MAX  127 /* in a name of 255 bytes */
 #define TEXT_MAX    255
 #define SEEN_WORDS  128
 #define DATACENTER  "dc1" /* as Consul's clients write names in full: web.service.dc1.consul */
@@ -76,6 +76,8 @@ read_service(struct dns_query *query, const struct labels *labels)
 
 	if (labels->count > 2)
 		return DNS_NOTHING;
+	if (labels->count == 1 && first[0] == '_') /* the parent of _NAME._tcp or _NAME._TAG */
+		return DNS_BETWEEN;
 	if (labels->count == 2 && first[0] == '_' && second[0] == '_') {
 		strcpy(query->service, first + 1);
 		if (strcasecmp(second, "_tcp") != 0 && strcasecmp(second, "_udp") != 0)
@@ -94,8 +96,6 @@ read_instance(struct dns_query *query, const struct labels *labels)
 {
 	size_t used = 0;
 
-	if (labels->count < 2)
-		return DNS_NOTHING;
 	strcpy(query->service, labels->text[labels->count - 1]);
 	for (unsigned i = 0; i + 1 < labels->count && used < sizeof query->instance; i++)
 		used += (size_t)snprintf(query->instance + used, sizeof query->instance - used,
@@ -128,7 +128,7 @@ read_reverse(struct dns_query *query, const struct labels *labels, unsigned part
 }
 
 static enum dns_subject
-subject_elsewhere(struct dns_query *query, const struct labels *labels)
+subject_elsewhere(struct dns_query *query, struct labels *labels, unsigned count)
 {
 	static const struct {
 		const char *domain;
@@ -136,12 +136,11 @@ subject_elsewhere(struct dns_query *query, const struct labels *labels)
 	} kinds[] = {{"in-addr.arpa", 4}, {"ip6.arpa", 32}};
 
 	for (size_t i = 0; i < 2; i++) {
-		struct labels rest = *labels;
-
-		if (!take_domain(&rest, kinds[i].domain))
+		labels->count = count;
+		if (!take_domain(labels, kinds[i].domain))
 			continue;
 		query->apex = kinds[i].domain;
-		return read_reverse(query, &rest, kinds[i].parts);
+		return read_reverse(query, labels, kinds[i].parts);
 	}
 	return DNS_ELSEWHERE;
 }
@@ -149,20 +148,23 @@ subject_elsewhere(struct dns_query *query, const struct labels *labels)
 static enum dns_subject
 subject_of(struct dns_query *query)
 {
-	struct labels labels, all;
+	struct labels labels;
+	unsigned count;
 	const char *kind;
 
 	if (!read_labels(ldns_rr_owner(query->question), &labels))
 		return DNS_ELSEWHERE;
-	all = labels;
+	count = labels.count;
 	if (!take_domain(&labels, query->zone->domain))
-		return subject_elsewhere(query, &all);
+		return subject_elsewhere(query, &labels, count);
 	if (labels.count == 0)
 		return DNS_DOMAIN;
 	kind = labels.text[--labels.count];
 	if (labels.count == 0 && strcasecmp(kind, "ns") == 0)
 		return DNS_SERVER;
-	if (labels.count > 0 && strcasecmp(kind, DATACENTER) == 0)
+	if (labels.count == 0 && strcasecmp(kind, DATACENTER) == 0)
+		return DNS_BETWEEN;
+	if (strcasecmp(kind, DATACENTER) == 0)
 		kind = labels.text[--labels.count];
 	if (strcasecmp(kind, "service") == 0)
 		return labels.count > 0 ? read_service(query, &labels) : DNS_BETWEEN;
@@ -444,6 +446,8 @@ answer_begin(const struct dns_query *query)
 	}
 	if (ldns_pkt_edns(query->packet)) {
 		ldns_pkt_set_edns_udp_size(answer.packet, DNS_UDP_SIZE_OWN);
+		/* RFC 3225, 3: the DO bit is copied, although the zone is not signed. */
+		ldns_pkt_set_edns_do(answer.packet, ldns_pkt_edns_do(query->packet));
 		answer.size += OPT_SIZE;
 	}
 	return answer;
@@ -470,6 +474,8 @@ answer_code(const struct dns_query *query, uint8_t code, struct buffer *out)
 	ldns_pkt_set_rcode(answer.packet, code);
 	if (code == LDNS_RCODE_NXDOMAIN)
 		add_authority(&answer, LDNS_SECTION_AUTHORITY);
+	else
+		ldns_pkt_set_aa(answer.packet, false);
 	answer_end(&answer, out);
 }
 
@@ -539,13 +545,11 @@ void
 dns_query_point(const struct dns_query *query, struct slice names, struct buffer *out)
 {
 	const char *at = (const char *)names.bytes;
-	struct dns_query elsewhere = *query;
 	struct answer answer;
 
 	/* Others know who else is there: whoever is refused goes on to ask them. */
-	elsewhere.subject = DNS_ELSEWHERE;
 	if (names.size == 0) {
-		answer_code(&elsewhere, LDNS_RCODE_REFUSED, out);
+		answer_code(query, LDNS_RCODE_REFUSED, out);
 		return;
 	}
 	answer = answer_begin(query);
@@ -646,6 +650,33 @@ size_for(const ldns_pkt *packet, bool is_stream)
 	                                 : size;
 }
 
+/* Count the OPT records of the query in BYTES.  ldns removes them, and a TSIG record, from the
+ * additional section. */
+static size_t
+count_opt_records(const ldns_pkt *packet, struct slice bytes)
+{
+	size_t sent = (size_t)bytes.bytes[10] << 8 | bytes.bytes[11];
+
+	return sent - ldns_rr_list_rr_count(ldns_pkt_additional(packet)) -
+	       (ldns_pkt_tsig(packet) != NULL);
+}
+
+/* Return the error for a query type that does not ask for records of one name, or NOERROR. */
+static uint8_t
+check_type(ldns_rr_type type)
+{
+	switch (type) {
+	case LDNS_RR_TYPE_AXFR: /* an empty NOERROR would be a broken transfer (RFC 5936, 2.2) */
+	case LDNS_RR_TYPE_IXFR: return LDNS_RCODE_REFUSED;
+	case LDNS_RR_TYPE_MAILA:
+	case LDNS_RR_TYPE_MAILB:
+	case LDNS_RR_TYPE_TKEY: return LDNS_RCODE_NOTIMPL;
+	case LDNS_RR_TYPE_OPT:
+	case LDNS_RR_TYPE_TSIG: return LDNS_RCODE_FORMERR;
+	default: return LDNS_RCODE_NOERROR;
+	}
+}
+
 enum dns_next
 dns_query_read(const struct dns_zone *zone, struct slice bytes, bool is_stream,
                struct dns_query *query, struct buffer *out)
@@ -666,6 +697,10 @@ dns_query_read(const struct dns_zone *zone, struct slice bytes, bool is_stream,
 	query->type = ldns_rr_get_type(query->question);
 	if (ldns_pkt_edns(query->packet) && ldns_pkt_edns_version(query->packet) != 0)
 		return refuse_version(query, out);
+	if (count_opt_records(query->packet, bytes) > 1) /* RFC 6891, 6.1.1 */
+		return refuse(query, LDNS_RCODE_FORMERR, out);
+	if (check_type(query->type) != LDNS_RCODE_NOERROR)
+		return refuse(query, check_type(query->type), out);
 	if (ldns_rr_get_class(query->question) == LDNS_RR_CLASS_IN ||
 	    ldns_rr_get_class(query->question) == LDNS_RR_CLASS_ANY)
 		query->subject = subject_of(query);

@@ -54,8 +54,8 @@ struct dns_query {
 	enum dns_subject subject;
 	size_t size_max; /* of the answer */
 	char service[DNS_LABEL_MAX + 1];
-	char tag[DNS_LABEL_MAX + 1]; /* "": none */
-	char instance[256];
+	char tag[DNS_LABEL_MAX + 1];    /* "": none */
+	char instance[256];             /* "": the query is for NAME.instance itself */
 	char address[INET6_ADDRSTRLEN]; /* DNS_REVERSE */
 	const char *apex;               /* of the domain that the answer is from */
 };

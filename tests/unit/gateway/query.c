@@ -75,7 +75,16 @@ answers_what_was_asked(void **state)
 		{"web.service.synod.example.", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 2, 0},
 		{"WEB.Service.SYNOD.example.", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 2, 0},
 		{"blue.web.service.dc1.synod.example.", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 2, 0},
-		{"dc1.synod.example.", LDNS_RR_TYPE_A, LDNS_RCODE_NXDOMAIN, 0, 0},
+		{"dc1.synod.example.", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 0, 0},
+		{"dc2.synod.example.", LDNS_RR_TYPE_A, LDNS_RCODE_NXDOMAIN, 0, 0},
+		{"_tcp.service.synod.example.", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 0, 0},
+		{"_blue.service.dc1.synod.example.", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 0, 0},
+		{"synod.example.", LDNS_RR_TYPE_AXFR, LDNS_RCODE_REFUSED, 0, 0},
+		{"synod.example.", LDNS_RR_TYPE_IXFR, LDNS_RCODE_REFUSED, 0, 0},
+		{"web.service.synod.example.", LDNS_RR_TYPE_AXFR, LDNS_RCODE_REFUSED, 0, 0},
+		{"a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.web.instance."
+	         "synod.example.",
+	         LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 2, 0},
 		{"_web._tcp.service.synod.example.", LDNS_RR_TYPE_SRV, LDNS_RCODE_NOERROR, 2, 2},
 		{"web.service.synod.example.", LDNS_RR_TYPE_AAAA, LDNS_RCODE_NOERROR, 0, 0},
 		{"nix.service.synod.example.", LDNS_RR_TYPE_A, LDNS_RCODE_NXDOMAIN, 0, 0},
@@ -251,6 +260,53 @@ refuses_what_is_no_question(void **state)
 	buffer_fini(&out);
 }
 
+/* Return the response to an SOA query with COUNT OPT records, each with the DO bit IS_DO_SET. */
+static ldns_pkt *
+ask_with_opt(uint8_t count, bool is_do_set)
+{
+	const uint8_t head[] = {1, 2, 0, 0, 0, 1, 0, 0, 0, 0, 0, count};
+	const uint8_t opt[] = {0, 0, 41, 4, 208, 0, 0, is_do_set ? 0x80 : 0, 0, 0, 0};
+	static const char question[] = "\5synod\7example\0\0\6\0\1";
+	struct buffer in = BUFFER_EMPTY, out = BUFFER_EMPTY;
+	struct dns_query query;
+	ldns_pkt *answer;
+
+	buffer_append(&in, head, sizeof head);
+	buffer_append(&in, question, sizeof question - 1);
+	for (unsigned i = 0; i < count; i++)
+		buffer_append(&in, opt, sizeof opt);
+	assert_int_equal(dns_query_read(&zone, buffer_slice(&in), false, &query, &out),
+	                 DNS_ANSWERED);
+	assert_int_equal(ldns_wire2pkt(&answer, out.bytes, out.size), LDNS_STATUS_OK);
+	dns_query_fini(&query);
+	buffer_fini(&in);
+	buffer_fini(&out);
+	return answer;
+}
+
+static void
+response_copies_the_do_bit(void **state)
+{
+	(void)state;
+	for (unsigned is_set = 0; is_set < 2; is_set++) {
+		ldns_pkt *answer = ask_with_opt(1, is_set);
+
+		assert_int_equal(ldns_pkt_ancount(answer), 1);
+		assert_int_equal(ldns_pkt_edns_do(answer), is_set);
+		ldns_pkt_free(answer);
+	}
+}
+
+static void
+second_opt_record_is_a_format_error(void **state)
+{
+	ldns_pkt *answer = ask_with_opt(2, false);
+
+	(void)state;
+	assert_int_equal(ldns_pkt_get_rcode(answer), LDNS_RCODE_FORMERR);
+	ldns_pkt_free(answer);
+}
+
 int
 main(void)
 {
@@ -261,6 +317,8 @@ main(void)
 		cmocka_unit_test(cuts_what_does_not_fit_and_says_so),
 		cmocka_unit_test(tells_an_address_once),
 		cmocka_unit_test(refuses_what_is_no_question),
+		cmocka_unit_test(response_copies_the_do_bit),
+		cmocka_unit_test(second_opt_record_is_a_format_error),
 	};
 
 	return cmocka_run_group_tests(tests, make_instances, NULL);
