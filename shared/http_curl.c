@@ -203,8 +203,12 @@ set_addresses(struct exchange *exchange, const struct http_url *url,
               const struct address_number *numbers, unsigned count)
 {
 	char text[RESOLVE_SIZE];
-	int length = snprintf(text, sizeof text, "%s:%s:", url->address.host, url->address.port);
+	int length;
 
+	/* A numeric host needs no entry, and libcurl cannot parse one for an IPv6 address. */
+	if (url->address.is_number)
+		return true;
+	length = snprintf(text, sizeof text, "%s:%s:", url->address.host, url->address.port);
 	for (unsigned i = 0; i < count && length < (int)sizeof text; i++) {
 		int host = (int)(strrchr(numbers[i].text, ':') - numbers[i].text);
 

@@ -76,6 +76,31 @@ sends_a_request_that_servers_understand(void **state)
 	assert_non_null(strstr(asked.request, "\r\nConnection: close\r\n"));
 }
 
+/* The IPv4-mapped address reaches the stub server also where the loopback device has no ::1. */
+static void
+url_may_have_an_ipv6_address(void **state)
+{
+	const struct stub_options options = {.answer = "HTTP/1.1 204 No Content\r\n\r\n"};
+	struct http_client *client = http_client_new();
+	struct address_number number;
+	struct http_answer answer;
+	struct stub_server server;
+	struct http_url url;
+	const char *why;
+	char text[200];
+	unsigned count;
+
+	(void)state;
+	assert_true(stub_server_start(&server, &options));
+	snprintf(text, sizeof text, "http://[::ffff:127.0.0.1]:%u/", server.port);
+	assert_int_equal(http_url_parse(text, &url, &why), SYNOD_OK);
+	assert_int_equal(address_resolve(&url.address, &number, 1, &count), SYNOD_OK);
+	assert_int_equal(http_get(client, &url, &number, count, PATIENCE_MS, &answer), SYNOD_OK);
+	assert_int_equal(answer.status, 204);
+	stub_server_stop(&server);
+	http_client_free(client);
+}
+
 static void
 tells_the_status_and_its_words(void **state)
 {
@@ -338,6 +363,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(sends_a_request_that_servers_understand),
+		cmocka_unit_test(url_may_have_an_ipv6_address),
 		cmocka_unit_test(tells_the_status_and_its_words),
 		cmocka_unit_test(knows_where_the_content_ends),
 		cmocka_unit_test(ignores_what_exceeds_the_bound_of_the_content),
