@@ -250,7 +250,8 @@ struct synod_resolver_options {
 	 * brake. */
 	void (*on_change)(void *context, struct synod_resolver *resolver);
 	void *context;
-	uint64_t reserved[6];
+	uint64_t allow_stale; /* as in struct synod_watch_options */
+	uint64_t reserved[5];
 };
 
 struct synod_resolver_status {
@@ -272,18 +273,25 @@ struct synod_resolver_status {
  * first state has been heard there are no instances: synod_resolver_wait().  A service
  * that does not exist (yet) has none.  SYNOD_OK, BAD_PATH, BAD_ARGUMENT, NO_MEMORY, LIMIT,
  * CLOSED.  Look-ups never call the ensemble, and go on while it is away, from any thread.
+ *
+ * While the user lacks read or watch permission on the service, the resolver has no instances and
+ * its status has the error SYNOD_DENIED.  It tries again every second.
  */
 SYNOD_API int synod_resolver_open(struct synod *synod, const char *service,
                                   const struct synod_resolver_options *options,
                                   struct synod_resolver **resolver);
 
 /* Wait until the state has been heard and COUNT (0: any number) instances are usable.  SYNOD_OK,
- * SYNOD_TIMEOUT, BAD_ARGUMENT in a callback. */
+ * SYNOD_TIMEOUT, SYNOD_DENIED, BAD_ARGUMENT in a callback. */
 SYNOD_API int synod_resolver_wait(struct synod_resolver *resolver, size_t count,
                                   unsigned timeout_ms);
 
 SYNOD_API void synod_resolver_status(struct synod_resolver *resolver,
                                      struct synod_resolver_status *status);
+
+/* Return the error of the status, and write the member's explanation, or "", to TEXT (SIZE bytes).
+ */
+SYNOD_API int synod_resolver_problem(struct synod_resolver *resolver, char *text, size_t size);
 
 struct synod_instances {
 	const struct synod_instance *const *instances; /* by id */
@@ -323,7 +331,7 @@ enum synod_outcome {
  * Pick an instance for a call.  Every pick is followed by one synod_pick_done().
  * SYNOD_OK; SYNOD_NOT_FOUND: no instance is usable (suspects are picked when no other is, or while
  * the brake holds); SYNOD_BUSY: all that are usable have an open breaker or their bulkhead full.
- * OPTIONS may be NULL.  Never blocks, never allocates.
+ * SYNOD_DENIED: see synod_resolver_open().  OPTIONS may be NULL.  Never blocks, never allocates.
  */
 SYNOD_API int synod_resolver_pick(struct synod_resolver *resolver,
                                   const struct synod_pick_options *options,

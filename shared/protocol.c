@@ -108,6 +108,7 @@ request_encode(struct buffer *out, const struct request *request)
 		a = request->consistency;
 		b = request->at_least;
 	} else if (class == OP_CLASS_WATCH) {
+		a = request->consistency == CONSISTENCY_LOCAL ? CONSISTENCY_LOCAL : 0;
 		b = request->at_least;
 	}
 	pack_array(out, request->trace.size > 0 ? 6 : 5);
@@ -138,6 +139,7 @@ request_set(struct request *request, uint64_t op, uint64_t a, uint64_t b)
 		request->consistency = (uint8_t)a;
 		request->at_least = b;
 	} else if (class == OP_CLASS_WATCH) {
+		request->consistency = a == CONSISTENCY_LOCAL ? CONSISTENCY_LOCAL : 0;
 		request->at_least = b;
 	}
 	return SYNOD_OK;

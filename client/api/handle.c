@@ -97,7 +97,9 @@ open_session(struct synod *synod, const struct synod_options *options)
 		.endpoints = &synod->endpoints,
 		.login = buffer_slice(&synod->login),
 		.login_has_key = synod->login_has_key,
-		.stays = synod->login_has_key && synod->trust == NULL,
+		/* A key is valid at one member.  The gateways' own loops, which show a member's
+	         * certificate too, must still be connected to it when it has no quorum. */
+		.stays = synod->login_has_key && (synod->trust == NULL || options->own_loop),
 		.pool = &synod->pool,
 		.session_timeout_ms = options->session_timeout_ms != 0 ? options->session_timeout_ms
 	                                                               : SESSION_TIMEOUT_DEFAULT_MS,

@@ -15,6 +15,7 @@
 #define HEAR_MS       30000
 #define LOOK_MS       1000
 #define AWAY_AFTER_MS 1500
+#define PROBLEM_SIZE  512
 
 /* A member without a quorum is left again after a moment: that is no news of the ensemble. */
 #define FRESH_AFTER_MS 5000
@@ -230,16 +231,19 @@ await(const struct lookup *lookup)
 	const struct options *options = &lookup->cli->options;
 	bool waits = options->given[OPTION_WAIT];
 	struct synod_resolver_status status;
+	char why[PROBLEM_SIZE];
 	uint64_t wait_ms = waits                            ? options->number[OPTION_WAIT]
 	                   : options->given[OPTION_TIMEOUT] ? options->number[OPTION_TIMEOUT]
 	                                                    : HEAR_MS;
 
 	synod_resolver_wait(lookup->resolver, waits ? 1 : 0, (unsigned)wait_ms);
 	synod_resolver_status(lookup->resolver, &status);
-	if (status.revision != 0)
+	if (status.revision != 0 && status.error != SYNOD_DENIED)
 		return 0;
-	return cli_fail(lookup->cli, lookup->service, status.error ? status.error : SYNOD_NO_QUORUM,
-	                NULL);
+	synod_resolver_problem(lookup->resolver, why, sizeof why);
+	return cli_fail(
+		lookup->cli, lookup->service, status.error ? status.error : SYNOD_NO_QUORUM,
+		&(struct synod_result){.failed_index = -1, .message = why[0] != '\0' ? why : NULL});
 }
 
 static int
@@ -355,6 +359,8 @@ tell_stale(struct follow *follow, const struct synod_resolver_status *now)
 	follow->old_ms = unix_ms() - now->age_ms;
 	print_change(follow, "stale", NULL);
 	synod_problem(follow->lookup->cli->synod, problem, sizeof problem);
+	if (now->error != SYNOD_OK)
+		snprintf(problem, sizeof problem, "%s", synod_error_text(now->error));
 	cli_warn(follow->lookup->service, "the answers are old, as of %s: %s",
 	         format_time(since, follow->old_ms),
 	         problem[0] ? problem : "no quorum of the ensemble answers");
@@ -385,15 +391,25 @@ print_staleness(struct follow *follow, const struct synod_resolver_status *now)
 }
 
 static void
+print_error(struct follow *follow, int error)
+{
+	char why[PROBLEM_SIZE];
+
+	synod_resolver_problem(follow->lookup->resolver, why, sizeof why);
+	if (error && error != follow->status.error)
+		cli_warn(follow->lookup->service,
+		         "the watch is broken off, and begun again: %s (%s)",
+		         why[0] != '\0' ? why : synod_error_text(error), synod_error_name(error));
+	follow->status.error = error;
+}
+
+static void
 print_status(struct follow *follow, const struct synod_resolver_status *now)
 {
 	print_staleness(follow, now);
 	if (now->brake_holds != follow->status.brake_holds)
 		print_change(follow, now->brake_holds ? "held" : "released", NULL);
-	if (now->error && now->error != follow->status.error)
-		cli_warn(follow->lookup->service,
-		         "the watch is broken off, and begun again: %s (%s)",
-		         synod_error_text(now->error), synod_error_name(now->error));
+	print_error(follow, now->error);
 	follow->status = *now;
 }
 
@@ -419,7 +435,10 @@ look(struct follow *follow)
 
 	synod_resolver_status(follow->lookup->resolver, &now);
 	if (now.revision == 0) {
-		warn_away(follow);
+		if (now.error != SYNOD_OK)
+			print_error(follow, now.error);
+		else
+			warn_away(follow);
 		return;
 	}
 	print_status(follow, &now);

@@ -1,6 +1,7 @@
 /* Resolvers as the application has them: opening, the hook, closing. */
 #include "client/discovery/resolver.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -39,6 +40,31 @@ resolver_break(struct synod_resolver *resolver, int error)
 {
 	resolver->is_broken = true;
 	resolver->error = error;
+	resolver->why[0] = '\0';
+}
+
+/* The instances could not be kept up to date for an unlimited time, so they are dropped. */
+static void
+deny(struct synod_resolver *resolver)
+{
+	atomic_store(&resolver->is_denied, true);
+	resolver_wake(resolver, SYNOD_DENIED);
+	catalog_state_begin(&resolver->catalog);
+	catalog_set_service(&resolver->catalog, NULL);
+	catalog_state_end(&resolver->catalog, picker_now_ms(resolver->picker));
+	resolver_renew(resolver);
+}
+
+bool
+resolver_fail(struct synod_resolver *resolver, int error, const char *message)
+{
+	bool is_news = resolver->error != error;
+
+	if (error == SYNOD_DENIED)
+		deny(resolver);
+	resolver_break(resolver, error);
+	snprintf(resolver->why, sizeof resolver->why, "%s", message != NULL ? message : "");
+	return resolver_set_stale(resolver, true) || is_news;
 }
 
 void
@@ -94,7 +120,8 @@ on_state(void *context, enum synod_state state, unsigned remaining_ms)
 
 	(void)remaining_ms;
 	monitor_lock(&resolver->monitor);
-	is_news = resolver_set_stale(resolver, state != SYNOD_CONNECTED || !resolver->has_heard);
+	is_news = resolver_set_stale(resolver, state != SYNOD_CONNECTED || !resolver->has_heard ||
+	                                               resolver->error != SYNOD_OK);
 	monitor_unlock(&resolver->monitor);
 	if (is_news)
 		resolver_tell(resolver);
@@ -188,6 +215,7 @@ resolver_new(struct synod *synod, const char *service, const struct synod_resolv
 	resolver->synod = synod;
 	resolver->on_change = options->on_change;
 	resolver->context = options->context;
+	resolver->allows_stale = options->allow_stale != 0;
 	LIST_INIT(&resolver->waiting);
 	resolver->filter = filter_copy(&options->filter);
 	catalog_init(&resolver->catalog, service, resolver->filter);

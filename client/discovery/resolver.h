@@ -5,7 +5,7 @@
  * present state.  Where the ensemble finds the state too large for that, it is
  * listed in pages, and watched from the revision after that.  Whatever ends the
  * watch, or a lack of memory, is mended by beginning again; what was known stays
- * in use until then.
+ * in use until then, unless the user has lost permission to know it.
  *
  * A change says nothing of the share above which the brake holds, so the service's
  * stat is asked for when its node is created or written to.
@@ -19,11 +19,14 @@
 #ifndef CLIENT_DISCOVERY_RESOLVER_H
 #define CLIENT_DISCOVERY_RESOLVER_H
 
+#include <stdatomic.h>
 #include <sys/queue.h>
 
 #include "client/discovery/catalog.h"
 #include "client/discovery/picker.h"
 #include "client/recipes/monitor.h"
+
+#define RESOLVER_WHY_SIZE 400
 
 struct waiting;
 
@@ -35,6 +38,9 @@ struct synod_resolver {
 	struct synod_filter *filter;
 	struct picker *picker;
 	struct synod_hook *hook;
+	bool allows_stale;
+
+	atomic_bool is_denied; /* for picks, which take no lock */
 
 	struct monitor monitor; /* over all that follows */
 	struct catalog catalog;
@@ -42,9 +48,10 @@ struct synod_resolver {
 	uint64_t revision;
 	bool has_heard; /* a state */
 	int error;
-	bool is_closed; /* by the application */
-	bool is_orphan; /* the handle is closed, or about to be */
-	bool is_gone;   /* the hook */
+	char why[RESOLVER_WHY_SIZE]; /* the member's explanation of it */
+	bool is_closed;              /* by the application */
+	bool is_orphan;              /* the handle is closed, or about to be */
+	bool is_gone;                /* the hook */
 
 	/* Whether the ensemble is there. */
 	bool is_stale;
@@ -81,6 +88,10 @@ void resolver_renew(struct synod_resolver *resolver);
 
 /* Held.  The feed is broken by ERROR: synod_hook_after() must follow. */
 void resolver_break(struct synod_resolver *resolver, int error);
+
+/* Held.  As resolver_break(), for an ERROR from the ensemble with its MESSAGE, which may be NULL.
+ * Return true if the application must be notified. */
+bool resolver_fail(struct synod_resolver *resolver, int error, const char *message);
 
 /* Held.  Something was heard from the ensemble, or it is away.  True: that is news. */
 bool resolver_set_stale(struct synod_resolver *resolver, bool is_stale);

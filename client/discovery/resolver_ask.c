@@ -1,6 +1,7 @@
 /* Questions to a resolver: status, lists, picks, breakers. */
 #include "client/discovery/resolver.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* The marks of a watch come more often than this. */
@@ -62,6 +63,21 @@ synod_resolver_status(struct synod_resolver *resolver, struct synod_resolver_sta
 	status->open = count_open(resolver, now_ms);
 	status->error = resolver->error;
 	monitor_unlock(&resolver->monitor);
+}
+
+int
+synod_resolver_problem(struct synod_resolver *resolver, char *text, size_t size)
+{
+	int error;
+
+	if (resolver == NULL || (text == NULL && size > 0))
+		return SYNOD_BAD_ARGUMENT;
+	monitor_lock(&resolver->monitor);
+	error = resolver->error;
+	if (size > 0)
+		snprintf(text, size, "%s", error != SYNOD_OK ? resolver->why : "");
+	monitor_unlock(&resolver->monitor);
+	return error;
 }
 
 /* ---- lists ---- */
@@ -141,9 +157,12 @@ int
 synod_resolver_pick(struct synod_resolver *resolver, const struct synod_pick_options *options,
                     struct synod_pick *pick)
 {
+	int error;
+
 	if (resolver == NULL || pick == NULL)
 		return SYNOD_BAD_ARGUMENT;
-	return picker_pick(resolver->picker, options, pick);
+	error = picker_pick(resolver->picker, options, pick);
+	return error == SYNOD_NOT_FOUND && atomic_load(&resolver->is_denied) ? SYNOD_DENIED : error;
 }
 
 void

@@ -96,6 +96,7 @@ end_state(struct synod_resolver *resolver, uint64_t revision)
 	resolver->revision = revision;
 	resolver->error = SYNOD_OK;
 	resolver_renew(resolver);
+	atomic_store(&resolver->is_denied, false);
 }
 
 /* Each of these returns whether there is something to tell. */
@@ -157,8 +158,7 @@ read_end(struct synod_resolver *resolver, const struct synod_event *event)
 		resolver->is_broken = true; /* and no error: it goes on in another way */
 		return false;
 	}
-	resolver_break(resolver, event->error);
-	return true;
+	return resolver_fail(resolver, event->error, event->message);
 }
 
 static bool
@@ -213,6 +213,7 @@ open_watch(struct synod_resolver *resolver, uint64_t from)
 		.initial = from == 0,
 		.with_data = true,
 		.marks = true, /* signs of life */
+		.allow_stale = resolver->allows_stale,
 		.on_event = resolver_feed_event,
 		.context = resolver,
 	};
@@ -250,6 +251,7 @@ on_list(void *context, const struct synod_result *result)
 	struct synod_resolver *resolver = context;
 	bool is_over;
 	bool is_listed;
+	bool is_news = false;
 	uint64_t from = 0;
 	int error = result->error;
 
@@ -270,14 +272,14 @@ on_list(void *context, const struct synod_result *result)
 		error = open_watch(resolver, from);
 	if (error != SYNOD_OK && !is_over) {
 		monitor_lock(&resolver->monitor);
-		resolver_break(resolver, error);
+		is_news = resolver_fail(resolver, error, result->message);
 		monitor_unlock(&resolver->monitor);
 		synod_hook_after(resolver->hook, BEGIN_AGAIN_MS);
 	}
-	if (is_listed) {
+	if (is_listed)
 		ask_stat(resolver);
+	if (is_listed || is_news)
 		resolver_tell(resolver);
-	}
 	resolver_unrefer(resolver);
 }
 
@@ -318,6 +320,7 @@ resolver_feed_begin(struct synod_resolver *resolver)
 static void
 begin_again(struct synod_resolver *resolver)
 {
+	bool is_news;
 	int error;
 
 	monitor_set_watch(&resolver->monitor, NULL);
@@ -325,9 +328,11 @@ begin_again(struct synod_resolver *resolver)
 	if (error == SYNOD_OK)
 		return;
 	monitor_lock(&resolver->monitor);
-	resolver_break(resolver, error);
+	is_news = resolver_fail(resolver, error, NULL);
 	monitor_unlock(&resolver->monitor);
 	synod_hook_after(resolver->hook, BEGIN_AGAIN_MS);
+	if (is_news)
+		resolver_tell(resolver);
 }
 
 void

@@ -90,13 +90,16 @@ await(struct waiting *waiting, struct synod_hook *hook)
 
 /* Unless it is so already, take a place among those that wait. */
 static int
-enlist(struct synod_resolver *resolver, struct waiting *waiting, unsigned timeout_ms)
+enlist(struct synod_resolver *resolver, struct waiting *waiting, unsigned timeout_ms,
+       bool *is_enlisted)
 {
 	int error = SYNOD_OK;
 
 	monitor_lock(&resolver->monitor);
 	waiting->is_over = true;
-	if (is_met(resolver, waiting->count))
+	if (resolver->error == SYNOD_DENIED)
+		error = SYNOD_DENIED;
+	else if (is_met(resolver, waiting->count))
 		error = SYNOD_OK;
 	else if (resolver->is_closed || resolver->is_orphan)
 		error = SYNOD_CLOSED;
@@ -104,7 +107,8 @@ enlist(struct synod_resolver *resolver, struct waiting *waiting, unsigned timeou
 		error = SYNOD_TIMEOUT;
 	else
 		waiting->is_over = false;
-	if (!waiting->is_over) {
+	*is_enlisted = !waiting->is_over;
+	if (*is_enlisted) {
 		LIST_INSERT_HEAD(&resolver->waiting, waiting, link);
 		resolver->monitor.references++;
 	}
@@ -127,9 +131,10 @@ wait_for(struct synod_resolver *resolver, struct waiting *waiting, unsigned time
 	const struct synod_hook_options options = {
 		.on_time = on_time, .on_gone = on_gone, .context = waiting};
 	struct synod_hook *hook;
-	int error = enlist(resolver, waiting, timeout_ms);
+	bool is_enlisted; /* not waiting->is_over, which another thread may set at once */
+	int error = enlist(resolver, waiting, timeout_ms, &is_enlisted);
 
-	if (waiting->is_over)
+	if (!is_enlisted)
 		return error;
 	error = synod_hook_add(resolver->synod, &options, &hook);
 	if (error == SYNOD_OK) {
