@@ -4,6 +4,9 @@
 
 #include "shared/frame.h"
 
+/* The user as which a member's DNS gateway logs in, with the member's key. */
+#define LOGIN_USER_DNS "dns"
+
 /* Each text may be NULL or empty. */
 struct login {
 	const char *user;

@@ -2,10 +2,16 @@
  * Services at hand: who offers what, kept up to date by watches, for doors that are asked
  * again and again.
  *
- * One watch tells the names of all services, so that asking for what does not exist
- * costs nothing.  For a service that somebody has asked for there is a resolver, until
- * nobody has for ten minutes.  What was heard last is answered while the ensemble is away.
- * Names are found in any letter case.
+ * One watch reports the names of all services, so a lookup of one that does not exist costs
+ * nothing.  A service that was looked up has a resolver, until it is unused for ten minutes or is
+ * the least recently used of 8,000.  Without a quorum both come from the member's local database.
+ * Names are found in any letter case; an exact match is preferred.
+ *
+ * If the watch on the names fails, as it does for a user with permission on single services only,
+ * the cache is in direct mode: it opens a resolver for the exact name of each lookup.  A resolver
+ * that has lost its watch is never used for an answer.
+ *
+ * Only offers_tick() and offers_free() may run other callbacks of the handle.
  */
 #ifndef SERVER_GATEWAY_OFFERS_H
 #define SERVER_GATEWAY_OFFERS_H
@@ -14,9 +20,10 @@
 
 struct offers;
 
-/* NAME as it is written, and its resolver.  An ERROR, and no resolver: NOT_FOUND (there is no such
- * service), NO_QUORUM (nothing has been heard of it in time), LIMIT and others. */
-typedef void offer_told(void *context, int error, const char *name,
+/* NAME as it is written, and its resolver, both valid during the call.  With an ERROR there is no
+ * resolver: NOT_FOUND (there is no such service), NO_QUORUM (nothing has been heard of it in time),
+ * DENIED, LIMIT and others.  WHY is the member's explanation, or NULL. */
+typedef void offer_told(void *context, int error, const char *why, const char *name,
                         struct synod_resolver *resolver);
 
 struct offers *offers_new(void);

@@ -38,6 +38,20 @@ for name in none.instance 80.web.instance none.web.instance none.service; do
 	dns_is a "$name" NXDOMAIN
 done
 
+# A client that half-closes its TCP connection still gets the answer, which needs a new watch here.
+add_instance late/one 10.0.2.1
+dns_becomes a late.instance.dc1 NOERROR
+add_instance later/one 10.0.2.2
+dns_becomes a 10.0.2.1 "NOERROR one.late.instance.synod."
+python3 - "${MEMBER_DNS[a]##*:}" <<'END'
+import socket, sys
+query = b"\0\1\0\0\0\1\0\0\0\0\0\0\5later\7service\5synod\0\0\1\0\1"
+with socket.create_connection(("127.0.0.1", int(sys.argv[1])), timeout=60) as stream:
+    stream.sendall(len(query).to_bytes(2, "big") + query)
+    stream.shutdown(socket.SHUT_WR)
+    assert stream.makefile("rb").read().endswith(bytes([10, 0, 2, 2]))
+END
+
 member_stop a
 
 status=0

@@ -2,6 +2,7 @@
 #include "server/gateway/dns/dns.h"
 
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <errno.h>
 #include <math.h>
 #include <netinet/in.h>
@@ -18,10 +19,13 @@
 #include "shared/check.h"
 #include "shared/clock.h"
 #include "shared/error.h"
+#include "shared/log.h"
+#include "shared/login.h"
 #include "shared/poller.h"
 
 #define TICK_MS         1000
-#define DATAGRAMS_MAX   256 /* in one turn, so that streams have theirs */
+#define WARNING_MS      60000 /* between two warnings about refused lookups */
+#define DATAGRAMS_MAX   256   /* in one turn, so that streams have theirs */
 #define DATAGRAM_SIZE   4096
 #define INQUIRIES_MAX   10000
 #define CALLERS_MAX     1000 /* streams */
@@ -37,8 +41,9 @@ struct caller {
 	unsigned asks;
 	uint64_t heard_ms;
 	bool is_armed;
-	bool is_read; /* its input, just now: answers may be given at once */
-	bool is_gone; /* freed when nobody asks for it any more */
+	bool is_read;   /* its input, just now: answers may be given at once */
+	bool has_ended; /* the client has half-closed the stream, and may still await answers */
+	bool is_gone;   /* freed when nobody asks for it any more */
 };
 
 /* Where an answer goes. */
@@ -56,6 +61,7 @@ struct inquiry {
 	struct way_back way;
 	struct dns_query query;
 	uint64_t since_us;
+	bool is_as_written; /* the service is looked up in the letter case of the query */
 	/* Of who is at an address: it is asked of each service there. */
 	struct reverse_key key;
 	struct buffer names;
@@ -65,6 +71,9 @@ struct inquiry {
 
 struct dns {
 	struct gate gate;
+	/* The reverse index reads all records as the member itself.  It only says which services to
+	 * look up, so permission on one service is enough for that service's addresses. */
+	struct gate index_gate;
 	struct dns_zone zone;
 	char domain[256];
 	char address[300];
@@ -80,6 +89,7 @@ struct dns {
 	struct reverse *reverse;
 	size_t inquiry_count;
 	uint64_t ticked_ms;
+	uint64_t next_warning_ms;
 	struct buffer out;
 };
 
@@ -265,13 +275,37 @@ end_inquiry(struct inquiry *inquiry)
 	}
 }
 
+/* A response code cannot carry the reason, so the log does. */
 static void
-on_told(void *context, int error, const char *name, struct synod_resolver *resolver)
+warn_of_refusal(struct dns *dns, int error, const char *why, const char *service)
+{
+	if ((error != SYNOD_DENIED && error != SYNOD_LIMIT) ||
+	    dns->gate.now_ms < dns->next_warning_ms)
+		return;
+	dns->next_warning_ms = dns->gate.now_ms + WARNING_MS;
+	log_warning("DNS cannot answer for service %s: %s%s", service,
+	            why != NULL ? why : error_text(error),
+	            error == SYNOD_DENIED ? "; see `synod access grant " LOGIN_USER_DNS
+	                                    " read,watch /services`"
+	                                  : "");
+}
+
+static void
+on_told(void *context, int error, const char *why, const char *name,
+        struct synod_resolver *resolver)
 {
 	struct inquiry *inquiry = context;
 	struct dns *dns = inquiry->dns;
 
-	(void)name;
+	/* Without permission to list the services, only the query says how one is spelled. */
+	if (error == SYNOD_DENIED && !inquiry->is_as_written &&
+	    strcmp(name, inquiry->query.service) != 0) {
+		inquiry->is_as_written = true;
+		offers_ask(dns->offers, gate_synod(&dns->gate), inquiry->query.service,
+		           dns->gate.now_ms, on_told, inquiry);
+		return;
+	}
+	warn_of_refusal(dns, error, why, name);
 	buffer_clear(&dns->out);
 	if (error == SYNOD_OK)
 		answer_from(inquiry, resolver);
@@ -327,13 +361,16 @@ find_near(struct inquiry *inquiry, const char *service, struct synod_resolver *r
 }
 
 static void
-on_service_near(void *context, int error, const char *name, struct synod_resolver *resolver)
+on_service_near(void *context, int error, const char *why, const char *name,
+                struct synod_resolver *resolver)
 {
 	struct inquiry *inquiry = context;
 
 	if (error == SYNOD_OK)
 		error = find_near(inquiry, name, resolver);
-	if (error != SYNOD_OK && error != SYNOD_NOT_FOUND) /* it has gone just now */
+	warn_of_refusal(inquiry->dns, error, why, name);
+	/* A service that has just gone, or that DNS may not read, has no names here. */
+	if (error != SYNOD_OK && error != SYNOD_NOT_FOUND && error != SYNOD_DENIED)
 		inquiry->error = error;
 	end_reverse(inquiry);
 }
@@ -365,13 +402,28 @@ ask(struct dns *dns, struct inquiry *inquiry)
 	if (inquiry->way.caller != NULL)
 		inquiry->way.caller->asks++;
 	if (inquiry->query.subject != DNS_REVERSE) {
-		offers_ask(dns->offers, gate_synod(&dns->gate), inquiry->query.service,
-		           dns->gate.now_ms, on_told, inquiry);
+		char name[sizeof inquiry->query.service];
+
+		/* The answer must not depend on the letter case of the query. */
+		for (size_t i = 0; i < sizeof name; i++)
+			name[i] = (char)tolower((unsigned char)inquiry->query.service[i]);
+		offers_ask(dns->offers, gate_synod(&dns->gate), name, dns->gate.now_ms, on_told,
+		           inquiry);
 		return;
 	}
 	CHECK(reverse_key_read(inquiry->query.address, &inquiry->key));
-	reverse_ask(dns->reverse, gate_synod(&dns->gate), &inquiry->key, dns->gate.now_ms,
+	reverse_ask(dns->reverse, gate_synod(&dns->index_gate), &inquiry->key, dns->gate.now_ms,
 	            on_services_near, inquiry);
+}
+
+/* The other members go on without this one, so its database is out of date: SERVFAIL makes
+ * resolvers ask one of them. */
+static bool
+is_left_behind(const struct dns *dns)
+{
+	const struct readiness *readiness = dns->gate.options.readiness;
+
+	return readiness != NULL && atomic_load(&readiness->is_shedding);
 }
 
 static void
@@ -386,7 +438,7 @@ answer(struct dns *dns, struct slice question, const struct way_back *way)
 	buffer_clear(&dns->out);
 	next = dns_query_read(&dns->zone, question, way->caller != NULL, &inquiry->query,
 	                      &dns->out);
-	if (next == DNS_ASK && dns->inquiry_count < INQUIRIES_MAX) {
+	if (next == DNS_ASK && dns->inquiry_count < INQUIRIES_MAX && !is_left_behind(dns)) {
 		ask(dns, inquiry);
 		return;
 	}
@@ -523,8 +575,10 @@ caller_take_more(struct caller *caller)
 	    atomic_load(&caller->dns->gate.is_closing))
 		return;
 	caller_read(caller);
-	if (caller->asks >= CALLER_ASKS_MAX)
+	if (caller->asks >= CALLER_ASKS_MAX || (caller->has_ended && caller->asks > 0))
 		return;
+	if (caller->has_ended)
+		caller->stream->ops->finish(caller->stream);
 	caller->is_armed = true;
 	stream_receive(caller->stream);
 }
@@ -536,7 +590,9 @@ on_data(void *context, struct slice bytes)
 
 	caller->is_armed = false;
 	caller->heard_ms = caller->dns->gate.now_ms;
-	buffer_append(&caller->input, bytes.bytes, bytes.size);
+	caller->has_ended = bytes.size == 0;
+	if (bytes.size > 0)
+		buffer_append(&caller->input, bytes.bytes, bytes.size);
 	CHECK(!caller->input.failed);
 	caller_take_more(caller);
 }
@@ -582,6 +638,7 @@ on_accept(void *context, struct stream *stream)
 		dns->callers->previous = caller;
 	dns->callers = caller;
 	dns->caller_count++;
+	stream->ops->allow_half_close(stream);
 	stream_start(stream, &caller_handler, caller);
 }
 
@@ -659,6 +716,7 @@ run(void *context)
 	struct dns *dns = context;
 
 	pthread_setname_np(pthread_self(), "dns");
+	gate_synod(&dns->gate); /* connect before clients can use up the connections */
 	while (!atomic_load(&dns->gate.is_closing))
 		turn(dns);
 	dns->gate.transport->ops->listener_close(dns->listener);
@@ -668,6 +726,8 @@ run(void *context)
 	dns->offers = NULL;
 	synod_close(dns->gate.synod);
 	dns->gate.synod = NULL;
+	synod_close(dns->index_gate.synod);
+	dns->index_gate.synod = NULL;
 	close_callers(dns, UINT64_MAX);
 	while (dns->callers != NULL || !dns->is_unheard) {
 		gate_turn(&dns->gate, TICK_MS);
@@ -739,7 +799,8 @@ dns_open(const char *address, const char *domain, unsigned ttl_s,
 	struct dns *dns = check_calloc(1, sizeof *dns);
 	int error = gate_init(&dns->gate, options, true);
 
-	dns->gate.who.user = "dns"; /* whom rules can name */
+	dns->gate.who.user = LOGIN_USER_DNS;
+	dns->index_gate = (struct gate){.options = dns->gate.options, .whole = &dns->gate};
 
 	*result = NULL;
 	dns->socket.descriptor = DESCRIPTOR_NONE;

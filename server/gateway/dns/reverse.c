@@ -16,6 +16,7 @@
 #define KEPT_MS   600000
 #define FIRST_MS  5000  /* until the ensemble has said who is there */
 #define AGAIN_MS  60000 /* when there were too many */
+#define RETRY_MS  1000  /* after any other failure */
 #define TURN_MAX  500   /* records that are read in a turn, */
 #define TURN_SIZE 65536 /* or bytes of them */
 
@@ -45,11 +46,11 @@ struct asking {
 struct reverse {
 	struct synod_watch *watch;
 	STAILQ_HEAD(, heard) heard;
-	bool is_in_state;   /* more of it follows */
-	bool is_whole;      /* all of it was told, */
-	bool is_heard;      /* and read */
-	int error;          /* why the watch has ended */
-	uint64_t failed_ms; /* when */
+	bool is_in_state;  /* more of it follows */
+	bool is_whole;     /* all of it was told, */
+	bool is_heard;     /* and read */
+	int error;         /* why the watch has ended */
+	uint64_t retry_ms; /* when it may be opened again */
 	uint64_t asked_ms;
 	uint64_t now_ms;
 	size_t place_count;
@@ -195,12 +196,16 @@ forget(struct reverse *reverse)
 static void
 stop(struct reverse *reverse, int error)
 {
-	synod_watch_close(reverse->watch);
+	struct synod_watch *watch = reverse->watch;
+
 	reverse->watch = NULL;
 	reverse->is_in_state = false;
 	reverse->error = error;
-	reverse->failed_ms = reverse->now_ms;
+	reverse->retry_ms =
+		reverse->now_ms +
+		(error == SYNOD_LIMIT || error == SYNOD_TOO_LARGE ? AGAIN_MS : RETRY_MS);
 	forget(reverse);
+	synod_watch_close(watch);
 }
 
 static void settle(struct reverse *reverse);
@@ -265,6 +270,7 @@ open_watch(struct reverse *reverse, struct synod *synod)
 		.scope = SYNOD_WATCH_SUBTREE,
 		.initial = true,
 		.with_data = true,
+		.allow_stale = true,
 		.on_event = on_event,
 		.context = reverse,
 	};
@@ -273,7 +279,7 @@ open_watch(struct reverse *reverse, struct synod *synod)
 		return SYNOD_OK;
 	if (synod == NULL)
 		return SYNOD_NO_MEMORY;
-	if (reverse->error != SYNOD_OK && reverse->now_ms < reverse->failed_ms + AGAIN_MS)
+	if (reverse->error != SYNOD_OK && reverse->now_ms < reverse->retry_ms)
 		return reverse->error;
 	reverse->error = SYNOD_OK;
 	return synod_watch_open(synod, "/services", &options, &reverse->watch);
@@ -326,19 +332,21 @@ state_of(const struct reverse *reverse)
 static void
 settle(struct reverse *reverse)
 {
-	struct asking **link = &reverse->asking;
+	struct asking *rest = reverse->asking;
 
-	while (*link != NULL) {
-		struct asking *asking = *link;
+	reverse->asking = NULL; /* the callbacks may add to it */
+	while (rest != NULL) {
+		struct asking *asking = rest;
 		int error = state_of(reverse);
 
+		rest = asking->next;
 		if (error == SYNOD_RETRY && reverse->now_ms > asking->since_ms + FIRST_MS)
 			error = SYNOD_NO_QUORUM;
 		if (error == SYNOD_RETRY) {
-			link = &asking->next;
+			asking->next = reverse->asking;
+			reverse->asking = asking;
 			continue;
 		}
-		*link = asking->next;
 		if (error == SYNOD_OK)
 			tell_services(reverse, &asking->key, asking->tell, asking->context);
 		else

@@ -32,15 +32,17 @@ on_gone(struct exchange *exchange)
 }
 
 static void
-on_told(void *context, int error, const char *name, struct synod_resolver *resolver)
+on_told(void *context, int error, const char *why, const char *name,
+        struct synod_resolver *resolver)
 {
 	struct inquiry *inquiry = context;
 	struct exchange *exchange = inquiry->exchange;
 
+	exchange->on_gone = NULL; /* from here on this function owns the inquiry */
 	if (error == SYNOD_OK || error == SYNOD_NOT_FOUND)
 		inquiry->answer(exchange, name, resolver);
 	else
-		exchange_fail(exchange, error, NULL);
+		exchange_fail(exchange, error, why);
 	free(inquiry);
 }
 
@@ -82,7 +84,15 @@ choose_place(struct inquiry *inquiry, uint64_t size)
 static void
 on_size(void *context, const struct synod_result *result)
 {
-	choose_place(context, result->error == SYNOD_OK ? result->node.stat.children : 0);
+	struct inquiry *inquiry = context;
+
+	/* The cache cannot tell a service that a rule hides from one without instances. */
+	if (result->error == SYNOD_DENIED) {
+		exchange_fail(inquiry->exchange, result->error, result->message);
+		free(inquiry);
+		return;
+	}
+	choose_place(inquiry, result->error == SYNOD_OK ? result->node.stat.children : 0);
 }
 
 /* This member knows how large the service is, also while the others are away. */
@@ -178,6 +188,7 @@ add_instance(struct document *document, const struct synod_instance *instance)
 static void
 answer_service(struct exchange *exchange, const char *name, struct synod_resolver *resolver)
 {
+	int problem = synod_problem(exchange->door->gate.synod, NULL, 0);
 	struct synod_resolver_status status = {0};
 	struct synod_instances *instances;
 	struct document document = {0};
@@ -190,8 +201,10 @@ answer_service(struct exchange *exchange, const char *name, struct synod_resolve
 	document_open(&document, NULL, '{');
 	document_text(&document, "service", name);
 	document_number(&document, "revision", status.revision);
-	document_truth(&document, "stale", status.is_stale);
+	document_truth(&document, "stale",
+	               status.is_stale || (problem != SYNOD_OK && problem != SYNOD_BUSY));
 	document_truth(&document, "brake_holds", status.brake_holds);
+	document_number(&document, "malformed", status.malformed);
 	document_open(&document, "instances", '[');
 	for (size_t i = 0; i < count; i++)
 		add_instance(&document, instances->instances[i]);

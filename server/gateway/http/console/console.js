@@ -311,9 +311,10 @@ async function services(name) {
       for (const [service, place] of health) {
         if (!place.isConnected) return;
         const found = await askJson(`/v1/services/${encodeURIComponent(service)}?all`).catch(() => null);
-        const bad = found?.instances.filter((i) => !isWell(i)).length ?? 0;
+        const malformed = found?.malformed ?? 0, bad = (found?.instances.filter((i) => !isWell(i)).length ?? 0) + malformed;
         place.className = bad || found?.brake_holds ? "bad" : "good";
-        place.textContent = !found ? "" : (bad ? `${bad} of ${found.instances.length} not passing` : "all pass") + (found.brake_holds ? ", the brake holds" : "");
+        place.textContent = !found ? "" : (bad ? `${bad} of ${found.instances.length + malformed} not passing` : "all pass") +
+          (malformed ? `, ${malformed} malformed` : "") + (found.brake_holds ? ", the brake holds" : "");
       }
     } };
   }
@@ -322,6 +323,7 @@ async function services(name) {
     const service = await askJson(`/v1/services/${encodeURIComponent(name)}?all`);
     renew(place,
       ...(service.brake_holds ? [make("p", { class: "bad" }, "The brake holds: so many instances went silent at once that they are kept.")] : []),
+      ...(service.malformed ? [make("p", { class: "bad" }, `Malformed records, which are not listed: ${service.malformed}. \`synod service show\` gives the reasons.`)] : []),
       ...(service.stale ? [make("p", { class: "bad" }, "The ensemble is away: this is what was heard last.")] : []),
       long("Instances", [["Id", (i) => i.id], ["Address", (i) => `${i.address.includes(":") ? `[${i.address}]` : i.address}:${i.port}`],
         ["State", (i) => make("span", { class: isWell(i) ? "good" : "bad" }, i.suspect ? "suspect" : i.state)],
