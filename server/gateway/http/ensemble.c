@@ -96,6 +96,39 @@ ask_all(struct synod *synod, struct synod_status **status)
 	return error;
 }
 
+/* With tls = optional, other members may not speak TLS yet.  Return a handle without TLS for them,
+ * or NULL. */
+static struct synod *
+open_plain(const struct exchange *exchange)
+{
+	struct gate gate = {.options = exchange->door->gate.options,
+	                    .who = exchange->door->gate.who};
+	struct synod *synod = NULL;
+
+	if (gate.options.authority == NULL || !door_whole(exchange->door)->tls.allows_plain)
+		return NULL;
+	gate.options.authority = NULL;
+	gate_connect(&gate, false, &synod);
+	return synod;
+}
+
+/* Add MEMBER; if the TLS handshake with it failed, what it says in plain text instead. */
+static void
+add_member_or_plain(const struct exchange *exchange, struct document *document,
+                    const struct synod_member_status *member)
+{
+	struct synod *plain = member->error == SYNOD_UNTRUSTED ? open_plain(exchange) : NULL;
+	struct synod_status *status = NULL;
+
+	if (plain != NULL &&
+	    synod_status_of(plain, member->endpoint, STATUS_MS, &status) == SYNOD_OK &&
+	    status->members[0].error != SYNOD_UNTRUSTED)
+		member = &status->members[0];
+	add_member(document, member);
+	synod_status_free(status);
+	synod_close(plain);
+}
+
 static int
 tell_status(const struct exchange *exchange, struct document *document)
 {
@@ -110,7 +143,7 @@ tell_status(const struct exchange *exchange, struct document *document)
 	document_open(document, NULL, '{');
 	document_open(document, "members", '[');
 	for (size_t i = 0; i < status->member_count; i++)
-		add_member(document, &status->members[i]);
+		add_member_or_plain(exchange, document, &status->members[i]);
 	document_close(document, ']');
 	document_close(document, '}');
 	synod_status_free(status);
@@ -131,6 +164,35 @@ name_of_standing(uint64_t standing)
 	return standing < sizeof names / sizeof names[0] ? names[standing] : NULL;
 }
 
+/* Only the leader knows the progress of the others. */
+static size_t
+count_with_progress(const struct synod_members *members)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < members->member_count; i++)
+		count += members->members[i].matched > 0;
+	return count;
+}
+
+/* Replace *MEMBERS by the leader's list, if the leader does not speak TLS yet. */
+static void
+ask_plain_leader(const struct exchange *exchange, struct synod_members **members)
+{
+	bool is_complete = count_with_progress(*members) > 1 || (*members)->member_count < 2;
+	struct synod *plain = is_complete ? NULL : open_plain(exchange);
+	struct synod_members *better = NULL;
+
+	if (plain != NULL && synod_members(plain, STATUS_MS, &better) == SYNOD_OK &&
+	    count_with_progress(better) > 1) {
+		synod_members_free(*members);
+		*members = better;
+	} else {
+		synod_members_free(better);
+	}
+	synod_close(plain);
+}
+
 static int
 tell_members(const struct exchange *exchange, struct document *document)
 {
@@ -140,6 +202,7 @@ tell_members(const struct exchange *exchange, struct document *document)
 
 	if (error != SYNOD_OK)
 		return error;
+	ask_plain_leader(exchange, &members);
 	document_open(document, NULL, '[');
 	for (size_t i = 0; i < members->member_count; i++) {
 		const struct synod_member *member = &members->members[i];
