@@ -43,6 +43,7 @@ enum op_trait {
 	OP_WHEN_FULL = 1 << 4,  /* a write that is taken while the disk is nearly full */
 	OP_OWN_BODY = 1 << 5,   /* has a codec of its own: transaction_decode() and others */
 	OP_OF_LEVEL_1 = 1 << 6, /* a write that members of 0.1.0 do not know */
+	OP_OF_LEVEL_2 = 1 << 7, /* the same for 0.2.0 */
 };
 
 enum op_flags {

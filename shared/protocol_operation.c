@@ -169,7 +169,7 @@ check_prefix(struct verdict *verdict, struct slice prefix)
 static bool
 is_sequential(const struct operation *operation)
 {
-	return operation->op == OP_CREATE && (operation->flags & OP_SEQUENTIAL) != 0;
+	return (operation->flags & op_row(operation->op)->flags & OP_SEQUENTIAL) != 0;
 }
 
 static void
@@ -282,7 +282,7 @@ check_operation(struct verdict *verdict, const struct operation *operation)
 	check_flags(verdict, operation, row);
 	check_target(verdict, operation, row);
 	check_data(verdict, operation, row);
-	if (operation->op == OP_CREATE || operation->op == OP_PUT)
+	if (row->arguments[0].kind == ARGUMENT_KIND)
 		check_life(verdict, operation);
 	if ((operation->flags & OP_SHARED) != 0 && operation->holders > 1)
 		refuse(verdict, SYNOD_BAD_ARGUMENT,
