@@ -379,6 +379,8 @@ on_request(void *owner, struct client *client, const struct request *arrived)
 	pending_set_trace(pending, &request);
 	audit_begin(member, pending, &request);
 	slow_begin(pending, &request);
+	if (watchdog_intercept(member, pending, &request))
+		return;
 	if (request.op == OP_SESSION_ATTACH)
 		take_attach(member, pending, &request);
 	else if (op_is_logged(request.op))
@@ -418,6 +420,8 @@ away_ms(void *owner)
 	uint64_t away = paxos_away_ms(member->paxos, member->now_ms);
 	uint64_t stuck = reads_stuck_ms(member);
 
+	if (member->watchdog.is_shedding && stuck < watchdog_blocked_ms(member))
+		stuck = watchdog_blocked_ms(member);
 	return away > stuck ? away : stuck;
 }
 
