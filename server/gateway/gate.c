@@ -185,7 +185,7 @@ gate_connect(const struct gate *gate, bool has_own_loop, struct synod **synod)
 		.certificate = gate->options.certificate,
 		.key = gate->options.key,
 	};
-	char key[PATH_SIZE];
+	char key[PATH_SIZE], origin[400];
 	struct synod_login login;
 	struct synod_options options = {
 		.login = &login,
@@ -198,6 +198,11 @@ gate_connect(const struct gate *gate, bool has_own_loop, struct synod **synod)
 	int error;
 
 	log_in(gate, !has_own_loop, key, &login);
+	if (gate->who.certificate != NULL) {
+		snprintf(origin, sizeof origin, "%.300s %s", gate->who.source,
+		         gate->who.certificate);
+		login.origin = origin;
+	}
 	error = synod_open(&options, synod);
 
 	if (error != SYNOD_OK)

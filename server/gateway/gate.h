@@ -44,6 +44,9 @@ struct gate_who {
 	const char *password;
 	const char *token;
 	const char *source; /* where the secret came from */
+	/* The certificate that names `user` (shared/revocation.h), so that the member can stop the
+	 * writes of a revoked one; or NULL. */
+	const char *certificate;
 };
 
 struct gate {

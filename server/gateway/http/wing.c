@@ -12,6 +12,7 @@
 #include "server/gateway/http/wings.h"
 #include "shared/access.h"
 #include "shared/error.h"
+#include "shared/transport_tls.h"
 
 #define WRONG_MS     3000 /* a wrong one is not tried again for so long */
 #define IDENTITY_MAX 4096
@@ -137,7 +138,7 @@ bool
 wing_enter(struct exchange *exchange)
 {
 	struct door *door = exchange->door, *wing;
-	char text[IDENTITY_MAX], source[300];
+	char text[IDENTITY_MAX], source[300], certificate[CERTIFICATE_ID_SIZE];
 	struct gate_who who = {.source = source};
 
 	exchange->visitor->stream->ops->peer_address(exchange->visitor->stream, source,
@@ -152,6 +153,10 @@ wing_enter(struct exchange *exchange)
 		who.user = visitor_name(exchange->visitor)[0] != '\0'
 		                   ? visitor_name(exchange->visitor)
 		                   : ACCESS_ANONYMOUS;
+	if (!wings_has_secret(&who) && visitor_name(exchange->visitor)[0] != '\0') {
+		transport_tls_certificate(exchange->visitor->stream, certificate);
+		who.certificate = certificate;
+	}
 	wing = wings_find(door, &who);
 	if (wing == NULL) {
 		exchange_fail(exchange, SYNOD_BUSY,

@@ -100,14 +100,14 @@ is_for(const struct door *wing, const struct gate_who *who)
 	return gate_now_ms(&wing->gate) < wing->until_ms &&
 	       wing->is_of_closed == atomic_load(wing->gate.options.is_closed) &&
 	       is_same(own->user, who->user) && is_same(own->password, who->password) &&
-	       is_same(own->token, who->token) &&
+	       is_same(own->token, who->token) && is_same(own->certificate, who->certificate) &&
 	       (!wings_has_secret(who) || is_same_host(own->source, who->source));
 }
 
 static uint64_t
 digest_of(const struct wings *wings, const struct gate_who *who)
 {
-	const char *const texts[] = {who->user, who->password, who->token};
+	const char *const texts[] = {who->user, who->password, who->token, who->certificate};
 	uint64_t digest = wings->seed;
 
 	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
@@ -149,6 +149,7 @@ free_wing(struct door *wing)
 	free_text(wing->gate.who.password);
 	free_text(wing->gate.who.token);
 	free_text(wing->gate.who.source);
+	free_text(wing->gate.who.certificate);
 	free(wing);
 }
 
@@ -297,7 +298,8 @@ add_wing(struct door *door, const struct gate_who *who, uint64_t digest)
 		.options = door->gate.options,
 		.kick = door->gate.kick,
 		.whole = &door->gate,
-		.who = {copy(who->user), copy(who->password), copy(who->token), copy(who->source)},
+		.who = {copy(who->user), copy(who->password), copy(who->token), copy(who->source),
+	                copy(who->certificate)},
 	};
 	wing->tls = door->tls;
 	wing->host = door->host;
