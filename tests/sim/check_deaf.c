@@ -46,9 +46,8 @@ check_deaf_free(struct check_deaf *check)
 	free(check);
 }
 
-/* The uplink of a client that waits for events from MEMBER; or NULL. */
-static const struct uplink *
-listening_to(const struct host *client, unsigned member)
+const struct uplink *
+oracle_uplink_to(const struct host *client, unsigned member)
 {
 	const struct uplink *uplink;
 	unsigned number;
@@ -56,10 +55,19 @@ listening_to(const struct host *client, unsigned member)
 	if (!client->is_up || client->handle == NULL)
 		return NULL;
 	uplink = &client->handle->session->uplink;
-	if (uplink->state != UPLINK_UP || !uplink->is_listening ||
+	if (uplink->state != UPLINK_UP ||
 	    sscanf(endpoints_at(uplink->endpoints, uplink->index), "10.0.0.%u:", &number) != 1)
 		return NULL;
 	return number == member + 1 ? uplink : NULL;
+}
+
+/* The uplink of a client that waits for events from MEMBER; or NULL. */
+static const struct uplink *
+listening_to(const struct host *client, unsigned member)
+{
+	const struct uplink *uplink = oracle_uplink_to(client, member);
+
+	return uplink != NULL && uplink->is_listening ? uplink : NULL;
 }
 
 static bool

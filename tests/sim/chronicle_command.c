@@ -92,7 +92,8 @@ __wrap_namespace_apply(struct namespace *namespace, uint64_t slot, struct slice 
 	if (world != NULL && namespace->cuts.count > cuts)
 		world->statistics.cuts++;
 
-	if (error == SYNOD_OK && world != NULL && world->options.living > 0)
+	if (error == SYNOD_OK && world != NULL && world->options.living > 0 &&
+	    world->restore == NULL)
 		take_command(world->living->chronicle, slot, value, applied);
 	return error;
 }

@@ -505,6 +505,32 @@ stall(struct world *world)
 	host_stall(host, thread, us);
 }
 
+/* The disk of the journal, that of the database, or the one disk that holds both. */
+static void
+hang_disk(struct world *world)
+{
+	struct host *host = any_member(world);
+	uint64_t which = random_below(&world->fault_random, 3);
+	uint64_t us = random_between(&world->fault_random, 12, 25) * SECOND_US;
+
+	if (!host->is_up || host->stalled_until_us[THREAD_RECORDER] > world->now_us ||
+	    host->stalled_until_us[THREAD_EXECUTOR] > world->now_us)
+		return;
+	world->statistics.hung_disks++;
+	world_trace(world, host, "its disk hangs (%lu) for %lu ms", (unsigned long)which,
+	            (unsigned long)us / 1000);
+	if (which != 0) {
+		host_stall(host, THREAD_RECORDER, us);
+		host_stall(host, THREAD_KEEPER, us);
+	}
+	if (which != 1) {
+		host_stall(host, THREAD_EXECUTOR, us);
+		host_stall(host, THREAD_COPIER, us);
+		host_stall(host, THREAD_FETCHER, us);
+	}
+	check_hung_on_hang(host);
+}
+
 /* Longer than most sessions live. */
 static uint64_t
 sleep_us(struct world *world)
@@ -654,6 +680,7 @@ one_fault(struct world *world)
 		{o->f_sleep, put_to_sleep},
 		{o->f_late, load},
 		{o->f_stall, stall},
+		{o->f_hang, hang_disk},
 	};
 	const unsigned count = sizeof faults / sizeof *faults;
 	uint64_t sum = 0, drawn;
@@ -665,6 +692,7 @@ one_fault(struct world *world)
 	drawn = random_below(&world->fault_random, sum);
 	for (unsigned i = 0; i < count; i++) {
 		if (drawn < faults[i].weight) {
+			world->other_faults += faults[i].happen != hang_disk;
 			faults[i].happen(world);
 			return;
 		}

@@ -13,6 +13,7 @@
 #include "shared/log.h"
 #include "shared/planted.h"
 #include "tests/sim/changes.h"
+#include "tests/sim/check_restore.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/living.h"
 #include "tests/sim/network.h"
@@ -643,6 +644,24 @@ fatal(void *context, int error, const char *why)
 	host_escape(host, ESCAPE_FATAL);
 }
 
+static void
+stop_event(struct world *world, void *argument, uint64_t incarnation)
+{
+	struct host *host = argument;
+
+	(void)world;
+	if (host->incarnation == incarnation)
+		host_stop(host, RESTART_MIN_US);
+}
+
+static void
+request_restart(void *context)
+{
+	struct host *host = context;
+
+	world_schedule(host->world, 0, stop_event, host, host->incarnation);
+}
+
 /* ---- starting ---- */
 
 static void
@@ -658,6 +677,8 @@ fill_options(struct host *host, struct member_options *options)
 	options->vfs = sim_vfs_name(host);
 	options->manual = true;
 	options->fatal = fatal;
+	options->restart = request_restart;
+	options->restore = host->must_restore ? RESTORE_BACKUP_PATH : NULL;
 	options->context = host;
 	options->name = host->name;
 	options->data = host->directory;
@@ -814,6 +835,7 @@ start_member(struct host *host)
 	if (changes_is_newcomer(host) && !host->has_joined)
 		world->statistics.joined++;
 	host->has_joined = true;
+	host->must_restore = false;
 	oracle_on_start(world->oracle, host);
 }
 

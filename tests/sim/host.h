@@ -80,6 +80,7 @@ struct host {
 	bool is_rotten;           /* something on its disk has changed: it may refuse to start */
 	bool is_quarantined;      /* it did; or it has no place in the ensemble */
 	bool may_forget;          /* it may have lost what it promised, and cannot know */
+	bool must_restore;        /* its next start is from a backup */
 	bool has_joined;          /* an ensemble that was there */
 	uint8_t joining_disk[16]; /* the id that it has told when it asked to join */
 	bool has_database_fault;  /* its database is damaged before the next start */

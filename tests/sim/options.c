@@ -438,10 +438,42 @@ draw_listings(struct options *options, struct random *random)
 	options->l_list = random_between(random, 1, 6);
 }
 
+/* In about every twentieth seed disks hang, for longer than it takes to notice; in half of those
+ * nothing else goes wrong, so that the time to notice can be checked. */
+static void
+draw_hangs(struct options *options, struct random *random)
+{
+	if (options->members < 3 || options->put_back || options->change_every_ms > 0 ||
+	    options->newcomer > 0 || options->laden_ms > 0 || random_below(random, 12) != 0)
+		return;
+	if (random_below(random, 2) == 0)
+		for (unsigned i = 0; i < OPTION_COUNT; i++)
+			if (strncmp(option_infos[i].name, "f_", 2) == 0)
+				*options_at(options, i) = 0;
+	options->f_hang = 60;
+	options->duration_ms = random_between(random, 25000, 40000);
+	options->think_us = 2000 * options->duration_ms / options->operations;
+	options->fault_every_ms = 6000;
+}
+
+/* In a quarter of the seeds with living clients, and in all with access control, a backup is taken.
+ * Sessions and leases contend for the same locks, so that a restore has locks to grant. */
+static void
+draw_backup(struct options *options, struct random *random)
+{
+	if (options->living == 0 || (options->guests == 0 && random_below(random, 4) != 0))
+		return;
+	options->backup_at_ms = random_between(random, 1000, options->duration_ms);
+	if (random_below(random, 2) == 0)
+		options->l_lease = options->l_claim = options->l_lock = 6;
+}
+
 void
 options_draw(struct options *options, uint64_t seed)
 {
 	struct random listing_random = random_for(seed, 'L');
+	struct random hang_random = random_for(seed, 'H');
+	struct random backup_random = random_for(seed, 'A');
 	struct random row_random = random_for(seed, 'w');
 	struct random change_random = random_for(seed, 'm');
 	struct random slice_random = random_for(seed, 'x');
@@ -483,6 +515,8 @@ options_draw(struct options *options, uint64_t seed)
 	draw_rows(options, &row_random);
 	draw_load(options, &load_random);
 	draw_listings(options, &listing_random);
+	draw_hangs(options, &hang_random);
+	draw_backup(options, &backup_random);
 	leave_a_leader(options);
 	fit_demand(options);
 	fit_bursts(options);
@@ -507,6 +541,7 @@ options_draw_beyond(struct options *options, uint64_t seed)
 	options->f_rot = random_below(random, 8);
 	options->f_lose = random_below(random, 3);
 	options->f_misdirect = random_below(random, 8);
+	options->f_hang = 0;
 	options->put_back = 0;
 	options->change_every_ms = options->newcomer = options->leaves = 0;
 	options->f_restore = options->beyond == 2 ? random_below(random, 8) : 0;

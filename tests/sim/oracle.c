@@ -6,6 +6,7 @@
 #include "server/paxos/codec.h"
 #include "shared/check.h"
 #include "shared/error.h"
+#include "tests/sim/check_restore.h"
 #include "tests/sim/living.h"
 #include "tests/sim/put_back.h"
 
@@ -49,6 +50,13 @@ oracle_free(struct oracle *oracle)
 	check_leader_free(oracle->leader);
 	check_deaf_free(oracle->deaf);
 	free(oracle);
+}
+
+/* The checkers know the slots of the first ensemble, and of members that have kept their disks. */
+static bool
+is_followed(const struct host *host)
+{
+	return !host->is_wiped && host->world->restore == NULL;
 }
 
 static void
@@ -99,12 +107,12 @@ oracle_on_message(struct oracle *oracle, struct host *host, struct slice body)
 	count_message(&oracle->world->statistics, &message);
 	if (oracle->world->is_tracing)
 		trace_message(oracle->world, host, &message);
-	if (!host->is_wiped) {
+	if (is_followed(host)) {
 		check_epochs_on_run(oracle->epochs, host);
 		check_epochs_on_message(oracle->epochs, host, &message);
 		check_durable_on_message(oracle->durable, host, &message);
 		check_chosen_on_message(oracle->chosen, host, &message);
-	} else if (!host->may_forget) {
+	} else if (host->is_wiped && !host->may_forget) {
 		put_back_on_message(host, &message);
 	}
 	paxos_message_fini(&message);
@@ -113,7 +121,9 @@ oracle_on_message(struct oracle *oracle, struct host *host, struct slice body)
 void
 oracle_on_start(struct oracle *oracle, struct host *host)
 {
-	if (host->is_wiped)
+	if (oracle->world->restore != NULL)
+		check_restore_on_start(oracle->world->restore, host);
+	if (!is_followed(host))
 		return;
 	check_epochs_on_run(oracle->epochs, host);
 	check_durable_on_start(oracle->durable, host);
@@ -125,7 +135,7 @@ oracle_on_start(struct oracle *oracle, struct host *host)
 void
 oracle_on_run(struct oracle *oracle, struct host *host)
 {
-	if (host->is_wiped)
+	if (!is_followed(host))
 		return;
 	check_epochs_on_run(oracle->epochs, host);
 	check_durable_on_run(oracle->durable, host);
@@ -138,7 +148,7 @@ oracle_on_run(struct oracle *oracle, struct host *host)
 void
 oracle_on_executor_run(struct oracle *oracle, struct host *host)
 {
-	if (host->is_wiped)
+	if (!is_followed(host))
 		return;
 	check_state_on_run(oracle->state, host);
 	if (oracle->world->options.living > 0)

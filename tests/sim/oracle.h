@@ -10,6 +10,7 @@
 #include "tests/sim/host.h"
 
 struct oracle;
+struct uplink;
 
 struct oracle *oracle_new(struct world *world);
 void oracle_free(struct oracle *oracle);
@@ -93,5 +94,10 @@ struct check_deaf;
 struct check_deaf *check_deaf_new(struct world *world);
 void check_deaf_free(struct check_deaf *check);
 void check_deaf_on_cut_off(struct check_deaf *check, const struct host *member);
+/* The uplink of CLIENT if it is connected to the member of index MEMBER; or NULL. */
+const struct uplink *oracle_uplink_to(const struct host *client, unsigned member);
+
+/* check_hung.c: a member whose disk hangs reports it and sheds its clients. */
+void check_hung_on_hang(struct host *member);
 
 #endif

@@ -3,8 +3,9 @@
 SRC_sim := $(filter-out tests/sim/exhaustive%,$(wildcard tests/sim/*.c))
 
 # Where they are there to be linked in: calls from one library to another cost a twentieth of all time.
-STATIC_sim := $(foreach name,sqlite3 xxhash,$(if $(wildcard $(addsuffix /lib$(name).a,\
-              /usr/lib /usr/lib64 /usr/lib/*-linux-gnu /usr/local/lib)),-l:lib$(name).a))
+# Libraries from elsewhere than the system are linked as pkg-config says.
+STATIC_sim = $(if $(strip $(CFLAGS_libraries)),,$(foreach name,sqlite3 xxhash,$(if $(wildcard $(addsuffix /lib$(name).a,\
+             /usr/lib /usr/lib64 /usr/lib/*-linux-gnu /usr/local/lib)),-l:lib$(name).a)))
 
 $(B)/synod-sim: $(call objects,$(SRC_sim)) $(call objects,$(wildcard tests/support/*_memory*.c) tests/support/agenda.c) \
                 $(call archives,discovery client $(SERVER_LAYERS))

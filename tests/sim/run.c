@@ -10,7 +10,9 @@
 #include "server/storage/disk.h"
 #include "shared/check.h"
 #include "shared/error.h"
+#include "tests/sim/backup_fetch.h"
 #include "tests/sim/changes.h"
+#include "tests/sim/check_restore.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/history.h"
@@ -67,6 +69,7 @@ enum phase {
 	PHASE_WRITE,
 	PHASE_READ,
 	PHASE_CONVERGE,
+	PHASE_RESTORE,
 	PHASE_DONE,
 };
 
@@ -178,10 +181,18 @@ advance(struct run *run)
 			stuck(run, "no read was answered");
 		return true;
 	case PHASE_CONVERGE:
-		if (living_has_settled(world->living, &why) && check_state_is_equal(world))
+		if (world->backup != NULL && !world->backup->is_complete)
+			why = "no backup could be taken";
+		else if (living_has_settled(world->living, &why) && check_state_is_equal(world))
 			return false;
 		if (is_late)
 			stuck(run, why ? why : "the members did not converge");
+		return true;
+	case PHASE_RESTORE:
+		if (check_restore_is_done(world->restore))
+			return false;
+		if (is_late)
+			stuck(run, "the restored ensemble did not serve and converge");
 		return true;
 	default: return false;
 	}
@@ -216,6 +227,7 @@ populate(struct world *world)
 	world->host_count = HOSTS_LIMIT;
 	world->living = living_new(world);
 	world->put_back = put_back_new(world);
+	world->backup = backup_fetch_new(world);
 	for (unsigned i = 0; i < HOSTS_LIMIT; i++) {
 		world->hosts[i] = host_new(world, i, i < MEMBERS_LIMIT);
 		if (changes_is_newcomer(world->hosts[i]))
@@ -233,6 +245,8 @@ empty(struct world *world)
 {
 	for (unsigned i = 0; i < HOSTS_LIMIT; i++)
 		host_free(world->hosts[i]);
+	backup_fetch_free(world->backup);
+	check_restore_free(world->restore);
 	living_free(world->living);
 	put_back_free(world->put_back);
 	history_free(world->history);
@@ -252,6 +266,21 @@ go(struct run *run)
 	while (world_step(world))
 		if ((world->statistics.events & 15) == 0 && !advance(run))
 			break;
+}
+
+static void
+restore_backup(struct run *run)
+{
+	struct world *world = &run->world;
+
+	world->restore = check_restore_new(world);
+	world->is_over = false;
+	for (unsigned round = 0; round < RESTORE_ROUNDS && !world->has_failed; round++) {
+		check_restore_begin(world->restore);
+		enter(run, PHASE_RESTORE, CONVERGE_US);
+		go(run);
+	}
+	world->is_over = true;
 }
 
 static void
@@ -304,6 +333,8 @@ run_seed(uint64_t seed, const struct options *options, bool is_tracing, bool rep
 		living_check(world->living);
 	if (!world->has_failed && !world->has_forgotten && seed % 16 == 0)
 		check_search(world);
+	if (!world->has_failed && world->backup != NULL && !world->living->chronicle->has_gap)
+		restore_backup(run);
 	if (world->has_failed && report)
 		tell(world);
 	memset(result, 0, sizeof *result);

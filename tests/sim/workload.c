@@ -497,13 +497,21 @@ ask_reads(struct world *world, void *argument, uint64_t incarnation)
 	host_wake(host);
 }
 
-void
-workload_ask_write(struct world *world)
+struct host *
+workload_start_last(struct world *world)
 {
 	struct host *host = world->hosts[MEMBERS_LIMIT + LAST];
 
 	world->workload->clients[LAST].begun = UINT64_MAX;
 	host_start(host);
+	return host;
+}
+
+void
+workload_ask_write(struct world *world)
+{
+	struct host *host = workload_start_last(world);
+
 	world->workload->answers_due = WORKLOAD_LAST_WRITES;
 	world_schedule(world, 0, ask_write, host, host->incarnation);
 }

@@ -31,4 +31,7 @@ void workload_ask_write(struct world *world);
 void workload_ask_reads(struct world *world);
 bool workload_is_answered(const struct world *world);
 
+/* Start the client that does nothing by itself. */
+struct host *workload_start_last(struct world *world);
+
 #endif

@@ -60,9 +60,12 @@ struct world {
 	struct workload *workload;
 	struct living *living;
 	struct put_back *put_back;
-	unsigned damaged_count; /* disks that have lost what was synced */
-	unsigned wiped_count;   /* of these, all of it */
-	bool has_forgotten;     /* some of them so that nobody can know */
+	struct backup_fetch *backup;   /* NULL: the seed takes none */
+	struct check_restore *restore; /* not NULL once the first ensemble is gone */
+	unsigned other_faults;         /* injected so far, hung disks apart */
+	unsigned damaged_count;        /* disks that have lost what was synced */
+	unsigned wiped_count;          /* of these, all of it */
+	bool has_forgotten;            /* some of them so that nobody can know */
 
 	/* Where to go when the process that runs is to vanish. */
 	sigjmp_buf escape;
