@@ -246,6 +246,8 @@ levels_check(struct member *member, const struct request *request)
 {
 	bool needs_level = (op_row(request->op)->traits & OP_OF_LEVEL_1) != 0;
 
+	if ((op_row(request->op)->traits & OP_OF_LEVEL_2) != 0 && member->level < 2)
+		return SYNOD_UNSUPPORTED;
 	if (member->level > 0)
 		return needs_level && member_leads(member) && !changes_are_recorded(member)
 		               ? SYNOD_RETRY

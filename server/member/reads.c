@@ -50,12 +50,26 @@ reads_free(struct member *member)
 	free(member->reads);
 }
 
+/* A watch with local consistency prefers a confirmed index, but can start without one.  A member
+ * that has applied nothing yet would report that no node exists. */
+static bool
+may_start_locally(const struct member *member, const struct pending *pending)
+{
+	return pending->op == OP_WATCH && pending->consistency == CONSISTENCY_LOCAL &&
+	       !pending->client->is_gone && member->applied > 0;
+}
+
 /* The newest is the first until the question is asked. */
 void
 reads_add(struct member *member, struct pending *pending)
 {
 	struct reads *reads = member->reads;
 
+	if (may_start_locally(member, pending) &&
+	    (member->view.leader == 0 || reads_stuck_ms(member) > 0)) {
+		feed_read(member, pending);
+		return;
+	}
 	if (!reads->gathered)
 		reads->gathered = check_calloc(1, sizeof *reads->gathered);
 	pending->next = reads->gathered->reads;
@@ -168,6 +182,10 @@ finish_batch(struct member *member, struct read_batch *batch, int error, uint64_
 			failure = SYNOD_CLOSED;
 		else if (!failure && is_out_of_reach(member, pending, index))
 			failure = SYNOD_RETRY;
+		if (failure && may_start_locally(member, pending)) {
+			feed_read(member, pending);
+			continue;
+		}
 		if (may_ask_again(member, pending, failure)) {
 			reads_add(member, pending); /* of the next run */
 			continue;

@@ -10,6 +10,7 @@
 #include "shared/check.h"
 #include "shared/error.h"
 #include "shared/log.h"
+#include "shared/login.h"
 
 #define SCAN_MS        1000 /* time-outs of clients need no finer look */
 #define BUCKETS_MIN    64
@@ -197,7 +198,8 @@ clients_become(struct clients *clients, struct client *client, const char *user,
 	admission_release(client->admission);
 	client->admission = admission;
 	snprintf(client->user, sizeof client->user, "%.*s", ACCESS_NAME_MAX, user);
-	if (strcmp(user, ACCESS_ENSEMBLE) == 0) {
+	if (strcmp(user, ACCESS_ENSEMBLE) == 0 ||
+	    (client->is_gateway && strcmp(user, LOGIN_USER_DNS) == 0)) {
 		payers_give(&client->payers, LIMIT_CONNECTIONS);
 		payers_release(&client->payers);
 		return true;

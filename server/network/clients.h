@@ -46,6 +46,7 @@ struct client {
 	struct admission *admission;
 	struct payers payers; /* who has to answer for what it takes */
 	unsigned watch_count; /* that they have taken; the member's */
+	bool is_gateway;      /* it has logged in with this member's key */
 	bool is_logging_in;   /* and nothing else is taken; the member's */
 	/* Its watches that were asked for and have not begun: answers of later writes wait for
 	 * them. */
