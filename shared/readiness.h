@@ -10,7 +10,8 @@
 
 enum readiness_state {
 	READINESS_OK,
-	READINESS_NO_LEADER, /* not blocked: local reads still work */
+	READINESS_NO_ACCESS_CONTROL, /* server/member/access_setup.h */
+	READINESS_NO_LEADER,         /* not blocked: local reads still work */
 	/* In the following states the member is blocked. */
 	READINESS_JOURNAL_HUNG,
 	READINESS_DATABASE_HUNG,
@@ -30,6 +31,8 @@ readiness_text(enum readiness_state state)
 {
 	switch (state) {
 	case READINESS_OK: return "the member is ready";
+	case READINESS_NO_ACCESS_CONTROL:
+		return "owner is set, and access control is not on yet: not serving clients";
 	case READINESS_NO_LEADER:
 		return "the member has no contact with a leader that has a quorum";
 	case READINESS_JOURNAL_HUNG: return "the disk of the member's journal does not respond";

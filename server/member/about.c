@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/member/access_setup.h"
 #include "server/member/state.h"
 #include "shared/check.h"
 #include "shared/error.h"
@@ -93,6 +94,8 @@ describe_problem(const struct member *member, char *text, size_t size)
 	else if (member->unchosen_ms != 0 &&
 	         member->now_ms >= member->unchosen_ms + WATCHDOG_LIMIT_MS)
 		problem = "writes wait: a majority of the voters does not write them to disk";
+	else if (access_setup_is_pending(member->options.awaits_access_control))
+		problem = readiness_text(READINESS_NO_ACCESS_CONTROL);
 	if (problem == NULL && state == READINESS_BEHIND)
 		problem = readiness_text(state);
 	if (problem != NULL)

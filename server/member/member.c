@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "server/member/access_setup.h"
 #include "server/member/fetcher.h"
 #include "server/member/slow.h"
 #include "server/member/state.h"
@@ -784,6 +785,15 @@ remedy(void *context)
 }
 
 static void
+look_at_access(struct member *member, struct namespace *namespace, uint64_t now_ms)
+{
+	if (member->options.revoke)
+		revocations_look(&member->revocations, namespace, now_ms, member->options.revoke,
+		                 member->options.certificates);
+	access_setup_look(member->options.awaits_access_control, namespace);
+}
+
+static void
 look(void *context, struct namespace *namespace)
 {
 	struct member *member = context;
@@ -791,9 +801,7 @@ look(void *context, struct namespace *namespace)
 	uint64_t now_ms = clock_now_ms(member->options.clock);
 
 	atomic_fetch_add(&member->watchdog.database_ticks, 1);
-	if (member->options.revoke)
-		revocations_look(&member->revocations, namespace, now_ms, member->options.revoke,
-		                 member->options.certificates);
+	look_at_access(member, namespace, now_ms);
 	allowances_look(&member->allowances, namespace, now_ms, member->actor);
 }
 
@@ -979,6 +987,7 @@ member_new(const struct member_options *options, struct member **result, char *w
 	paxos_view(member->paxos, &member->view);
 	member->chosen_ballot = member->view.ballot;
 	bootstrap_init(member);
+	look_at_access(member, opened.namespace, clock_now_ms(member->options.clock));
 	start_actors(member, &opened);
 	member->timer = member->options.clients_transport->ops->timer_new(
 		member->options.clients_transport, fire, member);

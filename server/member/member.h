@@ -51,7 +51,7 @@ struct member_options {
 
 	/* The certificates that are revoked, by their fingerprints, when they are not those of
 	 * before.  Any thread; NULL: nobody wants to know. */
-	void (*revoke)(void *context, const uint8_t (*fingerprints)[REVOCATION_SIZE], size_t count);
+	revocations_handler *revoke;
 	/* When this member's certificate ends, in seconds since 1970; what there is to complain of
 	 * goes to PROBLEM.  NULL: it has none. */
 	uint64_t (*certificate)(void *context, char *problem, size_t size);
@@ -61,6 +61,9 @@ struct member_options {
 	 * know. */
 	atomic_bool *is_closed;
 	struct readiness *readiness; /* kept current for the gateways; may be NULL */
+	/* Clients are not served while this is set; the member clears it (access_setup.h).  May be
+	 * NULL. */
+	atomic_bool *awaits_access_control;
 	struct tallies *tallies; /* counts the requests of clients; NULL: nobody wants to know */
 
 	/* A line of the audit trail (audit.h), with its line feed; or NULL: one had to be left out.

@@ -1,6 +1,7 @@
 /* Detects that the member cannot make progress, and sheds its clients meanwhile. */
 #include "server/member/watchdog.h"
 
+#include "server/member/access_setup.h"
 #include "server/member/state.h"
 #include "shared/error.h"
 #include "shared/log.h"
@@ -77,6 +78,8 @@ present_state(const struct member *member)
 		return READINESS_BEHIND;
 	if (paxos_away_ms(member->paxos, member->now_ms) >= WATCHDOG_LIMIT_MS)
 		return READINESS_NO_LEADER;
+	if (access_setup_is_pending(member->options.awaits_access_control))
+		return READINESS_NO_ACCESS_CONTROL;
 	return READINESS_OK;
 }
 
