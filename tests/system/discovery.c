@@ -31,7 +31,10 @@
 #define SESSION_MS 2500
 #define SLACK_MS   2500
 #endif
-#define BOUND_MS (2 * SESSION_MS + SLACK_MS)
+/* A leader that has seen delays ends sessions later on purpose (docs/design.md): by up to 4 s for
+ * the delays themselves, and by up to 3.5 s for the election timeout that has grown with them. */
+#define STRETCH_MS 7500
+#define BOUND_MS   (2 * SESSION_MS + STRETCH_MS + SLACK_MS)
 
 static struct ensemble ensemble;
 static struct instance instances[INSTANCES];
@@ -90,14 +93,15 @@ static void
 assert_left(struct synod *synod, size_t count, unsigned limit_ms)
 {
 	unsigned long end_ms = ensemble_now_ms() + limit_ms;
-	size_t found = summary(synod).instances;
+	struct synod_service_summary service = summary(synod);
 
-	while (found > count && ensemble_now_ms() < end_ms) {
+	while (service.instances > count && ensemble_now_ms() < end_ms) {
 		ensemble_pause();
-		found = summary(synod).instances;
+		service = summary(synod);
 	}
-	if (found > count)
-		fail_msg("%zu instances are there, and not %zu", found, count);
+	if (service.instances > count)
+		fail_msg("%zu instances are there, and not %zu; %zu are suspect", service.instances,
+		         count, service.suspects);
 	wait_passing(synod, count);
 }
 
@@ -144,22 +148,32 @@ read_ballot(struct synod *synod, char *ballot, size_t size)
 	assert_true(ballot[0] != '\0');
 }
 
-/* Instances that were killed may be picked until a bound has passed.  A new leader grants every
- * session its whole time once more: then the bound begins anew. */
+/* The COUNT killed instances from FIRST on are removed within the bound, and are not picked once
+ * the resolver has learnt that.  A new leader grants every session its whole time once more: then
+ * the bound begins anew. */
 static void
-wait_for_the_bound(struct synod *synod, unsigned first, unsigned count)
+wait_for_removal(struct synod *synod, unsigned first, unsigned count)
 {
-	unsigned long end_ms = ensemble_now_ms() + PATIENCE_MS;
-	unsigned long bound_ms;
+	const size_t left = INSTANCES - first - count;
+	unsigned long start_ms = ensemble_now_ms(), end_ms = start_ms + PATIENCE_MS;
 	char before[64], after[64];
 
 	do {
 		read_ballot(synod, before, sizeof before);
-		bound_ms = ensemble_now_ms() + BOUND_MS;
-		while (ensemble_now_ms() < bound_ms)
+		unsigned long bound_ms = ensemble_now_ms() + BOUND_MS;
+
+		while (summary(synod).instances > left && ensemble_now_ms() < bound_ms)
 			ensemble_pause();
 		read_ballot(synod, after, sizeof after);
 	} while (strcmp(before, after) != 0 && ensemble_now_ms() < end_ms);
+	print_message("waited %lu ms for the removal of %u instances\n",
+	              ensemble_now_ms() - start_ms, count);
+	assert_left(synod, left, 0);
+
+	end_ms = ensemble_now_ms() + PATIENCE_MS;
+	while (resolver_status().instances > left && ensemble_now_ms() < end_ms)
+		ensemble_pause();
+	assert_true(resolver_status().instances <= left);
 	for (unsigned i = first; i < first + count; i++)
 		instances[i].may_be_picked_until_ms = ensemble_now_ms();
 }
@@ -300,8 +314,8 @@ no_call_fails_whatever_happens_to_instances_and_members(void **state)
 	start_callers(synod);
 
 	kill_instances(0, FIRST);
-	wait_for_the_bound(asking, 0, FIRST);
-	assert_left(asking, INSTANCES - FIRST, 0);
+	wait_for_removal(asking, 0, FIRST);
+	wait_calls(500);
 	assert_no_call_failed("a third was killed");
 
 	restart_members();
@@ -313,9 +327,8 @@ no_call_fails_whatever_happens_to_instances_and_members(void **state)
 	assert_true(ensemble_start_all(&ensemble));
 	assert_true(ensemble_leader(&ensemble, PATIENCE_MS) >= 0);
 	wait_fresh();
-	wait_for_the_bound(asking, FIRST, AWAY);
-	/* Whoever had not come back would be suspect by now, or gone. */
-	assert_left(asking, INSTANCES - FIRST - AWAY, 0);
+	/* A live instance that had not come back would be suspect or gone with the killed ones. */
+	wait_for_removal(asking, FIRST, AWAY);
 	wait_calls(500);
 	assert_no_call_failed("the ensemble is back");
 
