@@ -462,6 +462,7 @@ cppcheck: deps-cppcheck ## static analysis
 
 MAN_PAGES := $(wildcard etc/man/*.[1358])
 INSTALLED_EXAMPLES := $(wildcard examples/*.c examples/*.cc examples/*.sh examples/*.py examples/*.h)
+DOCUMENTS  := $(wildcard docs/*.md) docs/openapi.json
 MONITORING := etc/grafana/synod.json etc/prometheus/synod.rules.yml
 
 .PHONY: install-library
@@ -497,7 +498,7 @@ install: all install-library ## install under PREFIX (DESTDIR is put in front of
 	install -D -m 644 etc/completions/synod.fish $(DESTDIR)$(DATADIR)/fish/vendor_completions.d/synod.fish
 	install -d $(DESTDIR)$(DOCDIR)/examples
 	install -m 644 $(INSTALLED_EXAMPLES) $(DESTDIR)$(DOCDIR)/examples
-	install -m 644 docs/openapi.json $(DESTDIR)$(DOCDIR)
+	install -m 644 $(DOCUMENTS) $(DESTDIR)$(DOCDIR)
 	install -d $(DESTDIR)$(DOCDIR)/monitoring
 	install -m 644 $(MONITORING) $(DESTDIR)$(DOCDIR)/monitoring
 	if [ ! -e $(DESTDIR)$(SYSCONFDIR)/synod.conf ]; then \
@@ -516,7 +517,7 @@ uninstall: $(B)/man/libsynod.3 ## remove what install brought; configuration and
 		$(DESTDIR)$(DATADIR)/bash-completion/completions/synod \
 		$(DESTDIR)$(DATADIR)/zsh/site-functions/_synod \
 		$(DESTDIR)$(DATADIR)/fish/vendor_completions.d/synod.fish $(DESTDIR)$(SYSCONFDIR)/synod.conf.new \
-		$(DESTDIR)$(PYTHONDIR)/synod.py $(DESTDIR)$(DOCDIR)/openapi.json
+		$(DESTDIR)$(PYTHONDIR)/synod.py $(DOCUMENTS:docs/%=$(DESTDIR)$(DOCDIR)/%)
 	for page in $(MAN_PAGES) $(B)/man/*.3; do rm -f $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}; done
 	rm -f $(INSTALLED_EXAMPLES:examples/%=$(DESTDIR)$(DOCDIR)/examples/%)
 	rm -f $(addprefix $(DESTDIR)$(DOCDIR)/monitoring/,$(notdir $(MONITORING)))
