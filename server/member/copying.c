@@ -52,7 +52,9 @@ begin_log_anew(struct copying *copying)
 {
 	struct pages_log log = database_log(copying->database);
 
-	if (log.pages < copying->log_pages || log.copied < log.pages)
+	/* On a nearly full disk the log must not grow to its usual length. */
+	if ((log.pages < copying->log_pages && !database_is_tight(copying->database)) ||
+	    log.copied < log.pages)
 		return SYNOD_OK;
 	copying->has_missed = database_rows_written(copying->database) != copying->rows;
 	return copying->has_missed ? SYNOD_OK : database_begin_log_anew(copying->database);
@@ -114,7 +116,8 @@ is_due(const struct copying *copying, struct pages_log log)
 {
 	if (log.pages == log.copied)
 		return false;
-	return (log.pages >= copying->log_pages || database_wants_checkpoint(copying->database)) &&
+	return (log.pages >= copying->log_pages ||
+	        database_may_checkpoint_early(copying->database)) &&
 	       clock_now_ms(copying->clock) >= copying->again_ms &&
 	       database_may_copy(copying->database);
 }

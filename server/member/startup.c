@@ -24,6 +24,20 @@ space_reserve(const struct member *member)
 	                         member->options.space_reserve);
 }
 
+/* Only whole segments are removed, so on a small file system those of the default size would hold
+ * the space that deletes are meant to free. */
+static size_t
+segment_bytes(const struct member *member)
+{
+	const struct member_options *options = &member->options;
+	uint64_t reserve = space_reserve_for(options->disk, options->data, 0);
+	bool is_default =
+		options->segment_bytes == 0 || options->segment_bytes == JOURNAL_SEGMENT_BYTES;
+
+	return is_default && reserve < SPACE_RESERVE_BYTES ? (size_t)reserve / 2
+	                                                   : options->segment_bytes;
+}
+
 static void
 join(char *out, size_t size, const char *directory, const char *name)
 {
@@ -98,7 +112,7 @@ startup_make_journal(struct member *member, uint64_t base, char *why)
 	struct journal_options options = {
 		.disk = member->options.disk,
 		.directory = path,
-		.segment_bytes = member->options.segment_bytes,
+		.segment_bytes = segment_bytes(member),
 		.space_reserve = space_reserve(member) / JOURNAL_SHARE,
 		.base = base,
 	};
@@ -419,7 +433,7 @@ open_journal(struct member *member, struct opened *opened, char *why)
 	struct journal_options options = {
 		.disk = member->options.disk,
 		.directory = path,
-		.segment_bytes = member->options.segment_bytes,
+		.segment_bytes = segment_bytes(member),
 		.space_reserve = space_reserve(member) / JOURNAL_SHARE,
 		.passes_over = true,
 		.others_have_it = opened->takes_part && changes_has_others(member, PART_VOTER) &&

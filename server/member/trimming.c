@@ -77,8 +77,8 @@ trimming_tick(struct member *member)
 	/* The core is told of a trim, and must have heard of what went. */
 	if (!snapshots_need_journal(member))
 		recorder_trim(member->recorder, lower(settled, member->view.applied));
-	if ((is_large(member) || is_damaged(member)) && settled < member->applied &&
-	    member->now_ms >= member->settle_again_ms) {
+	if ((is_large(member) || is_damaged(member) || member->is_disk_low) &&
+	    settled < member->applied && member->now_ms >= member->settle_again_ms) {
 		member->settle_again_ms = member->now_ms + SETTLE_EVERY_MS;
 		executor_settle(member->executor);
 	}

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/namespace/history_limit.h"
 #include "server/namespace/internal.h"
 #include "shared/check.h"
 #include "shared/error.h"
@@ -24,6 +25,9 @@
 
 /* Chunks trimmed after one command at most: two for each one that can be added. */
 #define TRIM_SLICE 2
+
+/* Chunks dropped by one call of namespace_limit_history() at most. */
+#define LIMIT_SLICE 256
 
 void
 history_append(struct namespace *namespace, enum change_kind kind, struct slice path,
@@ -267,6 +271,21 @@ trim_oldest(struct namespace *namespace)
 	history->from = history->oldest.last_revision + 1;
 	error = stop_writing(namespace);
 	return error == SYNOD_OK ? describe(namespace, id + 1, &history->oldest) : error;
+}
+
+int
+namespace_limit_history(struct namespace *namespace, uint64_t bytes, bool *has_dropped)
+{
+	const struct history *history = &namespace->history;
+	unsigned count = 0;
+	int error = SYNOD_OK;
+
+	for (; error == SYNOD_OK && count < LIMIT_SLICE && history->oldest.id != 0 &&
+	       history->bytes - history->oldest.size >= bytes;
+	     count++)
+		error = trim_oldest(namespace);
+	*has_dropped = count > 0;
+	return error;
 }
 
 /* ---- what cuts write later ---- */

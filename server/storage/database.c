@@ -62,7 +62,7 @@ struct database {
 	bool has_no_room; /* for making it so, or no time */
 	unsigned holders;
 	bool wants_checkpoint;
-	bool is_shrinking;
+	struct shrink shrink;
 	bool is_tight; /* the disk is nearly full */
 	uint64_t era;
 };
@@ -181,12 +181,31 @@ free_bytes(const struct database *database, uint64_t *all)
 	return (uint64_t)status.f_bavail * status.f_frsize;
 }
 
-static bool
-has_space(const struct database *database)
+/* The log's file keeps its blocks when the log begins anew, so it has room even on a full disk. */
+static uint64_t
+unused_log_bytes(const struct database *database)
 {
-	uint64_t all, free = free_bytes(database, &all);
+	uint64_t used = (database_log(database).pages + 1) * WAL_FRAME_BYTES;
+	sqlite3_file *file = NULL;
+	sqlite3_int64 size = 0;
 
-	return free >= COMMIT_FREE_BYTES || (all > 0 && free >= all / SPACE_SMALL_SHARE / 2);
+	sqlite3_file_control(database->handle, "main", SQLITE_FCNTL_JOURNAL_POINTER, &file);
+	if (!file || !file->pMethods || file->pMethods->xFileSize(file, &size) != SQLITE_OK)
+		return 0;
+	return (uint64_t)size > used ? (uint64_t)size - used : 0;
+}
+
+/* Return how much a commit can write, or 0 if that is too little to try one. */
+static uint64_t
+room_for_commit(const struct database *database)
+{
+	uint64_t all, room = free_bytes(database, &all);
+
+	if (room < COMMIT_FREE_BYTES)
+		room += unused_log_bytes(database);
+	if (room >= COMMIT_FREE_BYTES || (all > 0 && room >= all / SPACE_SMALL_SHARE / 2))
+		return room;
+	return 0;
 }
 
 /*
@@ -216,12 +235,18 @@ database_may_copy(const struct database *database)
 	       free_bytes(database, NULL) < HELD_FREE_BYTES;
 }
 
+bool
+database_may_checkpoint_early(const struct database *database)
+{
+	return database->wants_checkpoint && database->holders == 0;
+}
+
 static bool
 is_checkpoint_due(const struct database *database)
 {
 	struct pages_log log = database_log(database);
 
-	if (log.pages - log.copied < CHECKPOINT_PAGES && !database->wants_checkpoint)
+	if (log.pages - log.copied < CHECKPOINT_PAGES && !database_may_checkpoint_early(database))
 		return false;
 	return database_may_copy(database);
 }
@@ -562,17 +587,15 @@ database_commit(struct database *database)
 {
 	CHECK(is_in_transaction(database));
 
-	if (!has_space(database))
+	uint64_t room = room_for_commit(database);
+	if (room == 0)
 		return SYNOD_NO_SPACE;
 	int result = SQLITE_OK;
-	if (database->holders == 0) {
-		bool was_shrinking = database->is_shrinking;
-
-		result = shrink_step(database->handle, database->is_tight, &database->is_shrinking);
-		/* Only that makes the file shorter. */
-		if (was_shrinking && !database->is_shrinking && database->is_tight)
-			database->wants_checkpoint = true;
-	}
+	if (database->is_tight)
+		shrink_hurry(&database->shrink);
+	if (database->holders == 0)
+		result = shrink_step(&database->shrink, database->handle, room,
+		                     &database->wants_checkpoint);
 	if (result == SQLITE_OK)
 		result = sqlite3_exec(database->handle, "COMMIT", NULL, NULL, NULL);
 	if (result != SQLITE_OK) {
@@ -662,13 +685,19 @@ database_path(const struct database *database)
 bool
 database_is_shrinking(const struct database *database)
 {
-	return database->is_shrinking;
+	return database->shrink.is_on;
+}
+
+bool
+database_is_tight(const struct database *database)
+{
+	return database->is_tight;
 }
 
 void
 database_save_room(struct database *database, bool is_tight)
 {
-	database->is_shrinking |= is_tight && !database->is_tight;
+	database->shrink.is_on |= is_tight && !database->is_tight;
 	database->is_tight = is_tight;
 }
 

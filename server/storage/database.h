@@ -60,6 +60,8 @@ void database_forget_cached(const struct database *database, uint64_t offset, ui
  * can.  Until then it is wanted. */
 void database_want_checkpoint(struct database *database);
 bool database_wants_checkpoint(const struct database *database);
+/* Is one wanted, and would it break off no backup or snapshot?  Only a long log may do that. */
+bool database_may_checkpoint_early(const struct database *database);
 
 /* When all pages were last read and found sound, by the calendar and to the minute; 0: never.  It
  * is a part of the open transaction. */
@@ -80,6 +82,7 @@ bool database_is_settled(const struct database *database);
 bool database_is_shrinking(const struct database *database);
 /* IS_TIGHT: the disk is nearly full: commits give all back that is free in the file. */
 void database_save_room(struct database *database, bool is_tight);
+bool database_is_tight(const struct database *database);
 
 uint64_t database_bytes(const struct database *database);
 uint64_t database_pages(const struct database *database); /* as of the open transaction */

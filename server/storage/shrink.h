@@ -7,8 +7,8 @@
  * next checkpoint cuts the file.  Nobody waits for it, and it ends while a quarter is
  * still free, since what was large once may be large again.
  *
- * Where the disk is nearly full, all free pages are given back, a few more at a time: members
- * take no growth before there is room, and who has deleted something wants to write again.
+ * When the disk is nearly full, writes are refused until the file is shorter.  Then all free pages
+ * are given back, in steps that take up to some 100 ms, and each step is followed by a checkpoint.
  *
  * Databases can do this from feature level 1 on (database_protect()); others stay as they are.
  */
@@ -17,13 +17,23 @@
 
 #include <sqlite3.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #define SHRINK_PAGES_MIN   4096 /* free: a smaller gain is not worth it */
 #define SHRINK_PAGES_TIGHT 256  /* the same where the disk is nearly full */
 #define SHRINK_STEP_PAGES  256  /* with 4096 free ones; the fewer the more there are */
 
-/* One step, if it is time for one, within the open transaction.  IS_TIGHT: the disk is nearly full.
- * *IS_ON, false to begin with, says whether there is more to do.  A result of SQLite. */
-int shrink_step(sqlite3 *db, bool is_tight, bool *is_on);
+struct shrink {
+	bool is_on;            /* there is more to do */
+	uint64_t urgent_pages; /* so many more are given back in large steps */
+};
+
+/* The disk is nearly full.  The large steps go on for a while after the last call, so that the
+ * first new writes do not fill the disk again. */
+void shrink_hurry(struct shrink *shrink);
+
+/* Take one step in the open transaction, if one is due.  ROOM_BYTES can be written to the log.
+ * *WANTS_CHECKPOINT is set if the file should be cut at once.  Returns a result code of SQLite. */
+int shrink_step(struct shrink *shrink, sqlite3 *db, uint64_t room_bytes, bool *wants_checkpoint);
 
 #endif

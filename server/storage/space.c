@@ -83,9 +83,9 @@ void
 space_describe(struct space *space, char *text)
 {
 	uint64_t free_bytes = 0, total = total_bytes(space->disk, space->directory);
-	/* With the ballast in place its size counts as free, as in space_decide(). */
-	uint64_t needed =
-		2 * space->reserve_bytes + (space->has_ballast ? 0 : space->reserve_bytes);
+	/* As in space_decide(): leaving SPACE_LOW takes more, and so does a missing ballast. */
+	uint64_t needed = (space->state == SPACE_LOW ? 3 : 2) * space->reserve_bytes +
+	                  (space->has_ballast ? 0 : space->reserve_bytes);
 
 	space->disk->ops->free_bytes(space->disk, space->directory, &free_bytes);
 	if (space->is_capped && free_bytes >= needed) {

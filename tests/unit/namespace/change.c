@@ -1,6 +1,8 @@
 /* The history. */
 #include "tests/unit/namespace/living.h"
 
+#include "server/namespace/history_limit.h"
+
 struct seen {
 	uint64_t first;
 	uint64_t last;
@@ -139,6 +141,31 @@ is_trimmed_by_bytes(void **state)
 }
 
 static void
+can_be_shortened_between_commands(void **state)
+{
+	struct fixture fixture;
+	bool has_dropped;
+
+	(void)state;
+	fixture_open_with(&fixture, ":memory:", NULL);
+	write_many(&fixture, 2000, 1000);
+	commit(&fixture);
+	uint64_t before = chunks(&fixture);
+	assert_int_equal(namespace_limit_history(fixture.namespace, 100000, &has_dropped),
+	                 SYNOD_OK);
+	assert_true(has_dropped);
+	commit(&fixture);
+	assert_true(chunks(&fixture) < before / 10);
+	assert_in_range(look(&fixture, 0).count, 95, 140);
+	assert_int_equal(look(&fixture, 0).first, namespace_history_from(fixture.namespace));
+	assert_hash_is_true(&fixture);
+	assert_int_equal(namespace_limit_history(fixture.namespace, 100000, &has_dropped),
+	                 SYNOD_OK);
+	assert_false(has_dropped);
+	fixture_close(&fixture);
+}
+
+static void
 is_trimmed_by_age(void **state)
 {
 	struct namespace_options options = {.change_age_ms_max = 1000};
@@ -250,6 +277,7 @@ main(void)
 		cmocka_unit_test(is_trimmed_by_count),
 		cmocka_unit_test(is_trimmed_by_bytes),
 		cmocka_unit_test(is_trimmed_by_age),
+		cmocka_unit_test(can_be_shortened_between_commands),
 		cmocka_unit_test(refuses_a_damaged_chunk),
 		cmocka_unit_test(keeps_the_changes_of_the_last_command),
 		cmocka_unit_test(keeps_nothing_of_a_transaction_that_fails),

@@ -301,6 +301,10 @@ does_not_use_up_the_disk(void **state)
 	assert_int_equal(database_open(path, "small-disk", &database, why), SYNOD_OK);
 	fill(20000);
 	assert_int_equal(copy_begin(&copy, database), SYNOD_OK);
+	/* A nearly full disk asks for checkpoints all the time; that alone ends no copy. */
+	database_want_checkpoint(database);
+	overwrite();
+	assert_int_equal(copy.era, database_era(database));
 	for (int i = 0; i < 20 && copy.era == database_era(database); i++)
 		overwrite();
 	assert_int_not_equal(copy.era, database_era(database));

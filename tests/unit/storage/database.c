@@ -310,12 +310,77 @@ all_free_pages_are_given_back_where_the_disk_is_nearly_full(void **state)
 	assert_false(database_is_shrinking(database));
 }
 
+/* Writes are refused until the file is shorter, so that must not wait for the last step. */
+static void
+nearly_full_disk_gets_space_back_with_the_first_commit(void **state)
+{
+	struct stat status;
+
+	(void)state;
+	assert_int_equal(database_protect(database), SYNOD_OK);
+	run("CREATE TABLE large (id INTEGER PRIMARY KEY, bytes BLOB)");
+	database_want_checkpoint(database);
+	fill(12000);
+	uint64_t largest = database_pages(database);
+	run("DELETE FROM large");
+	database_save_room(database, true);
+	assert_int_equal(database_commit(database), SYNOD_OK);
+	assert_int_equal(stat(path, &status), 0);
+	assert_true((uint64_t)status.st_size < (largest - 2000) * 4096);
+
+	/* The large steps go on when writes are admitted again. */
+	database_save_room(database, false);
+	assert_int_equal(database_commit(database), SYNOD_OK);
+	assert_int_equal(stat(path, &status), 0);
+	assert_true((uint64_t)status.st_size < (largest - 4000) * 4096);
+}
+
+static sqlite3_io_methods full_disk_methods;
+static int (*real_file_control)(sqlite3_file *file, int op, void *argument);
+static uint64_t disk_free_bytes;
+
+static int
+control_on_full_disk(sqlite3_file *file, int op, void *argument)
+{
+	if (op != DATABASE_FREE_BYTES)
+		return real_file_control(file, op, argument);
+	*(uint64_t *)argument = disk_free_bytes;
+	return SQLITE_OK;
+}
+
+/* Otherwise a delete could never free anything there. */
+static void
+full_disk_commits_into_the_unused_part_of_the_log(void **state)
+{
+	sqlite3_file *file;
+
+	(void)state;
+	sqlite3_file_control(database_handle(database), "main", SQLITE_FCNTL_FILE_POINTER, &file);
+	full_disk_methods = *file->pMethods;
+	real_file_control = full_disk_methods.xFileControl;
+	full_disk_methods.xFileControl = control_on_full_disk;
+	file->pMethods = &full_disk_methods;
+
+	run("CREATE TABLE large (id INTEGER PRIMARY KEY, bytes BLOB)");
+	assert_int_equal(database_commit(database), SYNOD_NO_SPACE);
+	disk_free_bytes = UINT32_MAX;
+	database_want_checkpoint(database);
+	fill(8000);
+	run("DELETE FROM large WHERE id = 1"); /* the log begins anew */
+	assert_int_equal(database_commit(database), SYNOD_OK);
+	disk_free_bytes = 0;
+	run("DELETE FROM large");
+	assert_int_equal(database_commit(database), SYNOD_OK);
+}
+
 int
 main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 	const struct CMUnitTest tests[] = {
 		TEST(a_transaction_is_always_open),
+		TEST(nearly_full_disk_gets_space_back_with_the_first_commit),
+		TEST(full_disk_commits_into_the_unused_part_of_the_log),
 		TEST(keeps_what_was_committed_and_nothing_else),
 		TEST(survives_the_death_of_the_process),
 		TEST(is_set_up_as_the_header_says),
