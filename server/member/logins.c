@@ -220,7 +220,8 @@ logins_take(struct member *member, struct pending *pending, const struct request
 	}
 	copy_name(user, login.user);
 	client->is_logging_in = true;
-	if (login.key.size > 0 && !has_key(member, client, login.key))
+	client->is_gateway = login.key.size > 0 && has_key(member, client, login.key);
+	if (login.key.size > 0 && !client->is_gateway)
 		refuse(member, pending, user, source, "this is not the present key of this member");
 	else if (login.secret.size == 0 && is_for_anybody(&login))
 		become(member, pending, "", source);
