@@ -59,8 +59,10 @@ select_service(void *context, struct slice service, uint64_t count)
 	struct figure_row row = {service, count};
 	uint32_t at;
 
-	if (!namespace_permits(selection->namespace, selection->user, ACCESS_READ, service))
+	if (!namespace_permits(selection->namespace, selection->user, ACCESS_READ, service)) {
+		selection->others += count; /* its name is hidden, but alerts need the number */
 		return;
+	}
 	if (list->count == STATUS_FIGURES_MAX - 1) {
 		if (!goes_before(&row, &list->rows[list->count - 1])) {
 			selection->others += count;
