@@ -78,7 +78,7 @@ send_unwatch(struct session *session, struct synod_watch *watch)
 	request_body_encode(&body, &unwatch);
 	watch->number = 0;
 	if (session->uplink.state == UPLINK_UP && !body.failed)
-		requests_send_and_forget(session, OP_UNWATCH, buffer_slice(&body));
+		requests_send_unwatch(session, &watch->call, buffer_slice(&body));
 	buffer_fini(&body);
 }
 

@@ -745,7 +745,7 @@ may_be_refused(struct namespace *namespace, const struct operation *operation)
 		return true;
 	if (quotas->count == 0)
 		return false;
-	if (names_itself(quotas, operation))
+	if (operation->op == OP_CREATE_ONCE || names_itself(quotas, operation))
 		return true;
 	found = above(quotas, operation->path);
 	for (unsigned i = 0; i < found->count; i++) {
