@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "shared/path.h"
+#include "shared/revocation.h"
 
 /* Of a rule's key in its name: as long as a path may be, no two are found that share one. */
 #define KEY_BYTES 16
@@ -145,10 +146,15 @@ next_part(struct slice *text)
 bool
 access_login_read(struct slice text, struct access_login *login)
 {
+	struct certificate_id id;
 	struct slice revision;
 
 	*login = (struct access_login){.user = next_part(&text)};
 	revision = next_part(&text);
+	if (revision.size == 0 && certificate_id_parse(text, &id)) {
+		login->certificate = text;
+		return login->user.size <= ACCESS_NAME_MAX;
+	}
 	login->token = text;
 	for (size_t i = 0; i < revision.size; i++) {
 		unsigned digit = revision.bytes[i] - '0';

@@ -75,7 +75,8 @@ void access_token_path(struct buffer *out, struct slice token);
  *
  *   USER/REVISION         his password, as it was set in that revision
  *   USER/REVISION/HASH    the token whose node has this name
- *   USER                  no secret: a certificate, or a member's key
+ *   USER//CERTIFICATE     a certificate (shared/revocation.h); from feature level 2 on
+ *   USER                  no secret: a member's key, or a certificate before that level
  *
  * It holds as long as nobody has taken that secret away, or set it anew: a new user of the same
  * name has other ones.
@@ -84,6 +85,7 @@ struct access_login {
 	struct slice user;
 	uint64_t revision; /* 0: it needs no secret */
 	struct slice token;
+	struct slice certificate; /* only read */
 };
 
 #define ACCESS_HASH_SIZE 64 /* letters of a token's hash */

@@ -363,6 +363,13 @@ judge_login(void *context, struct slice login, const char **why)
 	return namespace_judge_login(context, login, why);
 }
 
+static void
+look(struct executor *executor)
+{
+	if (executor->options.look != NULL)
+		executor->options.look(executor->options.context, executor->namespace);
+}
+
 /* Before anybody is told of this slot.  What is behind the floor was told already: there secrets
  * may be missing that somebody has shown since. */
 static void
@@ -375,6 +382,7 @@ judge_logins(struct executor *executor)
 
 	if (namespace_logins_changed(namespace) <= executor->judged || applied < executor->floor)
 		return;
+	look(executor); /* for revoked certificates */
 	error = admissions_judge(&executor->admissions, judge_login, namespace, &has_ended);
 	if (error) {
 		break_off(executor, error, "cannot read who may log in");
@@ -473,6 +481,7 @@ apply(struct executor *executor, struct apply_item *item)
 	if (!executor->is_down) {
 		namespace_take_warnings(executor->namespace, warn_of_quota, NULL);
 		tell_access(executor);
+		look(executor);
 	}
 	flusher_flush(&executor->flusher);
 }

@@ -143,8 +143,8 @@ struct executor_options {
 	 * on.  FACTS are NULL where the snapshot is not needed any more. */
 	int (*announce)(void *context, const struct snapshot_facts *facts);
 	int (*decide)(void *context, const struct snapshot_facts *facts);
-	/* (executor) Now and then: look at what the member itself wants to know of the state.  May
-	 * be NULL. */
+	/* (executor) After applying, and now and then: look at what the member itself
+	 * wants to know of the state.  May be NULL. */
 	void (*look)(void *context, struct namespace *namespace);
 	void *context;
 	struct tallies *tallies;     /* may be NULL */

@@ -1,6 +1,7 @@
 /* Requests of clients: checked, then proposed, forwarded, read or answered. */
 #include <sodium.h>
 
+#include "server/member/logins.h"
 #include "server/member/slow.h"
 #include "server/member/state.h"
 #include "shared/check.h"
@@ -33,6 +34,7 @@ has_secret(uint8_t op)
 static int
 hide_secret(struct member *member, const struct pending *pending, struct request *request)
 {
+	char login[ACCESS_LOGIN_MAX + 1];
 	struct operation operation;
 	uint8_t hash[32];
 	int error = request_body_decode(request->op, request->body, &operation, NULL);
@@ -44,7 +46,7 @@ hide_secret(struct member *member, const struct pending *pending, struct request
 	operation.secret = (struct slice){hash, sizeof hash};
 	operation.user = (struct slice){NULL, 0};
 	if (request->op == OP_SESSION_OPEN && pending_user(pending).size > 0)
-		operation.user = pending_login(pending);
+		operation.user = logins_for_session(member, pending, login);
 	buffer_clear(&member->body);
 	request_body_encode(&member->body, &operation);
 	request->body = buffer_slice(&member->body);
@@ -262,7 +264,7 @@ take_watch(struct member *member, struct pending *pending, const struct request 
 	note_watcher(member, pending->client);
 	pending->is_starting = true;
 	atomic_fetch_add(&pending->client->starting, 1);
-	if (begins_in_the_past(member, &watch)) {
+	if (begins_in_the_past(member, &watch) && !logins_may_be_revoked(member, pending->client)) {
 		pending->index =
 			watch.from - 1 > request->at_least ? watch.from - 1 : request->at_least;
 		feed_read(member, pending);
@@ -346,6 +348,7 @@ on_request(void *owner, struct client *client, const struct request *arrived)
 	enum op_class class = op_class(request.op);
 	char why[LIMITS_WHY_SIZE];
 	struct pending *pending;
+	const char *deferral;
 	bool is_paid_for;
 	int error;
 
@@ -356,6 +359,11 @@ on_request(void *owner, struct client *client, const struct request *arrived)
 	if (client->is_logging_in) {
 		clients_answer_error(client, request.xid, SYNOD_RETRY,
 		                     "wait for the answer to LOGIN");
+		return;
+	}
+	deferral = logins_defer(member, client, &request);
+	if (deferral != NULL) {
+		clients_answer_error(client, request.xid, SYNOD_RETRY, deferral);
 		return;
 	}
 	if (member->pending_count >= PENDING_MAX ||

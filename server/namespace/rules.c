@@ -15,6 +15,7 @@
 #include "shared/error.h"
 #include "shared/path.h"
 #include "shared/planted.h"
+#include "shared/revocation.h"
 
 #define CHANGED_MAX 1000 /* more than so many are not read one by one */
 
@@ -488,6 +489,8 @@ access_note(struct namespace *namespace, struct slice path)
 {
 	struct access *access = &namespace->access;
 
+	if (path_is_within(path, slice_of(REVOCATIONS_PATH)))
+		access->logins_changed = namespace->slot;
 	if (!path_is_within(path, slice_of(ACCESS_PATH)))
 		return;
 	access->notes++;
