@@ -8,6 +8,7 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "server/namespace/consul_keys.h"
 #include "server/namespace/rules.h"
 #include "shared/check.h"
 #include "shared/error.h"
@@ -140,16 +141,29 @@ may_do_all(const struct access *access, struct slice user)
 	                              slice_equal(user, slice_of(ACCESS_ENSEMBLE)));
 }
 
+/* Return true, and the path of a Consul key, if USER can have RIGHTS at PATH only through that. */
+static bool
+depends_on_key(const struct namespace *namespace, struct slice user, unsigned rights,
+               struct slice path, struct slice *key)
+{
+	return consul_key_of(namespace, path, key) && (rights & ~CONSUL_KEYS_INHERITED) == 0 &&
+	       !may_do_all(&namespace->access, user) &&
+	       (rights & ~rights_of(&namespace->access, user, path)) != 0;
+}
+
 bool
 namespace_permits(const struct namespace *namespace, struct slice user, unsigned rights,
                   struct slice path)
 {
 	const struct access *access = &namespace->access;
+	struct slice key;
 
 	if (may_do_all(access, user))
 		return true;
 	if (path_is_reserved(path))
 		return (rights_of(access, user, slice_of("/")) & ACCESS_ADMIN) != 0;
+	if (depends_on_key(namespace, user, rights, path, &key))
+		path = key;
 	return (rights & ~rights_of(access, user, path)) == 0;
 }
 
@@ -222,7 +236,10 @@ namespace_visibility(const struct namespace *namespace, struct slice user, unsig
 	const struct access_place *place = rules_find(access, path);
 	uint64_t sum = 0;
 	struct asker asker;
+	struct slice key;
 
+	if (depends_on_key(namespace, user, rights, path, &key))
+		return namespace_visibility(namespace, user, rights, key, depth);
 	if (depth == 0 || namespace_permits(namespace, user, ACCESS_ADMIN, slice_of("/")))
 		return 0;
 	if (path_is_root(path)) /* the reserved subtree is hidden */
@@ -242,7 +259,10 @@ access_permits_below(const struct namespace *namespace, unsigned rights, struct 
 	const struct access_place *place = rules_find(access, path);
 	unsigned given;
 	struct asker asker;
+	struct slice key;
 
+	if (depends_on_key(namespace, namespace->user, rights, path, &key))
+		return access_permits_below(namespace, rights, key);
 	if (place == NULL || may_do_all(access, namespace->user))
 		return true;
 	asker = asker_of(access, namespace->user);
@@ -259,7 +279,10 @@ sees_children(const struct namespace *namespace, struct slice user, struct slice
 	const struct access_place *place = rules_find(access, path), *child;
 	struct access_decision *decision;
 	struct asker asker;
+	struct slice key;
 
+	if (depends_on_key(namespace, user, ACCESS_READ, path, &key))
+		return sees_children(namespace, user, key);
 	if (place == NULL || may_do_all(access, user))
 		return true;
 	decision = decide(access, user, path);
@@ -302,18 +325,26 @@ int
 access_count_hidden(struct namespace *namespace, struct slice path, uint64_t *count)
 {
 	const struct access_place *place = rules_find(&namespace->access, path), *child;
+	struct buffer name = BUFFER_EMPTY;
+	struct slice key;
 	int error = SYNOD_OK;
 
+	if (depends_on_key(namespace, namespace->user, ACCESS_READ, path, &key))
+		place = rules_find(&namespace->access, key);
 	*count = path_is_root(path) && !access_permits(namespace, ACCESS_ADMIN, path); /* /synod */
 	for (child = place != NULL ? LIST_FIRST(&place->children) : NULL;
 	     child != NULL && error == SYNOD_OK; child = LIST_NEXT(child, link)) {
 		struct node *node = NULL;
 
-		if (!path_is_reserved(rules_path(child)) &&
-		    !access_permits(namespace, ACCESS_READ, rules_path(child)))
-			error = node_find(namespace, rules_path(child), &node);
+		buffer_clear(&name);
+		path_join(&name, path, path_name(rules_path(child)));
+		CHECK(!name.failed);
+		if (!path_is_reserved(buffer_slice(&name)) &&
+		    !access_permits(namespace, ACCESS_READ, buffer_slice(&name)))
+			error = node_find(namespace, buffer_slice(&name), &node);
 		*count += node != NULL;
 	}
+	buffer_fini(&name);
 	return error;
 }
 
@@ -338,11 +369,14 @@ namespace_told_from(const struct namespace *namespace, struct slice user, struct
 {
 	const struct access *access = &namespace->access;
 	uint64_t changed;
+	struct slice key;
 
 	if (access->since < namespace->history.from || PLANTED(HISTORY_UNGUARDED) ||
 	    namespace_permits(namespace, user, ACCESS_ADMIN, path))
 		return namespace->history.from;
 	changed = rule_changes_last(access, user, path);
+	if (consul_key_of(namespace, path, &key) && rule_changes_last(access, user, key) > changed)
+		changed = rule_changes_last(access, user, key);
 	return changed < namespace->history.from ? namespace->history.from : changed + 1;
 }
 
