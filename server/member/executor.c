@@ -11,6 +11,7 @@
 #include "server/member/logins.h"
 #include "server/member/readers.h"
 #include "server/member/status.h"
+#include "server/namespace/history_limit.h"
 #include "server/network/flusher.h"
 #include "server/paxos/codec.h"
 #include "server/storage/damage.h"
@@ -52,6 +53,7 @@ struct forget_item {
 #define CLOSED_WAIT_MAX_MS 500
 
 #define COMMIT_INTERVAL_MS 100
+#define SHRINK_INTERVAL_MS 100
 #define COMMIT_WAIT_MAX_MS 10000 /* while there is no room */
 
 /* Everybody waits for a commit: it should take about so long, whatever that means here. */
@@ -975,6 +977,30 @@ commit(struct executor *executor)
 	executor->committed_ms = clock_now_ms(executor->options.clock);
 }
 
+/* On a nearly full disk, writes are refused until the database has shrunk. */
+static void
+save_room(struct executor *executor)
+{
+	bool has_dropped;
+
+	if (executor->is_down || executor->has_failed)
+		return;
+	database_save_room(executor->database, executor->is_tight);
+	if (!executor->is_tight || executor->lacks_room)
+		return;
+	int error =
+		namespace_limit_history(executor->namespace, HISTORY_BYTES_WHEN_FULL, &has_dropped);
+	if (error) {
+		break_off(executor, error, "cannot shorten the history");
+		return;
+	}
+	if (has_dropped)
+		executor->wants_settling = true;
+	if (database_is_shrinking(executor->database) &&
+	    executor->commit_wait_ms > SHRINK_INTERVAL_MS)
+		executor->commit_wait_ms = SHRINK_INTERVAL_MS;
+}
+
 /* What the member has not been told yet; NULL: it knows. */
 static struct configuration *
 new_configuration(struct executor *executor)
@@ -1361,8 +1387,7 @@ on_item(void *owner, struct actor_item *item)
 		if (executor->is_down &&
 		    clock_now_ms(executor->options.clock) >= executor->reopen_ms)
 			reopen(executor);
-		if (!executor->is_down)
-			database_save_room(executor->database, executor->is_tight);
+		save_room(executor);
 		scrub(executor);
 		backups_tick(&executor->backups, clock_now_ms(executor->options.clock));
 		backups_tick(&executor->snapshots, clock_now_ms(executor->options.clock));
