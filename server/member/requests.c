@@ -151,8 +151,9 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 
 	if (error) {
 		pending_fail(member, pending, error,
-		             error == SYNOD_RETRY
-		                     ? NULL
+		             error == SYNOD_RETRY ? NULL
+		             : (op_row(request->op)->traits & OP_OF_LEVEL_2) != 0
+		                     ? "every member must run synod 0.3.0 first"
 		                     : "every member must run synod 0.2.0 first: `synod status` "
 		                       "shows their versions; one that is gone can be replaced");
 		return;
@@ -270,6 +271,7 @@ take_watch(struct member *member, struct pending *pending, const struct request 
 		feed_read(member, pending);
 		return;
 	}
+	pending->index = request->at_least; /* if it starts without a confirmed index */
 	reads_add(member, pending);
 }
 
@@ -303,6 +305,14 @@ is_free(uint8_t op)
 	       op == OP_UNWATCH;
 }
 
+/* The watches of a gateway's service cache are the member's own, and not a client's. */
+static bool
+is_of_service_cache(const struct client *client, uint8_t op, uint8_t consistency)
+{
+	return client->is_gateway && op_class(op) == OP_CLASS_WATCH &&
+	       consistency == CONSISTENCY_LOCAL;
+}
+
 /* SYNOD_OK; or an error that the library of every version takes well: a write that is refused
  * with anything but BUSY would leave its number unused for ever. */
 static int
@@ -323,7 +333,8 @@ requests_settle(struct member *member, struct pending *pending)
 	struct client *client = pending->client;
 	bool is_done = pending->outcome.is_known && pending->outcome.error == SYNOD_OK;
 
-	if (client && pending->op == OP_UNWATCH && is_done && client->watch_count > 0) {
+	if (client && pending->op == OP_UNWATCH && is_done && client->watch_count > 0 &&
+	    !is_of_service_cache(client, pending->op, pending->consistency)) {
 		client->watch_count--;
 		payers_give(&client->payers, LIMIT_WATCHES);
 	}
@@ -349,8 +360,8 @@ on_request(void *owner, struct client *client, const struct request *arrived)
 	char why[LIMITS_WHY_SIZE];
 	struct pending *pending;
 	const char *deferral;
-	bool is_paid_for;
-	int error;
+	bool is_paid_for = false;
+	int error = SYNOD_OK;
 
 	if (class == OP_CLASS_NONE) {
 		clients_answer_error(client, request.xid, SYNOD_UNSUPPORTED, NULL);
@@ -372,7 +383,8 @@ on_request(void *owner, struct client *client, const struct request *arrived)
 		                     "this member holds too many requests");
 		return;
 	}
-	error = take_share(member, client, request.op, &is_paid_for, why);
+	if (!is_of_service_cache(client, request.op, request.consistency))
+		error = take_share(member, client, request.op, &is_paid_for, why);
 	if (error) {
 		clients_answer_error(client, request.xid, error, why);
 		return;
