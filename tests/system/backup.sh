@@ -1,22 +1,16 @@
 #!/usr/bin/env bash
 # A backup while the leader dies under load; the ensemble that is restored from it; and what is refused.
 set -eu
+ENSEMBLE_SECURE=yes
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 
-# member_restore NAME FILE: begin anew on an empty directory.
-member_restore() {
-	"$SYNOD_BIN/synodd" --restore "$2" --name "$1" --data "$ENSEMBLE_DIR/$1" --peers "$ENSEMBLE_PEERS" \
-		--clients "${MEMBER_CLIENTS[$1]}" </dev/null >>"$ENSEMBLE_DIR/$1.log" 2>&1 &
-	MEMBER_PID[$1]=$!
-}
-
 # does_not_restore PATTERN FILE DIRECTORY: names what was wrong, with the next step, and ends with 1.
 does_not_restore() {
-	exits 1 "$SYNOD_BIN/synodd" --restore "$2" --name a --data "$3" --peers "$ENSEMBLE_PEERS" \
-		--clients "${MEMBER_CLIENTS[a]}" 2>"$out/refused"
+	member_command a
+	exits 1 "${MEMBER_COMMAND[@]}" --restore "$2" --data "$3" 2>"$out/refused"
 	grep -q -e "$1" "$out/refused" || fail "not '$1' but $(cat "$out/refused")"
 }
 
@@ -125,7 +119,7 @@ does_not_restore 'is not a file' "$out" "$out/new"
 revision=$(grep -o 'revision [0-9]*' "$out/verified")
 stop_all
 for name in a b c; do
-	member_restore "$name" "$out/backup"
+	member_start "$name" --restore "$out/backup"
 done
 ensemble_agrees 30 || fail "no ensemble is restored: $(tail -n 5 "$ENSEMBLE_DIR"/*.log)"
 synod bench gap --check "$out/acknowledged" >"$out/checked" || fail "writes are lost: $(cat "$out/checked")"
@@ -153,8 +147,8 @@ until_true has "$ENSEMBLE_DIR/b.log" 'has taken its place' # and not from its jo
 
 # Members that did not begin with the same backup do not take each other for their own.
 stop_all
-member_restore a "$out/backup"
-member_restore b "$out/of-b"
+member_start a --restore "$out/backup"
+member_start b --restore "$out/of-b"
 member_start c
 until_true has "$ENSEMBLE_DIR/a.log" 'not restored from the same backup'
 exits 7 synod --timeout 1 get /app/config >/dev/null 2>&1

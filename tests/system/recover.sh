@@ -2,6 +2,8 @@
 # Two of three members are gone for good: the third becomes a new ensemble, with everything that it had, after
 # it was made certain that the others are gone, and clients of before go on there.
 set -eu
+# --recover runs here with --data alone, and as another user; recover_learner.sh covers a secured ensemble.
+ENSEMBLE_SECURE=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 
