@@ -814,7 +814,8 @@ SYNOD_API int synod_lease_grant(struct synod *synod, uint64_t ttl_ms, const stru
 /*
  * Keep the lease alive from now on, until synod_lease_let_go(), its end, or synod_close().
  * TTL_MS: as granted.  ON_END (may be NULL) is called once if it ends: then what it owned is gone.
- * At most 1,000 leases per handle: SYNOD_LIMIT.
+ * After a restore from a backup that has the lease, it is kept alive there, with the nodes that it
+ * owned in the backup.  At most 1,000 leases per handle: SYNOD_LIMIT.
  */
 SYNOD_API int synod_lease_keep(struct synod *synod, uint64_t lease, uint64_t ttl_ms,
                                void (*on_end)(void *context, uint64_t lease), void *context);
