@@ -134,6 +134,9 @@ pages_on_response(struct pages *pages, struct slice body, const struct response 
 		start(pages);
 		return true;
 	}
+	/* A failed listing has no children, whichever page failed. */
+	if (response->error != SYNOD_OK && pages->operation.op != OP_LOG)
+		outcome_clear(pages->outcome);
 	outcome_decode(pages->outcome, pages->operation.op, body, response);
 	if (result->error != SYNOD_OK)
 		return false;

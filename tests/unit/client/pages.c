@@ -284,6 +284,22 @@ gives_up_a_listing_that_always_changes(void **state)
 	assert_int_equal(pages->outcome->result.error, SYNOD_CONFLICT);
 }
 
+static void
+a_listing_that_fails_on_a_later_page_has_no_children(void **state)
+{
+	(void)state;
+	pages = pages_new(OP_LIST, "/a", &(struct synod_read_options){0});
+	ask();
+	pack_list(0, 3, true);
+	assert_true(answer(SYNOD_OK, 50));
+	ask();
+	buffer_clear(&packed);
+	pack_nil(&packed);
+	assert_false(answer(SYNOD_DENIED, 60));
+	assert_int_equal(pages->outcome->result.error, SYNOD_DENIED);
+	assert_int_equal(pages->outcome->result.child_count, 0);
+}
+
 int
 main(void)
 {
@@ -297,6 +313,7 @@ main(void)
 		TEST(asks_for_the_children_after_the_last_at_the_same_revision),
 		TEST(goes_on_with_what_an_owner_owns_after_the_last_path),
 		TEST(gives_up_a_listing_that_always_changes),
+		TEST(a_listing_that_fails_on_a_later_page_has_no_children),
 	};
 
 	alarm(120);
