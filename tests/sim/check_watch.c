@@ -341,6 +341,10 @@ check_watcher(struct living *living, const struct watcher *watcher)
 		           "the library counts as told what was not");
 	if (watcher->is_open && !watcher->has_ended)
 		check_told(&check, UINT64_MAX - 1, "not told when all was over");
+	if (watcher->is_open && !watcher->has_ended &&
+	    !is_permitted(&check, watcher->path, living->chronicle->revision))
+		fail(&check, "it has lost its permission and was not ended",
+		     living->chronicle->revision);
 }
 
 void

@@ -216,6 +216,8 @@ struct ending {
 
 void owner_act(struct living_client *client);
 void owner_act_lease(struct living_client *client);
+/* A guest tries to renew the lease of another client, which must expire all the same. */
+void owner_act_foreign_lease(struct living_client *client);
 /* One that CLIENT knows; 0: none. */
 uint64_t owner_any_lease(struct living_client *client);
 void owner_act_end(struct living_client *client);

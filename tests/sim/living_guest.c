@@ -255,6 +255,10 @@ guest_act(struct living_client *client)
 		watch_act(client);
 		return;
 	}
+	if (client->living->closed_revision != 0 && random_below(&client->random, 4) == 0) {
+		owner_act_foreign_lease(client);
+		return;
+	}
 	if (client->secret.text[0] != '\0' && random_below(&client->random, 2)) {
 		login_act_write(client);
 		return;

@@ -126,6 +126,20 @@ borrow(struct living_client *client)
 	}
 }
 
+/* The lease is not entered in the guest's own list, so owner_has_settled() expects it to end. */
+void
+owner_act_foreign_lease(struct living_client *client)
+{
+	struct world *world = client->living->world;
+	uint64_t index =
+		random_between(&client->random, world->options.guests, world->options.living - 1);
+	const struct kept *theirs = any_lease(&client->living->clients[index]);
+
+	if (theirs != NULL && synod_lease_keep(client->host->handle, theirs->id, theirs->ttl_ms,
+	                                       NULL, NULL) == SYNOD_OK)
+		world->statistics.foreign_leases++;
+}
+
 void
 owner_act_lease(struct living_client *client)
 {

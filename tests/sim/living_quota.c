@@ -24,6 +24,16 @@ then_count(struct ask *ask, const struct synod_result *result)
 	ask->client->living->world->statistics.quota_refusals += ask->error == SYNOD_QUOTA;
 }
 
+/* A refusal without a revision comes from a journal that cannot take another byte. */
+static void
+then_expect_no_refusal(struct ask *ask, const struct synod_result *result)
+{
+	if (ask->error == SYNOD_QUOTA || (ask->error == SYNOD_NO_SPACE && result->revision != 0))
+		world_fail(ask->client->living->world, "safety",
+		           "a transaction of %s that only deletes was refused: %s",
+		           ask->client->host->name, error_name(ask->error));
+}
+
 static void
 change_quota(struct living_client *client)
 {
@@ -76,7 +86,7 @@ change_nodes(struct living_client *client)
 	static const struct synod_write_options all = {.recursive = true};
 	struct synod_operation operations[4] = {0};
 	struct synod_transaction transaction = {.then_operations = operations};
-	struct ask *ask = ask_new(client, then_count);
+	struct ask *ask = ask_new(client, then_expect_no_refusal);
 	struct synod_write_options options = {.call = ask_call(ask)};
 	char paths[4][LIVING_PATH], data[4][400];
 
@@ -90,6 +100,7 @@ change_nodes(struct living_client *client)
 		operations[i].path = paths[i];
 		if (is_end)
 			continue;
+		ask->then = then_count;
 		operations[i].data = data[i];
 		operations[i].size = living_data(client, "q", data[i], sizeof data[i]);
 	}
