@@ -216,16 +216,26 @@ is_level_rising(const struct member *member)
 	       common_level(member, member->identity.has_ensemble_id) > 0;
 }
 
-/* Level 0 here may only mean that this member has not applied the log yet, as while it rebuilds its
- * database.  So the leader decides, unless it is too old to know the request. */
+/* A level below NEEDED may only mean that this member has not applied the log yet, as while it
+ * rebuilds its database.  So the leader decides, unless it is too old to know the request. */
 static int
-check_at_follower(const struct member *member)
+check_at_follower(const struct member *member, unsigned needed)
 {
 	uint64_t leader = member->view.leader;
 
 	if (leader == member->identity.self || !member_find(member, leader))
 		return SYNOD_OK;
-	return levels_of(member, member_index(member, leader)) == 0 ? SYNOD_UNSUPPORTED : SYNOD_OK;
+	return levels_of(member, member_index(member, leader)) < needed ? SYNOD_UNSUPPORTED
+	                                                                : SYNOD_OK;
+}
+
+static int
+check_below_level_2(const struct member *member)
+{
+	if (!member_leads(member))
+		return check_at_follower(member, 2);
+	return common_level(member, member->identity.has_ensemble_id) >= 2 ? SYNOD_RETRY
+	                                                                   : SYNOD_UNSUPPORTED;
 }
 
 /* Is REQUEST a write that level 0 refuses because of its path or arguments? */
@@ -247,13 +257,13 @@ levels_check(struct member *member, const struct request *request)
 	bool needs_level = (op_row(request->op)->traits & OP_OF_LEVEL_1) != 0;
 
 	if ((op_row(request->op)->traits & OP_OF_LEVEL_2) != 0 && member->level < 2)
-		return SYNOD_UNSUPPORTED;
+		return check_below_level_2(member);
 	if (member->level > 0)
 		return needs_level && member_leads(member) && !changes_are_recorded(member)
 		               ? SYNOD_RETRY
 		               : SYNOD_OK;
 	if (!member_leads(member))
-		return needs_level ? check_at_follower(member) : SYNOD_OK;
+		return needs_level ? check_at_follower(member, 1) : SYNOD_OK;
 	if (is_level_rising(member) && (needs_level || is_refused_at_level_0(member, request)))
 		return SYNOD_RETRY;
 	if (!needs_level)

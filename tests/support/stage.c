@@ -79,6 +79,22 @@ on_fatal(void *context, int error, const char *why)
 	snprintf(row->why, sizeof row->why, "%s", why);
 }
 
+/* Members that have asked to be restarted, which finishes a restore. */
+static unsigned restarts_wanted;
+
+static void
+on_restart(void *context)
+{
+	(void)context;
+	restarts_wanted++;
+}
+
+static bool
+all_want_a_restart(void *context)
+{
+	return restarts_wanted == ((const struct stage *)context)->count;
+}
+
 /* What joining_ask() does, in this world. */
 static int
 ask_to_join(void *context, const uint8_t *disk_id, struct configuration *configuration, char *why)
@@ -121,6 +137,7 @@ stage_start(struct stage *stage, unsigned index)
 		.clock = fake_world_clock(stage->world),
 		.manual = true,
 		.fatal = on_fatal,
+		.restart = on_restart,
 		.context = row,
 		.name = row->name,
 		.data = row->name,
@@ -338,11 +355,19 @@ stage_restore(struct stage *stage, const char *backup)
 		if (stage->members[i].member != NULL)
 			stage_stop(stage, i);
 	stage->restore = backup;
+	restarts_wanted = 0;
 	for (unsigned i = 0; i < stage->count; i++) {
 		remove_files(stage->members[i].name);
 		CHECK(stage_start(stage, i) == SYNOD_OK);
 	}
 	stage->restore = NULL;
+	if (restoring_is_pending(stage->members[0].member)) {
+		CHECK(stage_run_until(stage, PATIENCE_MS, all_want_a_restart, stage));
+		for (unsigned i = 0; i < stage->count; i++)
+			stage_stop(stage, i);
+		for (unsigned i = 0; i < stage->count; i++)
+			CHECK(stage_start(stage, i) == SYNOD_OK);
+	}
 	await_first_leader(stage);
 }
 

@@ -110,7 +110,7 @@ static void
 a_lock_is_taken_for_a_lease_once_all_members_know_how(void **state)
 {
 	const struct operation acquire = {.op = OP_ACQUIRE, .path = slice_of("/l"), .lease = 99};
-	struct stage *stage = stage_new(1);
+	struct stage *stage = stage_new(3);
 	struct member *member = stage->members[0].member;
 	struct buffer body = BUFFER_EMPTY;
 	struct caller caller;
@@ -123,6 +123,15 @@ a_lock_is_taken_for_a_lease_once_all_members_know_how(void **state)
 	assert_int_equal(caller_result(&caller, caller_write(&caller, OP_PUT, "/a", "x")),
 	                 SYNOD_OK);
 	level = member->level;
+	/* While the level is about to be applied, the request is only put off. */
+	member->level = 0;
+	assert_int_equal(levels_check(member, &(struct request){.op = OP_ACQUIRE,
+	                                                        .body = buffer_slice(&body)}),
+	                 SYNOD_RETRY);
+	member->level = level;
+	/* A member that is away holds the level back. */
+	stage_stop(stage, 2);
+	stage_run(stage, 6000);
 	for (unsigned i = 0; i < 2; i++) {
 		struct request request = {
 			.op = OP_ACQUIRE, .seq = ++caller.seq, .body = buffer_slice(&body)};

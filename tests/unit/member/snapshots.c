@@ -66,6 +66,7 @@ set_up(void **state)
 	make_backup("backup");
 	stage->cache_entries = 16;
 	stage_restore(stage, "backup");
+	stage_run(stage, 1000); /* until the founders are recorded */
 	caller_open(&caller, stage, 0);
 	caller_open_session(&caller, TIMEOUT_MS);
 	return 0;
@@ -259,7 +260,7 @@ what_nobody_keeps_comes_with_a_database_and_the_journal_begins_behind_it(void **
 	const struct member *third;
 
 	(void)state;
-	assert_int_equal(stage->members[0].member->level, 1);
+	assert_int_equal(stage->members[0].member->level, LEVEL_NEWEST);
 	wait_for_nobody_to_have_what_the_third_lacks();
 	assert_int_equal(stage_start(stage, 2), SYNOD_OK);
 	await(third_has_caught_up);

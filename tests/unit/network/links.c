@@ -142,8 +142,13 @@ static unsigned silence_ms = PATIENT_MS;
 static void
 set_open(uint64_t id)
 {
-	static const struct links_handler handler = {on_hello, NULL,     on_up,
-	                                             on_down,  on_frame, on_copier};
+	static const struct links_handler handler = {
+		.on_hello = on_hello,
+		.on_up = on_up,
+		.on_down = on_down,
+		.on_frame = on_frame,
+		.on_copier = on_copier,
+	};
 	static const struct actor_handler actor_handler = {on_item, NULL};
 	struct set *set = &sets[id];
 	char why[256];
