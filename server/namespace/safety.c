@@ -5,6 +5,7 @@
 #include "shared/access.h"
 #include "shared/error.h"
 #include "shared/path.h"
+#include "shared/planted.h"
 
 /* Where records of instances are: SERVICES/NAME/ID, and the Consul gateway's copy of each. */
 #define SERVICES_PATH        "/services"
@@ -205,7 +206,7 @@ safety_screen(uint8_t op, struct slice body)
 	if ((op_row(op)->traits & OP_WHEN_FULL) != 0)
 		return SAFETY_ADMIT;
 	if (op == OP_TXN)
-		return screen_transaction(body);
+		return PLANTED(DELETES_NEED_SPACE) ? SAFETY_REFUSE : screen_transaction(body);
 	if (op_row(op)->word == NULL || operation_decode(op, body, &operation, NULL) != SYNOD_OK)
 		return SAFETY_REFUSE;
 	screen_operation(&screen, &operation);

@@ -377,7 +377,8 @@ apply_rules(struct watches *watches, const struct namespace *namespace, struct w
 	const struct position begin = {0};
 
 	if (!watch_is_permitted(namespace, watch)) {
-		watch_deny(watches, namespace, watch);
+		if (!PLANTED(WATCH_FREEZES))
+			watch_deny(watches, namespace, watch);
 		return;
 	}
 	if (!watch_may_make_up(namespace, watch) &&
