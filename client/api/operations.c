@@ -28,7 +28,10 @@ int
 synod_create(struct synod *synod, const char *path, const void *data, size_t size,
              const struct synod_write_options *options, struct synod_result **result)
 {
-	return write_node(synod, OP_CREATE, path, request_data(data, size), options, result);
+	bool has_key = options != NULL && options->idempotency_key != NULL;
+
+	return write_node(synod, has_key ? OP_CREATE_ONCE : OP_CREATE, path,
+	                  request_data(data, size), options, result);
 }
 
 int

@@ -247,6 +247,19 @@ set_kind(struct operation *operation, const struct synod_write_options *options,
 }
 
 static int
+set_idempotency_key(struct operation *operation, const struct synod_write_options *options,
+                    const char **why)
+{
+	if (operation->op != OP_CREATE_ONCE || !options->sequential ||
+	    options->brake_percent != 0 || options->sequence_min != 0)
+		return refuse(why, SYNOD_BAD_ARGUMENT,
+		              "an idempotency key needs a sequential create outside a transaction, "
+		              "without brake_percent and sequence_min");
+	operation->key = slice_of(options->idempotency_key);
+	return SYNOD_OK;
+}
+
+static int
 append_write(struct buffer *out, uint8_t op, const char *path, struct slice data,
              const struct synod_write_options *options, const char **why)
 {
@@ -259,6 +272,8 @@ append_write(struct buffer *out, uint8_t op, const char *path, struct slice data
 	if (options == NULL)
 		options = &none;
 	error = set_kind(&operation, options, why);
+	if (error == SYNOD_OK && options->idempotency_key != NULL)
+		error = set_idempotency_key(&operation, options, why);
 	if (error != SYNOD_OK)
 		return error;
 	operation.path = slice_of(path);

@@ -19,9 +19,26 @@
 struct once {
 	struct exchange *exchange;
 	void (*answer)(struct exchange *exchange, const char *path, uint64_t revision);
+	struct synod_write_options options; /* the request's, with a copy of its conditions */
+	struct synod_condition *conditions;
 	char key[sizeof KEYS_PATH + 2 * HASH_SIZE + 1];
 	uint64_t revision; /* in which the key was seen first */
 };
+
+static void
+once_free(struct once *once)
+{
+	free(once->conditions);
+	free(once);
+}
+
+static const void *
+body_of(const struct exchange *exchange)
+{
+	return exchange->body.size > 0 ? (const void *)exchange->body.bytes : "";
+}
+
+/* ---- below feature level 2: a transaction, and the history for a repeated request ---- */
 
 /* Of the path too: one key may be used for several. */
 static void
@@ -61,7 +78,7 @@ on_log(void *context, const struct synod_result *result)
 		exchange_refuse(exchange, 409,
 		                "this Idempotency-Key was used, and its node was made",
 		                "how it is called is no longer known: list the children");
-	free(once);
+	once_free(once);
 }
 
 static int
@@ -87,7 +104,7 @@ on_done(void *context, const struct synod_result *result)
 
 	if (error == SYNOD_OK && result->then_taken) {
 		once->answer(exchange, result->results[1].node.path, result->revision);
-		free(once);
+		once_free(once);
 		return;
 	}
 	if (error == SYNOD_OK) {
@@ -99,14 +116,13 @@ on_done(void *context, const struct synod_result *result)
 	if (error == SYNOD_OK)
 		return;
 	exchange_fail(exchange, error, result->message);
-	free(once);
+	once_free(once);
 }
 
-void
-once_create(struct exchange *exchange, struct slice key, const struct synod_write_options *options,
-            void (*answer)(struct exchange *exchange, const char *path, uint64_t revision))
+static int
+create_in_transaction(struct once *once)
 {
-	struct once *once = check_calloc(1, sizeof *once);
+	struct exchange *exchange = once->exchange;
 	const struct synod_write_options keeping = {
 		.make_parents = true, .kind = SYNOD_TTL, .ttl_ms = KEPT_MS};
 	const struct synod_condition is_new = {.kind = SYNOD_IF_EXISTS, .path = once->key};
@@ -114,9 +130,9 @@ once_create(struct exchange *exchange, struct slice key, const struct synod_writ
 		{.op = SYNOD_OP_CREATE, .path = once->key, .write = &keeping},
 		{.op = SYNOD_OP_CREATE,
 	         .path = tree_path(exchange),
-	         .data = exchange->body.size > 0 ? (const void *)exchange->body.bytes : "",
+	         .data = body_of(exchange),
 	         .size = exchange->body.size,
-	         .write = options},
+	         .write = &once->options},
 	};
 	const struct synod_operation again = {.op = SYNOD_OP_STAT, .path = once->key};
 	const struct synod_transaction transaction = {
@@ -128,16 +144,59 @@ once_create(struct exchange *exchange, struct slice key, const struct synod_writ
 		.else_count = 1,
 	};
 	const struct synod_write_options call = {.call = {.done = on_done, .context = once}};
+
+	return synod_txn(exchange->door->gate.synod, &transaction, &call, NULL);
+}
+
+/* ---- from feature level 2 on ---- */
+
+static void
+on_created(void *context, const struct synod_result *result)
+{
+	struct once *once = context;
+	const char *why = result->message;
+	int error = result->error;
+
+	/* The ensemble has older members, or had them when the key was first used. */
+	if (error == SYNOD_UNSUPPORTED || error == SYNOD_EXISTS) {
+		why = NULL;
+		error = create_in_transaction(once);
+		if (error == SYNOD_OK)
+			return;
+	}
+	if (error == SYNOD_OK)
+		once->answer(once->exchange, result->node.path, result->node.stat.created);
+	else
+		exchange_fail(once->exchange, error, why);
+	once_free(once);
+}
+
+void
+once_create(struct exchange *exchange, struct slice key, const struct synod_write_options *options,
+            void (*answer)(struct exchange *exchange, const char *path, uint64_t revision))
+{
+	struct once *once = check_calloc(1, sizeof *once);
+	struct synod_write_options keyed = *options;
 	struct synod *synod = gate_synod(&exchange->door->gate);
+	char *text = check_calloc(1, key.size + 1);
 	int error = SYNOD_NO_MEMORY;
 
-	once->exchange = exchange;
-	once->answer = answer;
+	*once = (struct once){.exchange = exchange, .answer = answer, .options = *options};
+	once->conditions = check_calloc(options->condition_count + 1, sizeof *once->conditions);
+	for (size_t i = 0; i < options->condition_count; i++)
+		once->conditions[i] = options->conditions[i];
+	once->options.conditions = once->conditions;
 	name_key(once->key, sizeof once->key, tree_path(exchange), key);
+	memcpy(text, key.bytes, key.size);
+	keyed.call = (struct synod_call){.done = on_created, .context = once};
+	keyed.idempotency_key = text;
+	keyed.want_stat = true;
 	if (synod != NULL)
-		error = synod_txn(synod, &transaction, &call, NULL);
+		error = synod_create(synod, tree_path(exchange), body_of(exchange),
+		                     exchange->body.size, &keyed, NULL);
+	free(text);
 	if (error == SYNOD_OK)
 		return;
 	exchange_fail(exchange, error, NULL);
-	free(once);
+	once_free(once);
 }

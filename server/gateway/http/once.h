@@ -1,9 +1,9 @@
 /*
  * A POST with an Idempotency-Key makes one node, however often it comes, at whichever member.
  *
- * The node is made in one transaction with another one that stands for the key, below
- * /idempotency, for a day.  A repeated request finds that, and in the history what was made
- * in the same revision.
+ * The namespace does that (server/namespace/op_create_once.c).  Below feature level 2 the node is
+ * made in one transaction with an empty one for the key, and a repeated request looks in the
+ * history for what was made in the same revision.
  */
 #ifndef SERVER_GATEWAY_HTTP_ONCE_H
 #define SERVER_GATEWAY_HTTP_ONCE_H
