@@ -254,6 +254,7 @@ def _load():
         "service_deregister": (c_int, c_void_p, c_uint), "service_id": (text, c_void_p),
         "service_set_health": (c_int, c_void_p, c_uint),
         "resolver_open": (c_int, c_void_p, text, c_void_p, POINTER(c_void_p)), "resolver_close": (None, c_void_p),
+        "resolver_problem": (c_int, c_void_p, c_char_p, c_size_t),
         "resolver_wait": (c_int, c_void_p, c_size_t, c_uint),
         "resolver_list": (c_int, c_void_p, c_void_p, POINTER(POINTER(_Instances))),
         "instances_free": (None, POINTER(_Instances)),
@@ -967,6 +968,10 @@ class Resolver(_Part):
         return Pick(self, _PickOptions(key=key, key_size=len(key or b""), avoid=_name(avoid)))
 
     def instances(self):
+        why = ctypes.create_string_buffer(512)
+        error = _c.synod_resolver_problem(self._use(), why, len(why))
+        if _errors.get(error) is Denied:
+            _check(error, self.service, _text(why.value))
         listed = POINTER(_Instances)()
         _check(_c.synod_resolver_list(self._use(), None, byref(listed)), self.service)
         try:

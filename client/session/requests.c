@@ -192,17 +192,6 @@ requests_send_unwatch(struct session *session, const struct call *watch, struct 
 	frame_end(output, begin);
 }
 
-void
-requests_send_and_forget(struct session *session, uint8_t op, struct slice body)
-{
-	const struct request request = {.xid = ++session->last_xid, .op = op, .body = body};
-	struct buffer *output = &session->uplink.output;
-	size_t begin = frame_begin(output, FRAME_REQUEST);
-
-	request_encode(output, &request);
-	frame_end(output, begin);
-}
-
 static bool
 may_send(struct session *session, struct backlog *backlog)
 {

@@ -230,8 +230,6 @@ bool requests_can_send(const struct session *session);
 /* Write CALL's frame and await its answer. */
 void requests_send(struct session *session, struct call *call);
 
-/* A request whose answer does not matter. */
-void requests_send_and_forget(struct session *session, uint8_t op, struct slice body);
 /* Send UNWATCH with the consistency of the call WATCH, and ignore the response. */
 void requests_send_unwatch(struct session *session, const struct call *watch, struct slice body);
 

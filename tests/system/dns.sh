@@ -3,6 +3,7 @@
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # DNS of an open ensemble; dns_names.sh and discovery_access.sh use a secure one
 
 port=$(free_port)
 MEMBER_OPTIONS=(--http off)

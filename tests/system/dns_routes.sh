@@ -2,7 +2,7 @@
 # A UDP response follows the routing table, also if the query arrived on another link.
 set -eu
 if [ -z "${DNS_ROUTES_INSIDE:-}" ]; then
-	DNS_ROUTES_INSIDE=1 exec unshare -rn "$0"
+	DNS_ROUTES_INSIDE=1 exec unshare -rn bash "$0"
 fi
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
