@@ -1024,11 +1024,12 @@ report(struct executor *executor)
 {
 	uint64_t applied = executor->is_down ? 0 : namespace_applied(executor->namespace);
 	size_t events_size = executor->session_count * sizeof *executor->session_events;
+	struct buffer ended_watches = watches_take_ended(executor->watches);
 	struct progress_item *item;
 
 	if (applied > executor->floor)
 		executor->floor = applied;
-	if (applied == executor->reported && !executor->done &&
+	if (applied == executor->reported && !executor->done && ended_watches.size == 0 &&
 	    executor->is_lack_reported == executor->lacks_room)
 		return;
 	item = check_calloc(1, sizeof *item + events_size);
@@ -1046,6 +1047,7 @@ report(struct executor *executor)
 	                       : namespace_ensemble(executor->namespace, item->ensemble_id);
 	item->configuration = new_configuration(executor);
 	item->done = executor->done;
+	item->ended_watches = ended_watches;
 	item->checkpoint_slot = executor->checkpoint_slot;
 	item->checkpoint = executor->checkpoint;
 	item->has_ended_logins = executor->has_ended_logins;
@@ -1687,6 +1689,7 @@ executor_free(struct executor *executor)
 void
 progress_free(struct progress_item *item)
 {
+	buffer_fini(&item->ended_watches);
 	free(item->configuration);
 	free(item);
 }

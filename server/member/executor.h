@@ -59,8 +59,9 @@ struct progress_item {
 	struct pending *done;     /* answered, or (SESSION_*) to be answered by the member */
 	uint64_t checkpoint_slot; /* newest multiple of CHECKPOINT_SLOTS applied; 0: none yet */
 	struct state_hash checkpoint;
-	bool lacks_room;       /* the database cannot be committed now: refuse growth */
-	bool has_ended_logins; /* see clients_end_logins() */
+	bool lacks_room;             /* the database cannot be committed now: refuse growth */
+	bool has_ended_logins;       /* see clients_end_logins() */
+	struct buffer ended_watches; /* see watches_take_ended() */
 	uint32_t session_count;
 	struct session_event sessions[];
 };

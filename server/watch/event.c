@@ -123,6 +123,9 @@ event_end(struct watches *watches, struct watch *watch, int error, struct slice 
 	event_write(watches, watch, EVENT_END, watches->told, false, buffer_slice(&item),
 	            why.size > 0 ? 2 : 1, false);
 	buffer_fini(&item);
+	if (watch->is_paid_for)
+		pack_u64(&watches->ended, watch->subscriber->id);
+	CHECK(!watches->ended.failed);
 }
 
 void

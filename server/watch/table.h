@@ -40,7 +40,8 @@ struct watch {
 	uint8_t scope;
 	uint8_t queue; /* enum watch_queue */
 	bool with_data;
-	bool owes_rest; /* its last event said that more of the revision follows */
+	bool is_paid_for; /* it counts against the limit of watches */
+	bool owes_rest;   /* its last event said that more of the revision follows */
 	/* Changes that its user might not know of: of nodes that the ensemble uses itself, and of
 	 * others at or below a place (NULL: none). */
 	bool has_missed_reserved;
@@ -216,6 +217,7 @@ struct watches {
 	struct subscriber *holding;
 	struct subscriber *mark_next; /* to be looked at for a mark */
 	struct pending *released, **released_end;
+	struct buffer ended; /* see watches_take_ended() */
 	struct buffer scratch;
 	uint64_t now_ms;
 };

@@ -36,6 +36,7 @@ watches_free(struct watches *watches)
 	watch_table_fini(&watches->table);
 	run_fini(&watches->run);
 	buffer_fini(&watches->state.items);
+	buffer_fini(&watches->ended);
 	buffer_fini(&watches->scratch);
 	free(watches);
 }
@@ -44,6 +45,15 @@ uint64_t
 watches_count(const struct watches *watches)
 {
 	return watches->table.count;
+}
+
+struct buffer
+watches_take_ended(struct watches *watches)
+{
+	struct buffer ended = watches->ended;
+
+	watches->ended = BUFFER_EMPTY;
+	return ended;
 }
 
 /* ---- starting ---- */
@@ -163,6 +173,7 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
 		return refuse(error, *error, why, result);
 	from = request.from && !(request.flags & WATCH_INITIAL) ? request.from : *revision + 1;
 	watch = add(watches, pending, &request);
+	watch->is_paid_for = pending->is_paid_for;
 	watch->visibility = watch_visibility(namespace, watch);
 	if (request.flags & WATCH_INITIAL) {
 		int failure = state_gather(watches, namespace, watch);

@@ -19,6 +19,9 @@
  * a leader has to know while a watch that was asked for has not begun.  Whatever comes
  * behind an answer that is held waits as well: answers keep their order.
  *
+ * A watch whose user loses the permission on its path ends with DENIED.  If rules hide or
+ * reveal only paths below it, it gets the present state, marked as compacted.
+ *
  * A watch of what a session owns is told of each change of a node that the session
  * owns, owned before (deleted, or taken over), or loses, whoever caused it.  The
  * session is the one bound to the connection when the watch was asked for.
@@ -105,5 +108,8 @@ void watches_forget(struct watches *watches, uint64_t connection);
 void watches_end_all(struct watches *watches);
 
 uint64_t watches_count(const struct watches *watches);
+/* The packed connection id of each watch that counted against a limit and that the member has ended
+ * since the last call; its client sends no UNWATCH.  The caller frees the buffer. */
+struct buffer watches_take_ended(struct watches *watches);
 
 #endif
