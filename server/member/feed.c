@@ -223,6 +223,25 @@ tell_endings(struct member *member, const struct progress_item *item)
 			             member);
 }
 
+/* Watches that the executor has ended no longer count against their clients' limits. */
+static void
+release_watches(struct member *member, struct slice connections)
+{
+	struct cursor cursor;
+
+	if (connections.size == 0)
+		return;
+	cursor_init(&cursor, connections);
+	while (cursor.at < cursor.end && !cursor.failed) {
+		struct client *client = clients_find(member->clients, cursor_u64(&cursor));
+
+		if (client == NULL || client->watch_count == 0)
+			continue;
+		client->watch_count--;
+		payers_give(&client->payers, LIMIT_WATCHES);
+	}
+}
+
 void
 feed_on_progress(struct member *member, struct progress_item *item)
 {
@@ -255,6 +274,7 @@ feed_on_progress(struct member *member, struct progress_item *item)
 			pending_free(member, pending);
 		pending = next;
 	}
+	release_watches(member, buffer_slice(&item->ended_watches));
 	tell_endings(member, item);
 	if (item->has_ended_logins)
 		clients_end_logins(member->clients);
