@@ -28,6 +28,9 @@
 
 : "${SYNOD_BIN:?names the directory of synodd and synod}"
 
+# shellcheck source=tests/support/sanitizer.sh
+. "${BASH_SOURCE[0]%/*}/sanitizer.sh"
+
 # What somebody has set for an ensemble of his own does not count here.
 unset SYNOD_ENDPOINTS SYNOD_CREDENTIALS SYNOD_AUTHORITY SYNOD_CERTIFICATE SYNOD_KEY
 unset SYNOD_USER SYNOD_PASSWORD SYNOD_TOKEN SYNOD_ACCESS_KEY
