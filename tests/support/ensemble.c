@@ -122,13 +122,14 @@ void
 ensemble_init(struct ensemble *ensemble, unsigned size)
 {
 	const char *base = getenv("TMPDIR");
+	char directory[sizeof ensemble->directory];
 
 	memset(ensemble, 0, sizeof *ensemble);
 	ensemble->size = size;
-	snprintf(ensemble->directory, sizeof ensemble->directory, "%s/synod-test-XXXXXX",
-	         base ? base : "/tmp");
-	if (!mkdtemp(ensemble->directory))
+	snprintf(directory, sizeof directory, "%s/synod-test-XXXXXX", base ? base : "/tmp");
+	if (!mkdtemp(directory))
 		abort();
+	strcpy(ensemble->directory, directory);
 	if (left.directory_count < 64)
 		strcpy(left.directories[left.directory_count++], ensemble->directory);
 	for (unsigned i = 0; i < size; i++) {
@@ -136,10 +137,8 @@ ensemble_init(struct ensemble *ensemble, unsigned size)
 		size_t used = strlen(ensemble->peers);
 
 		snprintf(member->name, sizeof member->name, "%c", 'a' + (int)i);
-		snprintf(member->data, sizeof member->data, "%s/%s", ensemble->directory,
-		         member->name);
-		snprintf(member->log, sizeof member->log, "%s/%s.log", ensemble->directory,
-		         member->name);
+		snprintf(member->data, sizeof member->data, "%s/%c", directory, 'a' + (int)i);
+		snprintf(member->log, sizeof member->log, "%s/%c.log", directory, 'a' + (int)i);
 		snprintf(member->peer, sizeof member->peer, "127.0.0.1:%u", choose_port());
 		snprintf(member->client, sizeof member->client, "127.0.0.1:%u", choose_port());
 		snprintf(ensemble->peers + used, sizeof ensemble->peers - used, "%s%s=%s",
