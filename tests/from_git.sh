@@ -51,6 +51,7 @@ fi
 
 # shellcheck source=tests/support/ensemble.sh
 . synod/tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # the README's first member is open
 ensemble_start one
 trap 'ensemble_cleanup; rm -rf "$place"' EXIT
 for program in "${programs[@]}"; do

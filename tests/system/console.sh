@@ -5,6 +5,7 @@ set -eu
 . tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # the browser has no client certificate
 
 browser=$(command -v chromium-headless-shell chromium chromium-browser google-chrome | head -n 1)
 [ -n "$browser" ] || need_tool chromium

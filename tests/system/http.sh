@@ -5,6 +5,7 @@ set -eu
 . tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # it tests plain HTTP, partly with raw sockets; http_tls.sh has HTTPS
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 
@@ -58,7 +59,7 @@ END
 export TRACEPARENT=00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01
 "$SYNOD_BIN/synod" -e "${ENDPOINTS%%,*}" put -q /by-command x
 SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=client/python PYTHONDONTWRITEBYTECODE=1 \
-	python3 - "${ENDPOINTS%%,*}" <<'END'
+	"${SYNOD_PYTHON[@]}" - "${ENDPOINTS%%,*}" <<'END'
 import os, sys
 import synod
 with synod.Client(sys.argv[1]) as client:

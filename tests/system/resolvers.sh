@@ -6,6 +6,7 @@ set -eu
 . tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # the third-party programs are configured for plain HTTP
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 PATH=$PATH:/usr/sbin:$PWD/build/ci/consul/bin

@@ -7,6 +7,7 @@ set -eu
 need_tool valgrind
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+! is_sanitized || skip "valgrind cannot run a program that was built with AddressSanitizer"
 mkdir -p "$SYNOD_BIN/programs"
 program=$SYNOD_BIN/programs/everything
 "$CC" -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -g -I"$SYNOD_BIN/include" -o "$program" \
