@@ -186,8 +186,8 @@ grep -q '^synod: revoked certificates: not known: 127.0.0.1:[0-9]*: connection r
 # A thousand clients lose their leader, and none its session, though each has to log in again.
 synod access grant crowd all /
 token=$(synod user token crowd)
-"${CC:-cc}" -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -pthread -I"$SYNOD_BIN/include" -o "$out/crowd" \
-	tests/programs/crowd.c "$SYNOD_BIN/libsynod.so" -Wl,-rpath,"$SYNOD_BIN"
+"${CC:-cc}" -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -pthread "${SANITIZER_FLAGS[@]}" \
+	-I"$SYNOD_BIN/include" -o "$out/crowd" tests/programs/crowd.c "$SYNOD_BIN/libsynod.so" -Wl,-rpath,"$SYNOD_BIN"
 SYNOD_TOKEN=$token "$out/crowd" >"$out/crowd.log" 2>&1 &
 crowd=$!
 until_true synod stat /crowd-is-there
