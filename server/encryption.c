@@ -5,6 +5,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "shared/check.h"
 #include "shared/error.h"
 #include "shared/log.h"
 #include "shared/tls_issue.h"
@@ -12,6 +13,10 @@
 
 #define DAY_S  86400
 #define WARN_S (30 * DAY_S)
+
+/* The link to a revoked member stays open for this long, so that the member can still answer the
+ * client that has revoked it. */
+#define LINK_GRACE_MS 250
 
 static const char *
 named(const char *file)
@@ -48,6 +53,7 @@ make_filters(struct encryption *encryption, const struct config *config, struct 
 		.inner = links,
 		.tls = encryption->members,
 		.keeps_buffers = true,
+		.revokes_on_review = true,
 		.allows_plain = config->tls == CONFIG_TLS_OPTIONAL,
 		.refusal = "this port takes TLS only: the other member needs the setting tls = on",
 	};
@@ -113,22 +119,6 @@ encryption_check(const struct config *config, char *why)
 	return error;
 }
 
-/* Is NAME one of LIST, which has ", " between them? */
-static bool
-has_name(const char *list, const char *name)
-{
-	size_t size = strlen(name);
-
-	for (const char *at = list; *at != '\0'; at += strspn(at, ", ")) {
-		size_t length = strcspn(at, ", ");
-
-		if (length == size && memcmp(at, name, size) == 0)
-			return true;
-		at += length;
-	}
-	return false;
-}
-
 static bool
 is_of_another_ca(const struct config *config, char *text, size_t size)
 {
@@ -153,7 +143,7 @@ encryption_is_of_another(const struct config *config, char *text, size_t size)
 	if (config->tls == CONFIG_TLS_OFF ||
 	    tls_look(config->tls_certificate, &facts, why) != SYNOD_OK)
 		return false;
-	if (strcmp(facts.name, config->name) == 0 || has_name(facts.hosts, config->name))
+	if (tls_facts_name_member(&facts, config->name))
 		return is_of_another_ca(config, text, size);
 	snprintf(text, size, "%s is for \"%s\": other members refuse \"%s\" with it",
 	         config->tls_certificate, facts.name, config->name);
@@ -239,17 +229,24 @@ encryption_tick(struct encryption *encryption, bool is_asked)
 	    tls_is_outdated(encryption->clients))
 		read_again(encryption);
 	warn_of_end(encryption);
+	if (clock_now_ms(clock_real()) >= atomic_load(&encryption->revoked_ms) + LINK_GRACE_MS)
+		transport_tls_review(encryption->links);
 }
 
 void
-encryption_revoke(void *context, const uint8_t (*fingerprints)[TLS_FINGERPRINT_SIZE], size_t count)
+encryption_revoke(void *context, const struct revocation *revocations, size_t count)
 {
 	struct encryption *encryption = context;
+	size_t certificates = 0;
+	bool is_done;
 
-	log_info("%zu certificate%s revoked", count, count == 1 ? " is" : "s are");
-	tls_revoke(encryption->members, fingerprints, count);
-	tls_revoke(encryption->clients, fingerprints, count);
-	transport_tls_review(encryption->links);
+	for (size_t i = 0; i < count; i++)
+		certificates += revocations[i].name[0] == '\0';
+	log_info("%zu certificate%s revoked", certificates, certificates == 1 ? " is" : "s are");
+	atomic_store(&encryption->revoked_ms, clock_now_ms(clock_real()));
+	is_done = tls_revoke(encryption->members, revocations, count) &&
+	          tls_revoke(encryption->clients, revocations, count);
+	CHECK(is_done);
 	transport_tls_review(encryption->ports);
 }
 

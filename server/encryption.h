@@ -20,7 +20,8 @@ struct encryption {
 	struct tls *members, *clients; /* NULL: plain text */
 	/* What the member is given; and for the question to others that begins a membership. */
 	struct transport *links, *ports, *joining;
-	int64_t warned_s; /* when the end of the certificate was last spoken of */
+	int64_t warned_s;            /* when the end of the certificate was last spoken of */
+	_Atomic uint64_t revoked_ms; /* when the revocations last changed */
 };
 
 /* Over LINKS and PORTS, which stay the caller's and are given out as they are without encryption.
@@ -35,10 +36,10 @@ int encryption_check(const struct config *config, char *why);
  * says so. */
 bool encryption_is_of_another(const struct config *config, char *text, size_t size);
 
-/* Believe these certificates no more, and close their connections.  Any thread; CONTEXT is the
+/* Believe these certificates no more, and close their connections: those of clients at once, links
+ * at a later tick.  Any thread; CONTEXT is the
  * encryption. */
-void encryption_revoke(void *context, const uint8_t (*fingerprints)[TLS_FINGERPRINT_SIZE],
-                       size_t count);
+void encryption_revoke(void *context, const struct revocation *revocations, size_t count);
 
 /* When the first of this member's certificates and CAs expires, in seconds since 1970; if that is
  * near, PROBLEM says which one.  Any thread; CONTEXT is the encryption. */

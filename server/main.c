@@ -46,6 +46,7 @@ static struct trail *trail;    /* NULL: there is none */
 static struct tallies tallies; /* of all requests, however they come */
 static atomic_bool is_closed;  /* rules say who may do what */
 static struct readiness readiness;
+static atomic_bool awaits_access_control;
 
 /* The log has it, even if it is blocked; and the terminal, if that is another place. */
 static void
@@ -303,11 +304,13 @@ open_doors(const struct config *config, const struct member *member, struct tls 
 		options.authority = config->tls_members;
 		options.certificate = config->tls_certificate;
 		options.key = config->tls_key[0] ? config->tls_key : NULL;
-		if (naming_host_is_any(options.member) && config->advertise[0])
-			options.member = config->advertise; /* as the certificate has it */
 	}
-	if (config->owner[0])
-		doors->founder = founder_start(&options, config->owner);
+	/* At the listening address: the advertised one may not lead here from this machine. */
+	if (awaits_access_control)
+		doors->founder = founder_start(&options, config->owner, &awaits_access_control);
+	if (config->tls != CONFIG_TLS_OFF && naming_host_is_any(options.member) &&
+	    config->advertise[0])
+		options.member = config->advertise;
 	error = open_http(config, &options, tls, &doors->http, why);
 	if (error != SYNOD_OK || !config->dns[0] || strcmp(config->dns, "off") == 0)
 		return error;
@@ -390,6 +393,8 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 	options.tallies = &tallies;
 	options.is_closed = &is_closed;
 	options.readiness = &readiness;
+	awaits_access_control = config->owner[0] != '\0';
+	options.awaits_access_control = &awaits_access_control;
 	error = open_network(&network, config, &options, why);
 	if (error) {
 		close_network(&network);

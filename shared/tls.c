@@ -39,9 +39,9 @@ struct tls {
 	struct tls_authorities *authorities; /* NULL: members are not told from others */
 	int64_t end_s;
 	struct tls_expiry expiry;
-	uint8_t (*revoked)[TLS_FINGERPRINT_SIZE]; /* sorted */
+	struct revocation *revoked;
 	size_t revoked_count;
-	unsigned revoked_revision;
+	atomic_uint revoked_revision;
 	struct tls_known known;
 };
 
@@ -116,23 +116,20 @@ tls_leave(void)
 
 /* ---- whom to believe ---- */
 
-static int
-compare_fingerprints(const void *a, const void *b)
-{
-	return memcmp(a, b, TLS_FINGERPRINT_SIZE);
-}
-
 bool
-tls_is_revoked(struct tls *tls, X509 *certificate)
+tls_is_revoked(struct tls *tls, X509 *certificate, bool is_member)
 {
-	uint8_t fingerprint[EVP_MAX_MD_SIZE];
+	char name[REVOCATION_NAME_SIZE];
+	struct certificate_id id;
 	bool is_revoked = false;
 
 	pthread_mutex_lock(&tls->mutex);
-	if (tls->revoked_count > 0 && !PLANTED(REVOKED_IS_BELIEVED) &&
-	    X509_digest(certificate, EVP_sha256(), fingerprint, NULL) == 1)
-		is_revoked = bsearch(fingerprint, tls->revoked, tls->revoked_count,
-		                     TLS_FINGERPRINT_SIZE, compare_fingerprints) != NULL;
+	if (tls->revoked_count > 0 && !PLANTED(REVOKED_IS_BELIEVED)) {
+		tls_name(certificate, name, sizeof name);
+		is_revoked =
+			!tls_identify(certificate, &id) ||
+			revocations_cover(tls->revoked, tls->revoked_count, &id, name, is_member);
+	}
 	pthread_mutex_unlock(&tls->mutex);
 	return is_revoked;
 }
@@ -237,7 +234,7 @@ judge_anew(struct tls *tls, X509_STORE_CTX *store, struct tls_known_row *row)
 		return refuse(store);
 	chain = X509_STORE_CTX_get0_chain(store);
 	for (int i = 0; i < sk_X509_num(chain); i++) {
-		if (tls_is_revoked(tls, sk_X509_value(chain, i))) {
+		if (tls_is_revoked(tls, sk_X509_value(chain, i), row->is_member)) {
 			X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
 			return refuse(store);
 		}
@@ -594,37 +591,32 @@ tls_is_own_of_member(struct tls *tls, char *why)
 	return is_member;
 }
 
-void
-tls_revoke(struct tls *tls, const uint8_t (*fingerprints)[TLS_FINGERPRINT_SIZE], size_t count)
+bool
+tls_revoke(struct tls *tls, const struct revocation *revocations, size_t count)
 {
-	uint8_t(*revoked)[TLS_FINGERPRINT_SIZE] = NULL, (*old)[TLS_FINGERPRINT_SIZE];
+	struct revocation *revoked = NULL, *old;
 
 	if (count > 0) {
 		revoked = malloc(count * sizeof *revoked);
 		if (revoked == NULL)
-			return;
-		memcpy(revoked, fingerprints, count * sizeof *revoked);
-		qsort(revoked, count, sizeof *revoked, compare_fingerprints);
+			return false;
+		memcpy(revoked, revocations, count * sizeof *revoked);
 	}
 	pthread_mutex_lock(&tls->mutex);
 	old = tls->revoked;
 	tls->revoked = revoked;
 	tls->revoked_count = count;
-	tls->revoked_revision++;
+	atomic_fetch_add(&tls->revoked_revision, 1);
 	tls_known_clear(&tls->known);
 	pthread_mutex_unlock(&tls->mutex);
 	free(old);
+	return true;
 }
 
 unsigned
 tls_revoked_revision(struct tls *tls)
 {
-	unsigned revision;
-
-	pthread_mutex_lock(&tls->mutex);
-	revision = tls->revoked_revision;
-	pthread_mutex_unlock(&tls->mutex);
-	return revision;
+	return atomic_load(&tls->revoked_revision);
 }
 
 /* An address that is a number stands in certificates as such. */

@@ -23,6 +23,9 @@
 #define TLS_WHY_SIZE         768
 #define TLS_FINGERPRINT_SIZE 32 /* SHA-256 of a certificate */
 
+/* The reason that a stream gives after the peer has refused this side's certificate as revoked. */
+#define TLS_OWN_IS_REVOKED "the certificate shown by this side is revoked"
+
 struct tls;
 
 struct tls_options {
@@ -73,8 +76,9 @@ void tls_expiry(struct tls *tls, struct tls_expiry *expiry);
  * not, return false with the reason in WHY (TLS_WHY_SIZE). */
 bool tls_is_own_of_member(struct tls *tls, char *why);
 
-/* Certificates of these fingerprints are not believed any more; they replace those of before. */
-void tls_revoke(struct tls *tls, const uint8_t (*fingerprints)[TLS_FINGERPRINT_SIZE], size_t count);
+/* Replace the list of revoked certificates with a copy of this prepared one.  Returns false without
+ * memory. */
+bool tls_revoke(struct tls *tls, const struct revocation *revocations, size_t count);
 /* Another number after each call of it. */
 unsigned tls_revoked_revision(struct tls *tls);
 

@@ -49,7 +49,7 @@ SSL *tls_engine_new(struct tls *tls, bool is_dialled, const struct address *host
                     struct tls_verdict *verdict);
 
 /* Inside.  Is CERTIFICATE revoked? */
-bool tls_is_revoked(struct tls *tls, X509 *certificate);
+bool tls_is_revoked(struct tls *tls, X509 *certificate, bool is_member);
 
 /* ---- tls_issue.c ---- */
 

@@ -317,3 +317,18 @@ tls_look(const char *file, struct tls_facts *facts, char *why)
 	tls_leave();
 	return error;
 }
+
+bool
+tls_facts_name_member(const struct tls_facts *facts, const char *name)
+{
+	size_t size = strlen(name);
+
+	for (const char *at = facts->hosts; *at != '\0'; at += strspn(at, ", ")) {
+		size_t length = strcspn(at, ", ");
+
+		if (length == size && memcmp(at, name, size) == 0)
+			return true;
+		at += length;
+	}
+	return strcmp(facts->name, name) == 0;
+}

@@ -52,4 +52,7 @@ struct tls_facts {
 /* The first certificate in FILE. */
 int tls_look(const char *file, struct tls_facts *facts, char *why);
 
+/* Return true if the subject or one of the hosts in FACTS is the member's NAME. */
+bool tls_facts_name_member(const struct tls_facts *facts, const char *name);
+
 #endif

@@ -168,7 +168,7 @@ explain_alert(int alert, char *text, size_t size)
 		{SSL3_AD_BAD_CERTIFICATE, "it does not accept the certificate shown by this side"},
 		{SSL3_AD_UNSUPPORTED_CERTIFICATE,
 	         "the certificate shown by this side is not made for this use"},
-		{SSL3_AD_CERTIFICATE_REVOKED, "the certificate shown by this side is revoked"},
+		{SSL3_AD_CERTIFICATE_REVOKED, TLS_OWN_IS_REVOKED},
 		{SSL3_AD_CERTIFICATE_EXPIRED,
 	         "the certificate shown by this side has ended, or not begun yet"},
 		{SSL3_AD_CERTIFICATE_UNKNOWN,

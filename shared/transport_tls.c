@@ -70,7 +70,8 @@ struct tls_stream {
 	pthread_mutex_t mutex; /* for all below */
 	SSL *ssl;
 	struct tls_verdict verdict;
-	struct address host; /* whom it dials */
+	unsigned checked_revision; /* of the revocations that did not cover the peer */
+	struct address host;       /* whom it dials */
 	bool is_dialled;
 	enum tls_state state;
 	enum tls_turn turn;
@@ -155,6 +156,7 @@ make_engine(struct tls_stream *stream)
 	BIO *bio;
 
 	pthread_once(&once, make_method);
+	stream->checked_revision = tls_revoked_revision(options->tls);
 	stream->ssl = tls_engine_new(options->tls, stream->is_dialled,
 	                             checks_host ? &stream->host : NULL, &stream->verdict);
 	if (stream->ssl != NULL && options->allows_nameless)
@@ -284,6 +286,32 @@ fail_by_engine(struct tls_stream *stream, int result)
 	else
 		tls_explain(reason, sizeof reason);
 	fail(stream, stream->cipher.failed ? SYNOD_NO_MEMORY : SYNOD_UNTRUSTED, reason);
+}
+
+/* Locked, inside.  The chain was checked in the handshake; since then the peer's own certificate
+ * may have been revoked. */
+static bool
+has_been_revoked(struct tls_stream *stream)
+{
+	struct tls *tls = stream->transport->options.tls;
+	unsigned revision = tls_revoked_revision(tls);
+	X509 *certificate;
+
+	if (stream->state != TLS_OPEN || revision == stream->checked_revision)
+		return false;
+	certificate = SSL_get0_peer_certificate(stream->ssl);
+	if (certificate != NULL && tls_is_revoked(tls, certificate, stream->verdict.is_member))
+		return true;
+	stream->checked_revision = revision;
+	return false;
+}
+
+/* Locked, inside.  No data passes in either direction once the peer is revoked. */
+static void
+fail_if_revoked(struct tls_stream *stream)
+{
+	if (!stream->transport->options.revokes_on_review && has_been_revoked(stream))
+		fail(stream, SYNOD_CLOSED, NULL);
 }
 
 /* ---- between the two sides ---- */
@@ -435,6 +463,7 @@ work(struct tls_stream *stream)
 	ERR_clear_error();
 	if (stream->state == TLS_SHAKING)
 		shake_hands(stream);
+	fail_if_revoked(stream);
 	decrypt(stream);
 	encrypt(stream);
 	ERR_clear_error();
@@ -654,6 +683,7 @@ tls_flush(struct stream *base)
 	if (stream->state == TLS_PLAIN) {
 		encrypt(stream);
 	} else if (stream->state == TLS_OPEN && tls_enter()) {
+		fail_if_revoked(stream);
 		encrypt(stream);
 		tls_leave();
 	}
@@ -885,19 +915,14 @@ lose_patience(void *context)
 	close_chosen(transport, is_overdue);
 }
 
-/* The chain was looked at in the handshake; since then its own certificate may have been revoked.
- */
 static bool
 is_revoked(struct tls_stream *stream)
 {
 	bool is_revoked = false;
-	X509 *certificate;
 
 	pthread_mutex_lock(&stream->mutex);
-	if (stream->state == TLS_OPEN && tls_enter()) {
-		certificate = SSL_get0_peer_certificate(stream->ssl);
-		is_revoked = certificate != NULL &&
-		             tls_is_revoked(stream->transport->options.tls, certificate);
+	if (tls_enter()) {
+		is_revoked = has_been_revoked(stream);
 		tls_leave();
 	}
 	pthread_mutex_unlock(&stream->mutex);

@@ -31,6 +31,9 @@ struct transport_tls_options {
 	bool keeps_buffers;
 	/* Files that have changed are read again before somebody is dialled. */
 	bool follows_files;
+	/* Open streams of a revoked certificate go on until transport_tls_review().  Otherwise no
+	 * more data passes from the moment of the revocation. */
+	bool revokes_on_review;
 	/* What others who speak plain text are told; at most 120 bytes, for released clients. */
 	const char *refusal;
 	/* Instead of the frame with that text, where another protocol is spoken: these bytes. */

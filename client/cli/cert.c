@@ -4,13 +4,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "client/cli/authority.h"
 #include "client/cli/json.h"
 #include "client/cli/memory.h"
+#include "client/cli/revoke.h"
 #include "client/cli/table.h"
 #include "shared/access.h"
 #include "shared/credentials.h"
@@ -18,8 +18,6 @@
 
 #define DAY_S       86400
 #define SOON_S      (30 * DAY_S)
-#define TTL_MAX_S   (INT64_C(3650) * DAY_S)
-#define REVOKED     "/synod/revoked"
 #define NAMES_MAX   4096
 #define FINGERPRINT (2 * TLS_FINGERPRINT_SIZE + 1)
 #define ASK_MS      1000 /* unless --timeout says otherwise: an ensemble may not have begun yet */
@@ -176,7 +174,7 @@ for_all(struct cli *cli, const char *directory,
 
 struct revoked {
 	bool has_asked;
-	struct synod_result *list; /* a node for each; NULL: not known */
+	struct revoke_list list;
 };
 
 /* Credentials without a word on encryption lead to no ensemble that has certificates. */
@@ -194,7 +192,7 @@ has_ensemble(const char *file)
 
 /* As whoever asks, or else as the administrator whom `synod init` has made. */
 static int
-ask_for_revoked(struct cli *cli, const char *directory, struct synod_result **list)
+ask_for_revoked(struct cli *cli, const char *directory, struct revoke_list *list)
 {
 	struct synod_options options = cli_synod_options(cli);
 	char *file = must_format("%s/admin/credentials", directory);
@@ -209,9 +207,9 @@ ask_for_revoked(struct cli *cli, const char *directory, struct synod_result **li
 	if (has_ensemble(options.credentials))
 		error = synod_open(&options, &cli->synod);
 	if (cli->synod != NULL)
-		error = synod_list(cli->synod, REVOKED, NULL, list);
+		error = revoke_list_read(cli->synod, list);
 	free(file);
-	return error == SYNOD_NOT_FOUND ? SYNOD_OK : error;
+	return error;
 }
 
 /* Once, when there is a certificate that it is about. */
@@ -224,11 +222,7 @@ find_revoked(struct cli *cli, struct revoked *revoked)
 	if (!revoked->has_asked)
 		error = ask_for_revoked(cli, directory_of(cli), &revoked->list);
 	revoked->has_asked = true;
-	if (error == SYNOD_OK)
-		return;
-	synod_result_free(revoked->list);
-	revoked->list = NULL;
-	if (cli->quiet)
+	if (error == SYNOD_OK || cli->quiet)
 		return;
 	if (cli->synod != NULL)
 		synod_problem(cli->synod, problem, sizeof problem);
@@ -239,15 +233,7 @@ find_revoked(struct cli *cli, struct revoked *revoked)
 static bool
 is_revoked(const struct revoked *revoked, const struct tls_facts *facts)
 {
-	const struct synod_result *list = revoked->list;
-	char fingerprint[FINGERPRINT];
-
-	write_hex(facts->fingerprint, fingerprint);
-	for (size_t i = 0; list != NULL && i < list->child_count; i++) {
-		if (strcmp(list->children[i].path, fingerprint) == 0)
-			return true;
-	}
-	return false;
+	return revoke_list_covers(&revoked->list, facts);
 }
 
 /* ---- renew ---- */
@@ -288,7 +274,7 @@ renew_all(struct cli *cli, const char *directory)
 	struct revoked revoked = {.has_asked = false};
 	int code = for_all(cli, directory, renew_if_soon, &revoked);
 
-	synod_result_free(revoked.list);
+	revoke_list_fini(&revoked.list);
 	return code;
 }
 
@@ -302,84 +288,6 @@ renew_members(struct cli *cli, const char *directory)
 
 	for (unsigned i = 0; i < count && code == 0; i++)
 		code = renew(cli, directory, members[i].name, members[i].host);
-	return code;
-}
-
-/* ---- revoke ---- */
-
-/* It stays in the list for as long as the certificate would be good. */
-static int
-write_revocation(struct cli *cli, const struct tls_facts *facts)
-{
-	int64_t left_s = facts->end_s + DAY_S - time(NULL);
-	int64_t ttl_s = left_s < DAY_S ? DAY_S : left_s < TTL_MAX_S ? left_s : TTL_MAX_S;
-	struct synod_write_options options = {
-		.kind = SYNOD_TTL,
-		.ttl_ms = (uint64_t)ttl_s * 1000,
-	};
-	char fingerprint[FINGERPRINT];
-	char *path;
-	int error = synod_create(cli->synod, REVOKED, NULL, 0, NULL, NULL);
-
-	write_hex(facts->fingerprint, fingerprint);
-	path = must_format(REVOKED "/%s", fingerprint);
-	if (error == SYNOD_OK || error == SYNOD_EXISTS)
-		error = synod_put(cli->synod, path, facts->name, strlen(facts->name), &options,
-		                  NULL);
-	if (error == SYNOD_OK)
-		puts(path);
-	free(path);
-	return error == SYNOD_OK ? 0 : cli_fail(cli, REVOKED, error, NULL);
-}
-
-/* Does this command itself show the certificate? */
-static bool
-is_own(const struct cli *cli, const struct tls_facts *facts)
-{
-	struct credentials *credentials = must_calloc(1, sizeof *credentials);
-	char why[TLS_WHY_SIZE + CREDENTIALS_WHY_SIZE];
-	struct tls_facts own;
-	bool result = credentials_find(cli->options.text[OPTION_CREDENTIALS], credentials, why) ==
-	                      SYNOD_OK &&
-	              credentials->certificate[0] &&
-	              tls_look(credentials->certificate, &own, why) == SYNOD_OK &&
-	              memcmp(own.fingerprint, facts->fingerprint, sizeof own.fingerprint) == 0;
-
-	free(credentials);
-	return result;
-}
-
-/* NAME stands for its directory, or is the file of a certificate from elsewhere. */
-static int
-revoke_one(struct cli *cli, const char *directory, const char *name)
-{
-	char *path = authority_certificate(directory, name);
-	char why[TLS_WHY_SIZE] = "there is no certificate of this name";
-	struct tls_facts facts;
-	struct stat status;
-	int error = SYNOD_NOT_FOUND, code;
-
-	if (access(path, F_OK) == 0)
-		error = tls_look(path, &facts, why);
-	else if (stat(name, &status) == 0 && S_ISREG(status.st_mode))
-		error = tls_look(name, &facts, why);
-	if (error != SYNOD_OK)
-		code = cli_refuse(name, error, why,
-		                  "`synod cert ls` shows the names; or name a certificate in PEM");
-	else if (facts.use == TLS_USE_AUTHORITY)
-		code = cli_refuse(name, SYNOD_BAD_ARGUMENT,
-		                  "this is the certificate of an authority",
-		                  "take it out of tls_members or tls_clients of every member");
-	else if (!cli->options.given[OPTION_FORCE] && is_own(cli, &facts))
-		code = cli_refuse(name, SYNOD_CONFLICT,
-		                  "this is the certificate with which you ask: no member would let "
-		                  "you in any more",
-		                  "have another administrator do it, or use --force");
-	else
-		code = cli_open(cli);
-	if (error == SYNOD_OK && code == 0)
-		code = write_revocation(cli, &facts);
-	free(path);
 	return code;
 }
 
@@ -420,7 +328,7 @@ show_json(const struct view *view, const struct tls_facts *facts)
 	json_add_number(json, "begins", (uint64_t)facts->begin_s);
 	json_add_number(json, "ends", (uint64_t)facts->end_s);
 	json_add_text(json, "fingerprint", fingerprint);
-	if (view->revoked.list != NULL)
+	if (view->revoked.list.is_known)
 		json_add_bool(json, "revoked", is_revoked(&view->revoked, facts));
 	json_print(json);
 }
@@ -495,7 +403,7 @@ show(struct cli *cli, const char *directory, const char *file)
 	if (code == 0 && !cli->json)
 		table_print(&view.table, stdout, cli_bold(cli), cli_plain(cli));
 	table_fini(&view.table);
-	synod_result_free(view.revoked.list);
+	revoke_list_fini(&view.revoked.list);
 	return code;
 }
 
@@ -519,7 +427,7 @@ command_cert(struct cli *cli)
 	if (strcmp(what, "renew") == 0)
 		return name != NULL ? renew(cli, directory, name, NULL) : renew_all(cli, directory);
 	if (strcmp(what, "revoke") == 0 && name != NULL)
-		return revoke_one(cli, directory, name);
+		return revoke_run(cli, directory, name);
 	if (strcmp(what, "ls") == 0 && name == NULL)
 		return show(cli, directory, NULL);
 	if (strcmp(what, "show") == 0 && name != NULL)

@@ -153,7 +153,7 @@ choose_on_terminal(const struct cli *cli, const char *user, char **password)
 
 /* Its first line; others are a sign that it is another file than was meant. */
 static int
-choose_from_file(const struct cli *cli, const char *name, char **password)
+choose_from_file(const char *name, char **password)
 {
 	bool is_input = !name || strcmp(name, "-") == 0;
 	FILE *file = is_input ? stdin : fopen(name, "rbe");
@@ -170,7 +170,8 @@ choose_from_file(const struct cli *cli, const char *name, char **password)
 	if (!is_input)
 		fclose(file);
 	if (code == 0 && text_decode(buffer_slice(&bytes), &text, &line) != SYNOD_OK)
-		code = cli_fail(cli, subject, SYNOD_BAD_ARGUMENT, NULL);
+		code = cli_refuse(subject, SYNOD_BAD_ARGUMENT, "this is damaged UTF-16",
+		                  "save the file as UTF-8");
 	buffer_append(&text, "", 1);
 	if (code == 0) {
 		char *start = must(text.bytes ? (char *)text.bytes : NULL);
@@ -204,7 +205,7 @@ secret_choose(const struct cli *cli, const char *user, char **password)
 
 	*password = NULL;
 	code = !file && isatty(STDIN_FILENO) ? choose_on_terminal(cli, user, password)
-	                                     : choose_from_file(cli, file, password);
+	                                     : choose_from_file(file, password);
 	if (code == 0)
 		return 0;
 	secret_free(*password);
@@ -231,8 +232,10 @@ secret_draw(char token[SECRET_TOKEN_SIZE])
 {
 	unsigned char bytes[32];
 
-	randombytes_buf(bytes, sizeof bytes);
-	sodium_bin2base64(token, SECRET_TOKEN_SIZE, bytes, sizeof bytes,
-	                  sodium_base64_VARIANT_URLSAFE_NO_PADDING);
+	do { /* on a command line, a leading '-' would make it an option */
+		randombytes_buf(bytes, sizeof bytes);
+		sodium_bin2base64(token, SECRET_TOKEN_SIZE, bytes, sizeof bytes,
+		                  sodium_base64_VARIANT_URLSAFE_NO_PADDING);
+	} while (token[0] == '-');
 	sodium_memzero(bytes, sizeof bytes);
 }

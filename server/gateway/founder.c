@@ -1,21 +1,28 @@
 /* One transaction, as soon as there is a majority for it. */
 #include "server/gateway/founder.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "shared/access.h"
 #include "shared/check.h"
+#include "shared/clock.h"
 #include "shared/error.h"
 #include "shared/log.h"
 
-#define PAUSE_MS     100
-#define FOUNDED_PATH ACCESS_PATH "/founded"
+#define PAUSE_MS        100
+#define CALL_TIMEOUT_MS 5000
+#define WARN_FIRST_MS   5000
+#define WARN_AGAIN_MS   60000
+#define FOUNDED_PATH    ACCESS_PATH "/founded"
 
 struct founder {
-	struct gate gate;
+	struct gate_options options;
 	const char *administrator;
+	const atomic_bool *is_pending;
 	struct synod_cancel *cancel;
 	pthread_t thread;
 };
@@ -57,43 +64,90 @@ close_ensemble(struct synod *synod, const char *administrator)
 	return error;
 }
 
+/* Unlike gate_connect(), this shows the member's key also without TLS: the member serves no
+ * anonymous client yet. */
+static int
+connect_with_key(const struct gate_options *member, struct synod **synod)
+{
+	const struct synod_tls tls = {.authority = member->authority,
+	                              .certificate = member->certificate,
+	                              .key = member->key};
+	char key[PATH_MAX];
+	const struct synod_login login = {.access_key = key};
+	const struct synod_options options = {
+		.login = &login,
+		.endpoints = member->member,
+		.call_timeout_ms = CALL_TIMEOUT_MS,
+		.credentials = "", /* whatever the environment of the server says */
+		.tls = tls.authority != NULL ? &tls : NULL,
+	};
+
+	snprintf(key, sizeof key, "%s/access.key", member->data);
+	return synod_open(&options, synod);
+}
+
+static void
+warn(const struct founder *founder, struct synod *synod, int error)
+{
+	char problem[512] = "";
+
+	if (synod != NULL)
+		synod_problem(synod, problem, sizeof problem);
+	else
+		snprintf(problem, sizeof problem, "cannot log in with %.300s/access.key: %s",
+		         founder->options.data, error_text(error));
+	if (error == SYNOD_RESERVED)
+		snprintf(problem, sizeof problem, "every member must run synod 0.2.0 or later");
+	log_warning("not serving clients until access control is on for owner %s: %s",
+	            founder->administrator, problem[0] != '\0' ? problem : error_text(error));
+}
+
+/* Another member may be first: then this one only has to catch up. */
 static void *
 run(void *context)
 {
 	const struct timespec pause = {.tv_nsec = PAUSE_MS * 1000 * 1000};
 	struct founder *founder = context;
-	struct synod *synod;
-	int error;
+	uint64_t warn_ms = clock_now_ms(clock_real()) + WARN_FIRST_MS;
+	struct synod *synod = NULL;
 
 	pthread_setname_np(pthread_self(), "founder");
-	if (gate_connect(&founder->gate, false, &synod) != SYNOD_OK)
-		return NULL;
 	synod_cancel_use(founder->cancel);
-	/* Until every member is known to know it, nobody may write there. */
-	do {
-		error = close_ensemble(synod, founder->administrator);
-		if (error != SYNOD_OK && error != SYNOD_CONFLICT)
-			nanosleep(&pause, NULL);
-	} while (error != SYNOD_OK && error != SYNOD_CONFLICT && error != SYNOD_DENIED &&
-	         !synod_is_cancelled(founder->cancel));
-	if (error == SYNOD_OK)
-		log_info("the ensemble is closed: %s administers it", founder->administrator);
+	while (atomic_load(founder->is_pending) && !synod_is_cancelled(founder->cancel)) {
+		int error = synod != NULL ? SYNOD_OK : connect_with_key(&founder->options, &synod);
+
+		if (error == SYNOD_OK)
+			error = close_ensemble(synod, founder->administrator);
+		if (error == SYNOD_OK)
+			log_info("the ensemble is closed: %s administers it",
+			         founder->administrator);
+		if (error == SYNOD_OK || error == SYNOD_CONFLICT || error == SYNOD_CANCELLED)
+			break;
+		if (clock_now_ms(clock_real()) >= warn_ms && atomic_load(founder->is_pending)) {
+			warn(founder, synod, error);
+			warn_ms = clock_now_ms(clock_real()) + WARN_AGAIN_MS;
+		}
+		nanosleep(&pause, NULL);
+	}
 	synod_cancel_use(NULL);
 	synod_close(synod);
 	return NULL;
 }
 
 struct founder *
-founder_start(const struct gate_options *options, const char *administrator)
+founder_start(const struct gate_options *options, const char *administrator,
+              const atomic_bool *is_pending)
 {
 	struct founder *founder = check_calloc(1, sizeof *founder);
 
-	founder->gate.options = *options;
+	founder->options = *options;
 	founder->administrator = administrator;
+	founder->is_pending = is_pending;
 	if (synod_cancel_new(&founder->cancel) == SYNOD_OK &&
 	    pthread_create(&founder->thread, NULL, run, founder) == 0)
 		return founder;
-	log_error("the ensemble stays open: %s", error_text(SYNOD_NO_MEMORY));
+	log_error("not serving clients: cannot enable access control: %s",
+	          error_text(SYNOD_NO_MEMORY));
 	synod_cancel_free(founder->cancel);
 	free(founder);
 	return NULL;

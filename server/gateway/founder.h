@@ -12,8 +12,10 @@
 
 struct founder;
 
-/* NULL: there is no thread for it, which the log says. */
-struct founder *founder_start(const struct gate_options *options, const char *administrator);
+/* The member serves no clients while *IS_PENDING is set, and the log says what it waits for.
+ * Returns NULL if there is no thread for it, which the log says too. */
+struct founder *founder_start(const struct gate_options *options, const char *administrator,
+                              const atomic_bool *is_pending);
 void founder_stop(struct founder *founder); /* accepts NULL */
 
 #endif

@@ -11,8 +11,6 @@
 
 #include "server/namespace/namespace.h"
 
-#define ACCESS_SETUP_PROBLEM "owner is set, and access control is not on yet: not serving clients"
-
 /* Clear *IS_PENDING if NAMESPACE shows that the wait is over.  IS_PENDING may be NULL. */
 void access_setup_look(atomic_bool *is_pending, struct namespace *namespace);
 

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/member/access_setup.h"
 #include "server/member/audit.h"
 #include "server/member/logins.h"
 #include "server/member/state.h"
@@ -369,10 +370,26 @@ relies_on_local_state(const struct member *member, const struct request *request
 	}
 }
 
+/* The member's own key works, or nothing could enable access control.  A client that has logged in
+ * may ask for the status, which says what the member waits for; but not in the moment that a
+ * healthy start takes, so that `synod status --wait` ends only after it. */
+static bool
+is_served_before_access_control(const struct member *member, const struct client *client,
+                                uint8_t op)
+{
+	if (op == OP_LOGIN || strcmp(client->user, ACCESS_ENSEMBLE) == 0)
+		return true;
+	return (op == OP_STATUS || op == OP_MEMBERS) && client->user[0] != '\0' &&
+	       (member->view.leader == 0 || member->now_ms >= member->started_ms + LEADER_WAIT_MS);
+}
+
 const char *
 logins_defer(const struct member *member, const struct client *client,
              const struct request *request)
 {
+	if (access_setup_is_pending(member->options.awaits_access_control) &&
+	    !is_served_before_access_control(member, client, request->op))
+		return readiness_text(READINESS_NO_ACCESS_CONTROL);
 	if (relies_on_local_state(member, request) && logins_may_be_revoked(member, client))
 		return "this member has just started, and does not know yet which credentials "
 		       "have been revoked";

@@ -1,6 +1,8 @@
 /* Revocations, read from the namespace. */
 #include "server/member/revocations.h"
 
+#include "shared/access.h"
+#include "shared/check.h"
 #include "shared/error.h"
 #include "shared/protocol.h"
 
@@ -8,7 +10,11 @@ static int
 read_node(struct namespace *namespace, uint8_t op, struct slice after, struct buffer *answer)
 {
 	const struct operation operation = {
-		.op = op, .path = slice_of(REVOCATIONS_PATH), .after = after};
+		.op = op,
+		.path = slice_of(REVOCATIONS_PATH),
+		.flags = op == OP_LIST ? OP_WITH_DATA : 0,
+		.after = after,
+	};
 	struct buffer body = BUFFER_EMPTY;
 	uint64_t revision;
 	int error = SYNOD_OK, fault;
@@ -21,35 +27,9 @@ read_node(struct namespace *namespace, uint8_t op, struct slice after, struct bu
 	return fault != SYNOD_OK ? fault : error;
 }
 
-static int
-digit(uint8_t letter)
-{
-	if (letter >= '0' && letter <= '9')
-		return letter - '0';
-	return letter >= 'a' && letter <= 'f' ? letter - 'a' + 10 : -1;
-}
-
-/* What is no fingerprint stands there by mistake, and revokes nothing. */
-static void
-take_name(struct slice name, struct buffer *fingerprints)
-{
-	uint8_t bytes[REVOCATION_SIZE];
-
-	if (name.size != 2 * REVOCATION_SIZE)
-		return;
-	for (unsigned i = 0; i < REVOCATION_SIZE; i++) {
-		int high = digit(name.bytes[2 * i]), low = digit(name.bytes[2 * i + 1]);
-
-		if (high < 0 || low < 0)
-			return;
-		bytes[i] = (uint8_t)(high << 4 | low);
-	}
-	buffer_append(fingerprints, bytes, sizeof bytes);
-}
-
-/* One page: [stat, [[name, ...]...], more].  LAST is its last name, in ANSWER. */
+/* One page: [stat, [[name, stat, data]...], more].  LAST is its last name, in ANSWER. */
 static bool
-take_page(struct slice answer, struct buffer *fingerprints, struct slice *last)
+take_page(struct slice answer, struct buffer *list, struct slice *last)
 {
 	struct cursor cursor;
 	uint32_t count;
@@ -61,11 +41,16 @@ take_page(struct slice answer, struct buffer *fingerprints, struct slice *last)
 	count = cursor_array(&cursor);
 	for (uint32_t i = 0; i < count && !cursor.failed; i++) {
 		uint32_t parts = cursor_array(&cursor);
+		struct revocation revocation;
+		struct slice data;
 
 		*last = cursor_string(&cursor);
-		cursor_skip(&cursor, parts - 1);
+		cursor_skip(&cursor, 1);
+		data = cursor_nil(&cursor) ? slice_of("") : cursor_binary(&cursor);
+		cursor_skip(&cursor, parts - 3);
 		cursor_leave(&cursor);
-		take_name(*last, fingerprints);
+		if (revocation_parse(*last, data, &revocation))
+			buffer_append(list, &revocation, sizeof revocation);
 	}
 	cursor_leave(&cursor);
 	more = cursor_bool(&cursor);
@@ -73,7 +58,7 @@ take_page(struct slice answer, struct buffer *fingerprints, struct slice *last)
 }
 
 static int
-read_all(struct namespace *namespace, struct buffer *fingerprints)
+read_all(struct namespace *namespace, struct buffer *list)
 {
 	struct buffer answers[2] = {BUFFER_EMPTY, BUFFER_EMPTY}; /* `last` points into one */
 	struct slice last = {NULL, 0};
@@ -82,21 +67,21 @@ read_all(struct namespace *namespace, struct buffer *fingerprints)
 
 	do
 		error = read_node(namespace, OP_LIST, last, &answers[++page % 2]);
-	while (error == SYNOD_OK &&
-	       take_page(buffer_slice(&answers[page % 2]), fingerprints, &last));
+	while (error == SYNOD_OK && take_page(buffer_slice(&answers[page % 2]), list, &last));
 	buffer_fini(&answers[0]);
 	buffer_fini(&answers[1]);
 	return error;
 }
 
-/* When a child of the node last came or went; 0: there is no such node. */
-static uint64_t
-last_change(struct namespace *namespace)
+/* Find the revision in which a child last came or went; it is 0 if there is no such node. */
+static int
+read_last_change(struct namespace *namespace, uint64_t *changed)
 {
 	struct buffer answer = BUFFER_EMPTY;
 	struct node_stat stat = {0};
+	int error = read_node(namespace, OP_STAT, (struct slice){NULL, 0}, &answer);
 
-	if (read_node(namespace, OP_STAT, (struct slice){NULL, 0}, &answer) == SYNOD_OK) {
+	if (error == SYNOD_OK) {
 		struct cursor cursor;
 
 		cursor_init(&cursor, buffer_slice(&answer));
@@ -104,28 +89,39 @@ last_change(struct namespace *namespace)
 		stat_decode(&cursor, &stat);
 	}
 	buffer_fini(&answer);
-	return stat.children_modified;
+	*changed = stat.children_modified;
+	return error == SYNOD_NOT_FOUND ? SYNOD_OK : error;
 }
 
+static bool
+is_due(const struct revocations *revocations, const struct namespace *namespace, uint64_t now_ms)
+{
+	return namespace_applied(namespace) >= revocations->applied &&
+	       (namespace_logins_changed(namespace) != revocations->logins_changed ||
+	        now_ms >= revocations->looked_ms + REVOCATIONS_LOOK_MS);
+}
+
+/* If the namespace cannot be read, the last list stays in force. */
 void
 revocations_look(struct revocations *revocations, struct namespace *namespace, uint64_t now_ms,
-                 void (*tell)(void *context, const uint8_t (*fingerprints)[REVOCATION_SIZE],
-                              size_t count),
-                 void *context)
+                 revocations_handler *tell, void *context)
 {
-	struct buffer fingerprints = BUFFER_EMPTY;
+	struct buffer list = BUFFER_EMPTY;
 	uint64_t changed;
 
-	if (now_ms < revocations->looked_ms + REVOCATIONS_LOOK_MS)
+	if (!is_due(revocations, namespace, now_ms))
 		return;
 	revocations->looked_ms = now_ms;
-	changed = last_change(namespace);
-	if (changed == revocations->seen)
+	revocations->logins_changed = namespace_logins_changed(namespace);
+	revocations->applied = namespace_applied(namespace);
+	if (read_last_change(namespace, &changed) != SYNOD_OK || changed == revocations->seen)
 		return;
-	if (changed == 0 || read_all(namespace, &fingerprints) == SYNOD_OK) {
+	if (changed == 0 || read_all(namespace, &list) == SYNOD_OK) {
+		struct revocation *all = (struct revocation *)list.bytes;
+
+		CHECK(!list.failed);
 		revocations->seen = changed;
-		tell(context, (const uint8_t(*)[REVOCATION_SIZE])fingerprints.bytes,
-		     fingerprints.size / REVOCATION_SIZE);
+		tell(context, all, revocations_prepare(all, list.size / sizeof *all));
 	}
-	buffer_fini(&fingerprints);
+	buffer_fini(&list);
 }

@@ -1,10 +1,6 @@
 /*
- * Revocations: certificates that the ensemble believes no more.
- *
- * They are ordinary nodes, /synod/revoked/FINGERPRINT, which `synod cert revoke`
- * writes; FINGERPRINT is the SHA-256 of the certificate, in hexadecimal.  Each member
- * looks about once a second whether there are others, and tells those who judge
- * certificates.
+ * Reads the revoked certificates (shared/revocation.h) from the namespace, and passes them to the
+ * TLS layer: at the start, and in every slot that changes them, before any client is told of it.
  */
 #ifndef SERVER_MEMBER_REVOCATIONS_H
 #define SERVER_MEMBER_REVOCATIONS_H
@@ -12,21 +8,22 @@
 #include "server/namespace/namespace.h"
 #include "shared/revocation.h"
 
+/* A failed read is repeated after this long.  So is a good one, since a recursive delete of a
+ * large subtree is not noticed at once. */
 #define REVOCATIONS_LOOK_MS 1000
 
-/* Receives the whole list whenever it has changed. */
-typedef void revocations_handler(void *context, const uint8_t (*fingerprints)[REVOCATION_SIZE],
-                                 size_t count);
+/* Receives the whole list, prepared for revocations_cover(), whenever it has changed. */
+typedef void revocations_handler(void *context, const struct revocation *revocations, size_t count);
 
 struct revocations {
 	uint64_t looked_ms;
+	uint64_t logins_changed; /* of the namespace, at that time */
+	uint64_t applied;        /* the same; a database that is being rebuilt is older */
 	uint64_t seen; /* the revision in which there was last another one; 0: never yet */
 };
 
-/* In the actor of NAMESPACE.  TELL gets all of them when they are not those of before. */
+/* In the actor of NAMESPACE.  Costs next to nothing while no credentials change. */
 void revocations_look(struct revocations *revocations, struct namespace *namespace, uint64_t now_ms,
-                      void (*tell)(void *context, const uint8_t (*fingerprints)[REVOCATION_SIZE],
-                                   size_t count),
-                      void *context);
+                      revocations_handler *tell, void *context);
 
 #endif

@@ -2,13 +2,15 @@
  * Logins: whether the secret that made somebody who he is still counts.
  *
  * Sessions keep the login that opened them.  So a write that was under way when the user was
- * removed is not executed, on whatever member it came in, and however late.
+ * removed, or the certificate revoked, is not executed, on whatever member it came in, and however
+ * late.
  */
 #include "server/namespace/internal.h"
 #include "shared/access.h"
 #include "shared/check.h"
 #include "shared/error.h"
 #include "shared/planted.h"
+#include "shared/revocation.h"
 
 uint64_t
 namespace_logins_changed(const struct namespace *namespace)
@@ -26,6 +28,44 @@ explain(const struct access_login *login, bool exists)
 	              : "this user was removed, or has no password any more";
 }
 
+static int
+is_fingerprint_revoked(struct namespace *namespace, const struct certificate_id *id,
+                       bool *is_revoked)
+{
+	char path[REVOCATION_PATH_SIZE];
+	struct node *node = NULL;
+	int error;
+
+	revocation_path(id->fingerprint, path);
+	error = node_find(namespace, slice_of(path), &node);
+	*is_revoked = error == SYNOD_OK && node != NULL;
+	return error;
+}
+
+static int
+is_certificate_revoked(struct namespace *namespace, const struct access_login *login,
+                       bool *is_revoked)
+{
+	char path[REVOCATION_PATH_SIZE];
+	struct certificate_id id, latest;
+	struct slice data;
+	uint64_t revision;
+	int error;
+
+	*is_revoked = false;
+	if (!certificate_id_parse(login->certificate, &id))
+		return SYNOD_OK;
+	error = is_fingerprint_revoked(namespace, &id, is_revoked);
+	if (error != SYNOD_OK || *is_revoked)
+		return error;
+	revocation_name_path(login->user, false, path);
+	error = namespace_secret(namespace, slice_of(path), &data, &revision);
+	if (error != SYNOD_OK || !certificate_id_parse(data, &latest) ||
+	    id.issued_ms > latest.issued_ms)
+		return error;
+	return is_fingerprint_revoked(namespace, &latest, is_revoked);
+}
+
 int
 namespace_judge_login(struct namespace *namespace, struct slice text, const char **why)
 {
@@ -35,7 +75,16 @@ namespace_judge_login(struct namespace *namespace, struct slice text, const char
 	int error;
 
 	*why = NULL;
-	if (!access_login_read(text, &login) || login.revision == 0)
+	if (!access_login_read(text, &login))
+		return SYNOD_OK;
+	if (login.certificate.size > 0 && namespace->level >= 2) {
+		bool is_revoked;
+
+		error = is_certificate_revoked(namespace, &login, &is_revoked);
+		*why = is_revoked ? "this certificate was revoked" : NULL;
+		return error;
+	}
+	if (login.revision == 0)
 		return SYNOD_OK;
 	access_login_path(&path, &login);
 	CHECK(!path.failed);

@@ -461,6 +461,29 @@ the_death_of_the_leader_keeps_nobody_from_logging_in(void **state)
 	stage_free(stage);
 }
 
+static void
+restarted_member_serves_no_local_reads_before_it_knows_what_is_revoked(void **state)
+{
+	struct stage *stage = stage_with_ann(3);
+	struct caller caller;
+
+	(void)state;
+	stage_run(stage, 3000); /* the token is in every database */
+	stage_stop(stage, 2);
+	stage->members[0].is_asleep = stage->members[1].is_asleep = true;
+	assert_int_equal(stage_start(stage, 2), SYNOD_OK);
+	assert_int_equal(login(stage, 2, &caller, NULL, "hers"), SYNOD_OK);
+	assert_int_equal(caller_result(&caller, caller_read(&caller, "/", CONSISTENCY_LOCAL, 0)),
+	                 SYNOD_RETRY);
+	/* Without a quorum it relies on its own database after a while. */
+	stage_run(stage, 3000);
+	assert_int_equal(caller_result(&caller, caller_read(&caller, "/", CONSISTENCY_LOCAL, 0)),
+	                 SYNOD_OK);
+	caller_close(&caller);
+	stage->members[0].is_asleep = stage->members[1].is_asleep = false;
+	stage_free(stage);
+}
+
 int
 main(void)
 {
@@ -477,6 +500,8 @@ main(void)
 		cmocka_unit_test(nobody_keeps_a_session_whose_login_has_ended),
 		cmocka_unit_test(who_changes_his_own_password_hears_that_it_is_done),
 		cmocka_unit_test(who_could_log_in_before_still_can_when_there_is_no_leader),
+		cmocka_unit_test(
+			restarted_member_serves_no_local_reads_before_it_knows_what_is_revoked),
 		cmocka_unit_test(the_death_of_the_leader_keeps_nobody_from_logging_in),
 	};
 

@@ -262,20 +262,19 @@ what_is_revoked_is_known_by_its_fingerprint(void **state)
 {
 	struct tls *tls = certificates_use("a", "members", NULL);
 	STACK_OF(X509) *certificates = NULL;
-	uint8_t fingerprints[2][TLS_FINGERPRINT_SIZE];
+	struct revocation revoked[2] = {0};
 	struct tls_facts facts;
 
 	(void)state;
-	memset(fingerprints[0], 0xff, sizeof fingerprints[0]);
 	assert_int_equal(SYNOD_OK, tls_look(certificates_path("b.crt"), &facts, why));
-	memcpy(fingerprints[1], facts.fingerprint, sizeof fingerprints[1]);
-	tls_revoke(tls, (const uint8_t(*)[TLS_FINGERPRINT_SIZE])fingerprints, 2);
+	memcpy(revoked[1].id.fingerprint, facts.fingerprint, sizeof facts.fingerprint);
+	tls_revoke(tls, revoked, 2);
 	assert_true(tls_enter());
 	assert_int_equal(SYNOD_OK,
 	                 tls_certificates_read(certificates_path("b.crt"), &certificates, why));
-	assert_true(tls_is_revoked(tls, sk_X509_value(certificates, 0)));
-	tls_revoke(tls, (const uint8_t(*)[TLS_FINGERPRINT_SIZE])fingerprints, 1);
-	assert_false(tls_is_revoked(tls, sk_X509_value(certificates, 0)));
+	assert_true(tls_is_revoked(tls, sk_X509_value(certificates, 0), true));
+	tls_revoke(tls, revoked, 1);
+	assert_false(tls_is_revoked(tls, sk_X509_value(certificates, 0), true));
 	sk_X509_pop_free(certificates, X509_free);
 	tls_leave();
 	tls_release(tls);

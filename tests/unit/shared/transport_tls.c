@@ -470,6 +470,7 @@ static void
 a_revoked_certificate_is_refused_and_its_connections_end(void **state)
 {
 	struct tls *server = server_for_clients();
+	struct revocation revoked = {0};
 	struct tls_facts facts;
 	struct meeting meeting;
 	char why[TLS_WHY_SIZE];
@@ -481,13 +482,33 @@ a_revoked_certificate_is_refused_and_its_connections_end(void **state)
 	transport_tls_review(meeting.server);
 	fake_world_run_for(world, 100);
 	assert_false(meeting.accepted.is_closed);
-	tls_revoke(server, (const uint8_t(*)[TLS_FINGERPRINT_SIZE]) & facts.fingerprint, 1);
+	memcpy(revoked.id.fingerprint, facts.fingerprint, sizeof facts.fingerprint);
+	assert_true(tls_revoke(server, &revoked, 1));
 	transport_tls_review(meeting.server);
 	assert_true(fake_world_run_until(world, &meeting.accepted.is_closed, WAIT_MS));
 	part(&meeting);
 	assert_refused(server, certificates_use("ann", "members", NULL),
 	               "its certificate is revoked",
 	               "the certificate shown by this side is revoked");
+}
+
+/* The HTTP gateway reviews its streams only now and then. */
+static void
+no_data_reaches_a_revoked_peer_before_the_review(void **state)
+{
+	struct revocation revoked = {.id.issued_ms = UINT64_MAX, .name = "ann"};
+	struct meeting meeting;
+
+	(void)state;
+	meet(&meeting, server_for_clients(), certificates_use("ann", "members", NULL));
+	fake_world_run_for(world, 100);
+	assert_string_equal("hello", meeting.accepted.text);
+	assert_true(tls_revoke(meeting.server_tls, &revoked, 1));
+	stream_write(meeting.accepted.stream, slice_of("secret"));
+	stream_flush(meeting.accepted.stream);
+	assert_true(fake_world_run_until(world, &meeting.dialled.is_closed, WAIT_MS));
+	assert_int_equal(0, meeting.dialled.size);
+	part(&meeting);
 }
 
 /* Somebody who connects and says nothing has no TLS to tell him the last words in. */
@@ -540,6 +561,8 @@ main(void)
 			a_certificate_that_is_known_is_still_for_its_own_address_only, begin, end),
 		cmocka_unit_test_setup_teardown(
 			a_revoked_certificate_is_refused_and_its_connections_end, begin, end),
+		cmocka_unit_test_setup_teardown(no_data_reaches_a_revoked_peer_before_the_review,
+	                                        begin, end),
 		cmocka_unit_test_setup_teardown(last_words_do_not_wait_for_the_silent, begin, end),
 	};
 

@@ -1,0 +1,24 @@
+/* The part of `synod cert` that reads and writes the ensemble's revocations. */
+#ifndef CLIENT_CLI_REVOKE_H
+#define CLIENT_CLI_REVOKE_H
+
+#include "client/cli/cli.h"
+#include "shared/tls_issue.h"
+
+struct revoke_list {
+	struct revocation *revocations;
+	size_t count;
+	bool is_known; /* the ensemble has a list, and it was read */
+};
+
+/* Read the list from the ensemble.  Returns SYNOD_OK, also if there is none, or the call's error.
+ * Call revoke_list_fini() in any case. */
+int revoke_list_read(struct synod *synod, struct revoke_list *list);
+bool revoke_list_covers(const struct revoke_list *list, const struct tls_facts *facts);
+void revoke_list_fini(struct revoke_list *list);
+
+/* Run `synod cert revoke NAME`.  NAME is a client or a member in DIRECTORY, all of whose
+ * certificates are revoked, or the file of one certificate.  Returns the exit code. */
+int revoke_run(struct cli *cli, const char *directory, const char *name);
+
+#endif
