@@ -4,6 +4,7 @@
 #include "tests/support/random.h"
 #include "tests/unit/namespace/batch.h"
 #include "tests/unit/namespace/parties.h"
+#include "tests/unit/namespace/rules.h"
 
 #define CHILDREN   40
 #define VALUE_SIZE 200000 /* five children fill a page */
@@ -258,6 +259,27 @@ a_recreated_parent_restarts_the_listing(void **state)
 }
 
 static void
+a_new_permission_does_not_reveal_an_overwritten_value(void **state)
+{
+	struct fixture *fixture = *state;
+	struct person admin = {.name = "root"};
+	struct reader reader;
+
+	populate(fixture, 12, large_value('a'));
+	fixture->acknowledged = 0;
+	close_ensemble(fixture, &admin);
+	grant(fixture, "/p", "ann", "read");
+	grant(fixture, child_path(18, ""), "ann", "none");
+	fixture->user = "ann";
+	reader = interrupted_listing(fixture);
+	grant(fixture, "/elsewhere", "ann", "read");
+	assert_int_equal(read_page(fixture, &reader), SYNOD_OK);
+	ungrant(fixture, child_path(18, ""), "ann");
+	assert_int_equal(read_page(fixture, &reader), SYNOD_CONFLICT);
+	buffer_fini(&reader.seen);
+}
+
+static void
 a_page_that_the_caller_limits_opens_no_snapshot(void **state)
 {
 	struct fixture *fixture = *state;
@@ -303,6 +325,7 @@ main(void)
 		WITH_FIXTURE(a_transaction_does_not_use_a_snapshot),
 		WITH_FIXTURE(an_abandoned_snapshot_expires),
 		WITH_FIXTURE(a_recreated_parent_restarts_the_listing),
+		WITH_FIXTURE(a_new_permission_does_not_reveal_an_overwritten_value),
 		WITH_FIXTURE(a_page_that_the_caller_limits_opens_no_snapshot),
 		cmocka_unit_test(the_number_and_size_of_snapshots_are_limited),
 	};
