@@ -10,11 +10,44 @@
 #include "shared/path.h"
 #include "shared/planted.h"
 
+static bool
+note_contender_owner(void *context, const struct state_item *item)
+{
+	if (item->stat.kind == NODE_CONTENDER)
+		*(uint64_t *)context = item->stat.owner;
+	return false;
+}
+
+/* A client that takes a lock learns of the grant and of a loss by watching its contender. */
+int
+watch_is_of_contender(struct namespace *namespace, struct slice user,
+                      const struct watch_request *request, bool *is_own)
+{
+	uint64_t owner = 0;
+	int fault;
+
+	*is_own = false;
+	if (request->scope != WATCH_NODE || (request->flags & WATCH_WITH_DATA) != 0 ||
+	    path_is_root(request->path) ||
+	    namespace_permits(namespace, user, ACCESS_READ | ACCESS_WATCH, request->path) ||
+	    !namespace_permits(namespace, user, ACCESS_LOCK, path_parent(request->path)))
+		return SYNOD_OK;
+	fault = namespace_each_node(namespace, request->path, WATCH_NODE, note_contender_owner,
+	                            &owner);
+	*is_own = fault == SYNOD_OK && owner != 0 &&
+	          slice_equal(namespace_owner(namespace, owner), user);
+	return fault;
+}
+
 bool
 watch_is_permitted(const struct namespace *namespace, const struct watch *watch)
 {
 	uint64_t session;
 
+	if (watch->is_of_contender &&
+	    namespace_permits(namespace, slice_of(watch->subscriber->user), ACCESS_LOCK,
+	                      path_parent(watch_path(watch, &session))))
+		return true;
 	return watch->scope == WATCH_OWNED || PLANTED(WATCH_UNGUARDED) ||
 	       namespace_permits(namespace, slice_of(watch->subscriber->user),
 	                         ACCESS_READ | ACCESS_WATCH, watch_path(watch, &session));
@@ -56,6 +89,8 @@ watch_may_know(const struct namespace *namespace, const struct watch *watch,
 
 	if (PLANTED(WATCH_UNGUARDED))
 		return true;
+	if (watch->is_of_contender)
+		return watch_is_permitted(namespace, watch);
 	if (watch->scope == WATCH_OWNED)
 		return !watch->with_data ||
 		       namespace_permits(namespace, user, ACCESS_READ, change->path);

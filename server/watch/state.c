@@ -57,7 +57,7 @@ state_gather(struct watches *watches, struct namespace *namespace, const struct 
 	state->parts[0] = (struct state_part){0};
 	state->namespace = namespace;
 	state->user = slice_of(watch->subscriber->user);
-	state->is_owned = watch->scope == WATCH_OWNED;
+	state->is_owned = watch->scope == WATCH_OWNED || watch->is_of_contender;
 	state->with_data = watch->with_data;
 	state->is_too_large = false;
 	state->revision = namespace_revision(namespace);

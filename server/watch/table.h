@@ -40,8 +40,9 @@ struct watch {
 	uint8_t scope;
 	uint8_t queue; /* enum watch_queue */
 	bool with_data;
-	bool is_paid_for; /* it counts against the limit of watches */
-	bool owes_rest;   /* its last event said that more of the revision follows */
+	bool is_of_contender; /* of its user: the lock permission suffices */
+	bool is_paid_for;     /* it counts against the limit of watches */
+	bool owes_rest;       /* its last event said that more of the revision follows */
 	/* Changes that its user might not know of: of nodes that the ensemble uses itself, and of
 	 * others at or below a place (NULL: none). */
 	bool has_missed_reserved;
@@ -133,6 +134,10 @@ struct slice watch_path(const struct watch *watch, uint64_t *session);
 void watch_table_match(const struct watch_table *table, const struct change *change,
                        void (*each)(void *context, struct watch *watch), void *context);
 
+/* *IS_OWN: REQUEST is for a contender of USER, who has the lock permission.  Returns SYNOD_OK, or a
+ * fault. */
+int watch_is_of_contender(struct namespace *namespace, struct slice user,
+                          const struct watch_request *request, bool *is_own);
 /* Does the user of WATCH still have the permissions on the watched path? */
 bool watch_is_permitted(const struct namespace *namespace, const struct watch *watch);
 /* A digest of which paths in the scope of WATCH its user may watch. */

@@ -83,7 +83,8 @@ deny(const struct namespace *namespace, const struct pending *pending, struct sl
 
 static const char *
 complaint(const struct watches *watches, const struct namespace *namespace,
-          const struct pending *pending, const struct watch_request *request, int *error)
+          const struct pending *pending, const struct watch_request *request, bool is_of_contender,
+          int *error)
 {
 	const struct subscriber *subscriber =
 		watch_table_subscriber(&watches->table, pending->connection->id);
@@ -92,7 +93,7 @@ complaint(const struct watches *watches, const struct namespace *namespace,
 	if (request->scope == WATCH_OWNED && pending->session == 0)
 		return "this connection has no session: open or attach one";
 	*error = SYNOD_DENIED;
-	if (request->scope != WATCH_OWNED &&
+	if (request->scope != WATCH_OWNED && !is_of_contender &&
 	    !namespace_permits(namespace, pending_user(pending), ACCESS_READ | ACCESS_WATCH,
 	                       request->path))
 		return NULL; /* see deny() */
@@ -154,7 +155,9 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
 	struct watch_request request;
 	const char *why = NULL;
 	struct watch *watch;
+	bool is_of_contender;
 	uint64_t from;
+	int failure;
 
 	CHECK(!watches->begun);
 	if (watches->told < applied)
@@ -165,19 +168,24 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
 	*error = watch_request_decode(body, &request, &why);
 	if (*error == SYNOD_OK && was_ended(watches, pending, request.watch))
 		return refuse(error, SYNOD_CLOSED, "the watch was ended before it began", result);
-	if (*error == SYNOD_OK)
-		why = complaint(watches, namespace, pending, &request, error);
+	if (*error != SYNOD_OK)
+		return refuse(error, *error, why, result);
+	failure =
+		watch_is_of_contender(namespace, pending_user(pending), &request, &is_of_contender);
+	if (failure != SYNOD_OK)
+		return failure;
+	why = complaint(watches, namespace, pending, &request, is_of_contender, error);
 	if (*error == SYNOD_DENIED)
 		return deny(namespace, pending, request.path, result);
 	if (*error != SYNOD_OK)
 		return refuse(error, *error, why, result);
 	from = request.from && !(request.flags & WATCH_INITIAL) ? request.from : *revision + 1;
 	watch = add(watches, pending, &request);
+	watch->is_of_contender = is_of_contender;
 	watch->is_paid_for = pending->is_paid_for;
 	watch->visibility = watch_visibility(namespace, watch);
 	if (request.flags & WATCH_INITIAL) {
-		int failure = state_gather(watches, namespace, watch);
-
+		failure = state_gather(watches, namespace, watch);
 		if (failure == SYNOD_OK && !watches->state.is_too_large) {
 			watches->begun = watch;
 		} else {
