@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/denied.h"
 #include "client/cli/json.h"
 #include "client/cli/memory.h"
 #include "client/cli/rights.h"
@@ -303,7 +304,7 @@ access_check_user(struct cli *cli)
 		return code;
 	error = rights_ask(cli, path, user, &access);
 	if (error)
-		return cli_fail(cli, path, error, NULL);
+		return denied_fail(cli, path, error, ACCESS_ADMIN, path);
 	json = json_object();
 	array = json_array();
 	table_init(&table, rule_columns, 3);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/denied.h"
 #include "client/cli/discovery_words.h"
 #include "client/cli/instances.h"
 #include "client/cli/memory.h"
@@ -376,21 +377,24 @@ show(struct cli *cli, const char *service)
 
 /* ---- changing it ---- */
 
+/* RIGHTS: the permissions that the change needs. */
 static int
-fail_change(struct cli *cli, const char *service, const char *id, int error)
+fail_change(struct cli *cli, const char *service, const char *id, int error, unsigned rights)
 {
-	char *subject;
+	char *subject, *path;
 	int code;
 
 	if (error == SYNOD_NOT_FOUND)
 		return fail_missing(cli, service, id);
 	subject = id ? must_format("%s/%s", service, id) : must_copy(service);
+	path = must_format("%s/%s", SERVICES_PATH, subject);
 	if (error == SYNOD_BAD_ARGUMENT && id)
 		code = cli_refuse(subject, error, "the record cannot be read",
 		                  "`synod service show` says why; `synod service remove` takes it "
 		                  "away");
 	else
-		code = cli_fail(cli, subject, error, NULL);
+		code = denied_fail(cli, subject, error, rights, path);
+	free(path);
 	free(subject);
 	return code;
 }
@@ -402,7 +406,7 @@ drain(struct cli *cli, const char *service)
 	int error = synod_services_drain(cli->synod, service, id);
 
 	if (error)
-		return fail_change(cli, service, id, error);
+		return fail_change(cli, service, id, error, ACCESS_READ | ACCESS_WRITE);
 	if (!cli->quiet)
 		printf("draining %s/%s\n", service, id);
 	return 0;
@@ -424,7 +428,7 @@ remove_service(struct cli *cli, const char *service)
 			service, error, "it still has instances",
 			"`synod service show` lists them; give the ID of the one to remove");
 	else if (error)
-		code = fail_change(cli, service, NULL, error);
+		code = fail_change(cli, service, NULL, error, ACCESS_DELETE);
 	else if (!cli->quiet)
 		printf("removed %s\n", service);
 	synod_result_free(result);
@@ -441,7 +445,7 @@ remove_instance(struct cli *cli, const char *service)
 		return remove_service(cli, service);
 	error = synod_services_remove(cli->synod, service, id);
 	if (error)
-		return fail_change(cli, service, id, error);
+		return fail_change(cli, service, id, error, ACCESS_DELETE);
 	if (!cli->quiet)
 		printf("removed %s/%s\n", service, id);
 	return 0;
@@ -456,7 +460,8 @@ brake(struct cli *cli, const char *service)
 	parse_percent(cli->words[2], &percent); /* which has been checked */
 	error = synod_services_brake(cli->synod, service, percent);
 	if (error)
-		return fail_change(cli, service, NULL, error);
+		return fail_change(cli, service, NULL, error,
+		                   ACCESS_READ | ACCESS_WRITE | ACCESS_CREATE);
 	if (!cli->quiet)
 		printf("brake of %s: %u%%\n", service, percent);
 	return 0;
