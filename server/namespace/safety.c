@@ -6,11 +6,11 @@
 #include "shared/error.h"
 #include "shared/path.h"
 #include "shared/planted.h"
+#include "shared/revocation.h"
 
 /* Where records of instances are: SERVICES/NAME/ID, and the Consul gateway's copy of each. */
 #define SERVICES_PATH        "/services"
 #define CONSUL_AGENTS_PATH   "/consul/agents"
-#define REVOKED_PATH         "/synod/revoked"
 
 #define RECORD_SIZE_MAX      (64U << 10) /* resolvers ignore larger records */
 #define ACCESS_DATA_SIZE_MAX PATH_SIZE_MAX
@@ -131,7 +131,7 @@ is_access_write(const struct operation *operation, bool exists)
 
 	if (operation->op == OP_ACQUIRE || operation->data.size > ACCESS_DATA_SIZE_MAX)
 		return false;
-	return is_at_depth(path, REVOKED_PATH, 0, 2) ||
+	return is_at_depth(path, REVOCATIONS_PATH, 0, 2) ||
 	       is_at_depth(path, ACCESS_RULES_PATH, 1, 2) ||
 	       slice_equal(path, slice_of(ACCESS_CLOSED_PATH)) ||
 	       (exists && access_hides_data(path));

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 int
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): glibc's are reserved */
 statvfs(const char *path, struct statvfs *status)
 {
 	const char *file = getenv("LOW_SPACE_FILE"), *bytes = getenv("LOW_SPACE_BYTES");

@@ -36,6 +36,14 @@ assert_denied(const struct fixture *fixture, int error, const char *text)
 }
 
 static int
+read_node(struct fixture *fixture, const char *path)
+{
+	const struct operation operation = {.op = OP_GET, .path = slice_of(path)};
+
+	return read_operation(fixture, &operation, NULL);
+}
+
+static int
 read_log(struct fixture *fixture, const char *user, const char *path, uint64_t from)
 {
 	const struct operation operation = {.op = OP_LOG,
@@ -80,7 +88,7 @@ a_refusal_names_user_permission_and_path(void **state)
 	become(f, &root, &alice);
 	assert_denied(f, put(f, "/app/x", "1"),
 	              "user 'alice' lacks the write permission on /app/x");
-	assert_denied(f, get(f, "/secret", NULL, NULL), "lacks the read permission on /secret");
+	assert_denied(f, read_node(f, "/secret"), "lacks the read permission on /secret");
 	assert_denied(f, write_node(f, OP_SET, OP_PREVIOUS, "/w", "1"),
 	              "the read permission on /w");
 	assert_denied(f, put(f, "/w/new", "1"), "lacks the create permission on /w/new");
@@ -96,8 +104,7 @@ a_refusal_names_user_permission_and_path(void **state)
 	              "'alice' lacks the read permission on /secret");
 	assert_denied(f, run_deleting_transaction(f), "lacks the delete permission on /app/x");
 	become(f, &alice, &anonymous);
-	assert_denied(f, get(f, "/app", NULL, NULL),
-	              "'anonymous' lacks the read permission on /app");
+	assert_denied(f, read_node(f, "/app"), "'anonymous' lacks the read permission on /app");
 	assert_true(result_has(f, "log in first"));
 	fixture_close(f);
 }
