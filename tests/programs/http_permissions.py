@@ -28,11 +28,10 @@ def assert_denied(client, request, *words):
 
 
 def start(client, method, target, watches):
-    """Send a request that waits with so many watches, and return its connection once it does."""
-    before = ADMIN.metric("synod_member_watches")
+    """Send a request that waits, and return its connection once the member has so many watches in all."""
     connection = client.connect()
     connection.send(web.format_request(method, target, headers=["Connection: close"]))
-    web.wait_until(lambda: ADMIN.metric("synod_member_watches") == before + watches, target + " waits")
+    web.wait_until(lambda: ADMIN.metric("synod_member_watches") == watches, target + " waits")
     return connection
 
 
@@ -153,12 +152,21 @@ def refusals_name_user_permission_and_path():
         assert_denied(OTHER, request, "other", permission, path)
 
 
+def a_refused_session_leaves_no_lease():
+    def leases():
+        return {row["id"] for row in ADMIN.ok("GET", "/v1/sessions") if row["kind"] == "lease"}
+
+    before = leases()
+    assert_denied(OTHER, ("PUT", "/v1/session/create"))
+    web.wait_until(lambda: leases() <= before, "its leases are revoked")
+
+
 def waiting_requests_report_a_lost_permission():
     index = ADMIN.ok("PUT", "/v1/tree/team/app", "x")["revision"]
     stream = start(TEAM, "GET", "/v1/watch/team/app?recurse", 1)
     queries = [(start(TEAM, "GET", f"{target}index={index}", watches), path) for target, watches, path in (
-        ("/v1/kv/team/app?", 2, "/team/app"), ("/v1/kv/team/app?recurse&", 2, "/team/app"),
-        ("/v1/health/service/web?", 1, "/services/web"))]
+        ("/v1/kv/team/app?", 3, "/team/app"), ("/v1/kv/team/app?recurse&", 5, "/team/app"),
+        ("/v1/health/service/web?", 6, "/services/web"))]
     synod("access", "grant", "team", "none", "/team/app")
     synod("access", "grant", "team", "none", "/services/web")
     assert_names(finish(stream), "event: end", "DENIED", "watch", "/team/app")
@@ -169,7 +177,7 @@ def waiting_requests_report_a_lost_permission():
 def permissions():
     for test in (reading_needs_only_read, keys_need_no_grant_on_internal_paths, waiting_for_a_lock_needs_only_lock,
                  services_need_no_grant_on_internal_paths, refusals_name_user_permission_and_path,
-                 waiting_requests_report_a_lost_permission):
+                 a_refused_session_leaves_no_lease, waiting_requests_report_a_lost_permission):
         test()
         print(test.__name__, "ok", flush=True)
 

@@ -8,7 +8,8 @@ set -eu
 . tests/support/cli.sh
 
 ENSEMBLE_SECURE=yes
-ENSEMBLE_GATEWAYS=yes
+MEMBER_HTTP[a]=127.0.0.1:$(free_port)
+MEMBER_OPTIONS=(--http "${MEMBER_HTTP[a]}") # without DNS, whose watches would be counted
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS ENSEMBLE_PKI
 until_true synod quota set /unused --nodes 1 # needs the current feature level

@@ -28,6 +28,7 @@ struct opening {
 	struct exchange *exchange;
 	cJSON *json;
 	char id[SESSION_SIZE];
+	uint64_t lease, shadow; /* 0: not granted */
 };
 
 static uint64_t
@@ -58,12 +59,31 @@ session_path(const char *id, char path[PLACE_SIZE])
 /* ---- opening ---- */
 
 static void
+on_discarded(void *context, const struct synod_result *result)
+{
+	(void)context;
+	(void)result;
+}
+
+/* The lease of a session that could not be created would count against its user's limit. */
+static void
+discard(struct opening *opening, uint64_t lease)
+{
+	const struct synod_call call = {.done = on_discarded};
+
+	if (lease != 0)
+		synod_lease_revoke(opening->exchange->door->gate.synod, lease, &call, NULL);
+}
+
+static void
 end_opening(struct opening *opening, int error, const char *why)
 {
 	struct exchange *exchange = opening->exchange;
 	struct document document = {0};
 
 	if (error != SYNOD_OK) {
+		discard(opening, opening->lease);
+		discard(opening, opening->shadow);
 		exchange_fail(exchange, error, why);
 	} else {
 		document_open(&document, NULL, '{');
@@ -97,6 +117,7 @@ on_granted(void *context, const struct synod_result *result)
 		end_opening(opening, result->error, result->message);
 		return;
 	}
+	opening->lease = result->id;
 	consul_session_name(result->id, opening->id);
 	session_path(opening->id, path);
 	cJSON_AddStringToObject(opening->json, "ID", opening->id);
@@ -185,6 +206,7 @@ on_shadow(void *context, const struct synod_result *result)
 		end_opening(opening, result->error, result->message);
 		return;
 	}
+	opening->shadow = result->id;
 	snprintf(id, sizeof id, "%" PRIu64, result->id);
 	cJSON_AddStringToObject(opening->json, SESSION_SHADOW, id);
 	grant(opening, ttl_of(opening->json), on_granted);

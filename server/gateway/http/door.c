@@ -47,7 +47,7 @@ tick(struct door *door)
 	door->ticked_ms = door->gate.now_ms;
 	for (struct visitor *visitor = door->visitors; visitor != NULL; visitor = visitor->next) {
 		if (health_ends_wait(visitor))
-			stream_close(visitor->stream);
+			visitor_close(visitor);
 		else
 			visitor_tick(visitor, door->gate.now_ms);
 	}

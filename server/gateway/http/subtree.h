@@ -18,7 +18,7 @@ struct subtree_reader;
  * with `more` may be the last one if the subtree is large enough for annex_send().
  */
 int subtree_open(struct exchange *exchange, const char *path, bool with_data,
-                 synod_on_event *on_event, void *context, struct subtree_reader **reader);
+                 synod_on_event *on_event, void *context, struct subtree_reader **result);
 
 /* No event follows.  May be called from ON_EVENT.  Accepts NULL. */
 void subtree_close(struct subtree_reader *reader);
