@@ -51,7 +51,6 @@ def truncated_requests_are_refused():
 
 
 def half_closed_clients_can_wait_and_closed_ones_are_dropped():
-    idle = watch_count()
     index = ADMIN.ok("PUT", "/v1/tree/awaited", "old")["revision"]
     leases = [ADMIN.ok("POST", "/v1/leases?ttl=600")["id"] for _ in range(2)]
     ADMIN.ok("PUT", f"/v1/locks/lock?lease={leases[0]}")
@@ -64,12 +63,12 @@ def half_closed_clients_can_wait_and_closed_ones_are_dropped():
         for connection, request in zip(connections, requests):
             connection.send(request)
         connections[1].receive_until(b"\r\n\r\n")
-        web.wait_until(lambda: watch_count() == idle + 4, "all requests wait")
+        web.wait_until(lambda: watch_count() == 4, "all requests wait")
         return connections
 
     for connection in start_waiting():
         connection.socket.close()
-    web.wait_until(lambda: watch_count() == idle, "the requests of closed connections are cancelled")
+    web.wait_until(lambda: watch_count() == 0, "the requests of closed connections are cancelled")
 
     query, watch, lock = start_waiting()
     for connection in (query, watch, lock):

@@ -5,7 +5,8 @@ set -eu
 . tests/support/ensemble.sh
 
 ENSEMBLE_SECURE=yes
-ENSEMBLE_GATEWAYS=yes
+MEMBER_HTTP[a]=127.0.0.1:$(free_port)
+MEMBER_OPTIONS=(--http "${MEMBER_HTTP[a]}") # without DNS, whose watches would be counted
 ensemble_start a
 ENSEMBLE_PKI=$ENSEMBLE_PKI python3 -B tests/programs/http_protocol.py "${MEMBER_HTTP[a]}" "${MEMBER_PID[a]}"
 wait "${MEMBER_PID[a]}"
