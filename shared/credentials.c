@@ -49,18 +49,52 @@ row_of(struct slice key)
 	return NULL;
 }
 
-/* NULL, or what is wrong. */
-static const char *
-take_value(const struct row *row, struct slice value, const char *directory,
-           struct credentials *credentials)
+/* Return the offset of the comment in VALUE, or its size.  "ann #2" is a possible user, so in a
+ * name a blank must also follow the #. */
+static size_t
+find_comment(struct slice value, bool is_name)
 {
-	char *field = (char *)credentials + row->offset;
+	for (size_t i = 0; i < value.size; i++) {
+		bool is_after_blank = i == 0 || memchr(BLANKS, value.bytes[i - 1], 3) != NULL;
+		bool is_before_blank =
+			i + 1 == value.size || memchr(BLANKS, value.bytes[i + 1], 3) != NULL;
+
+		if (value.bytes[i] == '#' && is_after_blank &&
+		    (is_before_blank || (!is_name && i > 0)))
+			return i;
+	}
+	return value.size;
+}
+
+/* Take quotes and a comment off *VALUE, which is not empty.  Returns NULL, or what is wrong. */
+static const char *
+remove_markup(struct slice *value, bool is_name)
+{
+	uint8_t quote = value->bytes[0];
+	const uint8_t *end;
+	struct slice rest;
+
+	if (quote != '"' && quote != '\'') {
+		*value = strip((struct slice){value->bytes, find_comment(*value, is_name)});
+		return NULL;
+	}
+	end = memchr(value->bytes + 1, quote, value->size - 1);
+	if (end == NULL)
+		return is_name ? NULL : "the quote is not closed";
+	rest = strip((struct slice){end + 1, value->size - (size_t)(end + 1 - value->bytes)});
+	if (rest.size > 0 && rest.bytes[0] != '#')
+		return is_name ? NULL : "only a # comment may follow the closing quote";
+	*value = (struct slice){value->bytes + 1, (size_t)(end - value->bytes) - 1};
+	return NULL;
+}
+
+static const char *
+store_value(const struct row *row, struct slice value, const char *directory, char *field)
+{
 	bool is_beside =
 		row->is_path && directory[0] != '\0' && value.size > 0 && value.bytes[0] != '/';
 	int size;
 
-	if (field[0] != '\0')
-		return "this is set twice";
 	if (value.size == 0)
 		return "nothing stands behind the =";
 	size = snprintf(field, CREDENTIALS_VALUE_MAX + 1, "%s%s%.*s", is_beside ? directory : "",
@@ -68,6 +102,26 @@ take_value(const struct row *row, struct slice value, const char *directory,
 	if (size > CREDENTIALS_VALUE_MAX)
 		return "the value is too long";
 	return NULL;
+}
+
+/* NULL, or what is wrong. */
+static const char *
+take_value(const struct row *row, struct slice value, const char *directory,
+           struct credentials *credentials)
+{
+	char *field = (char *)credentials + row->offset;
+	const char *wrong;
+
+	if (field[0] != '\0')
+		return "this is set twice";
+	wrong = store_value(row, value, directory, field);
+	if (wrong != NULL || field == credentials->password ||
+	    (row->is_path && access(field, F_OK) == 0))
+		return wrong;
+	if (text_has_inner_cr(value))
+		return TEXT_MIXED_LINE_ENDS;
+	wrong = remove_markup(&value, field == credentials->user);
+	return wrong != NULL ? wrong : store_value(row, value, directory, field);
 }
 
 static const char *
@@ -78,7 +132,7 @@ take_line(struct slice line, const char *directory, struct credentials *credenti
 
 	line = strip(line);
 	if (line.size == 0 || line.bytes[0] == '#')
-		return NULL;
+		return text_has_inner_cr(line) ? TEXT_MIXED_LINE_ENDS : NULL;
 	if (memchr(line.bytes, '\0', line.size) != NULL)
 		return "there is a zero byte: this is no text";
 	equals = memchr(line.bytes, '=', line.size);
@@ -100,9 +154,13 @@ int
 credentials_parse(struct slice text, const char *directory, struct credentials *credentials,
                   char *why)
 {
+	int line_end = text_has_cr_line_ends(text) ? '\r' : '\n';
+
 	*credentials = (struct credentials){0};
+	while (text.size > 0 && memchr(BLANKS "\n", text.bytes[text.size - 1], 4) != NULL)
+		text.size--;
 	for (unsigned number = 1; text.size > 0; number++) {
-		const uint8_t *end = memchr(text.bytes, '\n', text.size);
+		const uint8_t *end = memchr(text.bytes, line_end, text.size);
 		size_t size = end != NULL ? (size_t)(end - text.bytes) : text.size;
 		const char *wrong =
 			take_line((struct slice){text.bytes, size}, directory, credentials);
@@ -125,6 +183,18 @@ is_for_others(const char *file, const struct credentials *credentials)
 
 	return (credentials->password[0] != '\0' || credentials->token[0] != '\0') &&
 	       stat(file, &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & 07) != 0;
+}
+
+/* A pipe is empty from its second reading on, and /dev/null stands for no credentials. */
+static bool
+is_empty_file(const char *file, const struct credentials *credentials)
+{
+	struct stat status;
+
+	for (size_t i = 0; i < ROW_COUNT; i++)
+		if (((const char *)credentials)[rows[i].offset] != '\0')
+			return false;
+	return stat(file, &status) == 0 && S_ISREG(status.st_mode);
 }
 
 static int
@@ -177,7 +247,8 @@ credentials_read(const char *file, struct credentials *credentials, char *why)
 	if (error == SYNOD_OK)
 		error = credentials_parse(buffer_slice(&text), directory, credentials, reason);
 	else if (reason[0] == '\0')
-		snprintf(reason, sizeof reason, "this is no text");
+		snprintf(reason, sizeof reason,
+		         "this is no text, or damaged UTF-16: save it as UTF-8");
 	if (error == SYNOD_OK && is_for_others(file, credentials)) {
 		error = SYNOD_BAD_CONFIG;
 		snprintf(reason, sizeof reason,
@@ -185,6 +256,8 @@ credentials_read(const char *file, struct credentials *credentials, char *why)
 	}
 	if (error != SYNOD_OK)
 		snprintf(why, CREDENTIALS_WHY_SIZE, "%.200s: %.250s", file, reason);
+	else
+		credentials->is_file_empty = is_empty_file(file, credentials);
 	buffer_fini(&bytes);
 	buffer_fini(&text);
 	return error;
@@ -218,6 +291,8 @@ prefer_login(struct credentials *credentials)
 	prefer(credentials->user, "SYNOD_USER");
 	prefer(credentials->password, "SYNOD_PASSWORD");
 	prefer(credentials->token, "SYNOD_TOKEN");
+	/* $(cat FILE) leaves the CR of a CRLF line end. */
+	credentials->token[strcspn(credentials->token, "\r")] = '\0';
 	prefer(credentials->access_key, "SYNOD_ACCESS_KEY");
 }
 
@@ -254,19 +329,26 @@ credentials_forget_login(struct credentials *credentials)
 static int
 read_key(const char *file, char key[CREDENTIALS_KEY_SIZE], char *why)
 {
-	int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-	ssize_t size = fd >= 0 ? read(fd, key, CREDENTIALS_KEY_SIZE - 1) : -1;
-	int problem = errno;
+	struct buffer bytes = BUFFER_EMPTY, text = BUFFER_EMPTY;
+	int error = read_all(file, &bytes), problem = errno;
+	unsigned line;
 
-	if (fd >= 0)
-		close(fd);
-	if (size < 0) {
+	if (error == SYNOD_OK && text_decode(buffer_slice(&bytes), &text, &line) == SYNOD_OK &&
+	    text.size > 0)
+		snprintf(key, CREDENTIALS_KEY_SIZE, "%.*s", (int)text.size,
+		         (const char *)text.bytes);
+	key[strcspn(key, "\r\n")] = '\0';
+	if (bytes.size > 0)
+		explicit_bzero(bytes.bytes, bytes.size);
+	if (text.size > 0)
+		explicit_bzero(text.bytes, text.size);
+	buffer_fini(&bytes);
+	buffer_fini(&text);
+	if (error == SYNOD_IO) {
 		snprintf(why, CREDENTIALS_WHY_SIZE, "%.200s: %s%s", file, strerror(problem),
 		         problem == EACCES ? "; it is for the user whom the member runs as" : "");
 		return SYNOD_IO;
 	}
-	key[size] = '\0';
-	key[strcspn(key, "\r\n")] = '\0';
 	if (key[0] != '\0')
 		return SYNOD_OK;
 	snprintf(why, CREDENTIALS_WHY_SIZE, "%.200s: this is no key of a member", file);
@@ -310,4 +392,13 @@ bool
 credentials_encrypt(const struct credentials *credentials)
 {
 	return credentials->authority[0] != '\0' || credentials->certificate[0] != '\0';
+}
+
+bool
+credentials_password_has_markup(const struct credentials *credentials)
+{
+	struct slice password = slice_of(credentials->password), bare = password;
+
+	return password.size > 0 && remove_markup(&bare, false) == NULL &&
+	       bare.size != password.size;
 }

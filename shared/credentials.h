@@ -15,6 +15,10 @@
  * Each line may stand once or be left out.  Paths begin where the file is, so that the
  * directory can be copied as a whole.  A file with a password or a token is refused if others
  * than its owner may read it.
+ *
+ * A value may stand in single or double quotes, without escapes, and may be followed by a blank
+ * and a # comment.  There are two exceptions.  A password is the whole rest of its line, because it
+ * may contain any character.  So is a path, if a file of that literal name exists.
  */
 #ifndef SHARED_CREDENTIALS_H
 #define SHARED_CREDENTIALS_H
@@ -30,6 +34,7 @@ struct credentials {
 #define CREDENTIAL(key, is_path) char key[CREDENTIALS_VALUE_MAX + 1];
 #include "shared/credentials.def"
 #undef CREDENTIAL
+	bool is_file_empty; /* a regular file was read, and it has no setting */
 };
 
 /* TEXT is the content of the file DIRECTORY/NAME; "": the present directory.  SYNOD_OK, or
@@ -58,5 +63,11 @@ void credentials_forget_login(struct credentials *credentials);
 
 /* Do they ask for encryption? */
 bool credentials_encrypt(const struct credentials *credentials);
+
+/* The reason to refuse an empty file, unless the endpoints are given in another way. */
+#define CREDENTIALS_ARE_EMPTY "the file of the credentials has no settings"
+
+/* Return true if the password looks as if it had been written with quotes or a comment. */
+bool credentials_password_has_markup(const struct credentials *credentials);
 
 #endif

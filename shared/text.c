@@ -97,3 +97,25 @@ text_decode(struct slice bytes, struct buffer *text, unsigned *line)
 		error = decode_utf16(bytes, form == FORM_UTF16_BIG, text, line);
 	return text->failed ? SYNOD_NO_MEMORY : error;
 }
+
+static struct slice
+without_trailing_space(struct slice text)
+{
+	while (text.size > 0 && memchr(" \t\r\n", text.bytes[text.size - 1], 4) != NULL)
+		text.size--;
+	return text;
+}
+
+bool
+text_has_cr_line_ends(struct slice text)
+{
+	text = without_trailing_space(text);
+	return text_has_inner_cr(text) && memchr(text.bytes, '\n', text.size) == NULL;
+}
+
+bool
+text_has_inner_cr(struct slice line)
+{
+	line = without_trailing_space(line);
+	return line.size > 0 && memchr(line.bytes, '\r', line.size) != NULL;
+}

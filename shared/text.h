@@ -8,6 +8,8 @@
 #ifndef SHARED_TEXT_H
 #define SHARED_TEXT_H
 
+#include <stdbool.h>
+
 #include "shared/buffer.h"
 
 /*
@@ -17,5 +19,15 @@
  * where; or SYNOD_NO_MEMORY.
  */
 int text_decode(struct slice bytes, struct buffer *text, unsigned *line);
+
+/* Return true if the lines of TEXT end in a bare CR, as on classic Mac OS: there is a CR, and no LF
+ * before the white space at the end. */
+bool text_has_cr_line_ends(struct slice text);
+
+/* Return true if a CR in LINE is followed by more than white space.  In a file with LF line ends,
+ * editors disagree on whether a new line begins there. */
+bool text_has_inner_cr(struct slice line);
+
+#define TEXT_MIXED_LINE_ENDS "the file mixes CR and LF line ends: save it with LF or CRLF only"
 
 #endif

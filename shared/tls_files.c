@@ -99,6 +99,10 @@ open_text(const char *file, bool is_secret, struct buffer *text, BIO **bio, char
 		if (error == SYNOD_BAD_ARGUMENT)
 			error = complain(why, file, "this is broken UTF-16: save the file as text");
 	}
+	for (size_t i = 0; i < text->size; i++) /* OpenSSL knows only LF and CRLF */
+		if (text->bytes[i] == '\r' &&
+		    (i + 1 == text->size || memchr("\r\n", text->bytes[i + 1], 2) == NULL))
+			text->bytes[i] = '\n';
 	if (bytes.size > 0)
 		OPENSSL_cleanse(bytes.bytes, bytes.size);
 	buffer_fini(&bytes);

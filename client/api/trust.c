@@ -61,9 +61,14 @@ int
 trust_find(const struct synod_options *options, struct credentials *credentials, char *why)
 {
 	const struct synod_tls *tls = options->tls;
-	const char *given = options->credentials;
+	const char *given = options->credentials, *endpoints = getenv("SYNOD_ENDPOINTS");
 	int error = credentials_find(given == NULL && tls != NULL ? "" : given, credentials, why);
 
+	if (error == SYNOD_OK && credentials->is_file_empty && options->endpoints == NULL &&
+	    (endpoints == NULL || endpoints[0] == '\0')) {
+		snprintf(why, CREDENTIALS_WHY_SIZE, "%s", CREDENTIALS_ARE_EMPTY);
+		return SYNOD_BAD_CONFIG;
+	}
 	if (error == SYNOD_OK && tls != NULL) {
 		prefer(credentials->authority, tls->authority);
 		prefer(credentials->certificate, tls->certificate);

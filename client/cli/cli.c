@@ -181,6 +181,20 @@ print_subject(FILE *out, const char *subject)
 	escape_print(out, subject, strlen(subject), ESCAPE_LINE);
 }
 
+/* Read once; empty if there are none, or they cannot be read. */
+static const struct credentials *
+credentials_of(const struct cli *cli)
+{
+	static struct credentials credentials;
+	static bool is_read;
+	char why[CREDENTIALS_WHY_SIZE];
+
+	if (!is_read)
+		credentials_find(cli->options.text[OPTION_CREDENTIALS], &credentials, why);
+	is_read = true;
+	return &credentials;
+}
+
 int
 cli_fail(const struct cli *cli, const char *subject, int error, const struct synod_result *result)
 {
@@ -203,6 +217,10 @@ cli_fail(const struct cli *cli, const char *subject, int error, const struct syn
 		escape_print(stderr, why, strlen(why), ESCAPE_LINE);
 	}
 	fprintf(stderr, " (%s)\n  %s", error_name(error), error_hint(error));
+	if (error == SYNOD_WRONG_LOGIN && credentials_password_has_markup(credentials_of(cli)))
+		fputs("; the password was sent with its quotes or # comment, because it is always "
+		      "taken literally",
+		      stderr);
 	if (error_exit_code(error) == EXIT_NO_QUORUM)
 		fprintf(stderr, "; asked: %s", cli_endpoints(cli));
 	fputc('\n', stderr);
@@ -297,20 +315,6 @@ cli_set_colors(struct cli *cli)
 
 /* ---- what commands share ---- */
 
-/* Those of the credentials; empty: they name none, or cannot be read. */
-static const char *
-credentials_endpoints(const struct cli *cli)
-{
-	static struct credentials credentials;
-	static bool is_read;
-	char why[CREDENTIALS_WHY_SIZE];
-
-	if (!is_read)
-		credentials_find(cli->options.text[OPTION_CREDENTIALS], &credentials, why);
-	is_read = true;
-	return credentials.endpoints;
-}
-
 const char *
 cli_endpoints(const struct cli *cli)
 {
@@ -319,7 +323,7 @@ cli_endpoints(const struct cli *cli)
 	if (!endpoints)
 		endpoints = getenv("SYNOD_ENDPOINTS");
 	if (!endpoints || !endpoints[0])
-		endpoints = credentials_endpoints(cli);
+		endpoints = credentials_of(cli)->endpoints;
 	return endpoints[0] ? endpoints : "127.0.0.1:7400";
 }
 
@@ -468,12 +472,34 @@ source_of_endpoints(const struct cli *cli)
 	return variable && variable[0] ? "SYNOD_ENDPOINTS" : "endpoints of the credentials";
 }
 
+/* An empty file must not silently stand for the default address.  Returns 0 or an exit code. */
+static int
+check_empty_credentials(const struct cli *cli)
+{
+	const char *file = cli->options.text[OPTION_CREDENTIALS];
+	const char *variable = getenv("SYNOD_ENDPOINTS");
+
+	if (!credentials_of(cli)->is_file_empty)
+		return 0;
+	if (file == NULL)
+		file = getenv("SYNOD_CREDENTIALS");
+	if (cli->options.text[OPTION_ENDPOINTS] == NULL && (variable == NULL || !variable[0]))
+		return cli_refuse(file, SYNOD_BAD_CONFIG, CREDENTIALS_ARE_EMPTY ": it is empty",
+		                  "name the file that `synod init` or `synod cert issue` printed");
+	if (!cli->quiet)
+		cli_warn(file, "%s: it is empty", CREDENTIALS_ARE_EMPTY);
+	return 0;
+}
+
 int
 cli_open_with(struct cli *cli, const struct synod_options *options)
 {
-	int error = synod_open(options, &cli->synod);
+	int code = check_empty_credentials(cli), error;
 	char why[2 * ENDPOINT_SIZE_MAX];
 
+	if (code)
+		return code;
+	error = synod_open(options, &cli->synod);
 	synod_trace_use(getenv("TRACEPARENT"));
 	if (!error)
 		return 0;

@@ -7,11 +7,14 @@
 #include <string.h>
 
 #include "client/cli/memory.h"
+#include "shared/text.h"
 
 void
 words_init(struct words *words, struct txn_script *script, const char *text, size_t size)
 {
 	*words = (struct words){.script = script, .text = text, .size = size, .line = 1};
+	words->has_cr_line_ends =
+		text_has_cr_line_ends((struct slice){(const uint8_t *)text, size});
 	words->scratch = must_calloc(size + 1, 1);
 }
 
@@ -170,6 +173,23 @@ add_word(struct words *words, bool *ended)
 	return 0;
 }
 
+/* Inside quotes a CR is data in any file. */
+static bool
+ends_line(const struct words *words, char letter)
+{
+	return letter == '\n' || (letter == '\r' && words->has_cr_line_ends);
+}
+
+static int
+skip_comment(struct words *words)
+{
+	struct slice comment = {(const uint8_t *)words->text + words->position, 0};
+
+	for (; !ends_line(words, peek(words, 0)); words->position++)
+		comment.size++;
+	return text_has_inner_cr(comment) ? words_mistake(words, TEXT_MIXED_LINE_ENDS) : 0;
+}
+
 int
 words_read_statement(struct words *words)
 {
@@ -179,7 +199,7 @@ words_read_statement(struct words *words)
 	while (!at_end(words) && !ended) {
 		char letter = peek(words, 0);
 
-		if (letter == '\n') {
+		if (ends_line(words, letter)) {
 			if (words->count > 0)
 				break; /* still on this line, for messages */
 			words->line++;
@@ -187,8 +207,8 @@ words_read_statement(struct words *words)
 		} else if (is_space(letter)) {
 			words->position++;
 		} else if (letter == '#') {
-			while (peek(words, 0) != '\n')
-				words->position++;
+			if (skip_comment(words) != 0)
+				return -1;
 		} else if (letter == ';' && ends_word(peek(words, 1))) {
 			words->position++;
 			ended = words->count > 0;

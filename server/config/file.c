@@ -81,12 +81,14 @@ is_word(char c)
 
 /*
  * Overwrite comments with spaces: libconfuse miscounts the lines of those it
- * reads, and takes one that never ends for the end of the file.  Returns the
- * start of such a comment, or NULL.
+ * reads, and takes one that never ends for the end of the file.  Line ends that are a
+ * bare CR become LF.  Returns the start of a comment whose end is unclear, with the
+ * reason in *WRONG; or NULL.
  */
 static const char *
-blank_comments(char *text)
+blank_comments(char *text, const char **wrong)
 {
+	bool has_cr_line_ends = text_has_cr_line_ends(slice_of(text));
 	char quote = 0;
 
 	for (char *c = text; *c; c++) {
@@ -99,16 +101,23 @@ blank_comments(char *text)
 			quote = *c;
 		} else if (*c == '#' ||
 		           (*c == '/' && c[1] == '/' && (c == text || !is_word(c[-1])))) {
-			for (; *c && *c != '\n'; c++)
-				*c = ' ';
-			c--;
+			size_t size = strcspn(c, has_cr_line_ends ? "\r\n" : "\n");
+
+			*wrong = TEXT_MIXED_LINE_ENDS;
+			if (text_has_inner_cr((struct slice){(const uint8_t *)c, size}))
+				return c;
+			memset(c, ' ', size);
+			c += size - 1;
+		} else if (*c == '\r' && has_cr_line_ends) {
+			*c = '\n';
 		} else if (*c == '/' && c[1] == '*' && (c == text || !is_word(c[-1]))) {
 			char *end = strstr(c + 2, "*/");
 
+			*wrong = "this comment does not end: */ is missing";
 			if (!end)
 				return c;
 			for (; c < end + 2; c++)
-				*c = *c == '\n' ? '\n' : ' ';
+				*c = *c == '\n' || (*c == '\r' && has_cr_line_ends) ? '\n' : ' ';
 			c--;
 		}
 	}
@@ -142,6 +151,30 @@ find_unset_variable(const char *text, char *name, size_t size)
 	return NULL;
 }
 
+/* Does a value follow the = at EQUALS?  It may stand on a later line, unless that is a setting. */
+static bool
+has_value(const char *equals)
+{
+	const char *next = equals + 1 + strspn(equals + 1, " \t\r");
+	size_t word;
+
+	if (*next != '\n')
+		return *next != '\0';
+	next += strspn(next, " \t\r\n");
+	word = strspn(next, SETTING_LETTERS);
+	return *next != '\0' && (word == 0 || next[word + strspn(next + word, " \t")] != '=');
+}
+
+/* Word processors and chat programs turn " and ' into U+201C to U+201E and U+2018 to U+201A. */
+static bool
+has_typographic_quote(const char *equals)
+{
+	const char *value = equals + 1 + strspn(equals + 1, " \t");
+
+	return strncmp(value, "\xe2\x80", 2) == 0 && (uint8_t)value[2] >= 0x98 &&
+	       (uint8_t)value[2] <= 0x9e;
+}
+
 static unsigned
 line_of(const char *text, const char *place)
 {
@@ -150,6 +183,46 @@ line_of(const char *text, const char *place)
 	for (; text < place; text++)
 		line += *text == '\n';
 	return line;
+}
+
+/* Name the setting whose value is missing or misquoted; libconfuse would blame the next line. */
+static int
+check_values(const char *text, const char *file, char *why)
+{
+	const char *quote = NULL;
+
+	for (const char *c = text; *c; c++) {
+		const char *name = c;
+
+		if (*c == '\\' && quote && c[1])
+			c++;
+		else if (quote ? *c == *quote : *c == '"' || *c == '\'')
+			quote = quote ? NULL : c;
+		if (quote || *c != '=' || (has_value(c) && !has_typographic_quote(c)))
+			continue;
+		while (name > text && strchr(" \t", name[-1]))
+			name--;
+		while (name > text && is_word(name[-1]))
+			name--;
+		if (has_value(c)) { /* accepted before, as a part of the value */
+			config_warn(reading.config,
+			            "%.160s:%u: the value of %.*s begins with a typographic quote, "
+			            "which "
+			            "is taken as a part of it: use \"",
+			            file, line_of(text, c), (int)strspn(name, SETTING_LETTERS),
+			            name);
+			continue;
+		}
+		snprintf(why, CONFIG_WHY_SIZE,
+		         "%.160s:%u: %.*s has no value: give it one, or remove the line", file,
+		         line_of(text, c), (int)strspn(name, SETTING_LETTERS), name);
+		return SYNOD_BAD_CONFIG;
+	}
+	if (quote == NULL)
+		return SYNOD_OK;
+	snprintf(why, CONFIG_WHY_SIZE, "%.160s:%u: a quote is not closed, here or in a line before",
+	         file, line_of(text, quote));
+	return SYNOD_BAD_CONFIG;
 }
 
 /* Hand TEXT to libconfuse; it calls on_setting() for each setting in it. */
@@ -184,14 +257,16 @@ static int
 check_and_parse(char *text, const char *file, char *why)
 {
 	char name[64];
-	const char *open_comment = blank_comments(text);
+	const char *wrong = NULL;
+	const char *open_comment = blank_comments(text, &wrong);
 
 	if (open_comment) {
-		snprintf(why, CONFIG_WHY_SIZE,
-		         "%.160s:%u: this comment does not end: */ is missing", file,
-		         line_of(text, open_comment));
+		snprintf(why, CONFIG_WHY_SIZE, "%.160s:%u: %s", file, line_of(text, open_comment),
+		         wrong);
 		return SYNOD_BAD_CONFIG;
 	}
+	if (check_values(text, file, why) != SYNOD_OK)
+		return SYNOD_BAD_CONFIG;
 	const char *variable = find_unset_variable(text, name, sizeof name);
 
 	/* No more than a warning: 0.1.0 took it, and there are members whose directory is "/synod".

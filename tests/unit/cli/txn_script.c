@@ -221,10 +221,26 @@ survives_every_beginning_of_a_script(void **state)
 	}
 }
 
+static void
+cr_ends_lines_unless_line_ends_are_mixed(void **state)
+{
+	struct txn_script script;
+
+	(void)state;
+	parse(&script, "# comment\rput /a 1 # one\rput /b \"x\ry\"\r");
+	assert_int_equal(script.transaction.then_count, 2);
+	assert_string_equal(script.transaction.then_operations[1].data, "x\ry");
+	txn_script_fini(&script);
+	assert_refused("put /a 1\r\rput b\r", 3, "'b' is no path: paths begin with '/'");
+	assert_refused("put /a 1\n# comment\rput /b 2\n", 2,
+	               "the file mixes CR and LF line ends: save it with LF or CRLF only");
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(cr_ends_lines_unless_line_ends_are_mixed),
 		cmocka_unit_test(reads_conditions_and_both_branches),
 		cmocka_unit_test(reads_everything_from_one_line),
 		cmocka_unit_test(needs_no_then_without_conditions),

@@ -782,10 +782,42 @@ joins_only_with_the_whole_command(void **state)
 	assert_says("--join needs the --name");
 }
 
+static void
+cr_ends_lines_unless_line_ends_are_mixed(void **state)
+{
+	(void)state;
+	assert_int_equal(parse_file_text("# comment\rname = a // too\rheartbeat_ms = 20\r"),
+	                 SYNOD_OK);
+	assert_string_equal(config.name, "a");
+	assert_int_equal(config.heartbeat_ms, 20);
+	assert_int_equal(parse_file_text("/* a\rb */\rnmae = a\r"), SYNOD_BAD_CONFIG);
+	assert_says("test.conf:3: \"nmae\" is no setting");
+	assert_int_equal(parse_file_text("name = a\n# comment\rtls = on\n"), SYNOD_BAD_CONFIG);
+	assert_says("test.conf:2: the file mixes CR and LF");
+}
+
+static void
+missing_value_and_open_quote_are_named(void **state)
+{
+	(void)state;
+	assert_int_equal(parse_file_text("name = a\ndata =\n\n"), SYNOD_BAD_CONFIG);
+	assert_says("test.conf:2: data has no value");
+	assert_int_equal(parse_file_text("data = # later\r\nname = a\r\n"), SYNOD_BAD_CONFIG);
+	assert_says("test.conf:1: data has no value");
+	assert_int_equal(parse_file_text("name = \"a\"\"\ntls = on\n"), SYNOD_BAD_CONFIG);
+	assert_says("test.conf:1: a quote is not closed");
+	assert_int_equal(parse_file_text("name =\n\tb\ndata = \"/x=\"\n"), SYNOD_OK);
+	assert_string_equal(config.name, "b");
+	assert_int_equal(parse_file_text("data = \xe2\x80\x9c/x\xe2\x80\x9d\n"), SYNOD_OK);
+	assert_non_null(strstr(config.warnings[0], "data begins with a typographic quote"));
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(cr_ends_lines_unless_line_ends_are_mixed),
+		cmocka_unit_test(missing_value_and_open_quote_are_named),
 		cmocka_unit_test(without_arguments_it_is_one_member_on_loopback),
 		cmocka_unit_test(the_data_directory_follows_the_environment_of_an_ordinary_user),
 		cmocka_unit_test(a_name_alone_names_the_one_member),

@@ -88,11 +88,63 @@ the_environment_names_a_file_and_what_counts_over_it(void **state)
 	assert_non_null(strstr(why, "No such file"));
 }
 
+static void
+quotes_and_comments_are_not_part_of_a_value(void **state)
+{
+	(void)state;
+	assert_int_equal(SYNOD_OK,
+	                 parse("endpoints = a:1,b:2 #old\nkey = \"my #1.key\" # new\n"
+	                       "authority = '/m.crt'\ntoken = t#1\t# ci\nuser = ann # ops"));
+	assert_string_equal("a:1,b:2", credentials.endpoints);
+	assert_string_equal("/there/my #1.key", credentials.key);
+	assert_string_equal("/m.crt", credentials.authority);
+	assert_string_equal("t#1", credentials.token);
+	assert_string_equal("ann", credentials.user);
+	assert_refused("key = \"a.key", "line 1: the quote is not closed");
+	assert_refused("key = \"a\" b", "line 1: only a # comment may follow");
+	assert_refused("key = \"\"", "line 1: nothing stands behind the =");
+	assert_refused("key = # none", "line 1: nothing stands behind the =");
+}
+
+static void
+password_and_existing_path_are_taken_literally(void **state)
+{
+	char file[] = "/tmp/synod 'ann' # XXXXXX", text[100];
+	int fd = mkstemp(file);
+
+	(void)state;
+	snprintf(text, sizeof text, "user = ann #2\npassword = \"a b\" # c\nkey = %s\n", file);
+	assert_int_equal(SYNOD_OK, parse(text));
+	close(fd);
+	unlink(file);
+	assert_string_equal("ann #2", credentials.user);
+	assert_string_equal("\"a b\" # c", credentials.password);
+	assert_string_equal(file, credentials.key);
+	assert_true(credentials_password_has_markup(&credentials));
+	assert_int_equal(SYNOD_OK, parse("password = a#b\"c"));
+	assert_false(credentials_password_has_markup(&credentials));
+}
+
+static void
+cr_ends_lines_unless_line_ends_are_mixed(void **state)
+{
+	(void)state;
+	assert_int_equal(SYNOD_OK, parse("# comment\rendpoints = a:1\rpassword = p\r\n"));
+	assert_string_equal("a:1", credentials.endpoints);
+	assert_string_equal("p", credentials.password);
+	assert_refused("# comment\r\rkey\r", "line 3: there is no =");
+	assert_refused("# comment\rendpoints = a:1\nkey = k\n", "line 1: the file mixes CR and LF");
+	assert_refused("user = u\nendpoints = a:1\rkey = k\n", "line 2: the file mixes CR and LF");
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(paths_begin_where_the_file_is),
+		cmocka_unit_test(quotes_and_comments_are_not_part_of_a_value),
+		cmocka_unit_test(password_and_existing_path_are_taken_literally),
+		cmocka_unit_test(cr_ends_lines_unless_line_ends_are_mixed),
 		cmocka_unit_test(says_which_line_is_wrong),
 		cmocka_unit_test(the_environment_names_a_file_and_what_counts_over_it),
 	};
