@@ -309,6 +309,8 @@ tls_look(const char *file, struct tls_facts *facts, char *why)
 		facts->use = use_of(first);
 		facts->begin_s = tls_seconds(X509_get0_notBefore(first), 0);
 		facts->end_s = tls_seconds(X509_get0_notAfter(first), 0);
+		facts->is_own_root = X509_self_signed(first, 1) == 1 &&
+		                     X509_NAME_entry_count(X509_get_subject_name(first)) == 1;
 		facts->issued_ms = issued_ms_of(first);
 		X509_digest(first, EVP_sha256(), facts->fingerprint, NULL);
 	}

@@ -46,6 +46,7 @@ struct tls_facts {
 	enum tls_use use;
 	int64_t begin_s, end_s;
 	uint8_t fingerprint[TLS_FINGERPRINT_SIZE];
+	bool is_own_root;   /* self-signed, and its subject is just a common name */
 	uint64_t issued_ms; /* as in struct certificate_id */
 };
 

@@ -123,20 +123,30 @@ make_directory(const char *path)
 	return mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : cli_fail_system(path, errno);
 }
 
-/* Under its name the file is whole, so that whoever reads it anew never sees half of one. */
+/* Under its name the file is whole, so that whoever reads it anew never sees half of one.  A
+ * symbolic link stays: the file that it points to is replaced. */
 static int
 write_file(const char *path, const void *bytes, size_t size)
 {
-	char *draft = must_format("%s.new", path);
-	int fd = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	bool is_done = fd >= 0 && write(fd, bytes, size) == (ssize_t)size && fsync(fd) == 0;
-	int code = 0;
+	char *resolved = realpath(path, NULL);
+	const char *target = resolved != NULL ? resolved : path;
+	char *draft = must_format("%s.new", target);
+	struct stat status;
+	int fd = -1, code = 0;
 
-	if (!is_done || rename(draft, path) != 0)
-		code = cli_fail_system(path, errno != 0 ? errno : EIO);
+	if (lstat(target, &status) == 0 && !S_ISREG(status.st_mode)) {
+		code = cli_refuse(path, SYNOD_EXISTS, "this is not a regular file",
+		                  "remove it, or let the link point to a file");
+	} else {
+		fd = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+		if (fd < 0 || write(fd, bytes, size) != (ssize_t)size || fsync(fd) != 0 ||
+		    rename(draft, target) != 0)
+			code = cli_fail_system(path, errno != 0 ? errno : EIO);
+	}
 	if (fd >= 0)
 		close(fd);
 	free(draft);
+	free(resolved);
 	return code;
 }
 
@@ -413,5 +423,49 @@ authority_renew(const char *directory, const char *name, const char *host, unsig
 	}
 	free(path);
 	free(key);
+	return code;
+}
+
+int
+authority_renew_ca(const char *directory, const char *whose)
+{
+	char *path = must_format("%s/authority/%s", directory, whose);
+	char *certificate = must_format("%s.crt", path), *key = must_format("%s.key", path);
+	char why[TLS_WHY_SIZE];
+	struct tls_facts facts;
+	int error = tls_look(certificate, &facts, why), code;
+	const struct tls_order order = {.use = TLS_USE_AUTHORITY,
+	                                .name = facts.name,
+	                                .begin_s = time(NULL) - SKEW_S,
+	                                .end_s = time(NULL) + AUTHORITY_S,
+	                                .key = key};
+
+	if (error != SYNOD_OK)
+		code = cli_refuse(directory, error, why,
+		                  "name the directory that `synod init` made with --dir");
+	else if (!facts.is_own_root)
+		code = cli_refuse(certificate, SYNOD_BAD_ARGUMENT,
+		                  "`synod init` has not made this CA",
+		                  "renew it where it was made");
+	else
+		code = issue(&order, path);
+	free(path);
+	free(certificate);
+	free(key);
+	return code;
+}
+
+int
+authority_copy_ca(const char *directory, const char *whose, const char *name)
+{
+	char *from = must_format("%s/authority/%s.crt", directory, whose);
+	char *to = must_format("%s/%s/%s.crt", directory, name, whose);
+	bool is_needed = strcmp(name, whose) != 0 && access(to, F_OK) == 0;
+	int code = is_needed ? copy_file(from, to) : 0;
+
+	if (is_needed && code == 0)
+		puts(to);
+	free(from);
+	free(to);
 	return code;
 }

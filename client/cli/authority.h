@@ -48,6 +48,14 @@ int authority_add_client(const char *directory, const char *name, const char *en
  * NULL: where it was. */
 int authority_renew(const char *directory, const char *name, const char *host, unsigned days);
 
+/* Give the CA of "members" or "clients" a new certificate.  Its name and key stay, so the
+ * certificates that it has issued remain valid. */
+int authority_renew_ca(const char *directory, const char *whose);
+/* Update the copy of that certificate in the directory of NAME, if there is one, and print its
+ * path.
+ */
+int authority_copy_ca(const char *directory, const char *whose, const char *name);
+
 /* "DIRECTORY/NAME/NAME.crt", to be freed. */
 char *authority_certificate(const char *directory, const char *name);
 

@@ -174,6 +174,7 @@ for_all(struct cli *cli, const char *directory,
 
 struct revoked {
 	bool has_asked;
+	unsigned renewed_count;
 	struct revoke_list list;
 };
 
@@ -265,7 +266,55 @@ renew_if_soon(struct cli *cli, const char *directory, const char *name, void *co
 	if (facts.end_s - time(NULL) >= SOON_S)
 		return 0;
 	find_revoked(cli, context);
-	return is_revoked(context, &facts) ? 0 : renew(cli, directory, name, NULL);
+	if (is_revoked(context, &facts))
+		return 0;
+	((struct revoked *)context)->renewed_count++;
+	return renew(cli, directory, name, NULL);
+}
+
+static const char *const ca_names[] = {"members", "clients"};
+
+#define CA_COUNT (sizeof ca_names / sizeof *ca_names)
+
+/* No certificate lasts longer than its CA, so a renewal falls short during the CA's last year. */
+static void
+warn_of_expiring_cas(const char *directory)
+{
+	for (size_t i = 0; i < CA_COUNT; i++) {
+		char *path = must_format("%s/authority/%s.crt", directory, ca_names[i]);
+		char why[TLS_WHY_SIZE];
+		struct tls_facts facts;
+
+		if (tls_look(path, &facts, why) == SYNOD_OK &&
+		    facts.end_s - time(NULL) < (int64_t)AUTHORITY_DAYS * DAY_S)
+			cli_warn(path,
+			         "this CA expires within a year: run `synod cert renew authority`");
+		free(path);
+	}
+}
+
+static int
+copy_cas(struct cli *cli, const char *directory, const char *name, void *context)
+{
+	int code = 0;
+
+	(void)cli;
+	(void)context;
+	for (size_t i = 0; i < CA_COUNT && code == 0; i++)
+		code = authority_copy_ca(directory, ca_names[i], name);
+	return code;
+}
+
+static int
+renew_cas(struct cli *cli, const char *directory)
+{
+	int code = 0;
+
+	if (cli->options.given[OPTION_DAYS])
+		return cli_usage(cli, "the CAs are renewed for 10 years: leave --days out");
+	for (size_t i = 0; i < CA_COUNT && code == 0; i++)
+		code = authority_renew_ca(directory, ca_names[i]);
+	return code == 0 ? for_all(cli, directory, copy_cas, NULL) : code;
 }
 
 static int
@@ -274,6 +323,9 @@ renew_all(struct cli *cli, const char *directory)
 	struct revoked revoked = {.has_asked = false};
 	int code = for_all(cli, directory, renew_if_soon, &revoked);
 
+	if (code == 0 && revoked.renewed_count == 0 && !cli->quiet)
+		cli_warn(directory,
+		         "nothing to renew: no valid certificate expires within 30 days");
 	revoke_list_fini(&revoked.list);
 	return code;
 }
@@ -391,6 +443,23 @@ show_name(struct cli *cli, const char *directory, const char *name, void *contex
 	return code;
 }
 
+/* Only in the table: programs that read --json expect members and clients. */
+static void
+show_cas(const char *directory, struct view *view)
+{
+	for (size_t i = 0; i < CA_COUNT; i++) {
+		char *path = must_format("%s/authority/%s.crt", directory, ca_names[i]);
+		char why[TLS_WHY_SIZE];
+		struct tls_facts facts;
+
+		if (tls_look(path, &facts, why) == SYNOD_OK) {
+			snprintf(facts.name, sizeof facts.name, "authority/%s", ca_names[i]);
+			add_row(view, &facts);
+		}
+		free(path);
+	}
+}
+
 static int
 show(struct cli *cli, const char *directory, const char *file)
 {
@@ -400,6 +469,8 @@ show(struct cli *cli, const char *directory, const char *file)
 	table_init(&view.table, columns, sizeof columns / sizeof *columns);
 	code = file != NULL ? show_file(cli, file, &view)
 	                    : for_all(cli, directory, show_name, &view);
+	if (code == 0 && !cli->json && file == NULL)
+		show_cas(directory, &view);
 	if (code == 0 && !cli->json)
 		table_print(&view.table, stdout, cli_bold(cli), cli_plain(cli));
 	table_fini(&view.table);
@@ -419,6 +490,10 @@ command_cert(struct cli *cli)
 	if (cli->options.given[OPTION_DAYS] &&
 	    (cli->options.number[OPTION_DAYS] == 0 || cli->options.number[OPTION_DAYS] > 3650))
 		return cli_usage(cli, "--days must be from 1 to 3650");
+	if (strcmp(what, "renew") == 0 && name != NULL && strcmp(name, "authority") == 0)
+		return renew_cas(cli, directory);
+	if ((strcmp(what, "issue") == 0 || strcmp(what, "renew") == 0) && !cli->quiet)
+		warn_of_expiring_cas(directory);
 	if (strcmp(what, "issue") == 0)
 		return issue(cli, directory, name);
 	if (strcmp(what, "renew") == 0 && cli->options.given[OPTION_MEMBER])

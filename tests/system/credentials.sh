@@ -29,6 +29,24 @@ client 'synod: endpoints of the credentials: an address is missing' 's/^endpoint
 client 'line 3: there is no =' 's/^authority =/authority/'
 client 'synod: access key: ' '1iaccess_key = none'
 client 'it is access.key in the data directory' '1iaccess_key = none'
+client 'changed: the file of the credentials has no settings' '/=/d'
+
+# Files with CR line ends work: the client gets as far as the member, which is not running.
+cp -r "$base/e/admin" "$base/cr"
+for file in "$base"/cr/*; do tr '\n' '\r' <"$base/e/admin/${file##*/}" >"$file"; done
+says 'connection refused' "$base/cr/credentials" '' synod --credentials "$base/cr/credentials" --timeout 1 get /
+grep -qF "$(sed -n 's/^endpoints = //p' "$base/e/admin/credentials")" "$base/said"
+
+# The CAs are renewed for the same keys, and a certificate's link stays a link.
+mv "$base/e/a/members.crt" "$base/linked.crt"
+ln -s "$base/linked.crt" "$base/e/a/members.crt"
+! synod cert renew authority --dir "$base/e" | grep -v '/\(members\|clients\).crt$' || fail "unexpected output"
+[ -L "$base/e/a/members.crt" ]
+cmp "$base/linked.crt" "$base/e/authority/members.crt"
+! cmp -s "$base/linked.crt" <(tr '\r' '\n' <"$base/cr/members.crt") || fail "the CA was not renewed"
+[ "$("$SYNOD_BIN/synodd" -n -f "$base/e/a/synod.conf" 2>&1 | grep -c 'refuse this member')" = 0 ]
+synod cert ls --dir "$base/e" | grep '^authority/clients  *authority '
+synod cert renew --dir "$base/e" 2>&1 | grep 'nothing to renew'
 
 member() { says "$1" "$base/e/a/synod.conf" "$2" "$SYNOD_BIN/synodd" -n -f "$base/e/a/changed"; }
 "$SYNOD_BIN/synodd" -n -f "$base/e/a/synod.conf"
