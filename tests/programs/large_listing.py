@@ -36,8 +36,8 @@ def check_interfaces():
     environment = dict(os.environ, SYNOD_CREDENTIALS=os.path.join(os.environ["ENSEMBLE_PKI"], "ann", "credentials"))
     for arguments in ["ls"], ["ls", "--long"]:
         check(arguments, subprocess.check_output([synod, *arguments, "/queue"], env=environment))
-    for target in "/v1/tree/queue?list&limit=0", "/v1/tree/queue?recurse", "/v1/kv/queue/?keys", "/v1/kv/queue/?recurse":
-        status, _, body = ann.request("GET", target)
+    for target in "tree/queue?list&limit=0", "tree/queue?recurse", "kv/queue/?keys", "kv/queue/?recurse":
+        status, _, body = ann.request("GET", "/v1/" + target)
         assert status == 200, (target, status, body)
         check(target, body)
 
