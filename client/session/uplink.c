@@ -9,6 +9,7 @@
 #include "shared/fields.h"
 #include "shared/login.h"
 #include "shared/planted.h"
+#include "shared/tls.h"
 
 #define PAUSE_MIN_US       20000
 #define PAUSE_MAX_US       1000000
@@ -32,6 +33,7 @@ remember_problem(struct uplink *uplink, int error, const char *why)
 	uint64_t bit = UINT64_C(1) << (uplink->index % 64);
 
 	uplink->error = error;
+	uplink->is_revoked = error == SYNOD_UNTRUSTED && strstr(why, TLS_OWN_IS_REVOKED) != NULL;
 	snprintf(uplink->problems[uplink->index], UPLINK_WHY_MAX, "%s", why);
 	if (is_mismatch(error))
 		uplink->mismatches |= bit;
@@ -211,7 +213,7 @@ uplink_is_hopeless(const struct uplink *uplink)
 	unsigned count = endpoints_count(uplink->endpoints);
 	uint64_t all = count >= 64 ? UINT64_MAX : (UINT64_C(1) << count) - 1;
 
-	if (uplink->wrong_logins > 0 && !uplink->login_has_key)
+	if (uplink->is_revoked || (uplink->wrong_logins > 0 && !uplink->login_has_key))
 		return true;
 	return (uplink->mismatches & all) == all;
 }
@@ -315,6 +317,7 @@ go_up(struct uplink *uplink, uint64_t now_us)
 {
 	uplink->mismatches &= ~(UINT64_C(1) << (uplink->index % 64));
 	uplink->wrong_logins = 0;
+	uplink->is_revoked = false;
 	uplink->is_logging_in = false;
 	uplink->problems[uplink->index][0] = '\0';
 	uplink->state = UPLINK_UP;

@@ -95,6 +95,8 @@ struct uplink {
 	unsigned silence_ms;
 	struct meter *meter;
 	struct slice login; /* a frame of login_write(); empty: none */
+	/* The last member that was tried calls the certificate revoked, so all others will. */
+	bool is_revoked;
 	bool login_has_key; /* so members may judge it differently */
 
 	enum uplink_state state;
