@@ -317,6 +317,22 @@ diagnose_certificate(struct diagnosis *diagnosis, const char *subject, int64_t e
 		    plural((uint64_t)(left_s / DAY_S)));
 }
 
+void
+diagnose_ca(struct diagnosis *diagnosis, const char *file, const char *name, int64_t end_s,
+            int64_t now_s)
+{
+	static const char next[] =
+		"replace it; `synod cert renew authority` renews the CAs that `synod init` made";
+	int64_t left_s = end_s - now_s;
+
+	if (left_s <= 0)
+		add(diagnosis, file, "certificate", next, "of the CA \"%s\" has ended", name);
+	else if (left_s < SOON_S)
+		add(diagnosis, file, "certificate", next,
+		    "of the CA \"%s\" ends in %" PRId64 " day%s", name, left_s / DAY_S,
+		    plural((uint64_t)(left_s / DAY_S)));
+}
+
 /* ---- this machine ---- */
 
 static void

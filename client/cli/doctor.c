@@ -12,6 +12,29 @@
 #include "shared/error.h"
 #include "shared/tls_issue.h"
 
+/* The CAs that this command trusts, and those in the file of its certificate. */
+static void
+look_at_cas(const struct credentials *credentials, struct diagnosis *diagnosis, int64_t now_s)
+{
+	const struct tls_options files = {
+		.certificate = credentials->certificate[0] ? credentials->certificate : NULL,
+		.key = credentials->key[0] ? credentials->key : NULL,
+		.authority = credentials->authority[0] ? credentials->authority : NULL,
+	};
+	struct tls_expiry expiry;
+	char why[TLS_WHY_SIZE];
+	struct tls *tls;
+
+	if (!credentials_encrypt(credentials) || tls_new(&files, &tls, why) != SYNOD_OK)
+		return;
+	tls_expiry(tls, &expiry);
+	tls_release(tls);
+	if (expiry.source != TLS_SOURCE_OWN)
+		diagnose_ca(diagnosis,
+		            expiry.source == TLS_SOURCE_CHAIN ? files.certificate : files.authority,
+		            expiry.name, expiry.end_s, now_s);
+}
+
 /* Those that this command shows itself. */
 static void
 look_at_credentials(const struct cli *cli, struct diagnosis *diagnosis, int64_t now_s)
@@ -24,6 +47,7 @@ look_at_credentials(const struct cli *cli, struct diagnosis *diagnosis, int64_t 
 	    credentials->certificate[0] &&
 	    tls_look(credentials->certificate, &facts, why) == SYNOD_OK)
 		diagnose_certificate(diagnosis, credentials->certificate, facts.end_s, now_s);
+	look_at_cas(credentials, diagnosis, now_s);
 	free(credentials);
 }
 
