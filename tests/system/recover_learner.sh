@@ -48,4 +48,13 @@ ensemble_serves b || fail "the recovered learner does not serve: $(tail -n 5 "$E
 [ -z "$(synod ls /locks/held)" ] || fail "an old session still holds its lock"
 [ "$(next_token)" -gt "$token" ] || fail "fencing tokens went back"
 until_true synod member add c "127.0.0.1:$(free_port)" --learner
+
+# A directory without data would become an empty ensemble.
+ENSEMBLE_PEERS=a=127.0.0.1:$(free_port),z=127.0.0.1:$(free_port)
+rm -r "${ENSEMBLE_DIR:?}/a" "$ENSEMBLE_DIR/a.log"
+member_start a
+until_true has "$ENSEMBLE_DIR/a.log" 'started: name=a'
+member_kill a
+exits 1 "${MEMBER_COMMAND[@]}" --recover --yes >"$out/recover" 2>&1
+has "$out/recover" "holds none of the ensemble's data" || fail "not refused: $(cat "$out/recover")"
 echo "a learner becomes a new ensemble, and its certificates stay in place"

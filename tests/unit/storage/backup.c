@@ -1,5 +1,6 @@
 /* Backups: what a copy becomes, how damage is told, and what a new ensemble begins with. */
-#include "tests/unit/namespace/fixture.h"
+#include "tests/unit/namespace/living.h"
+#include "tests/unit/namespace/parties.h"
 
 #include <sys/stat.h>
 
@@ -335,6 +336,41 @@ a_subtree_that_was_deleted_goes_on_going(void **state)
 	assert_text(other, "SELECT group_concat(name, ' ') FROM node", " a synod b");
 }
 
+/* Sessions hold and await a lock ahead of a lease, and own rows of a subtree that is being deleted.
+ */
+static void
+lock_passes_to_the_waiting_lease_with_a_new_token(void **state)
+{
+	struct fixture fixture = fixture_at_level(&(struct namespace_options){.cut_nodes = 2});
+	struct operation for_lease = {
+		.op = OP_ACQUIRE, .path = slice_of("/lock"), .lease = grant_lease(&fixture)};
+	struct command collect = {.type = COMMAND_COLLECT};
+	struct party parties[5];
+
+	(void)state;
+	assert_int_equal(put(&fixture, "/gone/x", "x"), SYNOD_OK);
+	for (unsigned i = 0; i < 5; i++) {
+		parties[i] = join(&fixture, i + 1);
+		assert_int_equal(acquire(&fixture, &parties[i], "/lock"), SYNOD_OK);
+		assert_int_equal(acquire(&fixture, &parties[i], "/gone/lock"), SYNOD_OK);
+	}
+	assert_int_equal(act(&fixture, &parties[0], &for_lease, NULL), SYNOD_OK);
+	assert_int_equal(write_node(&fixture, OP_DELETE, OP_RECURSIVE, "/gone", NULL), SYNOD_OK);
+	assert_int_equal(fixture.namespace->cuts.count, 1);
+	commit(&fixture);
+	fixture_close(&fixture);
+	assert_int_equal(backup_complete(path, &facts, why), SYNOD_OK);
+
+	fixture = open_restored();
+	assert_int_equal(stat_of(&fixture, "/lock").children, 1);
+	assert_int_equal(token_of(&fixture, "/lock/0000000005"),
+	                 restore_first_slot(facts.applied, NOW_MS));
+	assert_int_equal(apply(&fixture, &collect), SYNOD_OK);
+	assert_int_equal(fixture.namespace->cuts.count, 0);
+	assert_hash_is_true(&fixture);
+	fixture_close(&fixture);
+}
+
 /* They stand apart from their nodes. */
 static void
 large_values_are_in_it_and_restored(void **state)
@@ -388,6 +424,7 @@ main(void)
 		TEST(a_new_ensemble_begins_with_all_but_the_sessions),
 		TEST(every_member_begins_with_the_same),
 		TEST(a_subtree_that_was_deleted_goes_on_going),
+		TEST(lock_passes_to_the_waiting_lease_with_a_new_token),
 		TEST(large_values_are_in_it_and_restored),
 		TEST(nothing_is_restored_from_damage),
 		TEST(first_slot_is_above_the_backup_and_above_earlier_restores),
