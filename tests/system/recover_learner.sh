@@ -21,7 +21,8 @@ export SYNOD_ENDPOINTS=$ENDPOINTS
 
 address=127.0.0.1:$(free_port)
 member_join b "$(synod member add b "$address" --learner | grep -o 'synodd .*')"
-until_true synod -e "${MEMBER_CLIENTS[b]}" --timeout 2 stat /
+synod -e "${MEMBER_CLIENTS[b]}" --timeout 60 stat / >/dev/null ||
+	fail "the learner did not join: $(tail -n 20 "$ENSEMBLE_DIR"/*.log)"
 synod member add c "127.0.0.1:$(free_port)" >/dev/null # never joins
 spawn holder lock /locks/held -- sleep 600
 spawned+=("$pid")
@@ -47,7 +48,7 @@ ensemble_serves b || fail "the recovered learner does not serve: $(tail -n 5 "$E
 [ "$(synod get /key)" = last ] || fail "the last write is lost"
 [ -z "$(synod ls /locks/held)" ] || fail "an old session still holds its lock"
 [ "$(next_token)" -gt "$token" ] || fail "fencing tokens went back"
-until_true synod member add c "127.0.0.1:$(free_port)" --learner
+synod member add c "127.0.0.1:$(free_port)" --learner >/dev/null
 
 # A directory without data would become an empty ensemble.
 ENSEMBLE_PEERS=a=127.0.0.1:$(free_port),z=127.0.0.1:$(free_port)

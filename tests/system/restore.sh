@@ -98,7 +98,7 @@ until_true has "$ENSEMBLE_DIR/b.log" 'waiting for a majority'
 member_kill b
 member_start b
 member_start c --restore "$out/backup"
-until_true synod --timeout 2 put /second x
+synod -q --timeout 60 put /second x || fail "a majority does not serve: $(tail -n 8 "$ENSEMBLE_DIR"/*.log)"
 again=$(next_token)
 [ "$again" -gt "$token" ] || fail "token $again after the second restore is not above $token"
 member_start a --restore "$out/backup"
