@@ -181,7 +181,7 @@ free_bytes(const struct database *database, uint64_t *all)
 	return (uint64_t)status.f_bavail * status.f_frsize;
 }
 
-/* The log's file keeps its blocks when the log begins anew, so it has room even on a full disk. */
+/* The log's file keeps its blocks when the log is reset, so it has room even on a full disk. */
 static uint64_t
 unused_log_bytes(const struct database *database)
 {

@@ -366,7 +366,7 @@ full_disk_commits_into_the_unused_part_of_the_log(void **state)
 	disk_free_bytes = UINT32_MAX;
 	database_want_checkpoint(database);
 	fill(8000);
-	run("DELETE FROM large WHERE id = 1"); /* the log begins anew */
+	run("DELETE FROM large WHERE id = 1"); /* resets the log */
 	assert_int_equal(database_commit(database), SYNOD_OK);
 	disk_free_bytes = 0;
 	run("DELETE FROM large");
