@@ -35,5 +35,8 @@ void diagnose_here(struct diagnosis *diagnosis, const struct here *here);
 /* The certificate of SUBJECT ends at END_S. */
 void diagnose_certificate(struct diagnosis *diagnosis, const char *subject, int64_t end_s,
                           int64_t now_s);
+/* Add a finding if the CA called NAME in FILE expires soon. */
+void diagnose_ca(struct diagnosis *diagnosis, const char *file, const char *name, int64_t end_s,
+                 int64_t now_s);
 
 #endif
