@@ -182,6 +182,19 @@ def permissions():
         print(test.__name__, "ok", flush=True)
 
 
+def watch_limit():
+    """The watches that the gateway opens for its own purposes are not the user's."""
+    OTHER.ok("PUT", "/v1/kv/other/a", "x")
+    with start(OTHER, "GET", "/v1/watch/other", 1), OTHER.connect() as refused:
+        refused.send(web.format_request("GET", "/v1/watch/other"))
+        assert b"LIMIT" in refused.receive_all()
+        assert len(OTHER.ok("GET", "/v1/tree/other?recurse")["nodes"]) == 2
+        assert keys(OTHER, "/v1/kv/other/?recurse") == ["other/a"]
+        holder, waiter = (OTHER.ok("POST", "/v1/leases?ttl=600")["id"] for _ in range(2))
+        OTHER.ok("PUT", f"/v1/locks/other/lock?lease={holder}")
+        assert OTHER.ok("PUT", f"/v1/locks/other/lock?lease={waiter}&wait=1")["ahead"] == 1
+
+
 def fill():
     """Create what remove_everything() removes."""
     for key in ("plain", "cas", "flags?flags=1", "txn", "parent", "parent/child", "tree/a", "tree/b/c?flags=1"):
@@ -229,4 +242,6 @@ def quota():
         synod("quota", "set", path, "--nodes", "10000", "--bytes", "100M")
 
 
-{"permissions": permissions, "quota": quota, "fill": fill, "full_disk": remove_everything}[sys.argv[2]]()
+PARTS = {"permissions": permissions, "quota": quota, "fill": fill, "watch_limit": watch_limit,
+         "full_disk": remove_everything}
+PARTS[sys.argv[2]]()

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Permission on a path or service is enough for the REST and Consul routes to it, and for nothing else. Removals and
-# failing checks succeed at a quota and on a full disk.
+# failing checks succeed at a quota and on a full disk, and reads at the limit for watches.
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -26,6 +26,10 @@ run() {
 run permissions
 run quota
 run fill
+member_stop a
+member_start a --limit-watches 1
+ensemble_serves a
+run watch_limit
 member_stop a
 member_start a --space-reserve-bytes 1024G
 ensemble_serves a

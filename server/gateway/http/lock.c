@@ -153,7 +153,11 @@ begin_wait(struct claim *claim, const struct synod_result *result)
 	struct exchange *exchange = claim->exchange;
 	struct door *door = exchange->door;
 	struct synod_watch_options options = {
-		.from = result->revision + 1, .on_event = on_event, .context = claim};
+		.from = result->revision + 1,
+		.allow_stale = 1, /* the gateway's own watch, which counts against no limit */
+		.on_event = on_event,
+		.context = claim,
+	};
 
 	if (gate_now_ms(&door->gate) >= claim->until_ms || exchange->visitor == NULL ||
 	    atomic_load(&door->gate.is_closing) ||

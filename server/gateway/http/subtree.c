@@ -239,7 +239,8 @@ on_watch_event(void *context, struct synod_watch *watch, const struct synod_even
 {
 	struct subtree_reader *reader = context;
 
-	if (event->kind != SYNOD_EVENT_END || event->error != SYNOD_DENIED) {
+	if (event->kind != SYNOD_EVENT_END ||
+	    (event->error != SYNOD_DENIED && event->error != SYNOD_LIMIT)) {
 		report(reader, event);
 		return;
 	}
@@ -257,6 +258,9 @@ subtree_open(struct exchange *exchange, const char *path, bool with_data, synod_
 		.scope = SYNOD_WATCH_SUBTREE,
 		.initial = true,
 		.with_data = with_data,
+		/* The caller's own read has established how fresh the state must be.  Such a watch
+	         * needs no quorum, and does not count against the user's limit. */
+		.allow_stale = 1,
 		.on_event = on_watch_event,
 		.context = reader,
 	};

@@ -13,9 +13,10 @@
 struct subtree_reader;
 
 /*
- * Start to read the subtree at PATH as the user of EXCHANGE.  ON_EVENT gets the STATE events of a
- * watch, or END, and may get others, which it must ignore; its `watch` is of no use.  A STATE event
- * with `more` may be the last one if the subtree is large enough for annex_send().
+ * Start to read the subtree at PATH as the user of EXCHANGE, at least as new as the last read on
+ * its handle.  ON_EVENT gets the STATE events of a watch, or END, and may get others, which it must
+ * ignore; its `watch` is of no use.  A STATE event with `more` may be the last one if the subtree
+ * is large enough for annex_send().
  */
 int subtree_open(struct exchange *exchange, const char *path, bool with_data,
                  synod_on_event *on_event, void *context, struct subtree_reader **result);
