@@ -36,6 +36,8 @@ wait_for_disk(int fd)
 		usleep(20000);
 }
 
+/* The C library's declarations use reserved names for the parameters. */
+/* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name) */
 int
 fsync(int fd)
 {
@@ -65,3 +67,4 @@ pwrite64(int fd, const void *bytes, size_t size, off_t offset)
 {
 	return pwrite(fd, bytes, size, offset);
 }
+/* NOLINTEND(readability-inconsistent-declaration-parameter-name) */
