@@ -366,7 +366,8 @@ check: deps-test ## build and run every test, or ONLY="unit/storage/% tests/syst
 # Remove $(NEWEST) to get versions that were released since it was created.
 NEWEST       := $(abspath $(BUILD))/newest
 NEWEST_TESTS := unit/storage/% unit/network/% unit/shared/tls% unit/shared/transport% unit/shared/pack \
-                $(addprefix tests/system/,backup.sh damage.sh damage_alone.sh encryption.sh http_tls.sh snapshots.sh)
+                $(addprefix tests/system/,backup.sh certificate_authorities.sh damage.sh damage_alone.sh \
+                encryption.sh http_tls.sh restore.sh revocation.sh snapshots.sh)
 $(NEWEST)/prefix/complete:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: it installs the libraries from conda-forge"; exit 1; }
 	$(Q)rm -rf $(NEWEST)
