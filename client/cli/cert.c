@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "client/cli/authority.h"
+#include "client/cli/files.h"
 #include "client/cli/json.h"
 #include "client/cli/memory.h"
 #include "client/cli/revoke.h"
@@ -63,6 +64,8 @@ endpoints_of(const struct cli *cli, const char *directory)
 	return endpoints;
 }
 
+static void update_endpoints(struct cli *cli, const char *directory, char **endpoints);
+
 static int
 issue_member(struct cli *cli, const char *directory)
 {
@@ -109,6 +112,8 @@ issue(struct cli *cli, const char *directory, const char *name)
 	if (wrong != NULL)
 		return cli_usage(cli, "'%s': %s", name, wrong);
 	endpoints = endpoints_of(cli, directory);
+	if (!cli->options.given[OPTION_ENDPOINTS])
+		update_endpoints(cli, directory, &endpoints);
 	code = authority_add_client(directory, name, endpoints, days_of(cli));
 	path = must_format("%s/%s/credentials", directory, name);
 	quoted = authority_quote(path);
@@ -193,7 +198,7 @@ has_ensemble(const char *file)
 
 /* As whoever asks, or else as the administrator whom `synod init` has made. */
 static int
-ask_for_revoked(struct cli *cli, const char *directory, struct revoke_list *list)
+open_briefly(struct cli *cli, const char *directory)
 {
 	struct synod_options options = cli_synod_options(cli);
 	char *file = must_format("%s/admin/credentials", directory);
@@ -207,8 +212,6 @@ ask_for_revoked(struct cli *cli, const char *directory, struct revoke_list *list
 		options.call_timeout_ms = ASK_MS;
 	if (has_ensemble(options.credentials))
 		error = synod_open(&options, &cli->synod);
-	if (cli->synod != NULL)
-		error = revoke_list_read(cli->synod, list);
 	free(file);
 	return error;
 }
@@ -221,7 +224,9 @@ find_revoked(struct cli *cli, struct revoked *revoked)
 	int error = SYNOD_OK;
 
 	if (!revoked->has_asked)
-		error = ask_for_revoked(cli, directory_of(cli), &revoked->list);
+		error = open_briefly(cli, directory_of(cli));
+	if (!revoked->has_asked && cli->synod != NULL)
+		error = revoke_list_read(cli->synod, &revoked->list);
 	revoked->has_asked = true;
 	if (error == SYNOD_OK || cli->quiet)
 		return;
@@ -235,6 +240,97 @@ static bool
 is_revoked(const struct revoked *revoked, const struct tls_facts *facts)
 {
 	return revoke_list_covers(&revoked->list, facts);
+}
+
+/* ---- endpoints after a change of members ---- */
+
+/* Return true if the synod.conf of some member in DIRECTORY has TEXT, or, with IS_LACKING, does
+ * not.
+ */
+static bool
+some_configuration(const char *directory, const char *text, bool is_lacking)
+{
+	char **names = must_calloc(NAMES_MAX, sizeof *names);
+	size_t count = find_names(directory, names), size;
+	bool is_found = false;
+
+	for (size_t i = 0; i < count; i++) {
+		char *path = must_format("%s/%s/synod.conf", directory, names[i]);
+		uint8_t *bytes;
+
+		if (files_read(path, 1, &bytes, &size) == FILES_READ) {
+			bool has_text = size > 0 && memmem(bytes, size, text, strlen(text)) != NULL;
+
+			is_found = is_found || has_text != is_lacking;
+			free(bytes);
+		}
+		free(path);
+		free(names[i]);
+	}
+	free(names);
+	return is_found;
+}
+
+static bool
+is_former_member(const char *directory, const struct synod_members *members, const char *address)
+{
+	char *line = must_format("\nclients = \"%s\"", address);
+	bool is_former = some_configuration(directory, line, false);
+
+	for (size_t i = 0; i < members->member_count; i++)
+		if (members->members[i].client_address != NULL &&
+		    strcmp(members->members[i].client_address, address) == 0)
+			is_former = false;
+	free(line);
+	return is_former;
+}
+
+/* Return the members' addresses as a list, to be freed. */
+static char *
+client_addresses(const struct synod_members *members)
+{
+	char *list = must_copy("");
+
+	for (size_t i = 0; i < members->member_count; i++) {
+		const char *address = members->members[i].client_address;
+		char *longer;
+
+		if (address == NULL || address[0] == '\0')
+			continue;
+		longer = must_format("%s%s%s", list, list[0] != '\0' ? "," : "", address);
+		free(list);
+		list = longer;
+	}
+	return list;
+}
+
+/* The administrator's credentials have the first members.  If one of them has been replaced since,
+ * use the present ones.  Other addresses, such as a load balancer's, are left alone. */
+static void
+update_endpoints(struct cli *cli, const char *directory, char **endpoints)
+{
+	struct synod_members *members = NULL;
+	bool is_outdated = false;
+	char *copy, *rest;
+
+	if (!some_configuration(directory, "\npeers = ", true) || /* no member has joined */
+	    open_briefly(cli, directory) != SYNOD_OK || cli->synod == NULL ||
+	    synod_members(cli->synod,
+	                  cli->options.given[OPTION_TIMEOUT] ? cli_timeout_ms(cli) : ASK_MS,
+	                  &members) != SYNOD_OK)
+		return;
+	rest = copy = must_copy(*endpoints);
+	while (rest != NULL && !is_outdated)
+		is_outdated = is_former_member(directory, members, strsep(&rest, ","));
+	free(copy);
+	copy = client_addresses(members);
+	if (is_outdated && copy[0] != '\0') {
+		free(*endpoints);
+		*endpoints = copy;
+	} else {
+		free(copy);
+	}
+	synod_members_free(members);
 }
 
 /* ---- renew ---- */

@@ -10,11 +10,13 @@
 
 #include "client/cli/authority.h"
 #include "client/cli/memory.h"
+#include "client/cli/monotonic.h"
 #include "shared/credentials.h"
 #include "shared/error.h"
 
-#define DAY_S     86400
-#define TTL_MAX_S (INT64_C(3650) * DAY_S) /* the longest life that --days gives */
+#define ATTEMPT_MS 1000
+#define DAY_S      86400
+#define TTL_MAX_S  (INT64_C(3650) * DAY_S) /* the longest life that --days gives */
 
 /* ---- the list ---- */
 
@@ -149,13 +151,19 @@ check_quorum(struct cli *cli, const char *directory, const struct tls_facts *fac
 
 /* ---- writing ---- */
 
+/* Records a revocation whose first node is at PATH.  TIMEOUT_MS 0 is the handle's default. */
+typedef int revoker(struct synod *synod, const struct tls_facts *facts, const char *path,
+                    unsigned timeout_ms);
+
 /* The node stays for as long as the certificate would be valid. */
 static int
-revoke_certificate(struct synod *synod, const struct tls_facts *facts, const char *path)
+revoke_certificate(struct synod *synod, const struct tls_facts *facts, const char *path,
+                   unsigned timeout_ms)
 {
 	int64_t left_s = facts->end_s + DAY_S - time(NULL);
 	int64_t ttl_s = left_s < DAY_S ? DAY_S : left_s;
 	const struct synod_write_options options = {
+		.call.timeout_ms = timeout_ms,
 		.kind = SYNOD_TTL,
 		.ttl_ms = (uint64_t)(ttl_s < TTL_MAX_S ? ttl_s : TTL_MAX_S) * 1000,
 	};
@@ -188,8 +196,10 @@ plan_node(struct synod *synod, const char *path, const char *data,
 
 /* Earlier certificates of the name may be valid for longer than the present one. */
 static int
-revoke_name(struct synod *synod, const struct tls_facts *facts, const char *path)
+revoke_name(struct synod *synod, const struct tls_facts *facts, const char *path,
+            unsigned timeout_ms)
 {
+	const struct synod_write_options options = {.call.timeout_ms = timeout_ms};
 	char name_path[REVOCATION_PATH_SIZE], data[CERTIFICATE_ID_SIZE];
 	struct synod_operation operations[4];
 	struct synod_transaction transaction = {.then_operations = operations};
@@ -207,7 +217,7 @@ revoke_name(struct synod *synod, const struct tls_facts *facts, const char *path
 	error = plan_node(synod, path, facts->name, operations, &transaction.then_count);
 	if (error == SYNOD_OK)
 		error = plan_node(synod, name_path, data, operations, &transaction.then_count);
-	return error == SYNOD_OK ? synod_txn(synod, &transaction, NULL, NULL) : error;
+	return error == SYNOD_OK ? synod_txn(synod, &transaction, &options, NULL) : error;
 }
 
 /* A member closes the connections of a revoked certificate before it answers the revocation. */
@@ -220,19 +230,36 @@ is_refused_as_revoked(struct synod *synod)
 	return strstr(problem, TLS_OWN_IS_REVOKED) != NULL;
 }
 
+/* The answer to revoking the own certificate never comes, and the library waits for it until the
+ * call times out.  So this makes short attempts, each of which is safe to repeat. */
+static int
+revoke_own(struct cli *cli, const struct tls_facts *facts, const char *path, revoker *write_nodes)
+{
+	uint64_t deadline_ns = cli_deadline_ns(cli);
+	int error;
+
+	do {
+		error = write_nodes(cli->synod, facts, path, ATTEMPT_MS);
+		if (error != SYNOD_OK && is_refused_as_revoked(cli->synod))
+			return SYNOD_OK;
+	} while ((error == SYNOD_UNKNOWN || error_exit_code(error) == EXIT_NO_QUORUM) &&
+	         monotonic_ns() < deadline_ns);
+	return error;
+}
+
 static int
 record(struct cli *cli, const struct tls_facts *facts, bool is_by_name)
 {
+	revoker *write_nodes = is_by_name ? revoke_name : revoke_certificate;
 	char path[REVOCATION_PATH_SIZE];
 	int error = synod_create(cli->synod, REVOCATIONS_PATH, NULL, 0, NULL, NULL);
 
 	if (error != SYNOD_OK && error != SYNOD_EXISTS)
 		return cli_fail(cli, REVOCATIONS_PATH, error, NULL);
 	revocation_path(facts->fingerprint, path);
-	error = is_by_name ? revoke_name(cli->synod, facts, path)
-	                   : revoke_certificate(cli->synod, facts, path);
-	if (error != SYNOD_OK &&
-	    !(is_own(cli, facts, is_by_name) && is_refused_as_revoked(cli->synod)))
+	error = is_own(cli, facts, is_by_name) ? revoke_own(cli, facts, path, write_nodes)
+	                                       : write_nodes(cli->synod, facts, path, 0);
+	if (error != SYNOD_OK)
 		return cli_fail(cli, REVOCATIONS_PATH, error, NULL);
 	puts(path);
 	if (cli->quiet)

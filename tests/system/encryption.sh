@@ -154,6 +154,14 @@ wait "${MEMBER_PID[d]}"
 member_up d
 synod status --wait 30
 
+# New credentials do not name a member that is in the directory, but not in the ensemble.
+cp -r "$place" "$out/changed"
+synod cert issue --member e=127.0.0.1:9 --dir "$out/changed"
+sed -i 's/^endpoints = .*/&,127.0.0.1:9/' "$out/changed/admin/credentials"
+synod --timeout 30 cert issue eve --dir "$out/changed"
+grep -q "^endpoints = .*$(sed -n 's/^clients = "\(.*\)"/\1/p' "$place/d/synod.conf")" "$out/changed/eve/credentials"
+! grep -q '127.0.0.1:9$' "$out/changed/eve/credentials" || fail "a former member is among the endpoints"
+
 # Revoked: refused with the reason, and what was connected is not any more.
 synod -v --credentials "$place/ann/credentials" watch /hello >"$out/watch" 2>&1 &
 MEMBER_PID[watcher]=$!

@@ -77,11 +77,18 @@ for user in tom pia uwe; do
 	synod access grant "$user" all /app
 done
 token=$(synod user token tom)
+printf '%s\n' "endpoints = '$ENDPOINTS' # all" "authority = \"$pki/bob/members.crt\"" 'user = pia' \
+	'password = "correct horse"' | install -m 600 /dev/stdin "$out/quoted"
+refuses 1 'sent with its quotes' --credentials "$out/quoted" --timeout 60 get /app/colour
 ensemble_agrees 60
 member_stop c
 refuses 1 'the quorum needs this voter' --timeout 60 cert revoke b --dir "$pki"
 refuses 1 'the quorum needs this voter' --timeout 60 cert revoke "$pki/a/a.crt"
 cert revoke bob
+# A revoked client is told so, although one of its endpoints does not answer.
+synod -e "${MEMBER_CLIENTS[a]}" get /app/colour
+synod -e "${MEMBER_CLIENTS[b]}" get /app/colour
+refuses 1 'is revoked' --credentials "$pki/bob/credentials" --timeout 60 get /app/colour
 synod user revoke "$(synod user tokens tom | awk 'NR == 2 { print $1 }')"
 synod user passwd pia --file <(echo 'battery staple')
 synod user remove uwe
