@@ -1,0 +1,183 @@
+"""Access to an ensemble through the command line, HTTP and DNS, and the two ways to compare results."""
+
+import base64
+import http.client
+import json
+import os
+import ssl
+import subprocess
+import time
+from typing import NamedTuple, Optional
+
+PATIENCE_S = 60
+
+
+class Mismatch(Exception):
+    """An interface returned something other than the expected result."""
+
+
+class Member(NamedTuple):
+    name: str
+    version: str  # "0.1.0", "0.2.0" or "current"
+    endpoint: str
+    http: Optional[str]
+    dns: Optional[str]
+
+
+class Login(NamedTuple):
+    certificate: Optional[str] = None
+    token: Optional[str] = None
+    user: Optional[str] = None
+    password: Optional[str] = None
+
+
+ADMIN = Login(certificate="admin")
+ANN = Login(certificate="ann")
+
+
+def difference(found, expected):
+    """Describe the first difference between two values briefly."""
+    if isinstance(found, dict) and isinstance(expected, dict):
+        for key in [*expected, *found]:
+            if key not in found:
+                return f"{key} is missing"
+            if key not in expected:
+                return f"{key} is unexpected"
+            if found[key] != expected[key]:
+                return f"{key}: {difference(found[key], expected[key])}"
+    return f"found {found!r:.600}, expected {expected!r:.600}"
+
+
+def expect(what, found, expected):
+    if found != expected:
+        raise Mismatch(f"{what}: {difference(found, expected)}")
+
+
+def pick(record, *keys):
+    return {key: record.get(key) for key in keys}
+
+
+class Ensemble:
+    def __init__(self, programs, pki):
+        self.program = os.path.join(programs, "synod")
+        self.pki = pki  # empty for an ensemble without TLS and access control
+        self.members = []
+        self.patience_s = PATIENCE_S
+        self._contexts = {}
+
+    @property
+    def endpoints(self):
+        return ",".join(member.endpoint for member in self.members)
+
+    @property
+    def gateways(self):
+        return [member for member in self.members if member.http]
+
+    def eventually(self, check, *arguments):
+        """Repeat CHECK until it passes.  Only for results that are documented to lag behind writes."""
+        deadline = time.monotonic() + self.patience_s
+        while True:
+            try:
+                return check(*arguments)
+            except Mismatch:
+                if time.monotonic() >= deadline:
+                    raise
+            time.sleep(0.05)
+
+    def environment(self, login):
+        variables = {name: value for name, value in os.environ.items() if not name.startswith("SYNOD_")}
+        if not self.pki:
+            return variables
+        variables["SYNOD_AUTHORITY"] = f"{self.pki}/admin/members.crt"
+        if login.certificate:
+            files = f"{self.pki}/{login.certificate}/{login.certificate}"
+            variables.update(SYNOD_CERTIFICATE=files + ".crt", SYNOD_KEY=files + ".key")
+        secrets = {"SYNOD_TOKEN": login.token, "SYNOD_USER": login.user, "SYNOD_PASSWORD": login.password}
+        variables.update({name: value for name, value in secrets.items() if value})
+        return variables
+
+    def command(self, *arguments, member=None):
+        return [self.program, "-e", member.endpoint if member else self.endpoints, "--timeout", str(PATIENCE_S),
+                *map(str, arguments)]
+
+    def run(self, *arguments, member=None, login=ANN, stdin=""):
+        return subprocess.run(self.command(*arguments, member=member), env=self.environment(login), input=stdin,
+                              capture_output=True, text=True, check=False)
+
+    def cli(self, *arguments, **options):
+        """Return the output of a command that must succeed."""
+        done = self.run(*arguments, **options)
+        if done.returncode != 0:
+            raise Mismatch(f"synod {' '.join(map(str, arguments))}: exit status {done.returncode}: {done.stderr}")
+        return done.stdout
+
+    def cli_json(self, *arguments, **options):
+        return json.loads(self.cli("--json", *arguments, **options))
+
+    def cli_lines(self, *arguments, **options):
+        return [json.loads(line) for line in self.cli("--json", *arguments, **options).splitlines()]
+
+    def cli_refuses(self, reason, *arguments, **options):
+        done = self.run(*arguments, **options)
+        if done.returncode == 0 or reason not in done.stderr:
+            raise Mismatch(f"synod {' '.join(map(str, arguments))} is not refused with {reason}: "
+                           f"exit status {done.returncode}: {done.stderr}")
+
+    def _connect(self, member, certificate):
+        if not self.pki:
+            return http.client.HTTPConnection(member.http, timeout=PATIENCE_S)
+        if certificate not in self._contexts:
+            context = ssl.create_default_context(cafile=f"{self.pki}/admin/members.crt")
+            if certificate:
+                files = f"{self.pki}/{certificate}/{certificate}"
+                context.load_cert_chain(files + ".crt", files + ".key")
+            self._contexts[certificate] = context
+        return http.client.HTTPSConnection(member.http, timeout=PATIENCE_S, context=self._contexts[certificate])
+
+    def request(self, member, method, target, body=None, login=ANN, headers=None):
+        """Return status and body.  503 means that nothing was changed, so the request is repeated."""
+        headers = dict(headers or {})
+        if login.token:
+            headers["Authorization"] = "Bearer " + login.token
+        if login.user:
+            headers["Authorization"] = "Basic " + base64.b64encode(f"{login.user}:{login.password}".encode()).decode()
+        deadline = time.monotonic() + PATIENCE_S
+        while True:
+            connection = self._connect(member, login.certificate)
+            try:
+                connection.request(method, target, json.dumps(body) if isinstance(body, (dict, list)) else body,
+                                   headers)
+                response = connection.getresponse()
+                status, data = response.status, response.read()
+            finally:
+                connection.close()
+            if status != 503 or time.monotonic() >= deadline:
+                return status, data
+            time.sleep(0.1)
+
+    def http(self, member, method, target, body=None, status=200, **options):
+        """Return the body of a response that must have this status."""
+        found, data = self.request(member, method, target, body, **options)
+        if found != status:
+            raise Mismatch(f"{method} {target} at {member.name}: status {found}, expected {status}: {data!r:.600}")
+        return data
+
+    def http_json(self, *arguments, **options):
+        return json.loads(self.http(*arguments, **options))
+
+    def dns(self, member, name, kind, *options):
+        """Return the response code and, for each section, its records as (owner, type, data)."""
+        host, port = member.dns.rsplit(":", 1)
+        done = subprocess.run(["drill", *options, "-b", "4096", "-p", port, "@" + host, name, kind],
+                              capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            raise Mismatch(f"DNS {kind} {name} at {member.name}: {done.stderr}")
+        sections: dict = {"ANSWER": [], "AUTHORITY": [], "ADDITIONAL": []}
+        section = ""
+        for line in done.stdout.splitlines():
+            if line.endswith("SECTION:"):
+                section = line.split()[1]
+            elif line and not line.startswith(";"):
+                owner, _, _, record_type, data = line.split(None, 4)
+                sections[section].append((owner, record_type, data.strip()))
+        return done.stdout.split("rcode: ")[1].split(",")[0], sections

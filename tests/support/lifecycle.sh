@@ -1,0 +1,213 @@
+# The life-cycle matrix: events that tests/system/lifecycle_*.sh run on one rich state.  Sourced, not run.
+# shellcheck shell=bash
+#
+#     lifecycle_start           three voters a, b, c and the learner l, with the state of tests/lifecycle/fixture.py
+#     event TITLE               announce an event, and start a large subtree delete for it to interrupt
+#     check [MEMBER]            wait until the running members agree, then run tests/lifecycle/checker.py
+#     state COMMAND ARGUMENT... any other command of tests/lifecycle/main.py
+#
+# To cover a new feature in every event, add it to the fixture, the model and the checker.
+
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/cli.sh
+. tests/support/cli.sh
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+need_tool drill ldnsutils
+
+ENSEMBLE_SECURE=yes
+ENSEMBLE_GATEWAYS=yes
+MEMBER_OPTIONS=(--tls-passwords on --segment-bytes 1M)
+CURRENT=$SYNOD_BIN
+declare -A MEMBER_VERSION=() # of members that run an earlier release
+EVENT="the start"
+STATE_PROCESS=
+
+fail() {
+	echo "FAILED after $EVENT: $*"
+	tail -n 12 "$ENSEMBLE_DIR"/*.log
+	exit 1
+}
+
+lifecycle_cleanup() {
+	kill_own TERM "$STATE_PROCESS"
+	ensemble_cleanup
+}
+
+running_members() {
+	local name
+	for name in $(printf '%s\n' "${!MEMBER_PID[@]}" | sort); do
+		[ -z "${MEMBER_PID[$name]}" ] || echo "$name"
+	done
+}
+
+state() {
+	local reply=
+	echo "$*" >&"${STATE[1]}"
+	read -r reply <&"${STATE[0]}" || true
+	[ "$reply" = ok ] || fail "$*"
+}
+
+# Points the command line and the state process at the running members.  None of them may have ended by itself.
+members_changed() {
+	local name descriptions=() endpoints=''
+	for name in $(running_members); do
+		member_runs "$name" || fail "member $name has ended"
+		endpoints+=,${MEMBER_CLIENTS[$name]}
+		descriptions+=("$name,${MEMBER_VERSION[$name]:-current},${MEMBER_CLIENTS[$name]},${MEMBER_HTTP[$name]:-},${MEMBER_DNS[$name]:-}")
+	done
+	ENDPOINTS=${endpoints#,}
+	export SYNOD_ENDPOINTS=$ENDPOINTS
+	state members "${descriptions[@]}"
+}
+
+agree() {
+	members_changed
+	ensemble_status --wait 90 >"$ENSEMBLE_DIR/status" 2>&1 || fail "the members do not agree: $(cat "$ENSEMBLE_DIR/status")"
+}
+
+event() {
+	EVENT=$1
+	echo "[$SECONDS s] $EVENT"
+	state delete_subtree
+}
+
+# shellcheck disable=SC2120 # the name is optional
+check() {
+	agree
+	state check "$@"
+}
+
+stop_members() {
+	local name
+	for name in "$@"; do
+		member_stop "$name" || fail "member $name ended with status $?"
+	done
+}
+
+kill_members() {
+	local name
+	for name in "$@"; do
+		kill -KILL "${MEMBER_PID[$name]}"
+	done
+	for name in "$@"; do
+		wait "${MEMBER_PID[$name]}" 2>/dev/null || true
+		MEMBER_PID[$name]=
+	done
+}
+
+start_members() {
+	local name
+	for name in "$@"; do
+		member_start "$name"
+	done
+}
+
+# member_field NAME FIELD: from `synod member list --json`; empty if there is no such member.
+member_field() {
+	local list pattern="\"name\":\"$1\"[^}]*\"$2\":\"([^\"]*)\""
+	list=$(synod member list --json) || return
+	[[ ! $list =~ $pattern ]] || echo "${BASH_REMATCH[1]}"
+}
+
+# member_is NAME STATE: "voter", "learner", or "" for none.
+member_is() {
+	local found
+	found=$(member_field "$1" state) && [ "$found" = "$2" ]
+}
+
+# add_member NAME voter|learner
+add_member() {
+	local command options=()
+	[ "$2" = voter ] || options=(--learner)
+	command=$(synod -q member add "$1" "127.0.0.1:$(free_port)" "${options[@]}") || fail "member add $1"
+	member_join "$1" "$command"
+	until_true member_is "$1" "$2"
+}
+
+# backup FILE: a backup with a subtree delete in progress.  `state restored FILE` expects its content.
+backup() {
+	local name leader followers
+	for _ in {1..10}; do
+		agree
+		leader=$(ensemble_leader)
+		followers=()
+		for name in $(running_members); do
+			[ "$name" = "$leader" ] || followers+=("${MEMBER_PID[$name]}")
+		done
+		state backup_during_delete "$SYNOD_BIN/synod" "$1" "$leader" "${followers[@]}"
+		! has_unfinished_delete "$1" || return 0
+	done
+	fail "no backup has an unfinished delete"
+}
+
+has_unfinished_delete() {
+	python3 -c 'import sqlite3, sys
+sys.exit(not sqlite3.connect(f"file:{sys.argv[1]}?immutable=1", uri=True).execute("SELECT 1 FROM cut").fetchone())' "$1"
+}
+
+# restore FILE: replaces the ensemble by the voters a, b and c, restored from a backup.
+restore() {
+	local name
+	# shellcheck disable=SC2046 # names are words
+	kill_members $(running_members)
+	for name in a b c; do
+		rm -rf "${ENSEMBLE_DIR:?}/$name"
+		member_start "$name" --restore "$1"
+	done
+	agree
+}
+
+# upgrade NAME...: restarts them with the current programs, one after the other.
+upgrade() {
+	local name
+	for name in "$@"; do
+		stop_members "$name"
+		unset "MEMBER_VERSION[$name]"
+		start_members "$name"
+		agree
+	done
+}
+
+# True if every running member is at the feature level of a new ensemble.
+level_is_current() {
+	local level
+	level=$(sed -n 's/^#define LEVEL_NEWEST *\([0-9]*\).*/\1/p' server/namespace/level.h)
+	[ "$(synod status --json | grep -o '"level":[0-9]*' | sort -u)" = "\"level\":$level" ]
+}
+
+state_start() {
+	coproc STATE {
+		SYNOD_LIBRARY=$CURRENT/libsynod.so.1 PYTHONPATH=client/python PYTHONDONTWRITEBYTECODE=1 \
+			exec "${SYNOD_PYTHON[@]}" tests/lifecycle/main.py "$CURRENT" "$ENSEMBLE_PKI"
+	}
+	STATE_PROCESS=$!
+	trap lifecycle_cleanup EXIT
+	members_changed
+}
+
+# lifecycle_start [VOTER...]
+# shellcheck disable=SC2120 # the names are optional
+lifecycle_start() {
+	[ $# != 0 ] || set -- a b c
+	ensemble_start "$@" || exit 1
+	state_start
+	add_member l learner
+	agree
+	state build_core
+	state build_gateway_state
+	state add_idempotent_write
+	check
+}
+
+# A clean stop lets LeakSanitizer check the members.
+lifecycle_end() {
+	EVENT="the end"
+	members_changed
+	echo close >&"${STATE[1]}"
+	wait "$STATE_PROCESS" || fail "the state process ended with status $?"
+	# shellcheck disable=SC2046 # names are words
+	stop_members $(running_members)
+	echo "[$SECONDS s] the state is as expected after every event"
+}

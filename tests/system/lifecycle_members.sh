@@ -1,0 +1,46 @@
+#!/usr/bin/env bash
+# Life-cycle matrix: members join by snapshot, are replaced, and leave.
+set -eu
+# shellcheck source=tests/support/lifecycle.sh
+. tests/support/lifecycle.sh
+
+MEMBER_OPTIONS+=(--journal-keep 1M)
+lifecycle_start
+
+# A new member needs a snapshot once no member has the start of the Paxos log, on disk or in memory.
+state write_bulk 4
+state delete_bulk
+for name in a b c l; do
+	until_true [ ! -e "$ENSEMBLE_DIR/$name/journal/00000001.seg" ]
+done
+stop_members a b c l
+start_members a b c l
+agree
+
+event "a join by snapshot"
+add_member d voter
+has "$ENSEMBLE_DIR/d.log" 'the database of member .* is in use here' || fail "d has not used a snapshot"
+check d
+
+address=$(member_field b peer_address)
+event "the replacement of a lost member at its address"
+kill_members b
+rm -r "$ENSEMBLE_DIR/b"
+members_changed
+member_join e "$(synod -q member replace b e "$address")"
+until_true member_is e voter
+until_true member_is b ''
+check e
+
+# Only the member that got its state from a snapshot remains.
+event "shrinking the ensemble to one member"
+for name in l a c e; do
+	until_true synod member remove "$name"
+	until_true eval "! member_runs $name"
+	wait "${MEMBER_PID[$name]}" || true
+	MEMBER_PID[$name]=
+	agree
+done
+check
+
+lifecycle_end

@@ -1,0 +1,36 @@
+#!/usr/bin/env bash
+# Life-cycle matrix: restarts, crashes and failover.
+set -eu
+# shellcheck source=tests/support/lifecycle.sh
+. tests/support/lifecycle.sh
+
+lifecycle_start
+
+event "a rolling restart"
+for name in a b c l; do
+	stop_members "$name"
+	start_members "$name"
+	agree
+done
+check
+
+event "a restart of all members at once"
+stop_members a b c l
+start_members a b c l
+check
+
+event "kill -9 of all members"
+kill_members a b c l
+start_members a b c l
+check
+
+leader=$(ensemble_leader)
+event "a failover"
+kill_members "$leader"
+members_changed
+state check
+EVENT="the return of the old leader"
+start_members "$leader"
+check "$leader"
+
+lifecycle_end

@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# Life-cycle matrix: the database shrinks after a large delete, and is then backed up and copied to a new member.
+set -eu
+# shellcheck source=tests/support/lifecycle.sh
+. tests/support/lifecycle.sh
+
+database_mib() {
+	echo $(($(stat -c %s "$ENSEMBLE_DIR/$1/namespace.db") >> 20))
+}
+
+# The file gets shorter at a checkpoint, and only writes bring one about.
+has_shrunk() {
+	synod -q put /filler <"$ENSEMBLE_DIR/filler" && [ "$(database_mib a)" -lt 20 ]
+}
+
+MEMBER_OPTIONS+=(--history-bytes 2M --journal-keep 1M)
+lifecycle_start a
+backup=$ENSEMBLE_DIR/backup.db
+head -c 200000 /dev/urandom >"$ENSEMBLE_DIR/filler"
+state write_bulk 32
+stop_members a
+start_members a
+agree
+[ "$(database_mib a)" -ge 30 ] || fail "the database has only $(database_mib a) MiB"
+
+event "a large delete"
+state delete_bulk
+# At first the WAL still has pages that lie beyond the new end of the database.
+until synod -q backup --force "$backup" || fail "backup" && [ "$(stat -c %s "$backup")" -lt $((20 << 20)) ]; do
+	synod -q put /filler <"$ENSEMBLE_DIR/filler"
+done
+state save shrunk
+add_member d voter
+check d
+
+event "the truncation of the database file"
+until_true has_shrunk
+state forget_history
+check
+
+event "a restore of the backup of the shrunk database"
+kill_members a d l
+rm -r "$ENSEMBLE_DIR/a"
+member_start a --restore "$backup"
+agree
+state restored shrunk
+check
+
+lifecycle_end

@@ -1,0 +1,42 @@
+#!/usr/bin/env bash
+# Life-cycle matrix: a rolling upgrade from 0.2.0, and a restore of a backup that 0.2.0 wrote.
+set -eu
+# shellcheck source=tests/support/lifecycle.sh
+. tests/support/lifecycle.sh
+# shellcheck source=tests/support/released.sh
+. tests/support/released.sh
+released_build 0.2.0 || skip "the git history does not contain 0.2.0"
+
+SYNOD_BIN=$RELEASED_0_2
+MEMBER_VERSION=([a]=0.2.0 [b]=0.2.0 [c]=0.2.0 [l]=0.2.0)
+ensemble_start a b c
+state_start
+add_member l learner
+agree
+state build_core
+state build_gateway_state
+backup=$ENSEMBLE_DIR/backup.db
+
+EVENT="a backup by 0.2.0"
+backup "$backup"
+check
+
+SYNOD_BIN=$CURRENT
+event "the upgrade of two members"
+upgrade a b
+check a
+
+event "the upgrade of all members"
+upgrade l c
+until_true level_is_current
+state add_idempotent_write
+check
+
+event "a restore of the backup by 0.2.0"
+synod backup --verify "$backup"
+restore "$backup"
+state restored "$backup"
+check
+until_true level_is_current
+
+lifecycle_end
