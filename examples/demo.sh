@@ -10,6 +10,7 @@ cd "$(dirname "$0")/.." || exit 1
 export SYNOD_BIN
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # the demo shows a first, open ensemble
 
 readonly GAP_SECONDS=8
 step=0

@@ -9,6 +9,7 @@ cd "$(dirname "$0")/../.." || exit 1
 : "${SYNOD_BIN:=$PWD/build/release}" "${BENCH_SECONDS:=3}" "${BENCH_RUNS:=5}"
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # the open ensemble is the baseline
 export PATH=$SYNOD_BIN:$PATH
 
 ensemble_start a b c || exit 1

@@ -9,6 +9,7 @@ cd "$(dirname "$0")/../.." || exit 1
 : "${BENCH_PARTS:=waiting dns http metrics flood}"
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # the published results are those of an open ensemble
 
 http=$(free_port)
 dns=$(free_port)

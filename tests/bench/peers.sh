@@ -42,6 +42,7 @@ fi
 
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # the published results are those of an open ensemble
 
 ports() {
 	local list=

@@ -11,6 +11,7 @@ cd "$(dirname "$0")/../.." || exit 1
 : "${SYNOD_BIN:=$PWD/build/release}" "${BENCH_SECONDS:=10}" "${REPLAY_MB:=400}"
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # the published results are those of an open ensemble
 
 # probe PLACE ENDPOINTS: beside nothing but what the members do by themselves.
 probe() {

@@ -1,6 +1,11 @@
 #!/usr/bin/env bash
 # What compiled programs rely on, and headers that suit C++; tests/system/released.sh has sources of before.
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+# shellcheck source=tests/support/sanitizer.sh
+. tests/support/sanitizer.sh
+! is_sanitized || skip "it checks the library that is installed, which has no sanitizers"
 : "${SYNOD_BIN:?names the directory of libsynod.so}"
 work=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX")
 trap 'rm -rf "$work"' EXIT

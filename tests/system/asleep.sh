@@ -17,8 +17,8 @@ sleep_s=13
 # A member with the clocks of its own machine: see tests/preload/asleep.c.
 member_start() {
 	printf 0000 >"$ENSEMBLE_DIR/$1.slept"
-	SLEPT_FILE=$ENSEMBLE_DIR/$1.slept LD_PRELOAD=$base/asleep.so "$SYNOD_BIN/synodd" --name "$1" \
-		--data "$ENSEMBLE_DIR/$1" --peers "$ENSEMBLE_PEERS" --clients "${MEMBER_CLIENTS[$1]}" \
+	member_command "$1"
+	SLEPT_FILE=$ENSEMBLE_DIR/$1.slept LD_PRELOAD=$base/asleep.so "${MEMBER_COMMAND[@]}" \
 		</dev/null >>"$ENSEMBLE_DIR/$1.log" 2>&1 &
 	MEMBER_PID[$1]=$!
 }

@@ -3,6 +3,7 @@
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # it observes blocking queries on plain sockets; lifecycle_*.sh use Consul with TLS
 
 http=127.0.0.1:$(free_port)
 MEMBER_OPTIONS=(--http off)

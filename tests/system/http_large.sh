@@ -3,6 +3,7 @@
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # it observes the order of responses on plain sockets
 
 http=127.0.0.1:$(free_port)
 MEMBER_OPTIONS=(--http "$http")

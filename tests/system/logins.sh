@@ -4,6 +4,7 @@
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # it enables access control itself, for passwords and tokens without TLS
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 ensemble_start a b c

@@ -5,6 +5,7 @@ set -eu
 : "${SYNOD_BIN:?names the directory of libsynod.so}" "${CC:=cc}" "${CXX:=c++}"
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # one of the programs uses the library of 0.1.0, which has no TLS
 # shellcheck source=tests/support/released.sh
 . tests/support/released.sh
 programs=$SYNOD_BIN/programs
@@ -15,7 +16,7 @@ build() {
 	local compiler=$1 source=tests/programs/$2 name=$programs/$3
 	shift 3
 	# shellcheck disable=SC2086 # words are meant
-	$compiler -Wall -Wextra -Werror -pthread -I"$SYNOD_BIN/include" -o "$name" "$source" "$@" \
+	$compiler "${SANITIZER_FLAGS[@]}" -Wall -Wextra -Werror -pthread -I"$SYNOD_BIN/include" -o "$name" "$source" "$@" \
 		"$SYNOD_BIN/libsynod.so" -Wl,-rpath,"$SYNOD_BIN" -ldl
 }
 
@@ -33,7 +34,8 @@ for name in event_loop prefork workers signals once many_handles; do
 done
 build "$c" plugin.c plugin.so -shared -fPIC &
 building+=($!)
-$CC -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -o "$programs/plugin_host" tests/programs/plugin_host.c -ldl &
+$CC "${SANITIZER_FLAGS[@]}" -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -o "$programs/plugin_host" \
+	tests/programs/plugin_host.c -ldl &
 building+=($!)
 build "$c" libuv.c libuv -luv &
 building+=($!)
@@ -77,7 +79,7 @@ run signals "$programs/signals"
 run once bash -euc every_moment
 run many_handles "$programs/many_handles"
 run cplusplus "$programs/cplusplus"
-run python python3 tests/programs/python.py
+run python "${SYNOD_PYTHON[@]}" tests/programs/python.py
 
 fail() {
 	echo "$1: $2; it said:"

@@ -9,7 +9,7 @@ export SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=client/python PYTHONDON
 ensemble_start a b c
 
 # What Python says, and a C program that says the same of the headers.
-python3 - "$ENSEMBLE_DIR" <<'END'
+"${SYNOD_PYTHON[@]}" - "$ENSEMBLE_DIR" <<'END'
 import ctypes
 import sys
 
@@ -39,19 +39,19 @@ END
 "$ENSEMBLE_DIR/layout" | diff "$ENSEMBLE_DIR/said" - || { echo "< client/python/synod.py, > the headers"; exit 1; }
 echo "$(wc -l <"$ENSEMBLE_DIR/said") places are as the compiler has them"
 
-if SYNOD_LIBRARY=/nowhere python3 -c 'import synod' 2>"$ENSEMBLE_DIR/missing"; then
+if SYNOD_LIBRARY=/nowhere "${SYNOD_PYTHON[@]}" -c 'import synod' 2>"$ENSEMBLE_DIR/missing"; then
 	echo "there is no library"
 	exit 1
 fi
 grep -q '^ImportError: .*/nowhere.*SYNOD_LIBRARY' "$ENSEMBLE_DIR/missing"
 
 export SYNOD_ENDPOINTS=$ENDPOINTS
-timeout 250 python3 -X dev -W error tests/programs/everything.py
+timeout 250 "${SYNOD_PYTHON[@]}" -X dev -W error tests/programs/everything.py
 # A goodbye may come too late where much else is done, and then the session has to end first.
 for _ in 1 2 3; do
 	"$SYNOD_BIN/synod" ls / | grep forgotten || exit 0
 	sleep 11
-	python3 -c 'import synod; forgotten = synod.Client(); forgotten.put("/forgotten", kind="ephemeral")'
+	"${SYNOD_PYTHON[@]}" -c 'import synod; forgotten = synod.Client(); forgotten.put("/forgotten", kind="ephemeral")'
 done
 echo "a client is not closed at the end of the program"
 exit 1

@@ -3,6 +3,7 @@
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # the README's first member is open
 
 ensemble_start one
 export SYNOD_ENDPOINTS=$ENDPOINTS

@@ -10,8 +10,8 @@ set -eu
 
 # A member whose files have a quota: see tests/preload/quota.c.
 member_start() {
-	QUOTA_DIRECTORY=$ENSEMBLE_DIR/$1 LD_PRELOAD=$base/quota.so "$SYNOD_BIN/synodd" --log-level debug --name "$1" \
-		--data "$ENSEMBLE_DIR/$1" --peers "$ENSEMBLE_PEERS" --clients "${MEMBER_CLIENTS[$1]}" \
+	member_command "$1"
+	QUOTA_DIRECTORY=$ENSEMBLE_DIR/$1 LD_PRELOAD=$base/quota.so "${MEMBER_COMMAND[@]}" --log-level debug \
 		</dev/null >>"$ENSEMBLE_DIR/$1.log" 2>&1 &
 	MEMBER_PID[$1]=$!
 }

@@ -6,10 +6,12 @@ set -eu
 : "${SYNOD_BIN:?names the directory of synodd, synod and libsynod.so}" "${CC:=cc}"
 # shellcheck source=tests/support/released.sh
 . tests/support/released.sh
-released_build || {
-	echo "[  SKIPPED ] 1 test(s): the history of this tree does not reach back to the first release"
-	exit 0
-}
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+# shellcheck source=tests/support/sanitizer.sh
+. tests/support/sanitizer.sh
+! is_sanitized || skip "it tests source and binary compatibility; examples.sh runs the examples under sanitizers"
+released_build || skip "the git history does not contain 0.1.0"
 work=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX")
 trap 'rm -rf "$work"' EXIT
 git archive "$RELEASED_COMMIT" examples | tar -x -C "$work"
@@ -25,7 +27,8 @@ stage() {
 			-o "$bin/examples/${name%.c}" "$source" "$library" -Wl,-rpath,"${library%/*}"
 	done
 	ldd "$bin/examples/quickstart" | grep -q "${library%/*}/libsynod.so" || { echo "$1: another library"; exit 1; }
-	SYNOD_BIN=$bin bash tests/system/examples.sh
+	# The library of 0.1.0 has no TLS.
+	SYNOD_BIN=$bin ENSEMBLE_SECURE=no bash tests/system/examples.sh
 }
 
 stage compiled "$RELEASED/libsynod.so.0" >"$work/compiled.out" 2>&1 &

@@ -5,10 +5,12 @@ set -eu
 : "${SYNOD_BIN:?names the build directory}" "${CC:=cc}"
 # shellcheck source=tests/support/released.sh
 . tests/support/released.sh
-released_build || {
-	echo "[  SKIPPED ] 1 test(s): the history of this tree does not reach back to the first release"
-	exit 0
-}
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+# shellcheck source=tests/support/sanitizer.sh
+. tests/support/sanitizer.sh
+! is_sanitized || skip "it starts no member, and links with the archives of a build without sanitizers"
+released_build || skip "the git history does not contain 0.1.0"
 work=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX")
 trap 'rm -rf "$work"' EXIT
 

@@ -1,6 +1,11 @@
 #!/usr/bin/env bash
 # The library shows applications what the public headers declare, and nothing else.
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+# shellcheck source=tests/support/sanitizer.sh
+. tests/support/sanitizer.sh
+! is_sanitized || skip "it checks the library that is installed, which has no sanitizers"
 declared=$(cat client/synod.h client/discovery.h | grep SYNOD_API -A1 | grep -o 'synod_[a-z_]*(' |
 	tr -d '(' | sort -u)
 

@@ -4,6 +4,7 @@
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # it enables access control itself, for tokens over plain HTTP
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 http=127.0.0.1:$(free_port)

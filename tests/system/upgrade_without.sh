@@ -4,14 +4,14 @@
 set -eu
 # shellcheck source=tests/support/released.sh
 . tests/support/released.sh
-released_build || {
-	echo "[  SKIPPED ] 1 test(s): the history of this tree does not reach back to the first release"
-	exit 0
-}
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+released_build || skip "the git history does not contain 0.1.0"
 
 current=$SYNOD_BIN
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # 0.1.0 has neither TLS nor access control
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 
