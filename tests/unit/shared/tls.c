@@ -169,7 +169,7 @@ says_what_else_is_wrong_with_a_file(void **state)
 	    certificates_path("a.der"));
 	assert_int_equal(SYNOD_BAD_CONFIG, load("a.der", "a.key", NULL));
 	assert_says("DER, not PEM");
-	text.bytes[text.size / 2] ^= 1;
+	text.bytes[text.size / 2] = '!'; /* not base64; a flipped bit may leave it parseable */
 	certificates_write("damaged.crt", text.bytes, text.size);
 	assert_int_equal(SYNOD_BAD_CONFIG, load("damaged.crt", "a.key", NULL));
 	certificates_write("empty.crt", "", 0);
