@@ -40,6 +40,14 @@ strip(struct slice text)
 	return text;
 }
 
+#define NO_BREAK_SPACE "there is a no-break space (U+00A0): replace it with a blank"
+
+static bool
+has_no_break_space(struct slice text)
+{
+	return text.size > 0 && memmem(text.bytes, text.size, TEXT_NO_BREAK_SPACE, 2) != NULL;
+}
+
 static const struct row *
 row_of(struct slice key)
 {
@@ -121,6 +129,9 @@ take_value(const struct row *row, struct slice value, const char *directory,
 	if (text_has_inner_cr(value))
 		return TEXT_MIXED_LINE_ENDS;
 	wrong = remove_markup(&value, field == credentials->user);
+	if (wrong == NULL && field != credentials->user && has_no_break_space(value) &&
+	    !row->is_path)
+		return NO_BREAK_SPACE;
 	return wrong != NULL ? wrong : store_value(row, value, directory, field);
 }
 
@@ -139,6 +150,9 @@ take_line(struct slice line, const char *directory, struct credentials *credenti
 	if (equals == NULL)
 		return "there is no =; lines are like: certificate = FILE";
 	row = row_of(strip((struct slice){line.bytes, (size_t)(equals - line.bytes)}));
+	if (row == NULL &&
+	    has_no_break_space((struct slice){line.bytes, (size_t)(equals - line.bytes)}))
+		return NO_BREAK_SPACE;
 	if (row == NULL)
 		return "this version knows only endpoints, authority, certificate, key, user, "
 		       "password, token and access_key";

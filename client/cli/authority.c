@@ -123,7 +123,7 @@ make_directory(const char *path)
 	return mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : cli_fail_system(path, errno);
 }
 
-/* Under its name the file is whole, so that whoever reads it anew never sees half of one.  A
+/* The file is replaced by a rename, so that a reader never sees half of it.  A
  * symbolic link stays: the file that it points to is replaced. */
 static int
 write_file(const char *path, const void *bytes, size_t size)

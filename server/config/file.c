@@ -276,7 +276,14 @@ check_and_parse(char *text, const char *file, char *why)
 		            "%.160s:%u: the environment has no variable %s, so nothing stands in "
 		            "its place: set it, or write ${%s:-DEFAULT}",
 		            file, line_of(text, variable), name, name);
-	return parse(text, file, why);
+	int error = parse(text, file, why);
+	const char *space = strstr(text, TEXT_NO_BREAK_SPACE);
+
+	if (error != SYNOD_OK && space != NULL)
+		snprintf(why + strlen(why), CONFIG_WHY_SIZE - strlen(why),
+		         "; line %u has a no-break space (U+00A0), which is not a blank",
+		         line_of(text, space));
+	return error;
 }
 
 int

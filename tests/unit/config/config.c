@@ -806,6 +806,8 @@ missing_value_and_open_quote_are_named(void **state)
 	assert_says("test.conf:1: data has no value");
 	assert_int_equal(parse_file_text("name = \"a\"\"\ntls = on\n"), SYNOD_BAD_CONFIG);
 	assert_says("test.conf:1: a quote is not closed");
+	assert_int_equal(parse_file_text("name\xc2\xa0= a\n"), SYNOD_BAD_CONFIG);
+	assert_says("line 1 has a no-break space");
 	assert_int_equal(parse_file_text("name =\n\tb\ndata = \"/x=\"\n"), SYNOD_OK);
 	assert_string_equal(config.name, "b");
 	assert_int_equal(parse_file_text("data = \xe2\x80\x9c/x\xe2\x80\x9d\n"), SYNOD_OK);

@@ -103,6 +103,8 @@ quotes_and_comments_are_not_part_of_a_value(void **state)
 	assert_refused("key = \"a.key", "line 1: the quote is not closed");
 	assert_refused("key = \"a\" b", "line 1: only a # comment may follow");
 	assert_refused("key = \"\"", "line 1: nothing stands behind the =");
+	assert_refused("key\xc2\xa0= k", "line 1: there is a no-break space");
+	assert_refused("token =\xc2\xa0t", "line 1: there is a no-break space");
 	assert_refused("key = # none", "line 1: nothing stands behind the =");
 }
 
