@@ -41,7 +41,7 @@ for i in 1 2; do
 	curl -sSN --cacert "$pki/members.crt" --cert "$pki/admin.crt" --key "$pki/admin.key" \
 		"https://${MEMBER_HTTP[a]}/v1/watch/services?initial" >"$out/watch-$i" &
 	watchers+=($!)
-	until_true has "$out/watch-$i" /services/web
+	until_true has "$out/watch-$i" /services
 done
 synod -q delete -r /services/s1
 dns_becomes a s1.service NXDOMAIN
