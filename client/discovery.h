@@ -131,7 +131,9 @@ struct synod_service_options {
 	/* For a service that does not exist yet: see above.  Percent, 1 to 100; 0: 50. */
 	unsigned brake_percent;
 	/* At every change of the status, with what happened (SYNOD_OK, or the error that keeps it
-	 * pending or has ended it).  With it registering does not wait for the ensemble. */
+	 * pending or has ended it).  With it registering does not wait for the ensemble.  A
+	 * registered instance has SYNOD_DENIED while it cannot see a drain or a removal, because
+	 * the permission to watch its record was taken away. */
 	void (*on_status)(void *context, struct synod_service *service,
 	                  enum synod_service_status status, int error);
 	/* At every verdict of a check, and when it goes on failing for another reason: WHY says in

@@ -258,6 +258,13 @@ tell_end(const struct upkeep *upkeep, enum synod_service_status status, int erro
 static void
 tell_news(struct upkeep *upkeep, enum synod_service_status status, int error)
 {
+	if (error == SYNOD_DENIED && status == upkeep->seen && upkeep_is_there(upkeep)) {
+		cli_warn(upkeep->subject,
+		         "still registered, but a drain or removal would go unnoticed: %s (%s)",
+		         upkeep->why[0] ? upkeep->why : synod_error_text(error),
+		         synod_error_name(error));
+		return;
+	}
 	upkeep->seen = status;
 	switch (status) {
 	case SYNOD_SERVICE_REGISTERED: tell_registered(upkeep); break;

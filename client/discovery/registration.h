@@ -129,6 +129,8 @@ struct synod_service {
 
 	/* ---- the watch ---- */
 	bool is_watch_broken; /* open another when the time comes */
+	bool was_watched;     /* a watch has worked */
+	bool is_watch_denied; /* and the permission for it is lost at present */
 	bool has_node;        /* in the state that is being told */
 
 	/* ---- the application ---- */

@@ -550,6 +550,8 @@ tell(struct synod_service *service)
 	monitor_lock(&service->monitor);
 	status = service->status;
 	error = service->error;
+	if (error == SYNOD_OK && service->is_watch_denied && service->phase == PHASE_HOLD)
+		error = SYNOD_DENIED;
 	is_news = status != service->told_status || error != service->told_error;
 	is_news = is_news && !service->is_released;
 	service->told_status = status;

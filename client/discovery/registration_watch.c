@@ -1,4 +1,5 @@
 /* What happens to a registration's record: told by a watch, judged here. */
+#include <stdio.h>
 #include <string.h>
 
 #include "client/discovery/registration.h"
@@ -103,6 +104,22 @@ see_state(struct synod_service *service, const struct synod_event *event)
 
 /* ---- the watch ---- */
 
+/* Held.  Without its watch a registration does not see a drain or a removal, so a lost permission
+ * is reported.  Programs that never had it have chosen to do without. */
+static void
+note_permission(struct synod_service *service, const struct synod_event *event)
+{
+	if (event->kind != SYNOD_EVENT_END) {
+		service->was_watched = true;
+		service->is_watch_denied = false;
+	} else if (event->error == SYNOD_DENIED && service->was_watched) {
+		service->is_watch_denied = true;
+		if (service->error == SYNOD_OK)
+			snprintf(service->message, sizeof service->message, "%s",
+			         event->message != NULL ? event->message : "");
+	}
+}
+
 static void
 on_event(void *context, struct synod_watch *watch, const struct synod_event *event)
 {
@@ -113,6 +130,7 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 	(void)watch;
 	monitor_lock(&service->monitor);
 	registration_remember(service, session);
+	note_permission(service, event);
 	if (event->kind == SYNOD_EVENT_CHANGES)
 		see_changes(service, event, session);
 	else if (event->kind == SYNOD_EVENT_STATE)

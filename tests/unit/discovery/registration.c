@@ -1108,6 +1108,20 @@ a_watch_that_ends_is_opened_again(void **state)
 	end();
 }
 
+static void
+lost_permission_to_watch_is_reported_until_it_returns(void **state)
+{
+	(void)state;
+	hold();
+	see(150, 7, "{}");
+	fake_event(&(struct synod_event){.kind = SYNOD_EVENT_END, .error = SYNOD_DENIED});
+	assert_told(SYNOD_SERVICE_REGISTERED, SYNOD_DENIED);
+	fake_time();
+	see(151, 7, "{}");
+	assert_told(SYNOD_SERVICE_REGISTERED, SYNOD_OK);
+	end();
+}
+
 /* ---- changing ---- */
 
 static void
@@ -1477,6 +1491,7 @@ main(void)
 		TEST(our_own_draining_of_unknown_outcome_is_not_somebody_elses),
 		TEST(other_edits_by_others_are_not_fought_over),
 		TEST(a_watch_that_ends_is_opened_again),
+		TEST(lost_permission_to_watch_is_reported_until_it_returns),
 		TEST(the_newest_wish_is_written_one_at_a_time),
 		TEST(metadata_come_change_and_go),
 		TEST(metadata_are_at_most_64),
