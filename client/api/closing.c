@@ -53,6 +53,16 @@ synod_enter(struct synod *synod)
 	return SYNOD_OK;
 }
 
+/* A callback has closed these handles while this thread is inside an outer call.  That call may be
+ * waiting for a hook's on_gone, and finish() runs only after it has returned. */
+static void
+end_hooks_of_closed(void)
+{
+	for (struct synod *synod = here.closed; synod != NULL; synod = synod->next_closed)
+		if (handle_check(synod) == SYNOD_OK && waiter_is_done(&synod->stopped))
+			hooks_end(&synod->hooks);
+}
+
 void
 synod_leave(struct synod *synod)
 {
@@ -61,8 +71,10 @@ synod_leave(struct synod *synod)
 	if (handle_check(synod) == SYNOD_OK &&
 	    atomic_fetch_sub(&synod->inside, THREAD) == (THREAD | SHUT))
 		waiter_finish(&synod->empty, SYNOD_OK, NULL);
-	if (--here.depth > 0)
+	if (--here.depth > 0) {
+		end_hooks_of_closed();
 		return;
+	}
 	while ((synod = here.closed) != NULL) {
 		here.closed = synod->next_closed;
 		if (handle_check(synod) == SYNOD_OK)
@@ -199,7 +211,8 @@ synod_close(struct synod *synod)
 
 	/* A thread of the parent may have been changing anything in it when the process was
 	 * forked: its memory is left alone. */
-	if (synod == NULL || handle_check(synod) != SYNOD_OK || atomic_load(&synod->is_closing))
+	if (synod == NULL || handle_check(synod) != SYNOD_OK || atomic_load(&synod->is_closing) ||
+	    atomic_exchange(&synod->is_close_called, true))
 		return;
 	cancel = cancel_use(NULL); /* what closing asks for is not to be broken off */
 	handle_close(synod);

@@ -24,8 +24,9 @@ struct synod {
 	struct waiter empty;
 	struct cancel
 		*ending; /* called when it closes: what is waited for outside of the session */
-	struct synod *next_closed; /* by the same thread */
-	unsigned generation;       /* process_generation() of the process that opened it */
+	struct synod *next_closed;   /* by the same thread */
+	unsigned generation;         /* process_generation() of the process that opened it */
+	atomic_bool is_close_called; /* set before the hooks run, and is_closing after them */
 	atomic_bool is_closing;
 };
 

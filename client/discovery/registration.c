@@ -495,10 +495,14 @@ drain(struct synod_service *service, unsigned drain_ms)
 	service->is_draining = true;
 	service->is_dirty = true;
 	service->is_drain_awaited = is_there;
+	service->timer_users += is_there; /* keeps the hooks, should a callback deregister it */
 	monitor_unlock(&service->monitor);
 	if (!is_there)
 		return;
 	synod_hook_after(service->drain_hook, drain_ms);
+	monitor_lock(&service->monitor);
+	service->timer_users--;
+	monitor_unlock(&service->monitor);
 	registration_proceed(service);
 	monitor_await(&service->monitor, is_drained, service);
 }
@@ -523,6 +527,7 @@ deregister(struct synod_service *service, unsigned drain_ms, bool may_wait)
 	int error = SYNOD_OK;
 	bool is_ours;
 
+	registration_refer(service); /* a callback may deregister it while it drains */
 	if (may_wait) {
 		registration_stop_checks(service);
 		drain(service, drain_ms);
@@ -532,6 +537,7 @@ deregister(struct synod_service *service, unsigned drain_ms, bool may_wait)
 		error = await_leaving(service);
 	if (is_ours)
 		registration_unrefer(service);
+	registration_unrefer(service);
 	return error;
 }
 

@@ -256,6 +256,7 @@ resolver_open(struct synod *synod, const char *service,
               struct synod_resolver **result)
 {
 	static const struct synod_resolver_options defaults;
+	struct synod_resolver *resolver;
 	struct balance_options balance;
 	int error;
 
@@ -273,13 +274,16 @@ resolver_open(struct synod *synod, const char *service,
 		error = resolver_new(synod, service, options, &balance, clock, result);
 	if (error != SYNOD_OK)
 		return error;
-	error = attach(*result);
+	resolver = *result;
+	resolver_refer(resolver); /* a callback may close it before this function returns */
+	error = attach(resolver);
 	if (error == SYNOD_OK)
-		error = resolver_feed_begin(*result);
+		error = resolver_feed_begin(resolver);
 	if (error != SYNOD_OK) {
-		synod_resolver_close(*result);
+		synod_resolver_close(resolver);
 		*result = NULL;
 	}
+	resolver_unrefer(resolver);
 	return error;
 }
 
@@ -316,12 +320,17 @@ detach(struct synod_resolver *resolver)
 void
 synod_resolver_close(struct synod_resolver *resolver)
 {
+	bool was_closed;
+
 	if (resolver == NULL)
 		return;
 	monitor_lock(&resolver->monitor);
+	was_closed = resolver->is_closed;
 	resolver->is_closed = true;
 	resolver_wake(resolver, SYNOD_CLOSED);
 	monitor_unlock(&resolver->monitor);
+	if (was_closed) /* by a callback that ran during the first call */
+		return;
 	monitor_end_watch(&resolver->monitor);
 	detach(resolver);
 	resolver_unrefer(resolver);

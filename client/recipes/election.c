@@ -22,6 +22,7 @@ struct synod_election {
 	struct synod_lock *lock;
 	struct synod_hook *hook;
 	atomic_uint references;
+	atomic_bool is_resign_called;
 	bool is_resigned;
 };
 
@@ -145,12 +146,21 @@ synod_election_campaign(struct synod *synod, const char *path, const void *value
 int
 synod_election_resign(struct synod_election *election, unsigned timeout_ms)
 {
+	struct synod *synod;
+	bool is_inside;
 	int error;
 
 	if (election == NULL)
 		return SYNOD_OK;
+	if (atomic_exchange(&election->is_resign_called, true))
+		return SYNOD_NOT_HELD; /* by a callback that the first call has caused */
+	/* A callback may close the handle during the release, and the election would go with it. */
+	synod = election->synod;
+	is_inside = synod_enter(synod) == SYNOD_OK;
 	error = synod_lock_release(election->lock, timeout_ms);
 	let_go(election);
+	if (is_inside)
+		synod_leave(synod);
 	return error;
 }
 

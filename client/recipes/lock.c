@@ -208,8 +208,11 @@ start(struct synod_lock *lock)
 {
 	int error = lock_enlist(lock);
 
-	if (error == SYNOD_OK && lock->options.wait_ms != 0)
+	/* Its turn may have come, and a callback may have released it, since it was enlisted. */
+	monitor_lock(&lock->monitor);
+	if (error == SYNOD_OK && lock->options.wait_ms != 0 && lock->phase != PHASE_OVER)
 		synod_hook_after(lock->hook, lock->options.wait_ms);
+	monitor_unlock(&lock->monitor);
 	if (error == SYNOD_OK && lock->has_turn)
 		error = lock_contend(lock);
 	if (error != SYNOD_OK)
@@ -387,7 +390,10 @@ release(struct synod_lock *lock, unsigned timeout_ms, bool may_wait)
 	int error;
 
 	monitor_lock(&lock->monitor);
-	error = lock->is_orphan ? SYNOD_CLOSED : SYNOD_OK;
+	error = lock->is_orphan           ? SYNOD_CLOSED
+	        : lock->is_release_called ? SYNOD_NOT_HELD
+	                                  : SYNOD_OK;
+	lock->is_release_called = true;
 	lock->is_released = true;
 	monitor_unlock(&lock->monitor);
 	if (error != SYNOD_OK)

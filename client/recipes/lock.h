@@ -69,6 +69,7 @@ struct synod_lock {
 	bool is_settled;        /* acquiring has ended, with `error` */
 	bool is_released;       /* the application has let go, */
 	bool is_orphan;         /* or its handle has for it */
+	bool is_release_called; /* synod_lock_release() has taken the application's reference */
 	bool is_left;           /* lock_leave() has begun */
 	bool is_answer_awaited; /* by the thread that releases */
 	bool is_retrying;       /* withdrawing could not be asked for yet */

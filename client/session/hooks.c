@@ -294,9 +294,11 @@ synod_hook_remove(struct synod_hook *hook)
 		return;
 	hooks = hook->hooks;
 	pthread_mutex_lock(&hooks->lock);
-	set_due(hook, UINT64_MAX);
-	hook->is_removed = true;
-	TAILQ_INSERT_TAIL(&hooks->removed, hook, other_link);
+	if (!hook->is_removed) {
+		set_due(hook, UINT64_MAX);
+		hook->is_removed = true;
+		TAILQ_INSERT_TAIL(&hooks->removed, hook, other_link);
+	}
 	renew_next(hooks);
 	pthread_mutex_unlock(&hooks->lock);
 	hooks->wake(hooks->wake_context);

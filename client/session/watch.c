@@ -66,13 +66,16 @@ watch_release(struct synod_watch *watch)
 	free(watch);
 }
 
-void
+bool
 watch_shut(struct synod_watch *watch)
 {
+	bool was_open;
+
 	pthread_mutex_lock(&watch->lock);
-	atomic_store(&watch->is_closed, true);
+	was_open = !atomic_exchange(&watch->is_closed, true);
 	pthread_cond_broadcast(&watch->changed);
 	pthread_mutex_unlock(&watch->lock);
+	return was_open;
 }
 
 /* ---- the queue ---- */

@@ -151,8 +151,9 @@ struct synod_watch *watch_new(struct session *session, const char *path, uint8_t
                               const struct synod_watch_options *options);
 void watch_release(struct synod_watch *watch);
 
-/* Nothing comes any more: threads that wait for an event return.  Any thread. */
-void watch_shut(struct synod_watch *watch);
+/* Nothing comes any more: threads that wait for an event return.  Any thread.  False: the watch
+ * was already shut. */
+bool watch_shut(struct synod_watch *watch);
 
 /* Into the queue; *TELLING is set to NULL.  True if the queue is full now, and told so only once
  * until it has drained (MAY_PAUSE). */

@@ -53,6 +53,8 @@ static struct {
 	int refuse_next; /* the next call is refused with this */
 	char value[64];  /* of the last contender */
 	unsigned callback_depth;
+	void (*on_watch_opened)(
+		void); /* before synod_watch_open() returns, as another thread might */
 } fake;
 
 static void
@@ -120,6 +122,8 @@ synod_watch_open(struct synod *synod, const char *path, const struct synod_watch
 	snprintf((*watch)->path, sizeof(*watch)->path, "%s", path);
 	(*watch)->options = *options;
 	(*watch)->is_open = true;
+	if (fake.on_watch_opened != NULL)
+		fake.on_watch_opened();
 	return SYNOD_OK;
 }
 

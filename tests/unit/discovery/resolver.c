@@ -999,12 +999,63 @@ refuses_nonsense(void **state)
 	synod_resolver_close(NULL);
 }
 
+static void
+lost_permission_is_reported_until_it_returns(void **state)
+{
+	const struct synod_node one = node(WEB "/a", SYNOD_EPHEMERAL);
+	struct synod_pick pick;
+	char why[16];
+
+	(void)state;
+	open_with((struct synod_resolver_options){0});
+	send_state(10, &one, 1, false);
+	told_count = 0;
+	for (unsigned i = 0; i < 2; i++) {
+		fake_event(&(struct synod_event){
+			.kind = SYNOD_EVENT_END, .error = SYNOD_DENIED, .message = "no rule"});
+		fake_state(SYNOD_CONNECTED, 7, 9000);
+		fake_time();
+		assert_int_equal(told_count, 1);
+		assert_true(status().is_stale);
+		assert_int_equal(status().instances, 0);
+		assert_int_equal(synod_resolver_problem(resolver, why, sizeof why), SYNOD_DENIED);
+		assert_string_equal(why, "no rule");
+		assert_int_equal(synod_resolver_pick(resolver, NULL, &pick), SYNOD_DENIED);
+		assert_int_equal(synod_resolver_wait(resolver, 0, 1000), SYNOD_DENIED);
+	}
+	send_state(20, &one, 1, false);
+	assert_int_equal(told_count, 2);
+	assert_false(status().is_stale);
+	assert_int_equal(status().error, SYNOD_OK);
+	assert_int_equal(synod_resolver_pick(resolver, NULL, &pick), SYNOD_OK);
+	synod_pick_done(&pick, SYNOD_SUCCEEDED);
+}
+
+static void
+send_empty_state(void)
+{
+	send_state(10, NULL, 0, false);
+}
+
+static void
+first_callback_may_close_it_before_open_returns(void **state)
+{
+	(void)state;
+	should_close = true;
+	fake.on_watch_opened = send_empty_state;
+	open_with((struct synod_resolver_options){0});
+	assert_int_equal(told_count, 1);
+	assert_null(resolver);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+		TEST(lost_permission_is_reported_until_it_returns),
+		TEST(first_callback_may_close_it_before_open_returns),
 		TEST(knows_nothing_before_the_first_state),
 		TEST(a_service_that_does_not_exist_comes_and_goes),
 		TEST(a_state_in_parts_is_seen_as_a_whole),
