@@ -40,6 +40,7 @@ struct synod_observer {
 
 	struct monitor monitor; /* because any thread may close */
 	bool is_closed;
+	bool is_unhooked;
 
 	/* Of the callbacks, which come one at a time. */
 	TAILQ_HEAD(contender_list, contender) contenders;
@@ -359,9 +360,25 @@ on_close(void *context)
 }
 
 static void
-on_gone(void *context)
+unrefer(void *context)
 {
-	observer_free(context);
+	struct synod_observer *observer = context;
+
+	if (monitor_unrefer(&observer->monitor))
+		observer_free(observer);
+}
+
+static void
+unhook(struct synod_observer *observer)
+{
+	bool is_first;
+
+	monitor_lock(&observer->monitor);
+	is_first = !observer->is_unhooked;
+	observer->is_unhooked = true;
+	monitor_unlock(&observer->monitor);
+	if (is_first)
+		synod_hook_remove(observer->hook);
 }
 
 static struct synod_observer *
@@ -394,7 +411,7 @@ synod_election_observe(struct synod *synod, const char *path,
                        void *context, struct synod_observer **result)
 {
 	struct synod_hook_options hook_options = {
-		.on_time = on_time, .on_close = on_close, .on_gone = on_gone};
+		.on_time = on_time, .on_close = on_close, .on_free = unrefer};
 	struct synod_observer *observer;
 	int error;
 
@@ -413,19 +430,32 @@ synod_election_observe(struct synod *synod, const char *path,
 		return error;
 	}
 	*result = observer;
+	monitor_refer(
+		&observer->monitor); /* a callback may close it before this function returns */
 	error = begin(observer);
 	if (error != SYNOD_OK) {
 		*result = NULL;
-		synod_hook_remove(observer->hook);
+		unhook(observer);
 	}
+	unrefer(observer);
 	return error;
 }
 
 void
 synod_observer_close(struct synod_observer *observer)
 {
+	struct synod *synod;
+	bool is_inside;
+
 	if (observer == NULL)
 		return;
+	/* While the watch is being closed, a callback may close the handle, or the observer too. */
+	synod = observer->synod;
+	is_inside = synod_enter(synod) == SYNOD_OK;
+	monitor_refer(&observer->monitor);
 	stop(observer);
-	synod_hook_remove(observer->hook);
+	unhook(observer);
+	unrefer(observer);
+	if (is_inside)
+		synod_leave(synod);
 }

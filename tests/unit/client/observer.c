@@ -284,6 +284,25 @@ may_be_closed_by_what_it_tells(void **state)
 }
 
 static void
+send_empty_state(void)
+{
+	send_state(10, NULL, 0, false);
+}
+
+static void
+first_callback_may_close_it_before_observe_returns(void **state)
+{
+	(void)state;
+	synod_observer_close(observer);
+	should_close = true;
+	fake.on_watch_opened = send_empty_state;
+	assert_int_equal(synod_election_observe(&fake.handle, "/e", on_leader, &told, &observer),
+	                 SYNOD_OK);
+	assert_int_equal(told_count, 1);
+	assert_false(fake.watches[1].is_open);
+}
+
+static void
 is_closed_with_its_handle(void **state)
 {
 	(void)state;
@@ -329,6 +348,7 @@ main(void)
 		TEST(begins_again_when_the_watch_ends),
 		TEST(reports_a_lost_permission_once_and_then_the_leader_again),
 		TEST(may_be_closed_by_what_it_tells),
+		TEST(first_callback_may_close_it_before_observe_returns),
 		TEST(is_closed_with_its_handle),
 		TEST(refuses_nonsense),
 	};
