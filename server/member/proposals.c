@@ -109,6 +109,25 @@ take_reserve(struct proposals *proposals, size_t size)
 	return true;
 }
 
+/* A repeated idempotency key needs no space for its first result.  Propose COMMAND without its data
+ * and conditions, in BODY, and marked, so that it can only return that result. */
+static int
+admit_key_lookup(struct command *command, struct buffer *body)
+{
+	struct operation operation;
+
+	if (operation_decode(command->op, command->body, &operation, NULL) != SYNOD_OK)
+		return SYNOD_NO_SPACE;
+	operation.data = (struct slice){NULL, 0};
+	operation.condition_count = 0;
+	operation_encode(body, &operation, NULL);
+	if (body->failed || body->size > RESERVE_SMALL_BYTES)
+		return SYNOD_NO_SPACE;
+	command->body = buffer_slice(body);
+	command->space = COMMAND_SPACE_NO_RESERVE;
+	return SYNOD_OK;
+}
+
 /* With the disk nearly full only safety writes are proposed (namespace/safety.h).  Returns SYNOD_OK
  * and perhaps marks COMMAND, or returns SYNOD_NO_SPACE. */
 static int
@@ -139,6 +158,7 @@ void
 proposals_add_write(struct member *member, struct pending *pending, const struct request *request,
                     int refusal)
 {
+	struct buffer shortened = BUFFER_EMPTY;
 	uint8_t packed_refusal[1];
 	struct command command = {
 		.type = COMMAND_CLIENT,
@@ -155,7 +175,8 @@ proposals_add_write(struct member *member, struct pending *pending, const struct
 	if (!member->is_low)
 		member->proposals->reserve_used = 0;
 	else if (!refusal && !paxos_has_roomier_voter(member->paxos))
-		refusal = admit_on_low_disk(member, &command);
+		refusal = command.op == OP_CREATE_ONCE ? admit_key_lookup(&command, &shortened)
+		                                       : admit_on_low_disk(member, &command);
 	if (refusal) {
 		CHECK(refusal < 128); /* one byte of MessagePack */
 		packed_refusal[0] = (uint8_t)refusal;
@@ -163,11 +184,11 @@ proposals_add_write(struct member *member, struct pending *pending, const struct
 		command.body = (struct slice){packed_refusal, sizeof packed_refusal};
 	}
 	if (member->view.length - member->applied + member->proposals->count >=
-	    member->options.in_flight_max) {
+	    member->options.in_flight_max)
 		pending_fail(member, pending, SYNOD_BUSY, "too many writes in progress");
-		return;
-	}
-	propose(member, entry_of_command(member, &command), pending);
+	else
+		propose(member, entry_of_command(member, &command), pending);
+	buffer_fini(&shortened);
 }
 
 /*

@@ -142,5 +142,7 @@ op_create_once(struct namespace *namespace, const struct operation *operation,
 		return error;
 	if (key != NULL && node_data(key).size == 0)
 		return refuse_used(answer);
+	if (namespace->safety.space != COMMAND_SPACE_AMPLE) /* the leader has removed the data */
+		return answer_error(answer, SYNOD_NO_SPACE, NULL);
 	return create_both(namespace, operation, path, answer);
 }

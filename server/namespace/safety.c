@@ -240,6 +240,8 @@ safety_note(struct namespace *namespace, const struct operation *operation)
 	if (namespace->level < 2 || op_class(operation->op) != OP_CLASS_WRITE ||
 	    (safety->space == COMMAND_SPACE_AMPLE && namespace->quotas.count == 0))
 		return SYNOD_OK;
+	if (operation->op == OP_CREATE_ONCE) /* on a low disk it only repeats a result */
+		return SYNOD_OK;
 	is_record = writes_withdrawn_record(operation);
 	if (safety->space == COMMAND_SPACE_AMPLE && !is_record) { /* spare the lookup */
 		safety->has_other |= !is_removal(operation);
