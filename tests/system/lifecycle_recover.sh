@@ -18,6 +18,7 @@ recover() {
 	"${MEMBER_COMMAND[@]}" --recover --yes </dev/null >>"$ENSEMBLE_DIR/$1.log" 2>&1 || fail "--recover ended with status $?"
 	ENSEMBLE_PEERS=$1=$address
 	MEMBER_JOIN[$1]=
+	rm -r "$ENSEMBLE_DIR/$1/before-recovery"
 	start_members "$1"
 	agree
 	state restored recovery

@@ -21,7 +21,7 @@ build() {
 	# shellcheck disable=SC2086 # words are meant
 	$CC -std=c11 -D_GNU_SOURCE -O1 -I"$tree" -I"$build/gen" -o "$work/$name" "$@" \
 		-Wl,--start-group "$build/lib/namespace.a" "$build/lib/shared.a" -Wl,--end-group \
-		-lsqlite3 -lxxhash -lmsgpackc -lsodium -lssl -lcrypto -lm -pthread
+		-lsqlite3 -lsodium ${SHARED_LIBS:--lmsgpackc -lxxhash -lssl -lcrypto} -lm -pthread
 }
 
 build commands "$PWD" "$SYNOD_BIN" tests/replay/commands.c tests/support/invent.c
