@@ -237,7 +237,8 @@ synod_watch_close(struct synod_watch *watch)
 	session = watch->session;
 	waits = !session_is_in_callback() &&
 	        (session->options.mode != ACTOR_MANUAL || session->options.loop != NULL);
-	watch_shut(watch);
+	if (!watch_shut(watch))
+		return; /* an earlier call, or the handle, is closing it */
 	if (!waits) {
 		session_post(session, &watch->close_item);
 		return;
