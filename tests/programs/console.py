@@ -229,9 +229,12 @@ for name, all_controls in ("bob", ""), ("ann", "Data,Save,Create a child,Delete 
         if name == "bob":  # who may not know for a while is told that he has missed something
             browser.show("#/changes/shop", "as it happens")
             for right in "none", "read,watch":
-                synod("access", "grant", "bob", right, "/shop")
+                synod("access", "grant", "bob", right, "/shop/colour")
                 synod("set", "/shop/colour", "yellow")
             browser.wait("document.querySelector('main').innerText.includes('were missed')")
+            # A watch that loses the permission on its own path ends, and the page shows why.
+            synod("access", "grant", "bob", "none", "/shop")
+            browser.wait("document.querySelector('main .bad')?.innerText.includes('permissions on /shop')")
     finally:
         browser.end()
 print("console ok")
