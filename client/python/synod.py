@@ -135,7 +135,7 @@ class _WriteOptions(ctypes.Structure):
                 ("sequential", c_bool), ("make_parents", c_bool), ("recursive", c_bool),
                 ("want_previous", c_bool), ("want_stat", c_bool), ("kind", c_uint), ("lease", c_uint64),
                 ("ttl_ms", c_uint64), ("brake_percent", c_uint), ("guard", _Guard), ("sequence_min", c_uint64),
-                _reserved(7)]
+                ("idempotency_key", c_char_p), _reserved(6)]
 
 
 class _ReadOptions(ctypes.Structure):
@@ -169,7 +169,7 @@ class _WatchOptions(ctypes.Structure):
     c_name = "synod_watch_options"
     _fields_ = [("scope", c_uint), ("from", c_uint64), ("initial", c_bool), ("with_data", c_bool),
                 ("marks", c_bool), ("on_event", c_void_p), ("context", c_void_p), ("message", c_void_p),
-                ("message_size", c_size_t), _reserved(2)]
+                ("message_size", c_size_t), ("allow_stale", c_uint64), _reserved(1)]
 
 
 class _LockOptions(ctypes.Structure):
