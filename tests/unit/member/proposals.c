@@ -76,6 +76,49 @@ a_nearly_full_disk_refuses_growth_and_takes_deletes(void **state)
 	stage_free(stage);
 }
 
+static int
+create_once(struct caller *caller, const char *key)
+{
+	const struct operation operation = {
+		.op = OP_CREATE_ONCE,
+		.flags = OP_SEQUENTIAL,
+		.path = slice_of("/job-"),
+		.data = slice_of("data"),
+		.key = slice_of(key),
+	};
+	struct buffer body = BUFFER_EMPTY;
+	int error;
+
+	operation_encode(&body, &operation, NULL);
+	error = caller_result(caller,
+	                      caller_ask(caller, (struct request){.op = OP_CREATE_ONCE,
+	                                                          .seq = ++caller->seq,
+	                                                          .body = buffer_slice(&body)}));
+	buffer_fini(&body);
+	return error;
+}
+
+static void
+repeated_idempotency_key_needs_no_space(void **state)
+{
+	struct stage *stage = stage_new(1);
+	struct caller caller;
+
+	(void)state;
+	caller_open(&caller, stage, 0);
+	caller_open_session(&caller, TIMEOUT_MS);
+	stage_run(stage, 1000);
+	assert_int_equal(create_once(&caller, "old"), SYNOD_OK);
+	memory_disk_set_capacity(stage->members[0].disk, used_bytes(stage->members[0].disk) +
+	                                                         STAGE_RESERVE + STAGE_RESERVE / 2);
+	stage_run(stage, 1000);
+	assert_true(stage->members[0].member->is_low);
+	assert_int_equal(create_once(&caller, "old"), SYNOD_OK);
+	assert_int_equal(create_once(&caller, "new"), SYNOD_NO_SPACE);
+	caller_close(&caller);
+	stage_free(stage);
+}
+
 static void
 leave_little_room(struct stage *stage, unsigned index)
 {
@@ -178,6 +221,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_request_is_given_to_its_own_slot_only),
 		cmocka_unit_test(a_nearly_full_disk_refuses_growth_and_takes_deletes),
+		cmocka_unit_test(repeated_idempotency_key_needs_no_space),
 		cmocka_unit_test(a_leader_with_a_nearly_full_disk_lets_somebody_else_lead),
 		cmocka_unit_test(more_writes_than_may_be_in_flight_are_busy),
 	};
