@@ -200,6 +200,10 @@ try:
     browser.show("#/locks", "no locks")
     browser.show("#/sessions", "session")
     browser.show("#/services", "Nobody")
+    synod("put", "-p", "/services/web/good", '{"address": "10.0.0.1", "port": 80}')
+    synod("put", "/services/web/broken", "{")
+    browser.show("#/services/web", "Malformed records, which are not listed: 1")
+    browser.show("#/services", "1 of 2 not passing, 1 malformed")
     unnamed = "[...document.querySelectorAll('input, textarea, button')].filter((e) => !e.ariaLabel && !e.innerText).length"
     browser.show("#/nodes/shop/colour", "persistent")
     assert browser.value(unnamed) == 0
