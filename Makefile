@@ -287,8 +287,8 @@ STORIES      := $(wildcard tests/scenario/*.story)
 SCENARIO     := $(if $(wildcard tests/scenario/*.c),$(B)/scenario)
 FUZZ_TARGETS := $(patsubst tests/fuzz/%.c,%,$(filter-out tests/fuzz/replay.c,$(wildcard tests/fuzz/*.c)))
 SYSTEM_TESTS := $(patsubst tests/system/%.c,%,$(wildcard tests/system/*.c))
-# Scripts are run where the programs are the user's: sanitizers would only slow them down.
-SCRIPT_TESTS := $(if $(filter release,$(FLAVOUR)),$(wildcard tests/system/*.sh))
+# Scripts also run against the programs with ASan; the few that cannot report that they are skipped.
+SCRIPT_TESTS := $(if $(filter release asan,$(FLAVOUR)),$(wildcard tests/system/*.sh))
 ifeq ($(FLAVOUR),coverage)
 SCRIPT_TESTS := $(filter-out $(addprefix tests/system/,abi.sh symbols.sh valgrind.sh),$(wildcard tests/system/*.sh))
 endif

@@ -28,17 +28,22 @@ count() {
 }
 
 run_one() {
-	local name=$1 log result status group seconds start passed failed skipped verdict
+	local name=$1 log result reports status group seconds start passed failed skipped verdict
 	log=$B/log/${name//\//-}.log
 	result=$B/log/${name//\//-}.result
 	mapfile -t command < <(command_of "$name")
 	start=$(date +%s%N)
+	# A script may discard the output and the exit status of a process, so ASan reports go to files.
+	reports=$(realpath -m "${log%.log}.sanitizer")
+	rm -f "$reports".*
+	[[ $name != *.sh ]] || command=(env "ASAN_OPTIONS=${ASAN_OPTIONS:-}:log_path=$reports" "${command[@]}")
 	timeout --kill-after=10 "$timeout_s" "${command[@]}" >"$log" 2>&1 </dev/null &
 	group=$! # timeout makes a process group of its own
 	wait "$group"
 	status=$?
 	# What a test that died has left behind must not disturb the next one.
 	kill -KILL -- "-$group" 2>/dev/null
+	! grep -sah -m 1 -A 70 'ERROR: [A-Za-z]*Sanitizer' "$reports".* >>"$log" || status=1
 	seconds=$(awk -v ns=$(($(date +%s%N) - start)) 'BEGIN { printf "%.1f", ns / 1e9 }')
 
 	passed=$(count "$log" PASSED)

@@ -6,6 +6,7 @@ set -eu
 . tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # one part runs synod as another system user, which cannot read the credentials
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 

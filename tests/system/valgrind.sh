@@ -7,6 +7,7 @@ set -eu
 need_tool valgrind
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # with TLS, OpenSSL's process-wide tables would still be allocated at exit
 ! is_sanitized || skip "valgrind cannot run a program that was built with AddressSanitizer"
 mkdir -p "$SYNOD_BIN/programs"
 program=$SYNOD_BIN/programs/everything
