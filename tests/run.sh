@@ -109,7 +109,7 @@ for name in "$@"; do
 	esac
 done
 
-# side_by_side NAMES... -- COMMAND...: as many at a time as there are processors.
+# side_by_side NAMES... -- COMMAND...: TEST_JOBS at a time, by default one for each processor.
 side_by_side() {
 	local names=()
 	while [ "$1" != -- ]; do
@@ -117,7 +117,7 @@ side_by_side() {
 		shift
 	done
 	shift
-	[ ${#names[@]} = 0 ] || printf '%s\0' "${names[@]}" | xargs -0 -n 1 -P "$(nproc)" "$@"
+	[ ${#names[@]} = 0 ] || printf '%s\0' "${names[@]}" | xargs -0 -n 1 -P "${TEST_JOBS:-$(nproc)}" "$@"
 }
 
 side_by_side "${together[@]}" -- bash "$0" --one
