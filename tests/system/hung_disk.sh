@@ -5,6 +5,8 @@ set -eu
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
+# shellcheck source=tests/support/dns.sh
+. tests/support/dns.sh
 # shellcheck source=tests/support/released.sh
 . tests/support/released.sh
 # shellcheck source=tests/support/skip.sh
@@ -93,6 +95,7 @@ hang() {
 	expect /v1/tree/k 503 "$3"
 	expect /v1/kv/k 503 .
 	expect /livez 200 .
+	dns_is c web.service SERVFAIL
 	[ "$(synod -e "${MEMBER_CLIENTS[c]}" --timeout 60 get /k)" = new ] || fail "a new client stays with c"
 
 	synod status >"$out/status" || true
@@ -105,6 +108,7 @@ hang() {
 	until_true answers c /readyz 200
 	until_true has "$ENSEMBLE_DIR/c.log" 'making progress again'
 	expect /v1/tree/k 200 new
+	dns_becomes c web.service "NOERROR 10.0.0.1"
 	ensemble_agrees 60
 	kill_own KILL "${clients[@]}"
 	: >"$ENSEMBLE_DIR/c.log"
@@ -118,6 +122,8 @@ export SYNOD_ENDPOINTS=$ENDPOINTS
 member_stop c
 HANG_FILE=$out/hangs LD_PRELOAD=$out/hang.so ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 member_start c
 ensemble_agrees 60
+add_instance web/one 10.0.0.1
+dns_becomes c web.service "NOERROR 10.0.0.1"
 
 hang /journal/ c "the disk of the member's journal does not respond"
 hang /namespace.db a "the member's database does not respond"
