@@ -59,7 +59,7 @@ struct offers {
 	uint64_t retry_ms;
 	struct offer *buckets[BUCKETS]; /* by their names in small letters */
 	struct entry_list entries;      /* the least recently used first */
-	struct entry_list retired;      /* to be closed by the next tick */
+	struct entry_list retired;      /* to be closed by the next callback or tick */
 	size_t entry_count, unverified_count;
 	struct asking *asking;
 	uint64_t now_ms;
@@ -264,20 +264,17 @@ watch_names(struct offers *offers)
 
 /* ---- resolvers ---- */
 
-/* ENTRY is retired.  Outside a callback, this runs the handle's other callbacks. */
-static void
-close_entry(struct entry *entry)
-{
-	TAILQ_REMOVE(&entry->offers->retired, entry, link);
-	synod_resolver_close(entry->resolver);
-	free(entry);
-}
-
+/* Outside a callback, this runs the handle's other callbacks, which may call it again. */
 static void
 close_retired(struct offers *offers)
 {
-	while (!TAILQ_EMPTY(&offers->retired))
-		close_entry(TAILQ_FIRST(&offers->retired));
+	struct entry *entry;
+
+	while ((entry = TAILQ_FIRST(&offers->retired)) != NULL) {
+		TAILQ_REMOVE(&offers->retired, entry, link);
+		synod_resolver_close(entry->resolver);
+		free(entry);
+	}
 }
 
 /* Return SYNOD_OK if RESOLVER is following its service, SYNOD_RETRY before that, or its error. */
@@ -302,11 +299,10 @@ on_change(void *context, struct synod_resolver *resolver)
 	if (state != SYNOD_RETRY)
 		set_verified(entry);
 	settle(entry->offers);
-	if (state == SYNOD_OK || state == SYNOD_RETRY)
-		return;
-	if (entry->offer != NULL)
+	if (state != SYNOD_OK && state != SYNOD_RETRY && entry->offer != NULL)
 		evict(entry);
-	close_entry(entry);
+	/* Here closing runs no callbacks, and it keeps pace with the resolvers that are opened. */
+	close_retired(entry->offers);
 }
 
 static int
