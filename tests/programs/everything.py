@@ -171,6 +171,7 @@ with synod.Client(on_state=states.append) as client, synod.Client() as other:
 raises(synod.Closed, client.get, "/")
 raises(synod.Closed, kept.next)
 raises(synod.BadArgument, synod.Client, "no port:no port")
+credentials = os.environ.get("SYNOD_CREDENTIALS", "")
 for error, words, login in ((synod.BadConfig, "a password without a user", {"password": "correct horse"}),
                             (synod.Io, "/nowhere: No such file", {})):
     try:
@@ -179,7 +180,7 @@ for error, words, login in ((synod.BadConfig, "a password without a user", {"pas
     except error as refused:
         assert words in str(refused), refused
     os.environ["SYNOD_CREDENTIALS"] = "/nowhere"
-del os.environ["SYNOD_CREDENTIALS"]
+os.environ["SYNOD_CREDENTIALS"] = credentials
 assert states[0].state == "connected"
 assert any(line.startswith("connected to ") for line in lines), lines
 

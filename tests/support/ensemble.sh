@@ -12,12 +12,12 @@
 #
 # Set these before ensemble_start:
 #
-#     ENSEMBLE_SECURE=yes|no    TLS and access control, also for members that join later.  SYNOD_CREDENTIALS is
-#                               exported and names the user "admin"; ENSEMBLE_PKI is the directory of `synod init`
+#     ENSEMBLE_SECURE=no        no TLS and no access control; give the reason beside it
 #     ENSEMBLE_GATEWAYS=yes     every member serves HTTP at MEMBER_HTTP[name] and DNS at MEMBER_DNS[name]
 #     MEMBER_EXTRA[name]="..."  more options for one member
 #
-# With ENSEMBLE_SECURE=yes:
+# By default all members, also those that join later, use TLS and access control.  SYNOD_CREDENTIALS is exported and
+# names the user "admin", and ENSEMBLE_PKI is the directory of `synod init`.
 #
 #     ensemble_user ann read,watch /app    issue a client certificate, and grant any PERMISSIONS PATH pairs
 #     as_user ann synod get /app/x         run a command with that user's credentials
@@ -38,7 +38,7 @@ unset "${!CONSUL_@}"
 
 declare -A MEMBER_PID=() MEMBER_CLIENTS=() MEMBER_JOIN=() MEMBER_HTTP=() MEMBER_DNS=() MEMBER_EXTRA=()
 MEMBER_OPTIONS=()
-: "${ENSEMBLE_SECURE:=no}" "${ENSEMBLE_GATEWAYS:=no}"
+: "${ENSEMBLE_SECURE:=yes}" "${ENSEMBLE_GATEWAYS:=no}"
 ENSEMBLE_SYNOD=$SYNOD_BIN/synod # makes the certificates, also while SYNOD_BIN names an older release
 ENSEMBLE_PKI=
 ENSEMBLE_DIR=

@@ -34,7 +34,7 @@ python3 - "$out/json" "${MEMBER_PID[b]}" <<-'END'
 	findings = json.load(open(sys.argv[1]))["findings"]
 	checks = [(one["subject"], one["check"]) for one in findings]
 	assert [check for check in checks if check[0] in "abc"] == [
-	    (name, check) for name in "abc" for check in ("health", "disk", "stalls", "clock")], checks
+	    (name, check) for name in "abc" for check in ("health", "disk", "stalls", "clock", "certificate")], checks
 	assert ("synodd %s here" % sys.argv[2], "space") in checks, checks
 	assert all(one["fine"] == (one["next"] is None) for one in findings)
 END

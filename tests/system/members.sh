@@ -35,7 +35,7 @@ joins() {
 	local place=$ENSEMBLE_DIR/$1 options
 	shift
 	read -ra options <<<"$command"
-	timeout 20 "$SYNOD_BIN/synodd" "${options[@]:1}" --data "$place" "$@"
+	(cd "$ENSEMBLE_PKI" && timeout 20 "$SYNOD_BIN/synodd" "${options[@]:1}" --data "$place" --clients 127.0.0.1:0 "$@")
 }
 
 ensemble_start a b c || fail "no ensemble"
@@ -45,6 +45,7 @@ until_true synod member list # and then the level has risen
 # ---- coming ----
 
 address=127.0.0.1:$(free_port)
+synod cert issue --member "d=127.0.0.1:$(free_port)" --dir "$ENSEMBLE_PKI" >/dev/null || fail "no certificate"
 command=$(synod member add d "$address") || fail "not added"
 refused 4 'another member has this' synod member add a "127.0.0.1:$(free_port)"
 refused 4 'another member has this' synod member add e "$address"
