@@ -13,6 +13,7 @@
 
 #include "client/cli/files.h"
 #include "client/cli/memory.h"
+#include "client/cli/snapshot_directory.h"
 #include "client/cli/snapshot_settle.h"
 
 #define TRIES_MAX  10
@@ -221,6 +222,14 @@ list_below(struct cli *cli, const char *path, const struct synod_read_options *r
 }
 
 static int
+settle(struct cli *cli, const char *path, uint64_t first, struct snapshot *snapshot)
+{
+	int error = snapshot_settle(cli, path, first, snapshot);
+
+	return error == SYNOD_RETRY ? snapshot_settle_directory(cli, path, first, snapshot) : error;
+}
+
+static int
 take_listings(struct cli *cli, const char *path, const struct synod_read_options *read,
               struct snapshot *snapshot)
 {
@@ -240,7 +249,7 @@ take_listings(struct cli *cli, const char *path, const struct synod_read_options
 			error = list_below(cli, path, read, snapshot);
 		}
 		if (!error)
-			error = snapshot_settle(cli, path, first, snapshot);
+			error = settle(cli, path, first, snapshot);
 		synod_result_free(top);
 	} while (error == SYNOD_RETRY && ++tries < TRIES_MAX);
 	snapshot->is_mixed = error == SYNOD_RETRY;
