@@ -46,6 +46,29 @@ bootstrap_init(struct member *member)
 	note_rival(member);
 }
 
+void
+bootstrap_listen(struct member *member)
+{
+	const struct member_options *options = &member->options;
+	const struct member_identity *self = member_find(member, member->identity.self);
+
+	if (!member->bootstrap.has_rival_id || options->listen != NULL)
+		return;
+	for (unsigned i = 0; i < options->peer_count; i++) {
+		const struct member_identity *peer = &options->peers[i];
+
+		if (strcmp(peer->name, self->name) != 0 ||
+		    strcmp(peer->address, self->address) == 0)
+			continue;
+		if (links_listen_also(member->links, peer->address) != SYNOD_OK)
+			log_warning(
+				"cannot listen at %s, this member's address in the configured "
+				"peers: new members with those peers may found a second ensemble",
+				peer->address);
+		return;
+	}
+}
+
 bool
 bootstrap_is_founding(const struct member *member)
 {

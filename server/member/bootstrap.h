@@ -45,6 +45,10 @@ struct bootstrap {
 /* Call once, when the core has been started. */
 void bootstrap_init(struct member *member);
 
+/* If the configured peers are not in force and give this member another address, listen there too,
+ * so that their founders are refused.  Call once, when the links exist. */
+void bootstrap_listen(struct member *member);
+
 /* Return true if the ensemble is not known to exist yet. */
 bool bootstrap_is_founding(const struct member *member);
 /* Return true while the member must neither send nor handle Paxos messages. */

@@ -607,6 +607,7 @@ start_network(struct member *member, char *why)
 		snprintf(
 			member->client_addresses[self], sizeof member->client_addresses[self], "%s",
 			options->advertise ? options->advertise : clients_address(member->clients));
+		bootstrap_listen(member);
 	}
 	return error;
 }

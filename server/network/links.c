@@ -52,6 +52,8 @@ struct link {
 struct links {
 	struct links_options options;
 	struct connection_listener listener;
+	struct connection_listener second_listener;
+	unsigned listener_count; /* that are not gone yet */
 	char address[MEMBER_ADDRESS_MAX + 1];
 	struct link links[MEMBERS_MAX];
 	unsigned link_count;
@@ -63,7 +65,7 @@ struct links {
 	struct refusal_log refusals;
 	bool is_eager;
 	bool is_closing;
-	bool is_unheard; /* the listener is gone */
+	bool has_second_listener;
 };
 
 /* ---- tables ---- */
@@ -630,7 +632,21 @@ on_unheard(void *owner)
 {
 	struct links *links = owner;
 
-	links->is_unheard = true;
+	links->listener_count--;
+}
+
+static int
+listen_at(struct links *links, struct connection_listener *listener, const char *address)
+{
+	int error;
+
+	listener->actor = links->options.actor;
+	listener->on_stream = on_stream;
+	listener->on_closed = on_unheard;
+	listener->owner = links;
+	error = connection_listen(listener, links->options.transport, address);
+	links->listener_count += error == SYNOD_OK;
+	return error;
 }
 
 int
@@ -644,13 +660,9 @@ links_new(const struct links_options *options, uint64_t now_ms, struct links **o
 	links->patience = 1;
 	if (links->options.silence_ms == 0)
 		links->options.silence_ms = LINKS_SILENCE_MS;
-	links->listener.actor = options->actor;
-	links->listener.on_stream = on_stream;
-	links->listener.on_closed = on_unheard;
-	links->listener.owner = links;
 	make_links(links);
 	*out = links; /* strangers may come before the listening call returns */
-	error = connection_listen(&links->listener, options->transport, options->listen_address);
+	error = listen_at(links, &links->listener, options->listen_address);
 	if (error != SYNOD_OK) {
 		char reason[GREETING_WHY_MAX / 2];
 
@@ -666,6 +678,18 @@ links_new(const struct links_options *options, uint64_t now_ms, struct links **o
 	return SYNOD_OK;
 }
 
+int
+links_listen_also(struct links *links, const char *address)
+{
+	int error;
+
+	CHECK(!links->has_second_listener);
+
+	error = listen_at(links, &links->second_listener, address);
+	links->has_second_listener = error == SYNOD_OK;
+	return error;
+}
+
 void
 links_close(struct links *links)
 {
@@ -673,6 +697,8 @@ links_close(struct links *links)
 		return;
 	links->is_closing = true;
 	connection_unlisten(&links->listener);
+	if (links->has_second_listener)
+		connection_unlisten(&links->second_listener);
 	for (unsigned i = 0; i < links->link_count; i++)
 		links->links[i].current = NULL;
 	for (struct peer *peer = links->peers; peer != NULL; peer = peer->next)
@@ -682,7 +708,7 @@ links_close(struct links *links)
 bool
 links_is_closed(const struct links *links)
 {
-	return links->is_unheard && links->peers == NULL;
+	return links->listener_count == 0 && links->peers == NULL;
 }
 
 void
