@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/denied.h"
 #include "client/cli/json.h"
 #include "client/cli/memory.h"
 #include "client/cli/monotonic.h"
@@ -151,7 +152,7 @@ member_transfer(struct cli *cli)
 		return cli_refuse(name, error, "this member cannot make progress",
 		                  "`synod status` shows why; choose another member");
 	if (error)
-		return cli_fail(cli, name ? name : "member transfer", error, NULL);
+		return denied_fail(cli, name ? name : "member transfer", error, ACCESS_ADMIN, "/");
 	if (cli->json)
 		puts("{\"started\":true}");
 	else if (!cli->quiet)
@@ -406,16 +407,34 @@ member_add(struct cli *cli)
 	return add(cli, cli->words[1], cli->words[2], NULL);
 }
 
+/* A member's certificate has every permission, and stays valid after the member has left. */
+static void
+advise_revocation(const struct cli *cli, const char *name, const char *when)
+{
+	if (rights_may_have_certificates(cli) && !cli->quiet)
+		cli_warn(name,
+		         "its certificate still has every permission: %srun `synod cert revoke %s`",
+		         when, name);
+}
+
 static int
 member_replace(struct cli *cli)
 {
-	return add(cli, cli->words[2], cli->words[3], cli->words[1]);
+	int code = add(cli, cli->words[2], cli->words[3], cli->words[1]);
+
+	if (code == 0)
+		advise_revocation(cli, cli->words[1], "once it has left `synod member list`, ");
+	return code;
 }
 
 static int
 member_remove(struct cli *cli)
 {
-	return change(cli, SYNOD_GONE, NULL, "is no member any more");
+	int code = change(cli, SYNOD_GONE, NULL, "is no member any more");
+
+	if (code == 0)
+		advise_revocation(cli, cli->words[1], "");
+	return code;
 }
 
 static int

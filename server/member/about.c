@@ -152,7 +152,7 @@ about_members_without_database(struct member *member, struct pending *pending)
 	struct status_half *half;
 
 	if (member->is_restricted && pending_user(pending).size == 0) {
-		pending_fail(member, pending, SYNOD_DENIED, NULL);
+		pending_fail(member, pending, SYNOD_DENIED, ACCESS_LOG_IN);
 		return;
 	}
 	half = status_half_of(member);

@@ -35,6 +35,8 @@ out=$ENSEMBLE_DIR
 ! grep 'warning.*dial again' "$ENSEMBLE_DIR"/?.log || fail "a healthy first start logs refusals"
 until_true transfers b c a
 until_true leads c
+ensemble_user ann read /app
+as_user ann refuses 1 "user 'ann' lacks the admin permission on /" --timeout 30 member transfer a
 
 synod -q put /k restored
 synod -q backup "$out/backup.db"

@@ -25,7 +25,8 @@ lost=b
 member_kill "$lost"
 rm -rf "${ENSEMBLE_DIR:?}/$lost"
 address=$(synod member list | awk -v name="$lost" '$1 == name { print $4 }')
-command=$(synod member replace "$lost" d "$address") || fail "not replaced at the same address"
+command=$(synod member replace "$lost" d "$address" 2>"$ENSEMBLE_DIR/advice") || fail "not replaced at the same address"
+has "$ENSEMBLE_DIR/advice" "synod cert revoke $lost" || fail "no advice to revoke: $(cat "$ENSEMBLE_DIR/advice")"
 is_in_state d 'invited->voter' || fail "not invited: $(synod member list)"
 member_join d "$command"
 until_true is_in_state d voter
