@@ -447,7 +447,7 @@ format: deps-lint ## put every source into the common form
 	clang-format -i $(SOURCES)
 
 .PHONY: lint
-lint: analyze ## check layers, doors, form, scripts and man pages, and run the static analysis
+lint: analyze ## check includes, formatting, scripts and man pages, and run the static analysis
 	+$(Q)VERSION=$(VERSION) tests/lint.sh
 
 .PHONY: analyze

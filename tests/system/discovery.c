@@ -150,7 +150,7 @@ read_ballot(struct synod *synod, char *ballot, size_t size)
 
 /* The COUNT killed instances from FIRST on are removed within the bound, and are not picked once
  * the resolver has learnt that.  A new leader grants every session its whole time once more: then
- * the bound begins anew. */
+ * the bound restarts. */
 static void
 wait_for_removal(struct synod *synod, unsigned first, unsigned count)
 {
