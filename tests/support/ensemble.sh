@@ -70,6 +70,7 @@ ensemble_sanitizer_reports() {
 
 ensemble_cleanup() {
 	local reported=no
+	{ set +x; } 2>/dev/null # the end of a failed script's log should show the failure
 	kill_own KILL "${MEMBER_PID[@]}"
 	wait 2>/dev/null
 	[ -n "$ENSEMBLE_DIR" ] || return 0
