@@ -225,7 +225,10 @@ set(struct cli *cli, const char *path)
 		error = synod_get(cli->synod, place, NULL, &old);
 		if (error == SYNOD_OK || error == SYNOD_NOT_FOUND)
 			error = write_quota(cli, path, place, error ? NULL : old, &result);
-		synod_result_free(old);
+		if (result == NULL) /* it has the reason for which the read failed */
+			result = old;
+		else
+			synod_result_free(old);
 	} while (error == SYNOD_CONFLICT && monotonic_ns() < deadline_ns);
 	if (error)
 		code = fail_quotas(cli, path, error, result);
