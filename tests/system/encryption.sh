@@ -173,7 +173,7 @@ refused_ann() {
 }
 until_true refused_ann
 until_true grep -q "revoked" "$out/watch"
-kill "${MEMBER_PID[watcher]}"
+kill_own TERM "${MEMBER_PID[watcher]}" # it may have ended by itself
 unset "MEMBER_PID[watcher]"
 synod get /hello
 
