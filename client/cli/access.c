@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/delegated.h"
 #include "client/cli/denied.h"
 #include "client/cli/json.h"
 #include "client/cli/memory.h"
@@ -158,6 +159,7 @@ access_grant(struct cli *cli)
 {
 	struct grant grant = {.subject = cli->words[1], .path = cli->words[3]};
 	char rights[ACCESS_TEXT_SIZE], *text;
+	bool is_delegated = false;
 	struct slice wrong;
 	int code = check_subject(grant.subject);
 
@@ -171,7 +173,13 @@ access_grant(struct cli *cli)
 		                 "lock, watch, admin, all and none",
 		                 (int)wrong.size, (const char *)wrong.bytes);
 	if (code == 0)
+		code = delegated_ask(cli, &is_delegated);
+	if (code == 0 && is_delegated) {
+		grant.is_known = true; /* such a user cannot list the others */
+		code = delegated_grant(cli, grant.subject, grant.rights, grant.path);
+	} else if (code == 0) {
 		code = rights_change(cli, plan_grant, &grant);
+	}
 	if (code)
 		return code;
 	text = must_format("%s: %s at %s and below", grant.subject,
@@ -207,10 +215,14 @@ access_revoke(struct cli *cli)
 	struct grant grant = {.subject = cli->words[1], .path = cli->words[2]};
 	int code = check_path(grant.path,
 	                      "the order is WHO PATH, as in: synod access revoke web /app");
+	bool is_delegated = false;
 	char *text;
 
 	if (code == 0)
-		code = rights_change(cli, plan_revoke, &grant);
+		code = delegated_ask(cli, &is_delegated);
+	if (code == 0)
+		code = is_delegated ? delegated_revoke(cli, grant.subject, grant.path)
+		                    : rights_change(cli, plan_revoke, &grant);
 	text = must_format("%s: no rule at %s any more", grant.subject, grant.path);
 	if (code == 0)
 		say(cli, text);

@@ -9,14 +9,17 @@
 #include <unistd.h>
 
 #include "client/cli/authority.h"
+#include "client/cli/denied.h"
 #include "client/cli/memory.h"
 #include "client/cli/monotonic.h"
 #include "shared/credentials.h"
 #include "shared/error.h"
 
-#define ATTEMPT_MS 1000
-#define DAY_S      86400
-#define TTL_MAX_S  (INT64_C(3650) * DAY_S) /* the longest life that --days gives */
+#define ATTEMPT_MS      1000
+#define DAY_S           86400
+#define TTL_MAX_S       (INT64_C(3650) * DAY_S) /* the longest life that --days gives */
+
+#define LINKS_CLOSED_MS 3000 /* members close their links to a revoked member within 2 s */
 
 /* ---- the list ---- */
 
@@ -69,6 +72,12 @@ revoke_list_fini(struct revoke_list *list)
 }
 
 /* ---- checks ---- */
+
+static int
+fail(const struct cli *cli, int error)
+{
+	return denied_fail(cli, REVOCATIONS_PATH, error, ACCESS_ADMIN, "/");
+}
 
 /* Would the revocation cover the certificate that this command shows? */
 static bool
@@ -134,7 +143,8 @@ check_voters(const struct synod_members *members, const struct revoke_list *list
 
 /* The linearizable read comes first: it makes sure that the member that answers is up to date. */
 static int
-check_quorum(struct cli *cli, const char *directory, const struct tls_facts *facts)
+check_quorum_now(struct cli *cli, const char *directory, const struct tls_facts *facts,
+                 bool *has_revocations)
 {
 	struct synod_members *members = NULL;
 	struct revoke_list list;
@@ -143,10 +153,25 @@ check_quorum(struct cli *cli, const char *directory, const struct tls_facts *fac
 	if (error == SYNOD_OK)
 		error = synod_members(cli->synod, cli_timeout_ms(cli), &members);
 	code = error == SYNOD_OK ? check_voters(members, &list, directory, facts)
-	                         : cli_fail(cli, REVOCATIONS_PATH, error, NULL);
+	                         : fail(cli, error);
+	*has_revocations = list.count > 0;
 	synod_members_free(members);
 	revoke_list_fini(&list);
 	return code;
+}
+
+/* A voter whose certificate is not in DIRECTORY shows that it was revoked only by losing its links,
+ * so the check is repeated once those of every earlier revocation are closed. */
+static int
+check_quorum(struct cli *cli, const char *directory, const struct tls_facts *facts)
+{
+	bool has_revocations;
+	int code = check_quorum_now(cli, directory, facts, &has_revocations);
+
+	if (code != 0 || !has_revocations)
+		return code;
+	monotonic_sleep_ms(LINKS_CLOSED_MS);
+	return check_quorum_now(cli, directory, facts, &has_revocations);
 }
 
 /* ---- writing ---- */
@@ -255,12 +280,12 @@ record(struct cli *cli, const struct tls_facts *facts, bool is_by_name)
 	int error = synod_create(cli->synod, REVOCATIONS_PATH, NULL, 0, NULL, NULL);
 
 	if (error != SYNOD_OK && error != SYNOD_EXISTS)
-		return cli_fail(cli, REVOCATIONS_PATH, error, NULL);
+		return fail(cli, error);
 	revocation_path(facts->fingerprint, path);
 	error = is_own(cli, facts, is_by_name) ? revoke_own(cli, facts, path, write_nodes)
 	                                       : write_nodes(cli->synod, facts, path, 0);
 	if (error != SYNOD_OK)
-		return cli_fail(cli, REVOCATIONS_PATH, error, NULL);
+		return fail(cli, error);
 	puts(path);
 	if (cli->quiet)
 		return 0;

@@ -164,7 +164,7 @@ command_services(struct cli *cli)
 	error = synod_services(cli->synod, (unsigned)cli->options.number[OPTION_TIMEOUT],
 	                       &services);
 	if (error)
-		code = cli_fail(cli, SERVICES_PATH, error, NULL);
+		code = denied_fail(cli, SERVICES_PATH, error, ACCESS_READ, SERVICES_PATH);
 	else if (cli->json)
 		print_services_json(services);
 	else
