@@ -775,7 +775,8 @@ struct synod_watch_options {
  * Returns at once; what the ensemble has against the watch comes as END: BAD_ARGUMENT
  * (a revision in the future), LIMIT (10,000 watches per handle), TOO_LARGE (a state above
  * 16 MiB: list it in pages, and watch from the list's revision + 1), WRONG_LOGIN (also later, when
- * the user was removed, or his secret taken back or changed).  Returns SYNOD_OK,
+ * the user was removed, or his secret taken back or changed), DENIED (also later, when the
+ * permission is lost), UNTRUSTED (also later, when the certificate is revoked).  Returns SYNOD_OK,
  * BAD_PATH, BAD_ARGUMENT, NO_MEMORY, LIMIT or CLOSED.
  *
  * Bounds.  Without on_event the library keeps up to 4 MiB of events, and a state as a whole;
@@ -1034,9 +1035,9 @@ struct synod_leader {
 	const void *value;
 	size_t size;
 	uint64_t revision; /* at which this is so */
-	/* SYNOD_DENIED or SYNOD_WRONG_LOGIN: the observer may no longer watch the election, so the
-	 * leader is unknown and TOKEN is 0.  It keeps trying, and reports the leader once it can.
-	 */
+	/* SYNOD_DENIED, WRONG_LOGIN or UNTRUSTED: the observer may no longer watch the election, so
+	 * the leader is unknown and TOKEN is 0.  It keeps trying, and reports the leader once it
+	 * can. */
 	int error;
 	const char *message; /* explains the error, or NULL */
 };

@@ -959,19 +959,25 @@ class Resolver(_Part):
     def wait(self, count=1, timeout=30):
         """Until so many instances can be picked."""
         error = _c.synod_resolver_wait(self._use(), count, _ms(timeout))
+        self._check_access()
         few = "no instance" if count == 1 else "fewer than %d instances" % count
         _check(error, self.service, few if _errors.get(error) is Timeout else "")
 
     def pick(self, key=None, avoid=None):
         """`with resolver.pick() as instance:` call it."""
+        self._check_access()
         key = _bytes(key)
         return Pick(self, _PickOptions(key=key, key_size=len(key or b""), avoid=_name(avoid)))
 
-    def instances(self):
+    def _check_access(self):
+        """Without its permission or its credentials, the copy would stay out of date for ever."""
         why = ctypes.create_string_buffer(512)
         error = _c.synod_resolver_problem(self._use(), why, len(why))
-        if _errors.get(error) is Denied:
+        if _errors.get(error) in (Denied, WrongLogin, Untrusted):
             _check(error, self.service, _text(why.value))
+
+    def instances(self):
+        self._check_access()
         listed = POINTER(_Instances)()
         _check(_c.synod_resolver_list(self._use(), None, byref(listed)), self.service)
         try:

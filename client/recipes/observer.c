@@ -207,7 +207,8 @@ read_end(struct synod_observer *observer, const struct synod_event *event)
 		.revision = event->revision, .error = event->error, .message = event->message};
 
 	observer->is_broken = true;
-	if ((event->error != SYNOD_DENIED && event->error != SYNOD_WRONG_LOGIN) ||
+	if ((event->error != SYNOD_DENIED && event->error != SYNOD_WRONG_LOGIN &&
+	     event->error != SYNOD_UNTRUSTED) ||
 	    event->error == observer->told_error)
 		return;
 	observer->told_error = event->error;

@@ -497,6 +497,8 @@ watches_on_item(struct session *session, struct actor_item *item)
 void
 watches_refuse_all(struct session *session, int error, const char *message)
 {
+	bool is_locked_out = error == SYNOD_WRONG_LOGIN ||
+	                     (error == SYNOD_UNTRUSTED && session->uplink.is_revoked);
 	struct synod_watch *next;
 
 	for (struct synod_watch *watch = TAILQ_FIRST(&session->watches.list); watch != NULL;
@@ -504,8 +506,7 @@ watches_refuse_all(struct session *session, int error, const char *message)
 		next = TAILQ_NEXT(watch, link);
 		/* Those that were told something go on once members can be talked to again; but
 		 * whoever may no longer be told anything must hear that. */
-		if (watch->life == WATCH_ASKING &&
-		    (!watch->was_answered || error == SYNOD_WRONG_LOGIN))
+		if (watch->life == WATCH_ASKING && (!watch->was_answered || is_locked_out))
 			end(session, watch, error,
 			    message != NULL ? slice_of(message) : (struct slice){NULL, 0});
 	}
