@@ -16,6 +16,7 @@
 #include "server/namespace/internal.h"
 #include "shared/check.h"
 #include "shared/error.h"
+#include "shared/planted.h"
 
 #define KEYS_PATH     "/idempotency/"
 #define KEPT_MS       86400000
@@ -135,6 +136,8 @@ op_create_once(struct namespace *namespace, const struct operation *operation,
 	error = node_find(namespace, path, &key);
 	if (error != SYNOD_OK)
 		return error;
+	if (key != NULL && PLANTED(KEY_FORGOTTEN))
+		return op_create(namespace, operation, answer);
 	if (key != NULL)
 		return repeat(namespace, operation, key, answer);
 	error = node_find(namespace, key_path(old_text, (struct slice){NULL, 0}, operation), &key);

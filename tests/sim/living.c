@@ -177,7 +177,7 @@ act(struct living_client *client)
 		{o->l_service, service_act},     {o->l_resolve, resolver_act},
 		{o->l_rule, guest_act_rule},     {o->l_claim, claim_act},
 		{o->l_quota, quota_act},         {o->l_secret, login_act_secret},
-		{o->l_list, listing_act},
+		{o->l_list, listing_act},        {o->l_once, once_act},
 	};
 	uint64_t total = 0, drawn;
 

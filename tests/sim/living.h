@@ -22,6 +22,7 @@
 #define LOCKS_MAX     4 /* paths of locks */
 #define KEPT_MAX      4 /* kept by a client at a time */
 #define STALE_MAX     4
+#define ONCE_KEYS     8
 #define ELECTION      (LOCKS_MAX - 1) /* of lock_kinds */
 
 struct living;
@@ -159,6 +160,7 @@ struct living {
 	size_t claim_count, claim_capacity;
 	struct sighting **sightings;
 	size_t sighting_count, sighting_capacity;
+	char once_paths[ONCE_KEYS][LIVING_PATH]; /* the first result of each idempotency key */
 	struct listed *listed;
 	size_t listed_count, listed_capacity;
 	struct ending *endings; /* sessions and leases whose end was asked for */
@@ -321,6 +323,10 @@ uint64_t login_set_revision(const struct living *living, uint64_t revision);
 
 void listing_act(struct living_client *client);
 void check_listings(struct living *living);
+
+/* ---- idempotency keys: living_once.c ---- */
+
+void once_act(struct living_client *client);
 
 /* ---- quotas: living_quota.c ---- */
 

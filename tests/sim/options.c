@@ -428,7 +428,8 @@ draw_rows(struct options *options, struct random *random)
 	options->row_bytes = ONE_OF(0, 1, 2, 100);
 }
 
-/* In half of the seeds with living clients, listings have pages of one or a few children. */
+/* In half of the seeds with living clients, listings have pages of one or a few children, and some
+ * creates have idempotency keys. */
 static void
 draw_listings(struct options *options, struct random *random)
 {
@@ -436,6 +437,7 @@ draw_listings(struct options *options, struct random *random)
 		return;
 	options->page_bytes = ONE_OF(1, 1, 200);
 	options->l_list = random_between(random, 1, 6);
+	options->l_once = random_below(random, 3);
 }
 
 /* In about every twentieth seed disks hang, for longer than it takes to notice; in half of those
