@@ -9,8 +9,9 @@
 #include "shared/error.h"
 #include "shared/naming.h"
 
-#define NOTE_SIZE_MAX 4096 /* of a check's output, as in Consul, and of a reason for maintenance   \
-	                    */
+#define NOTE_SIZE_MAX                                                                              \
+	4096 /* of a check's output, as in Consul, and of a reason for maintenance                 \
+	      */
 
 /* ---- who and where ---- */
 
