@@ -161,13 +161,20 @@ tls_authorities_free(struct tls_authorities *authorities)
 	free(authorities);
 }
 
-/* DEPTH is the anchor's distance from the peer's certificate. */
+/* DEPTH is the anchor's distance from PEER, the peer's certificate. */
 static bool
-vouches_at(const struct anchor *anchor, int depth)
+vouches_at(const struct anchor *anchor, X509 *peer, int depth)
 {
 	if (anchor->role == TLS_ROLE_MEMBER && anchor->client_ca != NULL)
 		return false;
-	return !anchor->is_parent || depth <= 1;
+	if (depth <= 1)
+		return true;
+	/* A CA that is not listed has issued it, perhaps to a person.  Members also act as servers.
+	 */
+	if (anchor->role == TLS_ROLE_MEMBER &&
+	    X509_check_purpose(peer, X509_PURPOSE_SSL_SERVER, 0) != 1)
+		return false;
+	return !anchor->is_parent;
 }
 
 enum tls_role
@@ -181,7 +188,7 @@ tls_authorities_role(const struct tls_authorities *authorities, STACK_OF(X509) *
 
 			if (!are_same_ca(anchor->certificate, sk_X509_value(chain, depth)))
 				continue;
-			if (vouches_at(anchor, depth))
+			if (vouches_at(anchor, sk_X509_value(chain, 0), depth))
 				return anchor->role;
 			is_listed = true;
 		}
