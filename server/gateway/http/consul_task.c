@@ -318,14 +318,41 @@ entry_options(const struct task *task)
 static void write_entry(struct task *task);
 
 static void
+on_taken_back(void *context, const struct synod_result *result)
+{
+	struct task *task = context;
+
+	(void)result;
+	fail(task, task->failure.error, task->failure.why);
+}
+
+/* Without a registration, no request of Consul's API could remove the new record. */
+static void
+take_back(struct task *task, const struct synod_result *refusal)
+{
+	struct synod_write_options options = {.call = {.done = on_taken_back, .context = task}};
+	char path[PLACE_SIZE];
+
+	failure_set(&task->failure, refusal->error, refusal->message);
+	record_path(task->record, path);
+	if (synod_delete(task->exchange->door->gate.synod, path, &options, NULL) != SYNOD_OK)
+		on_taken_back(task, refusal);
+}
+
+static void
 on_entry_stored(void *context, const struct synod_result *result)
 {
-	if (delegate(context, result->error))
-		write_entry(context);
+	struct task *task = context;
+
+	if (delegate(task, result->error))
+		write_entry(task);
+	else if (task->old == NULL &&
+	         (result->error == SYNOD_QUOTA || result->error == SYNOD_NO_SPACE))
+		take_back(task, result);
 	else if (result->error != SYNOD_OK)
-		fail(context, result->error, result->message);
+		fail(task, result->error, result->message);
 	else
-		task_answer(context);
+		task_answer(task);
 }
 
 /* The user has written the record: if this step fails, the client's next attempt repeats both. */

@@ -30,8 +30,9 @@ struct task {
 	const char *check;  /* that is looked for */
 	const char *status; /* of a report */
 	const char *output;
-	bool is_delegated;  /* the gateway accesses the registration as itself */
-	bool answers_truth; /* "true", where others are answered with nothing */
+	struct failure failure; /* to report once the record has been taken back */
+	bool is_delegated;      /* the gateway accesses the registration as itself */
+	bool answers_truth;     /* "true", where others are answered with nothing */
 };
 
 struct task *task_new(struct exchange *exchange, const char *node);
