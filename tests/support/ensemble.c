@@ -119,11 +119,12 @@ ensemble_teardown(void **state)
 }
 
 void
-ensemble_init(struct ensemble *ensemble, unsigned size)
+ensemble_init_open(struct ensemble *ensemble, unsigned size)
 {
 	const char *base = getenv("TMPDIR");
 	char directory[sizeof ensemble->directory];
 
+	unsetenv("SYNOD_CREDENTIALS");
 	memset(ensemble, 0, sizeof *ensemble);
 	ensemble->size = size;
 	snprintf(directory, sizeof directory, "%s/synod-test-XXXXXX", base ? base : "/tmp");
@@ -149,6 +150,28 @@ ensemble_init(struct ensemble *ensemble, unsigned size)
 	}
 }
 
+void
+ensemble_init(struct ensemble *ensemble, unsigned size)
+{
+	char members[512] = "", output[4096], credentials[400];
+	const char *const arguments[] = {"synod", "init", ensemble->pki, "--member", members, NULL};
+
+	ensemble_init_open(ensemble, size);
+	snprintf(ensemble->pki, sizeof ensemble->pki, "%s/pki", ensemble->directory);
+	for (unsigned i = 0; i < size; i++) {
+		size_t used = strlen(members);
+
+		snprintf(members + used, sizeof members - used, "%s%s=%s", i ? "," : "",
+		         ensemble->members[i].name, ensemble->members[i].client);
+	}
+	if (ensemble_run(ensemble, arguments, NULL, output, sizeof output) != 0) {
+		fprintf(stderr, "synod init failed: %s\n", output);
+		abort();
+	}
+	snprintf(credentials, sizeof credentials, "%s/admin/credentials", ensemble->pki);
+	setenv("SYNOD_CREDENTIALS", credentials, 1);
+}
+
 static void
 binary_path(char *path, size_t size, const char *name)
 {
@@ -161,7 +184,7 @@ bool
 ensemble_start(struct ensemble *ensemble, unsigned index)
 {
 	struct ensemble_member *member = &ensemble->members[index];
-	char path[512];
+	char path[512], configuration[400];
 	const char *arguments[32] = {path,           "--name",  member->name,    "--data",
 	                             member->data,   "--peers", ensemble->peers, "--clients",
 	                             member->client, "-d"};
@@ -169,6 +192,13 @@ ensemble_start(struct ensemble *ensemble, unsigned index)
 	unsigned count = 10;
 	int error;
 
+	/* The file has the TLS settings and the owner; the command line overrides the rest. */
+	if (ensemble->pki[0]) {
+		snprintf(configuration, sizeof configuration, "%s/%s/synod.conf", ensemble->pki,
+		         member->name);
+		arguments[count++] = "-f";
+		arguments[count++] = configuration;
+	}
 	for (unsigned i = 0; ensemble->extra[i]; i++)
 		arguments[count++] = ensemble->extra[i];
 	arguments[count] = NULL;

@@ -30,11 +30,20 @@ struct ensemble {
 		char client[64];
 		pid_t pid; /* 0: not running */
 	} members[ENSEMBLE_MAX];
+	char pki[300];        /* the directory of `synod init`; empty for an open ensemble */
 	const char *extra[8]; /* further arguments of every member, NULL at the end */
 };
 
-/* Names, ports and directories for SIZE members; nothing runs yet. */
+/*
+ * Choose names, ports and directories for SIZE members with TLS and access control; nothing runs
+ * yet.  Sets $SYNOD_CREDENTIALS to those of the administrator, for every handle and program from
+ * now on.
+ */
 void ensemble_init(struct ensemble *ensemble, unsigned size);
+
+/* The same without TLS and access control; unsets $SYNOD_CREDENTIALS.  Give the reason where it
+ * is called. */
+void ensemble_init_open(struct ensemble *ensemble, unsigned size);
 
 /* Start one member, or all; true once the process runs (not: serves). */
 bool ensemble_start(struct ensemble *ensemble, unsigned index);

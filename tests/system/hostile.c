@@ -27,7 +27,7 @@ static int
 start(void **state)
 {
 	(void)state;
-	ensemble_init(&ensemble, 3);
+	ensemble_init_open(&ensemble, 3); /* the raw frames must reach the protocol's parser */
 	assert_true(ensemble_start_all(&ensemble));
 	assert_true(ensemble_leader(&ensemble, 30000) >= 0);
 	return 0;

@@ -96,8 +96,8 @@ a_second_process_on_the_same_directory_is_refused(void **state)
 	struct ensemble ensemble, other;
 
 	(void)state;
+	ensemble_init_open(&other, 1); /* only its addresses and its directory are used */
 	ensemble_init(&ensemble, 1);
-	ensemble_init(&other, 1);
 	assert_true(ensemble_start_all(&ensemble));
 	put_some(&ensemble, 1);
 	assert_int_equal(run_member(&other, 0, "a", ensemble.members[0].data), 1);
@@ -141,8 +141,8 @@ a_port_in_use_is_named(void **state)
 	struct ensemble ensemble, other;
 
 	(void)state;
+	ensemble_init_open(&other, 1); /* only its addresses and its directory are used */
 	ensemble_init(&ensemble, 1);
-	ensemble_init(&other, 1);
 	assert_true(ensemble_start_all(&ensemble));
 	put_some(&ensemble, 1);
 	snprintf(other.members[0].client, sizeof other.members[0].client, "%s",

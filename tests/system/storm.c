@@ -194,7 +194,8 @@ start_members(void)
 {
 	int leader;
 
-	ensemble_init(&ensemble, 3);
+	/* Thousands of TLS handshakes would be the load; encryption.sh has a crowd with TLS. */
+	ensemble_init_open(&ensemble, 3);
 	assert_true(ensemble_start_all(&ensemble));
 	leader = ensemble_leader(&ensemble, 30000);
 	assert_true(leader >= 0);
