@@ -145,5 +145,8 @@ class Client:
         return json.loads(data) if fields["Content-Type"] == "application/json" else data
 
     def metric(self, name):
-        lines = self.ok("GET", "/metrics").decode().splitlines()
-        return next(float(line.split()[1]) for line in lines if line.startswith(name + " "))
+        """Return a metric.  /metrics omits the member's own while the member is too busy to report its status."""
+        def samples():
+            return [line for line in self.ok("GET", "/metrics").decode().splitlines() if line.startswith(name + " ")]
+
+        return float(wait_until(samples, f"/metrics has {name}")[0].split()[1])
