@@ -109,20 +109,22 @@ for name in "$@"; do
 	esac
 done
 
-# side_by_side NAMES... -- COMMAND...: TEST_JOBS at a time, by default one for each processor.
+# side_by_side JOBS NAMES... -- COMMAND...: JOBS at a time, unless TEST_JOBS is set.
 side_by_side() {
-	local names=()
+	local jobs=$1 names=()
+	shift
 	while [ "$1" != -- ]; do
 		names+=("$1")
 		shift
 	done
 	shift
-	[ ${#names[@]} = 0 ] || printf '%s\0' "${names[@]}" | xargs -0 -n 1 -P "${TEST_JOBS:-$(nproc)}" "$@"
+	[ ${#names[@]} = 0 ] || printf '%s\0' "${names[@]}" | xargs -0 -n 1 -P "${TEST_JOBS:-$jobs}" "$@"
 }
 
-side_by_side "${together[@]}" -- bash "$0" --one
+side_by_side "$(nproc)" "${together[@]}" -- bash "$0" --one
 if unshare --net ip link set lo up 2>/dev/null; then
-	side_by_side "${apart[@]}" -- unshare --net bash "$0" --apart
+	# These tests spend much of their time waiting.
+	side_by_side $(($(nproc) * 3 / 2)) "${apart[@]}" -- unshare --net bash "$0" --apart
 else
 	alone=("${apart[@]}" "${alone[@]}")
 fi

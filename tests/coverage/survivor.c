@@ -49,6 +49,8 @@ start_survivor(void)
 	sigset_t all, before;
 
 	member = getpid();
+	if (member == 1) /* no other process outlives the first one of a container */
+		return;
 	sigfillset(&all);
 	sigprocmask(SIG_SETMASK, &all, &before);
 	clone(survive, stack + sizeof stack, CLONE_VM, NULL);

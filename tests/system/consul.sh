@@ -64,6 +64,9 @@ for path in ("health/state/any", "catalog/service/many", "services/many", "sd/ma
     assert any(is_overtaken(path) for _ in range(20)), f"{path} is always answered before"
 END
 
+# A stopping member allows one second for responses, which a slow machine needs for so many instances.
+"$SYNOD_BIN/synod" -q delete -r /services/many
+
 # A member that stops answers those who wait for a change.
 python3 - "$http" "${MEMBER_PID[a]}" <<'END'
 import http.client, os, signal, sys
