@@ -290,7 +290,7 @@ SYSTEM_TESTS := $(patsubst tests/system/%.c,%,$(wildcard tests/system/*.c))
 # Scripts also run against the programs with ASan; the few that cannot report that they are skipped.
 SCRIPT_TESTS := $(if $(filter release asan,$(FLAVOUR)),$(wildcard tests/system/*.sh))
 ifeq ($(FLAVOUR),coverage)
-SCRIPT_TESTS := $(filter-out $(addprefix tests/system/,abi.sh symbols.sh valgrind.sh),$(wildcard tests/system/*.sh))
+SCRIPT_TESTS := $(filter-out $(addprefix tests/system/,abi.sh released_state.sh symbols.sh valgrind.sh),$(wildcard tests/system/*.sh))
 endif
 
 $(call objects,$(wildcard tests/*/*.c tests/unit/*/*.c)): | deps-test

@@ -48,7 +48,9 @@ check_layer() {
 	local file=$1 included=$2 own=${1%/*} layer=${2%/*}
 	case $included in
 	schema.sql.h | schema_*.sql.h) return ;; # generated
-	server/storage/backup.h) [ "$file" != client/cli/backup.c ] || return ;; # it makes and checks files only
+	server/storage/backup.h | server/storage/restore.h)
+		[ "$file" != client/cli/backup.c ] || return # it makes and checks files only
+		;;
 	synod.h) [ "$file" != client/discovery.h ] || return ;; # beside it, where it is installed too
 	*/*) ;;
 	*) complain "$file: \"$included\": include from the root of the repository" ;;

@@ -307,6 +307,8 @@ set_kind(struct known *node, const struct commanded *command, uint64_t owner, bo
 			return;
 		node->kind = command->kind;
 		node->percent = command->brake_percent ? command->brake_percent : BRAKE_PERCENT;
+	} else if (strncmp(node->path, "/idempotency/", strlen("/idempotency/")) == 0) {
+		node->kind = SYNOD_TTL;
 	} else if (owner != 0 && node->owner == 0) {
 		node->kind = SYNOD_EPHEMERAL; /* in a transaction */
 	}
