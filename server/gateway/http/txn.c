@@ -100,7 +100,10 @@ read_relation(const cJSON *value, struct synod_condition *condition)
 		condition->relation = SYNOD_GREATER;
 	else if (text[0] == '!' && text[1] == '=')
 		condition->relation = SYNOD_NOT_EQUAL;
-	text += strspn(text, "<>!=");
+	if (condition->relation == SYNOD_LESS || condition->relation == SYNOD_GREATER)
+		text++; /* "<=" and ">=" are not supported, and fail below */
+	else
+		text += condition->relation == SYNOD_NOT_EQUAL ? 2 : strspn(text, "=");
 	text += strspn(text, " ");
 	if (text[0] < '0' || text[0] > '9' || strlen(text) > 19)
 		return false;
@@ -127,7 +130,10 @@ read_field(struct script *script, const cJSON *field, struct synod_condition *co
 			continue;
 		condition->kind = numbers[i].kind;
 		return read_relation(field, condition) ||
-		       wrong(script, "a condition has a %s that is no number", field->string);
+		       wrong(script,
+		             "a condition has a %s that is no number, or a comparison other than "
+		             "<, > and !=",
+		             field->string);
 	}
 	return wrong(script, "a condition has the unknown field '%.60s'", field->string);
 }
