@@ -225,9 +225,9 @@ take_lists(cJSON *record, const cJSON *json, char why[400])
 	const cJSON *tags = cJSON_GetObjectItem(json, "Tags");
 	const cJSON *meta = cJSON_GetObjectItem(json, "Meta");
 
-	if (!are_texts(tags))
+	if (!are_texts(tags) || (cJSON_IsObject(tags) && tags->child != NULL))
 		return wrong(why, "Tags is no list of texts, each with characters only");
-	if (!are_texts(meta))
+	if (!are_texts(meta) || (cJSON_IsArray(meta) && meta->child != NULL))
 		return wrong(why, "Meta is no object with texts, each with a name");
 	if (cJSON_GetArraySize(tags) > 64 || cJSON_GetArraySize(meta) > 64)
 		return wrong(why, "a service has at most 64 tags, and 64 fields of Meta");
