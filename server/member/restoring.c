@@ -199,6 +199,9 @@ look_at_database(struct member *member, const char *path, char *why)
 
 	if (!error)
 		error = read_origin(member, database, why);
+	/* A missing database was just created, without tables: it has no origin. */
+	if (error && database && sqlite3_errcode(database_handle(database)) == SQLITE_ERROR)
+		error = SYNOD_OK;
 	database_close(database);
 	return error;
 }

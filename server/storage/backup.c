@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include <xxhash.h>
 
+#include "server/namespace/disk_quota.h"
 #include "server/namespace/namespace.h"
 #include "server/storage/backup_open.h"
 #include "shared/check.h"
@@ -53,6 +54,10 @@ static const char views[] =
 int
 backup_fault(sqlite3 *db, const char *path, int result, char *why)
 {
+	/* The write that failed may be one to a rollback journal, which is closed by now. */
+	if ((result & 0xff) == SQLITE_IOERR &&
+	    (quota_is_used_up(db) || (db && sqlite3_system_errno(db) == EDQUOT)))
+		result = SQLITE_FULL;
 	switch (result & 0xff) {
 	case SQLITE_NOTADB:
 		snprintf(why, BACKUP_WHY_SIZE,
