@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Unusable backups, unfinished or mismatched restores, and a single member that has lost its database.
 set -eu
+: "${CC:=cc}"
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -84,6 +85,12 @@ install -m 0 "$backup" "$out/private"
 exits 1 "${unprivileged[@]}" "$SYNOD_BIN/synod" backup --verify "$out/private" 2>"$out/denied"
 has "$out/denied" "cannot be read by user $(id -u) (Permission denied)" || fail "unreadable: $(cat "$out/denied")"
 
+# The disk quota is used up: see tests/preload/quota.c.
+"$CC" -D_GNU_SOURCE -shared -fPIC -o "$out/quota.so" tests/preload/quota.c -ldl
+touch "$data.used-up"
+QUOTA_DIRECTORY=$data LD_PRELOAD=$out/quota.so start_fails 'no space is left' --restore "$backup"
+[ -z "$(find "$data" -name 'namespace.db*')" ] || fail "a partial database stays: $(ls "$data")"
+
 # The failed attempts do not block the next one.
 member_start a --restore "$backup"
 serves_the_value a
@@ -116,6 +123,9 @@ start_fails 'unfinished restore whose file restore-vote is missing or damaged'
 use_data "$out/unfinished"
 printf X | dd of="$data/restore-vote" conv=notrunc status=none
 start_fails 'unfinished restore whose file restore-vote is missing or damaged'
+use_data "$out/unfinished"
+rm "$data"/namespace.db*
+start_fails 'unfinished restore whose file namespace.db is missing or damaged'
 use_data "$out/unfinished"
 ENSEMBLE_PEERS=$ENSEMBLE_PEERS,c=127.0.0.1:$(free_port) start_fails 'was restored for other peers'
 
