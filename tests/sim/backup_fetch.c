@@ -117,6 +117,16 @@ poll_transfer(struct world *world, void *argument, uint64_t number)
 	}
 }
 
+/* Wait for the drawn time, or for the end of the faults if that comes first. */
+static void
+await_start(struct world *world, void *argument, uint64_t start_us)
+{
+	if (world->is_quiet || world->now_us >= start_us)
+		poll_transfer(world, argument, 0);
+	else
+		world_schedule(world, POLL_US, await_start, argument, start_us);
+}
+
 struct backup_fetch *
 backup_fetch_new(struct world *world)
 {
@@ -128,7 +138,7 @@ backup_fetch_new(struct world *world)
 	fetch->world = world;
 	fetch->random = random_for(world->seed, 'B');
 	uplink_write_hello(&fetch->hello);
-	world_schedule(world, world->options.backup_at_ms * 1000, poll_transfer, fetch, 0);
+	await_start(world, fetch, world->now_us + world->options.backup_at_ms * 1000);
 	return fetch;
 }
 
