@@ -152,6 +152,97 @@ task_of_node(struct exchange *exchange, cJSON *json)
 	return task;
 }
 
+/* 1 for passing, 2 for warning, 3 for critical, and 0 for any other STATUS. */
+static int
+severity(const char *status)
+{
+	return strcmp(status, "critical") == 0  ? 3
+	       : strcmp(status, "warning") == 0 ? 2
+	                                        : strcmp(status, "passing") == 0;
+}
+
+/* Return the check in CHECKS with the worst status for the service SERVICE_ID, or NULL. */
+static const cJSON *
+worst_check(const cJSON *checks, const char *service_id)
+{
+	const cJSON *check, *worst = NULL;
+
+	cJSON_ArrayForEach(check, checks)
+	{
+		if (strcmp(offer_text(check, "ServiceID"), service_id) == 0 &&
+		    severity(offer_text(check, "Status")) > severity(offer_text(worst, "Status")))
+			worst = check;
+	}
+	return worst;
+}
+
+/* Return the first ServiceID in CHECKS, or "". */
+static const char *
+first_service_id(const cJSON *checks)
+{
+	const cJSON *check;
+
+	cJSON_ArrayForEach(check, checks)
+	{
+		if (offer_text(check, "ServiceID")[0] != '\0')
+			return offer_text(check, "ServiceID");
+	}
+	return "";
+}
+
+/* task->json is an array of checks.  A record holds one check, so the stored one is replaced only
+ * if the request reports on it or has a worse one. */
+static void
+update_catalog_check(struct task *task)
+{
+	const cJSON *own = cJSON_GetObjectItemCaseSensitive(task->old, "consul");
+	const cJSON *worst = worst_check(task->json, offer_text(own, "id")), *check;
+	bool replaces = severity(offer_text(worst, "Status")) > severity(offer_text(own, "status"));
+	char why[400];
+
+	cJSON_ArrayForEach(check, task->json)
+	{
+		const char *id = offer_text(check, "CheckID");
+
+		if (strcmp(offer_text(check, "ServiceID"), offer_text(own, "id")) == 0 &&
+		    (id[0] == '\0' || strcmp(id, offer_text(own, "check_id")) == 0))
+			replaces = true;
+	}
+	if (task->old == NULL || worst == NULL || !replaces) {
+		task_answer(task);
+		return;
+	}
+	task->record = cJSON_Duplicate(task->old, true);
+	if (offer_take_check(task->record, worst, why)) {
+		offer_judge(task->record);
+		task_store(task);
+		return;
+	}
+	consul_refuse(task->exchange, 400, "%s", why);
+	task_free(task);
+}
+
+/* Apply the checks of a catalog registration that has no Service. */
+static void
+register_catalog_checks(struct task *task)
+{
+	cJSON *checks = cJSON_DetachItemFromObject(task->json, "Checks");
+	cJSON *check = cJSON_DetachItemFromObject(task->json, "Check");
+
+	if (!cJSON_IsArray(checks)) {
+		cJSON_Delete(checks);
+		checks = cJSON_CreateArray();
+	}
+	if (check != NULL)
+		cJSON_AddItemToArray(checks, check);
+	cJSON_Delete(task->json);
+	task->json = checks;
+	if (first_service_id(checks)[0] != '\0')
+		task_find(task, first_service_id(checks), update_catalog_check);
+	else
+		task_answer(task); /* a node is there as long as it offers something */
+}
+
 void
 consul_catalog_register(struct exchange *exchange)
 {
@@ -167,10 +258,18 @@ consul_catalog_register(struct exchange *exchange)
 		consul_refuse(exchange, 400, "Must provide address");
 		task_free(task);
 	} else if (!cJSON_IsObject(service)) {
-		task_answer(task); /* a node is there as long as it offers something */
+		register_catalog_checks(task);
 	} else {
 		cJSON *check = cJSON_DetachItemFromObject(json, "Check");
+		const char *id = offer_text(service, "ID");
+		const cJSON *worst =
+			worst_check(cJSON_GetObjectItem(json, "Checks"),
+		                    id[0] != '\0' ? id : offer_text(service, "Service"));
 
+		if (severity(offer_text(worst, "Status")) > severity(offer_text(check, "Status"))) {
+			cJSON_Delete(check);
+			check = cJSON_Duplicate(worst, true);
+		}
 		if (check != NULL)
 			cJSON_AddItemToObject(service, "Check", check);
 		register_service(task, service, address, address);
