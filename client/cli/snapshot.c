@@ -271,7 +271,8 @@ snapshot_take(struct cli *cli, const char *path, const struct synod_read_options
 		error = take_listings(cli, path, read, snapshot);
 	code = error ? cli_fail(cli, path, error, result) : 0;
 	synod_result_free(result);
-	qsort(snapshot->nodes, snapshot->count, sizeof *snapshot->nodes, compare_paths);
+	if (snapshot->count > 0)
+		qsort(snapshot->nodes, snapshot->count, sizeof *snapshot->nodes, compare_paths);
 	return code;
 }
 

@@ -12,7 +12,7 @@ set -eu
 
 if [ "${1:-}" != inside ]; then
 	need_tool ip iproute2
-	isolated=(unshare --net --mount --pid --fork --kill-child)
+	isolated=(unshare --net --mount-proc --pid --fork --kill-child)
 	[ "$(id -u)" = 0 ] || isolated+=(--user --map-root-user)
 	code=0
 	"${isolated[@]}" true || skip "namespaces cannot be made here"
