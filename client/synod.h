@@ -775,7 +775,7 @@ struct synod_watch_options {
  * Returns at once; what the ensemble has against the watch comes as END: BAD_ARGUMENT
  * (a revision in the future), LIMIT (10,000 watches per handle), TOO_LARGE (a state above
  * 16 MiB: list it in pages, and watch from the list's revision + 1), WRONG_LOGIN (also later, when
- * the user was removed, or his secret taken back or changed), DENIED (also later, when the
+ * the user was removed, or the secret was revoked or changed), DENIED (also later, when the
  * permission is lost), UNTRUSTED (also later, when the certificate is revoked).  Returns SYNOD_OK,
  * BAD_PATH, BAD_ARGUMENT, NO_MEMORY, LIMIT or CLOSED.
  *
@@ -807,7 +807,9 @@ SYNOD_API void synod_watch_close(struct synod_watch *watch);
 /*
  * Grant a lease of TTL_MS (1,000 to 604,800,000) that any number of nodes can hang
  * on (write options: kind SYNOD_LEASED).  result->id is the lease.  It lives TTL_MS from
- * its last keepalive; who knows its id may keep it.  SYNOD_BAD_ARGUMENT, SYNOD_LIMIT.
+ * its last keepalive.  With access control, only its owner, an administrator of "/" or a user with
+ * write permission on /synod/leases/OWNER can renew it; without, any client that knows its id.
+ * SYNOD_BAD_ARGUMENT, SYNOD_LIMIT, SYNOD_DENIED.
  */
 SYNOD_API int synod_lease_grant(struct synod *synod, uint64_t ttl_ms, const struct synod_call *call,
                                 struct synod_result **result);

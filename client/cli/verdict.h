@@ -13,7 +13,7 @@ enum hash_verdict {
 	HASHES_DIFFER,
 };
 
-/* If members of several ensembles answer, all figures are of one: that with a working leader. */
+/* If members of several ensembles answer, the counts are of the one with a working leader. */
 struct verdict {
 	const struct synod_member_status *reference; /* a member of it; NULL: none has its id yet */
 	uint64_t foreign;                            /* members that belong to other ensembles */

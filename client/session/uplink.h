@@ -28,7 +28,7 @@
  * Which ensemble.  An address that was only learnt from members must show the id that
  * is known, else it is passed over: it may mean something else from here than from there.
  * An address that the user gave leads to another ensemble when no member of the old one
- * answers any more: it was set up anew.  The first id is only provisional until a member has
+ * answers any more: it was recreated.  The first id is only provisional until a member has
  * answered a call, so that a leftover member without a quorum does not bind a new client.
  *
  * Who it is.  With a login, it is up only once the member has agreed.  Where that is wrong, all
