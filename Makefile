@@ -89,30 +89,38 @@ Q := @
 endif
 say = $(if $(Q),@echo "  $(1)")
 
-SRC_shared    := $(wildcard shared/*.c)
-SRC_links     := $(wildcard shared/*_nng*.c) # between members: in no client
-SRC_paxos     := $(wildcard server/paxos/*.c)
-SRC_namespace := $(wildcard server/namespace/*.c)
-SRC_storage   := $(wildcard server/storage/*.c)
-SRC_network   := $(wildcard server/network/*.c)
-SRC_watch     := $(wildcard server/watch/*.c)
-SRC_member    := $(wildcard server/member/*.c)
-SRC_config    := $(wildcard server/config/*.c)
-SRC_gateway   := $(wildcard server/gateway/*.c server/gateway/*/*.c)
+# The files of folders and of their subfolders: $(call tree,FOLDERS,PATTERN).
+tree = $(wildcard $(foreach folder,$(1),$(folder)/$(2) $(folder)/*/$(2)))
+
+SRC_shared    := $(call tree,shared,*.c)
+SRC_base      := $(call tree,server/base,*.c)
+SRC_paxos     := $(call tree,server/paxos,*.c)
+SRC_namespace := $(call tree,server/namespace,*.c)
+SRC_storage   := $(call tree,server/storage,*.c)
+SRC_network   := $(call tree,server/network,*.c)
+SRC_watch     := $(call tree,server/watch,*.c)
+SRC_auth      := $(call tree,server/auth,*.c)
+SRC_worker    := $(call tree,server/worker,*.c)
+SRC_executor  := $(call tree,server/executor,*.c)
+SRC_member    := $(call tree,server/member,*.c)
+SRC_config    := $(call tree,server/config,*.c)
+SRC_gateway   := $(call tree,server/gateway,*.c)
 SRC_server    := $(filter-out server/main.c,$(wildcard server/*.c))
-SRC_client    := $(wildcard client/session/*.c client/api/*.c client/recipes/*.c)
-SRC_discovery := $(wildcard client/discovery/*.c)
-SRC_cli       := $(filter-out client/cli/main.c,$(wildcard client/cli/*.c))
+SRC_client    := $(call tree,client/base client/session client/api client/recipes,*.c)
+SRC_discovery := $(call tree,client/discovery,*.c)
+SRC_json      := $(call tree,client/json,*.c)
+SRC_cli       := $(filter-out client/cli/main.c,$(call tree,client/cli,*.c))
 SRC_fakes     := $(wildcard tests/support/fake_*.c)
 SRC_support   := $(filter-out $(SRC_fakes),$(wildcard tests/support/*.c))
 
-LAYERS  := shared paxos namespace storage network watch member config gateway server client discovery cli fakes support
+LAYERS  := shared base paxos namespace storage network watch auth worker executor member config gateway server \
+           client discovery json cli fakes support
 objects  = $(patsubst %.c,$(B)/obj/%.o,$(1))
 archive  = $(B)/lib/$(1).a
 archives = $(foreach layer,$(1),$(call archive,$(layer)))
 group    = -Wl,--start-group $(1) -Wl,--end-group
 
-SERVER_LAYERS := server config member watch network storage namespace paxos shared
+SERVER_LAYERS := server config member executor worker auth watch network storage namespace paxos base shared
 
 .PHONY: all
 all: programs libraries ## build synodd, synod and libsynod into build/release
@@ -183,26 +191,27 @@ $(B)/obj/server/gateway/http/openapi.o: docs/openapi.json
 $(B)/obj/client/cli/completion.o: $(wildcard etc/completions/*)
 
 # The schema becomes C strings, so that it reads as SQL.
-SCHEMA := $(patsubst server/namespace/%,$(B)/gen/%.h,$(wildcard server/namespace/schema*.sql))
-$(SCHEMA): $(B)/gen/%.sql.h: server/namespace/%.sql
+SCHEMA := $(patsubst %,$(B)/gen/%.h,$(notdir $(call tree,server/namespace,schema*.sql)))
+vpath %.sql server/namespace server/namespace/sql
+$(SCHEMA): $(B)/gen/%.sql.h: %.sql
 	@mkdir -p $(@D)
 	$(Q)sed -e 's/\\/\\\\/g' -e 's/"/\\"/g' -e 's/^/"/' -e 's/$$/\\n"/' $< >$@
 $(call objects,$(SRC_namespace)): $(SCHEMA)
 $(call objects,$(SRC_namespace)): REAL_CPPFLAGS += -I$(B)/gen
 
 # What speaks other protocols is a client of its member: it has the library, whose own names are hidden.
-$(B)/synodd: $(B)/obj/server/main.o $(call archives,$(SERVER_LAYERS) gateway) $(B)/libsynod.a
+$(B)/synodd: $(B)/obj/server/main.o $(call archives,$(SERVER_LAYERS) gateway json) $(B)/libsynod.a
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_server) $(LIBS_client) $(LIBS_shared)
 
 # Backups are checked by what members check their databases with.
-$(B)/synod: $(B)/obj/client/cli/main.o $(call archives,cli discovery client storage namespace paxos shared)
+$(B)/synod: $(B)/obj/client/cli/main.o $(call archives,cli json discovery client storage namespace paxos base shared)
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_client) $(LIBS_cli) $(LIBS_shared)
 
 # One object in which only what the public headers declare is visible: our internal names cannot meet those of
 # the program that links it.
-$(B)/libsynod.a: $(call objects,$(SRC_client) $(SRC_discovery) $(filter-out $(SRC_links),$(SRC_shared)))
+$(B)/libsynod.a: $(call objects,$(SRC_client) $(SRC_discovery) $(SRC_shared))
 	$(call say,AR   $@)
 	@mkdir -p $(B)/obj
 	$(Q)ld -r -o $(B)/obj/libsynod.o $^
@@ -211,7 +220,7 @@ $(B)/libsynod.a: $(call objects,$(SRC_client) $(SRC_discovery) $(filter-out $(SR
 
 $(B)/libsynod.so: $(B)/libsynod.so.$(SOVERSION)
 	$(Q)ln -sf $(<F) $@
-$(B)/libsynod.so.$(SOVERSION): $(call objects,$(SRC_client) $(SRC_discovery) $(filter-out $(SRC_links),$(SRC_shared))) \
+$(B)/libsynod.so.$(SOVERSION): $(call objects,$(SRC_client) $(SRC_discovery) $(SRC_shared)) \
                               client/libsynod.map
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) -shared -Wl,-soname,$(@F) -Wl,--version-script=client/libsynod.map -o $@ \
@@ -267,18 +276,23 @@ examples: $(EXAMPLES) $(CXX_EXAMPLES) ## build the example programs
 # tests/unit/LAYER/NAME.c is one program, linked with LAYER and what LAYER may include, and with
 # tests/support; its fake_*.c are a world of their own, for the client and for whole members.
 
-ARCHIVES_FOR_shared    := shared fakes
+ARCHIVES_FOR_shared    := shared network base fakes # the transport suite also runs over nng
+ARCHIVES_FOR_base      := base shared
 ARCHIVES_FOR_paxos     := paxos shared
-ARCHIVES_FOR_namespace := namespace storage paxos shared
-ARCHIVES_FOR_storage   := storage namespace paxos shared
-ARCHIVES_FOR_network   := network storage paxos shared
-ARCHIVES_FOR_watch     := watch network storage namespace paxos shared fakes
-ARCHIVES_FOR_member    := member $(ARCHIVES_FOR_watch)
-ARCHIVES_FOR_config    := config storage paxos shared
-ARCHIVES_FOR_gateway   := gateway discovery client shared
+ARCHIVES_FOR_storage   := storage namespace paxos base shared
+ARCHIVES_FOR_namespace := $(ARCHIVES_FOR_storage)
+ARCHIVES_FOR_network   := network $(ARCHIVES_FOR_storage)
+ARCHIVES_FOR_watch     := watch $(ARCHIVES_FOR_network) fakes
+ARCHIVES_FOR_member    := member executor worker auth $(ARCHIVES_FOR_watch)
+ARCHIVES_FOR_auth      := $(ARCHIVES_FOR_member) # tests/support runs whole members
+ARCHIVES_FOR_worker    := $(ARCHIVES_FOR_member)
+ARCHIVES_FOR_executor  := $(ARCHIVES_FOR_member)
+ARCHIVES_FOR_config    := config $(ARCHIVES_FOR_storage)
+ARCHIVES_FOR_gateway   := gateway json discovery client base shared
 ARCHIVES_FOR_client    := client shared fakes
 ARCHIVES_FOR_discovery := discovery client shared fakes
-ARCHIVES_FOR_cli       := cli discovery client storage namespace paxos shared
+ARCHIVES_FOR_json      := json discovery client shared
+ARCHIVES_FOR_cli       := cli json discovery client $(ARCHIVES_FOR_storage)
 
 LIBS_test = $(call flags,test,libs cmocka) $(LIBS_client) $(LIBS_server) $(LIBS_shared)
 
@@ -293,7 +307,7 @@ ifeq ($(FLAVOUR),coverage)
 SCRIPT_TESTS := $(filter-out $(addprefix tests/system/,abi.sh released_state.sh symbols.sh valgrind.sh),$(wildcard tests/system/*.sh))
 endif
 
-$(call objects,$(wildcard tests/*/*.c tests/unit/*/*.c)): | deps-test
+$(call objects,$(wildcard tests/*/*.c tests/*/*/*.c)): | deps-test
 
 define unit_rule
 $(B)/unit/$(1): $(B)/obj/tests/unit/$(1).o $(call archives,$(ARCHIVES_FOR_$(patsubst %/,%,$(dir $(1)))) support)
@@ -305,7 +319,7 @@ $(foreach test,$(UNIT_TESTS),$(eval $(call unit_rule,$(test))))
 $(B)/scenario: $(call objects,$(wildcard tests/scenario/*.c)) $(call archives,paxos shared support)
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_test)
 
-$(B)/system/%: $(B)/obj/tests/system/%.o $(call archives,discovery client shared support)
+$(B)/system/%: $(B)/obj/tests/system/%.o $(call archives,discovery client base shared support)
 	@mkdir -p $(@D)
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_test)
 
@@ -337,7 +351,7 @@ SUITE := $(addprefix unit/,$(UNIT_TESTS)) $(SCENARIO:$(B)/%=%) $(addprefix fuzz/
          $(addprefix system/,$(SYSTEM_TESTS))
 # ThreadSanitizer looks at threads, and many tests start none: those of these layers, but for a few.
 ifeq ($(FLAVOUR),tsan)
-THREADLESS := paxos namespace storage config watch member
+THREADLESS := paxos namespace storage config watch auth worker executor member
 THREADED   := $(patsubst tests/%.c,%,$(shell grep -l pthread_create $(wildcard tests/unit/*/*.c)))
 SUITE      := $(filter-out $(THREADLESS:%=unit/%/%),$(filter unit/%,$(SUITE))) \
               $(filter $(THREADLESS:%=unit/%/%),$(THREADED)) $(filter system/%,$(SUITE))
@@ -439,8 +453,7 @@ bench-replay: programs ## measure small calls beside a member that takes large v
 
 # ---- quality ----
 
-SOURCES := $(wildcard shared/*.[ch] server/*.[ch] server/*/*.[ch] server/*/*/*.[ch] client/*.[ch] client/*/*.[ch] \
-           examples/*.[ch] tests/*/*.[ch] tests/unit/*/*.[ch])
+SOURCES = $(shell find shared server client examples tests -name '*.[ch]')
 
 .PHONY: format
 format: deps-lint ## put every source into the common form
