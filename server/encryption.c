@@ -5,11 +5,11 @@
 #include <string.h>
 #include <time.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/tls_issue.h"
-#include "shared/transport_tls.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/tls/tls_issue.h"
+#include "shared/tls/transport_tls.h"
 
 #define DAY_S  86400
 #define WARN_S (30 * DAY_S)

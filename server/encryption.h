@@ -12,7 +12,7 @@
 
 #include "server/config/config.h"
 #include "server/member/member.h"
-#include "shared/tls.h"
+#include "shared/tls/tls.h"
 
 #define ENCRYPTION_TICK_MS 1000
 

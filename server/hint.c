@@ -9,10 +9,10 @@
 #include <unistd.h>
 
 #include "server/config/config.h"
-#include "shared/address.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/naming.h"
+#include "shared/net/address.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/net/naming.h"
 
 /* The system's error that WHY ends with in words, or 0. */
 static int

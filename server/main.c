@@ -22,11 +22,11 @@
 #include "server/member/trail.h"
 #include "server/process.h"
 #include "server/recover.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/naming.h"
-#include "shared/transport.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/net/naming.h"
+#include "shared/net/transport.h"
 
 #ifndef SYNOD_RELEASE
 #define SYNOD_RELEASE "unknown"

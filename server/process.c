@@ -16,8 +16,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "shared/check.h"
-#include "shared/log.h"
+#include "shared/base/check.h"
+#include "server/base/log.h"
 
 #define CRASH_FLUSH_MS 250
 

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "server/member/recovery.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 
 void
 recover_prepare(struct config *config)

@@ -75,10 +75,10 @@ check_includes() {
 	while read -r file included; do
 		case $included in
 		'<nng'*) check_door "$file" "$included" 'shared/*_nng*' ;;
-		'<curl/'*) check_door "$file" "$included" shared/http_curl.c ;;
-		'<msgpack'*) check_door "$file" "$included" shared/pack.c ;;
-		'<openssl/sha.h>') check_door "$file" "$included" 'shared/tls*' shared/access.c ;;
-		'<openssl/'*) check_door "$file" "$included" 'shared/tls*' shared/transport_tls.c ;;
+		'<curl/'*) check_door "$file" "$included" client/discovery/health/http_curl.c ;;
+		'<msgpack'*) check_door "$file" "$included" shared/protocol/pack.c ;;
+		'<openssl/sha.h>') check_door "$file" "$included" 'shared/tls*' shared/protocol/access.c ;;
+		'<openssl/'*) check_door "$file" "$included" 'shared/tls*' shared/tls/transport_tls.c ;;
 		'<sqlite3.h>') check_door "$file" "$included" 'server/namespace/*' 'server/storage/*' ;;
 		'<sodium'*) check_door "$file" "$included" 'server/*' client/cli/secret.c ;;
 		'<ldns/'*) check_door "$file" "$included" 'server/gateway/dns/*' ;;

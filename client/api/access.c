@@ -3,10 +3,10 @@
 
 #include "client/api/query.h"
 #include "client/session/request.h"
-#include "shared/access.h"
-#include "shared/arena.h"
-#include "shared/error.h"
-#include "shared/fields.h"
+#include "shared/protocol/access.h"
+#include "client/base/arena.h"
+#include "shared/base/error.h"
+#include "shared/protocol/fields.h"
 
 _Static_assert((int)SYNOD_MAY_READ == ACCESS_READ && (int)SYNOD_MAY_WRITE == ACCESS_WRITE &&
                        (int)SYNOD_MAY_CREATE == ACCESS_CREATE &&

@@ -1,5 +1,5 @@
 /* Cancels as the application has them. */
-#include "shared/cancel.h"
+#include "client/base/cancel.h"
 
 #include "client/synod.h"
 

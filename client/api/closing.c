@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #include "client/api/handle.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 /* synod->inside: threads, and whether more may come. */
 #define SHUT   1u

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "client/api/query.h"
-#include "shared/error.h"
-#include "shared/piece.h"
+#include "shared/base/error.h"
+#include "shared/protocol/piece.h"
 
 #define TIMEOUT_DEFAULT_MS 30000
 #define PIECE_TIMEOUT_MS   10000 /* members wait up to 5 s for a revision */

@@ -4,7 +4,7 @@
 
 #include "client/api/handle.h"
 #include "client/api/identify.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define ENDPOINTS_DEFAULT       "127.0.0.1:7400"
 #define CALL_TIMEOUT_DEFAULT_MS 30000

@@ -1,8 +1,8 @@
 /* The request with which each connection of a handle becomes somebody. */
 #include "client/api/identify.h"
 
-#include "shared/error.h"
-#include "shared/login.h"
+#include "shared/base/error.h"
+#include "shared/protocol/login.h"
 
 int
 identify(struct synod *synod, const struct synod_options *options,

@@ -1,6 +1,6 @@
 /* Leases that the handle keeps alive, as the application has them. */
 #include "client/api/handle.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 int
 synod_lease_keep(struct synod *synod, uint64_t lease, uint64_t ttl_ms,

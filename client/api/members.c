@@ -1,7 +1,7 @@
 /* The calls that change who belongs to the ensemble. */
 #include "client/api/submit.h"
 #include "client/session/request.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 _Static_assert((int)SYNOD_GONE == STANDING_GONE && (int)SYNOD_INVITED == STANDING_INVITED &&
                        (int)SYNOD_LEARNER == STANDING_LEARNER && (int)SYNOD_VOTER == STANDING_VOTER,

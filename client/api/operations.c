@@ -2,7 +2,7 @@
 #include "client/api/submit.h"
 #include "client/session/pages.h"
 #include "client/session/request.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 static const struct synod_call blocking;
 

@@ -1,7 +1,7 @@
 /* The calls on owners and locks: leases, other sessions, contending. */
 #include "client/api/submit.h"
 #include "client/session/request.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 static const struct synod_call blocking;
 

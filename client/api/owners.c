@@ -2,8 +2,8 @@
 #include <stdlib.h>
 
 #include "client/api/query.h"
-#include "shared/error.h"
-#include "shared/fields.h"
+#include "shared/base/error.h"
+#include "shared/protocol/fields.h"
 
 #define OWNER_SIZE_MIN 4 /* bytes of a packed one */
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define TIMEOUT_DEFAULT_MS 2000
 

@@ -8,7 +8,7 @@
 #define CLIENT_API_QUERY_H
 
 #include "client/api/handle.h"
-#include "shared/question.h"
+#include "shared/net/question.h"
 
 struct answer {
 	const char *address; /* in: whom to ask; owned by the caller */

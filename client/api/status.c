@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "client/api/query.h"
-#include "shared/error.h"
-#include "shared/fields.h"
-#include "shared/naming.h"
+#include "shared/base/error.h"
+#include "shared/protocol/fields.h"
+#include "shared/net/naming.h"
 
 /* Public structures with the memory behind them; each starts with the public part. */
 struct status_block {
@@ -81,7 +81,7 @@ convert_status(struct arena *arena, const struct member_status *from,
 #define STATUS_ROLE(field)                 to->field = role_name(from->field);
 #define STATUS_STALLS(field)               convert_stalls(arena, &from->field, to);
 #define STATUS_FIGURES(field, label, text) to->field = convert_figures(arena, &from->field);
-#include "shared/status.def"
+#include "shared/protocol/status.def"
 }
 
 static void

@@ -1,7 +1,7 @@
 /* From the application's thread into the session's actor, and back. */
 #include "client/api/submit.h"
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 int
 submit_refuse(struct synod_result **result, int error, const char *why)

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/error.h"
-#include "shared/transport_tls.h"
+#include "shared/base/error.h"
+#include "shared/tls/transport_tls.h"
 
 struct trust {
 	struct trust *next;

@@ -9,9 +9,9 @@
 #define CLIENT_API_TRUST_H
 
 #include "client/synod.h"
-#include "shared/credentials.h"
-#include "shared/tls.h"
-#include "shared/transport.h"
+#include "client/base/credentials.h"
+#include "shared/tls/tls.h"
+#include "shared/net/transport.h"
 
 struct trust;
 

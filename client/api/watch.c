@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "client/api/handle.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 /* ---- opening ---- */
 

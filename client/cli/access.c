@@ -10,8 +10,8 @@
 #include "client/cli/rights.h"
 #include "client/cli/table.h"
 #include "client/cli/words.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 static void
 say(const struct cli *cli, const char *text)

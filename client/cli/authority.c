@@ -14,8 +14,8 @@
 
 #include "client/cli/files.h"
 #include "client/cli/memory.h"
-#include "shared/endpoints.h"
-#include "shared/error.h"
+#include "shared/net/endpoints.h"
+#include "shared/base/error.h"
 
 #define DAY_S       86400
 #define AUTHORITY_S (INT64_C(3650) * DAY_S)

@@ -14,8 +14,8 @@
 #define CLIENT_CLI_AUTHORITY_H
 
 #include "client/cli/cli.h"
-#include "shared/naming.h"
-#include "shared/tls_issue.h"
+#include "shared/net/naming.h"
+#include "shared/tls/tls_issue.h"
 
 #define AUTHORITY_MEMBERS_MAX 7 /* that vote */
 #define AUTHORITY_DAYS        365

@@ -16,8 +16,8 @@
 #include "client/cli/progress.h"
 #include "client/cli/units.h"
 #include "server/storage/restore.h"
-#include "shared/clock.h"
-#include "shared/error.h"
+#include "shared/base/clock.h"
+#include "shared/base/error.h"
 
 /* What is being written has this behind its name: it is no backup yet. */
 #define PART ".part"

@@ -20,7 +20,7 @@
 #include "client/cli/monotonic.h"
 #include "client/cli/pipeline.h"
 #include "client/cli/units.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define GAP_SHOWN_MS      100
 #define GAP_TIMEOUT_MS    60000

@@ -32,7 +32,7 @@
 #include "client/cli/memory.h"
 #include "client/cli/monotonic.h"
 #include "client/cli/units.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define VALUE_SIZE 48
 

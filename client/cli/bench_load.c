@@ -8,7 +8,7 @@
 #include "client/cli/load.h"
 #include "client/cli/memory.h"
 #include "client/cli/units.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define SIZE_MAX_BYTES (1u << 20)
 

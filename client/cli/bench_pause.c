@@ -20,7 +20,7 @@
 #include "client/cli/memory.h"
 #include "client/cli/monotonic.h"
 #include "client/cli/probe.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define SECONDS_DEFAULT 5000
 #define SESSIONS        10000

@@ -5,7 +5,7 @@
 #include "client/cli/bench_pause.h"
 #include "client/cli/json.h"
 #include "client/cli/units.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 /* The classes of a histogram for people: up to so many milliseconds. */
 static const unsigned shown_ms[] = {1, 5, 20, 50, 100, 500};

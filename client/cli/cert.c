@@ -13,9 +13,9 @@
 #include "client/cli/memory.h"
 #include "client/cli/revoke.h"
 #include "client/cli/table.h"
-#include "shared/access.h"
-#include "shared/credentials.h"
-#include "shared/error.h"
+#include "shared/protocol/access.h"
+#include "client/base/credentials.h"
+#include "shared/base/error.h"
 
 #define DAY_S       86400
 #define SOON_S      (30 * DAY_S)

@@ -18,11 +18,11 @@
 #include "client/cli/suggest.h"
 #include "client/cli/terminal.h"
 #include "client/cli/wrap.h"
-#include "shared/credentials.h"
-#include "shared/endpoints.h"
-#include "shared/error.h"
-#include "shared/path.h"
-#include "shared/tls.h"
+#include "client/base/credentials.h"
+#include "shared/net/endpoints.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/tls/tls.h"
 
 #define REVISION_MS        1000
 #define TIMEOUT_DEFAULT_MS 30000

@@ -3,7 +3,7 @@
 #define CLIENT_CLI_DENIED_H
 
 #include "client/cli/cli.h"
-#include "shared/access.h"
+#include "shared/protocol/access.h"
 
 /* Like cli_fail().  For SYNOD_DENIED, ask the ensemble which of RIGHTS (enum access_right) the user
  * lacks at PATH, and report those. */

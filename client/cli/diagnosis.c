@@ -11,7 +11,7 @@
 #include "client/cli/place.h"
 #include "client/cli/table.h"
 #include "client/cli/units.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define DAY_S           86400
 #define SOON_S          (30 * DAY_S) /* as `synod cert renew` has it */

@@ -8,9 +8,9 @@
 #include "client/cli/json.h"
 #include "client/cli/memory.h"
 #include "client/cli/status.h"
-#include "shared/credentials.h"
-#include "shared/error.h"
-#include "shared/tls_issue.h"
+#include "client/base/credentials.h"
+#include "shared/base/error.h"
+#include "shared/tls/tls_issue.h"
 
 /* The CAs that this command trusts, and those in the file of its certificate. */
 static void

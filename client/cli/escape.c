@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "client/cli/memory.h"
-#include "shared/utf8.h"
+#include "shared/base/utf8.h"
 
 /* In a line of ours the character would be taken for something else. */
 static const char *

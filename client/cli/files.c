@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "client/cli/memory.h"
-#include "shared/utf8.h"
+#include "shared/base/utf8.h"
 
 #define NAME_SIZE_MAX 255
 

@@ -18,7 +18,7 @@
 #include "client/cli/memory.h"
 #include "client/cli/offspring.h"
 #include "client/cli/signals.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define IDLE_S  3600
 #define TERM_MS 10000 /* a server that has lost its keeper may end in order */

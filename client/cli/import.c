@@ -12,7 +12,7 @@
 #include "client/cli/memory.h"
 #include "client/cli/node_file.h"
 #include "client/cli/units.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define CALLS_MAX       256
 #define CALLS_BYTES_MAX (16u << 20)

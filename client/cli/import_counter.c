@@ -6,7 +6,7 @@
 #include "client/cli/files.h"
 #include "client/cli/import.h"
 #include "client/cli/memory.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 /* Nodes are stored with their counters (sequence_min).  What is missing in the end is counted up:
  * the root's, which nobody stores; where nodes had children already; and all of them while a member

@@ -6,7 +6,7 @@
 #include "client/cli/import.h"
 #include "client/cli/memory.h"
 #include "client/cli/node_file.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define PROBLEMS_NAMED 20 /* of each kind; the rest are only counted */
 

@@ -9,7 +9,7 @@
 #include "client/cli/escape.h"
 #include "client/cli/memory.h"
 #include "client/cli/show.h"
-#include "shared/utf8.h"
+#include "shared/base/utf8.h"
 
 cJSON *
 json_object(void)

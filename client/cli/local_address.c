@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "shared/endpoints.h"
+#include "shared/net/endpoints.h"
 
 /* Connecting a datagram socket sends nothing: it only chooses the way, and with it the address. */
 static bool

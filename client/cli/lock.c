@@ -14,8 +14,8 @@
 #include "client/cli/monotonic.h"
 #include "client/cli/offspring.h"
 #include "client/cli/signals.h"
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 
 #define SESSION_TIMEOUT_DEFAULT_MS 10000
 

@@ -15,7 +15,7 @@
 #include "client/cli/place.h"
 #include "client/cli/rights.h"
 #include "client/cli/table.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define TOKEN_BYTES   16
 #define TOKEN_SIZE    (2 * TOKEN_BYTES + 1)

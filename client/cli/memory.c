@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 void *
 must(void *pointer)

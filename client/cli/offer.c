@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "client/cli/discovery_words.h"
-#include "shared/protocol.h"
+#include "shared/protocol/protocol.h"
 
 /* Checks of a program that has just been started should not take long to see it. */
 #define CHECK_INTERVAL_DEFAULT_MS 2000

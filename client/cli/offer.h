@@ -6,7 +6,7 @@
 #include "client/cli/local_address.h"
 #include "client/discovery/check.h"
 #include "client/discovery/record.h"
-#include "shared/endpoints.h"
+#include "shared/net/endpoints.h"
 
 struct offer {
 	const char *service;

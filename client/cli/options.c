@@ -7,7 +7,7 @@
 
 #include "client/cli/suggest.h"
 #include "client/cli/units.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 enum option_kind {
 	KIND_FLAG,

@@ -8,7 +8,7 @@
 #include "client/cli/show.h"
 #include "client/cli/signals.h"
 #include "client/cli/units.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define LOOK_MS 1000
 

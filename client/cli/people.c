@@ -11,7 +11,7 @@
 #include "client/cli/secret.h"
 #include "client/cli/table.h"
 #include "client/cli/words.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define TOKEN_ID_SHOWN 12
 

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "shared/naming.h"
+#include "shared/net/naming.h"
 
 bool
 place_is_local(const char *address)

@@ -9,8 +9,8 @@
 #include "client/cli/monotonic.h"
 #include "client/cli/show.h"
 #include "client/cli/units.h"
-#include "shared/path.h"
-#include "shared/quota.h"
+#include "shared/protocol/path.h"
+#include "shared/protocol/quota.h"
 
 /* What a new quota finds there is mostly counted within a moment. */
 #define COUNTING_TRIES 20

@@ -1,4 +1,4 @@
-/* `synod cert revoke`: checks that a revocation is safe, and records it (shared/revocation.h). */
+/* `synod cert revoke`: checks that a revocation is safe, and records it (shared/protocol/revocation.h). */
 #include "client/cli/revoke.h"
 
 #include <stdio.h>
@@ -12,8 +12,8 @@
 #include "client/cli/denied.h"
 #include "client/cli/memory.h"
 #include "client/cli/monotonic.h"
-#include "shared/credentials.h"
-#include "shared/error.h"
+#include "client/base/credentials.h"
+#include "shared/base/error.h"
 
 #define ATTEMPT_MS      1000
 #define DAY_S           86400

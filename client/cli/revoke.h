@@ -3,7 +3,7 @@
 #define CLIENT_CLI_REVOKE_H
 
 #include "client/cli/cli.h"
-#include "shared/tls_issue.h"
+#include "shared/tls/tls_issue.h"
 
 struct revoke_list {
 	struct revocation *revocations;

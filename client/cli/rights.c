@@ -7,10 +7,10 @@
 
 #include "client/cli/memory.h"
 #include "client/cli/monotonic.h"
-#include "shared/credentials.h"
-#include "shared/error.h"
-#include "shared/protocol.h"
-#include "shared/tls_issue.h"
+#include "client/base/credentials.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
+#include "shared/tls/tls_issue.h"
 
 #define PAUSE_MS 50 /* while no member answers */
 

@@ -8,7 +8,7 @@
 #define CLIENT_CLI_RIGHTS_H
 
 #include "client/cli/cli.h"
-#include "shared/access.h"
+#include "shared/protocol/access.h"
 
 struct rule {
 	char *path;    /* where it counts */

@@ -11,7 +11,7 @@
 #include "client/cli/outlet.h"
 #include "client/cli/signals.h"
 #include "client/cli/upkeep.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define KILL_AFTER_DEFAULT_MS 10000
 

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "client/cli/memory.h"
-#include "shared/error.h"
-#include "shared/text.h"
+#include "shared/base/error.h"
+#include "shared/base/text.h"
 
 #define LINE_SIZE 4096 /* the most that a terminal gives at once */
 

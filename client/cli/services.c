@@ -13,7 +13,7 @@
 #include "client/cli/memory.h"
 #include "client/cli/offer.h"
 #include "client/cli/suggest.h"
-#include "shared/protocol.h"
+#include "shared/protocol/protocol.h"
 
 /* ---- what is not there ---- */
 

@@ -12,7 +12,7 @@
 #include "client/cli/table.h"
 #include "client/cli/units.h"
 #include "client/cli/verdict.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define HASH_SHOWN 12 /* digits; enough to tell states apart by eye, --json has all */
 

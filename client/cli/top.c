@@ -15,7 +15,7 @@
 #include "client/cli/table.h"
 #include "client/cli/terminal.h"
 #include "client/cli/units.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define REFRESH_MS    1000
 #define STATUS_MS     1000

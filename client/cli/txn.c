@@ -11,9 +11,9 @@
 #include "client/cli/memory.h"
 #include "client/cli/txn_script.h"
 #include "client/cli/value.h"
-#include "shared/error.h"
-#include "shared/op.h"
-#include "shared/text.h"
+#include "shared/base/error.h"
+#include "shared/protocol/op.h"
+#include "shared/base/text.h"
 
 /* The branch that a result speaks of. */
 struct branch {

@@ -8,7 +8,7 @@
 #include "client/cli/memory.h"
 #include "client/cli/txn_words.h"
 #include "client/cli/units.h"
-#include "shared/op.h"
+#include "shared/protocol/op.h"
 
 struct parser {
 	struct txn_script *script;

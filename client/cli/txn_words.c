@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "client/cli/memory.h"
-#include "shared/text.h"
+#include "shared/base/text.h"
 
 void
 words_init(struct words *words, struct txn_script *script, const char *text, size_t size)

@@ -10,7 +10,7 @@
 #include "client/cli/memory.h"
 #include "client/cli/monotonic.h"
 #include "client/cli/signals.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 /* How long leaving may take while the ensemble is away, unless --timeout says otherwise. */
 #define LEAVE_MS      3000

@@ -4,8 +4,8 @@
 #include <xxhash.h>
 
 #include "client/discovery/slate.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 /* So often a rule is asked for one pick before everything is gone through. */
 #define DRAWS_MAX 4

@@ -14,7 +14,7 @@
 #include <limits.h>
 
 #include "client/discovery/breaker.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define DAY_MS     86400000u
 #define COUNT_BITS 20

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/planted.h"
-#include "shared/protocol.h"
+#include "shared/base/planted.h"
+#include "shared/protocol/protocol.h"
 
 void
 catalog_init(struct catalog *catalog, const char *service, const struct synod_filter *filter)

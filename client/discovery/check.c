@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "client/discovery/check_run.h"
-#include "shared/check.h"
-#include "shared/clock.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/clock.h"
+#include "shared/base/error.h"
 
 #define TIME_MIN_MS         100
 #define TIME_MAX_MS         (24 * 60 * 60 * 1000)

@@ -24,7 +24,7 @@
 #include <unistd.h>
 
 #include "client/discovery/check_run.h"
-#include "shared/clock.h"
+#include "shared/base/clock.h"
 
 #define OUTPUT_MAX                                                                                 \
 	1024 /* of it the first line is shown; the rest is read, so that it can be written */

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "client/discovery/check_run.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define STATUS_TOO_MANY_REQUESTS 429
 #define REDIRECTIONS_MAX         5

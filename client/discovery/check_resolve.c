@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "client/discovery/check_run.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 /* Threads that may wait for the resolver at a time, in the whole program. */
 #define LOOKUPS_MAX 32

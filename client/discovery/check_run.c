@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "shared/clock.h"
-#include "shared/utf8.h"
+#include "shared/base/clock.h"
+#include "shared/base/utf8.h"
 
 int
 check_run_left_ms(const struct check_run *run)

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "client/discovery/check.h"
-#include "shared/http.h"
+#include "client/discovery/health/http.h"
 
 #define CHECK_WHY_SIZE      128
 #define CHECK_ADDRESSES_MAX 8

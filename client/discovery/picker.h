@@ -12,7 +12,7 @@
 #define CLIENT_DISCOVERY_PICKER_H
 
 #include "client/discovery/balance.h"
-#include "shared/clock.h"
+#include "shared/base/clock.h"
 
 struct picker;
 

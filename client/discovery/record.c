@@ -14,7 +14,7 @@
 
 #include <cjson/cJSON.h>
 
-#include "shared/utf8.h"
+#include "shared/base/utf8.h"
 
 #define DEPTH_MAX 32
 #define NO_MEMBER SIZE_MAX

@@ -13,7 +13,7 @@
 #include <stdatomic.h>
 
 #include "client/discovery.h"
-#include "shared/buffer.h"
+#include "shared/base/buffer.h"
 
 #define SERVICES_PATH     "/services"
 #define RECORD_SIZE_MAX   (64u << 10)

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "client/discovery/record.h"
-#include "shared/utf8.h"
+#include "shared/base/utf8.h"
 
 #define ADDRESS_SIZE_MAX 253 /* of a host name: RFC 1035 */
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/cancel.h"
+#include "client/base/cancel.h"
 
 /* ---- all registrations of all handles: one per record and handle ---- */
 

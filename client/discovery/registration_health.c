@@ -5,7 +5,7 @@
 
 #include "client/discovery/check_run.h"
 #include "client/discovery/registration.h"
-#include "shared/planted.h"
+#include "shared/base/planted.h"
 
 /* So often it is seen whether checks have ended that nobody waits for. */
 #define REAPED_LOOK_MS 100

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "shared/planted.h"
+#include "shared/base/planted.h"
 
 #define DELAY_MAX_MS 5000
 

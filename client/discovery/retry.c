@@ -13,7 +13,7 @@
 #include <time.h>
 
 #include "client/discovery/retry.h"
-#include "shared/clock.h"
+#include "shared/base/clock.h"
 
 #define TOKEN        1000u
 #define FLOW_MAX_MS  10000u

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "client/discovery/slate.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 /* So often one pick turns down young targets before it takes what comes. */
 #define DRAWS_MAX 8

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "client/discovery/record.h"
-#include "shared/arena.h"
-#include "shared/clock.h"
-#include "shared/protocol.h"
+#include "client/base/arena.h"
+#include "shared/base/clock.h"
+#include "shared/protocol/protocol.h"
 
 #define EDITS_MAX 1000 /* others may write at the same time */
 

@@ -3,7 +3,7 @@
 
 #include <limits.h>
 
-#include "shared/clock.h"
+#include "shared/base/clock.h"
 
 void
 children_init(struct children *children, struct synod *synod, const char *path, unsigned timeout_ms)

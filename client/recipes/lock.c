@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/cancel.h"
-#include "shared/descriptor.h"
-#include "shared/lock_path.h"
-#include "shared/path.h"
+#include "client/base/cancel.h"
+#include "shared/base/descriptor.h"
+#include "client/base/lock_path.h"
+#include "shared/protocol/path.h"
 
 void
 lock_keep_message(const struct synod_lock_options *options, const char *message)

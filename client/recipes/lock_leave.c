@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/lock_path.h"
+#include "client/base/lock_path.h"
 
 #define RETRY_MS 100
 

@@ -6,7 +6,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "shared/cancel.h"
+#include "client/base/cancel.h"
 
 int
 monitor_init(struct monitor *monitor, struct synod *synod)

@@ -1,9 +1,9 @@
 /* Queues of calls with their back-off. */
 #include "client/session/backlog.h"
 
-#include "shared/error.h"
-#include "shared/planted.h"
-#include "shared/protocol.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+#include "shared/protocol/protocol.h"
 
 #define PAUSE_MIN_US 5000
 #define PAUSE_MAX_US 250000

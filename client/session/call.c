@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "client/session/pages.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 /* What is kept for reuse, and the largest body kept with it. */
 #define UNUSED_MAX     4096

@@ -15,8 +15,8 @@
 
 #include "client/session/result.h"
 #include "client/session/trace.h"
-#include "shared/actor.h"
-#include "shared/cancel.h"
+#include "shared/base/actor.h"
+#include "client/base/cancel.h"
 
 /* A thread that waits for one call. */
 struct waiter {

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "client/session/result.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 struct delivery *
 delivery_new(void)

@@ -12,8 +12,8 @@
 #include <sys/queue.h>
 
 #include "client/synod.h"
-#include "shared/arena.h"
-#include "shared/protocol.h"
+#include "client/base/arena.h"
+#include "shared/protocol/protocol.h"
 
 struct position {
 	bool is_known;     /* everything up to `revision` has been told */

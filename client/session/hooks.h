@@ -17,7 +17,7 @@
 #include <sys/queue.h>
 
 #include "client/synod.h"
-#include "shared/clock.h"
+#include "shared/base/clock.h"
 
 TAILQ_HEAD(hook_list, synod_hook);
 

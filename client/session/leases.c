@@ -6,9 +6,9 @@
 
 #include "client/session/request.h"
 #include "client/session/session.h"
-#include "shared/error.h"
-#include "shared/lineage.h"
-#include "shared/planted.h"
+#include "shared/base/error.h"
+#include "shared/protocol/lineage.h"
+#include "shared/base/planted.h"
 
 void
 leases_init(struct leases *leases)

@@ -14,8 +14,8 @@
 #include <pthread.h>
 
 #include "client/synod.h"
-#include "shared/pack.h"
-#include "shared/protocol.h"
+#include "shared/protocol/pack.h"
+#include "shared/protocol/protocol.h"
 
 struct call;
 struct session;

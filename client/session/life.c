@@ -11,9 +11,9 @@
 
 #include "client/session/request.h"
 #include "client/session/session.h"
-#include "shared/error.h"
-#include "shared/fields.h"
-#include "shared/planted.h"
+#include "shared/base/error.h"
+#include "shared/protocol/fields.h"
+#include "shared/base/planted.h"
 
 #define MARGIN_MIN_MS  100
 #define MARGIN_MAX_MS  5000

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <sys/eventfd.h>
 
-#include "shared/clock.h"
-#include "shared/error.h"
+#include "shared/base/clock.h"
+#include "shared/base/error.h"
 
 static void
 run_actor(struct poller_task *task)

@@ -12,8 +12,8 @@
 #include <pthread.h>
 
 #include "client/session/call.h"
-#include "shared/poller.h"
-#include "shared/transport.h"
+#include "shared/net/poller.h"
+#include "shared/net/transport.h"
 
 struct loop {
 	struct transport *transport; /* without a thread; only this handle's */

@@ -1,7 +1,7 @@
 /* What outcomes and answers add to the meters. */
 #include "client/session/meter.h"
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 void
 meter_outcome(struct meter *meter, int error)

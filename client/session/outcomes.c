@@ -1,7 +1,7 @@
 /* Telling what came of calls: to callbacks and threads, the results of writes in their order. */
 #include "client/session/session.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 struct outcome *
 outcomes_scratch(struct session *session)

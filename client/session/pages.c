@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "client/session/request.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define PAGE_LIMIT_MAX (LIST_LIMIT_MAX < OWNED_LIMIT_MAX ? LIST_LIMIT_MAX : OWNED_LIMIT_MAX)
 

@@ -3,7 +3,7 @@
 #define CLIENT_SESSION_REQUEST_H
 
 #include "client/synod.h"
-#include "shared/protocol.h"
+#include "shared/protocol/protocol.h"
 
 /*
  * Each appends one packed body to OUT.  SYNOD_OK, SYNOD_NO_MEMORY, or what a

@@ -4,8 +4,8 @@
 #include "client/session/pages.h"
 #include "client/session/request.h"
 #include "client/session/session.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 static struct backlog *
 backlog_of(struct session *session, const struct call *call)

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/fields.h"
+#include "shared/protocol/fields.h"
 
 /* Fewer bytes than these cannot hold one: a count that promises more is a lie. */
 #define PATH_SIZE_MIN   2

@@ -3,8 +3,8 @@
 #define CLIENT_SESSION_RESULT_H
 
 #include "client/synod.h"
-#include "shared/arena.h"
-#include "shared/protocol.h"
+#include "client/base/arena.h"
+#include "shared/protocol/protocol.h"
 
 /* Starts with the public part, so that a pointer to one is a pointer to the other. */
 struct outcome {

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define CLOSE_MS     1000
 #define TIMER_MAX_MS 60000

@@ -2,7 +2,7 @@
 #ifndef CLIENT_SESSION_TRACE_H
 #define CLIENT_SESSION_TRACE_H
 
-#include "shared/trace.h"
+#include "shared/protocol/trace.h"
 
 struct trace trace_of_thread(void);
 

@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "client/session/session.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 void
 trouble_init(struct session *session)

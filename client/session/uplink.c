@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "client/synod.h"
-#include "shared/error.h"
-#include "shared/fields.h"
-#include "shared/login.h"
-#include "shared/planted.h"
-#include "shared/tls.h"
+#include "shared/base/error.h"
+#include "shared/protocol/fields.h"
+#include "shared/protocol/login.h"
+#include "shared/base/planted.h"
+#include "shared/tls/tls.h"
 
 #define PAUSE_MIN_US       20000
 #define PAUSE_MAX_US       1000000

@@ -41,9 +41,9 @@
 #define CLIENT_SESSION_UPLINK_H
 
 #include "client/session/meter.h"
-#include "shared/clock.h"
-#include "shared/connection.h"
-#include "shared/endpoints.h"
+#include "shared/base/clock.h"
+#include "shared/net/connection.h"
+#include "shared/net/endpoints.h"
 
 #define UPLINK_DIAL_MS      1000
 #define UPLINK_HELLO_MS     1000

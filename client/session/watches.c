@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "client/session/session.h"
-#include "shared/error.h"
-#include "shared/fields.h"
+#include "shared/base/error.h"
+#include "shared/protocol/fields.h"
 
 static struct backlog *
 backlog_of(struct session *session)

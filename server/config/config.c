@@ -11,11 +11,11 @@
 
 #include "server/config/setting.h"
 #include "server/config/value.h"
-#include "shared/access.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/naming.h"
-#include "shared/protocol.h"
+#include "shared/protocol/access.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/net/naming.h"
+#include "shared/protocol/protocol.h"
 
 #define DEFAULT_NAME         "synod"
 #define DEFAULT_PEER_ADDRESS "127.0.0.1:7401"

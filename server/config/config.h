@@ -13,7 +13,7 @@
 
 #include "server/paxos/paxos.h"
 #include "server/storage/identity.h"
-#include "shared/log.h"
+#include "server/base/log.h"
 
 #define CONFIG_WHY_SIZE      512
 #define CONFIG_PATH_MAX      4095

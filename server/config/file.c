@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "server/config/setting.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/text.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/text.h"
 
 #define SETTING_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_"
 

@@ -13,9 +13,9 @@
 #include "server/network/links.h"
 #include "server/storage/journal.h"
 #include "server/storage/space.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/naming.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/net/naming.h"
 
 /* clang-format off */
 const struct setting settings[SETTING_COUNT] = {

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/error.h"
-#include "shared/naming.h"
+#include "shared/base/error.h"
+#include "shared/net/naming.h"
 
 const char *
 value_path(const char *text)

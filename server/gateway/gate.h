@@ -14,9 +14,9 @@
 #include <stdatomic.h>
 
 #include "client/synod.h"
-#include "shared/readiness.h"
-#include "shared/tally.h"
-#include "shared/transport.h"
+#include "server/base/readiness.h"
+#include "server/base/tally.h"
+#include "shared/net/transport.h"
 
 /* Whom the requests go to.  Texts stay valid as long as the door is open. */
 struct gate_options {
@@ -44,7 +44,7 @@ struct gate_who {
 	const char *password;
 	const char *token;
 	const char *source; /* where the secret came from */
-	/* The certificate that names `user` (shared/revocation.h), so that the member can stop the
+	/* The certificate that names `user` (shared/protocol/revocation.h), so that the member can stop the
 	 * writes of a revoked one; or NULL. */
 	const char *certificate;
 };

@@ -7,9 +7,9 @@
 #include <strings.h>
 #include <sys/queue.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/naming.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/net/naming.h"
 
 #define SERVICES       "/services"
 #define BUCKETS        4096

@@ -5,9 +5,9 @@
 
 #include "server/member/access_setup.h"
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/naming.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/net/naming.h"
 
 static void
 fill_members(struct member *member, struct status_half *half)

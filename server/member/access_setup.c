@@ -1,9 +1,9 @@
 /* Finds out from the namespace whether access control has been enabled. */
 #include "server/member/access_setup.h"
 
-#include "shared/access.h"
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/protocol/access.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 
 static bool
 was_enabled(struct namespace *namespace)

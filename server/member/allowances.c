@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 
 /* [stat, [[name, stat or nil, data or nil]...], more] becomes [[name, data]...]. */
 static void

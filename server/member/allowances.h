@@ -9,7 +9,7 @@
 
 #include "server/namespace/namespace.h"
 #include "server/network/limits.h"
-#include "shared/actor.h"
+#include "shared/base/actor.h"
 
 #define ALLOWANCES_ITEM    0x700
 #define ALLOWANCES_LOOK_MS 1000

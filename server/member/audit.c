@@ -7,10 +7,10 @@
 #include <time.h>
 
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
-#include "shared/utf8.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/base/utf8.h"
 
 /* Of names that nobody has checked. */
 #define TEXT_MAX 256

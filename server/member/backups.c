@@ -3,10 +3,10 @@
 
 #include <xxhash.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/pack.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/protocol/pack.h"
 
 static struct backup *
 find(struct backups *backups, uint64_t id)

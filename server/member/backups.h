@@ -11,7 +11,7 @@
 
 #include "server/paxos/ballot.h"
 #include "server/storage/copy.h"
-#include "shared/buffer.h"
+#include "shared/base/buffer.h"
 
 #define BACKUPS_MAX    4
 #define BACKUP_IDLE_MS 30000

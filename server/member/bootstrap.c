@@ -6,8 +6,8 @@
 
 #include "server/member/founding.h"
 #include "server/member/state.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 
 /* Return false for a restored or recovered ensemble, whose id depends on its backup as well. */
 static bool

@@ -17,10 +17,10 @@
 #include <string.h>
 
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/base/planted.h"
 
 /* A proposal that came to nothing is made again after this long. */
 #define PROPOSE_AGAIN_MS 500

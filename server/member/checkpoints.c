@@ -2,9 +2,9 @@
 #include <stdio.h>
 
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 
 /* Told at most this often. */
 #define TELL_MS 1000

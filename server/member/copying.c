@@ -1,9 +1,9 @@
 /* When the log of the database is copied into its main file, and begins anew. */
 #include "server/member/copying.h"
 
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/planted.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/base/planted.h"
 
 #define LOG_PAGES   16000 /* 64 MiB */
 #define HOLD_MAX_MS 300

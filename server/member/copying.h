@@ -16,8 +16,8 @@
 #define SERVER_MEMBER_COPYING_H
 
 #include "server/storage/checkpointer.h"
-#include "shared/clock.h"
-#include "shared/tally.h"
+#include "shared/base/clock.h"
+#include "server/base/tally.h"
 
 #define COPYING_WAIT_MS     20
 #define COPYING_WAIT_MAX_MS 1000

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 #define CAPACITY_MIN 64
 

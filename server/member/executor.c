@@ -17,10 +17,10 @@
 #include "server/storage/damage.h"
 #include "server/storage/scrub.h"
 #include "server/watch/watches.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/base/planted.h"
 
 /* Items that the executor gets. */
 enum {

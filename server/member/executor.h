@@ -14,7 +14,7 @@
 #include "server/storage/database.h"
 #include "server/storage/snapshot.h"
 #include "server/storage/stalls.h"
-#include "shared/clock.h"
+#include "shared/base/clock.h"
 
 /* Kinds of items that the executor posts to the member. */
 #define EXECUTOR_ITEM_PROGRESS  0x200

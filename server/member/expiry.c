@@ -6,7 +6,7 @@
  * and only wait while the journal can take nothing at all.
  */
 #include "server/member/state.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 /* Expiries proposed in one look, every HOUSEKEEPING_MS.  When thousands run out at once, as after a
  * network's failure, everybody else's requests come in between. */

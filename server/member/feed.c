@@ -2,8 +2,8 @@
 #include <stdlib.h>
 
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 /* How far the executor is fed ahead of what it has applied.  Whoever asks it waits for all of that:
  * a value of 1 MB takes some 10 ms. */

@@ -13,11 +13,11 @@
 
 #include "server/network/greeting.h"
 #include "server/storage/copy.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/piece.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/protocol/piece.h"
+#include "shared/base/planted.h"
 
 /* Items that the fetcher gets, beside those of its connection. */
 enum {

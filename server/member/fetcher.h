@@ -13,9 +13,9 @@
 #define SERVER_MEMBER_FETCHER_H
 
 #include "server/storage/snapshot.h"
-#include "shared/actor.h"
-#include "shared/clock.h"
-#include "shared/transport.h"
+#include "shared/base/actor.h"
+#include "shared/base/clock.h"
+#include "shared/net/transport.h"
 
 /* What the member gets when a fetch has ended; it frees it. */
 #define FETCHER_ITEM_FETCHED 0x500

@@ -3,9 +3,9 @@
 
 #include "server/member/slow.h"
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 struct forwards {
 	struct pending **slots; /* by tag */

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define LIST_SIZE (PAXOS_VOTERS_MAX * (MEMBER_NAME_MAX + MEMBER_ADDRESS_MAX + 2) + 1)
 

@@ -14,7 +14,7 @@
 
 #include <stdbool.h>
 
-#include "shared/buffer.h"
+#include "shared/base/buffer.h"
 
 #define GUESSES_SOURCE    10
 #define GUESSES_SOURCE_MS 5000

@@ -7,11 +7,11 @@
 #include <time.h>
 
 #include "server/member/member.h"
-#include "shared/check.h"
-#include "shared/endpoints.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/question.h"
+#include "shared/base/check.h"
+#include "shared/net/endpoints.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/net/question.h"
 
 #define ANSWER_MS 3000 /* from each member */
 #define PAUSE_MS  100  /* before all are asked again */

@@ -15,8 +15,8 @@
 
 #include "server/namespace/configuration.h"
 #include "server/storage/disk.h"
-#include "shared/clock.h"
-#include "shared/transport.h"
+#include "shared/base/clock.h"
+#include "shared/net/transport.h"
 
 /* For this long, until it is a learner. */
 #define JOINING_PATIENCE_MS 60000

@@ -20,10 +20,10 @@
 
 #include "server/member/lease_guard.h"
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/base/planted.h"
 
 /* Rows held while no leader answers; more are dropped, their clients send new ones. */
 #define HELD_MAX 100000

@@ -6,7 +6,7 @@
 #define SERVER_MEMBER_KEEPER_H
 
 #include "server/storage/pledge.h"
-#include "shared/actor.h"
+#include "shared/base/actor.h"
 
 struct keeper;
 

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 #define RULE_PATH_SIZE (sizeof LEASES_PATH + 1 + ACCESS_NAME_MAX)
 
@@ -211,7 +211,7 @@ add_rights(const struct lease_guard *guard, const char *path, const char *subjec
 	return found != NULL;
 }
 
-/* The rights of USER at PATH, where USER has ABOVE at the parent; as in shared/access.h. */
+/* The rights of USER at PATH, where USER has ABOVE at the parent; as in shared/protocol/access.h. */
 static unsigned
 rights_at(const struct lease_guard *guard, const char *user, const char *path, unsigned above)
 {

@@ -13,7 +13,7 @@
 #define SERVER_MEMBER_LEASE_GUARD_H
 
 #include "server/namespace/namespace.h"
-#include "shared/access.h"
+#include "shared/protocol/access.h"
 
 struct lease_guard;
 

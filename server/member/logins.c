@@ -13,11 +13,11 @@
 #include "server/member/audit.h"
 #include "server/member/logins.h"
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/path.h"
-#include "shared/transport_tls.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/protocol/path.h"
+#include "shared/tls/transport_tls.h"
 
 #define FAILURES_LOG_MS 1000
 

@@ -10,11 +10,11 @@
 #include "server/member/fetcher.h"
 #include "server/member/slow.h"
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/naming.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/net/naming.h"
+#include "shared/base/planted.h"
 
 /* Without news from the recorder or the executor for this long, while they have work, the core is
  * told that they stall. */

@@ -26,9 +26,9 @@
 #include "server/network/links.h"
 #include "server/paxos/paxos.h"
 #include "server/storage/disk.h"
-#include "shared/clock.h"
-#include "shared/readiness.h"
-#include "shared/tally.h"
+#include "shared/base/clock.h"
+#include "server/base/readiness.h"
+#include "server/base/tally.h"
 
 struct member;
 

@@ -5,11 +5,11 @@
 
 #include "server/member/state.h"
 #include "server/paxos/codec.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/fields.h"
-#include "shared/log.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/fields.h"
+#include "server/base/log.h"
+#include "shared/base/planted.h"
 
 /* ---- the core's messages ---- */
 

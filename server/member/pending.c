@@ -4,8 +4,8 @@
 
 #include "server/member/slow.h"
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 /* Requests are kept for reuse rather than freed, up to this many. */
 #define POOL_MAX 4096

@@ -39,9 +39,9 @@
 #include <string.h>
 
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 #define NEWS_MS 100
 #define KEEP_MS 1000

@@ -3,9 +3,9 @@
 
 #include "server/member/state.h"
 #include "server/namespace/safety.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 /* The bytes of repeatable safety writes that a leader proposes while its disk is low. */
 #define RESERVE_BYTES          (2U << 20)

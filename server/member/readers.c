@@ -1,7 +1,7 @@
 /* Two rings of connections, each with its reads in order. */
 #include "server/member/readers.h"
 
-#include "shared/planted.h"
+#include "shared/base/planted.h"
 
 static void
 enter(struct readers_ring *ring, struct client *client)

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define WATCH_WAIT_MAX_MS 5000
 #define STUCK_AFTER_MS    500 /* without room, and behind for so long */

@@ -15,9 +15,9 @@
 #include "server/storage/journal.h"
 #include "server/storage/space.h"
 #include "server/storage/stalls.h"
-#include "shared/actor.h"
-#include "shared/clock.h"
-#include "shared/tally.h"
+#include "shared/base/actor.h"
+#include "shared/base/clock.h"
+#include "server/base/tally.h"
 
 /* Kinds of items that the recorder posts to the member. */
 #define RECORDER_ITEM_DURABLE  0x300

@@ -8,8 +8,8 @@
 #include "server/member/replay.h"
 #include "server/member/state.h"
 #include "server/storage/salvage.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define ASIDE        RECOVERY_ASIDE
 #define MOVING       ASIDE ".part"

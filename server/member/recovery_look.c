@@ -4,7 +4,7 @@
 
 #include "server/member/recovery.h"
 #include "server/member/state.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 /* The members that are there have found each other, and elected one, well before this. */
 #define LOOK_MS       3000

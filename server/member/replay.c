@@ -2,7 +2,7 @@
 #include "server/member/replay.h"
 
 #include "server/paxos/codec.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 int
 replay_entry(struct namespace *namespace, uint64_t slot, const struct entry *entry,

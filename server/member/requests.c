@@ -4,9 +4,9 @@
 #include "server/member/logins.h"
 #include "server/member/slow.h"
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 bool
 member_leads(const struct member *member)

@@ -8,10 +8,10 @@
 
 #include "server/member/state.h"
 #include "server/storage/bytes.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/base/planted.h"
 
 #define DATABASE     "namespace.db"
 #define VOTE         "restore-vote"

@@ -1,10 +1,10 @@
 /* Revocations, read from the namespace. */
 #include "server/member/revocations.h"
 
-#include "shared/access.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/protocol/access.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 
 static int
 read_node(struct namespace *namespace, uint8_t op, struct slice after, struct buffer *answer)

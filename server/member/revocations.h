@@ -1,12 +1,12 @@
 /*
- * Reads the revoked certificates (shared/revocation.h) from the namespace, and passes them to the
+ * Reads the revoked certificates (shared/protocol/revocation.h) from the namespace, and passes them to the
  * TLS layer: at the start, and in every slot that changes them, before any client is told of it.
  */
 #ifndef SERVER_MEMBER_REVOCATIONS_H
 #define SERVER_MEMBER_REVOCATIONS_H
 
 #include "server/namespace/namespace.h"
-#include "shared/revocation.h"
+#include "shared/protocol/revocation.h"
 
 /* A failed read is repeated after this long.  So is a good one, since a recursive delete of a
  * large subtree is not noticed at once. */

@@ -11,8 +11,8 @@
 
 #include <stdlib.h>
 
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 struct row {
 	uint64_t session; /* 0: empty */

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "server/member/state.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 
 /* One line in so long; the next one says how many were left out. */
 #define QUIET_US 1000000

@@ -23,10 +23,10 @@
 #include "server/member/fetcher.h"
 #include "server/member/state.h"
 #include "server/network/copiers.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/base/planted.h"
 
 #define AGAIN_MIN_MS      200
 #define AGAIN_MAX_MS      10000

@@ -8,10 +8,10 @@
 #include "server/member/state.h"
 #include "server/storage/damage.h"
 #include "server/storage/snapshot.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/base/planted.h"
 
 /* Growth is refused long before the journal itself may not grow: so much of the reserve is for
  * deletes, session closes and what the core has to write. */

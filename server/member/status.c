@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 _Static_assert(STATUS_STALLS_MAX == 2 * STALLS_KEPT, "all that are kept are told");
 

@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 #include "server/member/audit.h"
-#include "shared/clock.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/log_writer.h"
+#include "shared/base/clock.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "server/base/log_writer.h"
 
 #define ROOM_SIZE (4u << 20)
 #define CLOSE_MS  1000

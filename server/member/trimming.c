@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "server/member/state.h"
-#include "shared/planted.h"
+#include "shared/base/planted.h"
 
 /* The database has much to write before it settles by itself.  Where the journal outgrows this many
  * segments beyond the margin meanwhile, it is asked to. */

@@ -20,9 +20,9 @@
 #include <stdlib.h>
 
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 /* A small write costs time as well: so many bytes besides its own. */
 #define WRITE_COST 1024

@@ -9,8 +9,8 @@
 #define SERVER_MEMBER_VERIFIER_H
 
 #include "server/member/guesses.h"
-#include "shared/actor.h"
-#include "shared/clock.h"
+#include "shared/base/actor.h"
+#include "shared/base/clock.h"
 
 #define VERIFIER_ITEM_DONE  0x600
 

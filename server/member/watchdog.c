@@ -3,9 +3,9 @@
 
 #include "server/member/access_setup.h"
 #include "server/member/state.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/planted.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/base/planted.h"
 
 static bool
 is_blocked(enum readiness_state state)

@@ -23,7 +23,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "shared/readiness.h"
+#include "server/base/readiness.h"
 
 #define WATCHDOG_LIMIT_MS    5000
 #define WATCHDOG_STEP_MAX_MS 250

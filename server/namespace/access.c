@@ -10,10 +10,10 @@
 
 #include "server/namespace/consul_keys.h"
 #include "server/namespace/rules.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/base/planted.h"
 
 /* Who asks. */
 struct asker {

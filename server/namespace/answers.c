@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 /* What an idle session may keep of the memory that its answers once took. */
 #define CAPACITY_IDLE 1024

@@ -1,8 +1,8 @@
 /* Applying commands, each once and in order. */
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 /* ---- for a planted bug ---- */
 

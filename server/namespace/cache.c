@@ -4,8 +4,8 @@
 #include <xxhash.h>
 
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/path.h"
+#include "shared/base/check.h"
+#include "shared/protocol/path.h"
 
 #define BUCKETS_MIN 64
 

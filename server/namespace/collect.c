@@ -11,10 +11,10 @@
  * have still to count (quotas.h).
  */
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/base/planted.h"
 
 /* Rows that are due, those which cuts hide included, looked at in one COLLECT. */
 #define HIDDEN_MAX 4000

@@ -1,8 +1,8 @@
 /* Packing and unpacking of commands. */
 #include "server/namespace/command.h"
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 static void
 ballot_encode(struct buffer *out, const struct command_ballot *ballot)

@@ -2,7 +2,7 @@
  * Commands: what the bytes of a chosen value mean.
  *
  *   CLIENT   [1, uptime_ms, wall_ms, session, seq, acknowledged, op, body, space]
- *            op and body as the client sent them (shared/protocol.h); session,
+ *            op and body as the client sent them (shared/protocol/protocol.h); session,
  *            seq and acknowledged 0 for SESSION_OPEN; op REFUSED with an error
  *            number as its body: a write that the leader refused, which uses up its
  *            seq and has the refusal as its answer.  SPACE (enum command_space) is left out
@@ -25,7 +25,7 @@
 #ifndef SERVER_NAMESPACE_COMMAND_H
 #define SERVER_NAMESPACE_COMMAND_H
 
-#include "shared/protocol.h"
+#include "shared/protocol/protocol.h"
 
 enum command_type {
 	COMMAND_CLIENT = 1,

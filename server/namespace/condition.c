@@ -1,8 +1,8 @@
 /* Conditions of operations and transactions. */
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 static bool
 compare(uint64_t left, uint8_t relation, uint64_t right)

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "shared/error.h"
-#include "shared/fields.h"
+#include "shared/base/error.h"
+#include "shared/protocol/fields.h"
 
 /* ---- encoding ---- */
 

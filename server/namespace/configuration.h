@@ -18,8 +18,8 @@
 #ifndef SERVER_NAMESPACE_CONFIGURATION_H
 #define SERVER_NAMESPACE_CONFIGURATION_H
 
-#include "shared/naming.h"
-#include "shared/protocol.h"
+#include "shared/net/naming.h"
+#include "shared/protocol/protocol.h"
 
 #define MEMBERS_MAX 16 /* that a member speaks with, itself included */
 #define CONFIGURED_MAX                                                                             \

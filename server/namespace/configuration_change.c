@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "server/namespace/configuration.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 struct configured *
 configuration_find(struct configuration *configuration, uint64_t id)

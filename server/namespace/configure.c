@@ -1,6 +1,6 @@
 /* The configuration as a part of the state: recorded, changed by requests and by STOP. */
 #include "server/namespace/internal.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 const struct configuration *
 namespace_configuration(const struct namespace *namespace)

@@ -12,8 +12,8 @@
 #define SERVER_NAMESPACE_CONSUL_KEYS_H
 
 #include "server/namespace/internal.h"
-#include "shared/access.h"
-#include "shared/path.h"
+#include "shared/protocol/access.h"
+#include "shared/protocol/path.h"
 
 #define CONSUL_KEYS_PATH      "/consul/keys"
 #define CONSUL_KEYS_INHERITED (ACCESS_READ | ACCESS_WATCH | ACCESS_DELETE)

@@ -12,9 +12,9 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 #define PLACES_MIN 16
 

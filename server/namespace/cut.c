@@ -30,10 +30,10 @@
 #include <string.h>
 
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/base/planted.h"
 
 /* Cuts that one command can leave, and more: each of its operations leaves one at most. */
 #define CUTS_PER_SLOT 256

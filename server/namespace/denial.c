@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "server/namespace/internal.h"
-#include "shared/access.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/protocol/access.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 static void
 append(struct buffer *out, const char *text)

@@ -3,8 +3,8 @@
 #include <xxhash.h>
 
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 void
 hash_add(struct state_hash *sum, struct state_hash row)

@@ -296,7 +296,7 @@ struct session {
 	size_t dirty_index; /* among the dirty ones; SIZE_MAX: clean */
 	uint8_t secret_hash[32];
 	bool has_user_row;
-	uint8_t user_size;  /* whose it is: see shared/access.h; 0: nobody had logged in */
+	uint8_t user_size;  /* whose it is: see shared/protocol/access.h; 0: nobody had logged in */
 	uint8_t login_size; /* the same with the secret that he had, see struct access_login */
 	uint8_t *user;
 	uint64_t judged; /* applied when that secret was last found to be there */
@@ -756,7 +756,7 @@ void answer_finish(struct answer *answer, size_t start);
 /* Each checks its conditions, and answers or changes the nodes. */
 #define OPERATION(name, word, ...) operation_function op_##word;
 #define REQUEST(...)
-#include "shared/ops.def"
+#include "shared/protocol/ops.def"
 
 /* A decoded operation of any kind but TXN. */
 int operation_run(struct namespace *namespace, const struct operation *operation,
@@ -880,7 +880,7 @@ struct namespace
 	uint64_t slot;
 	uint64_t wall_ms;
 	uint64_t session;  /* whose it is; 0: nobody's */
-	struct slice user; /* the same, or who reads: see shared/access.h */
+	struct slice user; /* the same, or who reads: see shared/protocol/access.h */
 	enum change_cause cause;
 	uint64_t previous_owner; /* of the node that is being taken over, or becomes suspect */
 	struct safety safety;

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 static const char *const releases[] = {"0.1.0", "0.2.0", "0.3.0"};
 static const uint8_t numbers[] = {0, 1, 2};

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/path.h"
+#include "shared/base/check.h"
+#include "shared/protocol/path.h"
 
 /* Copy BYTES to *AT and advance it.  Absent data stays absent. */
 static struct slice

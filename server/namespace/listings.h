@@ -15,7 +15,7 @@
 #ifndef SERVER_NAMESPACE_LISTINGS_H
 #define SERVER_NAMESPACE_LISTINGS_H
 
-#include "shared/protocol.h"
+#include "shared/protocol/protocol.h"
 
 #define LISTINGS_MAX       1024         /* beyond this the least recently used one ends */
 #define LISTINGS_BYTES_MAX (256u << 20) /* of saved versions; beyond this the largest one ends */

@@ -7,9 +7,9 @@
  * container.
  */
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 int
 lock_delay(struct namespace *namespace, struct slice path, uint64_t delay_ms)

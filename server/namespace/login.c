@@ -6,11 +6,11 @@
  * late.
  */
 #include "server/namespace/internal.h"
-#include "shared/access.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
-#include "shared/revocation.h"
+#include "shared/protocol/access.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+#include "shared/protocol/revocation.h"
 
 uint64_t
 namespace_logins_changed(const struct namespace *namespace)

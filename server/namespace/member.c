@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "server/namespace/internal.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 /* Names and addresses are far shorter; a longer one is refused before it is recorded. */
 #define FIELD_SIZE_MAX 255

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define SCHEMA_FORMAT 2
 /* With large values: nobody who does not know of them shall take their nodes for empty ones. */

@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/base/planted.h"
 
 /* Of the cache's bounds: what is written back at a time when there is need of room, and data that
  * may have changed and not been written. */

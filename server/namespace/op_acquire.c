@@ -1,8 +1,8 @@
 /* ACQUIRE: a place in the queue for a lock, which is made if there is none. */
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 static uint64_t
 holders_of(const struct operation *operation)

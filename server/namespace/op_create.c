@@ -3,10 +3,10 @@
 #include <stdio.h>
 
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/base/planted.h"
 
 /* The nearest ancestor of PATH that exists; the root always does. */
 static int

@@ -1,6 +1,6 @@
 /* GET, STAT and CHECK: one node, as it is. */
 #include "server/namespace/internal.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 /* Append the stat of NODE.  From feature level 2 on it counts the children that the user may read,
  * also where rules hide others. */

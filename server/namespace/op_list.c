@@ -1,9 +1,9 @@
 /* LIST: the children of a node in the order of their names, in pages of one revision. */
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/base/planted.h"
 
 /* What was asked about, while the history is searched for something that happened to it. */
 struct search {

@@ -8,9 +8,9 @@
 #include <stdio.h>
 
 #include "server/namespace/internal.h"
-#include "shared/access.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/protocol/access.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 struct page {
 	const struct namespace *namespace;

@@ -1,7 +1,7 @@
 /* QUOTA: the quotas that a node belongs to, and those below it, at paths that who asks may read. */
 #include "server/namespace/internal.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 static void
 pack_limit(struct buffer *out, uint64_t limit)

@@ -1,7 +1,7 @@
 /* RELEASE: give a lock back, or leave its queue. */
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 /* The contender of this session, or of the lease that is named, if it has the token that is asked
  * for. */

@@ -1,7 +1,7 @@
 /* SET and PUT: the data of a node that exists, or of one that need not. */
 #include "server/namespace/internal.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 int
 op_set(struct namespace *namespace, const struct operation *operation, struct answer *answer)

@@ -1,13 +1,13 @@
 /* The table of operations, and what several of them share. */
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 static operation_function *const functions[] = {
 #define OPERATION(name, word, ...) [OP_##name] = op_##word,
 #define REQUEST(...)
-#include "shared/ops.def"
+#include "shared/protocol/ops.def"
 };
 
 int

@@ -1,9 +1,9 @@
 /* What a session or a lease owns: told, and deleted (or made suspect) when it ends. */
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/base/planted.h"
 
 /* Nodes that are looked up before the first of them is deleted. */
 #define BATCH 256

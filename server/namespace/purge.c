@@ -1,8 +1,8 @@
 /* Purging: the rows of the first cut go, a slice with each COLLECT (cut.c says why). */
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 /* Values are read for the state hash: a slice ends earlier with large ones. */
 #define PURGE_BYTES (1u << 20)

@@ -1,8 +1,8 @@
 /* Counting what was below a path before it had a quota: see quotas.h. */
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 static void
 set(struct buffer *buffer, struct slice text)

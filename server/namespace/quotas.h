@@ -1,6 +1,6 @@
 /*
  * Quotas: what is used of them, and what happens at a limit.  How they are written is in
- * shared/quota.h.
+ * shared/protocol/quota.h.
  *
  * Use.  A quota counts the node at its path and all below it, whatever their kinds: also locks,
  * contenders, and what sessions and leases own.  Bytes are those of their data; whoever is to have
@@ -42,8 +42,8 @@
 #ifndef SERVER_NAMESPACE_QUOTAS_H
 #define SERVER_NAMESPACE_QUOTAS_H
 
-#include "shared/path.h"
-#include "shared/quota.h"
+#include "shared/protocol/path.h"
+#include "shared/protocol/quota.h"
 
 struct namespace;
 struct state_hash;

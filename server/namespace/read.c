@@ -1,6 +1,6 @@
 /* Reads on the present state. */
 #include "server/namespace/internal.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 int
 namespace_read(struct namespace *namespace, struct slice user, uint8_t op, struct slice body,

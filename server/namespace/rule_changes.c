@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "server/namespace/rules.h"
-#include "shared/check.h"
-#include "shared/path.h"
+#include "shared/base/check.h"
+#include "shared/protocol/path.h"
 
 #define RULE_CHANGES_MAX 256
 

@@ -11,11 +11,11 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
-#include "shared/planted.h"
-#include "shared/revocation.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/base/planted.h"
+#include "shared/protocol/revocation.h"
 
 #define CHANGED_MAX 1000 /* more than so many are not read one by one */
 

@@ -1,11 +1,11 @@
-/* The rules and roles of shared/access.h as the namespace has them at hand: rules.c. */
+/* The rules and roles of shared/protocol/access.h as the namespace has them at hand: rules.c. */
 #ifndef SERVER_NAMESPACE_RULES_H
 #define SERVER_NAMESPACE_RULES_H
 
 #include <sys/queue.h>
 
 #include "server/namespace/internal.h"
-#include "shared/access.h"
+#include "shared/protocol/access.h"
 
 #define RULES_BUCKETS 8192 /* of paths, and of users */
 #define RULES_DEPTH   2    /* of ACCESS_PATH */

@@ -2,11 +2,11 @@
 #include "server/namespace/safety.h"
 
 #include "server/namespace/internal.h"
-#include "shared/access.h"
-#include "shared/error.h"
-#include "shared/path.h"
-#include "shared/planted.h"
-#include "shared/revocation.h"
+#include "shared/protocol/access.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/base/planted.h"
+#include "shared/protocol/revocation.h"
 
 /* Where records of instances are: SERVICES/NAME/ID, and the Consul gateway's copy of each. */
 #define SERVICES_PATH        "/services"

@@ -27,7 +27,7 @@
 #ifndef SERVER_NAMESPACE_SAFETY_H
 #define SERVER_NAMESPACE_SAFETY_H
 
-#include "shared/protocol.h"
+#include "shared/protocol/protocol.h"
 
 /* A withdrawal may add this much to a record: the new state, and the output of a check. */
 #define SAFETY_WITHDRAWAL_GROWTH_MAX (4096 + 512)

@@ -55,7 +55,7 @@ CREATE INDEX node_due ON node (expires_ms) WHERE expires_ms != 0 AND (children =
 
 -- The history, append-only at one end and trimmed at the other, in chunks: a row
 -- for each change would cost ten times as much.  CHANGES holds COUNT packed
--- changes (shared/protocol.h) one after the other.
+-- changes (shared/protocol/protocol.h) one after the other.
 CREATE TABLE change (
 	id            INTEGER PRIMARY KEY, -- 1, 2, 3, ...
 	last_revision INTEGER NOT NULL,

@@ -2,8 +2,8 @@
 #include <sodium.h>
 
 #include "server/namespace/internal.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 static uint64_t
 clamp_timeout(uint64_t timeout_ms)

@@ -1,8 +1,8 @@
 /* The present state as watches begin with it: a node and what is below it, or what is owned. */
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 typedef bool item_function(void *context, const struct state_item *item);
 

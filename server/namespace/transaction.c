@@ -1,8 +1,8 @@
 /* TXN: if conditions then operations else operations, all or nothing, in one revision. */
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 /* What stands around the results of the operations. */
 #define ENVELOPE_SIZE 64

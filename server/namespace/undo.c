@@ -19,9 +19,9 @@
 #include <string.h>
 
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 #define HOLD_PAGES    "PRAGMA cache_spill=262144" /* 1 GiB */
 #define HOLD_NO_PAGES "PRAGMA cache_spill=1"      /* as in the beginning: the cache's size counts */

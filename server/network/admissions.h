@@ -10,8 +10,8 @@
 
 #include <stdatomic.h>
 
-#include "shared/access.h"
-#include "shared/revocation.h"
+#include "shared/protocol/access.h"
+#include "shared/protocol/revocation.h"
 
 struct admission {
 	struct admission *next;

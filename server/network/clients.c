@@ -7,10 +7,10 @@
 
 #include "server/network/greeting.h"
 #include "server/network/listening.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/login.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/protocol/login.h"
 
 #define SCAN_MS        1000 /* time-outs of clients need no finer look */
 #define BUCKETS_MIN    64

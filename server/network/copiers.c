@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "server/network/greeting.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 struct copier {
 	struct copiers *copiers;

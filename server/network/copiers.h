@@ -11,7 +11,7 @@
 #ifndef SERVER_NETWORK_COPIERS_H
 #define SERVER_NETWORK_COPIERS_H
 
-#include "shared/connection.h"
+#include "shared/net/connection.h"
 
 struct copiers;
 

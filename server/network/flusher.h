@@ -5,7 +5,7 @@
 #ifndef SERVER_NETWORK_FLUSHER_H
 #define SERVER_NETWORK_FLUSHER_H
 
-#include "shared/connection.h"
+#include "shared/net/connection.h"
 
 /* More than this are flushed at once. */
 #define FLUSHER_MAX 1024

@@ -7,7 +7,7 @@
 
 #include "server/paxos/durable.h"
 #include "server/storage/identity.h"
-#include "shared/connection.h"
+#include "shared/net/connection.h"
 
 #define GREETING_WHY_MAX 256
 

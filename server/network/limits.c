@@ -7,12 +7,12 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "shared/address.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/naming.h"
-#include "shared/pack.h"
+#include "shared/net/address.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/net/naming.h"
+#include "shared/protocol/pack.h"
 
 #define CAPACITY_MIN 64
 #define NAME_SIZE    (ADDRESS_HOST_MAX + 2)

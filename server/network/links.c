@@ -7,9 +7,9 @@
 
 #include "server/network/greeting.h"
 #include "server/network/listening.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 
 #define BACKOFF_MIN_MS 50
 /* Short, because a member that comes back may be wanted for a majority at once. */

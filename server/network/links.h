@@ -19,8 +19,8 @@
 
 #include "server/paxos/durable.h"
 #include "server/storage/identity.h"
-#include "shared/clock.h"
-#include "shared/connection.h"
+#include "shared/base/clock.h"
+#include "shared/net/connection.h"
 
 struct links;
 

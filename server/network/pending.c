@@ -1,7 +1,7 @@
 /* Writing the answer to a request, for whoever holds it. */
 #include "server/network/pending.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 void
 pending_started(struct pending *pending)

@@ -10,7 +10,7 @@
 
 #include "server/network/clients.h"
 #include "server/paxos/entry.h"
-#include "shared/trace.h"
+#include "shared/protocol/trace.h"
 
 /* What came of a request, as far as this member has heard. */
 struct pending_outcome {

@@ -6,8 +6,8 @@
 
 #include "server/paxos/core.h"
 #include "server/paxos/learner.h"
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 /* Of a member that has learned values but never accepted any: below every ballot of a leader. */
 #define BALLOT_LEARNED ((struct ballot){0, 0, 1})

@@ -2,8 +2,8 @@
 #include "server/paxos/base.h"
 
 #include "server/paxos/core.h"
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 uint64_t
 base_oldest(const struct paxos *paxos)

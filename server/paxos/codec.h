@@ -8,7 +8,7 @@
 #define SERVER_PAXOS_CODEC_H
 
 #include "server/paxos/message.h"
-#include "shared/pack.h"
+#include "shared/protocol/pack.h"
 
 void paxos_message_encode(struct buffer *out, const struct paxos_message *message);
 

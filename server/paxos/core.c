@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 /* splitmix64: Steele, Lea and Flood, "Fast splittable pseudorandom number generators" (2014). */
 uint64_t

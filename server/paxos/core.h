@@ -21,7 +21,7 @@
 #include "server/paxos/reconfigure.h"
 #include "server/paxos/touch.h"
 #include "server/paxos/update.h"
-#include "shared/protocol.h"
+#include "shared/protocol/protocol.h"
 
 struct paxos {
 	struct paxos_options options;

@@ -6,8 +6,8 @@
 #include "server/paxos/core.h"
 #include "server/paxos/learner.h"
 #include "server/paxos/quorum.h"
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 /* ---- clocks ---- */
 

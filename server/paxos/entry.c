@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 struct entry *
 entry_new(uint8_t kind, uint32_t size)

@@ -2,8 +2,8 @@
 #include "server/paxos/learner.h"
 
 #include "server/paxos/core.h"
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 void
 learner_advance(struct paxos *paxos, uint64_t slot, struct paxos_update *update)

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 #define LOG_CAPACITY_MIN 256
 #define ENTRY_OVERHEAD   32 /* header, allocator and ring: so that empty values cost something */

@@ -2,7 +2,7 @@
 #include "server/paxos/pace.h"
 
 #include "server/paxos/core.h"
-#include "shared/planted.h"
+#include "shared/base/planted.h"
 
 uint64_t
 paxos_delay_ms(const struct paxos *paxos, uint64_t now_ms)

@@ -6,8 +6,8 @@
 
 #include "server/paxos/core.h"
 #include "server/paxos/learner.h"
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 /* Beyond any life time; so that no arithmetic on a number from outside overflows. */
 #define NUMBER_MAX (UINT64_C(1) << 62)

@@ -8,9 +8,9 @@
 #include "server/paxos/core.h"
 #include "server/paxos/learner.h"
 #include "server/paxos/quorum.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 static void
 suffix_clear(struct suffix *suffix)

@@ -2,8 +2,8 @@
 #include "server/paxos/quorum.h"
 
 #include "server/paxos/paxos.h"
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 unsigned
 quorum_size(unsigned voter_count)

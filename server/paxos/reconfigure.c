@@ -7,9 +7,9 @@
 #include "server/paxos/core.h"
 #include "server/paxos/learner.h"
 #include "server/paxos/quorum.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 static uint64_t
 epoch_of(const struct paxos *paxos)

@@ -3,7 +3,7 @@
 
 #include "server/paxos/core.h"
 #include "server/paxos/proposer.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 /* The most bytes under way to one voter: it may be far behind, and its disk slow. */
 #define FLIGHT_BYTES_MAX (8u << 20)

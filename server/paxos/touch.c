@@ -3,7 +3,7 @@
 
 #include "server/paxos/core.h"
 #include "server/paxos/quorum.h"
-#include "shared/planted.h"
+#include "shared/base/planted.h"
 
 void
 touch_init(struct paxos *paxos)

@@ -14,8 +14,8 @@
 #include "server/namespace/disk_quota.h"
 #include "server/namespace/namespace.h"
 #include "server/storage/backup_open.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define FORMAT 1
 

@@ -10,9 +10,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 enum {
 	ITEM_PASS = 1,

@@ -15,7 +15,7 @@
 #define SERVER_STORAGE_CHECKPOINTER_H
 
 #include "server/storage/database.h"
-#include "shared/actor.h"
+#include "shared/base/actor.h"
 
 struct checkpointer;
 

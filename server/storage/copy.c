@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "server/storage/pages.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 /* Of SQLite's log: https://www.sqlite.org/fileformat2.html#walformat */
 #define LOG_HEADER_BYTES   32

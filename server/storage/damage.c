@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "server/storage/pages.h"
-#include "shared/buffer.h"
-#include "shared/log.h"
+#include "shared/base/buffer.h"
+#include "server/base/log.h"
 
 #define NODES_TOLD_MAX 20
 

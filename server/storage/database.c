@@ -17,10 +17,10 @@
 #include "server/storage/pages.h"
 #include "server/storage/shrink.h"
 #include "server/storage/space.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/owner.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "server/base/owner.h"
 
 #define WHY_SIZE         256
 #define PAGE_BYTES       PAGES_SIZE

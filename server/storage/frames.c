@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "server/storage/pages.h"
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 /* Write the first SIZE bytes.  What does not get there is kept: a reader may still ask for it. */
 static int

@@ -9,8 +9,8 @@
 #include "server/paxos/codec.h"
 #include "server/storage/bytes.h"
 #include "server/storage/damage.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define FORMAT      1u /* every release reads it */
 #define FORMAT_MAX  2u /* written once there is a level */

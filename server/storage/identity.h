@@ -34,7 +34,7 @@
 #include "server/namespace/level.h"
 #include "server/paxos/ballot.h"
 #include "server/storage/disk.h"
-#include "shared/protocol.h"
+#include "shared/protocol/protocol.h"
 
 /* What a member has to do with the epoch. */
 enum part {

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "server/storage/identity.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 static const struct member_identity *
 find(const struct identity *identity, uint64_t id)

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 #define SEGMENT_BYTES_MIN   (JOURNAL_HEADER_SIZE + 8 * JOURNAL_SECTOR_SIZE)
 #define SEGMENT_BYTES_MAX   ((size_t)1 << 30)

@@ -112,7 +112,7 @@
 
 #include "server/paxos/entry.h"
 #include "server/storage/identity.h"
-#include "shared/actor.h"
+#include "shared/base/actor.h"
 
 struct journal;
 

@@ -12,9 +12,9 @@
 #include <stdlib.h>
 
 #include "server/storage/journal_internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 #define ZEROES_SIZE (64u << 10)
 

@@ -3,9 +3,9 @@
 
 #include <stdio.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 void
 journal_note_damage(struct journal *journal, uint64_t first, uint64_t last)

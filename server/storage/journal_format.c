@@ -6,8 +6,8 @@
 #include <xxhash.h>
 
 #include "server/storage/bytes.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define FORMAT      1u
 #define HEADER_USED 128u

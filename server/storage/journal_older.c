@@ -9,8 +9,8 @@
 #include <stdlib.h>
 
 #include "server/storage/journal_recovery.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 /* ---- passing over them ---- */
 

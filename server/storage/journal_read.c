@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define WINDOW_MIN  ((size_t)128 << 10)
 #define WINDOW_MAX  ((size_t)1 << 20)

@@ -9,9 +9,9 @@
 
 #include <stdio.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 #define SLICES_AHEAD                                                                               \
 	17 /* kept zero-filled ahead of the batches: the next segment begins to be                 \

@@ -10,8 +10,8 @@
 #include "server/storage/frames.h"
 #include "server/storage/share.h"
 #include "server/storage/unsynced.h"
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 /* Of the header: https://www.sqlite.org/fileformat2.html#the_database_header */
 #define HEADER_BYTES     100

@@ -7,8 +7,8 @@
 
 #include "server/paxos/codec.h"
 #include "server/storage/bytes.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define FORMAT      1u
 #define HEADER_SIZE 24u

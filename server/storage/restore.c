@@ -11,8 +11,8 @@
 #include "server/storage/backup_open.h"
 #include "server/storage/database.h"
 #include "server/storage/pages.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 /* ---- the first slot ---- */
 

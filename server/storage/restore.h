@@ -22,7 +22,7 @@
 #include <stdbool.h>
 
 #include "server/storage/backup.h"
-#include "shared/lineage.h"
+#include "shared/protocol/lineage.h"
 
 /* The least distance from the backup's last slot when the clock is of no use. */
 #define RESTORE_JUMP UINT64_C(1000000000000)

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "server/storage/copy.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 /* ---- copying ---- */
 

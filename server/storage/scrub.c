@@ -4,10 +4,10 @@
 #include <stdlib.h>
 
 #include "server/storage/pages.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/base/planted.h"
 
 #define PIECE_PAGES 32
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 /* Of the index: https://www.sqlite.org/walformat.html#the_wal_index_file_format.  Numbers are in
  * the machine's own order. */

@@ -8,9 +8,9 @@
 
 #include "server/storage/backup_open.h"
 #include "server/storage/pages.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 #define PATH_SIZE 4096
 

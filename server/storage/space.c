@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define WHY_SIZE 256
 /* Whether files can grow is tried at the first of so many looks, by so much. */

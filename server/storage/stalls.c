@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 struct stalls {
 	struct clock *clock;

@@ -19,7 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "shared/clock.h"
+#include "shared/base/clock.h"
 
 #define STALL_MIN_US  5000
 #define STALL_KEPT_US (5 * 60 * UINT64_C(1000000)) /* the longest are kept for so long */

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/log.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "server/base/log.h"
+#include "shared/base/planted.h"
 
 #define PATH_SIZE 4200
 

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "server/watch/table.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 #define ROOM_MIN 8 /* a power of two, as WATCHES_ENDING_MAX is */
 

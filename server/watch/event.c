@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "server/watch/table.h"
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 /* ---- the run ---- */
 

@@ -1,7 +1,7 @@
 /* Catching up: watches that are behind read the history together, a slice at a time. */
 #include "server/watch/table.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 /* What a change costs beside its path and its data. */
 #define CHANGE_OVERHEAD 64

@@ -1,7 +1,7 @@
 /* Watches that are not live: those that wait for their turn, and those whose connection is slow. */
 #include "server/watch/table.h"
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 /* Of the bound of its output: below this a slow connection has drained. */
 #define DRAINED_SHARE 4

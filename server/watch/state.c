@@ -1,6 +1,6 @@
 /* The present state of what a watch is about, in events that are not too large. */
 #include "server/watch/table.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 static void
 encode_item(struct buffer *out, const struct state_item *item, bool with_data)

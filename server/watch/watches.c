@@ -5,9 +5,9 @@
 #include <stdlib.h>
 
 #include "server/watch/table.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 /* Connections looked at, and marks sent, in one tick at most. */
 #define MARK_LOOKS_MAX 1024

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "server/namespace/namespace.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/support/invent.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

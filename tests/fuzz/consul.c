@@ -4,7 +4,7 @@
 
 #include "server/gateway/http/consul.h"
 #include "server/gateway/http/consul_filter.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 

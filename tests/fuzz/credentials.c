@@ -2,9 +2,9 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/credentials.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "client/base/credentials.h"
+#include "shared/base/error.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 

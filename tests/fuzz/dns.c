@@ -1,7 +1,7 @@
 /* Questions over DNS: whatever comes, an answer is well formed, fits, and belongs to its question.
  */
 #include "server/gateway/dns/query.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 

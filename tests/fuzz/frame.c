@@ -6,9 +6,9 @@
  */
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/frame.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/frame.h"
 
 #define BODY_MAX 65536
 

@@ -1,7 +1,7 @@
 /* Requests over HTTP: the same is read of them in whatever pieces they arrive. */
 #include "server/gateway/http/chunks.h"
 #include "server/gateway/http/head.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 #define ROOM 4096
 

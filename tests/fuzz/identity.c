@@ -9,8 +9,8 @@
 
 #include "server/storage/bytes.h"
 #include "server/storage/identity.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
 
 #define HEADER_SIZE 32u

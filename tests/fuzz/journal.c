@@ -12,8 +12,8 @@
 
 #include "server/storage/bytes.h"
 #include "server/storage/journal_format.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/support/journal_fixture.h"
 
 #define SIZE_MAX_BYTES (1u << 20)

@@ -5,9 +5,9 @@
 #include <msgpack.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/pack.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/pack.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 

@@ -1,9 +1,9 @@
-/* The path grammar against a second implementation, written from the words of shared/path.h. */
+/* The path grammar against a second implementation, written from the words of shared/protocol/path.h. */
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 

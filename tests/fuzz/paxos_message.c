@@ -8,8 +8,8 @@
  */
 #include "server/paxos/codec.h"
 #include "server/paxos/paxos.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 

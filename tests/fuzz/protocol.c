@@ -7,9 +7,9 @@
  */
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 #include "tests/support/invent.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "client/discovery/record.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 

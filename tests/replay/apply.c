@@ -9,7 +9,7 @@
 
 #include "server/namespace/internal.h"
 #include "server/namespace/namespace.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define VALUE_MAX    (1u << 20)
 #define COMMIT_EVERY 50

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 #include "tests/scenario/story.h"
 
 static bool

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define DELIVERIES_MAX 10000
 

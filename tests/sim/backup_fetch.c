@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "client/api/handle.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/piece.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/piece.h"
 #include "tests/sim/network.h"
 
 #define POLL_US          50000

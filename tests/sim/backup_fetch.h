@@ -2,7 +2,7 @@
 #ifndef TESTS_SIM_BACKUP_FETCH_H
 #define TESTS_SIM_BACKUP_FETCH_H
 
-#include "shared/question.h"
+#include "shared/net/question.h"
 #include "tests/sim/host.h"
 
 struct backup_fetch {

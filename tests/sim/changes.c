@@ -7,7 +7,7 @@
 #include "client/api/submit.h"
 #include "client/synod.h"
 #include "server/member/state.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/sim/host.h"
 
 #define TOKEN      "a token of 24 characters"

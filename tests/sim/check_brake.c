@@ -14,8 +14,8 @@
 
 #include "server/member/state.h"
 #include "server/namespace/command.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/living.h"
 
 /* A node, as the commands and the changes make it. */

@@ -6,7 +6,7 @@
 #include <xxhash.h>
 
 #include "server/member/state.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 #include "tests/sim/oracle.h"
 
 struct slot {

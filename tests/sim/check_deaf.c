@@ -9,7 +9,7 @@
 #include "server/member/state.h"
 #include "server/paxos/core.h"
 #include "server/paxos/pace.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 #include "tests/sim/host.h"
 #include "tests/sim/oracle.h"
 

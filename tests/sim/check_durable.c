@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "server/member/state.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 #include "tests/sim/oracle.h"
 
 #define BALLOTS_KEPT 64

@@ -3,7 +3,7 @@
 
 #include "server/member/state.h"
 #include "server/paxos/core.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 #include "tests/sim/oracle.h"
 
 #define EPOCHS_MAX 4096

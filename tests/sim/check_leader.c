@@ -8,7 +8,7 @@
 #include "server/member/state.h"
 #include "server/paxos/core.h"
 #include "server/paxos/election.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 #include "tests/sim/oracle.h"
 
 /* From the first look at a leader that should have stepped down; its timer may be a little late. */

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 #include "tests/sim/living.h"
 
 #define CONTENDERS_MAX 64

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/living.h"
 
 struct dead {

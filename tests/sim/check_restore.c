@@ -7,9 +7,9 @@
 
 #include "server/member/state.h"
 #include "server/storage/backup.h"
-#include "shared/access.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/protocol/access.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/backup_fetch.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/faults.h"

@@ -4,8 +4,8 @@
 
 #include "server/member/state.h"
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/oracle.h"
 #include "tests/support/recount.h"
 

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/chronicle.h"
 #include "tests/sim/living.h"
 #include "tests/sim/run.h"

@@ -5,8 +5,8 @@
 
 #include "server/storage/journal_format.h"
 #include "server/storage/pages.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/disk_state.h"
 
 /* ---- which files ---- */

@@ -18,11 +18,11 @@ SUITE += synod-exhaustive
 suite-build: $(B)/synod-exhaustive
 endif
 
-# make sim-planted                     plant each bug of shared/planted.def in turn: all must be caught
+# make sim-planted                     plant each bug of shared/base/planted.def in turn: all must be caught
 # make sim-planted BUGS="ADOPT_OWN"    some of them;  N=3000: seeds that the simulator has for each
 FLAVOUR_CFLAGS_planted := -O2 -g -DSYNOD_PLANTED
 .PHONY: sim-planted sim-planted-run
-sim-planted: ## prove that the judges catch the bugs in shared/planted.def
+sim-planted: ## prove that the judges catch the bugs in shared/base/planted.def
 	+$(Q)$(MAKE) FLAVOUR=planted sim-planted-run
 sim-planted-run: $(B)/synod-exhaustive $(B)/synod-sim $(addprefix $(B)/unit/,$(UNIT_TESTS))
 	+$(Q)B=$(B) SEEDS=$(or $(N),3000) tests/sim/planted.sh $(BUGS)

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "server/paxos/core.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 /* ---- ballots and entries ---- */
 

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 const void *
 intern_get(const struct intern *intern, uint32_t number, size_t *size)

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/exhaustive_core.h"
 #include "tests/sim/exhaustive_intern.h"
 #include "tests/sim/exhaustive_message.h"

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/protocol.h"
+#include "shared/base/check.h"
+#include "shared/protocol/protocol.h"
 #include "tests/sim/exhaustive_core.h"
 #include "tests/sim/exhaustive_intern.h"
 

@@ -7,8 +7,8 @@
 #include <time.h>
 #include <xxhash.h>
 
-#include "shared/check.h"
-#include "shared/protocol.h"
+#include "shared/base/check.h"
+#include "shared/protocol/protocol.h"
 #include "tests/sim/exhaustive_judge.h"
 #include "tests/sim/exhaustive_message.h"
 

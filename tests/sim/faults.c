@@ -2,7 +2,7 @@
 #include "tests/sim/faults.h"
 
 #include "server/member/state.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/host.h"
 #include "tests/sim/network.h"

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/access.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/quota.h"
+#include "shared/protocol/access.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/quota.h"
 #include "tests/sim/host.h"
 #include "tests/sim/living.h"
 

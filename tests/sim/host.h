@@ -12,7 +12,7 @@
 #ifndef TESTS_SIM_HOST_H
 #define TESTS_SIM_HOST_H
 
-#include "shared/clock.h"
+#include "shared/base/clock.h"
 #include "tests/sim/world.h"
 #include "tests/support/network_memory.h"
 

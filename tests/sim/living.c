@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "client/api/handle.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define ENDPOINTS_SIZE 256
 #define UNDER_WAY_MAX  8

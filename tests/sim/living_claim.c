@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 #include "tests/sim/living.h"
 
 static struct claim *

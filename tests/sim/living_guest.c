@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/access.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/protocol/access.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/living.h"
 
 #define GUEST_ROOT LIVING_ROOT "/guest"

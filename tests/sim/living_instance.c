@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/living.h"
 
 #define IDS 2 /* of each half */

@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/access.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/protocol/access.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/living.h"
 
 #define WRITES_ROOT LIVING_ROOT "/guest/"

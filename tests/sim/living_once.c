@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/sim/living.h"
 
 static void

@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/quota.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/quota.h"
 #include "tests/sim/living.h"
 
 #define QUOTA_ROOT LIVING_ROOT "/quota"

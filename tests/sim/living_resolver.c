@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "client/discovery/resolver.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/living.h"
 
 /* ---- opening and closing ---- */

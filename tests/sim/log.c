@@ -1,5 +1,5 @@
-/* What members log, as lines of the trace: in place of shared/log.c. */
-#include "shared/log.h"
+/* What members log, as lines of the trace: in place of server/base/log.c. */
+#include "server/base/log.h"
 
 #include <stdarg.h>
 #include <stddef.h>

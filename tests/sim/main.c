@@ -9,8 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "shared/check.h"
-#include "shared/planted.h"
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/run.h"
 
@@ -364,7 +364,7 @@ static const struct {
 } planted_bugs[] = {
 	{"NOTHING", "nothing"},
 #define PLANTED_BUG(name, text) {#name, text},
-#include "shared/planted.def"
+#include "shared/base/planted.def"
 #undef PLANTED_BUG
 };
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 #define ARENA_BYTES   ((size_t)16 << 30) /* of addresses; memory is what is touched */
 #define ALIGNMENT     16

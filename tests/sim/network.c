@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/frame.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/frame.h"
 #include "tests/sim/living.h"
 #include "tests/sim/oracle.h"
 

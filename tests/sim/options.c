@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 #include "tests/sim/living.h"
 #include "tests/sim/world.h"
 #include "tests/support/random.h"

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "server/paxos/codec.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/check_restore.h"
 #include "tests/sim/living.h"
 #include "tests/sim/put_back.h"

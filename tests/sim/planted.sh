@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prove that the judges can fail: plant each bug of shared/planted.def in turn, or those named, and
+# Prove that the judges can fail: plant each bug of shared/base/planted.def in turn, or those named, and
 # see who catches it.  A bug that nobody catches fails the run.
 #
 #     B=build/planted tests/sim/planted.sh [BUG...]
@@ -15,8 +15,8 @@ seconds=${SECONDS_EACH:-10}
 log=$B/log/planted.log
 mkdir -p "$B/log"
 
-names() { sed -n 's/^PLANTED_BUG(\([A-Z_]*\),.*/\1/p' shared/planted.def; }
-text_of() { sed -n "s/^PLANTED_BUG($1, *\"\(.*\)\")/\1/p" shared/planted.def; }
+names() { sed -n 's/^PLANTED_BUG(\([A-Z_]*\),.*/\1/p' shared/base/planted.def; }
+text_of() { sed -n "s/^PLANTED_BUG($1, *\"\(.*\)\")/\1/p" shared/base/planted.def; }
 files_of() { grep -rlE "PLANTED\($1\)" --include='*.[ch]' shared server client tests/sim; }
 
 # The unit tests beside the sources FILES.

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #include "server/member/state.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/host.h"

@@ -8,8 +8,8 @@
 
 #include "server/member/state.h"
 #include "server/storage/disk.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/backup_fetch.h"
 #include "tests/sim/changes.h"
 #include "tests/sim/check_restore.h"

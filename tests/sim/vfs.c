@@ -4,8 +4,8 @@
 
 #include "server/storage/database.h"
 #include "server/storage/pages.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/memory.h"
 #include "tests/support/vfs_memory.h"

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "client/api/handle.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/sim/history.h"
 #include "tests/sim/living.h"
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 #include "tests/sim/host.h"
 
 void

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 void
 agenda_fini(struct agenda *agenda)

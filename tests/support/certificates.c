@@ -9,8 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define HOSTS "localhost,127.0.0.1,::1"
 

@@ -9,7 +9,7 @@
 #ifndef TESTS_SUPPORT_CERTIFICATES_H
 #define TESTS_SUPPORT_CERTIFICATES_H
 
-#include "shared/tls_issue.h"
+#include "shared/tls/tls_issue.h"
 
 /* "DIRECTORY/NAME"; valid until the process ends. */
 const char *certificates_path(const char *name);

@@ -11,7 +11,7 @@
 #define TESTS_SUPPORT_DISK_MEMORY_H
 
 #include "server/storage/disk.h"
-#include "shared/buffer.h"
+#include "shared/base/buffer.h"
 
 struct disk *memory_disk_new(uint64_t seed);
 void memory_disk_free(struct disk *disk); /* every file must have been closed */

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 #include "tests/support/disk_memory_state.h"
 
 struct copied_file {

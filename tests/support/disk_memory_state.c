@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 #define SECTOR_SIZE 512u
 

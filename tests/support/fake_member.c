@@ -6,8 +6,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define CONNECTIONS_MAX 64
 

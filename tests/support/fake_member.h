@@ -12,9 +12,9 @@
 
 #include <pthread.h>
 
-#include "shared/clock.h"
-#include "shared/connection.h"
-#include "shared/trace.h"
+#include "shared/base/clock.h"
+#include "shared/net/connection.h"
+#include "shared/protocol/trace.h"
 #include "tests/support/fake_watch.h"
 
 #define FAKE_SESSIONS_MAX 8

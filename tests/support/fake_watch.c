@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 uint64_t
 fake_watches_add(struct fake_watches *watches, struct connection *connection, struct slice body,

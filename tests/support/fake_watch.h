@@ -2,7 +2,7 @@
 #ifndef TESTS_SUPPORT_FAKE_WATCH_H
 #define TESTS_SUPPORT_FAKE_WATCH_H
 
-#include "shared/connection.h"
+#include "shared/net/connection.h"
 
 #define FAKE_WATCHES_MAX 4096
 

@@ -8,9 +8,9 @@
 #ifndef TESTS_SUPPORT_FAKE_WORLD_H
 #define TESTS_SUPPORT_FAKE_WORLD_H
 
-#include "shared/actor.h"
-#include "shared/clock.h"
-#include "shared/transport.h"
+#include "shared/base/actor.h"
+#include "shared/base/clock.h"
+#include "shared/net/transport.h"
 
 #define FAKE_WORLD_DELAY_US 100
 

@@ -1,7 +1,7 @@
-/* Bodies of operations, made up from the rows of shared/ops.def. */
+/* Bodies of operations, made up from the rows of shared/protocol/ops.def. */
 #include "tests/support/invent.h"
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 unsigned
 choose(struct choices *choices, unsigned bound)

@@ -1,11 +1,11 @@
 /*
- * Bodies of operations that are made up from their rows in shared/ops.def, for fuzzers:
+ * Bodies of operations that are made up from their rows in shared/protocol/ops.def, for fuzzers:
  * every one is valid, and a new operation is among them as soon as it has its row.
  */
 #ifndef TESTS_SUPPORT_INVENT_H
 #define TESTS_SUPPORT_INVENT_H
 
-#include "shared/protocol.h"
+#include "shared/protocol/protocol.h"
 
 /* Where decisions come from: a fuzzer's bytes, and zeros behind them. */
 struct choices {

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 void
 fixture_init(struct journal_fixture *fixture, uint64_t seed, size_t segment_bytes)

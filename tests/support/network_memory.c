@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define RETRY_US     20000  /* a blocked stream is tried again this often */
 #define SYN_RETRY_US 100000 /* and so is a dial without an answer */

@@ -1,5 +1,5 @@
 /*
- * A network in memory, over virtual time: the table of shared/transport.h for
+ * A network in memory, over virtual time: the table of shared/net/transport.h for
  * worlds that run in one thread.
  *
  * As TCP does, a stream keeps its bytes in order and loses none until it breaks:
@@ -14,7 +14,7 @@
 #ifndef TESTS_SUPPORT_NETWORK_MEMORY_H
 #define TESTS_SUPPORT_NETWORK_MEMORY_H
 
-#include "shared/transport.h"
+#include "shared/net/transport.h"
 #include "tests/support/agenda.h"
 
 #define SYSTEM_BYTES (1u << 20) /* that a system takes from a writer before anybody reads */

@@ -9,7 +9,7 @@
 #ifndef TESTS_SUPPORT_PACKED_H
 #define TESTS_SUPPORT_PACKED_H
 
-#include "shared/pack.h"
+#include "shared/protocol/pack.h"
 
 /* Append the bytes that TEXT means; the process ends if it means none. */
 void packed_parse(struct buffer *out, const char *text);

@@ -1,5 +1,5 @@
 /* Builds with planted bugs: $PLANTED names the one that a test program is to have. */
-#include "shared/planted.h"
+#include "shared/base/planted.h"
 
 #ifdef SYNOD_PLANTED
 
@@ -12,7 +12,7 @@ int planted_bug;
 static const char *const names[] = {
 	"NOTHING",
 #define PLANTED_BUG(name, text) #name,
-#include "shared/planted.def"
+#include "shared/base/planted.def"
 #undef PLANTED_BUG
 };
 
@@ -30,7 +30,7 @@ plant(void)
 			return;
 		}
 	}
-	fprintf(stderr, "no bug is called %s: see shared/planted.def\n", name);
+	fprintf(stderr, "no bug is called %s: see shared/base/planted.def\n", name);
 	exit(2);
 }
 

@@ -5,8 +5,8 @@
 #include <xxhash.h>
 
 #include "server/namespace/internal.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 struct recount {
 	const struct quota *quota;

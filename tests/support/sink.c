@@ -3,8 +3,8 @@
 
 #include <stdio.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 static void
 start(struct stream *stream, const struct stream_handler *handler, void *context)

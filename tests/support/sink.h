@@ -5,7 +5,7 @@
 #ifndef TESTS_SUPPORT_SINK_H
 #define TESTS_SUPPORT_SINK_H
 
-#include "shared/connection.h"
+#include "shared/net/connection.h"
 
 struct sink {
 	struct stream base; /* first */

@@ -6,7 +6,7 @@
 #ifndef TESTS_SUPPORT_VISITOR_H
 #define TESTS_SUPPORT_VISITOR_H
 
-#include "shared/connection.h"
+#include "shared/net/connection.h"
 
 struct visitor {
 	struct actor *actor;

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 
 /* ---- randomness ---- */
 

@@ -16,9 +16,9 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-#include "shared/error.h"
-#include "shared/frame.h"
-#include "shared/protocol.h"
+#include "shared/base/error.h"
+#include "shared/protocol/frame.h"
+#include "shared/protocol/protocol.h"
 #include "tests/support/ensemble.h"
 
 static struct ensemble ensemble;

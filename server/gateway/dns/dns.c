@@ -15,13 +15,13 @@
 #include "server/gateway/dns/query.h"
 #include "server/gateway/dns/reverse.h"
 #include "server/gateway/offers.h"
-#include "shared/address.h"
-#include "shared/check.h"
-#include "shared/clock.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/login.h"
-#include "shared/poller.h"
+#include "shared/net/address.h"
+#include "shared/base/check.h"
+#include "shared/base/clock.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/protocol/login.h"
+#include "shared/net/poller.h"
 
 #define TICK_MS         1000
 #define WARNING_MS      60000 /* between two warnings about refused lookups */

@@ -19,7 +19,7 @@
 #include <ldns/ldns.h>
 
 #include "client/discovery.h"
-#include "shared/buffer.h"
+#include "shared/base/buffer.h"
 
 #define DNS_UDP_SIZE 512 /* to who says nothing else */
 /* Resolvers ask for what fits on their way (1,232 bytes elsewhere than on this machine), and some,

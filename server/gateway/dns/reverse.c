@@ -8,8 +8,8 @@
 #include <sys/queue.h>
 #include <xxhash.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define SERVICES  "/services/"
 #define BUCKETS   16384

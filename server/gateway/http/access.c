@@ -3,8 +3,8 @@
 
 #include "server/gateway/http/errand.h"
 #include "server/gateway/http/internal.h"
-#include "shared/access.h"
-#include "shared/error.h"
+#include "shared/protocol/access.h"
+#include "shared/base/error.h"
 
 #define ACCESS_MS 5000
 

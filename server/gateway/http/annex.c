@@ -5,7 +5,7 @@
 
 #include "server/gateway/http/internal.h"
 #include "server/gateway/http/wings.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 #define TICK_MS 1000
 

@@ -2,7 +2,7 @@
 #ifndef SERVER_GATEWAY_HTTP_ASSET_H
 #define SERVER_GATEWAY_HTTP_ASSET_H
 
-#include "shared/buffer.h"
+#include "shared/base/buffer.h"
 
 /* The bytes of FILE, whose path begins at the root of the repository, between two names. */
 #define ASSET(name, file)                                                                          \

@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "shared/buffer.h"
+#include "shared/base/buffer.h"
 
 /* All zero at the beginning. */
 struct chunks {

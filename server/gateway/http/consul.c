@@ -8,8 +8,8 @@
 #include <sys/queue.h>
 
 #include "server/gateway/http/json.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define WAIT_MS     300000 /* unless ?wait= says otherwise */
 #define WAIT_MAX_MS 600000

@@ -15,7 +15,7 @@
 #include <cjson/cJSON.h>
 
 #include "server/gateway/http/internal.h"
-#include "shared/path.h"
+#include "shared/protocol/path.h"
 
 #define KEYS_PLACE     "/consul/keys"
 #define SESSIONS_PLACE "/consul/sessions"

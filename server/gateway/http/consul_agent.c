@@ -5,9 +5,9 @@
 #include <time.h>
 
 #include "server/gateway/http/consul_task.h"
-#include "shared/address.h"
-#include "shared/error.h"
-#include "shared/naming.h"
+#include "shared/net/address.h"
+#include "shared/base/error.h"
+#include "shared/net/naming.h"
 
 #define NOTE_SIZE_MAX                                                                              \
 	4096 /* of a check's output, as in Consul, and of a reason for maintenance                 \

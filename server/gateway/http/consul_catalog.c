@@ -7,9 +7,9 @@
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/consul_filter.h"
 #include "server/gateway/http/consul_offer.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/naming.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/net/naming.h"
 
 /* Of all records that one answer is made of. */
 #define RECORDS_SIZE_MAX (16u << 20)

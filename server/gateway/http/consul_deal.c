@@ -7,8 +7,8 @@
 
 #include "server/gateway/http/consul_offer.h"
 #include "server/gateway/http/consul_plan.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define ATTEMPTS_MAX 20
 

@@ -5,8 +5,8 @@
 
 #include "server/gateway/http/consul_deal.h"
 #include "server/gateway/http/consul_entry.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 /* What stands beside a key comes before the keys below it, by name: so many are enough. */
 #define MARKS_MAX 16

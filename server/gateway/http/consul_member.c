@@ -5,8 +5,8 @@
 
 #include "server/gateway/http/consul.h"
 #include "server/gateway/http/errand.h"
-#include "shared/address.h"
-#include "shared/error.h"
+#include "shared/net/address.h"
+#include "shared/base/error.h"
 
 /* What clients look at to know which requests there are. */
 #define VERSION_SPOKEN "1.7.3"

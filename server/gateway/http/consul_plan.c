@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 __attribute__((format(printf, 2, 3))) static void
 deny(struct wish *wish, const char *format, ...)

@@ -3,7 +3,7 @@
 #define SERVER_GATEWAY_HTTP_CONSUL_PLAN_H
 
 #include "server/gateway/http/consul_deal.h"
-#include "shared/protocol.h"
+#include "shared/protocol/protocol.h"
 
 struct step {
 	struct synod_write_options write;

@@ -12,9 +12,9 @@
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/consul_entry.h"
 #include "server/gateway/http/subtree.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 
 /* A state that is read, node by node. */
 struct sight {

@@ -15,8 +15,8 @@
 
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/consul_offer.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define TTL_MIN_MS   10000
 #define TTL_MAX_MS   86400000

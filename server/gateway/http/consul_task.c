@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 
 #define RECORD_SIZE_MAX (64u << 10) /* larger ones are not read (discovery.h) */
 

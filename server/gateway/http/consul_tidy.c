@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "server/gateway/http/consul.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 struct tidying {
 	struct door *door;

@@ -8,7 +8,7 @@
 #include "server/gateway/http/consul_entry.h"
 #include "server/gateway/http/consul_offer.h"
 #include "server/gateway/http/json.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 static const struct {
 	const char *name;

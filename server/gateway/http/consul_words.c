@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "server/gateway/http/consul.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 /* What all names of sessions begin with: the letters of "synod", in a UUID of version 8, whose
  * digits mean what its maker wants (RFC 9562, 5.8). */

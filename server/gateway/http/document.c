@@ -7,8 +7,8 @@
 
 #include <sodium.h>
 
-#include "shared/check.h"
-#include "shared/utf8.h"
+#include "shared/base/check.h"
+#include "shared/base/utf8.h"
 
 void
 document_fini(struct document *document)

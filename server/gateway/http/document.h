@@ -10,7 +10,7 @@
 #include <stdbool.h>
 
 #include "client/synod.h"
-#include "shared/buffer.h"
+#include "shared/base/buffer.h"
 
 /* All zero at the beginning. */
 struct document {

@@ -5,11 +5,11 @@
 #include "server/gateway/http/health.h"
 #include "server/gateway/http/internal.h"
 #include "server/gateway/http/wings.h"
-#include "shared/address.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/poller.h"
-#include "shared/transport_tls.h"
+#include "shared/net/address.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/net/poller.h"
+#include "shared/tls/transport_tls.h"
 
 #define TICK_MS  1000
 #define HURRY_MS 20 /* while a lease is being kept */

@@ -6,7 +6,7 @@
 
 #include "server/gateway/http/errand.h"
 #include "server/gateway/http/internal.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define STATUS_MS   1000
 #define LEARN_TRIES 4
@@ -55,7 +55,7 @@ add_member(struct document *document, const struct synod_member_status *member)
 #define STATUS_ROLE(field)                 document_text(document, #field, member->field);
 #define STATUS_STALLS(field)               add_stalls(document, member);
 #define STATUS_FIGURES(field, label, text) add_figures(document, #field, #label, member->field);
-#include "shared/status.def"
+#include "shared/protocol/status.def"
 	document_close(document, '}');
 }
 

@@ -3,7 +3,7 @@
 
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/internal.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 void
 errand_send(struct exchange *exchange, void (*function)(struct exchange *exchange),

@@ -9,12 +9,12 @@
 
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/document.h"
-#include "shared/check.h"
-#include "shared/clock.h"
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/path.h"
-#include "shared/protocol.h"
+#include "shared/base/check.h"
+#include "shared/base/clock.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/protocol/path.h"
+#include "shared/protocol/protocol.h"
 
 /* ---- reading ---- */
 

@@ -26,8 +26,8 @@
 #include "client/synod.h"
 #include "server/gateway/http/chunks.h"
 #include "server/gateway/http/head.h"
-#include "shared/tally.h"
-#include "shared/trace.h"
+#include "server/base/tally.h"
+#include "shared/protocol/trace.h"
 
 #define BODY_SIZE_MAX  (4u << 20)
 #define PARAMETERS_MAX 32

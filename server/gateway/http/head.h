@@ -11,7 +11,7 @@
 
 #include <stdbool.h>
 
-#include "shared/buffer.h"
+#include "shared/base/buffer.h"
 
 #define HEAD_SIZE_MAX   16384
 #define HEAD_FIELDS_MAX 64

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "server/gateway/http/internal.h"
-#include "shared/clock.h"
-#include "shared/error.h"
+#include "shared/base/clock.h"
+#include "shared/base/error.h"
 
 #define READY_MS 2000
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "shared/utf8.h"
+#include "shared/base/utf8.h"
 
 /* cJSON's texts end at a zero byte: a path would be another one.  Where TEXT escapes one, or its
  * end. */

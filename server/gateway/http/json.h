@@ -4,7 +4,7 @@
 
 #include <cjson/cJSON.h>
 
-#include "shared/buffer.h"
+#include "shared/base/buffer.h"
 
 #define JSON_WHY_SIZE 100
 

@@ -5,10 +5,10 @@
 
 #include "server/gateway/http/internal.h"
 #include "server/gateway/http/wings.h"
-#include "shared/check.h"
-#include "shared/clock.h"
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/base/check.h"
+#include "shared/base/clock.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 
 #define KEEP_MS  5000
 #define AGAIN_MS 100

@@ -9,9 +9,9 @@
 #include <stdlib.h>
 
 #include "server/gateway/http/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 
 #define WAIT_MS     30000
 #define WAIT_MAX_MS 600000

@@ -6,8 +6,8 @@
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/internal.h"
 #include "server/gateway/http/subtree.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 #define LOCKS_MAX    10000 /* that an answer tells of */
 #define LISTING_MAX  1000

@@ -11,8 +11,8 @@
 
 #include "server/gateway/http/errand.h"
 #include "server/gateway/http/internal.h"
-#include "shared/error.h"
-#include "shared/op.h"
+#include "shared/base/error.h"
+#include "shared/protocol/op.h"
 
 #define METRICS_MS 250
 
@@ -283,7 +283,7 @@ metrics_add_labelled(struct buffer *text, const char *name, const char *label, c
 
 /* ---- what the member says of itself ---- */
 
-/* A row of shared/status.def: times are in seconds here, and the words begin a sentence. */
+/* A row of shared/protocol/status.def: times are in seconds here, and the words begin a sentence. */
 struct row {
 	char name[60], help[200];
 	double unit;
@@ -358,7 +358,7 @@ tell_metrics(const struct exchange *exchange, struct document *document)
 #define STATUS_NUMBER(field, about)         add_number(text, #field, "gauge", about, own->field);
 #define STATUS_DETAIL(field, about)         add_number(text, #field, "gauge", about, own->details->field);
 #define STATUS_COUNTER(field, about)        add_number(text, #field, "counter", about, own->field);
-#include "shared/status.def"
+#include "shared/protocol/status.def"
 	}
 #define TALLY(name, help, tally)      add_tally(text, #name, help, &gate->tallies->tally);
 #define FAMILY(name, kind, help, add) add_family(text, gate->tallies, #name, #kind, help, add);

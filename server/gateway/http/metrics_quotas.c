@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "server/gateway/http/internal.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define QUOTAS_MS   250
 #define QUOTAS_TOLD 100 /* the fullest ones */

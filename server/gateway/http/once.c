@@ -8,9 +8,9 @@
 #include <sodium.h>
 
 #include "server/gateway/http/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 #define KEYS_PATH "/idempotency"
 #define KEPT_MS   86400000

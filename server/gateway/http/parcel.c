@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "server/gateway/http/internal.h"
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 /* So much is written before others have their turn. */
 #define TURN_SIZE (4 * PARCEL_PIECE_SIZE)

@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-#include "shared/buffer.h"
+#include "shared/base/buffer.h"
 
 /* Larger bodies are parcels. */
 #define PARCEL_PIECE_SIZE (256u << 10)

@@ -7,8 +7,8 @@
 
 #include "server/gateway/http/health.h"
 #include "server/gateway/http/internal.h"
-#include "shared/address.h"
-#include "shared/check.h"
+#include "shared/net/address.h"
+#include "shared/base/check.h"
 
 struct route {
 	unsigned methods;

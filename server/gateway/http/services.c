@@ -5,9 +5,9 @@
 
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/naming.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/net/naming.h"
 
 /* RESOLVER is NULL where nobody has ever offered the service: that is no error. */
 typedef void service_answer(struct exchange *exchange, const char *name,

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "server/gateway/http/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
-#include "shared/protocol.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/protocol/protocol.h"
 
 #define ATTEMPTS_MAX 10
 

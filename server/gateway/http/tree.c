@@ -8,10 +8,10 @@
 #include "server/gateway/http/internal.h"
 #include "server/gateway/http/once.h"
 #include "server/gateway/http/subtree.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
-#include "shared/utf8.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/base/utf8.h"
 
 #define LIST_LIMIT 10000
 

@@ -23,10 +23,10 @@
 
 #include "server/gateway/http/internal.h"
 #include "server/gateway/http/json.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/op.h"
-#include "shared/protocol.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/op.h"
+#include "shared/protocol/protocol.h"
 
 /* Larger numbers are not exact in JSON as most programs read it. */
 #define EXACT_MAX 9007199254740992.0

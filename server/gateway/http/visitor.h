@@ -17,7 +17,7 @@
 
 #include "server/gateway/http/exchange.h"
 #include "server/gateway/http/parcel.h"
-#include "shared/transport.h"
+#include "shared/net/transport.h"
 
 #define VISITORS_MAX 10000
 /* Of all bodies that are being received or worked at, beyond which requests with one are refused.

@@ -7,8 +7,8 @@
 
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 /* Who reads slower than this is cut off, and goes on from the last id that it has seen. */
 #define UNREAD_CHANGES_MAX (1u << 20)

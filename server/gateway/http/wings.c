@@ -14,8 +14,8 @@
 
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/internal.h"
-#include "shared/check.h"
-#include "shared/clock.h"
+#include "shared/base/check.h"
+#include "shared/base/clock.h"
 
 #define PLACES     4096   /* a power of two */
 #define SECRET_MS  600000 /* a secret is believed so long, unless it is taken back */

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "client/cli/diagnosis.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define NOW_S 1800000000
 #define DAY_S 86400

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "client/cli/local_address.h"
-#include "shared/endpoints.h"
+#include "shared/net/endpoints.h"
 
 static void
 is_the_one_towards_the_endpoint(void **state)

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "client/cli/verdict.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 static struct synod_member_status
 member(uint64_t id, const char *role, uint64_t applied, const char *hash)

@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "client/session/backlog.h"
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 
 #define COUNT 5
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "client/synod.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/fake_local.h"
 
 static struct fake_local local;

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "client/synod.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/fake_local.h"
 
 #define FOREVER 1000000

@@ -8,7 +8,7 @@
 #include <limits.h>
 #include <unistd.h>
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/fake_client.h"
 
 struct told {

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/fake_client.h"
 
 #define TIMEOUT_MS 6000

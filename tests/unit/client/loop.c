@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "client/synod.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/fake_local.h"
 
 #define PATIENCE_MS 30000

@@ -11,7 +11,7 @@
 
 #include "client/session/pages.h"
 #include "client/session/request.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 static struct buffer body;
 static struct buffer packed;

@@ -15,7 +15,7 @@
 
 #include "client/session/pages.h"
 #include "client/session/request.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/packed.h"
 
 /* BYTES are those that TEXT means.  ABOUT says which row it was. */

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/fake_client.h"
 
 static struct setting *setting;

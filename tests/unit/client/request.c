@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "client/session/request.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 static struct buffer body;
 static const char *why;

@@ -11,7 +11,7 @@
 
 #include "client/session/request.h"
 #include "client/session/result.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 static const struct node_stat stat = {
 	.created = 1,

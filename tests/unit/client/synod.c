@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "client/synod.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/fake_local.h"
 
 #define THREADS        4

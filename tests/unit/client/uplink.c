@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/fake_client.h"
 
 static struct setting *setting;

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/fake_client.h"
 
 #define LOG_SIZE 4096

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "server/config/setting.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define THREE "a=127.0.0.1:1,b=127.0.0.1:2,c=127.0.0.1:3"
 

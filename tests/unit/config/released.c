@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "server/config/config.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 /* With a value that tells them apart: a wrong one is refused with the option's name. */
 static const char *const released[] = {

@@ -21,10 +21,10 @@
 #include <unistd.h>
 
 #include "client/discovery/check.h"
-#include "shared/buffer.h"
-#include "shared/clock.h"
-#include "shared/error.h"
-#include "shared/utf8.h"
+#include "shared/base/buffer.h"
+#include "shared/base/clock.h"
+#include "shared/base/error.h"
+#include "shared/base/utf8.h"
 #include "tests/support/stub_server.h"
 
 #define PATIENCE_MS   30000

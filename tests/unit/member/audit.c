@@ -10,9 +10,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "shared/error.h"
-#include "shared/log.h"
-#include "shared/path.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/protocol/path.h"
 #include "tests/support/stage.h"
 
 #define TIMEOUT_MS  30000 /* of sessions that are to last */

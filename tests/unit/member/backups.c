@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "server/member/backups.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 #include "tests/support/stage.h"
 
 struct piece {

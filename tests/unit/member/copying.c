@@ -16,7 +16,7 @@
 
 #include "server/member/copying.h"
 #include "server/storage/copy.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define LOG_PAGES    64
 #define COMMIT_PAGES 48 /* more than a commit below writes */

@@ -17,9 +17,9 @@
 #include "server/paxos/ballot.h"
 #include "server/paxos/codec.h"
 #include "server/storage/scrub.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 #include "tests/support/sink.h"
 
 #define SESSION   1 /* what the first session opened at slot 1 is called */

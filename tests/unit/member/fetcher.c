@@ -18,9 +18,9 @@
 
 #include "server/member/fetcher.h"
 #include "server/network/greeting.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 #include "tests/support/fake_world.h"
 
 #define ADDRESS    "127.0.0.1:7402"

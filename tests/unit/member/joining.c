@@ -11,7 +11,7 @@
 
 #include "server/member/joining.h"
 #include "server/member/member.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
 #include "tests/support/fake_member.h"
 

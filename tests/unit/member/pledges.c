@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "server/storage/pledge.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 #include "tests/support/disk_memory.h"
 #include "tests/support/stage.h"
 

@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "server/member/recorder.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 #include "tests/support/disk_memory.h"
 
 #define RESERVE_BYTES (64u << 10)

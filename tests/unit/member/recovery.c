@@ -14,9 +14,9 @@
 #include "server/member/state.h"
 #include "server/storage/pledge.h"
 #include "server/storage/restore.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 
 #define DATA    "data"
 #define SECRET  32

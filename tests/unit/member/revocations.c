@@ -2,7 +2,7 @@
 #include "tests/unit/namespace/parties.h"
 
 #include "server/member/revocations.h"
-#include "shared/access.h"
+#include "shared/protocol/access.h"
 
 struct received {
 	unsigned times;

@@ -11,8 +11,8 @@
 
 #include "server/storage/backup_open.h"
 #include "server/storage/snapshot.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 #include "tests/support/stage.h"
 
 #define PATIENCE_MS 30000

@@ -14,9 +14,9 @@
 
 #include "server/member/founding.h"
 #include "server/member/state.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 #include "tests/support/disk_memory.h"
 
 /* All but the database lies on a disk in memory, under the same path. */

@@ -12,7 +12,7 @@
 #include "server/member/status.h"
 #include "server/namespace/internal.h"
 #include "server/storage/database.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 struct fixture {
 	struct database *database;

@@ -17,7 +17,7 @@
 
 #include "server/member/audit.h"
 #include "server/member/trail.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 static char directory[] = "/tmp/synod-trail-XXXXXX";
 static char file[64], rotated[64], pipe_name[64], socket_name[64];

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "server/namespace/configuration.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 static const uint8_t token[TOKEN_HASH_SIZE] = {7};
 static const uint8_t other_token[TOKEN_HASH_SIZE] = {8};

@@ -17,9 +17,9 @@
 #include <unistd.h>
 
 #include "server/namespace/internal.h"
-#include "shared/check.h"
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 #include "tests/support/recount.h"
 
 struct fixture {

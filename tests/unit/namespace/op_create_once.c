@@ -1,5 +1,5 @@
 /* CREATE_ONCE: repeated keys, users, permissions, quotas and expiry. */
-#include "shared/quota.h"
+#include "shared/protocol/quota.h"
 #include "tests/unit/namespace/batch.h"
 #include "tests/unit/namespace/rules.h"
 

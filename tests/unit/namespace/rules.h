@@ -3,7 +3,7 @@
 #define TESTS_UNIT_NAMESPACE_RULES_H
 
 #include "server/namespace/level.h"
-#include "shared/access.h"
+#include "shared/protocol/access.h"
 #include "tests/unit/namespace/living.h"
 
 static inline uint64_t

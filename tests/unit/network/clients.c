@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "server/network/clients.h"
-#include "shared/clock.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/clock.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 #include "tests/support/visitor.h"
 
 #define CONNECTIONS_MAX 100

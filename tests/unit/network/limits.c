@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "server/network/limits.h"
-#include "shared/pack.h"
+#include "shared/protocol/pack.h"
 
 #define ALL 100
 

@@ -13,8 +13,8 @@
 
 #include "server/network/copiers.h"
 #include "server/network/links.h"
-#include "shared/error.h"
-#include "shared/log.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
 #include "tests/support/visitor.h"
 
 #define MEMBERS     3

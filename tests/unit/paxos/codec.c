@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "server/paxos/codec.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 
 static struct paxos_message
 sample(uint32_t entry_count)

@@ -20,8 +20,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/support/world.h"
 
 #define SEEDS_DEFAULT 1500

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "server/paxos/pace.h"
-#include "shared/protocol.h"
+#include "shared/protocol/protocol.h"
 #include "tests/unit/paxos/alone.h"
 
 static const struct paxos_options options = {.heartbeat_ms = 50};

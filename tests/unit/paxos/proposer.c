@@ -7,8 +7,8 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 #include "tests/unit/paxos/alone.h"
 
 static const struct paxos_options options = {.heartbeat_ms = 50};

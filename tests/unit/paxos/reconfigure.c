@@ -7,8 +7,8 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 #include "tests/support/world.h"
 
 static struct world world;

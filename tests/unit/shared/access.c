@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "shared/access.h"
+#include "shared/protocol/access.h"
 
 static unsigned
 rights_of(const char *text)

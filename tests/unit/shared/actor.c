@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "shared/actor.h"
+#include "shared/base/actor.h"
 
 #define POSTERS 4
 #define ITEMS   20000

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/buffer.h"
+#include "shared/base/buffer.h"
 
 static void
 starts_empty_and_grows_with_what_is_appended(void **state)

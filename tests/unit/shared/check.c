@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "shared/check.h"
+#include "shared/base/check.h"
 
 /* Run ACT in a child; its wait status, and what it printed. */
 static int

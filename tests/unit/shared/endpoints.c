@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/endpoints.h"
-#include "shared/error.h"
+#include "shared/net/endpoints.h"
+#include "shared/base/error.h"
 
 static void
 takes_names_numbers_and_brackets(void **state)

@@ -9,19 +9,19 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Before shared/error.h, so that the enumeration is the public one. */
+/* Before shared/base/error.h, so that the enumeration is the public one. */
 #include "client/synod.h"
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define ERROR(name, number, exit, text, hint)                                                      \
 	_Static_assert(SYNOD_##name == (number), "client/synod.h: SYNOD_" #name);
-#include "shared/errors.def"
+#include "shared/base/errors.def"
 #undef ERROR
 
 static const int numbers[] = {
 #define ERROR(name, number, exit, text, hint) (number),
-#include "shared/errors.def"
+#include "shared/base/errors.def"
 #undef ERROR
 };
 

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/error.h"
-#include "shared/frame.h"
+#include "shared/base/error.h"
+#include "shared/protocol/frame.h"
 
 #define BODY_MAX 1000
 

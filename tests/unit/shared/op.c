@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/protocol.h"
+#include "shared/protocol/protocol.h"
 
 #define PAGE "docs/protocol.md"
 
@@ -22,7 +22,7 @@ static const char *const classes[] = {
 
 static const char *const forms[] = {
 #define RESULT(name, form) form,
-#include "shared/results.def"
+#include "shared/protocol/results.def"
 #undef RESULT
 };
 

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/error.h"
-#include "shared/pack.h"
+#include "shared/base/error.h"
+#include "shared/protocol/pack.h"
 
 static struct cursor
 cursor_on(const void *bytes, size_t size)

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/error.h"
-#include "shared/path.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 static void
 accepts_ordinary_paths(void **state)

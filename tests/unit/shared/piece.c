@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "shared/error.h"
-#include "shared/piece.h"
+#include "shared/base/error.h"
+#include "shared/protocol/piece.h"
 
 /* [copy, 5, size, next, [[0, "ab"], [OFFSET, "cd"]]] */
 static void

@@ -9,9 +9,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/error.h"
-#include "shared/path.h"
-#include "shared/protocol.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/protocol/protocol.h"
 
 static struct buffer body; /* of the message under test */
 

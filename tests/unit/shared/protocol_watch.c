@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/error.h"
-#include "shared/protocol.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 
 /* ---- requests ---- */
 

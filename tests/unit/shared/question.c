@@ -8,8 +8,8 @@
 
 #include <string.h>
 
-#include "shared/error.h"
-#include "shared/question.h"
+#include "shared/base/error.h"
+#include "shared/net/question.h"
 #include "tests/support/fake_member.h"
 #include "tests/support/fake_world.h"
 

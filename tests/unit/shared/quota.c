@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "shared/quota.h"
+#include "shared/protocol/quota.h"
 
 static void
 reads_what_it_writes(void **state)

@@ -7,8 +7,8 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "shared/error.h"
-#include "shared/text.h"
+#include "shared/base/error.h"
+#include "shared/base/text.h"
 
 static unsigned line;
 

@@ -14,9 +14,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "shared/buffer.h"
-#include "shared/error.h"
-#include "shared/tls_engine.h"
+#include "shared/base/buffer.h"
+#include "shared/base/error.h"
+#include "shared/tls/tls_engine.h"
 #include "tests/support/certificates.h"
 
 #define DAY_S 86400

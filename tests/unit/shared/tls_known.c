@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "shared/tls_known.h"
+#include "shared/tls/tls_known.h"
 
 static const struct tls_known_row ann = {
 	.key = {1, 2, 3}, .begin_s = 1000, .end_s = 2000, .is_member = true};

@@ -18,10 +18,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "shared/address.h"
-#include "shared/error.h"
-#include "shared/poller.h"
-#include "shared/transport_tls.h"
+#include "shared/net/address.h"
+#include "shared/base/error.h"
+#include "shared/net/poller.h"
+#include "shared/tls/transport_tls.h"
 #include "tests/support/certificates.h"
 #include "tests/support/fake_world.h"
 

@@ -21,9 +21,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "shared/descriptor.h"
-#include "shared/error.h"
-#include "shared/transport.h"
+#include "shared/base/descriptor.h"
+#include "shared/base/error.h"
+#include "shared/net/transport.h"
 
 #define PATIENCE_MS 20000
 

@@ -10,9 +10,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "shared/connection.h"
-#include "shared/error.h"
-#include "shared/transport_tls.h"
+#include "shared/net/connection.h"
+#include "shared/base/error.h"
+#include "shared/tls/transport_tls.h"
 #include "tests/support/certificates.h"
 #include "tests/support/fake_world.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/utf8.h"
+#include "shared/base/utf8.h"
 
 static void
 accepts_the_first_and_last_character_of_each_length(void **state)

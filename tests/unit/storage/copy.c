@@ -14,7 +14,7 @@
 
 #include "server/storage/copy.h"
 #include "server/storage/pages.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 static char directory[64];
 static char path[80];

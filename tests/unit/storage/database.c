@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "server/storage/database.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 static char directory[64];
 static char path[80];

@@ -13,7 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
 
 struct world {

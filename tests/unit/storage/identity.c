@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "server/storage/identity.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
 
 #define FILE_BYTES 8192

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/journal_fixture.h"
 
 #define SEGMENT_BYTES ((size_t)32 << 10)

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/journal_fixture.h"
 #include "tests/support/random.h"
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "server/storage/journal_format.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define SEED 77u
 

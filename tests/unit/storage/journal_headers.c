@@ -11,7 +11,7 @@
 
 #include "server/storage/bytes.h"
 #include "server/storage/journal_format.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/journal_fixture.h"
 
 #define SEGMENT_BYTES   ((size_t)12 << 10)

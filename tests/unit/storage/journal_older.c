@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "server/storage/journal_format.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/journal_fixture.h"
 #include "tests/support/random.h"
 

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "server/storage/journal_format.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/journal_fixture.h"
 
 #define SEGMENT_BYTES ((size_t)12 << 10)

@@ -16,7 +16,7 @@
 #include "server/storage/database.h"
 #include "server/storage/pages.h"
 #include "server/storage/scrub.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 
 #define ROWS 2000
 

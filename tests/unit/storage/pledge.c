@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "server/storage/pledge.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
 
 #define PLACE_SIZE 4096

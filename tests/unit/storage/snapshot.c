@@ -14,8 +14,8 @@
 
 #include "server/storage/database.h"
 #include "server/storage/snapshot.h"
-#include "shared/check.h"
-#include "shared/error.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
 
 static char directory[64];

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "server/storage/space.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
 
 #define R 1000u

@@ -15,7 +15,7 @@
 #include "server/storage/database.h"
 #include "server/storage/frames.h"
 #include "server/storage/pages.h"
-#include "shared/error.h"
+#include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
 #include "tests/support/vfs_memory.h"
 

@@ -1,0 +1,418 @@
+/* Credentials: lines of KEY = VALUE. */
+#include "client/base/credentials.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "shared/base/error.h"
+#include "shared/base/text.h"
+
+#define FILE_SIZE_MAX (64u << 10)
+#define BLANKS        " \t\r"
+
+static const struct row {
+	const char *key;
+	size_t offset;
+	bool is_path;
+} rows[] = {
+#define CREDENTIAL(key, is_path) {#key, offsetof(struct credentials, key), is_path},
+#include "client/base/credentials.def"
+#undef CREDENTIAL
+};
+
+#define ROW_COUNT (sizeof rows / sizeof *rows)
+
+/* ---- one line ---- */
+
+static struct slice
+strip(struct slice text)
+{
+	while (text.size > 0 && memchr(BLANKS, text.bytes[0], 3) != NULL)
+		text.bytes++, text.size--;
+	while (text.size > 0 && memchr(BLANKS, text.bytes[text.size - 1], 3) != NULL)
+		text.size--;
+	return text;
+}
+
+#define NO_BREAK_SPACE "there is a no-break space (U+00A0): replace it with a blank"
+
+static bool
+has_no_break_space(struct slice text)
+{
+	return text.size > 0 && memmem(text.bytes, text.size, TEXT_NO_BREAK_SPACE, 2) != NULL;
+}
+
+static const struct row *
+row_of(struct slice key)
+{
+	for (size_t i = 0; i < ROW_COUNT; i++)
+		if (slice_equal(key, slice_of(rows[i].key)))
+			return &rows[i];
+	return NULL;
+}
+
+/* Return the offset of the comment in VALUE, or its size.  "ann #2" is a possible user, so in a
+ * name a blank must also follow the #. */
+static size_t
+find_comment(struct slice value, bool is_name)
+{
+	for (size_t i = 0; i < value.size; i++) {
+		bool is_after_blank = i == 0 || memchr(BLANKS, value.bytes[i - 1], 3) != NULL;
+		bool is_before_blank =
+			i + 1 == value.size || memchr(BLANKS, value.bytes[i + 1], 3) != NULL;
+
+		if (value.bytes[i] == '#' && is_after_blank &&
+		    (is_before_blank || (!is_name && i > 0)))
+			return i;
+	}
+	return value.size;
+}
+
+/* Take quotes and a comment off *VALUE, which is not empty.  Returns NULL, or what is wrong. */
+static const char *
+remove_markup(struct slice *value, bool is_name)
+{
+	uint8_t quote = value->bytes[0];
+	const uint8_t *end;
+	struct slice rest;
+
+	if (quote != '"' && quote != '\'') {
+		*value = strip((struct slice){value->bytes, find_comment(*value, is_name)});
+		return NULL;
+	}
+	end = memchr(value->bytes + 1, quote, value->size - 1);
+	if (end == NULL)
+		return is_name ? NULL : "the quote is not closed";
+	rest = strip((struct slice){end + 1, value->size - (size_t)(end + 1 - value->bytes)});
+	if (rest.size > 0 && rest.bytes[0] != '#')
+		return is_name ? NULL : "only a # comment may follow the closing quote";
+	*value = (struct slice){value->bytes + 1, (size_t)(end - value->bytes) - 1};
+	return NULL;
+}
+
+static const char *
+store_value(const struct row *row, struct slice value, const char *directory, char *field)
+{
+	bool is_beside =
+		row->is_path && directory[0] != '\0' && value.size > 0 && value.bytes[0] != '/';
+	int size;
+
+	if (value.size == 0)
+		return "nothing stands behind the =";
+	size = snprintf(field, CREDENTIALS_VALUE_MAX + 1, "%s%s%.*s", is_beside ? directory : "",
+	                is_beside ? "/" : "", (int)value.size, (const char *)value.bytes);
+	if (size > CREDENTIALS_VALUE_MAX)
+		return "the value is too long";
+	return NULL;
+}
+
+/* NULL, or what is wrong. */
+static const char *
+take_value(const struct row *row, struct slice value, const char *directory,
+           struct credentials *credentials)
+{
+	char *field = (char *)credentials + row->offset;
+	const char *wrong;
+
+	if (field[0] != '\0')
+		return "this is set twice";
+	wrong = store_value(row, value, directory, field);
+	if (wrong != NULL || field == credentials->password ||
+	    (row->is_path && access(field, F_OK) == 0))
+		return wrong;
+	if (text_has_inner_cr(value))
+		return TEXT_MIXED_LINE_ENDS;
+	wrong = remove_markup(&value, field == credentials->user);
+	if (wrong == NULL && field != credentials->user && has_no_break_space(value) &&
+	    !row->is_path)
+		return NO_BREAK_SPACE;
+	return wrong != NULL ? wrong : store_value(row, value, directory, field);
+}
+
+static const char *
+take_line(struct slice line, const char *directory, struct credentials *credentials)
+{
+	const uint8_t *equals;
+	const struct row *row;
+
+	line = strip(line);
+	if (line.size == 0 || line.bytes[0] == '#')
+		return text_has_inner_cr(line) ? TEXT_MIXED_LINE_ENDS : NULL;
+	if (memchr(line.bytes, '\0', line.size) != NULL)
+		return "there is a zero byte: this is no text";
+	equals = memchr(line.bytes, '=', line.size);
+	if (equals == NULL)
+		return "there is no =; lines are like: certificate = FILE";
+	row = row_of(strip((struct slice){line.bytes, (size_t)(equals - line.bytes)}));
+	if (row == NULL &&
+	    has_no_break_space((struct slice){line.bytes, (size_t)(equals - line.bytes)}))
+		return NO_BREAK_SPACE;
+	if (row == NULL)
+		return "this version knows only endpoints, authority, certificate, key, user, "
+		       "password, token and access_key";
+	return take_value(
+		row,
+		strip((struct slice){equals + 1, line.size - (size_t)(equals + 1 - line.bytes)}),
+		directory, credentials);
+}
+
+/* ---- the file ---- */
+
+int
+credentials_parse(struct slice text, const char *directory, struct credentials *credentials,
+                  char *why)
+{
+	int line_end = text_has_cr_line_ends(text) ? '\r' : '\n';
+
+	*credentials = (struct credentials){0};
+	while (text.size > 0 && memchr(BLANKS "\n", text.bytes[text.size - 1], 4) != NULL)
+		text.size--;
+	for (unsigned number = 1; text.size > 0; number++) {
+		const uint8_t *end = memchr(text.bytes, line_end, text.size);
+		size_t size = end != NULL ? (size_t)(end - text.bytes) : text.size;
+		const char *wrong =
+			take_line((struct slice){text.bytes, size}, directory, credentials);
+
+		if (wrong != NULL) {
+			snprintf(why, CREDENTIALS_WHY_SIZE, "line %u: %s", number, wrong);
+			return SYNOD_BAD_CONFIG;
+		}
+		size += end != NULL;
+		text.bytes += size;
+		text.size -= size;
+	}
+	return SYNOD_OK;
+}
+
+static bool
+is_for_others(const char *file, const struct credentials *credentials)
+{
+	struct stat status;
+
+	return (credentials->password[0] != '\0' || credentials->token[0] != '\0') &&
+	       stat(file, &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & 07) != 0;
+}
+
+/* A pipe is empty from its second reading on, and /dev/null stands for no credentials. */
+static bool
+is_empty_file(const char *file, const struct credentials *credentials)
+{
+	struct stat status;
+
+	for (size_t i = 0; i < ROW_COUNT; i++)
+		if (((const char *)credentials)[rows[i].offset] != '\0')
+			return false;
+	return stat(file, &status) == 0 && S_ISREG(status.st_mode);
+}
+
+static int
+read_all(const char *file, struct buffer *bytes)
+{
+	int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	ssize_t got = -1;
+
+	while (fd >= 0 && bytes->size <= FILE_SIZE_MAX) {
+		uint8_t *room = buffer_reserve(bytes, 4096);
+
+		got = room != NULL ? read(fd, room, 4096) : -1;
+		if (got <= 0)
+			break;
+		bytes->size += (size_t)got;
+	}
+	if (got < 0) {
+		int error = errno;
+
+		if (fd >= 0)
+			close(fd);
+		errno = error;
+		return SYNOD_IO;
+	}
+	close(fd);
+	return bytes->size > FILE_SIZE_MAX ? SYNOD_BAD_CONFIG : SYNOD_OK;
+}
+
+int
+credentials_read(const char *file, struct credentials *credentials, char *why)
+{
+	struct buffer bytes = BUFFER_EMPTY, text = BUFFER_EMPTY;
+	char directory[CREDENTIALS_VALUE_MAX + 1], reason[CREDENTIALS_WHY_SIZE] = "";
+	const char *slash = strrchr(file, '/');
+	int error = read_all(file, &bytes);
+	unsigned line;
+
+	*credentials = (struct credentials){0};
+	snprintf(directory, sizeof directory, "%.*s",
+	         slash == NULL   ? 0
+	         : slash == file ? 1
+	                         : (int)(slash - file),
+	         file);
+	if (error == SYNOD_IO)
+		snprintf(reason, sizeof reason, "%s", strerror(errno));
+	else if (error != SYNOD_OK)
+		snprintf(reason, sizeof reason, "larger than 64 KiB: no file of credentials");
+	else if (text_decode(buffer_slice(&bytes), &text, &line) != SYNOD_OK)
+		error = SYNOD_BAD_CONFIG;
+	if (error == SYNOD_OK)
+		error = credentials_parse(buffer_slice(&text), directory, credentials, reason);
+	else if (reason[0] == '\0')
+		snprintf(reason, sizeof reason,
+		         "this is no text, or damaged UTF-16: save it as UTF-8");
+	if (error == SYNOD_OK && is_for_others(file, credentials)) {
+		error = SYNOD_BAD_CONFIG;
+		snprintf(reason, sizeof reason,
+		         "it has a password or a token, and everybody may read it: chmod 600 it");
+	}
+	if (error != SYNOD_OK)
+		snprintf(why, CREDENTIALS_WHY_SIZE, "%.200s: %.250s", file, reason);
+	else
+		credentials->is_file_empty = is_empty_file(file, credentials);
+	buffer_fini(&bytes);
+	buffer_fini(&text);
+	return error;
+}
+
+/* ---- what counts ---- */
+
+static void
+prefer(char *field, const char *variable)
+{
+	const char *value = getenv(variable);
+
+	if (value != NULL && value[0] != '\0')
+		snprintf(field, CREDENTIALS_VALUE_MAX + 1, "%s", value);
+}
+
+static bool
+is_set(const char *variable)
+{
+	const char *value = getenv(variable);
+
+	return value != NULL && value[0] != '\0';
+}
+
+/* Somebody else than in the file is him alone. */
+static void
+prefer_login(struct credentials *credentials)
+{
+	if (is_set("SYNOD_USER") || is_set("SYNOD_TOKEN") || is_set("SYNOD_ACCESS_KEY"))
+		credentials_forget_login(credentials);
+	prefer(credentials->user, "SYNOD_USER");
+	prefer(credentials->password, "SYNOD_PASSWORD");
+	prefer(credentials->token, "SYNOD_TOKEN");
+	/* $(cat FILE) leaves the CR of a CRLF line end. */
+	credentials->token[strcspn(credentials->token, "\r")] = '\0';
+	prefer(credentials->access_key, "SYNOD_ACCESS_KEY");
+}
+
+int
+credentials_find(const char *given, struct credentials *credentials, char *why)
+{
+	const char *file = given != NULL ? given : getenv("SYNOD_CREDENTIALS");
+	int error = SYNOD_OK;
+
+	*credentials = (struct credentials){0};
+	if (file != NULL && file[0] != '\0')
+		error = credentials_read(file, credentials, why);
+	if (error != SYNOD_OK || given != NULL)
+		return error;
+	prefer(credentials->authority, "SYNOD_AUTHORITY");
+	prefer(credentials->certificate, "SYNOD_CERTIFICATE");
+	prefer(credentials->key, "SYNOD_KEY");
+	prefer_login(credentials);
+	return SYNOD_OK;
+}
+
+void
+credentials_forget_login(struct credentials *credentials)
+{
+	credentials->user[0] = '\0';
+	credentials->password[0] = '\0';
+	credentials->token[0] = '\0';
+	credentials->access_key[0] = '\0';
+}
+
+/* ---- who somebody is ---- */
+
+/* The first line of FILE. */
+static int
+read_key(const char *file, char key[CREDENTIALS_KEY_SIZE], char *why)
+{
+	struct buffer bytes = BUFFER_EMPTY, text = BUFFER_EMPTY;
+	int error = read_all(file, &bytes), problem = errno;
+	unsigned line;
+
+	if (error == SYNOD_OK && text_decode(buffer_slice(&bytes), &text, &line) == SYNOD_OK &&
+	    text.size > 0)
+		snprintf(key, CREDENTIALS_KEY_SIZE, "%.*s", (int)text.size,
+		         (const char *)text.bytes);
+	key[strcspn(key, "\r\n")] = '\0';
+	if (bytes.size > 0)
+		explicit_bzero(bytes.bytes, bytes.size);
+	if (text.size > 0)
+		explicit_bzero(text.bytes, text.size);
+	buffer_fini(&bytes);
+	buffer_fini(&text);
+	if (error == SYNOD_IO) {
+		snprintf(why, CREDENTIALS_WHY_SIZE, "%.200s: %s%s", file, strerror(problem),
+		         problem == EACCES ? "; it is for the user whom the member runs as" : "");
+		return SYNOD_IO;
+	}
+	if (key[0] != '\0')
+		return SYNOD_OK;
+	snprintf(why, CREDENTIALS_WHY_SIZE, "%.200s: this is no key of a member", file);
+	return SYNOD_BAD_CONFIG;
+}
+
+static int
+check_parts(const struct credentials *credentials, char *why)
+{
+	bool has_key = credentials->access_key[0] != '\0';
+	const char *wrong = NULL;
+
+	if (credentials->token[0] != '\0' && credentials->password[0] != '\0')
+		wrong = "a token needs no password: leave one of them out";
+	else if (credentials->token[0] != '\0' && credentials->user[0] != '\0' && !has_key)
+		wrong = "a token says whose it is: leave the user out";
+	else if (credentials->password[0] != '\0' && credentials->user[0] == '\0')
+		wrong = "there is a password without a user";
+	else if (credentials->user[0] != '\0' && credentials->password[0] == '\0' &&
+	         credentials->token[0] == '\0' && !has_key)
+		wrong = "there is a user without a password";
+	if (wrong == NULL)
+		return SYNOD_OK;
+	snprintf(why, CREDENTIALS_WHY_SIZE, "%s", wrong);
+	return SYNOD_BAD_CONFIG;
+}
+
+int
+credentials_check_login(const struct credentials *credentials, char key[CREDENTIALS_KEY_SIZE],
+                        char *why)
+{
+	int error = check_parts(credentials, why);
+
+	key[0] = '\0';
+	if (error == SYNOD_OK && credentials->access_key[0] != '\0')
+		error = read_key(credentials->access_key, key, why);
+	return error;
+}
+
+bool
+credentials_encrypt(const struct credentials *credentials)
+{
+	return credentials->authority[0] != '\0' || credentials->certificate[0] != '\0';
+}
+
+bool
+credentials_password_has_markup(const struct credentials *credentials)
+{
+	struct slice password = slice_of(credentials->password), bare = password;
+
+	return password.size > 0 && remove_markup(&bare, false) == NULL &&
+	       bare.size != password.size;
+}

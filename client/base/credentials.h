@@ -1,0 +1,73 @@
+/*
+ * Credentials: the file that tells a client where its ensemble is, and how both prove
+ * who they are.  `synod init` and `synod cert issue` write it:
+ *
+ *     # comment
+ *     endpoints = 10.0.0.1:7400,10.0.0.2:7400
+ *     authority = members.crt
+ *     certificate = admin.crt
+ *     key = admin.key
+ *     user = web
+ *     password = ...
+ *     token = ...                 in the place of both
+ *     access_key = /var/lib/synod/access.key
+ *
+ * Each line may stand once or be left out.  Paths begin where the file is, so that the
+ * directory can be copied as a whole.  A file with a password or a token is refused if others
+ * than its owner may read it.
+ *
+ * A value may stand in single or double quotes, without escapes, and may be followed by a blank
+ * and a # comment.  There are two exceptions.  A password is the whole rest of its line, because it
+ * may contain any character.  So is a path, if a file of that literal name exists.
+ */
+#ifndef SHARED_CREDENTIALS_H
+#define SHARED_CREDENTIALS_H
+
+#include <stdbool.h>
+
+#include "shared/base/buffer.h"
+
+#define CREDENTIALS_VALUE_MAX 4095
+#define CREDENTIALS_WHY_SIZE  768
+
+struct credentials {
+#define CREDENTIAL(key, is_path) char key[CREDENTIALS_VALUE_MAX + 1];
+#include "client/base/credentials.def"
+#undef CREDENTIAL
+	bool is_file_empty; /* a regular file was read, and it has no setting */
+};
+
+/* TEXT is the content of the file DIRECTORY/NAME; "": the present directory.  SYNOD_OK, or
+ * BAD_CONFIG with line and next step in WHY. */
+int credentials_parse(struct slice text, const char *directory, struct credentials *credentials,
+                      char *why);
+
+/* The same from FILE. */
+int credentials_read(const char *file, struct credentials *credentials, char *why);
+
+/*
+ * All that a client goes by: the file GIVEN, else $SYNOD_CREDENTIALS, and over it
+ * $SYNOD_AUTHORITY, $SYNOD_CERTIFICATE and $SYNOD_KEY, and $SYNOD_USER, $SYNOD_PASSWORD,
+ * $SYNOD_TOKEN and $SYNOD_ACCESS_KEY.  GIVEN may be "": none at all.
+ */
+int credentials_find(const char *given, struct credentials *credentials, char *why);
+
+/* Is it clear who somebody is?  SYNOD_OK, and the key that the file access_key has, or ""; else
+ * BAD_CONFIG or IO with the reason in WHY. */
+#define CREDENTIALS_KEY_SIZE 256
+int credentials_check_login(const struct credentials *credentials, char key[CREDENTIALS_KEY_SIZE],
+                            char *why);
+
+/* Take who somebody is out: others say that. */
+void credentials_forget_login(struct credentials *credentials);
+
+/* Do they ask for encryption? */
+bool credentials_encrypt(const struct credentials *credentials);
+
+/* The reason to refuse an empty file, unless the endpoints are given in another way. */
+#define CREDENTIALS_ARE_EMPTY "the file of the credentials has no settings"
+
+/* Return true if the password looks as if it had been written with quotes or a comment. */
+bool credentials_password_has_markup(const struct credentials *credentials);
+
+#endif

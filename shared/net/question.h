@@ -1,0 +1,46 @@
+/*
+ * A question: one request to one member, on a short connection of its own.
+ *
+ * For what is asked of a particular member, or by somebody who has no session.  Runs in
+ * an actor of the caller's, whose handler gives items to connection_on_item().
+ */
+#ifndef SHARED_QUESTION_H
+#define SHARED_QUESTION_H
+
+#include "shared/net/connection.h"
+
+#define QUESTION_TEXT_MAX 512
+#define QUESTION_DIAL_MS  1000
+
+struct question {
+	struct transport *transport;
+	struct actor *actor;
+	const char *address;
+	struct slice hello; /* the greeting, a whole frame */
+	struct slice login; /* of login_write(); empty: none */
+	uint8_t op;
+	struct slice body; /* the request's, packed */
+	/* (actor) The connection is gone, or there never was one; the last call. */
+	void (*on_end)(struct question *question);
+	void *context;
+
+	/* Once it is settled. */
+	bool is_settled;
+	int error; /* SYNOD_OK, why the member could not be asked, or the answer's own */
+	char text[QUESTION_TEXT_MAX]; /* for an error, in words; may be empty */
+	struct buffer frame;          /* the body of the RESPONSE, or empty */
+	struct slice result;          /* in it; for SYNOD_OK one packed element */
+
+	struct connection *connection; /* NULL once it is closing */
+	bool is_logging_in;
+};
+
+/* (actor) Ask.  Everything above the first blank line is set, the rest zero. */
+void question_ask(struct question *question, unsigned timeout_ms, uint64_t now_ms);
+
+/* (actor) It is over, unless it was before: with ERROR, and TEXT if it is not NULL. */
+void question_settle(struct question *question, int error, const char *text);
+
+void question_fini(struct question *question);
+
+#endif

@@ -1,0 +1,28 @@
+/* Logging in: what a client sends behind its greeting to become somebody, and the answer. */
+#ifndef SHARED_LOGIN_H
+#define SHARED_LOGIN_H
+
+#include "shared/protocol/frame.h"
+
+/* The user as which a member's DNS gateway logs in, with the member's key. */
+#define LOGIN_USER_DNS "dns"
+
+/* Each text may be NULL or empty. */
+struct login {
+	const char *user;
+	const char *secret; /* his password; without USER a token */
+	const char *key;    /* of the member */
+	const char *source; /* with KEY: where the secret came from */
+};
+
+/* The number of this request on its connection; no other has it. */
+#define LOGIN_XID 0
+
+/* Append the whole frame; nothing, if LOGIN says nothing. */
+void login_write(struct buffer *out, const struct login *login);
+
+/* What a RESPONSE says to it.  SYNOD_OK also of a member that does not know logins, since its
+ * ensemble is open; else an error, and in TEXT more words for people. */
+int login_read(const struct frame *frame, char *text, size_t size);
+
+#endif

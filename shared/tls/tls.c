@@ -1,0 +1,663 @@
+/* Certificates: contexts of OpenSSL, made of files, and exchanged as a whole. */
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#include <openssl/err.h>
+#include <openssl/sha.h>
+#include <openssl/x509v3.h>
+
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+#include "shared/tls/tls_authorities.h"
+#include "shared/tls/tls_engine.h"
+#include "shared/tls/tls_known.h"
+
+/* OpenSSL's own list makes it prepare a key for many of them: 3.4 ms a handshake instead of 1. */
+#define GROUPS     "X25519:P-256:P-384"
+
+#define FILE_COUNT 4
+
+/* What a file looked like when it was read. */
+struct trace {
+	dev_t device;
+	ino_t inode;
+	off_t size;
+	struct timespec modified;
+};
+
+struct tls {
+	atomic_uint references;
+	struct tls_options options; /* copies of the texts */
+	pthread_mutex_t mutex;      /* for all below */
+	struct trace traces[FILE_COUNT];
+	SSL_CTX *context;
+	struct tls_authorities *authorities; /* NULL: members are not told from others */
+	int64_t end_s;
+	struct tls_expiry expiry;
+	struct revocation *revoked;
+	size_t revoked_count;
+	atomic_uint revoked_revision;
+	struct tls_known known;
+};
+
+/* ---- the library and the process ---- */
+
+static struct {
+	pthread_once_t once;
+	pthread_rwlock_t lock; /* held for reading inside */
+	bool is_over;
+} library = {.once = PTHREAD_ONCE_INIT, .lock = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP};
+
+/* Called before OpenSSL cleans up, if the host program has asked for that.  OpenSSL 4 does so in
+ * a destructor, which runs after those of the libraries that depend on it; the priority puts this
+ * one after the destructor that closes the handles. */
+#if OPENSSL_VERSION_MAJOR >= 4
+__attribute__((destructor(101)))
+#endif
+static void
+on_cleanup(void)
+{
+	pthread_rwlock_wrlock(&library.lock);
+	library.is_over = true;
+	pthread_rwlock_unlock(&library.lock);
+}
+
+static void
+before_fork(void)
+{
+	pthread_rwlock_wrlock(&library.lock);
+}
+
+static void
+in_parent(void)
+{
+	pthread_rwlock_unlock(&library.lock);
+}
+
+static void
+in_child(void)
+{
+	library.lock = (pthread_rwlock_t)PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
+}
+
+/* Threads of ours may be at work when the process ends, so that nothing is to be cleaned up then;
+ * unless the host program has begun with the library before us. */
+static void
+begin(void)
+{
+	OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
+#if OPENSSL_VERSION_MAJOR < 4
+	OPENSSL_atexit(on_cleanup);
+#endif
+	pthread_atfork(before_fork, in_parent, in_child);
+}
+
+bool
+tls_enter(void)
+{
+	pthread_once(&library.once, begin);
+	pthread_rwlock_rdlock(&library.lock);
+	if (!library.is_over)
+		return true;
+	pthread_rwlock_unlock(&library.lock);
+	return false;
+}
+
+void
+tls_leave(void)
+{
+	pthread_rwlock_unlock(&library.lock);
+}
+
+/* ---- whom to believe ---- */
+
+bool
+tls_is_revoked(struct tls *tls, X509 *certificate, bool is_member)
+{
+	char name[REVOCATION_NAME_SIZE];
+	struct certificate_id id;
+	bool is_revoked = false;
+
+	pthread_mutex_lock(&tls->mutex);
+	if (tls->revoked_count > 0 && !PLANTED(REVOKED_IS_BELIEVED)) {
+		tls_name(certificate, name, sizeof name);
+		is_revoked =
+			!tls_identify(certificate, &id) ||
+			revocations_cover(tls->revoked, tls->revoked_count, &id, name, is_member);
+	}
+	pthread_mutex_unlock(&tls->mutex);
+	return is_revoked;
+}
+
+static struct tls_verdict *
+verdict_of(X509_STORE_CTX *store)
+{
+	return SSL_get_app_data(
+		X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+}
+
+static int
+refuse(X509_STORE_CTX *store)
+{
+	struct tls_verdict *verdict = verdict_of(store);
+	char words[400];
+
+	tls_explain_verdict(X509_STORE_CTX_get_error(store), X509_STORE_CTX_get0_cert(store), words,
+	                    sizeof words);
+	free(verdict->words);
+	verdict->words = strdup(words);
+	/* The other side is told of the time for either: without this only that it is refused. */
+	if (X509_STORE_CTX_get_error(store) == X509_V_ERR_CERT_NOT_YET_VALID)
+		X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_HAS_EXPIRED);
+	return 0;
+}
+
+/* What the verdict depends on, but for time and the files. */
+static bool
+make_key(X509_STORE_CTX *store, uint8_t key[TLS_KNOWN_KEY_SIZE])
+{
+	const struct tls_verdict *verdict = verdict_of(store);
+	uint8_t text[1 + TLS_FINGERPRINT_SIZE + ADDRESS_HOST_MAX] = {verdict->is_dialled};
+	size_t host_size = verdict->host != NULL ? strlen(verdict->host->host) : 0;
+
+	if (X509_digest(X509_STORE_CTX_get0_cert(store), EVP_sha256(), text + 1, NULL) != 1)
+		return false;
+	if (host_size > 0)
+		memcpy(text + 1 + TLS_FINGERPRINT_SIZE, verdict->host->host, host_size);
+	SHA256(text, 1 + TLS_FINGERPRINT_SIZE + host_size, key);
+	return true;
+}
+
+/* How long all of CHAIN is in its time. */
+static void
+take_time(STACK_OF(X509) * chain, struct tls_known_row *row)
+{
+	row->end_s = INT64_MAX;
+	for (int i = 0; i < sk_X509_num(chain); i++) {
+		int64_t begin_s =
+			tls_seconds(X509_get0_notBefore(sk_X509_value(chain, i)), INT64_MAX);
+		int64_t end_s = tls_seconds(X509_get0_notAfter(sk_X509_value(chain, i)), 0);
+
+		row->begin_s = begin_s > row->begin_s ? begin_s : row->begin_s;
+		row->end_s = end_s < row->end_s ? end_s : row->end_s;
+	}
+}
+
+/* A peer that proves this program's own key is this program, whatever address was dialled.  A
+ * member's gateways reach it at its listening address, which its certificate need not name. */
+static void
+accept_own_key_at_any_host(X509_STORE_CTX *store)
+{
+	X509 *own = SSL_get_certificate(
+		X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+	X509_VERIFY_PARAM *parameters = X509_STORE_CTX_get0_param(store);
+
+	if (own == NULL || EVP_PKEY_eq(X509_get0_pubkey(own),
+	                               X509_get0_pubkey(X509_STORE_CTX_get0_cert(store))) != 1)
+		return;
+	X509_VERIFY_PARAM_set1_host(parameters, NULL, 0);
+	X509_VERIFY_PARAM_set1_ip(parameters, NULL, 0);
+}
+
+/* Verify the chain in STORE and find the role of its certificate.  On failure STORE has the error.
+ */
+static bool
+verify(struct tls *tls, X509_STORE_CTX *store, bool *is_member)
+{
+	enum tls_role role = TLS_ROLE_CLIENT;
+
+	if (X509_verify_cert(store) <= 0)
+		return false;
+	pthread_mutex_lock(&tls->mutex);
+	if (tls->authorities != NULL)
+		role = tls_authorities_role(tls->authorities, X509_STORE_CTX_get0_chain(store));
+	pthread_mutex_unlock(&tls->mutex);
+	*is_member = role == TLS_ROLE_MEMBER;
+	if (*is_member || (role == TLS_ROLE_CLIENT && !tls->options.admits_members_only))
+		return true;
+	X509_STORE_CTX_set_error(store, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY);
+	return false;
+}
+
+static int
+judge_anew(struct tls *tls, X509_STORE_CTX *store, struct tls_known_row *row)
+{
+	STACK_OF(X509) * chain;
+
+	accept_own_key_at_any_host(store);
+	if (!verify(tls, store, &row->is_member))
+		return refuse(store);
+	chain = X509_STORE_CTX_get0_chain(store);
+	for (int i = 0; i < sk_X509_num(chain); i++) {
+		if (tls_is_revoked(tls, sk_X509_value(chain, i), row->is_member)) {
+			X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
+			return refuse(store);
+		}
+	}
+	take_time(chain, row);
+	return 1;
+}
+
+static int
+judge(X509_STORE_CTX *store, void *context)
+{
+	struct tls_verdict *verdict = verdict_of(store);
+	struct tls_known_row row = {0};
+	struct tls *tls = context;
+	bool has_key = make_key(store, row.key), is_known;
+	unsigned generation;
+
+	pthread_mutex_lock(&tls->mutex);
+	generation = tls->known.generation;
+	is_known = has_key && tls_known_find(&tls->known, row.key, time(NULL), &verdict->is_member);
+	pthread_mutex_unlock(&tls->mutex);
+	if (is_known) {
+		X509_STORE_CTX_set_error(store, X509_V_OK);
+		return 1;
+	}
+	verdict->is_member = false;
+	if (judge_anew(tls, store, &row) != 1)
+		return 0;
+	verdict->is_member = row.is_member;
+	pthread_mutex_lock(&tls->mutex);
+	if (has_key)
+		tls_known_add(&tls->known, generation, &row);
+	pthread_mutex_unlock(&tls->mutex);
+	return 1;
+}
+
+/* ---- contexts ---- */
+
+static bool
+trust(SSL_CTX *context, STACK_OF(X509) * authorities)
+{
+	X509_STORE *store = SSL_CTX_get_cert_store(context);
+
+	for (int i = 0; i < sk_X509_num(authorities); i++) {
+		X509 *authority = sk_X509_value(authorities, i);
+
+		/* Clients with several certificates choose by these names. */
+		if (X509_STORE_add_cert(store, authority) != 1 ||
+		    SSL_CTX_add_client_CA(context, authority) != 1)
+			return false;
+	}
+	return true;
+}
+
+/* Sessions are not resumed: nobody would look at the certificate again.  And only the certificates
+ * of the file are sent: looking for more, and reading them, takes a quarter of a handshake. */
+static void
+set_rules(SSL_CTX *context, struct tls *tls)
+{
+	SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+	SSL_CTX_set1_groups_list(context, GROUPS);
+	SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+	SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION |
+	                                     SSL_OP_NO_COMPRESSION |
+	                                     SSL_OP_CIPHER_SERVER_PREFERENCE);
+	SSL_CTX_set_num_tickets(context, 0);
+	SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+	SSL_CTX_set_cert_verify_callback(context, judge, tls);
+}
+
+static SSL_CTX *
+make_context(struct tls *tls, const struct tls_files *files)
+{
+	SSL_CTX *context = SSL_CTX_new(TLS_method());
+
+	if (context == NULL)
+		return NULL;
+	set_rules(context, tls);
+	/* One that belongs to both must not be added twice, which is no error. */
+	if (!trust(context, files->authority) || !trust(context, files->members))
+		goto fail;
+	if (files->authority == NULL && files->members == NULL)
+		SSL_CTX_set_default_verify_paths(context);
+	else /* an intermediate CA is a trust anchor, too */
+		X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
+	if (files->certificate != NULL &&
+	    SSL_CTX_use_cert_and_key(context, files->certificate, files->key, files->chain, 1) != 1)
+		goto fail;
+	return context;
+fail:
+	SSL_CTX_free(context);
+	return NULL;
+}
+
+static int64_t
+end_of(X509 *certificate)
+{
+	return tls_seconds(X509_get0_notAfter(certificate), INT64_MAX);
+}
+
+static int64_t
+first_end(const struct tls_files *files)
+{
+	int64_t end_s;
+
+	if (files->certificate == NULL)
+		return 0;
+	end_s = end_of(files->certificate);
+	for (int i = 0; i < sk_X509_num(files->chain); i++)
+		if (end_of(sk_X509_value(files->chain, i)) < end_s)
+			end_s = end_of(sk_X509_value(files->chain, i));
+	return end_s;
+}
+
+/* ---- files ---- */
+
+static void
+take_traces(const struct tls_options *options, struct trace traces[FILE_COUNT])
+{
+	const char *const files[FILE_COUNT] = {options->certificate, options->key,
+	                                       options->authority, options->members};
+
+	memset(traces, 0, FILE_COUNT * sizeof *traces);
+	for (unsigned i = 0; i < FILE_COUNT; i++) {
+		struct stat status;
+
+		if (files[i] == NULL || stat(files[i], &status) != 0)
+			continue;
+		traces[i].device = status.st_dev;
+		traces[i].inode = status.st_ino;
+		traces[i].size = status.st_size;
+		traces[i].modified = status.st_mtim;
+	}
+}
+
+bool
+tls_is_outdated(struct tls *tls)
+{
+	struct trace traces[FILE_COUNT];
+	bool is_outdated;
+
+	take_traces(&tls->options, traces);
+	pthread_mutex_lock(&tls->mutex);
+	is_outdated = memcmp(traces, tls->traces, sizeof traces) != 0;
+	pthread_mutex_unlock(&tls->mutex);
+	return is_outdated;
+}
+
+/* One that has ended takes the place of none that may still be good. */
+static int
+check_end(const struct tls *tls, const struct tls_files *files, char *why)
+{
+	char end[32];
+
+	if (tls->context == NULL || files->certificate == NULL || first_end(files) > time(NULL))
+		return SYNOD_OK;
+	if (end_of(files->certificate) > time(NULL)) {
+		snprintf(why, TLS_WHY_SIZE, "%.300s: a CA certificate in this file has expired",
+		         tls->options.certificate);
+		return SYNOD_BAD_CONFIG;
+	}
+	tls_format_time(X509_get0_notAfter(files->certificate), end, sizeof end);
+	snprintf(why, TLS_WHY_SIZE, "%.300s: this certificate ended on %s",
+	         tls->options.certificate, end);
+	return SYNOD_BAD_CONFIG;
+}
+
+/* Inside. */
+static int
+load(struct tls *tls, char *why)
+{
+	struct trace traces[FILE_COUNT];
+	struct tls_files files;
+	struct tls_authorities *authorities = NULL;
+	SSL_CTX *context = NULL;
+	int error;
+
+	take_traces(&tls->options, traces);
+	error = tls_files_read(&tls->options, &files, why);
+	if (error == SYNOD_OK)
+		error = check_end(tls, &files, why);
+	if (error == SYNOD_OK && files.members != NULL)
+		error = tls_authorities_new(&tls->options, &files, &authorities, why);
+	if (error == SYNOD_OK && (context = make_context(tls, &files)) == NULL) {
+		const char *reason = ERR_reason_error_string(ERR_peek_last_error());
+
+		snprintf(why, TLS_WHY_SIZE, "%.300s: OpenSSL does not take it: %s",
+		         tls->options.certificate != NULL ? tls->options.certificate
+		                                          : "certificates",
+		         reason != NULL ? reason : error_text(SYNOD_NO_MEMORY));
+		error = SYNOD_BAD_CONFIG;
+	}
+	ERR_clear_error();
+	pthread_mutex_lock(&tls->mutex);
+	memcpy(tls->traces, traces, sizeof traces);
+	if (error == SYNOD_OK) {
+		struct tls_authorities *old = tls->authorities;
+
+		SSL_CTX_free(tls->context);
+		tls->context = context;
+		tls->authorities = authorities;
+		authorities = old;
+		tls_first_expiry(&files, &tls->expiry);
+		tls->end_s = first_end(&files);
+		tls_known_clear(&tls->known);
+	}
+	pthread_mutex_unlock(&tls->mutex);
+	tls_authorities_free(authorities);
+	tls_files_fini(&files);
+	return error;
+}
+
+int
+tls_reload(struct tls *tls, char *why)
+{
+	int error = SYNOD_CLOSED;
+
+	if (tls_enter()) {
+		error = load(tls, why);
+		tls_leave();
+	}
+	return error;
+}
+
+/* ---- making and freeing ---- */
+
+static bool
+copy_text(const char *from, const char **to)
+{
+	*to = from != NULL ? strdup(from) : NULL;
+	return (*to != NULL) == (from != NULL);
+}
+
+static bool
+copy_options(const struct tls_options *from, struct tls_options *to)
+{
+	bool is_done = copy_text(from->certificate, &to->certificate);
+
+	to->admits_members_only = from->admits_members_only;
+	is_done = copy_text(from->key, &to->key) && is_done;
+	is_done = copy_text(from->authority, &to->authority) && is_done;
+	return copy_text(from->members, &to->members) && is_done;
+}
+
+int
+tls_new(const struct tls_options *options, struct tls **result, char *why)
+{
+	struct tls *tls = calloc(1, sizeof *tls);
+	int error = SYNOD_NO_MEMORY;
+
+	*result = NULL;
+	snprintf(why, TLS_WHY_SIZE, "%s", error_text(SYNOD_NO_MEMORY));
+	if (tls == NULL)
+		return SYNOD_NO_MEMORY;
+	atomic_init(&tls->references, 1);
+	pthread_mutex_init(&tls->mutex, NULL);
+	if (copy_options(options, &tls->options))
+		error = tls_reload(tls, why);
+	if (error == SYNOD_OK) {
+		why[0] = '\0';
+		*result = tls;
+	} else {
+		tls_release(tls);
+	}
+	return error;
+}
+
+struct tls *
+tls_retain(struct tls *tls)
+{
+	atomic_fetch_add_explicit(&tls->references, 1, memory_order_relaxed);
+	return tls;
+}
+
+void
+tls_release(struct tls *tls)
+{
+	if (tls == NULL || atomic_fetch_sub_explicit(&tls->references, 1, memory_order_acq_rel) > 1)
+		return;
+	if (tls_enter()) {
+		SSL_CTX_free(tls->context);
+		tls_authorities_free(tls->authorities);
+		tls_leave();
+	}
+	pthread_mutex_destroy(&tls->mutex);
+	free((char *)tls->options.certificate);
+	free((char *)tls->options.key);
+	free((char *)tls->options.authority);
+	free((char *)tls->options.members);
+	free(tls->revoked);
+	free(tls);
+}
+
+/* ---- the rest ---- */
+
+int64_t
+tls_end_s(struct tls *tls)
+{
+	int64_t end_s;
+
+	pthread_mutex_lock(&tls->mutex);
+	end_s = tls->end_s;
+	pthread_mutex_unlock(&tls->mutex);
+	return end_s;
+}
+
+void
+tls_expiry(struct tls *tls, struct tls_expiry *expiry)
+{
+	pthread_mutex_lock(&tls->mutex);
+	*expiry = tls->expiry;
+	pthread_mutex_unlock(&tls->mutex);
+}
+
+/* Inside.  Validity periods are left to tls_expiry(). */
+static bool
+verify_own(struct tls *tls, SSL *ssl, X509_STORE_CTX *store, char *why)
+{
+	X509 *own = SSL_get_certificate(ssl);
+	STACK_OF(X509) *chain = NULL;
+	bool is_member = false;
+
+	SSL_get0_chain_certs(ssl, &chain);
+	if (own == NULL || X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl)),
+	                                       own, chain) != 1)
+		return false;
+	X509_STORE_CTX_set_flags(store, X509_V_FLAG_NO_CHECK_TIME);
+	if (verify(tls, store, &is_member) && !is_member)
+		X509_STORE_CTX_set_error(store, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY);
+	if (!is_member)
+		tls_explain_verdict(X509_STORE_CTX_get_error(store), own, why, TLS_WHY_SIZE);
+	return is_member;
+}
+
+bool
+tls_is_own_of_member(struct tls *tls, char *why)
+{
+	X509_STORE_CTX *store;
+	bool is_member;
+	SSL *ssl;
+
+	snprintf(why, TLS_WHY_SIZE, "its certificate cannot be checked");
+	if (!tls_enter())
+		return false;
+	pthread_mutex_lock(&tls->mutex);
+	ssl = SSL_new(tls->context);
+	pthread_mutex_unlock(&tls->mutex);
+	store = X509_STORE_CTX_new();
+	is_member = ssl != NULL && store != NULL && verify_own(tls, ssl, store, why);
+	X509_STORE_CTX_free(store);
+	SSL_free(ssl);
+	ERR_clear_error();
+	tls_leave();
+	return is_member;
+}
+
+bool
+tls_revoke(struct tls *tls, const struct revocation *revocations, size_t count)
+{
+	struct revocation *revoked = NULL, *old;
+
+	if (count > 0) {
+		revoked = malloc(count * sizeof *revoked);
+		if (revoked == NULL)
+			return false;
+		memcpy(revoked, revocations, count * sizeof *revoked);
+	}
+	pthread_mutex_lock(&tls->mutex);
+	old = tls->revoked;
+	tls->revoked = revoked;
+	tls->revoked_count = count;
+	atomic_fetch_add(&tls->revoked_revision, 1);
+	tls_known_clear(&tls->known);
+	pthread_mutex_unlock(&tls->mutex);
+	free(old);
+	return true;
+}
+
+unsigned
+tls_revoked_revision(struct tls *tls)
+{
+	return atomic_load(&tls->revoked_revision);
+}
+
+/* An address that is a number stands in certificates as such. */
+static bool
+expect_host(SSL *ssl, const struct address *host)
+{
+	char number[ADDRESS_HOST_MAX + 1];
+
+	SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+	if (!host->is_number)
+		return X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl), host->host, 0) == 1 &&
+		       SSL_set_tlsext_host_name(ssl, host->host) == 1;
+	snprintf(number, sizeof number, "%.*s", (int)strcspn(host->host, "%"), host->host);
+	return X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), number) == 1;
+}
+
+SSL *
+tls_engine_new(struct tls *tls, bool is_dialled, const struct address *host,
+               struct tls_verdict *verdict)
+{
+	bool asks =
+		is_dialled || tls->options.authority != NULL || tls->options.admits_members_only;
+	SSL *ssl;
+
+	pthread_mutex_lock(&tls->mutex);
+	ssl = SSL_new(tls->context);
+	pthread_mutex_unlock(&tls->mutex);
+	if (ssl == NULL)
+		return NULL;
+	verdict->is_dialled = is_dialled;
+	verdict->host = host;
+	SSL_set_app_data(ssl, verdict);
+	SSL_set_verify(ssl,
+	               asks ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : SSL_VERIFY_NONE,
+	               NULL);
+	if (is_dialled)
+		SSL_set_connect_state(ssl);
+	else
+		SSL_set_accept_state(ssl);
+	if (host == NULL || expect_host(ssl, host))
+		return ssl;
+	SSL_free(ssl);
+	return NULL;
+}

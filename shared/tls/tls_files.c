@@ -1,0 +1,251 @@
+/* Certificates and keys from files, as people and other programs write them. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+
+#include "shared/base/error.h"
+#include "shared/base/text.h"
+#include "shared/tls/tls_engine.h"
+
+#define FILE_SIZE_MAX (4u << 20) /* a list of all public authorities has 200 KiB */
+
+/* ---- reading ---- */
+
+__attribute__((format(printf, 3, 4))) static int
+complain(char *why, const char *file, const char *format, ...)
+{
+	va_list arguments;
+	int used = snprintf(why, TLS_WHY_SIZE, "%.300s: ", file);
+
+	va_start(arguments, format);
+	vsnprintf(why + used, TLS_WHY_SIZE - (size_t)used, format, arguments);
+	va_end(arguments);
+	return SYNOD_BAD_CONFIG;
+}
+
+/* FILE may have been put together from the name of another one and a relative name in it. */
+static int
+complain_of_system(char *why, const char *file)
+{
+	const char *hint = errno == ENOENT ? "check the name" : error_hint_system(errno);
+
+	complain(why, file, "%s%s%s", strerror(errno), hint != NULL ? "; " : "",
+	         hint != NULL ? hint : "");
+	return SYNOD_IO;
+}
+
+/* Root may leave a key to a group: then its servers read it without owning it. */
+static bool
+is_for_others(const struct stat *status)
+{
+	bool is_for_group = status->st_uid == 0 && (status->st_mode & 030) == 0;
+
+	return (status->st_mode & 07) != 0 || ((status->st_mode & 070) != 0 && !is_for_group);
+}
+
+static int
+read_file(const char *file, bool is_secret, struct buffer *bytes, char *why)
+{
+	int fd = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	struct stat status;
+	ssize_t count = 0;
+	int error = SYNOD_OK;
+
+	if (fd < 0)
+		return complain_of_system(why, file);
+	if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode))
+		error = complain(why, file, "not a regular file");
+	else if (is_secret && is_for_others(&status))
+		error = complain(why, file,
+		                 "others can read this key, so it is not used; mend it with: chmod "
+		                 "600 %.300s",
+		                 file);
+	while (error == SYNOD_OK && bytes->size <= FILE_SIZE_MAX) {
+		uint8_t *room = buffer_reserve(bytes, 4096);
+
+		if (room == NULL)
+			error = SYNOD_NO_MEMORY;
+		else if ((count = read(fd, room, 4096)) > 0)
+			bytes->size += (size_t)count;
+		else
+			break;
+	}
+	if (error == SYNOD_OK && count < 0)
+		error = complain_of_system(why, file);
+	if (error == SYNOD_OK && bytes->size > FILE_SIZE_MAX)
+		error = complain(why, file, "larger than 4 MiB: neither certificate nor key");
+	close(fd);
+	return error;
+}
+
+/* A memory BIO over the text of FILE, which TEXT keeps. */
+static int
+open_text(const char *file, bool is_secret, struct buffer *text, BIO **bio, char *why)
+{
+	struct buffer bytes = BUFFER_EMPTY;
+	unsigned line;
+	int error = read_file(file, is_secret, &bytes, why);
+
+	*bio = NULL;
+	if (error == SYNOD_OK) {
+		error = text_decode(buffer_slice(&bytes), text, &line);
+		if (error == SYNOD_BAD_ARGUMENT)
+			error = complain(why, file, "this is broken UTF-16: save the file as text");
+	}
+	for (size_t i = 0; i < text->size; i++) /* OpenSSL knows only LF and CRLF */
+		if (text->bytes[i] == '\r' &&
+		    (i + 1 == text->size || memchr("\r\n", text->bytes[i + 1], 2) == NULL))
+			text->bytes[i] = '\n';
+	if (bytes.size > 0)
+		OPENSSL_cleanse(bytes.bytes, bytes.size);
+	buffer_fini(&bytes);
+	if (error == SYNOD_OK) {
+		*bio = BIO_new_mem_buf(text->size > 0 ? (void *)text->bytes : (void *)"",
+		                       (int)text->size);
+		if (*bio == NULL)
+			error = SYNOD_NO_MEMORY;
+	}
+	return error;
+}
+
+static void
+close_text(struct buffer *text, BIO *bio)
+{
+	BIO_free(bio);
+	if (text->size > 0)
+		OPENSSL_cleanse(text->bytes, text->size);
+	buffer_fini(text);
+}
+
+/* What is there instead. */
+static int
+complain_of_content(char *why, const char *file, const struct buffer *text, const char *wanted,
+                    const char *command)
+{
+	if (text->size > 1 && text->bytes[0] == 0x30 && (text->bytes[1] & 0x80) != 0)
+		return complain(why, file,
+		                "this is DER, not PEM; convert it: openssl %s -inform DER -in FILE "
+		                "-out FILE.pem",
+		                command);
+	return complain(why, file, "there is no %s in it (-----BEGIN ...-----)", wanted);
+}
+
+/* ---- certificates ---- */
+
+int
+tls_certificates_read(const char *file, STACK_OF(X509) * *certificates, char *why)
+{
+	struct buffer text = BUFFER_EMPTY;
+	BIO *bio;
+	int error = open_text(file, false, &text, &bio, why);
+	X509 *one;
+
+	*certificates = sk_X509_new_null();
+	if (error == SYNOD_OK && *certificates == NULL)
+		error = SYNOD_NO_MEMORY;
+	while (error == SYNOD_OK && (one = PEM_read_bio_X509_AUX(bio, NULL, NULL, NULL)) != NULL) {
+		if (sk_X509_push(*certificates, one) == 0) {
+			X509_free(one);
+			error = SYNOD_NO_MEMORY;
+		}
+	}
+	if (error == SYNOD_OK && ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
+		error = complain(why, file, "certificate %d in it is damaged: copy the file again",
+		                 sk_X509_num(*certificates) + 1);
+	else if (error == SYNOD_OK && sk_X509_num(*certificates) == 0)
+		error = complain_of_content(why, file, &text, "certificate", "x509");
+	ERR_clear_error();
+	close_text(&text, bio);
+	return error;
+}
+
+/* ---- the key ---- */
+
+/* Nobody is asked for a password: a server has nobody to ask. */
+static int
+on_password(char *out, int size, int is_writing, void *context)
+{
+	(void)out;
+	(void)size;
+	(void)is_writing;
+	*(bool *)context = true;
+	return -1;
+}
+
+int
+tls_key_read(const char *file, EVP_PKEY **key, char *why)
+{
+	struct buffer text = BUFFER_EMPTY;
+	bool is_encrypted = false;
+	BIO *bio;
+	int error = open_text(file, true, &text, &bio, why);
+
+	if (error == SYNOD_OK) {
+		*key = PEM_read_bio_PrivateKey(bio, NULL, on_password, &is_encrypted);
+		if (*key == NULL && is_encrypted)
+			error = complain(why, file,
+			                 "the key is encrypted; write it without a password: "
+			                 "openssl pkey -in %.200s -out PLAIN.key",
+			                 file);
+		else if (*key == NULL)
+			error = complain_of_content(why, file, &text, "private key", "pkey");
+	}
+	ERR_clear_error();
+	close_text(&text, bio);
+	return error;
+}
+
+/* Of several certificates in one file, the one that belongs to the key, wherever it stands. */
+static int
+take_own(struct tls_files *files, const struct tls_options *options, const char *key_file,
+         char *why)
+{
+	for (int i = 0; i < sk_X509_num(files->chain); i++) {
+		if (X509_check_private_key(sk_X509_value(files->chain, i), files->key) != 1)
+			continue;
+		files->certificate = sk_X509_delete(files->chain, i);
+		ERR_clear_error();
+		return SYNOD_OK;
+	}
+	ERR_clear_error();
+	return complain(why, options->certificate,
+	                "this certificate belongs to another key than that in %.200s", key_file);
+}
+
+int
+tls_files_read(const struct tls_options *options, struct tls_files *files, char *why)
+{
+	const char *key = options->key != NULL ? options->key : options->certificate;
+	int error = SYNOD_OK;
+
+	*files = (struct tls_files){0};
+	snprintf(why, TLS_WHY_SIZE, "%s", error_text(SYNOD_NO_MEMORY));
+	if (options->certificate != NULL)
+		error = tls_certificates_read(options->certificate, &files->chain, why);
+	if (error == SYNOD_OK && key != NULL)
+		error = tls_key_read(key, &files->key, why);
+	if (error == SYNOD_OK && options->certificate != NULL)
+		error = take_own(files, options, key, why);
+	if (error == SYNOD_OK && options->authority != NULL)
+		error = tls_certificates_read(options->authority, &files->authority, why);
+	if (error == SYNOD_OK && options->members != NULL)
+		error = tls_certificates_read(options->members, &files->members, why);
+	return error;
+}
+
+void
+tls_files_fini(struct tls_files *files)
+{
+	X509_free(files->certificate);
+	sk_X509_pop_free(files->chain, X509_free);
+	EVP_PKEY_free(files->key);
+	sk_X509_pop_free(files->authority, X509_free);
+	sk_X509_pop_free(files->members, X509_free);
+}
