@@ -191,9 +191,8 @@ $(B)/obj/server/gateway/http/openapi.o: docs/openapi.json
 $(B)/obj/client/cli/completion.o: $(wildcard etc/completions/*)
 
 # The schema becomes C strings, so that it reads as SQL.
-SCHEMA := $(patsubst %,$(B)/gen/%.h,$(notdir $(call tree,server/namespace,schema*.sql)))
-vpath %.sql server/namespace server/namespace/sql
-$(SCHEMA): $(B)/gen/%.sql.h: %.sql
+SCHEMA := $(patsubst server/namespace/sql/%,$(B)/gen/%.h,$(wildcard server/namespace/sql/schema*.sql))
+$(SCHEMA): $(B)/gen/%.sql.h: server/namespace/sql/%.sql
 	@mkdir -p $(@D)
 	$(Q)sed -e 's/\\/\\\\/g' -e 's/"/\\"/g' -e 's/^/"/' -e 's/$$/\\n"/' $< >$@
 $(call objects,$(SRC_namespace)): $(SCHEMA)

@@ -13,7 +13,7 @@
 #include "server/namespace/level.h"
 #include "server/namespace/listings.h"
 #include "server/namespace/namespace.h"
-#include "server/namespace/quotas.h"
+#include "server/namespace/access/quotas.h"
 
 #define WHY_SIZE 256
 
@@ -43,7 +43,7 @@ struct state_hash hash_of_row(const struct row *row);
 
 enum statement {
 #define STATEMENT(name, sql) STATEMENT_##name,
-#include "server/namespace/statements.def"
+#include "server/namespace/sql/statements.def"
 #undef STATEMENT
 	STATEMENT_COUNT
 };

@@ -1,7 +1,7 @@
 /*
  * Backups: one SQLite file with everything that an ensemble holds, at one revision.
  *
- * A backup is a member's database (server/namespace/schema.sql) without a log, and with:
+ * A backup is a member's database (server/namespace/sql/schema.sql) without a log, and with:
  *
  *   application_id   BACKUP_APPLICATION, which tells it from a member's own
  *   table backup     one row: the format, the revision, the state hash, and the seal, a

@@ -7,7 +7,7 @@
 
 #include "server/namespace/configuration.h"
 #include "server/namespace/namespace.h"
-#include "server/namespace/sessions_end.h"
+#include "server/namespace/session/sessions_end.h"
 #include "server/storage/backup_open.h"
 #include "server/storage/database.h"
 #include "server/storage/pages.h"

@@ -14,7 +14,7 @@
  *
  * They are ordinary nodes, persistent ones, changed in transactions like all others; but what is no
  * quota is refused, so that nobody counts on a limit that does not hold.  How use is counted and
- * limits are enforced is in server/namespace/quotas.h.
+ * limits are enforced is in server/namespace/access/quotas.h.
  */
 #ifndef SHARED_QUOTA_H
 #define SHARED_QUOTA_H

@@ -9,13 +9,13 @@
 
 static const char *const texts[STATEMENT_COUNT] = {
 #define STATEMENT(name, sql) [STATEMENT_##name] = sql,
-#include "server/namespace/statements.def"
+#include "server/namespace/sql/statements.def"
 #undef STATEMENT
 };
 
 static const char *const names[STATEMENT_COUNT] = {
 #define STATEMENT(name, sql) [STATEMENT_##name] = #name,
-#include "server/namespace/statements.def"
+#include "server/namespace/sql/statements.def"
 #undef STATEMENT
 };
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/namespace/rules.h"
+#include "server/namespace/access/rules.h"
 #include "shared/base/check.h"
 #include "shared/protocol/path.h"
 

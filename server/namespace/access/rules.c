@@ -5,7 +5,7 @@
  * and before the next decision that path is read again; where that is not enough, all of
  * them are.  So what is in memory follows from the state alone, on every member.
  */
-#include "server/namespace/rules.h"
+#include "server/namespace/access/rules.h"
 
 #include <stdlib.h>
 #include <string.h>

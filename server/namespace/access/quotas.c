@@ -1,5 +1,5 @@
 /* Quotas: the table, what changes charge, and what is refused.  The rules are in quotas.h. */
-#include "server/namespace/quotas.h"
+#include "server/namespace/access/quotas.h"
 
 #include <inttypes.h>
 #include <stdio.h>

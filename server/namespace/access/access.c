@@ -8,8 +8,8 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "server/namespace/consul_keys.h"
-#include "server/namespace/rules.h"
+#include "server/namespace/access/consul_keys.h"
+#include "server/namespace/access/rules.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"

@@ -1,5 +1,5 @@
 /* Ending all sessions at once, for a restore. */
-#include "server/namespace/sessions_end.h"
+#include "server/namespace/session/sessions_end.h"
 
 #include <stdlib.h>
 
