@@ -48,7 +48,7 @@ check_layer() {
 	local file=$1 included=$2 own=${1%/*} layer=${2%/*}
 	case $included in
 	schema.sql.h | schema_*.sql.h) return ;; # generated
-	server/storage/backup.h | server/storage/restore.h)
+	server/storage/backup/backup.h | server/storage/backup/restore.h)
 		[ "$file" != client/cli/backup.c ] || return # it makes and checks files only
 		;;
 	synod.h) [ "$file" != client/discovery.h ] || return ;; # beside it, where it is installed too

@@ -15,7 +15,7 @@
 #include "client/cli/memory.h"
 #include "client/cli/progress.h"
 #include "client/cli/units.h"
-#include "server/storage/restore.h"
+#include "server/storage/backup/restore.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
 

@@ -11,7 +11,7 @@
 #include "server/namespace/namespace.h"
 #include "server/network/clients.h"
 #include "server/network/links.h"
-#include "server/storage/journal.h"
+#include "server/storage/journal/journal.h"
 #include "server/storage/space.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

@@ -10,7 +10,7 @@
 #define SERVER_MEMBER_BACKUPS_H
 
 #include "server/paxos/ballot.h"
-#include "server/storage/copy.h"
+#include "server/storage/database/copy.h"
 #include "shared/base/buffer.h"
 
 #define BACKUPS_MAX    4

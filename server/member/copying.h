@@ -15,7 +15,7 @@
 #ifndef SERVER_MEMBER_COPYING_H
 #define SERVER_MEMBER_COPYING_H
 
-#include "server/storage/checkpointer.h"
+#include "server/storage/database/checkpointer.h"
 #include "shared/base/clock.h"
 #include "server/base/tally.h"
 

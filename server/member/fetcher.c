@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "server/network/greeting.h"
-#include "server/storage/copy.h"
+#include "server/storage/database/copy.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "server/base/log.h"

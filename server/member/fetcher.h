@@ -12,7 +12,7 @@
 #ifndef SERVER_MEMBER_FETCHER_H
 #define SERVER_MEMBER_FETCHER_H
 
-#include "server/storage/snapshot.h"
+#include "server/storage/backup/snapshot.h"
 #include "shared/base/actor.h"
 #include "shared/base/clock.h"
 #include "shared/net/transport.h"

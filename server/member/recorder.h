@@ -12,7 +12,7 @@
 
 #include "server/paxos/paxos.h"
 #include "server/storage/identity.h"
-#include "server/storage/journal.h"
+#include "server/storage/journal/journal.h"
 #include "server/storage/space.h"
 #include "server/storage/stalls.h"
 #include "shared/base/actor.h"

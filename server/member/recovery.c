@@ -7,7 +7,7 @@
 
 #include "server/member/replay.h"
 #include "server/member/state.h"
-#include "server/storage/salvage.h"
+#include "server/storage/backup/salvage.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

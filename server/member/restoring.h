@@ -21,7 +21,7 @@
 
 #include "server/member/restore_vote.h"
 #include "server/paxos/paxos.h"
-#include "server/storage/restore.h"
+#include "server/storage/backup/restore.h"
 
 struct member;
 struct opened;

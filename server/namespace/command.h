@@ -46,7 +46,7 @@ enum command_type {
  *   RECORD_LEVEL     name: the release that the level needs; disk_id: the level, one byte
  *   RECORD_ENSEMBLE  disk_id: what clients know the ensemble by, see namespace_ensemble()
  *   RECORD_RESTORED  the state was restored from a backup; disk_id: the state hash of that.
- *                    It is never a command: server/storage/restore.c writes it
+ *                    It is never a command: server/storage/backup/restore.c writes it
  *   RECORD_CONFIGURATION  disk_id: who belongs to the ensemble, see configuration.h.  As a
  *                    command the first one only, from feature level 1 on
  */

@@ -69,7 +69,7 @@ struct state_hash {
 };
 
 /*
- * DB has a transaction open (server/storage/database.h); it stays the caller's
+ * DB has a transaction open (server/storage/database/database.h); it stays the caller's
  * and must outlive the namespace.  Makes the schema in an empty database.
  * SYNOD_OK, SYNOD_CORRUPT (a schema that no release had, or damage), SYNOD_WRONG_PROTOCOL (that of
  * a newer version), SYNOD_IO;

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "server/member/state.h"
-#include "server/storage/backup.h"
+#include "server/storage/backup/backup.h"
 #include "shared/protocol/access.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

@@ -2,8 +2,8 @@
 #include <sqlite3.h>
 #include <stdio.h>
 
-#include "server/storage/database.h"
-#include "server/storage/pages.h"
+#include "server/storage/database/database.h"
+#include "server/storage/database/pages.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/disk.h"

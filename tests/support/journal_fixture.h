@@ -7,7 +7,7 @@
 #ifndef TESTS_SUPPORT_JOURNAL_FIXTURE_H
 #define TESTS_SUPPORT_JOURNAL_FIXTURE_H
 
-#include "server/storage/journal.h"
+#include "server/storage/journal/journal.h"
 #include "tests/support/disk_memory.h"
 
 #define MODEL_SLOTS_MAX 4096

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "server/member/copying.h"
-#include "server/storage/copy.h"
+#include "server/storage/database/copy.h"
 #include "shared/base/error.h"
 
 #define LOG_PAGES    64

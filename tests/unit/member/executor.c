@@ -16,7 +16,7 @@
 #include "server/namespace/level.h"
 #include "server/paxos/ballot.h"
 #include "server/paxos/codec.h"
-#include "server/storage/scrub.h"
+#include "server/storage/database/scrub.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "server/base/log.h"

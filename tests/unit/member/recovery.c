@@ -13,7 +13,7 @@
 #include "server/member/recovery.h"
 #include "server/member/state.h"
 #include "server/storage/pledge.h"
-#include "server/storage/restore.h"
+#include "server/storage/backup/restore.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "server/base/log.h"

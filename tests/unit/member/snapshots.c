@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/storage/backup_open.h"
-#include "server/storage/snapshot.h"
+#include "server/storage/backup/backup_open.h"
+#include "server/storage/backup/snapshot.h"
 #include "shared/base/error.h"
 #include "server/base/log.h"
 #include "tests/support/stage.h"

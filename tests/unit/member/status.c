@@ -11,7 +11,7 @@
 
 #include "server/member/status.h"
 #include "server/namespace/internal.h"
-#include "server/storage/database.h"
+#include "server/storage/database/database.h"
 #include "shared/base/error.h"
 
 struct fixture {

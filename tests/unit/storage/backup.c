@@ -4,9 +4,9 @@
 
 #include <sys/stat.h>
 
-#include "server/storage/backup.h"
-#include "server/storage/database.h"
-#include "server/storage/restore.h"
+#include "server/storage/backup/backup.h"
+#include "server/storage/database/database.h"
+#include "server/storage/backup/restore.h"
 
 static char directory[64];
 static char path[80];

@@ -12,8 +12,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "server/storage/copy.h"
-#include "server/storage/pages.h"
+#include "server/storage/database/copy.h"
+#include "server/storage/database/pages.h"
 #include "shared/base/error.h"
 
 static char directory[64];

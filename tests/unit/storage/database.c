@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "server/storage/database.h"
+#include "server/storage/database/database.h"
 #include "shared/base/error.h"
 
 static char directory[64];

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <stdlib.h>
 
-#include "server/storage/journal_format.h"
+#include "server/storage/journal/journal_format.h"
 #include "shared/base/error.h"
 #include "tests/support/journal_fixture.h"
 

@@ -10,7 +10,7 @@
 #include <xxhash.h>
 
 #include "server/storage/bytes.h"
-#include "server/storage/journal_format.h"
+#include "server/storage/journal/journal_format.h"
 #include "shared/base/error.h"
 #include "tests/support/journal_fixture.h"
 

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "server/storage/journal_index.h"
+#include "server/storage/journal/journal_index.h"
 
 static const struct ballot first_ballot = {1, 1, 1};
 static const struct ballot second_ballot = {1, 2, 1};

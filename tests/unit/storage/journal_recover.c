@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/storage/journal_format.h"
+#include "server/storage/journal/journal_format.h"
 #include "shared/base/error.h"
 #include "tests/support/journal_fixture.h"
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/storage/journal_format.h"
+#include "server/storage/journal/journal_format.h"
 #include "shared/base/error.h"
 #include "tests/support/journal_fixture.h"
 

@@ -12,10 +12,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/storage/damage.h"
-#include "server/storage/database.h"
-#include "server/storage/pages.h"
-#include "server/storage/scrub.h"
+#include "server/storage/database/damage.h"
+#include "server/storage/database/database.h"
+#include "server/storage/database/pages.h"
+#include "server/storage/database/scrub.h"
 #include "shared/base/error.h"
 
 #define ROWS 2000

@@ -12,9 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/storage/database.h"
-#include "server/storage/frames.h"
-#include "server/storage/pages.h"
+#include "server/storage/database/database.h"
+#include "server/storage/database/frames.h"
+#include "server/storage/database/pages.h"
 #include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
 #include "tests/support/vfs_memory.h"
