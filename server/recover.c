@@ -8,7 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "server/member/recovery.h"
+#include "server/member/startup/recovery.h"
 #include "shared/base/error.h"
 #include "server/base/log.h"
 

@@ -10,7 +10,7 @@
 
 enum readiness_state {
 	READINESS_OK,
-	READINESS_NO_ACCESS_CONTROL, /* server/member/access_setup.h */
+	READINESS_NO_ACCESS_CONTROL, /* server/auth/access_setup.h */
 	READINESS_NO_LEADER,         /* not blocked: local reads still work */
 	/* In the following states the member is blocked. */
 	READINESS_JOURNAL_HUNG,

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "server/member/access_setup.h"
-#include "server/member/fetcher.h"
-#include "server/member/slow.h"
+#include "server/auth/access_setup.h"
+#include "server/worker/fetcher.h"
+#include "server/member/request/slow.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

@@ -20,7 +20,7 @@
 #ifndef SERVER_MEMBER_MEMBER_H
 #define SERVER_MEMBER_MEMBER_H
 
-#include "server/member/revocations.h"
+#include "server/auth/revocations.h"
 #include "server/namespace/namespace.h"
 #include "server/network/limits.h"
 #include "server/network/links.h"

@@ -20,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/member/fetcher.h"
+#include "server/worker/fetcher.h"
 #include "server/member/state.h"
 #include "server/network/copiers.h"
 #include "shared/base/check.h"

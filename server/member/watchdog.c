@@ -1,7 +1,7 @@
 /* Detects that the member cannot make progress, and sheds its clients meanwhile. */
 #include "server/member/watchdog.h"
 
-#include "server/member/access_setup.h"
+#include "server/auth/access_setup.h"
 #include "server/member/state.h"
 #include "shared/base/error.h"
 #include "server/base/log.h"

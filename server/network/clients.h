@@ -26,7 +26,7 @@ struct pending;
  * that they were given, and before each new watch an old one may be given up. */
 #define CLIENT_REQUESTS_MAX (4 * SESSION_WINDOW)
 
-/* Its reads that wait for their turn: server/member/readers.h. */
+/* Its reads that wait for their turn: server/executor/readers.h. */
 struct client_reads {
 	struct pending *first, *last;
 	struct client *next;

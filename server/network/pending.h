@@ -45,7 +45,7 @@ struct pending {
 	uint8_t *body;       /* a read's operation, or what SESSION_ATTACH needs */
 	size_t body_size;
 	/* Where it stands. */
-	struct flow *flow; /* a write's turn: server/member/turns.c */
+	struct flow *flow; /* a write's turn: server/member/request/turns.c */
 	size_t cost;
 	uint64_t begun_us;
 	bool is_under_way, is_in_turn;
@@ -60,7 +60,7 @@ struct pending {
 	struct buffer response;
 	struct pending_outcome outcome;
 	bool is_paid_for;   /* a session or a watch was taken for it, see network/limits.h */
-	struct buffer note; /* what the audit trail is to say: server/member/audit.h */
+	struct buffer note; /* what the audit trail is to say: server/member/request/audit.h */
 	struct admission *admission; /* a LOGIN: what it would be let in by */
 	bool is_starting;            /* a WATCH that is counted in client->starting */
 	uint64_t order;              /* of a WATCH or UNWATCH among its client's */

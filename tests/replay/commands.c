@@ -56,7 +56,7 @@ open_session(struct author *author, unsigned which)
 }
 
 /* Members refuse these at the door as long as the first release takes part:
- * server/member/requests.c. */
+ * server/member/request/requests.c. */
 static bool
 is_of_later_level(uint8_t op, struct slice body)
 {

@@ -91,7 +91,7 @@ is_same_host(const char *a, const char *b)
 }
 
 /* A secret counts where it came from: others who guess it have to wait, see
- * server/member/guesses.h.  Tokens that nobody has will do until the ensemble is closed. */
+ * server/auth/guesses.h.  Tokens that nobody has will do until the ensemble is closed. */
 static bool
 is_for(const struct door *wing, const struct gate_who *who)
 {

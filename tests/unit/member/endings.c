@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "server/member/endings.h"
+#include "server/member/session/endings.h"
 
 #define MANY 10000
 

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/member/joining.h"
+#include "server/member/startup/joining.h"
 #include "server/member/member.h"
 #include "shared/base/error.h"
 #include "tests/support/disk_memory.h"

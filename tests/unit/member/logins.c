@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/member/verifier.h"
+#include "server/auth/verifier.h"
 #include "shared/base/error.h"
 #include "server/base/log.h"
 #include "tests/support/stage.h"

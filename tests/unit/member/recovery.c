@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/member/recovery.h"
+#include "server/member/startup/recovery.h"
 #include "server/member/state.h"
 #include "server/storage/pledge.h"
 #include "server/storage/backup/restore.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "server/member/restore_vote.h"
+#include "server/member/startup/restore_vote.h"
 
 #define MEMBERS 5
 #define RUNS    20000

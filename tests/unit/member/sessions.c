@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "server/member/sessions.h"
+#include "server/member/session/sessions.h"
 
 struct expired {
 	uint64_t sessions[64];

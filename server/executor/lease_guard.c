@@ -1,0 +1,259 @@
+/* The owners of leases and the rules about renewing them, in two search trees under one mutex. */
+#include "server/executor/lease_guard.h"
+
+#include <pthread.h>
+#include <search.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "shared/base/check.h"
+#include "shared/base/planted.h"
+
+#define RULE_PATH_SIZE (sizeof LEASES_PATH + 1 + ACCESS_NAME_MAX)
+
+struct owned_lease {
+	uint64_t id;
+	char owner[]; /* empty: anonymous */
+};
+
+/* What all rules at PATH give SUBJECT, directly or through a role. */
+struct lease_rule {
+	char path[RULE_PATH_SIZE];
+	char subject[ACCESS_NAME_MAX + 1];
+	unsigned rights;
+};
+
+struct lease_guard {
+	pthread_mutex_t mutex; /* held to change the trees, and by other threads to read them */
+	void *leases;          /* empty while access control is disabled */
+	void *rules;
+	/* Used by the executor only. */
+	bool is_valid, is_enabled;
+	uint64_t ruled;
+};
+
+static int
+compare_leases(const void *left, const void *right)
+{
+	const struct owned_lease *a = left, *b = right;
+
+	return (a->id > b->id) - (a->id < b->id);
+}
+
+static int
+compare_rules(const void *left, const void *right)
+{
+	const struct lease_rule *a = left, *b = right;
+	int order = strcmp(a->path, b->path);
+
+	return order != 0 ? order : strcmp(a->subject, b->subject);
+}
+
+struct lease_guard *
+lease_guard_new(void)
+{
+	struct lease_guard *guard = check_calloc(1, sizeof *guard);
+
+	CHECK(pthread_mutex_init(&guard->mutex, NULL) == 0);
+	return guard;
+}
+
+void
+lease_guard_free(struct lease_guard *guard)
+{
+	if (guard == NULL)
+		return;
+	tdestroy(guard->leases, free);
+	tdestroy(guard->rules, free);
+	pthread_mutex_destroy(&guard->mutex);
+	free(guard);
+}
+
+/* ---- following the namespace ---- */
+
+/* False if TEXT does not fit. */
+static bool
+copy_text(char *to, size_t size, struct slice text)
+{
+	if (text.size >= size)
+		return false;
+	if (text.size > 0)
+		memcpy(to, text.bytes, text.size);
+	to[text.size] = '\0';
+	return true;
+}
+
+struct loading {
+	struct namespace *namespace;
+	void *tree;
+};
+
+static void
+add_lease(void **tree, struct namespace *namespace, uint64_t id)
+{
+	struct slice owner = namespace_owner(namespace, id);
+	struct owned_lease *lease, **found;
+
+	if (!namespace_is_lease(namespace, id))
+		return;
+	lease = check_malloc(sizeof *lease + owner.size + 1);
+	lease->id = id;
+	copy_text(lease->owner, owner.size + 1, owner);
+	found = (struct owned_lease **)tsearch(lease, tree, compare_leases);
+	CHECK(found != NULL);
+	if (*found != lease)
+		free(lease);
+}
+
+static void
+remove_lease(void **tree, uint64_t id)
+{
+	const struct owned_lease key = {.id = id};
+	struct owned_lease **found = (struct owned_lease **)tfind(&key, tree, compare_leases);
+	struct owned_lease *lease;
+
+	if (found == NULL)
+		return;
+	lease = *found;
+	tdelete(&key, tree, compare_leases);
+	free(lease);
+}
+
+static void
+load_lease(void *context, uint64_t id, uint64_t generation, uint64_t timeout_ms)
+{
+	struct loading *loading = context;
+
+	(void)generation;
+	(void)timeout_ms;
+	add_lease(&loading->tree, loading->namespace, id);
+}
+
+static void
+load_rule(void *context, struct slice path, struct slice subject, unsigned rights)
+{
+	struct lease_rule *rule = check_calloc(1, sizeof *rule), **found;
+
+	if (!copy_text(rule->path, sizeof rule->path, path) ||
+	    !copy_text(rule->subject, sizeof rule->subject, subject)) {
+		free(rule); /* no user has such a name */
+		return;
+	}
+	found = (struct lease_rule **)tsearch(rule, (void **)context, compare_rules);
+	CHECK(found != NULL);
+	(*found)->rights |= rights;
+	if (*found != rule)
+		free(rule);
+}
+
+/* Trees are built and freed outside the mutex, so that keepalives do not wait for that. */
+static void
+replace_tree(struct lease_guard *guard, void **tree, void *replacement)
+{
+	void *old = *tree;
+
+	pthread_mutex_lock(&guard->mutex);
+	*tree = replacement;
+	pthread_mutex_unlock(&guard->mutex);
+	tdestroy(old, free);
+}
+
+void
+lease_guard_invalidate(struct lease_guard *guard)
+{
+	guard->is_valid = false;
+}
+
+void
+lease_guard_update(struct lease_guard *guard, struct namespace *namespace, uint64_t opened,
+                   uint64_t ended)
+{
+	bool is_enabled = namespace_is_closed(namespace);
+	bool must_load = !guard->is_valid || is_enabled != guard->is_enabled;
+
+	if (is_enabled && (must_load || namespace_ruled(namespace) != guard->ruled)) {
+		void *rules = NULL;
+
+		namespace_each_lease_rule(namespace, load_rule, (void *)&rules);
+		replace_tree(guard, &guard->rules, rules);
+		guard->ruled = namespace_ruled(namespace);
+	}
+	if (must_load) {
+		struct loading loading = {.namespace = namespace};
+
+		if (is_enabled)
+			namespace_each_session(namespace, load_lease, &loading);
+		replace_tree(guard, &guard->leases, loading.tree);
+		guard->is_valid = true;
+		guard->is_enabled = is_enabled;
+	} else if (is_enabled && (opened != 0 || ended != 0)) {
+		pthread_mutex_lock(&guard->mutex);
+		add_lease(&guard->leases, namespace, opened);
+		remove_lease(&guard->leases, ended);
+		pthread_mutex_unlock(&guard->mutex);
+	}
+}
+
+/* ---- deciding ---- */
+
+/* Add what the rule for SUBJECT at PATH gives to *RIGHTS; false if there is no such rule. */
+static bool
+add_rights(const struct lease_guard *guard, const char *path, const char *subject, unsigned *rights)
+{
+	struct lease_rule key = {0}, **found;
+
+	snprintf(key.path, sizeof key.path, "%s", path);
+	snprintf(key.subject, sizeof key.subject, "%s", subject);
+	found = (struct lease_rule **)tfind(&key, &guard->rules, compare_rules);
+	if (found != NULL)
+		*rights |= (*found)->rights;
+	return found != NULL;
+}
+
+/* The rights of USER at PATH, where USER has ABOVE at the parent; as in shared/protocol/access.h. */
+static unsigned
+rights_at(const struct lease_guard *guard, const char *user, const char *path, unsigned above)
+{
+	unsigned rights = 0;
+	bool is_named = add_rights(guard, path, ACCESS_EVERYONE, &rights);
+
+	is_named |= add_rights(guard, path, user, &rights);
+	return is_named && (above & ACCESS_ADMIN) == 0 ? rights : above;
+}
+
+static bool
+is_granted(const struct lease_guard *guard, const char *user, const char *owner)
+{
+	unsigned rights = rights_at(guard, user, "/", 0) & ACCESS_ADMIN;
+	char path[RULE_PATH_SIZE];
+
+	snprintf(path, sizeof path, LEASES_PATH "/%s", owner);
+	rights = rights_at(guard, user, LEASES_PATH, rights);
+	rights = rights_at(guard, user, path, rights);
+	return (rights & (ACCESS_WRITE | ACCESS_ADMIN)) != 0;
+}
+
+bool
+lease_guard_permits(struct lease_guard *guard, struct slice user, uint64_t lease,
+                    char owner[ACCESS_NAME_MAX + 1])
+{
+	const struct owned_lease key = {.id = lease};
+	char name[ACCESS_NAME_MAX + 1];
+	struct owned_lease **found;
+	bool is_permitted = true;
+
+	if (slice_equal(user, slice_of(ACCESS_ENSEMBLE)) || PLANTED(LEASE_RENEWAL_UNCHECKED))
+		return true;
+	pthread_mutex_lock(&guard->mutex);
+	found = (struct owned_lease **)tfind(&key, &guard->leases, compare_leases);
+	if (found != NULL && !slice_equal(user, slice_of((*found)->owner))) {
+		snprintf(owner, ACCESS_NAME_MAX + 1, "%s",
+		         (*found)->owner[0] != '\0' ? (*found)->owner : ACCESS_ANONYMOUS);
+		is_permitted = copy_text(name, sizeof name,
+		                         user.size > 0 ? user : slice_of(ACCESS_ANONYMOUS)) &&
+		               is_granted(guard, name, owner);
+	}
+	pthread_mutex_unlock(&guard->mutex);
+	return is_permitted;
+}

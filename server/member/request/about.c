@@ -1,0 +1,333 @@
+/* Requests about the member itself: STATUS, MEMBERS, TRANSFER, SESSIONS, BACKUP. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/auth/access_setup.h"
+#include "server/member/state.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/net/naming.h"
+
+static void
+fill_members(struct member *member, struct status_half *half)
+{
+	struct paxos_voter voters[PAXOS_MEMBERS_MAX];
+	unsigned voter_count = paxos_voters(member->paxos, voters);
+
+	half->member_count = member->identity.member_count;
+	for (unsigned i = 0; i < half->member_count; i++) {
+		const struct member_identity *known = &member->identity.members[i];
+		struct status_member *row = &half->members[i];
+		bool is_self = known->id == member->identity.self;
+
+		row->id = known->id;
+		memcpy(row->name, known->name, sizeof row->name);
+		memcpy(row->peer_address, known->address, sizeof row->peer_address);
+		memcpy(row->client_address, member->client_addresses[i],
+		       sizeof row->client_address);
+		row->role = ROLE_FOLLOWER;
+		if (is_self)
+			row->role = (uint8_t)member->view.role;
+		else if (known->id == member->view.leader)
+			row->role = ROLE_LEADER;
+		row->is_reachable = is_self || links_is_up(member->links, known->id);
+		row->round_trip_us = is_self ? 0 : links_round_trip_us(member->links, known->id);
+		for (unsigned k = 0; k < voter_count; k++) {
+			if (voters[k].member == known->id)
+				row->matched = voters[k].matched;
+		}
+		if (is_self)
+			row->matched = member->view.durable_length;
+	}
+}
+
+void
+about_note_waits(struct member *member, uint64_t chosen)
+{
+	const struct paxos_view *view = &member->view;
+
+	if (view->leader == 0 && member->leaderless_ms == 0 && member->last_leader != 0)
+		member->leaderless_ms = member->now_ms;
+	if (view->leader != 0 && member->leaderless_ms != 0) {
+		stalls_note(member->stalls, STALL_LEADER,
+		            (member->now_ms - member->leaderless_ms) * 1000);
+		member->leaderless_ms = 0;
+	}
+	if (member->unchosen_ms != 0 && view->chosen > chosen && view->role == ROLE_LEADER)
+		stalls_note(member->stalls, STALL_QUORUM,
+		            (member->now_ms - member->unchosen_ms) * 1000);
+	if (view->role != ROLE_LEADER || view->chosen == view->length)
+		member->unchosen_ms = 0;
+	else if (member->unchosen_ms == 0 || view->chosen > chosen)
+		member->unchosen_ms = member->now_ms;
+}
+
+const char *
+about_outside(const struct member *member)
+{
+	const char *http = member->options.http;
+
+	if (!naming_host_is_loopback(clients_address(member->clients)))
+		return clients_address(member->clients);
+	return http != NULL && !naming_host_is_loopback(http) ? http : NULL;
+}
+
+/* Write the most specific reason why the member does not work as usual; false: there is none. */
+static bool
+describe_problem(const struct member *member, char *text, size_t size)
+{
+	enum readiness_state state = member->watchdog.state;
+	bool is_hung = state == READINESS_JOURNAL_HUNG || state == READINESS_DATABASE_HUNG;
+	const char *problem = NULL;
+
+	if (is_hung)
+		problem = readiness_text(state);
+	else if (member->is_full)
+		problem = "disk full: not accepting values";
+	else if (member->is_low)
+		problem = "disk nearly full: refusing growth";
+	else if (snapshots_describe(member, text, size) || bootstrap_describe(member, text, size))
+		return true;
+	else if (!member_find(member, member->view.leader))
+		problem = "no leader is known";
+	else if (member->unchosen_ms != 0 &&
+	         member->now_ms >= member->unchosen_ms + WATCHDOG_LIMIT_MS)
+		problem = "writes wait: a majority of the voters does not write them to disk";
+	else if (access_setup_is_pending(member->options.awaits_access_control))
+		problem = readiness_text(READINESS_NO_ACCESS_CONTROL);
+	if (problem == NULL && state == READINESS_BEHIND)
+		problem = readiness_text(state);
+	if (problem != NULL)
+		snprintf(text, size, "%s", problem);
+	return problem != NULL;
+}
+
+static struct status_half *
+status_half_of(struct member *member)
+{
+	struct status_half *half = check_calloc(1, sizeof *half);
+	const struct member_identity *leader = member_find(member, member->view.leader);
+	const char *outside = about_outside(member);
+	unsigned reachable = 0, quorum = changes_voters(member) / 2 + 1;
+	char complaint[sizeof half->problem] = "";
+
+	half->view = member->view;
+	memcpy(half->name, member->name, sizeof half->name);
+	memcpy(half->software, member->software, sizeof half->software);
+	snprintf(half->outside, sizeof half->outside, "%s", outside ? outside : "");
+	if (leader)
+		memcpy(half->leader, leader->name, sizeof half->leader);
+	half->stalls = member->stalls;
+	half->self = member->identity.self;
+	half->epoch = member->identity.epoch;
+	memcpy(half->cluster_id, member->identity.ensemble_id, CLUSTER_ID_SIZE);
+	half->clients = clients_count(member->clients);
+	half->pending = member->pending_count;
+	half->journal_bytes = recorder_journal_bytes(member->recorder);
+	half->sync_p99_us = recorder_sync_p99_us(member->recorder);
+	half->uptime_ms = member->now_ms - member->started_ms;
+	half->clock_ms = clock_wall_ms(member->options.clock);
+	half->leader_changes = member->leader_changes;
+	half->blocked_ms = watchdog_blocked_ms(member);
+	half->voters = changes_voters(member);
+	half->role = half->view.is_learner ? ROLE_LEARNER : (uint8_t)half->view.role;
+	fill_members(member, half);
+	for (unsigned i = 0; i < half->member_count; i++)
+		reachable += peers_is_working(member, i) &&
+		             member->identity.members[i].part == PART_VOTER;
+	half->tolerates = reachable > quorum ? reachable - quorum : 0;
+	if (member->options.certificate)
+		half->certificate_ends = member->options.certificate(member->options.certificates,
+		                                                     complaint, sizeof complaint);
+	if (!describe_problem(member, half->problem, sizeof half->problem))
+		memcpy(half->problem, complaint, sizeof complaint);
+	return half;
+}
+
+/* A client that knows only this member needs the answer to find another one. */
+void
+about_members_without_database(struct member *member, struct pending *pending)
+{
+	struct status_half *half;
+
+	if (member->is_restricted && pending_user(pending).size == 0) {
+		pending_fail(member, pending, SYNOD_DENIED, ACCESS_LOG_IN);
+		return;
+	}
+	half = status_half_of(member);
+	buffer_clear(&member->body);
+	response_encode_head(&member->body, pending->xid, SYNOD_OK, 0, 0);
+	members_encode_configured(&member->body, half, changes_configuration(member));
+	CHECK(!member->body.failed);
+	free(half);
+	pending_answer_packed(member, pending, buffer_slice(&member->body));
+}
+
+static void
+transfer_to(struct member *member, struct pending *pending, struct slice body)
+{
+	struct paxos_event event = {.type = EVENT_TRANSFER};
+	const struct member_identity *target = NULL;
+	struct operation transfer;
+
+	if (request_body_decode(OP_TRANSFER, body, &transfer, NULL)) {
+		pending_fail(member, pending, SYNOD_BAD_MESSAGE, "TRANSFER needs [member name]");
+		return;
+	}
+	for (unsigned i = 0; i < member->identity.member_count && transfer.member.size > 0; i++) {
+		if (slice_equal(transfer.member, slice_of(member->identity.members[i].name)))
+			target = &member->identity.members[i];
+	}
+	if (transfer.member.size > 0 && !target) {
+		pending_fail(member, pending, SYNOD_BAD_ARGUMENT, "no member has this name");
+		return;
+	}
+	if (member->view.role != ROLE_LEADER) {
+		pending_fail(member, pending, SYNOD_RETRY,
+		             "this member does not lead: ask the leader");
+		return;
+	}
+	if (target && member->peer_facts[target - member->identity.members].is_blocked) {
+		pending_fail(member, pending, SYNOD_NOT_READY,
+		             "that member cannot make progress: `synod status` shows why");
+		return;
+	}
+	event.transfer = target ? target->id : 0;
+	member_step(member, &event);
+	pending_fail(member, pending, SYNOD_OK, NULL);
+}
+
+/* Where not everybody may, the executor knows who; else nobody waits for it. */
+static void
+take_transfer(struct member *member, struct pending *pending, const struct request *request)
+{
+	if (!member->is_restricted) {
+		transfer_to(member, pending, request->body);
+		return;
+	}
+	pending_set_body(member, pending, request->body.bytes, request->body.size);
+	feed_read(member, pending);
+}
+
+void
+about_transfer(struct member *member, struct pending *pending)
+{
+	struct response response;
+
+	CHECK(response_decode(buffer_slice(&pending->response), &response) == SYNOD_OK);
+	if (response.error != SYNOD_OK)
+		pending_answer_packed(member, pending, buffer_slice(&pending->response));
+	else
+		transfer_to(member, pending, (struct slice){pending->body, pending->body_size});
+}
+
+static void
+take_sessions(struct member *member, struct pending *pending, const struct request *request)
+{
+	struct operation sessions;
+
+	if (request_body_decode(OP_SESSIONS, request->body, &sessions, NULL)) {
+		pending_fail(member, pending, SYNOD_BAD_MESSAGE,
+		             "SESSIONS needs [after id, limit]");
+		return;
+	}
+	pending_set_body(member, pending, request->body.bytes, request->body.size);
+	feed_read(member, pending);
+}
+
+/* A copy begins like a read of the same consistency; its pieces are as old as it is. */
+static void
+take_backup(struct member *member, struct pending *pending, const struct request *request)
+{
+	struct operation backup;
+
+	if (request_body_decode(OP_BACKUP, request->body, &backup, NULL)) {
+		pending_fail(member, pending, SYNOD_BAD_MESSAGE,
+		             "BACKUP needs [copy, position, at_least]");
+		return;
+	}
+	pending_set_body(member, pending, request->body.bytes, request->body.size);
+	if (backup.copy == 0 && backup.at_least == 0) {
+		reads_add(member, pending);
+		return;
+	}
+	pending->index = backup.copy == 0 ? backup.at_least : 0;
+	feed_read(member, pending);
+}
+
+/* Copy the executor's rows, each with the time that remains, if this member leads. */
+static void
+complete_rows(struct member *member, struct cursor *rows)
+{
+	struct buffer *out = &member->body;
+	bool is_leader = member_leads(member);
+	uint32_t count = cursor_array(rows);
+
+	pack_bool(out, is_leader);
+	pack_array(out, count);
+	for (uint32_t i = 0; i < count; i++) {
+		uint64_t session, remaining_ms;
+
+		cursor_array(rows);
+		session = cursor_u64(rows);
+		pack_array(out, 4);
+		pack_u64(out, session);
+		pack_bool(out, cursor_bool(rows));
+		pack_u64(out, cursor_u64(rows));
+		cursor_leave(rows);
+		if (is_leader &&
+		    sessions_remaining(member->sessions, session, member->now_ms, &remaining_ms))
+			pack_u64(out, remaining_ms);
+		else
+			pack_nil(out);
+	}
+	cursor_leave(rows);
+}
+
+void
+about_complete_sessions(struct member *member, struct pending *pending)
+{
+	struct response response;
+	struct cursor cursor;
+
+	CHECK(response_decode(buffer_slice(&pending->response), &response) == SYNOD_OK);
+	if (response.error != SYNOD_OK) {
+		pending_answer_packed(member, pending, buffer_slice(&pending->response));
+		return;
+	}
+	buffer_clear(&member->body);
+	response_encode_head(&member->body, response.xid, SYNOD_OK, response.revision, 0);
+	pack_array(&member->body, 3);
+	cursor_init(&cursor, response.result);
+	cursor_array(&cursor);
+	complete_rows(member, &cursor);
+	pack_bool(&member->body, cursor_bool(&cursor));
+	cursor_leave(&cursor);
+	CHECK(cursor_finish(&cursor) == SYNOD_OK && !member->body.failed);
+	pending_answer_packed(member, pending, buffer_slice(&member->body));
+}
+
+void
+about_take(struct member *member, struct pending *pending, const struct request *request)
+{
+	if (request->op == OP_LOGIN) {
+		logins_take(member, pending, request);
+		return;
+	}
+	if (request->op == OP_TRANSFER) {
+		take_transfer(member, pending, request);
+		return;
+	}
+	if (request->op == OP_SESSIONS) {
+		take_sessions(member, pending, request);
+		return;
+	}
+	if (request->op == OP_BACKUP) {
+		take_backup(member, pending, request);
+		return;
+	}
+	pending->body = (uint8_t *)status_half_of(member);
+	pending->body_size = 0; /* not counted among the bodies of clients */
+	feed_read(member, pending);
+}

@@ -1,0 +1,342 @@
+/* What is noted of a request when it comes, and written when its end is known. */
+#include "server/member/request/audit.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "server/member/state.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/base/utf8.h"
+
+/* Of names that nobody has checked. */
+#define TEXT_MAX 256
+
+/* In pending->note each line begins with one of these, and ends with a line feed. */
+#define IN_THEN 't' /* done only if this branch of the transaction was */
+#define IN_ELSE 'e'
+#define ALWAYS  ' '
+
+/* Whoever writes there changes what others may do. */
+static const char *const places[] = {ACCESS_PATH, "/synod/quotas", REVOCATIONS_PATH};
+
+/* ---- JSON ---- */
+
+static void
+append(struct buffer *out, const char *text)
+{
+	buffer_append(out, text, strlen(text));
+}
+
+static void
+append_escape(struct buffer *out, uint32_t code)
+{
+	char escape[16];
+
+	if (code > 0xffff)
+		snprintf(escape, sizeof escape, "\\u%04x\\u%04x", 0xd7c0 + (code >> 10),
+		         0xdc00 + (code & 0x3ff));
+	else
+		snprintf(escape, sizeof escape, "\\u%04x", code);
+	append(out, escape);
+}
+
+/* Every script as it is; what would end the line, or deceive who reads it, escaped. */
+static void
+append_whole_text(struct buffer *out, const char *key, struct slice text)
+{
+	uint32_t before = 0;
+
+	append(out, ",\"");
+	append(out, key);
+	append(out, "\":\"");
+	while (text.size > 0) {
+		uint32_t code = 0xfffd;
+		size_t size = utf8_character(text, &code);
+		size_t taken = size > 0 ? size : 1;
+
+		if (size == 0 || utf8_is_control(code) || utf8_is_hidden(code, before))
+			append_escape(out, code);
+		else if (code == '"' || code == '\\')
+			append(out, code == '"' ? "\\\"" : "\\\\");
+		else
+			buffer_append(out, text.bytes, size);
+		before = code;
+		text.bytes += taken;
+		text.size -= taken;
+	}
+	append(out, "\"");
+}
+
+static void
+append_text(struct buffer *out, const char *key, struct slice text)
+{
+	if (text.size > TEXT_MAX)
+		text.size = TEXT_MAX;
+	append_whole_text(out, key, text);
+}
+
+static void
+append_number(struct buffer *out, const char *key, uint64_t number)
+{
+	char text[64];
+
+	snprintf(text, sizeof text, ",\"%s\":%" PRIu64, key, number);
+	append(out, text);
+}
+
+static void
+append_action(struct buffer *out, const char *name)
+{
+	char word[32];
+	size_t size = 0;
+
+	for (; name[size] != '\0' && size + 1 < sizeof word; size++)
+		word[size] = name[size] >= 'A' && name[size] <= 'Z' ? (char)(name[size] | 0x20)
+		                                                    : name[size];
+	append_text(out, "action", (struct slice){(const uint8_t *)word, size});
+}
+
+/* ---- what is noted ---- */
+
+/* Nobody can write above them, and so not delete them with what is around. */
+static bool
+is_watched(const struct operation *operation)
+{
+	for (unsigned i = 0; i < sizeof places / sizeof *places; i++)
+		if (path_is_within(operation->path, slice_of(places[i])))
+			return true;
+	return false;
+}
+
+static void
+note_node(struct member *member, struct buffer *note, const struct operation *operation,
+          char condition)
+{
+	if (op_class(operation->op) != OP_CLASS_WRITE ||
+	    !(member->options.audits_writes || is_watched(operation)))
+		return;
+	buffer_append(note, &condition, 1);
+	append_action(note, op_name(operation->op));
+	append_whole_text(note, "path", operation->path);
+	if ((operation->flags & OP_RECURSIVE) != 0)
+		append(note, ",\"subtree\":true");
+	append(note, "\n");
+}
+
+static void
+note_branch(struct member *member, struct buffer *note, struct cursor operations, uint32_t count,
+            char condition)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		struct operation operation;
+
+		operation_next(&operations, &operation);
+		note_node(member, note, &operation, condition);
+	}
+}
+
+static void
+note_transaction(struct member *member, struct buffer *note, struct slice body)
+{
+	struct transaction transaction;
+
+	if (transaction_decode(body, &transaction, NULL) != SYNOD_OK)
+		return;
+	note_branch(member, note, transaction.then_operations, transaction.then_count, IN_THEN);
+	note_branch(member, note, transaction.else_operations, transaction.else_count, IN_ELSE);
+}
+
+static bool
+is_noted(const struct member *member, const struct operation *operation)
+{
+	switch (operation->op) {
+	case OP_MEMBER_ADD:
+	case OP_MEMBER_CHANGE:
+	case OP_JOIN:
+	case OP_TRANSFER:
+	case OP_REVOKE: return true;
+	case OP_BACKUP: return operation->copy == 0; /* not each of its pieces */
+	case OP_SESSION_CLOSE: return false;
+	default: return member->options.audits_writes && op_class(operation->op) == OP_CLASS_WRITE;
+	}
+}
+
+static const char *
+name_of_aim(uint64_t aim)
+{
+	switch (aim) {
+	case STANDING_GONE: return "gone";
+	case STANDING_LEARNER: return "learner";
+	case STANDING_VOTER: return "voter";
+	default: return "?";
+	}
+}
+
+static void
+note_other(struct member *member, struct buffer *note, const struct request *request)
+{
+	struct operation operation;
+
+	if (request_body_decode(request->op, request->body, &operation, NULL) != SYNOD_OK ||
+	    !is_noted(member, &operation))
+		return;
+	append(note, " ");
+	append_action(note, op_name(request->op));
+	if (operation.member.size > 0)
+		append_text(note, "name", operation.member);
+	if (operation.address.size > 0)
+		append_text(note, "address", operation.address);
+	if (operation.replaced.size > 0)
+		append_text(note, "replaces", operation.replaced);
+	if (operation.aim != 0)
+		append_text(note, "becomes", slice_of(name_of_aim(operation.aim)));
+	if (operation.owner != 0)
+		append_number(note, operation.is_session ? "session" : "lease", operation.owner);
+	append(note, "\n");
+}
+
+void
+audit_begin(struct member *member, struct pending *pending, const struct request *request)
+{
+	struct buffer *note = &pending->note;
+	const struct op_row *row = op_row(request->op);
+	struct operation operation;
+
+	if (!member->options.audit || row->class == OP_CLASS_READ || row->class == OP_CLASS_WATCH)
+		return;
+	if (request->op == OP_TXN)
+		note_transaction(member, note, request->body);
+	else if (row->word == NULL)
+		note_other(member, note, request);
+	else if (operation_decode(request->op, request->body, &operation, NULL) == SYNOD_OK)
+		note_node(member, note, &operation, ALWAYS);
+	if (member->noted_bytes + note->size > AUDIT_KEPT_MAX) {
+		member->options.audit(member->options.audit_context, NULL, 0);
+		buffer_fini(note);
+	}
+	member->noted_bytes += note->size;
+}
+
+/* ---- what is written ---- */
+
+const char *
+audit_time(uint64_t wall_ms, char time[AUDIT_TIME_SIZE])
+{
+	time_t seconds = (time_t)(wall_ms / 1000);
+	struct tm utc;
+
+	gmtime_r(&seconds, &utc);
+	strftime(time, AUDIT_TIME_SIZE, "%Y-%m-%dT%H:%M:%S", &utc);
+	snprintf(time + strlen(time), AUDIT_TIME_SIZE - strlen(time), ".%03uZ",
+	         (unsigned)(wall_ms % 1000));
+	return time;
+}
+
+static void
+begin_line(struct member *member, struct buffer *line, const struct client *client)
+{
+	struct stream *stream = client->connection->stream;
+	char address[MEMBER_ADDRESS_MAX + 1];
+	char time[AUDIT_TIME_SIZE];
+
+	append(line, "{\"time\":\"");
+	append(line, audit_time(clock_wall_ms(member->options.clock), time));
+	append(line, "\"");
+	stream->ops->peer_address(stream, address, sizeof address);
+	append_text(line, "member", slice_of(member->name));
+	append_text(line, "user", slice_of(client->user[0] ? client->user : ACCESS_ANONYMOUS));
+	append_text(line, "from", slice_of(address));
+}
+
+static void
+end_line(struct member *member, struct buffer *line, const char *result, uint64_t revision)
+{
+	append_text(line, "result", slice_of(result));
+	if (revision != 0)
+		append_number(line, "revision", revision);
+	append(line, "}\n");
+	CHECK(!line->failed);
+	member->options.audit(member->options.audit_context, (const char *)line->bytes, line->size);
+}
+
+/* It was not done, and the client asks again by itself. */
+static bool
+is_only_put_off(const struct pending *pending)
+{
+	bool has_left = pending->tag != 0 || pending->slot != 0;
+
+	if (!pending->outcome.is_known)
+		return !has_left;
+	switch (pending->outcome.error) {
+	case SYNOD_OUT_OF_ORDER:
+	case SYNOD_BUSY: return true;
+	case SYNOD_RETRY: return !has_left;
+	default: return false;
+	}
+}
+
+static void
+write_lines(struct member *member, const struct pending *pending)
+{
+	const struct pending_outcome *outcome = &pending->outcome;
+	const char *at = (const char *)pending->note.bytes;
+	const char *end = at + pending->note.size;
+	struct buffer head = BUFFER_EMPTY, line = BUFFER_EMPTY;
+
+	begin_line(member, &head, pending->client);
+	if (pending->trace.text[0] != '\0')
+		append_text(&head, "traceparent", slice_of(pending->trace.text));
+	while (at < end) {
+		const char *next = memchr(at, '\n', (size_t)(end - at));
+
+		if (*at == ALWAYS || !outcome->has_branch || (*at == IN_THEN) == outcome->is_then) {
+			buffer_clear(&line);
+			buffer_append(&line, head.bytes, head.size);
+			buffer_append(&line, at + 1, (size_t)(next - at - 1));
+			end_line(member, &line,
+			         outcome->is_known ? error_name(outcome->error) : "UNKNOWN",
+			         outcome->revision);
+		}
+		at = next + 1;
+	}
+	buffer_fini(&head);
+	buffer_fini(&line);
+}
+
+void
+audit_end(struct member *member, struct pending *pending)
+{
+	if (pending->note.size == 0)
+		return;
+	if (!is_only_put_off(pending))
+		write_lines(member, pending);
+	member->noted_bytes -= pending->note.size;
+	buffer_fini(&pending->note);
+}
+
+void
+audit_login(struct member *member, const struct client *client, const char *name,
+            const char *source, int error, const char *why)
+{
+	struct stream *stream = client->connection->stream;
+	char address[MEMBER_ADDRESS_MAX + 1];
+	struct buffer line = BUFFER_EMPTY;
+
+	if (!member->options.audit)
+		return;
+	stream->ops->peer_address(stream, address, sizeof address);
+	begin_line(member, &line, client);
+	append_action(&line, "LOGIN");
+	if (error != SYNOD_OK && name[0] != '\0')
+		append_text(&line, "name", slice_of(name));
+	if (source != NULL && strcmp(source, address) != 0)
+		append_text(&line, "for", slice_of(source));
+	if (why != NULL)
+		append_text(&line, "reason", slice_of(why));
+	end_line(member, &line, error_name(error), 0);
+	buffer_fini(&line);
+}

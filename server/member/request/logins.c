@@ -1,0 +1,442 @@
+/*
+ * Logins: a connection becomes somebody.
+ *
+ * The executor looks up what is stored for a user, or whose token it is, at a confirmed index: what
+ * was taken back a moment ago does not open anything.  While there is no leader, what this
+ * member has must do, for people have to see what the matter is.  The verifier compares passwords.
+ */
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "server/auth/access_setup.h"
+#include "server/member/request/audit.h"
+#include "server/member/request/logins.h"
+#include "server/member/state.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "server/base/log.h"
+#include "shared/protocol/path.h"
+#include "shared/tls/transport_tls.h"
+
+#define FAILURES_LOG_MS 1000
+
+/* How long a member that has just started waits for a leader before it relies on its own database
+ * to say which credentials are revoked. */
+#define LEADER_WAIT_MS 3000
+
+/* ---- the end ---- */
+
+static void
+log_failure(struct member *member, const char *user, const char *source, const char *why)
+{
+	member->login_failures++;
+	if (member->now_ms < member->login_logged_ms + FAILURES_LOG_MS)
+		return;
+	log_warning("a client at %s could not log in%s%s: %s%s", source, user[0] ? " as " : "",
+	            user, why, member->login_failures > 1 ? ", and others before" : "");
+	member->login_logged_ms = member->now_ms;
+	member->login_failures = 0;
+}
+
+/* It is no guess that this member cannot answer now. */
+static void
+put_off(struct member *member, struct pending *pending, int error, const char *why)
+{
+	pending->client->is_logging_in = false;
+	pending_fail(member, pending, error, why);
+}
+
+/* PENDING is freed.  SOURCE: where the secret came from. */
+static void
+refuse(struct member *member, struct pending *pending, const char *user, const char *source,
+       const char *why)
+{
+	if (pending->consistency == CONSISTENCY_LOCAL) { /* the others may know better */
+		put_off(member, pending, SYNOD_NO_QUORUM,
+		        "no leader, and here this login is wrong");
+		return;
+	}
+	log_failure(member, user, source, why);
+	audit_login(member, pending->client, user, source, SYNOD_WRONG_LOGIN, why);
+	pending->client->is_logging_in = false;
+	pending_fail(member, pending, SYNOD_WRONG_LOGIN, why);
+}
+
+static void
+become(struct member *member, struct pending *pending, const char *user, const char *source)
+{
+	struct client *client = pending->client;
+	struct admission *admission = pending->admission;
+
+	/* The secret may have gone while the password was looked at. */
+	if (admission_end(admission) != NULL) {
+		refuse(member, pending, user, source, admission_end(admission));
+		return;
+	}
+	log_debug("a client at %s has logged in as %s", source, user);
+	client->is_logging_in = false;
+	pending->admission = NULL;
+	if (!clients_become(member->clients, client, user, admission)) {
+		pending_free(member, pending);
+		return;
+	}
+	audit_login(member, client, user, source, SYNOD_OK, NULL);
+	buffer_clear(&member->body);
+	pack_array(&member->body, 1);
+	pack_string(&member->body, slice_of(client->user));
+	pending_answer(pending, SYNOD_OK, 0, 0, buffer_slice(&member->body), &member->scratch);
+	flusher_touch(&member->flusher, pending->connection);
+	pending_free(member, pending);
+}
+
+/* ---- the request ---- */
+
+/* A gateway sends "ADDRESS" or "ADDRESS CERTIFICATE", the latter as a struct certificate_id. */
+static struct slice
+split_origin(struct slice origin, struct slice *certificate)
+{
+	const uint8_t *blank = origin.size > 0 ? memrchr(origin.bytes, ' ', origin.size) : NULL;
+	struct certificate_id id;
+	struct slice last;
+
+	*certificate = (struct slice){NULL, 0};
+	if (blank == NULL)
+		return origin;
+	last = (struct slice){blank + 1, origin.size - (size_t)(blank + 1 - origin.bytes)};
+	if (!certificate_id_parse(last, &id))
+		return origin;
+	*certificate = last;
+	return (struct slice){origin.bytes, (size_t)(blank - origin.bytes)};
+}
+
+/* Where the secret came from: the client's address, unless it speaks for somebody else. */
+static void
+source_of(const struct pending *pending, const struct operation *login, char *text, size_t size)
+{
+	struct stream *stream = pending->connection->stream;
+	struct slice certificate, address = split_origin(login->address, &certificate);
+
+	if (login->key.size > 0 && address.size > 0 && address.size < size)
+		snprintf(text, size, "%.*s", (int)address.size, (const char *)address.bytes);
+	else
+		stream->ops->peer_address(stream, text, size);
+}
+
+/* Another member has proven itself by its certificate. */
+static bool
+has_key(const struct member *member, const struct client *client, struct slice key)
+{
+	const char *right = member->options.key;
+
+	if (strcmp(client->user, ACCESS_ENSEMBLE) == 0)
+		return true;
+	return right && key.size == strlen(right) && sodium_memcmp(key.bytes, right, key.size) == 0;
+}
+
+static void
+copy_name(char name[ACCESS_NAME_MAX + 1], struct slice user)
+{
+	snprintf(name, ACCESS_NAME_MAX + 1, "%.*s", (int)user.size,
+	         user.size ? (const char *)user.bytes : "");
+}
+
+/* Doors speak for those, too, who have not said who they are.  With a secret: for the token's user,
+ * but in an open ensemble, if nobody has it, for whoever it is, as Consul takes tokens. */
+static bool
+is_for_anybody(const struct operation *login)
+{
+	return slice_equal(login->user, slice_of(ACCESS_ANONYMOUS));
+}
+
+static bool
+is_token(const struct operation *login)
+{
+	return login->user.size == 0 || is_for_anybody(login);
+}
+
+static bool
+is_good(const struct operation *login, const char **why)
+{
+	*why = "LOGIN needs [user or nil, secret or nil, key or nil]";
+	if (login->secret.size == 0 && login->key.size == 0)
+		return false;
+	*why = "a password has at most 1024 bytes";
+	if (login->secret.size > PASSWORD_SIZE_MAX)
+		return false;
+	return login->user.size == 0 || access_name_is_good(login->user, why) ||
+	       is_for_anybody(login);
+}
+
+void
+logins_look_here(struct member *member, struct pending *pending)
+{
+	pending->consistency = CONSISTENCY_LOCAL;
+	feed_read(member, pending);
+}
+
+static void
+look_up(struct member *member, struct pending *pending, const struct request *request)
+{
+	pending_set_body(member, pending, request->body.bytes, request->body.size);
+	if (member->view.leader != 0)
+		reads_add(member, pending);
+	else
+		logins_look_here(member, pending);
+}
+
+static void
+become_by_key(struct member *member, struct pending *pending, const struct operation *login,
+              const char *user, const char *source)
+{
+	struct slice certificate;
+
+	split_origin(login->address, &certificate);
+	pending->admission = admission_by_key(slice_of(user), certificate);
+	become(member, pending, user, source);
+}
+
+void
+logins_take(struct member *member, struct pending *pending, const struct request *request)
+{
+	struct client *client = pending->client;
+	char source[VERIFIER_SOURCE_MAX], user[ACCESS_NAME_MAX + 1];
+	struct operation login;
+	const char *why;
+
+	if (client->in_progress > 1 || client->session != 0) {
+		pending_fail(member, pending, SYNOD_BAD_ARGUMENT,
+		             "a connection logs in before it asks for anything else");
+		return;
+	}
+	if (request_body_decode(OP_LOGIN, request->body, &login, NULL)) {
+		pending_fail(member, pending, SYNOD_BAD_MESSAGE, "LOGIN needs [user, secret, key]");
+		return;
+	}
+	pending->consistency = CONSISTENCY_LINEARIZABLE;
+	source_of(pending, &login, source, sizeof source);
+	if (!is_good(&login, &why)) {
+		refuse(member, pending, "", source, why);
+		return;
+	}
+	copy_name(user, login.user);
+	client->is_logging_in = true;
+	client->is_gateway = login.key.size > 0 && has_key(member, client, login.key);
+	if (login.key.size > 0 && !client->is_gateway)
+		refuse(member, pending, user, source, "this is not the present key of this member");
+	else if (login.secret.size == 0 && is_for_anybody(&login))
+		become(member, pending, "", source);
+	else if (login.secret.size == 0)
+		become_by_key(member, pending, &login, user[0] ? user : ACCESS_ENSEMBLE, source);
+	else
+		look_up(member, pending, request);
+}
+
+/* ---- what is stored ---- */
+
+static struct slice
+stored_of(const struct response *response)
+{
+	struct cursor cursor;
+	struct slice stored;
+
+	cursor_init(&cursor, response->result);
+	cursor_array(&cursor);
+	stored = cursor_binary(&cursor);
+	cursor_leave(&cursor);
+	CHECK(cursor_finish(&cursor) == SYNOD_OK);
+	return stored;
+}
+
+static void
+verify(struct member *member, struct pending *pending, const struct operation *login,
+       const char *source, struct slice stored)
+{
+	struct verification *verification = check_calloc(1, sizeof *verification);
+
+	verification->context = pending;
+	snprintf(verification->source, sizeof verification->source, "%s", source);
+	copy_name(verification->user, login->user);
+	if (stored.size > 0 && stored.size <= STORED_SIZE_MAX)
+		memcpy(verification->stored, stored.bytes, stored.size);
+	memcpy(verification->password, login->secret.bytes, login->secret.size);
+	verification->password_size = login->secret.size;
+	if (verifier_check(member->verifier, verification))
+		return;
+	verification_free(verification);
+	put_off(member, pending, SYNOD_BUSY, "too many passwords wait to be looked at");
+}
+
+void
+logins_on_found(struct member *member, struct pending *pending)
+{
+	struct slice body = {pending->body, pending->body_size};
+	char source[VERIFIER_SOURCE_MAX], user[ACCESS_NAME_MAX + 1];
+	struct response response;
+	struct operation login;
+	struct slice stored;
+
+	CHECK(response_decode(buffer_slice(&pending->response), &response) == SYNOD_OK);
+	if (response.error != SYNOD_OK || member->is_closing) {
+		put_off(member, pending, response.error ? response.error : SYNOD_RETRY, NULL);
+		return;
+	}
+	CHECK(request_body_decode(OP_LOGIN, body, &login, NULL) == SYNOD_OK);
+	source_of(pending, &login, source, sizeof source);
+	stored = stored_of(&response);
+	if (!is_token(&login)) {
+		verify(member, pending, &login, source, stored);
+	} else if (stored.size == 0) {
+		refuse(member, pending, "", source, "nobody has this token");
+	} else {
+		copy_name(user, stored);
+		become(member, pending, strcmp(user, ACCESS_ANONYMOUS) == 0 ? "" : user, source);
+	}
+	/* The body is gone with PENDING, or is needed no more. */
+}
+
+void
+logins_on_verified(struct member *member, struct verification *verification)
+{
+	struct pending *pending = verification->context;
+	char why[VERIFIER_SOURCE_MAX + 80];
+
+	if (verification->is_right) {
+		become(member, pending, verification->user, verification->source);
+	} else if (verification->wait_ms > 0) {
+		snprintf(why, sizeof why, "too many wrong passwords: try again in %u s",
+		         (unsigned)((verification->wait_ms + 999) / 1000));
+		put_off(member, pending, SYNOD_BUSY, why);
+	} else {
+		refuse(member, pending, verification->user, verification->source,
+		       "wrong user or password");
+	}
+	verification_free(verification);
+}
+
+/* ---- credentials that may have been revoked ---- */
+
+/* Write the id of the certificate that names the user of CLIENT, or "". */
+static void
+certificate_of(const struct client *client, char text[CERTIFICATE_ID_SIZE])
+{
+	text[0] = '\0';
+	if (client->admission != NULL)
+		memcpy(text, client->admission->certificate, CERTIFICATE_ID_SIZE);
+	else if (client->user[0] != '\0')
+		transport_tls_certificate(client->connection->stream, text);
+}
+
+struct slice
+logins_for_session(const struct member *member, const struct pending *pending,
+                   char text[ACCESS_LOGIN_MAX + 1])
+{
+	char certificate[CERTIFICATE_ID_SIZE] = "";
+
+	if (member->level >= 2 && pending->client != NULL)
+		certificate_of(pending->client, certificate);
+	if (certificate[0] == '\0')
+		return pending_login(pending);
+	snprintf(text, ACCESS_LOGIN_MAX + 1, "%s//%s", pending->client->user, certificate);
+	return slice_of(text);
+}
+
+bool
+logins_may_be_revoked(const struct member *member, const struct client *client)
+{
+	char certificate[CERTIFICATE_ID_SIZE];
+
+	if (paxos_stale_ms(member->paxos, member->now_ms) != PAXOS_UNKNOWN_MS ||
+	    (member->view.leader == 0 && member->now_ms >= member->started_ms + LEADER_WAIT_MS))
+		return false;
+	certificate_of(client, certificate);
+	return certificate[0] != '\0' ||
+	       (client->admission != NULL && client->admission->has_secret);
+}
+
+/* Could REQUEST succeed without waiting until this member has applied what the others have? */
+static bool
+relies_on_local_state(const struct member *member, const struct request *request)
+{
+	switch (request->op) {
+	case OP_BACKUP:
+	case OP_SESSIONS: return true;
+	case OP_SESSION_OPEN: /* the session would not be tied to the certificate */
+		return member->level < 2;
+	case OP_WATCH: return request->consistency == CONSISTENCY_LOCAL;
+	default:
+		return op_class(request->op) == OP_CLASS_READ &&
+		       request->consistency != CONSISTENCY_LINEARIZABLE;
+	}
+}
+
+/* The member's own key works, or nothing could enable access control.  A client that has logged in
+ * may ask for the status, which says what the member waits for; but not in the moment that a
+ * healthy start takes, so that `synod status --wait` ends only after it. */
+static bool
+is_served_before_access_control(const struct member *member, const struct client *client,
+                                uint8_t op)
+{
+	if (op == OP_LOGIN || strcmp(client->user, ACCESS_ENSEMBLE) == 0)
+		return true;
+	return (op == OP_STATUS || op == OP_MEMBERS) && client->user[0] != '\0' &&
+	       (member->view.leader == 0 || member->now_ms >= member->started_ms + LEADER_WAIT_MS);
+}
+
+const char *
+logins_defer(const struct member *member, const struct client *client,
+             const struct request *request)
+{
+	if (access_setup_is_pending(member->options.awaits_access_control) &&
+	    !is_served_before_access_control(member, client, request->op))
+		return readiness_text(READINESS_NO_ACCESS_CONTROL);
+	if (relies_on_local_state(member, request) && logins_may_be_revoked(member, client))
+		return "this member has just started, and does not know yet which credentials "
+		       "have been revoked";
+	return NULL;
+}
+
+/* ---- (executor) ---- */
+
+/* Up to the end of the first line: behind it stands what people want to know of a token. */
+static struct slice
+first_line(struct slice text)
+{
+	const uint8_t *end = text.size > 0 ? memchr(text.bytes, '\n', text.size) : NULL;
+
+	return end ? (struct slice){text.bytes, (size_t)(end - text.bytes)} : text;
+}
+
+int
+logins_look_up(struct namespace *namespace, struct slice body, struct buffer *result,
+               struct buffer *login)
+{
+	struct buffer path = BUFFER_EMPTY;
+	struct access_login admitted;
+	struct operation asked;
+	struct slice found;
+	int fault;
+
+	CHECK(request_body_decode(OP_LOGIN, body, &asked, NULL) == SYNOD_OK);
+	admitted = (struct access_login){.user = asked.user};
+	if (is_token(&asked))
+		access_token_path(&path, asked.secret);
+	else
+		access_login_path(&path, &admitted);
+	CHECK(!path.failed);
+	fault = namespace_secret(namespace, buffer_slice(&path), &found, &admitted.revision);
+	found = first_line(found);
+	if (is_token(&asked)) {
+		found = access_name_is_good(found, NULL) ? found : (struct slice){NULL, 0};
+		admitted.user = found;
+		admitted.token = path_name(buffer_slice(&path));
+	}
+	if (found.size > 0)
+		access_login_write(login, &admitted);
+	else if (is_for_anybody(&asked) && !namespace_is_closed(namespace))
+		found = asked.user;
+	pack_array(result, 1);
+	pack_binary(result, found);
+	buffer_fini(&path);
+	return fault;
+}

@@ -1,0 +1,173 @@
+/* A request's life in the member: made, failed, bound to a session, freed. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/member/request/slow.h"
+#include "server/member/state.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+
+/* Requests are kept for reuse rather than freed, up to this many. */
+#define POOL_MAX 4096
+
+struct pending *
+pending_new(struct member *member, uint64_t xid, uint8_t op)
+{
+	struct pending *pending = member->pool;
+
+	if (pending) {
+		member->pool = pending->next;
+		member->pool_count--;
+	} else {
+		pending = check_malloc(sizeof *pending);
+	}
+	memset(pending, 0, sizeof *pending);
+	pending->xid = xid;
+	pending->op = op;
+	pending->started_ms = member->now_ms;
+	pending->started_us = member->now_us;
+	member->pending_count++;
+	return pending;
+}
+
+/* Of clients of this member; what it forwards, its leader has for the link between them. */
+static void
+count(struct member *member, const struct pending *pending)
+{
+	uint64_t end_us = pending->answered_us != 0 ? pending->answered_us : member->now_us;
+
+	if (pending->client == NULL || !pending->outcome.is_known ||
+	    member->options.tallies == NULL || pending->op >= TALLY_OPS)
+		return;
+	tally_add(&member->options.tallies->native[pending->op], (unsigned)pending->outcome.error,
+	          end_us > pending->started_us ? end_us - pending->started_us : 0);
+}
+
+void
+pending_free(struct member *member, struct pending *pending)
+{
+	pending_started(pending);
+	count(member, pending);
+	slow_end(member, pending);
+	turns_done(member, pending);
+	audit_end(member, pending);
+	requests_settle(member, pending);
+	if (pending->client)
+		clients_done(member->clients, pending->client);
+	connection_release(pending->connection);
+	entry_release(pending->entry);
+	member->pending_bytes -= pending->body_size;
+	free(pending->body);
+	buffer_fini(&pending->response);
+	admission_release(pending->admission);
+	member->pending_count--;
+	if (member->pool_count == POOL_MAX) {
+		free(pending);
+		return;
+	}
+	pending->next = member->pool;
+	member->pool = pending;
+	member->pool_count++;
+}
+
+/* A text as the one packed element of an answer; valid until the next call. */
+static struct slice
+packed_text(struct member *member, const char *text)
+{
+	buffer_clear(&member->body);
+	if (text)
+		pack_string(&member->body, slice_of(text));
+	return buffer_slice(&member->body);
+}
+
+/* Answer with an error at once, and free. */
+void
+pending_fail(struct member *member, struct pending *pending, int error, const char *text)
+{
+	pending_answer(pending, error, 0, 0, packed_text(member, text), &member->scratch);
+	flusher_touch(&member->flusher, pending->connection);
+	pending_free(member, pending);
+}
+
+void
+pending_set_body(struct member *member, struct pending *pending, const void *bytes, size_t size)
+{
+	pending->body = check_malloc(size ? size : 1);
+	memcpy(pending->body, bytes, size);
+	pending->body_size = size;
+	member->pending_bytes += size;
+}
+
+void
+pending_set_trace(struct pending *pending, struct request *request)
+{
+	trace_read(request->trace, &pending->trace);
+	request->trace = slice_of(pending->trace.text);
+}
+
+/* The session that a successful SESSION_OPEN or SESSION_ATTACH names in its result. */
+static uint64_t
+session_of_response(const struct response *response)
+{
+	struct cursor cursor;
+	uint64_t session;
+
+	if (response->error != SYNOD_OK)
+		return 0;
+	cursor_init(&cursor, response->result);
+	if (cursor_array(&cursor) < 1)
+		return 0;
+	session = cursor_u64(&cursor);
+	return cursor.failed ? 0 : session;
+}
+
+/* Its keepalives will say how long it lives. */
+static void
+bind_session(struct member *member, struct client *client, uint64_t session)
+{
+	client->session = session;
+	endings_note(member->endings, session, client->connection->id,
+	             member->now_ms + SESSION_TIMEOUT_MAX_MS, member->now_ms);
+}
+
+/* Write a response that is already packed, binding or unbinding the session first. */
+void
+pending_answer_packed(struct member *member, struct pending *pending, struct slice packed)
+{
+	struct response response;
+
+	if (pending->client && response_decode(packed, &response) == SYNOD_OK) {
+		uint64_t session = session_of_response(&response);
+
+		if (pending->op == OP_SESSION_CLOSE && response.error == SYNOD_OK)
+			pending->client->session = 0;
+		else if (session &&
+		         (pending->op == OP_SESSION_OPEN || pending->op == OP_SESSION_ATTACH))
+			bind_session(member, pending->client, session);
+	}
+	pending_write(pending, packed, &member->scratch);
+	flusher_touch(&member->flusher, pending->connection);
+	pending_free(member, pending);
+}
+
+void
+pendings_drop(struct member *member, struct pending *pending)
+{
+	while (pending) {
+		struct pending *next = pending->next;
+
+		pending_free(member, pending);
+		pending = next;
+	}
+}
+
+void
+pendings_free_pool(struct member *member)
+{
+	while (member->pool) {
+		struct pending *pending = member->pool;
+
+		member->pool = pending->next;
+		free(pending);
+	}
+}

@@ -1,0 +1,463 @@
+/* Requests of clients: checked, then proposed, forwarded, read or answered. */
+#include <sodium.h>
+
+#include "server/member/request/logins.h"
+#include "server/member/request/slow.h"
+#include "server/member/state.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+
+bool
+member_leads(const struct member *member)
+{
+	return member->view.is_serving && member->is_surveyed;
+}
+
+/* The body with the hash of the secret in place of the secret, which is nowhere written down, and
+ * the user that the client has proven to be in place of whom it names. */
+static int
+hash_secret(struct slice secret, uint8_t hash[32])
+{
+	if (secret.size < SESSION_SECRET_MIN || secret.size > SESSION_SECRET_MAX)
+		return SYNOD_BAD_ARGUMENT;
+	crypto_generichash(hash, 32, secret.bytes, secret.size, NULL, 0);
+	return SYNOD_OK;
+}
+
+static bool
+has_secret(uint8_t op)
+{
+	return op == OP_SESSION_OPEN || op == OP_MEMBER_ADD || op == OP_JOIN;
+}
+
+static int
+hide_secret(struct member *member, const struct pending *pending, struct request *request)
+{
+	char login[ACCESS_LOGIN_MAX + 1];
+	struct operation operation;
+	uint8_t hash[32];
+	int error = request_body_decode(request->op, request->body, &operation, NULL);
+
+	if (!error)
+		error = hash_secret(operation.secret, hash);
+	if (error)
+		return error;
+	operation.secret = (struct slice){hash, sizeof hash};
+	operation.user = (struct slice){NULL, 0};
+	if (request->op == OP_SESSION_OPEN && pending_user(pending).size > 0)
+		operation.user = logins_for_session(member, pending, login);
+	buffer_clear(&member->body);
+	request_body_encode(&member->body, &operation);
+	request->body = buffer_slice(&member->body);
+	return SYNOD_OK;
+}
+
+static bool
+writes_reserved(struct cursor operations, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		struct operation operation;
+
+		operation_next(&operations, &operation);
+		if (op_class(operation.op) == OP_CLASS_WRITE && path_is_reserved(operation.path))
+			return true;
+	}
+	return false;
+}
+
+static int
+check_transaction(const struct member *member, struct slice body)
+{
+	struct transaction transaction;
+	int error = transaction_decode(body, &transaction, NULL);
+
+	if (error == SYNOD_OK && member->level == 0 &&
+	    (writes_reserved(transaction.then_operations, transaction.then_count) ||
+	     writes_reserved(transaction.else_operations, transaction.else_count)))
+		error = SYNOD_RESERVED;
+	return error;
+}
+
+int
+requests_check_write(const struct member *member, const struct request *request)
+{
+	struct operation operation;
+	int error;
+
+	if (request->op == OP_TXN)
+		return check_transaction(member, request->body);
+	if (op_row(request->op)->word == NULL) /* the namespace looks at what they say itself */
+		return changes_check(member, request);
+	error = operation_decode(request->op, request->body, &operation, NULL);
+	/* They would have the session of the request contend. */
+	if (error == SYNOD_OK && member->level == 0 && operation.lease != 0 &&
+	    (request->op == OP_ACQUIRE || request->op == OP_RELEASE))
+		error = SYNOD_UNSUPPORTED;
+	/* Members of the release before refuse it when it is applied. */
+	if (error == SYNOD_OK && member->level == 0 && path_is_reserved(operation.path))
+		error = SYNOD_RESERVED;
+	return error;
+}
+
+static void
+forward_write(struct member *member, struct pending *pending, const struct request *request)
+{
+	struct request forwarded = *request;
+	struct buffer encoded;
+
+	if (member->level < TRACE_LEVEL)
+		forwarded.trace = (struct slice){NULL, 0};
+	buffer_clear(&member->scratch);
+	CHECK(request->body.size > 0);
+	request_encode(&member->scratch, &forwarded);
+	/* forward_request() uses the scratch buffer too: move the bytes aside. */
+	encoded = member->scratch;
+	member->scratch = BUFFER_EMPTY;
+	forward_request(member, pending, buffer_slice(&encoded));
+	buffer_fini(&encoded);
+}
+
+static void
+carry_out_forwarded(struct member *member, struct pending *pending, const struct request *request)
+{
+	if (member_leads(member))
+		proposals_add_write(member, pending, request,
+		                    requests_check_write(member, request));
+	else
+		pending_fail(member, pending, SYNOD_RETRY, NULL);
+}
+
+/* A lease counts against the limit of sessions.  A refused write must still use up its number, so
+ * the refusal travels through the log. */
+static void
+pay_for_lease(struct member *member, struct pending *pending, struct request *request)
+{
+	char why[LIMITS_WHY_SIZE];
+
+	pending->is_paid_for = payers_take(&pending->client->payers, LIMIT_SESSIONS, why);
+	if (pending->is_paid_for)
+		return;
+	buffer_clear(&member->body);
+	command_encode_refused_grant(&member->body, why);
+	request->body = buffer_slice(&member->body);
+}
+
+void
+requests_carry_out(struct member *member, struct pending *pending, struct request *request)
+{
+	/* Members of the release before would not know what to do with it in their logs. */
+	int error = levels_check(member, request);
+
+	if (error) {
+		pending_fail(member, pending, error,
+		             error == SYNOD_RETRY ? NULL
+		             : (op_row(request->op)->traits & OP_OF_LEVEL_2) != 0
+		                     ? "every member must run synod 0.3.0 first"
+		                     : "every member must run synod 0.2.0 first: `synod status` "
+		                       "shows their versions; one that is gone can be replaced");
+		return;
+	}
+	if (pending->origin != 0) {
+		carry_out_forwarded(member, pending, request);
+		return;
+	}
+	if (op_class(request->op) == OP_CLASS_WRITE && pending->session == 0) {
+		pending_fail(member, pending, SYNOD_SESSION_ENDED,
+		             "this connection has no session: open or attach one");
+		return;
+	}
+	error = has_secret(request->op) ? hide_secret(member, pending, request) : SYNOD_OK;
+	if (error) {
+		pending_fail(member, pending, error, "a secret has 16 to 64 bytes");
+		return;
+	}
+	if (request->op == OP_LEASE_GRANT && member->level >= 2)
+		pay_for_lease(member, pending, request);
+	if (member_leads(member))
+		proposals_add_write(member, pending, request,
+		                    requests_check_write(member, request));
+	else
+		forward_write(member, pending, request);
+}
+
+static void
+take_read(struct member *member, struct pending *pending, const struct request *request)
+{
+	struct operation operation;
+	const char *why = NULL;
+	int error = operation_decode(request->op, request->body, &operation, &why);
+
+	if (error) {
+		pending_fail(member, pending, error, why);
+		return;
+	}
+	pending_set_body(member, pending, request->body.bytes, request->body.size);
+	switch (request->consistency) {
+	case CONSISTENCY_LINEARIZABLE: reads_add(member, pending); return;
+	case CONSISTENCY_AT_LEAST: pending->index = request->at_least; break;
+	case CONSISTENCY_LOCAL:
+		pending->stale_ms = paxos_stale_ms(member->paxos, member->now_ms);
+		if (pending->stale_ms > STALE_UNKNOWN_MS)
+			pending->stale_ms = STALE_UNKNOWN_MS;
+		break;
+	default: pending_fail(member, pending, SYNOD_BAD_ARGUMENT, "unknown consistency"); return;
+	}
+	feed_read(member, pending);
+}
+
+/* Events reach the clients of a follower as soon as it knows what is chosen: the leader is asked to
+ * tell that at once, as long as there are any who wait for them. */
+static void
+set_watchers(struct member *member, unsigned count)
+{
+	struct paxos_event event = {.type = EVENT_WATCHED, .watched = count > 0};
+	bool was_watched = member->watcher_count > 0;
+
+	member->watcher_count = count;
+	if (event.watched != was_watched)
+		member_step(member, &event);
+}
+
+static void
+note_watcher(struct member *member, struct client *client)
+{
+	if (client->is_watching)
+		return;
+	client->is_watching = true;
+	set_watchers(member, member->watcher_count + 1);
+}
+
+/* Does WATCH begin with a revision of which this member knows that it is not in the future, and
+ * with nothing of the present? */
+static bool
+begins_in_the_past(const struct member *member, const struct watch_request *watch)
+{
+	return watch->from != 0 && watch->from <= member->view.chosen + 1 &&
+	       (watch->flags & WATCH_INITIAL) == 0;
+}
+
+/*
+ * Started at a confirmed index, so that a member that lags does not take what the
+ * client was told elsewhere for the future.  There is nothing to confirm of the
+ * past, but the state in place of history that was trimmed must not be older than
+ * what the client has seen.  From here on answers to this connection go through the executor.
+ */
+static void
+take_watch(struct member *member, struct pending *pending, const struct request *request)
+{
+	struct watch_request watch;
+	const char *why = NULL;
+	int error = SYNOD_OK;
+
+	if (request->op == OP_WATCH)
+		error = watch_request_decode(request->body, &watch, &why);
+	if (error) {
+		pending_fail(member, pending, error, why);
+		return;
+	}
+	pending_set_body(member, pending, request->body.bytes, request->body.size);
+	pending->order = ++pending->client->watch_requests;
+	if (request->op == OP_UNWATCH) {
+		feed_read(member, pending);
+		return;
+	}
+	note_watcher(member, pending->client);
+	pending->is_starting = true;
+	atomic_fetch_add(&pending->client->starting, 1);
+	if (begins_in_the_past(member, &watch) && !logins_may_be_revoked(member, pending->client)) {
+		pending->index =
+			watch.from - 1 > request->at_least ? watch.from - 1 : request->at_least;
+		feed_read(member, pending);
+		return;
+	}
+	pending->index = request->at_least; /* if it starts without a confirmed index */
+	reads_add(member, pending);
+}
+
+static void
+take_attach(struct member *member, struct pending *pending, const struct request *request)
+{
+	struct operation attach;
+	uint8_t hash[32];
+
+	if (request_body_decode(OP_SESSION_ATTACH, request->body, &attach, NULL)) {
+		pending_fail(member, pending, SYNOD_BAD_MESSAGE,
+		             "SESSION_ATTACH needs [session, secret]");
+		return;
+	}
+	pending->session = attach.owner;
+	if (hash_secret(attach.secret, hash)) {
+		pending_fail(member, pending, SYNOD_WRONG_SECRET, NULL);
+		return;
+	}
+	pending_set_body(member, pending, hash, sizeof hash);
+	reads_add(member, pending);
+}
+
+/* ---- what a client may have ---- */
+
+/* What a client needs to get out of trouble, and what is counted elsewhere. */
+static bool
+is_free(uint8_t op)
+{
+	return op == OP_LOGIN || op == OP_SESSION_ATTACH || op == OP_SESSION_CLOSE ||
+	       op == OP_UNWATCH;
+}
+
+/* The watches of a gateway's service cache are the member's own, and not a client's. */
+static bool
+is_of_service_cache(const struct client *client, uint8_t op, uint8_t consistency)
+{
+	return client->is_gateway && op_class(op) == OP_CLASS_WATCH &&
+	       consistency == CONSISTENCY_LOCAL;
+}
+
+/* SYNOD_OK; or an error that the library of every version takes well: a write that is refused
+ * with anything but BUSY would leave its number unused for ever. */
+static int
+take_share(struct member *member, struct client *client, uint8_t op, bool *is_paid_for, char *why)
+{
+	*is_paid_for = op == OP_SESSION_OPEN || op == OP_WATCH;
+	if (!is_free(op) && !payers_ask(&client->payers, member->now_ms, why))
+		return SYNOD_BUSY;
+	if (*is_paid_for &&
+	    !payers_take(&client->payers, op == OP_WATCH ? LIMIT_WATCHES : LIMIT_SESSIONS, why))
+		return SYNOD_LIMIT;
+	return SYNOD_OK;
+}
+
+void
+requests_settle(struct member *member, struct pending *pending)
+{
+	struct client *client = pending->client;
+	bool is_done = pending->outcome.is_known && pending->outcome.error == SYNOD_OK;
+
+	if (client && pending->op == OP_UNWATCH && is_done && client->watch_count > 0 &&
+	    !is_of_service_cache(client, pending->op, pending->consistency)) {
+		client->watch_count--;
+		payers_give(&client->payers, LIMIT_WATCHES);
+	}
+	if (!pending->is_paid_for)
+		return;
+	if (pending->op == OP_WATCH && is_done && !client->is_gone)
+		client->watch_count++;
+	else if (pending->op == OP_WATCH)
+		payers_give(&client->payers, LIMIT_WATCHES);
+	else if (is_done)
+		limits_begin_session(clients_limits(member->clients), pending->outcome.session,
+		                     &client->payers);
+	else
+		payers_give(&client->payers, LIMIT_SESSIONS);
+}
+
+static void
+on_request(void *owner, struct client *client, const struct request *arrived)
+{
+	struct member *member = owner;
+	struct request request = *arrived;
+	enum op_class class = op_class(request.op);
+	char why[LIMITS_WHY_SIZE];
+	struct pending *pending;
+	const char *deferral;
+	bool is_paid_for = false;
+	int error = SYNOD_OK;
+
+	if (class == OP_CLASS_NONE) {
+		clients_answer_error(client, request.xid, SYNOD_UNSUPPORTED, NULL);
+		return;
+	}
+	if (client->is_logging_in) {
+		clients_answer_error(client, request.xid, SYNOD_RETRY,
+		                     "wait for the answer to LOGIN");
+		return;
+	}
+	deferral = logins_defer(member, client, &request);
+	if (deferral != NULL) {
+		clients_answer_error(client, request.xid, SYNOD_RETRY, deferral);
+		return;
+	}
+	if (member->pending_count >= PENDING_MAX ||
+	    member->pending_bytes + request.body.size > PENDING_BYTES_MAX) {
+		clients_answer_error(client, request.xid, SYNOD_BUSY,
+		                     "this member holds too many requests");
+		return;
+	}
+	if (!is_of_service_cache(client, request.op, request.consistency))
+		error = take_share(member, client, request.op, &is_paid_for, why);
+	if (error) {
+		clients_answer_error(client, request.xid, error, why);
+		return;
+	}
+	pending = pending_new(member, request.xid, request.op);
+	pending->is_paid_for = is_paid_for;
+	pending->client = client;
+	client->in_progress++;
+	pending->connection = connection_retain(client->connection);
+	pending->session = client->session;
+	pending->consistency = request.consistency;
+	pending_set_trace(pending, &request);
+	audit_begin(member, pending, &request);
+	slow_begin(pending, &request);
+	if (watchdog_intercept(member, pending, &request))
+		return;
+	if (request.op == OP_SESSION_ATTACH)
+		take_attach(member, pending, &request);
+	else if (op_is_logged(request.op))
+		turns_take(member, pending, &request);
+	else if (class == OP_CLASS_READ)
+		take_read(member, pending, &request);
+	else if (class == OP_CLASS_WATCH)
+		take_watch(member, pending, &request);
+	else
+		about_take(member, pending, &request);
+}
+
+static void
+on_login(void *owner, const struct client *client, int error, const char *why)
+{
+	audit_login(owner, client, "", NULL, error, why);
+}
+
+static void
+on_gone(void *owner, struct client *client)
+{
+	struct member *member = owner;
+
+	for (; client->watch_count > 0; client->watch_count--)
+		payers_give(&client->payers, LIMIT_WATCHES);
+	/* Its requests go on; their answers are dropped with the connection. */
+	if (!client->is_watching)
+		return;
+	executor_forget(member->executor, client->connection->id);
+	set_watchers(member, member->watcher_count - 1);
+}
+
+static uint64_t
+away_ms(void *owner)
+{
+	const struct member *member = owner;
+	uint64_t away = paxos_away_ms(member->paxos, member->now_ms);
+	uint64_t stuck = reads_stuck_ms(member);
+
+	if (member->watchdog.is_shedding && stuck < watchdog_blocked_ms(member))
+		stuck = watchdog_blocked_ms(member);
+	return away > stuck ? away : stuck;
+}
+
+static uint64_t
+members_news(void *owner)
+{
+	const struct member *member = owner;
+
+	return member->members_news;
+}
+
+const struct clients_handler requests_handler = {
+	.on_request = on_request,
+	.on_keepalive = keepalives_on_client,
+	.on_login = on_login,
+	.on_gone = on_gone,
+	.away_ms = away_ms,
+	.members_news = members_news,
+};
