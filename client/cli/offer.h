@@ -4,7 +4,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/local_address.h"
-#include "client/discovery/check.h"
+#include "client/discovery/health/check.h"
 #include "client/discovery/record.h"
 #include "shared/net/endpoints.h"
 

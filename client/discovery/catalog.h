@@ -12,7 +12,7 @@
 #ifndef CLIENT_DISCOVERY_CATALOG_H
 #define CLIENT_DISCOVERY_CATALOG_H
 
-#include "client/discovery/balance.h"
+#include "client/discovery/balance/balance.h"
 
 /* How long an instance that is gone is remembered, and how many of them are. */
 #define CATALOG_ABSENCE_MS  60000

@@ -23,7 +23,7 @@
 #include <sys/queue.h>
 
 #include "client/discovery/catalog.h"
-#include "client/discovery/picker.h"
+#include "client/discovery/balance/picker.h"
 #include "client/recipes/monitor.h"
 
 #define RESOLVER_WHY_SIZE 400

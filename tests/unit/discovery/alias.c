@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/discovery/alias.h"
+#include "client/discovery/balance/alias.h"
 
 #define COUNT_MAX 10000
 

@@ -8,7 +8,7 @@
 #include <limits.h>
 #include <unistd.h>
 
-#include "client/discovery/breaker.h"
+#include "client/discovery/balance/breaker.h"
 
 static struct breaker breaker;
 static struct synod_breaker_options options;

@@ -20,7 +20,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client/discovery/check.h"
+#include "client/discovery/health/check.h"
 #include "shared/base/buffer.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"

@@ -13,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client/discovery/picker.h"
+#include "client/discovery/balance/picker.h"
 
 #define THREADS     4
 #define TARGETS_MAX 10000

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/discovery/check.h"
+#include "client/discovery/health/check.h"
 #include "client/discovery/record.h"
 
 /* Time passes at once if a test wants it to. */

@@ -10,7 +10,7 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#include "client/discovery/ring.h"
+#include "client/discovery/balance/ring.h"
 
 #define COUNT_MAX 1000
 #define KEYS      200000

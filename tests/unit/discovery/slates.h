@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/discovery/balance.h"
+#include "client/discovery/balance/balance.h"
 
 #define TARGETS_MAX 10000
 

@@ -1,6 +1,6 @@
 /* Registrations as the application has them: registering, changing, deregistering; and the hooks.
  */
-#include "client/discovery/registration.h"
+#include "client/discovery/register/registration.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* The life of a registration: its phases, their calls and what the answers mean. */
-#include "client/discovery/registration.h"
+#include "client/discovery/register/registration.h"
 
 #include <stdio.h>
 #include <string.h>

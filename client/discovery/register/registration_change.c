@@ -1,7 +1,7 @@
 /* Registrations between registering and deregistering: questions and changes. */
 #include <string.h>
 
-#include "client/discovery/registration.h"
+#include "client/discovery/register/registration.h"
 
 /* ---- questions ---- */
 

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "client/discovery/slate.h"
+#include "client/discovery/balance/slate.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

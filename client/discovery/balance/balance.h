@@ -48,7 +48,7 @@
 #ifndef CLIENT_DISCOVERY_BALANCE_H
 #define CLIENT_DISCOVERY_BALANCE_H
 
-#include "client/discovery/breaker.h"
+#include "client/discovery/balance/breaker.h"
 #include "client/discovery/record.h"
 
 /* What a resolver knows of the instance of one id, for as long as it is there. */

@@ -1,5 +1,5 @@
 /* The stripes of a picker: who picks locks one, who replaces the slate locks each. */
-#include "client/discovery/picker.h"
+#include "client/discovery/balance/picker.h"
 
 #include <pthread.h>
 #include <stdlib.h>

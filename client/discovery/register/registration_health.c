@@ -3,8 +3,8 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "client/discovery/check_run.h"
-#include "client/discovery/registration.h"
+#include "client/discovery/health/check_run.h"
+#include "client/discovery/register/registration.h"
 #include "shared/base/planted.h"
 
 /* So often it is seen whether checks have ended that nobody waits for. */

@@ -1,5 +1,5 @@
 /* Health checks: their threads, their thresholds, and what they say together. */
-#include "client/discovery/check.h"
+#include "client/discovery/health/check.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -8,7 +8,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "client/discovery/check_run.h"
+#include "client/discovery/health/check_run.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"

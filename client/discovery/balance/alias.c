@@ -1,7 +1,7 @@
 /* The alias table, made by Vose's method. */
 #include <stdlib.h>
 
-#include "client/discovery/alias.h"
+#include "client/discovery/balance/alias.h"
 
 static uint32_t
 threshold_of(double share)

@@ -11,7 +11,7 @@
 #ifndef CLIENT_DISCOVERY_PICKER_H
 #define CLIENT_DISCOVERY_PICKER_H
 
-#include "client/discovery/balance.h"
+#include "client/discovery/balance/balance.h"
 #include "shared/base/clock.h"
 
 struct picker;

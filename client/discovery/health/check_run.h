@@ -10,7 +10,7 @@
 #include <pthread.h>
 #include <stdint.h>
 
-#include "client/discovery/check.h"
+#include "client/discovery/health/check.h"
 #include "client/discovery/health/http.h"
 
 #define CHECK_WHY_SIZE      128

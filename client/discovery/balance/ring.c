@@ -1,7 +1,7 @@
 /* The ring of consistent hashing, in buckets. */
 #include <stdlib.h>
 
-#include "client/discovery/ring.h"
+#include "client/discovery/balance/ring.h"
 
 struct point {
 	uint64_t at;

@@ -23,7 +23,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/discovery/check_run.h"
+#include "client/discovery/health/check_run.h"
 #include "shared/base/clock.h"
 
 #define OUTPUT_MAX                                                                                 \

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "client/discovery/slate.h"
+#include "client/discovery/balance/slate.h"
 
 /* So old may be what is known of the breakers. */
 #define RECOUNT_MS 100

@@ -1,5 +1,5 @@
 /* What the runs of all kinds of checks share: time, stopping, words. */
-#include "client/discovery/check_run.h"
+#include "client/discovery/health/check_run.h"
 
 #include <limits.h>
 #include <poll.h>

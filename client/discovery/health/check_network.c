@@ -6,7 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "client/discovery/check_run.h"
+#include "client/discovery/health/check_run.h"
 #include "shared/base/error.h"
 
 #define STATUS_TOO_MANY_REQUESTS 429

@@ -1,5 +1,5 @@
 /* The calls of a registration: what each phase asks of the ensemble. */
-#include "client/discovery/registration.h"
+#include "client/discovery/register/registration.h"
 
 #define LOOK_MS 5000 /* who deregisters may have to wait for it */
 

@@ -13,7 +13,7 @@
  */
 #include <limits.h>
 
-#include "client/discovery/breaker.h"
+#include "client/discovery/balance/breaker.h"
 #include "shared/base/error.h"
 
 #define DAY_MS     86400000u

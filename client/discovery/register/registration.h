@@ -33,7 +33,7 @@
 
 #include <sys/queue.h>
 
-#include "client/discovery/check.h"
+#include "client/discovery/health/check.h"
 #include "client/discovery/record.h"
 #include "client/recipes/monitor.h"
 

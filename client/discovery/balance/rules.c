@@ -1,7 +1,7 @@
 /* The rules of balancing: each draws one of a group. */
 #include <stdlib.h>
 
-#include "client/discovery/slate.h"
+#include "client/discovery/balance/slate.h"
 #include "shared/base/check.h"
 
 /* So often one pick turns down young targets before it takes what comes. */

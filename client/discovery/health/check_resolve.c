@@ -6,7 +6,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "client/discovery/check_run.h"
+#include "client/discovery/health/check_run.h"
 #include "shared/base/error.h"
 
 /* Threads that may wait for the resolver at a time, in the whole program. */

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/discovery/registration.h"
+#include "client/discovery/register/registration.h"
 
 #define WATCH_AGAIN_MS 1000
 

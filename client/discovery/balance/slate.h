@@ -2,9 +2,9 @@
 #ifndef CLIENT_DISCOVERY_SLATE_H
 #define CLIENT_DISCOVERY_SLATE_H
 
-#include "client/discovery/alias.h"
-#include "client/discovery/balance.h"
-#include "client/discovery/ring.h"
+#include "client/discovery/balance/alias.h"
+#include "client/discovery/balance/balance.h"
+#include "client/discovery/balance/ring.h"
 
 /* A target, and beside it what picking reads: two fit into a line of the cache. */
 struct entry {
