@@ -49,7 +49,7 @@ check_layer() {
 	case $included in
 	schema.sql.h | schema_*.sql.h) return ;; # generated
 	server/storage/backup/backup.h | server/storage/backup/restore.h)
-		[ "$file" != client/cli/backup.c ] || return # it makes and checks files only
+		[ "$file" != client/cli/transfer/backup.c ] || return # it makes and checks files only
 		;;
 	synod.h) [ "$file" != client/discovery.h ] || return ;; # beside it, where it is installed too
 	*/*) ;;
@@ -80,7 +80,7 @@ check_includes() {
 		'<openssl/sha.h>') check_door "$file" "$included" 'shared/tls*' shared/protocol/access.c ;;
 		'<openssl/'*) check_door "$file" "$included" 'shared/tls*' shared/tls/transport_tls.c ;;
 		'<sqlite3.h>') check_door "$file" "$included" 'server/namespace/*' 'server/storage/*' ;;
-		'<sodium'*) check_door "$file" "$included" 'server/*' client/cli/secret.c ;;
+		'<sodium'*) check_door "$file" "$included" 'server/*' client/cli/util/secret.c ;;
 		'<ldns/'*) check_door "$file" "$included" 'server/gateway/dns/*' ;;
 		'<confuse.h>') check_door "$file" "$included" server/config/file.c ;;
 		'<cjson'*) check_door "$file" "$included" 'client/cli/*' client/discovery/record.c 'server/gateway/*' ;;

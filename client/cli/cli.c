@@ -10,14 +10,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli/escape.h"
-#include "client/cli/memory.h"
-#include "client/cli/monotonic.h"
-#include "client/cli/progress.h"
-#include "client/cli/secret.h"
-#include "client/cli/suggest.h"
-#include "client/cli/terminal.h"
-#include "client/cli/wrap.h"
+#include "client/cli/util/escape.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/util/monotonic.h"
+#include "client/cli/util/progress.h"
+#include "client/cli/util/secret.h"
+#include "client/cli/util/suggest.h"
+#include "client/cli/util/terminal.h"
+#include "client/cli/util/wrap.h"
 #include "client/base/credentials.h"
 #include "shared/net/endpoints.h"
 #include "shared/base/error.h"

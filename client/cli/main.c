@@ -2,7 +2,7 @@
 #include <unistd.h>
 
 #include "client/cli/cli.h"
-#include "client/cli/front.h"
+#include "client/cli/process/front.h"
 
 int
 main(int argc, char **argv)

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/cli/suggest.h"
-#include "client/cli/units.h"
+#include "client/cli/util/suggest.h"
+#include "client/cli/util/units.h"
 #include "shared/base/check.h"
 
 enum option_kind {

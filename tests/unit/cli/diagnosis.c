@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "client/cli/diagnosis.h"
+#include "client/cli/cluster/diagnosis.h"
 #include "shared/base/error.h"
 
 #define NOW_S 1800000000

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli/discovery_words.h"
+#include "client/cli/service/discovery_words.h"
 
 static char why[WORDS_WHY_SIZE];
 

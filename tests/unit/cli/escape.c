@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli/escape.h"
+#include "client/cli/util/escape.h"
 
 static void
 assert_escaped(const char *data, size_t size, enum escape_style style, const char *wanted)

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/cli/files.h"
+#include "client/cli/util/files.h"
 
 struct place {
 	char directory[64];

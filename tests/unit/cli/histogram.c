@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/cli/histogram.h"
+#include "client/cli/bench/histogram.h"
 
 static struct histogram *
 new_histogram(void)

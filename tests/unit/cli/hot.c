@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "client/cli/hot.h"
+#include "client/cli/cluster/hot.h"
 
 static void
 the_most_frequent_come_first(void **state)

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli/instances.h"
+#include "client/cli/service/instances.h"
 
 static struct synod_instance
 instance(const char *id)

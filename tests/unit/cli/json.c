@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli/json.h"
+#include "client/cli/util/json.h"
 
 static void
 assert_json(cJSON *json, const char *wanted)

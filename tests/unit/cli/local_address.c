@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "client/cli/local_address.h"
+#include "client/cli/service/local_address.h"
 #include "shared/net/endpoints.h"
 
 static void

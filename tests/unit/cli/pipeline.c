@@ -9,7 +9,7 @@
 #include <stdatomic.h>
 #include <unistd.h>
 
-#include "client/cli/pipeline.h"
+#include "client/cli/util/pipeline.h"
 
 struct worker {
 	struct pipeline pipeline;

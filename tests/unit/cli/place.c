@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "client/cli/place.h"
+#include "client/cli/cluster/place.h"
 
 static struct synod_member founder = {.name = "a",
                                       .peer_address = "127.0.0.1:7401",

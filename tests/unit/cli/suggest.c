@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "client/cli/suggest.h"
+#include "client/cli/util/suggest.h"
 
 static const char *const names[] = {"get",    "set",    "put",    "delete",
                                     "status", "export", "import", NULL};

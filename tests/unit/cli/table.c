@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/cli/table.h"
+#include "client/cli/util/table.h"
 
 static const struct table_column columns[] = {{"NAME", false}, {"SIZE", true}, {"OWNER", false}};
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli/txn_script.h"
+#include "client/cli/node/txn_script.h"
 
 static void
 parse(struct txn_script *script, const char *text)

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "client/cli/units.h"
+#include "client/cli/util/units.h"
 
 static void
 reads_whole_numbers_and_nothing_else(void **state)

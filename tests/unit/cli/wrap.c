@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/cli/wrap.h"
+#include "client/cli/util/wrap.h"
 
 static void
 assert_wrapped(const char *text, size_t width, const char *wanted)

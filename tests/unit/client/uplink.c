@@ -563,7 +563,7 @@ least_remaining_ms(void)
 	return least;
 }
 
-/* What depends on the session is stopped when three tenths are left: client/cli/lock.c. */
+/* What depends on the session is stopped when three tenths are left: client/cli/node/lock.c. */
 static void
 loses_no_time_of_its_session_with_a_member_that_is_gone(void **state)
 {

@@ -1,0 +1,366 @@
+/* The command access: whether rules count, and what they say. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/auth/delegated.h"
+#include "client/cli/util/denied.h"
+#include "client/cli/util/json.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/auth/rights.h"
+#include "client/cli/util/table.h"
+#include "client/cli/util/words.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+
+static void
+say(const struct cli *cli, const char *text)
+{
+	if (cli->json)
+		puts("{\"done\":true}");
+	else if (!cli->quiet)
+		puts(text);
+}
+
+/* ---- open and closed ---- */
+
+static int
+plan_enable(struct cli *cli, struct rights *rights, void *context)
+{
+	char **administrator = context;
+	const char *found = rights_administrator(cli, rights);
+
+	free(*administrator);
+	*administrator = found ? must_copy(found) : NULL;
+	if (!found && !cli->options.given[OPTION_FORCE])
+		return cli_refuse(
+			"access enable", SYNOD_CONFLICT,
+			"nobody could administer the ensemble afterwards",
+			rights_may_have_certificates(cli)
+				? "first `synod access grant NAME admin /`, with the name that is "
+				  "in your certificate"
+				: "first `synod user add NAME`, then `synod access grant NAME "
+				  "admin /`");
+	if (!rights->is_closed)
+		rights_put(rights, must_copy(ACCESS_CLOSED_PATH), NULL, 0);
+	return 0;
+}
+
+static int
+access_enable(struct cli *cli)
+{
+	char *administrator = NULL, *text;
+	int code = rights_change(cli, plan_enable, &administrator);
+
+	text = must_format("closed: rules count from now on; %s administers the ensemble",
+	                   administrator ? administrator : "nobody");
+	if (code == 0)
+		say(cli, text);
+	free(administrator);
+	free(text);
+	return code;
+}
+
+static int
+plan_disable(struct cli *cli, struct rights *rights, void *context)
+{
+	(void)cli;
+	(void)context;
+	if (rights->is_closed)
+		rights_delete(rights, must_copy(ACCESS_CLOSED_PATH));
+	return 0;
+}
+
+static int
+access_disable(struct cli *cli)
+{
+	int code = rights_change(cli, plan_disable, NULL);
+
+	if (code == 0)
+		say(cli,
+		    "open: everybody who reaches a member may do everything; the rules are kept");
+	return code;
+}
+
+/* ---- rules ---- */
+
+#define DNS_USER "dns" /* built in: the DNS gateway of every member */
+
+struct grant {
+	const char *subject;
+	const char *path;
+	unsigned rights;
+	bool is_known;
+};
+
+static int
+check_subject(const char *subject)
+{
+	const char *why;
+
+	if (strcmp(subject, ACCESS_EVERYONE) == 0 || strcmp(subject, ACCESS_ANONYMOUS) == 0 ||
+	    access_name_is_good(slice_of(subject), &why))
+		return 0;
+	return cli_refuse(subject, SYNOD_BAD_ARGUMENT, why,
+	                  "name a user, a role, everyone, or anonymous");
+}
+
+static int
+check_path(const char *path, const char *hint)
+{
+	const char *why = NULL;
+	char *what;
+	int code;
+
+	if (path_check(slice_of(path), &why) == SYNOD_OK)
+		return 0;
+	what = must_format("the path is not valid: %s", why);
+	code = cli_refuse(path, SYNOD_BAD_PATH, what, hint);
+	free(what);
+	return code;
+}
+
+static struct rule *
+find_rule(const struct rights *rights, const char *path, const char *subject)
+{
+	for (size_t i = 0; i < rights->rule_count; i++)
+		if (rights->rules[i].path && strcmp(rights->rules[i].path, path) == 0 &&
+		    strcmp(rights->rules[i].subject, subject) == 0)
+			return &rights->rules[i];
+	return NULL;
+}
+
+static int
+plan_grant(struct cli *cli, struct rights *rights, void *context)
+{
+	struct grant *grant = context;
+	struct administration before = rights_before(cli, rights);
+	struct rule *rule = find_rule(rights, grant->path, grant->subject);
+	char text[ACCESS_TEXT_SIZE];
+
+	grant->is_known = strcmp(grant->subject, DNS_USER) == 0 ||
+	                  rights_find_person(rights, grant->subject) ||
+	                  rights_is_role(rights, grant->subject) ||
+	                  !access_name_is_good(slice_of(grant->subject), NULL);
+	if (!rule)
+		rights_put(rights, rights_rule_path(grant->path, NULL), grant->path, 0);
+	else
+		rule->rights = grant->rights;
+	rights_put(rights, rights_rule_path(grant->path, grant->subject),
+	           access_format(grant->rights, text), 0);
+	if (rule)
+		return rights_check(cli, rights, before);
+	free(before.self);
+	return 0;
+}
+
+static int
+access_grant(struct cli *cli)
+{
+	struct grant grant = {.subject = cli->words[1], .path = cli->words[3]};
+	char rights[ACCESS_TEXT_SIZE], *text;
+	bool is_delegated = false;
+	struct slice wrong;
+	int code = check_subject(grant.subject);
+
+	if (code == 0)
+		code = check_path(
+			grant.path,
+			"the order is WHO RIGHTS PATH, as in: synod access grant web read /app");
+	if (code == 0 && !access_parse(slice_of(cli->words[2]), &grant.rights, &wrong))
+		return cli_usage(cli,
+		                 "'%.*s' is no right: there are read, write, create, delete, "
+		                 "lock, watch, admin, all and none",
+		                 (int)wrong.size, (const char *)wrong.bytes);
+	if (code == 0)
+		code = delegated_ask(cli, &is_delegated);
+	if (code == 0 && is_delegated) {
+		grant.is_known = true; /* such a user cannot list the others */
+		code = delegated_grant(cli, grant.subject, grant.rights, grant.path);
+	} else if (code == 0) {
+		code = rights_change(cli, plan_grant, &grant);
+	}
+	if (code)
+		return code;
+	text = must_format("%s: %s at %s and below", grant.subject,
+	                   access_format(grant.rights, rights), grant.path);
+	say(cli, text);
+	free(text);
+	if (!grant.is_known)
+		cli_warn(grant.subject, "no user and no role has this name: the rule counts for "
+		                        "whoever has a certificate with it");
+	return 0;
+}
+
+static int
+plan_revoke(struct cli *cli, struct rights *rights, void *context)
+{
+	const struct grant *grant = context;
+	struct rule *rule = find_rule(rights, grant->path, grant->subject);
+	struct administration before;
+
+	if (!rule)
+		return cli_refuse(grant->subject, SYNOD_NOT_FOUND, "no rule there names him",
+		                  "`synod access show PATH` shows the rules that count at a path");
+	before = rights_before(cli, rights);
+	rights_delete(rights, rights_rule_path(grant->path, grant->subject));
+	free(rule->path);
+	rule->path = NULL;
+	return rights_check(cli, rights, before);
+}
+
+static int
+access_revoke(struct cli *cli)
+{
+	struct grant grant = {.subject = cli->words[1], .path = cli->words[2]};
+	int code = check_path(grant.path,
+	                      "the order is WHO PATH, as in: synod access revoke web /app");
+	bool is_delegated = false;
+	char *text;
+
+	if (code == 0)
+		code = delegated_ask(cli, &is_delegated);
+	if (code == 0)
+		code = is_delegated ? delegated_revoke(cli, grant.subject, grant.path)
+		                    : rights_change(cli, plan_revoke, &grant);
+	text = must_format("%s: no rule at %s any more", grant.subject, grant.path);
+	if (code == 0)
+		say(cli, text);
+	free(text);
+	return code;
+}
+
+/* ---- looking ---- */
+
+static void
+add_rule(struct table *table, cJSON *array, const char *path, const char *subject, unsigned rights)
+{
+	cJSON *json = json_object();
+	char text[ACCESS_TEXT_SIZE];
+
+	access_format(rights, text);
+	table_add(table, "%s", path);
+	table_add(table, "%s", subject);
+	table_add(table, "%s", text);
+	json_add_text(json, "path", path);
+	json_add_text(json, "subject", subject);
+	json_add_text(json, "rights", text);
+	json_append(array, json);
+}
+
+static const struct table_column rule_columns[] = {
+	{"PATH", false}, {"WHO", false}, {"RIGHTS", false}};
+
+static int
+compare_rules(const void *a, const void *b)
+{
+	const struct rule *one = a, *other = b;
+	int order = strcmp(one->path, other->path);
+
+	return order ? order : strcmp(one->subject, other->subject);
+}
+
+static int
+access_show(struct cli *cli)
+{
+	const char *path = cli->words[1];
+	cJSON *json = json_object(), *array = json_array();
+	struct rights rights;
+	struct table table;
+	int code = path ? check_path(path, "give one as in: synod access show /app") : 0;
+
+	if (code == 0)
+		code = rights_read(cli, &rights);
+	if (code)
+		return code;
+	table_init(&table, rule_columns, 3);
+	if (rights.rule_count > 0)
+		qsort(rights.rules, rights.rule_count, sizeof *rights.rules, compare_rules);
+	for (size_t i = 0; i < rights.rule_count; i++) {
+		const struct rule *rule = &rights.rules[i];
+
+		if (!path || path_is_within(slice_of(path), slice_of(rule->path)))
+			add_rule(&table, array, rule->path, rule->subject, rule->rights);
+	}
+	json_add_bool(json, "closed", rights.is_closed);
+	json_add(json, "rules", array);
+	if (cli->json) {
+		json_print(json);
+	} else {
+		cJSON_Delete(json);
+		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
+		puts(rights.is_closed
+		             ? "closed: what no rule gives nobody may"
+		             : "open: everybody may do everything, and rules do not count; "
+		               "`synod access enable` closes it");
+	}
+	table_fini(&table);
+	rights_free(&rights);
+	return 0;
+}
+
+static int
+access_check_user(struct cli *cli)
+{
+	bool is_other = cli->word_count == 3;
+	const char *user = is_other ? cli->words[1] : NULL;
+	const char *path = cli->words[is_other ? 2 : 1];
+	cJSON *json, *array;
+	struct synod_access *access = NULL;
+	char text[ACCESS_TEXT_SIZE];
+	struct table table;
+	int error, code = check_path(
+			   path, "the order is [USER] PATH, as in: synod access check ann /app");
+
+	if (code)
+		return code;
+	error = rights_ask(cli, path, user, &access);
+	if (error)
+		return denied_fail(cli, path, error, ACCESS_ADMIN, path);
+	json = json_object();
+	array = json_array();
+	table_init(&table, rule_columns, 3);
+	for (size_t i = 0; i < access->rule_count; i++)
+		add_rule(&table, array, access->rules[i].path, access->rules[i].subject,
+		         (unsigned)access->rules[i].rights);
+	access_format(access->closed ? (unsigned)access->rights : ACCESS_ALL, text);
+	json_add_text(json, "user", access->user);
+	json_add_bool(json, "closed", access->closed);
+	json_add_text(json, "rights", text);
+	json_add(json, "rules", array);
+	if (cli->json) {
+		json_print(json);
+	} else {
+		cJSON_Delete(json);
+		if (access->user) {
+			cli_print_name(access->user);
+			fputs(": ", stdout);
+		}
+		printf("%s%s%s\n", text,
+		       access->closed ? "" : ", as everybody: the ensemble is open",
+		       access->rule_count > 0 ? ", by"
+		       : access->closed       ? ": no rule gives more"
+		                              : "");
+		if (access->rule_count > 0)
+			table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
+	}
+	table_fini(&table);
+	synod_access_free(access);
+	return 0;
+}
+
+int
+command_access(struct cli *cli)
+{
+	static const struct word words[] = {
+		{"show", " [PATH]", 0, 1, access_show},
+		{"check", " [USER] PATH", 1, 2, access_check_user},
+		{"grant", " USER|ROLE RIGHTS PATH", 3, 3, access_grant},
+		{"revoke", " USER|ROLE PATH", 2, 2, access_revoke},
+		{"enable", "", 0, 0, access_enable},
+		{"disable", "", 0, 0, access_disable},
+		{0},
+	};
+
+	return words_run(cli, words);
+}

@@ -1,0 +1,471 @@
+/* Certificates and the files around them. */
+#include "client/cli/auth/authority.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "client/cli/util/files.h"
+#include "client/cli/util/memory.h"
+#include "shared/net/endpoints.h"
+#include "shared/base/error.h"
+
+#define DAY_S       86400
+#define AUTHORITY_S (INT64_C(3650) * DAY_S)
+#define SKEW_S      DAY_S /* clocks of other machines may be so late */
+
+/* ---- members as they are named ---- */
+
+static bool
+is_taken(const struct place_of_member *members, unsigned count, const char *host, unsigned port)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (strcmp(members[i].host, host) == 0 &&
+		    (members[i].port == port || members[i].peer_port == port))
+			return true;
+	return false;
+}
+
+/* The port for members is the next one that nobody on the same host has. */
+static void
+choose_ports(struct place_of_member *members, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++) {
+		unsigned port = members[i].port < 65535 ? members[i].port + 1 : 1024;
+
+		while (is_taken(members, count, members[i].host, port))
+			port = port < 65535 ? port + 1 : 1024;
+		members[i].peer_port = port;
+	}
+}
+
+/* NULL, or what is wrong. */
+static const char *
+read_member(char *word, struct place_of_member *member)
+{
+	char *equals = strchr(word, '='), *colon;
+	char address[MEMBER_ADDRESS_MAX + 8];
+	const char *wrong;
+
+	if (equals == NULL)
+		return "must be NAME=HOST:PORT";
+	*equals = '\0';
+	wrong = naming_check_name(word);
+	if (wrong != NULL)
+		return wrong;
+	snprintf(member->name, sizeof member->name, "%s", word);
+	if (strlen(equals + 1) + sizeof ENDPOINT_PORT_DEFAULT > MEMBER_ADDRESS_MAX)
+		return "the address is too long";
+	colon = strrchr(equals + 1, ':');
+	snprintf(address, sizeof address, "%s%s", equals + 1,
+	         colon == NULL || colon[strspn(colon, ":0123456789")] != '\0'
+	                 ? ":" ENDPOINT_PORT_DEFAULT
+	                 : "");
+	wrong = naming_check_address(address);
+	if (wrong != NULL)
+		return wrong;
+	if (naming_host_is_any(address))
+		return "name the address by which others reach it";
+	if (naming_port_is_free(address))
+		return "clients need a port from 1 to 65535";
+	colon = strrchr(address, ':');
+	member->port = (unsigned)atoi(colon + 1);
+	snprintf(member->host, sizeof member->host, "%.*s", (int)(colon - address), address);
+	return NULL;
+}
+
+unsigned
+authority_read_members(const struct cli *cli, const char *text,
+                       struct place_of_member members[AUTHORITY_MEMBERS_MAX])
+{
+	char *copy = must_copy(text), *rest = copy, *word;
+	unsigned count = 0;
+
+	memset(members, 0, AUTHORITY_MEMBERS_MAX * sizeof *members);
+	while ((word = strsep(&rest, ",")) != NULL) {
+		char *whole = must_copy(word);
+		const char *wrong = count < AUTHORITY_MEMBERS_MAX
+		                            ? read_member(word, &members[count])
+		                            : "at most seven members vote";
+
+		for (unsigned i = 0; i < count && wrong == NULL; i++)
+			if (strcmp(members[i].name, members[count].name) == 0)
+				wrong = "another member has this name";
+		if (wrong == NULL &&
+		    is_taken(members, count, members[count].host, members[count].port))
+			wrong = "another member has this address";
+		if (wrong != NULL)
+			cli_usage(cli, "--member: '%s': %s", whole, wrong);
+		free(whole);
+		if (wrong != NULL) {
+			free(copy);
+			return 0;
+		}
+		count++;
+	}
+	free(copy);
+	choose_ports(members, count);
+	return count;
+}
+
+/* ---- files ---- */
+
+static int
+make_directory(const char *path)
+{
+	return mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : cli_fail_system(path, errno);
+}
+
+/* The file is replaced by a rename, so that a reader never sees half of it.  A
+ * symbolic link stays: the file that it points to is replaced. */
+static int
+write_file(const char *path, const void *bytes, size_t size)
+{
+	char *resolved = realpath(path, NULL);
+	const char *target = resolved != NULL ? resolved : path;
+	char *draft = must_format("%s.new", target);
+	struct stat status;
+	int fd = -1, code = 0;
+
+	if (lstat(target, &status) == 0 && !S_ISREG(status.st_mode)) {
+		code = cli_refuse(path, SYNOD_EXISTS, "this is not a regular file",
+		                  "remove it, or let the link point to a file");
+	} else {
+		fd = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+		if (fd < 0 || write(fd, bytes, size) != (ssize_t)size || fsync(fd) != 0 ||
+		    rename(draft, target) != 0)
+			code = cli_fail_system(path, errno != 0 ? errno : EIO);
+	}
+	if (fd >= 0)
+		close(fd);
+	free(draft);
+	free(resolved);
+	return code;
+}
+
+static int
+copy_file(const char *from, const char *to)
+{
+	uint8_t *bytes;
+	size_t size;
+	int code;
+
+	if (files_read(from, 1, &bytes, &size) != FILES_READ)
+		return cli_fail_system(from, errno != 0 ? errno : EIO);
+	code = write_file(to, bytes, size);
+	free(bytes);
+	return code;
+}
+
+static bool
+is_empty(const char *directory)
+{
+	DIR *entries = opendir(directory);
+	struct dirent *entry;
+	bool is_empty = true;
+
+	while (entries != NULL && is_empty && (entry = readdir(entries)) != NULL)
+		is_empty = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0;
+	if (entries != NULL)
+		closedir(entries);
+	return is_empty;
+}
+
+char *
+authority_certificate(const char *directory, const char *name)
+{
+	return must_format("%s/%s/%s.crt", directory, name, name);
+}
+
+char *
+authority_quote(const char *path)
+{
+	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+				    "/._-+,:@%=";
+	char *quoted, *to;
+
+	if (path[0] != '\0' && path[strspn(path, plain)] == '\0')
+		return must_copy(path);
+	quoted = to = must_calloc(4 * strlen(path) + 3, 1);
+	*to++ = '\'';
+	for (; *path != '\0'; path++) {
+		if (*path == '\'')
+			to = stpcpy(to, "'\\''");
+		else
+			*to++ = *path;
+	}
+	*to++ = '\'';
+	return quoted;
+}
+
+/* ---- issuing ---- */
+
+/* PATH.crt, and PATH.key unless ORDER has one. */
+static int
+issue(const struct tls_order *order, const char *path)
+{
+	struct buffer certificate = BUFFER_EMPTY, key = BUFFER_EMPTY;
+	char *certificate_path = must_format("%s.crt", path);
+	char *key_path = must_format("%s.key", path);
+	char why[TLS_WHY_SIZE];
+	int error = tls_issue(order, &certificate, &key, why), code = 0;
+
+	if (error != SYNOD_OK)
+		code = cli_refuse(order->name, error, why,
+		                  "the certificates are made in the directory that `synod init` "
+		                  "made, by its owner: see --dir");
+	if (code == 0 && order->key == NULL)
+		code = write_file(key_path, key.bytes, key.size);
+	if (code == 0)
+		code = write_file(certificate_path, certificate.bytes, certificate.size);
+	if (key.size > 0)
+		explicit_bzero(key.bytes, key.size);
+	buffer_fini(&certificate);
+	buffer_fini(&key);
+	free(certificate_path);
+	free(key_path);
+	return code;
+}
+
+static int
+found_one(const char *directory, const char *whose, unsigned mark)
+{
+	char *name = must_format("Synod %s %06x", whose, mark);
+	char *path = must_format("%s/authority/%s", directory, whose);
+	const struct tls_order order = {.use = TLS_USE_AUTHORITY,
+	                                .name = name,
+	                                .begin_s = time(NULL) - SKEW_S,
+	                                .end_s = time(NULL) + AUTHORITY_S};
+	int code = issue(&order, path);
+
+	free(name);
+	free(path);
+	return code;
+}
+
+int
+authority_found(const char *directory)
+{
+	char *path = must_format("%s/authority", directory);
+	unsigned mark = 0;
+	int code = make_directory(directory);
+
+	if (code == 0 && !is_empty(directory))
+		code = cli_refuse(
+			directory, SYNOD_EXISTS, "the directory is not empty",
+			"name a new one; `synod cert` adds to one that `synod init` made");
+	if (code == 0)
+		code = make_directory(path);
+	/* Ensembles are told apart by it, where a certificate is refused. */
+	if (code == 0 && getrandom(&mark, 3, 0) != 3)
+		code = cli_fail_system("getrandom", errno);
+	if (code == 0)
+		code = found_one(directory, "members", mark);
+	if (code == 0)
+		code = found_one(directory, "clients", mark);
+	free(path);
+	return code;
+}
+
+/* NAME with its certificate by the authority WHOSE, and that of members to know them by. */
+static int
+add(const char *directory, const char *name, const char *whose, struct tls_order order,
+    unsigned days)
+{
+	char *place = must_format("%s/%s", directory, name);
+	char *path = must_format("%s/%s", place, name);
+	char *authority = must_format("%s/authority/%s.crt", directory, whose);
+	char *authority_key = must_format("%s/authority/%s.key", directory, whose);
+	char *members = must_format("%s/authority/members.crt", directory);
+	char *copy = must_format("%s/members.crt", place);
+	int code = 0;
+
+	order.name = name;
+	order.authority = authority;
+	order.authority_key = authority_key;
+	order.begin_s = time(NULL) - SKEW_S;
+	order.end_s = time(NULL) + (int64_t)days * DAY_S;
+	if (strcmp(name, "authority") == 0)
+		code = cli_refuse(name, SYNOD_EXISTS, "the authorities are kept under this name",
+		                  "choose another name");
+	else if (access(authority_key, R_OK) != 0)
+		code = cli_refuse(directory, SYNOD_NOT_FOUND, "there is no authority here",
+		                  "name the directory that `synod init` made with --dir");
+	else if (order.key == NULL && mkdir(place, 0700) != 0)
+		code = errno == EEXIST
+		               ? cli_refuse(place, SYNOD_EXISTS, "there is one of this name",
+		                            "`synod cert renew` gives it another certificate; or "
+		                            "choose another name")
+		               : cli_fail_system(place, errno);
+	if (code == 0)
+		code = issue(&order, path);
+	if (code == 0)
+		code = copy_file(members, copy);
+	free(place);
+	free(path);
+	free(authority);
+	free(authority_key);
+	free(members);
+	free(copy);
+	return code;
+}
+
+/* ---- members ---- */
+
+static char *
+configuration_of(const struct place_of_member *member, const char *peers)
+{
+	char *line = peers != NULL ? must_format("peers = \"%s\"\n"
+	                                         "owner = \"admin\"\n",
+	                                         peers)
+	                           : must_copy("");
+	char *text =
+		must_format("# Member '%s' of an ensemble that encrypts: synod.conf(5) explains "
+	                    "the settings.\n"
+	                    "# ${SYNOD_CONFIG_DIR} is the directory of this file, and where the "
+	                    "files below are.\n"
+	                    "name = \"%s\"\n"
+	                    "%s"
+	                    "clients = \"%s:%u\"\n"
+	                    "data = \"${SYNOD_CONFIG_DIR}/data\"\n"
+	                    "\n"
+	                    "tls = on\n"
+	                    "tls_certificate = \"%s.crt\"\n"
+	                    "tls_key = \"%s.key\"\n"
+	                    "tls_members = \"members.crt\"\n"
+	                    "tls_clients = \"clients.crt\"\n"
+	                    "# Let in those who have a password or token, and no certificate:\n"
+	                    "#tls_passwords = on\n"
+	                    "\n"
+	                    "# Console, metrics and HTTP, for whoever has a client's certificate:\n"
+	                    "#http = \"%s:7480\"\n",
+	                    member->name, member->name, line, member->host, member->port,
+	                    member->name, member->name, member->host);
+
+	free(line);
+	return text;
+}
+
+int
+authority_add_member(const char *directory, const struct place_of_member *member, const char *peers,
+                     unsigned days)
+{
+	const struct tls_order order = {.use = TLS_USE_MEMBER, .hosts = member->host};
+	char *clients = must_format("%s/authority/clients.crt", directory);
+	char *copy = must_format("%s/%s/clients.crt", directory, member->name);
+	char *file = must_format("%s/%s/synod.conf", directory, member->name);
+	char *text = configuration_of(member, peers);
+	int code = add(directory, member->name, "members", order, days);
+
+	if (code == 0)
+		code = copy_file(clients, copy);
+	if (code == 0)
+		code = write_file(file, text, strlen(text));
+	free(clients);
+	free(copy);
+	free(file);
+	free(text);
+	return code;
+}
+
+/* ---- clients ---- */
+
+int
+authority_add_client(const char *directory, const char *name, const char *endpoints, unsigned days)
+{
+	const struct tls_order order = {.use = TLS_USE_CLIENT};
+	char *file = must_format("%s/%s/credentials", directory, name);
+	char *text = must_format("# For clients as '%s': synod --credentials FILE, or "
+	                         "SYNOD_CREDENTIALS=FILE for every program.\n"
+	                         "endpoints = %s\n"
+	                         "authority = members.crt\n"
+	                         "certificate = %s.crt\n"
+	                         "key = %s.key\n",
+	                         name, endpoints, name, name);
+	int code = add(directory, name, "clients", order, days);
+
+	if (code == 0)
+		code = write_file(file, text, strlen(text));
+	free(file);
+	free(text);
+	return code;
+}
+
+/* ---- renewing ---- */
+
+int
+authority_renew(const char *directory, const char *name, const char *host, unsigned days)
+{
+	char *path = authority_certificate(directory, name);
+	char *key = must_format("%s/%s/%s.key", directory, name, name);
+	char why[TLS_WHY_SIZE];
+	struct tls_facts facts;
+	int error = tls_look(path, &facts, why), code;
+
+	if (error != SYNOD_OK) {
+		code = cli_refuse(name, error, why, "`synod cert ls` shows whose there are");
+	} else if (host != NULL && facts.use != TLS_USE_MEMBER) {
+		code = cli_refuse(name, SYNOD_BAD_ARGUMENT, "this is a client, without an address",
+		                  "`synod cert renew NAME` needs none");
+	} else {
+		struct tls_order order = {
+			.use = facts.use, .hosts = host != NULL ? host : facts.hosts, .key = key};
+
+		code = add(directory, name, facts.use == TLS_USE_MEMBER ? "members" : "clients",
+		           order, days);
+	}
+	free(path);
+	free(key);
+	return code;
+}
+
+int
+authority_renew_ca(const char *directory, const char *whose)
+{
+	char *path = must_format("%s/authority/%s", directory, whose);
+	char *certificate = must_format("%s.crt", path), *key = must_format("%s.key", path);
+	char why[TLS_WHY_SIZE];
+	struct tls_facts facts;
+	int error = tls_look(certificate, &facts, why), code;
+	const struct tls_order order = {.use = TLS_USE_AUTHORITY,
+	                                .name = facts.name,
+	                                .begin_s = time(NULL) - SKEW_S,
+	                                .end_s = time(NULL) + AUTHORITY_S,
+	                                .key = key};
+
+	if (error != SYNOD_OK)
+		code = cli_refuse(directory, error, why,
+		                  "name the directory that `synod init` made with --dir");
+	else if (!facts.is_own_root)
+		code = cli_refuse(certificate, SYNOD_BAD_ARGUMENT,
+		                  "`synod init` has not made this CA",
+		                  "renew it where it was made");
+	else
+		code = issue(&order, path);
+	free(path);
+	free(certificate);
+	free(key);
+	return code;
+}
+
+int
+authority_copy_ca(const char *directory, const char *whose, const char *name)
+{
+	char *from = must_format("%s/authority/%s.crt", directory, whose);
+	char *to = must_format("%s/%s/%s.crt", directory, name, whose);
+	bool is_needed = strcmp(name, whose) != 0 && access(to, F_OK) == 0;
+	int code = is_needed ? copy_file(from, to) : 0;
+
+	if (is_needed && code == 0)
+		puts(to);
+	free(from);
+	free(to);
+	return code;
+}

@@ -1,0 +1,71 @@
+/* Writes single rules for the administrator of a subtree. */
+#include "client/cli/auth/delegated.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/util/denied.h"
+#include "client/cli/auth/rights.h"
+
+int
+delegated_ask(struct cli *cli, bool *is_delegated)
+{
+	struct synod_access *access = NULL;
+	int error = rights_ask(cli, "/", NULL, &access);
+
+	*is_delegated =
+		error == SYNOD_OK && access->closed && (access->rights & SYNOD_MAY_ADMINISTER) == 0;
+	synod_access_free(access);
+	return error == SYNOD_OK || error == SYNOD_UNSUPPORTED
+	               ? 0
+	               : cli_fail(cli, ACCESS_PATH, error, NULL);
+}
+
+/* A member's refusal names the node of the rule, which would not help the user. */
+static int
+finish(const struct cli *cli, const char *path, int error, struct synod_result *result)
+{
+	int code = 0;
+
+	if (error == SYNOD_DENIED)
+		code = denied_fail(cli, path, error, ACCESS_ADMIN, path);
+	else if (error != SYNOD_OK)
+		code = cli_fail(cli, path, error, result);
+	synod_result_free(result);
+	return code;
+}
+
+int
+delegated_grant(struct cli *cli, const char *subject, unsigned rights, const char *path)
+{
+	char *place = rights_rule_path(path, NULL), *rule = rights_rule_path(path, subject);
+	char buffer[ACCESS_TEXT_SIZE];
+	const char *text = access_format(rights, buffer);
+	const struct synod_operation operations[] = {
+		{.op = SYNOD_OP_PUT, .path = place, .data = path, .size = strlen(path)},
+		{.op = SYNOD_OP_PUT, .path = rule, .data = text, .size = strlen(text)},
+	};
+	const struct synod_transaction transaction = {.then_operations = operations,
+	                                              .then_count = 2};
+	struct synod_result *result = NULL;
+	int error = synod_txn(cli->synod, &transaction, NULL, &result);
+
+	free(place);
+	free(rule);
+	return finish(cli, path, error, result);
+}
+
+int
+delegated_revoke(struct cli *cli, const char *subject, const char *path)
+{
+	char *rule = rights_rule_path(path, subject);
+	struct synod_result *result = NULL;
+	int error = synod_delete(cli->synod, rule, NULL, &result);
+
+	free(rule);
+	if (error != SYNOD_NOT_FOUND)
+		return finish(cli, path, error, result);
+	synod_result_free(result);
+	return cli_refuse(subject, error, "no rule at this path has that name",
+	                  "`synod access check USER PATH` shows the rules for a user");
+}

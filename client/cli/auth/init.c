@@ -1,0 +1,120 @@
+/* `synod init`: a closed ensemble from nothing. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/auth/authority.h"
+#include "client/cli/util/json.h"
+#include "client/cli/util/memory.h"
+
+#define ADMINISTRATOR "admin"
+
+struct founding {
+	struct place_of_member members[AUTHORITY_MEMBERS_MAX];
+	unsigned count;
+	char *peers, *endpoints;
+};
+
+static char *
+list(const struct founding *founding, bool is_of_peers)
+{
+	char *text = must_copy("");
+
+	for (unsigned i = 0; i < founding->count; i++) {
+		const struct place_of_member *member = &founding->members[i];
+		char *longer =
+			must_format("%s%s%s%s%s:%u", text, i > 0 ? "," : "",
+		                    is_of_peers ? member->name : "", is_of_peers ? "=" : "",
+		                    member->host, is_of_peers ? member->peer_port : member->port);
+
+		free(text);
+		text = longer;
+	}
+	return text;
+}
+
+static int
+write_all(const struct founding *founding, const char *directory, unsigned days)
+{
+	int code = authority_found(directory);
+
+	for (unsigned i = 0; i < founding->count && code == 0; i++)
+		code = authority_add_member(directory, &founding->members[i], founding->peers,
+		                            days);
+	if (code == 0)
+		code = authority_add_client(directory, ADMINISTRATOR, founding->endpoints, days);
+	return code;
+}
+
+static void
+print_json(const struct founding *founding, const char *directory)
+{
+	cJSON *json = json_object(), *members = json_array();
+	char *credentials = must_format("%s/%s/credentials", directory, ADMINISTRATOR);
+
+	for (unsigned i = 0; i < founding->count; i++) {
+		const struct place_of_member *member = &founding->members[i];
+		char *file = must_format("%s/%s/synod.conf", directory, member->name);
+		cJSON *row = json_object();
+
+		json_add_text(row, "name", member->name);
+		json_add_text(row, "config", file);
+		json_append(members, row);
+		free(file);
+	}
+	json_add(json, "members", members);
+	json_add_text(json, "credentials", credentials);
+	json_add_text(json, "endpoints", founding->endpoints);
+	json_print(json);
+	free(credentials);
+}
+
+static void
+print_steps(const struct founding *founding, const char *directory)
+{
+	char *place = authority_quote(directory);
+
+	printf("# Start each member; its directory can be copied to another machine:\n");
+	for (unsigned i = 0; i < founding->count; i++)
+		printf("synodd -f %s/%s/synod.conf\n", place, founding->members[i].name);
+	printf("# Then, as the administrator:\n"
+	       "export SYNOD_CREDENTIALS=%s/%s/credentials\n"
+	       "synod status\n"
+	       "# Keep %s/authority safe: whoever has it can make certificates for anybody.\n",
+	       place, ADMINISTRATOR, place);
+	free(place);
+}
+
+int
+command_init(struct cli *cli)
+{
+	const char *members = cli->options.text[OPTION_MEMBER];
+	unsigned days = cli->options.given[OPTION_DAYS] ? (unsigned)cli->options.number[OPTION_DAYS]
+	                                                : AUTHORITY_DAYS;
+	struct founding founding = {0};
+	char *directory;
+	int code;
+
+	if (members == NULL)
+		return cli_usage(cli, "--member says who belongs to it: "
+		                      "a=10.0.0.1:7400,b=10.0.0.2:7400,c=10.0.0.3:7400");
+	founding.count = authority_read_members(cli, members, founding.members);
+	if (founding.count == 0)
+		return EXIT_USAGE;
+	for (unsigned i = 0; i < founding.count; i++)
+		if (strcmp(founding.members[i].name, ADMINISTRATOR) == 0)
+			return cli_usage(cli, "--member: '" ADMINISTRATOR
+			                      "' is the administrator: choose another name");
+	founding.peers = list(&founding, true);
+	founding.endpoints = list(&founding, false);
+	code = write_all(&founding, cli->words[0], days);
+	directory = code == 0 ? must(realpath(cli->words[0], NULL)) : NULL;
+	if (code == 0 && cli->json)
+		print_json(&founding, directory);
+	else if (code == 0)
+		print_steps(&founding, directory);
+	free(directory);
+	free(founding.peers);
+	free(founding.endpoints);
+	return code;
+}

@@ -1,0 +1,628 @@
+/* The commands user and role: who can log in, with what, and who belongs together. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "client/cli/util/json.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/auth/rights.h"
+#include "client/cli/util/secret.h"
+#include "client/cli/util/table.h"
+#include "client/cli/util/words.h"
+#include "shared/base/error.h"
+
+#define TOKEN_ID_SHOWN 12
+
+/* ---- names ---- */
+
+static int
+check_name(const char *name)
+{
+	const char *why;
+
+	if (access_name_is_good(slice_of(name), &why))
+		return 0;
+	return cli_refuse(name, SYNOD_BAD_ARGUMENT, why,
+	                  "choose another name, without '/', of at most 64 bytes");
+}
+
+/* A rule for one would count for the other. */
+static int
+refuse_same_name(const char *name, const char *as)
+{
+	char *what = must_format("there is a %s of this name", as);
+	int code = cli_refuse(name, SYNOD_EXISTS, what,
+	                      "users and roles share their names: choose another");
+
+	free(what);
+	return code;
+}
+
+static int
+refuse_unknown(const char *name)
+{
+	return cli_refuse(name, SYNOD_NOT_FOUND, "no user has this name",
+	                  "`synod user ls` shows all of them");
+}
+
+static char *
+path_of_user(const char *name)
+{
+	return must_format("%s/%s", ACCESS_USERS_PATH, name);
+}
+
+static void
+say_done(const struct cli *cli, const char *text)
+{
+	if (cli->json)
+		puts("{\"done\":true}");
+	else if (!cli->quiet)
+		printf("%s\n", text);
+}
+
+/* ---- passwords ---- */
+
+struct secret_change {
+	const char *name;
+	const char *stored;
+	bool is_new; /* and not there before */
+};
+
+static int
+plan_password(struct cli *cli, struct rights *rights, void *context)
+{
+	const struct secret_change *change = context;
+	const struct person *person = rights_find_person(rights, change->name);
+
+	(void)cli;
+	if (change->is_new && person && person->has_password)
+		return cli_refuse(change->name, SYNOD_EXISTS, "this user exists already",
+		                  "`synod user passwd` gives him another password");
+	if (!change->is_new && !person)
+		return refuse_unknown(change->name);
+	if (rights_is_role(rights, change->name))
+		return refuse_same_name(change->name, "role");
+	rights_put(rights, must_format("%s/%s/password", ACCESS_USERS_PATH, change->name),
+	           change->stored, 0);
+	return 0;
+}
+
+/* Whoever is not there is found out before anybody types a password. */
+static int
+look_at(struct cli *cli, struct secret_change *change)
+{
+	struct rights rights;
+	int code = rights_read(cli, &rights);
+
+	change->stored = "";
+	if (code == 0)
+		code = plan_password(cli, &rights, change);
+	rights_free(&rights);
+	return code;
+}
+
+/* Whoever may not look at the others has a say in one password only: his own. */
+static int
+ask_for_others(struct cli *cli, bool *sees_others)
+{
+	struct synod_access *access = NULL;
+	int error = rights_ask(cli, "/", NULL, &access);
+
+	if (error != SYNOD_OK && error != SYNOD_UNSUPPORTED)
+		return cli_fail(cli, cli->words[1], error, NULL);
+	*sees_others = error == SYNOD_UNSUPPORTED || !access->closed ||
+	               (access->rights & SYNOD_MAY_ADMINISTER) != 0;
+	synod_access_free(access);
+	return 0;
+}
+
+static int
+change_own(struct cli *cli, const struct secret_change *change)
+{
+	char *path = must_format("%s/%s/password", ACCESS_USERS_PATH, change->name);
+	struct synod_result *result = NULL;
+	int error =
+		synod_set(cli->synod, path, change->stored, strlen(change->stored), NULL, &result);
+	int code = 0;
+
+	if (error == SYNOD_NOT_FOUND)
+		code = cli_refuse(change->name, error, "this user has no password yet",
+		                  "whoever administers the ensemble gives him the first one with "
+		                  "`synod user add`");
+	else if (error != SYNOD_OK)
+		code = cli_fail(cli, change->name, error, result);
+	synod_result_free(result);
+	free(path);
+	return code;
+}
+
+static int
+set_password(struct cli *cli, bool is_new, const char *done)
+{
+	struct secret_change change = {.name = cli->words[1], .is_new = is_new};
+	char *password = NULL, *stored = NULL, *text;
+	int code = check_name(change.name);
+	bool sees_others = true;
+
+	if (cli->options.given[OPTION_TTL])
+		return cli_usage(cli, "--ttl is for tokens: a password does not end by itself");
+	if (code == 0 && !is_new)
+		code = ask_for_others(cli, &sees_others);
+	if (code == 0 && sees_others)
+		code = look_at(cli, &change);
+	if (code == 0)
+		code = secret_choose(cli, change.name, &password);
+	if (code)
+		return code;
+	stored = secret_hash(password);
+	secret_free(password);
+	if (!stored)
+		return cli_fail(cli, change.name, SYNOD_NO_MEMORY, NULL);
+	change.stored = stored;
+	code = sees_others ? rights_change(cli, plan_password, &change) : change_own(cli, &change);
+	free(stored);
+	text = must_format("%s %s", change.name, done);
+	if (code == 0)
+		say_done(cli, text);
+	free(text);
+	return code;
+}
+
+static int
+user_add(struct cli *cli)
+{
+	return set_password(cli, true, "can log in");
+}
+
+static int
+user_passwd(struct cli *cli)
+{
+	return set_password(cli, false, "has a new password");
+}
+
+/* ---- tokens ---- */
+
+struct token_change {
+	const char *user;
+	const char *token;
+	const char *note;
+	uint64_t ttl_ms;
+};
+
+static int
+plan_token(struct cli *cli, struct rights *rights, void *context)
+{
+	const struct token_change *change = context;
+	struct buffer path = BUFFER_EMPTY;
+	char *data;
+
+	(void)cli;
+	if (rights_is_role(rights, change->user))
+		return refuse_same_name(change->user, "role");
+	access_token_path(&path, slice_of(change->token));
+	buffer_append(&path, "", 1);
+	if (!rights_find_person(rights, change->user))
+		rights_put(rights, path_of_user(change->user), NULL, 0);
+	data = must_format("%s%s%s", change->user, change->note ? "\n" : "",
+	                   change->note ? change->note : "");
+	rights_put(rights, must(path.failed ? NULL : (char *)path.bytes), data, change->ttl_ms);
+	free(data);
+	return 0;
+}
+
+static int
+user_token(struct cli *cli)
+{
+	char token[SECRET_TOKEN_SIZE];
+	struct token_change change = {
+		.user = cli->words[1],
+		.token = token,
+		.note = cli->words[2],
+		.ttl_ms = cli->options.number[OPTION_TTL],
+	};
+	int code = check_name(change.user);
+
+	secret_draw(token);
+	if (code == 0)
+		code = rights_change(cli, plan_token, &change);
+	if (code)
+		return code;
+	if (cli->json) {
+		cJSON *json = json_object();
+
+		json_add_text(json, "user", change.user);
+		json_add_text(json, "token", token);
+		json_print(json);
+	} else {
+		puts(token);
+	}
+	return 0;
+}
+
+static int
+plan_revoke(struct cli *cli, struct rights *rights, void *context)
+{
+	const char *id = context;
+	const struct token *found = NULL;
+	struct buffer path = BUFFER_EMPTY;
+
+	(void)cli;
+	access_token_path(&path, slice_of(id)); /* the token itself does as well */
+	buffer_append(&path, "", 1);
+	for (size_t i = 0; i < rights->token_count; i++) {
+		const struct token *token = &rights->tokens[i];
+		bool is_itself =
+			!path.failed &&
+			strcmp((char *)path.bytes + sizeof ACCESS_TOKENS_PATH, token->id) == 0;
+
+		if (!is_itself && strncmp(token->id, id, strlen(id)) != 0)
+			continue;
+		if (found) {
+			buffer_fini(&path);
+			return cli_refuse(id, SYNOD_BAD_ARGUMENT, "several tokens begin like this",
+			                  "give more of what `synod user tokens` shows");
+		}
+		found = token;
+	}
+	buffer_fini(&path);
+	if (!found)
+		return cli_refuse(id, SYNOD_NOT_FOUND, "there is no such token",
+		                  "`synod user tokens` shows all of them");
+	rights_delete(rights, must_format("%s/%s", ACCESS_TOKENS_PATH, found->id));
+	return 0;
+}
+
+static int
+user_revoke(struct cli *cli)
+{
+	int code = rights_change(cli, plan_revoke, cli->words[1]);
+
+	if (code == 0)
+		say_done(cli, "the token opens nothing any more");
+	return code;
+}
+
+/* What was gathered as JSON and as a table, in the form that was asked for, unless CODE is an
+ * error. Both are freed. */
+static void
+print_rows(const struct cli *cli, int code, cJSON *array, struct table *table)
+{
+	if (code == 0 && cli->json)
+		json_print(array);
+	else
+		cJSON_Delete(array);
+	if (code == 0 && !cli->json)
+		table_print(table, stdout, cli_bold(cli), cli_plain(cli));
+	table_fini(table);
+}
+
+static void
+write_time(uint64_t ms, char text[32])
+{
+	time_t seconds = (time_t)(ms / 1000);
+	struct tm parts;
+
+	localtime_r(&seconds, &parts);
+	strftime(text, 32, "%Y-%m-%d %H:%M", &parts);
+}
+
+static int
+user_tokens(struct cli *cli)
+{
+	static const struct table_column columns[] = {
+		{"ID", false}, {"USER", false}, {"MADE", false}, {"ENDS", false}, {"NOTE", false}};
+	struct rights rights;
+	int code = rights_read(cli, &rights);
+	cJSON *array = json_array();
+	struct table table;
+
+	table_init(&table, columns, 5);
+	for (size_t i = 0; i < rights.token_count; i++) {
+		const struct token *token = &rights.tokens[i];
+		char made[32], ends[32] = "-";
+		cJSON *json;
+
+		if (cli->words[1] && strcmp(cli->words[1], token->user) != 0)
+			continue;
+		write_time(token->created_ms, made);
+		if (token->ttl_ms)
+			write_time(token->modified_ms + token->ttl_ms, ends);
+		table_add(&table, "%.*s", TOKEN_ID_SHOWN, token->id);
+		table_add(&table, "%s", table_or_dash(token->user));
+		table_add(&table, "%s", made);
+		table_add(&table, "%s", ends);
+		table_add(&table, "%s", token->note ? token->note : "-");
+		json = json_object();
+		json_add_text(json, "id", token->id);
+		json_add_text(json, "user", token->user);
+		json_add_text(json, "note", token->note);
+		json_add_number(json, "created_ms", token->created_ms);
+		if (token->ttl_ms)
+			json_add_number(json, "ends_ms", token->modified_ms + token->ttl_ms);
+		json_append(array, json);
+	}
+	print_rows(cli, code, array, &table);
+	rights_free(&rights);
+	return code;
+}
+
+/* ---- all of them ---- */
+
+static char *
+roles_of(const struct rights *rights, const char *user)
+{
+	char *text = must_copy("");
+
+	for (size_t i = 0; i < rights->membership_count; i++) {
+		const struct membership *membership = &rights->memberships[i];
+		char *longer;
+
+		if (!membership->user || strcmp(membership->user, user) != 0)
+			continue;
+		longer = must_format("%s%s%s", text, text[0] ? "," : "", membership->role);
+		free(text);
+		text = longer;
+	}
+	return text;
+}
+
+static int
+user_list(struct cli *cli)
+{
+	static const struct table_column columns[] = {
+		{"USER", false}, {"PASSWORD", false}, {"TOKENS", true}, {"ROLES", false}};
+	struct rights rights;
+	int code = rights_read(cli, &rights);
+	cJSON *array = json_array();
+	struct table table;
+
+	table_init(&table, columns, 4);
+	for (size_t i = 0; i < rights.person_count; i++) {
+		const struct person *person = &rights.people[i];
+		char *roles = roles_of(&rights, person->name);
+		cJSON *json = json_object();
+
+		table_add(&table, "%s", person->name);
+		table_add(&table, "%s", person->has_password ? "yes" : "no");
+		table_add(&table, "%u", person->token_count);
+		table_add(&table, "%s", roles[0] ? roles : "-");
+		json_add_text(json, "user", person->name);
+		json_add_bool(json, "password", person->has_password);
+		json_add_number(json, "tokens", person->token_count);
+		json_add_text(json, "roles", roles);
+		json_append(array, json);
+		free(roles);
+	}
+	print_rows(cli, code, array, &table);
+	rights_free(&rights);
+	return code;
+}
+
+/* ---- removing ---- */
+
+static void
+take_out(char **text)
+{
+	free(*text);
+	*text = NULL;
+}
+
+static int
+plan_removal(struct cli *cli, struct rights *rights, void *context)
+{
+	const char *name = context;
+	struct administration before = rights_before(cli, rights);
+	struct person *person = rights_find_person(rights, name);
+
+	if (person)
+		rights_delete(rights, path_of_user(name));
+	for (size_t i = 0; i < rights->token_count; i++)
+		if (strcmp(rights->tokens[i].user, name) == 0)
+			rights_delete(rights, must_format("%s/%s", ACCESS_TOKENS_PATH,
+			                                  rights->tokens[i].id));
+	for (size_t i = 0; i < rights->membership_count; i++) {
+		struct membership *membership = &rights->memberships[i];
+
+		if (!membership->user || strcmp(membership->user, name) != 0)
+			continue;
+		rights_delete(rights,
+		              must_format("%s/%s/%s", ACCESS_ROLES_PATH, membership->role, name));
+		take_out(&membership->user);
+	}
+	for (size_t i = 0; i < rights->rule_count; i++) {
+		struct rule *rule = &rights->rules[i];
+
+		if (strcmp(rule->subject, name) != 0 || rights_is_role(rights, name))
+			continue;
+		rights_delete(rights, rights_rule_path(rule->path, name));
+		take_out(&rule->path);
+	}
+	if (person)
+		take_out(&person->name);
+	return rights_check(cli, rights, before);
+}
+
+static int
+user_remove(struct cli *cli)
+{
+	const char *name = cli->words[1];
+	struct rights rights;
+	int code = rights_read(cli, &rights);
+	bool is_known = code == 0 && rights_find_person(&rights, name);
+	char *text;
+
+	for (size_t i = 0; i < rights.rule_count && !is_known; i++)
+		is_known = strcmp(rights.rules[i].subject, name) == 0 &&
+		           !rights_is_role(&rights, name);
+	for (size_t i = 0; i < rights.membership_count && !is_known; i++)
+		is_known =
+			rights.memberships[i].user && strcmp(rights.memberships[i].user, name) == 0;
+	rights_free(&rights);
+	if (code)
+		return code;
+	if (!is_known)
+		return refuse_unknown(name);
+	code = rights_change(cli, plan_removal, (void *)name);
+	text = must_format("%s is gone, with tokens, roles and rules", name);
+	if (code == 0)
+		say_done(cli, text);
+	free(text);
+	return code;
+}
+
+/* ---- roles ---- */
+
+struct role_change {
+	const char *role;
+	const char *user; /* NULL: all of the role */
+};
+
+static int
+plan_role_add(struct cli *cli, struct rights *rights, void *context)
+{
+	const struct role_change *change = context;
+	char *self = rights_self(cli, rights); /* whom a certificate may name, and no node */
+	bool is_self = self && strcmp(self, change->role) == 0;
+
+	free(self);
+	if (is_self || rights_find_person(rights, change->role))
+		return refuse_same_name(change->role, "user");
+	if (rights_is_role(rights, change->user))
+		return cli_refuse(change->user, SYNOD_BAD_ARGUMENT, "this is a role itself",
+		                  "roles have users: add each of them");
+	rights_put(rights, must_format("%s/%s/%s", ACCESS_ROLES_PATH, change->role, change->user),
+	           NULL, 0);
+	return 0;
+}
+
+static int
+role_add(struct cli *cli)
+{
+	struct role_change change = {cli->words[1], cli->words[2]};
+	int code = check_name(change.role);
+	char *text;
+
+	if (code == 0)
+		code = check_name(change.user);
+	if (code == 0)
+		code = rights_change(cli, plan_role_add, &change);
+	text = must_format("%s has the role %s", change.user, change.role);
+	if (code == 0)
+		say_done(cli, text);
+	free(text);
+	return code;
+}
+
+static int
+plan_role_remove(struct cli *cli, struct rights *rights, void *context)
+{
+	const struct role_change *change = context;
+	struct administration before = rights_before(cli, rights);
+	bool is_there = false;
+
+	for (size_t i = 0; i < rights->membership_count; i++) {
+		struct membership *membership = &rights->memberships[i];
+
+		if (strcmp(membership->role, change->role) != 0)
+			continue;
+		if (change->user &&
+		    (!membership->user || strcmp(membership->user, change->user) != 0))
+			continue;
+		is_there = true;
+		if (change->user)
+			rights_delete(rights, must_format("%s/%s/%s", ACCESS_ROLES_PATH,
+			                                  change->role, change->user));
+		take_out(&membership->user);
+	}
+	if (!is_there) {
+		free(before.self);
+		return cli_refuse(change->user ? change->user : change->role, SYNOD_NOT_FOUND,
+		                  change->user ? "he does not have this role"
+		                               : "there is no such role",
+		                  "`synod role ls` shows who has which");
+	}
+	for (size_t i = 0; i < rights->rule_count && !change->user; i++) {
+		if (strcmp(rights->rules[i].subject, change->role) != 0)
+			continue;
+		rights_delete(rights, rights_rule_path(rights->rules[i].path, change->role));
+		take_out(&rights->rules[i].path);
+	}
+	if (!change->user)
+		rights_delete(rights, must_format("%s/%s", ACCESS_ROLES_PATH, change->role));
+	return rights_check(cli, rights, before);
+}
+
+static int
+role_remove(struct cli *cli)
+{
+	struct role_change change = {cli->words[1], cli->words[2]};
+	int code = rights_change(cli, plan_role_remove, &change);
+	char *text =
+		must_format("%s%s%s", change.user ? change.user : change.role,
+	                    change.user ? " has no longer the role " : " is gone, with its rules",
+	                    change.user ? change.role : "");
+
+	if (code == 0)
+		say_done(cli, text);
+	free(text);
+	return code;
+}
+
+static int
+role_list(struct cli *cli)
+{
+	static const struct table_column columns[] = {{"ROLE", false}, {"USER", false}};
+	struct rights rights;
+	int code = rights_read(cli, &rights);
+	cJSON *array = json_array();
+	struct table table;
+
+	table_init(&table, columns, 2);
+	for (size_t i = 0; i < rights.membership_count; i++) {
+		const struct membership *membership = &rights.memberships[i];
+		cJSON *json = json_object();
+
+		table_add(&table, "%s", membership->role);
+		table_add(&table, "%s", membership->user ? membership->user : "-");
+		json_add_text(json, "role", membership->role);
+		json_add_text(json, "user", membership->user);
+		json_append(array, json);
+	}
+	print_rows(cli, code, array, &table);
+	rights_free(&rights);
+	return code;
+}
+
+/* ---- the words ---- */
+
+int
+command_user(struct cli *cli)
+{
+	static const struct word words[] = {
+		{"ls", "", 0, 0, user_list},
+		{"add", " NAME", 1, 1, user_add},
+		{"passwd", " NAME", 1, 1, user_passwd},
+		{"token", " NAME [NOTE]", 1, 2, user_token},
+		{"tokens", " [NAME]", 0, 1, user_tokens},
+		{"revoke", " ID", 1, 1, user_revoke},
+		{"remove", " NAME", 1, 1, user_remove},
+		{0},
+	};
+
+	return words_run(cli, words);
+}
+
+int
+command_role(struct cli *cli)
+{
+	static const struct word words[] = {
+		{"ls", "", 0, 0, role_list},
+		{"add", " ROLE USER", 2, 2, role_add},
+		{"remove", " ROLE [USER]", 1, 2, role_remove},
+		{0},
+	};
+
+	return words_run(cli, words);
+}

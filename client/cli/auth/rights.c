@@ -1,0 +1,530 @@
+/* Reads users, roles, tokens and rules, and changes them. */
+#include "client/cli/auth/rights.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/util/memory.h"
+#include "client/cli/util/monotonic.h"
+#include "client/base/credentials.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
+#include "shared/tls/tls_issue.h"
+
+#define PAUSE_MS 50 /* while no member answers */
+
+/* One place is for /synod/access itself. */
+#define CHANGES_MAX (TXN_OPERATIONS_MAX - 1)
+
+/* ---- reading ---- */
+
+static int
+fail(const struct cli *cli, const char *path, int error, const struct synod_result *result)
+{
+	if (error == SYNOD_RESERVED)
+		return cli_refuse("users and rights", error,
+		                  "not every member runs synod 0.2.0 or a later version",
+		                  "`synod status` shows their versions");
+	return cli_fail(cli, path, error, result);
+}
+
+/* The children of PATH; *LISTING is NULL if there is no such node. */
+static int
+list(struct cli *cli, const char *path, struct synod_result **listing)
+{
+	const struct synod_read_options options = {.with_data = true, .with_stat = true};
+	int error = synod_list(cli->synod, path, &options, listing), code = 0;
+
+	if (error == SYNOD_OK)
+		return 0;
+	if (error != SYNOD_NOT_FOUND)
+		code = fail(cli, path, error, *listing);
+	synod_result_free(*listing);
+	*listing = NULL;
+	return code;
+}
+
+static char *
+copy_data(const struct synod_node *node)
+{
+	return must_format("%.*s", (int)node->size, node->data ? (const char *)node->data : "");
+}
+
+/* Room for one more, filled with zeroes. */
+static void *
+grow(void *rows, size_t *count, size_t size)
+{
+	char *grown = must_resize(rows, *count + 1, size);
+
+	memset(grown + *count * size, 0, size);
+	(*count)++;
+	return grown;
+}
+
+static int
+read_rules_at(struct cli *cli, struct rights *rights, const struct synod_node *place)
+{
+	char *node = must_format("%s/%s", ACCESS_RULES_PATH, place->path);
+	char *path = copy_data(place);
+	struct synod_result *listing = NULL;
+	int code = list(cli, node, &listing);
+
+	for (size_t i = 0; listing && i < listing->child_count; i++) {
+		struct rule *rule;
+		struct slice text = {listing->children[i].data, listing->children[i].size};
+
+		rights->rules = grow(rights->rules, &rights->rule_count, sizeof *rule);
+		rule = &rights->rules[rights->rule_count - 1];
+		rule->path = must_copy(path);
+		rule->subject = must_copy(listing->children[i].path);
+		if (!access_parse(text, &rule->rights, NULL))
+			rule->rights = 0;
+	}
+	synod_result_free(listing);
+	free(path);
+	free(node);
+	return code;
+}
+
+struct person *
+rights_find_person(const struct rights *rights, const char *name)
+{
+	for (size_t i = 0; i < rights->person_count; i++)
+		if (rights->people[i].name && strcmp(rights->people[i].name, name) == 0)
+			return &rights->people[i];
+	return NULL;
+}
+
+static struct person *
+find_or_add_person(struct rights *rights, const char *name)
+{
+	struct person *person = rights_find_person(rights, name);
+
+	if (person)
+		return person;
+	rights->people = grow(rights->people, &rights->person_count, sizeof *person);
+	person = &rights->people[rights->person_count - 1];
+	person->name = must_copy(name);
+	return person;
+}
+
+static int
+read_person(struct cli *cli, struct rights *rights, const struct synod_node *node)
+{
+	struct person *person = find_or_add_person(rights, node->path);
+
+	(void)cli;
+	person->has_password = node->has_stat && node->stat.children > 0;
+	return 0;
+}
+
+static int
+read_token(struct cli *cli, struct rights *rights, const struct synod_node *node)
+{
+	char *text = copy_data(node), *note = strchr(text, '\n');
+	struct token *token;
+
+	(void)cli;
+	if (note)
+		*note++ = '\0';
+	rights->tokens = grow(rights->tokens, &rights->token_count, sizeof *token);
+	token = &rights->tokens[rights->token_count - 1];
+	*token = (struct token){
+		.id = must_copy(node->path),
+		.user = text,
+		.note = note && note[0] ? must_copy(note) : NULL,
+		.created_ms = node->stat.created_ms,
+		.modified_ms = node->stat.modified_ms,
+		.ttl_ms = node->stat.ttl_ms,
+	};
+	if (text[0])
+		find_or_add_person(rights, text)->token_count++;
+	return 0;
+}
+
+static void
+add_membership(struct rights *rights, const char *role, const char *user)
+{
+	struct membership *membership;
+
+	rights->memberships =
+		grow(rights->memberships, &rights->membership_count, sizeof *membership);
+	membership = &rights->memberships[rights->membership_count - 1];
+	membership->role = must_copy(role);
+	membership->user = user ? must_copy(user) : NULL;
+}
+
+static int
+read_role(struct cli *cli, struct rights *rights, const struct synod_node *role)
+{
+	char *path = must_format("%s/%s", ACCESS_ROLES_PATH, role->path);
+	struct synod_result *listing = NULL;
+	int code = list(cli, path, &listing);
+
+	for (size_t i = 0; listing && i < listing->child_count; i++)
+		add_membership(rights, role->path, listing->children[i].path);
+	if (listing && listing->child_count == 0)
+		add_membership(rights, role->path, NULL);
+	synod_result_free(listing);
+	free(path);
+	return code;
+}
+
+static int
+read_each(struct cli *cli, struct rights *rights, const char *path,
+          int (*take)(struct cli *cli, struct rights *rights, const struct synod_node *node))
+{
+	struct synod_result *listing = NULL;
+	int code = list(cli, path, &listing);
+
+	for (size_t i = 0; code == 0 && listing && i < listing->child_count; i++)
+		code = take(cli, rights, &listing->children[i]);
+	synod_result_free(listing);
+	return code;
+}
+
+/* Of a node that may be missing. */
+static int
+read_stat(struct cli *cli, const char *path, bool *exists, uint64_t *version)
+{
+	struct synod_result *result = NULL;
+	int error = synod_stat(cli->synod, path, NULL, &result);
+	int code = error && error != SYNOD_NOT_FOUND ? fail(cli, path, error, result) : 0;
+
+	*exists = error == SYNOD_OK;
+	*version = error == SYNOD_OK ? result->node.stat.version : 0;
+	synod_result_free(result);
+	return code;
+}
+
+int
+rights_read(struct cli *cli, struct rights *rights)
+{
+	uint64_t unused;
+	bool exists;
+	int code;
+
+	*rights = (struct rights){0};
+	code = read_stat(cli, ACCESS_PATH, &exists, &rights->version);
+	rights->is_new = !exists;
+	if (code == 0)
+		code = read_stat(cli, ACCESS_CLOSED_PATH, &rights->is_closed, &unused);
+	if (code == 0)
+		code = read_each(cli, rights, ACCESS_USERS_PATH, read_person);
+	if (code == 0)
+		code = read_each(cli, rights, ACCESS_TOKENS_PATH, read_token);
+	if (code == 0)
+		code = read_each(cli, rights, ACCESS_ROLES_PATH, read_role);
+	if (code == 0)
+		code = read_each(cli, rights, ACCESS_RULES_PATH, read_rules_at);
+	return code;
+}
+
+void
+rights_free(struct rights *rights)
+{
+	for (size_t i = 0; i < rights->rule_count; i++) {
+		free(rights->rules[i].path);
+		free(rights->rules[i].subject);
+	}
+	for (size_t i = 0; i < rights->person_count; i++)
+		free(rights->people[i].name);
+	for (size_t i = 0; i < rights->membership_count; i++) {
+		free(rights->memberships[i].role);
+		free(rights->memberships[i].user);
+	}
+	for (size_t i = 0; i < rights->token_count; i++) {
+		free(rights->tokens[i].id);
+		free(rights->tokens[i].user);
+		free(rights->tokens[i].note);
+	}
+	for (size_t i = 0; i < rights->operation_count; i++) {
+		free((char *)rights->operations[i].path);
+		free((char *)rights->operations[i].data);
+		free((struct synod_write_options *)rights->operations[i].write);
+	}
+	free(rights->rules);
+	free(rights->people);
+	free(rights->memberships);
+	free(rights->tokens);
+	free(rights->operations);
+	*rights = (struct rights){0};
+}
+
+/* ---- who is who ---- */
+
+bool
+rights_is_role(const struct rights *rights, const char *name)
+{
+	for (size_t i = 0; i < rights->membership_count; i++)
+		if (rights->memberships[i].role && strcmp(rights->memberships[i].role, name) == 0)
+			return true;
+	return false;
+}
+
+static bool
+can_log_in(const struct rights *rights, const char *name, bool is_encrypted)
+{
+	const struct person *person = rights_find_person(rights, name);
+
+	return is_encrypted || (person && (person->has_password || person->token_count > 0));
+}
+
+/* SUBJECT himself, or one who has this role. */
+static const char *
+who_can_log_in(const struct rights *rights, const char *subject, bool is_encrypted)
+{
+	if (strcmp(subject, ACCESS_EVERYONE) == 0 || strcmp(subject, ACCESS_ANONYMOUS) == 0)
+		return subject;
+	if (!rights_is_role(rights, subject))
+		return can_log_in(rights, subject, is_encrypted) ? subject : NULL;
+	for (size_t i = 0; i < rights->membership_count; i++) {
+		const struct membership *membership = &rights->memberships[i];
+
+		if (membership->role && membership->user &&
+		    strcmp(membership->role, subject) == 0 &&
+		    can_log_in(rights, membership->user, is_encrypted))
+			return membership->user;
+	}
+	return NULL;
+}
+
+char *
+rights_self(const struct cli *cli, const struct rights *rights)
+{
+	struct credentials *credentials = must_calloc(1, sizeof *credentials);
+	const char *user = cli->options.text[OPTION_USER];
+	char why[TLS_WHY_SIZE + CREDENTIALS_WHY_SIZE], *self = NULL;
+	struct buffer path = BUFFER_EMPTY;
+	struct tls_facts facts;
+
+	if (credentials_find(cli->options.text[OPTION_CREDENTIALS], credentials, why) != SYNOD_OK)
+		*credentials = (struct credentials){0};
+	access_token_path(&path, slice_of(credentials->token));
+	buffer_append(&path, "", 1);
+	for (size_t i = 0; i < rights->token_count && credentials->token[0] && !user; i++)
+		if (strcmp((char *)must(path.bytes) + sizeof ACCESS_TOKENS_PATH,
+		           rights->tokens[i].id) == 0)
+			self = must_copy(rights->tokens[i].user);
+	if (user || credentials->user[0])
+		self = must_copy(user ? user : credentials->user);
+	else if (!self && credentials->certificate[0] &&
+	         tls_look(credentials->certificate, &facts, why) == SYNOD_OK)
+		self = must_copy(facts.name);
+	buffer_fini(&path);
+	free(credentials);
+	return self;
+}
+
+bool
+rights_may_have_certificates(const struct cli *cli)
+{
+	struct credentials *credentials = must_calloc(1, sizeof *credentials);
+	char why[CREDENTIALS_WHY_SIZE];
+	bool is_so = credentials_find(cli->options.text[OPTION_CREDENTIALS], credentials, why) ==
+	                     SYNOD_OK &&
+	             credentials_encrypt(credentials);
+
+	free(credentials);
+	return is_so;
+}
+
+static bool
+has_role(const struct rights *rights, const char *user, const char *role)
+{
+	for (size_t i = 0; i < rights->membership_count; i++) {
+		const struct membership *membership = &rights->memberships[i];
+
+		if (membership->role && membership->user && strcmp(membership->role, role) == 0 &&
+		    strcmp(membership->user, user) == 0)
+			return true;
+	}
+	return false;
+}
+
+bool
+rights_administers(const struct rights *rights, const char *user)
+{
+	for (size_t i = 0; i < rights->rule_count; i++) {
+		const struct rule *rule = &rights->rules[i];
+
+		if (rule->path && strcmp(rule->path, "/") == 0 && (rule->rights & ACCESS_ADMIN) &&
+		    (strcmp(rule->subject, user) == 0 ||
+		     strcmp(rule->subject, ACCESS_EVERYONE) == 0 ||
+		     has_role(rights, user, rule->subject)))
+			return true;
+	}
+	return false;
+}
+
+struct administration
+rights_before(const struct cli *cli, const struct rights *rights)
+{
+	struct administration before = {.had_one = rights_administrator(cli, rights) != NULL,
+	                                .self = rights_self(cli, rights)};
+
+	if (before.self && !rights_administers(rights, before.self)) {
+		free(before.self);
+		before.self = NULL;
+	}
+	return before;
+}
+
+int
+rights_check(const struct cli *cli, const struct rights *rights, struct administration before)
+{
+	bool is_free = !rights->is_closed || cli->options.given[OPTION_FORCE];
+	int code = 0;
+
+	if (!is_free && before.had_one && !rights_administrator(cli, rights))
+		code = cli_refuse("users and rights", SYNOD_CONFLICT,
+		                  "nobody could administer the ensemble any more",
+		                  "give somebody else admin at / first, or use --force");
+	else if (!is_free && before.self && !rights_administers(rights, before.self))
+		code = cli_refuse(before.self, SYNOD_CONFLICT,
+		                  "you could not administer the ensemble any more",
+		                  "let another administrator do it, or use --force");
+	free(before.self);
+	return code;
+}
+
+const char *
+rights_administrator(const struct cli *cli, const struct rights *rights)
+{
+	bool is_encrypted = rights_may_have_certificates(cli);
+
+	for (size_t i = 0; i < rights->rule_count; i++) {
+		const struct rule *rule = &rights->rules[i];
+		const char *found = NULL;
+
+		if (rule->path && strcmp(rule->path, "/") == 0 && (rule->rights & ACCESS_ADMIN))
+			found = who_can_log_in(rights, rule->subject, is_encrypted);
+		if (found)
+			return found;
+	}
+	return NULL;
+}
+
+int
+rights_ask(struct cli *cli, const char *path, const char *user, struct synod_access **access)
+{
+	uint64_t deadline_ns = cli_deadline_ns(cli);
+	unsigned timeout_ms = (unsigned)cli->options.number[OPTION_TIMEOUT];
+
+	for (;;) {
+		int error = synod_access(cli->synod, path, user, timeout_ms, access);
+
+		if (error != SYNOD_TIMEOUT || monotonic_ns() >= deadline_ns)
+			return error;
+		monotonic_sleep_ms(PAUSE_MS);
+	}
+}
+
+/* ---- changing ---- */
+
+static struct synod_operation *
+add_operation(struct rights *rights)
+{
+	rights->operations =
+		grow(rights->operations, &rights->operation_count, sizeof *rights->operations);
+	return &rights->operations[rights->operation_count - 1];
+}
+
+void
+rights_put(struct rights *rights, char *path, const char *data, uint64_t ttl_ms)
+{
+	struct synod_operation *operation = add_operation(rights);
+	struct synod_write_options *write = must_calloc(1, sizeof *write);
+
+	write->make_parents = true;
+	write->kind = ttl_ms ? SYNOD_TTL : SYNOD_PERSISTENT;
+	write->ttl_ms = ttl_ms;
+	operation->op = SYNOD_OP_PUT;
+	operation->path = path;
+	operation->data = data ? must_copy(data) : NULL;
+	operation->size = data ? strlen(data) : 0;
+	operation->write = write;
+}
+
+void
+rights_delete(struct rights *rights, char *path)
+{
+	struct synod_operation *operation = add_operation(rights);
+	struct synod_write_options *write = must_calloc(1, sizeof *write);
+
+	write->recursive = true;
+	operation->op = SYNOD_OP_DELETE;
+	operation->path = path;
+	operation->write = write;
+}
+
+char *
+rights_rule_path(const char *path, const char *subject)
+{
+	struct buffer out = BUFFER_EMPTY;
+
+	if (subject)
+		access_rule_path(&out, slice_of(path), slice_of(subject));
+	else
+		access_rules_path(&out, slice_of(path));
+	buffer_append(&out, "", 1);
+	return must(out.failed ? NULL : (char *)out.bytes);
+}
+
+/* 0 and *IS_LATE: somebody else was first. */
+static int
+write_changes(struct cli *cli, struct rights *rights, bool *is_late)
+{
+	size_t count =
+		rights->operation_count < CHANGES_MAX ? rights->operation_count : CHANGES_MAX;
+	const struct synod_condition condition = {
+		.kind = rights->is_new ? SYNOD_IF_EXISTS : SYNOD_IF_VERSION,
+		.path = ACCESS_PATH,
+		.number = rights->is_new ? 0 : rights->version,
+	};
+	static const struct synod_write_options parents = {.make_parents = true};
+	struct synod_operation operations[TXN_OPERATIONS_MAX] = {
+		{.op = SYNOD_OP_PUT, .path = ACCESS_PATH, .write = &parents}};
+	const struct synod_transaction transaction = {
+		.conditions = &condition,
+		.condition_count = 1,
+		.then_operations = operations,
+		.then_count = count + 1,
+	};
+	struct synod_result *result = NULL;
+	int error, code = 0;
+
+	memcpy(operations + 1, rights->operations, count * sizeof *operations);
+	error = synod_txn(cli->synod, &transaction, NULL, &result);
+	*is_late = error == SYNOD_CONFLICT || (error == SYNOD_OK && !result->then_taken);
+	if (error && !*is_late)
+		code = fail(cli, ACCESS_PATH, error, result);
+	synod_result_free(result);
+	return code;
+}
+
+int
+rights_change(struct cli *cli, rights_plan *plan, void *context)
+{
+	uint64_t deadline_ns = cli_deadline_ns(cli);
+
+	for (;;) {
+		struct rights rights;
+		bool is_late = false;
+		int code = rights_read(cli, &rights);
+		size_t count;
+
+		if (code == 0)
+			code = plan(cli, &rights, context);
+		count = rights.operation_count;
+		if (code == 0 && count > 0)
+			code = write_changes(cli, &rights, &is_late);
+		rights_free(&rights);
+		if (code != 0 || (!is_late && count <= CHANGES_MAX))
+			return code;
+		if (is_late && monotonic_ns() >= deadline_ns)
+			return cli_refuse("users and rights", SYNOD_CONFLICT,
+			                  "others change them all the time", "try again");
+	}
+}

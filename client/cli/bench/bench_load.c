@@ -1,0 +1,183 @@
+/* bench write, read and mixed: a closed loop of calls, and how long they took. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/bench/bench.h"
+#include "client/cli/util/json.h"
+#include "client/cli/bench/load.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/util/units.h"
+#include "shared/base/error.h"
+
+#define SIZE_MAX_BYTES (1u << 20)
+
+/* ---- preparation ---- */
+
+static int
+load_configure(struct load *load, const char *kind)
+{
+	const struct cli *cli = load->cli;
+	int code = bench_prefix(cli, &load->prefix);
+
+	load->kind = kind;
+	load->outstanding = bench_number(cli, OPTION_OUTSTANDING, 64);
+	load->connections = bench_number(cli, OPTION_CONNECTIONS, 8);
+	load->size_bytes = bench_number(cli, OPTION_SIZE, 256);
+	load->nodes = bench_number(cli, OPTION_NODES, 1000);
+	load->seconds_ms = bench_number(cli, OPTION_SECONDS, 10000);
+	load->warmup_ms = bench_number(cli, OPTION_WARMUP, 1000);
+	load->write_share = strcmp(kind, "write") == 0 ? 256 : strcmp(kind, "mixed") == 0 ? 128 : 0;
+	if (code == 0)
+		code = cli_read_options(cli, &load->read);
+	if (code)
+		return code;
+	if (load->outstanding == 0 || load->connections == 0 || load->nodes == 0)
+		return cli_usage(cli, "--outstanding, --connections and --nodes are at least 1");
+	/* A connection without a call would measure nothing. */
+	if (load->connections > load->outstanding && !cli->options.given[OPTION_CONNECTIONS])
+		load->connections = load->outstanding;
+	if (load->connections > load->outstanding)
+		return cli_usage(cli, "--connections is at most --outstanding");
+	if (load->outstanding > load->connections * LOAD_CONNECTION_MAX)
+		return cli_usage(cli, "--outstanding is at most %d for each connection",
+		                 LOAD_CONNECTION_MAX);
+	if (load->nodes > 10000000)
+		return cli_usage(cli, "--nodes is at most 10,000,000");
+	if (load->size_bytes > SIZE_MAX_BYTES)
+		return cli_usage(cli, "--size is at most 1M");
+	if (load->seconds_ms == 0)
+		return cli_usage(cli, "--seconds must be more than 0");
+	return 0;
+}
+
+/* ---- the report ---- */
+
+struct report {
+	struct histogram histogram;
+	uint64_t errors[LOAD_ERRORS_MAX];
+	uint64_t error_count;
+};
+
+static void
+report_collect(struct report *report, const struct load *load)
+{
+	for (uint64_t i = 0; i < load->connections; i++) {
+		const struct load_connection *connection = &load->connection[i];
+
+		histogram_merge(&report->histogram, &connection->histogram);
+		for (int error = 0; error < LOAD_ERRORS_MAX; error++) {
+			report->errors[error] += connection->errors[error];
+			report->error_count += connection->errors[error];
+		}
+	}
+}
+
+static uint64_t
+quantile_us(const struct report *report, double fraction)
+{
+	return (histogram_quantile(&report->histogram, fraction) + 500) / 1000;
+}
+
+static double
+per_second(const struct load *load, const struct report *report)
+{
+	return (double)report->histogram.count * 1000 / (double)load->seconds_ms;
+}
+
+static void
+report_print_json(const struct load *load, const struct report *report)
+{
+	cJSON *json = json_object();
+	cJSON *by_code = json_object();
+
+	json_add_text(json, "kind", load->kind);
+	json_add_real(json, "ops_per_second", per_second(load, report));
+	json_add_number(json, "p50_us", quantile_us(report, 0.5));
+	json_add_number(json, "p90_us", quantile_us(report, 0.9));
+	json_add_number(json, "p99_us", quantile_us(report, 0.99));
+	json_add_number(json, "p999_us", quantile_us(report, 0.999));
+	json_add_number(json, "max_us", quantile_us(report, 1));
+	json_add_number(json, "operations", report->histogram.count);
+	json_add_number(json, "errors", report->error_count);
+	for (int error = 0; error < LOAD_ERRORS_MAX; error++) {
+		if (report->errors[error])
+			json_add_number(by_code, error_name(error), report->errors[error]);
+	}
+	json_add(json, "errors_by_code", by_code);
+	json_add_real(json, "seconds", (double)load->seconds_ms / 1000);
+	json_add_number(json, "outstanding", load->outstanding);
+	json_add_number(json, "connections", load->connections);
+	json_add_number(json, "size_bytes", load->size_bytes);
+	json_add_number(json, "nodes", load->nodes);
+	json_add_text(json, "consistency",
+	              load->read.consistency == SYNOD_LOCAL ? "local" : "linearizable");
+	json_print(json);
+}
+
+static void
+report_print(const struct load *load, const struct report *report)
+{
+	char text[5][UNIT_TEXT_SIZE];
+
+	printf("%s: %s operations per second\n", load->kind,
+	       format_count(text[0], (uint64_t)(per_second(load, report) + 0.5)));
+	printf("latency in us: p50 %s  p90 %s  p99 %s  p99.9 %s  max %s\n",
+	       format_count(text[0], quantile_us(report, 0.5)),
+	       format_count(text[1], quantile_us(report, 0.9)),
+	       format_count(text[2], quantile_us(report, 0.99)),
+	       format_count(text[3], quantile_us(report, 0.999)),
+	       format_count(text[4], quantile_us(report, 1)));
+	printf("%s operations in %.1f s; outstanding %s, connections %s, size %s, nodes %s\n",
+	       format_count(text[0], report->histogram.count), (double)load->seconds_ms / 1000,
+	       format_count(text[1], load->outstanding), format_count(text[2], load->connections),
+	       format_size(text[3], load->size_bytes), format_count(text[4], load->nodes));
+	for (int error = 0; error < LOAD_ERRORS_MAX; error++) {
+		if (report->errors[error])
+			printf("errors: %s %s\n", format_count(text[0], report->errors[error]),
+			       error_name(error));
+	}
+}
+
+static int
+load_report(const struct load *load)
+{
+	struct report *report = must_calloc(1, sizeof *report);
+	int code = 0;
+
+	report_collect(report, load);
+	if (load->cli->json)
+		report_print_json(load, report);
+	else
+		report_print(load, report);
+	if (report->histogram.count == 0) {
+		cli_warn("bench", "not one operation succeeded (TIMEOUT)\n  see `synod status`");
+		code = EXIT_ERROR;
+	}
+	if (load->refused)
+		code = cli_fail(load->cli, "bench: calls were refused", load->refused, NULL);
+	free(report);
+	return code;
+}
+
+int
+bench_load(struct cli *cli, const char *kind)
+{
+	struct load load = {.cli = cli};
+	int code = load_configure(&load, kind);
+
+	if (code)
+		return code;
+	code = bench_reach(cli);
+	if (code)
+		return code;
+	code = load_open(&load);
+	if (code == 0)
+		code = load_create_nodes(&load);
+	if (code == 0) {
+		load_run(&load);
+		code = load_report(&load);
+	}
+	load_close(&load);
+	return code;
+}

@@ -1,0 +1,372 @@
+/* What is fine, what is not, and what to do about it. */
+#include "client/cli/cluster/diagnosis.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/util/memory.h"
+#include "client/cli/cluster/place.h"
+#include "client/cli/util/table.h"
+#include "client/cli/util/units.h"
+#include "shared/base/error.h"
+
+#define DAY_S           86400
+#define SOON_S          (30 * DAY_S) /* as `synod cert renew` has it */
+#define SYNC_SLOW_US    50000
+#define STALL_LONG_US   1000000
+#define CLOCK_APART_MS  1000
+#define ROOM_FOR_FILES  256
+#define SPACE_LOW_BYTES ((uint64_t)256 << 20) /* four times what members keep in reserve */
+
+/* NEXT: what to do; NULL: this is fine. */
+__attribute__((format(printf, 5, 6))) static void
+add(struct diagnosis *diagnosis, const char *subject, const char *check, const char *next,
+    const char *format, ...)
+{
+	struct finding *finding;
+	va_list arguments;
+	char *found = NULL;
+
+	va_start(arguments, format);
+	if (vasprintf(&found, format, arguments) < 0)
+		found = NULL;
+	va_end(arguments);
+	diagnosis->findings =
+		must_resize(diagnosis->findings, diagnosis->count + 1, sizeof *diagnosis->findings);
+	finding = &diagnosis->findings[diagnosis->count++];
+	*finding = (struct finding){must_copy(subject), check, must(found), next};
+	diagnosis->wrong_count += next != NULL;
+}
+
+void
+diagnosis_fini(struct diagnosis *diagnosis)
+{
+	for (size_t i = 0; i < diagnosis->count; i++) {
+		free(diagnosis->findings[i].subject);
+		free(diagnosis->findings[i].found);
+	}
+	free(diagnosis->findings);
+	*diagnosis = (struct diagnosis){0};
+}
+
+/* ---- the ensemble ---- */
+
+static void
+judge_quorum(struct diagnosis *diagnosis, const struct verdict *verdict, int refusal)
+{
+	if (verdict->voters == 0 && refusal)
+		add(diagnosis, "ensemble", "quorum", error_hint(refusal),
+		    "no member lets this command in");
+	else if (verdict->voters == 0)
+		add(diagnosis, "ensemble", "quorum",
+		    "start `synodd`, or say with --endpoints where a member is",
+		    "no member can be reached");
+	else if (!verdict->has_quorum)
+		add(diagnosis, "ensemble", "quorum",
+		    "start the members that do not answer; if a majority is lost for good, see "
+		    "--recover in synodd(8)",
+		    "%" PRIu64 " of %" PRIu64 " voters take part: nothing can be written",
+		    verdict->taking_part, verdict->voters);
+	else if (!verdict->leader)
+		add(diagnosis, "ensemble", "quorum",
+		    "ask again; if that stays so, the members cannot reach each other",
+		    "nobody leads");
+	else if (verdict->more_may_fail == 0 && verdict->voters > 2)
+		add(diagnosis, "ensemble", "quorum",
+		    "bring the members back that are missing, or replace them: `synod member "
+		    "replace`",
+		    "%" PRIu64 " of %" PRIu64 " voters take part: if one more fails, nothing can "
+		    "be written",
+		    verdict->taking_part, verdict->voters);
+	else
+		add(diagnosis, "ensemble", "quorum", NULL,
+		    "%" PRIu64 " of %" PRIu64 " voters take part, %s leads, %" PRIu64
+		    " more may fail",
+		    verdict->taking_part, verdict->voters, verdict->leader, verdict->more_may_fail);
+}
+
+static void
+judge_versions(struct diagnosis *diagnosis, const struct synod_status *status)
+{
+	const struct synod_member_status *first = NULL;
+
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct synod_member_status *member = &status->members[i];
+
+		if (member->error)
+			continue;
+		if (!first) {
+			first = member;
+		} else if (strcmp(member->software, first->software) != 0) {
+			add(diagnosis, "ensemble", "versions",
+			    "upgrade the older ones, one at a time: new features wait for all",
+			    "%s runs %s, and %s runs %s", first->name, first->software,
+			    member->name, member->software);
+			return;
+		}
+	}
+	if (first)
+		add(diagnosis, "ensemble", "versions", NULL, "all run %s", first->software);
+}
+
+void
+diagnose_ensemble(struct diagnosis *diagnosis, const struct synod_status *status,
+                  const struct verdict *verdict)
+{
+	judge_quorum(diagnosis, verdict, verdict_refusal(status));
+	if (verdict->foreign > 0)
+		add(diagnosis, "ensemble", "identity",
+		    "stop the members that do not belong, or take their addresses out of the "
+		    "endpoints; `synod status --json` shows the cluster_id of each",
+		    "members of different ensembles answer at these endpoints: clients may see "
+		    "different data");
+	judge_versions(diagnosis, status);
+	if (verdict->hashes == HASHES_DIFFER)
+		add(diagnosis, "ensemble", "state",
+		    "make a backup of each member (`synod -e HOST:PORT backup`), then replace the "
+		    "one that differs",
+		    "members hold different data at slot %" PRIu64, verdict->hash_slot);
+	else if (verdict->hashes == HASHES_AGREE)
+		add(diagnosis, "ensemble", "state", NULL,
+		    "%" PRIu64 " members hold the same data at slot %" PRIu64,
+		    verdict->hash_members, verdict->hash_slot);
+}
+
+/* ---- members ---- */
+
+static const char *
+name_of(const struct synod_member_status *member)
+{
+	return member->name && member->name[0] ? member->name : member->endpoint;
+}
+
+static void
+judge_health(struct diagnosis *diagnosis, const struct synod_member_status *member,
+             const struct verdict *verdict)
+{
+	char why[VERDICT_WHY_SIZE];
+
+	if (verdict_is_foreign(verdict, member) && verdict_is_idle(verdict, member, why))
+		add(diagnosis, member->name, "health",
+		    "stop it, or take its address out of the endpoints", "%s", why);
+	else if (member->problem && member->problem[0])
+		add(diagnosis, member->name, "health", "synodd(8) says what to do about each", "%s",
+		    member->problem);
+	else if (verdict_is_idle(verdict, member, why))
+		add(diagnosis, member->name, "health",
+		    "wait if it was just started; else its log says what holds it", "%s", why);
+	else
+		add(diagnosis, member->name, "health", NULL, "%s", table_or_dash(member->role));
+}
+
+#define NEXT_FASTER_DISK "give its data directory a faster disk, or one of its own"
+
+/* Of the words of server/storage/stalls.def those that do not speak of the disk. */
+static const char *
+next_of_stall(const char *cause)
+{
+	static const struct {
+		const char *cause, *next;
+	} others[] = {
+		{"processor", "run less beside it, or give it more processors"},
+		{"leader", "find out in the members' logs who was away, or what the network did"},
+		{"quorum", "find out in the members' logs who was away, or what the network did"},
+		{"command", "have programs write less at once"},
+		{"read", "have programs read less at once: listings in pages"},
+		{"requests", "`synod top` shows the paths; limit_requests bounds a client"},
+	};
+
+	for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+		if (strcmp(cause, others[i].cause) == 0)
+			return others[i].next;
+	return NEXT_FASTER_DISK;
+}
+
+static void
+judge_speed(struct diagnosis *diagnosis, const struct synod_member_status *member)
+{
+	char text[UNIT_TEXT_SIZE];
+	bool is_slow = member->sync_p99_us > SYNC_SLOW_US;
+
+	add(diagnosis, member->name, "disk", is_slow ? NEXT_FASTER_DISK : NULL,
+	    "one write in a hundred waits %s or more for it", format_us(text, member->sync_p99_us));
+	if (member->stall_count == 0 || member->stalls[0].duration_us < STALL_LONG_US)
+		add(diagnosis, member->name, "stalls", NULL, "none of a second or more");
+	else
+		add(diagnosis, member->name, "stalls", next_of_stall(member->stalls[0].cause),
+		    "%s held it for %s", member->stalls[0].cause,
+		    format_us(text, member->stalls[0].duration_us));
+}
+
+/* It looked at its clock while it was asked: what is beyond that is certainly a difference. */
+static void
+judge_clock(struct diagnosis *diagnosis, const struct synod_member_status *member,
+            const struct moment *asked)
+{
+	int64_t clock_ms = (int64_t)member->clock_ms;
+	int64_t ahead_ms = clock_ms - asked->end_ms, behind_ms = asked->begin_ms - clock_ms;
+	int64_t apart_ms = ahead_ms > behind_ms ? ahead_ms : behind_ms;
+	char text[UNIT_TEXT_SIZE];
+
+	if (member->clock_ms == 0) /* it is older, and does not tell */
+		return;
+	if (apart_ms > CLOCK_APART_MS)
+		add(diagnosis, member->name, "clock",
+		    "have chrony or systemd-timesyncd set the clocks of all machines: certificates "
+		    "and the times of changes go by them",
+		    "is %s or more %s this machine's", format_us(text, (uint64_t)apart_ms * 1000),
+		    ahead_ms > 0 ? "ahead of" : "behind");
+	else
+		add(diagnosis, member->name, "clock", NULL, "agrees with this machine's");
+}
+
+static void
+judge_silence(struct diagnosis *diagnosis, const struct synod_member_status *member,
+              bool are_all_there)
+{
+	const char *why =
+		member->problem && member->problem[0] ? member->problem : error_text(member->error);
+
+	if (verdict_is_refusal(member->error))
+		add(diagnosis, name_of(member), "health", error_hint(member->error),
+		    "does not let this command in: %s", why);
+	else if (member->error == SYNOD_RETRY)
+		add(diagnosis, name_of(member), "health",
+		    "look at its log and its disk; if the disk does not come back, stop it and "
+		    "use `synod member replace`",
+		    "runs, but cannot make progress: %s", why);
+	else if (are_all_there)
+		add(diagnosis, name_of(member), "health",
+		    "take this address out of SYNOD_ENDPOINTS, or of `endpoints` in the "
+		    "credentials",
+		    "is no member's any more: %s, and all members answer elsewhere", why);
+	else
+		add(diagnosis, name_of(member), "health",
+		    "start synodd there; if it runs, look at its log and at the network between",
+		    "does not answer: %s", why);
+}
+
+static void
+judge_member(struct diagnosis *diagnosis, const struct synod_member_status *member,
+             const struct verdict *verdict, const struct moment *asked)
+{
+	judge_health(diagnosis, member, verdict);
+	judge_speed(diagnosis, member);
+	judge_clock(diagnosis, member, asked);
+	if (place_open_at(member))
+		add(diagnosis, member->name, "access",
+		    "`synod user add`, `synod access grant NAME admin /`, `synod access enable`",
+		    "is open: whoever reaches %s may do everything", place_open_at(member));
+	if (member->certificate_ends > 0)
+		diagnose_certificate(diagnosis, member->name, (int64_t)member->certificate_ends,
+		                     asked->end_ms / 1000);
+}
+
+static int
+compare_members(const void *a, const void *b)
+{
+	return strcmp(name_of(*(const struct synod_member_status *const *)a),
+	              name_of(*(const struct synod_member_status *const *)b));
+}
+
+void
+diagnose_members(struct diagnosis *diagnosis, const struct synod_status *status,
+                 const struct verdict *verdict, const struct moment *asked, bool are_all_there)
+{
+	const struct synod_member_status **members =
+		must_calloc(status->member_count + 1, sizeof *members);
+
+	for (size_t i = 0; i < status->member_count; i++)
+		members[i] = &status->members[i];
+	qsort(members, status->member_count, sizeof *members, compare_members);
+	for (size_t i = 0; i < status->member_count; i++) {
+		/* One that was given by two addresses is one. */
+		if (i > 0 && !members[i]->error && !members[i - 1]->error &&
+		    members[i]->member_id == members[i - 1]->member_id &&
+		    !verdict_is_foreign(verdict, members[i]) &&
+		    !verdict_is_foreign(verdict, members[i - 1]))
+			continue;
+		if (members[i]->error)
+			judge_silence(diagnosis, members[i], are_all_there);
+		else
+			judge_member(diagnosis, members[i], verdict, asked);
+	}
+	free(members);
+}
+
+/* ---- certificates ---- */
+
+void
+diagnose_certificate(struct diagnosis *diagnosis, const char *subject, int64_t end_s, int64_t now_s)
+{
+	int64_t left_s = end_s - now_s;
+
+	if (left_s <= 0)
+		add(diagnosis, subject, "certificate",
+		    "run `synod cert renew`, and copy the new file to where it is used",
+		    "has ended: nobody believes it any more");
+	else
+		add(diagnosis, subject, "certificate",
+		    left_s < SOON_S
+		            ? "run `synod cert renew`, and copy the new file to where it is used"
+		            : NULL,
+		    "ends in %" PRId64 " day%s", left_s / DAY_S,
+		    plural((uint64_t)(left_s / DAY_S)));
+}
+
+void
+diagnose_ca(struct diagnosis *diagnosis, const char *file, const char *name, int64_t end_s,
+            int64_t now_s)
+{
+	static const char next[] =
+		"replace it; `synod cert renew authority` renews the CAs that `synod init` made";
+	int64_t left_s = end_s - now_s;
+
+	if (left_s <= 0)
+		add(diagnosis, file, "certificate", next, "of the CA \"%s\" has ended", name);
+	else if (left_s < SOON_S)
+		add(diagnosis, file, "certificate", next,
+		    "of the CA \"%s\" ends in %" PRId64 " day%s", name, left_s / DAY_S,
+		    plural((uint64_t)(left_s / DAY_S)));
+}
+
+/* ---- this machine ---- */
+
+static void
+judge_process(struct diagnosis *diagnosis, const struct here_member *member)
+{
+	char *subject = must_format("synodd %u here", member->process);
+	bool has_room = member->descriptors + ROOM_FOR_FILES <= member->descriptors_max;
+	char text[UNIT_TEXT_SIZE];
+
+	add(diagnosis, subject, "descriptors",
+	    has_room ? NULL
+	             : "start it with more: LimitNOFILE of its systemd unit, or `ulimit -n`; each "
+	               "client needs one",
+	    "%" PRIu64 " of %" PRIu64 " are in use", member->descriptors, member->descriptors_max);
+	if (member->data[0])
+		add(diagnosis, subject, "space",
+		    member->space_bytes >= SPACE_LOW_BYTES
+		            ? NULL
+		            : "make room: below space_reserve_bytes it refuses what makes it grow",
+		    "%s free for %s", format_size(text, member->space_bytes), member->data);
+	free(subject);
+}
+
+void
+diagnose_here(struct diagnosis *diagnosis, const struct here *here)
+{
+	if (here->is_clock_known)
+		add(diagnosis, "this machine", "clock",
+		    here->is_clock_synchronised ? NULL
+		                                : "run chrony or systemd-timesyncd: certificates "
+		                                  "and the times of changes "
+		                                  "go by it, leases and locks do not",
+		    here->is_clock_synchronised ? "is synchronised"
+		                                : "is not synchronised, says the kernel");
+	for (size_t i = 0; i < here->member_count; i++)
+		judge_process(diagnosis, &here->members[i]);
+}

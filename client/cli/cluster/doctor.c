@@ -1,0 +1,183 @@
+/* `synod doctor`: what is wrong with the ensemble, with this machine, and what to do about it. */
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "client/cli/cli.h"
+#include "client/cli/cluster/diagnosis.h"
+#include "client/cli/util/json.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/cluster/status.h"
+#include "client/base/credentials.h"
+#include "shared/base/error.h"
+#include "shared/tls/tls_issue.h"
+
+/* The CAs that this command trusts, and those in the file of its certificate. */
+static void
+look_at_cas(const struct credentials *credentials, struct diagnosis *diagnosis, int64_t now_s)
+{
+	const struct tls_options files = {
+		.certificate = credentials->certificate[0] ? credentials->certificate : NULL,
+		.key = credentials->key[0] ? credentials->key : NULL,
+		.authority = credentials->authority[0] ? credentials->authority : NULL,
+	};
+	struct tls_expiry expiry;
+	char why[TLS_WHY_SIZE];
+	struct tls *tls;
+
+	if (!credentials_encrypt(credentials) || tls_new(&files, &tls, why) != SYNOD_OK)
+		return;
+	tls_expiry(tls, &expiry);
+	tls_release(tls);
+	if (expiry.source != TLS_SOURCE_OWN)
+		diagnose_ca(diagnosis,
+		            expiry.source == TLS_SOURCE_CHAIN ? files.certificate : files.authority,
+		            expiry.name, expiry.end_s, now_s);
+}
+
+/* Those that this command shows itself. */
+static void
+look_at_credentials(const struct cli *cli, struct diagnosis *diagnosis, int64_t now_s)
+{
+	struct credentials *credentials = must_calloc(1, sizeof *credentials);
+	char why[TLS_WHY_SIZE + CREDENTIALS_WHY_SIZE];
+	struct tls_facts facts;
+
+	if (credentials_find(cli->options.text[OPTION_CREDENTIALS], credentials, why) == SYNOD_OK &&
+	    credentials->certificate[0] &&
+	    tls_look(credentials->certificate, &facts, why) == SYNOD_OK)
+		diagnose_certificate(diagnosis, credentials->certificate, facts.end_s, now_s);
+	look_at_cas(credentials, diagnosis, now_s);
+	free(credentials);
+}
+
+static int64_t
+clock_ms(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+/* Ask until all members are known, and then once more, to compare the clocks. */
+static int
+ask(struct cli *cli, struct synod_status **status, struct verdict *verdict, struct moment *asked)
+{
+	int code = status_ask(cli, status, verdict), error;
+
+	if (code)
+		return code;
+	synod_status_free(*status);
+	*status = NULL;
+	asked->begin_ms = clock_ms();
+	error = synod_status(cli->synod, (unsigned)cli->options.number[OPTION_TIMEOUT], status);
+	asked->end_ms = clock_ms();
+	if (error)
+		return cli_fail(cli, "doctor", error, NULL);
+	verdict_of(*status, verdict);
+	return 0;
+}
+
+static bool
+has_answered(const struct synod_status *status, uint64_t member_id)
+{
+	for (size_t i = 0; i < status->member_count; i++)
+		if (!status->members[i].error && status->members[i].member_id == member_id)
+			return true;
+	return false;
+}
+
+/* Then an address without an answer is one that somebody has left. */
+static bool
+have_all_answered(struct cli *cli, const struct synod_status *status)
+{
+	struct synod_members *members = NULL;
+	bool result = synod_members(cli->synod, (unsigned)cli->options.number[OPTION_TIMEOUT],
+	                            &members) == SYNOD_OK;
+
+	for (size_t i = 0; result && i < members->member_count; i++)
+		result = members->members[i].standing == SYNOD_INVITED ||
+		         has_answered(status, members->members[i].id);
+	synod_members_free(members);
+	return result;
+}
+
+static void
+print_json(const struct diagnosis *diagnosis)
+{
+	cJSON *json = json_object(), *findings = json_array();
+
+	for (size_t i = 0; i < diagnosis->count; i++) {
+		const struct finding *finding = &diagnosis->findings[i];
+		cJSON *one = json_object();
+
+		json_add_text(one, "subject", finding->subject);
+		json_add_text(one, "check", finding->check);
+		json_add_bool(one, "fine", !finding->next);
+		json_add_text(one, "found", finding->found);
+		json_add_text(one, "next", finding->next);
+		json_append(findings, one);
+	}
+	json_add(json, "findings", findings);
+	json_add_number(json, "wrong", diagnosis->wrong_count);
+	json_print(json);
+}
+
+static void
+print_finding(const struct cli *cli, const struct finding *finding)
+{
+	if (finding->next)
+		printf("%sWRONG%s  ", cli_red(cli), cli_plain(cli));
+	else
+		fputs("fine   ", stdout);
+	cli_print_name(finding->subject);
+	printf(": %s: ", finding->check);
+	cli_print_name(finding->found);
+	putchar('\n');
+	if (finding->next)
+		printf("       %s\n", finding->next);
+}
+
+static void
+print_diagnosis(const struct cli *cli, const struct diagnosis *diagnosis)
+{
+	for (size_t i = 0; i < diagnosis->count; i++) {
+		if (diagnosis->findings[i].next || !cli->quiet)
+			print_finding(cli, &diagnosis->findings[i]);
+	}
+}
+
+int
+command_doctor(struct cli *cli)
+{
+	struct synod_options options = cli_synod_options(cli);
+	struct diagnosis diagnosis = {0};
+	struct synod_status *status = NULL;
+	struct here *here = must_calloc(1, sizeof *here);
+	struct verdict verdict;
+	struct moment asked;
+	int code = cli_open_with(cli, &options);
+
+	if (code == 0)
+		code = ask(cli, &status, &verdict, &asked);
+	if (code == 0) {
+		here_look(here);
+		diagnose_ensemble(&diagnosis, status, &verdict);
+		diagnose_members(&diagnosis, status, &verdict, &asked,
+		                 have_all_answered(cli, status));
+		look_at_credentials(cli, &diagnosis, asked.end_ms / 1000);
+		diagnose_here(&diagnosis, here);
+		if (cli->json)
+			print_json(&diagnosis);
+		else
+			print_diagnosis(cli, &diagnosis);
+		code = !verdict.has_quorum || !verdict.leader ? EXIT_NO_QUORUM
+		       : diagnosis.wrong_count > 0            ? EXIT_ERROR
+		                                              : EXIT_DONE;
+	}
+	synod_status_free(status);
+	diagnosis_fini(&diagnosis);
+	free(here);
+	return code;
+}

@@ -1,0 +1,502 @@
+/* The command member: who belongs to the ensemble, and how that changes. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "client/cli/cli.h"
+#include "client/cli/util/denied.h"
+#include "client/cli/util/json.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/util/monotonic.h"
+#include "client/cli/cluster/place.h"
+#include "client/cli/auth/rights.h"
+#include "client/cli/util/table.h"
+#include "shared/base/error.h"
+
+#define TOKEN_BYTES   16
+#define TOKEN_SIZE    (2 * TOKEN_BYTES + 1)
+#define COMMAND_SIZE  4096
+#define WAIT_PAUSE_MS 50
+
+static const char *
+or_dash(const char *text)
+{
+	return text && text[0] ? text : "-";
+}
+
+static int
+ask_members(struct cli *cli, struct synod_members **members)
+{
+	int error =
+		synod_members(cli->synod, (unsigned)cli->options.number[OPTION_TIMEOUT], members);
+
+	return error ? cli_fail(cli, "member list", error, NULL) : 0;
+}
+
+/* ---- list ---- */
+
+/* NULL: a member of 0.1.0 has answered. */
+static const char *
+standing_name(uint64_t standing)
+{
+	switch (standing) {
+	case SYNOD_GONE: return "gone";
+	case SYNOD_INVITED: return "invited";
+	case SYNOD_LEARNER: return "learner";
+	case SYNOD_VOTER: return "voter";
+	default: return NULL;
+	}
+}
+
+static void
+print_members_json(const struct synod_members *members)
+{
+	cJSON *array = json_array();
+
+	for (size_t i = 0; i < members->member_count; i++) {
+		const struct synod_member *member = &members->members[i];
+		cJSON *json = json_object();
+
+		json_add_number(json, "id", member->id);
+		json_add_text(json, "name", member->name);
+		json_add_text(json, "role", member->role);
+		json_add_text(json, "peer_address", member->peer_address);
+		json_add_text(json, "client_address", member->client_address);
+		json_add_bool(json, "reachable", member->reachable);
+		json_add_number(json, "matched", member->matched);
+		json_add_text(json, "state", standing_name(member->standing));
+		json_add_text(json, "becomes", standing_name(member->aim));
+		json_add_number(json, "lag", member->lag);
+		json_append(array, json);
+	}
+	json_print(array);
+}
+
+static void
+add_state(struct table *table, const struct synod_member *member)
+{
+	const char *state = standing_name(member->standing), *aim = standing_name(member->aim);
+
+	if (aim && state && member->aim != member->standing)
+		table_add(table, "%s->%s", state, aim);
+	else
+		table_add(table, "%s", or_dash(state));
+}
+
+static void
+print_members(const struct cli *cli, const struct synod_members *members)
+{
+	static const struct table_column columns[] = {
+		{"NAME", false},   {"ID", false},      {"ROLE", false},
+		{"PEERS", false},  {"CLIENTS", false}, {"REACHABLE", false},
+		{"MATCHED", true}, {"STATE", false},   {"LAG", true},
+	};
+	struct table table;
+
+	table_init(&table, columns, sizeof columns / sizeof columns[0]);
+	for (size_t i = 0; i < members->member_count; i++) {
+		const struct synod_member *member = &members->members[i];
+
+		table_add(&table, "%s", or_dash(member->name));
+		table_add(&table, "%" PRIu64, member->id);
+		table_add(&table, "%s", or_dash(member->role));
+		table_add(&table, "%s", or_dash(member->peer_address));
+		table_add(&table, "%s", or_dash(member->client_address));
+		table_add(&table, "%s", member->reachable ? "yes" : "no");
+		table_add(&table, "%" PRIu64, member->matched);
+		add_state(&table, member);
+		table_add(&table, "%" PRIu64, member->lag);
+	}
+	table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
+	table_fini(&table);
+}
+
+static int
+member_list(struct cli *cli)
+{
+	struct synod_members *members = NULL;
+	int code = ask_members(cli, &members);
+
+	if (code)
+		return code;
+	if (cli->json)
+		print_members_json(members);
+	else
+		print_members(cli, members);
+	synod_members_free(members);
+	return 0;
+}
+
+/* ---- transfer ---- */
+
+static int
+member_transfer(struct cli *cli)
+{
+	const char *name = cli->words[1];
+	int error = synod_transfer(cli->synod, name, (unsigned)cli->options.number[OPTION_TIMEOUT]);
+
+	if (error == SYNOD_BAD_ARGUMENT && name)
+		return cli_refuse(name, error, "no member has this name",
+		                  "`synod member list` shows the members and their names");
+	if (error == SYNOD_RETRY)
+		return cli_refuse(
+			name ? name : "member transfer", error,
+			"only the leader can do this, and it was not reached",
+			"give the leader's address with --endpoints: `synod status` shows "
+			"which member leads");
+	if (error == SYNOD_NOT_READY && name)
+		return cli_refuse(name, error, "this member cannot make progress",
+		                  "`synod status` shows why; choose another member");
+	if (error)
+		return denied_fail(cli, name ? name : "member transfer", error, ACCESS_ADMIN, "/");
+	if (cli->json)
+		puts("{\"started\":true}");
+	else if (!cli->quiet)
+		printf("leadership goes to %s\n", name ? name : "another member");
+	return 0;
+}
+
+/* ---- adding ---- */
+
+static int
+draw_token(char token[TOKEN_SIZE])
+{
+	unsigned char bytes[TOKEN_BYTES];
+
+	if (getrandom(bytes, sizeof bytes, 0) != (ssize_t)sizeof bytes)
+		return cli_fail_system("getrandom", errno);
+	for (unsigned i = 0; i < TOKEN_BYTES; i++)
+		snprintf(token + 2 * i, 3, "%02x", bytes[i]);
+	return 0;
+}
+
+/* Where a member at ADDRESS finds the others; the endpoints of this command if they do not say. */
+static void
+write_endpoints(const struct cli *cli, const struct synod_members *members, const char *address,
+                char *text, size_t size)
+{
+	size_t used = 0;
+
+	for (size_t i = 0; i < members->member_count && used < size; i++) {
+		const struct synod_member *member = &members->members[i];
+
+		if (!member->reachable || !member->client_address[0] ||
+		    place_is_any(member->client_address) ||
+		    (place_is_local(member->client_address) && !place_is_local(address)))
+			continue;
+		used += (size_t)snprintf(text + used, size - used, "%s%s", used > 0 ? "," : "",
+		                         member->client_address);
+	}
+	if (used == 0)
+		snprintf(text, size, "%s", cli_endpoints(cli));
+}
+
+/* Addresses that are those of this machine alone do not lead from another one into the ensemble. */
+static void
+warn_of_endpoints(const char *name, const char *endpoints, const char *address)
+{
+	if (!place_is_local(address) && place_are_local(endpoints))
+		cli_warn(name,
+		         "only this machine reaches %s: start a member with --clients where "
+		         "others reach it, and ask again; or write such an address behind --join",
+		         endpoints);
+}
+
+/* The command names a file, which may be in another directory, or not have been made yet. */
+static void
+warn_of_certificate(const struct cli *cli, const char *name, const char *address)
+{
+	char *file = must_format("%s/synod.conf", name);
+
+	if (access(file, F_OK) != 0 && !cli->quiet)
+		cli_warn(name,
+		         "it needs a certificate: `synod cert issue --member %s=%.*s:7400` makes "
+		         "the directory %s, which belongs on its machine",
+		         name, (int)(strrchr(address, ':') - address), address, name);
+	free(file);
+}
+
+/* What is to be run on the new machine.  Beside others on one machine it takes any free port for
+ * clients, who are told. */
+static void
+write_command(const struct cli *cli, const struct synod_members *members, const char *name,
+              const char *address, const char *token, char command[COMMAND_SIZE])
+{
+	char endpoints[COMMAND_SIZE / 2];
+	int host_size = (int)(strrchr(address, ':') - address);
+
+	write_endpoints(cli, members, address, endpoints, sizeof endpoints);
+	warn_of_endpoints(name, endpoints, address);
+	if (rights_may_have_certificates(cli)) {
+		warn_of_certificate(cli, name, address);
+		snprintf(command, COMMAND_SIZE, "synodd -f %s/synod.conf --join %s --token %s",
+		         name, endpoints, token);
+		return;
+	}
+	snprintf(command, COMMAND_SIZE,
+	         "synodd --join %s --token %s --name %s --data /var/lib/synod/%s --clients %.*s:%s",
+	         endpoints, token, name, name, host_size, address,
+	         place_is_local(address) ? "0" : "7400");
+}
+
+/* Each member has two ports, and that for clients is easily taken for the other. */
+static int
+check_port(const struct synod_members *members, const char *address)
+{
+	if (!place_is_for_clients(members, address))
+		return 0;
+	return cli_refuse(address, SYNOD_IS_MEMBER,
+	                  "clients connect there to a member of the ensemble",
+	                  "choose another port: a member has one for clients, and this one for the "
+	                  "other members");
+}
+
+/* An ensemble that began on one machine only. */
+static int
+check_reach(const struct synod_members *members, const char *address, const char *replaces)
+{
+	const struct synod_member *hidden = place_hides_from(members, address, replaces);
+
+	if (hidden == NULL)
+		return 0;
+	return cli_refuse(
+		hidden->name, SYNOD_NOT_READY, "only its own machine can reach this member",
+		"first `synod member move` it to an address that others reach, and start it "
+		"again with such a one for --clients");
+}
+
+static int
+add(struct cli *cli, const char *name, const char *address, const char *replaces)
+{
+	char token[TOKEN_SIZE], command[COMMAND_SIZE];
+	struct synod_member_options options = {
+		.call.timeout_ms = (unsigned)cli->options.number[OPTION_TIMEOUT],
+		.standing = cli->options.given[OPTION_LEARNER] ? SYNOD_LEARNER : SYNOD_VOTER,
+		.token = token,
+		.replaces = replaces,
+	};
+	struct synod_members *members = NULL;
+	struct synod_result *result = NULL;
+	int error, code = draw_token(token);
+
+	if (code == 0)
+		code = ask_members(cli, &members);
+	if (code)
+		return code;
+	code = check_port(members, address);
+	if (code == 0)
+		code = check_reach(members, address, replaces);
+	if (code) {
+		synod_members_free(members);
+		return code;
+	}
+	error = synod_member_add(cli->synod, name, address, &options, &result);
+	if (error) {
+		code = cli_fail(cli, name, error, result);
+	} else {
+		write_command(cli, members, name, address, token, command);
+		if (cli->json) {
+			cJSON *json = json_object();
+
+			json_add_number(json, "id", result->id);
+			json_add_text(json, "token", token);
+			json_add_text(json, "command", command);
+			json_print(json);
+		} else {
+			puts(command);
+		}
+	}
+	synod_result_free(result);
+	synod_members_free(members);
+	return code;
+}
+
+/* ---- changing ---- */
+
+static const struct synod_member *
+find_member(const struct synod_members *members, const char *name)
+{
+	for (size_t i = 0; i < members->member_count; i++)
+		if (strcmp(members->members[i].name, name) == 0)
+			return &members->members[i];
+	return NULL;
+}
+
+/* What the list says of a change to STANDING. */
+enum progress {
+	PROGRESS_UNSEEN, /* the list may be older than the change */
+	PROGRESS_SEEN,
+	PROGRESS_DONE,
+	PROGRESS_REVOKED, /* by another change */
+};
+
+static enum progress
+progress_of(const struct synod_member *member, uint64_t standing, enum progress before)
+{
+	if (member == NULL)
+		return standing == SYNOD_GONE ? PROGRESS_DONE : PROGRESS_REVOKED;
+	if (member->standing == standing)
+		return PROGRESS_DONE;
+	if (member->aim == standing)
+		return PROGRESS_SEEN;
+	return before == PROGRESS_SEEN ? PROGRESS_REVOKED : before;
+}
+
+/* The ensemble follows as soon as it can: wait for it. */
+static int
+wait_for(struct cli *cli, const char *name, uint64_t standing)
+{
+	uint64_t end_ns = cli_deadline_ns(cli);
+	enum progress progress = PROGRESS_UNSEEN;
+
+	for (;;) {
+		struct synod_members *members = NULL;
+		int code = ask_members(cli, &members);
+
+		if (code)
+			return code;
+		progress = progress_of(find_member(members, name), standing, progress);
+		synod_members_free(members);
+		if (progress == PROGRESS_DONE)
+			return 0;
+		if (progress == PROGRESS_REVOKED)
+			return cli_refuse(name, SYNOD_CONFLICT,
+			                  "another change has taken this one back",
+			                  "`synod member list` shows who belongs to the ensemble");
+		if (monotonic_ns() >= end_ns)
+			return cli_refuse(name, SYNOD_TIMEOUT, "the change is still under way",
+			                  "`synod member list` shows how far it has come");
+		monotonic_sleep_ms(WAIT_PAUSE_MS);
+	}
+}
+
+static int
+change(struct cli *cli, int standing, const char *address, const char *done)
+{
+	const char *name = cli->words[1];
+	struct synod_member_options options = {
+		.call.timeout_ms = (unsigned)cli->options.number[OPTION_TIMEOUT],
+		.standing = standing,
+		.address = address,
+	};
+	struct synod_result *result = NULL;
+	int error = synod_member_change(cli->synod, name, &options, &result);
+	int code = error ? cli_fail(cli, name, error, result) : 0;
+
+	synod_result_free(result);
+	if (code == 0 && standing)
+		code = wait_for(cli, name, (uint64_t)standing);
+	if (code)
+		return code;
+	if (cli->json)
+		puts("{\"done\":true}");
+	else if (!cli->quiet)
+		printf("%s %s%s\n", name, done, address ? address : "");
+	return 0;
+}
+
+/* ---- the words ---- */
+
+static int
+member_add(struct cli *cli)
+{
+	return add(cli, cli->words[1], cli->words[2], NULL);
+}
+
+/* A member's certificate has every permission, and stays valid after the member has left. */
+static void
+advise_revocation(const struct cli *cli, const char *name, const char *when)
+{
+	if (rights_may_have_certificates(cli) && !cli->quiet)
+		cli_warn(name,
+		         "its certificate still has every permission: %srun `synod cert revoke %s`",
+		         when, name);
+}
+
+static int
+member_replace(struct cli *cli)
+{
+	int code = add(cli, cli->words[2], cli->words[3], cli->words[1]);
+
+	if (code == 0)
+		advise_revocation(cli, cli->words[1], "once it has left `synod member list`, ");
+	return code;
+}
+
+static int
+member_remove(struct cli *cli)
+{
+	int code = change(cli, SYNOD_GONE, NULL, "is no member any more");
+
+	if (code == 0)
+		advise_revocation(cli, cli->words[1], "");
+	return code;
+}
+
+static int
+member_promote(struct cli *cli)
+{
+	return change(cli, SYNOD_VOTER, NULL, "is a voter");
+}
+
+static int
+member_demote(struct cli *cli)
+{
+	return change(cli, SYNOD_LEARNER, NULL, "is a learner");
+}
+
+static int
+member_move(struct cli *cli)
+{
+	struct synod_members *members = NULL;
+	int code = ask_members(cli, &members);
+
+	if (code == 0)
+		code = check_port(members, cli->words[2]);
+	synod_members_free(members);
+	return code ? code : change(cli, 0, cli->words[2], "is reached at ");
+}
+
+static const struct member_word {
+	const char *name;
+	const char *usage;
+	int least, most; /* words behind it */
+	int (*run)(struct cli *cli);
+} member_words[] = {
+	{"list", "", 0, 0, member_list},
+	{"transfer", " [NAME]", 0, 1, member_transfer},
+	{"add", " NAME HOST:PORT", 2, 2, member_add},
+	{"replace", " OLD NEW HOST:PORT", 3, 3, member_replace},
+	{"remove", " NAME", 1, 1, member_remove},
+	{"promote", " NAME", 1, 1, member_promote},
+	{"demote", " NAME", 1, 1, member_demote},
+	{"move", " NAME HOST:PORT", 2, 2, member_move},
+};
+
+int
+command_member(struct cli *cli)
+{
+	const char *what = cli->words[0];
+	int code;
+
+	for (size_t i = 0; i < sizeof member_words / sizeof member_words[0]; i++) {
+		const struct member_word *word = &member_words[i];
+
+		if (strcmp(what, word->name) != 0)
+			continue;
+		if (cli->word_count - 1 < word->least || cli->word_count - 1 > word->most)
+			return cli_usage(cli, "expected: member %s%s", word->name, word->usage);
+		if (cli->options.given[OPTION_LEARNER] && word->run != member_add)
+			return cli_usage(cli, "--learner is for `member add`: see promote, demote");
+		code = cli_open(cli);
+		return code ? code : word->run(cli);
+	}
+	return cli_usage(cli,
+	                 "'%s' is neither list, transfer, add, replace, remove, promote, demote "
+	                 "nor move",
+	                 what);
+}

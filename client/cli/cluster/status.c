@@ -1,0 +1,451 @@
+/* The command status: every member, and what follows from it. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "client/cli/util/json.h"
+#include "client/cli/util/monotonic.h"
+#include "client/cli/cluster/place.h"
+#include "client/cli/cluster/status.h"
+#include "client/cli/util/table.h"
+#include "client/cli/util/units.h"
+#include "client/cli/cluster/verdict.h"
+#include "shared/base/error.h"
+
+#define HASH_SHOWN 12 /* digits; enough to tell states apart by eye, --json has all */
+
+/* ---- status as a table ---- */
+
+static const struct table_column status_columns[] = {
+	{"NAME", false},    {"ROLE", false},   {"LEADER", false},   {"BALLOT", false},
+	{"REVISION", true}, {"APPLIED", true}, {"LAG", true},       {"HASH", false},
+	{"DB", true},       {"JOURNAL", true}, {"FSYNC-P99", true}, {"CLIENTS", true},
+	{"SESSIONS", true}, {"UPTIME", true},  {"STALL", false},
+};
+#define STATUS_COLUMN_COUNT (sizeof status_columns / sizeof status_columns[0])
+
+uint64_t
+status_lag(const struct synod_member_status *member, const struct verdict *verdict)
+{
+	if (verdict_is_foreign(verdict, member))
+		return 0;
+	return verdict->chosen > member->applied ? verdict->chosen - member->applied : 0;
+}
+
+static void
+add_unreachable(struct table *table, const struct synod_member_status *member)
+{
+	bool has_reason = member->problem && member->problem[0];
+
+	table_add(table, "%s", table_or_dash(member->name));
+	table_add(table, member->error == SYNOD_RETRY ? "blocked" : "unreachable");
+	table_add(table, "%s: %s (%s)", table_or_dash(member->endpoint),
+	          has_reason ? member->problem : error_text(member->error),
+	          error_name(member->error));
+	table_end_row(table, "");
+}
+
+/* Who it is, and how far it has come. */
+static void
+add_place(struct table *table, const struct synod_member_status *member,
+          const struct verdict *verdict)
+{
+	table_add(table, "%s", table_or_dash(member->name));
+	table_add(table, "%s", table_or_dash(member->role));
+	table_add(table, "%s", table_or_dash(member->leader));
+	table_add(table, "%s", table_or_dash(member->ballot));
+	table_add(table, "%" PRIu64, member->revision);
+	table_add(table, "%" PRIu64, member->applied);
+	table_add(table, "%" PRIu64, status_lag(member, verdict));
+	table_add(table, "%.*s", HASH_SHOWN, table_or_dash(member->state_hash));
+}
+
+static void
+add_load(struct table *table, const struct synod_member_status *member)
+{
+	char text[UNIT_TEXT_SIZE];
+
+	table_add(table, "%s", format_size(text, member->database_bytes));
+	table_add(table, "%s", format_size(text, member->journal_bytes));
+	table_add(table, "%s", format_us(text, member->sync_p99_us));
+	table_add(table, "%" PRIu64, member->clients);
+	table_add(table, "%" PRIu64, member->sessions);
+	table_add(table, "%s", format_uptime(text, member->uptime_ms));
+	/* Short: the lines of a narrow terminal are full. */
+	if (member->stall_count > 0 && member->stalls[0].duration_us >= 999500)
+		table_add(table, "%s %s", format_us(text, member->stalls[0].duration_us),
+		          member->stalls[0].cause);
+	else if (member->stall_count > 0)
+		table_add(table, "%" PRIu64 " ms %s", (member->stalls[0].duration_us + 500) / 1000,
+		          member->stalls[0].cause);
+	else
+		table_add(table, "-");
+}
+
+static void
+print_nobody(const struct cli *cli, const struct synod_status *status)
+{
+	int refusal = verdict_refusal(status);
+
+	printf("%s%s%s: %s\n", cli_red(cli),
+	       refusal ? "no member lets this command in" : "no member can be reached",
+	       cli_plain(cli),
+	       refusal ? error_hint(refusal)
+	               : "start `synodd`, or say with --endpoints where one is");
+}
+
+static void
+print_summary(const struct cli *cli, const struct verdict *verdict)
+{
+	if (verdict->foreign > 0)
+		printf("%sDIFFERENT ENSEMBLES answer at these endpoints: stop the members that do "
+		       "not belong, or take their addresses out; the next line is about that of "
+		       "id %.32s%s\n",
+		       cli_red(cli), verdict->reference->cluster_id, cli_plain(cli));
+	printf("%" PRIu64 " of %" PRIu64 " members reachable; ", verdict->reachable,
+	       verdict->voters);
+	if (verdict->taking_part < verdict->reachable)
+		printf("%s%" PRIu64 " take no part%s; ", cli_red(cli),
+		       verdict->reachable - verdict->taking_part, cli_plain(cli));
+	if (!verdict->has_quorum)
+		printf("%sno quorum: writes cannot be accepted%s; ", cli_red(cli), cli_plain(cli));
+	else if (!verdict->leader)
+		printf("%sno leader yet%s; ", cli_red(cli), cli_plain(cli));
+	else
+		printf("%" PRIu64 " more may fail; ", verdict->more_may_fail);
+	if (verdict->hashes == HASHES_AGREE)
+		printf("state hashes of %" PRIu64 " agree at slot %" PRIu64 "\n",
+		       verdict->hash_members, verdict->hash_slot);
+	else if (verdict->hashes == HASHES_DIFFER)
+		printf("%sSTATE HASHES DIFFER at slot %" PRIu64 "%s\n", cli_red(cli),
+		       verdict->hash_slot, cli_plain(cli));
+	else
+		puts("no two members at the same slot, state hashes not compared");
+}
+
+/* A member's own words, or its name. */
+static void
+print_problem(const struct cli *cli, const struct synod_member_status *member, const char *how,
+              const char *why)
+{
+	fputs(cli_red(cli), stdout);
+	cli_print_name(table_or_dash(member->name));
+	printf("%s: ", how);
+	cli_print_name(why);
+	puts(cli_plain(cli));
+}
+
+static void
+print_problems(const struct cli *cli, const struct synod_status *status,
+               const struct verdict *verdict)
+{
+	char why[VERDICT_WHY_SIZE];
+
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct synod_member_status *member = &status->members[i];
+
+		if (!member->error && member->problem && member->problem[0])
+			print_problem(cli, member, "", member->problem);
+		if (!member->error && verdict_is_idle(verdict, member, why))
+			print_problem(cli, member, " takes no part", why);
+	}
+}
+
+/* An ensemble that others than this machine can reach, and that anybody may change. */
+static void
+print_openness(const struct cli *cli, const struct synod_status *status)
+{
+	for (size_t i = 0; i < status->member_count; i++) {
+		const char *address = place_open_at(&status->members[i]);
+
+		if (!address)
+			continue;
+		printf("%sopen: whoever reaches ", cli_red(cli));
+		cli_print_name(address);
+		printf(" may do everything; `synod access enable` closes it%s\n", cli_plain(cli));
+		return;
+	}
+}
+
+static void
+print_status(const struct cli *cli, const struct synod_status *status,
+             const struct verdict *verdict)
+{
+	struct table table;
+
+	table_init(&table, status_columns, STATUS_COLUMN_COUNT);
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct synod_member_status *member = &status->members[i];
+
+		if (member->error) {
+			add_unreachable(&table, member);
+			continue;
+		}
+		add_place(&table, member, verdict);
+		add_load(&table, member);
+	}
+	table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
+	table_fini(&table);
+	print_problems(cli, status, verdict);
+	print_openness(cli, status);
+	if (verdict->reachable == 0)
+		print_nobody(cli, status);
+	else
+		print_summary(cli, verdict);
+}
+
+/* ---- status as JSON ---- */
+
+static cJSON *
+stalls_json(const struct synod_member_status *member)
+{
+	cJSON *stalls = json_array();
+
+	for (size_t i = 0; i < member->stall_count; i++) {
+		cJSON *json = json_object();
+
+		json_add_text(json, "cause", member->stalls[i].cause);
+		json_add_number(json, "duration_us", member->stalls[i].duration_us);
+		json_add_number(json, "ago_ms", member->stalls[i].ago_ms);
+		json_append(stalls, json);
+	}
+	return stalls;
+}
+
+static cJSON *
+figures_json(const struct synod_figures *figures, const char *label)
+{
+	cJSON *rows = json_array();
+
+	for (size_t i = 0; figures != NULL && i < figures->count; i++) {
+		cJSON *json = json_object();
+
+		json_add_text(json, label, figures->figures[i].name);
+		json_add_number(json, "value", figures->figures[i].number);
+		json_append(rows, json);
+	}
+	return rows;
+}
+
+static cJSON *
+member_json(const struct synod_member_status *member, const struct verdict *verdict)
+{
+	cJSON *json = json_object();
+	char why[VERDICT_WHY_SIZE];
+
+	json_add_text(json, "endpoint", member->endpoint);
+	json_add_text(json, "name", member->name);
+	json_add_bool(json, "reachable", member->error == SYNOD_OK);
+	json_add_text(json, "error", member->error ? error_name(member->error) : NULL);
+	if (member->error)
+		return json;
+	json_add_number(json, "member_id", member->member_id);
+	json_add_text(json, "role", member->role);
+	json_add_text(json, "leader", member->leader);
+	json_add_text(json, "ballot", member->ballot);
+	json_add_number(json, "epoch", member->epoch);
+	json_add_number(json, "chosen", member->chosen);
+	json_add_number(json, "applied", member->applied);
+	json_add_number(json, "length", member->length);
+	json_add_number(json, "lag", status_lag(member, verdict));
+	json_add_number(json, "revision", member->revision);
+	json_add_number(json, "nodes", member->nodes);
+	json_add_number(json, "sessions", member->sessions);
+	json_add_number(json, "clients", member->clients);
+	json_add_number(json, "pending", member->pending);
+	json_add_number(json, "database_bytes", member->database_bytes);
+	json_add_number(json, "journal_bytes", member->journal_bytes);
+	json_add_number(json, "sync_p99_us", member->sync_p99_us);
+	json_add_number(json, "uptime_ms", member->uptime_ms);
+	json_add_text(json, "state_hash", member->state_hash);
+	json_add_text(json, "software", member->software);
+	json_add_text(json, "problem", member->problem);
+	json_add_text(json, "takes_no_part", verdict_is_idle(verdict, member, why) ? why : NULL);
+	json_add_text(json, "cluster_id", member->cluster_id);
+	json_add_bool(json, "in_other_ensemble", verdict_is_foreign(verdict, member));
+	json_add_number(json, "blocked_ms", member->details->blocked_ms);
+	json_add_number(json, "voters", member->voters);
+	json_add_number(json, "tolerates", member->tolerates);
+	json_add_number(json, "level", member->level);
+	json_add_number(json, "certificate_ends", member->certificate_ends);
+	json_add_number(json, "clock_ms", member->clock_ms);
+	json_add_number(json, "leader_changes", member->leader_changes);
+	json_add_number(json, "watches", member->watches);
+	json_add_number(json, "cache_lookups", member->cache_lookups);
+	json_add_number(json, "cache_hits", member->cache_hits);
+	json_add_number(json, "lock_holders", member->lock_holders);
+	json_add_number(json, "lock_waiters", member->lock_waiters);
+	json_add(json, "suspects", figures_json(member->suspects, "service"));
+	json_add(json, "round_trip_us", figures_json(member->round_trip_us, "member"));
+	json_add_text(json, "outside", member->outside);
+	json_add_text(json, "access",
+	              member->access == 2   ? "closed"
+	              : member->access == 1 ? "open"
+	                                    : NULL);
+	json_add(json, "stalls", stalls_json(member));
+	return json;
+}
+
+static void
+print_status_json(const struct synod_status *status, const struct verdict *verdict)
+{
+	cJSON *json = json_object();
+	cJSON *members = json_array();
+
+	for (size_t i = 0; i < status->member_count; i++)
+		json_append(members, member_json(&status->members[i], verdict));
+	json_add(json, "members", members);
+	json_add_number(json, "voters", verdict->voters);
+	json_add_number(json, "reachable", verdict->reachable);
+	json_add_number(json, "taking_part", verdict->taking_part);
+	json_add_number(json, "in_other_ensembles", verdict->foreign);
+	json_add_number(json, "more_may_fail", verdict->more_may_fail);
+	json_add_bool(json, "has_quorum", verdict->has_quorum);
+	json_add_text(json, "leader", verdict->leader);
+	if (verdict->hashes == HASHES_NOT_COMPARABLE)
+		json_add_text(json, "hashes_agree", NULL);
+	else
+		json_add_bool(json, "hashes_agree", verdict->hashes == HASHES_AGREE);
+	json_add_number(json, "hash_slot", verdict->hash_slot);
+	json_add_number(json, "hash_members", verdict->hash_members);
+	json_print(json);
+}
+
+/* ---- status ---- */
+
+#define LEARN_MS      2000
+#define LIST_MS       500
+#define WAIT_PAUSE_MS 50
+
+static int
+exit_code_of(const struct cli *cli, const struct verdict *verdict)
+{
+	if (!verdict->has_quorum || !verdict->leader)
+		return EXIT_NO_QUORUM;
+	if (verdict->hashes == HASHES_DIFFER || verdict->foreign > 0)
+		return EXIT_ERROR;
+	if (cli->options.given[OPTION_WAIT] && !verdict_is_settled(verdict))
+		return EXIT_ERROR;
+	return EXIT_DONE;
+}
+
+static bool
+is_shown(const struct synod_status *status, const struct synod_member *member)
+{
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct synod_member_status *shown = &status->members[i];
+
+		if (shown->error ? strcmp(shown->endpoint, member->client_address) == 0
+		                 : shown->member_id == member->id)
+			return true;
+	}
+	return false;
+}
+
+/* Members tell each other their addresses when they have found each other. */
+static bool
+has_just_begun(const struct synod_status *status)
+{
+	for (size_t i = 0; i < status->member_count; i++)
+		if (!status->members[i].error && status->members[i].uptime_ms < LEARN_MS)
+			return true;
+	return false;
+}
+
+/* The addresses of members that were not given are learnt from the first one that answers.  One
+ * that is down, or listens on every address, may have none to be learnt.  Who told its status
+ * but not in time which members there are is busy: ask again. */
+static bool
+lacks_members(struct cli *cli, const struct synod_status *status, const struct verdict *verdict)
+{
+	struct synod_members *members = NULL;
+	bool is_lacking = false;
+
+	if (status->member_count < verdict->voters && has_just_begun(status))
+		return true;
+	int error = synod_members(cli->synod, LIST_MS, &members);
+	if (error != SYNOD_OK)
+		return error == SYNOD_TIMEOUT && verdict->reachable > 0;
+	for (size_t i = 0; i < members->member_count && !is_lacking; i++) {
+		const struct synod_member *member = &members->members[i];
+
+		is_lacking =
+			member->reachable && member->client_address[0] && !is_shown(status, member);
+	}
+	synod_members_free(members);
+	return is_lacking;
+}
+
+/* Ask until the ensemble is settled or --wait is over, and a moment longer for all members. */
+int
+status_ask(struct cli *cli, struct synod_status **status, struct verdict *verdict)
+{
+	uint64_t begun_ns = monotonic_ns();
+	uint64_t deadline_ns = begun_ns + cli->options.number[OPTION_WAIT] * NANOSECONDS_PER_MS;
+	uint64_t learnt_ns = begun_ns + LEARN_MS * NANOSECONDS_PER_MS;
+	uint64_t chosen = UINT64_MAX;
+	unsigned timeout_ms = (unsigned)cli->options.number[OPTION_TIMEOUT];
+
+	for (;;) {
+		int error = synod_status(cli->synod, timeout_ms, status);
+		uint64_t now_ns = monotonic_ns();
+
+		if (error)
+			return cli_fail(cli, "status", error, NULL);
+		verdict_of(*status, verdict);
+		verdict->awaited = chosen;
+		chosen = verdict->chosen;
+		if ((verdict_is_settled(verdict) || now_ns >= deadline_ns) &&
+		    (now_ns >= learnt_ns || !lacks_members(cli, *status, verdict)))
+			return 0;
+		synod_status_free(*status);
+		*status = NULL;
+		monotonic_sleep_ms(WAIT_PAUSE_MS);
+	}
+}
+
+/* Give the rows of members that did not answer the names that the others know for their addresses.
+ * Returns the list that holds those names, or NULL. */
+static struct synod_members *
+name_unreachable(struct cli *cli, struct synod_status *status, const struct verdict *verdict)
+{
+	struct synod_members *members = NULL;
+
+	for (size_t i = 0; i < status->member_count && verdict->reachable > 0; i++) {
+		struct synod_member_status *row = &status->members[i];
+
+		if (!row->error)
+			continue;
+		if (members == NULL && synod_members(cli->synod, LIST_MS, &members) != SYNOD_OK)
+			return NULL;
+		for (size_t k = 0; k < members->member_count; k++)
+			if (strcmp(members->members[k].client_address, row->endpoint) == 0)
+				row->name = members->members[k].name;
+	}
+	return members;
+}
+
+int
+command_status(struct cli *cli)
+{
+	struct synod_members *members;
+	struct synod_status *status = NULL;
+	struct verdict verdict;
+	int code = cli_open(cli);
+
+	if (code == 0)
+		code = status_ask(cli, &status, &verdict);
+	if (code)
+		return code;
+	members = name_unreachable(cli, status, &verdict);
+	if (cli->json)
+		print_status_json(status, &verdict);
+	else
+		print_status(cli, status, &verdict);
+	code = exit_code_of(cli, &verdict);
+	synod_members_free(members);
+	synod_status_free(status);
+	return code;
+}

@@ -1,0 +1,304 @@
+/* The commands lock and elect: run a command while a lock is held. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/time.h>
+#include <unistd.h>
+
+#include "client/cli/process/child.h"
+#include "client/cli/cli.h"
+#include "client/cli/process/front.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/util/monotonic.h"
+#include "client/cli/process/offspring.h"
+#include "client/cli/util/signals.h"
+#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
+
+#define SESSION_TIMEOUT_DEFAULT_MS 10000
+
+/* When to stop the command, as shares of the session's timeout: the library's own deadline is
+ * already a tenth before the ensemble's. */
+#define TERM_SHARE      3 / 10
+#define KILL_SHARE      1 / 10
+
+#define RELEASE_MS      2000
+#define LOOK_MS         1000
+
+#define STOPPED_LOOK_MS 100
+
+struct hold {
+	struct cli *cli;
+	const char *path;
+	struct synod_lock *lock;
+	unsigned session_timeout_ms;
+	atomic_bool is_decided;
+	atomic_int error;
+	char message[512]; /* the ensemble's, of why we do not get it */
+	bool is_problem_told;
+	struct child child;
+	uint64_t stopped_ns; /* when our front was seen to be stopped; 0: it runs */
+};
+
+static void
+on_acquired(void *context, struct synod_lock *lock, int error)
+{
+	struct hold *hold = context;
+
+	(void)lock;
+	atomic_store(&hold->error, error);
+	atomic_store(&hold->is_decided, true);
+	signals_wake();
+}
+
+static void
+on_lost(void *context, struct synod_lock *lock)
+{
+	(void)context;
+	(void)lock;
+	signals_wake(); /* synod_lock_remaining_ms() says the rest */
+}
+
+/* For how long our front has been stopped while the command runs on. */
+static uint64_t
+stopped_ms(struct hold *hold)
+{
+	if (!front_is_stopped() || process_is_stopped(hold->child.pid))
+		hold->stopped_ns = 0;
+	else if (hold->stopped_ns == 0)
+		hold->stopped_ns = monotonic_ns();
+	return hold->stopped_ns ? (monotonic_ns() - hold->stopped_ns) / NANOSECONDS_PER_MS : 0;
+}
+
+/* Who stops us and not the command takes us for the holder, and waits for the session's end: so our
+ * time runs down as that of a client that is silent.  A whole job that is stopped keeps the lock.
+ */
+static unsigned
+remaining_ms(void *context)
+{
+	struct hold *hold = context;
+	unsigned remaining = synod_lock_remaining_ms(hold->lock);
+	uint64_t silent_ms = stopped_ms(hold);
+	uint64_t left_ms =
+		hold->session_timeout_ms > silent_ms ? hold->session_timeout_ms - silent_ms : 0;
+
+	return left_ms < remaining ? (unsigned)left_ms : remaining;
+}
+
+/* ---- acquiring ---- */
+
+static int
+open_handle(struct hold *hold)
+{
+	struct cli *cli = hold->cli;
+	struct synod_options options = cli_synod_options(cli);
+	uint64_t timeout_ms = cli->options.number[OPTION_SESSION_TIMEOUT];
+
+	hold->session_timeout_ms = timeout_ms ? (unsigned)timeout_ms : SESSION_TIMEOUT_DEFAULT_MS;
+	options.session_timeout_ms = hold->session_timeout_ms;
+	return cli_open_with(cli, &options);
+}
+
+/* Once, when the ensemble itself is what keeps us waiting. */
+static void
+tell_problem(struct hold *hold)
+{
+	char problem[512] = "";
+
+	if (hold->is_problem_told || hold->cli->quiet)
+		return;
+	synod_problem(hold->cli->synod, problem, sizeof problem);
+	if (problem[0] == '\0')
+		return;
+	hold->is_problem_told = true;
+	cli_warn(hold->path, "waiting for the ensemble: %s", problem);
+}
+
+/* Wait for the lock, or for a signal that ends the waiting. */
+static int
+await(struct hold *hold)
+{
+	while (!atomic_load(&hold->is_decided)) {
+		int signal = child_pause(LOOK_MS, NULL);
+
+		if (signal)
+			return 128 + signal;
+		tell_problem(hold);
+	}
+	return 0;
+}
+
+static int
+fail_acquire(const struct hold *hold, int error)
+{
+	struct synod_result more = {.message = hold->message};
+
+	/* Not the ensemble's silence: others kept the lock for all of --wait. */
+	if (error == SYNOD_TIMEOUT && hold->cli->options.given[OPTION_WAIT] &&
+	    synod_problem(hold->cli->synod, NULL, 0) == SYNOD_OK)
+		return cli_fail(hold->cli, hold->path, SYNOD_HELD, NULL);
+	if (error == SYNOD_CONFLICT)
+		more.message = "others contend for the lock with another number of --holders";
+	return cli_fail(hold->cli, hold->path, error, &more);
+}
+
+static int
+acquire_once(struct hold *hold)
+{
+	const struct options *options = &hold->cli->options;
+	const char *value = options->text[OPTION_VALUE];
+	struct synod_lock_options how = {
+		.value = value,
+		.size = value ? strlen(value) : 0,
+		.shared = options->given[OPTION_SHARED],
+		.limit = (unsigned)options->number[OPTION_HOLDERS],
+		.delay_ms = (unsigned)options->number[OPTION_DELAY],
+		.try_only = options->given[OPTION_WAIT] && options->number[OPTION_WAIT] == 0,
+		.wait_ms = (unsigned)options->number[OPTION_WAIT],
+		.on_acquired = on_acquired,
+		.on_lost = on_lost,
+		.context = hold,
+		.message = hold->message,
+		.message_size = sizeof hold->message,
+	};
+	int code, error;
+
+	atomic_store(&hold->is_decided, false);
+	error = synod_lock_acquire(hold->cli->synod, hold->path, &how, &hold->lock);
+	if (error)
+		return fail_acquire(hold, error);
+	code = await(hold);
+	error = atomic_load(&hold->error);
+	if (code || error) {
+		synod_lock_release(hold->lock, RELEASE_MS);
+		return code ? code : fail_acquire(hold, error);
+	}
+	return 0;
+}
+
+/* Who is stopped while it waits (Ctrl-Z) must not keep the others from the lock: its turn passes,
+ * and it waits anew when it is continued. */
+static int
+acquire(struct hold *hold)
+{
+	int code;
+
+	while ((code = acquire_once(hold)) == 0 && front_is_stopped()) {
+		synod_lock_release(hold->lock, RELEASE_MS);
+		while (front_is_stopped())
+			child_pause(STOPPED_LOOK_MS, NULL);
+	}
+	return code;
+}
+
+/* ---- holding ---- */
+
+static uint64_t
+unix_ms(void)
+{
+	struct timeval now;
+
+	gettimeofday(&now, NULL);
+	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_usec / 1000;
+}
+
+static int
+start(struct hold *hold)
+{
+	char *variables[] = {
+		must_format("SYNOD_LOCK=%s", hold->path),
+		must_format("SYNOD_LOCK_TOKEN=%" PRIu64, synod_lock_token(hold->lock)),
+		must_format("SYNOD_LOCK_DEADLINE_MS=%" PRIu64,
+	                    unix_ms() + synod_lock_remaining_ms(hold->lock)),
+		NULL,
+	};
+	int error =
+		child_start(&hold->child, hold->cli->words + 1, (const char *const *)variables, -1);
+
+	for (size_t i = 0; variables[i]; i++)
+		free(variables[i]);
+	return error;
+}
+
+static int
+run(struct hold *hold)
+{
+	int error = start(hold);
+	int code;
+
+	if (error) {
+		cli_fail_system(hold->cli->words[1], error);
+		return error == ENOENT ? 127 : 126;
+	}
+	code = child_wait(&hold->child, remaining_ms, hold, hold->session_timeout_ms * TERM_SHARE,
+	                  hold->session_timeout_ms * KILL_SHARE);
+	if (!hold->child.is_late)
+		return code;
+	cli_warn(hold->path,
+	         "the lock could not be counted on any longer: the command was stopped");
+	return error_exit_code(SYNOD_NOT_HELD);
+}
+
+static bool
+is_outside(const struct options *options, enum option_name option, uint64_t least, uint64_t most)
+{
+	return options->given[option] &&
+	       (options->number[option] < least || options->number[option] > most);
+}
+
+static int
+check_options(struct cli *cli)
+{
+	const struct options *options = &cli->options;
+
+	if (options->given[OPTION_SHARED] && options->given[OPTION_HOLDERS])
+		return cli_usage(cli, "--shared and --holders exclude each other");
+	if (is_outside(options, OPTION_HOLDERS, 1, LOCK_LIMIT_MAX))
+		return cli_usage(cli, "--holders is 1 to %d", LOCK_LIMIT_MAX);
+	if (is_outside(options, OPTION_DELAY, 0, LOCK_DELAY_MAX_MS))
+		return cli_usage(cli, "--delay is at most %d seconds", LOCK_DELAY_MAX_MS / 1000);
+	if (is_outside(options, OPTION_SESSION_TIMEOUT, SESSION_TIMEOUT_MIN_MS,
+	               SESSION_TIMEOUT_MAX_MS))
+		return cli_usage(cli, "--session-timeout is %d to %d seconds",
+		                 SESSION_TIMEOUT_MIN_MS / 1000, SESSION_TIMEOUT_MAX_MS / 1000);
+	return 0;
+}
+
+static int
+hold_and_run(struct cli *cli)
+{
+	struct hold hold = {.cli = cli, .path = cli->words[0]};
+	int code = check_options(cli);
+
+	if (code)
+		return code;
+	child_prepare(CHILD_IN_JOB);
+	code = open_handle(&hold);
+	if (code == 0)
+		code = acquire(&hold);
+	if (code)
+		return code;
+	code = run(&hold);
+	/* Killed in the midst of its work: who wants a --delay wants it now.  The session expires.
+	 */
+	if (hold.child.abandoned_ns != 0 && cli->options.given[OPTION_DELAY])
+		_exit(code);
+	synod_lock_release(hold.lock, RELEASE_MS);
+	return code;
+}
+
+int
+command_lock(struct cli *cli)
+{
+	return hold_and_run(cli);
+}
+
+int
+command_elect(struct cli *cli)
+{
+	if (!cli->options.given[OPTION_VALUE])
+		return cli_usage(cli, "--value VALUE tells the others who leads");
+	return hold_and_run(cli);
+}

@@ -1,0 +1,240 @@
+/* The command txn: a transaction from a file or standard input. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/cli/cli.h"
+#include "client/cli/util/escape.h"
+#include "client/cli/util/json.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/node/txn_script.h"
+#include "client/cli/util/value.h"
+#include "shared/base/error.h"
+#include "shared/protocol/op.h"
+#include "shared/base/text.h"
+
+/* The branch that a result speaks of. */
+struct branch {
+	const char *name;
+	const struct synod_operation *operations;
+	const size_t *lines;
+	size_t count;
+};
+
+static struct branch
+branch_of(const struct txn_script *script, const struct synod_result *result)
+{
+	const struct synod_transaction *transaction = &script->transaction;
+
+	if (result->then_taken)
+		return (struct branch){"then", transaction->then_operations, script->then_lines,
+		                       transaction->then_count};
+	return (struct branch){"else", transaction->else_operations, script->else_lines,
+	                       transaction->else_count};
+}
+
+static const char *
+path_of(const struct synod_operation *operation, const struct synod_result *result)
+{
+	return result->node.path && operation->op == SYNOD_OP_CREATE ? result->node.path
+	                                                             : operation->path;
+}
+
+static void
+print_operation(const struct synod_operation *operation, const struct synod_result *result)
+{
+	char *data;
+
+	printf("%s ", op_row(operation->op)->word);
+	cli_print_name(path_of(operation, result));
+	switch ((enum op_result)op_row(operation->op)->result) {
+	case RESULT_NODE:
+		data = escape_preview(result->node.data, result->node.size, SIZE_MAX);
+		printf(" version %" PRIu64 " %s", result->node.stat.version, data);
+		free(data);
+		break;
+	case RESULT_STAT:
+		printf(" version %" PRIu64 " size %" PRIu64 " children %" PRIu64,
+		       result->node.stat.version, result->node.stat.data_size,
+		       result->node.stat.children);
+		break;
+	case RESULT_CHILDREN:
+		for (size_t i = 0; i < result->child_count; i++) {
+			putchar(' ');
+			cli_print_name(result->children[i].path);
+		}
+		break;
+	case RESULT_DELETED: printf(" deleted %" PRIu64, result->deleted); break;
+	case RESULT_WRITTEN:
+		if (operation->op != SYNOD_OP_CREATE)
+			printf(" version %" PRIu64, result->node.stat.version);
+		break;
+	default: break;
+	}
+	putchar('\n');
+}
+
+static cJSON *
+operation_json(const struct synod_operation *operation, const struct synod_result *result)
+{
+	uint8_t form = op_row(operation->op)->result;
+	cJSON *json = json_object();
+
+	json_add_text(json, "op", op_row(operation->op)->word);
+	json_add_text(json, "path", path_of(operation, result));
+	if (form == RESULT_NODE)
+		json_add_data(json, "data", result->node.data, result->node.size);
+	if (form == RESULT_DELETED)
+		json_add_number(json, "deleted", result->deleted);
+	if (form == RESULT_CHILDREN) {
+		cJSON *names = json_array();
+
+		for (size_t i = 0; i < result->child_count; i++)
+			json_append(names, must(cJSON_CreateString(result->children[i].path)));
+		json_add(json, "children", names);
+	}
+	json_add_stat(json, &result->node);
+	return json;
+}
+
+static void
+print_done(const struct cli *cli, const struct branch *branch, const struct synod_result *result)
+{
+	size_t count = result->result_count < branch->count ? result->result_count : branch->count;
+	cJSON *json;
+	cJSON *results;
+
+	if (!cli->json) {
+		printf("%s revision %" PRIu64 "\n", branch->name, result->revision);
+		for (size_t i = 0; i < count; i++)
+			print_operation(&branch->operations[i], &result->results[i]);
+		return;
+	}
+	json = json_object();
+	results = json_array();
+	json_add_text(json, "branch", branch->name);
+	json_add_number(json, "revision", result->revision);
+	for (size_t i = 0; i < count; i++)
+		json_append(results, operation_json(&branch->operations[i], &result->results[i]));
+	json_add(json, "results", results);
+	json_print(json);
+}
+
+/* Name the operation that failed, and where it stands. */
+static int
+report_failure(const struct cli *cli, const char *source, const struct txn_script *script,
+               int error, const struct synod_result *result)
+{
+	struct branch branch;
+	const struct synod_operation *operation;
+	char *subject;
+	int code;
+
+	if (!result || result->failed_index < 0)
+		return cli_fail(cli, source, error, result);
+	branch = branch_of(script, result);
+	if ((size_t)result->failed_index >= branch.count)
+		return cli_fail(cli, source, error, result);
+	operation = &branch.operations[result->failed_index];
+	subject = must_format("%s: line %zu: %s %s", source, branch.lines[result->failed_index],
+	                      op_row(operation->op)->word, operation->path);
+	code = cli_fail(cli, subject, error, result);
+	free(subject);
+	return code;
+}
+
+static int
+execute(struct cli *cli, const char *source, const struct txn_script *script)
+{
+	/* With the stats wanted, a written node's new version can be shown. */
+	struct synod_write_options options = {.want_stat = true};
+	struct synod_result *result = NULL;
+	int error = synod_txn(cli->synod, &script->transaction, &options, &result);
+	int code = 0;
+
+	if (error) {
+		code = report_failure(cli, source, script, error, result);
+	} else {
+		struct branch branch = branch_of(script, result);
+
+		print_done(cli, &branch, result);
+		if (!result->then_taken && !script->has_else)
+			code = cli_fail(cli, source, SYNOD_CONFLICT, NULL);
+	}
+	synod_result_free(result);
+	return code;
+}
+
+static int
+read_script(const struct cli *cli, const char **source, struct value *text)
+{
+	const char *name = cli->options.text[OPTION_FILE];
+	FILE *file;
+	int code;
+
+	if (cli->word_count > 0) {
+		if (name)
+			return cli_usage(cli, "give FILE once");
+		name = cli->words[0];
+	}
+	if (!name || strcmp(name, "-") == 0) {
+		*source = "standard input";
+		return value_read_stream(cli, stdin, *source, text);
+	}
+	*source = name;
+	file = fopen(name, "r");
+	if (!file)
+		return cli_fail_system(name, errno);
+	code = value_read_stream(cli, file, name, text);
+	fclose(file);
+	return code;
+}
+
+/* The script as text, whichever editor saved it.  Returns 0 or an exit code. */
+static int
+read_text(const struct cli *cli, const char **source, struct buffer *text)
+{
+	struct value file = {0};
+	unsigned line = 0;
+	int code = read_script(cli, source, &file);
+	int error;
+
+	if (code)
+		return code;
+	error = text_decode((struct slice){(const uint8_t *)file.bytes, file.size}, text, &line);
+	free(file.bytes);
+	if (error == SYNOD_BAD_ARGUMENT) {
+		cli_warn(*source,
+		         "line %u: damaged UTF-16 (BAD_ARGUMENT)\n  save the file as UTF-8", line);
+		return EXIT_USAGE;
+	}
+	return error ? cli_fail(cli, *source, error, NULL) : 0;
+}
+
+int
+command_txn(struct cli *cli)
+{
+	struct txn_script script;
+	struct buffer text = BUFFER_EMPTY;
+	const char *source = NULL;
+	int code = read_text(cli, &source, &text);
+
+	if (code) {
+		buffer_fini(&text);
+		return code;
+	}
+	if (txn_script_parse(&script, (const char *)text.bytes, text.size) != 0) {
+		cli_warn(source, "line %zu: %s (BAD_ARGUMENT)\n  see `synod txn --help`",
+		         script.line, script.problem);
+		code = EXIT_USAGE;
+	} else {
+		code = cli_open(cli);
+		if (code == 0)
+			code = execute(cli, source, &script);
+	}
+	txn_script_fini(&script);
+	buffer_fini(&text);
+	return code;
+}

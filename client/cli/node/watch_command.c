@@ -1,0 +1,212 @@
+/* Runs a command for each change of a watch, one after the other. */
+#include "client/cli/node/watch_command.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <search.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "client/cli/process/child.h"
+#include "client/cli/cli.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/util/show.h"
+
+/* ---- what is known ---- */
+
+struct known {
+	uint64_t pass; /* the last state that it was seen in */
+	char path[];
+};
+
+static int
+compare(const void *a, const void *b)
+{
+	return strcmp(((const struct known *)a)->path, ((const struct known *)b)->path);
+}
+
+static struct known *
+known_new(const char *path)
+{
+	size_t size = strlen(path) + 1;
+	struct known *made = must(malloc(sizeof *made + size));
+
+	made->pass = 0;
+	memcpy(made->path, path, size);
+	return made;
+}
+
+static void
+learn(struct watch_command *command, const char *path)
+{
+	struct known *made = known_new(path);
+	struct known *found = *(struct known **)must(tsearch(made, &command->known, compare));
+
+	found->pass = command->pass;
+	if (found != made)
+		free(made);
+}
+
+static void
+forget(struct watch_command *command, const char *path)
+{
+	struct known *key = known_new(path);
+	struct known **found = tfind(key, &command->known, compare);
+	struct known *gone = found ? *found : NULL;
+
+	if (gone)
+		tdelete(key, &command->known, compare);
+	free(gone);
+	free(key);
+}
+
+void
+watch_command_init(struct watch_command *command, char **words, const char *path, bool is_initial)
+{
+	*command = (struct watch_command){.words = words};
+	if (!is_initial)
+		learn(command, path);
+}
+
+void
+watch_command_fini(struct watch_command *command)
+{
+	tdestroy(command->known, free);
+	command->known = NULL;
+}
+
+/* ---- running it ---- */
+
+/* SIZE bytes that a command can read as its standard input; -1 with errno. */
+static int
+input_of(const void *data, size_t size)
+{
+	int file = memfd_create("synod", MFD_CLOEXEC);
+
+	for (size_t done = 0; file >= 0 && done < size;) {
+		ssize_t written = write(file, (const char *)data + done, size - done);
+
+		if (written < 0) {
+			int error = errno;
+
+			close(file);
+			errno = error;
+			return -1;
+		}
+		done += (size_t)written;
+	}
+	if (file >= 0)
+		lseek(file, 0, SEEK_SET);
+	return file;
+}
+
+static int
+run(struct watch_command *command, const struct synod_change *change, const char *kind,
+    const char *cause)
+{
+	char *variables[] = {
+		must_format("SYNOD_REVISION=%" PRIu64, change->revision),
+		must_format("SYNOD_PATH=%s", change->path),
+		must_format("SYNOD_KIND=%s", kind),
+		must_format("SYNOD_VERSION=%" PRIu64, change->version),
+		must_format("SYNOD_CAUSE=%s", cause),
+		NULL,
+	};
+	int input = input_of(change->data, change->size);
+	struct child child;
+	int error = input < 0 ? errno
+	                      : child_start(&child, command->words, (const char *const *)variables,
+	                                    input);
+	int code = 0;
+
+	if (error) {
+		code = cli_fail_system(command->words[0], error);
+	} else {
+		child_wait(&child, NULL, NULL, 0, 0);
+		command->signal = child.signal;
+	}
+	if (input >= 0)
+		close(input);
+	for (size_t i = 0; variables[i]; i++)
+		free(variables[i]);
+	return code;
+}
+
+int
+watch_command_change(struct watch_command *command, const struct synod_change *change)
+{
+	if (change->kind == SYNOD_DELETED)
+		forget(command, change->path);
+	else
+		learn(command, change->path);
+	return run(command, change, change_kind_name(change->kind),
+	           synod_cause_name(change->cause));
+}
+
+/* ---- states ---- */
+
+struct missing {
+	const struct watch_command *command;
+	const char *path; /* one of them, or NULL */
+};
+
+static void
+find_missing(const void *node, VISIT visit, void *context)
+{
+	const struct known *known = *(const struct known *const *)node;
+	struct missing *missing = context;
+
+	if ((visit == preorder || visit == leaf) && known->pass != missing->command->pass)
+		missing->path = known->path;
+}
+
+static int
+run_for_missing(struct watch_command *command, uint64_t revision)
+{
+	int code = 0;
+
+	while (code == 0 && command->signal == 0) {
+		struct missing missing = {.command = command};
+		char *path;
+
+		twalk_r(command->known, find_missing, &missing);
+		if (missing.path == NULL)
+			break;
+		path = must_copy(missing.path);
+		forget(command, path);
+		code = run(command, &(struct synod_change){.path = path, .revision = revision},
+		           change_kind_name(SYNOD_DELETED), "missed");
+		free(path);
+	}
+	return code;
+}
+
+int
+watch_command_state(struct watch_command *command, const struct synod_event *event)
+{
+	const char *kind = event->compacted ? change_kind_name(SYNOD_MODIFIED) : "state";
+	const char *cause = event->compacted ? "missed" : "initial";
+	int code = 0;
+
+	if (!command->is_within_state)
+		command->pass++;
+	command->is_within_state = event->more;
+	for (size_t i = 0; i < event->node_count && code == 0 && command->signal == 0; i++) {
+		const struct synod_node *node = &event->nodes[i];
+		struct synod_change change = {
+			.revision = event->revision,
+			.path = node->path,
+			.version = node->stat.version,
+			.data = node->data,
+			.size = node->size,
+		};
+
+		learn(command, node->path);
+		code = run(command, &change, kind, cause);
+	}
+	if (code == 0 && !event->more)
+		code = run_for_missing(command, event->revision);
+	return code;
+}

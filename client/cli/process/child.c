@@ -1,0 +1,306 @@
+/* Runs a command, and stops it in time with all that it has started. */
+#include "client/cli/process/child.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "client/cli/cli.h"
+#include "client/cli/process/front.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/util/monotonic.h"
+#include "client/cli/process/offspring.h"
+#include "client/cli/util/outlet.h"
+#include "client/cli/util/signals.h"
+
+extern char **environ;
+
+/* The longest that REMAINING_MS is not asked again: keepalives are answered meanwhile. */
+#define LOOK_MS 100
+
+/* How long a command may take to end when our front was killed, and what is killed to be gone. */
+#define ABANDONED_MS 5000
+#define GONE_MS      5000
+
+static enum child_place place;
+
+void
+child_prepare(enum child_place where)
+{
+	place = where;
+	front_begin();
+	signals_prepare();
+	front_listen();
+	/* A registration's checks have children of the library, which collects them itself. */
+	if (place == CHILD_IN_JOB)
+		offspring_adopt();
+	outlet_begin();
+}
+
+/* ---- starting ---- */
+
+/* Do both set the same variable? */
+static bool
+is_same_variable(const char *a, const char *b)
+{
+	size_t size = strcspn(a, "=");
+
+	return strncmp(a, b, size + 1) == 0;
+}
+
+static bool
+is_replaced(const char *variable, const char *const *variables)
+{
+	for (; *variables != NULL; variables++) {
+		if (is_same_variable(*variables, variable))
+			return true;
+	}
+	return false;
+}
+
+/* Ours with VARIABLES; the array is to be freed.  (setenv() is not for programs with threads.) */
+static char **
+environment_with(const char *const *variables)
+{
+	size_t count = 1, used = 0;
+	char **result;
+
+	for (char **own = environ; *own != NULL; own++)
+		count++;
+	for (const char *const *more = variables; *more != NULL; more++)
+		count++;
+	result = must(malloc(count * sizeof *result));
+	for (char **own = environ; *own != NULL; own++) {
+		if (!is_replaced(*own, variables))
+			result[used++] = *own;
+	}
+	for (; *variables != NULL; variables++)
+		result[used++] = (char *)*variables;
+	result[used] = NULL;
+	return result;
+}
+
+/*
+ * In the new process, which shares nothing with our threads: only what is safe after fork().
+ *
+ * The signal at our death is the last resort, for when our front is killed together with us;
+ * programs that run as another user (set-uid) lose it.
+ */
+_Noreturn static void
+become(char **words, char **environment, int input, pid_t parent, int report)
+{
+	int error;
+
+	prctl(PR_SET_PDEATHSIG, (long)(place == CHILD_APART ? SIGTERM : SIGKILL), 0L, 0L, 0L);
+	if (getppid() != parent)
+		_exit(EXIT_ERROR);
+	setpgid(0, place == CHILD_APART ? 0 : front_group());
+	if (input >= 0)
+		dup2(input, STDIN_FILENO);
+	signals_restore();
+	execvpe(words[0], words, environment);
+	error = errno;
+	(void)!write(report, &error, sizeof error);
+	_exit(EXIT_ERROR);
+}
+
+/* Returns 0 or an errno, also when the command could not be executed. */
+static int
+start(struct child *child, char **words, char **environment, int input)
+{
+	pid_t parent = getpid();
+	int report[2];
+	int error = 0;
+
+	if (pipe2(report, O_CLOEXEC) != 0)
+		return errno;
+	child->pid = _Fork();
+	if (child->pid == 0)
+		become(words, environment, input, parent, report[1]);
+	if (child->pid < 0)
+		error = errno;
+	close(report[1]);
+	/* Its end, which is closed by a successful exec, says that all is well. */
+	if (error == 0 && read(report[0], &error, sizeof error) == (ssize_t)sizeof error)
+		waitpid(child->pid, NULL, 0);
+	close(report[0]);
+	return error;
+}
+
+int
+child_start(struct child *child, char **words, const char *const *variables, int input)
+{
+	char **environment = environment_with(variables);
+	int error;
+
+	*child = (struct child){.place = place};
+	error = start(child, words, environment, input);
+	free(environment);
+	if (error != 0)
+		return error;
+	/* A group of outside, as that of who has made a sandbox around us, has the number 0 here:
+	 * nobody can join it, and the command is in one of its own. */
+	child->group = place == CHILD_APART || front_group() == 0 ? child->pid : front_group();
+	front_set_command(place == CHILD_APART ? -child->pid : child->pid);
+	return 0;
+}
+
+/* ---- waiting ---- */
+
+/* The child has ended and is not yet collected, so its number is still its own. */
+bool
+child_has_ended(struct child *child, int *code)
+{
+	siginfo_t info = {.si_pid = 0};
+
+	if (child->place == CHILD_IN_JOB)
+		offspring_collect(child->pid);
+	if (waitid(P_PID, (id_t)child->pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0) {
+		*code = EXIT_ERROR;
+		return errno != EINTR;
+	}
+	if (info.si_pid == 0)
+		return false;
+	*code = info.si_code == CLD_EXITED ? info.si_status : 128 + info.si_status;
+	return true;
+}
+
+void
+child_collect(struct child *child)
+{
+	front_set_command(0);
+	front_promise(UINT_MAX);
+	waitpid(child->pid, NULL, 0);
+}
+
+void
+child_send(struct child *child, int signal)
+{
+	if (child->place == CHILD_APART)
+		kill(-child->pid, signal);
+	else if (offspring_can_be_seen())
+		offspring_signal(child->group, signal);
+	else
+		kill(child->pid, signal);
+}
+
+/* Nothing of it may be left at the end of its time, wherever it has gone. */
+static void
+kill_all(struct child *child, enum offspring_which which)
+{
+	int error;
+	pid_t left = offspring_kill(which, GONE_MS, &error);
+
+	child->is_killed = true;
+	if (!offspring_can_be_seen())
+		kill(child->pid, SIGKILL); /* not collected yet: the number is its own */
+	if (left != 0 && error != 0)
+		cli_warn("the command",
+		         "process %d runs as another user and cannot be stopped: %s\n"
+		         "  run synod itself as that user",
+		         (int)left, strerror(error));
+	else if (left != 0)
+		cli_warn("the command", "process %d does not end, though it was killed", (int)left);
+}
+
+static void
+terminate(struct child *child)
+{
+	if (child->is_terminated)
+		return;
+	child->is_terminated = true;
+	child_send(child, SIGTERM);
+	child_send(child, SIGCONT); /* a stopped one could not end */
+}
+
+static void
+stop_in_time(struct child *child, unsigned remaining_ms, unsigned term_ms, unsigned kill_ms)
+{
+	child->is_late |= remaining_ms <= term_ms;
+	if (remaining_ms <= kill_ms && !child->is_killed)
+		kill_all(child, OFFSPRING_ALL);
+	else if (remaining_ms <= term_ms)
+		terminate(child);
+	/* Should we be stopped, our front does it: a little later, so as not to get in our way. */
+	front_promise(child->is_killed || remaining_ms == UINT_MAX ? UINT_MAX
+	                                                           : remaining_ms - kill_ms / 2);
+}
+
+static unsigned
+pause_ms(const struct child *child, unsigned remaining_ms, unsigned term_ms, unsigned kill_ms)
+{
+	unsigned bound = child->is_terminated ? kill_ms : term_ms;
+	unsigned left = remaining_ms > bound ? remaining_ms - bound : 1;
+
+	return left < LOOK_MS ? left : LOOK_MS;
+}
+
+int
+child_pause(unsigned wait_ms, bool *is_typed)
+{
+	bool ignored;
+	int signal;
+
+	if (is_typed == NULL)
+		is_typed = &ignored;
+	signal = front_take(is_typed);
+	if (signal != 0)
+		return signal;
+	signals_wait(wait_ms); /* what comes to us directly has come to our front as well */
+	signal = front_take(is_typed);
+	return signal == 0 && !front_is_there() ? SIGKILL : signal;
+}
+
+static void
+take_signal(struct child *child, unsigned wait_ms)
+{
+	bool is_typed;
+	int signal = child_pause(wait_ms, &is_typed);
+
+	if (signal == 0)
+		return;
+	child->signal = signal;
+	if (signal == SIGKILL) {
+		if (child->abandoned_ns == 0)
+			child->abandoned_ns = monotonic_ns();
+		terminate(child);
+	} else if (!is_typed || child->place == CHILD_APART) {
+		child_send(child, signal);
+	}
+}
+
+/* Nobody waits any more for a command whose front was killed. */
+static bool
+is_overdue(const struct child *child)
+{
+	return child->abandoned_ns != 0 &&
+	       monotonic_ns() - child->abandoned_ns > ABANDONED_MS * NANOSECONDS_PER_MS;
+}
+
+int
+child_wait(struct child *child, unsigned (*remaining_ms)(void *context), void *context,
+           unsigned term_ms, unsigned kill_ms)
+{
+	int code;
+
+	while (!child_has_ended(child, &code)) {
+		unsigned left = remaining_ms != NULL ? remaining_ms(context) : UINT_MAX;
+
+		if (is_overdue(child) && !child->is_killed)
+			kill_all(child, OFFSPRING_ALL);
+		stop_in_time(child, left, term_ms, kill_ms);
+		take_signal(child, pause_ms(child, left, term_ms, kill_ms));
+	}
+	/* What the command left running must not outlive the lock either.  Daemons, which have made
+	 * a session of their own, are what some locks are for: to start a service once. */
+	if (remaining_ms != NULL && !child->is_killed)
+		kill_all(child, child->is_terminated ? OFFSPRING_ALL : OFFSPRING_OF_SESSION);
+	child_collect(child);
+	return code;
+}

@@ -1,0 +1,336 @@
+/* `synod backup`: everything that the ensemble holds, in one file. */
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "client/cli/transfer/backup_stream.h"
+#include "client/cli/cli.h"
+#include "client/cli/util/json.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/util/progress.h"
+#include "client/cli/util/units.h"
+#include "server/storage/backup/restore.h"
+#include "shared/base/clock.h"
+#include "shared/base/error.h"
+
+/* What is being written has this behind its name: it is no backup yet. */
+#define PART ".part"
+
+/* The disk begins to write every so often: all of it at the end would hold up the journal of a
+ * member on the same disk. */
+#define WRITE_OUT_BYTES (8u << 20)
+
+struct writing {
+	struct cli *cli;
+	const char *name; /* for messages */
+	struct backup_target target;
+	char *part;
+	int file;
+	int system_error; /* with which writing ended */
+	uint64_t bytes;
+	uint64_t written_out;
+	struct progress progress;
+};
+
+/* ---- a file that is not whole must not stay ---- */
+
+static char *unfinished;
+
+static void
+on_signal(int number)
+{
+	unlink(unfinished);
+	signal(number, SIG_DFL);
+	raise(number);
+}
+
+static void
+set_signals(const struct writing *writing)
+{
+	static const int numbers[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
+
+	unfinished = writing->part;
+	for (unsigned i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+		struct sigaction before;
+
+		if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN)
+			signal(numbers[i], on_signal);
+	}
+}
+
+static int
+fail_to_write(const char *name, int system_error)
+{
+	const char *hint = error_hint_system(system_error);
+	int code = cli_fail_system(name, system_error);
+
+	if (hint)
+		fprintf(stderr, "  %s\n", hint);
+	return code;
+}
+
+static int
+open_part(struct writing *writing)
+{
+	writing->part = must_format("%s" PART, writing->target.path);
+	writing->file = open(writing->part, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (writing->file < 0)
+		return fail_to_write(writing->part, errno);
+	if (flock(writing->file, LOCK_EX | LOCK_NB) != 0)
+		return cli_refuse(writing->part, SYNOD_LOCKED, "another `synod backup` writes it",
+		                  "wait for its end, or choose another name");
+	set_signals(writing);
+	return ftruncate(writing->file, 0) == 0 ? 0 : fail_to_write(writing->part, errno);
+}
+
+static int
+open_temporary(struct writing *writing)
+{
+	writing->part = backup_temporary_name();
+	writing->file = mkostemp(writing->part, O_CLOEXEC);
+	if (writing->file < 0) {
+		int code = cli_fail_system(writing->part, errno);
+
+		fputs("  set TMPDIR to a directory with room for the backup\n", stderr);
+		free(writing->part);
+		return code;
+	}
+	set_signals(writing);
+	return 0;
+}
+
+/* The name to report when the file that is being filled cannot be written. */
+static const char *
+file_name(const struct writing *writing)
+{
+	return writing->target.path ? writing->name : writing->part;
+}
+
+/* ---- fetching ---- */
+
+static int
+write_bytes(void *context, uint64_t offset, const void *bytes, size_t size)
+{
+	struct writing *writing = context;
+	const char *at = bytes;
+
+	writing->bytes += size;
+	while (size > 0) {
+		ssize_t written = pwrite(writing->file, at, size, (off_t)offset);
+
+		if (written <= 0 && errno != EINTR) {
+			writing->system_error = written == 0 ? EIO : errno;
+			return -1;
+		}
+		if (written > 0) {
+			at += written;
+			offset += (uint64_t)written;
+			size -= (size_t)written;
+		}
+	}
+	if (writing->bytes >= writing->written_out + WRITE_OUT_BYTES) {
+		writing->written_out = writing->bytes;
+		sync_file_range(writing->file, 0, 0,
+		                SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
+	}
+	progress_show(&writing->progress, writing->bytes >> 20, "MiB");
+	return 0;
+}
+
+static int
+fail_copy(const struct writing *writing, int error, const struct synod_copy *copy)
+{
+	if (writing->system_error)
+		return fail_to_write(file_name(writing), writing->system_error);
+	if (error == SYNOD_UNSUPPORTED)
+		return cli_refuse(writing->name, error,
+		                  "no member that answers can make a backup: they are older than "
+		                  "synod 0.2.0",
+		                  "upgrade a member, or use `synod export / DIRECTORY` until then");
+	if (error == SYNOD_NOT_FOUND)
+		return cli_refuse(writing->name, SYNOD_IO,
+		                  "the member was started anew during the backup", "try again");
+	/* Which may lie in the future. */
+	if (writing->cli->options.given[OPTION_AT_LEAST] &&
+	    error_exit_code(error) == EXIT_NO_QUORUM)
+		return cli_fail(writing->cli, writing->name, error, NULL);
+	if (error == SYNOD_LIMIT || error == SYNOD_BUSY)
+		return cli_refuse(writing->name, error, copy->message,
+		                  "try again later, or fetch it over a faster connection");
+	if (copy->message[0])
+		return cli_refuse(writing->name, error, copy->message, error_hint(error));
+	return cli_fail(writing->cli, writing->name, error, NULL);
+}
+
+static int
+fetch(struct writing *writing)
+{
+	const struct options *given = &writing->cli->options;
+	struct synod_copy_options options = {
+		.at_least = given->number[OPTION_AT_LEAST],
+		.timeout_ms = (unsigned)given->number[OPTION_TIMEOUT],
+		.write = write_bytes,
+		.context = writing,
+	};
+	struct synod_copy copy;
+	int error = synod_copy(writing->cli->synod, &options, &copy);
+
+	if (error)
+		return fail_copy(writing, error, &copy);
+	if (ftruncate(writing->file, (off_t)copy.size_bytes) != 0)
+		return fail_to_write(file_name(writing), errno);
+	return 0;
+}
+
+/* ---- finishing ---- */
+
+/* The name counts only once the directory that holds it is synced. */
+static int
+sync_parent(const char *name)
+{
+	char *copy = must_format("%s", name);
+	int directory = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int code = directory < 0 || fsync(directory) != 0 ? fail_to_write(name, errno) : 0;
+
+	if (directory >= 0)
+		close(directory);
+	free(copy);
+	return code;
+}
+
+/* The words name the file and the next step. */
+static int
+fail_file(int error, const char *why)
+{
+	cli_warn("backup", "%s (%s)", why, error_name(error));
+	return EXIT_ERROR;
+}
+
+/* The name goes first, so that nothing stays behind if the reader ends this process. */
+static int
+send_to_stream(struct writing *writing)
+{
+	unlink(writing->part);
+	int error = backup_stream_copy(writing->file, writing->target.stream);
+
+	/* The stream may be a file; pipes and most devices cannot be synced. */
+	if (!error && fsync(writing->target.stream) != 0 && errno != EINVAL && errno != EROFS)
+		error = errno;
+	return error ? fail_to_write(writing->name, error) : 0;
+}
+
+static int
+finish(struct writing *writing, struct backup_facts *facts)
+{
+	char why[BACKUP_WHY_SIZE] = "";
+	int error = backup_complete(writing->part, facts, why);
+
+	if (error)
+		return fail_file(error, why);
+	if (!writing->target.path)
+		return send_to_stream(writing);
+	if (fsync(writing->file) != 0 || rename(writing->part, writing->target.path) != 0)
+		return fail_to_write(writing->name, errno);
+	return sync_parent(writing->target.path);
+}
+
+static void
+report(const struct cli *cli, const char *what, const struct backup_facts *facts, double seconds)
+{
+	char count[UNIT_TEXT_SIZE];
+
+	if (cli->json) {
+		cJSON *json = json_object();
+
+		json_add_number(json, "revision", facts->revision);
+		json_add_number(json, "nodes", facts->nodes);
+		json_add_number(json, "sessions", facts->sessions);
+		json_add_number(json, "leases", facts->leases);
+		json_add_text(json, "state_hash", facts->state_hash);
+		json_add_real(json, "seconds", seconds);
+		json_print(json);
+	} else if (!cli->quiet) {
+		printf("%s: %s node%s at revision %llu, state hash %s, in %.1f s\n", what,
+		       format_count(count, facts->nodes), plural(facts->nodes),
+		       (unsigned long long)facts->revision, facts->state_hash, seconds);
+	}
+}
+
+static int
+verify_file(struct cli *cli, const char *path)
+{
+	struct progress progress;
+	struct backup_facts facts;
+	char why[BACKUP_WHY_SIZE] = "";
+	int error;
+
+	progress_start(&progress, cli);
+	error = restore_try(path, clock_wall_ms(clock_real()), &facts, why);
+	progress_end(&progress);
+	if (error)
+		return fail_file(error, why);
+	report(cli, "whole", &facts, progress_seconds(&progress));
+	return 0;
+}
+
+static int
+verify_standard_input(struct cli *cli)
+{
+	struct writing writing = {.cli = cli, .name = "-"};
+	int code = open_temporary(&writing);
+
+	if (code)
+		return code;
+	int error = backup_stream_copy(STDIN_FILENO, writing.file);
+	code = error ? fail_to_write(writing.part, error) : verify_file(cli, writing.part);
+	unlink(writing.part);
+	close(writing.file);
+	return code;
+}
+
+static int
+write_backup(struct writing *writing)
+{
+	struct backup_facts facts;
+
+	progress_start(&writing->progress, writing->cli);
+	int code = writing->target.path ? open_part(writing) : open_temporary(writing);
+	if (code == 0) {
+		code = fetch(writing);
+		if (code == 0)
+			code = finish(writing, &facts);
+		if (code != 0)
+			unlink(writing->part);
+	}
+	progress_end(&writing->progress);
+	if (writing->file >= 0)
+		close(writing->file);
+	if (code == 0)
+		report(writing->cli, "written", &facts, progress_seconds(&writing->progress));
+	return code; /* the name of the part stays for the signals */
+}
+
+int
+command_backup(struct cli *cli)
+{
+	struct writing writing = {.cli = cli, .name = cli->words[0], .file = -1};
+
+	if (cli->options.given[OPTION_VERIFY])
+		return strcmp(writing.name, "-") == 0 ? verify_standard_input(cli)
+		                                      : verify_file(cli, writing.name);
+	int code = backup_target_open(cli, writing.name, &writing.target);
+	if (code == 0)
+		code = cli_open(cli);
+	if (code == 0)
+		code = write_backup(&writing);
+	if (writing.target.stream >= 0)
+		close(writing.target.stream);
+	free(writing.target.path);
+	return code;
+}

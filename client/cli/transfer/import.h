@@ -1,0 +1,67 @@
+/* The two things done with every entry of a directory tree: store it, or compare it. */
+#ifndef CLIENT_CLI_IMPORT_H
+#define CLIENT_CLI_IMPORT_H
+
+#include <stdatomic.h>
+
+#include "client/cli/cli.h"
+#include "client/cli/util/pipeline.h"
+#include "client/cli/util/progress.h"
+
+/* A node whose sequential children must go on where they were. */
+struct import_counter {
+	char *path;
+	uint64_t sequence;
+};
+
+struct import {
+	struct cli *cli;
+	struct synod_read_options read;
+	bool compares;
+	bool follows;
+	struct pipeline pipeline;
+	struct progress progress;
+
+	/* Counted by callbacks. */
+	atomic_uint_fast64_t nodes;
+	atomic_uint_fast64_t bytes;
+	atomic_uint_fast64_t bad_paths; /* too deep or too long */
+	atomic_uint_fast64_t refused;   /* for another reason */
+	atomic_uint_fast64_t differences;
+	atomic_uint_fast64_t revision; /* the last one seen */
+	atomic_int stop_error;         /* no further call would end better */
+
+	/* Counted by the walk. */
+	uint64_t links;
+	uint64_t specials;
+	uint64_t large;
+	uint64_t bad_names;
+	uint64_t unreadable;
+	uint64_t named; /* problems printed */
+	struct import_counter *counters;
+	size_t counter_count;
+};
+
+/* A directory entry on its way; the functions below take it over. */
+struct import_entry {
+	char *path;     /* of its node */
+	uint8_t *bytes; /* NULL: no data */
+	size_t size;
+	struct synod_stat about; /* of a directory: its kind, and what belongs to that */
+	char **names; /* of a directory: the nodes for everything in it, sorted; to compare */
+	size_t name_count;
+	bool is_directory;
+	bool is_top; /* its parents may be missing */
+};
+
+/* The order of `names`. */
+int import_compare_names(const void *a, const void *b);
+
+void import_store(struct import *import, struct import_entry *entry);
+void import_compare(struct import *import, struct import_entry *entry);
+
+/* Have the counter of PATH at SEQUENCE at least, when all is stored. */
+void import_remember_counter(struct import *import, const char *path, uint64_t sequence);
+void import_restore_counters(struct import *import);
+
+#endif

@@ -1,0 +1,241 @@
+/* Stores or compares the entries of a directory tree, many calls at a time. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/util/files.h"
+#include "client/cli/transfer/import.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/transfer/node_file.h"
+#include "shared/base/error.h"
+
+#define PROBLEMS_NAMED 20 /* of each kind; the rest are only counted */
+
+struct import_call {
+	struct import *import;
+	struct import_entry entry;
+};
+
+static struct import_call *
+call_start(struct import *import, const struct import_entry *entry)
+{
+	struct import_call *call = must_calloc(1, sizeof *call);
+
+	call->import = import;
+	call->entry = *entry;
+	pipeline_enter(&import->pipeline, entry->size);
+	return call;
+}
+
+static void
+call_end(struct import_call *call)
+{
+	struct import *import = call->import;
+	size_t size = call->entry.size;
+
+	free(call->entry.path);
+	free(call->entry.bytes);
+	for (size_t i = 0; i < call->entry.name_count; i++)
+		free(call->entry.names[i]);
+	free(call->entry.names);
+	free(call);
+	pipeline_leave(&import->pipeline, size);
+}
+
+/* Remember the newest revision, for a reader who must see all of it. */
+static void
+note_revision(struct import *import, uint64_t revision)
+{
+	uint64_t seen = import->revision;
+
+	while (revision > seen && !atomic_compare_exchange_weak(&import->revision, &seen, revision))
+		;
+}
+
+/* Errors that concern one node, and say nothing about the next. */
+static bool
+concerns_one_node(int error)
+{
+	return error == SYNOD_BAD_PATH || error == SYNOD_RESERVED || error == SYNOD_TOO_LARGE ||
+	       error == SYNOD_NO_PARENT || error == SYNOD_NO_CHILDREN ||
+	       error == SYNOD_BAD_ARGUMENT || error == SYNOD_QUOTA;
+}
+
+static void
+note_error(struct import *import, const struct import_entry *entry,
+           const struct synod_result *result)
+{
+	bool has_reason = result->message && result->message[0];
+	int none = SYNOD_OK, error = result->error;
+
+	/* What is wrong with the path of the top is wrong with all below it. */
+	if (entry->is_top || !concerns_one_node(error)) {
+		if (atomic_compare_exchange_strong(&import->stop_error, &none, error))
+			cli_fail(import->cli, entry->path, error, result);
+		return;
+	}
+	if (error == SYNOD_BAD_PATH)
+		import->bad_paths++;
+	else
+		import->refused++;
+	if (import->bad_paths + import->refused <= PROBLEMS_NAMED)
+		cli_warn(entry->path, "%s%s%s (%s)", error_text(error), has_reason ? ": " : "",
+		         has_reason ? result->message : "", error_name(error));
+}
+
+static void
+note_difference(struct import *import, const char *path, const char *text)
+{
+	if (++import->differences <= PROBLEMS_NAMED)
+		cli_warn(path, "%s", text);
+}
+
+/* ---- storing ---- */
+
+static void
+store_done(void *context, const struct synod_result *result)
+{
+	struct import_call *call = context;
+	struct import *import = call->import;
+
+	if (result->error) {
+		note_error(import, &call->entry, result);
+	} else {
+		import->nodes++;
+		import->bytes += call->entry.size;
+		note_revision(import, result->revision);
+	}
+	call_end(call);
+}
+
+void
+import_store(struct import *import, struct import_entry *entry)
+{
+	struct import_call *call = call_start(import, entry);
+	struct synod_write_options options = {
+		.call = {.done = store_done, .context = call},
+		.make_parents = entry->is_top,
+		.kind = entry->about.kind,
+		.ttl_ms = entry->about.ttl_ms,
+		.brake_percent = (unsigned)entry->about.mode,
+		.sequence_min = entry->about.sequence,
+	};
+	int error = synod_put(import->cli->synod, entry->path, entry->bytes, entry->size, &options,
+	                      NULL);
+
+	if (error)
+		store_done(call, &(struct synod_result){.error = error});
+}
+
+/* ---- comparing ---- */
+
+int
+import_compare_names(const void *a, const void *b)
+{
+	return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+/* The system's own node, and what lives with its owner, are in no export. */
+static bool
+needs_a_file(const struct import_entry *directory, const struct synod_node *child)
+{
+	if (strcmp(directory->path, "/") == 0 && strcmp(child->path, "synod") == 0)
+		return false;
+	return !node_file_is_living(&child->stat);
+}
+
+static void
+list_done(void *context, const struct synod_result *result)
+{
+	struct import_call *call = context;
+	const struct import_entry *entry = &call->entry;
+
+	/* What concerns this node is reported by the comparison of its data. */
+	if (result->error && result->error != SYNOD_NOT_FOUND && !concerns_one_node(result->error))
+		note_error(call->import, entry, result);
+	for (size_t i = 0; !result->error && i < result->child_count; i++) {
+		const char *name = result->children[i].path;
+
+		if (!needs_a_file(entry, &result->children[i]))
+			continue;
+		if (entry->name_count == 0 ||
+		    !bsearch(&name, entry->names, entry->name_count, sizeof *entry->names,
+		             import_compare_names)) {
+			char *path = files_join(entry->path, name);
+
+			note_difference(call->import, path, "this node has no file");
+			free(path);
+		}
+	}
+	call_end(call);
+}
+
+/* See whether the node has children that are not in its directory. */
+static void
+compare_listing(struct import *import, const struct import_entry *entry)
+{
+	struct import_entry listing = {
+		.path = must_copy(entry->path),
+		.names = entry->names,
+		.name_count = entry->name_count,
+	};
+	struct import_call *call = call_start(import, &listing);
+	struct synod_read_options options = import->read;
+	int error;
+
+	options.call = (struct synod_call){.done = list_done, .context = call};
+	options.with_stat = true;
+	error = synod_list(import->cli->synod, listing.path, &options, NULL);
+	if (error)
+		list_done(call, &(struct synod_result){.error = error});
+}
+
+static void
+compare_data(struct import *import, const struct import_entry *entry, const struct synod_node *node)
+{
+	if (!node->data && entry->bytes)
+		note_difference(import, entry->path, "the node has no data, the file has");
+	else if (node->data && !entry->bytes)
+		note_difference(import, entry->path, "the node has data, the directory has none");
+	else if (node->size != entry->size)
+		note_difference(import, entry->path, "the node and the file differ in size");
+	else if (node->size > 0 && memcmp(node->data, entry->bytes, node->size) != 0)
+		note_difference(import, entry->path, "the node and the file differ");
+}
+
+static void
+compare_done(void *context, const struct synod_result *result)
+{
+	struct import_call *call = context;
+	struct import *import = call->import;
+
+	if (result->error == SYNOD_NOT_FOUND) {
+		note_difference(import, call->entry.path, "this file has no node");
+	} else if (result->error) {
+		note_error(import, &call->entry, result);
+	} else {
+		import->nodes++;
+		import->bytes += result->node.size;
+		note_revision(import, result->revision);
+		compare_data(import, &call->entry, &result->node);
+	}
+	call_end(call);
+}
+
+void
+import_compare(struct import *import, struct import_entry *entry)
+{
+	struct synod_read_options options = import->read;
+	struct import_call *call;
+	int error;
+
+	if (entry->is_directory) {
+		compare_listing(import, entry);
+		entry->names = NULL;
+		entry->name_count = 0;
+	}
+	call = call_start(import, entry);
+	options.call = (struct synod_call){.done = compare_done, .context = call};
+	error = synod_get(import->cli->synod, entry->path, &options, NULL);
+	if (error)
+		compare_done(call, &(struct synod_result){.error = error});
+}

@@ -1,0 +1,117 @@
+/* Writes and reads the file .synod-node. */
+#include "client/cli/transfer/node_file.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/cli/util/memory.h"
+#include "client/cli/util/show.h"
+#include "client/cli/util/units.h"
+
+#define LINE_SIZE_MAX         80
+#define BRAKE_PERCENT_DEFAULT 50
+
+static const enum synod_node_kind kinds[] = {
+	SYNOD_PERSISTENT,
+	SYNOD_CONTAINER,
+	SYNOD_TTL,
+	SYNOD_SERVICE,
+};
+
+bool
+node_file_is_living(const struct synod_stat *stat)
+{
+	switch (stat->kind) {
+	case SYNOD_EPHEMERAL:
+	case SYNOD_LEASED:
+	case SYNOD_LOCK:
+	case SYNOD_CONTENDER:
+	case SYNOD_SUSPECT: return true;
+	case SYNOD_PERSISTENT:
+	case SYNOD_CONTAINER:
+	case SYNOD_TTL:
+	case SYNOD_SERVICE: break;
+	}
+	return stat->owner != 0;
+}
+
+char *
+node_file_format(const struct synod_stat *stat, uint64_t children)
+{
+	char *text = NULL;
+	size_t size = 0;
+	FILE *out;
+
+	if (stat->kind == SYNOD_PERSISTENT && stat->sequence <= children)
+		return NULL;
+	out = must(open_memstream(&text, &size));
+	fprintf(out, "kind: %s\n", node_kind_name(stat->kind));
+	if (stat->kind == SYNOD_TTL)
+		fprintf(out, "ttl_ms: %" PRIu64 "\n", stat->ttl_ms);
+	if (stat->kind == SYNOD_SERVICE && stat->mode != BRAKE_PERCENT_DEFAULT)
+		fprintf(out, "brake_percent: %" PRIu64 "\n", stat->mode);
+	if (stat->sequence > children)
+		fprintf(out, "sequence: %" PRIu64 "\n", stat->sequence);
+	fclose(out);
+	return must(text);
+}
+
+static const char *
+take_kind(const char *value, struct synod_stat *stat)
+{
+	for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+		if (strcmp(value, node_kind_name(kinds[i])) == 0) {
+			stat->kind = kinds[i];
+			return NULL;
+		}
+	}
+	return "its kind is none of persistent, container, ttl, service";
+}
+
+static const char *
+take_line(char *line, struct synod_stat *stat)
+{
+	char *value = strchr(line, ':');
+	uint64_t *number = NULL;
+
+	if (!value)
+		return line[0] ? "a line is not of the form 'key: value'" : NULL;
+	*value++ = '\0';
+	value += strspn(value, " ");
+	if (strcmp(line, "kind") == 0)
+		return take_kind(value, stat);
+	if (strcmp(line, "ttl_ms") == 0)
+		number = &stat->ttl_ms;
+	else if (strcmp(line, "sequence") == 0)
+		number = &stat->sequence;
+	else if (strcmp(line, "brake_percent") == 0)
+		number = &stat->mode;
+	return number && !parse_count(value, number) ? "a number is none" : NULL;
+}
+
+const char *
+node_file_parse(const char *text, size_t size, struct synod_stat *stat)
+{
+	const char *problem = NULL;
+
+	*stat = (struct synod_stat){0};
+	while (size > 0 && !problem) {
+		const char *end = memchr(text, '\n', size);
+		size_t length = end ? (size_t)(end - text) : size;
+		size_t kept = length;
+		char line[LINE_SIZE_MAX];
+
+		while (kept > 0 && (text[kept - 1] == '\r' || text[kept - 1] == ' '))
+			kept--;
+		if (kept >= sizeof line)
+			return "a line is too long";
+		memcpy(line, text, kept);
+		line[kept] = '\0';
+		problem = take_line(line, stat);
+		length += end != NULL;
+		text += length;
+		size -= length;
+	}
+	return problem;
+}

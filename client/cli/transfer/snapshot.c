@@ -1,0 +1,285 @@
+/*
+ * Reads a subtree at one revision.
+ *
+ * A watch begins with the present state, which is of one revision however many
+ * nodes change meanwhile; but only up to 16 MiB.  What is larger is listed node by
+ * node, and what changed before the last one was read is read again, see snapshot_settle.h.
+ */
+#include "client/cli/transfer/snapshot.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/util/files.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/transfer/snapshot_directory.h"
+#include "client/cli/transfer/snapshot_settle.h"
+
+#define TRIES_MAX  10
+#define LISTED_MAX 1024 /* children at a time, if nobody writes to them meanwhile */
+
+static void
+snapshot_clear(struct snapshot *snapshot)
+{
+	for (size_t i = 0; i < snapshot->count; i++) {
+		free(snapshot->nodes[i].path);
+		free(snapshot->nodes[i].data);
+	}
+	snapshot->count = 0;
+}
+
+void
+snapshot_fini(struct snapshot *snapshot)
+{
+	snapshot_clear(snapshot);
+	free(snapshot->nodes);
+}
+
+void
+snapshot_add(struct snapshot *snapshot, char *path, const struct synod_node *node)
+{
+	struct snapshot_node *copy;
+
+	if (snapshot->count == snapshot->capacity) {
+		snapshot->capacity = snapshot->capacity ? snapshot->capacity * 2 : 64;
+		snapshot->nodes =
+			must_resize(snapshot->nodes, snapshot->capacity, sizeof *snapshot->nodes);
+	}
+	copy = &snapshot->nodes[snapshot->count++];
+	*copy = (struct snapshot_node){.path = path, .stat = node->stat, .size = node->size};
+	if (node->data) {
+		copy->data = must_calloc(node->size + 1, 1);
+		memcpy(copy->data, node->data, node->size);
+	}
+}
+
+void
+snapshot_remove(struct snapshot *snapshot, const char *path)
+{
+	for (size_t i = 0; i < snapshot->count; i++) {
+		if (strcmp(snapshot->nodes[i].path, path) != 0)
+			continue;
+		free(snapshot->nodes[i].path);
+		free(snapshot->nodes[i].data);
+		snapshot->nodes[i] = snapshot->nodes[--snapshot->count];
+		return;
+	}
+}
+
+/* Paths in the order of a walk: '/' comes before every other letter. */
+static int
+compare_paths(const void *a, const void *b)
+{
+	const unsigned char *left = (const void *)((const struct snapshot_node *)a)->path;
+	const unsigned char *right = (const void *)((const struct snapshot_node *)b)->path;
+
+	while (*left && *left == *right) {
+		left++;
+		right++;
+	}
+	if (*left == *right || !*left || !*right)
+		return (*left > *right) - (*left < *right);
+	if (*left == '/' || *right == '/')
+		return *left == '/' ? -1 : 1;
+	return *left < *right ? -1 : 1;
+}
+
+const char *
+snapshot_name(const struct snapshot_node *node)
+{
+	return strrchr(node->path, '/') + 1;
+}
+
+size_t
+snapshot_end(const struct snapshot *snapshot, size_t index)
+{
+	const char *path = snapshot->nodes[index].path;
+	size_t size = strcmp(path, "/") == 0 ? 0 : strlen(path);
+	size_t end = index + 1;
+
+	while (end < snapshot->count && strncmp(snapshot->nodes[end].path, path, size) == 0 &&
+	       snapshot->nodes[end].path[size] == '/')
+		end++;
+	return end;
+}
+
+/* ---- the state with which a watch begins ---- */
+
+/* Take in the events of WATCH until its state is complete. */
+static int
+gather_state(struct snapshot *snapshot, struct synod_watch *watch, unsigned timeout_ms)
+{
+	const struct synod_event *event;
+	int error;
+
+	while ((error = synod_watch_next(watch, timeout_ms, &event)) == SYNOD_OK) {
+		if (event->kind == SYNOD_EVENT_END)
+			return event->error;
+		if (event->kind != SYNOD_EVENT_STATE)
+			continue;
+		if (event->revision != snapshot->revision)
+			snapshot_clear(snapshot);
+		snapshot->revision = event->revision;
+		for (size_t i = 0; i < event->node_count; i++)
+			snapshot_add(snapshot, must_copy(event->nodes[i].path), &event->nodes[i]);
+		if (!event->more)
+			return SYNOD_OK;
+	}
+	return error;
+}
+
+/* The member that is asked may be behind the one that answered first: then once more. */
+static int
+take_state(struct cli *cli, const char *path, uint64_t least, struct snapshot *snapshot)
+{
+	struct synod_watch_options options = {
+		.scope = SYNOD_WATCH_SUBTREE,
+		.initial = true,
+		.with_data = true,
+	};
+	int error;
+
+	do {
+		struct synod_watch *watch;
+
+		snapshot_clear(snapshot);
+		snapshot->revision = 0;
+		error = synod_watch_open(cli->synod, path, &options, &watch);
+		if (error)
+			return error;
+		error = gather_state(snapshot, watch, cli_timeout_ms(cli));
+		synod_watch_close(watch);
+	} while (error == SYNOD_OK && snapshot->revision < least);
+	return error;
+}
+
+/* ---- node by node ---- */
+
+static int list_below(struct cli *cli, const char *path, const struct synod_read_options *read,
+                      struct snapshot *snapshot);
+
+/*
+ * Children of PATH, at most *LIMIT, and what is below them; from options->after on.  A listing
+ * is of one revision, which nodes that are written all the time never let it reach: then
+ * it gets smaller.  One child is always of one revision.
+ */
+static int
+list_some(struct cli *cli, const char *path, const struct synod_read_options *options,
+          uint64_t *limit, struct snapshot *snapshot, struct synod_result **result)
+{
+	struct synod_read_options some = *options;
+	int error;
+
+	for (;;) {
+		some.limit = *limit;
+		error = synod_list(cli->synod, path, &some, result);
+		if (error != SYNOD_CONFLICT || *limit == 1)
+			break;
+		synod_result_free(*result);
+		*result = NULL;
+		*limit /= 2;
+	}
+	if (!error && (*result)->revision > snapshot->revision)
+		snapshot->revision = (*result)->revision;
+	for (size_t i = 0; !error && i < (*result)->child_count; i++) {
+		const struct synod_node *node = &(*result)->children[i];
+		char *child = files_join(path, node->path);
+
+		snapshot_add(snapshot, child, node);
+		if (node->stat.children > 0)
+			error = list_below(cli, child, options, snapshot);
+	}
+	return error;
+}
+
+static int
+list_below(struct cli *cli, const char *path, const struct synod_read_options *read,
+           struct snapshot *snapshot)
+{
+	struct synod_read_options options = *read;
+	struct synod_result *result = NULL;
+	uint64_t limit = LISTED_MAX;
+	bool has_more = true;
+	int error = SYNOD_OK;
+
+	options.with_stat = true;
+	options.with_data = true;
+	options.after = NULL;
+	while (!error && has_more) {
+		struct synod_result *before = result; /* has the name to go on from */
+
+		result = NULL;
+		error = list_some(cli, path, &options, &limit, snapshot, &result);
+		has_more = !error && result->more && result->child_count > 0;
+		if (has_more)
+			options.after = result->children[result->child_count - 1].path;
+		synod_result_free(before);
+	}
+	synod_result_free(result);
+	/* What has gone since its parent was listed is a change, and found as one. */
+	return error == SYNOD_NOT_FOUND ? SYNOD_OK : error;
+}
+
+static int
+settle(struct cli *cli, const char *path, uint64_t first, struct snapshot *snapshot)
+{
+	int error = snapshot_settle(cli, path, first, snapshot);
+
+	return error == SYNOD_RETRY ? snapshot_settle_directory(cli, path, first, snapshot) : error;
+}
+
+static int
+take_listings(struct cli *cli, const char *path, const struct synod_read_options *read,
+              struct snapshot *snapshot)
+{
+	int tries = 0;
+	int error;
+
+	do {
+		struct synod_result *top = NULL;
+		uint64_t first = 0;
+
+		snapshot_clear(snapshot);
+		error = synod_get(cli->synod, path, read, &top);
+		if (!error) {
+			first = top->revision;
+			snapshot->revision = first;
+			snapshot_add(snapshot, must_copy(path), &top->node);
+			error = list_below(cli, path, read, snapshot);
+		}
+		if (!error)
+			error = settle(cli, path, first, snapshot);
+		synod_result_free(top);
+	} while (error == SYNOD_RETRY && ++tries < TRIES_MAX);
+	snapshot->is_mixed = error == SYNOD_RETRY;
+	return snapshot->is_mixed ? SYNOD_OK : error;
+}
+
+int
+snapshot_take(struct cli *cli, const char *path, const struct synod_read_options *read,
+              struct snapshot *snapshot)
+{
+	struct synod_result *result = NULL;
+	int error = synod_stat(cli->synod, path, read, &result);
+	int code;
+
+	*snapshot = (struct snapshot){0};
+	if (!error)
+		error = take_state(cli, path, result->revision, snapshot);
+	if (error == SYNOD_TOO_LARGE)
+		error = take_listings(cli, path, read, snapshot);
+	code = error ? cli_fail(cli, path, error, result) : 0;
+	synod_result_free(result);
+	if (snapshot->count > 0)
+		qsort(snapshot->nodes, snapshot->count, sizeof *snapshot->nodes, compare_paths);
+	return code;
+}
+
+int
+snapshot_say_mixed(const char *path)
+{
+	return cli_refuse(path, SYNOD_RETRY,
+	                  "nodes changed all the time: what was read is of several revisions",
+	                  "do it again, or with smaller parts");
+}

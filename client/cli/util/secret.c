@@ -1,0 +1,241 @@
+/* Reads passwords without showing them, and makes what the ensemble keeps of them. */
+#include "client/cli/util/secret.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "client/cli/util/memory.h"
+#include "shared/base/error.h"
+#include "shared/base/text.h"
+
+#define LINE_SIZE 4096 /* the most that a terminal gives at once */
+
+/* ---- the terminal ---- */
+
+static volatile sig_atomic_t interruption;
+
+static void
+on_signal(int number)
+{
+	interruption = number;
+}
+
+static const int signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTSTP};
+
+#define SIGNAL_COUNT (sizeof signals / sizeof signals[0])
+
+/* One line from the terminal FD, which shows none of it.  NULL: the end of it. */
+static char *
+read_hidden(int fd, const char *prompt)
+{
+	struct sigaction previous[SIGNAL_COUNT], action = {.sa_handler = on_signal};
+	struct termios before, hidden;
+	char line[LINE_SIZE];
+	ssize_t size;
+
+	if (tcgetattr(fd, &before) != 0)
+		return NULL;
+	hidden = before;
+	hidden.c_lflag &= ~(tcflag_t)(ECHO | ECHONL);
+	interruption = 0;
+	for (size_t i = 0; i < SIGNAL_COUNT; i++)
+		sigaction(signals[i], &action, &previous[i]);
+	dprintf(fd, "%s", prompt);
+	tcsetattr(fd, TCSAFLUSH, &hidden);
+	size = read(fd, line, sizeof line - 1);
+	tcsetattr(fd, TCSAFLUSH, &before);
+	dprintf(fd, "\n");
+	for (size_t i = 0; i < SIGNAL_COUNT; i++)
+		sigaction(signals[i], &previous[i], NULL);
+	if (interruption != 0)
+		raise(interruption);
+	if (size <= 0)
+		return NULL;
+	line[size] = '\0';
+	line[strcspn(line, "\r\n")] = '\0';
+	return must_copy(line);
+}
+
+static int
+open_terminal(void)
+{
+	return open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
+}
+
+char *
+secret_ask(const char *user)
+{
+	int fd = open_terminal();
+	char *prompt = must_format("password of %s: ", user);
+	char *password = fd >= 0 ? read_hidden(fd, prompt) : NULL;
+
+	free(prompt);
+	if (fd >= 0)
+		close(fd);
+	return password;
+}
+
+void
+secret_free(char *secret)
+{
+	if (secret)
+		sodium_memzero(secret, strlen(secret));
+	free(secret);
+}
+
+/* ---- a new one ---- */
+
+static size_t
+count_letters(const char *text)
+{
+	size_t count = 0;
+
+	for (; *text; text++)
+		count += ((unsigned char)*text & 0xc0) != 0x80;
+	return count;
+}
+
+static int
+check(const char *subject, const char *password)
+{
+	char *what;
+	int code;
+
+	if (!password[0])
+		return cli_refuse(subject, SYNOD_CANCELLED, "no password was given",
+		                  "type it, or give it in a --file or on standard input");
+	if (strlen(password) > PASSWORD_BYTES_MAX)
+		return cli_refuse(subject, SYNOD_TOO_LARGE, "a password has at most 1024 bytes",
+		                  "choose a shorter one, or let the program use a token: "
+		                  "`synod user token`");
+	if (count_letters(password) >= PASSWORD_LETTERS_MIN)
+		return 0;
+	what = must_format("a password has at least %d letters", PASSWORD_LETTERS_MIN);
+	code = cli_refuse(subject, SYNOD_BAD_ARGUMENT, what,
+	                  "several words are easy to remember and hard to guess");
+	free(what);
+	return code;
+}
+
+static int
+choose_on_terminal(const struct cli *cli, const char *user, char **password)
+{
+	int fd = open_terminal(), code;
+	char *prompt, *again = NULL;
+
+	if (fd < 0)
+		return cli_usage(cli,
+		                 "the password of %s is missing: give it on standard input, "
+		                 "or in a --file",
+		                 user);
+	prompt = must_format("new password of %s: ", user);
+	*password = read_hidden(fd, prompt);
+	free(prompt);
+	code = *password ? check(user, *password)
+	                 : cli_refuse(user, SYNOD_CANCELLED, "no password was given",
+	                              "nothing was changed");
+	if (code == 0)
+		again = read_hidden(fd, "the same again: ");
+	if (code == 0 && (!again || strcmp(again, *password) != 0))
+		code = cli_refuse(user, SYNOD_BAD_ARGUMENT, "the two passwords differ",
+		                  "nothing was changed: try again");
+	secret_free(again);
+	close(fd);
+	return code;
+}
+
+/* Its first line; others are a sign that it is another file than was meant. */
+static int
+choose_from_file(const char *name, char **password)
+{
+	bool is_input = !name || strcmp(name, "-") == 0;
+	FILE *file = is_input ? stdin : fopen(name, "rbe");
+	const char *subject = is_input ? "standard input" : name;
+	struct buffer bytes = BUFFER_EMPTY, text = BUFFER_EMPTY;
+	unsigned line;
+	int code = 0;
+
+	if (!file)
+		return cli_fail_system(name, errno);
+	bytes.size = fread(must(buffer_reserve(&bytes, LINE_SIZE)), 1, LINE_SIZE, file);
+	if (ferror(file))
+		code = cli_fail_system(subject, errno);
+	if (!is_input)
+		fclose(file);
+	if (code == 0 && text_decode(buffer_slice(&bytes), &text, &line) != SYNOD_OK)
+		code = cli_refuse(subject, SYNOD_BAD_ARGUMENT, "this is damaged UTF-16",
+		                  "save the file as UTF-8");
+	buffer_append(&text, "", 1);
+	if (code == 0) {
+		char *start = must(text.bytes ? (char *)text.bytes : NULL);
+		size_t size = strcspn(start, "\r\n");
+		size_t end = size + strspn(start + size, "\r\n");
+
+		if (start[end] != '\0' || strlen(start) + 1 != text.size)
+			code = cli_refuse(subject, SYNOD_BAD_ARGUMENT,
+			                  "there is more than one line",
+			                  "the file of a password has nothing else in it");
+		start[size] = '\0';
+		if (code == 0)
+			code = check(subject, start);
+		if (code == 0)
+			*password = must_copy(start);
+	}
+	if (bytes.bytes)
+		sodium_memzero(bytes.bytes, bytes.size);
+	if (text.bytes)
+		sodium_memzero(text.bytes, text.size);
+	buffer_fini(&bytes);
+	buffer_fini(&text);
+	return code;
+}
+
+int
+secret_choose(const struct cli *cli, const char *user, char **password)
+{
+	const char *file = cli->options.text[OPTION_FILE];
+	int code;
+
+	*password = NULL;
+	code = !file && isatty(STDIN_FILENO) ? choose_on_terminal(cli, user, password)
+	                                     : choose_from_file(file, password);
+	if (code == 0)
+		return 0;
+	secret_free(*password);
+	*password = NULL;
+	return code;
+}
+
+/* ---- what is stored, and tokens ---- */
+
+char *
+secret_hash(const char *password)
+{
+	char stored[crypto_pwhash_STRBYTES];
+
+	if (sodium_init() < 0 || crypto_pwhash_str(stored, password, strlen(password),
+	                                           crypto_pwhash_OPSLIMIT_INTERACTIVE,
+	                                           crypto_pwhash_MEMLIMIT_INTERACTIVE) != 0)
+		return NULL;
+	return must_copy(stored);
+}
+
+void
+secret_draw(char token[SECRET_TOKEN_SIZE])
+{
+	unsigned char bytes[32];
+
+	do { /* on a command line, a leading '-' would make it an option */
+		randombytes_buf(bytes, sizeof bytes);
+		sodium_bin2base64(token, SECRET_TOKEN_SIZE, bytes, sizeof bytes,
+		                  sodium_base64_VARIANT_URLSAFE_NO_PADDING);
+	} while (token[0] == '-');
+	sodium_memzero(bytes, sizeof bytes);
+}
