@@ -186,8 +186,8 @@ $(B)/obj/%.o: %.c | deps-build
 	$(Q)$(CC) $(REAL_CPPFLAGS) $(REAL_CFLAGS) -MMD -MP -c -o $@ $<
 
 $(B)/obj/server/main.o: Makefile # which has the version
-$(B)/obj/server/gateway/http/console.o: $(wildcard server/gateway/http/console/*)
-$(B)/obj/server/gateway/http/openapi.o: docs/openapi.json
+$(B)/obj/server/gateway/rest/console.o: $(wildcard server/gateway/rest/console/*)
+$(B)/obj/server/gateway/rest/openapi.o: docs/openapi.json
 $(B)/obj/client/cli/completion.o: $(wildcard etc/completions/*)
 
 # The schema becomes C strings, so that it reads as SQL.

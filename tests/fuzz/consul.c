@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/http/consul.h"
-#include "server/gateway/http/consul_filter.h"
+#include "server/gateway/consul/consul.h"
+#include "server/gateway/consul/filter.h"
 #include "shared/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "server/gateway/http/health.h"
+#include "server/gateway/rest/health.h"
 #include "server/gateway/http/internal.h"
 #include "server/gateway/http/wings.h"
 #include "shared/net/address.h"

@@ -149,7 +149,7 @@ void answer_document(struct exchange *exchange, unsigned status, struct document
 
 #define ROUTE(methods, path, is_below, function, parameters, headers, answers, text)               \
 	void function(struct exchange *exchange);
-#include "server/gateway/http/routes.def"
+#include "server/gateway/rest/routes.def"
 #undef ROUTE
 
 #endif

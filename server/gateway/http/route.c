@@ -5,7 +5,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "server/gateway/http/health.h"
+#include "server/gateway/rest/health.h"
 #include "server/gateway/http/internal.h"
 #include "shared/net/address.h"
 #include "shared/base/check.h"
@@ -22,7 +22,7 @@ struct route {
 static const struct route routes[] = {
 #define ROUTE(methods, path, is_below, function, parameters, headers, answers, text)               \
 	{methods, path, is_below, function, parameters, headers},
-#include "server/gateway/http/routes.def"
+#include "server/gateway/rest/routes.def"
 #undef ROUTE
 };
 

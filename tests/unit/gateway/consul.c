@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/http/consul.h"
-#include "server/gateway/http/consul_filter.h"
+#include "server/gateway/consul/consul.h"
+#include "server/gateway/consul/filter.h"
 
 #define PAGE "docs/consul.md"
 
@@ -20,7 +20,7 @@ static const struct {
 	bool is_below;
 } routes[] = {
 #define CONSUL(methods, path, is_below, function, interest, text) {methods, path, is_below},
-#include "server/gateway/http/consul.def"
+#include "server/gateway/consul/consul.def"
 #undef CONSUL
 };
 

@@ -24,7 +24,7 @@ static const struct route {
 } routes[] = {
 #define ROUTE(methods, path, is_below, function, parameters, headers, answers, text)               \
 	{methods, path, is_below, parameters, headers, answers},
-#include "server/gateway/http/routes.def"
+#include "server/gateway/rest/routes.def"
 #undef ROUTE
 };
 

@@ -19,7 +19,7 @@ static const struct {
 } routes[] = {
 #define ROUTE(methods, path, is_below, function, parameters, headers, answers, text)               \
 	{methods, path, parameters},
-#include "server/gateway/http/routes.def"
+#include "server/gateway/rest/routes.def"
 #undef ROUTE
 };
 

@@ -1,5 +1,5 @@
 /* Makes operations of wishes: each says what must still be so. */
-#include "server/gateway/http/consul_plan.h"
+#include "server/gateway/consul/plan.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Reads an expression and judges an entry in one go. */
-#include "server/gateway/http/consul_filter.h"
+#include "server/gateway/consul/filter.h"
 
 #include <stdarg.h>
 #include <stdio.h>

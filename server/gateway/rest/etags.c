@@ -1,5 +1,5 @@
 /* Parses lists of entity tags. */
-#include "server/gateway/http/etags.h"
+#include "server/gateway/rest/etags.h"
 
 #include <string.h>
 

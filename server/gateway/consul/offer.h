@@ -15,7 +15,7 @@
 #ifndef SERVER_GATEWAY_HTTP_CONSUL_OFFER_H
 #define SERVER_GATEWAY_HTTP_CONSUL_OFFER_H
 
-#include "server/gateway/http/consul.h"
+#include "server/gateway/consul/consul.h"
 
 #define OFFER_NAME_MAX 63       /* of services and instances */
 #define SESSION_SHADOW "Shadow" /* in a session's node: its second lease, which nobody is told */

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/http/consul.h"
+#include "server/gateway/consul/consul.h"
 #include "shared/base/check.h"
 
 /* What all names of sessions begin with: the letters of "synod", in a UUID of version 8, whose

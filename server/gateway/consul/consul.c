@@ -1,5 +1,5 @@
 /* Consul's API: who answers, and who waits for a change before. */
-#include "server/gateway/http/consul.h"
+#include "server/gateway/consul/consul.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -113,7 +113,7 @@ in_keys(struct exchange *exchange, struct interest *interest)
 static const struct consul_route routes[] = {
 #define CONSUL(methods, path, is_below, function, interest, text)                                  \
 	{methods, path, is_below, function, interest},
-#include "server/gateway/http/consul.def"
+#include "server/gateway/consul/consul.def"
 #undef CONSUL
 };
 

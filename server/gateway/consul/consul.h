@@ -103,7 +103,7 @@ void consul_tidy(struct door *door, const char *path, uint64_t revision);
 
 #define CONSUL(methods, path, is_below, function, interest, text)                                  \
 	void function(struct exchange *exchange);
-#include "server/gateway/http/consul.def"
+#include "server/gateway/consul/consul.def"
 #undef CONSUL
 
 #endif

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/http/consul.h"
+#include "server/gateway/consul/consul.h"
 #include "shared/base/check.h"
 
 struct tidying {

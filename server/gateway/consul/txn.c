@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/http/consul_deal.h"
-#include "server/gateway/http/consul_entry.h"
-#include "server/gateway/http/consul_offer.h"
+#include "server/gateway/consul/deal.h"
+#include "server/gateway/consul/entry.h"
+#include "server/gateway/consul/offer.h"
 #include "server/gateway/http/json.h"
 #include "shared/base/check.h"
 

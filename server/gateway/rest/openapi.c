@@ -1,5 +1,5 @@
 /* /v1/openapi.json: the routes, for programs that write clients. */
-#include "server/gateway/http/asset.h"
+#include "server/gateway/rest/asset.h"
 #include "server/gateway/http/internal.h"
 
 ASSET(openapi, "docs/openapi.json")

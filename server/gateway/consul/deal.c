@@ -1,12 +1,12 @@
 /* Finds out what is known of keys, and has the transaction done. */
-#include "server/gateway/http/consul_deal.h"
+#include "server/gateway/consul/deal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/http/consul_offer.h"
-#include "server/gateway/http/consul_plan.h"
+#include "server/gateway/consul/offer.h"
+#include "server/gateway/consul/plan.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

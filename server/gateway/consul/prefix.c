@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "server/gateway/http/annex.h"
-#include "server/gateway/http/consul_entry.h"
-#include "server/gateway/http/subtree.h"
+#include "server/gateway/consul/entry.h"
+#include "server/gateway/rest/subtree.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/protocol.h"

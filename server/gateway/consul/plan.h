@@ -2,7 +2,7 @@
 #ifndef SERVER_GATEWAY_HTTP_CONSUL_PLAN_H
 #define SERVER_GATEWAY_HTTP_CONSUL_PLAN_H
 
-#include "server/gateway/http/consul_deal.h"
+#include "server/gateway/consul/deal.h"
 #include "shared/protocol/protocol.h"
 
 struct step {

@@ -1,5 +1,5 @@
 /* The steps of tasks. */
-#include "server/gateway/http/consul_task.h"
+#include "server/gateway/consul/task.h"
 
 #include <inttypes.h>
 #include <stdio.h>

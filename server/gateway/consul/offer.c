@@ -1,5 +1,5 @@
 /* Services in Consul's words. */
-#include "server/gateway/http/consul_offer.h"
+#include "server/gateway/consul/offer.h"
 
 #include <inttypes.h>
 #include <sodium.h>

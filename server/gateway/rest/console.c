@@ -1,10 +1,10 @@
 /* The console's pages, which are in the program. */
-#include "server/gateway/http/asset.h"
+#include "server/gateway/rest/asset.h"
 #include "server/gateway/http/internal.h"
 
-ASSET(page, "server/gateway/http/console/index.html")
-ASSET(script, "server/gateway/http/console/console.js")
-ASSET(style, "server/gateway/http/console/console.css")
+ASSET(page, "server/gateway/rest/console/index.html")
+ASSET(script, "server/gateway/rest/console/console.js")
+ASSET(style, "server/gateway/rest/console/console.css")
 
 /* Nothing of others is run or shown, and no other page holds this one. */
 static void

@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "server/gateway/http/annex.h"
-#include "server/gateway/http/consul_offer.h"
+#include "server/gateway/consul/offer.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

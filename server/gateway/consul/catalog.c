@@ -5,8 +5,8 @@
 #include <strings.h>
 
 #include "server/gateway/http/annex.h"
-#include "server/gateway/http/consul_filter.h"
-#include "server/gateway/http/consul_offer.h"
+#include "server/gateway/consul/filter.h"
+#include "server/gateway/consul/offer.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/naming.h"

@@ -1,5 +1,5 @@
 /* Keys that make a request count once. */
-#include "server/gateway/http/once.h"
+#include "server/gateway/rest/once.h"
 
 #include <stdio.h>
 #include <stdlib.h>

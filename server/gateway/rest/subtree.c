@@ -1,5 +1,5 @@
 /* Reads a subtree through a watch, or through listings where watching is not permitted. */
-#include "server/gateway/http/subtree.h"
+#include "server/gateway/rest/subtree.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "server/gateway/http/consul_task.h"
+#include "server/gateway/consul/task.h"
 #include "shared/net/address.h"
 #include "shared/base/error.h"
 #include "shared/net/naming.h"

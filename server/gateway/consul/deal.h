@@ -8,7 +8,7 @@
 #ifndef SERVER_GATEWAY_HTTP_CONSUL_DEAL_H
 #define SERVER_GATEWAY_HTTP_CONSUL_DEAL_H
 
-#include "server/gateway/http/consul.h"
+#include "server/gateway/consul/consul.h"
 
 #define WISHES_MAX 128
 

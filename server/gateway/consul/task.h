@@ -13,7 +13,7 @@
 #ifndef SERVER_GATEWAY_HTTP_CONSUL_TASK_H
 #define SERVER_GATEWAY_HTTP_CONSUL_TASK_H
 
-#include "server/gateway/http/consul_offer.h"
+#include "server/gateway/consul/offer.h"
 
 struct task {
 	struct exchange *exchange;

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/http/consul_deal.h"
-#include "server/gateway/http/consul_entry.h"
+#include "server/gateway/consul/deal.h"
+#include "server/gateway/consul/entry.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

@@ -5,7 +5,7 @@
 
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/internal.h"
-#include "server/gateway/http/subtree.h"
+#include "server/gateway/rest/subtree.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

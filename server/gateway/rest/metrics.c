@@ -349,7 +349,7 @@ tell_metrics(const struct exchange *exchange, struct document *document)
 	own = status->members[0].error == SYNOD_OK ? &status->members[0] : NULL;
 #define ANSWERED(value)                 (own != NULL ? (double)(value) : NAN)
 #define METRIC(name, kind, help, value) add_metric(text, #name, #kind, help, value);
-#include "server/gateway/http/metrics.def"
+#include "server/gateway/rest/metrics.def"
 	if (own != NULL) {
 #define STATUS_TEXT(field, text)
 #define STATUS_ROLE(field)
@@ -362,7 +362,7 @@ tell_metrics(const struct exchange *exchange, struct document *document)
 	}
 #define TALLY(name, help, tally)      add_tally(text, #name, help, &gate->tallies->tally);
 #define FAMILY(name, kind, help, add) add_family(text, gate->tallies, #name, #kind, help, add);
-#include "server/gateway/http/metrics.def"
+#include "server/gateway/rest/metrics.def"
 	metrics_add_quotas(synod, text);
 	buffer_append(text, "# EOF\n", 6);
 	synod_status_free(status);

@@ -2,7 +2,7 @@
 #ifndef SERVER_GATEWAY_HTTP_CONSUL_ENTRY_H
 #define SERVER_GATEWAY_HTTP_CONSUL_ENTRY_H
 
-#include "server/gateway/http/consul.h"
+#include "server/gateway/consul/consul.h"
 
 struct entry {
 	const char *key;

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/http/consul.h"
+#include "server/gateway/consul/consul.h"
 #include "server/gateway/http/errand.h"
 #include "shared/net/address.h"
 #include "shared/base/error.h"

@@ -1,5 +1,5 @@
 /* /livez and /readyz, for those who start, stop and route to members. */
-#include "server/gateway/http/health.h"
+#include "server/gateway/rest/health.h"
 
 #include <stdio.h>
 #include <string.h>

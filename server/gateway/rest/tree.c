@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "server/gateway/http/annex.h"
-#include "server/gateway/http/etags.h"
+#include "server/gateway/rest/etags.h"
 #include "server/gateway/http/internal.h"
-#include "server/gateway/http/once.h"
-#include "server/gateway/http/subtree.h"
+#include "server/gateway/rest/once.h"
+#include "server/gateway/rest/subtree.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
