@@ -568,5 +568,5 @@ help: ## print this
 		printf '  %-16s %s\n' "$$name" "$$text"; done
 
 -include tests/sim/rules.mk
--include tests/sim/exhaustive.mk
+-include tests/sim/exhaustive/exhaustive.mk
 -include $(shell find $(B) -name '*.d' 2>/dev/null)

@@ -12,7 +12,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/disk.h"
-#include "tests/sim/living.h"
+#include "tests/sim/workload/living.h"
 
 struct chronicle *
 chronicle_new(struct world *world)

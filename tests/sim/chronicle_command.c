@@ -12,7 +12,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/chronicle.h"
-#include "tests/sim/living.h"
+#include "tests/sim/workload/living.h"
 #include "tests/sim/run.h"
 
 /* Of what makes nodes: where, and of which kind. */

@@ -10,7 +10,7 @@
 #include "shared/base/error.h"
 #include "shared/protocol/quota.h"
 #include "tests/sim/host.h"
-#include "tests/sim/living.h"
+#include "tests/sim/workload/living.h"
 
 static const char *const kind_names[RECORD_KINDS] = {
 	"get",         "list", "create", "sequential", "set", "set-if-version",

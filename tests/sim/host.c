@@ -13,12 +13,12 @@
 #include "server/base/log.h"
 #include "shared/base/planted.h"
 #include "tests/sim/changes.h"
-#include "tests/sim/check_restore.h"
+#include "tests/sim/check/check_restore.h"
 #include "tests/sim/disk.h"
-#include "tests/sim/living.h"
+#include "tests/sim/workload/living.h"
 #include "tests/sim/network.h"
 #include "tests/sim/oracle.h"
-#include "tests/sim/workload.h"
+#include "tests/sim/workload/workload.h"
 
 #define DEFERRAL_US    20000
 #define VERIFIED_US    100000 /* a password, at most */

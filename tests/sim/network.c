@@ -7,7 +7,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/frame.h"
-#include "tests/sim/living.h"
+#include "tests/sim/workload/living.h"
 #include "tests/sim/oracle.h"
 
 #define OLD_FRAMES 16

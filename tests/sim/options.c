@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "shared/base/check.h"
-#include "tests/sim/living.h"
+#include "tests/sim/workload/living.h"
 #include "tests/sim/world.h"
 #include "tests/support/random.h"
 

@@ -6,8 +6,8 @@
 #include "server/paxos/codec.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "tests/sim/check_restore.h"
-#include "tests/sim/living.h"
+#include "tests/sim/check/check_restore.h"
+#include "tests/sim/workload/living.h"
 #include "tests/sim/put_back.h"
 
 struct oracle {

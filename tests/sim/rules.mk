@@ -1,6 +1,6 @@
 # The deterministic simulator.
 
-SRC_sim := $(filter-out tests/sim/exhaustive%,$(wildcard tests/sim/*.c))
+SRC_sim := $(wildcard tests/sim/*.c tests/sim/check/*.c tests/sim/workload/*.c)
 
 # Where they are there to be linked in: calls from one library to another cost a twentieth of all time.
 # Libraries from elsewhere than the system are linked as pkg-config says.

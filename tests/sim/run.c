@@ -12,17 +12,17 @@
 #include "shared/base/error.h"
 #include "tests/sim/backup_fetch.h"
 #include "tests/sim/changes.h"
-#include "tests/sim/check_restore.h"
+#include "tests/sim/check/check_restore.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/history.h"
 #include "tests/sim/host.h"
-#include "tests/sim/living.h"
+#include "tests/sim/workload/living.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/network.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/put_back.h"
-#include "tests/sim/workload.h"
+#include "tests/sim/workload/workload.h"
 
 /* Once everything works again, this much has to be enough. */
 /* Members look at their free space every now and then; a sync that hung may still hang. */
