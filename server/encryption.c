@@ -5,9 +5,9 @@
 #include <string.h>
 #include <time.h>
 
+#include "server/base/log.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "shared/tls/tls_issue.h"
 #include "shared/tls/transport_tls.h"
 

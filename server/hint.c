@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/config/config.h"
-#include "shared/net/address.h"
-#include "shared/base/error.h"
 #include "server/base/log.h"
+#include "server/config/config.h"
+#include "shared/base/error.h"
+#include "shared/net/address.h"
 #include "shared/net/naming.h"
 
 /* The system's error that WHY ends with in words, or 0. */

@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "shared/base/error.h"
 #include "server/base/owner.h"
+#include "shared/base/error.h"
 
 #define PATH_SIZE 4096
 

@@ -8,6 +8,8 @@
 
 #include <sodium.h>
 
+#include "server/auth/trail.h"
+#include "server/base/log.h"
 #include "server/config/config.h"
 #include "server/encryption.h"
 #include "server/gateway/dns/dns.h"
@@ -15,16 +17,14 @@
 #include "server/gateway/http/door.h"
 #include "server/hint.h"
 #include "server/key.h"
+#include "server/member/member.h"
 #include "server/member/startup/founding.h"
 #include "server/member/startup/joining.h"
-#include "server/member/member.h"
 #include "server/member/startup/recovery.h"
-#include "server/auth/trail.h"
 #include "server/process.h"
 #include "server/recover.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "shared/net/naming.h"
 #include "shared/net/transport.h"
 

@@ -16,8 +16,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "shared/base/check.h"
 #include "server/base/log.h"
+#include "shared/base/check.h"
 
 #define CRASH_FLUSH_MS 250
 

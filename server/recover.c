@@ -8,9 +8,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
 #include "server/member/startup/recovery.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 
 void
 recover_prepare(struct config *config)

@@ -2,10 +2,10 @@
 #include <stdlib.h>
 
 #include "client/api/query.h"
-#include "client/session/request.h"
-#include "shared/protocol/access.h"
 #include "client/base/arena.h"
+#include "client/session/request.h"
 #include "shared/base/error.h"
+#include "shared/protocol/access.h"
 #include "shared/protocol/fields.h"
 
 _Static_assert((int)SYNOD_MAY_READ == ACCESS_READ && (int)SYNOD_MAY_WRITE == ACCESS_WRITE &&

@@ -4,8 +4,8 @@
 
 #include "client/api/query.h"
 #include "shared/base/error.h"
-#include "shared/protocol/fields.h"
 #include "shared/net/naming.h"
+#include "shared/protocol/fields.h"
 
 /* Public structures with the memory behind them; each starts with the public part. */
 struct status_block {

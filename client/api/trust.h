@@ -8,10 +8,10 @@
 #ifndef CLIENT_API_TRUST_H
 #define CLIENT_API_TRUST_H
 
-#include "client/synod.h"
 #include "client/base/credentials.h"
-#include "shared/tls/tls.h"
+#include "client/synod.h"
 #include "shared/net/transport.h"
+#include "shared/tls/tls.h"
 
 struct trust;
 

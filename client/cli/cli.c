@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/base/credentials.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
@@ -18,9 +19,8 @@
 #include "client/cli/util/suggest.h"
 #include "client/cli/util/terminal.h"
 #include "client/cli/util/wrap.h"
-#include "client/base/credentials.h"
-#include "shared/net/endpoints.h"
 #include "shared/base/error.h"
+#include "shared/net/endpoints.h"
 #include "shared/protocol/path.h"
 #include "shared/tls/tls.h"
 

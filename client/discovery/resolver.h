@@ -22,8 +22,8 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
-#include "client/discovery/catalog.h"
 #include "client/discovery/balance/picker.h"
+#include "client/discovery/catalog.h"
 #include "client/recipes/monitor.h"
 
 #define RESOLVER_WHY_SIZE 400

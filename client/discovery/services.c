@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/discovery/record.h"
 #include "client/base/arena.h"
+#include "client/discovery/record.h"
 #include "shared/base/clock.h"
 #include "shared/protocol/protocol.h"
 

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "client/base/cancel.h"
-#include "shared/base/descriptor.h"
 #include "client/base/lock_path.h"
+#include "shared/base/descriptor.h"
 #include "shared/protocol/path.h"
 
 void

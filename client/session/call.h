@@ -13,10 +13,10 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
+#include "client/base/cancel.h"
 #include "client/session/result.h"
 #include "client/session/trace.h"
 #include "shared/base/actor.h"
-#include "client/base/cancel.h"
 
 /* A thread that waits for one call. */
 struct waiter {

@@ -11,8 +11,8 @@
 
 #include <sys/queue.h>
 
-#include "client/synod.h"
 #include "client/base/arena.h"
+#include "client/synod.h"
 #include "shared/protocol/protocol.h"
 
 struct position {

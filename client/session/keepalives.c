@@ -1,8 +1,8 @@
 /* Keepalives, of the session and of leases: when they are sent, and what their answers say. */
 #include "client/session/session.h"
 #include "shared/base/error.h"
-#include "shared/protocol/fields.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/fields.h"
 
 static bool
 is_session_due(const struct session *session)

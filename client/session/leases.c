@@ -7,8 +7,8 @@
 #include "client/session/request.h"
 #include "client/session/session.h"
 #include "shared/base/error.h"
-#include "shared/protocol/lineage.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/lineage.h"
 
 void
 leases_init(struct leases *leases)

@@ -12,8 +12,8 @@
 #include "client/session/request.h"
 #include "client/session/session.h"
 #include "shared/base/error.h"
-#include "shared/protocol/fields.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/fields.h"
 
 #define MARGIN_MIN_MS  100
 #define MARGIN_MAX_MS  5000

@@ -1,9 +1,9 @@
 /* Encoding of requests in the thread that makes the call. */
 #include "client/session/request.h"
 
+#include "client/base/lock_path.h"
 #include "shared/base/error.h"
 #include "shared/protocol/frame.h"
-#include "client/base/lock_path.h"
 
 /* Room for the frame and the head of the request. */
 #define BODY_SIZE_MAX (FRAME_CLIENT_MAX - 1024)

@@ -2,8 +2,8 @@
 #ifndef CLIENT_SESSION_RESULT_H
 #define CLIENT_SESSION_RESULT_H
 
-#include "client/synod.h"
 #include "client/base/arena.h"
+#include "client/synod.h"
 #include "shared/protocol/protocol.h"
 
 /* Starts with the public part, so that a pointer to one is a pointer to the other. */

@@ -6,9 +6,9 @@
 
 #include "client/synod.h"
 #include "shared/base/error.h"
+#include "shared/base/planted.h"
 #include "shared/protocol/fields.h"
 #include "shared/protocol/login.h"
-#include "shared/base/planted.h"
 #include "shared/tls/tls.h"
 
 #define PAUSE_MIN_US       20000

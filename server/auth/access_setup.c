@@ -1,8 +1,8 @@
 /* Finds out from the namespace whether access control has been enabled. */
 #include "server/auth/access_setup.h"
 
-#include "shared/protocol/access.h"
 #include "shared/base/error.h"
+#include "shared/protocol/access.h"
 #include "shared/protocol/protocol.h"
 
 static bool

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "shared/net/address.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/net/address.h"
 
 #define SETS 1024 /* a power of two */
 #define WAYS 4

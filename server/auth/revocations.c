@@ -1,9 +1,9 @@
 /* Revocations, read from the namespace. */
 #include "server/auth/revocations.h"
 
-#include "shared/protocol/access.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/access.h"
 #include "shared/protocol/protocol.h"
 
 static int

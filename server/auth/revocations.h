@@ -1,6 +1,7 @@
 /*
- * Reads the revoked certificates (shared/protocol/revocation.h) from the namespace, and passes them to the
- * TLS layer: at the start, and in every slot that changes them, before any client is told of it.
+ * Reads the revoked certificates (shared/protocol/revocation.h) from the namespace, and passes them
+ * to the TLS layer: at the start, and in every slot that changes them, before any client is told of
+ * it.
  */
 #ifndef SERVER_MEMBER_REVOCATIONS_H
 #define SERVER_MEMBER_REVOCATIONS_H

@@ -11,11 +11,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
+#include "server/base/log_writer.h"
 #include "server/member/request/audit.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
-#include "server/base/log_writer.h"
 
 #define ROOM_SIZE (4u << 20)
 #define CLOSE_MS  1000

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/base/check.h"
 #include "server/base/log.h"
+#include "shared/base/check.h"
 
 #define PROOF_SIZE   32
 #define PROOF_PLACES 4096 /* a power of two */

@@ -12,9 +12,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "server/base/log_writer.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
-#include "server/base/log_writer.h"
 #include "shared/base/utf8.h"
 
 #define TEXT_SIZE_MAX    2048

@@ -10,8 +10,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "shared/base/error.h"
 #include "server/base/owner.h"
+#include "shared/base/error.h"
 
 #define NO_REOPEN SIZE_MAX
 

@@ -11,10 +11,10 @@
 
 #include "server/config/setting.h"
 #include "server/config/value.h"
-#include "shared/protocol/access.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/naming.h"
+#include "shared/protocol/access.h"
 #include "shared/protocol/protocol.h"
 
 #define DEFAULT_NAME         "synod"

@@ -11,9 +11,9 @@
 
 #include <stdio.h>
 
+#include "server/base/log.h"
 #include "server/paxos/paxos.h"
 #include "server/storage/identity.h"
-#include "server/base/log.h"
 
 #define CONFIG_WHY_SIZE      512
 #define CONFIG_PATH_MAX      4095

@@ -10,7 +10,8 @@
 
 #define VALUE_WHY_SIZE 400
 
-/* NULL for a good value, else a static text that says what is allowed: as in shared/net/naming.h. */
+/* NULL for a good value, else a static text that says what is allowed: as in shared/net/naming.h.
+ */
 const char *value_path(const char *text); /* not empty */
 const char *value_door(const char *text); /* an address, or "off" */
 

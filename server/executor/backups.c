@@ -3,9 +3,9 @@
 
 #include <xxhash.h>
 
+#include "server/base/log.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "shared/protocol/pack.h"
 
 static struct backup *

@@ -1,8 +1,8 @@
 /* When the log of the database is copied into its main file, and begins anew. */
 #include "server/executor/copying.h"
 
-#include "shared/base/error.h"
 #include "server/base/log.h"
+#include "shared/base/error.h"
 #include "shared/base/planted.h"
 
 #define LOG_PAGES   16000 /* 64 MiB */

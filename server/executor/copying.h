@@ -15,9 +15,9 @@
 #ifndef SERVER_MEMBER_COPYING_H
 #define SERVER_MEMBER_COPYING_H
 
+#include "server/base/tally.h"
 #include "server/storage/database/checkpointer.h"
 #include "shared/base/clock.h"
-#include "server/base/tally.h"
 
 #define COPYING_WAIT_MS     20
 #define COPYING_WAIT_MAX_MS 1000

@@ -5,12 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/log.h"
 #include "server/executor/backups.h"
 #include "server/executor/copying.h"
 #include "server/executor/lease_guard.h"
-#include "server/member/request/logins.h"
 #include "server/executor/readers.h"
 #include "server/executor/status.h"
+#include "server/member/request/logins.h"
 #include "server/namespace/history_limit.h"
 #include "server/network/flusher.h"
 #include "server/paxos/codec.h"
@@ -19,7 +20,6 @@
 #include "server/watch/watches.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "shared/base/planted.h"
 
 /* Items that the executor gets. */

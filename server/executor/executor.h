@@ -11,8 +11,8 @@
 
 #include "server/namespace/namespace.h"
 #include "server/network/pending.h"
-#include "server/storage/database/database.h"
 #include "server/storage/backup/snapshot.h"
+#include "server/storage/database/database.h"
 #include "server/storage/stalls.h"
 #include "shared/base/clock.h"
 

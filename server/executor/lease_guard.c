@@ -211,7 +211,8 @@ add_rights(const struct lease_guard *guard, const char *path, const char *subjec
 	return found != NULL;
 }
 
-/* The rights of USER at PATH, where USER has ABOVE at the parent; as in shared/protocol/access.h. */
+/* The rights of USER at PATH, where USER has ABOVE at the parent; as in shared/protocol/access.h.
+ */
 static unsigned
 rights_at(const struct lease_guard *guard, const char *user, const char *path, unsigned above)
 {

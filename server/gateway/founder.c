@@ -7,11 +7,11 @@
 #include <string.h>
 #include <time.h>
 
-#include "shared/protocol/access.h"
+#include "server/base/log.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
+#include "shared/protocol/access.h"
 
 #define PAUSE_MS        100
 #define CALL_TIMEOUT_MS 5000

@@ -8,12 +8,12 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "shared/protocol/access.h"
+#include "server/base/log.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "shared/net/poller.h"
+#include "shared/protocol/access.h"
 
 #define CALL_TIMEOUT_MS 10000
 #define EVENTS_MAX      128 /* the others come with the next turn */

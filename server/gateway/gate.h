@@ -44,8 +44,8 @@ struct gate_who {
 	const char *password;
 	const char *token;
 	const char *source; /* where the secret came from */
-	/* The certificate that names `user` (shared/protocol/revocation.h), so that the member can stop the
-	 * writes of a revoked one; or NULL. */
+	/* The certificate that names `user` (shared/protocol/revocation.h), so that the member can
+	 * stop the writes of a revoked one; or NULL. */
 	const char *certificate;
 };
 

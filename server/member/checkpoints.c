@@ -1,10 +1,10 @@
 /* Checkpoints: every CHECKPOINT_SLOTS slots members tell each other the hash of their state. */
 #include <stdio.h>
 
+#include "server/base/log.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 
 /* Told at most this often. */
 #define TELL_MS 1000

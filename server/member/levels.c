@@ -2,10 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/base/log.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 
 /* A proposal that came to nothing is made again after this long. */
 #define PROPOSE_AGAIN_MS 5000

@@ -7,14 +7,14 @@
 #include <time.h>
 
 #include "server/auth/access_setup.h"
-#include "server/worker/fetcher.h"
+#include "server/base/log.h"
 #include "server/member/request/slow.h"
 #include "server/member/state.h"
+#include "server/worker/fetcher.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
-#include "shared/net/naming.h"
 #include "shared/base/planted.h"
+#include "shared/net/naming.h"
 
 /* Without news from the recorder or the executor for this long, while they have work, the core is
  * told that they stall. */

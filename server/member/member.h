@@ -21,14 +21,14 @@
 #define SERVER_MEMBER_MEMBER_H
 
 #include "server/auth/revocations.h"
+#include "server/base/readiness.h"
+#include "server/base/tally.h"
 #include "server/namespace/namespace.h"
 #include "server/network/limits.h"
 #include "server/network/links.h"
 #include "server/paxos/paxos.h"
 #include "server/storage/disk.h"
 #include "shared/base/clock.h"
-#include "server/base/readiness.h"
-#include "server/base/tally.h"
 
 struct member;
 

@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/log.h"
 #include "server/member/state.h"
 #include "server/paxos/codec.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/protocol/fields.h"
-#include "server/base/log.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/fields.h"
 
 /* ---- the core's messages ---- */
 

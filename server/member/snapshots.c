@@ -20,12 +20,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/worker/fetcher.h"
+#include "server/base/log.h"
 #include "server/member/state.h"
 #include "server/network/copiers.h"
+#include "server/worker/fetcher.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "shared/base/planted.h"
 
 #define AGAIN_MIN_MS      200

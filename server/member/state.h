@@ -3,19 +3,19 @@
 #define SERVER_MEMBER_STATE_H
 
 #include "server/auth/allowances.h"
-#include "server/member/request/audit.h"
-#include "server/member/startup/bootstrap.h"
-#include "server/member/session/endings.h"
-#include "server/executor/executor.h"
-#include "server/worker/keeper.h"
-#include "server/member/member.h"
-#include "server/worker/recorder.h"
-#include "server/member/startup/restoring.h"
-#include "server/member/session/sessions.h"
-#include "server/executor/status.h"
 #include "server/auth/verifier.h"
+#include "server/executor/executor.h"
+#include "server/executor/status.h"
+#include "server/member/member.h"
+#include "server/member/request/audit.h"
+#include "server/member/session/endings.h"
+#include "server/member/session/sessions.h"
+#include "server/member/startup/bootstrap.h"
+#include "server/member/startup/restoring.h"
 #include "server/member/watchdog.h"
 #include "server/network/flusher.h"
+#include "server/worker/keeper.h"
+#include "server/worker/recorder.h"
 
 struct keepalive_batch;
 

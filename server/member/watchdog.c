@@ -2,9 +2,9 @@
 #include "server/member/watchdog.h"
 
 #include "server/auth/access_setup.h"
+#include "server/base/log.h"
 #include "server/member/state.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "shared/base/planted.h"
 
 static bool

@@ -13,8 +13,8 @@
 #include "server/namespace/internal.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/protocol/path.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/path.h"
 
 /* Rows that are due, those which cuts hide included, looked at in one COLLECT. */
 #define HIDDEN_MAX 4000

@@ -32,8 +32,8 @@
 #include "server/namespace/internal.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/protocol/path.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/path.h"
 
 /* Cuts that one command can leave, and more: each of its operations leaves one at most. */
 #define CUTS_PER_SLOT 256

@@ -9,11 +9,11 @@
 #ifndef SERVER_NAMESPACE_INTERNAL_H
 #define SERVER_NAMESPACE_INTERNAL_H
 
+#include "server/namespace/access/quotas.h"
 #include "server/namespace/configuration.h"
 #include "server/namespace/level.h"
 #include "server/namespace/listings.h"
 #include "server/namespace/namespace.h"
-#include "server/namespace/access/quotas.h"
 
 #define WHY_SIZE 256
 

@@ -128,8 +128,8 @@ int namespace_attach(struct namespace *namespace, uint64_t session, struct slice
                      struct slice user, int *error, struct buffer *result);
 
 /*
- * Who may do what, see shared/protocol/access.h.  Commands are judged as they are applied, by the rules at
- * that slot and the user whose session it is; reads and events by the present ones.
+ * Who may do what, see shared/protocol/access.h.  Commands are judged as they are applied, by the
+ * rules at that slot and the user whose session it is; reads and events by the present ones.
  */
 bool namespace_is_closed(const struct namespace *namespace);
 /* May USER do all of RIGHTS (enum access_right) at PATH? */

@@ -5,8 +5,8 @@
 #include "server/namespace/internal.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/protocol/path.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/path.h"
 
 /* Of the cache's bounds: what is written back at a time when there is need of room, and data that
  * may have changed and not been written. */

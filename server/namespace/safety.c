@@ -2,10 +2,10 @@
 #include "server/namespace/safety.h"
 
 #include "server/namespace/internal.h"
-#include "shared/protocol/access.h"
 #include "shared/base/error.h"
-#include "shared/protocol/path.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/access.h"
+#include "shared/protocol/path.h"
 #include "shared/protocol/revocation.h"
 
 /* Where records of instances are: SERVICES/NAME/ID, and the Consul gateway's copy of each. */

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/log.h"
 #include "server/network/greeting.h"
 #include "server/network/listening.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "shared/protocol/login.h"
 
 #define SCAN_MS        1000 /* time-outs of clients need no finer look */

@@ -16,8 +16,8 @@
 #include "server/network/admissions.h"
 #include "server/network/limits.h"
 #include "server/storage/identity.h"
-#include "shared/protocol/access.h"
 #include "shared/net/connection.h"
+#include "shared/protocol/access.h"
 
 struct clients;
 struct pending;
@@ -38,8 +38,8 @@ struct client {
 	uint64_t session;     /* bound by SESSION_OPEN or SESSION_ATTACH; 0: none yet */
 	unsigned in_progress; /* requests taken and not yet answered; the member's to count down */
 	bool is_watching;     /* it has asked for a watch; the member's */
-	/* Who is there, see shared/protocol/access.h: whom its certificate names, or as whom it has logged
-	 * in; "": nobody has.  Changes only while no request is in progress. */
+	/* Who is there, see shared/protocol/access.h: whom its certificate names, or as whom it has
+	 * logged in; "": nobody has.  Changes only while no request is in progress. */
 	char user[ACCESS_NAME_MAX + 1];
 	/* What has made him that, if it was a secret: once it has ended, nothing more is taken, and
 	 * the connection goes when what is in progress has been answered, or soon. */

@@ -7,10 +7,10 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "shared/net/address.h"
+#include "server/base/log.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
+#include "shared/net/address.h"
 #include "shared/net/naming.h"
 #include "shared/protocol/pack.h"
 

@@ -18,8 +18,8 @@
 
 #include <stdbool.h>
 
-#include "shared/protocol/access.h"
 #include "shared/base/buffer.h"
+#include "shared/protocol/access.h"
 
 #define LIMITS_PATH     ACCESS_PATH "/limits"
 #define LIMITS_WHY_SIZE 256

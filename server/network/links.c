@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/log.h"
 #include "server/network/greeting.h"
 #include "server/network/listening.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 
 #define BACKOFF_MIN_MS 50
 /* Short, because a member that comes back may be wanted for a majority at once. */

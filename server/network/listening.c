@@ -9,8 +9,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "shared/net/address.h"
 #include "shared/base/error.h"
+#include "shared/net/address.h"
 
 /* The errno with which the system refuses to bind a socket to INFO, or 0. */
 static int

@@ -11,9 +11,9 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "shared/net/address.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/net/address.h"
 
 #define ACCEPT_PAUSE_MS 50
 

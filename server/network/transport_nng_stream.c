@@ -20,11 +20,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/net/address.h"
+#include "server/network/transport_nng.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/net/address.h"
 #include "shared/net/outgoing.h"
-#include "server/network/transport_nng.h"
 
 /* Buffers start small, because most connections are idle, and follow what passes through. */
 #define INPUT_SIZE_MIN 1024

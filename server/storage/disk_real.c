@@ -12,9 +12,9 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "server/base/owner.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/owner.h"
 
 #define ZEROES_SIZE (256u << 10)
 

@@ -11,13 +11,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
 #include "server/network/greeting.h"
 #include "server/storage/database/copy.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
-#include "shared/protocol/piece.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/piece.h"
 
 /* Items that the fetcher gets, beside those of its connection. */
 enum {

@@ -10,6 +10,7 @@
 #ifndef SERVER_MEMBER_RECORDER_H
 #define SERVER_MEMBER_RECORDER_H
 
+#include "server/base/tally.h"
 #include "server/paxos/paxos.h"
 #include "server/storage/identity.h"
 #include "server/storage/journal/journal.h"
@@ -17,7 +18,6 @@
 #include "server/storage/stalls.h"
 #include "shared/base/actor.h"
 #include "shared/base/clock.h"
-#include "server/base/tally.h"
 
 /* Kinds of items that the recorder posts to the member. */
 #define RECORDER_ITEM_DURABLE  0x300

@@ -14,9 +14,9 @@
 #include <stdatomic.h>
 
 #include "shared/base/actor.h"
+#include "shared/net/transport.h"
 #include "shared/protocol/frame.h"
 #include "shared/protocol/protocol.h"
-#include "shared/net/transport.h"
 
 #define HELLO_TIMEOUT_MS 5000
 

@@ -3,8 +3,9 @@
  *
  * A restored ensemble has a new id, because its sessions and history are gone.  The last
  * LINEAGE_SIZE bytes are those of the ensemble that the backup came from.  Ensembles of one lineage
- * never give the same id to two leases (server/storage/backup/restore.h), so a client may go on renewing
- * its leases in any of them.  In an unrelated ensemble the same id is another client's lease.
+ * never give the same id to two leases (server/storage/backup/restore.h), so a client may go on
+ * renewing its leases in any of them.  In an unrelated ensemble the same id is another client's
+ * lease.
  */
 #ifndef SHARED_LINEAGE_H
 #define SHARED_LINEAGE_H

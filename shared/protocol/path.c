@@ -3,11 +3,11 @@
 
 #include <string.h>
 
-#include "shared/protocol/access.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/protocol/quota.h"
 #include "shared/base/utf8.h"
+#include "shared/protocol/access.h"
+#include "shared/protocol/quota.h"
 
 static bool
 has_control(struct slice text)

@@ -29,8 +29,8 @@
  *             RESULT: the operation's own array; for an error nil or a text that
  *             says what was wrong.
  *
- * Bodies and results: a row of shared/protocol/ops.def names the arguments of each operation and the
- * form of its answer (shared/protocol/results.def).  What the rows do not say:
+ * Bodies and results: a row of shared/protocol/ops.def names the arguments of each operation and
+ * the form of its answer (shared/protocol/results.def).  What the rows do not say:
  *
  *   operation  [path, flags, data, conditions, argument...]
  *   condition  [kind, relation, path or nil (the operation's own), value]

@@ -2,9 +2,9 @@
  */
 #include <string.h>
 
-#include "shared/protocol/arguments.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/arguments.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/protocol.h"
 

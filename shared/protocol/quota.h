@@ -1,9 +1,9 @@
 /*
  * Quotas: how much a subtree may hold, as the nodes below /synod/quotas say it.
  *
- *   /synod/quotas/KEY          one quota.  KEY: that of the rules for its path (shared/protocol/access.h)
- *   /synod/quotas/KEY/warning  is there while its use is above the soft share: made and deleted by
- *                              the ensemble itself.  Data: what is used, "bytes 850 of 1000"
+ *   /synod/quotas/KEY          one quota.  KEY: that of the rules for its path
+ * (shared/protocol/access.h) /synod/quotas/KEY/warning  is there while its use is above the soft
+ * share: made and deleted by the ensemble itself.  Data: what is used, "bytes 850 of 1000"
  *
  * The data of a quota is the path in the first line, and a limit in each of the others:
  *

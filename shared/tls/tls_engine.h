@@ -4,8 +4,8 @@
 
 #include <openssl/ssl.h>
 
-#include "shared/net/address.h"
 #include "shared/base/buffer.h"
+#include "shared/net/address.h"
 #include "shared/tls/tls.h"
 
 /* Around every call of OpenSSL by a thread of ours.  False: the process is ending, and the library

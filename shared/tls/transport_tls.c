@@ -20,9 +20,9 @@
 #include <openssl/x509v3.h>
 
 #include "shared/base/check.h"
-#include "shared/net/connection.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
+#include "shared/net/connection.h"
 #include "shared/tls/tls_engine.h"
 #include "shared/tls/transport_tls.h"
 

@@ -13,8 +13,8 @@
 #ifndef SHARED_TRANSPORT_TLS_H
 #define SHARED_TRANSPORT_TLS_H
 
-#include "shared/tls/tls.h"
 #include "shared/net/transport.h"
+#include "shared/tls/tls.h"
 
 struct transport_tls_options {
 	struct transport *inner; /* must outlive the filter, which does not free it */

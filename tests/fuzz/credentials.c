@@ -2,8 +2,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "shared/base/check.h"
 #include "client/base/credentials.h"
+#include "shared/base/check.h"
 #include "shared/base/error.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

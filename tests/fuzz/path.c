@@ -1,4 +1,5 @@
-/* The path grammar against a second implementation, written from the words of shared/protocol/path.h. */
+/* The path grammar against a second implementation, written from the words of
+ * shared/protocol/path.h. */
 #include <string.h>
 
 #include "shared/base/check.h"

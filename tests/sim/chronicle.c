@@ -8,9 +8,9 @@
 
 #include "server/member/state.h"
 #include "server/namespace/internal.h"
-#include "shared/protocol/access.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/access.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/workload/living.h"
 

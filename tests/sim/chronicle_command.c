@@ -12,8 +12,8 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/chronicle.h"
-#include "tests/sim/workload/living.h"
 #include "tests/sim/run.h"
+#include "tests/sim/workload/living.h"
 
 /* Of what makes nodes: where, and of which kind. */
 static void

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/storage/journal/journal_format.h"
 #include "server/storage/database/pages.h"
+#include "server/storage/journal/journal_format.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/disk_state.h"

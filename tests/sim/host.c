@@ -6,18 +6,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/log.h"
 #include "server/member/state.h"
 #include "server/paxos/core.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "shared/base/planted.h"
 #include "tests/sim/changes.h"
 #include "tests/sim/check/check_restore.h"
 #include "tests/sim/disk.h"
-#include "tests/sim/workload/living.h"
 #include "tests/sim/network.h"
 #include "tests/sim/oracle.h"
+#include "tests/sim/workload/living.h"
 #include "tests/sim/workload/workload.h"
 
 #define DEFERRAL_US    20000

@@ -7,8 +7,8 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/frame.h"
-#include "tests/sim/workload/living.h"
 #include "tests/sim/oracle.h"
+#include "tests/sim/workload/living.h"
 
 #define OLD_FRAMES 16
 

@@ -7,8 +7,8 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/check/check_restore.h"
-#include "tests/sim/workload/living.h"
 #include "tests/sim/put_back.h"
+#include "tests/sim/workload/living.h"
 
 struct oracle {
 	struct world *world;

@@ -17,11 +17,11 @@
 #include "tests/sim/faults.h"
 #include "tests/sim/history.h"
 #include "tests/sim/host.h"
-#include "tests/sim/workload/living.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/network.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/put_back.h"
+#include "tests/sim/workload/living.h"
 #include "tests/sim/workload/workload.h"
 
 /* Once everything works again, this much has to be enough. */

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/net/address.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/net/address.h"
 #include "tests/support/network_memory.h"
 #include "tests/support/random.h"
 

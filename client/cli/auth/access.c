@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "client/cli/auth/delegated.h"
+#include "client/cli/auth/rights.h"
 #include "client/cli/util/denied.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
-#include "client/cli/auth/rights.h"
 #include "client/cli/util/table.h"
 #include "client/cli/util/words.h"
 #include "shared/base/error.h"

@@ -14,8 +14,8 @@
 
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
-#include "shared/net/endpoints.h"
 #include "shared/base/error.h"
+#include "shared/net/endpoints.h"
 
 #define DAY_S       86400
 #define AUTHORITY_S (INT64_C(3650) * DAY_S)

@@ -7,15 +7,15 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "client/base/credentials.h"
 #include "client/cli/auth/authority.h"
+#include "client/cli/auth/revoke.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
-#include "client/cli/auth/revoke.h"
 #include "client/cli/util/table.h"
-#include "shared/protocol/access.h"
-#include "client/base/credentials.h"
 #include "shared/base/error.h"
+#include "shared/protocol/access.h"
 
 #define DAY_S       86400
 #define SOON_S      (30 * DAY_S)

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/util/denied.h"
 #include "client/cli/auth/rights.h"
+#include "client/cli/util/denied.h"
 
 int
 delegated_ask(struct cli *cli, bool *is_delegated)

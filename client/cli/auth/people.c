@@ -5,9 +5,9 @@
 #include <string.h>
 #include <time.h>
 
+#include "client/cli/auth/rights.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
-#include "client/cli/auth/rights.h"
 #include "client/cli/util/secret.h"
 #include "client/cli/util/table.h"
 #include "client/cli/util/words.h"

@@ -1,4 +1,5 @@
-/* `synod cert revoke`: checks that a revocation is safe, and records it (shared/protocol/revocation.h). */
+/* `synod cert revoke`: checks that a revocation is safe, and records it
+ * (shared/protocol/revocation.h). */
 #include "client/cli/auth/revoke.h"
 
 #include <stdio.h>
@@ -8,11 +9,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "client/base/credentials.h"
 #include "client/cli/auth/authority.h"
 #include "client/cli/util/denied.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
-#include "client/base/credentials.h"
 #include "shared/base/error.h"
 
 #define ATTEMPT_MS      1000

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/base/credentials.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
-#include "client/base/credentials.h"
 #include "shared/base/error.h"
 #include "shared/protocol/protocol.h"
 #include "shared/tls/tls_issue.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "client/cli/bench/bench.h"
-#include "client/cli/util/json.h"
 #include "client/cli/bench/load.h"
+#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/units.h"
 #include "shared/base/error.h"

@@ -17,9 +17,9 @@
 #include "client/cli/bench/bench_pause.h"
 #include "client/cli/bench/culprit.h"
 #include "client/cli/bench/load.h"
+#include "client/cli/bench/probe.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
-#include "client/cli/bench/probe.h"
 #include "shared/base/error.h"
 
 #define SECONDS_DEFAULT 5000

@@ -12,8 +12,8 @@
 
 #include <stdatomic.h>
 
-#include "client/cli/cli.h"
 #include "client/cli/bench/histogram.h"
+#include "client/cli/cli.h"
 #include "client/cli/util/pipeline.h"
 
 #define LOAD_ERRORS_MAX     256

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/util/memory.h"
 #include "client/cli/cluster/place.h"
+#include "client/cli/util/memory.h"
 #include "client/cli/util/table.h"
 #include "client/cli/util/units.h"
 #include "shared/base/error.h"

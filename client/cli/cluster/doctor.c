@@ -3,12 +3,12 @@
 #include <string.h>
 #include <time.h>
 
+#include "client/base/credentials.h"
 #include "client/cli/cli.h"
 #include "client/cli/cluster/diagnosis.h"
+#include "client/cli/cluster/status.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
-#include "client/cli/cluster/status.h"
-#include "client/base/credentials.h"
 #include "shared/base/error.h"
 #include "shared/tls/tls_issue.h"
 

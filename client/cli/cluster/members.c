@@ -7,13 +7,13 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "client/cli/auth/rights.h"
 #include "client/cli/cli.h"
+#include "client/cli/cluster/place.h"
 #include "client/cli/util/denied.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
-#include "client/cli/cluster/place.h"
-#include "client/cli/auth/rights.h"
 #include "client/cli/util/table.h"
 #include "shared/base/error.h"
 

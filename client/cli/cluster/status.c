@@ -5,13 +5,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client/cli/util/json.h"
-#include "client/cli/util/monotonic.h"
 #include "client/cli/cluster/place.h"
 #include "client/cli/cluster/status.h"
+#include "client/cli/cluster/verdict.h"
+#include "client/cli/util/json.h"
+#include "client/cli/util/monotonic.h"
 #include "client/cli/util/table.h"
 #include "client/cli/util/units.h"
-#include "client/cli/cluster/verdict.h"
 #include "shared/base/error.h"
 
 #define HASH_SHOWN 12 /* digits; enough to tell states apart by eye, --json has all */

@@ -6,12 +6,12 @@
 #include <time.h>
 
 #include "client/cli/cli.h"
-#include "client/cli/util/escape.h"
 #include "client/cli/cluster/hot.h"
+#include "client/cli/cluster/status.h"
+#include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
-#include "client/cli/cluster/status.h"
 #include "client/cli/util/table.h"
 #include "client/cli/util/terminal.h"
 #include "client/cli/util/units.h"

@@ -7,12 +7,12 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-#include "client/cli/process/child.h"
 #include "client/cli/cli.h"
+#include "client/cli/process/child.h"
 #include "client/cli/process/front.h"
+#include "client/cli/process/offspring.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
-#include "client/cli/process/offspring.h"
 #include "client/cli/util/signals.h"
 #include "shared/base/error.h"
 #include "shared/protocol/protocol.h"

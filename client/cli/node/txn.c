@@ -6,14 +6,14 @@
 #include <unistd.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/node/txn_script.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
-#include "client/cli/node/txn_script.h"
 #include "client/cli/util/value.h"
 #include "shared/base/error.h"
-#include "shared/protocol/op.h"
 #include "shared/base/text.h"
+#include "shared/protocol/op.h"
 
 /* The branch that a result speaks of. */
 struct branch {

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/util/memory.h"
 #include "client/cli/node/txn_words.h"
+#include "client/cli/util/memory.h"
 #include "client/cli/util/units.h"
 #include "shared/protocol/op.h"
 

@@ -3,13 +3,13 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "client/cli/node/watch_command.h"
 #include "client/cli/process/child.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/outlet.h"
 #include "client/cli/util/show.h"
-#include "client/cli/node/watch_command.h"
 
 #define PREVIEW_WIDTH  60
 #define SIGNAL_LOOK_MS 200

@@ -9,8 +9,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "client/cli/process/child.h"
 #include "client/cli/cli.h"
+#include "client/cli/process/child.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/show.h"
 

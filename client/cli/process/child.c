@@ -13,9 +13,9 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/process/front.h"
+#include "client/cli/process/offspring.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
-#include "client/cli/process/offspring.h"
 #include "client/cli/util/outlet.h"
 #include "client/cli/util/signals.h"
 

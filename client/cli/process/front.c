@@ -15,8 +15,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client/cli/util/memory.h"
 #include "client/cli/process/offspring.h"
+#include "client/cli/util/memory.h"
 #include "client/cli/util/signals.h"
 #include "shared/base/error.h"
 

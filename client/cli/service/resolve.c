@@ -4,11 +4,11 @@
 
 #include "client/cli/service/discovery_words.h"
 #include "client/cli/service/instances.h"
+#include "client/cli/service/offer.h"
+#include "client/cli/service/services.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
-#include "client/cli/service/offer.h"
 #include "client/cli/util/outlet.h"
-#include "client/cli/service/services.h"
 #include "client/cli/util/signals.h"
 #include "client/cli/util/units.h"
 

@@ -6,11 +6,11 @@
 #include <unistd.h>
 
 #include "client/cli/process/child.h"
+#include "client/cli/service/upkeep.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/outlet.h"
 #include "client/cli/util/signals.h"
-#include "client/cli/service/upkeep.h"
 #include "shared/base/error.h"
 
 #define KILL_AFTER_DEFAULT_MS 10000

@@ -7,11 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli/util/denied.h"
 #include "client/cli/service/discovery_words.h"
 #include "client/cli/service/instances.h"
-#include "client/cli/util/memory.h"
 #include "client/cli/service/offer.h"
+#include "client/cli/util/denied.h"
+#include "client/cli/util/memory.h"
 #include "client/cli/util/suggest.h"
 #include "shared/protocol/protocol.h"
 

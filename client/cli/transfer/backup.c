@@ -9,8 +9,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "client/cli/transfer/backup_stream.h"
 #include "client/cli/cli.h"
+#include "client/cli/transfer/backup_stream.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/progress.h"

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/transfer/snapshot.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
-#include "client/cli/transfer/snapshot.h"
 
 static void
 print_json(const struct snapshot_node *node)

@@ -9,12 +9,12 @@
 #include <unistd.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/transfer/node_file.h"
+#include "client/cli/transfer/snapshot.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
-#include "client/cli/transfer/node_file.h"
 #include "client/cli/util/progress.h"
-#include "client/cli/transfer/snapshot.h"
 #include "client/cli/util/units.h"
 
 /* What becomes of each node of the snapshot. */

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/transfer/node_file.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
-#include "client/cli/transfer/node_file.h"
 #include "client/cli/util/units.h"
 #include "shared/base/error.h"
 

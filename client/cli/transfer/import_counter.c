@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/util/files.h"
 #include "client/cli/transfer/import.h"
+#include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
 #include "shared/base/error.h"
 

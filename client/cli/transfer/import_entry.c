@@ -2,10 +2,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/util/files.h"
 #include "client/cli/transfer/import.h"
-#include "client/cli/util/memory.h"
 #include "client/cli/transfer/node_file.h"
+#include "client/cli/util/files.h"
+#include "client/cli/util/memory.h"
 #include "shared/base/error.h"
 
 #define PROBLEMS_NAMED 20 /* of each kind; the rest are only counted */

@@ -11,10 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/util/files.h"
-#include "client/cli/util/memory.h"
 #include "client/cli/transfer/snapshot_directory.h"
 #include "client/cli/transfer/snapshot_settle.h"
+#include "client/cli/util/files.h"
+#include "client/cli/util/memory.h"
 
 #define TRIES_MAX  10
 #define LISTED_MAX 1024 /* children at a time, if nobody writes to them meanwhile */

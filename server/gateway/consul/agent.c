@@ -5,8 +5,8 @@
 #include <time.h>
 
 #include "server/gateway/consul/task.h"
-#include "shared/net/address.h"
 #include "shared/base/error.h"
+#include "shared/net/address.h"
 #include "shared/net/naming.h"
 
 #define NOTE_SIZE_MAX                                                                              \

@@ -4,9 +4,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "server/gateway/http/annex.h"
 #include "server/gateway/consul/filter.h"
 #include "server/gateway/consul/offer.h"
+#include "server/gateway/http/annex.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/naming.h"

@@ -5,8 +5,8 @@
 
 #include "server/gateway/consul/consul.h"
 #include "server/gateway/http/errand.h"
-#include "shared/net/address.h"
 #include "shared/base/error.h"
+#include "shared/net/address.h"
 
 /* What clients look at to know which requests there are. */
 #define VERSION_SPOKEN "1.7.3"

@@ -9,10 +9,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "shared/net/address.h"
 #include "shared/base/error.h"
-#include "shared/net/naming.h"
 #include "shared/base/utf8.h"
+#include "shared/net/address.h"
+#include "shared/net/naming.h"
 
 #define TTL_MIN_MS 1000
 #define TTL_MAX_MS 604800000

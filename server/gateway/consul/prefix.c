@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/http/annex.h"
 #include "server/gateway/consul/entry.h"
+#include "server/gateway/http/annex.h"
 #include "server/gateway/rest/subtree.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/http/annex.h"
 #include "server/gateway/consul/offer.h"
+#include "server/gateway/http/annex.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

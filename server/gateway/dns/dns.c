@@ -12,16 +12,16 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
+#include "server/base/log.h"
 #include "server/gateway/dns/query.h"
 #include "server/gateway/dns/reverse.h"
 #include "server/gateway/offers.h"
-#include "shared/net/address.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
-#include "shared/protocol/login.h"
+#include "shared/net/address.h"
 #include "shared/net/poller.h"
+#include "shared/protocol/login.h"
 
 #define TICK_MS         1000
 #define WARNING_MS      60000 /* between two warnings about refused lookups */

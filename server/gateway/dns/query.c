@@ -6,9 +6,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "shared/net/address.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/net/address.h"
 
 #define HEADER_SIZE 12
 #define OPT_SIZE    11

@@ -2,12 +2,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "server/gateway/rest/health.h"
 #include "server/gateway/http/internal.h"
 #include "server/gateway/http/wings.h"
-#include "shared/net/address.h"
+#include "server/gateway/rest/health.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/net/address.h"
 #include "shared/net/poller.h"
 #include "shared/tls/transport_tls.h"
 

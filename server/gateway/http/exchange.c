@@ -7,12 +7,12 @@
 #include <string.h>
 #include <time.h>
 
+#include "server/base/log.h"
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/document.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/protocol.h"
 

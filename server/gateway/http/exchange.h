@@ -24,9 +24,9 @@
 #include <sys/queue.h>
 
 #include "client/synod.h"
+#include "server/base/tally.h"
 #include "server/gateway/http/chunks.h"
 #include "server/gateway/http/head.h"
-#include "server/base/tally.h"
 #include "shared/protocol/trace.h"
 
 #define BODY_SIZE_MAX  (4u << 20)

@@ -5,10 +5,10 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "server/gateway/rest/health.h"
 #include "server/gateway/http/internal.h"
-#include "shared/net/address.h"
+#include "server/gateway/rest/health.h"
 #include "shared/base/check.h"
+#include "shared/net/address.h"
 
 struct route {
 	unsigned methods;

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/log.h"
 #include "server/gateway/http/internal.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 
 /* Of what comes before the answer to the request in front of it was given. */
 #define AHEAD_MAX 65536

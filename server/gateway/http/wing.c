@@ -10,8 +10,8 @@
 
 #include "server/gateway/http/internal.h"
 #include "server/gateway/http/wings.h"
-#include "shared/protocol/access.h"
 #include "shared/base/error.h"
+#include "shared/protocol/access.h"
 #include "shared/tls/transport_tls.h"
 
 #define WRONG_MS     3000 /* a wrong one is not tried again for so long */

@@ -3,8 +3,8 @@
 
 #include "server/gateway/http/errand.h"
 #include "server/gateway/http/internal.h"
-#include "shared/protocol/access.h"
 #include "shared/base/error.h"
+#include "shared/protocol/access.h"
 
 #define ACCESS_MS 5000
 

@@ -1,6 +1,6 @@
 /* The console's pages, which are in the program. */
-#include "server/gateway/rest/asset.h"
 #include "server/gateway/http/internal.h"
+#include "server/gateway/rest/asset.h"
 
 ASSET(page, "server/gateway/rest/console/index.html")
 ASSET(script, "server/gateway/rest/console/console.js")

@@ -283,7 +283,8 @@ metrics_add_labelled(struct buffer *text, const char *name, const char *label, c
 
 /* ---- what the member says of itself ---- */
 
-/* A row of shared/protocol/status.def: times are in seconds here, and the words begin a sentence. */
+/* A row of shared/protocol/status.def: times are in seconds here, and the words begin a sentence.
+ */
 struct row {
 	char name[60], help[200];
 	double unit;

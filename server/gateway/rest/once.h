@@ -1,8 +1,8 @@
 /*
  * A POST with an Idempotency-Key makes one node, however often it comes, at whichever member.
  *
- * The namespace does that (server/namespace/op/op_create_once.c).  Below feature level 2 the node is
- * made in one transaction with an empty one for the key, and a repeated request looks in the
+ * The namespace does that (server/namespace/op/op_create_once.c).  Below feature level 2 the node
+ * is made in one transaction with an empty one for the key, and a repeated request looks in the
  * history for what was made in the same revision.
  */
 #ifndef SERVER_GATEWAY_HTTP_ONCE_H

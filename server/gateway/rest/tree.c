@@ -4,14 +4,14 @@
 #include <string.h>
 
 #include "server/gateway/http/annex.h"
-#include "server/gateway/rest/etags.h"
 #include "server/gateway/http/internal.h"
+#include "server/gateway/rest/etags.h"
 #include "server/gateway/rest/once.h"
 #include "server/gateway/rest/subtree.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/protocol/path.h"
 #include "shared/base/utf8.h"
+#include "shared/protocol/path.h"
 
 #define LIST_LIMIT 10000
 

@@ -9,8 +9,8 @@
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/protocol/path.h"
 #include "shared/base/utf8.h"
+#include "shared/protocol/path.h"
 
 /* Of names that nobody has checked. */
 #define TEXT_MAX 256

@@ -2,9 +2,9 @@
  * The audit trail: who did what, from where, and what came of it.
  *
  * One JSON object a line.  Every one has "time", "member", "user", "from", "action" (an
- * operation of shared/protocol/ops.def, in small letters) and "result" (an error of shared/base/errors.def,
- * OK, or UNKNOWN where this member never heard it), and "traceparent" if the request had one;
- * the rest says what it was about.  There are lines for
+ * operation of shared/protocol/ops.def, in small letters) and "result" (an error of
+ * shared/base/errors.def, OK, or UNKNOWN where this member never heard it), and "traceparent" if
+ * the request had one; the rest says what it was about.  There are lines for
  *
  *   login                       with whatever proves it, also refused
  *   all that is written in the places of rights, users, quotas and revocations

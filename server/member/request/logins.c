@@ -10,12 +10,12 @@
 #include <string.h>
 
 #include "server/auth/access_setup.h"
+#include "server/base/log.h"
 #include "server/member/request/audit.h"
 #include "server/member/request/logins.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "shared/protocol/path.h"
 #include "shared/tls/transport_tls.h"
 

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/base/log.h"
 #include "server/member/state.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 
 /* One line in so long; the next one says how many were left out. */
 #define QUIET_US 1000000

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/base/log.h"
 #include "server/member/startup/founding.h"
 #include "server/member/state.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 
 /* Return false for a restored or recovered ensemble, whose id depends on its backup as well. */
 static bool

@@ -6,11 +6,11 @@
 #include <string.h>
 #include <time.h>
 
+#include "server/base/log.h"
 #include "server/member/member.h"
 #include "shared/base/check.h"
-#include "shared/net/endpoints.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
+#include "shared/net/endpoints.h"
 #include "shared/net/question.h"
 
 #define ANSWER_MS 3000 /* from each member */

@@ -6,11 +6,11 @@
 #include <stdio.h>
 #include <xxhash.h>
 
+#include "server/base/log.h"
 #include "server/member/state.h"
 #include "server/storage/bytes.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "shared/base/planted.h"
 
 #define DATABASE     "namespace.db"

@@ -3,14 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/log.h"
 #include "server/member/startup/founding.h"
 #include "server/member/startup/joining.h"
 #include "server/member/state.h"
-#include "server/storage/database/damage.h"
 #include "server/storage/backup/snapshot.h"
+#include "server/storage/database/damage.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "shared/base/planted.h"
 
 /* Growth is refused long before the journal itself may not grow: so much of the reserve is for

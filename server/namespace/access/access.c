@@ -12,8 +12,8 @@
 #include "server/namespace/access/rules.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/protocol/path.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/path.h"
 
 /* Who asks. */
 struct asker {

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "server/namespace/internal.h"
-#include "shared/protocol/access.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/access.h"
 #include "shared/protocol/path.h"
 
 static void

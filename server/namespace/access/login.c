@@ -6,10 +6,10 @@
  * late.
  */
 #include "server/namespace/internal.h"
-#include "shared/protocol/access.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/access.h"
 #include "shared/protocol/revocation.h"
 
 uint64_t

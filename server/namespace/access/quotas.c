@@ -10,8 +10,8 @@
 #include "server/namespace/internal.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/protocol/path.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/path.h"
 
 /* What one operation can make: a node, its missing parents, and a contender. */
 #define GROWTH_NODES (PATH_DEPTH_MAX + 1)

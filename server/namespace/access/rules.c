@@ -13,8 +13,8 @@
 
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/protocol/path.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/path.h"
 #include "shared/protocol/revocation.h"
 
 #define CHANGED_MAX 1000 /* more than so many are not read one by one */

@@ -5,8 +5,8 @@
 #include "server/namespace/internal.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/protocol/path.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/path.h"
 
 /* The nearest ancestor of PATH that exists; the root always does. */
 static int

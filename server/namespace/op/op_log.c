@@ -8,8 +8,8 @@
 #include <stdio.h>
 
 #include "server/namespace/internal.h"
-#include "shared/protocol/access.h"
 #include "shared/base/error.h"
+#include "shared/protocol/access.h"
 #include "shared/protocol/path.h"
 
 struct page {

@@ -1,7 +1,7 @@
 /* Granting and revoking leases, and ending anybody's session. */
 #include "server/namespace/internal.h"
-#include "shared/protocol/access.h"
 #include "shared/base/error.h"
+#include "shared/protocol/access.h"
 
 /* Leases are a limited resource.  A user without any permission has no use for one, and neither has
  * an anonymous client that can attach nothing to it. */

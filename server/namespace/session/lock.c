@@ -15,8 +15,8 @@
 #include "server/namespace/internal.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/protocol/path.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/path.h"
 
 #define BUCKETS_MIN 64
 

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/log.h"
 #include "server/storage/database/pages.h"
 #include "shared/base/buffer.h"
-#include "server/base/log.h"
 
 #define NODES_TOLD_MAX 20
 

@@ -10,6 +10,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
+#include "server/base/owner.h"
 #include "server/namespace/command.h"
 #include "server/namespace/disk_quota.h"
 #include "server/storage/database/damage.h"
@@ -19,8 +21,6 @@
 #include "server/storage/space.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
-#include "server/base/owner.h"
 
 #define WHY_SIZE         256
 #define PAGE_BYTES       PAGES_SIZE

@@ -3,10 +3,10 @@
 
 #include <stdlib.h>
 
+#include "server/base/log.h"
 #include "server/storage/database/pages.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "shared/base/planted.h"
 
 #define PIECE_PAGES 32

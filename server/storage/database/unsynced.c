@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/base/check.h"
 #include "server/base/log.h"
+#include "shared/base/check.h"
 #include "shared/base/planted.h"
 
 #define PATH_SIZE 4200

@@ -7,14 +7,14 @@
 
 #include "server/member/state.h"
 #include "server/storage/backup/backup.h"
-#include "shared/protocol/access.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/access.h"
 #include "tests/sim/backup_fetch.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/faults.h"
-#include "tests/sim/workload/living.h"
 #include "tests/sim/oracle.h"
+#include "tests/sim/workload/living.h"
 #include "tests/sim/workload/workload.h"
 
 #define HOUR_MS   INT64_C(3600000)

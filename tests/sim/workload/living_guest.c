@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/protocol/access.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/access.h"
 #include "tests/sim/workload/living.h"
 
 #define GUEST_ROOT LIVING_ROOT "/guest"

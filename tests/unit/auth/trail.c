@@ -15,8 +15,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "server/member/request/audit.h"
 #include "server/auth/trail.h"
+#include "server/member/request/audit.h"
 #include "shared/base/error.h"
 
 static char directory[] = "/tmp/synod-trail-XXXXXX";

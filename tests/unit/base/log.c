@@ -11,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 
 static char directory[] = "/tmp/synod-log-XXXXXX";
 static char file[64];

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/base/error.h"
 #include "client/base/lock_path.h"
+#include "shared/base/error.h"
 
 #define MANY 1000
 

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/base/error.h"
 #include "client/discovery/health/http.h"
+#include "shared/base/error.h"
 
 static void
 takes_urls_apart(void **state)

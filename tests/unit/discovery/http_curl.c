@@ -10,9 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/discovery/health/http.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
-#include "client/discovery/health/http.h"
 #include "tests/support/stub_server.h"
 
 #define PATIENCE_MS 30000

@@ -9,9 +9,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
 #include "server/executor/backups.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "tests/support/stage.h"
 
 struct piece {

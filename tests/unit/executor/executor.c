@@ -11,6 +11,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
 #include "server/executor/executor.h"
 #include "server/executor/status.h"
 #include "server/namespace/level.h"
@@ -19,7 +20,6 @@
 #include "server/storage/database/scrub.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "tests/support/sink.h"
 
 #define SESSION   1 /* what the first session opened at slot 1 is called */

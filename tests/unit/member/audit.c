@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "shared/base/error.h"
 #include "server/base/log.h"
+#include "shared/base/error.h"
 #include "shared/protocol/path.h"
 #include "tests/support/stage.h"
 

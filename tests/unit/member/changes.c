@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/base/error.h"
 #include "server/base/log.h"
+#include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
 #include "tests/support/stage.h"
 

@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "shared/base/error.h"
 #include "server/base/log.h"
+#include "shared/base/error.h"
 #include "tests/support/stage.h"
 
 #define PATIENCE_MS 10000

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/member/startup/joining.h"
 #include "server/member/member.h"
+#include "server/member/startup/joining.h"
 #include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
 #include "tests/support/fake_member.h"

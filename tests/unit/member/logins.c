@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "server/auth/verifier.h"
-#include "shared/base/error.h"
 #include "server/base/log.h"
+#include "shared/base/error.h"
 #include "tests/support/stage.h"
 
 #define PATIENCE_MS 10000

@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "shared/base/error.h"
 #include "server/base/log.h"
+#include "shared/base/error.h"
 #include "tests/support/stage.h"
 
 #define SESSION_TIMEOUT_MS 30000

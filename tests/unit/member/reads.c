@@ -11,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "tests/support/stage.h"
 
 #define PATIENCE_MS 10000

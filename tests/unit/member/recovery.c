@@ -10,13 +10,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
 #include "server/member/startup/recovery.h"
 #include "server/member/state.h"
-#include "server/storage/pledge.h"
 #include "server/storage/backup/restore.h"
+#include "server/storage/pledge.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 
 #define DATA    "data"
 #define SECRET  32

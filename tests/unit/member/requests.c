@@ -8,9 +8,9 @@
 #include <cmocka.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
 #include "server/namespace/level.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "tests/support/stage.h"
 
 #define PATIENCE_MS 10000

@@ -9,10 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
 #include "server/storage/backup/backup_open.h"
 #include "server/storage/backup/snapshot.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "tests/support/stage.h"
 
 #define PATIENCE_MS 30000

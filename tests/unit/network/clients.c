@@ -11,10 +11,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
 #include "server/network/clients.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "tests/support/visitor.h"
 
 #define CONNECTIONS_MAX 100

@@ -11,10 +11,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
 #include "server/network/copiers.h"
 #include "server/network/links.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "tests/support/visitor.h"
 
 #define MEMBERS     3

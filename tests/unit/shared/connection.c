@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/net/connection.h"
 #include "shared/base/error.h"
+#include "shared/net/connection.h"
 
 #define BODY_MAX    100000
 #define PATIENCE_MS 60000 /* of dials, on a machine that is busy */

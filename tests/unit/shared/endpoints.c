@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "shared/net/endpoints.h"
 #include "shared/base/error.h"
+#include "shared/net/endpoints.h"
 
 static void
 takes_names_numbers_and_brackets(void **state)

@@ -18,8 +18,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "shared/net/address.h"
 #include "shared/base/error.h"
+#include "shared/net/address.h"
 #include "shared/net/poller.h"
 #include "shared/tls/transport_tls.h"
 #include "tests/support/certificates.h"

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "shared/net/connection.h"
 #include "shared/base/error.h"
+#include "shared/net/connection.h"
 #include "shared/tls/transport_tls.h"
 #include "tests/support/certificates.h"
 #include "tests/support/fake_world.h"

@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 
 #include "server/storage/backup/backup.h"
-#include "server/storage/database/database.h"
 #include "server/storage/backup/restore.h"
+#include "server/storage/database/database.h"
 
 static char directory[64];
 static char path[80];

@@ -12,8 +12,8 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#include "server/storage/database/database.h"
 #include "server/storage/backup/snapshot.h"
+#include "server/storage/database/database.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/support/disk_memory.h"

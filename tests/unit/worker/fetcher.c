@@ -16,11 +16,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "server/worker/fetcher.h"
+#include "server/base/log.h"
 #include "server/network/greeting.h"
+#include "server/worker/fetcher.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "tests/support/fake_world.h"
 
 #define ADDRESS    "127.0.0.1:7402"

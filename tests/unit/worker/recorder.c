@@ -10,10 +10,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
 #include "server/worker/recorder.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "server/base/log.h"
 #include "tests/support/disk_memory.h"
 
 #define RESERVE_BYTES (64u << 10)
