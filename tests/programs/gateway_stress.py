@@ -116,8 +116,8 @@ def read_routes():
     """Return (method, path, function) for each row of the server's tables, so that no route can be left out."""
     methods = {"GETS": "GET", "READ": "GET", "WRITE": "PUT", "REPORT": "PUT"}
     routes = []
-    for name in ("routes.def", "consul.def"):
-        with open("server/gateway/http/" + name) as file:
+    for name in ("rest/routes.def", "consul/consul.def"):
+        with open("server/gateway/" + name) as file:
             text = file.read()
         rows = re.findall(r'^(?:ROUTE|CONSUL)\((\w+), "([^"]+)", \w+, (\w+),', text, re.M)
         assert len(rows) == len(re.findall(r"^(?:ROUTE|CONSUL)\(", text, re.M)), "cannot parse a row of " + name
