@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# What the compiler does not check: who includes whom, one door for each
-# dependency, the common form of sources, scripts and man pages, one version.
+# Checks what the compiler does not: includes between layers, the files that may use each
+# library, the formatting of sources, scripts and man pages, and the version number.
 # A check whose tool is not installed is reported as skipped; `make lint` installs the tools.
 set -u
 cd "$(dirname "$0")/.." || exit 1
@@ -21,31 +21,55 @@ includes() {
 		/^#include ["<]/ { gsub(/^#include |"/, ""); sub(/>.*/, ">"); print FILENAME, $1 }' {} + | sort
 }
 
-# The layers that the layer of a file may include, besides its own.
+# The layers that each layer may include, besides itself.  A subfolder that is not listed belongs to its parent.
+shared='shared/base shared/protocol shared/net shared/tls'
+library="client client/base $shared" # "client" itself: the public headers
+storage="server/storage server/paxos server/namespace server/base $shared"
+network="server/network $storage"
+gateway="server/gateway server/base client/json client $shared"
 declare -A may_include=(
-	[shared]=''
 	[examples]=''
-	[client/session]='client shared' # "client" itself: the public headers
-	[client/api]='client/session client shared'
-	[client/recipes]='client shared'
-	[client/discovery]='client/recipes client shared'
-	[client/cli]='client/discovery client/recipes client shared'
-	[server/paxos]=shared
-	[server/namespace]=shared
-	[server/storage]='server/paxos server/namespace shared'
-	[server/network]='server/storage server/paxos server/namespace shared'
-	[server/watch]='server/network server/storage server/namespace server/paxos shared'
-	[server/member]='server/watch server/network server/storage server/namespace server/paxos shared'
-	[server/config]='server/network server/storage server/namespace server/paxos shared'
-	[server/gateway]='client shared' # the public headers
-	[server/gateway/http]='server/gateway client shared'
-	[server/gateway/dns]='server/gateway client shared'
-	[server]='server/gateway/http server/gateway/dns server/gateway server/config server/member shared'
+	[shared/base]=''
+	[shared/protocol]=shared/base
+	[shared/net]='shared/base shared/protocol'
+	[shared/tls]='shared/base shared/protocol shared/net'
+	[client]=''
+	[client/base]=$shared
+	[client/json]="client $shared"
+	[client/session]=$library
+	[client/api]="client/session $library"
+	[client/recipes]=$library
+	[client/discovery]="client/recipes $library"
+	[client/cli]="client/json client/discovery client/recipes $library"
+	[server/base]=$shared
+	[server/paxos]='shared/base shared/protocol'
+	[server/namespace]='shared/base shared/protocol shared/net' # only net/naming.h, which does no I/O
+	[server/storage]=$storage
+	[server/network]=$network
+	[server/watch]=$network
+	[server/auth]=$network
+	[server/worker]=$network
+	[server/config]=$network
+	[server/executor]="server/watch $network"
+	[server/member]="server/executor server/worker server/auth server/watch $network"
+	[server/gateway]=$gateway
+	[server/gateway/dns]=$gateway
+	[server/gateway/http]=$gateway
+	[server/gateway/rest]="server/gateway/http $gateway"
+	[server/gateway/consul]="server/gateway/http $gateway"
+	[server]="server/gateway/http server/gateway/rest server/gateway/consul server/gateway/dns server/gateway
+		server/config server/member server/auth server/base $shared"
 )
+
+# Set `layer` to the layer of the file $1.
+find_layer() {
+	layer=${1%/*}
+	while [[ $layer == */*/* && -z ${may_include[$layer]+listed} ]]; do layer=${layer%/*}; done
+}
 
 # There are thousands of includes: nothing here starts a process.
 check_layer() {
-	local file=$1 included=$2 own=${1%/*} layer=${2%/*}
+	local file=$1 included=$2 own layer
 	case $included in
 	schema.sql.h | schema_*.sql.h) return ;; # generated
 	server/storage/backup/backup.h | server/storage/backup/restore.h)
@@ -55,12 +79,17 @@ check_layer() {
 	*/*) ;;
 	*) complain "$file: \"$included\": include from the root of the repository" ;;
 	esac
-	[[ " $own ${may_include[$own]-} " == *" $layer "* ]] ||
+	find_layer "$file"
+	own=$layer
+	find_layer "$included"
+	[[ " $own ${may_include[$own]-} " == *[[:space:]]"$layer"[[:space:]]* ]] ||
 		complain "$file: \"$included\": $own must not include $layer"
+	[[ $own != server/namespace || $layer != shared/net || $included == */naming.h ]] ||
+		complain "$file: \"$included\": server/namespace does no I/O"
 }
 
-# check_door FILE HEADER PATTERN...: the files that may include it.
-check_door() {
+# check_library FILE HEADER PATTERN...: the files that may include it.
+check_library() {
 	local file=$1 header=$2 pattern
 	shift 2
 	for pattern in "$@"; do
@@ -74,17 +103,17 @@ check_includes() {
 	local file included
 	while read -r file included; do
 		case $included in
-		'<nng'*) check_door "$file" "$included" 'shared/*_nng*' ;;
-		'<curl/'*) check_door "$file" "$included" client/discovery/health/http_curl.c ;;
-		'<msgpack'*) check_door "$file" "$included" shared/protocol/pack.c ;;
-		'<openssl/sha.h>') check_door "$file" "$included" 'shared/tls*' shared/protocol/access.c ;;
-		'<openssl/'*) check_door "$file" "$included" 'shared/tls*' shared/tls/transport_tls.c ;;
-		'<sqlite3.h>') check_door "$file" "$included" 'server/namespace/*' 'server/storage/*' ;;
-		'<sodium'*) check_door "$file" "$included" 'server/*' client/cli/util/secret.c ;;
-		'<ldns/'*) check_door "$file" "$included" 'server/gateway/dns/*' ;;
-		'<confuse.h>') check_door "$file" "$included" server/config/file.c ;;
-		'<cjson'*) check_door "$file" "$included" 'client/cli/*' client/discovery/record.c 'server/gateway/*' ;;
-		'<synod/'*) check_door "$file" "$included" 'examples/*' ;;
+		'<nng'*) check_library "$file" "$included" 'server/network/*_nng*' ;;
+		'<curl/'*) check_library "$file" "$included" client/discovery/health/http_curl.c ;;
+		'<msgpack'*) check_library "$file" "$included" shared/protocol/pack.c ;;
+		'<openssl/sha.h>') check_library "$file" "$included" 'shared/tls/*' shared/protocol/access.c ;;
+		'<openssl/'*) check_library "$file" "$included" 'shared/tls/*' ;;
+		'<sqlite3.h>') check_library "$file" "$included" 'server/namespace/*' 'server/storage/*' ;;
+		'<sodium'*) check_library "$file" "$included" 'server/*' 'client/cli/*' 'client/json/*' ;;
+		'<ldns/'*) check_library "$file" "$included" 'server/gateway/dns/*' ;;
+		'<confuse.h>') check_library "$file" "$included" server/config/file.c ;;
+		'<cjson'*) check_library "$file" "$included" 'client/cli/*' client/discovery/record.c 'server/gateway/*' ;;
+		'<synod/'*) check_library "$file" "$included" 'examples/*' ;;
 		'<'*) ;;
 		*) check_layer "$file" "$included" ;;
 		esac

@@ -23,8 +23,11 @@ files_of() { grep -rlE "PLANTED\($1\)" --include='*.[ch]' shared server client t
 tests_of() {
 	local file layer
 	for file in "$@"; do
-		layer=$(basename "$(dirname "$file")")
-		case $layer in api | session | recipes) layer=client ;; esac
+		case $file in
+		shared/*) layer=shared ;;
+		client/api/* | client/base/* | client/session/* | client/recipes/*) layer=client ;;
+		*) layer=$(cut -d/ -f2 <<<"$file") ;;
+		esac
 		find "tests/unit/$layer" -name '*.c' 2>/dev/null | sed 's|^tests/unit/||; s|\.c$||'
 	done | sort -u
 }
