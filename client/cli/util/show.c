@@ -21,23 +21,6 @@ show_time(const char *key, uint64_t unix_ms)
 	printf("%s: %s\n", key, format_time(text, unix_ms));
 }
 
-const char *
-node_kind_name(enum synod_node_kind kind)
-{
-	switch (kind) {
-	case SYNOD_PERSISTENT: return "persistent";
-	case SYNOD_EPHEMERAL: return "ephemeral";
-	case SYNOD_LEASED: return "leased";
-	case SYNOD_CONTAINER: return "container";
-	case SYNOD_TTL: return "ttl";
-	case SYNOD_LOCK: return "lock";
-	case SYNOD_CONTENDER: return "contender";
-	case SYNOD_SERVICE: return "service";
-	case SYNOD_SUSPECT: return "suspect";
-	}
-	return "?";
-}
-
 void
 show_stat(const char *path, const struct synod_node *node)
 {

@@ -4,6 +4,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/util/table.h"
+#include "client/json/node.h"
 
 /* The stat of the node at PATH as lines "key: value". */
 void show_stat(const char *path, const struct synod_node *node);
@@ -15,8 +16,7 @@ extern const struct table_column node_columns[NODE_COLUMN_COUNT];
 /* Append the row of NODE, its name already printable. */
 void node_row(struct table *table, const char *name, const struct synod_stat *stat);
 
-/* "ephemeral", ... and "created", ...: static texts. */
-const char *node_kind_name(enum synod_node_kind kind);
+/* "created", ...: static texts. */
 const char *change_kind_name(enum synod_change_kind kind);
 
 /* One line, or with --json one object. */

@@ -526,7 +526,7 @@ consul_index(struct exchange *exchange, uint64_t revision)
 }
 
 void
-consul_answer(struct exchange *exchange, uint64_t revision, struct document *document)
+consul_answer(struct exchange *exchange, uint64_t revision, struct json_writer *document)
 {
 	consul_index(exchange, revision);
 	answer_document(exchange, 200, document);

@@ -41,7 +41,7 @@ typedef bool consul_interest(struct exchange *exchange, struct interest *interes
 void consul_index(struct exchange *exchange, uint64_t revision);
 
 /* With a document or JSON, which is freed, or a truth, or nothing at all. */
-void consul_answer(struct exchange *exchange, uint64_t revision, struct document *document);
+void consul_answer(struct exchange *exchange, uint64_t revision, struct json_writer *document);
 void consul_answer_json(struct exchange *exchange, uint64_t revision, cJSON *json);
 void consul_answer_truth(struct exchange *exchange, bool truth);
 void consul_answer_missing(struct exchange *exchange, uint64_t revision);

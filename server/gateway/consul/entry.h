@@ -11,7 +11,7 @@ struct entry {
 };
 
 /* NAME is NULL in a list. */
-void consul_add_entry(struct document *document, const char *name, const struct entry *entry);
+void consul_add_entry(struct json_writer *document, const char *name, const struct entry *entry);
 
 /* All keys that begin with the path's rest (consul_prefix.c). */
 void consul_prefix_get(struct exchange *exchange);

@@ -12,23 +12,23 @@
 #define MARKS_MAX 16
 
 void
-consul_add_entry(struct document *document, const char *name, const struct entry *entry)
+consul_add_entry(struct json_writer *document, const char *name, const struct entry *entry)
 {
 	char session[SESSION_SIZE];
 
-	document_open(document, name, '{');
-	document_number(document, "LockIndex", entry->locks);
-	document_text(document, "Key", entry->key);
-	document_number(document, "Flags", entry->flags);
-	document_text(document, "Value",
-	              entry->value != NULL && entry->value[0] != '\0' ? entry->value : NULL);
+	json_open(document, name, '{');
+	json_number(document, "LockIndex", entry->locks);
+	json_string(document, "Key", entry->key);
+	json_number(document, "Flags", entry->flags);
+	json_string(document, "Value",
+	            entry->value != NULL && entry->value[0] != '\0' ? entry->value : NULL);
 	if (entry->session != 0) {
 		consul_session_name(entry->session, session);
-		document_text(document, "Session", session);
+		json_string(document, "Session", session);
 	}
-	document_number(document, "CreateIndex", entry->created);
-	document_number(document, "ModifyIndex", entry->modified);
-	document_close(document, '}');
+	json_number(document, "CreateIndex", entry->created);
+	json_number(document, "ModifyIndex", entry->modified);
+	json_close(document, '}');
 }
 
 /* ---- reading ---- */
@@ -59,7 +59,7 @@ static void
 settle(struct lookup *lookup)
 {
 	struct exchange *exchange = lookup->exchange;
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	if (--lookup->pending > 0)
 		return;
@@ -68,9 +68,9 @@ settle(struct lookup *lookup)
 	} else if (lookup->entry.value == NULL) {
 		consul_answer_missing(exchange, lookup->revision);
 	} else {
-		document_open(&document, NULL, '[');
+		json_open(&document, NULL, '[');
 		consul_add_entry(&document, NULL, &lookup->entry);
-		document_close(&document, ']');
+		json_close(&document, ']');
 		consul_answer(exchange, lookup->revision, &document);
 	}
 	free(lookup->entry.value);

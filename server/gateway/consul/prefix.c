@@ -112,7 +112,7 @@ fail(struct search *search, int error, const char *why)
 
 /* Keys up to the first separator behind the prefix, each once. */
 static void
-add_names(struct document *document, const struct search *search)
+add_names(struct json_writer *document, const struct search *search)
 {
 	const char *separator = exchange_parameter(search->exchange, "separator");
 	const char *before = "";
@@ -128,7 +128,7 @@ add_names(struct document *document, const struct search *search)
 		if (size == before_size && memcmp(before, key, size) == 0)
 			continue;
 		key[size] = '\0';
-		document_text(document, NULL, key);
+		json_string(document, NULL, key);
 		before = key;
 		before_size = size;
 	}
@@ -163,27 +163,27 @@ answer(struct search *search)
 	struct exchange *exchange = search->exchange;
 	bool has_names = exchange_has(exchange, "keys");
 	uint64_t revision = search->revision;
-	struct document document = {0};
+	struct json_writer document = {0};
 	bool is_empty = search->row_count == 0;
 
 	if (!is_empty)
 		qsort(search->rows, search->row_count, sizeof *search->rows, compare_rows);
 	if (search->mark_count > 0)
 		qsort(search->marks, search->mark_count, sizeof *search->marks, compare_rows);
-	document_open(&document, NULL, '[');
+	json_open(&document, NULL, '[');
 	if (has_names)
 		add_names(&document, search);
 	else
 		add_marks(search);
 	for (size_t i = 0; !has_names && i < search->row_count; i++)
 		consul_add_entry(&document, NULL, &search->rows[i].entry);
-	document_close(&document, ']');
+	json_close(&document, ']');
 	end_search(search);
 	if (!is_empty) {
 		consul_answer(exchange, revision, &document);
 		return;
 	}
-	document_fini(&document);
+	json_fini(&document);
 	consul_answer_missing(exchange, revision);
 }
 

@@ -79,16 +79,16 @@ static void
 end_opening(struct opening *opening, int error, const char *why)
 {
 	struct exchange *exchange = opening->exchange;
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	if (error != SYNOD_OK) {
 		discard(opening, opening->lease);
 		discard(opening, opening->shadow);
 		exchange_fail(exchange, error, why);
 	} else {
-		document_open(&document, NULL, '{');
-		document_text(&document, "ID", opening->id);
-		document_close(&document, '}');
+		json_open(&document, NULL, '{');
+		json_string(&document, "ID", opening->id);
+		json_close(&document, '}');
 		answer_document(exchange, 200, &document);
 	}
 	cJSON_Delete(opening->json);

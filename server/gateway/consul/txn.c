@@ -31,7 +31,7 @@ static const struct {
 /* ---- answers ---- */
 
 static void
-add_result(struct document *document, const struct wish *wish)
+add_result(struct json_writer *document, const struct wish *wish)
 {
 	const struct key_facts *facts = &wish->facts;
 	struct entry entry = {.key = wish->key, .value = wish->value};
@@ -45,43 +45,43 @@ add_result(struct document *document, const struct wish *wish)
 	                                            : facts->held_by;
 	entry.created = facts->created;
 	entry.modified = facts->modified;
-	document_open(document, NULL, '{');
+	json_open(document, NULL, '{');
 	consul_add_entry(document, "KV", &entry);
-	document_close(document, '}');
+	json_close(document, '}');
 }
 
 static void
-add_errors(struct document *document, const struct deal *deal)
+add_errors(struct json_writer *document, const struct deal *deal)
 {
 	for (size_t i = 0; i < deal->count; i++) {
 		if (deal->wishes[i].why[0] == '\0')
 			continue;
-		document_open(document, NULL, '{');
-		document_number(document, "OpIndex", i);
-		document_text(document, "What", deal->wishes[i].why);
-		document_close(document, '}');
+		json_open(document, NULL, '{');
+		json_number(document, "OpIndex", i);
+		json_string(document, "What", deal->wishes[i].why);
+		json_close(document, '}');
 	}
 }
 
 static void
 on_done(struct deal *deal, uint64_t revision, bool is_done)
 {
-	struct document document = {0};
+	struct json_writer document = {0};
 
-	document_open(&document, NULL, '{');
+	json_open(&document, NULL, '{');
 	if (is_done) {
-		document_open(&document, "Results", '[');
+		json_open(&document, "Results", '[');
 		for (size_t i = 0; i < deal->count; i++)
 			add_result(&document, &deal->wishes[i]);
-		document_close(&document, ']');
-		document_text(&document, "Errors", NULL);
+		json_close(&document, ']');
+		json_string(&document, "Errors", NULL);
 	} else {
-		document_text(&document, "Results", NULL);
-		document_open(&document, "Errors", '[');
+		json_string(&document, "Results", NULL);
+		json_open(&document, "Errors", '[');
 		add_errors(&document, deal);
-		document_close(&document, ']');
+		json_close(&document, ']');
 	}
-	document_close(&document, '}');
+	json_close(&document, '}');
 	consul_index(deal->exchange, revision);
 	answer_document(deal->exchange, is_done ? 200 : 409, &document);
 }

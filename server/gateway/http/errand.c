@@ -10,7 +10,7 @@ errand_send(struct exchange *exchange, void (*function)(struct exchange *exchang
             const char *type, errand *run)
 {
 	struct gate *gate = &exchange->door->gate;
-	struct document document = {0};
+	struct json_writer document = {0};
 	int error = SYNOD_OK;
 
 	if (exchange->order == NULL) {
@@ -27,5 +27,5 @@ errand_send(struct exchange *exchange, void (*function)(struct exchange *exchang
 		exchange_answer_text(exchange, 200, type, &document.text);
 	else
 		answer_document(exchange, 200, &document);
-	document_fini(&document);
+	json_fini(&document);
 }

@@ -7,12 +7,12 @@
 #ifndef SERVER_GATEWAY_HTTP_ERRAND_H
 #define SERVER_GATEWAY_HTTP_ERRAND_H
 
-#include "server/gateway/http/document.h"
+#include "client/json/node.h"
 #include "server/gateway/http/exchange.h"
 
 /* Make the calls, with the handle of the exchange's door, and write the answer.  SYNOD_OK, or an
  * error. */
-typedef int errand(const struct exchange *exchange, struct document *document);
+typedef int errand(const struct exchange *exchange, struct json_writer *document);
 
 /* Have RUN answer EXCHANGE, with text of TYPE (NULL: JSON).  FUNCTION, the route's, which calls
  * this, is called there again. */

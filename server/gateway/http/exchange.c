@@ -7,9 +7,9 @@
 #include <string.h>
 #include <time.h>
 
+#include "client/json/node.h"
 #include "server/base/log.h"
 #include "server/gateway/http/annex.h"
-#include "server/gateway/http/document.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
@@ -590,18 +590,18 @@ static void
 answer_error(struct exchange *exchange, unsigned status, const char *name, const char *why,
              const char *hint)
 {
-	struct document document = {0};
+	struct json_writer document = {0};
 
-	document_open(&document, NULL, '{');
-	document_text(&document, "error", name);
-	document_text(&document, "message", why);
-	document_text(&document, "hint", hint);
-	document_close(&document, '}');
+	json_open(&document, NULL, '{');
+	json_string(&document, "error", name);
+	json_string(&document, "message", why);
+	json_string(&document, "hint", hint);
+	json_close(&document, '}');
 	buffer_append(&document.text, "\n", 1);
 	if (status == 503)
 		exchange_field(exchange, "Retry-After", "1");
-	exchange_answer(exchange, status, "application/json", document_slice(&document));
-	document_fini(&document);
+	exchange_answer(exchange, status, "application/json", json_slice(&document));
+	json_fini(&document);
 }
 
 unsigned

@@ -4,9 +4,9 @@
 
 #include <sys/queue.h>
 
+#include "client/json/node.h"
 #include "server/gateway/gate.h"
 #include "server/gateway/http/annex.h"
-#include "server/gateway/http/document.h"
 #include "server/gateway/http/door.h"
 #include "server/gateway/http/visitor.h"
 #include "server/gateway/offers.h"
@@ -145,7 +145,7 @@ bool tree_read_options(struct exchange *exchange, struct synod_read_options *opt
 /* What was asked for below /v1/tree and others: "" is the root. */
 const char *tree_path(const struct exchange *exchange);
 /* Answer with a document, which is freed. */
-void answer_document(struct exchange *exchange, unsigned status, struct document *document);
+void answer_document(struct exchange *exchange, unsigned status, struct json_writer *document);
 
 #define ROUTE(methods, path, is_below, function, parameters, headers, answers, text)               \
 	void function(struct exchange *exchange);

@@ -9,20 +9,20 @@
 #define ACCESS_MS 5000
 
 static void
-add_rights(struct document *document, uint64_t rights)
+add_rights(struct json_writer *document, uint64_t rights)
 {
 	char text[ACCESS_TEXT_SIZE];
 	char *rest = text, *word;
 
-	document_open(document, "rights", '[');
+	json_open(document, "rights", '[');
 	access_format((unsigned)rights, text);
 	while (rights != 0 && (word = strsep(&rest, ",")) != NULL)
-		document_text(document, NULL, word);
-	document_close(document, ']');
+		json_string(document, NULL, word);
+	json_close(document, ']');
 }
 
 static int
-tell_access(const struct exchange *exchange, struct document *document)
+tell_access(const struct exchange *exchange, struct json_writer *document)
 {
 	struct synod *synod = exchange->door->gate.synod;
 	struct synod_access *access;
@@ -30,12 +30,12 @@ tell_access(const struct exchange *exchange, struct document *document)
 
 	if (error != SYNOD_OK)
 		return error;
-	document_open(document, NULL, '{');
-	document_text(document, "path", tree_path(exchange));
-	document_text(document, "user", access->user);
-	document_truth(document, "closed", access->closed);
+	json_open(document, NULL, '{');
+	json_string(document, "path", tree_path(exchange));
+	json_string(document, "user", access->user);
+	json_bool(document, "closed", access->closed);
 	add_rights(document, access->closed ? access->rights : ACCESS_ALL);
-	document_close(document, '}');
+	json_close(document, '}');
 	synod_access_free(access);
 	return SYNOD_OK;
 }

@@ -15,48 +15,48 @@
 /* ---- members ---- */
 
 static void
-add_stalls(struct document *document, const struct synod_member_status *member)
+add_stalls(struct json_writer *document, const struct synod_member_status *member)
 {
-	document_open(document, "stalls", '[');
+	json_open(document, "stalls", '[');
 	for (size_t i = 0; i < member->stall_count; i++) {
-		document_open(document, NULL, '{');
-		document_text(document, "cause", member->stalls[i].cause);
-		document_number(document, "duration_us", member->stalls[i].duration_us);
-		document_number(document, "ago_ms", member->stalls[i].ago_ms);
-		document_close(document, '}');
+		json_open(document, NULL, '{');
+		json_string(document, "cause", member->stalls[i].cause);
+		json_number(document, "duration_us", member->stalls[i].duration_us);
+		json_number(document, "ago_ms", member->stalls[i].ago_ms);
+		json_close(document, '}');
 	}
-	document_close(document, ']');
+	json_close(document, ']');
 }
 
 static void
-add_figures(struct document *document, const char *name, const char *label,
+add_figures(struct json_writer *document, const char *name, const char *label,
             const struct synod_figures *figures)
 {
-	document_open(document, name, '[');
+	json_open(document, name, '[');
 	for (size_t i = 0; figures != NULL && i < figures->count; i++) {
-		document_open(document, NULL, '{');
-		document_text(document, label, figures->figures[i].name);
-		document_number(document, "value", figures->figures[i].number);
-		document_close(document, '}');
+		json_open(document, NULL, '{');
+		json_string(document, label, figures->figures[i].name);
+		json_number(document, "value", figures->figures[i].number);
+		json_close(document, '}');
 	}
-	document_close(document, ']');
+	json_close(document, ']');
 }
 
 static void
-add_member(struct document *document, const struct synod_member_status *member)
+add_member(struct json_writer *document, const struct synod_member_status *member)
 {
-	document_open(document, NULL, '{');
-	document_text(document, "endpoint", member->endpoint);
-	document_truth(document, "reachable", member->error == SYNOD_OK);
-	document_text(document, "error", member->error ? error_name(member->error) : NULL);
-#define STATUS_TEXT(field, text)           document_text(document, #field, member->field);
-#define STATUS_NUMBER(field, text)         document_number(document, #field, member->field);
-#define STATUS_DETAIL(field, text)         document_number(document, #field, member->details->field);
-#define STATUS_ROLE(field)                 document_text(document, #field, member->field);
+	json_open(document, NULL, '{');
+	json_string(document, "endpoint", member->endpoint);
+	json_bool(document, "reachable", member->error == SYNOD_OK);
+	json_string(document, "error", member->error ? error_name(member->error) : NULL);
+#define STATUS_TEXT(field, text)           json_string(document, #field, member->field);
+#define STATUS_NUMBER(field, text)         json_number(document, #field, member->field);
+#define STATUS_DETAIL(field, text)         json_number(document, #field, member->details->field);
+#define STATUS_ROLE(field)                 json_string(document, #field, member->field);
 #define STATUS_STALLS(field)               add_stalls(document, member);
 #define STATUS_FIGURES(field, label, text) add_figures(document, #field, #label, member->field);
 #include "shared/protocol/status.def"
-	document_close(document, '}');
+	json_close(document, '}');
 }
 
 /* Of the others the handle hears from the first member that it speaks with: a moment after that. */
@@ -114,7 +114,7 @@ open_plain(const struct exchange *exchange)
 
 /* Add MEMBER; if the TLS handshake with it failed, what it says in plain text instead. */
 static void
-add_member_or_plain(const struct exchange *exchange, struct document *document,
+add_member_or_plain(const struct exchange *exchange, struct json_writer *document,
                     const struct synod_member_status *member)
 {
 	struct synod *plain = member->error == SYNOD_UNTRUSTED ? open_plain(exchange) : NULL;
@@ -130,7 +130,7 @@ add_member_or_plain(const struct exchange *exchange, struct document *document,
 }
 
 static int
-tell_status(const struct exchange *exchange, struct document *document)
+tell_status(const struct exchange *exchange, struct json_writer *document)
 {
 	struct synod *synod = exchange->door->gate.synod;
 	struct synod_status *status;
@@ -140,12 +140,12 @@ tell_status(const struct exchange *exchange, struct document *document)
 		error = ensemble_refusal(status);
 	if (error != SYNOD_OK)
 		return error;
-	document_open(document, NULL, '{');
-	document_open(document, "members", '[');
+	json_open(document, NULL, '{');
+	json_open(document, "members", '[');
 	for (size_t i = 0; i < status->member_count; i++)
 		add_member_or_plain(exchange, document, &status->members[i]);
-	document_close(document, ']');
-	document_close(document, '}');
+	json_close(document, ']');
+	json_close(document, '}');
 	synod_status_free(status);
 	return SYNOD_OK;
 }
@@ -194,7 +194,7 @@ ask_plain_leader(const struct exchange *exchange, struct synod_members **members
 }
 
 static int
-tell_members(const struct exchange *exchange, struct document *document)
+tell_members(const struct exchange *exchange, struct json_writer *document)
 {
 	struct synod *synod = exchange->door->gate.synod;
 	struct synod_members *members;
@@ -203,24 +203,24 @@ tell_members(const struct exchange *exchange, struct document *document)
 	if (error != SYNOD_OK)
 		return error;
 	ask_plain_leader(exchange, &members);
-	document_open(document, NULL, '[');
+	json_open(document, NULL, '[');
 	for (size_t i = 0; i < members->member_count; i++) {
 		const struct synod_member *member = &members->members[i];
 
-		document_open(document, NULL, '{');
-		document_number(document, "id", member->id);
-		document_text(document, "name", member->name);
-		document_text(document, "role", member->role);
-		document_text(document, "peer_address", member->peer_address);
-		document_text(document, "client_address", member->client_address);
-		document_truth(document, "reachable", member->reachable);
-		document_number(document, "matched", member->matched);
-		document_text(document, "state", name_of_standing(member->standing));
-		document_text(document, "becomes", name_of_standing(member->aim));
-		document_number(document, "lag", member->lag);
-		document_close(document, '}');
+		json_open(document, NULL, '{');
+		json_number(document, "id", member->id);
+		json_string(document, "name", member->name);
+		json_string(document, "role", member->role);
+		json_string(document, "peer_address", member->peer_address);
+		json_string(document, "client_address", member->client_address);
+		json_bool(document, "reachable", member->reachable);
+		json_number(document, "matched", member->matched);
+		json_string(document, "state", name_of_standing(member->standing));
+		json_string(document, "becomes", name_of_standing(member->aim));
+		json_number(document, "lag", member->lag);
+		json_close(document, '}');
 	}
-	document_close(document, ']');
+	json_close(document, ']');
 	synod_members_free(members);
 	return SYNOD_OK;
 }
@@ -234,7 +234,7 @@ members_get(struct exchange *exchange)
 /* ---- sessions and leases ---- */
 
 static int
-tell_sessions(const struct exchange *exchange, struct document *document)
+tell_sessions(const struct exchange *exchange, struct json_writer *document)
 {
 	struct synod *synod = exchange->door->gate.synod;
 	struct synod_owners *owners;
@@ -242,19 +242,19 @@ tell_sessions(const struct exchange *exchange, struct document *document)
 
 	if (error != SYNOD_OK)
 		return error;
-	document_open(document, NULL, '[');
+	json_open(document, NULL, '[');
 	for (size_t i = 0; i < owners->owner_count; i++) {
 		const struct synod_owner *owner = &owners->owners[i];
 
-		document_open(document, NULL, '{');
-		document_number(document, "id", owner->id);
-		document_text(document, "kind", owner->is_lease ? "lease" : "session");
-		document_number(document, "timeout_ms", owner->timeout_ms);
+		json_open(document, NULL, '{');
+		json_number(document, "id", owner->id);
+		json_string(document, "kind", owner->is_lease ? "lease" : "session");
+		json_number(document, "timeout_ms", owner->timeout_ms);
 		if (owner->has_remaining)
-			document_number(document, "remaining_ms", owner->remaining_ms);
-		document_close(document, '}');
+			json_number(document, "remaining_ms", owner->remaining_ms);
+		json_close(document, '}');
 	}
-	document_close(document, ']');
+	json_close(document, ']');
 	synod_owners_free(owners);
 	return SYNOD_OK;
 }
@@ -263,20 +263,20 @@ static void
 on_owned(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	if (result->error != SYNOD_OK) {
 		exchange_fail(exchange, result->error, result->message);
 		return;
 	}
-	document_open(&document, NULL, '{');
-	document_number(&document, "revision", result->revision);
-	document_open(&document, "nodes", '[');
+	json_open(&document, NULL, '{');
+	json_number(&document, "revision", result->revision);
+	json_open(&document, "nodes", '[');
 	for (size_t i = 0; i < result->child_count; i++)
-		document_text(&document, NULL, result->children[i].path);
-	document_close(&document, ']');
-	document_truth(&document, "more", result->more);
-	document_close(&document, '}');
+		json_string(&document, NULL, result->children[i].path);
+	json_close(&document, ']');
+	json_bool(&document, "more", result->more);
+	json_close(&document, '}');
 	answer_document(exchange, 200, &document);
 }
 
@@ -314,7 +314,7 @@ on_ended(void *context, const struct synod_result *result)
 	struct ending *ending = context;
 	struct exchange *exchange = ending->exchange;
 	struct synod_call call = {.done = on_ended, .context = ending};
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	/* Which of both the number is of, only the ensemble knows. */
 	if (result->error == SYNOD_NO_LEASE && !ending->is_lease) {
@@ -328,10 +328,10 @@ on_ended(void *context, const struct synod_result *result)
 		exchange_fail(exchange, result->error, result->message);
 		return;
 	}
-	document_open(&document, NULL, '{');
-	document_number(&document, "revision", result->revision);
-	document_number(&document, "deleted", result->deleted);
-	document_close(&document, '}');
+	json_open(&document, NULL, '{');
+	json_number(&document, "revision", result->revision);
+	json_number(&document, "deleted", result->deleted);
+	json_close(&document, '}');
 	answer_document(exchange, 200, &document);
 }
 

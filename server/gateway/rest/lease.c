@@ -42,7 +42,7 @@ static void
 on_granted(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
-	struct document document = {0};
+	struct json_writer document = {0};
 	char location[60];
 
 	if (result->error != SYNOD_OK) {
@@ -51,10 +51,10 @@ on_granted(void *context, const struct synod_result *result)
 	}
 	snprintf(location, sizeof location, "/v1/leases/%llu", (unsigned long long)result->id);
 	exchange_field(exchange, "Location", location);
-	document_open(&document, NULL, '{');
-	document_number(&document, "id", result->id);
-	document_number(&document, "ttl_ms", result->ttl_ms);
-	document_close(&document, '}');
+	json_open(&document, NULL, '{');
+	json_number(&document, "id", result->id);
+	json_number(&document, "ttl_ms", result->ttl_ms);
+	json_close(&document, '}');
 	answer_document(exchange, 201, &document);
 }
 
@@ -151,16 +151,16 @@ static void
 on_kept(void *context, int error, uint64_t lease, unsigned remaining_ms)
 {
 	struct exchange *exchange = context;
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	if (error != SYNOD_OK) {
 		exchange_fail(exchange, error, NULL);
 		return;
 	}
-	document_open(&document, NULL, '{');
-	document_number(&document, "id", lease);
-	document_number(&document, "remaining_ms", remaining_ms);
-	document_close(&document, '}');
+	json_open(&document, NULL, '{');
+	json_number(&document, "id", lease);
+	json_number(&document, "remaining_ms", remaining_ms);
+	json_close(&document, '}');
 	answer_document(exchange, 200, &document);
 }
 

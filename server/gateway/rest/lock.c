@@ -57,16 +57,16 @@ static void
 answer_claim(struct claim *claim, const char *contender, uint64_t token, uint64_t ahead)
 {
 	struct exchange *exchange = claim->exchange;
-	struct document document = {0};
+	struct json_writer document = {0};
 
-	document_open(&document, NULL, '{');
-	document_text(&document, "lock", tree_path(exchange));
-	document_text(&document, "contender", contender);
-	document_number(&document, "lease", claim->options.lease);
-	document_number(&document, "token", token);
+	json_open(&document, NULL, '{');
+	json_string(&document, "lock", tree_path(exchange));
+	json_string(&document, "contender", contender);
+	json_number(&document, "lease", claim->options.lease);
+	json_number(&document, "token", token);
 	if (token == 0)
-		document_number(&document, "ahead", ahead);
-	document_close(&document, '}');
+		json_number(&document, "ahead", ahead);
+	json_close(&document, '}');
 	free(claim);
 	answer_document(exchange, token != 0 ? 200 : 202, &document);
 }
@@ -284,17 +284,17 @@ static void
 on_withdrawn(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	if (result->error != SYNOD_OK) {
 		exchange_fail(exchange, result->error, result->message);
 		return;
 	}
-	document_open(&document, NULL, '{');
-	document_text(&document, "lock", tree_path(exchange));
-	document_number(&document, "revision", result->revision);
-	document_number(&document, "token", result->token);
-	document_close(&document, '}');
+	json_open(&document, NULL, '{');
+	json_string(&document, "lock", tree_path(exchange));
+	json_number(&document, "revision", result->revision);
+	json_number(&document, "token", result->token);
+	json_close(&document, '}');
 	answer_document(exchange, 200, &document);
 }
 

@@ -14,36 +14,36 @@
 #define LISTINGS_MAX 4 /* at a time */
 
 static void
-add_contender(struct document *document, const struct synod_stat *lock,
+add_contender(struct json_writer *document, const struct synod_stat *lock,
               const struct synod_node *contender)
 {
 	const struct synod_stat *stat = &contender->stat;
 
-	document_open(document, NULL, '{');
-	document_text(document, "contender", contender->path);
-	document_truth(document, "holds", stat->token != 0);
-	document_text(document, "mode",
-	              stat->mode == 2  ? "shared"
-	              : lock->mode > 1 ? "semaphore"
-	                               : "exclusive");
-	document_number(document, "token", stat->token);
-	document_number(document, "session", stat->owner);
-	document_data(document, "value", contender->data, contender->size);
-	document_close(document, '}');
+	json_open(document, NULL, '{');
+	json_string(document, "contender", contender->path);
+	json_bool(document, "holds", stat->token != 0);
+	json_string(document, "mode",
+	            stat->mode == 2  ? "shared"
+	            : lock->mode > 1 ? "semaphore"
+	                             : "exclusive");
+	json_number(document, "token", stat->token);
+	json_number(document, "session", stat->owner);
+	json_data(document, "value", contender->data, contender->size);
+	json_close(document, '}');
 }
 
 static void
-add_lock(struct document *document, const char *path, const struct synod_stat *lock,
+add_lock(struct json_writer *document, const char *path, const struct synod_stat *lock,
          const struct synod_result *contenders)
 {
-	document_open(document, NULL, '{');
-	document_text(document, "lock", path);
-	document_number(document, "holders_max", lock->mode);
-	document_open(document, "contenders", '[');
+	json_open(document, NULL, '{');
+	json_string(document, "lock", path);
+	json_number(document, "holders_max", lock->mode);
+	json_open(document, "contenders", '[');
 	for (size_t i = 0; i < contenders->child_count; i++)
 		add_contender(document, lock, &contenders->children[i]);
-	document_close(document, ']');
-	document_close(document, '}');
+	json_close(document, ']');
+	json_close(document, '}');
 }
 
 /* ---- all of them ---- */
@@ -109,11 +109,11 @@ compare_locks(const void *left, const void *right)
 static void
 answer(struct survey *survey)
 {
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	if (survey->count > 0)
 		qsort(survey->locks, survey->count, sizeof *survey->locks, compare_locks);
-	document_open(&document, NULL, '[');
+	json_open(&document, NULL, '[');
 	for (size_t i = 0; i < survey->count; i++) {
 		const struct buffer *text = &survey->locks[i].text;
 
@@ -121,7 +121,7 @@ answer(struct survey *survey)
 			buffer_append(&document.text, ",", 1);
 		buffer_append(&document.text, text->bytes, text->size);
 	}
-	document_close(&document, ']');
+	json_close(&document, ']');
 	answer_document(survey->exchange, 200, &document);
 }
 
@@ -149,7 +149,7 @@ end(struct survey *survey)
 static void
 keep_lock(struct survey *survey, const struct place *place, const struct synod_result *contenders)
 {
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	if (survey->count == LOCKS_MAX) {
 		failure_set(&survey->failure, SYNOD_LIMIT, "there are more than 10,000 locks");
@@ -269,7 +269,7 @@ on_contenders(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
 	const struct synod_stat *stat = &result->node.stat;
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	if (result->error != SYNOD_OK) {
 		exchange_fail(exchange, result->error, result->message);

@@ -334,7 +334,7 @@ add_figures(struct buffer *text, const char *field, const char *label, const cha
 /* ---- all ---- */
 
 static int
-tell_metrics(const struct exchange *exchange, struct document *document)
+tell_metrics(const struct exchange *exchange, struct json_writer *document)
 {
 	struct synod *synod = exchange->door->gate.synod;
 	const struct gate_options *gate = &exchange->door->gate.options;

@@ -160,29 +160,29 @@ select_instances(struct exchange *exchange, struct synod_resolver *resolver,
 }
 
 static void
-add_instance(struct document *document, const struct synod_instance *instance)
+add_instance(struct json_writer *document, const struct synod_instance *instance)
 {
-	document_open(document, NULL, '{');
-	document_text(document, "id", instance->id);
-	document_text(document, "address", instance->address);
-	document_number(document, "port", instance->port);
-	document_text(document, "state", synod_health_name(instance->health));
-	document_truth(document, "suspect", instance->is_suspect);
-	document_number(document, "weight", instance->weight);
-	document_text(document, "zone", instance->zone);
-	document_text(document, "version", instance->version);
-	document_open(document, "tags", '[');
+	json_open(document, NULL, '{');
+	json_string(document, "id", instance->id);
+	json_string(document, "address", instance->address);
+	json_number(document, "port", instance->port);
+	json_string(document, "state", synod_health_name(instance->health));
+	json_bool(document, "suspect", instance->is_suspect);
+	json_number(document, "weight", instance->weight);
+	json_string(document, "zone", instance->zone);
+	json_string(document, "version", instance->version);
+	json_open(document, "tags", '[');
 	for (size_t i = 0; i < instance->tag_count; i++)
-		document_text(document, NULL, instance->tags[i]);
-	document_close(document, ']');
-	document_open(document, "metadata", '{');
+		json_string(document, NULL, instance->tags[i]);
+	json_close(document, ']');
+	json_open(document, "metadata", '{');
 	for (size_t i = 0; i < instance->metadata_count; i++)
-		document_text(document, instance->metadata[i].name, instance->metadata[i].value);
-	document_close(document, '}');
-	document_number(document, "owner", instance->owner);
-	document_number(document, "created", instance->created);
-	document_number(document, "modified", instance->modified);
-	document_close(document, '}');
+		json_string(document, instance->metadata[i].name, instance->metadata[i].value);
+	json_close(document, '}');
+	json_number(document, "owner", instance->owner);
+	json_number(document, "created", instance->created);
+	json_number(document, "modified", instance->modified);
+	json_close(document, '}');
 }
 
 static void
@@ -191,31 +191,31 @@ answer_service(struct exchange *exchange, const char *name, struct synod_resolve
 	int problem = synod_problem(exchange->door->gate.synod, NULL, 0);
 	struct synod_resolver_status status = {0};
 	struct synod_instances *instances;
-	struct document document = {0};
+	struct json_writer document = {0};
 	size_t count;
 
 	if (!select_instances(exchange, resolver, &instances, &count))
 		return;
 	if (resolver != NULL)
 		synod_resolver_status(resolver, &status);
-	document_open(&document, NULL, '{');
-	document_text(&document, "service", name);
-	document_number(&document, "revision", status.revision);
-	document_truth(&document, "stale",
-	               status.is_stale || (problem != SYNOD_OK && problem != SYNOD_BUSY));
-	document_truth(&document, "brake_holds", status.brake_holds);
-	document_number(&document, "malformed", status.malformed);
-	document_open(&document, "instances", '[');
+	json_open(&document, NULL, '{');
+	json_string(&document, "service", name);
+	json_number(&document, "revision", status.revision);
+	json_bool(&document, "stale",
+	          status.is_stale || (problem != SYNOD_OK && problem != SYNOD_BUSY));
+	json_bool(&document, "brake_holds", status.brake_holds);
+	json_number(&document, "malformed", status.malformed);
+	json_open(&document, "instances", '[');
 	for (size_t i = 0; i < count; i++)
 		add_instance(&document, instances->instances[i]);
-	document_close(&document, ']');
-	document_close(&document, '}');
+	json_close(&document, ']');
+	json_close(&document, '}');
 	synod_instances_free(instances);
 	answer_document(exchange, 200, &document);
 }
 
 static void
-add_label(struct document *document, const char *name, const char *value)
+add_label(struct json_writer *document, const char *name, const char *value)
 {
 	char label[200];
 
@@ -223,12 +223,12 @@ add_label(struct document *document, const char *name, const char *value)
 	for (char *c = label; *c != '\0'; c++)
 		if (!((*c >= '0' && *c <= '9') || ((*c | 0x20) >= 'a' && (*c | 0x20) <= 'z')))
 			*c = '_';
-	document_text(document, label, value);
+	json_string(document, label, value);
 }
 
 /* As Consul's: with a comma before and behind each, so that ".*,blue,.*" finds one. */
 static void
-add_tags(struct document *document, const struct synod_instance *instance)
+add_tags(struct json_writer *document, const struct synod_instance *instance)
 {
 	struct buffer tags = BUFFER_EMPTY;
 
@@ -245,17 +245,17 @@ add_tags(struct document *document, const struct synod_instance *instance)
 }
 
 static void
-add_target(struct document *document, const char *service, const struct synod_instance *instance)
+add_target(struct json_writer *document, const char *service, const struct synod_instance *instance)
 {
 	char address[400];
 
 	snprintf(address, sizeof address, strchr(instance->address, ':') ? "[%s]:%u" : "%s:%u",
 	         instance->address, instance->port);
-	document_open(document, NULL, '{');
-	document_open(document, "targets", '[');
-	document_text(document, NULL, address);
-	document_close(document, ']');
-	document_open(document, "labels", '{');
+	json_open(document, NULL, '{');
+	json_open(document, "targets", '[');
+	json_string(document, NULL, address);
+	json_close(document, ']');
+	json_open(document, "labels", '{');
 	add_label(document, "service", service);
 	add_label(document, "id", instance->id);
 	add_label(document, "state", synod_health_name(instance->health));
@@ -268,23 +268,23 @@ add_target(struct document *document, const char *service, const struct synod_in
 		snprintf(name, sizeof name, "metadata_%s", instance->metadata[i].name);
 		add_label(document, name, instance->metadata[i].value);
 	}
-	document_close(document, '}');
-	document_close(document, '}');
+	json_close(document, '}');
+	json_close(document, '}');
 }
 
 static void
 answer_targets(struct exchange *exchange, const char *name, struct synod_resolver *resolver)
 {
 	struct synod_instances *instances;
-	struct document document = {0};
+	struct json_writer document = {0};
 	size_t count;
 
 	if (!select_instances(exchange, resolver, &instances, &count))
 		return;
-	document_open(&document, NULL, '[');
+	json_open(&document, NULL, '[');
 	for (size_t i = 0; i < count; i++)
 		add_target(&document, name, instances->instances[i]);
-	document_close(&document, ']');
+	json_close(&document, ']');
 	synod_instances_free(instances);
 	answer_document(exchange, 200, &document);
 }
@@ -305,7 +305,7 @@ static void
 on_services(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND) {
 		exchange_fail(exchange, result->error, result->message);
@@ -315,17 +315,17 @@ on_services(void *context, const struct synod_result *result)
 		annex_send(exchange, services_get);
 		return;
 	}
-	document_open(&document, NULL, '{');
-	document_number(&document, "revision", result->revision);
-	document_open(&document, "services", '[');
+	json_open(&document, NULL, '{');
+	json_number(&document, "revision", result->revision);
+	json_open(&document, "services", '[');
 	for (size_t i = 0; i < result->child_count; i++) {
-		document_open(&document, NULL, '{');
-		document_text(&document, "name", result->children[i].path);
-		document_number(&document, "instances", result->children[i].stat.children);
-		document_close(&document, '}');
+		json_open(&document, NULL, '{');
+		json_string(&document, "name", result->children[i].path);
+		json_number(&document, "instances", result->children[i].stat.children);
+		json_close(&document, '}');
 	}
-	document_close(&document, ']');
-	document_close(&document, '}');
+	json_close(&document, ']');
+	json_close(&document, '}');
 	answer_document(exchange, 200, &document);
 }
 

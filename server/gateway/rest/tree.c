@@ -22,7 +22,7 @@ tree_path(const struct exchange *exchange)
 }
 
 void
-answer_document(struct exchange *exchange, unsigned status, struct document *document)
+answer_document(struct exchange *exchange, unsigned status, struct json_writer *document)
 {
 	buffer_append(&document->text, "\n", 1);
 	exchange_answer_text(exchange, status, "application/json", &document->text);
@@ -134,15 +134,15 @@ static void
 on_stat(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	if (has_failed(exchange, result) || !check_preconditions(exchange, 0))
 		return;
-	document_open(&document, NULL, '{');
-	document_text(&document, "path", tree_path(exchange));
-	document_number(&document, "revision", result->revision);
-	document_stat(&document, &result->node);
-	document_close(&document, '}');
+	json_open(&document, NULL, '{');
+	json_string(&document, "path", tree_path(exchange));
+	json_number(&document, "revision", result->revision);
+	json_stat(&document, &result->node);
+	json_close(&document, '}');
 	answer_document(exchange, 200, &document);
 }
 
@@ -153,7 +153,7 @@ on_children(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
 	bool has_data = exchange_has(exchange, "data");
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	if (has_failed(exchange, result) || !check_preconditions(exchange, 0))
 		return;
@@ -161,23 +161,23 @@ on_children(void *context, const struct synod_result *result)
 		annex_send(exchange, list);
 		return;
 	}
-	document_open(&document, NULL, '{');
-	document_text(&document, "path", tree_path(exchange));
-	document_number(&document, "revision", result->revision);
-	document_open(&document, "children", '[');
+	json_open(&document, NULL, '{');
+	json_string(&document, "path", tree_path(exchange));
+	json_number(&document, "revision", result->revision);
+	json_open(&document, "children", '[');
 	for (size_t i = 0; i < result->child_count; i++) {
 		const struct synod_node *child = &result->children[i];
 
-		document_open(&document, NULL, '{');
-		document_text(&document, "name", child->path);
+		json_open(&document, NULL, '{');
+		json_string(&document, "name", child->path);
 		if (has_data)
-			document_data(&document, "data", child->data, child->size);
-		document_stat(&document, child);
-		document_close(&document, '}');
+			json_data(&document, "data", child->data, child->size);
+		json_stat(&document, child);
+		json_close(&document, '}');
 	}
-	document_close(&document, ']');
-	document_truth(&document, "more", result->more);
-	document_close(&document, '}');
+	json_close(&document, ']');
+	json_bool(&document, "more", result->more);
+	json_close(&document, '}');
 	answer_document(exchange, 200, &document);
 }
 
@@ -209,7 +209,7 @@ list(struct exchange *exchange)
 struct subtree {
 	struct exchange *exchange; /* NULL: nobody waits any more */
 	struct subtree_reader *reader;
-	struct document document;
+	struct json_writer document;
 	uint64_t revision;
 	bool has_data;
 };
@@ -218,7 +218,7 @@ static void
 end_subtree(struct subtree *subtree)
 {
 	subtree_close(subtree->reader);
-	document_fini(&subtree->document);
+	json_fini(&subtree->document);
 	free(subtree);
 }
 
@@ -234,7 +234,7 @@ static void
 on_state(void *context, struct synod_watch *watch, const struct synod_event *event)
 {
 	struct subtree *subtree = context;
-	struct document *document = &subtree->document;
+	struct json_writer *document = &subtree->document;
 	struct exchange *exchange = subtree->exchange;
 
 	(void)watch;
@@ -252,26 +252,26 @@ on_state(void *context, struct synod_watch *watch, const struct synod_event *eve
 	}
 	if (event->revision != subtree->revision) {
 		buffer_clear(&document->text);
-		document->has_before = false;
-		document_open(document, NULL, '{');
-		document_number(document, "revision", event->revision);
-		document_open(document, "nodes", '[');
+		document->needs_comma = false;
+		json_open(document, NULL, '{');
+		json_number(document, "revision", event->revision);
+		json_open(document, "nodes", '[');
 		subtree->revision = event->revision;
 	}
 	for (size_t i = 0; i < event->node_count; i++) {
 		const struct synod_node *node = &event->nodes[i];
 
-		document_open(document, NULL, '{');
-		document_text(document, "path", node->path);
+		json_open(document, NULL, '{');
+		json_string(document, "path", node->path);
 		if (subtree->has_data)
-			document_data(document, "data", node->data, node->size);
-		document_stat(document, node);
-		document_close(document, '}');
+			json_data(document, "data", node->data, node->size);
+		json_stat(document, node);
+		json_close(document, '}');
 	}
 	if (event->more)
 		return;
-	document_close(document, ']');
-	document_close(document, '}');
+	json_close(document, ']');
+	json_close(document, '}');
 	answer_document(exchange, 200, document);
 	end_subtree(subtree);
 }
@@ -343,7 +343,7 @@ static void
 on_log(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	if (has_failed(exchange, result))
 		return;
@@ -351,21 +351,21 @@ on_log(void *context, const struct synod_result *result)
 		annex_send(exchange, changes_get);
 		return;
 	}
-	document_open(&document, NULL, '{');
-	document_text(&document, "path", tree_path(exchange));
-	document_number(&document, "revision", result->revision);
-	document_number(&document, "oldest_revision", result->oldest_revision);
+	json_open(&document, NULL, '{');
+	json_string(&document, "path", tree_path(exchange));
+	json_number(&document, "revision", result->revision);
+	json_number(&document, "oldest_revision", result->oldest_revision);
 	if (result->message != NULL && result->message[0] != '\0')
-		document_text(&document, "withheld", result->message);
-	document_open(&document, "changes", '[');
+		json_string(&document, "withheld", result->message);
+	json_open(&document, "changes", '[');
 	for (size_t i = 0; i < result->change_count; i++) {
-		document_open(&document, NULL, '{');
-		document_change(&document, &result->changes[i]);
-		document_close(&document, '}');
+		json_open(&document, NULL, '{');
+		json_change(&document, &result->changes[i]);
+		json_close(&document, '}');
 	}
-	document_close(&document, ']');
-	document_truth(&document, "more", result->more);
-	document_close(&document, '}');
+	json_close(&document, ']');
+	json_bool(&document, "more", result->more);
+	json_close(&document, '}');
 	answer_document(exchange, 200, &document);
 }
 
@@ -559,15 +559,15 @@ static void
 answer_path(struct exchange *exchange, unsigned status, const char *path,
             const struct synod_result *result, bool has_version)
 {
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	exchange_field_number(exchange, "Synod-Revision", result->revision);
-	document_open(&document, NULL, '{');
-	document_text(&document, "path", path);
-	document_number(&document, "revision", result->revision);
+	json_open(&document, NULL, '{');
+	json_string(&document, "path", path);
+	json_number(&document, "revision", result->revision);
 	if (has_version)
-		document_number(&document, "version", result->node.stat.version);
-	document_close(&document, '}');
+		json_number(&document, "version", result->node.stat.version);
+	json_close(&document, '}');
 	answer_document(exchange, status, &document);
 }
 
@@ -672,15 +672,15 @@ static void
 on_deleted(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
-	struct document document = {0};
+	struct json_writer document = {0};
 
 	if (has_failed(exchange, result))
 		return;
-	document_open(&document, NULL, '{');
-	document_text(&document, "path", tree_path(exchange));
-	document_number(&document, "revision", result->revision);
-	document_number(&document, "deleted", result->deleted);
-	document_close(&document, '}');
+	json_open(&document, NULL, '{');
+	json_string(&document, "path", tree_path(exchange));
+	json_number(&document, "revision", result->revision);
+	json_number(&document, "deleted", result->deleted);
+	json_close(&document, '}');
 	answer_document(exchange, 200, &document);
 }
 

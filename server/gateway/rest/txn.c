@@ -362,27 +362,27 @@ script_free(struct script *script)
 }
 
 static void
-add_result(struct document *document, const struct synod_operation *operation,
+add_result(struct json_writer *document, const struct synod_operation *operation,
            const struct synod_result *result)
 {
 	uint8_t form = op_row(operation->op)->result;
 	bool is_named = result->node.path != NULL && operation->op == SYNOD_OP_CREATE;
 
-	document_open(document, NULL, '{');
-	document_text(document, "op", op_row(operation->op)->word);
-	document_text(document, "path", is_named ? result->node.path : operation->path);
+	json_open(document, NULL, '{');
+	json_string(document, "op", op_row(operation->op)->word);
+	json_string(document, "path", is_named ? result->node.path : operation->path);
 	if (form == RESULT_NODE)
-		document_data(document, "data", result->node.data, result->node.size);
+		json_data(document, "data", result->node.data, result->node.size);
 	if (form == RESULT_DELETED)
-		document_number(document, "deleted", result->deleted);
+		json_number(document, "deleted", result->deleted);
 	if (form == RESULT_CHILDREN) {
-		document_open(document, "children", '[');
+		json_open(document, "children", '[');
 		for (size_t i = 0; i < result->child_count; i++)
-			document_text(document, NULL, result->children[i].path);
-		document_close(document, ']');
+			json_string(document, NULL, result->children[i].path);
+		json_close(document, ']');
 	}
-	document_stat(document, &result->node);
-	document_close(document, '}');
+	json_stat(document, &result->node);
+	json_close(document, '}');
 }
 
 static void
@@ -391,7 +391,7 @@ on_done(void *context, const struct synod_result *result)
 	struct exchange *exchange = context;
 	struct script *script = exchange->work;
 	unsigned which = !result->then_taken;
-	struct document document = {0};
+	struct json_writer document = {0};
 	char why[FAILURE_SIZE];
 
 	if (result->error != SYNOD_OK) {
@@ -404,14 +404,14 @@ on_done(void *context, const struct synod_result *result)
 		script_free(script);
 		return;
 	}
-	document_open(&document, NULL, '{');
-	document_text(&document, "branch", branches[which]);
-	document_number(&document, "revision", result->revision);
-	document_open(&document, "results", '[');
+	json_open(&document, NULL, '{');
+	json_string(&document, "branch", branches[which]);
+	json_number(&document, "revision", result->revision);
+	json_open(&document, "results", '[');
 	for (size_t i = 0; i < result->result_count && i < script->counts[which]; i++)
 		add_result(&document, &script->operations[which][i], &result->results[i]);
-	document_close(&document, ']');
-	document_close(&document, '}');
+	json_close(&document, ']');
+	json_close(&document, '}');
 	answer_document(exchange, 200, &document);
 	script_free(script);
 }

@@ -30,33 +30,33 @@ options_of(const struct exchange *exchange, synod_on_event *on_event, void *cont
 }
 
 static void
-add_changes(struct document *document, const struct synod_event *event)
+add_changes(struct json_writer *document, const struct synod_event *event)
 {
-	document_open(document, "changes", '[');
+	json_open(document, "changes", '[');
 	for (size_t i = 0; i < event->change_count; i++) {
-		document_open(document, NULL, '{');
-		document_change(document, &event->changes[i]);
-		document_close(document, '}');
+		json_open(document, NULL, '{');
+		json_change(document, &event->changes[i]);
+		json_close(document, '}');
 	}
-	document_close(document, ']');
+	json_close(document, ']');
 }
 
 static void
-add_nodes(struct document *document, const struct synod_event *event)
+add_nodes(struct json_writer *document, const struct synod_event *event)
 {
-	document_truth(document, "compacted", event->compacted);
-	document_open(document, "nodes", '[');
+	json_bool(document, "compacted", event->compacted);
+	json_open(document, "nodes", '[');
 	for (size_t i = 0; i < event->node_count; i++) {
 		const struct synod_node *node = &event->nodes[i];
 
-		document_open(document, NULL, '{');
-		document_text(document, "path", node->path);
+		json_open(document, NULL, '{');
+		json_string(document, "path", node->path);
 		if (node->data != NULL)
-			document_data(document, "data", node->data, node->size);
-		document_stat(document, node);
-		document_close(document, '}');
+			json_data(document, "data", node->data, node->size);
+		json_stat(document, node);
+		json_close(document, '}');
 	}
-	document_close(document, ']');
+	json_close(document, ']');
 }
 
 static const char *
@@ -71,7 +71,7 @@ name_of(const struct synod_event *event)
 
 /* An id stands only where a revision is whole: who goes on behind it misses nothing. */
 static void
-write_event(struct document *document, const struct synod_event *event)
+write_event(struct json_writer *document, const struct synod_event *event)
 {
 	char text[80];
 
@@ -85,21 +85,21 @@ write_event(struct document *document, const struct synod_event *event)
 	}
 	snprintf(text, sizeof text, "event: %s\ndata: ", name_of(event));
 	buffer_append(&document->text, text, strlen(text));
-	document->has_before = false;
-	document_open(document, NULL, '{');
+	document->needs_comma = false;
+	json_open(document, NULL, '{');
 	if (event->kind == SYNOD_EVENT_END) {
-		document_text(document, "error", error_name(event->error));
-		document_text(document, "message",
-		              event->message != NULL ? event->message : error_text(event->error));
+		json_string(document, "error", error_name(event->error));
+		json_string(document, "message",
+		            event->message != NULL ? event->message : error_text(event->error));
 	} else {
-		document_number(document, "revision", event->revision);
-		document_truth(document, "more", event->more);
+		json_number(document, "revision", event->revision);
+		json_bool(document, "more", event->more);
 	}
 	if (event->kind == SYNOD_EVENT_CHANGES)
 		add_changes(document, event);
 	else if (event->kind == SYNOD_EVENT_STATE)
 		add_nodes(document, event);
-	document_close(document, '}');
+	json_close(document, '}');
 	buffer_append(&document->text, "\n\n", 2);
 }
 
@@ -108,7 +108,7 @@ write_event(struct document *document, const struct synod_event *event)
 struct beginning {
 	struct exchange *exchange;
 	struct synod_watch *watch;
-	struct document document;
+	struct json_writer document;
 	uint64_t revision;
 };
 
@@ -116,7 +116,7 @@ static void
 end_beginning(struct beginning *beginning)
 {
 	synod_watch_close(beginning->watch);
-	document_fini(&beginning->document);
+	json_fini(&beginning->document);
 	free(beginning);
 }
 
@@ -230,7 +230,7 @@ static void
 on_event(void *context, struct synod_watch *watch, const struct synod_event *event)
 {
 	struct exchange *exchange = context;
-	struct document document = {0};
+	struct json_writer document = {0};
 	bool is_state = event->kind == SYNOD_EVENT_STATE;
 	bool is_read;
 
@@ -241,9 +241,9 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 		return;
 	}
 	write_event(&document, event);
-	is_read = exchange_write(exchange, document_slice(&document),
+	is_read = exchange_write(exchange, json_slice(&document),
 	                         is_state ? UNREAD_STATE_MAX : UNREAD_CHANGES_MAX);
-	document_fini(&document);
+	json_fini(&document);
 	if (is_read && event->kind != SYNOD_EVENT_END)
 		return;
 	synod_watch_close(watch);

@@ -1,0 +1,116 @@
+/* Encodes nodes and their changes. */
+#include "client/json/node.h"
+
+#include <sodium.h>
+#include <stdio.h>
+
+#include "shared/base/utf8.h"
+
+void
+json_base64(struct json_writer *json, const char *key, const void *data, size_t size)
+{
+	size_t encoded_size = sodium_base64_encoded_len(size, sodium_base64_VARIANT_ORIGINAL);
+	char *text;
+
+	json_raw(json, key, slice_of("\""));
+	text = (char *)buffer_reserve(&json->text, encoded_size);
+	if (text == NULL)
+		return;
+	sodium_bin2base64(text, encoded_size, data, size, sodium_base64_VARIANT_ORIGINAL);
+	text[encoded_size - 1] = '"'; /* replaces the terminating zero */
+	json->text.size += encoded_size;
+}
+
+void
+json_data(struct json_writer *json, const char *key, const void *data, size_t size)
+{
+	struct slice bytes = {data, size};
+	char binary_key[64];
+
+	if (data == NULL) {
+		json_string(json, key, NULL);
+	} else if (utf8_is_valid(bytes)) {
+		json_string_slice(json, key, bytes);
+	} else {
+		snprintf(binary_key, sizeof binary_key, "%s_base64", key);
+		json_base64(json, binary_key, data, size);
+	}
+}
+
+const char *
+node_kind_name(enum synod_node_kind kind)
+{
+	static const char *const names[] = {
+		[SYNOD_PERSISTENT] = "persistent",
+		[SYNOD_EPHEMERAL] = "ephemeral",
+		[SYNOD_LEASED] = "leased",
+		[SYNOD_CONTAINER] = "container",
+		[SYNOD_TTL] = "ttl",
+		[SYNOD_LOCK] = "lock",
+		[SYNOD_CONTENDER] = "contender",
+		[SYNOD_SERVICE] = "service",
+		[SYNOD_SUSPECT] = "suspect",
+	};
+
+	return (size_t)kind < sizeof names / sizeof names[0] ? names[kind] : "?";
+}
+
+static void
+write_kind(struct json_writer *json, const struct synod_stat *stat)
+{
+	json_string(json, "kind", node_kind_name(stat->kind));
+	if (stat->kind == SYNOD_TTL || stat->kind == SYNOD_SUSPECT)
+		json_number(json, "ttl_ms", stat->ttl_ms);
+	if (stat->kind == SYNOD_CONTENDER) {
+		json_string(json, "mode", stat->mode == 2 ? "shared" : "exclusive");
+		json_number(json, "token", stat->token);
+	}
+	if (stat->kind == SYNOD_LOCK)
+		json_number(json, "holders_max", stat->mode);
+	if (stat->kind == SYNOD_SERVICE)
+		json_number(json, "brake_percent", stat->mode);
+}
+
+void
+json_stat(struct json_writer *json, const struct synod_node *node)
+{
+	const struct synod_stat *stat = &node->stat;
+
+	if (!node->has_stat)
+		return;
+	json_open(json, "stat", '{');
+	json_number(json, "created", stat->created);
+	json_number(json, "modified", stat->modified);
+	json_number(json, "children_modified", stat->children_modified);
+	json_number(json, "version", stat->version);
+	json_number(json, "children_version", stat->children_version);
+	json_number(json, "access_version", stat->access_version);
+	json_number(json, "created_ms", stat->created_ms);
+	json_number(json, "modified_ms", stat->modified_ms);
+	json_number(json, "owner", stat->owner);
+	json_bool(json, "has_data", stat->has_data);
+	json_number(json, "data_size", stat->data_size);
+	json_number(json, "children", stat->children);
+	json_number(json, "sequence", stat->sequence);
+	write_kind(json, stat);
+	json_close(json, '}');
+}
+
+void
+json_change(struct json_writer *json, const struct synod_change *change)
+{
+	static const char *const kinds[] = {"?", "created", "modified", "deleted", "granted"};
+	size_t kind = (size_t)change->kind;
+
+	json_number(json, "revision", change->revision);
+	json_number(json, "ordinal", change->ordinal);
+	json_string(json, "kind", kinds[kind < sizeof kinds / sizeof kinds[0] ? kind : 0]);
+	json_string(json, "path", change->path);
+	json_number(json, "version", change->version);
+	json_number(json, "owner", change->owner);
+	json_string(json, "cause", synod_cause_name(change->cause));
+	if (change->previous_owner != 0)
+		json_number(json, "previous_owner", change->previous_owner);
+	if (change->data != NULL)
+		json_data(json, "data", change->data, change->size);
+}

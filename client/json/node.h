@@ -1,0 +1,23 @@
+/* JSON for nodes and their changes.  `synod --json` and the REST API use the same fields. */
+#ifndef CLIENT_JSON_NODE_H
+#define CLIENT_JSON_NODE_H
+
+#include "client/synod.h"
+#include "shared/base/json_writer.h"
+
+/* Write DATA as a base64 string. */
+void json_base64(struct json_writer *json, const char *key, const void *data, size_t size);
+
+/* Write DATA as a string under KEY, or null if it is NULL.  Data that is not UTF-8 goes under
+ * KEY_base64 instead. */
+void json_data(struct json_writer *json, const char *key, const void *data, size_t size);
+
+/* Write "stat": {...}, if the node has one. */
+void json_stat(struct json_writer *json, const struct synod_node *node);
+
+/* Write the fields of CHANGE into the open object. */
+void json_change(struct json_writer *json, const struct synod_change *change);
+
+const char *node_kind_name(enum synod_node_kind kind);
+
+#endif

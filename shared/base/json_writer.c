@@ -1,0 +1,160 @@
+/* Writes JSON values and escapes strings. */
+#include "shared/base/json_writer.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "shared/base/check.h"
+#include "shared/base/utf8.h"
+
+#define REPLACEMENT_CHARACTER 0xfffd
+
+void
+json_fini(struct json_writer *json)
+{
+	buffer_fini(&json->text);
+}
+
+struct slice
+json_slice(const struct json_writer *json)
+{
+	CHECK(!json->text.failed);
+	return buffer_slice(&json->text);
+}
+
+static void
+append(struct json_writer *json, const char *text)
+{
+	buffer_append(&json->text, text, strlen(text));
+}
+
+static void
+append_escape(struct json_writer *json, uint32_t code)
+{
+	static const char special[] = "\"\\\n\r\t", letters[] = "\"\\nrt";
+	const char *found = code > 0 && code < 0x80 ? strchr(special, (int)code) : NULL;
+	char escape[24];
+
+	if (found != NULL)
+		snprintf(escape, sizeof escape, "\\%c", letters[found - special]);
+	else if (code > 0xffff)
+		snprintf(escape, sizeof escape, "\\u%04x\\u%04x", 0xd7c0 + (code >> 10),
+		         0xdc00 + (code & 0x3ff));
+	else
+		snprintf(escape, sizeof escape, "\\u%04x", code);
+	append(json, escape);
+}
+
+/* Append TEXT in quotes (RFC 8259, section 7).  Runs without escapes are copied in one call. */
+static void
+append_string(struct json_writer *json, struct slice text)
+{
+	size_t copied = 0, size;
+	uint32_t code = 0;
+
+	append(json, "\"");
+	for (size_t i = 0; i < text.size; i += size) {
+		uint32_t previous = code;
+		bool is_escaped;
+
+		code = text.bytes[i];
+		size = 1;
+		if (code < 0x80) {
+			is_escaped = code < ' ' || code == '"' || code == '\\' || code == 0x7f;
+		} else {
+			size = utf8_character((struct slice){text.bytes + i, text.size - i}, &code);
+			is_escaped = size == 0 ||
+			             (json->escapes_invisible &&
+			              (utf8_is_control(code) || utf8_is_hidden(code, previous)));
+			if (size == 0) {
+				code = REPLACEMENT_CHARACTER;
+				size = 1;
+			}
+		}
+		if (!is_escaped)
+			continue;
+		buffer_append(&json->text, text.bytes + copied, i - copied);
+		append_escape(json, code);
+		copied = i + size;
+	}
+	if (copied < text.size)
+		buffer_append(&json->text, text.bytes + copied, text.size - copied);
+	append(json, "\"");
+}
+
+static void
+begin_value(struct json_writer *json, const char *key)
+{
+	if (json->needs_comma)
+		append(json, ",");
+	json->needs_comma = true;
+	if (key == NULL)
+		return;
+	append_string(json, slice_of(key));
+	append(json, ":");
+}
+
+void
+json_open(struct json_writer *json, const char *key, char bracket)
+{
+	begin_value(json, key);
+	buffer_append(&json->text, &bracket, 1);
+	json->needs_comma = false;
+}
+
+void
+json_close(struct json_writer *json, char bracket)
+{
+	buffer_append(&json->text, &bracket, 1);
+	json->needs_comma = true;
+}
+
+void
+json_raw(struct json_writer *json, const char *key, struct slice value)
+{
+	begin_value(json, key);
+	buffer_append(&json->text, value.bytes, value.size);
+}
+
+void
+json_number(struct json_writer *json, const char *key, uint64_t number)
+{
+	char text[24];
+
+	snprintf(text, sizeof text, "%" PRIu64, number);
+	json_raw(json, key, slice_of(text));
+}
+
+void
+json_real(struct json_writer *json, const char *key, double number)
+{
+	char text[320] = "null"; /* DBL_MAX has 309 digits */
+
+	if (isfinite(number))
+		snprintf(text, sizeof text, "%.3f", number);
+	json_raw(json, key, slice_of(text));
+}
+
+void
+json_bool(struct json_writer *json, const char *key, bool value)
+{
+	json_raw(json, key, slice_of(value ? "true" : "false"));
+}
+
+void
+json_string_slice(struct json_writer *json, const char *key, struct slice text)
+{
+	begin_value(json, key);
+	append_string(json, text);
+}
+
+void
+json_string(struct json_writer *json, const char *key, const char *text)
+{
+	if (text != NULL)
+		json_string_slice(json, key, slice_of(text));
+	else
+		json_raw(json, key, slice_of("null"));
+}
