@@ -275,7 +275,7 @@ examples: $(EXAMPLES) $(CXX_EXAMPLES) ## build the example programs
 # tests/unit/LAYER/NAME.c is one program, linked with LAYER and what LAYER may include, and with
 # tests/support; its fake_*.c are a world of their own, for the client and for whole members.
 
-ARCHIVES_FOR_shared    := shared network base fakes # the transport suite also runs over nng
+ARCHIVES_FOR_shared    := shared network base fakes # the transport suite and the fake members use nng
 ARCHIVES_FOR_base      := base shared
 ARCHIVES_FOR_paxos     := paxos shared
 ARCHIVES_FOR_storage   := storage namespace paxos base shared
@@ -288,8 +288,8 @@ ARCHIVES_FOR_worker    := $(ARCHIVES_FOR_member)
 ARCHIVES_FOR_executor  := $(ARCHIVES_FOR_member)
 ARCHIVES_FOR_config    := config $(ARCHIVES_FOR_storage)
 ARCHIVES_FOR_gateway   := gateway json discovery client base shared
-ARCHIVES_FOR_client    := client shared fakes
-ARCHIVES_FOR_discovery := discovery client shared fakes
+ARCHIVES_FOR_client    := client $(ARCHIVES_FOR_shared)
+ARCHIVES_FOR_discovery := discovery $(ARCHIVES_FOR_client)
 ARCHIVES_FOR_json      := json discovery client shared
 ARCHIVES_FOR_cli       := cli json discovery client $(ARCHIVES_FOR_storage)
 
