@@ -1,10 +1,11 @@
-/* Encodes nodes and their changes. */
+/* Encodes nodes, changes, transaction results and locks. */
 #include "client/json/node.h"
 
 #include <sodium.h>
 #include <stdio.h>
 
 #include "shared/base/utf8.h"
+#include "shared/protocol/op.h"
 
 void
 json_base64(struct json_writer *json, const char *key, const void *data, size_t size)
@@ -113,4 +114,65 @@ json_change(struct json_writer *json, const struct synod_change *change)
 		json_number(json, "previous_owner", change->previous_owner);
 	if (change->data != NULL)
 		json_data(json, "data", change->data, change->size);
+}
+
+void
+json_child_names(struct json_writer *json, const char *key, const struct synod_result *result)
+{
+	json_open(json, key, '[');
+	for (size_t i = 0; i < result->child_count; i++)
+		json_string(json, NULL, result->children[i].path);
+	json_close(json, ']');
+}
+
+void
+json_operation_result(struct json_writer *json, const struct synod_operation *operation,
+                      const struct synod_result *result)
+{
+	uint8_t form = op_row(operation->op)->result;
+	bool has_new_path = result->node.path != NULL && operation->op == SYNOD_OP_CREATE;
+
+	json_open(json, NULL, '{');
+	json_string(json, "op", op_row(operation->op)->word);
+	json_string(json, "path", has_new_path ? result->node.path : operation->path);
+	if (form == RESULT_NODE)
+		json_data(json, "data", result->node.data, result->node.size);
+	if (form == RESULT_DELETED)
+		json_number(json, "deleted", result->deleted);
+	if (form == RESULT_CHILDREN)
+		json_child_names(json, "children", result);
+	json_stat(json, &result->node);
+	json_close(json, '}');
+}
+
+const char *
+contender_mode_name(const struct synod_stat *lock, const struct synod_stat *contender)
+{
+	if (contender->mode == 2)
+		return "shared";
+	return lock->mode > 1 ? "semaphore" : "exclusive";
+}
+
+void
+json_lock(struct json_writer *json, const char *path, const struct synod_stat *lock,
+          const struct synod_result *contenders)
+{
+	json_open(json, NULL, '{');
+	json_string(json, "lock", path);
+	json_number(json, "holders_max", lock->mode);
+	json_open(json, "contenders", '[');
+	for (size_t i = 0; i < contenders->child_count; i++) {
+		const struct synod_node *contender = &contenders->children[i];
+
+		json_open(json, NULL, '{');
+		json_string(json, "contender", contender->path);
+		json_bool(json, "holds", contender->stat.token != 0);
+		json_string(json, "mode", contender_mode_name(lock, &contender->stat));
+		json_number(json, "token", contender->stat.token);
+		json_number(json, "session", contender->stat.owner);
+		json_data(json, "value", contender->data, contender->size);
+		json_close(json, '}');
+	}
+	json_close(json, ']');
+	json_close(json, '}');
 }

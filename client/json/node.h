@@ -1,4 +1,4 @@
-/* JSON for nodes and their changes.  `synod --json` and the REST API use the same fields. */
+/* JSON for nodes, changes and locks.  `synod --json` and the REST API use the same fields. */
 #ifndef CLIENT_JSON_NODE_H
 #define CLIENT_JSON_NODE_H
 
@@ -17,6 +17,20 @@ void json_stat(struct json_writer *json, const struct synod_node *node);
 
 /* Write the fields of CHANGE into the open object. */
 void json_change(struct json_writer *json, const struct synod_change *change);
+
+/* Write the result of one operation of a transaction, as an element of an array. */
+void json_operation_result(struct json_writer *json, const struct synod_operation *operation,
+                           const struct synod_result *result);
+
+/* Write the paths or names of the children in RESULT as an array of strings. */
+void json_child_names(struct json_writer *json, const char *key, const struct synod_result *result);
+
+/* Write the lock at PATH with the children in CONTENDERS, as an element or a whole document. */
+void json_lock(struct json_writer *json, const char *path, const struct synod_stat *lock,
+               const struct synod_result *contenders);
+
+/* "exclusive", "shared" or "semaphore". */
+const char *contender_mode_name(const struct synod_stat *lock, const struct synod_stat *contender);
 
 const char *node_kind_name(enum synod_node_kind kind);
 

@@ -4,8 +4,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/json/ensemble.h"
 #include "server/gateway/http/errand.h"
 #include "server/gateway/http/internal.h"
+#include "shared/base/check.h"
 #include "shared/base/error.h"
 
 #define STATUS_MS   1000
@@ -13,51 +15,6 @@
 #define LEARN_US    50000
 
 /* ---- members ---- */
-
-static void
-add_stalls(struct json_writer *document, const struct synod_member_status *member)
-{
-	json_open(document, "stalls", '[');
-	for (size_t i = 0; i < member->stall_count; i++) {
-		json_open(document, NULL, '{');
-		json_string(document, "cause", member->stalls[i].cause);
-		json_number(document, "duration_us", member->stalls[i].duration_us);
-		json_number(document, "ago_ms", member->stalls[i].ago_ms);
-		json_close(document, '}');
-	}
-	json_close(document, ']');
-}
-
-static void
-add_figures(struct json_writer *document, const char *name, const char *label,
-            const struct synod_figures *figures)
-{
-	json_open(document, name, '[');
-	for (size_t i = 0; figures != NULL && i < figures->count; i++) {
-		json_open(document, NULL, '{');
-		json_string(document, label, figures->figures[i].name);
-		json_number(document, "value", figures->figures[i].number);
-		json_close(document, '}');
-	}
-	json_close(document, ']');
-}
-
-static void
-add_member(struct json_writer *document, const struct synod_member_status *member)
-{
-	json_open(document, NULL, '{');
-	json_string(document, "endpoint", member->endpoint);
-	json_bool(document, "reachable", member->error == SYNOD_OK);
-	json_string(document, "error", member->error ? error_name(member->error) : NULL);
-#define STATUS_TEXT(field, text)           json_string(document, #field, member->field);
-#define STATUS_NUMBER(field, text)         json_number(document, #field, member->field);
-#define STATUS_DETAIL(field, text)         json_number(document, #field, member->details->field);
-#define STATUS_ROLE(field)                 json_string(document, #field, member->field);
-#define STATUS_STALLS(field)               add_stalls(document, member);
-#define STATUS_FIGURES(field, label, text) add_figures(document, #field, #label, member->field);
-#include "shared/protocol/status.def"
-	json_close(document, '}');
-}
 
 /* Of the others the handle hears from the first member that it speaks with: a moment after that. */
 int
@@ -112,21 +69,43 @@ open_plain(const struct exchange *exchange)
 	return synod;
 }
 
-/* Add MEMBER; if the TLS handshake with it failed, what it says in plain text instead. */
-static void
-add_member_or_plain(const struct exchange *exchange, struct json_writer *document,
-                    const struct synod_member_status *member)
+/* Ask MEMBER again without TLS if its handshake failed.  Returns NULL if that does not help. */
+static struct synod_status *
+retry_plain(const struct exchange *exchange, const struct synod_member_status *member)
 {
 	struct synod *plain = member->error == SYNOD_UNTRUSTED ? open_plain(exchange) : NULL;
 	struct synod_status *status = NULL;
 
 	if (plain != NULL &&
 	    synod_status_of(plain, member->endpoint, STATUS_MS, &status) == SYNOD_OK &&
-	    status->members[0].error != SYNOD_UNTRUSTED)
-		member = &status->members[0];
-	add_member(document, member);
-	synod_status_free(status);
+	    status->members[0].error == SYNOD_UNTRUSTED) {
+		synod_status_free(status);
+		status = NULL;
+	}
 	synod_close(plain);
+	return status;
+}
+
+static void
+write_status(const struct exchange *exchange, struct json_writer *document,
+             const struct synod_status *status)
+{
+	size_t count = status->member_count;
+	struct synod_status merged = {check_calloc(count + 1, sizeof *merged.members), count};
+	struct synod_status **retried = check_calloc(count + 1, sizeof(struct synod_status *));
+	struct verdict verdict;
+
+	for (size_t i = 0; i < count; i++) {
+		retried[i] = retry_plain(exchange, &status->members[i]);
+		merged.members[i] =
+			retried[i] != NULL ? retried[i]->members[0] : status->members[i];
+	}
+	verdict_of(&merged, &verdict);
+	json_status(document, &merged, &verdict, STATUS_FORMAT_HTTP);
+	for (size_t i = 0; i < count; i++)
+		synod_status_free(retried[i]);
+	free(retried);
+	free(merged.members);
 }
 
 static int
@@ -140,12 +119,7 @@ tell_status(const struct exchange *exchange, struct json_writer *document)
 		error = ensemble_refusal(status);
 	if (error != SYNOD_OK)
 		return error;
-	json_open(document, NULL, '{');
-	json_open(document, "members", '[');
-	for (size_t i = 0; i < status->member_count; i++)
-		add_member_or_plain(exchange, document, &status->members[i]);
-	json_close(document, ']');
-	json_close(document, '}');
+	write_status(exchange, document, status);
 	synod_status_free(status);
 	return SYNOD_OK;
 }
@@ -154,14 +128,6 @@ void
 status_get(struct exchange *exchange)
 {
 	errand_send(exchange, status_get, NULL, tell_status);
-}
-
-static const char *
-name_of_standing(uint64_t standing)
-{
-	static const char *const names[] = {NULL, "gone", "invited", "learner", "voter"};
-
-	return standing < sizeof names / sizeof names[0] ? names[standing] : NULL;
 }
 
 /* Only the leader knows the progress of the others. */
@@ -203,24 +169,7 @@ tell_members(const struct exchange *exchange, struct json_writer *document)
 	if (error != SYNOD_OK)
 		return error;
 	ask_plain_leader(exchange, &members);
-	json_open(document, NULL, '[');
-	for (size_t i = 0; i < members->member_count; i++) {
-		const struct synod_member *member = &members->members[i];
-
-		json_open(document, NULL, '{');
-		json_number(document, "id", member->id);
-		json_string(document, "name", member->name);
-		json_string(document, "role", member->role);
-		json_string(document, "peer_address", member->peer_address);
-		json_string(document, "client_address", member->client_address);
-		json_bool(document, "reachable", member->reachable);
-		json_number(document, "matched", member->matched);
-		json_string(document, "state", name_of_standing(member->standing));
-		json_string(document, "becomes", name_of_standing(member->aim));
-		json_number(document, "lag", member->lag);
-		json_close(document, '}');
-	}
-	json_close(document, ']');
+	json_members(document, members);
 	synod_members_free(members);
 	return SYNOD_OK;
 }
@@ -244,14 +193,8 @@ tell_sessions(const struct exchange *exchange, struct json_writer *document)
 		return error;
 	json_open(document, NULL, '[');
 	for (size_t i = 0; i < owners->owner_count; i++) {
-		const struct synod_owner *owner = &owners->owners[i];
-
 		json_open(document, NULL, '{');
-		json_number(document, "id", owner->id);
-		json_string(document, "kind", owner->is_lease ? "lease" : "session");
-		json_number(document, "timeout_ms", owner->timeout_ms);
-		if (owner->has_remaining)
-			json_number(document, "remaining_ms", owner->remaining_ms);
+		json_owner(document, &owners->owners[i]);
 		json_close(document, '}');
 	}
 	json_close(document, ']');
@@ -271,10 +214,7 @@ on_owned(void *context, const struct synod_result *result)
 	}
 	json_open(&document, NULL, '{');
 	json_number(&document, "revision", result->revision);
-	json_open(&document, "nodes", '[');
-	for (size_t i = 0; i < result->child_count; i++)
-		json_string(&document, NULL, result->children[i].path);
-	json_close(&document, ']');
+	json_child_names(&document, "nodes", result);
 	json_bool(&document, "more", result->more);
 	json_close(&document, '}');
 	answer_document(exchange, 200, &document);

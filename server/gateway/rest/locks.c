@@ -13,39 +13,6 @@
 #define LISTING_MAX  1000
 #define LISTINGS_MAX 4 /* at a time */
 
-static void
-add_contender(struct json_writer *document, const struct synod_stat *lock,
-              const struct synod_node *contender)
-{
-	const struct synod_stat *stat = &contender->stat;
-
-	json_open(document, NULL, '{');
-	json_string(document, "contender", contender->path);
-	json_bool(document, "holds", stat->token != 0);
-	json_string(document, "mode",
-	            stat->mode == 2  ? "shared"
-	            : lock->mode > 1 ? "semaphore"
-	                             : "exclusive");
-	json_number(document, "token", stat->token);
-	json_number(document, "session", stat->owner);
-	json_data(document, "value", contender->data, contender->size);
-	json_close(document, '}');
-}
-
-static void
-add_lock(struct json_writer *document, const char *path, const struct synod_stat *lock,
-         const struct synod_result *contenders)
-{
-	json_open(document, NULL, '{');
-	json_string(document, "lock", path);
-	json_number(document, "holders_max", lock->mode);
-	json_open(document, "contenders", '[');
-	for (size_t i = 0; i < contenders->child_count; i++)
-		add_contender(document, lock, &contenders->children[i]);
-	json_close(document, ']');
-	json_close(document, '}');
-}
-
 /* ---- all of them ---- */
 
 /* A node that may have locks below it, or is one. */
@@ -158,7 +125,7 @@ keep_lock(struct survey *survey, const struct place *place, const struct synod_r
 	if ((survey->count & (survey->count - 1)) == 0) /* a power of two: full */
 		survey->locks = check_realloc(survey->locks,
 		                              (survey->count * 2 + 1) * sizeof *survey->locks);
-	add_lock(&document, place->path, &place->stat, contenders);
+	json_lock(&document, place->path, &place->stat, contenders);
 	survey->locks[survey->count++] = (struct lock){check_strdup(place->path), document.text};
 }
 
@@ -280,7 +247,7 @@ on_contenders(void *context, const struct synod_result *result)
 		return;
 	}
 	exchange_field_number(exchange, "Synod-Revision", result->revision);
-	add_lock(&document, tree_path(exchange), stat, result);
+	json_lock(&document, tree_path(exchange), stat, result);
 	answer_document(exchange, 200, &document);
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/json/instance.h"
 #include "server/gateway/http/annex.h"
 #include "server/gateway/http/internal.h"
 #include "shared/base/check.h"
@@ -160,32 +161,6 @@ select_instances(struct exchange *exchange, struct synod_resolver *resolver,
 }
 
 static void
-add_instance(struct json_writer *document, const struct synod_instance *instance)
-{
-	json_open(document, NULL, '{');
-	json_string(document, "id", instance->id);
-	json_string(document, "address", instance->address);
-	json_number(document, "port", instance->port);
-	json_string(document, "state", synod_health_name(instance->health));
-	json_bool(document, "suspect", instance->is_suspect);
-	json_number(document, "weight", instance->weight);
-	json_string(document, "zone", instance->zone);
-	json_string(document, "version", instance->version);
-	json_open(document, "tags", '[');
-	for (size_t i = 0; i < instance->tag_count; i++)
-		json_string(document, NULL, instance->tags[i]);
-	json_close(document, ']');
-	json_open(document, "metadata", '{');
-	for (size_t i = 0; i < instance->metadata_count; i++)
-		json_string(document, instance->metadata[i].name, instance->metadata[i].value);
-	json_close(document, '}');
-	json_number(document, "owner", instance->owner);
-	json_number(document, "created", instance->created);
-	json_number(document, "modified", instance->modified);
-	json_close(document, '}');
-}
-
-static void
 answer_service(struct exchange *exchange, const char *name, struct synod_resolver *resolver)
 {
 	int problem = synod_problem(exchange->door->gate.synod, NULL, 0);
@@ -207,7 +182,7 @@ answer_service(struct exchange *exchange, const char *name, struct synod_resolve
 	json_number(&document, "malformed", status.malformed);
 	json_open(&document, "instances", '[');
 	for (size_t i = 0; i < count; i++)
-		add_instance(&document, instances->instances[i]);
+		json_instance(&document, NULL, instances->instances[i]);
 	json_close(&document, ']');
 	json_close(&document, '}');
 	synod_instances_free(instances);

@@ -362,30 +362,6 @@ script_free(struct script *script)
 }
 
 static void
-add_result(struct json_writer *document, const struct synod_operation *operation,
-           const struct synod_result *result)
-{
-	uint8_t form = op_row(operation->op)->result;
-	bool is_named = result->node.path != NULL && operation->op == SYNOD_OP_CREATE;
-
-	json_open(document, NULL, '{');
-	json_string(document, "op", op_row(operation->op)->word);
-	json_string(document, "path", is_named ? result->node.path : operation->path);
-	if (form == RESULT_NODE)
-		json_data(document, "data", result->node.data, result->node.size);
-	if (form == RESULT_DELETED)
-		json_number(document, "deleted", result->deleted);
-	if (form == RESULT_CHILDREN) {
-		json_open(document, "children", '[');
-		for (size_t i = 0; i < result->child_count; i++)
-			json_string(document, NULL, result->children[i].path);
-		json_close(document, ']');
-	}
-	json_stat(document, &result->node);
-	json_close(document, '}');
-}
-
-static void
 on_done(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
@@ -409,7 +385,8 @@ on_done(void *context, const struct synod_result *result)
 	json_number(&document, "revision", result->revision);
 	json_open(&document, "results", '[');
 	for (size_t i = 0; i < result->result_count && i < script->counts[which]; i++)
-		add_result(&document, &script->operations[which][i], &result->results[i]);
+		json_operation_result(&document, &script->operations[which][i],
+		                      &result->results[i]);
 	json_close(&document, ']');
 	json_close(&document, '}');
 	answer_document(exchange, 200, &document);

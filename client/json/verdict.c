@@ -1,0 +1,256 @@
+/* Derives the health of an ensemble from the status of its members. */
+#include "client/json/verdict.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* Slots that a member in good order may lack for a moment. */
+#define LAG_MAX 10000
+
+static uint64_t
+blocked_ms(const struct synod_member_status *member)
+{
+	return member->details != NULL ? member->details->blocked_ms : 0;
+}
+
+/* A new member reports zeroes until it has learned the id of its ensemble. */
+static bool
+has_ensemble_id(const struct synod_member_status *member)
+{
+	const char *id = member->cluster_id;
+
+	return !member->error && id != NULL && id[strspn(id, "0")] != '\0';
+}
+
+bool
+verdict_is_foreign(const struct verdict *verdict, const struct synod_member_status *member)
+{
+	const struct synod_member_status *reference = verdict->reference;
+
+	if (member->error || reference == NULL)
+		return false;
+	if (has_ensemble_id(member))
+		return strcmp(member->cluster_id, reference->cluster_id) != 0;
+	/* A refused founder that counts other voters was set up for another ensemble. */
+	return blocked_ms(member) > 0 && member->chosen == 0 && member->epoch == 1 &&
+	       member->voters != reference->voters;
+}
+
+uint64_t
+verdict_lag(const struct verdict *verdict, const struct synod_member_status *member)
+{
+	if (verdict_is_foreign(verdict, member))
+		return 0;
+	return verdict->chosen > member->applied ? verdict->chosen - member->applied : 0;
+}
+
+/* True if member INDEX answered, and is not the same as one before it in the list: an ensemble may
+ * be given by several addresses of one member. */
+static bool
+counts(const struct synod_status *status, size_t index, const struct verdict *verdict)
+{
+	const struct synod_member_status *member = &status->members[index];
+
+	if (member->error || verdict_is_foreign(verdict, member))
+		return false;
+	for (size_t i = 0; i < index; i++) {
+		const struct synod_member_status *other = &status->members[i];
+
+		if (!other->error && !verdict_is_foreign(verdict, other) &&
+		    other->member_id == member->member_id)
+			return false;
+	}
+	return true;
+}
+
+static bool
+is_leader(const struct synod_member_status *member)
+{
+	return member->role && strcmp(member->role, "leader") == 0;
+}
+
+static bool
+is_voter(const struct synod_member_status *member)
+{
+	return !member->role || strcmp(member->role, "learner") != 0;
+}
+
+/* Compare the hashes of all members that have applied as much as member INDEX. */
+static void
+compare_hashes_at(const struct synod_status *status, size_t index, struct verdict *verdict)
+{
+	const struct synod_member_status *member = &status->members[index];
+	uint64_t same = 0;
+	bool differ = false;
+
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct synod_member_status *other = &status->members[i];
+
+		if (!counts(status, i, verdict) || other->applied != member->applied)
+			continue;
+		same++;
+		if (strcmp(other->state_hash, member->state_hash) != 0)
+			differ = true;
+	}
+	if (same < 2 || verdict->hashes == HASHES_DIFFER)
+		return;
+	if (differ || same > verdict->hash_members) {
+		verdict->hashes = differ ? HASHES_DIFFER : HASHES_AGREE;
+		verdict->hash_slot = member->applied;
+		verdict->hash_members = same;
+	}
+}
+
+bool
+verdict_is_idle(const struct verdict *verdict, const struct synod_member_status *member, char *why)
+{
+	const char *leader = member->leader;
+
+	if (verdict_is_foreign(verdict, member)) {
+		snprintf(why, VERDICT_WHY_SIZE,
+		         "at %.100s it belongs to another ensemble (id %.32s)", member->endpoint,
+		         has_ensemble_id(member) ? member->cluster_id : "not yet assigned");
+		return true;
+	}
+	if (!verdict->leader)
+		return false;
+	/* A refused founder is blocked too; that it knows no leader says more. */
+	if (blocked_ms(member) > 0 && (!leader || leader[0])) {
+		snprintf(why, VERDICT_WHY_SIZE,
+		         "it has been unable to make progress for %" PRIu64 " s",
+		         blocked_ms(member) / 1000);
+		return true;
+	}
+	if (is_leader(member) && member->name == verdict->leader)
+		return false;
+	if (leader && !leader[0]) {
+		snprintf(why, VERDICT_WHY_SIZE,
+		         "it knows no leader: the others refuse it, or cannot be reached from it");
+		return true;
+	}
+	if (leader && strcmp(leader, verdict->leader) != 0) {
+		snprintf(why, VERDICT_WHY_SIZE, "it takes %.64s for the leader, which is %.64s",
+		         leader, verdict->leader);
+		return true;
+	}
+	/* What it has not written yet it cannot vouch for. */
+	if (member->length > 0 && verdict->leader_chosen > member->length + LAG_MAX) {
+		snprintf(why, VERDICT_WHY_SIZE, "it is catching up, and lacks %" PRIu64 " slots",
+		         verdict->leader_chosen - member->length);
+		return true;
+	}
+	return false;
+}
+
+static void
+count_taking_part(const struct synod_status *status, struct verdict *verdict)
+{
+	char why[VERDICT_WHY_SIZE];
+
+	for (size_t i = 0; i < status->member_count; i++)
+		verdict->taking_part += counts(status, i, verdict) &&
+		                        is_voter(&status->members[i]) &&
+		                        !verdict_is_idle(verdict, &status->members[i], why);
+}
+
+/* Rank the ensemble of MEMBER: first by having a leader, then by its members that answered. */
+static size_t
+rank_ensemble(const struct synod_status *status, const struct synod_member_status *member)
+{
+	size_t count = 0;
+	bool has_leader = false;
+
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct synod_member_status *other = &status->members[i];
+
+		if (!has_ensemble_id(other) || strcmp(other->cluster_id, member->cluster_id) != 0)
+			continue;
+		count++;
+		has_leader = has_leader || is_leader(other);
+	}
+	return has_leader ? status->member_count + count : count;
+}
+
+static const struct synod_member_status *
+choose_reference(const struct synod_status *status)
+{
+	const struct synod_member_status *best = NULL;
+	size_t best_rank = 0;
+
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct synod_member_status *member = &status->members[i];
+		size_t rank = has_ensemble_id(member) ? rank_ensemble(status, member) : 0;
+
+		if (rank > best_rank) {
+			best = member;
+			best_rank = rank;
+		}
+	}
+	return best;
+}
+
+void
+verdict_of(const struct synod_status *status, struct verdict *verdict)
+{
+	const struct synod_member_status *leader = NULL;
+	uint64_t quorum;
+
+	*verdict = (struct verdict){.applied = UINT64_MAX, .awaited = UINT64_MAX};
+	verdict->reference = choose_reference(status);
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct synod_member_status *member = &status->members[i];
+
+		verdict->foreign += verdict_is_foreign(verdict, member);
+		if (!counts(status, i, verdict))
+			continue;
+		verdict->reachable += is_voter(member);
+		if (is_voter(member) && member->applied < verdict->applied)
+			verdict->applied = member->applied;
+		if (member->voters > verdict->voters)
+			verdict->voters = member->voters;
+		if (member->chosen > verdict->chosen)
+			verdict->chosen = member->chosen;
+		/* A deposed leader may not know it yet: the one that came furthest counts. */
+		if (is_leader(member) && (!leader || member->chosen > leader->chosen))
+			leader = member;
+		compare_hashes_at(status, i, verdict);
+	}
+	if (leader) /* the others may not have heard of a change yet */
+		verdict->voters = leader->voters;
+	quorum = verdict->voters / 2 + 1;
+	verdict->leader = leader ? leader->name : NULL;
+	verdict->leader_chosen = leader ? leader->chosen : 0;
+	count_taking_part(status, verdict);
+	verdict->has_quorum = verdict->taking_part >= quorum && verdict->voters > 0;
+	verdict->more_may_fail = verdict->has_quorum ? verdict->taking_part - quorum : 0;
+}
+
+bool
+verdict_is_settled(const struct verdict *verdict)
+{
+	bool all_agree =
+		verdict->voters == 1 ||
+		(verdict->hashes == HASHES_AGREE && verdict->hash_members >= verdict->voters) ||
+		(verdict->hashes != HASHES_DIFFER && verdict->applied >= verdict->awaited);
+
+	return verdict->has_quorum && verdict->taking_part == verdict->voters && verdict->leader &&
+	       all_agree && verdict->foreign == 0;
+}
+
+bool
+verdict_is_refusal(int error)
+{
+	return error == SYNOD_WRONG_PROTOCOL || error == SYNOD_BAD_MESSAGE ||
+	       error == SYNOD_WRONG_CLUSTER || error == SYNOD_UNTRUSTED || error == SYNOD_DENIED ||
+	       error == SYNOD_WRONG_LOGIN;
+}
+
+int
+verdict_refusal(const struct synod_status *status)
+{
+	for (size_t i = 0; i < status->member_count; i++)
+		if (verdict_is_refusal(status->members[i].error))
+			return status->members[i].error;
+	return SYNOD_OK;
+}

@@ -1,0 +1,60 @@
+/* What the state of all members means for the ensemble. */
+#ifndef CLIENT_JSON_VERDICT_H
+#define CLIENT_JSON_VERDICT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "client/synod.h"
+
+enum hash_verdict {
+	HASHES_NOT_COMPARABLE, /* no two members have applied the same slot */
+	HASHES_AGREE,
+	HASHES_DIFFER,
+};
+
+/* If members of several ensembles answer, the counts are of the one with a working leader. */
+struct verdict {
+	const struct synod_member_status *reference; /* a member of it; NULL: none has its id yet */
+	uint64_t foreign;                            /* members that belong to other ensembles */
+	uint64_t voters;      /* of the ensemble, as the reachable members say */
+	uint64_t reachable;   /* different members that answered */
+	uint64_t taking_part; /* of these, the leader and those that follow it closely */
+	uint64_t more_may_fail;
+	uint64_t chosen;    /* the furthest that any member knows */
+	const char *leader; /* name; NULL when no reachable member leads */
+	uint64_t leader_chosen;
+	bool has_quorum;
+	enum hash_verdict hashes;
+	uint64_t hash_slot;    /* the slot at which hashes were compared */
+	uint64_t hash_members; /* how many members were compared there */
+	uint64_t applied;      /* by every voter that answered */
+	uint64_t awaited;      /* what was chosen a moment ago, if anybody knows; else UINT64_MAX */
+};
+
+/* Judge STATUS.  The texts point into it. */
+void verdict_of(const struct synod_status *status, struct verdict *verdict);
+
+/* Return true if MEMBER answered, and belongs to another ensemble than the one that is judged. */
+bool verdict_is_foreign(const struct verdict *verdict, const struct synod_member_status *member);
+
+/* The number of chosen slots that MEMBER has not applied yet. */
+uint64_t verdict_lag(const struct verdict *verdict, const struct synod_member_status *member);
+
+/* Why a member that answered is of no use to the ensemble at the moment, in WHY; false: it takes
+ * part, or nobody leads. */
+#define VERDICT_WHY_SIZE 224
+bool verdict_is_idle(const struct verdict *verdict, const struct synod_member_status *member,
+                     char *why);
+
+/* True if ERROR is the word of a member that is there, and turned away whoever asked. */
+bool verdict_is_refusal(int error);
+
+/* The first such error of STATUS, or SYNOD_OK. */
+int verdict_refusal(const struct synod_status *status);
+
+/* True if one voter leads, all others follow it, and all agree at one slot, or have applied what is
+ * awaited where writes go on: any of them may be stopped now. */
+bool verdict_is_settled(const struct verdict *verdict);
+
+#endif
