@@ -5,6 +5,7 @@
 #include "client/api/handle.h"
 #include "client/api/identify.h"
 #include "shared/base/error.h"
+#include "shared/net/transport_local.h"
 
 #define ENDPOINTS_DEFAULT       "127.0.0.1:7400"
 #define CALL_TIMEOUT_DEFAULT_MS 30000
@@ -168,7 +169,8 @@ open_parts(struct synod *synod, const struct synod_options *options,
 
 /* A handle that the simulator runs has no loop besides. */
 static int
-open_loop(struct synod *synod, const struct synod_options *options)
+open_loop(struct synod *synod, const struct synod_options *options,
+          const struct local_options *local)
 {
 	int error;
 
@@ -177,10 +179,12 @@ open_loop(struct synod *synod, const struct synod_options *options)
 	synod->loop = calloc(1, sizeof *synod->loop);
 	if (synod->loop == NULL)
 		return SYNOD_NO_MEMORY;
-	error = loop_init(synod->loop);
+	error = local != NULL ? loop_init(synod->loop, local->wake, local->context)
+	                      : loop_init(synod->loop, NULL, NULL);
 	if (error == SYNOD_OK) {
 		synod->mode = ACTOR_MANUAL;
-		synod->transport = synod->loop->transport;
+		if (local == NULL)
+			synod->transport = synod->loop->transport;
 		return SYNOD_OK;
 	}
 	free(synod->loop);
@@ -204,10 +208,43 @@ tell_why(const struct synod_options *options, const char *why)
 		options->on_log(options->context, SYNOD_LOG_WARNING, why);
 }
 
-/* Who the others have to be, and then all the rest. */
+/* Put the in-process filter on top.  POLLER is that of the transport at the bottom. */
 static int
-open_with_trust(struct synod *synod, const struct synod_options *options)
+add_local_filter(struct synod *synod, const struct local_options *local, struct poller *poller)
 {
+	const struct transport_local_options options = {
+		.inner = synod->transport,
+		/* The member's threads may post to a loop's actor, but must not run a session. */
+		.poller = synod->loop != NULL ? NULL : poller,
+		.server = local->server,
+		.alias = local->alias,
+		.caller = local->caller,
+	};
+	struct transport *filter = transport_local_new(&options);
+
+	if (filter == NULL)
+		return SYNOD_NO_MEMORY;
+	synod->network = synod->transport;
+	synod->transport = filter;
+	return SYNOD_OK;
+}
+
+static void
+free_filters(struct synod *synod)
+{
+	if (synod->network != NULL) {
+		synod->transport->ops->free(synod->transport);
+		synod->transport = synod->network;
+	}
+	trust_leave(synod->trust, synod->transport);
+}
+
+/* Read the credentials, set up the filters, and then open the rest. */
+static int
+open_with_trust(struct synod *synod, const struct environment *environment,
+                const struct synod_options *options)
+{
+	const struct local_options *local = environment->local;
 	struct credentials *credentials = malloc(sizeof *credentials);
 	char why[TLS_WHY_SIZE] = "";
 	int error = SYNOD_NO_MEMORY;
@@ -215,9 +252,11 @@ open_with_trust(struct synod *synod, const struct synod_options *options)
 	if (credentials != NULL)
 		error = trust_find(options, credentials, why);
 	if (error == SYNOD_OK)
-		error = identify(synod, options, credentials, why);
+		error = identify(synod, options, credentials, local != NULL && local->vouches, why);
 	if (error == SYNOD_OK)
 		error = trust_use(credentials, &synod->transport, &synod->trust, why);
+	if (error == SYNOD_OK && local != NULL)
+		error = add_local_filter(synod, local, transport_poller(environment->transport));
 	if (error == SYNOD_OK) {
 		error = open_parts(synod, options, credentials);
 		if (error == SYNOD_BAD_ARGUMENT)
@@ -225,7 +264,7 @@ open_with_trust(struct synod *synod, const struct synod_options *options)
 	}
 	if (error != SYNOD_OK) {
 		tell_why(options, why);
-		trust_leave(synod->trust, synod->transport);
+		free_filters(synod);
 	}
 	if (credentials != NULL)
 		explicit_bzero(credentials, sizeof *credentials); /* secrets */
@@ -251,9 +290,9 @@ handle_open(const struct environment *environment, const struct synod_options *o
 	synod->mode = environment->mode;
 	if (options == NULL)
 		options = &defaults;
-	error = open_loop(synod, options);
+	error = open_loop(synod, options, environment->local);
 	if (error == SYNOD_OK)
-		error = open_with_trust(synod, options);
+		error = open_with_trust(synod, environment, options);
 	if (error == SYNOD_OK) {
 		*result = synod;
 	} else {
@@ -336,16 +375,18 @@ transport_leave(void)
 }
 
 int
-synod_open(const struct synod_options *options, struct synod **synod)
+handle_open_local(const struct synod_options *options, const struct local_options *local,
+                  struct synod **synod)
 {
-	struct environment environment = {.clock = clock_real(), .mode = ACTOR_STRAND};
+	struct environment environment = {
+		.clock = clock_real(), .mode = ACTOR_STRAND, .local = local};
 	bool has_own_loop = options != NULL && options->own_loop;
 	int error;
 
 	if (synod == NULL)
 		return SYNOD_BAD_ARGUMENT;
 	*synod = NULL;
-	if (has_own_loop)
+	if (has_own_loop && local == NULL)
 		return handle_open(&environment, options, synod);
 	environment.transport = transport_use();
 	if (environment.transport == NULL)
@@ -358,6 +399,12 @@ synod_open(const struct synod_options *options, struct synod **synod)
 	return error;
 }
 
+int
+synod_open(const struct synod_options *options, struct synod **synod)
+{
+	return handle_open_local(options, NULL, synod);
+}
+
 void
 handle_free(struct synod *synod)
 {
@@ -365,7 +412,7 @@ handle_free(struct synod *synod)
 	if (synod->loop != NULL)
 		loop_detach(synod->loop);
 	session_free(synod->session);
-	trust_leave(synod->trust, synod->transport);
+	free_filters(synod);
 	close_loop(synod);
 	free_parts(synod);
 	if (synod->uses_shared_transport)

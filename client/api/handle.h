@@ -3,11 +3,14 @@
 #define CLIENT_API_HANDLE_H
 
 #include "client/api/trust.h"
+#include "client/local.h"
 #include "client/session/session.h"
 
 struct synod {
 	struct transport *transport; /* encrypts, if there is trust */
 	struct trust *trust;
+	struct transport
+		*network;    /* below `transport` if that is an in-process filter; else NULL */
 	struct buffer login; /* the frame that says who this is; empty: nobody in particular */
 	bool login_has_key;
 	bool uses_shared_transport;
@@ -36,6 +39,7 @@ struct environment {
 	struct transport *transport;
 	struct clock *clock;
 	enum actor_mode mode; /* ACTOR_MANUAL: only calls with a callback; run session->actor */
+	const struct local_options *local; /* NULL: all members are reached over `transport` */
 };
 
 int handle_open(const struct environment *environment, const struct synod_options *options,

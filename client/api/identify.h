@@ -6,6 +6,6 @@
 
 /* Fill synod->login.  SYNOD_OK; BAD_CONFIG, IO or NO_MEMORY with WHY (TLS_WHY_SIZE). */
 int identify(struct synod *synod, const struct synod_options *options,
-             const struct credentials *credentials, char *why);
+             const struct credentials *credentials, bool vouches, char *why);
 
 #endif

@@ -34,8 +34,13 @@ struct round {
 static void
 leave(struct round *round)
 {
-	if (--round->open_count == 0)
-		waiter_finish(&round->waiter, SYNOD_OK, NULL);
+	struct loop *loop = round->synod->loop;
+
+	if (--round->open_count > 0)
+		return;
+	waiter_finish(&round->waiter, SYNOD_OK, NULL);
+	if (loop != NULL && loop->notify != NULL) /* this did not happen in a turn of the loop */
+		loop_stir(loop);
 }
 
 static void

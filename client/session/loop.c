@@ -24,26 +24,44 @@ wake(void *context)
 {
 	struct loop *loop = context;
 
-	if (!atomic_exchange(&loop->is_posted, true))
+	if (atomic_exchange(&loop->is_posted, true))
+		return;
+	if (loop->notify == NULL) {
 		poller_post(loop->poller, &loop->task);
+		return;
+	}
+	pthread_mutex_lock(&loop->lock);
+	pthread_cond_broadcast(&loop->changed);
+	pthread_mutex_unlock(&loop->lock);
+	loop->notify(loop->context);
 }
 
-int
-loop_init(struct loop *loop)
+static bool
+open_descriptors(struct loop *loop)
 {
-	pthread_condattr_t monotonic;
 	int kick;
 
-	*loop = (struct loop){.transport = transport_epoll_new(false), .task.run = run_actor};
+	loop->transport = transport_epoll_new(false);
 	if (loop->transport == NULL)
-		return SYNOD_NO_MEMORY;
+		return false;
 	kick = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	if (kick < 0) {
 		loop->transport->ops->free(loop->transport);
-		return SYNOD_NO_MEMORY;
+		return false;
 	}
 	descriptor_set(&loop->kick, kick);
 	loop->poller = transport_poller(loop->transport);
+	return true;
+}
+
+int
+loop_init(struct loop *loop, void (*notify)(void *context), void *context)
+{
+	pthread_condattr_t monotonic;
+
+	*loop = (struct loop){.notify = notify, .context = context, .task.run = run_actor};
+	if (notify == NULL && !open_descriptors(loop))
+		return SYNOD_NO_MEMORY;
 	pthread_mutex_init(&loop->running, NULL);
 	pthread_mutex_init(&loop->lock, NULL);
 	pthread_condattr_init(&monotonic);
@@ -56,8 +74,10 @@ loop_init(struct loop *loop)
 void
 loop_fini(struct loop *loop)
 {
-	loop->transport->ops->free(loop->transport);
-	descriptor_close(&loop->kick);
+	if (loop->notify == NULL) {
+		loop->transport->ops->free(loop->transport);
+		descriptor_close(&loop->kick);
+	}
 	pthread_cond_destroy(&loop->changed);
 	pthread_mutex_destroy(&loop->lock);
 	pthread_mutex_destroy(&loop->running);
@@ -81,14 +101,26 @@ loop_detach(struct loop *loop)
 int
 loop_fd(const struct loop *loop)
 {
-	return poller_fd(loop->poller);
+	return loop->notify == NULL ? poller_fd(loop->poller) : -1;
+}
+
+/* Other threads keep posting, so one batch is the limit: the caller has other work too. */
+static void
+run_batch(struct loop *loop)
+{
+	atomic_store(&loop->is_posted, false);
+	if (loop->actor != NULL && actor_run_batch(loop->actor))
+		wake(loop);
 }
 
 void
 loop_run(struct loop *loop)
 {
 	pthread_mutex_lock(&loop->running);
-	poller_turn(loop->poller);
+	if (loop->notify == NULL)
+		poller_turn(loop->poller);
+	else
+		run_batch(loop);
 	pthread_mutex_unlock(&loop->running);
 	loop_stir(loop);
 }
@@ -137,6 +169,17 @@ wait_for_another(struct loop *loop, unsigned timeout_ms)
 	pthread_cond_timedwait(&loop->changed, &loop->lock, &until);
 }
 
+static void
+turn_without_descriptors(struct loop *loop, uint64_t since, unsigned timeout_ms)
+{
+	pthread_mutex_lock(&loop->lock);
+	if (loop->turns == since && !atomic_load(&loop->is_posted))
+		wait_for_another(loop, timeout_ms);
+	pthread_mutex_unlock(&loop->lock);
+	if (atomic_load(&loop->is_posted))
+		loop_run(loop);
+}
+
 void
 loop_turn(struct loop *loop, uint64_t since, unsigned timeout_ms)
 {
@@ -145,6 +188,10 @@ loop_turn(struct loop *loop, uint64_t since, unsigned timeout_ms)
 	eventfd_t count;
 	bool is_ours;
 
+	if (loop->notify != NULL) {
+		turn_without_descriptors(loop, since, timeout_ms);
+		return;
+	}
 	pthread_mutex_lock(&loop->lock);
 	is_ours = loop->turns == since && !loop->is_polled;
 	if (is_ours)

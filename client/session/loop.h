@@ -15,7 +15,11 @@
 #include "shared/net/poller.h"
 #include "shared/net/transport.h"
 
+/* A loop may instead have no descriptors, and report its work through `notify`.  It then runs only
+ * the actor; the handle's transport has a thread for the rest. */
 struct loop {
+	void (*notify)(void *context); /* NULL: it has descriptors */
+	void *context;
 	struct transport *transport; /* without a thread; only this handle's */
 	struct poller *poller;
 	struct poller_task task; /* to run the actor */
@@ -29,8 +33,8 @@ struct loop {
 	bool is_polled; /* a thread waits for the descriptor in loop_turn() */
 };
 
-/* SYNOD_OK, SYNOD_NO_MEMORY (no descriptor left). */
-int loop_init(struct loop *loop);
+/* NOTIFY may be NULL.  Returns SYNOD_OK, or SYNOD_NO_MEMORY if no descriptor is left. */
+int loop_init(struct loop *loop, void (*notify)(void *context), void *context);
 /* All that used the transport is gone. */
 void loop_fini(struct loop *loop);
 

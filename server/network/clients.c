@@ -302,6 +302,37 @@ on_hello(struct entry *entry, const struct frame *frame)
 	connection->is_up = true;
 }
 
+/* Count STREAM against its address.  Returns false, and WHY, if that address is at its limit. */
+static bool
+charge_address(struct clients *clients, struct stream *stream, struct payers *payers, char *why)
+{
+	char address[MEMBER_ADDRESS_MAX + 1];
+
+	stream->ops->peer_address(stream, address, sizeof address);
+	payers->address = limits_address(clients->limits, address);
+	if (payers_take(payers, LIMIT_CONNECTIONS, why))
+		return true;
+	payers_release(payers);
+	return false;
+}
+
+/* A gateway may serve one user from many addresses, so only an anonymous connection counts against
+ * its address.  Its first request other than LOGIN shows that it stays anonymous. */
+static bool
+charge_anonymous_gateway(struct entry *entry, uint8_t op)
+{
+	struct client *client = &entry->client;
+	struct stream *stream = client->connection->stream;
+	char why[LIMITS_WHY_SIZE];
+
+	if (!stream_is_in_process(stream) || op == OP_LOGIN || client->is_logging_in ||
+	    client->user[0] != '\0' || client->payers.address != NULL ||
+	    charge_address(entry->clients, stream, &client->payers, why))
+		return true;
+	refuse(entry, SYNOD_BUSY, why);
+	return false;
+}
+
 static int
 on_request(struct entry *entry, const struct frame *frame)
 {
@@ -321,7 +352,8 @@ on_request(struct entry *entry, const struct frame *frame)
 		                     "too many requests of this connection are in progress");
 		return SYNOD_OK;
 	}
-	clients->options.handler->on_request(clients->options.owner, client, &request);
+	if (charge_anonymous_gateway(entry, request.op))
+		clients->options.handler->on_request(clients->options.owner, client, &request);
 	return SYNOD_OK;
 }
 
@@ -443,20 +475,6 @@ turned_away_max(const struct clients *clients)
 	return share < 8 ? 8 : share < TURNED_AWAY_MAX ? share : TURNED_AWAY_MAX;
 }
 
-/* For who is at its address: false, and WHY, if that has as many as it may. */
-static bool
-take_place(struct clients *clients, struct stream *stream, struct payers *payers, char *why)
-{
-	char address[MEMBER_ADDRESS_MAX + 1];
-
-	stream->ops->peer_address(stream, address, sizeof address);
-	payers->address = limits_address(clients->limits, address);
-	if (payers_take(payers, LIMIT_CONNECTIONS, why))
-		return true;
-	payers_release(payers);
-	return false;
-}
-
 static struct entry *
 entry_new(struct clients *clients, struct stream *stream, uint64_t now_ms)
 {
@@ -481,8 +499,8 @@ on_stream(void *owner, struct stream *stream, uint64_t now_ms)
 	struct entry *entry;
 
 	clients->now_ms = now_ms;
-	if (has_place && !clients->is_closing)
-		has_place = take_place(clients, stream, &payers, why);
+	if (has_place && !clients->is_closing && !stream_is_in_process(stream))
+		has_place = charge_address(clients, stream, &payers, why);
 	if (clients->is_closing ||
 	    (!has_place && clients->turned_away_count >= turned_away_max(clients))) {
 		stream_release(stream);

@@ -285,6 +285,13 @@ actor_resume(struct actor *actor)
 		run(actor);
 }
 
+bool
+actor_run_batch(struct actor *actor)
+{
+	CHECK(actor->mode == ACTOR_MANUAL);
+	return atomic_load(&actor->pending) > 0 && run_round(actor);
+}
+
 void
 actor_set_wake(struct actor *actor, void (*wake)(void *context), void *context)
 {

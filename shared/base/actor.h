@@ -73,6 +73,10 @@ bool actor_run_gathered(struct actor_gathering *strands);
 /* ACTOR_MANUAL: handle everything posted; true if there was something.  One thread at a time. */
 bool actor_run(struct actor *actor);
 
+/* ACTOR_MANUAL: handle one batch.  If it returns true, items remain and WAKE is not called for
+ * them: call it again. */
+bool actor_run_batch(struct actor *actor);
+
 /* ACTOR_MANUAL: WAKE is called by whoever posts to an idle actor, which it must not run.  Before
  * anything is posted. */
 void actor_set_wake(struct actor *actor, void (*wake)(void *context), void *context);

@@ -4,7 +4,8 @@
  * There are two implementations for real networks, with the same bytes on the wire:
  * sockets on epoll (shared/net/transport_epoll.h), for clients and for the port that
  * serves them, and nng's stream sockets (server/network/transport_nng.h), for links between
- * members.  The simulator has its own.  A stream is an ordered, reliable pipe of bytes until it
+ * members.  The simulator has its own, and filters add TLS and in-process streams.
+ *  A stream is an ordered, reliable pipe of bytes until it
  * closes; it says nothing of who is at the other end: HELLO does.
  *
  * Threads.  Handlers run on threads of the implementation and must not block:
@@ -76,6 +77,8 @@ struct proof {
 };
 
 struct transport_ops {
+	/* Streams with this table come from this process (shared/net/transport_local.h). */
+	bool is_in_process;
 	/* Listen on "HOST:PORT" (port 0: the system chooses).  Error: SYNOD_IN_USE, BAD_ARGUMENT,
 	 * IO. */
 	int (*listen)(struct transport *transport, const char *address,
@@ -152,7 +155,10 @@ struct timer {
 /* Default bound of a stream's output buffer. */
 #define STREAM_OUTPUT_MAX (32u << 20)
 
-#define STREAM_FINISH_MS  500
+/* The reason of a stream that was closed at that bound. */
+#define STREAM_NOT_READ  "the peer is not reading: the output buffer is full"
+
+#define STREAM_FINISH_MS 500
 
 /* A transport over nng: tcp.  NULL when memory runs out. */
 struct transport *transport_nng_new(void);
@@ -175,6 +181,23 @@ transport_late_us(struct transport *transport)
 	return transport->ops->late_us != NULL ? transport->ops->late_us(transport) : 0;
 }
 
+/* A filter's timers belong to the transport below, so these two also serve in its table. */
+static inline void
+transport_timer_set(struct timer *timer, unsigned delay_ms)
+{
+	timer->ops->timer_set(timer, delay_ms);
+}
+static inline void
+transport_timer_free(struct timer *timer)
+{
+	timer->ops->timer_free(timer);
+}
+
+static inline bool
+stream_is_in_process(const struct stream *stream)
+{
+	return stream->ops->is_in_process;
+}
 static inline void
 stream_start(struct stream *stream, const struct stream_handler *handler, void *context)
 {

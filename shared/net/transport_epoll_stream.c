@@ -340,7 +340,7 @@ epoll_write(struct stream *base, struct slice bytes)
 		size_t pending = outgoing_pending(&stream->output);
 
 		if (bytes.size > STREAM_OUTPUT_MAX - pending)
-			epoll_stream_fail(stream, SYNOD_BUSY, "the peer does not read", 0);
+			epoll_stream_fail(stream, SYNOD_BUSY, STREAM_NOT_READ, 0);
 		else
 			buffer_append(&stream->output.filling, bytes.bytes, bytes.size);
 		if (stream->output.filling.failed)

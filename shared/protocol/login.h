@@ -7,6 +7,10 @@
 /* The user as which a member's DNS gateway logs in, with the member's key. */
 #define LOGIN_USER_DNS "dns"
 
+/* The key that gateways send.  It is no secret: a member ignores the key of an in-process
+ * connection or of another member, and compares every other with its own. */
+#define LOGIN_KEY_GATEWAY "gateway"
+
 /* Each text may be NULL or empty. */
 struct login {
 	const char *user;

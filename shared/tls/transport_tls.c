@@ -661,7 +661,7 @@ tls_write(struct stream *base, struct slice bytes)
 		if (!is_full)
 			buffer_append(&stream->plain, bytes.bytes, bytes.size);
 		if (is_full)
-			fail(stream, SYNOD_BUSY, "the peer does not read");
+			fail(stream, SYNOD_BUSY, STREAM_NOT_READ);
 		else if (stream->plain.failed)
 			fail(stream, SYNOD_NO_MEMORY, NULL);
 		is_full = stream->state == TLS_OVER;
@@ -1033,18 +1033,6 @@ tls_timer_new(struct transport *base, void (*fire)(void *context), void *context
 	return inner->ops->timer_new(inner, fire, context);
 }
 
-static void
-tls_timer_set(struct timer *timer, unsigned delay_ms)
-{
-	timer->ops->timer_set(timer, delay_ms);
-}
-
-static void
-tls_timer_free(struct timer *timer)
-{
-	timer->ops->timer_free(timer);
-}
-
 static uint64_t
 tls_late_us(struct transport *base)
 {
@@ -1085,8 +1073,8 @@ static const struct transport_ops tls_ops = {
 	.proof = tls_proof,
 	.may_be = tls_may_be,
 	.timer_new = tls_timer_new,
-	.timer_set = tls_timer_set,
-	.timer_free = tls_timer_free,
+	.timer_set = transport_timer_set,
+	.timer_free = transport_timer_free,
 	.late_us = tls_late_us,
 	.free = tls_transport_free,
 };

@@ -21,6 +21,7 @@
 #include "shared/base/error.h"
 #include "shared/net/address.h"
 #include "shared/net/poller.h"
+#include "shared/net/transport_local.h"
 #include "shared/tls/transport_tls.h"
 #include "tests/support/certificates.h"
 #include "tests/support/fake_world.h"
@@ -1011,6 +1012,75 @@ free_tls(void **state)
 	return 0;
 }
 
+/* ---- in process ---- */
+
+#define CALLER "192.0.2.7:4711"
+
+static int
+make_local(void **state)
+{
+	struct transport_local_options options = {.caller = CALLER};
+
+	if (make_epoll(state) != 0)
+		return 1;
+	below = options.inner = transport;
+	options.poller = transport_poller(below);
+	transport = transport_local_new(&options);
+	return transport == NULL;
+}
+
+static int
+free_local(void **state)
+{
+	free_transport(state);
+	below->ops->free(below);
+	return 0;
+}
+
+static void
+only_in_process_streams_are_marked_and_carry_the_caller(void **state)
+{
+	const char *address = door_open("127.0.0.1:0");
+	struct end local = {0}, remote = {0};
+	char peer[ADDRESS_NUMBER_MAX];
+
+	(void)state;
+	dial(&local, address);
+	wait_until(atomic_load(&door.count) == 1);
+	assert_int_equal(SYNOD_OK, below->ops->dial(below, address, PATIENT_MS, &end_handler,
+	                                            &remote, &remote.stream));
+	wait_until(atomic_load(&door.count) == 2);
+	assert_true(stream_is_in_process(door.ends[0].stream));
+	door.ends[0].stream->ops->peer_address(door.ends[0].stream, peer, sizeof peer);
+	assert_string_equal(CALLER, peer);
+	assert_false(stream_is_in_process(door.ends[1].stream));
+	door_shut();
+	end_finally(&local);
+	end_finally(&remote);
+}
+
+static void
+a_filter_without_a_poller_reaches_the_server_by_its_alias(void **state)
+{
+	const struct transport_local_options options = {
+		.inner = below, .server = transport, .alias = "localhost:1"};
+	struct transport *client = transport_local_new(&options);
+	size_t total = 4u << 20;
+	struct end end = {0};
+
+	(void)state;
+	door_open("127.0.0.1:0");
+	door.echoes = true;
+	assert_int_equal(SYNOD_OK, client->ops->dial(client, options.alias, PATIENT_MS,
+	                                             &end_handler, &end, &end.stream));
+	for (size_t at = 0; at < total; at += 4096)
+		write_pattern(end.stream, at, 4096);
+	wait_until(atomic_load(&end.size) == total);
+	door_shut();
+	end_finally(&end);
+	client->ops->free(client);
+}
+
 int
 main(void)
 {
@@ -1049,6 +1119,11 @@ main(void)
 	const struct CMUnitTest of_memory[] = {
 		cmocka_unit_test(a_cut_loses_nothing_and_answers_no_dial),
 	};
+	const struct CMUnitTest of_local[] = {
+		cmocka_unit_test(only_in_process_streams_are_marked_and_carry_the_caller),
+		cmocka_unit_test(a_filter_without_a_poller_reaches_the_server_by_its_alias),
+		cmocka_unit_test(streams_opened_and_closed_at_random_end_exactly_once),
+	};
 	int failed = 0;
 
 	alarm(300);
@@ -1067,5 +1142,7 @@ main(void)
 	failed += cmocka_run_group_tests_name("tls on nng", of_encrypted_systems, make_tls_nng,
 	                                      free_tls);
 	failed += cmocka_run_group_tests_name("tls in memory", of_all, make_tls_memory, free_tls);
+	failed += cmocka_run_group_tests_name("in process", of_all, make_local, free_local);
+	failed += cmocka_run_group_tests_name("in process", of_local, make_local, free_local);
 	return failed;
 }

@@ -1,0 +1,36 @@
+/*
+ * Handles for the gateways of synodd, which reach their member in process.
+ *
+ * This header is not installed, and libsynod does not export the function: the Makefile makes it
+ * visible only in the copy of the library that synodd links.
+ */
+#ifndef CLIENT_LOCAL_H
+#define CLIENT_LOCAL_H
+
+#include <stdbool.h>
+
+struct synod;
+struct synod_options;
+struct transport;
+
+struct local_options {
+	/* The filter on which the member listens for clients (shared/net/transport_local.h).  Other
+	 * members are reached over the network, as the handle's options say. */
+	struct transport *server;
+	const char *alias;  /* the member's advertised address, or NULL */
+	const char *caller; /* the address of the gateway's client, or NULL */
+	/* The gateway vouches for the user in the options' login, as the member's key would.
+	 * Without a user, the handle has every permission.  Other members accept this only together
+	 * with a member's certificate. */
+	bool vouches;
+	/* Required with own_loop, where it replaces synod_fd(): call synod_dispatch() soon.  It is
+	 * called on any thread, until synod_close() returns, and must not block. */
+	void (*wake)(void *context);
+	void *context;
+};
+
+/* Like synod_open().  The handle has no descriptor of its own. */
+int handle_open_local(const struct synod_options *options, const struct local_options *local,
+                      struct synod **synod);
+
+#endif
