@@ -199,9 +199,13 @@ $(call objects,$(SRC_namespace)): $(SCHEMA)
 $(call objects,$(SRC_namespace)): REAL_CPPFLAGS += -I$(B)/gen
 
 # What speaks other protocols is a client of its member: it has the library, whose own names are hidden.
-$(B)/synodd: $(B)/obj/server/main.o $(call archives,$(SERVER_LAYERS) gateway json) $(B)/libsynod.a
+$(B)/synodd: $(B)/obj/server/main.o $(call archives,$(SERVER_LAYERS) gateway json) $(B)/obj/libsynod-server.o
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_server) $(LIBS_client) $(LIBS_shared)
+
+# The same code as libsynod.a, with one more visible function: see client/local.h.
+$(B)/obj/libsynod-server.o: $(B)/libsynod.a
+	$(Q)objcopy --globalize-symbol=handle_open_local $(B)/obj/libsynod.o $@
 
 # Backups are checked by what members check their databases with.
 $(B)/synod: $(B)/obj/client/cli/main.o $(call archives,cli json discovery client storage namespace paxos base shared)
