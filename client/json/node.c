@@ -3,6 +3,7 @@
 
 #include <sodium.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "shared/base/utf8.h"
 #include "shared/protocol/op.h"
@@ -30,7 +31,8 @@ json_data(struct json_writer *json, const char *key, const void *data, size_t si
 
 	if (data == NULL) {
 		json_string(json, key, NULL);
-	} else if (utf8_is_valid(bytes)) {
+	} else if (utf8_is_valid(bytes) &&
+	           !(json->treats_nul_as_binary && memchr(data, 0, size) != NULL)) {
 		json_string_slice(json, key, bytes);
 	} else {
 		snprintf(binary_key, sizeof binary_key, "%s_base64", key);

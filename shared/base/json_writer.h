@@ -18,6 +18,8 @@ struct json_writer {
 	bool needs_comma;
 	/* For terminals and log files: also escape C1 controls and invisible characters. */
 	bool escapes_invisible;
+	/* For json_data(): data that contains a NUL byte is binary too, as synod(1) documents. */
+	bool treats_nul_as_binary;
 };
 
 void json_fini(struct json_writer *json);
