@@ -125,18 +125,19 @@ verdict_is_idle(const struct verdict *verdict, const struct synod_member_status 
 	if (is_leader(member) && member->name == verdict->leader)
 		return false;
 	if (leader && !leader[0]) {
-		snprintf(why, VERDICT_WHY_SIZE,
-		         "it knows no leader: the others refuse it, or cannot be reached from it");
+		snprintf(
+			why, VERDICT_WHY_SIZE,
+			"it has no leader: the other members reject it or are unreachable from it");
 		return true;
 	}
 	if (leader && strcmp(leader, verdict->leader) != 0) {
-		snprintf(why, VERDICT_WHY_SIZE, "it takes %.64s for the leader, which is %.64s",
-		         leader, verdict->leader);
+		snprintf(why, VERDICT_WHY_SIZE, "it follows %.64s, but the leader is %.64s", leader,
+		         verdict->leader);
 		return true;
 	}
 	/* What it has not written yet it cannot vouch for. */
 	if (member->length > 0 && verdict->leader_chosen > member->length + LAG_MAX) {
-		snprintf(why, VERDICT_WHY_SIZE, "it is catching up, and lacks %" PRIu64 " slots",
+		snprintf(why, VERDICT_WHY_SIZE, "it is catching up and is %" PRIu64 " slots behind",
 		         verdict->leader_chosen - member->length);
 		return true;
 	}

@@ -1,5 +1,5 @@
-# Alerts for Synod.  Prometheus asks each member's HTTP door; one job for each ensemble, with "synod" in
-# its name:
+# Prometheus alerts for Synod.  Scrape the HTTP address of every member.  Use one job per ensemble,
+# with "synod" in the job name:
 #
 #     scrape_configs:
 #       - job_name: synod
@@ -7,7 +7,7 @@
 #           - targets: [10.0.0.1:7480, 10.0.0.2:7480, 10.0.0.3:7480]
 #     rule_files: [synod.rules.yml]
 #
-# synod.test.yml has a case for each: promtool test rules synod.test.yml
+# synod.test.yml tests every alert: promtool test rules synod.test.yml
 groups:
   - name: synod
     rules:
@@ -16,25 +16,25 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          next: "run `synod status`; start the member again, or replace it: `synod member replace`"
+          summary: "{{ $labels.instance }} is not responding"
+          next: "Run `synod status`. Restart the member, or replace it with `synod member replace`."
 
       - alert: SynodNoLeader
         expr: max by (job) (synod_has_leader) == 0
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has no leader: nothing can be written"
-          next: "run `synod status`; a majority of the members has to be up and to reach each other"
+          summary: "{{ $labels.job }} has no leader and cannot accept writes"
+          next: "Run `synod status`. A majority of the voters must be running and able to reach each other."
 
-      # Figures of different members are of different moments, so it is the time that is compared.
+      # Members are scraped at different times, so compare with what was chosen a minute ago.
       - alert: SynodMemberLags
         expr: synod_member_applied < on (job) group_left () max by (job) (synod_member_chosen offset 1m)
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is more than a minute behind"
-          next: "run `synod doctor`: its disk, its processor or its network is too slow, or it fetches everything anew"
+          next: "Run `synod doctor`. The member's disk, CPU or network is too slow, or it is fetching a snapshot."
 
       - alert: SynodDiskNearlyFull
         expr: synod_disk_free_bytes < 4 * synod_disk_reserve_bytes
@@ -42,29 +42,29 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left on its disk"
-          next: "make room where its data is: below space_reserve_bytes it refuses what makes it grow"
+          next: "Free space on the data volume. Below space_reserve_bytes, the member rejects writes that add data."
 
       - alert: SynodSlowSyncs
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(synod_journal_sync_duration_seconds_bucket[5m]))) > 0.05
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "one write in a hundred waits {{ $value | humanizeDuration }} for the disk of {{ $labels.instance }}"
-          next: "give the data directory a faster disk, or one of its own"
+          summary: "p99 journal sync latency is {{ $value | humanizeDuration }} on {{ $labels.instance }}"
+          next: "Move the data directory to a faster or dedicated disk."
 
       - alert: SynodStalls
         expr: synod_member_longest_stall_seconds > 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} was held for {{ $value | humanizeDuration }} in the last five minutes"
-          next: "the last column of `synod status` says by what"
+          summary: "{{ $labels.instance }} stalled for {{ $value | humanizeDuration }} in the last five minutes"
+          next: "Run `synod status`. The last column shows the cause."
 
       - alert: SynodCertificateEnds
         expr: (synod_member_certificate_ends > 0) - time() < 21 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "the certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
-          next: "run `synod cert renew`, and copy the new file to the member: no restart is needed"
+          summary: "the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          next: "Run `synod cert renew` and copy the new certificate to the member. No restart is needed."
 
       - alert: SynodClockDiffers
         expr: abs(synod_member_clock_seconds - timestamp(synod_member_clock_seconds)) > 5
@@ -72,29 +72,29 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the clocks of {{ $labels.instance }} and Prometheus are {{ $value | humanizeDuration }} apart"
-          next: "have chrony or systemd-timesyncd set the clocks of all machines"
+          next: "Synchronize the clocks of all hosts with chrony or systemd-timesyncd."
 
-      # The time-outs of elections begin at 250 ms, and heartbeats need one way of it.
+      # Election timeouts start at 250 ms, and a heartbeat takes half of the round trip.
       - alert: SynodSlowLink
         expr: synod_member_round_trip_seconds > 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} waits {{ $value | humanizeDuration }} for an answer of {{ $labels.member }}"
-          next: "look at the network and the load of both; where they are that far apart, raise heartbeat_ms and election_timeout_min_ms"
+          summary: "{{ $labels.instance }} waits {{ $value | humanizeDuration }} for a round trip to {{ $labels.member }}"
+          next: "Check the network and the load on both members. If this latency is normal, raise heartbeat_ms and election_timeout_min_ms."
 
       - alert: SynodInstancesSuspect
         expr: max by (job, service) (synod_member_suspects) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} instances of {{ $labels.service }} show no sign of life"
-          next: "run `synod service show`: the brake keeps them in case that only their network is gone"
+          summary: "{{ $value }} instances of {{ $labels.service }} have stopped sending keepalives"
+          next: "Run `synod service show`. Mass-expiry protection keeps the instances in case the cause is a network partition."
 
       - alert: SynodProblem
         expr: synod_has_problem == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} says that something is wrong"
-          next: "`synod status` has its words"
+          summary: "{{ $labels.instance }} reports a problem"
+          next: "Run `synod status` for details."

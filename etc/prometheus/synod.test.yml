@@ -1,9 +1,9 @@
-# promtool test rules synod.test.yml: every alert comes when it has to, and for that member only.
+# promtool test rules synod.test.yml: each alert fires when it should, and only for the affected member.
 rule_files: [synod.rules.yml]
 evaluation_interval: 15s
 
 tests:
-  # A healthy ensemble under load, whose members are asked at different moments: nobody is called.
+  # A healthy ensemble under load, whose members are scraped at different times: no alert fires.
   - interval: 15s
     input_series:
       - {series: 'up{job="synod", instance="a"}', values: '1x40'}
@@ -36,7 +36,7 @@ tests:
       - {eval_time: 10m, alertname: SynodInstancesSuspect}
       - {eval_time: 10m, alertname: SynodProblem}
 
-  # Each thing that can go wrong, at b or at the whole of it.
+  # Each failure, on member b or on the whole ensemble.
   - interval: 15s
     input_series:
       - {series: 'up{job="synod", instance="b"}', values: '0x40'}
@@ -66,75 +66,75 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, instance: b}
             exp_annotations:
-              summary: b does not answer
-              next: "run `synod status`; start the member again, or replace it: `synod member replace`"
+              summary: b is not responding
+              next: "Run `synod status`. Restart the member, or replace it with `synod member replace`."
       - eval_time: 10m
         alertname: SynodNoLeader
         exp_alerts:
           - exp_labels: {severity: critical, job: synod}
             exp_annotations:
-              summary: "synod has no leader: nothing can be written"
-              next: "run `synod status`; a majority of the members has to be up and to reach each other"
+              summary: "synod has no leader and cannot accept writes"
+              next: "Run `synod status`. A majority of the voters must be running and able to reach each other."
       - eval_time: 10m
         alertname: SynodMemberLags
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, instance: b}
             exp_annotations:
               summary: b is more than a minute behind
-              next: "run `synod doctor`: its disk, its processor or its network is too slow, or it fetches everything anew"
+              next: "Run `synod doctor`. The member's disk, CPU or network is too slow, or it is fetching a snapshot."
       - eval_time: 10m
         alertname: SynodDiskNearlyFull
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, instance: b}
             exp_annotations:
               summary: b has 100MiB left on its disk
-              next: "make room where its data is: below space_reserve_bytes it refuses what makes it grow"
+              next: "Free space on the data volume. Below space_reserve_bytes, the member rejects writes that add data."
       - eval_time: 10m
         alertname: SynodSlowSyncs
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, instance: b}
             exp_annotations:
-              summary: one write in a hundred waits 99.6ms for the disk of b
-              next: "give the data directory a faster disk, or one of its own"
+              summary: p99 journal sync latency is 99.6ms on b
+              next: "Move the data directory to a faster or dedicated disk."
       - eval_time: 10m
         alertname: SynodStalls
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, instance: b}
             exp_annotations:
-              summary: b was held for 1.5s in the last five minutes
-              next: "the last column of `synod status` says by what"
+              summary: b stalled for 1.5s in the last five minutes
+              next: "Run `synod status`. The last column shows the cause."
       - eval_time: 10m
         alertname: SynodCertificateEnds
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, instance: b}
             exp_annotations:
-              summary: the certificate of b ends in 1d 0h 0m 0s
-              next: "run `synod cert renew`, and copy the new file to the member: no restart is needed"
+              summary: the certificate of b expires in 1d 0h 0m 0s
+              next: "Run `synod cert renew` and copy the new certificate to the member. No restart is needed."
       - eval_time: 10m
         alertname: SynodClockDiffers
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, instance: b}
             exp_annotations:
               summary: the clocks of b and Prometheus are 1m 30s apart
-              next: "have chrony or systemd-timesyncd set the clocks of all machines"
+              next: "Synchronize the clocks of all hosts with chrony or systemd-timesyncd."
       - eval_time: 10m
         alertname: SynodSlowLink
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, instance: b, member: a}
             exp_annotations:
-              summary: b waits 150ms for an answer of a
-              next: "look at the network and the load of both; where they are that far apart, raise heartbeat_ms and election_timeout_min_ms"
+              summary: b waits 150ms for a round trip to a
+              next: "Check the network and the load on both members. If this latency is normal, raise heartbeat_ms and election_timeout_min_ms."
       - eval_time: 10m
         alertname: SynodInstancesSuspect
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, service: /services/web}
             exp_annotations:
-              summary: 3 instances of /services/web show no sign of life
-              next: "run `synod service show`: the brake keeps them in case that only their network is gone"
+              summary: 3 instances of /services/web have stopped sending keepalives
+              next: "Run `synod service show`. Mass-expiry protection keeps the instances in case the cause is a network partition."
       - eval_time: 10m
         alertname: SynodProblem
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, instance: b}
             exp_annotations:
-              summary: b says that something is wrong
-              next: "`synod status` has its words"
+              summary: b reports a problem
+              next: "Run `synod status` for details."

@@ -143,11 +143,11 @@ for i in range(250):
     synod("create", "-p", "/many/%03d" % i)
 browser = Browser()
 try:
-    browser.show("#/members", "leads")
+    browser.show("#/members", "Leader: ")
     proxy = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy)
     threading.Thread(target=proxy.serve_forever, daemon=True).start()
     browser.ask("Page.navigate", url="http://127.0.0.1:%d/ensemble/" % proxy.server_port)
-    browser.wait("document.querySelector('main')?.innerText.includes('leads')")
+    browser.wait("document.querySelector('main')?.innerText.includes('Leader: ')")
     proxy.shutdown()
     browser.show("#/nodes/shop", NAME)
     browser.value("[...document.querySelectorAll('td a')].find((a) => a.innerText.includes('img')).click()")
@@ -185,24 +185,24 @@ try:
     assert browser.value("document.querySelector('.scroll').scrollWidth <= document.querySelector('.scroll').clientWidth")
     browser.value("document.querySelector('.skip').click()")
     assert browser.value("document.activeElement.id + location.hash") == "main#/nodes/100%"
-    browser.show("#/", "leads")
+    browser.show("#/", "Leader: ")
 
     browser.show("#/nodes/many", "199")
     browser.press("Show more")
     browser.wait("document.querySelector('main').innerText.includes('249')")
-    browser.press("Delete this node")
+    browser.press("Delete node")
     browser.wait("location.hash === '#/nodes/'")
     assert "many" not in synod("ls", "/")
 
-    browser.show("#/changes", "as it happens")
+    browser.show("#/changes", "Watching for changes")
     synod("set", "/shop/colour", "yellow")
     browser.wait("document.querySelector('tbody')?.innerText.includes('yellow')")
     browser.show("#/locks", "no locks")
     browser.show("#/sessions", "session")
-    browser.show("#/services", "Nobody")
+    browser.show("#/services", "No services")
     synod("put", "-p", "/services/web/good", '{"address": "10.0.0.1", "port": 80}')
     synod("put", "/services/web/broken", "{")
-    browser.show("#/services/web", "Malformed records, which are not listed: 1")
+    browser.show("#/services/web", "Malformed records (not listed): 1")
     browser.show("#/services", "1 of 2 not passing, 1 malformed")
     unnamed = "[...document.querySelectorAll('input, textarea, button')].filter((e) => !e.ariaLabel && !e.innerText).length"
     browser.show("#/nodes/shop/colour", "persistent")
@@ -218,20 +218,20 @@ for name, right, path in ("ann", "admin", "/"), ("bob", "read,watch", "/shop"):
 synod("access", "enable")
 os.environ.update(SYNOD_USER="ann", SYNOD_PASSWORD="correct horse")
 controls = "[...document.querySelectorAll('main button, textarea:not([readonly])')].map((e) => e.innerText || e.ariaLabel).join()"
-for name, all_controls in ("bob", ""), ("ann", "Data,Save,Create a child,Delete this node"):
+for name, all_controls in ("bob", ""), ("ann", "Data,Save,Create child,Delete node"):
     # The first look at a password takes long where much else is done, and the page waits for ten seconds only.
     subprocess.run([SYNOD, "--timeout", "120", "get", "/shop/colour"], env=dict(os.environ, SYNOD_USER=name),
                    stdout=subprocess.DEVNULL, check=True)
     browser = Browser((name, "correct horse"))
     try:
-        browser.show("#/members", "leads")
+        browser.show("#/members", "Leader: ")
         browser.wait("document.querySelector('#who').innerText === '%s'" % name)
         browser.show("#/nodes/shop/colour", "persistent")
         browser.wait("document.querySelector('textarea')?.value === 'yellow'")
         assert browser.value(controls) == all_controls, browser.value(controls)
-        browser.show("#/nodes/", "no right" if name == "bob" else "shop")
+        browser.show("#/nodes/", "Permission denied" if name == "bob" else "shop")
         if name == "bob":  # who may not know for a while is told that he has missed something
-            browser.show("#/changes/shop", "as it happens")
+            browser.show("#/changes/shop", "Watching for changes")
             for right in "none", "read,watch":
                 synod("access", "grant", "bob", right, "/shop/colour")
                 synod("set", "/shop/colour", "yellow")

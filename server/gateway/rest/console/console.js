@@ -1,17 +1,17 @@
-// The console: pages made of what /v1 answers.  Text of others only ever becomes text nodes.
+// The console: pages built from the /v1 API.  Untrusted text is only ever inserted as text nodes.
 
-const PAGE = 200;      // rows at first
-const MORE = 1000;     // with each "Show more"
+const PAGE = 200;      // rows shown initially
+const MORE = 1000;     // rows added by "Show more"
 const SHOWN = 200;     // changes that stay on the page
-const GLANCES = 50;    // services whose instances are looked at for the list of them
+const PROBED = 50;     // services whose health the service list shows
 const REFRESH = 2000;  // ms
 
 const main = document.getElementById("main");
 const news = document.getElementById("news");
 const who = document.getElementById("who");
-let leaving = [];      // what ends with the present page
+let leaving = [];      // cleanup functions of the current page
 
-// ---- small parts ----
+// ---- helpers ----
 
 function make(tag, attributes = {}, ...children) {
   const element = document.createElement(tag);
@@ -24,11 +24,11 @@ function make(tag, attributes = {}, ...children) {
   return element;
 }
 
-// A name or a value: whatever direction it is written in, it moves nothing around it.  In a table a long one takes
-// several lines, and leaves room for what stands beside it.
+// A name or value, isolated so that its text direction cannot reorder its neighbours.  In a table, a long one
+// wraps to leave room for the other columns.
 const words = (text) => make("bdi", { class: String(text).length > 40 ? "long" : null }, visible(String(text)));
 
-// Controls, and characters that show nothing, are named.
+// Escape control characters and invisible characters.
 const visible = (text) => text.replace(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff]/g,
   (c) => "\\u" + c.charCodeAt(0).toString(16).padStart(4, "0"));
 
@@ -41,7 +41,7 @@ function say(text, isBad) {
 
 class Refused extends Error {}
 
-// Where PATH of this member is, also if a proxy has it below a path of its own.
+// A relative URL, so that the console also works below a proxy's path prefix.
 const here = (path) => "." + path;
 
 async function ask(path, options) {
@@ -49,7 +49,7 @@ async function ask(path, options) {
   try {
     answer = await fetch(here(path), { cache: "no-store", ...options });
   } catch {
-    throw new Refused("this member does not answer");
+    throw new Refused("This member is not responding");
   }
   if (answer.ok) return answer;
   const error = await answer.json().catch(() => ({ message: answer.statusText }));
@@ -58,7 +58,7 @@ async function ask(path, options) {
 
 const askJson = async (path) => (await ask(path)).json();
 
-// The addresses of a node: its own, and that of its page here.
+// A node's API URL and its console URL.
 const encode = (path) => path.split("/").map(encodeURIComponent).join("/");
 const nodeAt = (path) => "/v1/tree" + (path === "/" ? "" : encode(path));
 const pageOf = (path) => "#/nodes" + encode(path);
@@ -67,7 +67,7 @@ const join = (parent, name) => (parent === "/" ? "" : parent) + "/" + name;
 
 const size = (bytes) => bytes < 1024 ? bytes + " B" : bytes < 1048576 ? (bytes / 1024).toFixed(1) + " KiB"
   : (bytes / 1048576).toFixed(1) + " MiB";
-const offspring = (count) => count === 1 ? "1 child" : count + " children";
+const childCount = (count) => count === 1 ? "1 child" : count + " children";
 const time = (ms) => ms ? new Date(ms).toLocaleString() : "";
 const span = (ms) => ms < 60000 ? Math.round(ms / 1000) + " s" : ms < 7200000 ? Math.round(ms / 60000) + " min"
   : ms < 172800000 ? Math.round(ms / 3600000) + " h" : Math.round(ms / 86400000) + " d";
@@ -86,7 +86,7 @@ function table(caption, columns, rows) {
   return Object.assign(element, { add });
 }
 
-// Of ROWS those that fit a page; VIEW remembers how many somebody wanted to see.
+// A paginated table.  VIEW remembers how many rows the user has expanded.
 function long(caption, columns, rows, view = {}) {
   view.count ??= PAGE;
   const list = table(caption, columns, rows.slice(0, view.count));
@@ -101,12 +101,12 @@ function long(caption, columns, rows, view = {}) {
 const heading = (...content) => make("h1", {}, ...content);
 const nothing = (text) => make("p", { class: "dim" }, text);
 
-// What is wider than the page can be scrolled with the keyboard.
+// Make tables that are wider than the page scrollable with the keyboard.
 function settle(place) {
   for (const part of place.querySelectorAll(".scroll")) part.toggleAttribute("tabindex", part.scrollWidth > part.clientWidth);
 }
 
-// New content for PLACE, under the hands of who reads it: what he has reached, scrolled or marked stays.
+// Replace the content of PLACE, preserving focus, scroll position and text selection.
 function renew(place, ...content) {
   const parts = (choice) => [...place.querySelectorAll(choice)], marked = getSelection();
   const reached = parts("a, button, .scroll").indexOf(document.activeElement), scrolled = parts(".scroll").map((part) => part.scrollLeft);
@@ -117,7 +117,7 @@ function renew(place, ...content) {
   if (reached >= 0) parts("a, button, .scroll")[reached]?.focus({ preventScroll: true });
 }
 
-// What somebody at a keyboard has reached, in words: he goes on from there when the same page is made anew.
+// Identify the focused element, so that focus can be restored when the page is rendered again.
 const reachedAt = (element) => element.tagName + (element.getAttribute("aria-label") ?? element.innerText);
 
 function every(ms, work) {
@@ -136,21 +136,21 @@ async function members() {
     const up = known.filter((member) => member.reachable), leader = up.find((member) => member.role === "leader");
     const bySlot = Map.groupBy ? Map.groupBy(up, (member) => member.applied) : new Map();
     const differ = [...bySlot.values()].some((same) => new Set(same.map((member) => member.state_hash)).size > 1);
-    const text = `${up.length} of ${list.length || known.length} members answer, ${voters} vote; ` +
-      (leader ? `${leader.name} leads` : "there is no leader: nothing can be written") +
-      (differ ? "; states differ at one slot: see synodd(8), DAMAGE" : "");
+    const text = `${up.length} of ${list.length || known.length} members reachable, ${voters} voting. ` +
+      (leader ? `Leader: ${leader.name}.` : "No leader: writes are unavailable.") +
+      (differ ? " State hashes differ at the same slot: see docs/troubleshooting.md." : "");
     summary.className = leader && !differ ? "good" : "bad";
-    if (summary.textContent !== text) summary.textContent = text; // or it would be read out again
+    if (summary.textContent !== text) summary.textContent = text; // otherwise screen readers announce it again
     const told = (show) => (m) => m.reachable ? show(m) : "";
-    renew(place, table("Every member about itself", [
+    renew(place, table("Member status", [
       ["Name", (m) => m.reachable ? m.name : m.endpoint],
       ["Role", (m) => m.reachable ? m.role : make("span", { class: "bad" }, "unreachable")],
       ["Applied", told((m) => m.applied), true], ["Lag", told((m) => chosen - m.applied), true],
-      ["State", (m) => make("code", {}, (m.state_hash ?? "").slice(0, 12))],
+      ["State hash", (m) => make("code", {}, (m.state_hash ?? "").slice(0, 12))],
       ["Database", told((m) => size(m.database_bytes)), true], ["Journal", told((m) => size(m.journal_bytes)), true],
       ["Sync p99", told((m) => (m.sync_p99_us / 1000).toFixed(1) + " ms"), true],
       ["Clients", told((m) => m.clients), true], ["Sessions", told((m) => m.sessions), true],
-      ["Up", told((m) => span(m.uptime_ms)), true], ["Version", (m) => m.software],
+      ["Uptime", told((m) => span(m.uptime_ms)), true], ["Version", (m) => m.software],
       ...(known.some((m) => m.problem) ? [["Problem", (m) => m.problem ? make("span", { class: "bad" }, words(m.problem)) : ""]] : []),
     ], known));
   };
@@ -166,13 +166,13 @@ function crumbs(path) {
     i > 0 ? " / " : " ", make("a", { href: pageOf("/" + parts.slice(0, i + 1).join("/")) }, words(part))]).flat());
 }
 
-// For who may not see all that is above his own.
+// A path field, for users who may not read the ancestors of their nodes.
 function jump() {
-  const path = make("input", { required: true, "aria-label": "Path of a node", placeholder: "/path/of/a/node" });
+  const path = make("input", { required: true, "aria-label": "Node path", placeholder: "/path/to/node" });
   return make("form", { onsubmit: (event) => {
     event.preventDefault();
     location.hash = pageOf("/" + path.value.split("/").filter(Boolean).join("/"));
-  } }, path, make("button", {}, "Go there"));
+  } }, path, make("button", {}, "Go"));
 }
 
 async function children(path, count) {
@@ -180,16 +180,16 @@ async function children(path, count) {
     ["Name", (child) => make("a", { href: pageOf(join(path, child.name)) }, words(child.name))],
     ["Size", (child) => child.stat.has_data ? size(child.stat.data_size) : "", true],
     ["Children", (child) => child.stat.children || "", true], ["Version", (child) => child.stat.version, true],
-    ["Changed", (child) => time(child.stat.modified_ms)], ["Kind", (child) => child.stat.kind],
+    ["Modified", (child) => time(child.stat.modified_ms)], ["Kind", (child) => child.stat.kind],
     ["Owner", (child) => child.stat.owner || "", true],
   ];
   const page = (limit, after) => askJson(`${nodeAt(path)}?list&stat&limit=${limit}` + (after ? "&after=" + encodeURIComponent(after) : ""));
   const place = make("div");
-  // Those whose names begin with START, and what follows them; the one with just that name is in front of them.
+  // List the children from START on.  `after` excludes START itself, so fetch it separately.
   const show = async (start) => {
     const own = start ? await askJson(nodeAt(join(path, start)) + "?stat").catch(() => null) : null;
     let { children: rows, more } = await page(PAGE, start);
-    const list = table(`${offspring(count)}, by name`, columns, own ? [{ name: start, stat: own.stat }, ...rows] : rows);
+    const list = table(`${childCount(count)}, sorted by name`, columns, own ? [{ name: start, stat: own.stat }, ...rows] : rows);
     const button = make("button", { onclick: async () => {
       ({ children: rows, more } = await page(MORE, rows.at(-1).name));
       list.add(rows);
@@ -198,17 +198,17 @@ async function children(path, count) {
     place.replaceChildren(list, ...(more ? [button] : []));
     settle(place);
   };
-  if (count === 0) return nothing("It has no children.");
+  if (count === 0) return nothing("No children.");
   await show("");
   if (count <= PAGE) return place;
-  const start = make("input", { type: "search", "aria-label": "Show children from this name on", placeholder: "from this name on" });
+  const start = make("input", { type: "search", "aria-label": "Show children starting at this name", placeholder: "start at name" });
   return make("div", {}, make("form", { role: "search", onsubmit: (event) => {
     event.preventDefault();
     show(start.value).catch((error) => say(error.message, true));
   } }, start, make("button", {}, "Find")), place);
 }
 
-// What a change did to a text, line by line: the longest common lines stay.
+// A line diff, based on the longest common subsequence.
 function difference(before, after) {
   const a = before.split("\n"), b = after.split("\n");
   if (a.length * b.length > 1e6) return make("pre", {}, visible(after));
@@ -240,14 +240,14 @@ function history(path) {
         before = text;
         return entry;
       });
-      place.replaceChildren(...(shown.length ? shown.reverse() : [nothing("Its changes are no longer kept.")]));
+      place.replaceChildren(...(shown.length ? shown.reverse() : [nothing("The history of this node has been compacted.")]));
     } catch (error) { say(error.message, true); }
   } }, make("summary", {}, "History"), place);
 }
 
 function contenders(path) {
-  return askJson(`${nodeAt(path)}?list&stat&data`).then(({ children: rows }) => table("Who holds the lock, and who waits", [
-    ["State", (child) => child.stat.token ? "holds" : "waits"], ["Value", (child) => child.data ?? ""],
+  return askJson(`${nodeAt(path)}?list&stat&data`).then(({ children: rows }) => table("Holders and waiters", [
+    ["State", (child) => child.stat.token ? "holding" : "waiting"], ["Value", (child) => child.data ?? ""],
     ["Token", (child) => child.stat.token || "", true], ["Session", (child) => child.stat.owner, true],
   ], rows));
 }
@@ -264,34 +264,34 @@ async function node(path) {
   };
   const text = make("textarea", { "aria-label": "Data", spellcheck: "false", readonly: !canWrite,
     rows: Math.min(24, Math.max(3, data.split("\n").length + 1)) });
-  text.value = data; // which has one kind of line ends only
+  text.value = data; // a textarea normalizes line endings
   const written = () => data.includes("\r\n") ? text.value.replaceAll("\n", "\r\n") : text.value;
   const save = make("form", { onsubmit: (event) => {
     event.preventDefault();
     write(() => ask(nodeAt(path), { method: "PUT", body: written(), headers: { "If-Match": tag } }), "Saved.");
-  } }, text, ...(canWrite ? [make("button", {}, "Save"), make("span", { class: "dim" }, "if nobody has written it meanwhile")] : []));
-  const name = make("input", { required: true, "aria-label": "Name of a new child", placeholder: "name" });
+  } }, text, ...(canWrite ? [make("button", {}, "Save"), make("span", { class: "dim" }, "Saving fails if the node has changed since it was loaded.")] : []));
+  const name = make("input", { required: true, "aria-label": "Name of the new child", placeholder: "name" });
   const create = make("form", { onsubmit: (event) => {
     event.preventDefault();
     write(() => ask(nodeAt(join(path, name.value)), { method: "PUT", body: "", headers: { "If-None-Match": "*" } }), "Created.");
-  } }, name, make("button", {}, "Create a child"));
+  } }, name, make("button", {}, "Create child"));
   const remove = make("button", { class: "bad", onclick: () => {
-    const below = stat.children ? ` and everything below it (${offspring(stat.children)})` : "";
+    const below = stat.children ? ` and all its descendants (${childCount(stat.children)})` : "";
     if (!confirm(`Delete ${path}${below}?`)) return;
     write(async () => {
       await ask(nodeAt(path) + (stat.children ? "?recurse" : ""), { method: "DELETE" });
       location.hash = pageOf(path.slice(0, path.lastIndexOf("/")) || "/");
     }, "Deleted.");
-  } }, "Delete this node");
+  } }, "Delete node");
   const facts = make("p", { class: "dim" }, `${stat.kind}, version ${stat.version}, revision ${stat.modified}, ` +
-    `${stat.has_data ? size(stat.data_size) : "no data"}${stat.owner ? `, owned by ${stat.owner}` : ""}, written ${time(stat.modified_ms)}`);
-  // Whoever comes to a node without data mostly wants what is below it.
-  const content = !isText ? make("p", {}, make("a", { href: here(nodeAt(path)), download: path.split("/").at(-1) }, "Download the data"), ", which is no text")
-    : stat.has_data ? save : canWrite ? make("details", {}, make("summary", {}, "Give it data"), save) : null;
+    `${stat.has_data ? size(stat.data_size) : "no data"}${stat.owner ? `, owned by ${stat.owner}` : ""}, modified ${time(stat.modified_ms)}`);
+  // For a node without data, collapse the editor so that the children come first.
+  const content = !isText ? make("p", {}, make("a", { href: here(nodeAt(path)), download: path.split("/").at(-1) }, "Download data"), " (binary)")
+    : stat.has_data ? save : canWrite ? make("details", {}, make("summary", {}, "Add data"), save) : null;
   return { content: [crumbs(path), path === "/" ? null : facts, content,
     stat.kind === "lock" ? await contenders(path) : await children(path, stat.children),
     may("create") && stat.kind !== "lock" && !stat.owner ? create : null, history(path),
-    make("p", {}, make("a", { href: "#/changes" + encode(path) }, "Changes below it, as they happen")),
+    make("p", {}, make("a", { href: "#/changes" + encode(path) }, "Watch changes in this subtree")),
     may("delete") && path !== "/" ? remove : null] };
 }
 
@@ -302,9 +302,9 @@ const isWell = (instance) => instance.state === "passing" && !instance.suspect;
 async function services(name) {
   if (!name) {
     const { services: rows } = await askJson("/v1/services"), health = new Map();
-    for (const row of rows.slice(0, GLANCES)) health.set(row.name, make("span"));
-    return { content: [heading("Services"), rows.length === 0 ? nothing("Nobody offers anything.")
-      : long("By name", [
+    for (const row of rows.slice(0, PROBED)) health.set(row.name, make("span"));
+    return { content: [heading("Services"), rows.length === 0 ? nothing("No services are registered.")
+      : long("Sorted by name", [
         ["Name", (service) => make("a", { href: "#/services/" + encodeURIComponent(service.name) }, words(service.name))],
         ["Instances", (service) => service.instances, true], ["Health", (service) => health.get(service.name) ?? ""]], rows)],
     begin: async () => {
@@ -313,8 +313,8 @@ async function services(name) {
         const found = await askJson(`/v1/services/${encodeURIComponent(service)}?all`).catch(() => null);
         const malformed = found?.malformed ?? 0, bad = (found?.instances.filter((i) => !isWell(i)).length ?? 0) + malformed;
         place.className = bad || found?.brake_holds ? "bad" : "good";
-        place.textContent = !found ? "" : (bad ? `${bad} of ${found.instances.length + malformed} not passing` : "all pass") +
-          (malformed ? `, ${malformed} malformed` : "") + (found.brake_holds ? ", the brake holds" : "");
+        place.textContent = !found ? "" : (bad ? `${bad} of ${found.instances.length + malformed} not passing` : "all passing") +
+          (malformed ? `, ${malformed} malformed` : "") + (found.brake_holds ? ", mass-expiry protection active" : "");
       }
     } };
   }
@@ -322,10 +322,10 @@ async function services(name) {
   const show = async () => {
     const service = await askJson(`/v1/services/${encodeURIComponent(name)}?all`);
     renew(place,
-      ...(service.brake_holds ? [make("p", { class: "bad" }, "The brake holds: so many instances went silent at once that they are kept.")] : []),
-      ...(service.malformed ? [make("p", { class: "bad" }, `Malformed records, which are not listed: ${service.malformed}. \`synod service show\` gives the reasons.`)] : []),
-      ...(service.stale ? [make("p", { class: "bad" }, "The ensemble is away: this is what was heard last.")] : []),
-      long("Instances", [["Id", (i) => i.id], ["Address", (i) => `${i.address.includes(":") ? `[${i.address}]` : i.address}:${i.port}`],
+      ...(service.brake_holds ? [make("p", { class: "bad" }, "Mass-expiry protection is active: too many instances expired at once, so they are being kept.")] : []),
+      ...(service.malformed ? [make("p", { class: "bad" }, `Malformed records (not listed): ${service.malformed}. Run \`synod service show\` for details.`)] : []),
+      ...(service.stale ? [make("p", { class: "bad" }, "The ensemble is unavailable. This list may be out of date.")] : []),
+      long("Instances", [["ID", (i) => i.id], ["Address", (i) => `${i.address.includes(":") ? `[${i.address}]` : i.address}:${i.port}`],
         ["State", (i) => make("span", { class: isWell(i) ? "good" : "bad" }, i.suspect ? "suspect" : i.state)],
         ["Weight", (i) => i.weight, true], ["Zone", (i) => i.zone], ["Version", (i) => i.version], ["Tags", (i) => i.tags.join(", ")],
       ], service.instances, view));
@@ -341,7 +341,7 @@ async function locks() {
       ? lock.contenders.map((contender) => ({ lock: lock.lock, ...contender })) : [{ lock: lock.lock, isFree: true }]);
     renew(place, rows.length === 0 ? nothing("There are no locks.") : long("Holders and waiters", [
       ["Lock", (row) => make("a", { href: pageOf(row.lock) }, words(row.lock))],
-      ["State", (row) => row.isFree ? "free" : row.holds ? "holds" : "waits"], ["Mode", (row) => row.mode],
+      ["State", (row) => row.isFree ? "free" : row.holds ? "holding" : "waiting"], ["Mode", (row) => row.mode],
       ["Token", (row) => row.token || "", true], ["Session", (row) => row.session, true], ["Value", (row) => row.value ?? ""],
     ], rows, view));
   };
@@ -355,27 +355,27 @@ async function sessions() {
     const { nodes } = await askJson("/v1/sessions/" + id).catch((error) => { say(error.message, true); return {}; });
     if (!nodes) return;
     const shown = nodes.length ? make("span", {}, nodes.map((path) => [make("a", { href: pageOf(path) }, words(path)), make("br")]).flat())
-      : make("span", { class: "dim", tabindex: -1 }, "nothing");
+      : make("span", { class: "dim", tabindex: -1 }, "none");
     event.target.replaceWith(shown);
     (shown.querySelector("a") ?? shown).focus();
   };
-  return { content: [heading("Sessions and leases"), rows.length === 0 ? nothing("There are none.") : long("By age", [
-    ["Id", (row) => row.id, true], ["Kind", (row) => row.kind], ["Timeout", (row) => span(row.timeout_ms), true],
+  return { content: [heading("Sessions and leases"), rows.length === 0 ? nothing("There are no sessions or leases.") : long("Oldest first", [
+    ["ID", (row) => row.id, true], ["Kind", (row) => row.kind], ["Timeout", (row) => span(row.timeout_ms), true],
     ["Remaining", (row) => row.remaining_ms == null ? "" : span(row.remaining_ms), true],
-    ["Owns", (row) => make("button", { "aria-label": `Show what ${row.id} owns`, onclick: (event) => owned(event, row.id) }, "Show")],
+    ["Nodes", (row) => make("button", { "aria-label": `Show the nodes owned by ${row.id}`, onclick: (event) => owned(event, row.id) }, "Show")],
   ], rows)] };
 }
 
 // ---- live changes ----
 
 function changes(path) {
-  const state = nothing("Connecting…"), list = table("The newest first", [
-    ["Revision", (change) => change.revision, true], ["Seen", () => new Date().toLocaleTimeString()],
-    ["What", (change) => change.kind + (change.cause === "request" ? "" : ` (${change.cause})`)],
+  const state = nothing("Connecting…"), list = table("Newest first", [
+    ["Revision", (change) => change.revision, true], ["Received", () => new Date().toLocaleTimeString()],
+    ["Event", (change) => change.kind + (change.cause === "request" ? "" : ` (${change.cause})`)],
     ["Node", (change) => make("a", { href: pageOf(change.path) }, words(change.path))],
     ["Data", (change) => make("code", {}, words((change.data ?? "").slice(0, 120)))],
   ], []), body = list.querySelector("tbody");
-  let waiting = null; // what comes while it stands still
+  let waiting = null; // changes received while paused
   const add = (news) => {
     list.add(news);
     body.prepend(...[...body.rows].slice(-news.length).reverse());
@@ -385,19 +385,19 @@ function changes(path) {
   const pause = make("button", { onclick: () => {
     if (waiting) add(waiting.slice(-SHOWN));
     waiting = waiting ? null : [];
-    pause.textContent = waiting ? "Go on" : "Pause";
+    pause.textContent = waiting ? "Resume" : "Pause";
   } }, "Pause");
   return { content: [heading("Changes", ...(path === "/" ? [] : [" below ", make("a", { href: pageOf(path) }, words(path))])), state, pause, list], begin: () => {
     const source = new EventSource(here(`/v1/watch${path === "/" ? "" : encode(path)}?recurse&data`));
     leaving.push(() => source.close());
-    source.onopen = () => { state.textContent = "Every change, as it happens."; };
-    source.onerror = () => { state.textContent = source.readyState === EventSource.CLOSED ? "This member refuses to tell them."
-      : "The connection is lost: it goes on by itself, and misses nothing."; };
+    source.onopen = () => { state.textContent = "Watching for changes."; };
+    source.onerror = () => { state.textContent = source.readyState === EventSource.CLOSED ? "This member rejected the watch request."
+      : "Connection lost. Reconnecting; no changes will be missed."; };
     source.addEventListener("changes", (event) => {
       const news = JSON.parse(event.data).changes;
       if (waiting) waiting = [...waiting, ...news].slice(-SHOWN); else add(news);
     });
-    source.addEventListener("state", () => { state.textContent = "Some were missed here; from now on every change, as it happens."; });
+    source.addEventListener("state", () => { state.textContent = "Some changes were missed. Watching for new changes."; });
     source.addEventListener("end", (event) => {
       source.close();
       state.className = "bad";
@@ -408,20 +408,20 @@ function changes(path) {
   } };
 }
 
-// ---- who reads this ----
+// ---- login ----
 
-const logIn = () => ask("/v1/access/?login").then(show, (error) => say(error.message, true)); // the browser asks
+const logIn = () => ask("/v1/access/?login").then(show, (error) => say(error.message, true)); // the browser prompts
 
 async function greet() {
   const { user, closed } = await askJson("/v1/access/");
   who.replaceChildren(...(user ? [words(user)] : closed ? [make("button", { onclick: logIn }, "Log in")] : []));
 }
 
-// ---- which page ----
+// ---- routing ----
 
 let turn = 0;
 
-// Whoever has gone on to another page meanwhile is not taken back.
+// Render the current page.  Discard the result if the user has navigated away in the meantime.
 async function show() {
   const mine = ++turn;
   const [, named, ...rest] = location.hash.split("/");
@@ -436,7 +436,7 @@ async function show() {
     made = await pages[page]();
   } catch (error) {
     if (!(error instanceof Refused)) throw error;
-    const why = error.name === "DENIED" ? "You have no right to this. Whoever administers the ensemble can give it to you." : error.message;
+    const why = error.name === "DENIED" ? "Permission denied. Ask an administrator of the ensemble for access." : error.message;
     made = { content: [page === "nodes" ? crumbs(path) : heading(page[0].toUpperCase() + page.slice(1)), make("p", { class: "bad" }, why),
       page === "nodes" ? jump() : null] };
   }
@@ -452,7 +452,7 @@ async function show() {
 }
 
 document.querySelector(".skip").addEventListener("click", (event) => {
-  event.preventDefault(); // its address would be that of a page
+  event.preventDefault(); // the fragment would be taken for a page
   main.focus();
 });
 addEventListener("hashchange", () => show().then(() => main.focus({ preventScroll: true })));
