@@ -4,8 +4,8 @@
  * The wait ends when the member's own database shows that access control is on, or that it was
  * enabled once and an administrator has disabled it since.  server/gateway/founder.h enables it.
  */
-#ifndef SERVER_MEMBER_ACCESS_SETUP_H
-#define SERVER_MEMBER_ACCESS_SETUP_H
+#ifndef SERVER_AUTH_ACCESS_SETUP_H
+#define SERVER_AUTH_ACCESS_SETUP_H
 
 #include <stdatomic.h>
 

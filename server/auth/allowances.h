@@ -4,8 +4,8 @@
  * They are ordinary nodes, /synod/access/limits/USER, see network/limits.h.  Each member looks
  * about once a second whether they say something else; the first 10,000 count.
  */
-#ifndef SERVER_MEMBER_ALLOWANCES_H
-#define SERVER_MEMBER_ALLOWANCES_H
+#ifndef SERVER_AUTH_ALLOWANCES_H
+#define SERVER_AUTH_ALLOWANCES_H
 
 #include "server/namespace/namespace.h"
 #include "server/network/limits.h"

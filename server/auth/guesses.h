@@ -9,8 +9,8 @@
  *
  * Memory is bounded: what weighs least is forgotten first.
  */
-#ifndef SERVER_MEMBER_GUESSES_H
-#define SERVER_MEMBER_GUESSES_H
+#ifndef SERVER_AUTH_GUESSES_H
+#define SERVER_AUTH_GUESSES_H
 
 #include <stdbool.h>
 

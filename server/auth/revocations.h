@@ -3,8 +3,8 @@
  * to the TLS layer: at the start, and in every slot that changes them, before any client is told of
  * it.
  */
-#ifndef SERVER_MEMBER_REVOCATIONS_H
-#define SERVER_MEMBER_REVOCATIONS_H
+#ifndef SERVER_AUTH_REVOCATIONS_H
+#define SERVER_AUTH_REVOCATIONS_H
 
 #include "server/namespace/namespace.h"
 #include "shared/protocol/revocation.h"

@@ -9,8 +9,8 @@
  *
  * Lines with the actions "begin" and "end" say from when until when this process wrote.
  */
-#ifndef SERVER_MEMBER_TRAIL_H
-#define SERVER_MEMBER_TRAIL_H
+#ifndef SERVER_AUTH_TRAIL_H
+#define SERVER_AUTH_TRAIL_H
 
 #include <stddef.h>
 

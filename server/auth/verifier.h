@@ -5,8 +5,8 @@
  * right once is recognised at once as long as the stored hash is the same: only a keyed hash
  * of both is kept, in memory.  See guesses.h for who has to wait after wrong ones.
  */
-#ifndef SERVER_MEMBER_VERIFIER_H
-#define SERVER_MEMBER_VERIFIER_H
+#ifndef SERVER_AUTH_VERIFIER_H
+#define SERVER_AUTH_VERIFIER_H
 
 #include "server/auth/guesses.h"
 #include "shared/base/actor.h"

@@ -6,8 +6,8 @@
  * It ends the copy by asking for a position behind it; who has not asked for
  * BACKUP_IDLE_MS has given up.  Belongs to the executor.
  */
-#ifndef SERVER_MEMBER_BACKUPS_H
-#define SERVER_MEMBER_BACKUPS_H
+#ifndef SERVER_EXECUTOR_BACKUPS_H
+#define SERVER_EXECUTOR_BACKUPS_H
 
 #include "server/paxos/ballot.h"
 #include "server/storage/database/copy.h"

@@ -12,8 +12,8 @@
  * commit waits for it as long; with three times the length everybody waits for the end.  All of
  * that is never more than COPYING_WAIT_MAX_MS for one pass.
  */
-#ifndef SERVER_MEMBER_COPYING_H
-#define SERVER_MEMBER_COPYING_H
+#ifndef SERVER_EXECUTOR_COPYING_H
+#define SERVER_EXECUTOR_COPYING_H
 
 #include "server/base/tally.h"
 #include "server/storage/database/checkpointer.h"

@@ -1,11 +1,12 @@
 /*
  * The executor: the actor that owns the namespace and its database.
  *
- * It applies chosen commands in order, serves reads at its applied slot, writes
- * every answer in one order, and commits.  It tells the member how far it is.
+ * It applies chosen commands in order (apply.c), serves reads at its applied slot (read.c), sends
+ * all responses in one order (respond.c), commits (commit.c), recovers from database errors
+ * (recover.c), and reports its progress to the member (report.c).
  */
-#ifndef SERVER_MEMBER_EXECUTOR_H
-#define SERVER_MEMBER_EXECUTOR_H
+#ifndef SERVER_EXECUTOR_EXECUTOR_H
+#define SERVER_EXECUTOR_EXECUTOR_H
 
 #include <stdatomic.h>
 
@@ -18,12 +19,12 @@
 
 /* Kinds of items that the executor posts to the member. */
 #define EXECUTOR_ITEM_PROGRESS  0x200
-#define EXECUTOR_ITEM_SURVEY    0x201
+#define EXECUTOR_ITEM_SCAN      0x201
 #define EXECUTOR_ITEM_REWOUND   0x202
 #define EXECUTOR_ITEM_ANNOUNCED 0x203
 #define EXECUTOR_ITEM_INSTALLED 0x204
 
-/* Commands of consecutive slots, with the request that each answers, if this member has it. */
+/* The entries of consecutive slots, each with the request that it answers if this member has it. */
 struct apply_item {
 	struct actor_item item;
 	uint64_t first;
@@ -43,15 +44,15 @@ struct session_event {
 	bool is_lease;
 };
 
-/* What the member learns after a run of work; freed by the member with progress_free(). */
+/* The executor's report after a batch of work.  The member frees it with progress_free(). */
 struct progress_item {
 	struct actor_item item;
 	uint64_t applied;
-	uint64_t told; /* the highest ever applied: what became of sessions until then is known */
+	uint64_t highest_applied; /* all session events up to this slot have been reported */
 	uint64_t uptime_ms;
 	uint64_t next_due_ms; /* namespace_next_due_ms() */
-	unsigned level;       /* of features; of the state at `applied` */
-	bool is_restricted;   /* not everybody may do everything */
+	unsigned level;       /* the feature level at `applied` */
+	bool is_restricted;   /* access control is enabled */
 	enum ensemble_naming naming;
 	uint8_t ensemble_id[CLUSTER_ID_SIZE];
 	struct configuration
@@ -59,21 +60,21 @@ struct progress_item {
 	struct pending *done;     /* answered, or (SESSION_*) to be answered by the member */
 	uint64_t checkpoint_slot; /* newest multiple of CHECKPOINT_SLOTS applied; 0: none yet */
 	struct state_hash checkpoint;
-	bool lacks_room;             /* the database cannot be committed now: refuse growth */
+	bool lacks_room;             /* the disk is too full to commit: refuse growth */
 	bool has_ended_logins;       /* see clients_end_logins() */
 	struct buffer ended_watches; /* see watches_take_ended() */
 	uint32_t session_count;
 	struct session_event sessions[];
 };
 
-/* What became of executor_announce(). */
+/* The result of executor_announce(). */
 struct announced_item {
 	struct actor_item item;
 	int error;
 	struct snapshot_facts facts;
 };
 
-/* What became of a snapshot: it is the database now, or was not needed any more; or the error. */
+/* The result of executor_install().  Without an error, the snapshot was installed or not needed. */
 struct installed_item {
 	struct actor_item item;
 	int error;
@@ -82,9 +83,11 @@ struct installed_item {
 /* Hashes are compared between members at these slots. */
 #define CHECKPOINT_SLOTS 4096
 
-/* The database was opened anew, because the disk was full, or it was damaged, or another one has
- * taken its place: the namespace is at APPLIED, before or behind where it was.  Items of an older
- * generation were dropped, and the feed begins anew from there. */
+/*
+ * The database was reopened after a full disk, corruption or a snapshot.  The namespace is now at
+ * APPLIED, which may be lower or higher than before.  Items of older generations were dropped, and
+ * the feed restarts from there.
+ */
 struct rewound_item {
 	struct actor_item item;
 	uint64_t applied;
@@ -93,19 +96,19 @@ struct rewound_item {
 };
 
 /* All sessions, leases and recorded members, for a new leader. */
-struct survey_item {
+struct scan_item {
 	struct actor_item item;
-	uint64_t asked_at; /* the state of this slot, or of a later one, is wanted */
+	uint64_t asked_at; /* the minimum applied slot */
 	uint64_t uptime_ms;
 	uint32_t session_count, session_capacity;
-	struct survey_session {
+	struct scan_session {
 		uint64_t session;
 		uint64_t generation;
 		uint64_t timeout_ms;
 		bool is_lease;
 	} * sessions;
 	uint32_t member_count;
-	struct survey_member {
+	struct scan_member {
 		uint64_t id;
 		char client_address[MEMBER_ADDRESS_MAX + 1];
 		char peer_address[MEMBER_ADDRESS_MAX + 1];
@@ -117,35 +120,34 @@ struct survey_item {
 
 struct executor;
 
-/* What there is against a damaged database. */
-enum remedy {
-	REMEDY_NONE,    /* what is whole is read; a write that needs the rest stops the member */
-	REMEDY_JOURNAL, /* it is made anew at once */
-	REMEDY_OTHERS,  /* it is used until that of another member has come, or a write needs what
-	                   is damaged */
+/* The source from which a corrupt database can be repaired. */
+enum repair_source {
+	REPAIR_NONE,         /* intact data is served; a write to corrupt data stops the member */
+	REPAIR_FROM_JOURNAL, /* the database is rebuilt immediately */
+	REPAIR_FROM_PEER, /* it is used until a snapshot arrives or a write hits the corruption */
 };
 
 struct executor_options {
 	enum actor_mode mode;
-	struct stalls *stalls;       /* gets what has held it; may be NULL */
+	struct stalls *stalls;       /* records the executor's stalls; may be NULL */
 	struct namespace *namespace; /* taken over */
 	struct database *database;   /* taken over */
 	struct clock *clock;
 	struct actor *member; /* gets the items above */
 	void (*fatal)(void *context, int error, const char *why);
-	/* (executor) Open both again, after a full disk broke a transaction off. */
+	/* The following callbacks run on the executor.  Reopen the namespace and the database. */
 	int (*reopen)(void *context, struct namespace **namespace, struct database **database);
-	/* (executor) With both closed: move a damaged database away, so that reopen() begins a new
-	 * one. */
+	/* Move a closed, corrupt database away, so that reopen() creates a new one. */
 	int (*set_aside)(void *context);
-	/* (executor) Where what it held can be had again.  NULL: nowhere. */
-	enum remedy (*remedy)(void *context);
-	/* (executor) See snapshot_announce() and snapshot_decide(): reopen() finds what was decided
-	 * on.  FACTS are NULL where the snapshot is not needed any more. */
+	/* NULL means REPAIR_NONE. */
+	enum repair_source (*repair_source)(void *context);
+	/*
+	 * See snapshot_announce() and snapshot_decide(); reopen() then installs the snapshot.
+	 * FACTS is NULL if the snapshot is no longer needed.
+	 */
 	int (*announce)(void *context, const struct snapshot_facts *facts);
 	int (*decide)(void *context, const struct snapshot_facts *facts);
-	/* (executor) After applying, and now and then: look at what the member itself
-	 * wants to know of the state.  May be NULL. */
+	/* Let the member inspect the namespace, after applying and on ticks.  May be NULL. */
 	void (*look)(void *context, struct namespace *namespace);
 	void *context;
 	struct tallies *tallies;     /* may be NULL */
@@ -162,59 +164,67 @@ struct executor *executor_new(const struct executor_options *options);
 /* A new item with room for CAPACITY rows. */
 struct apply_item *apply_item_new(uint64_t first, uint32_t capacity, uint64_t generation);
 void executor_apply(struct executor *executor, struct apply_item *item);
-/* Any thread: the bytes of the entries that it was given and has not applied yet. */
+/* Any thread: the size of the entries that have been fed but not yet applied. */
 size_t executor_fed_bytes(const struct executor *executor);
 
 /* A read, WATCH, UNWATCH, SESSION_ATTACH, STATUS or MEMBERS: answered once applied >= index.
  * STATUS and MEMBERS carry the member's half of the answer in pending->body, see status.h. */
 void executor_read(struct executor *executor, struct pending *pending);
 
-/* The leader has answered a forwarded write: pending->response, true at pending->index.  It goes to
- * the client once the watches of its connection were told everything up to there. */
+/*
+ * Relay the leader's response to a forwarded write (pending->response) once the connection's
+ * watches have received all events up to pending->index.
+ */
 void executor_relay(struct executor *executor, struct pending *pending);
 
-/* This connection is gone, with its watches. */
+/* Drop the watches of a closed connection. */
 void executor_forget(struct executor *executor, uint64_t connection);
 
-/* Answer with a survey_item. */
-void executor_survey(struct executor *executor, uint64_t slot);
+/* Request a scan_item of a state no older than SLOT. */
+void executor_scan(struct executor *executor, uint64_t slot);
 
-/* A snapshot of FACTS has come and is checked, but the journal does not have its slot: decide on it
- * nevertheless.  Answered by an announced_item. */
+/*
+ * Announce a verified snapshot whose slot the journal does not have.  An announced_item reports the
+ * result.
+ */
 void executor_announce(struct executor *executor, const struct snapshot_facts *facts);
 
-/* It may replace the database now, unless that has come as far.  Answered by an installed_item,
- * after a rewound_item that says from where to feed if it does. */
+/*
+ * Install the snapshot, unless the database is at least as recent.  An installed_item reports the
+ * result, after a rewound_item if the database was replaced.
+ */
 void executor_install(struct executor *executor, const struct snapshot_facts *facts);
 
-/* Any thread: the database has everything up to this slot, whatever happens; 0: not known yet. */
-uint64_t executor_settled(const struct executor *executor);
-/* Any thread: the database is damaged, and in use until another member's has come. */
-bool executor_is_rotten(const struct executor *executor);
-/* Have that rise to what is applied now, soon. */
-void executor_settle(struct executor *executor);
-/* Any thread: the disk is nearly full, or is not any more.  Where it had no room for a commit, the
- * next try is soon then. */
-void executor_note_room(struct executor *executor, bool is_tight);
-
-/* A client has no more than this of answers to reads before it, and one more; the next ones wait.
+/* Any thread: the slot up to which the database is durable without the journal; 0 if unknown. */
+uint64_t executor_checkpointed(const struct executor *executor);
+/* Any thread: return true if the database is corrupt, but in use until a snapshot arrives. */
+bool executor_is_corrupt(const struct executor *executor);
+/* Make executor_checkpointed() reach the applied slot soon. */
+void executor_request_checkpoint(struct executor *executor);
+/*
+ * Any thread: report whether the disk is nearly full.  When it no longer is, a failed commit is
+ * retried soon.
  */
+void executor_set_low_space(struct executor *executor, bool is_space_low);
+
+/* Backpressure: a client's reads wait while it has this many bytes of unsent responses. */
 #define ANSWERS_UNSENT_MAX (4u << 20)
 
-/* Look again whether clients have taken the answers that others wait for. */
-void executor_answer_on(struct executor *executor);
+/* Resume the reads of clients that have drained their responses. */
+void executor_resume_reads(struct executor *executor);
 
-/* Time passed: commit what waits, give up reads that wait too long. */
+/* Run timed work: commits, scrubbing and read timeouts. */
 void executor_tick(struct executor *executor);
 
 bool executor_run(struct executor *executor); /* manual mode */
-/* Manual mode, apart from the above and perhaps in the middle of it: copy the log of the database,
- * if that is under way. */
+/* Manual mode: run a pending WAL checkpoint.  May be called in the middle of executor_run(). */
 bool executor_copy(struct executor *executor);
 bool executor_is_copying(const struct executor *executor);
 
-/* For checks between two runs in manual mode.  NULL after the disk was full, until it is back at
- * its last commit: what is in memory may be half of a command. */
+/*
+ * For tests in manual mode, between runs.  NULL from a database error until the rollback, because
+ * memory may then hold half of a command.
+ */
 const struct namespace *executor_namespace(const struct executor *executor);
 
 /* Finish what is posted, commit, close namespace and database. */
@@ -223,7 +233,7 @@ void executor_free(struct executor *executor);
 
 void progress_free(struct progress_item *item);
 void rewound_free(struct rewound_item *item);
-void survey_free(struct survey_item *item);
+void scan_free(struct scan_item *item);
 
 /* Which user may renew which lease (lease_guard.h), at least as of the last progress report. */
 struct lease_guard *executor_lease_guard(const struct executor *executor);

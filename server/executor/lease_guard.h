@@ -9,8 +9,8 @@
  * is therefore a copy of the owners and the rules: the executor updates it, and any thread may
  * query it.
  */
-#ifndef SERVER_MEMBER_LEASE_GUARD_H
-#define SERVER_MEMBER_LEASE_GUARD_H
+#ifndef SERVER_EXECUTOR_LEASE_GUARD_H
+#define SERVER_EXECUTOR_LEASE_GUARD_H
 
 #include "server/namespace/namespace.h"
 #include "shared/protocol/access.h"

@@ -7,8 +7,8 @@
  *
  * The executor's alone.
  */
-#ifndef SERVER_MEMBER_READERS_H
-#define SERVER_MEMBER_READERS_H
+#ifndef SERVER_EXECUTOR_READERS_H
+#define SERVER_EXECUTOR_READERS_H
 
 #include "server/network/pending.h"
 

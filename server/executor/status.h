@@ -5,8 +5,8 @@
  * SESSIONS: the executor's half, completed by the member, which, if it leads, knows
  * how long each session has.
  */
-#ifndef SERVER_MEMBER_STATUS_H
-#define SERVER_MEMBER_STATUS_H
+#ifndef SERVER_EXECUTOR_STATUS_H
+#define SERVER_EXECUTOR_STATUS_H
 
 #include "server/namespace/namespace.h"
 #include "server/paxos/paxos.h"

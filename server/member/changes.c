@@ -12,11 +12,18 @@
  * So a member never promises anything in an epoch that it does not know after a crash.
  * Whoever greets from a later epoch is let in as an outsider: it has what is missing here.
  */
+#include "server/member/changes.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "server/base/log.h"
+#include "server/member/leadership.h"
+#include "server/member/levels.h"
+#include "server/member/peers.h"
+#include "server/member/pledges.h"
+#include "server/member/proposals.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -159,9 +166,10 @@ take_members(struct member *member, const struct identity *next)
 	struct identity *identity = &member->identity;
 
 	part_with(member, next);
-	changes_move_rows(member, next, member->client_addresses,
-	                  sizeof member->client_addresses[0]);
-	changes_move_rows(member, next, member->peer_facts, sizeof member->peer_facts[0]);
+	changes_move_rows(member, next, member->membership.client_addresses,
+	                  sizeof member->membership.client_addresses[0]);
+	changes_move_rows(member, next, member->membership.peer_facts,
+	                  sizeof member->membership.peer_facts[0]);
 	pledges_on_members(member, next);
 	levels_on_members(member, next);
 	changes_move_rows(member, next, member->changes->applied, sizeof(uint64_t));
@@ -171,7 +179,7 @@ take_members(struct member *member, const struct identity *next)
 	identity->begin = next->begin;
 	identity->version = next->version;
 	member->has_others = changes_has_others(member, PART_LEARNER);
-	member->members_news++;
+	member->membership.version++;
 	links_set_pledge(member->links, pledges_of(member, member_index(member, identity->self)));
 }
 
@@ -181,11 +189,11 @@ follow(struct member *member)
 	const struct configuration *configuration = &member->changes->configuration;
 	struct identity next = member->identity;
 
-	if (member->is_binding || configuration->version <= member->identity.version ||
+	if (member->membership.is_saving || configuration->version <= member->identity.version ||
 	    configuration->epoch < member->identity.epoch)
 		return;
 	identity_follow(&next, configuration);
-	member->is_binding = true;
+	member->membership.is_saving = true;
 	recorder_bind(member->recorder, &next);
 }
 
@@ -204,7 +212,7 @@ changes_on_saved(struct member *member, const struct identity *saved)
 	bool is_new_epoch = saved->epoch > member->identity.epoch;
 
 	take_members(member, saved);
-	member->is_binding = false;
+	member->membership.is_saving = false;
 	if (is_new_epoch) {
 		log_info("epoch %lu has begun: voters=%u learners=%u", (unsigned long)saved->epoch,
 		         core.voter_count, core.learner_count);
@@ -235,8 +243,8 @@ changes_admit(struct member *member, const struct hello *hello, char *why)
 	memcpy(outsider.disk_id, hello->disk_id.bytes, DISK_ID_SIZE);
 	if (hello->name.size > 0)
 		memcpy(outsider.name, hello->name.bytes, hello->name.size);
-	if (!member->is_binding && identity_admit(&next, &outsider)) {
-		member->is_binding = true;
+	if (!member->membership.is_saving && identity_admit(&next, &outsider)) {
+		member->membership.is_saving = true;
 		recorder_bind(member->recorder, &next);
 	}
 	snprintf(why, 256, "a member of a later epoch is being recorded: dial again");
@@ -443,10 +451,10 @@ changes_tick(struct member *member)
 	struct progress progress;
 
 	mark_chosen(member);
-	if (member->view.is_released && !member->is_released) {
+	if (member->view.is_released && !member->membership.is_released) {
 		char why[256];
 
-		member->is_released = true;
+		member->membership.is_released = true;
 		snprintf(why, sizeof why, "%s: %s", error_text(SYNOD_REMOVED),
 		         error_hint(SYNOD_REMOVED));
 		member_fatal(member, SYNOD_REMOVED, why);

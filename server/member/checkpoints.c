@@ -1,4 +1,6 @@
 /* Checkpoints: every CHECKPOINT_SLOTS slots members tell each other the hash of their state. */
+#include "server/member/checkpoints.h"
+
 #include <stdio.h>
 
 #include "server/base/log.h"

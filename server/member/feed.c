@@ -1,6 +1,13 @@
 /* Feeding the executor what is chosen, and taking back what it has done. */
+#include "server/member/feed.h"
+
 #include <stdlib.h>
 
+#include "server/member/proposals.h"
+#include "server/member/request/about.h"
+#include "server/member/request/logins.h"
+#include "server/member/request/pending.h"
+#include "server/member/snapshots.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/planted.h"
@@ -20,7 +27,7 @@
 struct feed {
 	uint64_t fed;          /* the last slot that the executor has been given */
 	uint64_t wanted;       /* the last one that somebody here waits for, or has asked about */
-	uint64_t housekept_ms; /* member->housekept_ms when it was last fed */
+	uint64_t housekept_ms; /* member->ticks.housekeeping_ms when it was last fed */
 	uint64_t generation;
 	bool is_loading;
 	uint64_t progress_ms; /* member->applied last moved, or feeding began */
@@ -62,8 +69,8 @@ may_gather(const struct member *member, uint64_t last)
 {
 	const struct feed *feed = member->feed;
 
-	return member->view.role == ROLE_FOLLOWER && member->watcher_count == 0 &&
-	       feed->wanted <= feed->fed && feed->housekept_ms == member->housekept_ms &&
+	return member->view.role == ROLE_FOLLOWER && member->requests.watcher_count == 0 &&
+	       feed->wanted <= feed->fed && feed->housekept_ms == member->ticks.housekeeping_ms &&
 	       last - feed->fed < FEED_GATHERED_MAX;
 }
 
@@ -120,7 +127,7 @@ feed_executor(struct member *member)
 		last = member->applied + FEED_AHEAD_MAX;
 	if (last <= member->feed->fed || may_gather(member, last))
 		return;
-	member->feed->housekept_ms = member->housekept_ms;
+	member->feed->housekept_ms = member->ticks.housekeeping_ms;
 	while (member->feed->fed < last && !member->feed->is_loading && has_room(member)) {
 		struct apply_item *item = gather_rows(member, last);
 
@@ -159,7 +166,7 @@ feed_read(struct member *member, struct pending *pending)
 		feed->wanted = pending->index;
 	/* What was gathered goes first.  A leader gathers nothing, and the requests of what it has
 	 * just proposed, or lost, are not in their places yet. */
-	if (member->view.role == ROLE_FOLLOWER && !member->was_leader)
+	if (member->view.role == ROLE_FOLLOWER && !member->leadership.was_leader)
 		feed_executor(member);
 	executor_read(member->executor, pending);
 }

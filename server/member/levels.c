@@ -1,8 +1,14 @@
 /* The feature level in the life of a member: who is let in, and when the next level comes. */
+#include "server/member/levels.h"
+
 #include <stdio.h>
 #include <string.h>
 
 #include "server/base/log.h"
+#include "server/member/changes.h"
+#include "server/member/leadership.h"
+#include "server/member/proposals.h"
+#include "server/member/request/requests.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -281,7 +287,7 @@ levels_tick(struct member *member)
 	bool is_new = !member->identity.has_ensemble_id;
 	unsigned next;
 
-	if (!member->view.is_serving || !member->is_surveyed ||
+	if (!member->view.is_serving || !member->leadership.has_sessions ||
 	    member->now_ms < member->levels->again_ms)
 		return;
 	if (member->level == LEVEL_NEWEST && !is_new)

@@ -1,21 +1,20 @@
 /*
- * The member: the shell around the consensus core.
+ * The member: the I/O shell around the Paxos core.
  *
- *     persist -> send -> apply -> answer
+ *     persist -> send -> apply -> respond
  *
- * Four actors.  The member (a strand) owns connections, Paxos and the leader's
- * session deadlines, and never blocks.  The recorder (a thread) owns the journal
- * and the promise file.  The executor (a thread) owns the namespace: it applies
- * chosen commands in order, serves reads and writes the answers.  The keeper (a
- * thread) writes down what the disks of all members are known to have held.
+ * The member (a strand) owns the connections, Paxos and the leader's session deadlines, and never
+ * blocks.  Threads do the blocking work: the journal writer (worker/recorder.h) owns the journal
+ * and the promise files; the executor (executor/executor.h) owns the namespace; others write
+ * high-water marks (worker/keeper.h), fetch snapshots (worker/fetcher.h) and verify passwords
+ * (auth/verifier.h).
  *
- * What happens to a write: clients -> requests (checked, made a command) ->
- * paxos -> recorder on every voter -> paxos (chosen) -> executor -> answer.  What
- * happens to a linearizable read: requests -> paxos (confirmed index) -> executor.
+ * A write: clients -> requests (validate, build a command) -> Paxos -> the journal writer of every
+ * voter -> Paxos (chosen) -> executor -> response.
+ * A linearizable read: requests -> Paxos (confirm a read index) -> executor -> response.
  *
- * Everything outside is behind operation tables given in the options: disk,
- * transport, clock.  With ACTOR_MANUAL the caller runs the actors one after the
- * other (member_run), as the simulator does.
+ * The disk, the transport and the clock are operation tables in the options.  With `manual`, the
+ * caller runs the actors one at a time with member_run(), as the simulator does.
  */
 #ifndef SERVER_MEMBER_MEMBER_H
 #define SERVER_MEMBER_MEMBER_H
@@ -33,7 +32,7 @@
 struct member;
 
 struct member_options {
-	/* The outside. */
+	/* The environment. */
 	struct disk *disk;
 	struct transport *transport;
 	struct transport *clients_transport; /* for the port of applications; NULL: the same */
@@ -42,61 +41,72 @@ struct member_options {
 	const char *restore; /* a backup (storage/backup.h) that a new data directory begins with;
 	                      * NULL: it begins empty */
 	bool manual;         /* actors run only in member_run() */
-	/* A failed durable write, or a damaged state: stop the process now.  Any thread. */
+	/* Stop the process after a failed durable write or corruption.  Called on any thread. */
 	void (*fatal)(void *context, int error, const char *why);
 	/* Stop this member and start it again without RESTORE: see restoring.h.  Must not block.
 	 * Any thread; NULL: the next start finishes the restore. */
 	void (*restart)(void *context);
 	void *context;
 
-	/* The certificates that are revoked, by their fingerprints, when they are not those of
-	 * before.  Any thread; NULL: nobody wants to know. */
+	/*
+	 * Receives the fingerprints of the revoked certificates when they change.  Called on any
+	 * thread; may be NULL.
+	 */
 	revocations_handler *revoke;
-	/* When this member's certificate ends, in seconds since 1970; what there is to complain of
-	 * goes to PROBLEM.  NULL: it has none. */
+	/*
+	 * Return when this member's certificate expires, in seconds since 1970, and write any
+	 * problem with it to PROBLEM.  NULL: the member has no certificate.
+	 */
 	uint64_t (*certificate)(void *context, char *problem, size_t size);
 	void *certificates; /* the context of both */
 
-	/* Set while rules say who may do what, before anybody is told of it; NULL: nobody wants to
-	 * know. */
+	/* Set while access control is enabled, before any client learns of that.  May be NULL. */
 	atomic_bool *is_closed;
 	struct readiness *readiness; /* kept current for the gateways; may be NULL */
 	/* Clients are not served while this is set; the member clears it (access_setup.h).  May be
 	 * NULL. */
 	atomic_bool *awaits_access_control;
-	struct tallies *tallies; /* counts the requests of clients; NULL: nobody wants to know */
+	struct tallies *tallies; /* request metrics; may be NULL */
 
-	/* A line of the audit trail (audit.h), with its line feed; or NULL: one had to be left out.
-	 * Never waits.  Any thread; NULL: there is none. */
+	/*
+	 * Write a line of the audit log (auth/audit_line.h), with its line feed; a NULL line
+	 * reports a dropped one.  Must not block.  Called on any thread; NULL: no audit log.
+	 */
 	void (*audit)(void *context, const char *line, size_t size);
 	void *audit_context;
-	bool audits_writes; /* all of them */
+	bool audits_writes; /* audit every write */
 
-	/* Whoever shows it with LOGIN may be anybody, or do everything; NULL: there is none. */
+	/*
+	 * A client that presents this key with LOGIN may act as any user, or with full access.  May
+	 * be NULL.
+	 */
 	const char *key;
 
-	/* For a new data directory that joins an ensemble: find out who is in it, with this member,
-	 * whose disk has this id, as a learner.  Blocks; NULL: it is a founder.  Else as
-	 * member_new(). */
+	/*
+	 * Join an existing ensemble as a learner with DISK_ID, and return its configuration.  May
+	 * block.  Fails like member_new().  NULL: this is an initial member.
+	 */
 	int (*join)(void *context, const uint8_t *disk_id, struct configuration *configuration,
 	            char *why);
 	void *join_context;
 
-	/* The first configuration: for a new data directory, or to correct that of a member which
-	 * has promised nothing yet. */
+	/*
+	 * The initial configuration: for a new data directory, or to correct that of a member that
+	 * has not yet made a promise.
+	 */
 	const char *name;
 	const char *data;
 	struct member_identity peers[PAXOS_VOTERS_MAX]; /* ids are set by member_new() */
 	unsigned peer_count;
-	bool peers_are_default; /* nobody named them: they correct nothing */
+	bool peers_are_default; /* not configured, so they never correct the membership */
 
 	const char *listen;    /* NULL: this member's address among the peers */
 	const char *clients;   /* listen for applications */
-	const char *advertise; /* what applications are told of it; NULL: where it really listens */
-	const char *http;      /* where others speak HTTP for it; NULL: nowhere, or on loopback */
+	const char *advertise; /* the address given to clients; NULL: the listening address */
+	const char *http;      /* its HTTP gateway; NULL: none, or only on loopback */
 	const char *software;
 
-	/* Zero: the default of the part concerned. */
+	/* Zero selects the default. */
 	unsigned heartbeat_ms;
 	unsigned election_timeout_min_ms;
 	unsigned election_timeout_max_ms;
@@ -109,13 +119,13 @@ struct member_options {
 	uint64_t journal_keep;
 	uint64_t space_reserve;
 	struct namespace_options namespace;
-	/* Seams for the simulator's tiny limits; zero: the defaults. */
+	/* Small limits for the simulator.  Zero selects the default. */
 	unsigned window_entries;
 	unsigned cache_entries;
 	unsigned in_flight_max; /* a power of two */
 	size_t watch_output_max;
-	uint64_t snapshot_lag; /* farther behind than this a member fetches the database of another
-	                          instead of applying what it lacks; default SNAPSHOT_LAG */
+	uint64_t snapshot_lag;      /* a member that is further behind fetches a snapshot; default
+	                               SNAPSHOT_LAG */
 	uint64_t scrub_interval_ms; /* default SCRUB_INTERVAL_MS */
 	uint64_t log_pages;         /* of the database: see copying.h */
 };
@@ -131,8 +141,10 @@ struct member_options {
  */
 int member_new(const struct member_options *options, struct member **member, char *why);
 
-/* Begin to hand leadership over, if this member leads, and then to close the network.  The actors
- * go on; member_stop() ends it.  Not needed before it, but where the caller runs the actors. */
+/*
+ * Begin to hand over leadership and then to close the network.  The actors keep running until
+ * member_stop().  Needed only if the caller runs the actors.
+ */
 void member_begin_stop(struct member *member);
 bool member_is_closed(const struct member *member);
 /* Hand leadership over if this member leads, then close everything; at most about two seconds.
@@ -143,8 +155,27 @@ void member_free(struct member *member);
 /* Manual mode: handle everything that is posted; true if there was something. */
 bool member_run(struct member *member);
 
-/* Where it listens, with the ports that the system chose. */
+/* The listening addresses, with the ports that the system chose. */
 const char *member_clients_address(const struct member *member);
 const char *member_peers_address(const struct member *member);
+
+/* ---- for the files of this folder ---- */
+
+extern const struct actor_handler member_handler;
+
+/* Pass one event to Paxos and carry out the resulting update. */
+void member_step(struct member *member, struct paxos_event *event);
+
+/* Post a tick to the member CONTEXT.  May be called from any thread. */
+void member_wake(void *context);
+
+/* Read the clock into now_ms and now_us. */
+void member_update_time(struct member *member);
+
+void member_fatal(struct member *member, int error, const char *why);
+
+/* The entry of member ID in identity.members, or NULL; and its index, which must exist. */
+const struct member_identity *member_find(const struct member *member, uint64_t id);
+unsigned member_index(const struct member *member, uint64_t id);
 
 #endif

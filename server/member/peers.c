@@ -1,9 +1,19 @@
 /* Peers: the core's messages, and who the other members are. */
+#include "server/member/peers.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "server/base/log.h"
+#include "server/member/changes.h"
+#include "server/member/checkpoints.h"
+#include "server/member/levels.h"
+#include "server/member/pledges.h"
+#include "server/member/proposals.h"
+#include "server/member/request/forward.h"
+#include "server/member/session/keepalives.h"
+#include "server/member/snapshots.h"
 #include "server/member/state.h"
 #include "server/paxos/codec.h"
 #include "shared/base/check.h"
@@ -131,13 +141,13 @@ on_hello(void *owner, const struct hello *hello, char *why)
 		         known->name);
 		return SYNOD_WRONG_DISK;
 	}
-	if (!member->is_binding) {
+	if (!member->membership.is_saving) {
 		struct identity bound = member->identity;
 		struct member_identity *row = &bound.members[known - member->identity.members];
 
 		row->has_disk_id = true;
 		memcpy(row->disk_id, hello->disk_id.bytes, DISK_ID_SIZE);
-		member->is_binding = true;
+		member->membership.is_saving = true;
 		recorder_bind(member->recorder, &bound);
 	}
 	snprintf(why, 256, "the disk of member %s is being recorded: dial again", known->name);
@@ -152,14 +162,14 @@ peers_on_identity(struct member *member, struct identity_item *item)
 }
 
 /* Another member's facts, as the replicated record has them. */
-static const struct survey_member *
+static const struct scan_member *
 recorded(const struct member *member, uint64_t id)
 {
-	if (!member->survey)
+	if (!member->leadership.scan)
 		return NULL;
-	for (uint32_t i = 0; i < member->survey->member_count; i++) {
-		if (member->survey->members[i].id == id)
-			return &member->survey->members[i];
+	for (uint32_t i = 0; i < member->leadership.scan->member_count; i++) {
+		if (member->leadership.scan->members[i].id == id)
+			return &member->leadership.scan->members[i];
 	}
 	return NULL;
 }
@@ -172,7 +182,7 @@ bind_recorded(struct member *member)
 	bool is_new = false;
 
 	for (unsigned i = 0; i < bound.member_count; i++) {
-		const struct survey_member *row = recorded(member, bound.members[i].id);
+		const struct scan_member *row = recorded(member, bound.members[i].id);
 
 		if (!row || !row->has_disk_id || bound.members[i].has_disk_id)
 			continue;
@@ -180,8 +190,8 @@ bind_recorded(struct member *member)
 		memcpy(bound.members[i].disk_id, row->disk_id, DISK_ID_SIZE);
 		is_new = true;
 	}
-	if (is_new && !member->is_binding) {
-		member->is_binding = true;
+	if (is_new && !member->membership.is_saving) {
+		member->membership.is_saving = true;
 		recorder_bind(member->recorder, &bound);
 	}
 }
@@ -190,12 +200,12 @@ bind_recorded(struct member *member)
 static void
 propose_facts(struct member *member)
 {
-	if (!member->view.is_serving || !member->is_surveyed || member->is_low)
+	if (!member->view.is_serving || !member->leadership.has_sessions || member->disk.is_low)
 		return;
 	for (unsigned i = 0; i < member->identity.member_count; i++) {
 		const struct member_identity *known = &member->identity.members[i];
-		struct survey_member *row = (struct survey_member *)recorded(member, known->id);
-		const char *address = member->client_addresses[i];
+		struct scan_member *row = (struct scan_member *)recorded(member, known->id);
+		const char *address = member->membership.client_addresses[i];
 		struct command command = {
 			.type = COMMAND_MEMBER,
 			.member = known->id,
@@ -209,8 +219,9 @@ propose_facts(struct member *member)
 		    (row && strcmp(row->client_address, address) == 0))
 			continue;
 		proposals_add_command(member, &command);
-		if (!row && member->survey->member_count < MEMBERS_MAX)
-			row = &member->survey->members[member->survey->member_count++];
+		if (!row && member->leadership.scan->member_count < MEMBERS_MAX)
+			row = &member->leadership.scan
+			               ->members[member->leadership.scan->member_count++];
 		if (row) {
 			row->id = known->id;
 			snprintf(row->client_address, sizeof row->client_address, "%s", address);
@@ -219,7 +230,7 @@ propose_facts(struct member *member)
 }
 
 void
-peers_on_survey(struct member *member, struct survey_item *item)
+peers_on_scan(struct member *member, struct scan_item *item)
 {
 	(void)item;
 	bind_recorded(member);
@@ -236,7 +247,7 @@ send_facts(struct member *member, uint64_t peer)
 
 	buffer_clear(&member->scratch);
 	pack_array(&member->scratch, 3);
-	pack_string(&member->scratch, slice_of(member->client_addresses[self]));
+	pack_string(&member->scratch, slice_of(member->membership.client_addresses[self]));
 	pack_string(&member->scratch, slice_of(member->identity.members[self].address));
 	pack_bool(&member->scratch, watchdog_blocked_ms(member) > 0);
 	links_send(member->links, peer, FRAME_FACTS, buffer_slice(&member->scratch));
@@ -256,7 +267,7 @@ peers_is_working(const struct member *member, unsigned index)
 
 	if (id == member->identity.self)
 		return watchdog_blocked_ms(member) == 0;
-	return links_is_up(member->links, id) && !member->peer_facts[index].is_blocked;
+	return links_is_up(member->links, id) && !member->membership.peer_facts[index].is_blocked;
 }
 
 static void
@@ -264,7 +275,7 @@ on_up(void *owner, uint64_t peer)
 {
 	struct member *member = owner;
 
-	member->peer_facts[member_index(member, peer)] = (struct peer_facts){0};
+	member->membership.peer_facts[member_index(member, peer)] = (struct peer_facts){0};
 	log_info("linked with member %s", member_find(member, peer)->name);
 	restoring_on_up(member, peer);
 	pledges_on_up(member, peer); /* before anything that it could answer */
@@ -287,7 +298,7 @@ on_down(void *owner, uint64_t peer, int error)
 static int
 on_facts(struct member *member, uint64_t from, struct slice body)
 {
-	char *address = member->client_addresses[member_index(member, from)];
+	char *address = member->membership.client_addresses[member_index(member, from)];
 	struct peer_facts facts = {0};
 	struct cursor cursor;
 	struct fields fields;
@@ -303,10 +314,10 @@ on_facts(struct member *member, uint64_t from, struct slice body)
 		return SYNOD_BAD_MESSAGE;
 	if (peer_address.size > 0)
 		memcpy(facts.address, peer_address.bytes, peer_address.size);
-	member->peer_facts[member_index(member, from)] = facts;
+	member->membership.peer_facts[member_index(member, from)] = facts;
 	bootstrap_on_accepted(member, from); /* it sends this only on a link that it has accepted */
 	if (!slice_equal(slice_of(address), text))
-		member->members_news++;
+		member->membership.version++;
 	memcpy(address, text.bytes, text.size);
 	address[text.size] = '\0';
 	propose_facts(member);

@@ -35,9 +35,12 @@
  * or on who remembers how much.  A new disk has a new id, of which nobody has heard
  * anything.
  */
+#include "server/member/pledges.h"
+
 #include <stdio.h>
 #include <string.h>
 
+#include "server/member/changes.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

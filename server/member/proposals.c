@@ -1,6 +1,10 @@
 /* Proposals: commands gathered in one run and proposed together. */
+#include "server/member/proposals.h"
+
 #include <stdlib.h>
 
+#include "server/member/leadership.h"
+#include "server/member/request/pending.h"
 #include "server/member/state.h"
 #include "server/namespace/safety.h"
 #include "shared/base/check.h"
@@ -172,7 +176,7 @@ proposals_add_write(struct member *member, struct pending *pending, const struct
 	};
 
 	/* While somebody else is to lead who has room, what this disk held back will do. */
-	if (!member->is_low)
+	if (!member->disk.is_low)
 		member->proposals->reserve_used = 0;
 	else if (!refusal && !paxos_has_roomier_voter(member->paxos))
 		refusal = command.op == OP_CREATE_ONCE ? admit_key_lookup(&command, &shortened)

@@ -15,12 +15,18 @@
  *
  * Members that know only level 0 are not asked, and never ask.
  */
+#include "server/member/snapshots.h"
+
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "server/base/log.h"
+#include "server/member/changes.h"
+#include "server/member/levels.h"
+#include "server/member/request/about.h"
+#include "server/member/request/pending.h"
 #include "server/member/state.h"
 #include "server/network/copiers.h"
 #include "server/worker/fetcher.h"
@@ -144,11 +150,11 @@ snapshots_on_copier(void *owner, uint64_t peer, struct connection *connection)
 static uint64_t
 last_missing(const struct member *member)
 {
-	bool is_damaged = member->damaged > member->view.base &&
-	                  member->damaged <= member->view.durable_length &&
+	bool is_damaged = member->disk.corrupt_slot > member->view.base &&
+	                  member->disk.corrupt_slot <= member->view.durable_length &&
 	                  !PLANTED(DAMAGE_NOT_FETCHED);
 
-	return is_damaged ? member->damaged : member->view.base;
+	return is_damaged ? member->disk.corrupt_slot : member->view.base;
 }
 
 bool
@@ -162,8 +168,8 @@ snapshots_note_damage(struct member *member, uint64_t slot)
 {
 	if (!member->has_others || (member->level == 0 && member->identity.level == 0))
 		return false;
-	if (slot > member->damaged) {
-		member->damaged = slot;
+	if (slot > member->disk.corrupt_slot) {
+		member->disk.corrupt_slot = slot;
 		log_error("the journal is damaged: slot %lu cannot be read%s", (unsigned long)slot,
 		          slot > member->applied ? ", and must come from other members" : "");
 	}
@@ -175,7 +181,7 @@ snapshots_need_journal(const struct member *member)
 {
 	const struct snapshots *snapshots = member->snapshots;
 
-	return executor_is_rotten(member->executor) &&
+	return executor_is_corrupt(member->executor) &&
 	       (snapshots->is_fetching || snapshots->is_whole);
 }
 
@@ -199,7 +205,7 @@ least_slot(const struct member *member)
 		return member->view.snapshot_wanted;
 	if (snapshots_lacks_slots(member))
 		return last_missing(member);
-	if (executor_is_rotten(member->executor))
+	if (executor_is_corrupt(member->executor))
 		return member->view.base; /* from there on the journal has the rest */
 	return member->applied + (member->view.chosen - member->applied) / 2;
 }
@@ -208,7 +214,7 @@ least_slot(const struct member *member)
 static const char *
 address_of(const struct member *member, unsigned index)
 {
-	const char *reported = member->peer_facts[index].address;
+	const char *reported = member->membership.peer_facts[index].address;
 
 	return reported[0] != '\0' ? reported : member->identity.members[index].address;
 }
@@ -232,7 +238,7 @@ choose_sender(const struct member *member, unsigned *index)
 		bool is_leader = member->identity.members[i].id == member->view.leader;
 		unsigned cost = 2 * member->snapshots->failures[i] + is_leader;
 
-		if (member->peer_facts[i].is_blocked)
+		if (member->membership.peer_facts[i].is_blocked)
 			cost += 2;
 		if (!may_send(member, i) || cost >= least)
 			continue;
@@ -249,7 +255,7 @@ reason(const struct member *member)
 		return "the journal begins later";
 	if (snapshots_lacks_slots(member))
 		return "the journal is damaged behind it";
-	if (executor_is_rotten(member->executor))
+	if (executor_is_corrupt(member->executor))
 		return "damaged";
 	return member->view.snapshot_wanted != 0 ? "nobody keeps what follows" : "far behind";
 }
@@ -326,7 +332,7 @@ is_in_journal(const struct member *member, uint64_t slot)
 		return true;
 	if (member->snapshots->stage == ANNOUNCING ||
 	    (member->snapshots->stage == ANNOUNCED &&
-	     member->durable_token < member->snapshots->token))
+	     member->disk.durable_token < member->snapshots->token))
 		return false;
 	return slot <= member->view.chosen && slot <= member->view.durable_length;
 }
@@ -391,7 +397,7 @@ snapshots_on_announced(struct member *member, struct announced_item *item)
 		levels_raise(member, item->facts.level);
 		go_on_from(member, &item->facts);
 		snapshots->stage = ANNOUNCED;
-		snapshots->token = member->posted_token;
+		snapshots->token = member->disk.posted_token;
 	}
 	free(item);
 }
@@ -447,7 +453,7 @@ snapshots_on_rewound(struct member *member, uint64_t before)
 	/* Who is that far behind would answer no write.  And a leader does not know the sessions
 	 * that began or ended in slots that its database has passed over: nobody would end them. */
 	if (applied + member->options.in_flight_max < before ||
-	    (member->view.role == ROLE_LEADER && applied > member->told))
+	    (member->view.role == ROLE_LEADER && applied > member->highest_applied))
 		stand_back(member);
 	if (snapshots->is_installing && applied == snapshots->facts.applied) {
 		log_info("the database of member %s is in use here: slot=%lu",
@@ -477,7 +483,7 @@ snapshots_tick(struct member *member)
 {
 	struct snapshots *snapshots = member->snapshots;
 	bool is_wanted = snapshots_lacks_slots(member) || member->view.snapshot_wanted != 0 ||
-	                 is_far_behind(member) || executor_is_rotten(member->executor);
+	                 is_far_behind(member) || executor_is_corrupt(member->executor);
 	unsigned index;
 
 	copiers_tick(snapshots->copiers, member->now_ms);
@@ -488,8 +494,8 @@ snapshots_tick(struct member *member)
 		tell_progress(member);
 	} else if (snapshots->is_whole) {
 		install(member);
-	} else if (is_wanted && member->now_ms >= snapshots->again_ms && !member->is_closing &&
-	           choose_sender(member, &index)) {
+	} else if (is_wanted && member->now_ms >= snapshots->again_ms &&
+	           !member->shutdown.is_closing && choose_sender(member, &index)) {
 		begin(member, index);
 	}
 }

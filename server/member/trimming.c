@@ -5,8 +5,11 @@
  * which may lose its end with the power.  A member that lags behind the margin gets a
  * snapshot instead (snapshots.c).
  */
+#include "server/member/trimming.h"
+
 #include <stdlib.h>
 
+#include "server/member/snapshots.h"
 #include "server/member/state.h"
 #include "shared/base/planted.h"
 
@@ -45,7 +48,7 @@ is_awaited(const struct member *member)
 	struct paxos_voter rows[PAXOS_MEMBERS_MAX];
 	unsigned count = paxos_voters(member->paxos, rows);
 
-	if (member->view.role != ROLE_LEADER || member->is_disk_low ||
+	if (member->view.role != ROLE_LEADER || member->disk.is_nearly_full ||
 	    recorder_journal_bytes(member->recorder) > HELD_BYTES_MAX)
 		return false;
 	for (unsigned i = 0; i < count; i++)
@@ -60,13 +63,13 @@ is_awaited(const struct member *member)
 static bool
 is_damaged(const struct member *member)
 {
-	return member->damaged > member->view.base;
+	return member->disk.corrupt_slot > member->view.base;
 }
 
 void
 trimming_tick(struct member *member)
 {
-	uint64_t settled = executor_settled(member->executor);
+	uint64_t settled = executor_checkpointed(member->executor);
 
 	/* Members of the first release can neither read a journal that was trimmed nor take a
 	 * snapshot. */
@@ -77,10 +80,10 @@ trimming_tick(struct member *member)
 	/* The core is told of a trim, and must have heard of what went. */
 	if (!snapshots_need_journal(member))
 		recorder_trim(member->recorder, lower(settled, member->view.applied));
-	if ((is_large(member) || is_damaged(member) || member->is_disk_low) &&
-	    settled < member->applied && member->now_ms >= member->settle_again_ms) {
-		member->settle_again_ms = member->now_ms + SETTLE_EVERY_MS;
-		executor_settle(member->executor);
+	if ((is_large(member) || is_damaged(member) || member->disk.is_nearly_full) &&
+	    settled < member->applied && member->now_ms >= member->disk.next_checkpoint_ms) {
+		member->disk.next_checkpoint_ms = member->now_ms + SETTLE_EVERY_MS;
+		executor_request_checkpoint(member->executor);
 	}
 }
 

@@ -3,6 +3,10 @@
 
 #include "server/auth/access_setup.h"
 #include "server/base/log.h"
+#include "server/member/changes.h"
+#include "server/member/peers.h"
+#include "server/member/request/about.h"
+#include "server/member/request/pending.h"
 #include "server/member/state.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -28,7 +32,7 @@ measure(struct member *member)
 {
 	struct watchdog *watchdog = &member->watchdog;
 	uint64_t step_ms = member->now_ms - watchdog->checked_ms;
-	uint64_t journal_signs = recorder_ticks(member->recorder) + member->durable_token;
+	uint64_t journal_signs = recorder_ticks(member->recorder) + member->disk.durable_token;
 	uint64_t database_signs = atomic_load(&watchdog->database_ticks) + member->applied;
 
 	if (step_ms > WATCHDOG_STEP_MAX_MS)
@@ -40,7 +44,7 @@ measure(struct member *member)
 	if (journal_signs != watchdog->journal_signs)
 		watchdog->journal_silent_ms = 0;
 	/* A full disk closes the database too.  That only matters once the member is behind. */
-	if (database_signs != watchdog->database_signs || member->lacks_commit)
+	if (database_signs != watchdog->database_signs || member->disk.cannot_commit)
 		watchdog->database_silent_ms = 0;
 	if (paxos_away_ms(member->paxos, member->now_ms) > 0)
 		watchdog->contact_ms = 0;

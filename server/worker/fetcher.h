@@ -9,8 +9,8 @@
  * bytes that this member has in that place.  So a transfer goes on where it was after
  * a broken connection, and after a restart of either side nearly where it was.
  */
-#ifndef SERVER_MEMBER_FETCHER_H
-#define SERVER_MEMBER_FETCHER_H
+#ifndef SERVER_WORKER_FETCHER_H
+#define SERVER_WORKER_FETCHER_H
 
 #include "server/storage/backup/snapshot.h"
 #include "shared/base/actor.h"

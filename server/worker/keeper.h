@@ -2,8 +2,8 @@
  * The keeper: the actor that writes down what disks have been said to hold, see
  * pledges.c.  That can take as long as the disk likes, and nobody waits for it.
  */
-#ifndef SERVER_MEMBER_KEEPER_H
-#define SERVER_MEMBER_KEEPER_H
+#ifndef SERVER_WORKER_KEEPER_H
+#define SERVER_WORKER_KEEPER_H
 
 #include "server/storage/pledge.h"
 #include "shared/base/actor.h"

@@ -7,8 +7,8 @@
  * A failed write or sync stops the process.  A full disk does not: the batch
  * waits, is tried again as space returns, and the member is told.
  */
-#ifndef SERVER_MEMBER_RECORDER_H
-#define SERVER_MEMBER_RECORDER_H
+#ifndef SERVER_WORKER_RECORDER_H
+#define SERVER_WORKER_RECORDER_H
 
 #include "server/base/tally.h"
 #include "server/paxos/paxos.h"

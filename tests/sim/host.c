@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "server/base/log.h"
+#include "server/member/snapshots.h"
 #include "server/member/state.h"
 #include "server/paxos/core.h"
 #include "shared/base/check.h"

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "server/member/snapshots.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
@@ -174,7 +175,7 @@ stage_start(struct stage *stage, unsigned index)
 static bool
 is_stopped(void *context)
 {
-	return ((struct stage_member *)context)->member->is_closed;
+	return ((struct stage_member *)context)->member->shutdown.is_closed;
 }
 
 void
@@ -198,7 +199,7 @@ stage_leader(struct stage *stage)
 	for (unsigned i = 0; i < stage->count; i++) {
 		const struct member *member = stage->members[i].member;
 
-		if (member != NULL && member->view.is_serving && member->is_surveyed)
+		if (member != NULL && member->view.is_serving && member->leadership.has_sessions)
 			return (int)i;
 	}
 	return -1;
@@ -251,7 +252,7 @@ another_leads(void *context)
 		const struct member *member = other->stage->members[i].member;
 
 		if (i != other->index && member != NULL && member->view.is_serving &&
-		    member->is_surveyed)
+		    member->leadership.has_sessions)
 			return true;
 	}
 	return false;

@@ -1,9 +1,20 @@
 /* Requests about the member itself: STATUS, MEMBERS, TRANSFER, SESSIONS, BACKUP. */
+#include "server/member/request/about.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "server/auth/access_setup.h"
+#include "server/executor/status.h"
+#include "server/member/changes.h"
+#include "server/member/feed.h"
+#include "server/member/leadership.h"
+#include "server/member/peers.h"
+#include "server/member/request/logins.h"
+#include "server/member/request/pending.h"
+#include "server/member/request/reads.h"
+#include "server/member/snapshots.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -24,7 +35,7 @@ fill_members(struct member *member, struct status_half *half)
 		row->id = known->id;
 		memcpy(row->name, known->name, sizeof row->name);
 		memcpy(row->peer_address, known->address, sizeof row->peer_address);
-		memcpy(row->client_address, member->client_addresses[i],
+		memcpy(row->client_address, member->membership.client_addresses[i],
 		       sizeof row->client_address);
 		row->role = ROLE_FOLLOWER;
 		if (is_self)
@@ -47,20 +58,22 @@ about_note_waits(struct member *member, uint64_t chosen)
 {
 	const struct paxos_view *view = &member->view;
 
-	if (view->leader == 0 && member->leaderless_ms == 0 && member->last_leader != 0)
-		member->leaderless_ms = member->now_ms;
-	if (view->leader != 0 && member->leaderless_ms != 0) {
+	if (view->leader == 0 && member->leadership.leaderless_ms == 0 &&
+	    member->leadership.last_leader != 0)
+		member->leadership.leaderless_ms = member->now_ms;
+	if (view->leader != 0 && member->leadership.leaderless_ms != 0) {
 		stalls_note(member->stalls, STALL_LEADER,
-		            (member->now_ms - member->leaderless_ms) * 1000);
-		member->leaderless_ms = 0;
+		            (member->now_ms - member->leadership.leaderless_ms) * 1000);
+		member->leadership.leaderless_ms = 0;
 	}
-	if (member->unchosen_ms != 0 && view->chosen > chosen && view->role == ROLE_LEADER)
+	if (member->leadership.unchosen_ms != 0 && view->chosen > chosen &&
+	    view->role == ROLE_LEADER)
 		stalls_note(member->stalls, STALL_QUORUM,
-		            (member->now_ms - member->unchosen_ms) * 1000);
+		            (member->now_ms - member->leadership.unchosen_ms) * 1000);
 	if (view->role != ROLE_LEADER || view->chosen == view->length)
-		member->unchosen_ms = 0;
-	else if (member->unchosen_ms == 0 || view->chosen > chosen)
-		member->unchosen_ms = member->now_ms;
+		member->leadership.unchosen_ms = 0;
+	else if (member->leadership.unchosen_ms == 0 || view->chosen > chosen)
+		member->leadership.unchosen_ms = member->now_ms;
 }
 
 const char *
@@ -83,16 +96,16 @@ describe_problem(const struct member *member, char *text, size_t size)
 
 	if (is_hung)
 		problem = readiness_text(state);
-	else if (member->is_full)
+	else if (member->disk.is_full)
 		problem = "disk full: not accepting values";
-	else if (member->is_low)
+	else if (member->disk.is_low)
 		problem = "disk nearly full: refusing growth";
 	else if (snapshots_describe(member, text, size) || bootstrap_describe(member, text, size))
 		return true;
 	else if (!member_find(member, member->view.leader))
 		problem = "no leader is known";
-	else if (member->unchosen_ms != 0 &&
-	         member->now_ms >= member->unchosen_ms + WATCHDOG_LIMIT_MS)
+	else if (member->leadership.unchosen_ms != 0 &&
+	         member->now_ms >= member->leadership.unchosen_ms + WATCHDOG_LIMIT_MS)
 		problem = "writes wait: a majority of the voters does not write them to disk";
 	else if (access_setup_is_pending(member->options.awaits_access_control))
 		problem = readiness_text(READINESS_NO_ACCESS_CONTROL);
@@ -123,12 +136,12 @@ status_half_of(struct member *member)
 	half->epoch = member->identity.epoch;
 	memcpy(half->cluster_id, member->identity.ensemble_id, CLUSTER_ID_SIZE);
 	half->clients = clients_count(member->clients);
-	half->pending = member->pending_count;
+	half->pending = member->requests.pending_count;
 	half->journal_bytes = recorder_journal_bytes(member->recorder);
 	half->sync_p99_us = recorder_sync_p99_us(member->recorder);
-	half->uptime_ms = member->now_ms - member->started_ms;
+	half->uptime_ms = member->now_ms - member->startup.time_ms;
 	half->clock_ms = clock_wall_ms(member->options.clock);
-	half->leader_changes = member->leader_changes;
+	half->leader_changes = member->leadership.leader_changes;
 	half->blocked_ms = watchdog_blocked_ms(member);
 	half->voters = changes_voters(member);
 	half->role = half->view.is_learner ? ROLE_LEARNER : (uint8_t)half->view.role;
@@ -151,7 +164,7 @@ about_members_without_database(struct member *member, struct pending *pending)
 {
 	struct status_half *half;
 
-	if (member->is_restricted && pending_user(pending).size == 0) {
+	if (member->access.is_enabled && pending_user(pending).size == 0) {
 		pending_fail(member, pending, SYNOD_DENIED, ACCESS_LOG_IN);
 		return;
 	}
@@ -188,7 +201,7 @@ transfer_to(struct member *member, struct pending *pending, struct slice body)
 		             "this member does not lead: ask the leader");
 		return;
 	}
-	if (target && member->peer_facts[target - member->identity.members].is_blocked) {
+	if (target && member->membership.peer_facts[target - member->identity.members].is_blocked) {
 		pending_fail(member, pending, SYNOD_NOT_READY,
 		             "that member cannot make progress: `synod status` shows why");
 		return;
@@ -202,7 +215,7 @@ transfer_to(struct member *member, struct pending *pending, struct slice body)
 static void
 take_transfer(struct member *member, struct pending *pending, const struct request *request)
 {
-	if (!member->is_restricted) {
+	if (!member->access.is_enabled) {
 		transfer_to(member, pending, request->body);
 		return;
 	}

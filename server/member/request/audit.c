@@ -214,11 +214,11 @@ audit_begin(struct member *member, struct pending *pending, const struct request
 		note_other(member, note, request);
 	else if (operation_decode(request->op, request->body, &operation, NULL) == SYNOD_OK)
 		note_node(member, note, &operation, ALWAYS);
-	if (member->noted_bytes + note->size > AUDIT_KEPT_MAX) {
+	if (member->requests.audit_bytes + note->size > AUDIT_KEPT_MAX) {
 		member->options.audit(member->options.audit_context, NULL, 0);
 		buffer_fini(note);
 	}
-	member->noted_bytes += note->size;
+	member->requests.audit_bytes += note->size;
 }
 
 /* ---- what is written ---- */
@@ -314,7 +314,7 @@ audit_end(struct member *member, struct pending *pending)
 		return;
 	if (!is_only_put_off(pending))
 		write_lines(member, pending);
-	member->noted_bytes -= pending->note.size;
+	member->requests.audit_bytes -= pending->note.size;
 	buffer_fini(&pending->note);
 }
 

@@ -1,7 +1,12 @@
 /* Forwarding: writes that reach a member that does not lead, and their answers. */
+#include "server/member/request/forward.h"
+
 #include <stdlib.h>
 
+#include "server/member/leadership.h"
+#include "server/member/request/pending.h"
 #include "server/member/request/slow.h"
+#include "server/member/request/turns.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

@@ -11,12 +11,15 @@
 
 #include "server/auth/access_setup.h"
 #include "server/base/log.h"
+#include "server/executor/login_lookup.h"
+#include "server/member/feed.h"
 #include "server/member/request/audit.h"
 #include "server/member/request/logins.h"
+#include "server/member/request/pending.h"
+#include "server/member/request/reads.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/protocol/path.h"
 #include "shared/tls/transport_tls.h"
 
 #define FAILURES_LOG_MS 1000
@@ -30,13 +33,13 @@
 static void
 log_failure(struct member *member, const char *user, const char *source, const char *why)
 {
-	member->login_failures++;
-	if (member->now_ms < member->login_logged_ms + FAILURES_LOG_MS)
+	member->access.login_failures++;
+	if (member->now_ms < member->access.login_logged_ms + FAILURES_LOG_MS)
 		return;
 	log_warning("a client at %s could not log in%s%s: %s%s", source, user[0] ? " as " : "",
-	            user, why, member->login_failures > 1 ? ", and others before" : "");
-	member->login_logged_ms = member->now_ms;
-	member->login_failures = 0;
+	            user, why, member->access.login_failures > 1 ? ", and others before" : "");
+	member->access.login_logged_ms = member->now_ms;
+	member->access.login_failures = 0;
 }
 
 /* It is no guess that this member cannot answer now. */
@@ -141,20 +144,6 @@ copy_name(char name[ACCESS_NAME_MAX + 1], struct slice user)
 	         user.size ? (const char *)user.bytes : "");
 }
 
-/* Doors speak for those, too, who have not said who they are.  With a secret: for the token's user,
- * but in an open ensemble, if nobody has it, for whoever it is, as Consul takes tokens. */
-static bool
-is_for_anybody(const struct operation *login)
-{
-	return slice_equal(login->user, slice_of(ACCESS_ANONYMOUS));
-}
-
-static bool
-is_token(const struct operation *login)
-{
-	return login->user.size == 0 || is_for_anybody(login);
-}
-
 static bool
 is_good(const struct operation *login, const char **why)
 {
@@ -165,7 +154,7 @@ is_good(const struct operation *login, const char **why)
 	if (login->secret.size > PASSWORD_SIZE_MAX)
 		return false;
 	return login->user.size == 0 || access_name_is_good(login->user, why) ||
-	       is_for_anybody(login);
+	       login_is_anonymous(login);
 }
 
 void
@@ -224,7 +213,7 @@ logins_take(struct member *member, struct pending *pending, const struct request
 	client->is_gateway = login.key.size > 0 && has_key(member, client, login.key);
 	if (login.key.size > 0 && !client->is_gateway)
 		refuse(member, pending, user, source, "this is not the present key of this member");
-	else if (login.secret.size == 0 && is_for_anybody(&login))
+	else if (login.secret.size == 0 && login_is_anonymous(&login))
 		become(member, pending, "", source);
 	else if (login.secret.size == 0)
 		become_by_key(member, pending, &login, user[0] ? user : ACCESS_ENSEMBLE, source);
@@ -277,14 +266,14 @@ logins_on_found(struct member *member, struct pending *pending)
 	struct slice stored;
 
 	CHECK(response_decode(buffer_slice(&pending->response), &response) == SYNOD_OK);
-	if (response.error != SYNOD_OK || member->is_closing) {
+	if (response.error != SYNOD_OK || member->shutdown.is_closing) {
 		put_off(member, pending, response.error ? response.error : SYNOD_RETRY, NULL);
 		return;
 	}
 	CHECK(request_body_decode(OP_LOGIN, body, &login, NULL) == SYNOD_OK);
 	source_of(pending, &login, source, sizeof source);
 	stored = stored_of(&response);
-	if (!is_token(&login)) {
+	if (!login_is_token(&login)) {
 		verify(member, pending, &login, source, stored);
 	} else if (stored.size == 0) {
 		refuse(member, pending, "", source, "nobody has this token");
@@ -347,7 +336,8 @@ logins_may_be_revoked(const struct member *member, const struct client *client)
 	char certificate[CERTIFICATE_ID_SIZE];
 
 	if (paxos_stale_ms(member->paxos, member->now_ms) != PAXOS_UNKNOWN_MS ||
-	    (member->view.leader == 0 && member->now_ms >= member->started_ms + LEADER_WAIT_MS))
+	    (member->view.leader == 0 &&
+	     member->now_ms >= member->startup.time_ms + LEADER_WAIT_MS))
 		return false;
 	certificate_of(client, certificate);
 	return certificate[0] != '\0' ||
@@ -380,7 +370,8 @@ is_served_before_access_control(const struct member *member, const struct client
 	if (op == OP_LOGIN || strcmp(client->user, ACCESS_ENSEMBLE) == 0)
 		return true;
 	return (op == OP_STATUS || op == OP_MEMBERS) && client->user[0] != '\0' &&
-	       (member->view.leader == 0 || member->now_ms >= member->started_ms + LEADER_WAIT_MS);
+	       (member->view.leader == 0 ||
+	        member->now_ms >= member->startup.time_ms + LEADER_WAIT_MS);
 }
 
 const char *
@@ -394,49 +385,4 @@ logins_defer(const struct member *member, const struct client *client,
 		return "this member has just started, and does not know yet which credentials "
 		       "have been revoked";
 	return NULL;
-}
-
-/* ---- (executor) ---- */
-
-/* Up to the end of the first line: behind it stands what people want to know of a token. */
-static struct slice
-first_line(struct slice text)
-{
-	const uint8_t *end = text.size > 0 ? memchr(text.bytes, '\n', text.size) : NULL;
-
-	return end ? (struct slice){text.bytes, (size_t)(end - text.bytes)} : text;
-}
-
-int
-logins_look_up(struct namespace *namespace, struct slice body, struct buffer *result,
-               struct buffer *login)
-{
-	struct buffer path = BUFFER_EMPTY;
-	struct access_login admitted;
-	struct operation asked;
-	struct slice found;
-	int fault;
-
-	CHECK(request_body_decode(OP_LOGIN, body, &asked, NULL) == SYNOD_OK);
-	admitted = (struct access_login){.user = asked.user};
-	if (is_token(&asked))
-		access_token_path(&path, asked.secret);
-	else
-		access_login_path(&path, &admitted);
-	CHECK(!path.failed);
-	fault = namespace_secret(namespace, buffer_slice(&path), &found, &admitted.revision);
-	found = first_line(found);
-	if (is_token(&asked)) {
-		found = access_name_is_good(found, NULL) ? found : (struct slice){NULL, 0};
-		admitted.user = found;
-		admitted.token = path_name(buffer_slice(&path));
-	}
-	if (found.size > 0)
-		access_login_write(login, &admitted);
-	else if (is_for_anybody(&asked) && !namespace_is_closed(namespace))
-		found = asked.user;
-	pack_array(result, 1);
-	pack_binary(result, found);
-	buffer_fini(&path);
-	return fault;
 }

@@ -1,4 +1,4 @@
-/* What the executor finds out for logins.c, and what requests.c asks it about credentials. */
+/* LOGIN requests, and checks on the credentials of a connection. */
 #ifndef SERVER_MEMBER_LOGINS_H
 #define SERVER_MEMBER_LOGINS_H
 
@@ -7,11 +7,16 @@
 
 struct member;
 
-/* BODY is that of a LOGIN: append [what is stored of the user's password, or the user whose token
- * it is; or nil] to RESULT, and to LOGIN what he would be let in by.  An error is one of the
- * database. */
-int logins_look_up(struct namespace *namespace, struct slice body, struct buffer *result,
-                   struct buffer *login);
+struct verification;
+
+void logins_take(struct member *member, struct pending *pending, const struct request *request);
+
+/* Look the login up in the local state, because there is no leader to confirm a read index. */
+void logins_look_here(struct member *member, struct pending *pending);
+
+/* Continue after the executor has looked up the credentials, or the verifier has checked them. */
+void logins_on_found(struct member *member, struct pending *pending);
+void logins_on_verified(struct member *member, struct verification *verification);
 
 /* Return the login (struct access_login) to record in the session that PENDING opens.  From feature
  * level 2 on it names the certificate, so that a revocation stops the session's writes in the same

@@ -1,8 +1,13 @@
 /* A request's life in the member: made, failed, bound to a session, freed. */
+#include "server/member/request/pending.h"
+
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/member/request/audit.h"
+#include "server/member/request/requests.h"
 #include "server/member/request/slow.h"
+#include "server/member/request/turns.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -13,11 +18,11 @@
 struct pending *
 pending_new(struct member *member, uint64_t xid, uint8_t op)
 {
-	struct pending *pending = member->pool;
+	struct pending *pending = member->requests.pool;
 
 	if (pending) {
-		member->pool = pending->next;
-		member->pool_count--;
+		member->requests.pool = pending->next;
+		member->requests.pool_count--;
 	} else {
 		pending = check_malloc(sizeof *pending);
 	}
@@ -26,7 +31,7 @@ pending_new(struct member *member, uint64_t xid, uint8_t op)
 	pending->op = op;
 	pending->started_ms = member->now_ms;
 	pending->started_us = member->now_us;
-	member->pending_count++;
+	member->requests.pending_count++;
 	return pending;
 }
 
@@ -56,18 +61,18 @@ pending_free(struct member *member, struct pending *pending)
 		clients_done(member->clients, pending->client);
 	connection_release(pending->connection);
 	entry_release(pending->entry);
-	member->pending_bytes -= pending->body_size;
+	member->requests.pending_bytes -= pending->body_size;
 	free(pending->body);
 	buffer_fini(&pending->response);
 	admission_release(pending->admission);
-	member->pending_count--;
-	if (member->pool_count == POOL_MAX) {
+	member->requests.pending_count--;
+	if (member->requests.pool_count == POOL_MAX) {
 		free(pending);
 		return;
 	}
-	pending->next = member->pool;
-	member->pool = pending;
-	member->pool_count++;
+	pending->next = member->requests.pool;
+	member->requests.pool = pending;
+	member->requests.pool_count++;
 }
 
 /* A text as the one packed element of an answer; valid until the next call. */
@@ -95,7 +100,7 @@ pending_set_body(struct member *member, struct pending *pending, const void *byt
 	pending->body = check_malloc(size ? size : 1);
 	memcpy(pending->body, bytes, size);
 	pending->body_size = size;
-	member->pending_bytes += size;
+	member->requests.pending_bytes += size;
 }
 
 void
@@ -164,10 +169,10 @@ pendings_drop(struct member *member, struct pending *pending)
 void
 pendings_free_pool(struct member *member)
 {
-	while (member->pool) {
-		struct pending *pending = member->pool;
+	while (member->requests.pool) {
+		struct pending *pending = member->requests.pool;
 
-		member->pool = pending->next;
+		member->requests.pool = pending->next;
 		free(pending);
 	}
 }

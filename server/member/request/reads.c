@@ -1,7 +1,13 @@
 /* Reads: one question to the core for all that arrived in one run. */
+#include "server/member/request/reads.h"
+
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/member/feed.h"
+#include "server/member/request/logins.h"
+#include "server/member/request/pending.h"
+#include "server/member/session/keepalives.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -157,7 +163,7 @@ reads_stuck_ms(const struct member *member)
 {
 	uint64_t behind_ms = paxos_behind_ms(member->paxos, member->now_ms);
 
-	if ((!member->is_full && !member->lacks_commit) || behind_ms < STUCK_AFTER_MS)
+	if ((!member->disk.is_full && !member->disk.cannot_commit) || behind_ms < STUCK_AFTER_MS)
 		return 0;
 	return behind_ms;
 }

@@ -1,18 +1,26 @@
 /* Requests of clients: checked, then proposed, forwarded, read or answered. */
+#include "server/member/request/requests.h"
+
 #include <sodium.h>
 
+#include "server/member/changes.h"
+#include "server/member/feed.h"
+#include "server/member/leadership.h"
+#include "server/member/levels.h"
+#include "server/member/proposals.h"
+#include "server/member/request/about.h"
+#include "server/member/request/audit.h"
+#include "server/member/request/forward.h"
 #include "server/member/request/logins.h"
+#include "server/member/request/pending.h"
+#include "server/member/request/reads.h"
 #include "server/member/request/slow.h"
+#include "server/member/request/turns.h"
+#include "server/member/session/keepalives.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
-
-bool
-member_leads(const struct member *member)
-{
-	return member->view.is_serving && member->is_surveyed;
-}
 
 /* The body with the hash of the secret in place of the secret, which is nowhere written down, and
  * the user that the client has proven to be in place of whom it names. */
@@ -212,9 +220,9 @@ static void
 set_watchers(struct member *member, unsigned count)
 {
 	struct paxos_event event = {.type = EVENT_WATCHED, .watched = count > 0};
-	bool was_watched = member->watcher_count > 0;
+	bool was_watched = member->requests.watcher_count > 0;
 
-	member->watcher_count = count;
+	member->requests.watcher_count = count;
 	if (event.watched != was_watched)
 		member_step(member, &event);
 }
@@ -225,7 +233,7 @@ note_watcher(struct member *member, struct client *client)
 	if (client->is_watching)
 		return;
 	client->is_watching = true;
-	set_watchers(member, member->watcher_count + 1);
+	set_watchers(member, member->requests.watcher_count + 1);
 }
 
 /* Does WATCH begin with a revision of which this member knows that it is not in the future, and
@@ -377,8 +385,8 @@ on_request(void *owner, struct client *client, const struct request *arrived)
 		clients_answer_error(client, request.xid, SYNOD_RETRY, deferral);
 		return;
 	}
-	if (member->pending_count >= PENDING_MAX ||
-	    member->pending_bytes + request.body.size > PENDING_BYTES_MAX) {
+	if (member->requests.pending_count >= PENDING_MAX ||
+	    member->requests.pending_bytes + request.body.size > PENDING_BYTES_MAX) {
 		clients_answer_error(client, request.xid, SYNOD_BUSY,
 		                     "this member holds too many requests");
 		return;
@@ -430,7 +438,7 @@ on_gone(void *owner, struct client *client)
 	if (!client->is_watching)
 		return;
 	executor_forget(member->executor, client->connection->id);
-	set_watchers(member, member->watcher_count - 1);
+	set_watchers(member, member->requests.watcher_count - 1);
 }
 
 static uint64_t
@@ -450,7 +458,7 @@ members_news(void *owner)
 {
 	const struct member *member = owner;
 
-	return member->members_news;
+	return member->membership.version;
 }
 
 const struct clients_handler requests_handler = {

@@ -34,7 +34,7 @@ slow_begin(struct pending *pending, const struct request *request)
 void
 slow_on_durable(struct member *member, uint64_t length)
 {
-	struct slow *slow = &member->slow;
+	struct slow *slow = &member->requests.slow;
 
 	slow->durable[slow->next++ % SLOW_SYNCS] = (struct slow_sync){length, member->now_us};
 }
@@ -68,7 +68,8 @@ static void
 write_stages(const struct member *member, const struct pending *pending, uint64_t end_us,
              char *text, size_t size)
 {
-	uint64_t synced_us = pending->slot != 0 ? durable_us(&member->slow, pending->slot) : 0;
+	uint64_t synced_us =
+		pending->slot != 0 ? durable_us(&member->requests.slow, pending->slot) : 0;
 	uint64_t begun_us = pending->proposed_us != 0 ? pending->proposed_us : pending->started_us;
 
 	if (synced_us < begun_us || synced_us > pending->chosen_us)
@@ -86,7 +87,7 @@ write_stages(const struct member *member, const struct pending *pending, uint64_
 void
 slow_end(struct member *member, const struct pending *pending)
 {
-	struct slow *slow = &member->slow;
+	struct slow *slow = &member->requests.slow;
 	const struct client *client = pending->client;
 	uint64_t end_us = pending->answered_us != 0 ? pending->answered_us : member->now_us;
 	uint64_t limit_us = member->options.slow_request_ms * UINT64_C(1000);

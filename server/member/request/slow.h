@@ -16,6 +16,17 @@
 
 struct member;
 
+/* When recent journal syncs finished, and the rate limit of the slow request log. */
+#define SLOW_SYNCS 256
+struct slow {
+	struct slow_sync {
+		uint64_t length, at_us;
+	} durable[SLOW_SYNCS];
+	unsigned next;
+	uint64_t logged_us;
+	unsigned left_out; /* messages dropped since then */
+};
+
 /* A request of a client of this member has come; and it ends. */
 void slow_begin(struct pending *pending, const struct request *request);
 void slow_end(struct member *member, const struct pending *pending);

@@ -17,8 +17,13 @@
  *
  * A leader does so with what other members forward, too, and each of them with what it forwards.
  */
+#include "server/member/request/turns.h"
+
 #include <stdlib.h>
 
+#include "server/member/leadership.h"
+#include "server/member/request/pending.h"
+#include "server/member/request/requests.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -296,7 +301,7 @@ carry_out(struct member *member, struct pending *pending)
 		pending_free(member, pending);
 		return;
 	}
-	member->pending_bytes -= pending->body_size;
+	member->requests.pending_bytes -= pending->body_size;
 	pending->body = NULL;
 	pending->body_size = 0;
 	CHECK(request_decode(bytes, &request) == SYNOD_OK);

@@ -5,6 +5,10 @@
  * Both remove what is there, so they are proposed with the disk nearly full too,
  * and only wait while the journal can take nothing at all.
  */
+#include "server/member/session/expiry.h"
+
+#include "server/member/leadership.h"
+#include "server/member/proposals.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 
@@ -97,7 +101,7 @@ expire_limit(const struct member *member)
 void
 expiry_tick(struct member *member)
 {
-	if (!member_leads(member) || member->is_full)
+	if (!member_leads(member) || member->disk.is_full)
 		return;
 	/* Keepalives may be here, or on their way, for as long as everything else is late. */
 	sessions_expire(member->sessions,

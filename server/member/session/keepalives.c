@@ -14,12 +14,16 @@
  * members send the user along.  A lease that the user may not renew is answered like one that has
  * ended.  Members before 0.3.0 send no users, and their clients are not checked.
  */
+#include "server/member/session/keepalives.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "server/base/log.h"
 #include "server/executor/lease_guard.h"
+#include "server/member/leadership.h"
+#include "server/member/request/reads.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -306,7 +310,7 @@ may_renew(struct member *member, const struct keepalive *row)
 static uint64_t
 timeout_of_unknown_ms(const struct member *member, uint64_t id)
 {
-	bool may_be_new = id > member->told && id <= member->view.chosen;
+	bool may_be_new = id > member->highest_applied && id <= member->view.chosen;
 
 	return may_be_new ? LEASE_TTL_MIN_MS : 0;
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/base/log.h"
+#include "server/member/changes.h"
 #include "server/member/startup/founding.h"
 #include "server/member/state.h"
 #include "shared/base/error.h"

@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/member/pledges.h"
 #include "server/member/startup/replay.h"
+#include "server/member/startup/startup.h"
 #include "server/member/state.h"
 #include "server/storage/backup/salvage.h"
 #include "shared/base/check.h"

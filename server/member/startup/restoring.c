@@ -7,6 +7,8 @@
 #include <xxhash.h>
 
 #include "server/base/log.h"
+#include "server/member/startup/journal.h"
+#include "server/member/startup/startup.h"
 #include "server/member/state.h"
 #include "server/storage/bytes.h"
 #include "shared/base/check.h"

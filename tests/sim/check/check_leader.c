@@ -75,9 +75,9 @@ look_at_journal(struct check_leader *check, const struct host *host)
 {
 	const struct member *member = host->member;
 	uint64_t *since_us = &check->stuck_us[host->index], now_us = check->world->now_us;
-	uint64_t waited_ms = member->now_ms - member->persist_progress_ms;
+	uint64_t waited_ms = member->now_ms - member->disk.persist_progress_ms;
 
-	if (member->durable_token == member->posted_token ||
+	if (member->disk.durable_token == member->disk.posted_token ||
 	    host->stalled_until_us[THREAD_RECORDER] <= now_us ||
 	    waited_ms <= paxos_patience_ms(member->paxos))
 		*since_us = 0;

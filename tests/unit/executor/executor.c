@@ -47,7 +47,7 @@ struct fixture {
 	struct session_event events[8];
 	unsigned event_count;
 	unsigned done_count;
-	struct survey_item *survey;
+	struct scan_item *scan;
 	unsigned rewound_count;
 	uint64_t rewound_to;
 	uint64_t rewound_version; /* of the configuration there; 0: nothing new */
@@ -57,7 +57,7 @@ struct fixture {
 	unsigned reopen_count;
 	int reopen_error;
 	bool lacks_room; /* as last reported */
-	enum remedy remedy;
+	enum repair_source repair_source;
 };
 
 static bool is_disk_full;
@@ -116,9 +116,9 @@ on_item(void *owner, struct actor_item *item)
 
 	switch (item->kind) {
 	case EXECUTOR_ITEM_PROGRESS: note_progress(fixture, (struct progress_item *)item); return;
-	case EXECUTOR_ITEM_SURVEY:
-		CHECK(!fixture->survey);
-		fixture->survey = (struct survey_item *)item;
+	case EXECUTOR_ITEM_SCAN:
+		CHECK(!fixture->scan);
+		fixture->scan = (struct scan_item *)item;
 		return;
 	case EXECUTOR_ITEM_REWOUND: note_rewound(fixture, (struct rewound_item *)item); return;
 	default: CHECK(!"an item of the executor");
@@ -159,10 +159,10 @@ reopen(void *context, struct namespace **namespace, struct database **database)
 	return open_state(fixture, namespace, database);
 }
 
-static enum remedy
-remedy(void *context)
+static enum repair_source
+repair_source(void *context)
 {
-	return ((struct fixture *)context)->remedy;
+	return ((struct fixture *)context)->repair_source;
 }
 
 static void
@@ -174,7 +174,7 @@ start(struct fixture *fixture)
 		.member = fixture->member,
 		.fatal = on_fatal,
 		.reopen = reopen,
-		.remedy = remedy,
+		.repair_source = repair_source,
 		.context = fixture,
 	};
 
@@ -242,8 +242,8 @@ fixture_free(struct fixture *fixture)
 		free(pending->body);
 		free(pending);
 	}
-	if (fixture->survey)
-		survey_free(fixture->survey);
+	if (fixture->scan)
+		scan_free(fixture->scan);
 	sink_fini(&fixture->sink);
 	actor_free(fixture->member);
 	snprintf(wal, sizeof wal, "%s-wal", fixture->path);
@@ -853,10 +853,10 @@ once_there_is_room_a_commit_does_not_wait_any_longer(void **state)
 
 	(void)state;
 	fill_up(fixture);
-	executor_note_room(fixture->executor, true);
+	executor_set_low_space(fixture->executor, true);
 	for (unsigned i = 0; i < 200; i++)
 		go_on(fixture, false);
-	executor_note_room(fixture->executor, false);
+	executor_set_low_space(fixture->executor, false);
 	for (unsigned i = 0; i < 15; i++)
 		go_on(fixture, true);
 	assert_false(fixture->lacks_room);
@@ -1232,10 +1232,10 @@ a_live_watch_survives_a_full_disk_without_gap_or_repetition(void **state)
 	sink_fini(&other);
 }
 
-/* ---- surveys, checkpoints, status ---- */
+/* ---- scans, checkpoints, status ---- */
 
 static void
-a_survey_lists_sessions_and_members_as_of_what_was_fed_before(void **state)
+a_scan_lists_sessions_and_members_as_of_what_was_fed_before(void **state)
 {
 	struct fixture *fixture = fixture_new();
 	uint8_t disk_id[DISK_ID_SIZE];
@@ -1254,39 +1254,39 @@ a_survey_lists_sessions_and_members_as_of_what_was_fed_before(void **state)
 	feed_open(fixture, NULL);
 	feed_open(fixture, NULL);
 	feed_entry(fixture, entry_of(&command), NULL);
-	executor_survey(fixture->executor, 3);
+	executor_scan(fixture->executor, 3);
 	run(fixture);
-	assert_non_null(fixture->survey);
-	assert_int_equal(fixture->survey->asked_at, 3);
-	assert_int_equal(fixture->survey->uptime_ms, 1234);
-	assert_int_equal(fixture->survey->session_count, 2);
-	assert_int_equal(fixture->survey->sessions[0].session, SESSION);
-	assert_int_equal(fixture->survey->sessions[0].timeout_ms, 5000);
-	assert_int_equal(fixture->survey->sessions[0].generation, 1);
-	assert_int_equal(fixture->survey->sessions[1].session, 2);
-	assert_int_equal(fixture->survey->member_count, 1);
-	assert_int_equal(fixture->survey->members[0].id, 2);
-	assert_string_equal(fixture->survey->members[0].name, "m2");
-	assert_string_equal(fixture->survey->members[0].client_address, "127.0.0.1:7502");
-	assert_true(fixture->survey->members[0].has_disk_id);
-	assert_memory_equal(fixture->survey->members[0].disk_id, disk_id, sizeof disk_id);
+	assert_non_null(fixture->scan);
+	assert_int_equal(fixture->scan->asked_at, 3);
+	assert_int_equal(fixture->scan->uptime_ms, 1234);
+	assert_int_equal(fixture->scan->session_count, 2);
+	assert_int_equal(fixture->scan->sessions[0].session, SESSION);
+	assert_int_equal(fixture->scan->sessions[0].timeout_ms, 5000);
+	assert_int_equal(fixture->scan->sessions[0].generation, 1);
+	assert_int_equal(fixture->scan->sessions[1].session, 2);
+	assert_int_equal(fixture->scan->member_count, 1);
+	assert_int_equal(fixture->scan->members[0].id, 2);
+	assert_string_equal(fixture->scan->members[0].name, "m2");
+	assert_string_equal(fixture->scan->members[0].client_address, "127.0.0.1:7502");
+	assert_true(fixture->scan->members[0].has_disk_id);
+	assert_memory_equal(fixture->scan->members[0].disk_id, disk_id, sizeof disk_id);
 	fixture_free(fixture);
 }
 
 static void
-there_is_no_survey_of_what_is_not_applied_yet(void **state)
+there_is_no_scan_of_what_is_not_applied_yet(void **state)
 {
 	struct fixture *fixture = fixture_new();
 
 	(void)state;
 	feed_open(fixture, NULL);
-	executor_survey(fixture->executor, 2);
+	executor_scan(fixture->executor, 2);
 	run(fixture);
-	assert_null(fixture->survey);
+	assert_null(fixture->scan);
 	feed_open(fixture, NULL);
-	executor_survey(fixture->executor, 2);
+	executor_scan(fixture->executor, 2);
 	run(fixture);
-	assert_int_equal(fixture->survey->session_count, 2);
+	assert_int_equal(fixture->scan->session_count, 2);
 	fixture_free(fixture);
 }
 
@@ -1367,13 +1367,13 @@ overflow_page(const struct fixture *fixture)
 
 /* /large is, and what stands beside it; /small-49 is not. */
 static struct fixture *
-fixture_new_damaged(enum remedy remedy)
+fixture_new_damaged(enum repair_source repair_source)
 {
 	struct fixture *fixture = fixture_new();
 	char large[100001], name[16];
 	long page;
 
-	fixture->remedy = remedy;
+	fixture->repair_source = repair_source;
 	memset(large, 'x', sizeof large - 1);
 	large[sizeof large - 1] = '\0';
 	feed_open(fixture, NULL);
@@ -1419,11 +1419,11 @@ check_that_the_rest_works(struct fixture *fixture, int error)
 static void
 alone_a_member_serves_what_is_whole(void **state)
 {
-	struct fixture *fixture = fixture_new_damaged(REMEDY_NONE);
+	struct fixture *fixture = fixture_new_damaged(REPAIR_NONE);
 
 	(void)state;
 	check_that_the_rest_works(fixture, SYNOD_CORRUPT);
-	assert_false(executor_is_rotten(fixture->executor));
+	assert_false(executor_is_corrupt(fixture->executor));
 	fixture_free(fixture);
 }
 
@@ -1431,11 +1431,11 @@ alone_a_member_serves_what_is_whole(void **state)
 static void
 what_a_read_finds_damaged_stays_in_use(void **state)
 {
-	struct fixture *fixture = fixture_new_damaged(REMEDY_OTHERS);
+	struct fixture *fixture = fixture_new_damaged(REPAIR_FROM_PEER);
 
 	(void)state;
 	check_that_the_rest_works(fixture, SYNOD_RETRY);
-	assert_true(executor_is_rotten(fixture->executor));
+	assert_true(executor_is_corrupt(fixture->executor));
 	fixture_free(fixture);
 }
 
@@ -1443,13 +1443,13 @@ what_a_read_finds_damaged_stays_in_use(void **state)
 static void
 what_idle_time_finds_damaged_stays_in_use(void **state)
 {
-	struct fixture *fixture = fixture_new_damaged(REMEDY_OTHERS);
+	struct fixture *fixture = fixture_new_damaged(REPAIR_FROM_PEER);
 
 	(void)state;
-	assert_false(executor_is_rotten(fixture->executor));
+	assert_false(executor_is_corrupt(fixture->executor));
 	for (unsigned i = 0; i < 10; i++)
 		tick_after(fixture, 100);
-	assert_true(executor_is_rotten(fixture->executor));
+	assert_true(executor_is_corrupt(fixture->executor));
 	check_that_the_rest_works(fixture, SYNOD_RETRY);
 	fixture_free(fixture);
 }
@@ -1503,8 +1503,8 @@ main(void)
 		cmocka_unit_test(nothing_is_told_twice_when_the_disk_was_full),
 		cmocka_unit_test(no_session_begins_again_when_the_disk_was_full),
 		cmocka_unit_test(a_live_watch_survives_a_full_disk_without_gap_or_repetition),
-		cmocka_unit_test(a_survey_lists_sessions_and_members_as_of_what_was_fed_before),
-		cmocka_unit_test(there_is_no_survey_of_what_is_not_applied_yet),
+		cmocka_unit_test(a_scan_lists_sessions_and_members_as_of_what_was_fed_before),
+		cmocka_unit_test(there_is_no_scan_of_what_is_not_applied_yet),
 		cmocka_unit_test(a_checkpoint_carries_the_hash_of_its_own_slot),
 		cmocka_unit_test(status_tells_the_hash_at_what_is_applied),
 		cmocka_unit_test(idle_time_is_used_to_read_every_page),

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "server/base/log.h"
+#include "server/member/request/audit.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
 #include "tests/support/stage.h"
@@ -277,13 +278,13 @@ what_requests_have_to_say_is_bounded(void **state)
 		                                     .seq = ++caller.seq,
 		                                     .body = buffer_slice(&body)});
 	stage_run(stage, 50);
-	assert_true(member->noted_bytes > AUDIT_KEPT_MAX / 2);
-	assert_true(member->noted_bytes <= AUDIT_KEPT_MAX);
+	assert_true(member->requests.audit_bytes > AUDIT_KEPT_MAX / 2);
+	assert_true(member->requests.audit_bytes <= AUDIT_KEPT_MAX);
 	assert_true(left_out > 0);
 	stage->members[0].is_executor_stuck = false;
 	caller_close(&caller);
 	stage_run(stage, 5000);
-	assert_int_equal(member->noted_bytes, 0);
+	assert_int_equal(member->requests.audit_bytes, 0);
 	buffer_fini(&body);
 	stage_free(stage);
 }

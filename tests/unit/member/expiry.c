@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/member/session/expiry.h"
 #include "shared/base/error.h"
 #include "tests/support/stage.h"
 
@@ -447,13 +448,13 @@ nodes_go_with_the_disk_nearly_full_and_wait_while_it_is_full(void **state)
 	(void)state;
 	enter(0);
 	create_ttl(&client, "/a", 1000);
-	leader->is_low = leader->is_full = true;
+	leader->disk.is_low = leader->disk.is_full = true;
 	stage_run(stage, 1500);
 	assert_true(has_node(0, "/a"));
-	leader->is_full = false;
+	leader->disk.is_full = false;
 	stage_run(stage, 100);
 	assert_false(has_node(0, "/a"));
-	leader->is_low = false;
+	leader->disk.is_low = false;
 }
 
 /* Where nothing is written, a change of leaders must not cost a node more than a minute. */

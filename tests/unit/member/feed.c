@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/member/feed.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/support/stage.h"
@@ -53,7 +54,7 @@ writes_whose_entries_left_memory_are_answered_all_the_same(void **state)
 		for (uint64_t xid = first; xid < first + WRITES; xid++)
 			assert_int_equal(caller_result(&caller, xid), SYNOD_OK);
 	}
-	assert_int_equal(stage->members[0].member->pending_count, 0);
+	assert_int_equal(stage->members[0].member->requests.pending_count, 0);
 	caller_close(&caller);
 	stage_free(stage);
 }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/member/request/forward.h"
 #include "shared/base/error.h"
 #include "tests/support/stage.h"
 
@@ -37,8 +38,8 @@ a_follower_forwards_writes_and_relays_their_answers(void **state)
 	good = caller_write(&caller, OP_PUT, "/a", "y");
 	assert_int_equal(caller_result(&caller, bad), SYNOD_BAD_PATH);
 	assert_int_equal(caller_result(&caller, good), SYNOD_OK);
-	assert_int_equal(stage->members[2].member->pending_count, 0);
-	assert_int_equal(stage->members[0].member->pending_count, 0);
+	assert_int_equal(stage->members[2].member->requests.pending_count, 0);
+	assert_int_equal(stage->members[0].member->requests.pending_count, 0);
 	caller_close(&caller);
 	stage_free(stage);
 }
@@ -109,7 +110,7 @@ a_request_that_is_never_answered_is_given_back_after_a_while(void **state)
 	forwards_last(follower)->tag++;
 	assert_null(caller_await(&caller, xid, FORWARD_WAIT_MAX_MS - 100));
 	assert_int_equal(caller_result(&caller, xid), SYNOD_RETRY);
-	assert_int_equal(follower->pending_count, 0);
+	assert_int_equal(follower->requests.pending_count, 0);
 	caller_close(&caller);
 	stage_free(stage);
 }
@@ -137,7 +138,7 @@ a_request_is_given_back_as_soon_as_another_leads(void **state)
 	assert_non_null(told);
 	assert_int_equal(told->error, SYNOD_RETRY);
 	assert_true(links_is_up(follower->links, 1));
-	assert_int_equal(follower->pending_count, 0);
+	assert_int_equal(follower->requests.pending_count, 0);
 	caller_close(&caller);
 	stage_free(stage);
 }
@@ -184,7 +185,7 @@ an_event_comes_before_the_answer_that_the_leader_gave(void **state)
 	assert_true(told > caller.told);
 	assert_int_equal(told[-1].type, FRAME_EVENT);
 	assert_int_equal(told[-1].revision, told->revision);
-	assert_int_equal(stage->members[2].member->pending_count, 0);
+	assert_int_equal(stage->members[2].member->requests.pending_count, 0);
 	caller_close(&caller);
 	stage_free(stage);
 }
@@ -240,7 +241,7 @@ a_write_is_answered_after_the_watch_before_it_has_begun(void **state)
 		for (const struct told *before = caller.told; before < told; before++)
 			events += before->type == FRAME_EVENT && before->revision >= told->revision;
 		assert_true(events > 0);
-		assert_int_equal(stage->members[at].member->pending_count, 0);
+		assert_int_equal(stage->members[at].member->requests.pending_count, 0);
 		caller_close(&caller);
 	}
 	stage_free(stage);
@@ -286,7 +287,7 @@ a_watcher_that_goes_leaves_nothing_behind(void **state)
 	caller_write(&caller, OP_PUT, "/a", "x");
 	caller_close(&caller);
 	stage_run(stage, 2000);
-	assert_int_equal(stage->members[2].member->pending_count, 0);
+	assert_int_equal(stage->members[2].member->requests.pending_count, 0);
 	stage_free(stage);
 }
 
@@ -310,7 +311,7 @@ frames_that_make_no_sense_are_refused(void **state)
 	assert_int_equal(forward_on_response(member, 2, (struct slice){cut_short, 2}),
 	                 SYNOD_BAD_MESSAGE);
 	assert_int_equal(forward_on_response(member, 2, (struct slice){unasked, 3}), SYNOD_OK);
-	assert_int_equal(member->pending_count, 0);
+	assert_int_equal(member->requests.pending_count, 0);
 	stage_free(stage);
 }
 

@@ -9,6 +9,8 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/member/proposals.h"
+#include "server/member/session/keepalives.h"
 #include "shared/base/error.h"
 #include "tests/support/stage.h"
 
@@ -384,8 +386,8 @@ a_lease_that_was_just_granted_lives(void **state)
 
 	(void)state;
 	caller_open(&caller, stage, 0);
-	leases[0] = leader->told - 1;
-	leases[1] = leader->told--;
+	leases[0] = leader->highest_applied - 1;
+	leases[1] = leader->highest_applied--;
 	leases[2] = leader->view.chosen + 1; /* perhaps of an ensemble that was restored */
 	caller_keepalive_leases(&caller, 1, leases, 3);
 	assert_leases(caller_alive(&caller, 1, 100), timeouts_ms, 3);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/member/peers.h"
 #include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
 #include "tests/support/stage.h"

@@ -328,7 +328,7 @@ a_follower_whose_disk_is_full_gives_reads_back_at_once(void **state)
 	for (unsigned i = 0; i < 40; i++)
 		put(&writer, "/a", large);
 	stage_run(stage, 1000);
-	assert_true(stage->members[1].member->is_full);
+	assert_true(stage->members[1].member->disk.is_full);
 	told = caller_await(&reader, caller_read(&reader, "/a", CONSISTENCY_LINEARIZABLE, 0), 100);
 	assert_non_null(told);
 	assert_int_equal(told->error, SYNOD_RETRY);
@@ -363,7 +363,7 @@ a_leader_whose_disk_is_full_says_so(void **state)
 		told = caller_await(&caller, waiting, 50);
 	} while (told != NULL && told->error == SYNOD_OK && caller.seq < 40);
 	assert_null(told);
-	assert_true(stage->members[0].member->is_full);
+	assert_true(stage->members[0].member->disk.is_full);
 	told = caller_await(&caller, caller_write(&caller, OP_DELETE, "/b", NULL), 50);
 	assert_non_null(told);
 	assert_int_equal(told->error, SYNOD_NO_SPACE);

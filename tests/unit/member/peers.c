@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/member/checkpoints.h"
+#include "server/member/peers.h"
 #include "server/paxos/codec.h"
 #include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
@@ -257,7 +259,7 @@ facts_are_recorded_once_and_again_when_they_change(void **state)
 	length = leader->view.length;
 	/* LEADER_START, the feature level, the id, the founders, and one for each of them. */
 	assert_int_equal(length, 7);
-	assert_int_equal(leader->survey->member_count, 3);
+	assert_int_equal(leader->leadership.scan->member_count, 3);
 	stage_run(stage, 3000);
 	assert_int_equal(leader->view.length, length);
 	stage_stop(stage, 2);
@@ -269,7 +271,7 @@ facts_are_recorded_once_and_again_when_they_change(void **state)
 	assert_int_equal(stage_start(stage, 2), SYNOD_OK);
 	stage_run(stage, 3000);
 	assert_int_equal(leader->view.length, length + 1);
-	assert_string_equal(leader->client_addresses[2], "127.0.0.1:7777");
+	assert_string_equal(leader->membership.client_addresses[2], "127.0.0.1:7777");
 	stage_free(stage);
 }
 
@@ -288,7 +290,7 @@ the_next_leader_finds_the_facts_recorded(void **state)
 	assert_true(next > 0);
 	stage_run(stage, 2000);
 	assert_int_equal(stage->members[next].member->view.length, length + 1);
-	assert_int_equal(stage->members[next].member->survey->member_count, 3);
+	assert_int_equal(stage->members[next].member->leadership.scan->member_count, 3);
 	stage_free(stage);
 }
 

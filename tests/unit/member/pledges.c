@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/member/peers.h"
+#include "server/member/pledges.h"
 #include "server/storage/pledge.h"
 #include "shared/base/error.h"
 #include "tests/support/disk_memory.h"

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/member/proposals.h"
 #include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
 #include "tests/support/stage.h"
@@ -56,8 +57,8 @@ a_nearly_full_disk_refuses_growth_and_takes_deletes(void **state)
 	memory_disk_set_capacity(stage->members[0].disk, used_bytes(stage->members[0].disk) +
 	                                                         STAGE_RESERVE + STAGE_RESERVE / 2);
 	stage_run(stage, 1000);
-	assert_true(stage->members[0].member->is_low);
-	assert_false(stage->members[0].member->is_full);
+	assert_true(stage->members[0].member->disk.is_low);
+	assert_false(stage->members[0].member->disk.is_full);
 	refused = caller_write(&caller, OP_PUT, "/b", "x");
 	deleted = caller_write(&caller, OP_DELETE, "/a", NULL);
 	assert_int_equal(caller_result(&caller, refused), SYNOD_NO_SPACE);
@@ -112,7 +113,7 @@ repeated_idempotency_key_needs_no_space(void **state)
 	memory_disk_set_capacity(stage->members[0].disk, used_bytes(stage->members[0].disk) +
 	                                                         STAGE_RESERVE + STAGE_RESERVE / 2);
 	stage_run(stage, 1000);
-	assert_true(stage->members[0].member->is_low);
+	assert_true(stage->members[0].member->disk.is_low);
 	assert_int_equal(create_once(&caller, "old"), SYNOD_OK);
 	assert_int_equal(create_once(&caller, "new"), SYNOD_NO_SPACE);
 	caller_close(&caller);
@@ -137,7 +138,7 @@ a_leader_with_a_nearly_full_disk_lets_somebody_else_lead(void **state)
 	(void)state;
 	leave_little_room(stage, 0);
 	assert_true(stage_await_other_leader(stage, 0) > 0);
-	assert_true(stage->members[0].member->is_low);
+	assert_true(stage->members[0].member->disk.is_low);
 	stage_run(stage, 500);
 	caller_open(&caller, stage, 0);
 	caller_open_session(&caller, TIMEOUT_MS);

@@ -12,6 +12,7 @@
 
 #include "server/base/log.h"
 #include "server/member/startup/recovery.h"
+#include "server/member/startup/startup.h"
 #include "server/member/state.h"
 #include "server/storage/backup/restore.h"
 #include "server/storage/pledge.h"

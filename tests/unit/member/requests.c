@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/member/levels.h"
 #include "server/namespace/level.h"
 #include "shared/base/error.h"
 #include "tests/support/stage.h"
@@ -311,18 +312,18 @@ a_member_that_holds_too_much_is_busy(void **state)
 
 	(void)state;
 	caller_open(&caller, stage, 0);
-	member->pending_count += PENDING_MAX;
+	member->requests.pending_count += PENDING_MAX;
 	xid = caller_read(&caller, "/", CONSISTENCY_LOCAL, 0);
 	assert_int_equal(caller_result(&caller, xid), SYNOD_BUSY);
-	member->pending_count -= PENDING_MAX;
-	member->pending_bytes += PENDING_BYTES_MAX;
+	member->requests.pending_count -= PENDING_MAX;
+	member->requests.pending_bytes += PENDING_BYTES_MAX;
 	xid = caller_read(&caller, "/", CONSISTENCY_LOCAL, 0);
 	assert_int_equal(caller_result(&caller, xid), SYNOD_BUSY);
-	member->pending_bytes -= PENDING_BYTES_MAX;
+	member->requests.pending_bytes -= PENDING_BYTES_MAX;
 	xid = caller_read(&caller, "/", CONSISTENCY_LOCAL, 0);
 	assert_int_equal(caller_result(&caller, xid), SYNOD_OK);
-	assert_int_equal(member->pending_count, 0);
-	assert_int_equal(member->pending_bytes, 0);
+	assert_int_equal(member->requests.pending_count, 0);
+	assert_int_equal(member->requests.pending_bytes, 0);
 	caller_close(&caller);
 	stage_free(stage);
 }
@@ -356,8 +357,8 @@ a_leader_that_is_deposed_gives_its_writes_back(void **state)
 	                 SYNOD_OK);
 	assert_int_equal(caller_result(&at_follower, caller_write(&at_follower, OP_PUT, "/b", "x")),
 	                 SYNOD_OK);
-	assert_int_equal(stage->members[0].member->pending_count, 0);
-	assert_int_equal(stage->members[2].member->pending_count, 0);
+	assert_int_equal(stage->members[0].member->requests.pending_count, 0);
+	assert_int_equal(stage->members[2].member->requests.pending_count, 0);
 	caller_close(&at_leader);
 	caller_close(&at_follower);
 	stage_free(stage);

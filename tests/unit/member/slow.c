@@ -91,7 +91,7 @@ the_log_says_where_the_time_of_a_slow_write_went(void **state)
 	assert_non_null(strstr(line, "traceparent=" TRACEPARENT));
 	assert_null(strstr(line, "secret"));
 	assert_null(strstr(strchr(line, '\n'), "a request was slow")); /* the second was left out */
-	assert_int_equal(member->slow.left_out, 1);
+	assert_int_equal(member->requests.slow.left_out, 1);
 	caller_close(&caller);
 	stage_free(stage);
 }

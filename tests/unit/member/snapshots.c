@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/member/snapshots.h"
 #include "server/storage/backup/backup_open.h"
 #include "server/storage/backup/snapshot.h"
 #include "shared/base/error.h"
@@ -436,7 +437,7 @@ a_damaged_range_of_the_journal_comes_from_others(void **state)
 	assert_int_equal(fwrite("damage", 1, 6, file), 6);
 	fclose(file);
 	assert_int_equal(stage_start(stage, 2), SYNOD_OK);
-	assert_true(stage->members[2].member->damaged > 0);
+	assert_true(stage->members[2].member->disk.corrupt_slot > 0);
 	write_nodes(3, "meanwhile");
 	await(third_is_as_the_first);
 	await(third_has_caught_up);

@@ -14,6 +14,7 @@
 
 #include "server/base/log.h"
 #include "server/member/startup/founding.h"
+#include "server/member/startup/startup.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

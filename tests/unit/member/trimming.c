@@ -64,7 +64,7 @@ only_what_the_database_may_lose_is_kept(void **state)
 	overwrite(stage, 800);
 	stage_run(stage, 5000);
 	assert_true(member->view.base > 0);
-	assert_true(member->view.base <= executor_settled(member->executor));
+	assert_true(member->view.base <= executor_checkpointed(member->executor));
 	assert_true(recorder_journal_bytes(member->recorder) < 800 * VALUE_SIZE / 2);
 	uint64_t base = member->view.base;
 	stage_stop(stage, 0);

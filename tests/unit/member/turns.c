@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/member/request/turns.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/support/stage.h"
@@ -68,7 +69,7 @@ end(struct scene *scene)
 	caller_close(&scene->other);
 	stage_run(scene->stage, 100);
 	for (unsigned i = 0; i < scene->stage->count; i++) {
-		assert_int_equal(scene->stage->members[i].member->pending_count, 0);
+		assert_int_equal(scene->stage->members[i].member->requests.pending_count, 0);
 		assert_int_equal(turns_under_way(scene->stage->members[i].member), 0);
 	}
 	stage_free(scene->stage);
@@ -264,13 +265,13 @@ what_waits_goes_with_its_connection(void **state)
 	scene.stage->members[0].is_recorder_stuck = true;
 	write_large(&scene.flood, LARGE_COUNT);
 	stage_run(scene.stage, 20);
-	assert_true(member->pending_bytes > LARGE_SIZE);
+	assert_true(member->requests.pending_bytes > LARGE_SIZE);
 	caller_close(&scene.flood);
 	stage_run(scene.stage, 20);
 	scene.stage->members[0].is_recorder_stuck = false;
 	stage_run(scene.stage, 500);
-	assert_int_equal(member->pending_count, 0);
-	assert_int_equal(member->pending_bytes, 0);
+	assert_int_equal(member->requests.pending_count, 0);
+	assert_int_equal(member->requests.pending_bytes, 0);
 	assert_true(member->view.length < length + LARGE_COUNT);
 	caller_close(&scene.other);
 	stage_free(scene.stage);

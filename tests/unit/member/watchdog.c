@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/member/levels.h"
 #include "shared/base/error.h"
 #include "tests/support/stage.h"
 
@@ -151,9 +152,9 @@ hung_database_still_names_the_other_members(void **state)
 	                       strlen(stage->members[0].clients)));
 	assert_int_equal(ask_about(&client, OP_STATUS)->error, SYNOD_RETRY);
 	assert_int_equal(read_key(CONSISTENCY_LOCAL), SYNOD_RETRY);
-	stage->members[2].member->is_restricted = true;
+	stage->members[2].member->access.is_enabled = true;
 	assert_int_equal(ask_about(&client, OP_MEMBERS)->error, SYNOD_DENIED);
-	stage->members[2].member->is_restricted = false;
+	stage->members[2].member->access.is_enabled = false;
 
 	stage->members[2].is_executor_stuck = false;
 	assert_serves_again(2, "old");
@@ -198,14 +199,14 @@ member_that_does_not_apply_sheds_clients(void **state)
 	assert_int_equal(levels_on_hello(third, &old, why), SYNOD_OK);
 	assert_int_equal(levels_on_hello(third, &older, why), SYNOD_OK);
 	third->identity.level = LEVEL_NEWEST;
-	third->damaged = third->applied + 1;
+	third->disk.corrupt_slot = third->applied + 1;
 	assert_int_equal(caller_result(&writer, caller_write(&writer, OP_PUT, "/k", "new")),
 	                 SYNOD_OK);
 	stage_run(stage, LATE_MS);
 	assert_int_equal(state_of(2), READINESS_BEHIND);
 	assert_true(client.is_closed);
 
-	third->damaged = 0;
+	third->disk.corrupt_slot = 0;
 	reconnect(2);
 	assert_serves_again(2, "new");
 }

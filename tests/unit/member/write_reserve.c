@@ -53,7 +53,7 @@ a_flood_of_rewrites_is_bounded_and_blocks_no_withdrawal(void **state)
 	assert_int_equal(put(&caller, "/services/web/large", large), SYNOD_OK);
 	keep_disk_low(stage, &capacity);
 	stage_run(stage, 1000);
-	assert_true(stage->members[0].member->is_low);
+	assert_true(stage->members[0].member->disk.is_low);
 
 	for (unsigned i = 0; i < 60; i++) {
 		int error = put(&caller, "/services/web/large", large);

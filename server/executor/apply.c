@@ -1,0 +1,188 @@
+/* Applies chosen log entries to the namespace and publishes their effects. */
+#include <stdlib.h>
+
+#include "server/base/log.h"
+#include "server/executor/internal.h"
+#include "server/executor/lease_guard.h"
+#include "server/paxos/codec.h"
+#include "shared/base/array.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+
+static void
+record_session_event(struct executor *executor, uint64_t session, uint64_t timeout_ms)
+{
+	ARRAY_RESERVE(executor->session_events, executor->session_capacity,
+	              executor->session_count + 1);
+	executor->session_events[executor->session_count++] = (struct session_event){
+		session, timeout_ms, namespace_is_lease(executor->namespace, session)};
+}
+
+static int
+apply_entry(struct executor *executor, uint64_t slot, const struct entry *entry,
+            struct applied *applied)
+{
+	struct slice bytes = {entry->bytes, entry->size};
+	struct ballot ballot;
+	struct cursor cursor;
+
+	switch (entry->kind) {
+	case ENTRY_COMMAND:
+		return namespace_apply(executor->namespace, slot, bytes, applied,
+		                       &executor->result);
+	case ENTRY_LEADER_START:
+		cursor_init(&cursor, bytes);
+		ballot_decode(&cursor, &ballot);
+		if (cursor_finish(&cursor) == SYNOD_OK)
+			return namespace_apply_start(
+				executor->namespace, slot,
+				(struct command_ballot){ballot.epoch, ballot.round, ballot.member});
+		return namespace_skip(executor->namespace, slot);
+	case ENTRY_STOP: return namespace_apply_stop(executor->namespace, slot, bytes);
+	default: return namespace_skip(executor->namespace, slot);
+	}
+}
+
+/* Only the database can fail here.  The watches then catch up from the history. */
+static void
+publish(struct executor *executor, uint64_t slot, bool has_changes)
+{
+	int error = watches_publish(executor->watches, executor->namespace, slot, has_changes);
+
+	if (error)
+		recover_from_error(executor, error, "cannot read the history");
+}
+
+static int
+check_login(void *context, struct slice login, const char **why)
+{
+	return namespace_judge_login(context, login, why);
+}
+
+void
+apply_notify_member(struct executor *executor)
+{
+	if (executor->options.look != NULL)
+		executor->options.look(executor->options.context, executor->namespace);
+}
+
+/*
+ * Runs before any client learns of the slot.  Slots below the floor were checked already, and their
+ * state may lack credentials that clients have presented since.
+ */
+void
+apply_check_logins(struct executor *executor)
+{
+	struct namespace *namespace = executor->namespace;
+	uint64_t applied = namespace_applied(namespace);
+	bool has_ended;
+	int error;
+
+	if (namespace_logins_changed(namespace) <= executor->logins_checked ||
+	    applied < executor->floor)
+		return;
+	apply_notify_member(executor); /* for revoked certificates */
+	error = admissions_judge(&executor->admissions, check_login, namespace, &has_ended);
+	if (error) {
+		recover_from_error(executor, error, "cannot read who may log in");
+		return;
+	}
+	executor->has_ended_logins |= has_ended;
+	executor->logins_checked = applied;
+}
+
+void
+apply_publish_access_mode(struct executor *executor)
+{
+	if (executor->options.is_closed != NULL)
+		atomic_store(executor->options.is_closed, namespace_is_closed(executor->namespace));
+}
+
+/* While slots behind the floor are applied again, the guard keeps the newer state that it has. */
+void
+apply_update_lease_guard(struct executor *executor, uint64_t opened, uint64_t ended)
+{
+	if (namespace_applied(executor->namespace) >= executor->floor)
+		lease_guard_update(executor->lease_guard, executor->namespace, opened, ended);
+}
+
+static void
+apply_row(struct executor *executor, uint64_t slot, struct apply_row *row)
+{
+	bool is_command = row->entry->kind == ENTRY_COMMAND;
+	struct applied applied = {0};
+	int error;
+
+	buffer_clear(&executor->result);
+	error = apply_entry(executor, slot, row->entry, &applied);
+	entry_release(row->entry);
+	if (error) {
+		if (executor->lacks_room) /* reopening now would fail at the same entry */
+			executor->reopen_ms =
+				clock_now_ms(executor->options.clock) + executor->commit_wait_ms;
+		recover_from_error(executor, error, "cannot apply to the namespace");
+		if (row->pending)
+			respond_error(executor, row->pending, SYNOD_RETRY);
+		return;
+	}
+	/* A session that was opened before the rollback may have ended since. */
+	if (applied.session_opened && slot > executor->floor)
+		record_session_event(executor, applied.session_opened, applied.timeout_ms);
+	if (applied.session_ended)
+		record_session_event(executor, applied.session_ended, 0);
+	apply_update_lease_guard(executor, applied.session_opened, applied.session_ended);
+	if (slot % CHECKPOINT_SLOTS == 0) {
+		executor->checkpoint_slot = slot;
+		executor->checkpoint = namespace_hash(executor->namespace);
+	}
+	apply_check_logins(executor);
+	if (!PLANTED(EVENT_AFTER_ANSWER))
+		publish(executor, slot, is_command);
+	if (row->pending)
+		respond_result(executor, row->pending, applied.error, applied.revision, 0,
+		               buffer_slice(&executor->result));
+	if (PLANTED(EVENT_AFTER_ANSWER))
+		publish(executor, slot, is_command);
+}
+
+/*
+ * Drop a row of an interrupted feed.  It is chosen and will be fed again; a client that retries
+ * gets the stored response.
+ */
+static void
+skip_row(struct executor *executor, struct apply_row *row)
+{
+	entry_release(row->entry);
+	if (row->pending)
+		respond_error(executor, row->pending, SYNOD_RETRY);
+}
+
+static void
+warn_of_quota(void *context, struct slice path, struct slice use)
+{
+	(void)context;
+	log_warning("quota is nearly used up path=%.*s use=\"%.*s\"", (int)path.size,
+	            (const char *)path.bytes, (int)use.size, (const char *)use.bytes);
+}
+
+void
+apply_batch(struct executor *executor, struct apply_item *item)
+{
+	executor->promised = item->promised;
+	stall_begin(&executor->meter);
+	for (uint32_t i = 0; i < item->count; i++) {
+		atomic_fetch_sub(&executor->fed_bytes, item->rows[i].entry->size);
+		if (executor->has_failed || item->generation != executor->generation)
+			skip_row(executor, &item->rows[i]);
+		else
+			apply_row(executor, item->first + i, &item->rows[i]);
+		stall_end(&executor->meter, STALL_COMMAND);
+	}
+	free(item);
+	if (!executor->is_down) {
+		namespace_take_warnings(executor->namespace, warn_of_quota, NULL);
+		apply_publish_access_mode(executor);
+		apply_notify_member(executor);
+	}
+	flusher_flush(&executor->flusher);
+}

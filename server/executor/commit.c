@@ -1,0 +1,187 @@
+/* Decides when to commit the database, commits it, and schedules WAL checkpoints. */
+#include "server/base/log.h"
+#include "server/executor/internal.h"
+#include "server/namespace/history_limit.h"
+#include "shared/base/error.h"
+
+#define SHRINK_INTERVAL_MS 100
+#define COMMIT_WAIT_MAX_MS 10000 /* while the disk is full */
+
+/* The target duration of a commit.  All requests wait while it runs. */
+#define COMMIT_MS 12
+
+/* An attempt that finds the disk full loses everything applied since the last commit. */
+void
+commit_back_off(struct executor *executor)
+{
+	executor->commit_wait_ms *= 2;
+	if (executor->commit_wait_ms > COMMIT_WAIT_MAX_MS)
+		executor->commit_wait_ms = COMMIT_WAIT_MAX_MS;
+}
+
+/*
+ * If a commit finds the disk full, the transaction stays open and readable, and the next interval
+ * tries again.
+ */
+static void
+record_commit_result(struct executor *executor, bool has_room)
+{
+	if (has_room == !executor->lacks_room)
+		return;
+	executor->lacks_room = !has_room;
+	if (has_room)
+		log_info("the database is committed again");
+	else
+		log_error(
+			"the database cannot be committed: disk full; the journal has everything");
+}
+
+void
+commit_on_checkpoint(struct executor *executor, int error)
+{
+	if (error)
+		recover_from_error(executor, error, "cannot copy the log of the database");
+	else
+		executor->checkpointed = executor->copying.settled;
+}
+
+static void
+try_to_commit(struct executor *executor)
+{
+	int error;
+
+	stall_begin(&executor->meter);
+	error = namespace_write_back(executor->namespace);
+	stall_end(&executor->meter, STALL_WRITE_BACK);
+	if (error) {
+		recover_from_error(executor, error, "cannot write to the database");
+		return;
+	}
+	error = database_commit(executor->database);
+	stall_end(&executor->meter,
+	          database_is_settled(executor->database) ? STALL_CHECKPOINT : STALL_COMMIT);
+	if (error == SYNOD_CLOSED) {
+		recover_from_error(executor, SYNOD_NO_SPACE, "cannot commit the database");
+		return;
+	}
+	if (error != SYNOD_OK && error != SYNOD_NO_SPACE) {
+		recover_from_error(executor, error, "cannot commit the database");
+		return;
+	}
+	record_commit_result(executor, error == SYNOD_OK);
+	if (error != SYNOD_OK)
+		return;
+	executor->commit_wait_ms = executor->options.commit_interval_ms;
+	namespace_committed(executor->namespace);
+	error = copying_on_commit(&executor->copying, namespace_applied(executor->namespace));
+	stall_end(&executor->meter, STALL_CHECKPOINT);
+	commit_on_checkpoint(executor, error);
+}
+
+/*
+ * Adapt the commit size: the cost of a node depends on the disk and on whether its neighbours
+ * change too.
+ */
+static void
+size_next_commit(struct executor *executor, unsigned nodes, uint64_t took_us)
+{
+	uint64_t most = COMMIT_NODES_MAX;
+
+	if (nodes < COMMIT_NODES_MIN)
+		return;
+	if (took_us > 0)
+		most = nodes * (COMMIT_MS * UINT64_C(1000)) / took_us;
+	most = (executor->commit_nodes * 3 + most) / 4;
+	if (most < COMMIT_NODES_MIN)
+		most = COMMIT_NODES_MIN;
+	executor->commit_nodes = most < COMMIT_NODES_MAX ? (unsigned)most : COMMIT_NODES_MAX;
+}
+
+/*
+ * Repeated writes to a node share the cost of a commit, so commit early only if most writes are to
+ * different nodes.
+ */
+static bool
+has_enough_to_commit(const struct executor *executor)
+{
+	const struct namespace *namespace = executor->namespace;
+	uint64_t nodes = namespace_changed_nodes(namespace);
+	uint64_t slots = namespace_applied(namespace) - namespace_committed_slot(namespace);
+
+	return namespace_wants_commit(namespace) ||
+	       (nodes >= executor->commit_nodes && nodes * 4 >= slots * 3);
+}
+
+void
+commit_now(struct executor *executor)
+{
+	unsigned nodes = namespace_changed_nodes(executor->namespace);
+	uint64_t begun_us = clock_now_us(executor->options.clock);
+
+	if (atomic_exchange(&executor->wants_checkpoint, false))
+		database_want_checkpoint(executor->database);
+	try_to_commit(executor);
+	size_next_commit(executor, nodes, clock_now_us(executor->options.clock) - begun_us);
+	executor->committed_ms = clock_now_ms(executor->options.clock);
+}
+
+void
+commit_if_large(struct executor *executor)
+{
+	if (!executor->is_down && !executor->lacks_room &&
+	    !copying_hold_commits(&executor->copying) && has_enough_to_commit(executor))
+		commit_now(executor);
+}
+
+void
+commit_if_due(struct executor *executor, uint64_t now_ms)
+{
+	if (!executor->is_down && !copying_hold_commits(&executor->copying) &&
+	    (namespace_is_dirty(executor->namespace) || executor->wants_checkpoint ||
+	     database_is_shrinking(executor->database)) &&
+	    now_ms >= executor->committed_ms + executor->commit_wait_ms)
+		commit_now(executor);
+}
+
+/* On a nearly full disk, writes are refused until the database has shrunk. */
+void
+commit_reclaim_space(struct executor *executor)
+{
+	bool has_dropped;
+
+	if (executor->is_down || executor->has_failed)
+		return;
+	database_save_room(executor->database, executor->is_space_low);
+	if (!executor->is_space_low || executor->lacks_room)
+		return;
+	int error =
+		namespace_limit_history(executor->namespace, HISTORY_BYTES_WHEN_FULL, &has_dropped);
+	if (error) {
+		recover_from_error(executor, error, "cannot shorten the history");
+		return;
+	}
+	if (has_dropped)
+		executor->wants_checkpoint = true;
+	if (database_is_shrinking(executor->database) &&
+	    executor->commit_wait_ms > SHRINK_INTERVAL_MS)
+		executor->commit_wait_ms = SHRINK_INTERVAL_MS;
+}
+
+/* Runs on the checkpointer's thread. */
+static void
+on_copied(void *context)
+{
+	struct executor *executor = context;
+
+	if (atomic_exchange(&executor->is_copied_posted, true))
+		return;
+	executor->copied_item.kind = ITEM_COPIED;
+	actor_post(executor->actor, &executor->copied_item);
+}
+
+void
+commit_open_checkpointer(struct executor *executor)
+{
+	copying_open(&executor->copying, executor->database, executor->options.mode, on_copied,
+	             executor);
+}

@@ -1,0 +1,428 @@
+/* Serves reads once their slot is applied, with fair queuing and backpressure. */
+#include "server/executor/internal.h"
+#include "server/executor/login_lookup.h"
+#include "server/executor/status.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+
+/* A read that waits longer for its slot fails with RETRY, so that the client tries elsewhere. */
+#define READ_WAIT_MAX_MS 5000
+/* The same while a full disk keeps the database closed: status requests time out quickly. */
+#define CLOSED_WAIT_MAX_MS 500
+
+/* The time slice for serving reads before their responses are flushed. */
+#define READING_US 500
+
+/* Checking a client's unsent bytes costs as much as a small read, so only this many reads after a
+ * large response are checked. */
+#define LARGE_ANSWER  4096
+#define READS_CHECKED 100000
+
+/* ---- executing one read ---- */
+
+/* Commit first, because a backup contains only committed data. */
+static int
+begin_backup(struct executor *executor, struct backups *backups, uint64_t *id, uint64_t now_ms)
+{
+	commit_now(executor);
+	if (executor->is_down || executor->has_failed || executor->lacks_room)
+		return SYNOD_NO_SPACE;
+	if (!copying_pause(&executor->copying))
+		return SYNOD_BUSY;
+	*id = clock_random(executor->options.clock) | 1;
+	return backups_begin(
+		backups, executor->database, *id, namespace_revision(executor->namespace),
+		backups == &executor->snapshots ? executor->promised : BALLOT_NONE, now_ms);
+}
+
+/* Members have backup slots of their own, so that clients cannot use them up. */
+static int
+read_backup(struct executor *executor, const struct pending *pending, uint64_t *revision)
+{
+	struct backups *backups = pending->client ? &executor->backups : &executor->snapshots;
+	struct slice body = {pending->body, pending->body_size};
+	uint64_t now_ms = clock_now_ms(executor->options.clock);
+	struct operation backup;
+	int error = SYNOD_OK;
+
+	CHECK(request_body_decode(OP_BACKUP, body, &backup, NULL) == SYNOD_OK);
+	if (backup.copy == 0)
+		error = begin_backup(executor, backups, &backup.copy, now_ms);
+	if (error)
+		return error;
+	return backups_read(backups, backup.copy, backup.position, backup.held, now_ms, revision,
+	                    &executor->result);
+}
+
+/* Authorize a request about the member.  The namespace authorizes requests about nodes. */
+static bool
+is_authorized(const struct namespace *namespace, const struct pending *pending)
+{
+	const struct op_row *row = op_row(pending->op);
+	struct slice user = pending_user(pending);
+
+	if (row->class != OP_CLASS_MEMBER || !pending->client)
+		return true;
+	if (row->right == RIGHT_LOGIN)
+		return !namespace_is_closed(namespace) || user.size > 0;
+	return row->right == RIGHT_NOTHING ||
+	       namespace_permits(namespace, user, row->right, slice_of("/"));
+}
+
+/* Write the reason for the denial to the result. */
+static void
+explain_denial(struct executor *executor, const struct pending *pending)
+{
+	unsigned right = op_row(pending->op)->right;
+	struct buffer text = BUFFER_EMPTY;
+
+	if (right == RIGHT_LOGIN) {
+		pack_string(&executor->result, slice_of(ACCESS_LOG_IN));
+		return;
+	}
+	namespace_explain_denial(executor->namespace, pending_user(pending), right, slice_of("/"),
+	                         &text);
+	pack_string(&executor->result, buffer_slice(&text));
+	buffer_fini(&text);
+}
+
+static int
+look_up_login(struct executor *executor, struct pending *pending)
+{
+	struct slice body = {pending->body, pending->body_size};
+	struct buffer login = BUFFER_EMPTY;
+	int fault = login_look_up(executor->namespace, body, &executor->result, &login);
+
+	CHECK(!login.failed);
+	if (login.size > 0)
+		pending->admission = admissions_add(&executor->admissions, buffer_slice(&login));
+	buffer_fini(&login);
+	return fault;
+}
+
+static int
+read_one(struct executor *executor, struct pending *pending, int *error, uint64_t *revision)
+{
+	struct namespace *namespace = executor->namespace;
+	struct slice body = {pending->body, pending->body_size};
+
+	*error = SYNOD_OK;
+	*revision = namespace_revision(namespace);
+	if (pending->client && admission_end(pending->client->admission)) {
+		*error = SYNOD_RETRY; /* this connection is about to be closed */
+		return SYNOD_OK;
+	}
+	if (!is_authorized(namespace, pending)) {
+		*error = SYNOD_DENIED;
+		explain_denial(executor, pending);
+		return SYNOD_OK;
+	}
+	switch (pending->op) {
+	case OP_STATUS:
+		status_encode(&executor->result, (const struct status_half *)pending->body,
+		              namespace, pending_user(pending), database_bytes(executor->database),
+		              watches_count(executor->watches));
+		return SYNOD_OK;
+	case OP_MEMBERS:
+		return members_encode(&executor->result, (const struct status_half *)pending->body,
+		                      namespace);
+	case OP_SESSIONS:
+		sessions_encode(&executor->result, body, namespace, pending_user(pending));
+		return SYNOD_OK;
+	case OP_TRANSFER: pack_array(&executor->result, 0); return SYNOD_OK;
+	case OP_BACKUP: *error = read_backup(executor, pending, revision); return SYNOD_OK;
+	case OP_LOGIN: return look_up_login(executor, pending);
+	case OP_SESSION_ATTACH:
+		return namespace_attach(namespace, pending->session, body, pending_user(pending),
+		                        error, &executor->result);
+	case OP_WATCH:
+		return watches_start(executor->watches, namespace, pending, error, revision,
+		                     &executor->result);
+	case OP_UNWATCH:
+		*error = watches_end(executor->watches, pending, &executor->result);
+		return SYNOD_OK;
+	default:
+		return namespace_read(namespace, pending_user(pending), pending->op, body, error,
+		                      revision, &executor->result);
+	}
+}
+
+static void
+serve(struct executor *executor, struct pending *pending)
+{
+	bool is_watch = pending->op == OP_WATCH || pending->op == OP_UNWATCH;
+	bool is_long = pending->op != OP_GET;
+	uint64_t revision = 0;
+	int error = SYNOD_OK, failure;
+
+	if (pending->response.size > 0) {
+		respond_relayed(executor, pending);
+		return;
+	}
+	buffer_clear(&executor->result);
+	if (is_long)
+		stall_begin(&executor->meter);
+	failure = read_one(executor, pending, &error, &revision);
+	if (executor->result.size > LARGE_ANSWER)
+		executor->reads_to_check = READS_CHECKED;
+	if (is_long)
+		stall_end(&executor->meter, STALL_READ);
+	if (failure) {
+		error = recover_from_read_error(executor, failure);
+		buffer_clear(&executor->result);
+	}
+	respond_result(executor, pending, error, revision, pending->stale_ms,
+	               buffer_slice(&executor->result));
+	if (is_watch) {
+		pending_started(pending);
+		watches_begin(executor->watches);
+		respond_released(executor);
+	}
+}
+
+/* ---- waiting ---- */
+
+/* Apply backpressure: further responses for this client would only fill memory and delay others. */
+static bool
+is_client_behind(struct executor *executor, const struct pending *pending)
+{
+	if (executor->reads_to_check == 0 || !pending->client ||
+	    op_class(pending->op) != OP_CLASS_READ)
+		return false;
+	executor->reads_to_check--;
+	if (connection_unsent(pending->connection) < ANSWERS_UNSENT_MAX ||
+	    PLANTED(ANSWERS_WITHOUT_BOUND))
+		return false;
+	executor->awaits_client = true;
+	return true;
+}
+
+static bool
+is_readable(struct executor *executor, const struct pending *pending)
+{
+	uint64_t applied;
+
+	if (executor->is_down)
+		return false;
+	if (pending->op == OP_STATUS || pending->op == OP_MEMBERS)
+		return true; /* any state will do */
+	applied = namespace_applied(executor->namespace);
+	if (pending->op == OP_WATCH && !watches_may_start(executor->watches, pending))
+		return false;
+	return applied >= pending->index && applied >= executor->floor &&
+	       !is_client_behind(executor, pending);
+}
+
+static void
+wait_for_slot(struct executor *executor, struct pending *pending)
+{
+	struct pending **at = executor->waiting_end;
+
+	if (PLANTED(RELAYED_REVERSED) && executor->waiting)
+		at = &executor->waiting;
+	pending->next = *at;
+	*at = pending;
+	if (!pending->next)
+		executor->waiting_end = &pending->next;
+}
+
+/* Remove the request at LINK from the waiting list. */
+static struct pending *
+take_waiting(struct executor *executor, struct pending **link)
+{
+	struct pending *pending = *link;
+
+	*link = pending->next;
+	if (!pending->next)
+		executor->waiting_end = link;
+	return pending;
+}
+
+static bool
+uses_fair_queue(const struct pending *pending)
+{
+	return pending->client != NULL && pending->response.size == 0 &&
+	       op_class(pending->op) == OP_CLASS_READ;
+}
+
+void
+read_serve_waiting(struct executor *executor)
+{
+	struct pending **link = &executor->waiting;
+
+	while (*link) {
+		struct pending *pending = *link;
+
+		if (!is_readable(executor, pending)) {
+			link = &pending->next;
+			continue;
+		}
+		take_waiting(executor, link);
+		if (uses_fair_queue(pending))
+			readers_add(&executor->readers, pending);
+		else
+			serve(executor, pending);
+	}
+}
+
+/* Posts an item instead of serving them now, so that other work runs first. */
+void
+read_resume_if_drained(struct executor *executor)
+{
+	if (!atomic_exchange(&executor->awaits_client, false))
+		return;
+	for (struct pending *pending = executor->waiting; pending; pending = pending->next) {
+		if (is_readable(executor, pending)) {
+			executor->awaits_client = true;
+			executor_resume_reads(executor);
+			return;
+		}
+	}
+}
+
+/* A full disk can keep the database closed for long, so status requests report NO_SPACE. */
+static bool
+reports_full_disk(const struct executor *executor, const struct pending *pending)
+{
+	return executor->is_down && executor->lacks_room &&
+	       (pending->op == OP_STATUS || pending->op == OP_MEMBERS);
+}
+
+static unsigned
+wait_max_ms(const struct executor *executor, const struct pending *pending)
+{
+	bool is_closed = executor->is_down && executor->lacks_room;
+
+	return reports_full_disk(executor, pending) ||
+	                       (is_closed && op_class(pending->op) == OP_CLASS_READ)
+	               ? CLOSED_WAIT_MAX_MS
+	               : READ_WAIT_MAX_MS;
+}
+
+void
+read_expire_waiting(struct executor *executor, uint64_t now_ms)
+{
+	struct pending **link = &executor->waiting;
+
+	while (*link) {
+		struct pending *pending = *link;
+		bool is_full = reports_full_disk(executor, pending);
+
+		if (now_ms - pending->started_ms < wait_max_ms(executor, pending)) {
+			link = &pending->next;
+			continue;
+		}
+		take_waiting(executor, link);
+		respond_error(executor, pending, is_full ? SYNOD_NO_SPACE : SYNOD_RETRY);
+	}
+}
+
+void
+read_fail_all(struct executor *executor)
+{
+	struct pending *pending;
+
+	while ((pending = readers_next(&executor->readers)) != NULL)
+		wait_for_slot(executor, pending);
+	read_expire_waiting(executor, UINT64_MAX);
+}
+
+static void
+serve_or_wait(struct executor *executor, struct pending *pending)
+{
+	if (is_readable(executor, pending))
+		serve(executor, pending);
+	else
+		wait_for_slot(executor, pending);
+}
+
+void
+read_serve_queue(struct executor *executor)
+{
+	struct clock *clock = executor->options.clock;
+	uint64_t before_us, now_us, end_us;
+	struct pending *pending;
+
+	if (!readers_are_waiting(&executor->readers))
+		return;
+	now_us = clock_now_us(clock);
+	end_us = now_us + READING_US;
+	while (now_us < end_us && (pending = readers_next(&executor->readers)) != NULL) {
+		struct client *client = pending->client;
+
+		before_us = now_us;
+		serve_or_wait(executor, pending);
+		now_us = clock_now_us(clock);
+		readers_charge(client, now_us - before_us + 1);
+	}
+	if (!readers_are_waiting(&executor->readers) || executor->is_next_reads_posted)
+		return;
+	executor->is_next_reads_posted = true;
+	executor->next_reads_item.kind = ITEM_NEXT_READS;
+	actor_post(executor->actor, &executor->next_reads_item);
+}
+
+void
+read_take(struct executor *executor, struct pending *pending)
+{
+	bool is_relayed = pending->response.size > 0;
+
+	/* The leader's responses arrive in slot order.  Keep that order. */
+	if (is_relayed && pending->index > executor->relayed)
+		executor->relayed = pending->index;
+	else if (is_relayed)
+		pending->index = executor->relayed;
+	if (uses_fair_queue(pending))
+		readers_add(&executor->readers, pending);
+	else
+		serve_or_wait(executor, pending);
+}
+
+/* ---- watches ---- */
+
+void
+read_forget_connection(struct executor *executor, uint64_t connection)
+{
+	struct pending **link = &executor->waiting;
+
+	while (*link) {
+		struct pending *pending = *link;
+
+		if (op_class(pending->op) != OP_CLASS_WATCH ||
+		    pending->connection->id != connection) {
+			link = &pending->next;
+			continue;
+		}
+		take_waiting(executor, link);
+		respond_error(executor, pending, SYNOD_CLOSED);
+	}
+	watches_forget(executor->watches, connection);
+	respond_released(executor);
+}
+
+void
+read_catch_up_watches(struct executor *executor)
+{
+	int error;
+
+	executor->is_catch_up_posted = false;
+	if (executor->is_down || executor->has_failed ||
+	    !watches_want_to_catch_up(executor->watches, namespace_applied(executor->namespace)))
+		return;
+	error = watches_catch_up(executor->watches, executor->namespace);
+	if (error)
+		recover_from_error(executor, error, "cannot read the history");
+	respond_released(executor);
+}
+
+void
+read_schedule_catch_up(struct executor *executor)
+{
+	if (executor->is_catch_up_posted || executor->is_down ||
+	    !watches_want_to_catch_up(executor->watches, namespace_applied(executor->namespace)))
+		return;
+	executor->is_catch_up_posted = true;
+	executor->catch_up_item.kind = ITEM_CATCH_UP;
+	actor_post(executor->actor, &executor->catch_up_item);
+}

@@ -1,0 +1,55 @@
+/* Membership changes. */
+#ifndef SERVER_MEMBER_CHANGES_H
+#define SERVER_MEMBER_CHANGES_H
+
+#include "server/namespace/namespace.h"
+#include "server/network/links.h"
+#include "server/paxos/paxos.h"
+
+struct member;
+
+struct changes *changes_new(void);
+void changes_free(struct member *member);
+unsigned changes_voters(const struct member *member);
+
+/* Return true if the namespace holds the membership.  Above level 0, it soon does. */
+bool changes_are_recorded(const struct member *member);
+
+/* The last applied configuration; its version is 0 if there is none. */
+const struct configuration *changes_configuration(const struct member *member);
+
+/* Return true if there is another voter or, with PART_LEARNER, any other member. */
+bool changes_has_others(const struct member *member, enum part part);
+
+struct paxos_configuration changes_of_core(const struct identity *identity);
+
+/* Call when CONFIGURATION has been applied. */
+void changes_on_configuration(struct member *member, const struct configuration *configuration);
+
+/* Call when the membership in SAVED has been written to the promise files. */
+void changes_on_saved(struct member *member, const struct identity *saved);
+
+/*
+ * Decide on a handshake from an unknown member.  Returns RETRY if it is about to be recorded, else
+ * REMOVED or WRONG_MEMBER.  WHY has 256 bytes.
+ */
+int changes_admit(struct member *member, const struct hello *hello, char *why);
+
+void changes_on_refused(struct member *member, uint64_t peer, int error);
+
+/* On the leader: return NOT_READY if REQUEST would leave too few working voters, else SYNOD_OK. */
+int changes_check(const struct member *member, const struct request *request);
+
+/* Observe a message from another member. */
+void changes_note(struct member *member, uint64_t from, const struct paxos_message *message);
+
+void changes_tick(struct member *member);
+
+/*
+ * Reorder ROWS, which has SIZE bytes for each member in identity.members, to match NEXT.  The rows
+ * of new members are zeroed.
+ */
+void changes_move_rows(const struct member *member, const struct identity *next, void *rows,
+                       size_t size);
+
+#endif

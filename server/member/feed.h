@@ -1,0 +1,35 @@
+/* Feeds chosen entries and reads to the executor, and handles its progress reports. */
+#ifndef SERVER_MEMBER_FEED_H
+#define SERVER_MEMBER_FEED_H
+
+#include "server/executor/executor.h"
+#include "server/worker/recorder.h"
+
+struct member;
+
+/* The executor gets more entries while fewer bytes than this are unapplied. */
+#define FEED_AHEAD_BYTES_MAX (2u << 20)
+
+struct feed *feed_new(void);
+
+/* Feed from member->applied on: at startup, and after the database was rolled back. */
+void feed_begin(struct member *member, uint64_t generation);
+
+/*
+ * Feed the newly chosen entries.  A follower without waiting requests delays this briefly, to feed
+ * larger batches.
+ */
+void feed_executor(struct member *member);
+
+/* Pass a read to the executor, after the chosen entries that its index requires. */
+void feed_read(struct member *member, struct pending *pending);
+
+void feed_on_loaded(struct member *member, struct loaded_item *item);
+
+/* Call after member->applied has advanced. */
+void feed_note_progress(struct member *member);
+
+unsigned feed_stalled_ms(const struct member *member);
+void feed_on_progress(struct member *member, struct progress_item *item);
+
+#endif

@@ -1,0 +1,43 @@
+/* Tracks and raises the feature level: see namespace/level.h. */
+#ifndef SERVER_MEMBER_LEVELS_H
+#define SERVER_MEMBER_LEVELS_H
+
+#include "server/namespace/namespace.h"
+#include "server/network/links.h"
+
+struct member;
+
+struct levels *levels_new(void);
+
+/* The highest level that member INDEX in identity.members supports. */
+unsigned levels_of(const struct member *member, unsigned index);
+
+void levels_on_members(struct member *member, const struct identity *next);
+
+/*
+ * Returns SYNOD_OK, or WRONG_PROTOCOL with WHY (256 bytes) if the peer does not support the
+ * ensemble's level.
+ */
+int levels_on_hello(struct member *member, const struct hello *hello, char *why);
+
+/* Record that this member's files now contain data of LEVEL that bypassed its journal. */
+void levels_raise(struct member *member, unsigned level);
+
+/* Call before the entries of a Paxos update are written or sent. */
+void levels_on_persist(struct member *member);
+
+/* Record the ensemble id that the namespace holds. */
+void levels_on_naming(struct member *member, enum ensemble_naming naming, const uint8_t *id);
+
+/*
+ * Check that the current level allows REQUEST.  Returns SYNOD_OK, UNSUPPORTED, or RETRY if the
+ * level is about to rise.
+ */
+int levels_check(struct member *member, const struct request *request);
+
+/*
+ * On the leader, propose the next level once all members support it, and the id of a new ensemble.
+ */
+void levels_tick(struct member *member);
+
+#endif

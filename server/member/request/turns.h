@@ -1,0 +1,33 @@
+/* The fair queue that decides which write is proposed or forwarded next. */
+#ifndef SERVER_MEMBER_REQUEST_TURNS_H
+#define SERVER_MEMBER_REQUEST_TURNS_H
+
+#include "server/network/pending.h"
+
+struct member;
+
+/*
+ * Bounds on the bytes of writes in flight; the last write may exceed the limit.  The limit falls
+ * when writes are slow, because each write waits for those before it.
+ */
+#define TURNS_UNDER_WAY_MAX (2u << 20)
+
+#define TURNS_UNDER_WAY_MIN (512u << 10)
+
+/* The bytes that one session may have queued.  Further writes fail with BUSY. */
+#define TURNS_WAITING_MAX (16u << 20)
+
+struct turns *turns_new(void);
+void turns_free(struct member *member);
+size_t turns_under_way(const struct member *member);
+
+/* Start a write from a client or another member now, or queue it. */
+void turns_take(struct member *member, struct pending *pending, struct request *request);
+
+/* Start as many queued writes as the limit allows. */
+void turns_next(struct member *member);
+
+/* Called by pending_free(). */
+void turns_done(struct member *member, struct pending *pending);
+
+#endif

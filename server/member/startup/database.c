@@ -1,0 +1,156 @@
+/* Opens the database at startup, and again for the executor after a failure. */
+#include "server/member/startup/database.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "server/base/log.h"
+#include "server/member/startup/journal.h"
+#include "server/member/state.h"
+#include "server/storage/database/damage.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+
+static int
+install_snapshot(struct member *member, char *why)
+{
+	const struct member_options *options = &member->options;
+	bool is_new;
+	int error = snapshot_install(options->disk, options->data, &is_new);
+
+	if (error)
+		snprintf(why, MEMBER_WHY_SIZE,
+		         "%.512s: the database that came from another member cannot take its place "
+		         "(%s)",
+		         options->data, options->disk->ops->why(options->disk));
+	else if (is_new)
+		log_info("the database that came from another member has taken its place");
+	return error;
+}
+
+static int
+open_state(struct member *member, struct opened *opened, char *why)
+{
+	char path[STARTUP_PATH_SIZE], damage[DAMAGE_TEXT_SIZE];
+	int error;
+
+	startup_path(&member->options, "namespace.db", path);
+	error = database_open(path, member->options.vfs, &opened->database, why);
+	if (error)
+		return error;
+	error = namespace_open(&opened->namespace, database_handle(opened->database),
+	                       &member->options.namespace, why);
+	if (error == SYNOD_CORRUPT && damage_describe(database_handle(opened->database), damage))
+		snprintf(why, MEMBER_WHY_SIZE, "%.512s: %s", path, damage);
+	return error;
+}
+
+/* The database can be rebuilt from another member, or from a journal that was never trimmed. */
+static bool
+can_rebuild(struct member *member)
+{
+	char path[STARTUP_PATH_SIZE];
+
+	startup_path(&member->options, "journal", path);
+	return member->has_others || journal_begins_at_first(member->options.disk, path);
+}
+
+int
+startup_open_database(struct member *member, struct opened *opened, char *why)
+{
+	int error = install_snapshot(member, why);
+
+	if (!error)
+		error = open_state(member, opened, why);
+	if (error != SYNOD_CORRUPT)
+		return error;
+	if (!can_rebuild(member)) {
+		size_t used = strlen(why);
+
+		if (opened->database)
+			damage_log(database_handle(opened->database));
+		snprintf(why + used, MEMBER_WHY_SIZE - used,
+		         "; nobody else has it, and the journal begins later: restore the newest "
+		         "backup, see synodd(8), DAMAGE");
+		return error;
+	}
+	log_error("%s: it is set aside, and made anew from the journal or from another member's",
+	          why);
+	database_close(opened->database);
+	opened->database = NULL;
+	error = startup_set_aside(member);
+	if (error)
+		return error;
+	return open_state(member, opened, why);
+}
+
+int
+startup_reopen(void *context, struct namespace **namespace, struct database **database)
+{
+	struct opened opened = {0};
+	char why[MEMBER_WHY_SIZE] = "";
+	int error = startup_open_database(context, &opened, why);
+
+	*namespace = opened.namespace;
+	*database = opened.database;
+	if (error)
+		log_error("cannot open the database again: %s", why);
+	return error;
+}
+
+int
+startup_set_aside(void *context)
+{
+	const struct member_options *options = &((struct member *)context)->options;
+
+	return snapshot_set_aside(options->disk, options->data);
+}
+
+int
+startup_announce(void *context, const struct snapshot_facts *facts)
+{
+	const struct member_options *options = &((struct member *)context)->options;
+
+	return snapshot_announce(options->disk, options->data, facts);
+}
+
+int
+startup_decide(void *context, const struct snapshot_facts *facts)
+{
+	const struct member_options *options = &((struct member *)context)->options;
+
+	return facts ? snapshot_decide(options->disk, options->data)
+	             : snapshot_withdraw(options->disk, options->data);
+}
+
+/* The order matters: first the promise, then the journal, then the database. */
+int
+startup_resume_snapshot(struct member *member, struct opened *opened, char *why)
+{
+	const struct member_options *options = &member->options;
+	struct identity *identity = &member->identity;
+	struct snapshot_facts facts;
+	int error = snapshot_announced(options->disk, options->data, &facts);
+
+	if (!error && facts.applied == 0)
+		return SYNOD_OK;
+	if (!error && ballot_compare(facts.promised, identity->promised) > 0 &&
+	    !PLANTED(PROMISE_LOST_IN_SNAPSHOT))
+		identity->promised = facts.promised;
+	if (!error && facts.level > identity->level) {
+		identity->level = facts.level;
+		snprintf(identity->release, sizeof identity->release, "%s",
+		         level_release(facts.level));
+	}
+	if (!error)
+		error = identity_save(opened->identity_store, identity);
+	if (error) {
+		snprintf(why, MEMBER_WHY_SIZE, "%.512s: cannot be written (%s)", options->data,
+		         options->disk->ops->why(options->disk));
+		return error;
+	}
+	error = startup_make_journal(member, facts.applied, why);
+	if (!error)
+		error = snapshot_decide(options->disk, options->data);
+	return error;
+}
