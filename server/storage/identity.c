@@ -8,7 +8,6 @@
 
 #include "server/paxos/codec.h"
 #include "server/storage/bytes.h"
-#include "server/storage/database/damage.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

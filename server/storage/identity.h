@@ -36,6 +36,12 @@
 #include "server/storage/disk.h"
 #include "shared/protocol/protocol.h"
 
+/* The advice that ends a message about a member that has lost promises or accepted values. */
+#define REPLACE_MEMBER                                                                             \
+	"run `synod member replace NAME NEW_NAME HOST:PORT`, then start the new member in an "     \
+	"empty "                                                                                   \
+	"data directory with the command that it prints; see DAMAGE in synodd(8)"
+
 /* What a member has to do with the epoch. */
 enum part {
 	PART_VOTER = 0,
@@ -79,7 +85,7 @@ struct identity_store;
 /*
  * Read what DIRECTORY holds.  SYNOD_OK; SYNOD_NOT_FOUND if neither file exists
  * (a new member: call identity_create); SYNOD_CORRUPT; SYNOD_WRONG_PROTOCOL (a newer
- * version has written what this one does not know); SYNOD_IO.  WHY (at least 256 bytes)
+ * version has written what this one does not know); SYNOD_IO.  WHY (at least 512 bytes)
  * says what was wrong and what to do.
  */
 int identity_open(struct disk *disk, const char *directory, struct identity *identity,

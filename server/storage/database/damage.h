@@ -8,9 +8,6 @@
 
 #define DAMAGE_TEXT_SIZE 160
 
-/* The next step for a member that has forgotten what it promised or accepted. */
-#define REPLACE_MEMBER "replace it: synod member replace NAME NEW HOST:PORT; see synodd(8), DAMAGE"
-
 /* What a read of DB met last (pages.h): "page 17 at offset 65536 is damaged, in table node".
  * False: nothing. */
 bool damage_describe(sqlite3 *db, char *text);

@@ -2,7 +2,7 @@
 #ifndef SERVER_STORAGE_JOURNAL_RECOVERY_H
 #define SERVER_STORAGE_JOURNAL_RECOVERY_H
 
-#include "server/storage/database/damage.h"
+#include "server/storage/identity.h"
 #include "server/storage/journal/journal_internal.h"
 
 #define QUARANTINE                                                                                 \
