@@ -12,10 +12,12 @@ session_oldest(const struct session_table *sessions)
 {
 	struct session *oldest = NULL;
 
-	for (size_t i = 0; i < sessions->bucket_count; i++)
-		for (struct session *at = sessions->by_id[i]; at != NULL; at = at->next)
-			if (!at->is_lease && (oldest == NULL || at->id < oldest->id))
-				oldest = at;
+	HASH_MAP_EACH (entry, &sessions->by_secret) {
+		struct session *session = HASH_ITEM(entry, struct session, by_secret);
+
+		if (oldest == NULL || session->id < oldest->id)
+			oldest = session;
+	}
 	return oldest;
 }
 

@@ -1,20 +1,16 @@
 /* The cache of nodes: found by path, dropped by age of last use, bounded by count and bytes. */
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 #include "server/namespace/internal.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/protocol/path.h"
-
-#define BUCKETS_MIN 64
 
 void
 cache_init(struct node_cache *cache, size_t count_max, size_t bytes_max)
 {
 	*cache = (struct node_cache){.count_max = count_max, .bytes_max = bytes_max};
-	cache->bucket_count = BUCKETS_MIN;
-	cache->buckets = check_calloc(cache->bucket_count, sizeof *cache->buckets);
 }
 
 static void
@@ -35,10 +31,9 @@ cache_discard(struct node_cache *cache)
 		node_free(node);
 		node = older;
 	}
-	memset(cache->buckets, 0, cache->bucket_count * sizeof *cache->buckets);
+	hash_map_fini(&cache->nodes);
 	cache->newest = NULL;
 	cache->oldest = NULL;
-	cache->count = 0;
 	cache->bytes = 0;
 	cache->dirty_count = 0;
 	cache->dirty_bytes = 0;
@@ -47,29 +42,14 @@ cache_discard(struct node_cache *cache)
 void
 cache_fini(struct node_cache *cache)
 {
-	if (cache->buckets == NULL)
-		return;
 	cache_discard(cache);
-	free(cache->buckets);
 	free(cache->dirty);
 }
 
 bool
 cache_is_full(const struct node_cache *cache)
 {
-	return cache->count > cache->count_max || cache->bytes > cache->bytes_max;
-}
-
-static uint64_t
-key_of(struct slice path)
-{
-	return XXH3_64bits(path.bytes, path.size);
-}
-
-static struct node **
-bucket_of(struct node_cache *cache, uint64_t key)
-{
-	return &cache->buckets[key & (cache->bucket_count - 1)];
+	return cache->nodes.count > cache->count_max || cache->bytes > cache->bytes_max;
 }
 
 static void
@@ -100,35 +80,20 @@ link_newest(struct node_cache *cache, struct node *node)
 struct node *
 cache_find(struct node_cache *cache, struct slice path)
 {
-	uint64_t key = key_of(path);
-	struct node *node = *bucket_of(cache, key);
-
-	while (node != NULL && (node->key != key || node->path_size != path.size ||
-	                        memcmp(node->path, path.bytes, path.size) != 0))
-		node = node->next;
 	cache->lookups++;
-	cache->hits += node != NULL;
-	if (node != NULL && node != cache->newest) {
-		unlink_by_use(cache, node);
-		link_newest(cache, node);
+	HASH_MAP_EACH_MATCH (entry, &cache->nodes, hash_bytes(path)) {
+		struct node *node = HASH_ITEM(entry, struct node, by_path);
+
+		if (node->path_size != path.size || memcmp(node->path, path.bytes, path.size) != 0)
+			continue;
+		cache->hits++;
+		if (node != cache->newest) {
+			unlink_by_use(cache, node);
+			link_newest(cache, node);
+		}
+		return node;
 	}
-	return node;
-}
-
-static void
-grow(struct node_cache *cache)
-{
-	size_t count = cache->bucket_count * 2;
-
-	free(cache->buckets);
-	cache->buckets = check_calloc(count, sizeof *cache->buckets);
-	cache->bucket_count = count;
-	for (struct node *node = cache->newest; node != NULL; node = node->older) {
-		struct node **bucket = bucket_of(cache, node->key);
-
-		node->next = *bucket;
-		*bucket = node;
-	}
+	return NULL;
 }
 
 size_t
@@ -141,19 +106,13 @@ struct node *
 cache_add(struct node_cache *cache, struct slice path)
 {
 	struct node *node = check_malloc(sizeof *node + path.size);
-	struct node **bucket;
 
 	CHECK(path.size <= UINT16_MAX);
 
-	if (cache->count >= cache->bucket_count)
-		grow(cache);
-	*node = (struct node){.key = key_of(path), .path_size = (uint16_t)path.size};
+	*node = (struct node){.path_size = (uint16_t)path.size};
 	memcpy(node->path, path.bytes, path.size);
-	bucket = bucket_of(cache, node->key);
-	node->next = *bucket;
-	*bucket = node;
+	hash_map_insert(&cache->nodes, &node->by_path, hash_bytes(path));
 	link_newest(cache, node);
-	cache->count++;
 	cache->bytes += node_bytes(node);
 	return node;
 }
@@ -161,15 +120,10 @@ cache_add(struct node_cache *cache, struct slice path)
 void
 cache_remove(struct node_cache *cache, struct node *node)
 {
-	struct node **link = bucket_of(cache, node->key);
-
 	CHECK(!node->is_dirty);
 
-	while (*link != node)
-		link = &(*link)->next;
-	*link = node->next;
+	hash_map_remove(&cache->nodes, &node->by_path);
 	unlink_by_use(cache, node);
-	cache->count--;
 	cache->bytes -= node_bytes(node);
 	node_free(node);
 }
@@ -191,11 +145,7 @@ cache_mark_dirty(struct node_cache *cache, struct node *node)
 {
 	if (node->is_dirty)
 		return;
-	if (cache->dirty_count == cache->dirty_capacity) {
-		cache->dirty_capacity = cache->dirty_capacity > 0 ? cache->dirty_capacity * 2 : 64;
-		cache->dirty =
-			check_realloc(cache->dirty, cache->dirty_capacity * sizeof(struct node *));
-	}
+	ARRAY_RESERVE(cache->dirty, cache->dirty_capacity, cache->dirty_count + 1);
 	cache->dirty[cache->dirty_count++] = node;
 	cache->dirty_bytes += node->data_capacity;
 	node->is_dirty = true;

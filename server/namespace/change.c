@@ -10,6 +10,7 @@
 
 #include "server/namespace/history_limit.h"
 #include "server/namespace/internal.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -121,11 +122,7 @@ keep_chunk(struct namespace *namespace)
 	struct history *history = &namespace->history;
 	struct history_rows *rows = &namespace->history_rows;
 
-	if (rows->chunk_count == rows->chunk_capacity) {
-		rows->chunk_capacity = rows->chunk_capacity > 0 ? rows->chunk_capacity * 2 : 16;
-		rows->chunks =
-			check_realloc(rows->chunks, rows->chunk_capacity * sizeof *rows->chunks);
-	}
+	ARRAY_RESERVE(rows->chunks, rows->chunk_capacity, rows->chunk_count + 1);
 	rows->chunks[rows->chunk_count++] = history->open;
 	buffer_append(&rows->changes, history->changes.bytes, history->changes.size);
 	CHECK(!rows->changes.failed);

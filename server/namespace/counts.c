@@ -10,96 +10,67 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
 
-#define PLACES_MIN 16
-
 struct suspected {
-	struct suspected *next;
-	uint64_t key, count;
+	struct hash_entry by_path;
+	uint64_t count;
 	uint16_t path_size;
 	char path[];
 };
 
+static struct slice
+service_path(const struct suspected *service)
+{
+	return (struct slice){(const uint8_t *)service->path, service->path_size};
+}
+
 static void
 drop_suspects(struct counts *counts)
 {
-	for (size_t i = 0; i < counts->place_count; i++) {
-		while (counts->places[i] != NULL) {
-			struct suspected *service = counts->places[i];
-
-			counts->places[i] = service->next;
-			free(service);
-		}
-	}
-	counts->service_count = 0;
+	HASH_MAP_EACH (entry, &counts->services)
+		free(HASH_ITEM(entry, struct suspected, by_path));
+	hash_map_fini(&counts->services);
 }
 
 void
 counts_fini(struct counts *counts)
 {
 	drop_suspects(counts);
-	free(counts->places);
 }
 
-/* Twice as many places, or the first ones. */
-static void
-grow(struct counts *counts)
+static struct suspected *
+find_service(const struct counts *counts, struct slice path)
 {
-	struct suspected **old = counts->places;
-	size_t old_count = counts->place_count;
+	HASH_MAP_EACH_MATCH (entry, &counts->services, hash_bytes(path)) {
+		struct suspected *service = HASH_ITEM(entry, struct suspected, by_path);
 
-	counts->place_count = old_count > 0 ? old_count * 2 : PLACES_MIN;
-	counts->places = check_calloc(counts->place_count, sizeof(struct suspected *));
-	for (size_t i = 0; i < old_count; i++) {
-		struct suspected *service = old[i];
-
-		while (service != NULL) {
-			struct suspected *next = service->next;
-			struct suspected **place =
-				&counts->places[service->key & (counts->place_count - 1)];
-
-			service->next = *place;
-			*place = service;
-			service = next;
-		}
+		if (slice_equal(service_path(service), path))
+			return service;
 	}
-	free(old);
+	return NULL;
 }
 
 static void
 add_suspects(struct counts *counts, struct slice path, int64_t step)
 {
-	uint64_t key = XXH3_64bits(path.bytes, path.size);
-	struct suspected **place, *service;
+	struct suspected *service = find_service(counts, path);
 
-	if (counts->service_count >= counts->place_count)
-		grow(counts);
-	place = &counts->places[key & (counts->place_count - 1)];
-	while (*place != NULL &&
-	       ((*place)->key != key ||
-	        !slice_equal((struct slice){(const uint8_t *)(*place)->path, (*place)->path_size},
-	                     path)))
-		place = &(*place)->next;
-	service = *place;
 	if (service == NULL) {
 		CHECK(step > 0);
-		service = *place = check_calloc(1, sizeof *service + path.size);
-		service->key = key;
+		service = check_calloc(1, sizeof *service + path.size);
 		service->path_size = (uint16_t)path.size;
 		memcpy(service->path, path.bytes, path.size);
-		counts->service_count++;
+		hash_map_insert(&counts->services, &service->by_path, hash_bytes(path));
 	}
 	service->count += (uint64_t)step;
 	if (service->count > 0)
 		return;
-	*place = service->next;
+	hash_map_remove(&counts->services, &service->by_path);
 	free(service);
-	counts->service_count--;
 }
 
 void
@@ -142,12 +113,9 @@ namespace_each_suspected(const struct namespace *namespace,
                          void (*each)(void *context, struct slice service, uint64_t count),
                          void *context)
 {
-	const struct counts *counts = &namespace->counts;
+	HASH_MAP_EACH (entry, &namespace->counts.services) {
+		const struct suspected *service = HASH_ITEM(entry, struct suspected, by_path);
 
-	for (size_t i = 0; i < counts->place_count; i++)
-		for (const struct suspected *service = counts->places[i]; service != NULL;
-		     service = service->next)
-			each(context,
-			     (struct slice){(const uint8_t *)service->path, service->path_size},
-			     service->count);
+		each(context, service_path(service), service->count);
+	}
 }

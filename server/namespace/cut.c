@@ -30,6 +30,7 @@
 #include <string.h>
 
 #include "server/namespace/internal.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -71,10 +72,7 @@ table_add(struct cut_table *cuts, struct slice path)
 
 	CHECK(path.size <= PATH_SIZE_MAX);
 
-	if (cuts->count == cuts->capacity) {
-		cuts->capacity = cuts->capacity > 0 ? cuts->capacity * 2 : 4;
-		cuts->cuts = check_realloc(cuts->cuts, cuts->capacity * sizeof *cuts->cuts);
-	}
+	ARRAY_RESERVE(cuts->cuts, cuts->capacity, cuts->count + 1);
 	cut = &cuts->cuts[cuts->count++];
 	*cut = (struct cut){.path = check_malloc(path.size), .path_size = path.size};
 	memcpy(cut->path, path.bytes, path.size);

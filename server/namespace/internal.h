@@ -14,6 +14,7 @@
 #include "server/namespace/level.h"
 #include "server/namespace/listings.h"
 #include "server/namespace/namespace.h"
+#include "shared/base/hash_map.h"
 
 #define WHY_SIZE 256
 
@@ -73,9 +74,8 @@ int fault_newer(struct namespace *namespace, struct slice release); /* which it 
 /* ---- nodes and their cache (cache.c, node.c) ---- */
 
 struct node {
-	struct node *next;          /* in its bucket */
+	struct hash_entry by_path;
 	struct node *newer, *older; /* by last use */
-	uint64_t key;               /* hash of the path */
 	struct state_hash hash;     /* what it adds to the state hash; zero when absent */
 	struct state_hash data_hash;
 	struct node_stat stat;
@@ -94,9 +94,7 @@ struct node {
 };
 
 struct node_cache {
-	struct node **buckets;
-	size_t bucket_count; /* a power of two */
-	size_t count;
+	struct hash_map nodes;
 	size_t count_max;
 	size_t bytes;
 	size_t bytes_max;
@@ -282,8 +280,7 @@ struct session {
 	bool has_owned;           /* it may own nodes; never false when it does */
 	uint32_t contender_count; /* locks it contends for, exactly, and what cuts hide of these:
 	                           * node_create(), node_delete() and undo_rollback() keep it */
-	struct session *next;     /* in its bucket, by id */
-	struct session *next_by_secret; /* in its bucket, by secret */
+	struct hash_entry by_id, by_secret;
 	uint64_t id;
 	uint64_t generation;
 	uint64_t timeout_ms;
@@ -305,11 +302,8 @@ struct session {
 #define SECRET_HASH_SIZE 32
 
 struct session_table {
-	struct session **by_id;
-	struct session **by_secret; /* no leases */
-	size_t bucket_count;        /* a power of two */
-	size_t count;
-	size_t lease_count; /* of them */
+	struct hash_map by_id;     /* sessions and leases */
+	struct hash_map by_secret; /* sessions only */
 	struct session **dirty;
 	size_t dirty_count;
 	size_t dirty_capacity;
@@ -318,7 +312,6 @@ struct session_table {
 /* The present row of SESSION_EACH; free session->answers. */
 int session_of_row(struct namespace *namespace, struct session *session);
 
-void sessions_init(struct session_table *sessions);
 void sessions_fini(struct session_table *sessions);
 int sessions_load(struct namespace *namespace);
 int sessions_write_back(struct namespace *namespace);
@@ -459,9 +452,7 @@ struct undo_contenders {
 
 struct counts {
 	uint64_t lock_holders, lock_waiters;
-	struct suspected **places; /* services that have suspects */
-	size_t place_count;        /* a power of two, or 0 */
-	size_t service_count;
+	struct hash_map services; /* those that have suspect instances, by path */
 };
 
 void counts_fini(struct counts *counts);
@@ -579,8 +570,7 @@ struct contender {
 };
 
 struct lock {
-	struct lock *next; /* in its bucket */
-	uint64_t key;
+	struct hash_entry by_path;
 	struct contender *contenders; /* ascending by sequence; those that hold come first */
 	uint32_t count, capacity;
 	bool is_loaded;
@@ -590,15 +580,12 @@ struct lock {
 };
 
 struct lock_table {
-	struct lock **buckets;
-	size_t bucket_count; /* a power of two */
-	size_t count;
+	struct hash_map by_path;
 	size_t contender_count; /* of all of them */
 	struct lock **touched;
 	size_t touched_count, touched_capacity;
 };
 
-void locks_init(struct lock_table *locks);
 void locks_fini(struct lock_table *locks);
 /* The lock at PATH with its contenders; NULL if there is no lock node there. */
 int lock_find(struct namespace *namespace, struct slice path, struct lock **lock);
@@ -673,9 +660,6 @@ int configuration_run(struct namespace *namespace, const struct command *command
 
 /* ---- who may do what (access.c) ---- */
 
-struct access_place;
-struct access_member;
-
 struct access {
 	bool is_closed; /* rules count */
 	bool is_whole;  /* nothing but `changed` is to be read */
@@ -684,9 +668,9 @@ struct access {
 	uint64_t logins_changed; /* the last slot in which a secret may have, or a later one */
 	struct buffer changed;   /* packed paths of such nodes, not read yet */
 	unsigned changed_count;
-	struct access_place **places;   /* by path; NULL: no node has been read yet */
-	struct access_place **keys;     /* those with rules, by their node's path */
-	struct access_member **members; /* by user */
+	struct hash_map places;  /* struct access_place, by path */
+	struct hash_map keys;    /* those with rules, by their node's path */
+	struct hash_map members; /* struct access_member, by user */
 	struct access_decision *decisions;
 	/* The latest changes of rules and roles (rule_changes.c).  Any change up to revision
 	 * `unknown_until` may have affected any user at any path. */

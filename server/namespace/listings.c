@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/protocol/path.h"
 
@@ -153,11 +154,7 @@ save(struct listings *listings, struct listing_snapshot *snapshot, struct slice 
 	child->data = copy_slice(&room, data);
 	child->stat = *stat;
 	child->order = snapshot->count;
-	if (snapshot->count == snapshot->capacity) {
-		snapshot->capacity = snapshot->capacity > 0 ? snapshot->capacity * 2 : 16;
-		snapshot->saved = check_realloc(snapshot->saved,
-		                                snapshot->capacity * sizeof *snapshot->saved);
-	}
+	ARRAY_RESERVE(snapshot->saved, snapshot->capacity, snapshot->count + 1);
 	snapshot->saved[snapshot->count++] = child;
 	snapshot->is_sorted = false;
 	snapshot->size_bytes += size_of(child);

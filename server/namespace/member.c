@@ -85,7 +85,8 @@ namespace_ensemble(const struct namespace *namespace, uint8_t id[CLUSTER_ID_SIZE
 	}
 	if (namespace->is_restored)
 		return ENSEMBLE_UNNAMED;
-	return namespace->has_members || namespace->sessions.count > 0 || namespace->revision > 1
+	return namespace->has_members || namespace->sessions.by_id.count > 0 ||
+	                       namespace->revision > 1
 	               ? ENSEMBLE_BY_PEERS
 	               : ENSEMBLE_UNNAMED;
 }

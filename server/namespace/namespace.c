@@ -244,8 +244,6 @@ namespace_open(struct namespace **result, sqlite3 *db, const struct namespace_op
 	set_options(&namespace->options, options);
 	cache_init(&namespace->cache, namespace->options.cache_nodes,
 	           namespace->options.cache_bytes);
-	sessions_init(&namespace->sessions);
-	locks_init(&namespace->locks);
 	namespace->next_due_ms = UINT64_MAX;
 	error = open_database(namespace);
 	if (error != SYNOD_OK) {
@@ -371,7 +369,7 @@ namespace_cache_use(const struct namespace *namespace, uint64_t *lookups, uint64
 uint64_t
 namespace_sessions(const struct namespace *namespace)
 {
-	return namespace->sessions.count - namespace->sessions.lease_count;
+	return namespace->sessions.by_secret.count;
 }
 
 struct state_hash

@@ -6,6 +6,7 @@
 
 #include "server/paxos/core.h"
 #include "server/paxos/learner.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/planted.h"
 
@@ -49,11 +50,7 @@ staged_is_for(const struct acceptor_staged *staged, struct ballot ballot)
 static void
 staged_append(struct acceptor_staged *staged, struct entry *entry)
 {
-	if (staged->count == staged->capacity) {
-		staged->capacity = staged->capacity == 0 ? 64 : staged->capacity * 2;
-		staged->entries =
-			check_realloc(staged->entries, staged->capacity * sizeof(struct entry *));
-	}
+	ARRAY_RESERVE(staged->entries, staged->capacity, staged->count + 1);
 	staged->entries[staged->count++] = entry_retain(entry);
 }
 

@@ -8,6 +8,7 @@
 #include "server/paxos/core.h"
 #include "server/paxos/learner.h"
 #include "server/paxos/quorum.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -253,11 +254,7 @@ suffix_take(struct suffix *suffix, const struct paxos_message *message)
 	for (uint64_t slot = end + 1; slot <= last; slot++) {
 		struct entry *entry = message->entries[slot - message->previous - 1];
 
-		if (suffix->count == suffix->capacity) {
-			suffix->capacity = suffix->capacity == 0 ? 64 : suffix->capacity * 2;
-			suffix->entries = check_realloc(suffix->entries,
-			                                suffix->capacity * sizeof(struct entry *));
-		}
+		ARRAY_RESERVE(suffix->entries, suffix->capacity, suffix->count + 1);
 		suffix->entries[suffix->count++] = entry_retain(entry);
 		suffix->bytes += log_cost(entry);
 	}

@@ -7,6 +7,7 @@
 #include "server/paxos/core.h"
 #include "server/paxos/learner.h"
 #include "server/paxos/quorum.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -14,11 +15,7 @@
 static void
 round_add(struct read_round *round, member_id member, uint64_t cookie)
 {
-	if (round->count == round->capacity) {
-		round->capacity = round->capacity == 0 ? 64 : round->capacity * 2;
-		round->waiters =
-			check_realloc(round->waiters, round->capacity * sizeof(*round->waiters));
-	}
+	ARRAY_RESERVE(round->waiters, round->capacity, round->count + 1);
 	round->waiters[round->count++] = (struct read_waiter){member, cookie};
 }
 

@@ -4,62 +4,44 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "shared/base/array.h"
 #include "shared/base/check.h"
-
-#define CAPACITY_MIN 8
-
-/* ARRAY with room for one more element of SIZE bytes, zeroed, and counted. */
-static void *
-grow(void *array, uint32_t *count, uint32_t *capacity, size_t size)
-{
-	if (*count == *capacity) {
-		*capacity = *capacity == 0 ? CAPACITY_MIN : *capacity * 2;
-		array = check_realloc(array, *capacity * size);
-	}
-	memset((char *)array + *count * size, 0, size);
-	(*count)++;
-	return array;
-}
 
 struct paxos_persist *
 update_persist(struct paxos_update *update)
 {
-	update->persists = grow(update->persists, &update->persist_count, &update->persist_capacity,
-	                        sizeof(*update->persists));
-	return &update->persists[update->persist_count - 1];
+	ARRAY_RESERVE(update->persists, update->persist_capacity, update->persist_count + 1);
+	return memset(&update->persists[update->persist_count++], 0, sizeof *update->persists);
 }
 
 struct paxos_message *
 update_message(struct paxos_update *update)
 {
-	update->messages = grow(update->messages, &update->message_count, &update->message_capacity,
-	                        sizeof(*update->messages));
-	return &update->messages[update->message_count - 1];
+	ARRAY_RESERVE(update->messages, update->message_capacity, update->message_count + 1);
+	return memset(&update->messages[update->message_count++], 0, sizeof *update->messages);
 }
 
 struct paxos_load *
 update_load(struct paxos_update *update)
 {
-	update->loads = grow(update->loads, &update->load_count, &update->load_capacity,
-	                     sizeof(*update->loads));
-	return &update->loads[update->load_count - 1];
+	ARRAY_RESERVE(update->loads, update->load_capacity, update->load_count + 1);
+	return memset(&update->loads[update->load_count++], 0, sizeof *update->loads);
 }
 
 void
 update_read(struct paxos_update *update, uint64_t cookie, int error, uint64_t index)
 {
-	update->reads = grow(update->reads, &update->read_count, &update->read_capacity,
-	                     sizeof(*update->reads));
-	update->reads[update->read_count - 1] =
+	ARRAY_RESERVE(update->reads, update->read_capacity, update->read_count + 1);
+	update->reads[update->read_count++] =
 		(struct paxos_read){.cookie = cookie, .error = error, .index = index};
 }
 
 void
 update_transition(struct paxos_update *update, const struct paxos_transition *transition)
 {
-	update->transitions = grow(update->transitions, &update->transition_count,
-	                           &update->transition_capacity, sizeof(*update->transitions));
-	update->transitions[update->transition_count - 1] = *transition;
+	ARRAY_RESERVE(update->transitions, update->transition_capacity,
+	              update->transition_count + 1);
+	update->transitions[update->transition_count++] = *transition;
 }
 
 struct entry **

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "server/base/owner.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -120,10 +121,7 @@ read_names(DIR *directory, const char *path, char ***names, size_t *count)
 			return errno ? failure("readdir", path, errno) : SYNOD_OK;
 		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
 			continue;
-		if (*count == capacity) {
-			capacity = capacity ? 2 * capacity : 64;
-			*names = check_realloc(*names, capacity * sizeof **names);
-		}
+		ARRAY_RESERVE(*names, capacity, *count + 1);
 		(*names)[(*count)++] = check_strdup(entry->d_name);
 	}
 }

@@ -2,19 +2,16 @@
 #include <stdlib.h>
 
 #include "server/watch/table.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
-
-#define ROOM_MIN 8 /* a power of two, as WATCHES_ENDING_MAX is */
 
 void
 early_note(struct subscriber *subscriber, uint64_t number, uint64_t order)
 {
 	struct early_ends *early = &subscriber->early;
 
-	if (early->noted == early->capacity && early->capacity < WATCHES_ENDING_MAX) {
-		early->capacity = early->capacity > 0 ? early->capacity * 2 : ROOM_MIN;
-		early->ends = check_realloc(early->ends, early->capacity * sizeof *early->ends);
-	}
+	if (early->capacity < WATCHES_ENDING_MAX)
+		ARRAY_RESERVE(early->ends, early->capacity, early->noted + 1);
 	early->ends[early->noted++ % early->capacity] = (struct early_end){number, order};
 }
 

@@ -6,19 +6,11 @@
 #include <string.h>
 
 #include "server/watch/table.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/planted.h"
 
 /* ---- the run ---- */
-
-static void *
-grow(void *memory, uint32_t count, uint32_t *capacity, size_t size)
-{
-	if (count < *capacity)
-		return memory;
-	*capacity = *capacity ? *capacity * 2 : 64;
-	return check_realloc(memory, *capacity * size);
-}
 
 void
 run_clear(struct run *run)
@@ -34,7 +26,7 @@ run_clear(struct run *run)
 struct change *
 run_add(struct run *run)
 {
-	run->changes = grow(run->changes, run->count, &run->capacity, sizeof *run->changes);
+	ARRAY_RESERVE(run->changes, run->capacity, run->count + 1);
 	return &run->changes[run->count++];
 }
 
@@ -56,12 +48,11 @@ run_fini(struct run *run)
 void
 run_hit(struct run *run, struct watch *watch, uint32_t change)
 {
-	run->hits = grow(run->hits, run->hit_count, &run->hit_capacity, sizeof *run->hits);
+	ARRAY_RESERVE(run->hits, run->hit_capacity, run->hit_count + 1);
 	run->hits[run->hit_count] = (struct hit){change, NO_HIT};
 	if (watch->first_hit == NO_HIT) {
 		watch->first_hit = run->hit_count;
-		run->touched = grow(run->touched, run->touched_count, &run->touched_capacity,
-		                    sizeof(struct watch *));
+		ARRAY_RESERVE(run->touched, run->touched_capacity, run->touched_count + 1);
 		run->touched[run->touched_count++] = watch;
 	} else {
 		run->hits[watch->last_hit].next = run->hit_count;
@@ -174,8 +165,7 @@ compose(const struct run *run, struct composed *composed, const struct watch *wa
 	for (uint32_t at = watch->first_hit; at != NO_HIT; at = run->hits[at].next) {
 		uint32_t index = run->hits[at].change;
 
-		composed->changes = grow(composed->changes, composed->count, &composed->capacity,
-		                         sizeof *composed->changes);
+		ARRAY_RESERVE(composed->changes, composed->capacity, composed->count + 1);
 		composed->changes[composed->count++] = index;
 		encode_change(&composed->items, &run->changes[index], watch->with_data);
 	}

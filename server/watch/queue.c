@@ -162,7 +162,7 @@ watches_must_hold(const struct watches *watches, const struct pending *pending, 
 
 	if (precedes_a_watch(pending))
 		return true;
-	if (watches->table.subscriber_count == 0)
+	if (watches->table.subscribers.count == 0)
 		return false;
 	subscriber = watch_table_subscriber(&watches->table, pending->connection->id);
 	if (!subscriber)

@@ -7,30 +7,31 @@
 #include "shared/base/check.h"
 #include "shared/protocol/path.h"
 
-#define BUCKETS_MIN 64
-
 /* FNV-1a: the hashes of all ancestors fall out of one pass over a path. */
 #define HASH_START  UINT64_C(0xcbf29ce484222325)
 #define HASH_FACTOR UINT64_C(0x100000001b3)
 
 static uint64_t
-hash_bytes(uint64_t hash, const uint8_t *bytes, size_t size)
+hash_key(const uint8_t *bytes, size_t size)
 {
+	uint64_t hash = HASH_START;
+
 	for (size_t i = 0; i < size; i++)
 		hash = (hash ^ bytes[i]) * HASH_FACTOR;
 	return hash;
 }
 
-static size_t
-bucket_of(uint64_t hash, size_t buckets)
+/* The map uses the low bits, which FNV-1a mixes poorly. */
+static uint64_t
+fold(uint64_t hash)
 {
-	return (size_t)(hash ^ hash >> 29) & (buckets - 1);
+	return hash ^ hash >> 29;
 }
 
 static uint64_t
 hash_number(uint64_t connection, uint64_t number)
 {
-	return (connection * UINT64_C(0x9e3779b97f4a7c15) + number) * UINT64_C(0xbf58476d1ce4e5b9);
+	return hash_integer(hash_integer(connection) + number);
 }
 
 /* ---- paths ---- */
@@ -52,185 +53,93 @@ key_of_session(uint64_t session)
 static struct spot *
 find_spot(const struct watch_table *table, uint64_t hash, const uint8_t *key, size_t size)
 {
-	struct spot *spot = table->spots[bucket_of(hash, table->spot_buckets)];
+	HASH_MAP_EACH_MATCH (entry, &table->spots, fold(hash)) {
+		struct spot *spot = HASH_ITEM(entry, struct spot, by_key);
 
-	while (spot &&
-	       (spot->hash != hash || spot->key_size != size || memcmp(spot->key, key, size) != 0))
-		spot = spot->same_bucket;
-	return spot;
-}
-
-static void
-grow_spots(struct watch_table *table)
-{
-	size_t buckets = table->spot_buckets * 2;
-	struct spot **spots = check_calloc(buckets, sizeof(struct spot *));
-
-	for (size_t i = 0; i < table->spot_buckets; i++) {
-		while (table->spots[i]) {
-			struct spot *spot = table->spots[i];
-			struct spot **bucket = &spots[bucket_of(spot->hash, buckets)];
-
-			table->spots[i] = spot->same_bucket;
-			spot->same_bucket = *bucket;
-			*bucket = spot;
-		}
+		if (spot->key_size == size && memcmp(spot->key, key, size) == 0)
+			return spot;
 	}
-	free(table->spots);
-	table->spots = spots;
-	table->spot_buckets = buckets;
+	return NULL;
 }
 
 static struct spot *
 add_spot(struct watch_table *table, struct slice key)
 {
-	uint64_t hash = hash_bytes(HASH_START, key.bytes, key.size);
+	uint64_t hash = hash_key(key.bytes, key.size);
 	struct spot *spot = find_spot(table, hash, key.bytes, key.size);
-	struct spot **bucket;
 
 	if (spot)
 		return spot;
-	if (table->spot_count >= table->spot_buckets)
-		grow_spots(table);
 	spot = check_calloc(1, sizeof *spot + key.size);
-	spot->hash = hash;
 	spot->key_size = (uint16_t)key.size;
 	memcpy(spot->key, key.bytes, key.size);
-	bucket = &table->spots[bucket_of(hash, table->spot_buckets)];
-	spot->same_bucket = *bucket;
-	*bucket = spot;
-	table->spot_count++;
+	hash_map_insert(&table->spots, &spot->by_key, fold(hash));
 	return spot;
 }
 
 static void
 drop_spot_if_empty(struct watch_table *table, struct spot *spot)
 {
-	struct spot **at = &table->spots[bucket_of(spot->hash, table->spot_buckets)];
-
 	for (unsigned i = 0; i < WATCH_SUBTREE; i++) {
 		if (spot->watches[i])
 			return;
 	}
-	while (*at != spot)
-		at = &(*at)->same_bucket;
-	*at = spot->same_bucket;
-	table->spot_count--;
+	hash_map_remove(&table->spots, &spot->by_key);
 	free(spot);
 }
 
 /* ---- numbers ---- */
 
-static struct watch **
-number_bucket(const struct watch_table *table, uint64_t connection, uint64_t number)
-{
-	return &table->numbers[bucket_of(hash_number(connection, number), table->number_buckets)];
-}
-
-static void
-grow_numbers(struct watch_table *table)
-{
-	struct watch **old = table->numbers;
-	size_t old_buckets = table->number_buckets;
-
-	table->number_buckets = old_buckets * 2;
-	table->numbers = check_calloc(table->number_buckets, sizeof(struct watch *));
-	for (size_t i = 0; i < old_buckets; i++) {
-		while (old[i]) {
-			struct watch *watch = old[i];
-			struct watch **bucket =
-				number_bucket(table, watch->subscriber->id, watch->number);
-
-			old[i] = watch->same_bucket;
-			watch->same_bucket = *bucket;
-			*bucket = watch;
-		}
-	}
-	free(old);
-}
-
 struct watch *
 watch_table_find(const struct watch_table *table, uint64_t connection, uint64_t number)
 {
-	struct watch *watch = *number_bucket(table, connection, number);
+	HASH_MAP_EACH_MATCH (entry, &table->watches, hash_number(connection, number)) {
+		struct watch *watch = HASH_ITEM(entry, struct watch, by_number);
 
-	while (watch && (watch->number != number || watch->subscriber->id != connection))
-		watch = watch->same_bucket;
-	return watch;
+		if (watch->number == number && watch->subscriber->id == connection)
+			return watch;
+	}
+	return NULL;
 }
 
 /* ---- connections ---- */
 
-static struct subscriber **
-subscriber_bucket(const struct watch_table *table, uint64_t connection)
-{
-	return &table->subscribers[connection & (table->subscriber_buckets - 1)];
-}
-
-static void
-grow_subscribers(struct watch_table *table)
-{
-	free(table->subscribers);
-	table->subscriber_buckets *= 2;
-	table->subscribers = check_calloc(table->subscriber_buckets, sizeof(struct subscriber *));
-	for (struct subscriber *at = table->first; at; at = at->next) {
-		struct subscriber **bucket = subscriber_bucket(table, at->id);
-
-		at->same_bucket = *bucket;
-		*bucket = at;
-	}
-}
-
 struct subscriber *
 watch_table_subscriber(const struct watch_table *table, uint64_t connection)
 {
-	struct subscriber *subscriber = *subscriber_bucket(table, connection);
-
-	while (subscriber && subscriber->id != connection)
-		subscriber = subscriber->same_bucket;
-	return subscriber;
+	return HASH_ITEM(hash_map_find(&table->subscribers, hash_integer(connection)),
+	                 struct subscriber, by_id);
 }
 
 struct subscriber *
 watch_table_add_subscriber(struct watch_table *table, struct connection *connection)
 {
 	struct subscriber *subscriber = watch_table_subscriber(table, connection->id);
-	struct subscriber **bucket;
 
 	if (subscriber)
 		return subscriber;
-	if (table->subscriber_count >= table->subscriber_buckets)
-		grow_subscribers(table);
 	subscriber = check_calloc(1, sizeof *subscriber);
 	subscriber->connection = connection_retain(connection);
 	subscriber->id = connection->id;
 	subscriber->held_end = &subscriber->held;
-	bucket = subscriber_bucket(table, connection->id);
-	subscriber->same_bucket = *bucket;
-	*bucket = subscriber;
+	hash_map_insert(&table->subscribers, &subscriber->by_id, hash_integer(subscriber->id));
 	subscriber->next = table->first;
 	subscriber->link = &table->first;
 	if (subscriber->next)
 		subscriber->next->link = &subscriber->next;
 	table->first = subscriber;
-	table->subscriber_count++;
 	return subscriber;
 }
 
 void
 table_remove_subscriber(struct watch_table *table, struct subscriber *subscriber)
 {
-	struct subscriber **at = subscriber_bucket(table, subscriber->id);
-
 	CHECK(!subscriber->watches);
 	CHECK(!subscriber->held);
-	while (*at != subscriber)
-		at = &(*at)->same_bucket;
-	*at = subscriber->same_bucket;
+	hash_map_remove(&table->subscribers, &subscriber->by_id);
 	*subscriber->link = subscriber->next;
 	if (subscriber->next)
 		subscriber->next->link = subscriber->link;
-	table->subscriber_count--;
 	early_clear(subscriber);
 	admission_release(subscriber->admission);
 	connection_release(subscriber->connection);
@@ -240,23 +149,14 @@ table_remove_subscriber(struct watch_table *table, struct subscriber *subscriber
 /* ---- watches ---- */
 
 void
-watch_table_init(struct watch_table *table)
-{
-	table->spot_buckets = table->number_buckets = table->subscriber_buckets = BUCKETS_MIN;
-	table->spots = check_calloc(BUCKETS_MIN, sizeof(struct spot *));
-	table->numbers = check_calloc(BUCKETS_MIN, sizeof(struct watch *));
-	table->subscribers = check_calloc(BUCKETS_MIN, sizeof(struct subscriber *));
-}
-
-void
 watch_table_fini(struct watch_table *table)
 {
-	CHECK(table->count == 0);
-	CHECK(table->spot_count == 0);
-	CHECK(table->subscriber_count == 0);
-	free(table->spots);
-	free(table->numbers);
-	free(table->subscribers);
+	CHECK(table->watches.count == 0);
+	CHECK(table->spots.count == 0);
+	CHECK(table->subscribers.count == 0);
+	hash_map_fini(&table->spots);
+	hash_map_fini(&table->watches);
+	hash_map_fini(&table->subscribers);
 }
 
 static void
@@ -264,7 +164,6 @@ link_watch(struct watch_table *table, struct watch *watch)
 {
 	unsigned list = watch->scope == WATCH_OWNED ? 0 : watch->scope - 1u;
 	struct watch **first = &watch->spot->watches[list];
-	struct watch **bucket = number_bucket(table, watch->subscriber->id, watch->number);
 
 	watch->next = *first;
 	watch->link = first;
@@ -276,8 +175,8 @@ link_watch(struct watch_table *table, struct watch *watch)
 	if (watch->next_of)
 		watch->next_of->link_of = &watch->next_of;
 	watch->subscriber->watches = watch;
-	watch->same_bucket = *bucket;
-	*bucket = watch;
+	hash_map_insert(&table->watches, &watch->by_number,
+	                hash_number(watch->subscriber->id, watch->number));
 }
 
 struct watch *
@@ -287,8 +186,6 @@ watch_table_add(struct watch_table *table, struct subscriber *subscriber,
 	struct session_key key = key_of_session(session);
 	struct watch *watch = check_calloc(1, sizeof *watch);
 
-	if (table->count >= table->number_buckets)
-		grow_numbers(table);
 	watch->subscriber = subscriber;
 	watch->number = request->watch;
 	watch->scope = request->scope;
@@ -299,19 +196,14 @@ watch_table_add(struct watch_table *table, struct subscriber *subscriber,
 	                                      : request->path);
 	link_watch(table, watch);
 	subscriber->count++;
-	table->count++;
 	return watch;
 }
 
 void
 watch_table_remove(struct watch_table *table, struct watch *watch)
 {
-	struct watch **at = number_bucket(table, watch->subscriber->id, watch->number);
-
 	CHECK(watch->queue == QUEUE_NONE);
-	while (*at != watch)
-		at = &(*at)->same_bucket;
-	*at = watch->same_bucket;
+	hash_map_remove(&table->watches, &watch->by_number);
 	*watch->link = watch->next;
 	if (watch->next)
 		watch->next->link = watch->link;
@@ -320,7 +212,6 @@ watch_table_remove(struct watch_table *table, struct watch *watch)
 		watch->next_of->link_of = watch->link_of;
 	drop_spot_if_empty(table, watch->spot);
 	watch->subscriber->count--;
-	table->count--;
 	watch_miss_nothing(watch);
 	free(watch);
 }
@@ -384,7 +275,7 @@ static void
 match_session(const struct match *match, uint64_t session)
 {
 	struct session_key key = key_of_session(session);
-	uint64_t hash = hash_bytes(HASH_START, key.bytes, sizeof key.bytes);
+	uint64_t hash = hash_key(key.bytes, sizeof key.bytes);
 	const struct spot *spot = find_spot(match->table, hash, key.bytes, sizeof key.bytes);
 
 	if (spot)
@@ -397,7 +288,7 @@ watch_table_match(const struct watch_table *table, const struct change *change,
 {
 	struct match match = {table, each, context};
 
-	if (table->count == 0)
+	if (table->watches.count == 0)
 		return;
 	match_path(&match, change->path);
 	if (change->owner != 0)

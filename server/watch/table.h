@@ -6,6 +6,7 @@
 #define SERVER_WATCH_TABLE_H
 
 #include "server/watch/watches.h"
+#include "shared/base/hash_map.h"
 
 /* The next change to tell. */
 struct position {
@@ -32,7 +33,7 @@ struct watch {
 	struct spot *spot;
 	struct watch *next, **link;             /* of the same spot and scope */
 	struct watch *next_of, **link_of;       /* of the same connection */
-	struct watch *same_bucket;              /* by connection and number */
+	struct hash_entry by_number;            /* by connection and number */
 	struct watch *queue_next, **queue_link; /* unless live */
 	uint64_t number;
 	struct position position;     /* unless live */
@@ -57,8 +58,7 @@ struct place {
 
 /* A path that is watched; or a session, under a key that is no path. */
 struct spot {
-	struct spot *same_bucket;
-	uint64_t hash;
+	struct hash_entry by_key;
 	struct watch *watches[WATCH_SUBTREE]; /* by scope; of a session all in the first */
 	uint16_t key_size;
 	uint8_t key[];
@@ -82,7 +82,7 @@ struct subscriber {
 	uint64_t id;                    /* its */
 	char user[ACCESS_NAME_MAX + 1]; /* who is there: see struct client */
 	struct admission *admission;    /* see struct client; one reference */
-	struct subscriber *same_bucket;
+	struct hash_entry by_id;
 	struct subscriber *next, **link; /* all */
 	struct subscriber *next_slow;
 	struct subscriber *next_holding;
@@ -102,15 +102,10 @@ struct subscriber {
 };
 
 struct watch_table {
-	struct spot **spots;
-	struct watch **numbers;
-	struct subscriber **subscribers;
-	size_t spot_buckets, number_buckets, subscriber_buckets; /* powers of two */
-	size_t spot_count, count, subscriber_count;
+	struct hash_map spots, watches, subscribers;
 	struct subscriber *first; /* of all */
 };
 
-void watch_table_init(struct watch_table *table);
 void watch_table_fini(struct watch_table *table);
 
 struct subscriber *watch_table_subscriber(const struct watch_table *table, uint64_t connection);

@@ -18,7 +18,6 @@ watches_new(struct flusher *flusher, size_t output_max)
 {
 	struct watches *watches = check_calloc(1, sizeof *watches);
 
-	watch_table_init(&watches->table);
 	watches->flusher = flusher;
 	watches->output_max = output_max > 0 ? output_max : WATCH_OUTPUT_MAX;
 	watches->queue_end = &watches->queue;
@@ -44,7 +43,7 @@ watches_free(struct watches *watches)
 uint64_t
 watches_count(const struct watches *watches)
 {
-	return watches->table.count;
+	return watches->table.watches.count;
 }
 
 struct buffer
@@ -105,7 +104,7 @@ complaint(const struct watches *watches, const struct namespace *namespace,
 	*error = SYNOD_LIMIT;
 	if (subscriber && subscriber->count >= WATCHES_PER_CLIENT_MAX + WATCHES_ENDING_MAX)
 		return "this connection has as many watches as it may";
-	if (watches->table.count >= WATCHES_MAX)
+	if (watches->table.watches.count >= WATCHES_MAX)
 		return "this member keeps as many watches as it may";
 	*error = SYNOD_OK;
 	return NULL;
@@ -162,7 +161,7 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
 	CHECK(!watches->begun);
 	if (watches->told < applied)
 		watches->told = applied;
-	if (watches->table.count == 0)
+	if (watches->table.watches.count == 0)
 		watches->ruled = namespace_ruled(namespace);
 	*revision = namespace_revision(namespace);
 	*error = watch_request_decode(body, &request, &why);
@@ -448,7 +447,7 @@ watches_publish(struct watches *watches, struct namespace *namespace, uint64_t s
 	if (slot <= watches->told)
 		return SYNOD_OK;
 	watches->told = slot;
-	if (!has_changes || watches->table.count == 0)
+	if (!has_changes || watches->table.watches.count == 0)
 		return SYNOD_OK;
 	failure = publish(watches, namespace, slot);
 	apply_changed_rules(watches, namespace);
@@ -480,7 +479,7 @@ is_due(const struct watches *watches, const struct subscriber *subscriber)
 static void
 send_marks(struct watches *watches)
 {
-	size_t looks = watches->table.subscriber_count;
+	size_t looks = watches->table.subscribers.count;
 	unsigned marks = 0;
 
 	if (looks > MARK_LOOKS_MAX)

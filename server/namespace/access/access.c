@@ -665,7 +665,6 @@ namespace_each_lease_rule(const struct namespace *namespace,
 	const struct rule_visit visit = {each, context};
 
 	visit_lease_places(access, NULL, &visit);
-	for (size_t i = 0; access->members != NULL && i < RULES_BUCKETS; i++)
-		for (const struct access_member *at = access->members[i]; at != NULL; at = at->next)
-			visit_lease_places(access, at, &visit);
+	HASH_MAP_EACH (entry, &access->members)
+		visit_lease_places(access, HASH_ITEM(entry, struct access_member, by_user), &visit);
 }

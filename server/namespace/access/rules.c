@@ -9,8 +9,8 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -23,12 +23,6 @@
 
 /* ---- the tables ---- */
 
-static size_t
-bucket_of(struct slice key)
-{
-	return XXH3_64bits(key.bytes, key.size) & (RULES_BUCKETS - 1);
-}
-
 struct slice
 rules_path(const struct access_place *place)
 {
@@ -38,40 +32,43 @@ rules_path(const struct access_place *place)
 struct access_place *
 rules_find(const struct access *access, struct slice path)
 {
-	struct access_place *place =
-		access->places != NULL ? access->places[bucket_of(path)] : NULL;
+	HASH_MAP_EACH_MATCH (entry, &access->places, hash_bytes(path)) {
+		struct access_place *place = HASH_ITEM(entry, struct access_place, by_path);
 
-	while (place != NULL && !slice_equal(rules_path(place), path))
-		place = place->next;
-	return place;
+		if (slice_equal(rules_path(place), path))
+			return place;
+	}
+	return NULL;
 }
 
 static struct access_place *
 find_key(const struct access *access, struct slice key)
 {
-	struct access_place *place = access->keys != NULL ? access->keys[bucket_of(key)] : NULL;
+	HASH_MAP_EACH_MATCH (entry, &access->keys, hash_bytes(key)) {
+		struct access_place *place = HASH_ITEM(entry, struct access_place, by_key);
 
-	while (place != NULL && !slice_equal(buffer_slice(&place->key), key))
-		place = place->next_key;
-	return place;
+		if (slice_equal(buffer_slice(&place->key), key))
+			return place;
+	}
+	return NULL;
 }
 
 struct access_member *
 rules_member(const struct access *access, struct slice user)
 {
-	struct access_member *member =
-		access->members != NULL ? access->members[bucket_of(user)] : NULL;
+	HASH_MAP_EACH_MATCH (entry, &access->members, hash_bytes(user)) {
+		struct access_member *member = HASH_ITEM(entry, struct access_member, by_user);
 
-	while (member != NULL && !slice_equal((struct slice){member->user, member->size}, user))
-		member = member->next;
-	return member;
+		if (slice_equal((struct slice){member->user, member->size}, user))
+			return member;
+	}
+	return NULL;
 }
 
 struct access_decision *
 rules_decision(const struct access *access, struct slice user, struct slice path)
 {
-	uint64_t hash = XXH3_64bits(path.bytes, path.size) +
-	                (user.size > 0 ? XXH3_64bits(user.bytes, user.size) : 0);
+	uint64_t hash = hash_bytes(path) + (user.size > 0 ? hash_bytes(user) : 0);
 
 	return access->decisions != NULL ? &access->decisions[hash & (DECISIONS - 1)] : NULL;
 }
@@ -85,14 +82,10 @@ forget_decisions(struct access *access)
 }
 
 static void
-make_tables(struct access *access)
+make_decisions(struct access *access)
 {
-	if (access->places != NULL)
-		return;
-	access->decisions = check_calloc(DECISIONS, sizeof *access->decisions);
-	access->places = check_calloc(RULES_BUCKETS, sizeof *access->places);
-	access->keys = check_calloc(RULES_BUCKETS, sizeof *access->keys);
-	access->members = check_calloc(RULES_BUCKETS, sizeof *access->members);
+	if (access->decisions == NULL)
+		access->decisions = check_calloc(DECISIONS, sizeof *access->decisions);
 }
 
 /* The one of PATH, and all above it. */
@@ -100,15 +93,13 @@ static struct access_place *
 make_place(struct access *access, struct slice path)
 {
 	struct access_place *place = rules_find(access, path);
-	struct access_place **bucket = &access->places[bucket_of(path)];
 
 	if (place != NULL)
 		return place;
 	place = check_calloc(1, sizeof *place + path.size);
 	memcpy(place->path, path.bytes, path.size);
 	place->path_size = (uint16_t)path.size;
-	place->next = *bucket;
-	*bucket = place;
+	hash_map_insert(&access->places, &place->by_path, hash_bytes(path));
 	if (!path_is_root(path)) {
 		place->parent = make_place(access, path_parent(path));
 		LIST_INSERT_HEAD(&place->parent->children, place, link);
@@ -120,12 +111,10 @@ static void
 add_place(struct access *access, struct slice path, struct slice key)
 {
 	struct access_place *place = make_place(access, path);
-	struct access_place **bucket = &access->keys[bucket_of(key)];
 
 	buffer_append(&place->key, key.bytes, key.size);
 	CHECK(!place->key.failed);
-	place->next_key = *bucket;
-	*bucket = place;
+	hash_map_insert(&access->keys, &place->by_key, hash_bytes(key));
 }
 
 static void
@@ -140,20 +129,13 @@ free_place(struct access_place *place)
 static void
 remove_place(struct access *access, struct access_place *place)
 {
-	struct access_place **link = &access->keys[bucket_of(buffer_slice(&place->key))];
-
-	while (*link != place)
-		link = &(*link)->next_key;
-	*link = place->next_key;
+	hash_map_remove(&access->keys, &place->by_key);
 	buffer_fini(&place->key);
 	place->count = 0;
 	while (place != NULL && place->key.size == 0 && LIST_EMPTY(&place->children)) {
 		struct access_place *parent = place->parent;
 
-		link = &access->places[bucket_of(rules_path(place))];
-		while (*link != place)
-			link = &(*link)->next;
-		*link = place->next;
+		hash_map_remove(&access->places, &place->by_path);
 		if (parent != NULL)
 			LIST_REMOVE(place, link);
 		free_place(place);
@@ -203,10 +185,7 @@ set_rule(struct rule **rules, uint32_t *count, uint32_t *capacity, struct slice 
 	if (subject.size == 0 || subject.size > ACCESS_NAME_MAX)
 		return;
 	if (rule == NULL) {
-		if (*count == *capacity) {
-			*capacity = *capacity > 0 ? *capacity * 2 : 2;
-			*rules = check_realloc(*rules, *capacity * sizeof **rules);
-		}
+		ARRAY_RESERVE(*rules, *capacity, *count + 1);
 		index = rule_index(*rules, *count, subject);
 		rule = &(*rules)[index];
 		memmove(rule + 1, rule, (*count - index) * sizeof *rule);
@@ -231,20 +210,13 @@ unset_rule(struct rule *rules, uint32_t *count, struct slice subject)
 static void
 clear(struct access *access)
 {
-	for (size_t i = 0; access->places != NULL && i < RULES_BUCKETS; i++) {
-		while (access->places[i] != NULL) {
-			struct access_place *place = access->places[i];
+	HASH_MAP_EACH (entry, &access->places)
+		free_place(HASH_ITEM(entry, struct access_place, by_path));
+	HASH_MAP_EACH (entry, &access->members) {
+		struct access_member *member = HASH_ITEM(entry, struct access_member, by_user);
 
-			access->places[i] = place->next;
-			free_place(place);
-		}
-		while (access->members[i] != NULL) {
-			struct access_member *member = access->members[i];
-
-			access->members[i] = member->next;
-			free(member->roles);
-			free(member);
-		}
+		free(member->roles);
+		free(member);
 	}
 	for (size_t i = 0; i < DECISIONS && access->decisions != NULL; i++) {
 		buffer_fini(&access->decisions[i].user);
@@ -252,11 +224,9 @@ clear(struct access *access)
 	}
 	free(access->decisions);
 	access->decisions = NULL;
-	free(access->places);
-	free(access->keys);
-	free(access->members);
-	access->places = access->keys = NULL;
-	access->members = NULL;
+	hash_map_fini(&access->places);
+	hash_map_fini(&access->keys);
+	hash_map_fini(&access->members);
 	access->is_closed = false;
 }
 
@@ -351,13 +321,10 @@ take_role(struct access *access, const struct found *found)
 	if (user.size > ACCESS_NAME_MAX)
 		return;
 	if (member == NULL && found->exists) {
-		struct access_member **bucket = &access->members[bucket_of(user)];
-
 		member = check_calloc(1, sizeof *member);
 		member->size = (uint8_t)user.size;
 		memcpy(member->user, user.bytes, user.size);
-		member->next = *bucket;
-		*bucket = member;
+		hash_map_insert(&access->members, &member->by_user, hash_bytes(user));
 	}
 	if (found->exists)
 		set_rule(&member->roles, &member->count, &member->capacity, role, 0);
@@ -409,7 +376,7 @@ read_all(struct namespace *namespace)
 	int error;
 
 	clear(access);
-	make_tables(access);
+	make_decisions(access);
 	access->is_whole = true;
 	buffer_clear(&access->changed);
 	access->changed_count = 0;
@@ -447,7 +414,7 @@ read_changed(struct namespace *namespace)
 	struct cursor cursor;
 	int error = SYNOD_OK;
 
-	make_tables(access);
+	make_decisions(access);
 	forget_decisions(access);
 	cursor_init(&cursor, buffer_slice(&access->changed));
 	for (unsigned i = 0; i < access->changed_count && error == SYNOD_OK; i++) {

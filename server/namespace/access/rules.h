@@ -7,8 +7,7 @@
 #include "server/namespace/internal.h"
 #include "shared/protocol/access.h"
 
-#define RULES_BUCKETS 8192 /* of paths, and of users */
-#define RULES_DEPTH   2    /* of ACCESS_PATH */
+#define RULES_DEPTH 2 /* of ACCESS_PATH */
 
 struct rule {
 	uint8_t rights;
@@ -20,9 +19,8 @@ LIST_HEAD(access_places, access_place);
 
 /* A path with rules, or above one. */
 struct access_place {
-	struct access_place *next;     /* in its bucket, by path */
-	struct access_place *next_key; /* the same, by key */
-	struct access_place *parent;   /* NULL: this is the root */
+	struct hash_entry by_path, by_key;
+	struct access_place *parent; /* NULL: this is the root */
 	struct access_places children;
 	LIST_ENTRY(access_place) link; /* the parent's */
 	struct rule *rules;            /* by subject */
@@ -34,7 +32,7 @@ struct access_place {
 
 /* Somebody with roles. */
 struct access_member {
-	struct access_member *next;
+	struct hash_entry by_user;
 	struct rule *roles; /* their names are the subjects; by them */
 	uint32_t count, capacity;
 	uint8_t size;

@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "server/namespace/internal.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -69,11 +70,7 @@ undo_record(struct namespace *namespace, struct node *node)
 
 	if (!undo->is_active || undo->has_savepoint || node->recorded == undo->number)
 		return;
-	if (undo->image_count == undo->image_capacity) {
-		undo->image_capacity = undo->image_capacity > 0 ? undo->image_capacity * 2 : 16;
-		undo->images =
-			check_realloc(undo->images, undo->image_capacity * sizeof *undo->images);
-	}
+	ARRAY_RESERVE(undo->images, undo->image_capacity, undo->image_count + 1);
 	undo->images[undo->image_count++] = image_of(node);
 	node->recorded = undo->number;
 }
@@ -90,12 +87,7 @@ undo_record_contender(struct namespace *namespace, uint64_t session, int step)
 		undo->contenders[undo->contender_count - 1].step += step;
 		return;
 	}
-	if (undo->contender_count == undo->contender_capacity) {
-		undo->contender_capacity =
-			undo->contender_capacity > 0 ? undo->contender_capacity * 2 : 16;
-		undo->contenders = check_realloc(
-			undo->contenders, undo->contender_capacity * sizeof *undo->contenders);
-	}
+	ARRAY_RESERVE(undo->contenders, undo->contender_capacity, undo->contender_count + 1);
 	undo->contenders[undo->contender_count++] =
 		(struct undo_contenders){.session = session, .step = step};
 }

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "server/namespace/internal.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -118,11 +119,7 @@ verdict_on(struct namespace *namespace, struct brake *brake, const struct node *
 	error = look_at(namespace, parent, holds);
 	if (error != SYNOD_OK)
 		return error;
-	if (brake->count == brake->capacity) {
-		brake->capacity = brake->capacity > 0 ? brake->capacity * 2 : 16;
-		brake->verdicts =
-			check_realloc(brake->verdicts, brake->capacity * sizeof *brake->verdicts);
-	}
+	ARRAY_RESERVE(brake->verdicts, brake->capacity, brake->count + 1);
 	brake->verdicts[brake->count++] = (struct brake_verdict){service, *holds};
 	return SYNOD_OK;
 }

@@ -47,7 +47,7 @@ lease_command_grant(struct namespace *namespace, const struct command *command,
 		check_grant(namespace, command, answer);
 	if (answer->error != SYNOD_OK)
 		return SYNOD_OK;
-	if (namespace->sessions.count >= LEASES_MAX)
+	if (namespace->sessions.by_id.count >= LEASES_MAX)
 		return answer_error(answer, SYNOD_LIMIT, "too many sessions and leases");
 	lease = lease_open(namespace, namespace->slot, grant.ttl_ms);
 	applied->session_opened = lease->id;

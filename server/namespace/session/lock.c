@@ -10,24 +10,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 #include "server/namespace/internal.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 
-#define BUCKETS_MIN 64
-
 /* ---- the table ---- */
-
-void
-locks_init(struct lock_table *locks)
-{
-	*locks = (struct lock_table){.bucket_count = BUCKETS_MIN};
-	locks->buckets = check_calloc(BUCKETS_MIN, sizeof(struct lock *));
-}
 
 static void
 lock_free(struct lock *lock)
@@ -40,15 +31,9 @@ lock_free(struct lock *lock)
 static void
 drop_all(struct lock_table *locks)
 {
-	for (size_t i = 0; locks->buckets != NULL && i < locks->bucket_count; i++) {
-		while (locks->buckets[i] != NULL) {
-			struct lock *lock = locks->buckets[i];
-
-			locks->buckets[i] = lock->next;
-			lock_free(lock);
-		}
-	}
-	locks->count = 0;
+	HASH_MAP_EACH (entry, &locks->by_path)
+		lock_free(HASH_ITEM(entry, struct lock, by_path));
+	hash_map_fini(&locks->by_path);
 	locks->contender_count = 0;
 }
 
@@ -56,14 +41,7 @@ void
 locks_fini(struct lock_table *locks)
 {
 	drop_all(locks);
-	free(locks->buckets);
 	free(locks->touched);
-}
-
-static struct lock **
-bucket_of(struct lock_table *locks, uint64_t key)
-{
-	return &locks->buckets[key & (locks->bucket_count - 1)];
 }
 
 static struct slice
@@ -75,35 +53,13 @@ lock_path(const struct lock *lock)
 static struct lock *
 table_find(struct lock_table *locks, struct slice path)
 {
-	uint64_t key = XXH3_64bits(path.bytes, path.size);
-	struct lock *lock = *bucket_of(locks, key);
+	HASH_MAP_EACH_MATCH (entry, &locks->by_path, hash_bytes(path)) {
+		struct lock *lock = HASH_ITEM(entry, struct lock, by_path);
 
-	while (lock != NULL && (lock->key != key || !slice_equal(lock_path(lock), path)))
-		lock = lock->next;
-	return lock;
-}
-
-static void
-grow(struct lock_table *locks)
-{
-	struct lock **old = locks->buckets;
-	size_t old_count = locks->bucket_count;
-
-	locks->bucket_count = old_count * 2;
-	locks->buckets = check_calloc(locks->bucket_count, sizeof(struct lock *));
-	for (size_t i = 0; i < old_count; i++) {
-		struct lock *lock = old[i];
-
-		while (lock != NULL) {
-			struct lock *next = lock->next;
-			struct lock **bucket = bucket_of(locks, lock->key);
-
-			lock->next = *bucket;
-			*bucket = lock;
-			lock = next;
-		}
+		if (slice_equal(lock_path(lock), path))
+			return lock;
 	}
-	free(old);
+	return NULL;
 }
 
 /* An entry whose contenders are not known yet. */
@@ -111,31 +67,19 @@ static struct lock *
 table_add(struct lock_table *locks, struct slice path)
 {
 	struct lock *lock = check_calloc(1, sizeof *lock + path.size);
-	struct lock **bucket;
 
-	if (locks->count >= locks->bucket_count)
-		grow(locks);
-	lock->key = XXH3_64bits(path.bytes, path.size);
 	lock->path_size = (uint16_t)path.size;
 	memcpy(lock->path, path.bytes, path.size);
-	bucket = bucket_of(locks, lock->key);
-	lock->next = *bucket;
-	*bucket = lock;
-	locks->count++;
+	hash_map_insert(&locks->by_path, &lock->by_path, hash_bytes(path));
 	return lock;
 }
 
 static void
 table_remove(struct lock_table *locks, struct lock *lock)
 {
-	struct lock **link = bucket_of(locks, lock->key);
-
 	CHECK(!lock->is_touched);
 
-	while (*link != lock)
-		link = &(*link)->next;
-	*link = lock->next;
-	locks->count--;
+	hash_map_remove(&locks->by_path, &lock->by_path);
 	locks->contender_count -= lock->count;
 	lock_free(lock);
 }
@@ -146,12 +90,7 @@ touch(struct lock_table *locks, struct lock *lock)
 	if (lock->is_touched)
 		return;
 	lock->is_touched = true;
-	if (locks->touched_count == locks->touched_capacity) {
-		locks->touched_capacity =
-			locks->touched_capacity > 0 ? locks->touched_capacity * 2 : 16;
-		locks->touched = check_realloc(locks->touched,
-		                               locks->touched_capacity * sizeof(struct lock *));
-	}
+	ARRAY_RESERVE(locks->touched, locks->touched_capacity, locks->touched_count + 1);
 	locks->touched[locks->touched_count++] = lock;
 }
 
@@ -160,11 +99,7 @@ touch(struct lock_table *locks, struct lock *lock)
 static void
 contender_append(struct lock_table *locks, struct lock *lock, const struct contender *contender)
 {
-	if (lock->count == lock->capacity) {
-		lock->capacity = lock->capacity > 0 ? lock->capacity * 2 : 4;
-		lock->contenders =
-			check_realloc(lock->contenders, lock->capacity * sizeof *contender);
-	}
+	ARRAY_RESERVE(lock->contenders, lock->capacity, lock->count + 1);
 	lock->contenders[lock->count++] = *contender;
 	locks->contender_count++;
 }
@@ -374,14 +309,11 @@ locks_cut_off(struct namespace *namespace, struct slice path)
 {
 	struct lock_table *locks = &namespace->locks;
 
-	for (size_t i = 0; i < locks->bucket_count && locks->count > 0; i++) {
-		struct lock *next;
+	HASH_MAP_EACH (entry, &locks->by_path) {
+		struct lock *lock = HASH_ITEM(entry, struct lock, by_path);
 
-		for (struct lock *lock = locks->buckets[i]; lock != NULL; lock = next) {
-			next = lock->next;
-			if (path_is_within(lock_path(lock), path))
-				cut_off_one(locks, lock);
-		}
+		if (path_is_within(lock_path(lock), path))
+			cut_off_one(locks, lock);
 	}
 }
 

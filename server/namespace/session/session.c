@@ -4,19 +4,10 @@
 #include <string.h>
 
 #include "server/namespace/internal.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
-
-#define BUCKETS_MIN 64
-
-void
-sessions_init(struct session_table *sessions)
-{
-	*sessions = (struct session_table){.bucket_count = BUCKETS_MIN};
-	sessions->by_id = check_calloc(BUCKETS_MIN, sizeof *sessions->by_id);
-	sessions->by_secret = check_calloc(BUCKETS_MIN, sizeof *sessions->by_secret);
-}
 
 static void
 session_free(struct session *session)
@@ -29,122 +20,60 @@ session_free(struct session *session)
 void
 sessions_fini(struct session_table *sessions)
 {
-	for (size_t i = 0; sessions->by_id != NULL && i < sessions->bucket_count; i++) {
-		while (sessions->by_id[i] != NULL) {
-			struct session *session = sessions->by_id[i];
-
-			sessions->by_id[i] = session->next;
-			session_free(session);
-		}
-	}
-	free(sessions->by_id);
-	free(sessions->by_secret);
+	HASH_MAP_EACH (entry, &sessions->by_id)
+		session_free(HASH_ITEM(entry, struct session, by_id));
+	hash_map_fini(&sessions->by_id);
+	hash_map_fini(&sessions->by_secret);
 	free(sessions->dirty);
 }
 
-/* Ids are slots: their low bits spread well enough. */
-static struct session **
-bucket_by_id(struct session_table *sessions, uint64_t id)
-{
-	return &sessions->by_id[id & (sessions->bucket_count - 1)];
-}
-
-/* The secret's hash is as good as any hash of it. */
-static struct session **
-bucket_by_secret(struct session_table *sessions, const uint8_t *secret_hash)
+/* The first bytes of the secret's digest are already uniformly distributed. */
+static uint64_t
+key_of_secret(const uint8_t *secret_hash)
 {
 	uint64_t key;
 
 	memcpy(&key, secret_hash, sizeof key);
-	return &sessions->by_secret[key & (sessions->bucket_count - 1)];
-}
-
-static void
-link_session(struct session_table *sessions, struct session *session)
-{
-	struct session **by_id = bucket_by_id(sessions, session->id);
-	struct session **by_secret;
-
-	session->next = *by_id;
-	*by_id = session;
-	if (session->is_lease)
-		return;
-	by_secret = bucket_by_secret(sessions, session->secret_hash);
-	session->next_by_secret = *by_secret;
-	*by_secret = session;
+	return key;
 }
 
 static void
 unlink_session(struct session_table *sessions, struct session *session)
 {
-	struct session **link = bucket_by_id(sessions, session->id);
-
-	while (*link != session)
-		link = &(*link)->next;
-	*link = session->next;
-	if (session->is_lease)
-		return;
-	link = bucket_by_secret(sessions, session->secret_hash);
-	while (*link != session)
-		link = &(*link)->next_by_secret;
-	*link = session->next_by_secret;
-}
-
-static void
-grow(struct session_table *sessions)
-{
-	struct session **old = sessions->by_id;
-	size_t old_count = sessions->bucket_count;
-
-	free(sessions->by_secret);
-	sessions->bucket_count = old_count * 2;
-	sessions->by_id = check_calloc(sessions->bucket_count, sizeof *old);
-	sessions->by_secret = check_calloc(sessions->bucket_count, sizeof *old);
-	for (size_t i = 0; i < old_count; i++) {
-		struct session *session = old[i];
-
-		while (session != NULL) {
-			struct session *next = session->next;
-
-			link_session(sessions, session);
-			session = next;
-		}
-	}
-	free(old);
+	hash_map_remove(&sessions->by_id, &session->by_id);
+	if (!session->is_lease)
+		hash_map_remove(&sessions->by_secret, &session->by_secret);
 }
 
 static void
 insert(struct session_table *sessions, struct session *session)
 {
-	if (sessions->count >= sessions->bucket_count)
-		grow(sessions);
-	link_session(sessions, session);
-	sessions->count++;
-	sessions->lease_count += session->is_lease;
+	hash_map_insert(&sessions->by_id, &session->by_id, hash_integer(session->id));
+	if (!session->is_lease)
+		hash_map_insert(&sessions->by_secret, &session->by_secret,
+		                key_of_secret(session->secret_hash));
 }
 
 struct session *
 session_find(struct namespace *namespace, uint64_t id)
 {
-	struct session *session = *bucket_by_id(&namespace->sessions, id);
-
-	while (session != NULL && session->id != id)
-		session = session->next;
-	return session;
+	return HASH_ITEM(hash_map_find(&namespace->sessions.by_id, hash_integer(id)),
+	                 struct session, by_id);
 }
 
 struct session *
 session_find_by_secret(struct namespace *namespace, struct slice secret_hash)
 {
-	struct session *session;
-
 	CHECK(secret_hash.size == SECRET_HASH_SIZE);
 
-	session = *bucket_by_secret(&namespace->sessions, secret_hash.bytes);
-	while (session != NULL &&
-	       memcmp(session->secret_hash, secret_hash.bytes, SECRET_HASH_SIZE) != 0)
-		session = session->next_by_secret;
-	return session;
+	HASH_MAP_EACH_MATCH (entry, &namespace->sessions.by_secret,
+	                     key_of_secret(secret_hash.bytes)) {
+		struct session *session = HASH_ITEM(entry, struct session, by_secret);
+
+		if (memcmp(session->secret_hash, secret_hash.bytes, SECRET_HASH_SIZE) == 0)
+			return session;
+	}
+	return NULL;
 }
 
 /* ---- changing ---- */
@@ -177,12 +106,7 @@ mark_dirty(struct session_table *sessions, struct session *session)
 {
 	if (session->dirty_index != SIZE_MAX)
 		return;
-	if (sessions->dirty_count == sessions->dirty_capacity) {
-		sessions->dirty_capacity =
-			sessions->dirty_capacity > 0 ? sessions->dirty_capacity * 2 : 64;
-		sessions->dirty = check_realloc(sessions->dirty, sessions->dirty_capacity *
-		                                                         sizeof(struct session *));
-	}
+	ARRAY_RESERVE(sessions->dirty, sessions->dirty_capacity, sessions->dirty_count + 1);
 	session->dirty_index = sessions->dirty_count;
 	sessions->dirty[sessions->dirty_count++] = session;
 }
@@ -307,8 +231,6 @@ session_end(struct namespace *namespace, struct session *session)
 	hash_subtract(&namespace->hash, session->hash);
 	unmark_dirty(sessions, session);
 	unlink_session(sessions, session);
-	sessions->count--;
-	sessions->lease_count -= session->is_lease;
 	session_free(session);
 	return statement_run(namespace, STATEMENT_SESSION_DELETE);
 }
@@ -483,13 +405,12 @@ sessions_load(struct namespace *namespace)
 static struct session **
 sorted(const struct session_table *sessions)
 {
-	struct session **all = check_malloc((sessions->count + 1) * sizeof *all);
+	struct session **all = check_malloc((sessions->by_id.count + 1) * sizeof *all);
 	size_t count = 0;
 
-	for (size_t i = 0; i < sessions->bucket_count; i++)
-		for (struct session *at = sessions->by_id[i]; at != NULL; at = at->next)
-			all[count++] = at;
-	CHECK(count == sessions->count);
+	HASH_MAP_EACH (entry, &sessions->by_id)
+		all[count++] = HASH_ITEM(entry, struct session, by_id);
+	CHECK(count == sessions->by_id.count);
 	qsort(all, count, sizeof *all, compare_ids);
 	return all;
 }
@@ -502,7 +423,7 @@ namespace_each_session(struct namespace *namespace,
 {
 	struct session **all = sorted(&namespace->sessions);
 
-	for (size_t i = 0; i < namespace->sessions.count; i++)
+	for (size_t i = 0; i < namespace->sessions.by_id.count; i++)
 		each(context, all[i]->id, all[i]->generation, all[i]->timeout_ms);
 	free(all);
 	return SYNOD_OK;

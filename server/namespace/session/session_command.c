@@ -45,7 +45,7 @@ session_command_open(struct namespace *namespace, const struct command *command,
 	if (why != NULL)
 		return answer_error(answer, SYNOD_WRONG_LOGIN, why);
 	session = session_find_by_secret(namespace, open.secret);
-	if (session == NULL && namespace->sessions.count >= LEASES_MAX)
+	if (session == NULL && namespace->sessions.by_id.count >= LEASES_MAX)
 		return answer_error(answer, SYNOD_LIMIT, "too many sessions and leases");
 	if (session == NULL)
 		session = session_open(namespace, namespace->slot, clamp_timeout(open.timeout_ms),

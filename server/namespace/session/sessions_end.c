@@ -26,7 +26,7 @@ int
 namespace_end_sessions(struct namespace *namespace, uint64_t wall_ms)
 {
 	struct id_list list = {
-		.ids = check_calloc(namespace->sessions.count + 1, sizeof *list.ids)};
+		.ids = check_calloc(namespace->sessions.by_id.count + 1, sizeof *list.ids)};
 	int error = namespace_each_session(namespace, add_id, &list);
 
 	namespace->slot = namespace->applied + 1;

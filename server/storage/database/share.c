@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 
 /* Of the index: https://www.sqlite.org/walformat.html#the_wal_index_file_format.  Numbers are in
@@ -198,14 +199,10 @@ share_frame(struct share *share, uint64_t frame)
 static void
 make_room(struct share *share, uint64_t frame)
 {
-	uint64_t count = share->frame_count ? share->frame_count * 2 : 1024;
+	uint64_t count = share->frame_count;
 
-	while (count <= frame)
-		count *= 2;
-	share->frames = check_realloc(share->frames, count * sizeof *share->frames);
-	memset(share->frames + share->frame_count, 0,
-	       (count - share->frame_count) * sizeof *share->frames);
-	share->frame_count = count;
+	ARRAY_RESERVE(share->frames, share->frame_count, frame + 1);
+	memset(share->frames + count, 0, (share->frame_count - count) * sizeof *share->frames);
 }
 
 void

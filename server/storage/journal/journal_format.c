@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include "server/storage/bytes.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -182,13 +183,8 @@ journal_batch_fini(struct journal_batch *batch)
 static uint8_t *
 grow(struct journal_batch *batch, size_t size)
 {
-	if (batch->capacity == 0 || batch->capacity - batch->size < size) {
-		size_t capacity = batch->capacity ? batch->capacity : 64u << 10;
-		while (capacity - batch->size < size)
-			capacity *= 2;
-		batch->bytes = check_realloc(batch->bytes, capacity);
-		batch->capacity = capacity;
-	}
+	ARRAY_RESERVE(batch->bytes, batch->capacity, 64u << 10);
+	ARRAY_RESERVE(batch->bytes, batch->capacity, batch->size + size);
 	uint8_t *bytes = batch->bytes + batch->size;
 	if (size > 0)
 		memset(bytes, 0, size);

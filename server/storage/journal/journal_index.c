@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/planted.h"
 
@@ -16,11 +17,7 @@ add_point(struct journal_index *index, uint64_t first, uint32_t segment, uint64_
 	if (index->count > 0)
 		CHECK(index->points[index->count - 1].first < first);
 
-	if (index->count == index->capacity) {
-		index->capacity = index->capacity ? 2 * index->capacity : 64;
-		index->points =
-			check_realloc(index->points, index->capacity * sizeof *index->points);
-	}
+	ARRAY_RESERVE(index->points, index->capacity, index->count + 1);
 	index->points[index->count++] = (struct index_point){
 		.first = first,
 		.segment = segment,
@@ -221,11 +218,7 @@ journal_log_prepend(struct journal_log *log, const struct journal_log *earlier)
 		log->base = earlier->base;
 	if (count == 0)
 		return;
-	if (index->capacity - index->count < count) {
-		index->capacity = index->count + count + 64;
-		index->points =
-			check_realloc(index->points, index->capacity * sizeof *index->points);
-	}
+	ARRAY_RESERVE(index->points, index->capacity, index->count + count);
 	memmove(index->points + count, index->points, index->count * sizeof *index->points);
 	memcpy(index->points, earlier->index.points, count * sizeof *index->points);
 	index->count += count;

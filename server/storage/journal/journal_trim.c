@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -11,12 +12,7 @@
 void
 journal_segment_closed(struct journal *journal, uint32_t number, uint64_t size)
 {
-	if (journal->closed_count == journal->closed_capacity) {
-		journal->closed_capacity =
-			journal->closed_capacity ? 2 * journal->closed_capacity : 16;
-		journal->closed = check_realloc(journal->closed,
-		                                journal->closed_capacity * sizeof *journal->closed);
-	}
+	ARRAY_RESERVE(journal->closed, journal->closed_capacity, journal->closed_count + 1);
 	if (journal->closed_count == 0)
 		journal->closed_first = number;
 	CHECK(journal->closed_first + journal->closed_count == number);

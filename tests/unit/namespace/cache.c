@@ -85,7 +85,7 @@ stays_within_its_bounds_under_load(void **state)
 		snprintf(path, sizeof path, "/n%u", i);
 		fixture.acknowledged = fixture.seq;
 		assert_int_equal(put(&fixture, path, "some data"), SYNOD_OK);
-		assert_in_range(fixture.namespace->cache.count, 1, 110);
+		assert_in_range(fixture.namespace->cache.nodes.count, 1, 110);
 	}
 	for (unsigned i = 0; i < 3000; i++) {
 		snprintf(path, sizeof path, "/n%u", i);

@@ -65,13 +65,13 @@ refuses_more_than_there_may_be(void **state)
 
 	(void)state;
 	fixture_open(&fixture);
-	count = fixture.namespace->sessions.count;
-	fixture.namespace->sessions.count = LEASES_MAX;
+	count = fixture.namespace->sessions.by_id.count;
+	fixture.namespace->sessions.by_id.count = LEASES_MAX;
 	assert_int_equal(try_grant(&fixture, 5000), SYNOD_LIMIT);
 	assert_int_equal(open_session_as(&fixture, 5000, 77), SYNOD_LIMIT);
 	assert_int_equal(fixture.applied.session_opened, 0);
 	assert_int_equal(open_session_as(&fixture, 5000, 1), SYNOD_OK); /* it is open already */
-	fixture.namespace->sessions.count = count;
+	fixture.namespace->sessions.by_id.count = count;
 	assert_int_equal(try_grant(&fixture, 5000), SYNOD_OK);
 	fixture_close(&fixture);
 }

@@ -206,7 +206,7 @@ deletes_very_many(void **state)
 		namespace_each_change(fixture.namespace, fixture.slot, count_deleted, &counted),
 		SYNOD_OK);
 	assert_int_equal(counted.count, 5000);
-	assert_in_range(fixture.namespace->cache.count, 0, 60);
+	assert_in_range(fixture.namespace->cache.nodes.count, 0, 60);
 	assert_hash_is_true(&fixture);
 	fixture_close(&fixture);
 }
