@@ -2,7 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/hash.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/protocol/path.h"

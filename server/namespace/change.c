@@ -8,8 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/namespace/change.h"
+#include "server/namespace/cut.h"
 #include "server/namespace/history_limit.h"
-#include "server/namespace/internal.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

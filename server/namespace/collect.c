@@ -10,7 +10,16 @@
  * A COLLECT also takes a slice of the rows that cuts have left (cut.c), and of those that quotas
  * have still to count (quotas.h).
  */
-#include "server/namespace/internal.h"
+#include "server/namespace/collect.h"
+#include "server/namespace/access/quotas.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/cut.h"
+#include "server/namespace/node.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/session/brake.h"
+#include "server/namespace/session/lock_grant.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"

@@ -1,5 +1,10 @@
 /* The configuration as a part of the state: recorded, changed by requests and by STOP. */
-#include "server/namespace/internal.h"
+#include "server/namespace/configure.h"
+#include "server/namespace/configuration.h"
+#include "server/namespace/member.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/error.h"
 
 const struct configuration *

@@ -6,7 +6,9 @@
  * members have the same at the same slot, and what is counted anew at a start is what was counted
  * before. Hidden rows (cut.c) count until they are purged.
  */
-#include "server/namespace/internal.h"
+#include "server/namespace/counts.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 
 #include <stdlib.h>
 #include <string.h>

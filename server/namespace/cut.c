@@ -29,7 +29,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/access/access.h"
+#include "server/namespace/access/quotas.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/change.h"
+#include "server/namespace/cut.h"
+#include "server/namespace/hash.h"
+#include "server/namespace/node.h"
+#include "server/namespace/session/lock.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

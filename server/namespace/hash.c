@@ -2,7 +2,13 @@
 #include <string.h>
 #include <xxhash.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/access/quotas.h"
+#include "server/namespace/cut.h"
+#include "server/namespace/hash.h"
+#include "server/namespace/member.h"
+#include "server/namespace/node.h"
+#include "server/namespace/session/session.h"
+#include "server/namespace/sql/statement.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

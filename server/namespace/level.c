@@ -3,7 +3,8 @@
 
 #include <string.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

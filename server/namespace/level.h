@@ -49,4 +49,7 @@ struct namespace;
  * the level, so such a record is ignored. */
 bool level_is_superseded(const struct namespace *namespace, const struct command *record);
 
+/* Adopt a RECORD_LEVEL that was just written or loaded. */
+int level_take(struct namespace *namespace, const struct command *record);
+
 #endif

@@ -1,7 +1,13 @@
 /* The members of the ensemble, as they described themselves with COMMAND_MEMBER. */
 #include <string.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/configure.h"
+#include "server/namespace/hash.h"
+#include "server/namespace/level.h"
+#include "server/namespace/member.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/error.h"
 
 /* Names and addresses are far shorter; a longer one is refused before it is recorded. */

@@ -3,7 +3,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/access/access.h"
+#include "server/namespace/access/quotas.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/change.h"
+#include "server/namespace/collect.h"
+#include "server/namespace/counts.h"
+#include "server/namespace/cut.h"
+#include "server/namespace/listings.h"
+#include "server/namespace/member.h"
+#include "server/namespace/node.h"
+#include "server/namespace/op/undo.h"
+#include "server/namespace/session/lock.h"
+#include "server/namespace/session/session.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

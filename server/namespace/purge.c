@@ -1,5 +1,12 @@
 /* Purging: the rows of the first cut go, a slice with each COLLECT (cut.c says why). */
-#include "server/namespace/internal.h"
+#include "server/namespace/change.h"
+#include "server/namespace/counts.h"
+#include "server/namespace/cut.h"
+#include "server/namespace/hash.h"
+#include "server/namespace/node.h"
+#include "server/namespace/session/session.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"

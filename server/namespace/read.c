@@ -1,5 +1,6 @@
 /* Reads on the present state. */
-#include "server/namespace/internal.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/state.h"
 #include "shared/base/error.h"
 
 int

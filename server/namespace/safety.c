@@ -1,7 +1,11 @@
 /* Recognizes the writes that a full disk or a quota must not block; safety.h has the rules. */
 #include "server/namespace/safety.h"
 
-#include "server/namespace/internal.h"
+#include "server/namespace/access/access.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/node.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/state.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 #include "shared/protocol/access.h"

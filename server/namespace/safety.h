@@ -42,4 +42,30 @@ enum safety_screening {
 /* Screen the write OP with BODY, for a leader whose disk is low. */
 enum safety_screening safety_screen(uint8_t op, struct slice body);
 
+struct answer;
+struct namespace;
+struct operation;
+
+/* What the operations of the current command have done so far. */
+struct safety {
+	uint8_t space;            /* enum command_space */
+	bool is_by_administrator; /* of "/", with access control enabled */
+	bool has_removal;         /* a delete or a release */
+	bool has_withdrawal;      /* an instance became critical or began to drain */
+	bool has_marker;          /* ACCESS_PATH was written, as in every change of permissions */
+	bool has_access;          /* a rule, a password or a certificate revocation was written */
+	bool has_rewrite;         /* the record of an instance that was already out of service */
+	bool has_other;           /* any other write */
+	int64_t added_bytes;      /* of data, at most */
+};
+
+/* Begin a write of namespace->user that was proposed with SPACE. */
+void safety_begin(struct namespace *namespace, uint8_t space);
+/* Classify OPERATION before it runs.  Returns SYNOD_OK, or a fault. */
+int safety_note(struct namespace *namespace, const struct operation *operation);
+/* Return true if the command only deleted nodes and took instances out of service. */
+bool safety_is_quota_exempt(const struct namespace *namespace);
+/* Set NO_SPACE in ANSWER if the disk has no room for the command.  Call it before undo_forget(). */
+void safety_judge(const struct namespace *namespace, struct answer *answer);
+
 #endif

@@ -1,5 +1,10 @@
 /* The present state as watches begin with it: a node and what is below it, or what is owned. */
-#include "server/namespace/internal.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/cut.h"
+#include "server/namespace/node.h"
+#include "server/namespace/session/owned.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"

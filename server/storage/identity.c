@@ -15,7 +15,7 @@
 #define FORMAT_MAX  2u /* written once there is a level */
 #define HEADER_SIZE 32u
 #define FILE_SIZE   8192u
-#define WHY_SIZE    256
+#define WHY_SIZE    512
 #define LOOKS_MAX   5
 
 static const char magic[8] = {'S', 'Y', 'N', 'O', 'D', 'P', 'R', 'M'};

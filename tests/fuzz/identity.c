@@ -36,7 +36,7 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	struct identity again;
 	struct identity_store *store;
 	uint8_t file[FILE_SIZE] = {0};
-	char why[256];
+	char why[512];
 
 	if (size < 1 || size - 1 > FILE_SIZE)
 		return 0;

@@ -7,7 +7,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/namespace/internal.h"
+#if __has_include("server/namespace/hash.h")
+#include "server/namespace/hash.h"
+#else
+#include "server/namespace/internal.h" /* in the sources of an older release */
+#endif
 #include "server/namespace/namespace.h"
 #include "shared/base/error.h"
 

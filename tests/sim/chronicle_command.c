@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/chronicle.h"

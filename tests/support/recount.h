@@ -4,7 +4,10 @@
 
 #include <xxhash.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/access/quota_table.h"
+#include "server/namespace/access/quotas.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
 

@@ -8,8 +8,16 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "server/namespace/access/access.h"
 #include "server/namespace/access/consul_keys.h"
+#include "server/namespace/access/denial.h"
 #include "server/namespace/access/rules.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/node.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/session/lock.h"
+#include "server/namespace/session/session.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"

@@ -11,7 +11,7 @@
 #ifndef SERVER_NAMESPACE_CONSUL_KEYS_H
 #define SERVER_NAMESPACE_CONSUL_KEYS_H
 
-#include "server/namespace/internal.h"
+#include "server/namespace/state.h"
 #include "shared/protocol/access.h"
 #include "shared/protocol/path.h"
 

@@ -5,7 +5,9 @@
  */
 #include <string.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/access/access.h"
+#include "server/namespace/access/denial.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/access.h"

@@ -5,7 +5,10 @@
  * removed, or the certificate revoked, is not executed, on whatever member it came in, and however
  * late.
  */
-#include "server/namespace/internal.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/node.h"
+#include "server/namespace/session/session.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"

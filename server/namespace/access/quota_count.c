@@ -1,5 +1,11 @@
 /* Counting what was below a path before it had a quota: see quotas.h. */
-#include "server/namespace/internal.h"
+#include "server/namespace/access/quota_table.h"
+#include "server/namespace/access/quotas.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/cut.h"
+#include "server/namespace/node.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/namespace/access/access.h"
 #include "server/namespace/access/rules.h"
 #include "shared/base/check.h"
 #include "shared/protocol/path.h"

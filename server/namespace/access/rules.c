@@ -10,6 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/namespace/access/access.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/node.h"
+#include "server/namespace/state.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

@@ -4,7 +4,7 @@
 
 #include <sys/queue.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/access/access.h"
 #include "shared/protocol/access.h"
 
 #define RULES_DEPTH 2 /* of ACCESS_PATH */

@@ -13,7 +13,12 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/access/access.h"
+#include "server/namespace/access/denial.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/node.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"

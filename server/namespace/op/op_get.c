@@ -1,5 +1,8 @@
 /* GET, STAT and CHECK: one node, as it is. */
-#include "server/namespace/internal.h"
+#include "server/namespace/access/access.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/state.h"
 #include "shared/base/error.h"
 
 /* Append the stat of NODE.  From feature level 2 on it counts the children that the user may read,

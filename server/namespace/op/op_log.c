@@ -7,7 +7,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/access/access.h"
+#include "server/namespace/change.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/state.h"
 #include "shared/base/error.h"
 #include "shared/protocol/access.h"
 #include "shared/protocol/path.h"

@@ -1,5 +1,8 @@
 /* QUOTA: the quotas that a node belongs to, and those below it, at paths that who asks may read. */
-#include "server/namespace/internal.h"
+#include "server/namespace/access/access.h"
+#include "server/namespace/access/quotas.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/state.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
 

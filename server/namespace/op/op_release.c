@@ -1,5 +1,9 @@
 /* RELEASE: give a lock back, or leave its queue. */
-#include "server/namespace/internal.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/node.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/session/lock.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

@@ -1,5 +1,9 @@
 /* SET and PUT: the data of a node that exists, or of one that need not. */
-#include "server/namespace/internal.h"
+#include "server/namespace/access/access.h"
+#include "server/namespace/access/denial.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/node.h"
+#include "server/namespace/op/operation.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
 

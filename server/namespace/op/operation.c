@@ -1,5 +1,12 @@
 /* The table of operations, and what several of them share. */
-#include "server/namespace/internal.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/access/access.h"
+#include "server/namespace/access/denial.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/node.h"
+#include "server/namespace/safety.h"
+#include "server/namespace/session/session.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"

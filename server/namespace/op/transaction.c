@@ -1,5 +1,9 @@
 /* TXN: if conditions then operations else operations, all or nothing, in one revision. */
-#include "server/namespace/internal.h"
+#include "server/namespace/access/denial.h"
+#include "server/namespace/access/quotas.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/op/undo.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"

@@ -4,7 +4,9 @@
  */
 #include <string.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/hash.h"
+#include "server/namespace/session/answers.h"
+#include "server/namespace/session/session.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

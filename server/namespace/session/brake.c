@@ -8,7 +8,14 @@
  */
 #include <stdlib.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/change.h"
+#include "server/namespace/collect.h"
+#include "server/namespace/cut.h"
+#include "server/namespace/node.h"
+#include "server/namespace/session/brake.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

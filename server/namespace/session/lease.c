@@ -1,5 +1,10 @@
 /* Granting and revoking leases, and ending anybody's session. */
-#include "server/namespace/internal.h"
+#include "server/namespace/session/lease.h"
+#include "server/namespace/access/denial.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/session/session.h"
+#include "server/namespace/session/session_command.h"
+#include "server/namespace/state.h"
 #include "shared/base/error.h"
 #include "shared/protocol/access.h"
 

@@ -11,7 +11,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/cut.h"
+#include "server/namespace/node.h"
+#include "server/namespace/session/lock.h"
+#include "server/namespace/session/lock_grant.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -351,7 +357,7 @@ trim(struct namespace *namespace)
 {
 	struct lock_table *locks = &namespace->locks;
 
-	if (locks->count + locks->contender_count > namespace->options.cache_nodes)
+	if (locks->by_path.count + locks->contender_count > namespace->options.cache_nodes)
 		drop_all(locks);
 }
 

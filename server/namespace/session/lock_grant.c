@@ -6,7 +6,13 @@
  * expires_ms.  Without one delay_ms is 0, and expires_ms is that of an empty
  * container.
  */
-#include "server/namespace/internal.h"
+#include "server/namespace/session/lock_grant.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/change.h"
+#include "server/namespace/collect.h"
+#include "server/namespace/node.h"
+#include "server/namespace/session/lock.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"

@@ -3,7 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/access/access.h"
+#include "server/namespace/hash.h"
+#include "server/namespace/op/undo.h"
+#include "server/namespace/session/answers.h"
+#include "server/namespace/session/session.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

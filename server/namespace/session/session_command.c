@@ -1,7 +1,11 @@
 /* Opening, closing, expiring and attaching sessions. */
 #include <sodium.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/session/owned.h"
+#include "server/namespace/session/session.h"
+#include "server/namespace/session/session_command.h"
+#include "server/namespace/state.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 

@@ -3,7 +3,10 @@
 
 #include <stdlib.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/change.h"
+#include "server/namespace/session/session.h"
+#include "server/namespace/session/session_command.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 

@@ -2,7 +2,8 @@
 #include <stdio.h>
 
 #include "server/namespace/disk_quota.h"
-#include "server/namespace/internal.h"
+#include "server/namespace/sql/statement.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"

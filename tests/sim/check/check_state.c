@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "server/member/state.h"
-#include "server/namespace/internal.h"
+#include "server/namespace/change.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/oracle.h"

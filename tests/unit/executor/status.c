@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "server/executor/status.h"
-#include "server/namespace/internal.h"
+#include "server/namespace/counts.h"
 #include "server/storage/database/database.h"
 #include "shared/base/error.h"
 

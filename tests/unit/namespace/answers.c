@@ -1,4 +1,6 @@
 /* Kept answers. */
+#include "server/namespace/session/answers.h"
+#include "server/namespace/session/session.h"
 #include "tests/unit/namespace/fixture.h"
 
 static void

@@ -1,4 +1,5 @@
 /* Services, suspects and the brake. */
+#include "server/namespace/collect.h"
 #include "tests/unit/namespace/living.h"
 
 #define TIMEOUT_MS 10000 /* of the sessions that join() */

@@ -1,4 +1,5 @@
 /* The cache of nodes. */
+#include "server/namespace/cache.h"
 #include "tests/unit/namespace/fixture.h"
 
 #define NODES      64

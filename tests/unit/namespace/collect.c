@@ -1,4 +1,5 @@
 /* Nodes whose time has come. */
+#include "server/namespace/collect.h"
 #include "tests/unit/namespace/living.h"
 
 static void

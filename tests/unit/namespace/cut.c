@@ -2,6 +2,7 @@
  * Subtrees that are deleted in slices, where a plain look is enough; determinism.c
  * compares them with those that are deleted at once, in thousands of random steps.
  */
+#include "server/namespace/session/session.h"
 #include "tests/unit/namespace/batch.h"
 #include "tests/unit/namespace/living.h"
 

@@ -3,6 +3,8 @@
  * the cache, whenever it is committed, and across restarts; and whether subtrees are
  * deleted at once or in slices.
  */
+#include "server/namespace/hash.h"
+#include "server/namespace/level.h"
 #include "tests/unit/namespace/random.h"
 
 #define COMMANDS 3000

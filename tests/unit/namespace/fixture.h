@@ -16,7 +16,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "server/namespace/internal.h"
+#include "server/namespace/access/quotas.h"
+#include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"

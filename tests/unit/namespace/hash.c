@@ -1,4 +1,5 @@
 /* The state hash. */
+#include "server/namespace/hash.h"
 #include "tests/unit/namespace/fixture.h"
 
 static void

@@ -1,4 +1,6 @@
 /* Who is granted a lock, when, and what remains true across restarts and undone transactions. */
+#include "server/namespace/collect.h"
+#include "server/namespace/session/session.h"
 #include "tests/unit/namespace/parties.h"
 
 #define PARTIES 6

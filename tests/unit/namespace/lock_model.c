@@ -3,6 +3,7 @@
  * model: who holds, who waits, which guards pass.  Two namespaces get the same commands, one of
  * them with hardly any memory and with restarts; their hashes and rows stay the same.
  */
+#include "server/namespace/collect.h"
 #include "tests/unit/namespace/living.h"
 #include "tests/unit/namespace/random.h"
 

@@ -1,4 +1,5 @@
 /* Thousands of random operations, against a model that is too simple to be wrong. */
+#include "server/namespace/collect.h"
 #include "tests/unit/namespace/living.h"
 #include "tests/unit/namespace/random.h"
 

@@ -1,4 +1,6 @@
 /* Opening, committing and the facts of the whole. */
+#include "server/namespace/cache.h"
+#include "server/namespace/node.h"
 #include "tests/unit/namespace/fixture.h"
 
 static void

@@ -1,4 +1,6 @@
 /* DELETE. */
+#include "server/namespace/change.h"
+#include "server/namespace/session/session.h"
 #include "tests/unit/namespace/living.h"
 
 static int

@@ -1,4 +1,5 @@
 /* SET and PUT. */
+#include "server/namespace/collect.h"
 #include "tests/unit/namespace/living.h"
 
 static void

@@ -2,6 +2,7 @@
 #ifndef TESTS_UNIT_NAMESPACE_RANDOM_H
 #define TESTS_UNIT_NAMESPACE_RANDOM_H
 
+#include "server/namespace/hash.h"
 #include "tests/support/random.h"
 #include "tests/unit/namespace/batch.h"
 

@@ -1,4 +1,5 @@
 /* The prepared statements. */
+#include "server/namespace/sql/statement.h"
 #include "tests/unit/namespace/fixture.h"
 
 /* They are prepared when they are needed, so nobody else would notice a mistake in a rare one. */

@@ -1,4 +1,7 @@
 /* A transaction that fails leaves nothing behind. */
+#include "server/namespace/change.h"
+#include "server/namespace/node.h"
+#include "server/namespace/session/session.h"
 #include "tests/unit/namespace/living.h"
 #include "tests/unit/namespace/random.h"
 

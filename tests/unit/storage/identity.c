@@ -18,7 +18,7 @@
 static struct disk *disk;
 static struct identity identity;
 static struct identity_store *store;
-static char why[256];
+static char why[512];
 
 static int
 set_up(void **state)

@@ -1,0 +1,20 @@
+/* Counters for status and metrics: lock holders, lock waiters and suspect instances. */
+#ifndef SERVER_NAMESPACE_COUNTS_H
+#define SERVER_NAMESPACE_COUNTS_H
+
+#include "server/namespace/namespace.h"
+#include "shared/base/hash_map.h"
+
+struct counts {
+	uint64_t lock_holders, lock_waiters;
+	struct hash_map services; /* those that have suspect instances, by path */
+};
+
+void counts_fini(struct counts *counts);
+/* Count the row of a node as added (STEP 1) or removed (-1). */
+void counts_add(struct namespace *namespace, struct slice path, const struct node_stat *stat,
+                int step);
+/* Recount from the rows.  The cache must have been written back. */
+int counts_load_suspects(struct namespace *namespace);
+
+#endif

@@ -1,0 +1,57 @@
+/* Undoing a transaction, or a write that a limit refuses. */
+#ifndef SERVER_NAMESPACE_UNDO_H
+#define SERVER_NAMESPACE_UNDO_H
+
+#include "server/namespace/change.h"
+#include "server/namespace/namespace.h"
+
+struct node;
+
+struct image {
+	struct node_stat stat;
+	uint64_t era;
+	uint64_t child_bytes;
+	bool exists;
+	uint16_t path_size;
+	size_t data_size;
+	uint8_t bytes[]; /* path, then data */
+};
+
+/* The change in a session's number of contenders. */
+struct undo_contenders {
+	uint64_t session;
+	int64_t step;
+};
+
+struct undo {
+	bool is_active;
+	bool has_savepoint;
+	uint64_t number; /* of the transaction, in this process */
+	struct image **images;
+	size_t image_count;
+	size_t image_capacity;
+	struct undo_contenders *contenders;
+	size_t contender_count;
+	size_t contender_capacity;
+	/* The values at the start of the transaction: */
+	struct state_hash hash;
+	uint64_t nodes;
+	uint64_t revision;
+	struct history history;
+	uint64_t access_notes;
+	/* The values at the savepoint: */
+	struct buffer saved_changes; /* the open chunk's content */
+	uint64_t lock_holders, lock_waiters;
+};
+
+void undo_begin(struct namespace *namespace);
+/* Save the image of NODE before it changes. */
+void undo_record(struct namespace *namespace, struct node *node);
+void undo_record_contender(struct namespace *namespace, uint64_t session, int step);
+/* Set an SQLite savepoint, before rows change without passing through the cache. */
+int undo_savepoint(struct namespace *namespace);
+int undo_rollback(struct namespace *namespace);
+int undo_forget(struct namespace *namespace);
+void undo_fini(struct undo *undo);
+
+#endif

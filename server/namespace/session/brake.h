@@ -1,0 +1,37 @@
+/* Mass-expiry protection (the brake) for the instances of a service. */
+#ifndef SERVER_NAMESPACE_BRAKE_H
+#define SERVER_NAMESPACE_BRAKE_H
+
+#include "server/namespace/namespace.h"
+
+struct node;
+
+/*
+ * Return true if NODE becomes suspect, instead of being deleted, when its owner ends with
+ * namespace->cause.
+ */
+bool brake_spares(const struct namespace *namespace, const struct node *parent,
+                  const struct node *node);
+/* Make NODE suspect.  TIMEOUT_MS is its owner's timeout. */
+void brake_suspect(struct namespace *namespace, struct node *node, uint64_t timeout_ms);
+
+struct brake_verdict {
+	struct slice service; /* its path */
+	bool holds;
+};
+
+/* The decisions per service during one COLLECT.  All zero is empty. */
+struct brake {
+	struct brake_verdict *verdicts;
+	size_t count, capacity;
+};
+
+/*
+ * Decide on the expired suspect NODE at PATH.  *STAYS is true if the brake keeps it; otherwise the
+ * caller deletes it.  PATH must stay valid as long as BRAKE.  No node is evicted.
+ */
+int brake_judge(struct namespace *namespace, struct brake *brake, struct slice path,
+                const struct node *parent, struct node *node, bool *stays);
+void brake_fini(struct brake *brake);
+
+#endif

@@ -1,0 +1,83 @@
+/*
+ * The fields of struct namespace, private to this folder and its tests.
+ *
+ * The namespace distinguishes two kinds of failure.  The error of an operation is a response: it
+ * goes into struct answer, and the function returns SYNOD_OK.  A returned error code is a fault of
+ * SQLite or of the disk, after which the member must stop.
+ */
+#ifndef SERVER_NAMESPACE_STATE_H
+#define SERVER_NAMESPACE_STATE_H
+
+#include "server/namespace/access/access.h"
+#include "server/namespace/access/quotas.h"
+#include "server/namespace/cache.h"
+#include "server/namespace/change.h"
+#include "server/namespace/configuration.h"
+#include "server/namespace/counts.h"
+#include "server/namespace/cut.h"
+#include "server/namespace/listings.h"
+#include "server/namespace/namespace.h"
+#include "server/namespace/op/undo.h"
+#include "server/namespace/safety.h"
+#include "server/namespace/session/lock.h"
+#include "server/namespace/session/session.h"
+#include "server/namespace/sql/statement.h"
+
+#define WHY_SIZE 256
+
+struct namespace
+{
+	sqlite3 *db;
+	sqlite3_stmt *statements[STATEMENT_COUNT];
+	int unprepared[STATEMENT_COUNT]; /* the error of a failed prepare, until reported */
+	struct namespace_options options;
+	char why[WHY_SIZE];
+
+	uint64_t applied;
+	uint64_t written; /* the applied slot last written back */
+	uint64_t committed;
+	uint64_t revision;
+	uint64_t uptime_ms;
+	uint64_t nodes;
+	unsigned level;    /* the feature level: see level.h */
+	bool is_level_new; /* it has risen since the last commit */
+	bool has_members;  /* at least one member is recorded */
+	bool is_restored;  /* the ensemble was restored from a backup */
+	bool has_ensemble_id;
+	uint8_t ensemble_id[CLUSTER_ID_SIZE];
+	struct configuration configuration; /* version 0: none is recorded */
+	struct command_ballot ballot;
+	struct state_hash hash;
+	unsigned operations;  /* since the last commit */
+	size_t long_bytes;    /* of large values and history written since */
+	uint64_t next_due_ms; /* no node is due earlier; not part of the state */
+
+	/* The command that is being applied. */
+	uint64_t slot;
+	uint64_t wall_ms;
+	uint64_t session;  /* its session, or 0 */
+	struct slice user; /* its user, or the reader: see shared/protocol/access.h */
+	enum change_cause cause;
+	uint64_t previous_owner; /* of the node that is being taken over, or becomes suspect */
+	struct safety safety;
+
+	struct node_cache cache;
+	struct cut_table cuts;
+	struct quota_table quotas;
+	struct session_table sessions;
+	struct history history;
+	struct history_rows history_rows;
+	struct undo undo;
+	struct lock_table locks;
+	struct counts counts;
+	struct access access;
+	struct listings listings; /* not part of the state */
+
+	/* Scratch buffers, reused from one command to the next. */
+	struct buffer items;    /* of a page */
+	struct buffer results;  /* of a transaction's operations */
+	struct buffer previous; /* the node as it was */
+	struct buffer name;     /* the path that the server chose */
+};
+
+#endif
