@@ -1,59 +1,52 @@
 /*
  * Synod: the C client library.
  *
- * Opaque handles, one call per idea.  Every call takes an options structure
- * whose zero (or a NULL pointer) means the defaults.
+ * Handles are opaque.  Most calls take an options structure; a zeroed structure or a NULL pointer
+ * selects the defaults.
  *
- * Blocking or not.  Without options->call.done a call blocks until its outcome
- * is known, returns its error, and hands the result over through its last
- * argument.  With options->call.done it returns at once: SYNOD_OK means that
- * the callback will be called, exactly once, with the result, which is valid
- * only during the callback; any other code (an invalid argument, SYNOD_BUSY,
- * SYNOD_NO_MEMORY, SYNOD_CLOSED) means that it will not.
+ * Blocking and asynchronous calls.  Without options->call.done, a call blocks until its outcome is
+ * known, returns its error code, and passes the result through its last argument.  With
+ * options->call.done, it returns at once.  SYNOD_OK then means that the callback will be called
+ * exactly once, with a result that is valid only during the callback.  Any other code (an invalid
+ * argument, SYNOD_BUSY, SYNOD_NO_MEMORY, SYNOD_CLOSED) means that it will not be called.
  *
- * Callbacks of one handle run one at a time, on a thread of the library or on one
- * that is inside a call on the same handle that blocks; never inside a call that
- * returns at once, so a mutex that callbacks take may be held while such calls are made.  They must
- * not block.  A callback may make calls that have a callback; one that would block returns
- * SYNOD_BAD_ARGUMENT, but for synod_close(), which is finished later.  Calls made in callbacks
- * leave together, in one send.
+ * Callbacks.  The callbacks of a handle run one at a time, on a library thread or on a thread that
+ * is inside a blocking call on the same handle.  They never run inside a non-blocking call, so you
+ * may hold a mutex that callbacks take while you make such calls.  Callbacks must not block.  They
+ * may make asynchronous calls, which are sent together.  A blocking call in a callback returns
+ * SYNOD_BAD_ARGUMENT, except synod_close(), which is deferred.
  *
- * Outcomes.  A call ends as SYNOD_OK, as a definite error (nothing was changed),
- * or, for a write that was sent, as SYNOD_UNKNOWN: the session ended, or the
- * call's time ran out, before the answer came.  The library finds the members,
- * follows the leader, reconnects with jitter and repeats what was lost; a
- * repeated write is executed exactly once, because every write carries its
- * session and number.  Writes of one handle are executed in the order in which
- * they were made.  After SYNOD_UNKNOWN by time a write may already have been
- * executed or still be on its way inside the ensemble, but always before the
- * handle's next write is executed; the library does not repeat it any more.
+ * Outcomes.  A call ends with SYNOD_OK, with a definite error (nothing was changed), or, for a
+ * write that was sent, with SYNOD_UNKNOWN: the session ended or the call timed out before the
+ * response arrived.  The library finds the members, follows the leader, reconnects with jitter and
+ * resends lost requests.  A resent write is applied exactly once, because it carries its session
+ * and a sequence number.  The writes of a handle are applied in the order in which they were made.
+ * A write that timed out with SYNOD_UNKNOWN is not resent.  It may have been applied, or may still
+ * be, but never after the handle's next write.
  *
- * Order.  Callbacks are told the results of writes in the order in which the writes
- * were made, at every member and around elections.  Nobody waits for that longer than
- * the call's own time, and what was not executed (SYNOD_TIMEOUT, SYNOD_CANCELLED,
- * SYNOD_BUSY) may be told sooner.  A linearizable read never shows an older state than
- * one that was told before it; a long listing, which comes in pages, shows that of its
- * first page.  Between writes and reads that are under way together there is no order: a
- * linearizable read that is made after a write's result was told shows that write.
+ * Ordering.  Callbacks receive the results of writes in the order in which the writes were made, at
+ * any member and across failovers.  No result waits for that beyond its call's timeout, and writes
+ * that were not executed (SYNOD_TIMEOUT, SYNOD_CANCELLED, SYNOD_BUSY) may be reported earlier.  A
+ * linearizable read never returns an older state than an earlier result did; a listing of several
+ * pages shows the state at its first page.  Reads and writes that are in flight together are not
+ * ordered, but a linearizable read that starts after a write's result includes that write.
  *
- * Ending a call from outside: by its time, from another thread by a cancel
- * (synod_cancel_new()), or by synod_close().
+ * Interrupting a call.  A call ends early on its timeout, on cancellation from another thread (see
+ * synod_cancel_new()), or on synod_close().
  *
- * Closing a handle lets go in order: locks and elections; leases that it granted
- * and still keeps (revoked); then its session, with every ephemeral node.
+ * Closing a handle releases its locks and elections, revokes the leases that it granted and still
+ * renews, and then ends its session, which deletes its ephemeral nodes.
  *
- * Bounds.  At most 65,536 calls or 64 MiB of requests may be outstanding on a
- * handle; more are refused with SYNOD_BUSY.
+ * Limits.  A handle can have 65,536 calls or 64 MiB of requests outstanding.  Further calls fail
+ * with SYNOD_BUSY.
  *
- * Times are in milliseconds, sizes in bytes.  All functions may be called from
- * any thread.  The library never aborts its host: out of memory is
- * SYNOD_NO_MEMORY.
+ * Times are in milliseconds and sizes in bytes.  All functions are thread-safe.  The library never
+ * aborts the program: when memory runs out, calls return SYNOD_NO_MEMORY.
  *
- * Later versions.  Structures keep their size; new members take the place of
- * `reserved` words, where zero means what was there before.  So initialise a
- * structure as a whole ({0}, or by naming members), and copy it as a whole.
- * Enumerations get further values: treat one that you do not know as "something
- * else".  A program runs with every later library of the same libsynod.so.N.
+ * Compatibility.  Structures keep their size.  New fields replace `reserved` words, and zero
+ * selects the earlier behaviour, so initialise and copy a structure as a whole ({0}, or designated
+ * initialisers).  Enumerations may gain values; handle unknown ones.  A program runs with every
+ * later library that has the same soname.
  */
 #ifndef SYNOD_H
 #define SYNOD_H
@@ -72,7 +65,7 @@ extern "C" {
 
 #define SYNOD_VERSION "0.3.0"
 
-/* The same as a number that grows: major * 1,000,000 + minor * 1,000 + patch. */
+/* The version as a number: major * 1,000,000 + minor * 1,000 + patch. */
 #define SYNOD_VERSION_NUMBER 3000
 
 /* Functions and structures share names, as in POSIX's stat(). */
@@ -81,7 +74,7 @@ extern "C" {
 #pragma GCC diagnostic ignored "-Wshadow"
 #endif
 
-/* Of the library that the program runs with. */
+/* Return the version of the library that the program is running with. */
 SYNOD_API const char *synod_version(void);
 SYNOD_API unsigned synod_version_number(void);
 
@@ -96,14 +89,14 @@ enum synod_error {
 	SYNOD_CONFLICT = 5, /* a condition does not hold */
 	SYNOD_COMPACTED = 6,
 	SYNOD_SESSION_ENDED = 7,
-	SYNOD_NO_CHILDREN = 8, /* nodes that a session or a lease owns have none */
+	SYNOD_NO_CHILDREN = 8, /* ephemeral and leased nodes cannot have children */
 	SYNOD_NO_LEASE = 9,
 	SYNOD_FENCED = 10, /* the lock of the guard is not held with this token */
 	SYNOD_NOT_HELD = 11,
-	SYNOD_HELD = 12, /* by others */
+	SYNOD_HELD = 12, /* another client holds the lock */
 	SYNOD_NOT_A_LOCK = 13,
-	SYNOD_LIMIT = 14, /* on how many there may be */
-	SYNOD_QUOTA = 15, /* the message names it */
+	SYNOD_LIMIT = 14, /* too many of something */
+	SYNOD_QUOTA = 15, /* the message names the quota */
 	SYNOD_BAD_PATH = 20,
 	SYNOD_RESERVED = 21,
 	SYNOD_TOO_LARGE = 22,
@@ -117,7 +110,7 @@ enum synod_error {
 	SYNOD_WRONG_DISK = 33,
 	SYNOD_WRONG_SECRET = 34,
 	SYNOD_UNTRUSTED = 35,
-	SYNOD_DENIED = 36, /* the user has no right to it */
+	SYNOD_DENIED = 36, /* the user lacks a permission */
 	SYNOD_WRONG_LOGIN = 37,
 	SYNOD_RETRY = 40,
 	SYNOD_NO_QUORUM = 41,
@@ -125,16 +118,16 @@ enum synod_error {
 	SYNOD_NO_SPACE = 43,
 	SYNOD_OUT_OF_ORDER = 44,
 	SYNOD_TIMEOUT = 45,
-	SYNOD_UNKNOWN = 46, /* it may or may not have happened */
+	SYNOD_UNKNOWN = 46, /* the write may or may not have been applied */
 	SYNOD_CLOSED = 47,
 	SYNOD_CANCELLED = 48, /* by synod_cancel() */
-	SYNOD_FORKED = 49,    /* the handle is of the parent process */
+	SYNOD_FORKED = 49,    /* the handle belongs to the parent process */
 	SYNOD_IO = 60,
 	SYNOD_CORRUPT = 61,
 	SYNOD_LOCKED = 62,
 	SYNOD_NO_MEMORY = 63,
 	SYNOD_IN_USE = 64,
-	SYNOD_NO_MEMBER = 70, /* 70 to 77: of the ensemble's members */
+	SYNOD_NO_MEMBER = 70, /* 70 to 77: membership changes */
 	SYNOD_IS_MEMBER = 71,
 	SYNOD_LAST_VOTER = 72,
 	SYNOD_CHANGING = 73,
@@ -145,258 +138,254 @@ enum synod_error {
 };
 #endif
 
-/* "NOT_FOUND"; what happened; what to do next.  Static texts, never NULL. */
+/* Return the name of ERROR ("NOT_FOUND"), its description, or advice on what to do next.  The
+ * strings are static and never NULL. */
 SYNOD_API const char *synod_error_name(int error);
 SYNOD_API const char *synod_error_text(int error);
 SYNOD_API const char *synod_error_hint(int error);
 
-/* ---- the handle ---- */
+/* ---- client handles ---- */
 
 struct synod;
 struct synod_change;
 
 enum synod_state {
-	SYNOD_CONNECTED, /* a member answers, and the session, if one is open, is confirmed */
-	SYNOD_SUSPENDED, /* not so; the session may still live */
+	SYNOD_CONNECTED, /* connected, and the session, if any, is confirmed */
+	SYNOD_SUSPENDED, /* disconnected; the session may still be alive */
 	SYNOD_EXPIRED,   /* the session has ended; the next write opens a new one */
 };
 
-/* What is said of a state, for those who want to know more than on_state tells.  Texts are valid
- * during the call. */
+/* Details of a state change.  The strings are valid during the callback. */
 struct synod_state_info {
 	enum synod_state state;
 	unsigned remaining_ms;
-	const char *
-		member; /* the address of the one that is, or was last, connected; NULL: none yet */
-	int error;      /* why it is suspended or expired; SYNOD_OK when connected */
-	const char *why;  /* the same for people; never NULL */
-	uint64_t session; /* 0: none is open */
+	const char *member; /* address of the current or last member; NULL: none yet */
+	int error;          /* the reason; SYNOD_OK when connected */
+	const char *why;    /* the reason as text; never NULL */
+	uint64_t session;   /* 0: none is open */
 	uint64_t reserved[8];
 };
 
 enum synod_log_level {
-	SYNOD_LOG_WARNING = 1, /* no member answers, or a session is lost */
-	SYNOD_LOG_INFO =
-		2, /* with which member it is connected, why it left one, what has to wait */
-	SYNOD_LOG_DEBUG = 3, /* repeated attempts, too */
+	SYNOD_LOG_WARNING = 1, /* no member responds, or a session is lost */
+	SYNOD_LOG_INFO = 2,    /* connections, disconnections and delays */
+	SYNOD_LOG_DEBUG = 3,   /* also retries */
 };
 
-/* Files in PEM: see synod_options.tls. */
+/* PEM files: see synod_options.tls. */
 struct synod_tls {
-	const char *authority;   /* that the members' certificates come from; NULL: the system's */
-	const char *certificate; /* of this program; NULL: it shows none */
-	const char *key;         /* for it, which nobody else may read; NULL: in the same file */
+	const char *authority;   /* CA of the members; NULL: the system's CAs */
+	const char *certificate; /* client certificate; NULL: none */
+	const char *key;         /* private key, mode 0600; NULL: in the certificate file */
 	uint64_t reserved[5];
 };
 
-/*
- * Who this program is: for ensembles that are closed, and where its certificate does not say it.
- * A USER with his PASSWORD, or a TOKEN alone, which is quicker and easier to take back.
- */
+/* Credentials for an ensemble with access control, if no certificate names the user.  Give a USER
+ * and PASSWORD, or only a TOKEN, which is faster to check and easier to revoke. */
 struct synod_login {
 	const char *user;
 	const char *password;
 	const char *token;
-	/* The file access.key in a member's data directory: whoever can read it may do everything
-	 * there, or act as USER. */
+	/* The file access.key in a member's data directory.  It gives full access at that member,
+	 * or the permissions of USER. */
 	const char *access_key;
-	/* With it: the address that the password came from, if this program asks for others.  Wrong
-	 * ones are counted there. */
+	/* With access_key, for proxies: the address of the client that sent the password.  Failed
+	 * logins count against that address. */
 	const char *origin;
 	uint64_t reserved[3];
 };
 
 struct synod_options {
-	/* "HOST:PORT,HOST:PORT,...": any of the members, IPv6 in brackets, port 7400 if none is
-	 * given; default $SYNOD_ENDPOINTS, else "127.0.0.1:7400".  The other members' addresses
-	 * are learnt from those that answer. */
+	/* "HOST:PORT,HOST:PORT,...": one or more members, with IPv6 addresses in brackets.  The
+	 * default port is 7400.  NULL: $SYNOD_ENDPOINTS, or else "127.0.0.1:7400".  The library
+	 * learns the other members' addresses. */
 	const char *endpoints;
 	unsigned session_timeout_ms; /* 1,000 to 3,600,000; default 10,000 */
-	unsigned call_timeout_ms;    /* of each call, unless it has its own; default 30,000 */
-	/* A callback at every change.  A handle begins suspended.  REMAINING_MS: how long the
-	 * session can still be counted on (0 when expired or none is open).  Called once more with
-	 * SYNOD_SUSPENDED and 0 when that time has passed, and also if no member has answered
-	 * within 1.5 s of synod_open(): synod_problem() says why. */
+	unsigned call_timeout_ms;    /* default timeout of a call; default 30,000 */
+	/* Called at every state change; a new handle is suspended.  REMAINING_MS is how long the
+	 * session is still certain to exist (0 if it expired or none is open).  Called again with
+	 * SYNOD_SUSPENDED and 0 when that time has passed, and if no member responds within 1.5 s
+	 * of synod_open().  synod_problem() gives the reason. */
 	void (*on_state)(void *context, enum synod_state state, unsigned remaining_ms);
-	/* A node that the session owned was deleted on somebody's request, or taken over (then
-	 * cause is SYNOD_CAUSE_SUPERSEDED and OWNER the new one).  What this handle itself deletes
-	 * is told too.  Not called when the session itself ended: on_state says that. */
+	/* Called when a node of this session is deleted by a request, including one from this
+	 * handle, or is taken over (the cause is then SYNOD_CAUSE_SUPERSEDED, and OWNER is the new
+	 * owner).  Not called when the session ends; on_state reports that. */
 	void (*on_loss)(void *context, const struct synod_change *change);
 	void *context;
 	bool own_loop; /* see synod_fd() */
-	/* After on_state: the same, with the member and the reason. */
+	/* Called after on_state, with the member and the reason. */
 	void (*on_state_info)(void *context, const struct synod_state_info *info);
-	/* A line of text, without an end of line, for each thing that the library does by itself.
-	 * It never has data of nodes or secrets.  At most some fifty in a second: what exceeds
-	 * them is counted.  A callback like the others, in the same threads. */
+	/* Receives the library's log lines, without a newline.  They never contain node data or
+	 * secrets.  Beyond about 50 lines per second, lines are dropped and counted.  It runs like
+	 * any other callback. */
 	void (*on_log)(void *context, enum synod_log_level level, const char *text);
-	uint64_t log_level; /* up to which on_log is called; 0: SYNOD_LOG_INFO */
-	/* A file that `synod init` or `synod cert issue` made: connections are encrypted, and each
-	 * side proves who it is.  It also names the endpoints, if neither the options nor
-	 * $SYNOD_ENDPOINTS do.  Default $SYNOD_CREDENTIALS; "": plain text. */
+	uint64_t log_level; /* most verbose level for on_log; 0: SYNOD_LOG_INFO */
+	/* A credentials file from `synod init` or `synod cert issue`, for mutual TLS.  Its
+	 * endpoints apply if neither the options nor $SYNOD_ENDPOINTS name any.  NULL:
+	 * $SYNOD_CREDENTIALS; "": no TLS. */
 	const char *credentials;
-	/* The same with files of your own. */
+	/* TLS with your own files, instead of a credentials file. */
 	const struct synod_tls *tls;
-	/* NULL: what the credentials say, or $SYNOD_TOKEN, or $SYNOD_USER and $SYNOD_PASSWORD. */
+	/* NULL: use the credentials file, or $SYNOD_TOKEN, or $SYNOD_USER and $SYNOD_PASSWORD. */
 	const struct synod_login *login;
 	uint64_t reserved[2];
 };
 
 /*
- * Open a handle.  Returns at once: members are searched for in the background,
- * and the session is opened with the first write.
+ * Open a handle, and return at once.  The library connects in the background and opens a session at
+ * the first write.  OPTIONS is copied and may be NULL.  Free the handle with synod_close().
  *
- * Returns SYNOD_OK, SYNOD_BAD_ARGUMENT (endpoints, timeouts), SYNOD_NO_MEMORY, or SYNOD_BAD_CONFIG
- * or SYNOD_IO for credentials that cannot be used.  on_log is told why.  OPTIONS may be NULL; what
- * it points to is copied.  Free with synod_close().
+ * Returns SYNOD_OK, SYNOD_BAD_ARGUMENT (endpoints, timeouts), SYNOD_NO_MEMORY, or, for unusable
+ * credentials, SYNOD_BAD_CONFIG or SYNOD_IO.  on_log receives the reason.
  *
- * If the login turns out to be wrong, calls end with SYNOD_WRONG_LOGIN; it is tried again after
- * pauses of 10 s to 5 min, in case somebody sets it right.
+ * If the login is refused, calls fail with SYNOD_WRONG_LOGIN.  The library retries the login after
+ * 10 s to 5 min.
  */
 SYNOD_API int synod_open(const struct synod_options *options, struct synod **synod);
 
 /*
- * End the session, complete every outstanding call with SYNOD_CLOSED (a write that was sent and is
- * not answered within a second: SYNOD_UNKNOWN), and free the handle.  Calls that wait in other
- * threads return so, too, and have left the handle before its memory goes.  All callbacks have
- * returned before it does.  No call on the handle may follow: see synod_enter().  Accepts NULL.
+ * End the session and free the handle.  Outstanding calls, including those that block in other
+ * threads, end with SYNOD_CLOSED; a write that was sent and gets no response within a second ends
+ * with SYNOD_UNKNOWN.  The function returns after all calls and callbacks have returned.  No call
+ * on the handle may follow: see synod_enter().  Accepts NULL.
  *
- * In a callback it returns at once, and the handle is closed as soon as the callback has
- * returned: outstanding calls are still told, the last of all is on_gone of a hook.  With own_loop
- * that happens before synod_dispatch(), or the call that blocks, returns.
+ * In a callback it returns at once, and the handle is closed after the callback returns.
+ * Outstanding calls still get their callbacks, and the hooks' on_gone come last.  With own_loop
+ * this happens before synod_dispatch() or the blocking call returns.
  *
- * After fork() the child opens handles of its own.  Calls on one that it inherited end with
- * SYNOD_FORKED; closing it there says nothing to anybody, and leaves the parent's as it is.
+ * After fork(), the child must open its own handles.  Calls on an inherited handle fail with
+ * SYNOD_FORKED, and closing it does not affect the parent.
  */
 SYNOD_API void synod_close(struct synod *synod);
 
 /*
- * For threads that make one call after the other while another thread may close the handle:
- * between the two it stays valid, calls end with SYNOD_CLOSED once it is closing, and synod_close()
- * waits for synod_leave().  As often, and in the same thread; not in a callback.
- * SYNOD_OK; else the thread is not inside: SYNOD_CLOSED, BAD_ARGUMENT, FORKED.
+ * Keep the handle valid between synod_enter() and synod_leave(), for a thread that makes several
+ * calls while another may close it.  Calls fail with SYNOD_CLOSED once closing has begun, and
+ * synod_close() waits for synod_leave().  Call them in pairs, in the same thread, and not in a
+ * callback.
+ *
+ * synod_enter() returns SYNOD_OK, or SYNOD_CLOSED, SYNOD_BAD_ARGUMENT or SYNOD_FORKED; do not call
+ * synod_leave() after an error.
  */
 SYNOD_API int synod_enter(struct synod *synod);
 SYNOD_API void synod_leave(struct synod *synod);
 
 /*
- * In the application's own loop.  With options->own_loop the library starts no
- * work by itself: whenever synod_fd() is readable (poll for POLLIN), or before,
- * call synod_dispatch(), in which everything happens and all callbacks run.
- * Blocking calls still work: they dispatch while they wait.
+ * Run the library in the application's event loop.  With options->own_loop the library does nothing
+ * by itself: call synod_dispatch() whenever synod_fd() is readable (POLLIN).  All work and all
+ * callbacks run in that call.  Blocking calls still work, and dispatch while they wait.
  *
- * synod_fd: a descriptor that stays the library's, or -1 without own_loop.
- * synod_dispatch: does what there is to do, never waits.  SYNOD_OK, or
- * SYNOD_BAD_ARGUMENT without own_loop or inside a callback.
+ * synod_fd() returns a descriptor that the library owns, or -1 without own_loop.  synod_dispatch()
+ * never blocks.  It returns SYNOD_OK, or SYNOD_BAD_ARGUMENT without own_loop or in a callback.
  */
 SYNOD_API int synod_fd(struct synod *synod);
 SYNOD_API int synod_dispatch(struct synod *synod);
 
 /*
- * What keeps the handle from its ensemble at this moment, for people: into TEXT (SIZE bytes;
- * 512 are enough), e.g. "10.0.0.1:7400, 10.0.0.2:7400: connection refused".  The library goes on
- * trying meanwhile.  SYNOD_OK and an empty text: nothing, or it has not been trying for long;
- * else the error with which calls will end if it stays so.  Any thread, and any callback.
+ * Write to TEXT why the handle cannot reach the ensemble, such as "10.0.0.1:7400, 10.0.0.2:7400:
+ * connection refused".  A SIZE of 512 bytes is enough.  The library keeps retrying.
+ *
+ * Returns the error with which calls will fail if the problem persists, or SYNOD_OK and an empty
+ * text if there is none or the attempt has only just begun.  May be called in a callback.
  */
 SYNOD_API int synod_problem(struct synod *synod, char *text, size_t size);
 
-/* What a handle has done since it was opened, and what it has to do now. */
+/* Counters since the handle was opened, and its current load. */
 struct synod_statistics {
-	/* Calls by outcome, with those that recipes and discovery make. */
+	/* Calls by outcome, including those made by recipes and discovery. */
 	uint64_t succeeded;
-	uint64_t refused;   /* a definite answer, such as SYNOD_NOT_FOUND or SYNOD_CONFLICT */
-	uint64_t unserved;  /* SYNOD_TIMEOUT, SYNOD_NO_QUORUM, SYNOD_BUSY and others of that kind */
+	uint64_t refused;   /* a definite error, such as SYNOD_NOT_FOUND or SYNOD_CONFLICT */
+	uint64_t unserved;  /* SYNOD_TIMEOUT, SYNOD_NO_QUORUM, SYNOD_BUSY and similar */
 	uint64_t unknown;   /* SYNOD_UNKNOWN */
 	uint64_t abandoned; /* SYNOD_CLOSED, SYNOD_CANCELLED */
 
 	uint64_t repeats; /* requests that were sent again */
-	/* From a request to its answer. */
+	/* Time from request to response. */
 	uint64_t round_trips;
 	uint64_t round_trip_sum_us;
 	uint64_t round_trip_max_us;
-	uint64_t round_trip_us; /* of late: a mean in which each new one counts an eighth */
-	uint64_t connections;   /* with members, one after the other */
-	uint64_t failures;      /* connections that were lost, and attempts in vain */
+	uint64_t round_trip_us; /* moving average; each sample has weight 1/8 */
+	uint64_t connections;   /* connections established */
+	uint64_t failures;      /* lost connections and failed attempts */
 	uint64_t sessions;      /* opened */
 	uint64_t sent_bytes;
 	uint64_t received_bytes;
-	uint64_t events; /* of watches */
+	uint64_t events; /* watch events */
 
-	/* At this moment. */
+	/* Current values. */
 	uint64_t outstanding;       /* calls whose outcome is not known yet */
 	uint64_t outstanding_bytes; /* of their requests */
-	uint64_t awaited;           /* requests that were sent and not answered */
+	uint64_t awaited;           /* requests sent and awaiting a response */
 	uint64_t watches;
 	uint64_t queued_events; /* that wait for synod_watch_next() */
 	const char *member;     /* address, valid until synod_close(); NULL: none is connected */
 	uint64_t reserved[16];
 };
 
-/* Any thread, and any callback; costs next to nothing. */
+/* Fill STATISTICS.  The call is cheap, and may be made in a callback. */
 SYNOD_API void synod_statistics(struct synod *synod, struct synod_statistics *statistics);
 
-/* ---- ending calls from another thread ---- */
+/* ---- cancellation ---- */
 
 /*
- * A cancel ends every call that carries it, and every later one, with SYNOD_CANCELLED.  It is
- * carried by all that a thread calls while it uses it, whatever the function: calls that block, on
- * any handle, and calls with a callback, which is called as ever.
+ * A cancellation token.  After synod_cancel_use(), every call that the thread makes carries the
+ * token, on any handle, blocking or asynchronous.  synod_cancel() ends these calls, and all later
+ * ones, with SYNOD_CANCELLED.
  *
  *     worker   synod_cancel_use(cancel); while (synod_queue_take(...) == SYNOD_OK) ...
  *     another  synod_cancel(cancel); pthread_join(worker, NULL); synod_cancel_free(cancel);
  *
- * SYNOD_CANCELLED is definite: nothing was changed.  A write that was sent already has another
- * second for its answer, and ends with that; then with SYNOD_UNKNOWN.  What has a handle of its
- * own, such as a watch or a lock with on_acquired, does not carry the cancel on: it ends by
- * that handle.  Giving something back works after a cancel too.
+ * SYNOD_CANCELLED means that nothing was changed.  A write that was already sent waits one more
+ * second for its response, and otherwise ends with SYNOD_UNKNOWN.  Objects with their own handle,
+ * such as a watch or a lock with on_acquired, do not inherit the token: close them instead.
+ * Releasing still works after cancellation.
  */
 struct synod_cancel;
 
 SYNOD_API int synod_cancel_new(struct synod_cancel **cancel); /* SYNOD_OK or SYNOD_NO_MEMORY */
 
-/* When no thread uses it any more; calls that still carry it go on.  Accepts NULL. */
+/* Free the token once no thread uses it.  Calls that still carry it continue.  Accepts NULL. */
 SYNOD_API void synod_cancel_free(struct synod_cancel *cancel);
 
-/* End them.  From any thread and any callback, but not from a signal handler; returns at once.
- * Once called it stays so.  Without effect in a forked child.  Accepts NULL. */
+/* Cancel the calls, and return at once.  The token stays cancelled.  May be called in a callback,
+ * but not in a signal handler.  Has no effect in a forked child.  Accepts NULL. */
 SYNOD_API void synod_cancel(struct synod_cancel *cancel);
 SYNOD_API bool synod_is_cancelled(struct synod_cancel *cancel);
 
-/* What this thread calls from now on carries CANCEL; NULL: none, as in the beginning and in every
- * callback.  Returns the one before. */
+/* Attach CANCEL to this thread's later calls, and return the previous token.  NULL means none,
+ * which is the initial state of every thread and callback. */
 SYNOD_API struct synod_cancel *synod_cancel_use(struct synod_cancel *cancel);
 
-/* ---- finding calls again in logs ---- */
+/* ---- tracing ---- */
 
 /*
- * What this thread calls from now on carries TRACEPARENT ("00-4bf9...-00f0...-01": W3C, Trace
- * Context), which the members write into their audit trail, and into the log if the call was
- * slow there.  NULL: none, as in the beginning.  A callback begins with that of the call whose
- * outcome it is told, others with none.
+ * Attach TRACEPARENT ("00-4bf9...-00f0...-01", W3C Trace Context) to this thread's later calls.
+ * Members write it to the audit log and the slow-request log.  NULL means none, the default.  A
+ * result callback starts with the value of its call; other callbacks start with none.
  *
- * SYNOD_OK, or SYNOD_BAD_ARGUMENT: it is no traceparent; from now on there is none.
+ * Returns SYNOD_OK, or SYNOD_BAD_ARGUMENT for a malformed value, which also clears the current one.
  */
 SYNOD_API int synod_trace_use(const char *traceparent);
 
-/* ---- the session ---- */
+/* ---- sessions ---- */
 
-/* How long the present session can still be counted on, by the library's own cautious clock. */
+/* Return how long the session is still certain to exist, by a conservative estimate. */
 SYNOD_API unsigned synod_session_remaining_ms(struct synod *synod);
 
-/* The present session's id; 0 when none is open. */
+/* Return the session's id, or 0 if none is open. */
 SYNOD_API uint64_t synod_session_id(struct synod *synod);
 
 /* ---- results ---- */
 
 enum synod_node_kind {
 	SYNOD_PERSISTENT = 0,
-	SYNOD_EPHEMERAL = 1, /* goes with this handle's session; no children */
-	SYNOD_LEASED = 2,    /* goes with a lease; no children */
-	SYNOD_CONTAINER = 3, /* goes a minute after its last child went */
-	SYNOD_TTL = 4,       /* goes when not written for its ttl, and childless */
-	SYNOD_LOCK = 5,      /* made by the lock calls, as are: */
-	SYNOD_CONTENDER = 6, /* a lock's children */
-	SYNOD_SERVICE = 7,   /* as a container; owned children whose time runs out become suspect */
+	SYNOD_EPHEMERAL = 1, /* deleted when the session ends; no children */
+	SYNOD_LEASED = 2,    /* deleted when its lease ends; no children */
+	SYNOD_CONTAINER = 3, /* deleted a minute after its last child */
+	SYNOD_TTL = 4,       /* deleted when childless and not written for its TTL */
+	SYNOD_LOCK = 5,      /* created by the lock functions */
+	SYNOD_CONTENDER = 6, /* a child of a lock: a holder or a waiter */
+	SYNOD_SERVICE = 7,   /* a container whose expired children become suspect */
 	SYNOD_SUSPECT = 8,   /* such a child: see <synod/discovery.h> */
 };
 
@@ -411,22 +400,23 @@ struct synod_stat {
 	uint64_t modified_ms;
 	uint64_t owner; /* session or lease; 0: none */
 	uint64_t data_size;
-	uint64_t children; /* how many now */
-	uint64_t sequence; /* how many ever */
-	bool has_data;     /* absent data is not empty data */
+	uint64_t children; /* current number of children */
+	uint64_t sequence; /* number of children ever created */
+	bool has_data;     /* absent data differs from empty data */
 	enum synod_node_kind kind;
-	/* Of a ttl node; a contender's lock delay; of a suspect: from its owner's end until it is
-	 * judged or, once the brake holds it, until it goes: an hour. */
+	/* TTL node: its TTL.  Contender: its lock delay.  Suspect: its grace period, or an hour
+	 * while mass-expiry protection holds it. */
 	uint64_t ttl_ms;
-	uint64_t token; /* of a lock's contender: 0 while it waits */
-	uint64_t mode; /* of a contender: 1 exclusive, 2 shared; of a lock: how many may hold it; of
-	                * a service: the share of suspects in percent above which they are kept */
+	uint64_t token; /* a contender's fencing token; 0 while it waits */
+	/* Contender: 1 exclusive, 2 shared.  Lock: the maximum number of holders.  Service: the
+	 * percentage of suspects above which they are kept. */
+	uint64_t mode;
 	uint64_t reserved[4];
 };
 
 struct synod_node {
 	const char *path; /* in a listing: the child's name */
-	const void *data; /* NULL when absent or not asked for; a zero byte follows the data */
+	const void *data; /* NULL if absent or not requested; followed by a zero byte */
 	size_t size;
 	struct synod_stat stat;
 	bool has_stat;
@@ -440,16 +430,16 @@ enum synod_change_kind {
 	SYNOD_GRANTED = 4, /* a contender got its lock; the revision is its token */
 };
 
-/* Why a node was deleted or changed hands. */
+/* Why a node was deleted or changed its owner. */
 enum synod_cause {
-	SYNOD_CAUSE_REQUEST = 0,    /* somebody asked for just this */
+	SYNOD_CAUSE_REQUEST = 0,    /* an explicit request */
 	SYNOD_CAUSE_CLOSED = 1,     /* its owner closed its session */
-	SYNOD_CAUSE_EXPIRED = 2,    /* its owner's, or its own, time ran out */
-	SYNOD_CAUSE_REVOKED = 3,    /* its owner was ended by somebody */
+	SYNOD_CAUSE_EXPIRED = 2,    /* the node or its owner expired */
+	SYNOD_CAUSE_REVOKED = 3,    /* its owner was revoked */
 	SYNOD_CAUSE_SUPERSEDED = 4, /* another owner took it over */
 };
 
-/* "request", "closed", "expired", ...  Static texts, never NULL. */
+/* Return "request", "closed", "expired" and so on.  The strings are static and never NULL. */
 SYNOD_API const char *synod_cause_name(unsigned cause);
 
 struct synod_change {
@@ -460,7 +450,7 @@ struct synod_change {
 	uint64_t version;
 	uint64_t owner;
 	unsigned cause;          /* enum synod_cause */
-	uint64_t previous_owner; /* SUPERSEDED, and of what became suspect: whose it was */
+	uint64_t previous_owner; /* set if the node was taken over or became suspect */
 	const void *data;
 	size_t size;
 	uint64_t reserved[4];
@@ -468,32 +458,32 @@ struct synod_change {
 
 #define SYNOD_UNLIMITED UINT64_MAX
 
-/* How much a node and all below it may hold, and do. */
+/* The limits and the usage of a subtree. */
 struct synod_quota {
 	const char *path;
 	uint64_t nodes;
 	uint64_t nodes_max; /* SYNOD_UNLIMITED: there is no such limit */
 	uint64_t bytes;     /* of their data */
 	uint64_t bytes_max;
-	unsigned soft_percent; /* from this share on the ensemble warns */
-	bool is_counting;      /* what was there before the quota is not all counted yet */
+	unsigned soft_percent; /* usage above which the ensemble warns */
+	bool is_counting;      /* existing nodes are still being counted */
 	uint64_t reserved[4];
 };
 
 /*
- * The outcome of a call.  The library owns everything in it: free with
- * synod_result_free().  A blocking call sets its result on errors too (with
- * `error` and perhaps `message`), and to NULL only when memory ran out.
+ * The outcome of a call.  Free it, with everything it points to, with synod_result_free().  A
+ * blocking call also returns a result on errors (with `error`, and sometimes `message`); the result
+ * is NULL only if memory ran out.
  */
 struct synod_result {
 	int error;
-	const char *message; /* says what was wrong, when there is more to say than the error */
-	uint64_t revision;   /* at which this is true; for a write, its own */
-	/* Local reads: what this lacks nobody was told longer ago than so.  More than ten years:
-	 * the member cannot tell. */
+	const char *message; /* details of the error, or NULL */
+	uint64_t revision;   /* revision of the state read, or of the write */
+	/* Local reads: an upper bound on the staleness.  More than ten years means that the member
+	 * does not know. */
 	uint64_t stale_ms;
-	/* get, stat; list: the parent; create, set, put: the path really written, stat.version, and
-	 * the whole stat if it was wanted. */
+	/* get, stat: the node.  list: the parent.  create, set, put: the path written,
+	 * stat.version, and the whole stat with want_stat. */
 	struct synod_node node;
 	bool has_previous;
 	struct synod_node previous;
@@ -502,12 +492,12 @@ struct synod_result {
 	struct synod_change *changes; /* log */
 	size_t change_count;
 	uint64_t oldest_revision;     /* log: history before this is not kept */
-	bool more;                    /* list, log: the limit cut it */
+	bool more;                    /* list, log: truncated by the limit */
 	uint64_t deleted;             /* delete: how many nodes */
 	uint64_t id;                  /* lease_grant: the lease; member_add: the member */
 	uint64_t ttl_ms;              /* lease_grant: as granted */
-	uint64_t token;               /* contend: of the lock; 0: it waits.  withdraw: it had */
-	uint64_t ahead;               /* contend: how many contenders come before */
+	uint64_t token;               /* contend: 0 if waiting; withdraw: the former token */
+	uint64_t ahead;               /* contend: contenders ahead in the queue */
 	bool then_taken;              /* txn: the conditions held */
 	int failed_index;             /* txn: operation that failed, -1: none */
 	struct synod_result *results; /* txn: one per operation */
@@ -525,7 +515,7 @@ typedef void synod_done(void *context, const struct synod_result *result);
 struct synod_call {
 	synod_done *done; /* NULL: block */
 	void *context;
-	unsigned timeout_ms; /* 0: the handle's */
+	unsigned timeout_ms; /* 0: the handle's call_timeout_ms */
 };
 
 /* ---- conditions ---- */
@@ -539,8 +529,9 @@ enum synod_condition_kind {
 	SYNOD_IF_DATA = 6,
 	SYNOD_IF_CHILDREN_VERSION = 7,
 	SYNOD_IF_CHILDREN = 8,
-	SYNOD_IF_TOKEN = 9, /* a guard: PATH is a lock, a present holder's token is NUMBER; else the
-	                     * call, or the whole transaction, ends with SYNOD_FENCED */
+	/* A guard: a current holder of the lock at PATH has the token NUMBER; otherwise the call or
+	 * the whole transaction fails with SYNOD_FENCED. */
+	SYNOD_IF_TOKEN = 9,
 };
 
 enum synod_relation {
@@ -553,7 +544,7 @@ enum synod_relation {
 struct synod_condition {
 	enum synod_condition_kind kind;
 	enum synod_relation relation;
-	const char *path; /* NULL: the operation's own */
+	const char *path; /* NULL: the operation's path */
 	uint64_t number;
 	const void *data; /* SYNOD_IF_DATA; NULL: absent */
 	size_t size;
@@ -562,7 +553,7 @@ struct synod_condition {
 
 /* ---- writes ---- */
 
-/* A fence: the write is refused with SYNOD_FENCED unless LOCK is held with TOKEN at that moment. */
+/* A fencing guard: the write fails with SYNOD_FENCED unless LOCK is held with TOKEN. */
 struct synod_guard {
 	const char *lock; /* NULL: no guard */
 	uint64_t token;
@@ -577,16 +568,17 @@ struct synod_write_options {
 	bool recursive;     /* delete: the whole subtree, in one revision */
 	bool want_previous; /* result->previous: the node as it was */
 	bool want_stat;     /* result->node.stat: the node as it is now */
-	/* create, put: what kind of node.  put of an existing node: anything but persistent makes
-	 * it that, owned by this session or lease, whoever owned it before, in this revision. */
+	/* create, put: the kind of node.  A put of an existing node with a kind other than
+	 * persistent changes its kind and transfers it to this session or lease, whatever its
+	 * previous owner. */
 	enum synod_node_kind kind;
 	uint64_t lease;           /* SYNOD_LEASED */
 	uint64_t ttl_ms;          /* SYNOD_TTL: 1,000 to ten years */
 	unsigned brake_percent;   /* SYNOD_SERVICE: 1 to 100; 0: 50 */
 	struct synod_guard guard; /* counts as one of the at most 64 conditions */
-	/* create, put: the node's counter for sequential children is at least this afterwards, so
-	 * that a copy of a node gives out no number again.  It never goes back; 10^18 is the most.
-	 * Without effect until every member has version 0.2.0. */
+	/* create, put: raise the node's counter for sequential children to at least this, so that a
+	 * copied node does not reuse numbers.  At most 10^18.  Ignored until every member has
+	 * version 0.2.0. */
 	uint64_t sequence_min;
 	/* Sequential create, outside transactions; or NULL.  If the same user has created a node
 	 * with the same PATH and key within a day, nothing is created: the result has that node's
@@ -597,18 +589,18 @@ struct synod_write_options {
 };
 
 /*
- * Create a node at PATH with a copy of DATA (NULL: absent data).
+ * Create a node at PATH with a copy of DATA (NULL: absent data).  result->node.path is the path
+ * that was created.  RESULT may be NULL in this and all other calls.
  *
- * SYNOD_OK, SYNOD_EXISTS, SYNOD_NO_PARENT, SYNOD_BAD_PATH, SYNOD_RESERVED,
- * SYNOD_TOO_LARGE, SYNOD_CONFLICT; any call: SYNOD_TIMEOUT or SYNOD_NO_QUORUM
- * (certainly not executed), SYNOD_UNKNOWN, SYNOD_BUSY, SYNOD_NO_SPACE, SYNOD_NO_MEMORY,
- * SYNOD_CLOSED, SYNOD_CANCELLED.  result->node.path is the path really created.
- * RESULT may be NULL when only the code matters (here and everywhere).
+ * Returns SYNOD_OK, SYNOD_EXISTS, SYNOD_NO_PARENT, SYNOD_BAD_PATH, SYNOD_RESERVED, SYNOD_TOO_LARGE
+ * or SYNOD_CONFLICT.  Any call can also return SYNOD_TIMEOUT or SYNOD_NO_QUORUM (it was not
+ * executed), SYNOD_UNKNOWN, SYNOD_BUSY, SYNOD_NO_SPACE, SYNOD_NO_MEMORY, SYNOD_CLOSED or
+ * SYNOD_CANCELLED.
  */
 SYNOD_API int synod_create(struct synod *synod, const char *path, const void *data, size_t size,
                            const struct synod_write_options *options, struct synod_result **result);
 
-/* Replace the data of an existing node: as synod_create, with SYNOD_NOT_FOUND. */
+/* Replace the data of an existing node.  Returns SYNOD_NOT_FOUND, or as synod_create(). */
 SYNOD_API int synod_set(struct synod *synod, const char *path, const void *data, size_t size,
                         const struct synod_write_options *options, struct synod_result **result);
 
@@ -616,16 +608,16 @@ SYNOD_API int synod_set(struct synod *synod, const char *path, const void *data,
 SYNOD_API int synod_put(struct synod *synod, const char *path, const void *data, size_t size,
                         const struct synod_write_options *options, struct synod_result **result);
 
-/* Delete a node: SYNOD_NOT_FOUND, SYNOD_NOT_EMPTY (unless recursive). */
+/* Delete a node.  Errors include SYNOD_NOT_FOUND and, unless recursive, SYNOD_NOT_EMPTY. */
 SYNOD_API int synod_delete(struct synod *synod, const char *path,
                            const struct synod_write_options *options, struct synod_result **result);
 
 /* ---- reads ---- */
 
 enum synod_consistency {
-	SYNOD_LINEARIZABLE = 0, /* reflects every write answered before it began, by anybody */
+	SYNOD_LINEARIZABLE = 0, /* includes every write completed before the read */
 	SYNOD_AT_LEAST = 1,     /* from any member, at least as new as a revision */
-	SYNOD_LOCAL = 2,        /* whatever the member has; result->stale_ms says how old at most */
+	SYNOD_LOCAL = 2,        /* the member's state; see result->stale_ms */
 };
 
 struct synod_read_options {
@@ -641,29 +633,34 @@ struct synod_read_options {
 	uint64_t reserved[6];
 };
 
-/* A node's data and stat.  SYNOD_NOT_FOUND, SYNOD_BAD_PATH. */
+/* Read a node's data and stat.  Errors include SYNOD_NOT_FOUND and SYNOD_BAD_PATH. */
 SYNOD_API int synod_get(struct synod *synod, const char *path,
                         const struct synod_read_options *options, struct synod_result **result);
 
 SYNOD_API int synod_stat(struct synod *synod, const char *path,
                          const struct synod_read_options *options, struct synod_result **result);
 
-/* The children of a node, by name. */
+/* List the children of a node, sorted by name. */
 SYNOD_API int synod_list(struct synod *synod, const char *path,
                          const struct synod_read_options *options, struct synod_result **result);
 
-/* The changes of a node or subtree, oldest first.  SYNOD_COMPACTED when FROM is no longer kept.  A
- * limit may cut a revision (`more`): leave out its changes, and go on from it.
+/*
+ * Read the changes of a node or subtree, oldest first.  Returns SYNOD_COMPACTED if FROM is no
+ * longer kept.  If a limit ends the result inside a revision (`more`), discard that revision's
+ * changes and continue from it.
  *
  * A user without the admin permission on PATH sees changes only from the last change of their
- * permissions there.  If that withholds any, the result's `message` says so, also with SYNOD_OK. */
+ * permissions there.  If that withholds any, the result's `message` says so, also with SYNOD_OK.
+ */
 SYNOD_API int synod_log(struct synod *synod, const char *path,
                         const struct synod_read_options *options, struct synod_result **result);
 
 /*
- * The quotas at PATH, above it and below it: result->quotas.  Of OPTIONS: call, consistency and
- * at_least.  `synod quota` sets them; whoever goes beyond one gets SYNOD_QUOTA, with a message that
- * names it.  SYNOD_UNSUPPORTED: the member that was asked is older.
+ * Return the quotas at, above and below PATH in result->quotas.  Only call, consistency and
+ * at_least of OPTIONS apply.  Returns SYNOD_UNSUPPORTED if the member is too old.
+ *
+ * `synod quota` sets quotas.  A write that exceeds one fails with SYNOD_QUOTA and a message that
+ * names it.
  */
 SYNOD_API int synod_quotas(struct synod *synod, const char *path,
                            const struct synod_read_options *options, struct synod_result **result);
@@ -702,13 +699,14 @@ struct synod_transaction {
 };
 
 /*
- * Execute a transaction: one revision, all or nothing; reads see the writes
- * before them.  SYNOD_OK if a branch was executed as a whole (result->then_taken
- * says which); otherwise the error of the operation that failed, its index in
- * result->failed_index, and nothing was changed.  Of OPTIONS only `call` and `guard`
- * are used: each operation has its own.  SYNOD_OP_CHECK consists of write->conditions.
- * At most 64 conditions, and 128 operations in each branch: else SYNOD_BAD_ARGUMENT.  What the
- * nodes, their data and the rest need stays below 2 MiB: else SYNOD_TOO_LARGE.
+ * Execute a transaction atomically, in one revision.  Its reads see its earlier writes.  Only
+ * `call` and `guard` of OPTIONS apply; each operation has its own options.  SYNOD_OP_CHECK tests
+ * write->conditions.
+ *
+ * Returns SYNOD_OK if a whole branch was executed; result->then_taken says which.  Otherwise
+ * nothing was changed: it returns the error of the failed operation, whose index is
+ * result->failed_index.  More than 64 conditions, or 128 operations in a branch, give
+ * SYNOD_BAD_ARGUMENT; a request of 2 MiB or more gives SYNOD_TOO_LARGE.
  */
 SYNOD_API int synod_txn(struct synod *synod, const struct synod_transaction *transaction,
                         const struct synod_write_options *options, struct synod_result **result);
@@ -717,28 +715,27 @@ SYNOD_API int synod_txn(struct synod *synod, const struct synod_transaction *tra
 
 enum synod_scope {
 	SYNOD_WATCH_NODE = 0,     /* the node at the path, whether it exists or not */
-	SYNOD_WATCH_CHILDREN = 1, /* it and its children */
-	SYNOD_WATCH_SUBTREE = 2,  /* it and everything below */
+	SYNOD_WATCH_CHILDREN = 1, /* the node and its children */
+	SYNOD_WATCH_SUBTREE = 2,  /* the node and all its descendants */
 };
 
 enum synod_event_kind {
 	SYNOD_EVENT_CHANGES = 1, /* whole revisions, in order, each change once */
-	SYNOD_EVENT_STATE = 2,   /* the nodes as they are at a revision: forget what you knew */
-	SYNOD_EVENT_MARK = 3,    /* everything up to this revision has been told */
-	SYNOD_EVENT_END = 4,     /* the watch is over, for the reason in `error` */
+	SYNOD_EVENT_STATE = 2,   /* the nodes at a revision; replaces all earlier state */
+	SYNOD_EVENT_MARK = 3,    /* all changes up to this revision were delivered */
+	SYNOD_EVENT_END = 4,     /* the watch has ended; see `error` */
 };
 
 struct synod_event {
 	enum synod_event_kind kind;
 	uint64_t revision;
-	/* CHANGES: the last revision goes on in the next event.  STATE: so does the state, if the
-	 * next event is a STATE of the same revision; otherwise it begins anew. */
+	/* CHANGES: the last revision continues in the next event.  STATE: the state continues if
+	 * the next event is a STATE of the same revision; otherwise it starts again. */
 	bool more;
-	bool compacted; /* STATE: the history was not kept long enough; changes were missed, the
-	                 * state replaces them */
+	bool compacted; /* STATE: changes were missed because the history was trimmed */
 	const struct synod_change *changes;
 	size_t change_count;
-	const struct synod_node *nodes; /* each with its whole path and its stat */
+	const struct synod_node *nodes; /* each with its full path and stat */
 	size_t node_count;
 	int error;           /* END */
 	const char *message; /* END: may be NULL */
@@ -751,13 +748,13 @@ typedef void synod_on_event(void *context, struct synod_watch *watch,
 
 struct synod_watch_options {
 	enum synod_scope scope;
-	uint64_t from;  /* the first revision to be told; 0: from now on */
-	bool initial;   /* first the present state, as an event, then every change after it */
-	bool with_data; /* changes and nodes with their data */
-	bool marks;     /* progress marks too, about every five seconds */
+	uint64_t from;            /* the first revision to deliver; 0: from now on */
+	bool initial;             /* deliver the current state, then every later change */
+	bool with_data;           /* include the data of changes and nodes */
+	bool marks;               /* deliver progress marks, about every five seconds */
 	synod_on_event *on_event; /* NULL: synod_watch_next() */
 	void *context;
-	char *message; /* or NULL.  BAD_PATH: what is wrong with the path */
+	char *message; /* optional; receives the reason for SYNOD_BAD_PATH */
 	size_t message_size;
 	/* Not 0: a member without a quorum starts the watch from its local database, which may be
 	 * out of date; synod_problem() reports that.  Members before 0.3.0 wait for a quorum. */
@@ -766,79 +763,81 @@ struct synod_watch_options {
 };
 
 /*
- * Watch PATH until synod_watch_close(): every change is told once, in order, none
- * is lost or merged, whatever happens to connections and members; when the
- * history needed to resume is gone, the present state is told instead
- * (`compacted`).  On one handle an event comes before every result that reflects
- * it (except results of SYNOD_LOCAL reads while no member is connected).
+ * Watch PATH until synod_watch_close().  Every change is delivered once and in order, also across
+ * reconnections and failovers.  If the history needed to resume is gone, the current state is
+ * delivered instead (`compacted`).  On one handle, an event precedes every result that reflects it,
+ * except results of SYNOD_LOCAL reads while no member is connected.
  *
- * Returns at once; what the ensemble has against the watch comes as END: BAD_ARGUMENT
- * (a revision in the future), LIMIT (10,000 watches per handle), TOO_LARGE (a state above
- * 16 MiB: list it in pages, and watch from the list's revision + 1), WRONG_LOGIN (also later, when
- * the user was removed, or the secret was revoked or changed), DENIED (also later, when the
- * permission is lost), UNTRUSTED (also later, when the certificate is revoked).  Returns SYNOD_OK,
- * BAD_PATH, BAD_ARGUMENT, NO_MEMORY, LIMIT or CLOSED.
+ * Returns at once with SYNOD_OK, BAD_PATH, BAD_ARGUMENT, NO_MEMORY, LIMIT or CLOSED.  A refusal by
+ * the ensemble arrives as an END event: BAD_ARGUMENT (a future revision), LIMIT (10,000 watches per
+ * handle), TOO_LARGE (a state above 16 MiB: list it, and watch from the listing's revision + 1),
+ * WRONG_LOGIN, DENIED or UNTRUSTED.  The last three also end a running watch when the user is
+ * removed or the secret, permission or certificate is revoked.
  *
- * Bounds.  Without on_event the library keeps up to 4 MiB of events, and a state as a whole;
- * beyond them it lets the ensemble keep the rest and fetches it later.
+ * Without on_event, the library queues up to 4 MiB of events, or one whole state, and fetches the
+ * rest later.
  */
 SYNOD_API int synod_watch_open(struct synod *synod, const char *path,
                                const struct synod_watch_options *options,
                                struct synod_watch **watch);
 
 /*
- * Wait for the next event, at most TIMEOUT_MS (0: look only; UINT_MAX: no limit).  SYNOD_OK;
- * SYNOD_TIMEOUT; SYNOD_BAD_ARGUMENT in a callback or with on_event; SYNOD_CANCELLED; SYNOD_CLOSED
- * after END, and when the watch or its handle is closed by another thread.
- * *EVENT is valid until the next call on this watch.  One thread at a time.
+ * Wait up to TIMEOUT_MS for the next event (0: poll; UINT_MAX: no limit).  *EVENT is valid until
+ * the next call on this watch.  Only one thread may call it at a time.
+ *
+ * Returns SYNOD_OK, SYNOD_TIMEOUT, SYNOD_CANCELLED, SYNOD_BAD_ARGUMENT (in a callback, or with
+ * on_event), or SYNOD_CLOSED (after END, or when another thread closes the watch or its handle).
  */
 SYNOD_API int synod_watch_next(struct synod_watch *watch, unsigned timeout_ms,
                                const struct synod_event **event);
 
-/* Everything up to this revision has been told. */
+/* Return the revision up to which all changes have been delivered. */
 SYNOD_API uint64_t synod_watch_revision(struct synod_watch *watch);
 
-/* No event comes after it has returned, but from inside a callback.  Accepts NULL.  Watches that
- * are open at synod_close() are closed by it, and must not be touched afterwards. */
+/* Close the watch.  No event is delivered after this returns, unless it is called in a callback.
+ * Accepts NULL.  synod_close() closes the remaining watches; do not use them afterwards. */
 SYNOD_API void synod_watch_close(struct synod_watch *watch);
 
 /* ---- leases and sessions ---- */
 
 /*
- * Grant a lease of TTL_MS (1,000 to 604,800,000) that any number of nodes can hang
- * on (write options: kind SYNOD_LEASED).  result->id is the lease.  It lives TTL_MS from
- * its last keepalive.  With access control, only its owner, an administrator of "/" or a user with
- * write permission on /synod/leases/OWNER can renew it; without, any client that knows its id.
- * SYNOD_BAD_ARGUMENT, SYNOD_LIMIT, SYNOD_DENIED.
+ * Grant a lease with a TTL of TTL_MS (1,000 to 604,800,000); result->id is its id.  It expires
+ * TTL_MS after its last keepalive.  Attach any number of nodes by writing them with the kind
+ * SYNOD_LEASED.
+ *
+ * With access control, only its owner, an administrator of "/" or a user with write permission on
+ * /synod/leases/OWNER can renew it; without, any client that knows its id.  Errors include
+ * SYNOD_BAD_ARGUMENT, SYNOD_LIMIT and SYNOD_DENIED.
  */
 SYNOD_API int synod_lease_grant(struct synod *synod, uint64_t ttl_ms, const struct synod_call *call,
                                 struct synod_result **result);
 
 /*
- * Keep the lease alive from now on, until synod_lease_let_go(), its end, or synod_close().
- * TTL_MS: as granted.  ON_END (may be NULL) is called once if it ends: then what it owned is gone.
- * After a restore from a backup that has the lease, it is kept alive there, with the nodes that it
- * owned in the backup.  At most 1,000 leases per handle: SYNOD_LIMIT.
+ * Renew the lease until synod_lease_let_go(), synod_close(), or its end.  TTL_MS is the granted
+ * TTL.  ON_END, if not NULL, is called once if the lease ends; its nodes are then gone.  After a
+ * restore from a backup that has the lease, renewal continues there, with the nodes that it owned
+ * in the backup.  Returns SYNOD_LIMIT beyond 1,000 leases per handle.
  */
 SYNOD_API int synod_lease_keep(struct synod *synod, uint64_t lease, uint64_t ttl_ms,
                                void (*on_end)(void *context, uint64_t lease), void *context);
-/* SYNOD_NO_LEASE: it is not kept; if it was, it has ended, and ON_END was or is being called. */
+/* Stop renewing the lease.  Returns SYNOD_NO_LEASE if this handle does not renew it; if it did, the
+ * lease has ended, and ON_END was or is being called. */
 SYNOD_API int synod_lease_let_go(struct synod *synod, uint64_t lease);
 
-/* How long a lease that this handle keeps can still be counted on; 0: not at all. */
+/* Return how long a lease that this handle renews is still certain to exist, or 0. */
 SYNOD_API unsigned synod_lease_remaining_ms(struct synod *synod, uint64_t lease);
 
-/* End a lease now; every node that hangs on it goes, in one revision.  result->deleted: how many.
- * SYNOD_NO_LEASE. */
+/* End a lease, and delete its nodes in one revision; result->deleted counts them.  Returns
+ * SYNOD_NO_LEASE if it does not exist. */
 SYNOD_API int synod_lease_revoke(struct synod *synod, uint64_t lease, const struct synod_call *call,
                                  struct synod_result **result);
 
-/* End somebody's session, with everything that it owns.  SYNOD_NO_LEASE: there is none. */
+/* End any client's session, and delete its nodes.  Returns SYNOD_NO_LEASE if it does not exist. */
 SYNOD_API int synod_session_end(struct synod *synod, uint64_t session,
                                 const struct synod_call *call, struct synod_result **result);
 
-/* What a session or lease owns: result->children, each with its whole path.  Of OPTIONS: call,
- * consistency, at_least, after (a path), limit.  None: an empty list. */
+/* List the nodes of a session or lease in result->children, with their full paths.  Only call,
+ * consistency, at_least, after (a path) and limit of OPTIONS apply. */
 SYNOD_API int synod_owned(struct synod *synod, uint64_t owner,
                           const struct synod_read_options *options, struct synod_result **result);
 
@@ -846,7 +845,7 @@ struct synod_owner {
 	uint64_t id;
 	bool is_lease;
 	uint64_t timeout_ms;
-	uint64_t remaining_ms; /* before it expires; known by the leader only */
+	uint64_t remaining_ms; /* time until expiry; only the leader knows it */
 	bool has_remaining;
 	uint64_t reserved[4];
 };
@@ -856,86 +855,87 @@ struct synod_owners {
 	size_t owner_count;
 };
 
-/* All sessions and leases, as the leader knows them.  TIMEOUT_MS 0: 2,000.  Blocks. */
+/* List all sessions and leases, as the leader sees them.  Blocks.  TIMEOUT_MS 0 means 2,000. */
 SYNOD_API int synod_owners(struct synod *synod, unsigned timeout_ms, struct synod_owners **owners);
 SYNOD_API void synod_owners_free(struct synod_owners *owners);
 
-/* ---- hooks: what recipes are told by their handle ---- */
+/* ---- hooks for building recipes ---- */
 
-/* True in a thread that is inside a callback, of whichever handle: calls that block refuse there.
- */
+/* Return whether this thread is in a callback of any handle, where blocking calls fail. */
 SYNOD_API bool synod_in_callback(void);
 
 struct synod_hook;
 
 struct synod_hook_options {
-	/* As options->on_state of synod_open(), and after it. */
+	/* Called like on_state of struct synod_options, after it. */
 	void (*on_state)(void *context, enum synod_state state, unsigned remaining_ms);
-	/* Once for each synod_hook_after() that was not replaced by a later one. */
+	/* Called once for each synod_hook_after() that a later one did not replace. */
 	void (*on_time)(void *context);
-	/* synod_close() has begun, and calls it before anything ends: the last moment for calls
-	 * that have a callback.  Perhaps beside a callback of the handle. */
+	/* Called at the start of synod_close(): the last chance for asynchronous calls.  It may run
+	 * concurrently with another callback of the handle. */
 	void (*on_close)(void *context);
-	/* Once, after synod_hook_remove() or at the end of synod_close(): whatever was called, on
-	 * this handle, before the removal has returned, and nothing more is called for this hook
-	 * but on_free.  What CONTEXT points to can go. */
+	/* Called once, after synod_hook_remove() or at the end of synod_close().  All earlier
+	 * callbacks of the handle have returned, and only on_free follows.  CONTEXT may be
+	 * freed. */
 	void (*on_gone)(void *context);
 	void *context;
-	/* Once, after on_gone, when no thread is inside of the handle any more that could still ask
-	 * CONTEXT for something: see synod_enter(). */
+	/* Called once, after on_gone, when no thread is inside the handle any more: see
+	 * synod_enter(). */
 	void (*on_free)(void *context);
 	uint64_t reserved[3];
 };
 
 /*
- * Be told what a handle goes through: for building recipes, such as the locks below, on it.
- * Each of the functions may be NULL.  SYNOD_OK, BAD_ARGUMENT, NO_MEMORY, CLOSED.  Hooks that are
- * left at synod_close() are removed by it, and must not be touched after on_gone.
+ * Register callbacks for a handle's lifecycle, to build recipes such as locks.  Each callback may
+ * be NULL.  Returns SYNOD_OK, BAD_ARGUMENT, NO_MEMORY or CLOSED.  synod_close() removes the
+ * remaining hooks; do not use a hook after on_gone.
  */
 SYNOD_API int synod_hook_add(struct synod *synod, const struct synod_hook_options *options,
                              struct synod_hook **hook);
 
-/* on_time in DELAY_MS from now, instead of whatever was asked for before; UINT_MAX: not at all. */
+/* Schedule on_time in DELAY_MS, replacing any earlier schedule.  UINT_MAX cancels it. */
 SYNOD_API void synod_hook_after(struct synod_hook *hook, unsigned delay_ms);
 
-/* From any thread, also inside its own functions; once.  Returns at once.  Accepts NULL. */
+/* Remove the hook, and return at once.  Call it once, also from its own callbacks.  Accepts
+ * NULL. */
 SYNOD_API void synod_hook_remove(struct synod_hook *hook);
 
-/* ---- locks: the parts they are made of ---- */
+/* ---- low-level lock operations ---- */
 
 struct synod_contend_options {
 	struct synod_call call;
-	const void *value; /* shown with the contender; of an election: the leader's */
+	const void *value; /* the contender's data, such as a leader's address */
 	size_t size;
-	bool shared;       /* with other shared contenders */
+	bool shared;       /* hold together with other shared contenders */
 	bool try_only;     /* SYNOD_HELD instead of waiting */
-	unsigned limit;    /* how many may hold at a time; 0: 1.  The same for all contenders */
-	unsigned delay_ms; /* nobody is granted for this long after this session's expiry; <=
-	                      600,000 */
-	uint64_t lease;    /* contends in place of the session, and goes by itself; 0: none */
+	unsigned limit;    /* maximum holders, the same for all contenders; 0: 1 */
+	unsigned delay_ms; /* lock delay after the session expires; at most 600,000 */
+	uint64_t lease;    /* contend for this lease instead of the session; 0: none */
 	uint64_t reserved[3];
 };
 
 /*
- * Contend for the lock at PATH, which is made if there is none: one round trip.
- * result->token: it is held; 0: result->ahead contenders come before, and the
- * contender result->node.path (an ephemeral node) tells with a SYNOD_GRANTED
- * change.  SYNOD_EXISTS: this session contends already; SYNOD_HELD, SYNOD_NOT_A_LOCK,
- * SYNOD_CONFLICT (another limit), SYNOD_LIMIT, SYNOD_BAD_PATH.
+ * Acquire the lock at PATH or join its queue, in one round trip.  The lock is created if necessary.
+ * If result->token is not 0, the lock is held.  Otherwise result->ahead contenders are ahead, and
+ * the ephemeral node result->node.path gets a SYNOD_GRANTED change when its turn comes.
  *
- * With options->lease whoever knows the lease can ask again for the same, from any handle: it is
- * answered with the place that the lease has, or its token.  SYNOD_NO_LEASE; SYNOD_UNSUPPORTED
- * while a member runs 0.1.0.
+ * Errors include SYNOD_EXISTS (this session already contends), SYNOD_HELD, SYNOD_NOT_A_LOCK,
+ * SYNOD_CONFLICT (a different limit), SYNOD_LIMIT and SYNOD_BAD_PATH.
+ *
+ * With options->lease the call is idempotent: repeated from any handle, it returns the lease's
+ * position or token.  It can also return SYNOD_NO_LEASE, or SYNOD_UNSUPPORTED while a member runs
+ * 0.1.0.
  */
 SYNOD_API int synod_contend(struct synod *synod, const char *path,
                             const struct synod_contend_options *options,
                             struct synod_result **result);
 
-/* Give the lock back, or leave its queue.  TOKEN 0: whichever it is.  SYNOD_NOT_HELD. */
+/* Release the lock, or leave its queue.  TOKEN 0 matches any token.  Returns SYNOD_NOT_HELD if this
+ * session does not contend. */
 SYNOD_API int synod_withdraw(struct synod *synod, const char *path, uint64_t token,
                              const struct synod_call *call, struct synod_result **result);
 
-/* The same for what LEASE contends for. */
+/* Like synod_withdraw(), for the contender of LEASE. */
 SYNOD_API int synod_lease_withdraw(struct synod *synod, const char *path, uint64_t lease,
                                    uint64_t token, const struct synod_call *call,
                                    struct synod_result **result);
@@ -945,62 +945,65 @@ SYNOD_API int synod_lease_withdraw(struct synod *synod, const char *path, uint64
 struct synod_lock;
 
 struct synod_lock_options {
-	const void *value; /* shown with the contender, e.g. who holds it; copied */
+	const void *value; /* the contender's data, such as a host name; copied */
 	size_t size;
 	bool shared;       /* a read lock: together with other shared holders */
-	unsigned limit;    /* a semaphore: how many may hold it; 0: 1 */
-	unsigned delay_ms; /* nobody is granted for this long after this holder's expiry */
+	unsigned limit;    /* for a semaphore: maximum holders; 0: 1 */
+	unsigned delay_ms; /* lock delay: no grant for this long after the holder expires */
 	bool try_only;     /* SYNOD_HELD instead of waiting */
 	unsigned wait_ms;  /* give up with SYNOD_TIMEOUT; 0: wait for ever */
-	/* With on_acquired synod_lock_acquire() returns at once; this is called once, with SYNOD_OK
-	 * when the lock is held, or the error with which waiting ended.  If you ended it, LOCK is
-	 * NULL: SYNOD_CANCELLED before synod_lock_release() returns (in a callback, soon after);
-	 * SYNOD_CLOSED before synod_close() does. */
+	/* If set, synod_lock_acquire() returns at once, and this is called once: with SYNOD_OK when
+	 * the lock is held, or with the error that ended the wait.  If you ended the wait, LOCK is
+	 * NULL and the error is SYNOD_CANCELLED (before synod_lock_release() returns, or soon after
+	 * in a callback) or SYNOD_CLOSED (before synod_close() returns). */
 	void (*on_acquired)(void *context, struct synod_lock *lock, int error);
-	/* Called once if a held lock is lost: its session ended or can no longer be counted on, or
-	 * somebody deleted the contender.  Stop what the lock protects before this: when
-	 * synod_lock_remaining_ms() runs out. */
+	/* Called once if a held lock is lost: its session ended or may have ended, or the contender
+	 * was deleted.  Stop the protected work earlier, before synod_lock_remaining_ms() reaches
+	 * 0. */
 	void (*on_lost)(void *context, struct synod_lock *lock);
 	void *context;
-	/* Or NULL.  When it is not acquired: what the ensemble said of it, such as the quota that
-	 * would be exceeded, or "".  With on_acquired it must last until that is called. */
+	/* Optional.  On failure it receives the ensemble's message, such as the exceeded quota, or
+	 * "".  With on_acquired it must stay valid until that is called. */
 	char *message;
 	size_t message_size;
 	uint64_t reserved[4];
 };
 
 /*
- * Acquire the lock at PATH: fair, in the order of arrival, one round trip when it
- * is free.  *LOCK is set on SYNOD_OK (and, with on_acquired, before anything is called); free it
- * with synod_lock_release(), also to stop waiting.
+ * Acquire the lock at PATH.  Waiters are served in order of arrival, and a free lock takes one
+ * round trip.  *LOCK is set on SYNOD_OK, with on_acquired before any callback.  Free it with
+ * synod_lock_release(), which also stops waiting.
  *
- * Locks of one handle for the same path take turns as they were asked for, shared ones and places
- * of a semaphore too: what is to be held at the same time needs a handle each.  SYNOD_EXISTS: this
- * thread has asked for it before, and would wait for itself.
+ * Requests for one path on one handle are granted one at a time, in order, even for shared locks
+ * and semaphores: concurrent holders need separate handles.  Returns SYNOD_EXISTS if this thread
+ * already requested the lock and would deadlock.
  */
 SYNOD_API int synod_lock_acquire(struct synod *synod, const char *path,
                                  const struct synod_lock_options *options,
                                  struct synod_lock **lock);
 
-/* The fencing token: larger than that of every earlier holder.  0: not held. */
+/* Return the fencing token, which exceeds that of every earlier holder, or 0 if not held. */
 SYNOD_API uint64_t synod_lock_token(struct synod_lock *lock);
 
-/* How long the lock can still be counted on without hearing from the ensemble; 0: lost. */
+/* Return how long the lock is still certain to be held, or 0 if it is lost. */
 SYNOD_API unsigned synod_lock_remaining_ms(struct synod_lock *lock);
 
-/* For synod_write_options: a write with it is refused with SYNOD_FENCED once the lock is no longer
- * held, also when it has been released and the handle closed. */
+/* Return a guard for struct synod_write_options.  A guarded write fails with SYNOD_FENCED once the
+ * lock is no longer held, also after it was released and the handle closed. */
 SYNOD_API struct synod_guard synod_lock_guard(struct synod_lock *lock);
 
-/* The contender's path, whose data is the value; NULL before the ensemble has answered.  Valid
- * until the release. */
+/* Return the path of the contender node, or NULL before the ensemble has responded.  The string is
+ * valid until the release. */
 SYNOD_API const char *synod_lock_contender(struct synod_lock *lock);
 
-/* Give it back, or stop waiting, and free it, in any case.  Waits for the answer at most TIMEOUT_MS
- * (0: the handle's), and for callbacks of the lock that are running; in a callback it does not
- * wait.  SYNOD_OK, SYNOD_NOT_HELD (it was lost), SYNOD_UNKNOWN (no answer in time: the library
- * goes on trying).  Accepts NULL.  Locks that are left at synod_close() are released by it, and
- * must not be touched afterwards. */
+/*
+ * Release the lock or stop waiting, and always free LOCK.  Waits for the lock's running callbacks,
+ * and up to TIMEOUT_MS (0: the handle's timeout) for the response; in a callback it does not wait.
+ * Accepts NULL.  synod_close() releases the remaining locks; do not use them afterwards.
+ *
+ * Returns SYNOD_OK, SYNOD_NOT_HELD (the lock was lost) or SYNOD_UNKNOWN (no response in time; the
+ * library keeps trying).
+ */
 SYNOD_API int synod_lock_release(struct synod_lock *lock, unsigned timeout_ms);
 
 /* ---- elections ---- */
@@ -1008,35 +1011,35 @@ SYNOD_API int synod_lock_release(struct synod_lock *lock, unsigned timeout_ms);
 struct synod_election;
 
 struct synod_election_options {
-	unsigned delay_ms; /* as of locks */
+	unsigned delay_ms; /* as for locks */
 	void (*on_elected)(void *context, struct synod_election *election, int error);
 	void (*on_deposed)(void *context, struct synod_election *election); /* as on_lost */
 	unsigned wait_ms;                                                   /* 0: for ever */
 	void *context;
-	char *message; /* as of locks */
+	char *message; /* as for locks */
 	size_t message_size;
 	uint64_t reserved[4];
 };
 
-/* Campaign with VALUE (copied): as synod_lock_acquire(). */
+/* Campaign for leadership with a copy of VALUE.  It behaves like synod_lock_acquire(). */
 SYNOD_API int synod_election_campaign(struct synod *synod, const char *path, const void *value,
                                       size_t size, const struct synod_election_options *options,
                                       struct synod_election **election);
 SYNOD_API uint64_t synod_election_token(struct synod_election *election);
 SYNOD_API unsigned synod_election_remaining_ms(struct synod_election *election);
 SYNOD_API struct synod_guard synod_election_guard(struct synod_election *election);
-/* Replace the leader's value, while leading: SYNOD_FENCED, SYNOD_NOT_HELD. */
+/* Replace the leader's value.  Returns SYNOD_FENCED or SYNOD_NOT_HELD if not leading. */
 SYNOD_API int synod_election_proclaim(struct synod_election *election, const void *value,
                                       size_t size, unsigned timeout_ms);
-/* Step down, or stop campaigning, and free. */
+/* Step down or stop campaigning, and free ELECTION. */
 SYNOD_API int synod_election_resign(struct synod_election *election, unsigned timeout_ms);
 
 struct synod_leader {
-	uint64_t token; /* 0: nobody leads */
+	uint64_t token; /* 0: there is no leader */
 	uint64_t session;
 	const void *value;
 	size_t size;
-	uint64_t revision; /* at which this is so */
+	uint64_t revision; /* revision of this state */
 	/* SYNOD_DENIED, WRONG_LOGIN or UNTRUSTED: the observer may no longer watch the election, so
 	 * the leader is unknown and TOKEN is 0.  It keeps trying, and reports the leader once it
 	 * can. */
@@ -1044,46 +1047,50 @@ struct synod_leader {
 	const char *message; /* explains the error, or NULL */
 };
 
-/* Who leads now: *RESULT's node is the contender; SYNOD_NOT_FOUND: nobody. */
+/* Return the leader's contender node in *RESULT, or SYNOD_NOT_FOUND if there is no leader. */
 SYNOD_API int synod_election_leader(struct synod *synod, const char *path,
                                     const struct synod_call *call, struct synod_result **result);
 
 struct synod_observer;
 
-/* Be told of the leader now, of every later one, of every proclamation, and when there is none.
- * SYNOD_OK, or as synod_watch_open(). */
+/* Call ON_LEADER with the current leader, and then whenever the leader or its value changes or
+ * there is none.  Returns as synod_watch_open(). */
 SYNOD_API int synod_election_observe(struct synod *synod, const char *path,
                                      void (*on_leader)(void *context,
                                                        const struct synod_leader *leader),
                                      void *context, struct synod_observer **observer);
 SYNOD_API void synod_observer_close(struct synod_observer *observer); /* accepts NULL */
 
-/* ---- further recipes; each blocks ---- */
+/* ---- barriers, counters and queues (blocking) ---- */
 
 /*
- * A double barrier at PATH: enter returns once COUNT participants have entered, leave once
- * all have left.  TIMEOUT_MS 0: for ever.  SYNOD_OK, SYNOD_TIMEOUT, SYNOD_EXISTS (entered already).
+ * A double barrier at PATH.  synod_barrier_enter() returns when COUNT participants have entered,
+ * and synod_barrier_leave() when all have left.  TIMEOUT_MS 0 means no limit.  They return
+ * SYNOD_OK, SYNOD_TIMEOUT or SYNOD_EXISTS (already entered).
  */
 SYNOD_API int synod_barrier_enter(struct synod *synod, const char *path, unsigned count,
                                   unsigned timeout_ms);
 SYNOD_API int synod_barrier_leave(struct synod *synod, const char *path, unsigned timeout_ms);
 
-/* Add DELTA to the number at PATH (decimal text; absent: 0), atomically.  *VALUE: the sum.
- * SYNOD_BAD_ARGUMENT: no number is there, or the sum does not fit. */
+/* Atomically add DELTA to the decimal number at PATH (0 if absent), and return the sum in *VALUE.
+ * Returns SYNOD_BAD_ARGUMENT if the data is not a number or the sum overflows. */
 SYNOD_API int synod_counter_add(struct synod *synod, const char *path, int64_t delta,
                                 int64_t *value);
 
-/* A queue at PATH: first in, first out.  Taking is exactly once unless the outcome is
- * SYNOD_UNKNOWN.  TIMEOUT_MS 0: do not wait; then SYNOD_NOT_FOUND means empty, else SYNOD_TIMEOUT.
- * It bounds the wait for an item; taking one that is there has the time of any call.
- * *RESULT's node has the item's path and data. */
+/*
+ * A FIFO queue at PATH.  Each item is taken exactly once, unless the outcome is SYNOD_UNKNOWN.
+ * *RESULT's node has the item's path and data.
+ *
+ * TIMEOUT_MS limits the wait for an item; taking one has the usual call timeout.  An empty queue
+ * gives SYNOD_TIMEOUT, or SYNOD_NOT_FOUND if TIMEOUT_MS is 0.
+ */
 SYNOD_API int synod_queue_put(struct synod *synod, const char *path, const void *data, size_t size);
 SYNOD_API int synod_queue_take(struct synod *synod, const char *path, unsigned timeout_ms,
                                struct synod_result **result);
 
-/* ---- the ensemble ---- */
+/* ---- member status ---- */
 
-/* While it lasted, who needed that part of the member had to wait. */
+/* A period in which one part of a member made requests wait. */
 struct synod_stall {
 	const char *cause; /* a word: "commit", "sync", ...; see synod(1), STATUS */
 	uint64_t duration_us;
@@ -1091,8 +1098,7 @@ struct synod_stall {
 	uint64_t reserved[1];
 };
 
-/* A figure for each of several things.  Where there are many, the last one is "(others)", for the
- * rest. */
+/* One value of a labelled metric.  In a long list, the last entry, "(others)", sums the rest. */
 struct synod_figure {
 	const char *name;
 	uint64_t number;
@@ -1110,7 +1116,7 @@ struct synod_member_details {
 };
 
 struct synod_member_status {
-	int error; /* SYNOD_OK, or why the member could not be asked */
+	int error; /* SYNOD_OK, or why the member could not be queried */
 	const char *endpoint;
 	const char *name;
 	uint64_t member_id;
@@ -1124,42 +1130,41 @@ struct synod_member_status {
 	const char *problem;
 	const char *cluster_id;
 	uint64_t voters, tolerates;
-	uint64_t level; /* of features: what every member's version knows */
-	/* What has held a part of the member for 5 ms or more: the longest of the last five
-	 * minutes and the latest, the longest first. */
+	uint64_t level; /* feature level that all members support */
+	/* Stalls of 5 ms or more: the longest of the last five minutes and the latest, sorted by
+	 * duration. */
 	const struct synod_stall *stalls;
 	uint64_t stall_count;
-	uint64_t certificate_ends; /* seconds since 1970; 0: it has none */
-	uint64_t clock_ms;         /* since 1970, on its own clock, when it was asked */
-	/* 1: the ensemble is open, and everybody may do everything; 2: it is closed, and rules
-	 * count; 0: the member is older, and does not tell. */
+	uint64_t certificate_ends; /* expiry in Unix seconds; 0: no certificate */
+	uint64_t clock_ms;         /* the member's clock at the request, in Unix time */
+	/* Access control.  1: disabled; 2: enabled; 0: the member is too old to report it. */
 	uint64_t access;
-	uint64_t leader_changes; /* that it has seen since its start */
-	uint64_t watches;        /* of its clients */
-	uint64_t cache_lookups;  /* of nodes, since its start */
-	uint64_t cache_hits;     /* those that found the node in memory */
-	uint64_t lock_holders;   /* who holds a lock, each holder of a shared one too */
+	uint64_t leader_changes; /* since the member started */
+	uint64_t watches;        /* open at this member */
+	uint64_t cache_lookups;  /* node cache lookups since the start */
+	uint64_t cache_hits;     /* lookups that found the node in memory */
+	uint64_t lock_holders;   /* each holder of a shared lock counts */
 	uint64_t lock_waiters;
-	/* NULL if the member could not be asked.  Instances whose session or lease ran out, and
-	 * that were not removed yet, by the paths of their services, as far as one may read them;
-	 * the time to each other member and back on the link between them, by its name. */
+	/* Suspect instances by service path, for the services that the user may read; and the
+	 * round-trip time to each other member, by name.  NULL if the member could not be
+	 * queried. */
 	const struct synod_figures *suspects;
 	const struct synod_figures *round_trip_us;
-	/* Where other machines reach it, as a client or over HTTP: HOST:PORT, as it listens; empty
-	 * if only its own does. */
+	/* The external HOST:PORT for clients or HTTP; empty if the member listens only on
+	 * loopback. */
 	const char *outside;
 	const struct synod_member_details *details; /* never NULL; freed with the status */
 };
 
 struct synod_status {
-	struct synod_member_status *members; /* one per endpoint that is known or was learnt */
+	struct synod_member_status *members; /* one per configured or discovered endpoint */
 	size_t member_count;
 };
 
-/* Ask every member about itself, each within TIMEOUT_MS (0: 2,000).  Blocks.  Free with
- * synod_status_free(). */
+/* Query the status of every member, waiting up to TIMEOUT_MS (0: 2,000) for each.  Blocks.  Free
+ * the result with synod_status_free(). */
 SYNOD_API int synod_status(struct synod *synod, unsigned timeout_ms, struct synod_status **status);
-/* The same of the one that is reached at ENDPOINT, "HOST:PORT", alone. */
+/* Query only the member at ENDPOINT, "HOST:PORT". */
 SYNOD_API int synod_status_of(struct synod *synod, const char *endpoint, unsigned timeout_ms,
                               struct synod_status **status);
 SYNOD_API void synod_status_free(struct synod_status *status);
@@ -1170,19 +1175,18 @@ struct synod_member {
 	const char *peer_address;
 	const char *client_address;
 	const char *role;
-	bool reachable;   /* from the member that answered */
-	uint64_t matched; /* leader's knowledge: durable up to this slot */
-	/* enum synod_standing: what it is, and what it is on its way to.  0: members of 0.1.0 do
-	 * not say. */
+	bool reachable;   /* from the member that responded */
+	uint64_t matched; /* from the leader: durable up to this slot */
+	/* The current and the target state (enum synod_standing); 0 from members of 0.1.0. */
 	uint64_t standing, aim;
-	uint64_t lag; /* leader's knowledge: slots that are chosen and not yet durable there */
+	uint64_t lag; /* from the leader: chosen slots that are not yet durable there */
 	uint64_t reserved[5];
 };
 
 enum synod_standing {
 	SYNOD_GONE = 1,
-	SYNOD_INVITED = 2, /* it may join, with its token */
-	SYNOD_LEARNER = 3, /* receives everything and serves clients, without a vote */
+	SYNOD_INVITED = 2, /* may join with its token */
+	SYNOD_LEARNER = 3, /* replicates and serves clients, but does not vote */
 	SYNOD_VOTER = 4,
 };
 
@@ -1195,9 +1199,9 @@ SYNOD_API int synod_members(struct synod *synod, unsigned timeout_ms,
                             struct synod_members **members);
 SYNOD_API void synod_members_free(struct synod_members *members);
 
-/* ---- who may do what ---- */
+/* ---- permissions, membership changes and backups ---- */
 
-/* What a rule gives: bits. */
+/* Permission bits. */
 enum synod_right {
 	SYNOD_MAY_READ = 1,
 	SYNOD_MAY_WRITE = 2,
@@ -1205,62 +1209,66 @@ enum synod_right {
 	SYNOD_MAY_DELETE = 8,
 	SYNOD_MAY_LOCK = 16,
 	SYNOD_MAY_WATCH = 32,
-	SYNOD_MAY_ADMINISTER = 64, /* all this, and say who else may */
+	SYNOD_MAY_ADMINISTER = 64, /* all of these, and changing the rules */
 };
 
 struct synod_rule {
-	const char *path;    /* where it stands */
+	const char *path;    /* the path of the rule */
 	const char *subject; /* a user, a role, "everyone" or "anonymous" */
 	uint64_t rights;
 	uint64_t reserved[2];
 };
 
 struct synod_access {
-	bool closed; /* or everybody may do everything */
+	bool closed; /* access control is enabled */
 	uint64_t rights;
-	const struct synod_rule *rules; /* that decide, the nearest first */
+	const struct synod_rule *rules; /* the rules that apply, nearest first */
 	size_t rule_count;
-	const char *user; /* whom this is about; NULL: somebody who has not logged in */
+	const char *user; /* NULL: an anonymous client */
 	uint64_t reserved[3];
 };
 
 /*
- * What USER (NULL: whoever this handle is) may do at PATH, and which rules say so.  SYNOD_OK;
- * SYNOD_DENIED: of others only those are told who administer the path; SYNOD_UNSUPPORTED, and
- * errors of any call.  Free with synod_access_free().
+ * Return the permissions of USER (NULL: the handle's user) at PATH, and the rules that grant them.
+ * Free the result with synod_access_free().  Querying another user needs the admin permission on
+ * PATH.  Errors include SYNOD_DENIED and SYNOD_UNSUPPORTED.
  */
 SYNOD_API int synod_access(struct synod *synod, const char *path, const char *user,
                            unsigned timeout_ms, struct synod_access **access);
 SYNOD_API void synod_access_free(struct synod_access *access); /* accepts NULL */
 
-/* Hand leadership to the member called NAME (NULL: any that is caught up).  SYNOD_OK once the
- * present leader has started to hand over. */
+/* Transfer leadership to the member NAME (NULL: any member that is caught up).  Returns SYNOD_OK
+ * once the transfer has started. */
 SYNOD_API int synod_transfer(struct synod *synod, const char *name, unsigned timeout_ms);
 
 struct synod_member_options {
 	struct synod_call call;
-	int standing;        /* that it is to have; add: 0 is SYNOD_VOTER; change: 0 is as it has */
-	const char *address; /* change: where the other members reach it from now on, or NULL */
-	const char *token;   /* add: 16 to 64 characters that nobody can guess */
-	const char *replaces; /* add: the voter that goes when the new one can vote, or NULL */
+	int standing;         /* target state.  0: a voter (add), or unchanged (change) */
+	const char *address;  /* change: the new peer address, or NULL */
+	const char *token;    /* add: a random join token of 16 to 64 characters */
+	const char *replaces; /* add: the voter to remove once the new one can vote, or NULL */
 	uint64_t reserved[4];
 };
 
 /*
- * Make a place for a new member called NAME, which the others will reach at ADDRESS.  It comes with
- * `synodd --join HOST:PORT,... --name NAME --token TOKEN`, learns everything, and then votes.
- * Called again before it has come, the last token counts.  SYNOD_OK; IS_MEMBER, NO_MEMBER
- * (replaces), CHANGING, LIMIT, BAD_ARGUMENT; UNSUPPORTED: there are members older than 0.2.0.
+ * Invite a new member NAME with the peer address ADDRESS.  Start it with `synodd --join
+ * HOST:PORT,... --name NAME --token TOKEN`; it catches up and then becomes a voter.  Repeating the
+ * call before it joins replaces the token.
+ *
+ * Returns SYNOD_OK, IS_MEMBER, NO_MEMBER (for `replaces`), CHANGING, LIMIT, BAD_ARGUMENT, or
+ * UNSUPPORTED if a member is older than 0.2.0.
  */
 SYNOD_API int synod_member_add(struct synod *synod, const char *name, const char *address,
                                const struct synod_member_options *options,
                                struct synod_result **result);
 
 /*
- * Have a member vote, only learn, or go (options->standing), or be reached elsewhere
- * (options->address).  SYNOD_OK: the ensemble is on the way there, and synod_members() shows how
- * far it has come.  NO_MEMBER, LAST_VOTER, CHANGING, IS_MEMBER (the address); NOT_READY: too few of
- * the voters that would remain are up and caught up.
+ * Promote, demote or remove a member (options->standing), or change its peer address
+ * (options->address).  SYNOD_OK means that the change has started; synod_members() shows its
+ * progress.
+ *
+ * Errors include NO_MEMBER, LAST_VOTER, CHANGING, IS_MEMBER (the address is in use) and NOT_READY
+ * (too few of the remaining voters are up and caught up).
  */
 SYNOD_API int synod_member_change(struct synod *synod, const char *name,
                                   const struct synod_member_options *options,
@@ -1268,28 +1276,29 @@ SYNOD_API int synod_member_change(struct synod *synod, const char *name,
 
 struct synod_copy_options {
 	uint64_t at_least;   /* any member that has this revision; 0: linearizable */
-	unsigned timeout_ms; /* give up when nothing has come for this long; 0: 30,000 */
-	/* Put SIZE bytes at OFFSET of the file; what comes later replaces what came before.  Called
-	 * by this thread.  Anything but 0 ends the copy with SYNOD_CANCELLED. */
+	unsigned timeout_ms; /* fail after this long without data; 0: 30,000 */
+	/* Write SIZE bytes at OFFSET of the file; later writes replace earlier ones.  Runs in the
+	 * calling thread.  A result other than 0 ends the copy with SYNOD_CANCELLED. */
 	int (*write)(void *context, uint64_t offset, const void *bytes, size_t size);
 	void *context;
 	uint64_t reserved[4];
 };
 
 struct synod_copy {
-	uint64_t revision;   /* everything is as it was then */
-	uint64_t size_bytes; /* of the file: cut it there */
-	char message[512];   /* for an error: what is known of it, or empty */
+	uint64_t revision;   /* revision of the copy */
+	uint64_t size_bytes; /* truncate the file to this size */
+	char message[512];   /* details of an error, or empty */
 	uint64_t reserved[4];
 };
 
 /*
- * Copy everything that the ensemble holds, while it works.  What is written is a SQLite
- * database, with tables as the members have them; `synod backup` makes a backup of it, and it
- * cannot be restored without.  A connection that breaks is made again, and when its member is gone
- * another one's copy replaces what has been written.  Blocks.  SYNOD_OK; UNSUPPORTED: the members
- * are older than 0.2.0; LIMIT: so much was written meanwhile that the member gave the copy up;
- * CANCELLED; TIMEOUT, NO_QUORUM and others: COPY has the words.
+ * Copy the ensemble's SQLite database while it serves requests.  Blocks.  The copy is not yet a
+ * restorable backup; use `synod backup` for that.  The library reconnects after a lost connection,
+ * and starts again at another member if necessary.
+ *
+ * Returns SYNOD_OK, UNSUPPORTED (members older than 0.2.0), LIMIT (the member abandoned the copy
+ * because too much was written meanwhile), CANCELLED, TIMEOUT, NO_QUORUM or another error.  COPY
+ * has the details.
  */
 SYNOD_API int synod_copy(struct synod *synod, const struct synod_copy_options *options,
                          struct synod_copy *copy);
