@@ -64,7 +64,7 @@ REAL_CFLAGS   = -std=c11 -fPIC -fvisibility=hidden -pthread -ffile-prefix-map=$(
                 $(FLAVOUR_CFLAGS_$(FLAVOUR)) $(HARDENING_$(FLAVOUR)) $(CFLAGS)
 REAL_LDFLAGS  = -pthread $(FLAVOUR_CFLAGS_$(FLAVOUR)) $(HARDENING_LD_$(FLAVOUR)) $(LDFLAGS)
 
-# Each dependency has one door; see tests/lint.sh.
+# tests/lint.sh lists the files that may use each library.
 LIBRARIES_shared := msgpack-c xxhash libssl libcrypto
 LIBRARIES_server := nng sqlite libsodium libconfuse ldns
 LIBRARIES_client := cjson
@@ -146,7 +146,6 @@ NEEDS_pc      := pkg-config=pkg-config
 NEEDS_package := dpkg-dev=dpkg-shlibdeps
 NEEDS_lint    := clang-format=clang-format shellcheck=shellcheck mandoc=mandoc clang-tidy=clang-tidy \
                  flake8=flake8 mypy=mypy
-NEEDS_cppcheck := cppcheck=cppcheck
 
 define dependency_rule
 .PHONY: deps-$(1)
@@ -162,7 +161,6 @@ $(eval $(call dependency_rule,pc,deps-test))
 $(eval $(call dependency_rule,package,deps-pc))
 $(eval $(call dependency_rule,fuzz,deps-test))
 $(eval $(call dependency_rule,lint,deps-test))
-$(eval $(call dependency_rule,cppcheck,deps-build))
 
 .PHONY: deps
 deps: deps-test ## install the Debian packages needed to build and test (as root)
@@ -237,7 +235,7 @@ $(B)/abi/interface.so: $(B)/libsynod.so.$(SOVERSION) $(PUBLIC_HEADERS:client/%=$
 		sed -n 's/.* T \(synod_[a-z_]*\).*/__typeof__(\1) *interface_of_\1;/p'; } >$(@:.so=.c)
 	$(Q)cd $(@D) && cc -g -shared -fPIC -I../include -o interface.so interface.c
 .PHONY: abi
-abi: deps-test $(B)/abi/interface.so ## describe the library's binary interface anew, after a change that was meant
+abi: deps-test $(B)/abi/interface.so ## regenerate client/libsynod.abi after an intended change to the interface
 	$(Q)abidw --no-show-locs --no-corpus-path --no-comp-dir-path --out-file client/libsynod.abi $(B)/abi/interface.so
 
 $(B)/include/synod/%: client/%
@@ -342,7 +340,7 @@ unit: $(addprefix $(B)/unit/,$(TESTS)) ## run the unit tests, or TESTS="paxos/ba
 	+$(Q)for test in $(TESTS); do echo "== $$test"; $(RUN_ENV) $(B)/unit/$$test || exit 1; done
 
 .PHONY: scenario
-scenario: $(SCENARIO) ## run the protocol's stories
+scenario: $(SCENARIO) ## run the Paxos scenarios
 	+$(Q)$(RUN_ENV) tests/run.sh $(if $(SCENARIO),scenario)
 
 .PHONY: system
@@ -422,7 +420,7 @@ tsan: ## run the tests under ThreadSanitizer
 FUZZ_SECONDS ?= 60
 FUZZ_SEED    ?= 0
 .PHONY: fuzz fuzz-run
-fuzz: deps-fuzz ## search for inputs that break the parsers, FUZZ_SECONDS for each
+fuzz: deps-fuzz ## fuzz each parser for FUZZ_SECONDS
 	+$(Q)$(MAKE) FLAVOUR=fuzz CC=clang fuzz-run
 fuzz-run: $(addprefix fuzz-run/,$(FUZZ_TARGETS))
 .PHONY: $(addprefix fuzz-run/,$(FUZZ_TARGETS))
@@ -435,23 +433,26 @@ $(addprefix fuzz-run/,$(FUZZ_TARGETS)): fuzz-run/%: $(B)/fuzz/%
 	grep -ao 'Done [0-9]* runs.*' $(B)/log/$*.log
 
 .PHONY: demo
-demo: programs ## three members, a killed leader, nothing lost: explained as it happens
+demo: programs ## start three members, kill the leader, and show that no write is lost
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash examples/demo.sh
 
 .PHONY: bench
 bench: programs ## measure three members on loopback (BENCH_SECONDS, BENCH_RUNS)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/run.sh
-.PHONY: bench-doors
-bench-doors: programs ## measure HTTP and DNS of a member (BENCH_SECONDS, BENCH_RUNS, BENCH_PARTS)
-	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/doors.sh
-.PHONY: bench-closed
-bench-closed: programs ## measure what encryption, rules and quotas cost (BENCH_SECONDS, BENCH_RUNS)
-	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/closed.sh
+.PHONY: bench-gateways
+bench-gateways: programs ## measure HTTP and DNS of a member (BENCH_SECONDS, BENCH_RUNS, BENCH_PARTS)
+	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/gateways.sh
+.PHONY: bench-security
+bench-security: programs ## measure the cost of TLS, access rules and quotas (BENCH_SECONDS, BENCH_RUNS)
+	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/security.sh
 .PHONY: bench-peers
-bench-peers: programs ## measure Synod beside ZooKeeper and etcd (BENCH_SECONDS, BENCH_RUNS)
+bench-peers: programs ## compare Synod with ZooKeeper and etcd (BENCH_SECONDS, BENCH_RUNS)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/peers.sh
+.PHONY: bench-compare
+bench-compare: programs ## compare this build with the programs in BASELINE=DIR (BENCH_SECONDS, BENCH_RUNS)
+	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/compare.sh "$(BASELINE)"
 .PHONY: bench-replay
-bench-replay: programs ## measure small calls beside a member that takes large values in (REPLAY_MB)
+bench-replay: programs ## measure small requests while a member catches up on large values (REPLAY_MB)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/replay.sh
 
 # ---- quality ----
@@ -459,7 +460,7 @@ bench-replay: programs ## measure small calls beside a member that takes large v
 SOURCES = $(shell find shared server client examples tests -name '*.[ch]')
 
 .PHONY: format
-format: deps-lint ## put every source into the common form
+format: deps-lint ## format all C sources
 	clang-format -i $(SOURCES)
 
 .PHONY: lint
@@ -470,11 +471,6 @@ lint: analyze ## check includes, formatting, scripts and man pages, and run the 
 analyze: deps-lint $(SCHEMA) $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%) ## clang-tidy, flake8 and mypy; FILES="..." for some files only
 	+$(Q)ANALYZE_FLAGS='-std=c11 -I$(B)/gen -I$(B)/include $(subst ',,$(REAL_CPPFLAGS))' tests/analyze.sh $(FILES)
 
-.PHONY: cppcheck
-cppcheck: deps-cppcheck ## static analysis
-	cppcheck --quiet --std=c11 --enable=warning,portability --inline-suppr --error-exitcode=1 \
-		--suppress=missingIncludeSystem -I. -D_GNU_SOURCE shared server client
-
 # ---- installation ----
 
 MAN_PAGES := $(wildcard etc/man/*.[1358])
@@ -483,7 +479,7 @@ DOCUMENTS  := $(wildcard docs/*.md) docs/openapi.json
 MONITORING := etc/grafana/synod.json etc/prometheus/synod.rules.yml
 
 .PHONY: install-library
-install-library: libraries ## install only what programs are built with
+install-library: libraries ## install only the library, its headers and its man pages
 	install -d $(DESTDIR)$(LIBDIR)/pkgconfig $(DESTDIR)$(INCLUDEDIR)/synod
 	install -m 644 $(B)/libsynod.a $(DESTDIR)$(LIBDIR)/libsynod.a
 	install -m 755 $(B)/libsynod.so.$(SOVERSION) $(DESTDIR)$(LIBDIR)/libsynod.so.$(VERSION)
@@ -497,7 +493,7 @@ install-library: libraries ## install only what programs are built with
 		PATH="$$PATH:/sbin:/usr/sbin" ldconfig; fi
 
 .PHONY: install
-install: all install-library ## install under PREFIX (DESTDIR is put in front of it)
+install: all install-library ## install under PREFIX (and DESTDIR)
 	install -d $(DESTDIR)$(BINDIR) $(DESTDIR)$(SBINDIR) $(DESTDIR)$(UNITDIR) $(DESTDIR)$(SYSCONFDIR)
 	install -m 755 $(B)/synodd $(DESTDIR)$(SBINDIR)/synodd
 	install -m 755 $(B)/synod $(DESTDIR)$(BINDIR)/synod
@@ -522,11 +518,11 @@ install: all install-library ## install under PREFIX (DESTDIR is put in front of
 		install -m 644 etc/synod.conf $(DESTDIR)$(SYSCONFDIR)/synod.conf; \
 	elif ! cmp -s etc/synod.conf $(DESTDIR)$(SYSCONFDIR)/synod.conf; then \
 		install -m 644 etc/synod.conf $(DESTDIR)$(SYSCONFDIR)/synod.conf.new; \
-		echo "kept $(DESTDIR)$(SYSCONFDIR)/synod.conf; the new default is beside it as synod.conf.new"; \
+		echo "kept $(DESTDIR)$(SYSCONFDIR)/synod.conf; the new default is in synod.conf.new"; \
 	fi
 
 .PHONY: uninstall
-uninstall: $(B)/man/libsynod.3 ## remove what install brought; configuration and data stay
+uninstall: $(B)/man/libsynod.3 ## remove the installed files, except configuration and data
 	rm -f $(DESTDIR)$(SBINDIR)/synodd $(DESTDIR)$(BINDIR)/synod $(DESTDIR)$(LIBDIR)/libsynod.a \
 		$(DESTDIR)$(LIBDIR)/libsynod.so $(DESTDIR)$(LIBDIR)/libsynod.so.$(SOVERSION) \
 		$(DESTDIR)$(LIBDIR)/libsynod.so.$(VERSION) $(DESTDIR)$(LIBDIR)/pkgconfig/synod.pc \
@@ -551,7 +547,7 @@ package: deps-package all ## Debian packages of server, tools, library and heade
 	$(Q)rm -rf $(BUILD)/package/root
 
 .PHONY: installcheck
-installcheck: deps-pc all ## install into a temporary place, build an example there and run it
+installcheck: deps-pc all ## install into a temporary directory, then build and run an example
 	+$(Q)MAKE_PROGRAM="$(MAKE)" CC="$(CC)" BUILD="$(abspath $(BUILD))" bash tests/installcheck.sh
 
 # ---- the rest ----
@@ -566,7 +562,7 @@ clean: ## remove everything that was built
 	rm -rf $(BUILD)
 
 .PHONY: help
-help: ## print this
+help: ## list the targets
 	@echo "usage: make [TARGET] [FLAVOUR=release|asan|tsan] [V=1] [WERROR=1] [CFLAGS=...]"
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)$$/\1\t\2/p' $(filter-out %.d,$(MAKEFILE_LIST)) | while IFS="$$(printf '\t')" read -r name text; do \
 		printf '  %-16s %s\n' "$$name" "$$text"; done

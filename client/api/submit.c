@@ -25,7 +25,6 @@ wait_for(struct synod *synod, struct call *call, struct synod_result **result)
 
 	waiter_init(&waiter, result != NULL);
 	/* The call is over before this function returns. */
-	/* cppcheck-suppress autoVariables */
 	call->waiter = &waiter;
 	session_submit(synod->session, call);
 	loop_wait(synod->loop, &waiter);

@@ -255,7 +255,6 @@ synod_watch_close(struct synod_watch *watch)
 	}
 	waiter_init(&waiter, false);
 	/* The watch is closed before this function returns. */
-	/* cppcheck-suppress autoVariables */
 	watch->close_waiter = &waiter;
 	actor_post(session->actor, &watch->close_item);
 	loop_wait(session->options.loop, &waiter);

@@ -1,5 +1,5 @@
 /*
- * Load for the doors of a member, from one thread: `make bench-doors`.
+ * Load for the doors of a member, from one thread: `make bench-gateways`.
  *
  *     doors dns PORT NAME SECONDS OUTSTANDING       SRV questions over UDP
  *     doors GET|PUT PORT PATH SECONDS CONNECTIONS   one request at a time on each connection

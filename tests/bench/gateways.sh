@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measure HTTP and DNS of one of three members on loopback, load and all on this machine: `make bench-doors`.
+# Measure HTTP and DNS of one of three members on loopback, load and all on this machine: `make bench-gateways`.
 #
 #   BENCH_SECONDS  of each run (3)     BENCH_RUNS  of which the median is printed (3)
 #   BENCH_PARTS    waiting dns http metrics flood

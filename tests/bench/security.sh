@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What encryption, rules and quotas cost: three ensembles of three members on loopback, measured in turns, and
-# load and all on this machine: `make bench-closed`.
+# load and all on this machine: `make bench-security`.
 #
 #   BENCH_SECONDS  of each run (3)     BENCH_RUNS  in turns, of which the median is printed (5)
 #   TMPDIR         where the members write: a real disk, if the figures are to mean anything
