@@ -141,7 +141,7 @@ check_names() {
 	done
 	found=$(comm -12 "$list.client" "$list.server")
 	rm "$list.client" "$list.server"
-	[ -z "$found" ] || complain "in client and server alike: $found"
+	[ -z "$found" ] || complain "defined in both client and server: $found"
 }
 
 check_version() {
@@ -164,7 +164,7 @@ check_places() {
 	local found
 	found=$(git ls-files 2>/dev/null | sed 's,/.*,/,' | sort -u | grep -vxE \
 		'(server|client|shared|tests|examples|etc|docs|\.ci|\.github)/|Makefile|[A-Z_]+(\.md)?|\.(clang-format|clang-tidy|flake8|editorconfig|gitattributes|gitignore)')
-	[ -z "$found" ] || complain "these do not belong at the top: $found"
+	[ -z "$found" ] || complain "unexpected at the top level: $found"
 }
 
 # Other versions of clang-format lay out some lines differently.
@@ -174,7 +174,7 @@ check_form() {
 		"$form" --version 2>/dev/null | grep -q 'version 14\.' || continue
 		find shared server client tests examples -name '*.[ch]' -print0 |
 			xargs -0 "$form" --dry-run 2>&1 | sed -n 's/^\([^ :]*\.[ch]\):.*/\1/p' | sort -u >"$list"
-		[ ! -s "$list" ] || complain "make format puts these into form:
+		[ ! -s "$list" ] || complain "not formatted; run make format:
 $(cat "$list")"
 		return
 	done
@@ -185,14 +185,14 @@ $(cat "$list")"
 check_scripts() {
 	have_tool shellcheck || return
 	find tests examples etc .ci -name '*.sh' -print0 -o -path .ci/run -print0 |
-		xargs -0 shellcheck --exclude=SC2329 || complain "shellcheck has found faults"
+		xargs -0 shellcheck --exclude=SC2329 || complain "shellcheck failed"
 }
 
 check_pages() {
 	local page found made
 	have_tool mandoc || return
 	made=$(mktemp -d)
-	etc/man/pages.sh "$made" || complain "the headers' comments make no manual pages"
+	etc/man/pages.sh "$made" || complain "cannot generate man pages from the public headers"
 	for page in etc/man/*.[1-8] $(grep -L '^\.so ' "$made"/*); do
 		# Whether the pages it refers to are installed on this machine says nothing.
 		found=$(mandoc -Tlint "$page" 2>/dev/null | grep -v 'referenced manual not found')
@@ -201,7 +201,13 @@ check_pages() {
 	rm -r "$made"
 }
 
+# Links between the pages, and the sources and pages that any file names, must exist.
+check_references() {
+	python3 tests/references.py || complain "fix these references"
+}
+
 check_includes
+check_references
 check_words
 check_names
 check_version
@@ -209,5 +215,5 @@ check_places
 check_form
 check_scripts
 check_pages
-[ "$failed" = 0 ] && echo "lint: nothing to complain about"
+[ "$failed" = 0 ] && echo "lint: no findings"
 exit "$failed"

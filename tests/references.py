@@ -1,0 +1,43 @@
+"""Report Markdown links, and paths of sources and pages, that lead nowhere.  Run by tests/lint.sh."""
+import os
+import re
+import sys
+
+FOLDERS = (".github", "client", "docs", "etc", "examples", "server", "shared", "tests")
+SUFFIXES = (".md", ".c", ".h", ".def", ".sh", ".py", ".conf", ".json", ".yml", ".1", ".5", ".8", ".js", ".html")
+PATH = re.compile(r"(?<![\w/.$}-])(?:client|docs|server|shared|tests)/[\w/-]+\.(?:c|h|def|sql|sh|py|md)\b")
+LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)")
+
+
+def read(path):
+    with open(path, errors="replace") as file:
+        return file.read()
+
+
+def without_code(text):
+    return re.sub(r"^```.*?^```", "", text, flags=re.M | re.S)
+
+
+def anchors(path):
+    headings = re.findall(r"^#+ (.*)", without_code(read(path)), re.M)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def files():
+    yield from (name for name in os.listdir() if name.endswith(".md"))
+    for top in FOLDERS:
+        for folder, _, names in os.walk(top):
+            yield from (os.path.join(folder, name) for name in names if name.endswith(SUFFIXES))
+
+
+def broken(path):
+    text = read(path)
+    yield from (name for name in PATH.findall(text) if not os.path.exists(name) and "NAME" not in name)
+    for target, anchor in LINK.findall(without_code(text)) if path.endswith(".md") else ():
+        page = os.path.join(os.path.dirname(path), target) if target else path
+        if not os.path.exists(page) or (anchor and anchor not in anchors(page)):
+            yield target + ("#" + anchor if anchor else "")
+
+
+findings = sorted({f"{path}: {name} does not exist" for path in files() for name in broken(path)})
+sys.exit("\n".join(findings) or None)
