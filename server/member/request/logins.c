@@ -126,13 +126,14 @@ source_of(const struct pending *pending, const struct operation *login, char *te
 		stream->ops->peer_address(stream, text, size);
 }
 
-/* Another member has proven itself by its certificate. */
+/* A gateway in this process needs no key, nor does a member that has shown its certificate. */
 static bool
 has_key(const struct member *member, const struct client *client, struct slice key)
 {
 	const char *right = member->options.key;
 
-	if (strcmp(client->user, ACCESS_ENSEMBLE) == 0)
+	if (stream_is_in_process(client->connection->stream) ||
+	    strcmp(client->user, ACCESS_ENSEMBLE) == 0)
 		return true;
 	return right && key.size == strlen(right) && sodium_memcmp(key.bytes, right, key.size) == 0;
 }
