@@ -16,7 +16,7 @@
  * - A receive or send that starts on a closed nng_stream never completes.  So
  *   both are started, and the stream is closed, under the same mutex.
  * - A send may be partial.
- * - Names are looked up before nng sees them (shared/address).
+ * - Names are looked up before nng sees them (shared/net/lookup.h).
  * - When the process is out of descriptors, accept fails at once, again and
  *   again: wait a little in between.
  */

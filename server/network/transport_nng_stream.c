@@ -14,7 +14,6 @@
  * callback.
  */
 #include <arpa/inet.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,6 +23,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/address.h"
+#include "shared/net/lookup.h"
 #include "shared/net/outgoing.h"
 
 /* Buffers start small, because most connections are idle, and follow what passes through. */
@@ -31,8 +31,7 @@
 #define INPUT_SIZE_MAX (256u << 10)
 #define INPUT_GROWTH   4
 
-#define NUMBERS_MAX    4  /* addresses of one name that are tried */
-#define LOOKUPS_MAX    16 /* names being looked up at a time, in the process */
+#define NUMBERS_MAX    4 /* addresses of one name that are tried */
 
 /* Whose turn it is with the input. */
 enum turn {
@@ -69,6 +68,8 @@ struct tcp_stream {
 	struct address_number numbers[NUMBERS_MAX]; /* where to connect */
 	unsigned number_count;
 	unsigned number_index; /* the next to try */
+	struct lookup *lookup;
+	nng_aio *lookup_aio;   /* sleeps until the lookup has finished */
 	nng_aio *deadline_aio; /* ends the dial */
 	nng_aio *finish_aio;   /* ends stream_finish() */
 
@@ -86,13 +87,6 @@ struct attempt {
 	struct grave *grave; /* the dialer's */
 };
 
-struct lookup {
-	struct tcp_stream *stream;
-	struct address address;
-};
-
-static atomic_uint lookup_count;
-
 /* ---- making and freeing ---- */
 
 static void receive_done(void *argument);
@@ -101,8 +95,8 @@ static void send_done(void *argument);
 static void
 stream_free(struct tcp_stream *stream)
 {
-	nng_aio *aios[] = {stream->receive_aio, stream->try_aio, stream->send_aio,
-	                   stream->deadline_aio, stream->finish_aio};
+	nng_aio *aios[] = {stream->receive_aio, stream->try_aio,      stream->send_aio,
+	                   stream->lookup_aio,  stream->deadline_aio, stream->finish_aio};
 
 	for (unsigned i = 0; i < sizeof aios / sizeof aios[0]; i++)
 		if (aios[i] != NULL)
@@ -182,6 +176,8 @@ begin_close(struct tcp_stream *stream, int error)
 		nng_stream_close(stream->pipe);
 	if (stream->attempt != NULL)
 		nng_stream_dialer_close(stream->attempt->grave->dialer);
+	if (stream->lookup_aio != NULL)
+		nng_aio_abort(stream->lookup_aio, NNG_ECANCELED);
 	if (stream->deadline_aio != NULL)
 		nng_aio_abort(stream->deadline_aio, NNG_ECANCELED);
 	if (stream->finish_aio != NULL)
@@ -602,60 +598,38 @@ dial_numbers(struct tcp_stream *stream, int error)
 		begin_close(stream, error);
 }
 
-static void *
-lookup_main(void *argument)
+/* The lookup has finished, or the stream is closing. */
+static void
+lookup_done(void *argument)
 {
-	struct lookup *lookup = argument;
-	struct tcp_stream *stream = lookup->stream;
-	struct address_number numbers[NUMBERS_MAX];
-	unsigned count;
-	int error = address_resolve(&lookup->address, numbers, NUMBERS_MAX, &count);
+	struct tcp_stream *stream = argument;
+	struct socket_addresses addresses = {0};
 
 	pthread_mutex_lock(&stream->mutex);
-	memcpy(stream->numbers, numbers, count * sizeof numbers[0]);
-	stream->number_count = count;
-	dial_numbers(stream, error);
+	if (stream->lookup != NULL)
+		lookup_end(stream->lookup, &addresses);
+	stream->number_count = socket_addresses_format(&addresses, stream->numbers, NUMBERS_MAX);
+	dial_numbers(stream, stream->number_count > 0 ? SYNOD_OK : SYNOD_IO);
 	settle(stream);
 	release(stream);
-	free(lookup);
-	atomic_fetch_sub(&lookup_count, 1);
-	return NULL;
 }
 
-/* Locked.  A thread asks the system, which may take as long as it likes; the deadline still holds.
- */
+static void
+on_resolved(void *context)
+{
+	nng_aio_abort(context, NNG_ECANCELED);
+}
+
+/* Locked.  Aborting `lookup_aio` moves the result to a thread of nng; the deadline does so too. */
 static int
 start_lookup(struct tcp_stream *stream, const struct address *address)
 {
-	struct lookup *lookup = malloc(sizeof *lookup);
-	pthread_attr_t attributes;
-	pthread_t thread;
-	sigset_t all, before;
-	int error;
-
-	if (lookup == NULL)
+	if (nng_aio_alloc(&stream->lookup_aio, lookup_done, stream) != 0)
 		return SYNOD_NO_MEMORY;
-	if (atomic_fetch_add(&lookup_count, 1) >= LOOKUPS_MAX) {
-		atomic_fetch_sub(&lookup_count, 1);
-		free(lookup);
-		return SYNOD_BUSY;
-	}
-	lookup->stream = stream;
-	lookup->address = *address;
 	retain(stream);
-	pthread_attr_init(&attributes);
-	pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	error = pthread_create(&thread, &attributes, lookup_main, lookup);
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	pthread_attr_destroy(&attributes);
-	if (error == 0)
-		return SYNOD_OK;
-	atomic_fetch_sub(&lookup_count, 1);
-	free(lookup);
-	release(stream);
-	return SYNOD_IO;
+	nng_sleep_aio(INT32_MAX, stream->lookup_aio);
+	return lookup_start(address, LOOKUP_FOR_DIAL, on_resolved, stream->lookup_aio,
+	                    &stream->lookup);
 }
 
 int

@@ -1,10 +1,8 @@
 /*
- * Look-ups: /etc/hosts read here, all else by getaddrinfo() on a thread.
+ * Name resolution: /etc/hosts is read here, and getaddrinfo() runs on a thread.
  *
- * getaddrinfo() cannot be broken off.  If its answer is no longer wanted the thread
- * goes on until the system lets it, and it still returns into this code.  So the
- * library then asks the loader never to unmap it, which is harmless, where a return
- * into nothing would not be.
+ * getaddrinfo() cannot be interrupted.  The thread of a cancelled lookup therefore keeps running,
+ * and returns into this code later, so the library then asks the loader never to unmap it.
  */
 #include "shared/net/lookup.h"
 
@@ -24,13 +22,13 @@
 
 #define HOSTS_FILE     "/etc/hosts"
 #define HOSTS_SIZE_MAX (256 * 1024) /* a larger one is left to a thread */
-#define THREADS_MAX    16           /* in the process */
 
 struct lookup {
 	pthread_mutex_t mutex;
-	atomic_uint references; /* the thread's and the asker's */
+	atomic_uint references; /* the thread's and the caller's */
 	struct address address;
-	void (*on_done)(void *context); /* NULL: nobody wants to know any more */
+	enum lookup_purpose purpose;
+	void (*on_done)(void *context); /* NULL: cancelled */
 	void *context;
 	pthread_t thread;
 	bool is_done;
@@ -38,7 +36,8 @@ struct lookup {
 	struct socket_addresses addresses;
 };
 
-static atomic_uint thread_count;
+static const unsigned threads_max[] = {[LOOKUP_FOR_DIAL] = 16, [LOOKUP_FOR_CHECK] = 32};
+static atomic_uint thread_counts[LOOKUP_FOR_CHECK + 1];
 
 /* ---- addresses ---- */
 
@@ -54,6 +53,21 @@ socket_address_format(const struct socket_address *address, char *text, size_t s
 	else
 		snprintf(text, size, address->to.any.sa_family == AF_INET6 ? "[%s]:%s" : "%s:%s",
 		         host, port);
+}
+
+unsigned
+socket_addresses_format(const struct socket_addresses *addresses, struct address_number *numbers,
+                        unsigned max)
+{
+	static const int families[] = {AF_INET, AF_INET6};
+	unsigned count = 0;
+
+	for (unsigned family = 0; family < 2; family++)
+		for (unsigned i = 0; i < addresses->count && count < max; i++)
+			if (addresses->all[i].to.any.sa_family == families[family])
+				socket_address_format(&addresses->all[i], numbers[count++].text,
+				                      ADDRESS_NUMBER_MAX);
+	return count;
 }
 
 static void
@@ -117,7 +131,14 @@ resolve(const char *host, const char *port, int flags, struct socket_addresses *
 	return 0;
 }
 
-/* ---- without asking anybody ---- */
+void
+lookup_blocking(const struct address *address, struct socket_addresses *addresses)
+{
+	addresses->count = 0;
+	resolve(address->host, address->port, address->is_number ? AI_NUMERICHOST : 0, addresses);
+}
+
+/* ---- without a query ---- */
 
 static bool
 names_host(char *names, const char *host)
@@ -170,7 +191,7 @@ lookup_at_once(const struct address *address, struct socket_addresses *addresses
 {
 	addresses->count = 0;
 	if (address->is_number) {
-		resolve(address->host, address->port, AI_NUMERICHOST, addresses);
+		lookup_blocking(address, addresses);
 		return true;
 	}
 	find_in_hosts(address, addresses);
@@ -199,7 +220,7 @@ thread_main(void *argument)
 	struct socket_addresses addresses = {0};
 	int error = resolve(lookup->address.host, lookup->address.port, 0, &addresses);
 
-	atomic_fetch_sub(&thread_count, 1);
+	atomic_fetch_sub(&thread_counts[lookup->purpose], 1);
 	pthread_mutex_lock(&lookup->mutex);
 	lookup->is_done = true;
 	lookup->error = error;
@@ -225,27 +246,28 @@ start_thread(struct lookup *lookup)
 }
 
 int
-lookup_start(const struct address *address, void (*on_done)(void *context), void *context,
-             struct lookup **result)
+lookup_start(const struct address *address, enum lookup_purpose purpose,
+             void (*on_done)(void *context), void *context, struct lookup **result)
 {
 	struct lookup *lookup = calloc(1, sizeof *lookup);
 
 	if (lookup == NULL)
 		return SYNOD_NO_MEMORY;
-	if (atomic_fetch_add(&thread_count, 1) >= THREADS_MAX) {
-		atomic_fetch_sub(&thread_count, 1);
+	if (atomic_fetch_add(&thread_counts[purpose], 1) >= threads_max[purpose]) {
+		atomic_fetch_sub(&thread_counts[purpose], 1);
 		free(lookup);
 		return SYNOD_BUSY;
 	}
 	pthread_mutex_init(&lookup->mutex, NULL);
 	atomic_init(&lookup->references, 2);
 	lookup->address = *address;
+	lookup->purpose = purpose;
 	lookup->on_done = on_done;
 	lookup->context = context;
 	pthread_mutex_lock(&lookup->mutex); /* so that `thread` is set before on_done is called */
 	if (start_thread(lookup) != 0) {
 		pthread_mutex_unlock(&lookup->mutex);
-		atomic_fetch_sub(&thread_count, 1);
+		atomic_fetch_sub(&thread_counts[purpose], 1);
 		pthread_mutex_destroy(&lookup->mutex);
 		free(lookup);
 		return SYNOD_NO_MEMORY;
@@ -262,7 +284,7 @@ stay_loaded(void)
 {
 	Dl_info here;
 
-	if (dladdr((void *)&thread_count, &here) != 0 && here.dli_fname != NULL)
+	if (dladdr((void *)thread_counts, &here) != 0 && here.dli_fname != NULL)
 		(void)dlopen(here.dli_fname, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE);
 }
 

@@ -1,9 +1,8 @@
 /*
- * Names of hosts turned into addresses, without waiting for the system's resolver.
+ * The name resolver for all transports and health checks.
  *
- * What needs no question to anybody is answered at once: numbers, names in
- * /etc/hosts, and localhost.  For all else a thread asks the system, which may take
- * as long as it likes, and ends with the answer.
+ * Numeric addresses, names in /etc/hosts and localhost can be resolved without a query.  For other
+ * names a thread calls getaddrinfo(), so the caller never waits for a slow name server.
  */
 #ifndef SHARED_LOOKUP_H
 #define SHARED_LOOKUP_H
@@ -32,23 +31,37 @@ struct socket_addresses {
 /* "127.0.0.1:80" or "[::1]:80"; "?" for none. */
 void socket_address_format(const struct socket_address *address, char *text, size_t size);
 
-/* False when a question to others is needed. */
+/* Write at most MAX of ADDRESSES as text, IPv4 first.  Returns how many. */
+unsigned socket_addresses_format(const struct socket_addresses *addresses,
+                                 struct address_number *numbers, unsigned max);
+
+/* Resolve ADDRESS without a query.  Returns false if that is not possible. */
 bool lookup_at_once(const struct address *address, struct socket_addresses *addresses);
+
+/* Resolve ADDRESS on the calling thread, which may block.  On failure there are no addresses. */
+void lookup_blocking(const struct address *address, struct socket_addresses *addresses);
+
+/* Each purpose has its own limit on threads, so that hanging health checks cannot prevent a
+ * reconnect. */
+enum lookup_purpose {
+	LOOKUP_FOR_DIAL,
+	LOOKUP_FOR_CHECK,
+};
 
 struct lookup;
 
 /*
- * Ask the system.  ON_DONE is called once, on a thread of the look-up's own, and
- * then lookup_end() waits for nothing.  SYNOD_OK, or BUSY (too many go on in this
- * process) or NO_MEMORY (also without a thread).
+ * Start to resolve ADDRESS.  ON_DONE is called once, on the lookup's thread, and must not call
+ * lookup_end() itself.  Returns SYNOD_OK, SYNOD_BUSY (too many lookups are in flight) or
+ * SYNOD_NO_MEMORY (no memory or thread).
  */
-int lookup_start(const struct address *address, void (*on_done)(void *context), void *context,
-                 struct lookup **lookup);
+int lookup_start(const struct address *address, enum lookup_purpose purpose,
+                 void (*on_done)(void *context), void *context, struct lookup **lookup);
 
 /*
- * The outcome, if there is one by now, and the end.  ADDRESSES come in the order in
- * which to try them, the families by turns (RFC 8305, 4).  Returns NULL, or why there
- * are none, a static text.  ON_DONE is not called any more once this has returned.
+ * Take the result, or cancel the lookup if there is none yet, and free it.  ADDRESSES alternate
+ * between the families, in the order to try them (RFC 8305, 4).  Returns NULL, or a static text
+ * that says why there are none.  ON_DONE is not called after this returns.
  */
 const char *lookup_end(struct lookup *lookup, struct socket_addresses *addresses);
 

@@ -242,7 +242,8 @@ go_on(struct dial *dial)
 	} else if (lookup_at_once(&dial->address, &dial->addresses)) {
 		begin(dial, why);
 	} else {
-		error = lookup_start(&dial->address, on_looked_up, dial, &dial->lookup);
+		error = lookup_start(&dial->address, LOOKUP_FOR_DIAL, on_looked_up, dial,
+		                     &dial->lookup);
 	}
 	if (error != SYNOD_OK)
 		fail(dial, error, "the name cannot be looked up: too much is going on", 0);

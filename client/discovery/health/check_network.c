@@ -3,14 +3,58 @@
 #include <netdb.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "client/discovery/health/check_run.h"
 #include "shared/base/error.h"
+#include "shared/net/lookup.h"
 
 #define STATUS_TOO_MANY_REQUESTS 429
 #define REDIRECTIONS_MAX         5
+
+static void
+on_resolved(void *context)
+{
+	eventfd_write(*(const int *)context, 1);
+}
+
+static unsigned
+resolve_name(struct check_run *run, const struct address *address, struct address_number *numbers)
+{
+	int done_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	struct socket_addresses addresses = {0};
+	struct lookup *lookup;
+
+	if (done_fd < 0 ||
+	    lookup_start(address, LOOKUP_FOR_CHECK, on_resolved, &done_fd, &lookup) != SYNOD_OK) {
+		check_run_fail(run, "cannot look up %s: too much is going on", address->host);
+	} else {
+		if (check_run_wait(run, done_fd, POLLIN) == CHECK_READY)
+			check_run_fail(run, "the name %s is not known", address->host);
+		else
+			check_run_fail(run, "the name %s was not resolved within %u ms",
+			               address->host, run->check->timeout_ms);
+		lookup_end(lookup, &addresses);
+	}
+	if (done_fd >= 0)
+		close(done_fd);
+	return socket_addresses_format(&addresses, numbers, CHECK_ADDRESSES_MAX);
+}
+
+/* Returns the number of addresses, at most CHECK_ADDRESSES_MAX.  If it is 0, WHY has the reason. */
+static unsigned
+resolve(struct check_run *run, const struct address *address, struct address_number *numbers)
+{
+	unsigned count;
+
+	if (!address->is_number)
+		return resolve_name(run, address, numbers);
+	if (address_resolve(address, numbers, CHECK_ADDRESSES_MAX, &count) != SYNOD_OK)
+		check_run_fail(run, "the address %s cannot be used", address->host);
+	return count;
+}
 
 /* One request.  False: there is no status, and WHY says what went wrong. */
 static bool
@@ -26,7 +70,7 @@ ask(struct check_run *run, const char *target, struct http_answer *answer)
 		check_run_fail(run, "%s", why);
 		return false;
 	}
-	check_run_resolve(run, &url.address, numbers, &count);
+	count = resolve(run, &url.address, numbers);
 	if (count == 0)
 		return false;
 	error = http_get(run->http, &url, numbers, count, (unsigned)check_run_left_ms(run), answer);
@@ -125,7 +169,7 @@ check_run_tcp(struct check_run *run)
 
 	if (address_parse(run->check->target, &address) != SYNOD_OK)
 		return check_run_fail(run, "the target is not HOST:PORT");
-	check_run_resolve(run, &address, numbers, &count);
+	count = resolve(run, &address, numbers);
 	for (unsigned i = 0; i < count && may_go_on && outcome != SYNOD_PASSING; i++)
 		outcome = try_connecting(run, &numbers[i], &may_go_on);
 	return outcome;

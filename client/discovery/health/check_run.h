@@ -42,15 +42,6 @@ enum check_wait {
 /* Wait for EVENTS (as of poll()) of FD, the deadline or the stop. */
 enum check_wait check_run_wait(const struct check_run *run, int fd, short events);
 
-/*
- * The numeric addresses of ADDRESS: at most CHECK_ADDRESSES_MAX, *COUNT of them; 0: there are none,
- * and WHY says so.  The system's resolver cannot be broken off: a name is looked up on a thread of
- * its own, which is left behind when the run is over before it, with nothing that others use, and
- * ends by itself.
- */
-void check_run_resolve(struct check_run *run, const struct address *address,
-                       struct address_number *numbers, unsigned *count);
-
 /* For a run that was not over in time. */
 enum synod_health check_run_late(struct check_run *run);
 
