@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "shared/base/array.h"
 #include "shared/base/planted.h"
 #include "shared/protocol/protocol.h"
 
@@ -89,22 +90,6 @@ place_of(const struct catalog *catalog, const char *id, bool *is_there)
 	return low;
 }
 
-static bool
-make_room(struct catalog *catalog)
-{
-	size_t capacity = catalog->known_capacity != 0 ? 2 * catalog->known_capacity : 16;
-	struct instance **known;
-
-	if (catalog->known_count < catalog->known_capacity)
-		return true;
-	known = realloc(catalog->known, capacity * sizeof *known);
-	if (known == NULL)
-		return false;
-	catalog->known = known;
-	catalog->known_capacity = capacity;
-	return true;
-}
-
 /* The instance of ID, new if there is none; NULL when memory ran out. */
 static struct instance *
 know(struct catalog *catalog, const char *id, uint64_t now_ms)
@@ -115,7 +100,7 @@ know(struct catalog *catalog, const char *id, uint64_t now_ms)
 
 	if (is_there)
 		return catalog->known[place];
-	if (!make_room(catalog))
+	if (!ARRAY_TRY_RESERVE(catalog->known, catalog->known_capacity, catalog->known_count + 1))
 		return NULL;
 	instance = instance_new(id, now_ms);
 	if (instance == NULL)
@@ -351,28 +336,13 @@ count(struct catalog *catalog)
 	return sound_count;
 }
 
-static bool
-make_room_for_choice(struct catalog *catalog)
-{
-	struct target **chosen;
-
-	if (catalog->chosen_capacity >= catalog->known_count)
-		return true;
-	chosen = realloc(catalog->chosen, catalog->known_capacity * sizeof(struct target *));
-	if (chosen == NULL)
-		return false;
-	catalog->chosen = chosen;
-	catalog->chosen_capacity = catalog->known_capacity;
-	return true;
-}
-
 int
 catalog_choose(struct catalog *catalog, uint64_t now_ms)
 {
 	bool with_suspects;
 
 	forget_absent(catalog, now_ms);
-	if (!make_room_for_choice(catalog))
+	if (!ARRAY_TRY_RESERVE(catalog->chosen, catalog->chosen_capacity, catalog->known_count))
 		return SYNOD_NO_MEMORY;
 	with_suspects =
 		count(catalog) == 0 || catalog->counts.brake_holds || PLANTED(SUSPECTS_PICKED);

@@ -6,6 +6,7 @@
 
 #include "client/session/request.h"
 #include "client/session/session.h"
+#include "shared/base/array.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 #include "shared/protocol/lineage.h"
@@ -77,15 +78,8 @@ insert(struct leases *leases, uint64_t id)
 {
 	unsigned place = place_of(leases, id);
 
-	if (leases->count == leases->capacity) {
-		unsigned capacity = leases->capacity > 0 ? leases->capacity * 2 : 8;
-		struct kept_lease *larger = realloc(leases->kept, capacity * sizeof *leases->kept);
-
-		if (larger == NULL)
-			return NULL;
-		leases->kept = larger;
-		leases->capacity = capacity;
-	}
+	if (!ARRAY_TRY_RESERVE(leases->kept, leases->capacity, leases->count + 1))
+		return NULL;
 	memmove(&leases->kept[place + 1], &leases->kept[place],
 	        (leases->count - place) * sizeof *leases->kept);
 	leases->count++;

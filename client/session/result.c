@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "shared/base/array.h"
 #include "shared/protocol/fields.h"
 
 /* Fewer bytes than these cannot hold one: a count that promises more is a lie. */
@@ -169,22 +170,6 @@ read_numbers(struct cursor *cursor, uint64_t *first, uint64_t *second)
 	fields_leave(&fields);
 }
 
-/* Room for COUNT more elements of SIZE bytes in *ARRAY, all zero; NULL when memory ran out. */
-static void *
-grow(void **array, size_t used, size_t *capacity, size_t count, size_t size)
-{
-	if (*capacity - used < count) {
-		size_t wanted = *capacity * 2 > used + count ? *capacity * 2 : used + count;
-		void *larger = realloc(*array, wanted * size);
-
-		if (larger == NULL)
-			return NULL;
-		*array = larger;
-		*capacity = wanted;
-	}
-	return memset((char *)*array + used * size, 0, count * size);
-}
-
 static bool
 is_plausible(const struct cursor *cursor, uint32_t count, size_t size_min)
 {
@@ -217,7 +202,6 @@ read_children(struct outcome *outcome, struct cursor *cursor, uint32_t count_max
 {
 	struct synod_result *result = &outcome->result;
 	uint32_t count = cursor_array(cursor);
-	void *array = result->children;
 	struct synod_node *child;
 
 	if (count > count_max || !is_plausible(cursor, count, size_min)) {
@@ -225,13 +209,12 @@ read_children(struct outcome *outcome, struct cursor *cursor, uint32_t count_max
 		return;
 	}
 	if (count > 0) {
-		child = grow(&array, result->child_count, &outcome->child_capacity, count,
-		             sizeof *child);
-		result->children = array;
-		if (child == NULL) {
+		if (!ARRAY_TRY_RESERVE(result->children, outcome->child_capacity,
+		                       result->child_count + count)) {
 			outcome->arena.has_failed = true;
 			return;
 		}
+		child = memset(&result->children[result->child_count], 0, count * sizeof *child);
 		for (uint32_t i = 0; i < count && !cursor->failed; i++)
 			read(&outcome->arena, cursor, child++);
 		result->child_count += count;
@@ -303,19 +286,18 @@ read_changes(struct outcome *outcome, struct cursor *cursor)
 {
 	struct synod_result *result = &outcome->result;
 	uint32_t count = cursor_array(cursor);
-	void *array = result->changes;
 
 	if (!is_plausible(cursor, count, CHANGE_SIZE_MIN)) {
 		cursor_fail(cursor);
 		return;
 	}
 	if (count > 0) {
-		if (grow(&array, result->change_count, &outcome->change_capacity, count,
-		         sizeof *result->changes) == NULL) {
+		if (!ARRAY_TRY_RESERVE(result->changes, outcome->change_capacity,
+		                       result->change_count + count)) {
 			outcome->arena.has_failed = true;
 			return;
 		}
-		result->changes = array;
+		memset(&result->changes[result->change_count], 0, count * sizeof *result->changes);
 		for (uint32_t i = 0; i < count && !cursor->failed; i++)
 			read_change(outcome, cursor);
 	}

@@ -10,10 +10,10 @@
 #include "server/network/listening.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/base/hash_map.h"
 #include "shared/protocol/login.h"
 
 #define SCAN_MS        1000 /* time-outs of clients need no finer look */
-#define BUCKETS_MIN    64
 #define REFUSED_LOG_MS 1000
 
 /* So many may be silent at first, however few connections there may be. */
@@ -25,7 +25,7 @@
 struct entry {
 	struct client client; /* first: the member's handle is ours */
 	struct clients *clients;
-	struct entry *same_bucket;
+	struct hash_entry by_id;
 	bool is_counted; /* among connections_max */
 	bool is_silent;  /* it has not greeted yet, and is in that list */
 	struct entry *earlier, *later;
@@ -36,10 +36,9 @@ struct clients {
 	struct clients_options options;
 	struct connection_listener listener;
 	char address[MEMBER_ADDRESS_MAX + 1];
-	struct client *first; /* all, those that are gone included */
-	struct entry **buckets;
-	size_t bucket_count; /* a power of two */
-	unsigned count;      /* connected and counted */
+	struct client *first;  /* all, those that are gone included */
+	struct hash_map by_id; /* of the connection */
+	unsigned count;        /* connected and counted */
 	unsigned turned_away_count;
 	uint64_t now_ms; /* of the last call that told */
 	uint64_t scan_ms;
@@ -65,40 +64,16 @@ entry_of(struct client *client)
 	return (struct entry *)client;
 }
 
-static struct entry **
-bucket_of(const struct clients *clients, uint64_t connection_id)
-{
-	return &clients->buckets[connection_id & (clients->bucket_count - 1)];
-}
-
-static void
-grow_buckets(struct clients *clients)
-{
-	free(clients->buckets);
-	clients->bucket_count *= 2;
-	clients->buckets = check_calloc(clients->bucket_count, sizeof(struct entry *));
-	for (struct client *client = clients->first; client != NULL; client = client->next) {
-		struct entry **bucket = bucket_of(clients, client->connection->id);
-
-		entry_of(client)->same_bucket = *bucket;
-		*bucket = entry_of(client);
-	}
-}
-
 static void
 link_entry(struct clients *clients, struct entry *entry)
 {
 	struct client *client = &entry->client;
-	struct entry **bucket = bucket_of(clients, client->connection->id);
 
-	entry->same_bucket = *bucket;
-	*bucket = entry;
+	hash_map_insert(&clients->by_id, &entry->by_id, hash_integer(client->connection->id));
 	client->next = clients->first;
 	if (client->next != NULL)
 		client->next->previous = client;
 	clients->first = client;
-	if (clients->count + clients->turned_away_count > clients->bucket_count)
-		grow_buckets(clients);
 }
 
 static void
@@ -106,11 +81,8 @@ free_entry(struct entry *entry)
 {
 	struct client *client = &entry->client;
 	struct clients *clients = entry->clients;
-	struct entry **at = bucket_of(clients, client->connection->id);
 
-	while (*at != entry)
-		at = &(*at)->same_bucket;
-	*at = entry->same_bucket;
+	hash_map_remove(&clients->by_id, &entry->by_id);
 	if (client->next != NULL)
 		client->next->previous = client->previous;
 	if (client->previous != NULL)
@@ -126,10 +98,9 @@ free_entry(struct entry *entry)
 struct client *
 clients_find(struct clients *clients, uint64_t connection_id)
 {
-	struct entry *entry = *bucket_of(clients, connection_id);
+	struct entry *entry = HASH_ITEM(hash_map_find(&clients->by_id, hash_integer(connection_id)),
+	                                struct entry, by_id);
 
-	while (entry != NULL && entry->client.connection->id != connection_id)
-		entry = entry->same_bucket;
 	return entry != NULL && !entry->client.is_gone ? &entry->client : NULL;
 }
 
@@ -660,8 +631,6 @@ clients_new(const struct clients_options *options, uint64_t now_ms, struct clien
 		clients->options.idle_ms = CLIENTS_IDLE_MS;
 	clients->now_ms = now_ms;
 	clients->limits = limits_new(options->limits, clients->options.connections_max);
-	clients->bucket_count = BUCKETS_MIN;
-	clients->buckets = check_calloc(clients->bucket_count, sizeof(struct entry *));
 	clients->listener.actor = options->actor;
 	clients->listener.on_stream = on_stream;
 	clients->listener.on_closed = on_unheard;
@@ -676,7 +645,6 @@ clients_new(const struct clients_options *options, uint64_t now_ms, struct clien
 		snprintf(why, GREETING_WHY_MAX, "cannot listen for clients at %.90s: %s",
 		         options->listen_address, reason);
 		limits_free(clients->limits);
-		free(clients->buckets);
 		free(clients);
 		*out = NULL;
 		return error;
@@ -714,7 +682,7 @@ clients_free(struct clients *clients)
 		free_entry(entry_of(clients->first));
 	buffer_fini(&clients->scratch);
 	limits_free(clients->limits);
-	free(clients->buckets);
+	hash_map_fini(&clients->by_id);
 	free(clients);
 }
 

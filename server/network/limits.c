@@ -5,17 +5,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 #include "server/base/log.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/base/hash_map.h"
 #include "shared/net/address.h"
 #include "shared/net/naming.h"
 #include "shared/protocol/pack.h"
 
-#define CAPACITY_MIN 64
-#define NAME_SIZE    (ADDRESS_HOST_MAX + 2)
+#define SWEEP_MIN 64
+#define NAME_SIZE (ADDRESS_HOST_MAX + 2)
 
 /* Requests come in bunches: one second's may come at once. */
 #define BURST_NS UINT64_C(1000000000)
@@ -25,13 +25,12 @@
 
 /* For a session that was opened here. */
 struct session {
-	struct session *next;
-	uint64_t id;
+	struct hash_entry by_id;
 	struct payers payers;
 };
 
 struct payer {
-	struct payer *next; /* in its list */
+	struct hash_entry by_name;
 	struct limits *limits;
 	unsigned references;
 	uint64_t has[LIMIT_COUNT];
@@ -49,14 +48,11 @@ struct user_limits {
 
 struct limits {
 	uint64_t most[LIMIT_COUNT];
-	struct payer **lists;
-	size_t capacity; /* a power of two */
-	unsigned count;
+	struct hash_map payers;
+	size_t sweep_at; /* unused payers are freed when there are this many in all */
 	unsigned all_connections;
 	uint64_t now_ns;
-	struct session **sessions;
-	size_t session_capacity; /* a power of two */
-	size_t session_count;
+	struct hash_map sessions;
 	struct user_limits *users; /* in order */
 	size_t user_count;
 };
@@ -172,9 +168,8 @@ limits_set_users(struct limits *limits, struct slice list)
 		limits->user_count++;
 	}
 	qsort(limits->users, limits->user_count, sizeof *limits->users, compare_users);
-	for (size_t i = 0; i < limits->capacity; i++)
-		for (struct payer *payer = limits->lists[i]; payer != NULL; payer = payer->next)
-			find_limits(payer);
+	HASH_MAP_EACH (entry, &limits->payers)
+		find_limits(HASH_ITEM(entry, struct payer, by_name));
 }
 
 /* ---- payers ---- */
@@ -186,10 +181,6 @@ limits_new(const uint64_t most[LIMIT_COUNT], unsigned all_connections)
 
 	memcpy(limits->most, most, sizeof limits->most);
 	limits->all_connections = all_connections;
-	limits->capacity = CAPACITY_MIN;
-	limits->lists = check_calloc(limits->capacity, sizeof(struct payer *));
-	limits->session_capacity = CAPACITY_MIN;
-	limits->sessions = check_calloc(limits->session_capacity, sizeof(struct session *));
 	return limits;
 }
 
@@ -198,24 +189,12 @@ limits_free(struct limits *limits)
 {
 	if (limits == NULL)
 		return;
-	for (size_t i = 0; i < limits->capacity; i++) {
-		while (limits->lists[i] != NULL) {
-			struct payer *payer = limits->lists[i];
-
-			limits->lists[i] = payer->next;
-			free(payer);
-		}
-	}
-	for (size_t i = 0; i < limits->session_capacity; i++) {
-		while (limits->sessions[i] != NULL) {
-			struct session *session = limits->sessions[i];
-
-			limits->sessions[i] = session->next;
-			free(session);
-		}
-	}
-	free(limits->sessions);
-	free(limits->lists);
+	HASH_MAP_EACH (entry, &limits->payers)
+		free(HASH_ITEM(entry, struct payer, by_name));
+	HASH_MAP_EACH (entry, &limits->sessions)
+		free(HASH_ITEM(entry, struct session, by_id));
+	hash_map_fini(&limits->payers);
+	hash_map_fini(&limits->sessions);
 	free(limits->users);
 	free(limits);
 }
@@ -223,13 +202,7 @@ limits_free(struct limits *limits)
 unsigned
 limits_payer_count(const struct limits *limits)
 {
-	return limits->count;
-}
-
-static struct payer **
-list_of(const struct limits *limits, const char *name)
-{
-	return &limits->lists[XXH3_64bits(name, strlen(name)) & (limits->capacity - 1)];
+	return (unsigned)limits->payers.count;
 }
 
 /* Who comes back within the second finds what it has asked for before. */
@@ -240,60 +213,44 @@ is_needed(const struct payer *payer)
 }
 
 static void
-rebuild(struct limits *limits, size_t capacity)
+sweep(struct limits *limits)
 {
-	struct payer **old = limits->lists;
-	size_t old_capacity = limits->capacity;
+	HASH_MAP_EACH (entry, &limits->payers) {
+		struct payer *payer = HASH_ITEM(entry, struct payer, by_name);
 
-	limits->capacity = capacity;
-	limits->lists = check_calloc(capacity, sizeof(struct payer *));
-	for (size_t i = 0; i < old_capacity; i++) {
-		struct payer *next;
-
-		for (struct payer *payer = old[i]; payer != NULL; payer = next) {
-			struct payer **list = list_of(limits, payer->name);
-
-			next = payer->next;
-			if (!is_needed(payer)) {
-				free(payer);
-				limits->count--;
-				continue;
-			}
-			payer->next = *list;
-			*list = payer;
+		if (!is_needed(payer)) {
+			hash_map_remove(&limits->payers, entry);
+			free(payer);
 		}
 	}
-	free(old);
+	limits->sweep_at = limits->payers.count * 2 + SWEEP_MIN;
 }
 
 static struct payer *
 payer_of(struct limits *limits, char kind, const char *text, size_t size, bool is_local)
 {
 	char name[NAME_SIZE];
-	struct payer *payer, **list;
+	struct payer *payer;
+	uint64_t hash;
 
 	snprintf(name, sizeof name, "%c%.*s", kind, (int)size, text);
-	for (payer = *list_of(limits, name); payer != NULL; payer = payer->next) {
+	hash = hash_bytes(slice_of(name));
+	HASH_MAP_EACH_MATCH (entry, &limits->payers, hash) {
+		payer = HASH_ITEM(entry, struct payer, by_name);
 		if (strcmp(payer->name, name) == 0) {
 			payer->references++;
 			return payer;
 		}
 	}
-	if (limits->count >= limits->capacity) {
-		rebuild(limits, limits->capacity);
-		if (limits->count > limits->capacity / 2)
-			rebuild(limits, limits->capacity * 2);
-	}
+	if (limits->payers.count >= limits->sweep_at)
+		sweep(limits);
 	payer = check_calloc(1, sizeof *payer + strlen(name) + 1);
 	strcpy(payer->name, name);
 	payer->limits = limits;
 	payer->references = 1;
 	payer->is_local = is_local;
 	find_limits(payer);
-	list = list_of(limits, name);
-	payer->next = *list;
-	*list = payer;
-	limits->count++;
+	hash_map_insert(&limits->payers, &payer->by_name, hash);
 	return payer;
 }
 
@@ -395,62 +352,34 @@ payers_give(const struct payers *payers, enum limit limit)
 
 /* ---- sessions ---- */
 
-static struct session **
-place_of(const struct limits *limits, uint64_t id)
+static struct session *
+find_session(const struct limits *limits, uint64_t id)
 {
-	struct session **place = &limits->sessions[(id * 0x9e3779b97f4a7c15u >> 20) &
-	                                           (limits->session_capacity - 1)];
-
-	while (*place != NULL && (*place)->id != id)
-		place = &(*place)->next;
-	return place;
-}
-
-static void
-grow_sessions(struct limits *limits)
-{
-	struct session **old = limits->sessions;
-	size_t old_capacity = limits->session_capacity;
-
-	limits->session_capacity *= 2;
-	limits->sessions = check_calloc(limits->session_capacity, sizeof(struct session *));
-	for (size_t i = 0; i < old_capacity; i++) {
-		struct session *next;
-
-		for (struct session *session = old[i]; session != NULL; session = next) {
-			next = session->next;
-			session->next = NULL;
-			*place_of(limits, session->id) = session;
-		}
-	}
-	free(old);
+	return HASH_ITEM(hash_map_find(&limits->sessions, hash_integer(id)), struct session, by_id);
 }
 
 void
 limits_begin_session(struct limits *limits, uint64_t id, const struct payers *payers)
 {
-	struct session **place = place_of(limits, id);
+	struct session *session;
 
-	if (*place != NULL) {
+	if (find_session(limits, id) != NULL) {
 		payers_give(payers, LIMIT_SESSIONS);
 		return;
 	}
-	*place = check_calloc(1, sizeof **place);
-	(*place)->id = id;
-	(*place)->payers = payers_retain(payers);
-	if (++limits->session_count > limits->session_capacity)
-		grow_sessions(limits);
+	session = check_calloc(1, sizeof *session);
+	session->payers = payers_retain(payers);
+	hash_map_insert(&limits->sessions, &session->by_id, hash_integer(id));
 }
 
 void
 limits_end_session(struct limits *limits, uint64_t id)
 {
-	struct session **place = place_of(limits, id), *session = *place;
+	struct session *session = find_session(limits, id);
 
 	if (session == NULL)
 		return;
-	*place = session->next;
-	limits->session_count--;
+	hash_map_remove(&limits->sessions, &session->by_id);
 	payers_give(&session->payers, LIMIT_SESSIONS);
 	payers_release(&session->payers);
 	free(session);

@@ -11,9 +11,8 @@
 #include <sys/timerfd.h>
 #include <time.h>
 
+#include "shared/base/array.h"
 #include "shared/net/transport_epoll.h"
-
-#define HEAP_MIN 8
 
 /* Lateness is remembered for one to two periods. */
 #define PERIOD_US   4000000
@@ -77,23 +76,6 @@ take_out(struct timers *timers, struct epoll_timer *timer)
 		rise(timers, at, last);
 	else
 		sink(timers, at, last);
-}
-
-/* Room for one timer more than there are, so that setting one cannot fail. */
-static bool
-has_room(struct timers *timers)
-{
-	size_t capacity = timers->capacity == 0 ? HEAP_MIN : timers->capacity * 2;
-	struct epoll_timer **heap;
-
-	if (timers->made_count + 1 < timers->capacity)
-		return true;
-	heap = realloc(timers->heap, capacity * sizeof(struct epoll_timer *));
-	if (heap == NULL)
-		return false;
-	timers->heap = heap;
-	timers->capacity = capacity;
-	return true;
 }
 
 /* ---- the clock ---- */
@@ -182,7 +164,8 @@ timer_init(struct epoll_timer *timer, struct timers *timers, void (*fire)(void *
 	                              .fire = fire,
 	                              .context = context};
 	pthread_mutex_lock(&timers->mutex);
-	has_place = has_room(timers);
+	/* Reserve its place now, so that setting it cannot fail.  The heap starts at index 1. */
+	has_place = ARRAY_TRY_RESERVE(timers->heap, timers->capacity, timers->made_count + 2);
 	timers->made_count += has_place;
 	pthread_mutex_unlock(&timers->mutex);
 	return has_place;

@@ -1,9 +1,9 @@
 /* Zones: which targets are near, and how much of the load they can take. */
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 
 #include "client/discovery/balance/slate.h"
+#include "shared/base/hash_map.h"
 
 /* So old may be what is known of the breakers. */
 #define RECOUNT_MS 100
@@ -23,6 +23,7 @@ zone_is_own(const struct balance_options *options, const struct target *target)
 /* ---- the weights of the zones ---- */
 
 struct zone {
+	struct hash_entry by_name;
 	const char *name;
 	uint64_t weight;
 };
@@ -30,8 +31,7 @@ struct zone {
 struct zones {
 	struct zone *zones;
 	size_t count;
-	uint32_t *slots; /* by the hash of the name: index + 1, or 0 */
-	size_t slot_mask;
+	struct hash_map by_name;
 	uint32_t *zone_of; /* each entry's */
 	uint64_t weight;
 };
@@ -39,21 +39,25 @@ struct zones {
 static uint32_t
 zone_find(struct zones *zones, const char *name)
 {
-	size_t slot = XXH3_64bits(name, strlen(name)) & zones->slot_mask;
+	uint64_t hash = hash_bytes(slice_of(name));
+	struct zone *zone;
 
-	for (; zones->slots[slot] != 0; slot = (slot + 1) & zones->slot_mask)
-		if (strcmp(zones->zones[zones->slots[slot] - 1].name, name) == 0)
-			return zones->slots[slot] - 1;
-	zones->zones[zones->count] = (struct zone){name, 0};
-	zones->slots[slot] = (uint32_t)++zones->count;
-	return (uint32_t)zones->count - 1;
+	HASH_MAP_EACH_MATCH (entry, &zones->by_name, hash) {
+		zone = HASH_ITEM(entry, struct zone, by_name);
+		if (strcmp(zone->name, name) == 0)
+			return (uint32_t)(zone - zones->zones);
+	}
+	zone = &zones->zones[zones->count];
+	*zone = (struct zone){.name = name};
+	hash_map_insert(&zones->by_name, &zone->by_name, hash);
+	return (uint32_t)zones->count++;
 }
 
 static void
 zones_fini(struct zones *zones)
 {
 	free(zones->zones);
-	free(zones->slots);
+	hash_map_fini(&zones->by_name);
 	free(zones->zone_of);
 }
 
@@ -61,17 +65,11 @@ zones_fini(struct zones *zones)
 static bool
 zones_init(struct zones *zones, const struct slate *slate)
 {
-	size_t slot_count = 4;
-
-	while (slot_count < 2 * (slate->count + 1))
-		slot_count *= 2;
 	*zones = (struct zones){
 		.zones = malloc((slate->count + 1) * sizeof *zones->zones),
-		.slots = calloc(slot_count, sizeof *zones->slots),
-		.slot_mask = slot_count - 1,
 		.zone_of = malloc((slate->count + 1) * sizeof *zones->zone_of),
 	};
-	if (zones->zones == NULL || zones->slots == NULL || zones->zone_of == NULL) {
+	if (zones->zones == NULL || zones->zone_of == NULL) {
 		zones_fini(zones);
 		return false;
 	}
