@@ -178,7 +178,7 @@ next_us(struct session *session)
 /* When something is lost next, unless a member has answered by then: the session, a lease, a call.
  * What is lost already costs nothing more. */
 static uint64_t
-at_stake_us(struct session *session)
+expiry_us(struct session *session)
 {
 	uint64_t lost_us = leases_lost_us(&session->leases, session->now_us);
 	uint64_t session_us = atomic_load(&session->public_deadline_us);
@@ -266,7 +266,7 @@ on_idle(void *owner)
 	if (uplink->state == UPLINK_WAITING)
 		uplink_on_time(uplink, session->now_us);
 	/* Members that will never talk to us: whoever asks is told at once. */
-	if (uplink->mismatches != 0 && uplink_is_hopeless(uplink))
+	if (uplink->mismatches != 0 && uplink_is_rejected(uplink))
 		give_up(session);
 	if (session->close_deadline_us != 0 && !session->is_attached) {
 		finish_closing(session); /* there is nobody to say goodbye to */
@@ -274,7 +274,7 @@ on_idle(void *owner)
 	}
 	requests_pump(session);
 	uplink->is_listening = atomic_load(&session->watches.count) > 0;
-	uplink->at_stake_us = at_stake_us(session);
+	uplink->expiry_us = expiry_us(session);
 	uplink_set_waiting(uplink, session->awaited_count > 0 || keepalives_are_awaited(session),
 	                   session->now_us);
 	uplink_flush(uplink, session->now_us);

@@ -126,7 +126,7 @@ trouble_look(struct session *session)
 		session->log.has_absence = true;
 		session_log(session, SYNOD_LOG_WARNING, "no member answers: %s", text);
 	}
-	session_note_trouble(session, uplink_is_hopeless(uplink) ? uplink->error : SYNOD_TIMEOUT,
+	session_note_trouble(session, uplink_is_rejected(uplink) ? uplink->error : SYNOD_TIMEOUT,
 	                     text);
 }
 

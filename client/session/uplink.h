@@ -1,41 +1,36 @@
 /*
- * The uplink: one connection to some member, kept for as long as that member answers.
+ * The uplink: one connection to some member, kept for as long as that member responds.
  *
- * Endpoints are tried in turn from a random one on, retired ones only when no other has
- * answered; after a round in which none answered there is a pause of 20 ms, doubling to 1 s, with
- * jitter.  A uplink is up after HELLO both ways.  Dialling and greeting have a second each.  While
- * an answer is awaited, silence is met with a PING, and further silence ends the connection: TCP
- * alone takes minutes to notice that the way is gone.
+ * Reconnecting.  Endpoints are tried in turn, starting at a random one; retired ones only when no
+ * other has responded.  After a failed round there is a backoff of 20 ms, doubling to 1 s, with
+ * jitter.  The uplink is up after HELLO in both directions.  The dial and the handshake have one
+ * second each.  While a response is due, silence triggers a PING, and further silence closes the
+ * connection, because TCP alone takes minutes to notice a dead path.
  *
- * Patience.  Where ten thousand clients come at once, or a machine has other things to do,
- * members answer late, and whoever leaves them for that only makes more work for the next one.  So
- * after a round in which nobody was in time, and when a member was left because it answered too
- * late, all limits double, and where timers of this process ring late there is more time at once;
- * up to eight times in all.  Once an answer has come quickly they are as before.
+ * Adaptive timeouts.  Overloaded members respond late, and a client that leaves them only adds load
+ * to the next one.  So all timeouts double after a round of timeouts, and after leaving a member
+ * that was too slow.  They also grow when the timers of this process fire late.  The total is at
+ * most eight times the base.  One fast response resets them.
  *
- * Doubt.  Nobody can tell a member that is slow from one that is gone, and whoever waits for the
- * latter loses its session.  So after half of the time that a silent member has, another one is
- * dialled beside it, and whoever speaks first is kept: the slow one is not left for nothing, and
- * the one that is gone is not waited for.  This does not wait longer than a quarter of the time
- * that is left of what the owner may lose (at_stake_us), however much limits have grown.  If the
- * other one is silent too, the next one takes its place.
+ * Hedging.  A slow member looks like a dead one, and waiting for a dead one loses the session.  So
+ * after half the silence timeout a second member is dialled, and the first to respond is kept.  The
+ * delay is at most a quarter of the time until `expiry_us`, however much the timeouts have grown.
+ * If the second member is silent too, the next one replaces it.
  *
- * A member may answer and yet be cut off from the others: nobody who waits for events
- * there would hear of any.  PONG says so, and the uplink goes on to the next member.
- * If all are alike, there is no quorum anywhere: then it stays twice as long with each
- * member after every round.
+ * Partitions.  A member may respond while it is cut off from the others, and its watchers would get
+ * no events.  PONG reports this, and the uplink moves to the next member.  If all report it, there
+ * is no quorum: the uplink then stays twice as long with each member after every round.
  *
- * Which ensemble.  An address that was only learnt from members must show the id that
- * is known, else it is passed over: it may mean something else from here than from there.
- * An address that the user gave leads to another ensemble when no member of the old one
- * answers any more: it was recreated.  The first id is only provisional until a member has
- * answered a call, so that a leftover member without a quorum does not bind a new client.
+ * Cluster id.  An address learnt from members must show the known id or is skipped, because it may
+ * lead elsewhere from this host.  An address given by the user may lead to a new ensemble once no
+ * member of the old one responds.  The first id is provisional until a member has answered a call,
+ * so that a leftover member without a quorum does not bind a new client.
  *
- * Who it is.  With a login, it is up only once the member has agreed.  Where that is wrong, all
- * members will say the same, so there are pauses of 10 s, doubling to 5 min; only a key is
- * of one member.
+ * Login.  With a login, the uplink is up only after the member has accepted it.  All members reject
+ * the same wrong password, so the backoff is then 10 s, doubling to 5 min.  A key is different: it
+ * is valid at one member only.
  *
- * Runs in its owner's actor.
+ * All functions run in the owner's actor.
  */
 #ifndef CLIENT_SESSION_UPLINK_H
 #define CLIENT_SESSION_UPLINK_H
@@ -45,39 +40,39 @@
 #include "shared/net/connection.h"
 #include "shared/net/endpoints.h"
 
-#define UPLINK_DIAL_MS      1000
-#define UPLINK_HELLO_MS     1000
-#define UPLINK_LOGIN_MS     3000  /* passwords take a while, and many may come at once */
-#define UPLINK_IDLE_MS      15000 /* an idle connection is tried this often */
-#define UPLINK_LISTEN_MS    2000  /* one on which events may come at any time, this often */
-#define UPLINK_AWAY_MS      2000  /* a member out of touch with its ensemble for so long is left */
-#define UPLINK_STAY_MS      64000 /* at most; see is_left_for_another() */
-#define UPLINK_PATIENCE_MAX 3     /* doublings */
-#define UPLINK_LATE_TIMES   32 /* and longer by so many times what this process's timers are late */
-#define UPLINK_REST_MS      100 /* after another member was dialled beside a silent one in vain */
-#define UPLINK_TEXT_MAX     512
-#define UPLINK_WHY_MAX      128
+#define UPLINK_DIAL_MS        1000
+#define UPLINK_HELLO_MS       1000
+#define UPLINK_LOGIN_MS       3000  /* password hashing is slow, and logins may queue */
+#define UPLINK_IDLE_MS        15000 /* ping interval of an idle connection */
+#define UPLINK_LISTEN_MS      2000  /* ping interval while there are watches */
+#define UPLINK_AWAY_MS        2000  /* leave a member that has had no leader for this long */
+#define UPLINK_STAY_MS        64000 /* at most; see should_switch() */
+#define UPLINK_DOUBLINGS_MAX  3     /* doublings */
+#define UPLINK_LATE_TIMES     32    /* timeouts grow by this many times the timer lateness */
+#define UPLINK_HEDGE_PAUSE_MS 100   /* after a hedged connection has failed */
+#define UPLINK_TEXT_MAX       512
+#define UPLINK_WHY_MAX        128
 
 enum uplink_state {
-	UPLINK_WAITING,  /* until retry_us */
-	UPLINK_GREETING, /* dialled and greeted; since dialled_us */
+	UPLINK_WAITING,   /* until retry_us */
+	UPLINK_HANDSHAKE, /* dialled at dialled_us, and HELLO sent */
 	UPLINK_UP,
 	UPLINK_STOPPED,
 };
 
-/* No member of the ensemble that is known has answered for so long: an address of the user's may
+/* After the known ensemble has been unreachable for this long, an address given by the user may
  * lead to another one. */
 #define UPLINK_FOLLOW_MS 3000
 
 struct uplink_handler {
-	/* on_up follows, with a member of another ensemble: nothing that is known holds there. */
+	/* on_up follows for a member of another ensemble, where no earlier state is valid. */
 	void (*on_other_ensemble)(void *owner);
 	void (*on_up)(void *owner);
 	void (*on_down)(void *owner); /* it was up */
-	/* Before on_down, and after an attempt in vain: endpoints[index] has the problem.  IS_NEWS:
-	 * it had another one, or none. */
-	void (*on_failure)(void *owner, bool was_up, bool is_news);
-	/* Members have come or gone since it is up. */
+	/* Called before on_down, and after a failed attempt at endpoints[index].  IS_NEW: the
+	 * reason differs from its previous one. */
+	void (*on_failure)(void *owner, bool was_up, bool is_new);
+	/* The membership has changed. */
 	void (*on_members)(void *owner);
 	/* A frame other than HELLO, REFUSED, PING and PONG.  Not SYNOD_OK: the connection is
 	 * closed. */
@@ -102,44 +97,42 @@ struct uplink {
 	enum uplink_state state;
 	struct connection *connection; /* the present one; older ones may still be closing */
 	unsigned open_connections;
-	unsigned index;    /* of the endpoint */
-	unsigned failures; /* since a member last answered something useful */
-	unsigned patience; /* all limits are doubled so many times */
+	unsigned index;     /* of the endpoint */
+	unsigned failures;  /* since a member last answered something useful */
+	unsigned doublings; /* of all timeouts */
 	uint64_t retry_us;
 	uint64_t dialled_us;
-	bool is_logging_in;    /* greeted, and not answered yet */
+	bool is_logging_in;    /* LOGIN is sent and not yet answered */
 	unsigned wrong_logins; /* in a row */
 	unsigned level;        /* of features, the highest that the member knows */
 	uint64_t up_since_us;
 	uint64_t down_since_us; /* the last member of the ensemble was lost then */
 	uint64_t heard_us;
 	uint64_t waiting_since_us; /* for an answer; 0: for none */
-	bool is_listening;         /* the owner's: something may come unasked */
-	uint64_t
-		at_stake_us; /* the owner's: something is lost unless renewed by then; 0: nothing */
-	uint64_t pinged_us;  /* 0: no PING is unanswered */
+	bool is_listening;         /* set by the owner: events may arrive */
+	uint64_t expiry_us;        /* set by the owner: when a session or lease expires; 0: never */
+	uint64_t pinged_us;        /* 0: no PING is unanswered */
 	uint64_t ping_number;
-	uint64_t next_ping_us;    /* while listening, even if other things are heard */
-	uint64_t away_ms;         /* as the member last said; 0: it is in touch, or did not say */
-	unsigned away_count;      /* members left for that, since one was in touch */
-	uint64_t members_version; /* as the member last said; 0: it did not */
+	uint64_t next_ping_us;    /* while listening, even if other frames arrive */
+	uint64_t away_ms;         /* time without a leader, from the last PONG */
+	unsigned away_count;      /* members left for that reason since one had a leader */
+	uint64_t members_version; /* from the last PONG; 0: none yet */
 	bool was_useful;          /* this connection has brought an answer */
 	struct buffer output;     /* frames to be sent by uplink_flush() */
-	/* Dialled and greeted because the present member is silent. */
+	/* A second connection, dialled because the current member is silent. */
 	struct {
 		struct connection *connection; /* NULL: none */
 		unsigned index;                /* of its endpoint, or of the last one */
 		uint64_t dialled_us;
 		uint64_t next_us; /* not before then */
-	} beside;
+	} hedge;
 	bool knows_cluster;
 	bool is_bound; /* the owner has results from that ensemble */
 	uint8_t cluster_id[CLUSTER_ID_SIZE];
 	int error; /* why the last attempt failed; SYNOD_OK: none has */
-	/* Of each endpoint, since it was last up; an empty text: nothing. */
+	/* The last failure of each endpoint since it was last up, or "". */
 	char problems[ENDPOINTS_MAX][UPLINK_WHY_MAX];
-	uint64_t mismatches; /* bit i: endpoint i was refused for what it is, so waiting will not
-	                        help */
+	uint64_t mismatches; /* bit i: endpoint i failed for a reason that retrying cannot fix */
 };
 
 /* Everything above the blank line is set by the owner before. */
@@ -149,18 +142,18 @@ void uplink_start(struct uplink *uplink, uint64_t now_us);
 void uplink_stop(struct uplink *uplink);
 void uplink_fini(struct uplink *uplink);
 
-/* LIMIT_US as it is at present, where all limits have grown. */
-uint64_t uplink_patience_us(const struct uplink *uplink, uint64_t limit_us);
+/* Return the base timeout LIMIT_US as adapted to the current conditions. */
+uint64_t uplink_timeout_us(const struct uplink *uplink, uint64_t limit_us);
 
-/* The same for what has lasted since SINCE_US, but where something is at stake no more than one in
- * SHARE of the time that was left then, nor less than LIMIT_US. */
+/* The same for a wait that began at SINCE_US, but at most 1/SHARE of the time from then to
+ * `expiry_us`, and at least LIMIT_US. */
 uint64_t uplink_bounded_us(const struct uplink *uplink, uint64_t limit_us, uint64_t since_us,
                            unsigned share);
 
-/* For how long the member may be silent while something is awaited from it. */
+/* How long the member may be silent while a response is due. */
 uint64_t uplink_silence_us(const struct uplink *uplink);
 
-/* What was awaited for TOOK_US has come. */
+/* Record that a response took TOOK_US. */
 void uplink_note_answer(struct uplink *uplink, uint64_t took_us);
 
 /* Do what is due. */
@@ -168,16 +161,16 @@ void uplink_on_time(struct uplink *uplink, uint64_t now_us);
 /* When uplink_on_time() is needed next; UINT64_MAX: not before something arrives. */
 uint64_t uplink_next_us(const struct uplink *uplink);
 
-/* Something is awaited from the member, or nothing any more. */
+/* Set whether a response is due from the member. */
 void uplink_set_waiting(struct uplink *uplink, bool is_waiting, uint64_t now_us);
 
-/* The member has answered to the point: stay with it, and start from scratch if it is lost. */
+/* The member has served a request: stay with it, and reset the backoff. */
 void uplink_was_useful(struct uplink *uplink);
 
 /* Leave this member for the next one. */
 void uplink_switch(struct uplink *uplink, int error, const char *why, uint64_t now_us);
 
-/* Ask the member whether it is in touch with its ensemble: one that is not is left. */
+/* Ping the member to learn whether it has a leader; if not, it is left. */
 void uplink_ask(struct uplink *uplink, uint64_t now_us);
 
 /* Endpoints have new addresses, where CHANGED has bits: endpoints_renew(). */
@@ -192,8 +185,8 @@ void uplink_flush(struct uplink *uplink, uint64_t now_us);
  * empty: nothing that is known. */
 void uplink_describe(const struct uplink *uplink, char *text, size_t size);
 
-/* Every endpoint has refused us for a reason that will not go away by itself (another cluster,
- * another protocol). */
-bool uplink_is_hopeless(const struct uplink *uplink);
+/* Return true if every endpoint has failed for a permanent reason, such as a different cluster or
+ * protocol. */
+bool uplink_is_rejected(const struct uplink *uplink);
 
 #endif

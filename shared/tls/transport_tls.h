@@ -1,14 +1,12 @@
 /*
- * TLS as a filter over any other transport: the same table, encrypted below.
+ * TLS as a filter over any other transport.
  *
- * The filter's on_open comes with that of the transport below, and what is written
- * meanwhile waits until both sides have agreed: a stream is "up" only after HELLO
- * both ways anyway, and those who wait for that bound how long it may take.  With
- * TLS 1.3 a client may have sent before the server has looked at its certificate.
+ * The filter calls on_open when the inner stream opens, and holds back what is written until the
+ * handshake is complete.  Callers already limit the time until HELLO, which covers the handshake.
+ * With TLS 1.3 a client may send data before the server has checked its certificate.
  *
- * Whoever is refused is told: with an alert, which the other end turns into words, or,
- * if it speaks plain text, with a REFUSED frame in plain text.  The other way round,
- * bytes that are no TLS say that the other end speaks plain text.
+ * A rejected peer learns why: from a TLS alert, or from a plain REFUSED frame if it does not use
+ * TLS.  Likewise, a response that is not TLS shows that the dialled peer uses plain text.
  */
 #ifndef SHARED_TRANSPORT_TLS_H
 #define SHARED_TRANSPORT_TLS_H
@@ -19,24 +17,23 @@
 struct transport_tls_options {
 	struct transport *inner; /* must outlive the filter, which does not free it */
 	struct tls *tls;         /* the same */
-	/* Who is dialled must have a certificate for the host of the address; else the caller looks
-	 * at its name. */
+	/* A dialled peer's certificate must match the host.  Otherwise the caller checks its name.
+	 */
 	bool checks_host;
-	/* Who connects may speak plain text, and need not prove anything then. */
+	/* Accept peers that use plain text; they have no identity. */
 	bool allows_plain;
-	/* Who connects may show no certificate: its proof has no name then. */
+	/* Accept peers without a certificate; their proof has no name. */
 	bool allows_nameless;
-	/* Streams are few and never rest: they keep their buffers, 33 KiB each, between two
-	 * records. */
+	/* For few, busy streams: keep their buffers (33 KiB each) between records. */
 	bool keeps_buffers;
-	/* Files that have changed are read again before somebody is dialled. */
+	/* Reload changed files before each dial. */
 	bool follows_files;
 	/* Open streams of a revoked certificate go on until transport_tls_review().  Otherwise no
 	 * more data passes from the moment of the revocation. */
 	bool revokes_on_review;
-	/* What others who speak plain text are told; at most 120 bytes, for released clients. */
+	/* The text for a peer that uses plain text; at most 120 bytes, for released clients. */
 	const char *refusal;
-	/* Instead of the frame with that text, where another protocol is spoken: these bytes. */
+	/* For other protocols: the bytes to send instead of a REFUSED frame. */
 	const char *answer;
 };
 
@@ -47,7 +44,7 @@ struct transport *transport_tls_new(const struct transport_tls_options *options)
  * shown none, or STREAM belongs to another kind of transport. */
 void transport_tls_certificate(struct stream *stream, char text[CERTIFICATE_ID_SIZE]);
 
-/* Close those whose certificate has been revoked since the last call. */
+/* Close the streams whose certificate has been revoked since the last call. */
 void transport_tls_review(struct transport *transport);
 
 #endif

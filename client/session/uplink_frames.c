@@ -1,0 +1,312 @@
+/* The uplink: handshake, login, pings and the other frames. */
+#include <stdio.h>
+#include <string.h>
+
+#include "client/session/uplink_internal.h"
+#include "client/synod.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+#include "shared/protocol/fields.h"
+#include "shared/protocol/login.h"
+
+#define SOFTWARE "libsynod " SYNOD_VERSION
+
+void
+uplink_write_number(struct uplink *uplink, uint8_t type, uint64_t number)
+{
+	size_t begin = frame_begin(&uplink->output, type);
+
+	pack_array(&uplink->output, 1);
+	pack_u64(&uplink->output, number);
+	frame_end(&uplink->output, begin);
+}
+
+void
+uplink_write_hello(struct buffer *out)
+{
+	const struct hello hello = {
+		.version_min = PROTOCOL_VERSION_MIN,
+		.version_max = PROTOCOL_VERSION_MAX,
+		.role = HELLO_CLIENT,
+		.name = slice_of(""),
+		.software = slice_of(SOFTWARE),
+	};
+	size_t begin = frame_begin(out, FRAME_HELLO);
+
+	hello_encode(out, &hello);
+	frame_end(out, begin);
+}
+
+static bool
+may_follow(const struct uplink *uplink, uint64_t now_us)
+{
+	return uplink->failures >= endpoints_count(uplink->endpoints) &&
+	       now_us - uplink->down_since_us >= UPLINK_FOLLOW_MS * UINT64_C(1000);
+}
+
+/* Check the cluster id in a HELLO, which may have none. */
+static int
+check_cluster(struct uplink *uplink, struct slice id, uint64_t now_us, const char **why)
+{
+	bool is_other =
+		uplink->knows_cluster &&
+		(id.bytes == NULL || memcmp(uplink->cluster_id, id.bytes, CLUSTER_ID_SIZE) != 0);
+
+	if (is_other && !PLANTED(FOLLOWS_ANY_ENSEMBLE)) {
+		bool is_given = endpoints_is_given(uplink->endpoints, uplink->index);
+
+		if (is_given || id.bytes == NULL)
+			*why = "it belongs to another ensemble";
+		if (!is_given && id.bytes != NULL)
+			return SYNOD_WRONG_CLUSTER;
+		if (id.bytes == NULL || (uplink->is_bound && !may_follow(uplink, now_us)))
+			return SYNOD_RETRY;
+	}
+	if (id.bytes == NULL)
+		return SYNOD_OK;
+	memcpy(uplink->cluster_id, id.bytes, CLUSTER_ID_SIZE);
+	uplink->knows_cluster = true;
+	if (is_other && uplink->is_bound)
+		uplink->handler->on_other_ensemble(uplink->owner);
+	return SYNOD_OK;
+}
+
+static int
+check_hello(const struct hello *hello)
+{
+	if (hello->version_min > PROTOCOL_VERSION_MAX || hello->version_max < PROTOCOL_VERSION_MIN)
+		return SYNOD_WRONG_PROTOCOL;
+	if (hello->role != HELLO_MEMBER)
+		return SYNOD_BAD_MESSAGE;
+	return SYNOD_OK;
+}
+
+/* A new client with a choice asks first whether the member has a quorum.  The answer then precedes
+ * that to a local read, which a leftover member of an earlier ensemble would serve. */
+static bool
+is_choosing(const struct uplink *uplink)
+{
+	unsigned count = endpoints_count(uplink->endpoints);
+
+	return !uplink->is_bound && count > 1 && uplink->failures < count;
+}
+
+static void
+go_up(struct uplink *uplink, uint64_t now_us)
+{
+	uplink->mismatches &= ~(UINT64_C(1) << (uplink->index % 64));
+	uplink->wrong_logins = 0;
+	uplink->is_revoked = false;
+	uplink->is_logging_in = false;
+	uplink->problems[uplink->index][0] = '\0';
+	uplink->state = UPLINK_UP;
+	uplink->connection->is_up = true;
+	uplink->up_since_us = now_us;
+	uplink->away_ms = 0;
+	uplink->members_version = 0;
+	uplink->next_ping_us = now_us; /* find out whether it has a leader */
+	uplink->was_useful = false;
+	if (is_choosing(uplink))
+		uplink_ask(uplink, now_us);
+	uplink->handler->on_up(uplink->owner);
+}
+
+static void
+on_hello(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
+{
+	struct hello hello;
+	const char *why = NULL;
+	int error = hello_decode(frame->body, &hello);
+
+	if (error == SYNOD_OK)
+		error = check_hello(&hello);
+	if (error == SYNOD_OK)
+		error = check_cluster(uplink, hello.cluster_id, now_us, &why);
+	if (error != SYNOD_OK) {
+		uplink_fail(uplink, error, why != NULL ? why : error_text(error), now_us);
+		return;
+	}
+	uplink->level = hello.level;
+	if (uplink->login.size > 0) {
+		uplink->is_logging_in = true;
+		buffer_append(&uplink->output, uplink->login.bytes, uplink->login.size);
+		uplink_flush(uplink, now_us);
+	} else {
+		go_up(uplink, now_us);
+	}
+}
+
+static void
+on_login_frame(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
+{
+	char text[UPLINK_WHY_MAX] = "";
+	int error;
+
+	if (frame->type != FRAME_RESPONSE) /* unsolicited frames */
+		return;
+	error = login_read(frame, text, sizeof text);
+	if (error == SYNOD_OK)
+		go_up(uplink, now_us);
+	else
+		uplink_fail(uplink, error, text[0] != '\0' ? text : error_text(error), now_us);
+}
+
+static void
+on_refused(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
+{
+	char text[UPLINK_TEXT_MAX / 4];
+	char why[UPLINK_TEXT_MAX / 2];
+	int error = connection_refusal(frame, text, sizeof text);
+
+	if (error == SYNOD_OK)
+		error = SYNOD_BAD_MESSAGE;
+	snprintf(why, sizeof why, "the member refused the connection: %s", text);
+	uplink_fail(uplink, error, why, now_us);
+}
+
+static void
+on_ping(struct uplink *uplink, const struct frame *frame)
+{
+	struct cursor cursor;
+	struct fields fields;
+	uint64_t number;
+
+	cursor_init(&cursor, frame->body);
+	fields = fields_enter(&cursor, 1);
+	number = field_u64(&fields);
+	fields_leave(&fields);
+	if (cursor_finish(&cursor) == SYNOD_OK)
+		uplink_write_number(uplink, FRAME_PONG, number);
+}
+
+/* Decide whether to leave a member without a leader.  Each round over all members is slower. */
+static bool
+should_switch(const struct uplink *uplink, uint64_t now_us)
+{
+	unsigned count = endpoints_count(uplink->endpoints);
+	uint64_t stay_ms = UPLINK_AWAY_MS;
+
+	for (unsigned i = uplink->away_count / count; i > 0 && stay_ms < UPLINK_STAY_MS; i--)
+		stay_ms *= 2;
+	return count > 1 &&
+	       uplink->away_ms * 1000 >= uplink_bounded_us(uplink, UPLINK_AWAY_MS * 1000,
+	                                                   now_us - uplink->away_ms * 1000, 2) &&
+	       !PLANTED(STAYS_WITH_THE_DEAF) &&
+	       (uplink->away_count < count || now_us - uplink->up_since_us >= stay_ms * 1000);
+}
+
+/* The owner fetches the member list when the connection comes up, so the first PONG soon after
+ * that is no change.  An unsolicited PONG (number 0) always is. */
+static void
+note_members(struct uplink *uplink, uint64_t number, uint64_t version, uint64_t now_us)
+{
+	bool is_first = number != 0 && uplink->members_version == 0 &&
+	                now_us - uplink->up_since_us < UPLINK_HELLO_MS * UINT64_C(1000);
+	bool is_new = version != uplink->members_version && !is_first;
+
+	uplink->members_version = version;
+	if (is_new)
+		uplink->handler->on_members(uplink->owner);
+}
+
+static int
+on_pong(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
+{
+	struct cursor cursor;
+	struct fields fields;
+	uint64_t number, version;
+
+	cursor_init(&cursor, frame->body);
+	fields = fields_enter(&cursor, 1);
+	number = field_u64(&fields);
+	uplink->away_ms = field_u64(&fields);
+	version = field_u64(&fields);
+	fields_leave(&fields);
+	if (cursor_finish(&cursor) != SYNOD_OK)
+		return SYNOD_BAD_MESSAGE;
+	uplink->pinged_us = 0;
+	note_members(uplink, number, version, now_us);
+	if (uplink->away_ms == 0) {
+		uplink->away_count = 0;
+	} else if (should_switch(uplink, now_us)) {
+		uplink->away_count++;
+		uplink_switch(uplink, SYNOD_NO_QUORUM, "it has lost touch with the other members",
+		              now_us);
+	}
+	return SYNOD_OK;
+}
+
+static void
+on_frame_up(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
+{
+	int error = SYNOD_OK;
+
+	if (frame->type == FRAME_ALIVE || frame->type == FRAME_EVENT)
+		uplink->is_bound = true;
+	switch (frame->type) {
+	case FRAME_HELLO: break;
+	case FRAME_PING: on_ping(uplink, frame); break;
+	case FRAME_PONG: error = on_pong(uplink, frame, now_us); break;
+	default: error = uplink->handler->on_frame(uplink->owner, frame); break;
+	}
+	if (error != SYNOD_OK)
+		uplink_switch(uplink, error, error_text(error), now_us);
+}
+
+/* The hedged connection replaces the current one if it sends HELLO while that one is still silent.
+ */
+static void
+on_hedge_frame(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
+{
+	if (frame->type == FRAME_HELLO && uplink_heard_us(uplink) <= uplink->hedge.dialled_us) {
+		uplink_fail_timeout(uplink, now_us);
+		return;
+	}
+	uplink_drop_hedge(uplink);
+	uplink->hedge.next_us = now_us + UPLINK_HEDGE_PAUSE_MS * UINT64_C(1000);
+}
+
+int
+uplink_on_frame(struct connection *connection, const struct frame *frame)
+{
+	struct uplink *uplink = connection->owner;
+	uint64_t now_us = clock_now_us(uplink->clock);
+
+	if (connection == uplink->hedge.connection)
+		on_hedge_frame(uplink, frame, now_us);
+	if (connection != uplink->connection)
+		return SYNOD_OK;
+	uplink_drop_hedge(uplink);
+	uplink->heard_us = now_us;
+	meter_add(&uplink->meter->received_bytes, FRAME_HEADER_SIZE + frame->body.size);
+	if (frame->type == FRAME_REFUSED)
+		on_refused(uplink, frame, now_us);
+	else if (uplink->state == UPLINK_UP)
+		on_frame_up(uplink, frame, now_us);
+	else if (uplink->is_logging_in)
+		on_login_frame(uplink, frame, now_us);
+	else if (frame->type == FRAME_HELLO)
+		on_hello(uplink, frame, now_us);
+	else
+		uplink_fail(uplink, SYNOD_BAD_MESSAGE,
+		            "it does not greet as a member of Synod does", now_us);
+	return SYNOD_OK;
+}
+
+void
+uplink_flush(struct uplink *uplink, uint64_t now_us)
+{
+	if (uplink->output.size == 0 && !uplink->output.failed)
+		return;
+	if (uplink->output.failed) {
+		buffer_fini(&uplink->output);
+		uplink_switch(uplink, SYNOD_NO_MEMORY, error_text(SYNOD_NO_MEMORY), now_us);
+		return;
+	}
+	if (uplink->connection != NULL) {
+		meter_add(&uplink->meter->sent_bytes, uplink->output.size);
+		connection_write(uplink->connection, buffer_slice(&uplink->output));
+		connection_flush(uplink->connection);
+	}
+	buffer_clear(&uplink->output);
+}

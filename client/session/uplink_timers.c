@@ -1,0 +1,227 @@
+/* The uplink: adaptive timeouts, and when to ping, to hedge and to give up. */
+#include "client/session/uplink_internal.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+
+uint64_t
+uplink_timeout_us(const struct uplink *uplink, uint64_t limit_us)
+{
+	uint64_t end_us = (limit_us << uplink->doublings) +
+	                  UPLINK_LATE_TIMES * transport_late_us(uplink->transport);
+
+	return end_us < limit_us << UPLINK_DOUBLINGS_MAX ? end_us
+	                                                 : limit_us << UPLINK_DOUBLINGS_MAX;
+}
+
+uint64_t
+uplink_bounded_us(const struct uplink *uplink, uint64_t limit_us, uint64_t since_us, unsigned share)
+{
+	uint64_t timeout_us = uplink_timeout_us(uplink, limit_us);
+	uint64_t bound_us;
+
+	if (uplink->expiry_us <= since_us || PLANTED(PATIENCE_COSTS_SESSIONS))
+		return timeout_us;
+	bound_us = (uplink->expiry_us - since_us) / share;
+	if (bound_us < limit_us)
+		bound_us = limit_us;
+	return timeout_us < bound_us ? timeout_us : bound_us;
+}
+
+uint64_t
+uplink_silence_us(const struct uplink *uplink)
+{
+	return uplink_timeout_us(uplink, uplink->silence_ms * UINT64_C(1000));
+}
+
+void
+uplink_note_answer(struct uplink *uplink, uint64_t took_us)
+{
+	if (took_us < uplink->silence_ms * UINT64_C(250))
+		uplink->doublings = 0;
+}
+
+/* The time of the last input, including part of a large frame. */
+uint64_t
+uplink_heard_us(const struct uplink *uplink)
+{
+	uint64_t arrived_us =
+		uplink->connection != NULL ? uplink->connection->arrived_ms * UINT64_C(1000) : 0;
+
+	return arrived_us > uplink->heard_us ? arrived_us : uplink->heard_us;
+}
+
+void
+uplink_fail_timeout(struct uplink *uplink, uint64_t now_us)
+{
+	const char *why = "no greeting in time";
+
+	if (uplink->state == UPLINK_UP)
+		why = "the member has fallen silent";
+	else if (uplink->is_logging_in)
+		why = "no answer to the login in time";
+	uplink_fail(uplink, SYNOD_TIMEOUT, why, now_us);
+}
+
+static uint64_t
+handshake_timeout_us(const struct uplink *uplink)
+{
+	uint64_t limit_ms = UPLINK_DIAL_MS + UPLINK_HELLO_MS;
+
+	if (uplink->is_logging_in)
+		limit_ms += UPLINK_LOGIN_MS;
+	return uplink_timeout_us(uplink, limit_ms * 1000);
+}
+
+/* The start of the silence: the last input, or the later time at which a response became due. */
+static uint64_t
+quiet_since_us(const struct uplink *uplink)
+{
+	uint64_t since_us = uplink->waiting_since_us;
+
+	if (since_us == 0 || (uplink->pinged_us != 0 && uplink->pinged_us < since_us))
+		since_us = uplink->pinged_us;
+	return uplink_heard_us(uplink) > since_us ? uplink_heard_us(uplink) : since_us;
+}
+
+/* How long to wait for a member that is silent since SINCE_US before hedging. */
+static uint64_t
+hedge_delay_us(const struct uplink *uplink, uint64_t limit_us, uint64_t since_us)
+{
+	return uplink_bounded_us(uplink, limit_us, since_us, 4);
+}
+
+static uint64_t
+silence_hedge_delay_us(const struct uplink *uplink)
+{
+	return hedge_delay_us(uplink, uplink->silence_ms * UINT64_C(500), quiet_since_us(uplink));
+}
+
+/* How long the member may be quiet before it is pinged. */
+static uint64_t
+ping_after_us(const struct uplink *uplink)
+{
+	if (uplink->waiting_since_us != 0)
+		return silence_hedge_delay_us(uplink) / 2;
+	return (uplink->is_listening ? UPLINK_LISTEN_MS : UPLINK_IDLE_MS) * UINT64_C(1000);
+}
+
+static bool
+is_ping_due(const struct uplink *uplink, uint64_t now_us)
+{
+	return now_us - quiet_since_us(uplink) >= ping_after_us(uplink) ||
+	       (uplink->is_listening && now_us >= uplink->next_ping_us);
+}
+
+static void
+ping(struct uplink *uplink, uint64_t now_us)
+{
+	uplink->pinged_us = now_us;
+	uplink->next_ping_us = now_us + UPLINK_LISTEN_MS * UINT64_C(1000);
+	uplink_write_number(uplink, FRAME_PING, ++uplink->ping_number);
+}
+
+void
+uplink_ask(struct uplink *uplink, uint64_t now_us)
+{
+	if (uplink->state == UPLINK_UP && uplink->pinged_us == 0)
+		ping(uplink, now_us);
+}
+
+static void
+check_silence(struct uplink *uplink, uint64_t now_us)
+{
+	uint64_t end_us = quiet_since_us(uplink) + uplink_silence_us(uplink);
+
+	if (uplink->pinged_us != 0) {
+		if (now_us >= end_us)
+			uplink_fail_timeout(uplink, now_us);
+	} else if (is_ping_due(uplink, now_us)) {
+		ping(uplink, now_us);
+	}
+}
+
+/* The PING may have been sent late, so the member gets at least half the delay to answer it. */
+static uint64_t
+hedge_after_ping_us(const struct uplink *uplink)
+{
+	uint64_t delay_us = silence_hedge_delay_us(uplink);
+	uint64_t at_us = quiet_since_us(uplink) + delay_us;
+	uint64_t answered_us = uplink->pinged_us + delay_us / 2;
+
+	return at_us > answered_us ? at_us : answered_us;
+}
+
+/* When to dial a hedged connection, or to replace a silent one. */
+static uint64_t
+hedge_due_us(const struct uplink *uplink)
+{
+	uint64_t dialled_us = uplink->dialled_us;
+	uint64_t at_us;
+
+	if (endpoints_count(uplink->endpoints) < 2 || !uplink_is_connected(uplink) ||
+	    (uplink->state == UPLINK_UP && uplink->pinged_us == 0))
+		return UINT64_MAX;
+	if (uplink->hedge.connection != NULL)
+		dialled_us = uplink->hedge.dialled_us;
+	at_us = dialled_us + hedge_delay_us(uplink, UPLINK_DIAL_MS * UINT64_C(1000), dialled_us);
+	if (uplink->hedge.connection == NULL && uplink->state == UPLINK_UP)
+		at_us = hedge_after_ping_us(uplink);
+	else if (uplink->hedge.connection == NULL && uplink->is_logging_in)
+		at_us = uplink_heard_us(uplink) + hedge_delay_us(uplink,
+		                                                 UPLINK_LOGIN_MS * UINT64_C(1000),
+		                                                 uplink_heard_us(uplink));
+	return at_us > uplink->hedge.next_us ? at_us : uplink->hedge.next_us;
+}
+
+void
+uplink_on_time(struct uplink *uplink, uint64_t now_us)
+{
+	switch (uplink->state) {
+	case UPLINK_WAITING:
+		if (now_us >= uplink->retry_us)
+			uplink_dial(uplink, now_us);
+		break;
+	case UPLINK_HANDSHAKE:
+		if (now_us >= uplink->dialled_us + handshake_timeout_us(uplink))
+			uplink_fail_timeout(uplink, now_us);
+		break;
+	case UPLINK_UP: check_silence(uplink, now_us); break;
+	case UPLINK_STOPPED: break;
+	}
+	if (now_us >= hedge_due_us(uplink))
+		uplink_dial_hedge(uplink, now_us);
+}
+
+static uint64_t
+next_silence_check_us(const struct uplink *uplink)
+{
+	uint64_t next_us = quiet_since_us(uplink) + ping_after_us(uplink);
+
+	if (uplink->pinged_us != 0)
+		return quiet_since_us(uplink) + uplink_silence_us(uplink);
+	return uplink->is_listening && uplink->next_ping_us < next_us ? uplink->next_ping_us
+	                                                              : next_us;
+}
+
+uint64_t
+uplink_next_us(const struct uplink *uplink)
+{
+	uint64_t next_us = UINT64_MAX;
+
+	switch (uplink->state) {
+	case UPLINK_WAITING: return uplink->retry_us;
+	case UPLINK_HANDSHAKE: next_us = uplink->dialled_us + handshake_timeout_us(uplink); break;
+	case UPLINK_UP: next_us = next_silence_check_us(uplink); break;
+	case UPLINK_STOPPED: break;
+	}
+	return hedge_due_us(uplink) < next_us ? hedge_due_us(uplink) : next_us;
+}
+
+void
+uplink_set_waiting(struct uplink *uplink, bool is_waiting, uint64_t now_us)
+{
+	if (!is_waiting)
+		uplink->waiting_since_us = 0;
+	else if (uplink->waiting_since_us == 0)
+		uplink->waiting_since_us = now_us;
+}

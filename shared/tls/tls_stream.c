@@ -1,0 +1,794 @@
+/*
+ * One TLS stream over an inner stream.
+ *
+ * OpenSSL reads the bytes that have just arrived and writes into a buffer, under the stream's
+ * mutex.  That buffer goes to the inner stream without the mutex, because the inner stream may call
+ * on_close at once; and by one thread at a time, to keep the records in order.
+ *
+ * Arrived bytes are returned to the inner stream only after the reader has returned the decrypted
+ * ones, so backpressure works as without TLS.
+ *
+ * In comments, "locked" means that the stream's mutex is held, and "inside" that tls_enter() has
+ * succeeded.
+ */
+#include "shared/tls/tls_stream.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+#include "shared/net/connection.h"
+
+#define TLS_RECORD_HANDSHAKE 0x16 /* the first byte of a ClientHello */
+#define TLS_RECORD_ALERT     0x15
+#define INPUT_ROOM_MIN       512
+#define REASON_SIZE          400
+
+static const struct transport_ops tls_ops;
+
+/* ---- what OpenSSL reads and writes ---- */
+
+static int
+read_arrived(BIO *bio, char *out, size_t size, size_t *done)
+{
+	struct slice *arrived = &((struct tls_stream *)BIO_get_data(bio))->arrived;
+
+	BIO_clear_retry_flags(bio);
+	if (arrived->size == 0) {
+		BIO_set_retry_read(bio);
+		return 0;
+	}
+	*done = size < arrived->size ? size : arrived->size;
+	memcpy(out, arrived->bytes, *done);
+	arrived->bytes += *done;
+	arrived->size -= *done;
+	return 1;
+}
+
+static int
+write_cipher(BIO *bio, const char *bytes, size_t size, size_t *done)
+{
+	struct tls_stream *stream = BIO_get_data(bio);
+
+	BIO_clear_retry_flags(bio);
+	buffer_append(&stream->cipher, bytes, size);
+	*done = size;
+	return !stream->cipher.failed;
+}
+
+static long
+control(BIO *bio, int command, long number, void *pointer)
+{
+	(void)bio;
+	(void)number;
+	(void)pointer;
+	return command == BIO_CTRL_FLUSH;
+}
+
+static BIO_METHOD *method;
+
+static void
+make_method(void)
+{
+	method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "synod stream");
+	if (method == NULL)
+		return;
+	BIO_meth_set_read_ex(method, read_arrived);
+	BIO_meth_set_write_ex(method, write_cipher);
+	BIO_meth_set_ctrl(method, control);
+}
+
+/* Locked, inside. */
+static bool
+make_engine(struct tls_stream *stream)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	const struct transport_tls_options *options = &stream->transport->options;
+	bool checks_host = stream->is_dialled && options->checks_host;
+	BIO *bio;
+
+	pthread_once(&once, make_method);
+	stream->checked_revision = tls_revoked_revision(options->tls);
+	stream->ssl = tls_engine_new(options->tls, stream->is_dialled,
+	                             checks_host ? &stream->host : NULL, &stream->verdict);
+	if (stream->ssl != NULL && options->allows_nameless)
+		SSL_set_verify(stream->ssl,
+		               SSL_get_verify_mode(stream->ssl) & ~SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
+		               NULL);
+	if (stream->ssl != NULL && options->keeps_buffers)
+		SSL_clear_mode(stream->ssl, SSL_MODE_RELEASE_BUFFERS);
+	bio = stream->ssl != NULL && method != NULL ? BIO_new(method) : NULL;
+	if (bio == NULL)
+		return false;
+	BIO_set_data(bio, stream);
+	BIO_set_init(bio, 1);
+	SSL_set_bio(stream->ssl, bio, bio);
+	return true;
+}
+
+/* ---- making and freeing ---- */
+
+struct tls_stream *
+tls_stream_new(struct tls_transport *transport, unsigned references)
+{
+	struct tls_stream *stream = calloc(1, sizeof *stream);
+
+	if (stream == NULL)
+		return NULL;
+	stream->base.ops = &tls_ops;
+	stream->transport = transport;
+	atomic_init(&stream->references, references);
+	pthread_mutex_init(&stream->mutex, NULL);
+	return stream;
+}
+
+static void
+tls_stream_free(struct tls_stream *stream)
+{
+	if (stream->ssl != NULL && tls_enter()) {
+		SSL_free(stream->ssl);
+		tls_leave();
+	}
+	if (stream->inner != NULL)
+		stream_release(stream->inner);
+	buffer_fini(&stream->input);
+	buffer_fini(&stream->plain);
+	buffer_fini(&stream->cipher);
+	pthread_mutex_destroy(&stream->mutex);
+	free(stream->verdict.words);
+	free(stream->reason);
+	free(stream);
+}
+
+static void
+tls_retain_stream(struct stream *base)
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+
+	atomic_fetch_add_explicit(&stream->references, 1, memory_order_relaxed);
+}
+
+static void
+tls_release_stream(struct stream *base)
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+
+	if (atomic_fetch_sub_explicit(&stream->references, 1, memory_order_acq_rel) == 1)
+		tls_stream_free(stream);
+}
+
+/* ---- failing ---- */
+
+/* Locked. */
+static void
+fail(struct tls_stream *stream, int error, const char *reason)
+{
+	if (stream->state == TLS_ENDED)
+		return;
+	stream->state = TLS_ENDED;
+	stream->error = error;
+	free(stream->reason);
+	stream->reason = reason != NULL ? strdup(reason) : NULL;
+	buffer_fini(&stream->plain);
+}
+
+/* Locked, inside.  RESULT is that of a call which did not succeed. */
+static void
+fail_by_engine(struct tls_stream *stream, int result)
+{
+	char reason[REASON_SIZE];
+	int cause = SSL_get_error(stream->ssl, result);
+
+	if (cause == SSL_ERROR_WANT_READ)
+		return;
+	if (cause == SSL_ERROR_ZERO_RETURN && stream->allows_half_close &&
+	    stream->state == TLS_OPEN && stream->input_state == TLS_INPUT_OPEN) {
+		stream->input_state = TLS_INPUT_ENDED;
+		return;
+	}
+	if (cause == SSL_ERROR_ZERO_RETURN) {
+		fail(stream, SYNOD_CLOSED, NULL);
+		return;
+	}
+	if (stream->verdict.words != NULL)
+		snprintf(reason, sizeof reason, "%s", stream->verdict.words);
+	else
+		tls_explain(reason, sizeof reason);
+	fail(stream, stream->cipher.failed ? SYNOD_NO_MEMORY : SYNOD_UNTRUSTED, reason);
+}
+
+/* Locked, inside.  The chain was checked in the handshake; since then the peer's own certificate
+ * may have been revoked. */
+static bool
+has_been_revoked(struct tls_stream *stream)
+{
+	struct tls *tls = stream->transport->options.tls;
+	unsigned revision = tls_revoked_revision(tls);
+	X509 *certificate;
+
+	if (stream->state != TLS_OPEN || revision == stream->checked_revision)
+		return false;
+	certificate = SSL_get0_peer_certificate(stream->ssl);
+	if (certificate != NULL && tls_is_revoked(tls, certificate, stream->verdict.is_member))
+		return true;
+	stream->checked_revision = revision;
+	return false;
+}
+
+/* Locked, inside.  No data passes in either direction once the peer is revoked. */
+static void
+fail_if_revoked(struct tls_stream *stream)
+{
+	if (!stream->transport->options.revokes_on_review && has_been_revoked(stream))
+		fail(stream, SYNOD_CLOSED, NULL);
+}
+
+/* ---- encrypting and decrypting ---- */
+
+/* Locked; unlocks in between.  Write the ciphertext to the inner stream. */
+static void
+write_inner(struct tls_stream *stream)
+{
+	if (stream->is_writing)
+		return;
+	stream->is_writing = true;
+	while (stream->cipher.size > 0) {
+		struct buffer cipher = stream->cipher;
+
+		stream->cipher = BUFFER_EMPTY;
+		pthread_mutex_unlock(&stream->mutex);
+		stream_write(stream->inner, buffer_slice(&cipher));
+		stream_flush(stream->inner);
+		buffer_fini(&cipher);
+		pthread_mutex_lock(&stream->mutex);
+	}
+	stream->is_writing = false;
+}
+
+/* Locked, inside.  Encrypt the written bytes if the handshake is complete. */
+static void
+encrypt(struct tls_stream *stream)
+{
+	if (stream->plain.size == 0 || (stream->state != TLS_OPEN && stream->state != TLS_PLAIN))
+		return;
+	if (stream->state == TLS_PLAIN && stream->cipher.size == 0) {
+		buffer_fini(&stream->cipher);
+		stream->cipher = stream->plain;
+		stream->plain = BUFFER_EMPTY;
+	} else if (stream->state == TLS_PLAIN) {
+		buffer_append(&stream->cipher, stream->plain.bytes, stream->plain.size);
+	} else {
+		size_t done;
+		int result;
+
+		ERR_clear_error();
+		result = SSL_write_ex(stream->ssl, stream->plain.bytes, stream->plain.size, &done);
+		if (result != 1)
+			fail_by_engine(stream, result);
+		ERR_clear_error();
+	}
+	buffer_fini(&stream->plain);
+}
+
+/* Locked, inside. */
+static void
+decrypt(struct tls_stream *stream)
+{
+	while (stream->state == TLS_OPEN && stream->input_state == TLS_INPUT_OPEN) {
+		size_t room = stream->arrived.size > INPUT_ROOM_MIN ? stream->arrived.size
+		                                                    : INPUT_ROOM_MIN;
+		uint8_t *out = buffer_reserve(&stream->input, room);
+		size_t done;
+		int result;
+
+		if (out == NULL) {
+			fail(stream, SYNOD_NO_MEMORY, NULL);
+			return;
+		}
+		result = SSL_read_ex(stream->ssl, out, room, &done);
+		if (result != 1) {
+			fail_by_engine(stream, result);
+			return;
+		}
+		stream->input.size += done;
+		/* A read that finds nothing costs half as much as a record. */
+		if (stream->arrived.size == 0 && !SSL_has_pending(stream->ssl))
+			return;
+	}
+}
+
+/* Locked, inside. */
+static void
+continue_handshake(struct tls_stream *stream)
+{
+	int result;
+
+	if (stream->ssl == NULL && !make_engine(stream)) {
+		fail(stream, SYNOD_NO_MEMORY, NULL);
+		return;
+	}
+	result = SSL_do_handshake(stream->ssl);
+	if (result == 1)
+		stream->state = TLS_OPEN;
+	else
+		fail_by_engine(stream, result);
+}
+
+/* Locked.  The first byte shows whether the peer uses TLS: a plain frame starts with 0, the top
+ * byte of its length. */
+static void
+detect_protocol(struct tls_stream *stream)
+{
+	const struct transport_tls_options *options = &stream->transport->options;
+	uint8_t first = stream->arrived.bytes[0];
+	char reason[REASON_SIZE];
+	struct frame frame;
+	size_t used;
+
+	if (first == TLS_RECORD_HANDSHAKE || first == TLS_RECORD_ALERT) {
+		stream->state = TLS_HANDSHAKE;
+		return;
+	}
+	if (stream->is_dialled) {
+		int error = SYNOD_UNTRUSTED;
+
+		/* A TLS port that has no descriptor left says so in plain text. */
+		if (frame_parse(stream->arrived, FRAME_CLIENT_MAX, &frame, &used) == SYNOD_OK &&
+		    frame.type == FRAME_REFUSED &&
+		    connection_refusal(&frame, reason, sizeof reason) == SYNOD_BUSY)
+			error = SYNOD_BUSY;
+		fail(stream, error,
+		     error == SYNOD_BUSY ? reason
+		                         : "it speaks plain text, and this side TLS: leave the "
+		                           "credentials out, or set tls = on there");
+	} else if (options->allows_plain) {
+		stream->state = TLS_PLAIN;
+	} else {
+		if (options->answer != NULL)
+			buffer_append(&stream->cipher, options->answer, strlen(options->answer));
+		else
+			connection_write_refusal(&stream->cipher, SYNOD_WRONG_PROTOCOL,
+			                         options->refusal);
+		fail(stream, SYNOD_UNTRUSTED, "it speaks plain text, and this port takes TLS only");
+	}
+}
+
+/* Locked.  Advance the handshake, decrypt what has arrived, and encrypt what was written. */
+static void
+process(struct tls_stream *stream)
+{
+	if (stream->arrived.size > 0 && stream->state == TLS_UNDECIDED)
+		detect_protocol(stream);
+	if (stream->state == TLS_UNDECIDED || stream->state == TLS_ENDED)
+		return;
+	if (stream->state == TLS_PLAIN) {
+		encrypt(stream);
+		return;
+	}
+	if (!tls_enter()) {
+		fail(stream, SYNOD_CLOSED, NULL);
+		return;
+	}
+	ERR_clear_error();
+	if (stream->state == TLS_HANDSHAKE)
+		continue_handshake(stream);
+	fail_if_revoked(stream);
+	decrypt(stream);
+	encrypt(stream);
+	ERR_clear_error();
+	tls_leave();
+}
+
+/* ---- events of the inner stream ---- */
+
+/* Locked; unlocks.  Give the reader its input, or ask the inner stream for more. */
+static void
+deliver_input(struct tls_stream *stream, struct slice bytes)
+{
+	bool is_last = stream->state == TLS_ENDED || stream->is_finishing;
+
+	if (stream->state != TLS_PLAIN)
+		bytes = buffer_slice(&stream->input);
+	if (bytes.size > 0 && !is_last && !stream->is_armed) {
+		pthread_mutex_unlock(&stream->mutex);
+		return;
+	}
+	stream->turn = bytes.size > 0 && !is_last ? TLS_TURN_READER : TLS_TURN_INNER;
+	if (bytes.size == 0 && !is_last && stream->input_state == TLS_INPUT_ENDED) {
+		stream->input_state = TLS_INPUT_REPORTED;
+		stream->turn = TLS_TURN_READER;
+	}
+	if (stream->turn == TLS_TURN_READER) {
+		pthread_mutex_unlock(&stream->mutex);
+		stream->handler->on_data(stream->context, bytes);
+		return;
+	}
+	buffer_fini(&stream->input);
+	pthread_mutex_unlock(&stream->mutex);
+	stream_receive(stream->inner);
+}
+
+/* Locked; unlocks in between.  Finish the inner stream once the last output is written. */
+static void
+finish_inner(struct tls_stream *stream)
+{
+	if (stream->state != TLS_ENDED &&
+	    !(stream->is_finishing && (stream->state == TLS_OPEN || stream->state == TLS_PLAIN)))
+		return;
+	pthread_mutex_unlock(&stream->mutex);
+	stream_finish(stream->inner);
+	pthread_mutex_lock(&stream->mutex);
+}
+
+/* Locked.  The peer has ended its direction of the stream below, with or without close_notify. */
+static void
+end_input(struct tls_stream *stream)
+{
+	if (stream->state != TLS_OPEN && stream->state != TLS_PLAIN)
+		fail(stream, SYNOD_CLOSED, NULL);
+	else if (stream->input_state == TLS_INPUT_OPEN)
+		stream->input_state = TLS_INPUT_ENDED;
+}
+
+static void
+on_data(void *context, struct slice bytes)
+{
+	struct tls_stream *stream = context;
+
+	pthread_mutex_lock(&stream->mutex);
+	stream->turn = TLS_TURN_FILTER;
+	stream->arrived = bytes;
+	if (bytes.size > 0)
+		process(stream);
+	else
+		end_input(stream);
+	stream->arrived = (struct slice){NULL, 0};
+	write_inner(stream);
+	finish_inner(stream);
+	deliver_input(stream, bytes);
+}
+
+static void
+on_open(void *context)
+{
+	struct tls_stream *stream = context;
+
+	stream->handler->on_open(stream->context);
+	pthread_mutex_lock(&stream->mutex);
+	if (stream->state == TLS_UNDECIDED && tls_enter()) {
+		ERR_clear_error();
+		continue_handshake(stream);
+		ERR_clear_error();
+		tls_leave();
+	}
+	write_inner(stream);
+	finish_inner(stream);
+	stream->turn = TLS_TURN_INNER;
+	pthread_mutex_unlock(&stream->mutex);
+	stream_receive(stream->inner);
+}
+
+static void
+on_close(void *context, int error)
+{
+	struct tls_stream *stream = context;
+
+	pthread_mutex_lock(&stream->mutex);
+	if (stream->state == TLS_ENDED && stream->error != SYNOD_OK)
+		error = stream->error;
+	stream->state = TLS_ENDED;
+	pthread_mutex_unlock(&stream->mutex);
+	transport_tls_remove_stream(stream);
+	stream->handler->on_close(stream->context, error);
+	tls_release_stream(&stream->base);
+}
+
+static const struct stream_handler inner_handler = {on_open, on_data, on_close};
+
+/* ---- stream operations ---- */
+
+int
+tls_stream_dial(struct transport *base, const char *address, unsigned timeout_ms,
+                const struct stream_handler *handler, void *context, struct stream **result)
+{
+	struct tls_transport *transport = (struct tls_transport *)base;
+	struct tls_stream *stream = tls_stream_new(transport, 2);
+	struct tls *tls = transport->options.tls;
+	char why[TLS_WHY_SIZE];
+	int error;
+
+	if (stream == NULL)
+		return SYNOD_NO_MEMORY;
+	if (transport->options.follows_files && tls_is_outdated(tls))
+		tls_reload(tls, why); /* on failure the old files stay in use */
+	stream->handler = handler;
+	stream->context = context;
+	stream->is_dialled = true;
+	stream->turn = TLS_TURN_FILTER;
+	*result = &stream->base;
+	error = address_parse(address, &stream->host);
+	transport_tls_add_stream(stream);
+	if (error == SYNOD_OK)
+		error = transport->options.inner->ops->dial(transport->options.inner, address,
+		                                            timeout_ms, &inner_handler, stream,
+		                                            &stream->inner);
+	if (error != SYNOD_OK) {
+		transport_tls_remove_stream(stream);
+		stream->inner = NULL;
+		tls_stream_free(stream);
+	}
+	return error;
+}
+
+static void
+tls_start(struct stream *base, const struct stream_handler *handler, void *context)
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+
+	stream->handler = handler;
+	stream->context = context;
+	stream->is_armed = true;
+	tls_retain_stream(base);
+	transport_tls_add_stream(stream);
+	stream_start(stream->inner, &inner_handler, stream);
+}
+
+/* The first call for a stream that was dialled may find something waiting. */
+static void
+tls_receive(struct stream *base)
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+	bool was_armed;
+
+	pthread_mutex_lock(&stream->mutex);
+	was_armed = stream->is_armed;
+	stream->is_armed = true;
+	if (stream->turn == TLS_TURN_READER && stream->input_state == TLS_INPUT_ENDED) {
+		buffer_fini(&stream->input); /* close_notify came right behind these bytes */
+		deliver_input(stream, (struct slice){NULL, 0});
+	} else if (stream->turn == TLS_TURN_READER) {
+		stream->turn = TLS_TURN_INNER;
+		buffer_fini(&stream->input);
+		pthread_mutex_unlock(&stream->mutex);
+		stream_receive(stream->inner);
+	} else if (!was_armed && stream->turn == TLS_TURN_FILTER && stream->input.size > 0) {
+		deliver_input(stream, (struct slice){NULL, 0});
+	} else {
+		pthread_mutex_unlock(&stream->mutex);
+	}
+}
+
+static void
+tls_write(struct stream *base, struct slice bytes)
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+	bool is_full = false;
+
+	pthread_mutex_lock(&stream->mutex);
+	if (stream->state != TLS_ENDED && !stream->is_finishing) {
+		is_full = bytes.size > STREAM_OUTPUT_MAX - stream->plain.size;
+		if (!is_full)
+			buffer_append(&stream->plain, bytes.bytes, bytes.size);
+		if (is_full)
+			fail(stream, SYNOD_BUSY, STREAM_NOT_READ);
+		else if (stream->plain.failed)
+			fail(stream, SYNOD_NO_MEMORY, NULL);
+		is_full = stream->state == TLS_ENDED;
+	}
+	pthread_mutex_unlock(&stream->mutex);
+	if (is_full)
+		stream_close(stream->inner);
+}
+
+static void
+tls_flush(struct stream *base)
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+
+	bool had_ended;
+
+	pthread_mutex_lock(&stream->mutex);
+	had_ended = stream->state == TLS_ENDED;
+	if (stream->state == TLS_PLAIN) {
+		encrypt(stream);
+	} else if (stream->state == TLS_OPEN && tls_enter()) {
+		fail_if_revoked(stream);
+		encrypt(stream);
+		tls_leave();
+	}
+	write_inner(stream);
+	if (!had_ended)
+		finish_inner(stream);
+	pthread_mutex_unlock(&stream->mutex);
+}
+
+static size_t
+tls_pending(struct stream *base)
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+	size_t pending;
+
+	pthread_mutex_lock(&stream->mutex);
+	pending = stream->plain.size + stream->cipher.size;
+	pthread_mutex_unlock(&stream->mutex);
+	return pending + stream->inner->ops->pending(stream->inner);
+}
+
+static void
+tls_close(struct stream *base)
+{
+	stream_close(((struct tls_stream *)base)->inner);
+}
+
+/* Locked; unlocks in between.  Send close_notify (RFC 8446, 6.1).  Peers that speak Synod's own
+ * protocol get none: they discard data that arrives together with it. */
+static void
+notify_close(struct tls_stream *stream)
+{
+	if (!stream->allows_half_close || stream->state != TLS_OPEN || !tls_enter())
+		return;
+	SSL_shutdown(stream->ssl);
+	ERR_clear_error();
+	tls_leave();
+	write_inner(stream);
+}
+
+/* During the handshake, the output finish_ticks for its end, but only for a limited time. */
+static void
+tls_finish(struct stream *base)
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+	bool is_early;
+
+	tls_flush(base);
+	pthread_mutex_lock(&stream->mutex);
+	if (!stream->is_finishing)
+		notify_close(stream);
+	stream->is_finishing = true;
+	is_early = stream->state == TLS_UNDECIDED || stream->state == TLS_HANDSHAKE;
+	pthread_mutex_unlock(&stream->mutex);
+	if (is_early)
+		transport_tls_limit_finish(stream);
+	else
+		stream_finish(stream->inner);
+}
+
+static void
+tls_allow_half_close(struct stream *base)
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+
+	stream->allows_half_close = true;
+	if (stream->inner->ops->allow_half_close != NULL)
+		stream->inner->ops->allow_half_close(stream->inner);
+}
+
+static void
+tls_peer_address(struct stream *base, char *text, size_t size)
+{
+	struct stream *inner = ((struct tls_stream *)base)->inner;
+
+	inner->ops->peer_address(inner, text, size);
+}
+
+static void
+tls_reason(struct stream *base, char *text, size_t size)
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+
+	pthread_mutex_lock(&stream->mutex);
+	snprintf(text, size, "%s", stream->reason != NULL ? stream->reason : "");
+	pthread_mutex_unlock(&stream->mutex);
+	if (text[0] == '\0' && stream->inner->ops->reason != NULL)
+		stream->inner->ops->reason(stream->inner, text, size);
+}
+
+/* ---- the peer's identity ---- */
+
+static void
+tls_proof(struct stream *base, struct proof *proof)
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+	X509 *certificate;
+
+	*proof = (struct proof){0};
+	pthread_mutex_lock(&stream->mutex);
+	if (stream->state == TLS_OPEN && tls_enter()) {
+		certificate = SSL_get0_peer_certificate(stream->ssl);
+		if (certificate != NULL) {
+			tls_name(certificate, proof->name, sizeof proof->name);
+			proof->is_member = stream->verdict.is_member;
+		}
+		tls_leave();
+	}
+	pthread_mutex_unlock(&stream->mutex);
+}
+
+void
+transport_tls_certificate(struct stream *base, char text[CERTIFICATE_ID_SIZE])
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+	struct certificate_id id;
+	X509 *certificate;
+
+	text[0] = '\0';
+	if (base->ops != &tls_ops)
+		return;
+	pthread_mutex_lock(&stream->mutex);
+	if (stream->ssl != NULL && tls_enter()) {
+		certificate = SSL_get0_peer_certificate(stream->ssl);
+		if (certificate != NULL && tls_identify(certificate, &id))
+			certificate_id_format(&id, text);
+		tls_leave();
+	}
+	pthread_mutex_unlock(&stream->mutex);
+}
+
+/* Member names are single labels, which no public CA issues as host names. */
+static bool
+is_for(X509 *certificate, const char *name)
+{
+	char subject[PROOF_NAME_SIZE] = "";
+
+	tls_common_name(X509_get_subject_name(certificate), subject, sizeof subject);
+	return strcmp(subject, name) == 0 ||
+	       X509_check_host(certificate, name, 0,
+	                       X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT,
+	                       NULL) == 1;
+}
+
+static bool
+tls_may_be(struct stream *base, const char *name)
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+	X509 *certificate;
+	bool may_be;
+
+	pthread_mutex_lock(&stream->mutex);
+	may_be = stream->state == TLS_PLAIN;
+	if (stream->state == TLS_OPEN && tls_enter()) {
+		certificate = SSL_get0_peer_certificate(stream->ssl);
+		may_be = certificate != NULL && is_for(certificate, name);
+		ERR_clear_error();
+		tls_leave();
+	}
+	pthread_mutex_unlock(&stream->mutex);
+	return may_be || PLANTED(ANY_CERTIFICATE_IS_A_MEMBERS);
+}
+
+bool
+tls_stream_is_revoked(struct tls_stream *stream)
+{
+	bool is_revoked = false;
+
+	pthread_mutex_lock(&stream->mutex);
+	if (tls_enter()) {
+		is_revoked = has_been_revoked(stream);
+		tls_leave();
+	}
+	pthread_mutex_unlock(&stream->mutex);
+	return is_revoked;
+}
+
+static const struct transport_ops tls_ops = {
+	.start = tls_start,
+	.receive = tls_receive,
+	.write = tls_write,
+	.flush = tls_flush,
+	.pending = tls_pending,
+	.close = tls_close,
+	.finish = tls_finish,
+	.allow_half_close = tls_allow_half_close,
+	.retain = tls_retain_stream,
+	.release = tls_release_stream,
+	.peer_address = tls_peer_address,
+	.reason = tls_reason,
+	.proof = tls_proof,
+	.may_be = tls_may_be,
+};
