@@ -12,9 +12,7 @@
 #include "server/base/log.h"
 #include "server/config/config.h"
 #include "server/encryption.h"
-#include "server/gateway/dns/dns.h"
-#include "server/gateway/founder.h"
-#include "server/gateway/http/door.h"
+#include "server/gateways.h"
 #include "server/hint.h"
 #include "server/key.h"
 #include "server/member/member.h"
@@ -25,7 +23,6 @@
 #include "server/recover.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/net/naming.h"
 #include "shared/net/transport.h"
 
 #ifndef SYNOD_RELEASE
@@ -44,7 +41,7 @@
 static bool is_log_in_file;
 static struct trail *trail;    /* NULL: there is none */
 static struct tallies tallies; /* of all requests, however they come */
-static atomic_bool is_closed;  /* rules say who may do what */
+static atomic_bool has_access_control;
 static struct readiness readiness;
 static atomic_bool awaits_access_control;
 
@@ -242,91 +239,32 @@ join(void *context, const uint8_t *disk_id, struct configuration *configuration,
 	return joining_ask(&joining, disk_id, configuration, why);
 }
 
-/* ---- other protocols ---- */
-
-/*
- * HTTP where the configuration says, else on loopback if clients are served there.  Then
- * another member on this machine may have the address already: that one is enough.  It
- * encrypts, and lets in, as the port for clients does: TLS is for both, or NULL.
- */
-static int
-open_http(const struct config *config, const struct gate_options *member, struct tls *tls,
-          struct door **door, char *why)
-{
-	bool is_wanted = config->http[0] != '\0';
-	const char *address = is_wanted ? config->http : DOOR_ADDRESS_DEFAULT;
-	const struct door_tls encryption = {
-		.tls = tls,
-		.allows_plain = config->tls == CONFIG_TLS_OPTIONAL,
-		.needs_certificate = config->tls == CONFIG_TLS_ON &&
-	                             config->tls_clients[0] != '\0' && !config->tls_passwords,
-	};
-	int error;
-
-	if (strcmp(config->http, "off") == 0 ||
-	    (!is_wanted && !naming_host_is_loopback(member->member)))
-		return SYNOD_OK;
-	error = door_open(address, config->http_name, member, &encryption, door, why,
-	                  MEMBER_WHY_SIZE);
-	if (error == SYNOD_OK)
-		log_info("HTTP%s on %s", tls != NULL ? " over TLS" : "", door_address(*door));
-	else if (!is_wanted)
-		log_info("%s; set http to another address, or to off", why);
-	return is_wanted ? error : SYNOD_OK;
-}
-
-/* What speaks other protocols is a client of this member. */
-struct doors {
-	struct door *http;
-	struct dns *dns;
-	struct founder *founder;
-};
+/* ---- gateways ---- */
 
 static int
-open_doors(const struct config *config, const struct member *member, struct tls *tls,
-           struct doors *doors, char *why)
+open_gateways(const struct config *config, const struct member *member, struct tls *tls,
+              struct gateways *gateways, char *why)
 {
-	struct gate_options options = {
+	struct gateway_options options = {
 		.member = member_clients_address(member),
 		.name = config->name,
 		.advertise = config->advertise,
+		.tls = tls,
 		.data = config->data,
 		.space_reserve_bytes = config->space_reserve_bytes,
 		.tallies = &tallies,
-		.is_closed = &is_closed,
+		.has_access_control = &has_access_control,
+		.awaits_access_control = &awaits_access_control,
 		.readiness = &readiness,
 		.slow_request_ms = (unsigned)config->slow_request_ms,
 	};
-	int error;
 
-	*doors = (struct doors){0};
 	if (config->tls != CONFIG_TLS_OFF) {
 		options.authority = config->tls_members;
 		options.certificate = config->tls_certificate;
 		options.key = config->tls_key[0] ? config->tls_key : NULL;
 	}
-	/* At the listening address: the advertised one may not lead here from this machine. */
-	if (awaits_access_control)
-		doors->founder = founder_start(&options, config->owner, &awaits_access_control);
-	if (config->tls != CONFIG_TLS_OFF && naming_host_is_any(options.member) &&
-	    config->advertise[0])
-		options.member = config->advertise;
-	error = open_http(config, &options, tls, &doors->http, why);
-	if (error != SYNOD_OK || !config->dns[0] || strcmp(config->dns, "off") == 0)
-		return error;
-	error = dns_open(config->dns, config->dns_domain, (unsigned)config->dns_ttl, &options,
-	                 &doors->dns, why, MEMBER_WHY_SIZE);
-	if (error == SYNOD_OK)
-		log_info("DNS on %s for %s", dns_address(doors->dns), config->dns_domain);
-	return error;
-}
-
-static void
-close_doors(struct doors *doors)
-{
-	founder_stop(doors->founder);
-	door_close(doors->http);
-	dns_close(doors->dns);
+	return gateways_open(gateways, config, &options, why, MEMBER_WHY_SIZE);
 }
 
 /* ---- running ---- */
@@ -375,7 +313,7 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 	struct invitation invitation = {.config = config};
 	struct network network;
 	struct member *member;
-	struct doors doors;
+	struct gateways gateways;
 	char why[MEMBER_WHY_SIZE] = "";
 	char key[KEY_TEXT_SIZE];
 	int error;
@@ -391,7 +329,7 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 	options.audit_context = trail;
 	options.audits_writes = config->audit_writes;
 	options.tallies = &tallies;
-	options.is_closed = &is_closed;
+	options.is_closed = &has_access_control;
 	options.readiness = &readiness;
 	awaits_access_control = config->owner[0] != '\0';
 	options.awaits_access_control = &awaits_access_control;
@@ -428,12 +366,12 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 	if (key_keep(config->data, key, why, sizeof why))
 		log_warning("%s: there is no way in for people who have locked themselves out",
 		            why);
-	error = open_doors(config, member, network.encryption.clients, &doors, why);
+	error = open_gateways(config, member, network.encryption.clients, &gateways, why);
 	if (error == SYNOD_OK)
 		*is_restarting = wait_for_the_end(signals, &network.encryption);
 	else
 		fail_to_start(error, why, hint_for_start(error, why, config));
-	close_doors(&doors);
+	gateways_close(&gateways);
 	member_stop(member);
 	member_free(member);
 	close_network(&network);

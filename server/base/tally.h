@@ -36,7 +36,7 @@ struct tallies {
 	struct tally dns[TALLY_QUESTIONS];
 	struct tally syncs;       /* of the journal */
 	struct tally checkpoints; /* of the database */
-	atomic_uint_fast64_t dns_stale;
+	union { atomic_uint_fast64_t stale_responses, dns_stale; }; /* SHIM atomic_uint_fast64_t stale_responses; */
 };
 
 /* ERROR 0: there was none. */

@@ -16,24 +16,10 @@
 #include "client/synod.h"
 #include "server/base/readiness.h"
 #include "server/base/tally.h"
+#include "server/gateway/gateway.h"
 #include "shared/net/transport.h"
 
-/* Whom the requests go to.  Texts stay valid as long as the door is open. */
-struct gate_options {
-	const char *member;    /* HOST:PORT where this member listens for clients */
-	const char *name;      /* of the member */
-	const char *advertise; /* where clients are told to connect; "": the same */
-	/* Files in PEM, if it encrypts: the authority of members, and who this one is.  NULL: plain
-	 * text. */
-	const char *authority, *certificate, *key;
-	const char *data; /* the directory where this member keeps its data, or NULL */
-	uint64_t space_reserve_bytes;
-	struct tallies *tallies;  /* of all requests */
-	atomic_bool *is_closed;   /* rules say who may do what */
-	unsigned slow_request_ms; /* those that take longer are logged; 0: none */
-	/* Whether the member can serve clients; NULL: it is assumed to. */
-	const struct readiness *readiness;
-};
+#define gate_options gateway_options
 
 /* Who asks; the texts are the gate's.  Nothing at all: the ensemble itself, which may do
  * everything.

@@ -1,67 +1,13 @@
-/*
- * Services at hand: who offers what, kept up to date by watches, for doors that are asked
- * again and again.
- *
- * One watch reports the names of all services, so a lookup of one that does not exist costs
- * nothing.  A service that was looked up has a resolver, until it is unused for ten minutes or is
- * the least recently used of 8,000.  Without a quorum both come from the member's local database.
- * Names are found in any letter case; an exact match is preferred.
- *
- * If the watch on the names fails, as it does for a user with permission on single services only,
- * the cache is in direct mode: it opens a resolver for the exact name of each lookup.  A resolver
- * that has lost its watch is never used for an answer.
- *
- * Only offers_tick() and offers_free() may run other callbacks of the handle.
- */
-#ifndef SERVER_GATEWAY_OFFERS_H
-#define SERVER_GATEWAY_OFFERS_H
-
-#include "client/discovery.h"
-
-struct offers;
-
-/* NAME as it is written, and its resolver, both valid during the call.  With an ERROR there is no
- * resolver: NOT_FOUND (there is no such service), NO_QUORUM (nothing has been heard of it in time),
- * DENIED, LIMIT and others.  WHY is the member's explanation, or NULL. */
-typedef void offer_told(void *context, int error, const char *why, const char *name,
-                        struct synod_resolver *resolver);
-
-struct offers *offers_new(void);
-
-/* Before the handle is closed.  Those who still wait are told SYNOD_CLOSED.  Accepts NULL. */
-void offers_free(struct offers *offers);
-
-/* TELL is called once, now or within five seconds.  The result, unless it was told already, is for
- * offers_forget(). */
-struct asking *offers_ask(struct offers *offers, struct synod *synod, const char *name,
-                          uint64_t now_ms, offer_told *tell, void *context);
-/* It need not be told any more. */
-void offers_forget(struct asking *asking);
-
-/* How many instances the service has; SIZE_MAX: nobody has asked for it lately. */
-size_t offers_size(struct offers *offers, const char *name);
-
-/* Once a second. */
-void offers_tick(struct offers *offers, uint64_t now_ms);
-
-typedef bool offer_test(const struct synod_instance *instance, const void *argument);
-
-/* Among the first COUNT of INSTANCES, move those that pass TEST to the front, in their order, and
- * return their number.  The list stays complete, as synod_instances_free() needs it. */
-size_t offers_select(struct synod_instances *instances, size_t count, offer_test *test,
-                     const void *argument);
-
-/* Select in the same way those that are not suspect, or all if there are no others or the brake
- * holds. */
-size_t offers_select_usable(struct synod_resolver *resolver, struct synod_instances *instances,
-                            size_t count);
-
-/*
- * Those that calls should go to, of those that satisfy FILTER: the first *COUNT in INSTANCES,
- * which synod_instances_free() takes back.  Suspects are among them only if there are no
- * others, or the brake holds.
- */
-int offers_usable(struct synod_resolver *resolver, const struct synod_filter *filter,
-                  struct synod_instances **instances, size_t *count);
-
-#endif
+/* Temporary: the former names of service_cache.h. */
+#include "server/gateway/service_cache.h"
+#define offers service_cache
+#define offers_new service_cache_new
+#define offers_free service_cache_free
+#define offers_size service_cache_size
+#define offers_tick service_cache_tick
+#define offers_ask service_cache_lookup
+#define offers_forget service_lookup_cancel
+#define asking service_lookup
+#define offers_select instances_select
+#define offers_select_usable instances_select_usable
+#define offers_usable instances_get_usable

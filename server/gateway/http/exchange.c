@@ -1,5 +1,5 @@
 /* Requests as they are read, and answers as they are written. */
-#include "server/gateway/http/internal.h"
+#include "server/gateway/http/exchange.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -7,9 +7,12 @@
 #include <string.h>
 #include <time.h>
 
-#include "client/json/node.h"
 #include "server/base/log.h"
-#include "server/gateway/http/annex.h"
+#include "server/gateway/http/api.h"
+#include "server/gateway/http/authentication.h"
+#include "server/gateway/http/connection.h"
+#include "server/gateway/http/parameters.h"
+#include "server/gateway/http/server.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
@@ -107,13 +110,13 @@ exchange_decode(struct exchange *exchange, const char **why)
 }
 
 unsigned
-exchange_new(struct door *door, struct slice head, struct exchange **result, const char **why)
+exchange_new(struct http_server *server, struct slice head, struct exchange **result, const char **why)
 {
 	struct exchange *exchange = check_calloc(1, sizeof *exchange);
 	unsigned status;
 
-	exchange->door = door;
-	door->exchange_count++;
+	exchange->user = &server->own;
+	server->exchange_count++;
 	*result = exchange;
 	*why = "the head of the request is larger than 16 KiB";
 	if (head.size == 0)
@@ -131,27 +134,27 @@ exchange_new(struct door *door, struct slice head, struct exchange **result, con
 static void
 detach(struct exchange *exchange)
 {
-	if (exchange->visitor != NULL)
-		exchange->visitor->exchange = NULL;
-	exchange->visitor = NULL;
+	if (exchange->connection != NULL)
+		exchange->connection->exchange = NULL;
+	exchange->connection = NULL;
 }
 
 void
 exchange_free(struct exchange *exchange)
 {
-	if (exchange->order != NULL) {
-		order_fail(exchange, SYNOD_CANCELLED, NULL);
+	if (exchange->job != NULL) {
+		job_fail(exchange->job, SYNOD_CANCELLED, NULL);
 		return;
 	}
 	if (exchange->is_finished)
 		return;
 	exchange->is_finished = true;
 	exchange->on_gone = NULL;
-	exchange->go_on = NULL;
+	exchange->resume = NULL;
 	detach(exchange);
 	if (exchange->is_orphaned)
 		LIST_REMOVE(exchange, link);
-	LIST_INSERT_HEAD(&door_whole(exchange->door)->finished, exchange, link);
+	LIST_INSERT_HEAD(&exchange->user->server->finished, exchange, link);
 }
 
 static void
@@ -169,42 +172,42 @@ exchange_orphan(struct exchange *exchange)
 {
 	detach(exchange);
 	exchange->is_orphaned = true;
-	LIST_INSERT_HEAD(&door_whole(exchange->door)->orphans, exchange, link);
+	LIST_INSERT_HEAD(&exchange->user->server->orphans, exchange, link);
 	cancel(exchange);
 }
 
 /* One on_gone may finish any number of orphans, which unlinks them: so no pointer is kept. */
 void
-exchanges_cancel_orphans(struct door *door)
+exchanges_cancel_orphans(struct http_server *server)
 {
 	struct exchange_list waiting = LIST_HEAD_INITIALIZER(waiting);
 	struct exchange *exchange;
 
-	while ((exchange = LIST_FIRST(&door->orphans)) != NULL) {
+	while ((exchange = LIST_FIRST(&server->orphans)) != NULL) {
 		LIST_REMOVE(exchange, link);
 		LIST_INSERT_HEAD(&waiting, exchange, link);
 	}
 	while ((exchange = LIST_FIRST(&waiting)) != NULL) {
 		LIST_REMOVE(exchange, link);
-		LIST_INSERT_HEAD(&door->orphans, exchange, link);
+		LIST_INSERT_HEAD(&server->orphans, exchange, link);
 		cancel(exchange);
 	}
 }
 
 void
-exchanges_reap(struct door *door)
+exchanges_reap(struct http_server *server)
 {
-	struct exchange *next = LIST_FIRST(&door->finished);
+	struct exchange *next = LIST_FIRST(&server->finished);
 
-	LIST_INIT(&door->finished);
+	LIST_INIT(&server->finished);
 	while (next != NULL) {
 		struct exchange *exchange = next;
 
 		next = LIST_NEXT(exchange, link);
-		door->exchange_count--;
-		door->bodies_size -= exchange->body.size;
-		if (exchange->door != door)
-			exchange->door->served--;
+		server->exchange_count--;
+		server->request_bodies_size -= exchange->body.size;
+		if (exchange->user != &server->own)
+			exchange->user->exchange_count--;
 		buffer_fini(&exchange->text);
 		buffer_fini(&exchange->body);
 		buffer_fini(&exchange->fields);
@@ -301,9 +304,10 @@ exchange_header(const struct exchange *exchange, const char *name)
 
 static const struct {
 	unsigned number;
+	const char *label;
 	const char *reason;
 } statuses[] = {
-#define STATUS(number, reason, text) {number, reason},
+#define STATUS(number, reason, text) {number, #number, reason},
 #include "server/gateway/http/statuses.def"
 };
 
@@ -386,16 +390,16 @@ exchange_waited(struct exchange *exchange)
 static void
 note_slow(struct exchange *exchange, unsigned status, uint64_t duration_us)
 {
-	struct door *door = exchange->door;
-	uint64_t limit_us = door->gate.options.slow_request_ms * UINT64_C(1000);
+	struct user_context *user = exchange->user;
+	uint64_t limit_us = user->client.options.slow_request_ms * UINT64_C(1000);
 	struct slice target =
 		exchange->head.target; /* up to its parameters, where secrets can be */
 	const uint8_t *end = memchr(target.bytes, '?', target.size);
 
 	if (limit_us == 0 || duration_us < limit_us)
 		return;
-	if (door->slow_logged_ms != 0 && gate_now_ms(&door->gate) < door->slow_logged_ms + 1000) {
-		door->slow_left_out++;
+	if (user->slow_logged_ms != 0 && user_context_now_ms(user) < user->slow_logged_ms + 1000) {
+		user->slow_skipped++;
 		return;
 	}
 	if (end != NULL)
@@ -403,9 +407,9 @@ note_slow(struct exchange *exchange, unsigned status, uint64_t duration_us)
 	log_warning("a request over HTTP was slow: %.*s took %" PRIu64
 	            " ms status=%u traceparent=%s left_out=%u",
 	            (int)(target.size < 200 ? target.size : 200), (const char *)target.bytes,
-	            duration_us / 1000, status, exchange->trace.text, door->slow_left_out);
-	door->slow_logged_ms = gate_now_ms(&door->gate);
-	door->slow_left_out = 0;
+	            duration_us / 1000, status, exchange->trace.text, user->slow_skipped);
+	user->slow_logged_ms = user_context_now_ms(user);
+	user->slow_skipped = 0;
 }
 
 /* Errors count by the row of their status. */
@@ -424,6 +428,12 @@ count(struct exchange *exchange, unsigned status)
 	tally_add(exchange->tally, error, duration_us);
 	exchange->tally = NULL;
 	note_slow(exchange, status, duration_us);
+}
+
+const char *
+http_status_label(unsigned index)
+{
+	return index < sizeof statuses / sizeof statuses[0] ? statuses[index].label : "0";
 }
 
 unsigned
@@ -463,12 +473,12 @@ add_cache_fields(struct exchange *exchange)
 static void
 write_head(struct exchange *exchange, unsigned status, const char *type, bool has_end, size_t size)
 {
-	struct stream *stream = exchange->visitor->stream;
+	struct stream *stream = exchange->connection->stream;
 	char text[400];
 
 	snprintf(text, sizeof text, STATUS_LINE_START "%u %s\r\n", status, reason_of(status));
-	stream_write(stream, slice_of(text + exchange->visitor->probed));
-	exchange->visitor->probed = 0;
+	stream_write(stream, slice_of(text + exchange->connection->probed));
+	exchange->connection->probed = 0;
 	add_cache_fields(exchange);
 	if (type != NULL)
 		exchange_field(exchange, "Content-Type", type);
@@ -485,63 +495,63 @@ write_head(struct exchange *exchange, unsigned status, const char *type, bool ha
 }
 
 static void give(struct exchange *exchange, unsigned status, const char *type, struct slice body,
-                 struct parcel *parcel);
+                 struct shared_body *shared);
 
 static void
 answer_alike(struct exchange *exchange, unsigned status, const char *type, struct slice body,
-             struct parcel *parcel)
+             struct shared_body *shared)
 {
-	while (exchange->alike != NULL) {
-		struct exchange *other = exchange->alike;
+	while (exchange->followers != NULL) {
+		struct exchange *other = exchange->followers;
 
-		exchange->alike = other->alike;
-		other->alike = NULL;
+		exchange->followers = other->followers;
+		other->followers = NULL;
 		other->begun_us = exchange->begun_us; /* it has waited as long */
 		buffer_append(&other->fields, exchange->fields.bytes, exchange->fields.size);
-		give(other, status, type, body, parcel);
+		give(other, status, type, body, shared);
 	}
 }
 
 /* BODY is in PARCEL, unless that is NULL. */
 static void
 give(struct exchange *exchange, unsigned status, const char *type, struct slice body,
-     struct parcel *parcel)
+     struct shared_body *shared)
 {
-	struct visitor *visitor = exchange->visitor;
+	struct http_connection *connection = exchange->connection;
 	bool is_last = exchange->head.is_last;
 	bool has_body = exchange->head.method != METHOD_HEAD && body.size > 0;
 
-	answer_alike(exchange, status, type, body, parcel);
+	answer_alike(exchange, status, type, body, shared);
 	count(exchange, status);
-	if (visitor != NULL) {
+	if (connection != NULL) {
 		write_head(exchange, status, type, true, body.size);
-		if (has_body && parcel == NULL)
-			stream_write(visitor->stream, body);
-		stream_flush(visitor->stream);
+		if (has_body && shared == NULL)
+			stream_write(connection->stream, body);
+		stream_flush(connection->stream);
 	}
 	exchange_free(exchange);
-	if (visitor != NULL && has_body && parcel != NULL)
-		parcel_give(visitor, parcel, is_last);
-	else if (visitor != NULL)
-		visitor_on_answered(visitor, is_last);
+	if (connection != NULL && has_body && shared != NULL)
+		body_stream_start(connection, shared, is_last);
+	else if (connection != NULL)
+		http_connection_on_answered(connection, is_last);
 }
 
-/* The visitor listens already, and goes on doing so. */
+/* The connection listens already, and goes on doing so. */
 static void
 give_beginning(struct exchange *exchange, struct buffer *text)
 {
-	struct parcel *parcel = parcel_new(door_whole(exchange->door), text);
+	struct shared_body *shared = shared_body_new(exchange->user->server, text);
 
-	if (parcel == NULL) {
-		exchange->go_on(exchange, SYNOD_BUSY, "large answers that were not read yet");
+	if (shared == NULL) {
+		exchange->resume(exchange, SYNOD_BUSY, "large answers that were not read yet");
 		return;
 	}
 	exchange->on_gone = exchange_free;
-	if (exchange->visitor != NULL)
-		parcel_give(exchange->visitor, parcel, false);
+	if (exchange->connection != NULL)
+		body_stream_start(exchange->connection, shared, false);
 	else
 		exchange_free(exchange);
-	parcel_release(parcel);
+	shared_body_release(shared);
 }
 
 void
@@ -549,7 +559,7 @@ exchange_answer(struct exchange *exchange, unsigned status, const char *type, st
 {
 	struct buffer text = BUFFER_EMPTY;
 
-	if (body.size <= PARCEL_PIECE_SIZE && exchange->order == NULL) {
+	if (body.size <= BODY_CHUNK_SIZE && exchange->job == NULL) {
 		give(exchange, status, type, body, NULL);
 		return;
 	}
@@ -561,29 +571,36 @@ void
 exchange_answer_text(struct exchange *exchange, unsigned status, const char *type,
                      struct buffer *text)
 {
-	struct parcel *parcel;
+	struct shared_body *shared;
 
 	CHECK(!text->failed);
-	if (exchange->order != NULL) {
-		order_answer(exchange, status, type, text);
+	if (exchange->job != NULL) {
+		job_answer(exchange->job, status, type, text);
 		return;
 	}
-	if (exchange->go_on != NULL) {
+	if (exchange->resume != NULL) {
 		give_beginning(exchange, text);
 		return;
 	}
-	if (text->size <= PARCEL_PIECE_SIZE) {
+	if (text->size <= BODY_CHUNK_SIZE) {
 		give(exchange, status, type, buffer_slice(text), NULL);
 		buffer_fini(text);
 		return;
 	}
-	parcel = parcel_new(door_whole(exchange->door), text);
-	if (parcel == NULL) {
+	shared = shared_body_new(exchange->user->server, text);
+	if (shared == NULL) {
 		exchange_fail(exchange, SYNOD_BUSY, "large answers that were not read yet");
 		return;
 	}
-	give(exchange, status, type, buffer_slice(&parcel->text), parcel);
-	parcel_release(parcel);
+	give(exchange, status, type, buffer_slice(&shared->text), shared);
+	shared_body_release(shared);
+}
+
+void
+exchange_answer_json(struct exchange *exchange, unsigned status, struct json_writer *body)
+{
+	buffer_append(&body->text, "\n", 1);
+	exchange_answer_text(exchange, status, "application/json", &body->text);
 }
 
 static void
@@ -597,11 +614,9 @@ answer_error(struct exchange *exchange, unsigned status, const char *name, const
 	json_string(&document, "message", why);
 	json_string(&document, "hint", hint);
 	json_close(&document, '}');
-	buffer_append(&document.text, "\n", 1);
 	if (status == 503)
 		exchange_field(exchange, "Retry-After", "1");
-	exchange_answer(exchange, status, "application/json", json_slice(&document));
-	json_fini(&document);
+	exchange_answer_json(exchange, status, &document);
 }
 
 unsigned
@@ -610,8 +625,8 @@ exchange_status(struct exchange *exchange, int error)
 	unsigned status = exchange_status_of(error);
 
 	if (error == SYNOD_WRONG_LOGIN)
-		wing_was_refused(exchange->door);
-	if (error == SYNOD_DENIED && wing_is_for_nobody(exchange->door))
+		authentication_failed(exchange->user);
+	if (error == SYNOD_DENIED && user_context_is_anonymous(exchange->user))
 		status = 401;
 	if (status == 401)
 		exchange_field(exchange, "WWW-Authenticate",
@@ -649,12 +664,12 @@ exchange_fail(struct exchange *exchange, int error, const char *why)
 	unsigned status;
 	char text[FAILURE_SIZE + 300];
 
-	if (exchange->order != NULL) {
-		order_fail(exchange, error, why);
+	if (exchange->job != NULL) {
+		job_fail(exchange->job, error, why);
 		return;
 	}
-	if (exchange->go_on != NULL) {
-		exchange->go_on(exchange, error, why);
+	if (exchange->resume != NULL) {
+		exchange->resume(exchange, error, why);
 		return;
 	}
 	status = exchange_status(exchange, error);
@@ -684,38 +699,38 @@ void
 exchange_begin(struct exchange *exchange, const char *type)
 {
 	count(exchange, 200);
-	if (exchange->visitor == NULL)
+	if (exchange->connection == NULL)
 		return;
 	exchange->head.is_last = true;
 	exchange_field(exchange, "Cache-Control", "no-store");
 	exchange_field(exchange, "X-Accel-Buffering", "no"); /* nginx would keep it to itself */
 	write_head(exchange, 200, type, false, 0);
-	stream_flush(exchange->visitor->stream);
-	exchange->visitor->state = VISITOR_LISTENS;
-	exchange->visitor->since_ms = gate_now_ms(&exchange->door->gate);
+	stream_flush(exchange->connection->stream);
+	exchange->connection->state = HTTP_SENDING_EVENTS;
+	exchange->connection->since_ms = user_context_now_ms(exchange->user);
 }
 
 bool
 exchange_write(struct exchange *exchange, struct slice piece, size_t unread_max)
 {
-	struct visitor *visitor = exchange->visitor;
+	struct http_connection *connection = exchange->connection;
 
-	if (visitor == NULL || visitor->is_gone)
+	if (connection == NULL || connection->is_gone)
 		return false;
-	if (visitor->stream->ops->pending(visitor->stream) > unread_max)
+	if (connection->stream->ops->pending(connection->stream) > unread_max)
 		return false;
-	visitor->since_ms = gate_now_ms(&exchange->door->gate);
-	stream_write(visitor->stream, piece);
-	stream_flush(visitor->stream);
+	connection->since_ms = user_context_now_ms(exchange->user);
+	stream_write(connection->stream, piece);
+	stream_flush(connection->stream);
 	return true;
 }
 
 void
 exchange_end(struct exchange *exchange)
 {
-	struct visitor *visitor = exchange->visitor;
+	struct http_connection *connection = exchange->connection;
 
 	exchange_free(exchange);
-	if (visitor != NULL)
-		visitor_on_answered(visitor, true);
+	if (connection != NULL)
+		http_connection_on_answered(connection, true);
 }

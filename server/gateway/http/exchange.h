@@ -27,14 +27,17 @@
 #include "server/base/tally.h"
 #include "server/gateway/http/chunks.h"
 #include "server/gateway/http/head.h"
+#include "shared/base/json_writer.h"
 #include "shared/protocol/trace.h"
 
 #define BODY_SIZE_MAX  (4u << 20)
 #define PARAMETERS_MAX 32
 #define FAILURE_SIZE   1400 /* of a member's message, which may name a user and a path */
 
-struct door;
-struct visitor;
+struct exchange;
+struct http_server;
+
+typedef void exchange_handler(struct exchange *exchange);
 
 struct parameter {
 	const char *name;
@@ -54,8 +57,8 @@ struct exchange {
 	LIST_ENTRY(exchange) link; /* among the server's orphaned or finished exchanges */
 	bool is_orphaned;          /* its client has disconnected */
 	bool is_finished;          /* it is freed at the end of the turn */
-	struct door *door;
-	struct visitor *visitor; /* who asked; NULL: has gone, and the answer goes nowhere */
+	union { struct user_context *user, *user_context; }; /* SHIM struct user_context *user; */
+	union { struct http_connection *connection, *http_connection; }; /* SHIM struct http_connection *connection; */
 	struct buffer text;      /* the head, as it came */
 	struct head head;
 	struct chunks chunks;
@@ -74,16 +77,16 @@ struct exchange {
 	void (*on_gone)(struct exchange *exchange);
 	void *work; /* the route's own */
 	/* Others who asked the same: they get the same answer.  A list. */
-	struct exchange *alike;
+	union { struct exchange *followers, *alike; }; /* SHIM struct exchange *followers; */
 	/* Of Consul's routes: any member that has this revision may answer; the index that the
 	 * answer keeps.  0: none. */
 	uint64_t at_least, index;
 	/* It stands in for another one, on the thread of an annex (annex.h). */
-	struct order *order;
+	union { struct job *job, *order; }; /* SHIM struct job *job; */
 	/* Of an answer without an end that an annex begins: called once the visitor has got that,
 	 * which is true at TOLD; or with an error, if there is none. */
-	void (*go_on)(struct exchange *exchange, int error, const char *why);
-	uint64_t told;
+	void (*resume)(struct exchange *exchange, int error, const char *why);
+	union { uint64_t snapshot_revision, told; }; /* SHIM uint64_t snapshot_revision; */
 	/* Of a conditional write: the node was looked up first, and was last modified at this
 	 * revision (0: it does not exist). */
 	bool is_looked_up;
@@ -126,6 +129,9 @@ void exchange_answer(struct exchange *exchange, unsigned status, const char *typ
 void exchange_answer_text(struct exchange *exchange, unsigned status, const char *type,
                           struct buffer *text);
 
+/* The same for JSON; BODY is freed. */
+void exchange_answer_json(struct exchange *exchange, unsigned status, struct json_writer *body);
+
 /* {"error": "NOT_FOUND", "message": ..., "hint": ...}, with the status that fits ERROR.  WHY may be
  * NULL. */
 void exchange_fail(struct exchange *exchange, int error, const char *why);
@@ -151,16 +157,16 @@ void exchange_waited(struct exchange *exchange);
 /* HEAD is a whole one, or nothing: then it was too large.  0, or the status with which to refuse
  * it.
  */
-unsigned exchange_new(struct door *door, struct slice head, struct exchange **exchange,
+unsigned exchange_new(struct http_server *server, struct slice head, struct exchange **exchange,
                       const char **why);
 /* Finish EXCHANGE without an answer. */
 void exchange_free(struct exchange *exchange);
 /* Detach EXCHANGE from its connection, and call its on_gone.  For the event loop only. */
 void exchange_orphan(struct exchange *exchange);
 /* Call on_gone where it was set after the client had disconnected.  For the event loop only. */
-void exchanges_cancel_orphans(struct door *door);
+void exchanges_cancel_orphans(struct http_server *server);
 /* Free the finished exchanges.  For the event loop only, at the end of a turn. */
-void exchanges_reap(struct door *door);
+void exchanges_reap(struct http_server *server);
 /* The path and the parameters.  0, or a status. */
 unsigned exchange_decode(struct exchange *exchange, const char **why);
 

@@ -1,9 +1,11 @@
 /* What the parameters and header fields of a request say is looked at before its route is. */
+#include "server/gateway/http/parameters.h"
+
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
-#include "server/gateway/http/internal.h"
+#include "server/gateway/http/exchange.h"
 
 enum form {
 	FLAG,

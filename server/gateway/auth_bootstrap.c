@@ -1,12 +1,14 @@
 /* One transaction, as soon as there is a majority for it. */
-#include "server/gateway/founder.h"
+#include "server/gateway/auth_bootstrap.h"
 
 #include <limits.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "client/synod.h"
 #include "server/base/log.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
@@ -19,10 +21,9 @@
 #define WARN_AGAIN_MS   60000
 #define FOUNDED_PATH    ACCESS_PATH "/founded"
 
-struct founder {
-	struct gate_options options;
+struct auth_bootstrap {
+	struct gateway_options options;
 	const char *administrator;
-	const atomic_bool *is_pending;
 	struct synod_cancel *cancel;
 	pthread_t thread;
 };
@@ -67,7 +68,7 @@ close_ensemble(struct synod *synod, const char *administrator)
 /* Unlike gate_connect(), this shows the member's key also without TLS: the member serves no
  * anonymous client yet. */
 static int
-connect_with_key(const struct gate_options *member, struct synod **synod)
+connect_with_key(const struct gateway_options *member, struct synod **synod)
 {
 	const struct synod_tls tls = {.authority = member->authority,
 	                              .certificate = member->certificate,
@@ -87,7 +88,7 @@ connect_with_key(const struct gate_options *member, struct synod **synod)
 }
 
 static void
-warn(const struct founder *founder, struct synod *synod, int error)
+warn(const struct auth_bootstrap *bootstrap, struct synod *synod, int error)
 {
 	char problem[512] = "";
 
@@ -95,11 +96,11 @@ warn(const struct founder *founder, struct synod *synod, int error)
 		synod_problem(synod, problem, sizeof problem);
 	else
 		snprintf(problem, sizeof problem, "cannot log in with %.300s/access.key: %s",
-		         founder->options.data, error_text(error));
+		         bootstrap->options.data, error_text(error));
 	if (error == SYNOD_RESERVED)
 		snprintf(problem, sizeof problem, "every member must run synod 0.2.0 or later");
 	log_warning("not serving clients until access control is on for owner %s: %s",
-	            founder->administrator, problem[0] != '\0' ? problem : error_text(error));
+	            bootstrap->administrator, problem[0] != '\0' ? problem : error_text(error));
 }
 
 /* Another member may be first: then this one only has to catch up. */
@@ -107,24 +108,24 @@ static void *
 run(void *context)
 {
 	const struct timespec pause = {.tv_nsec = PAUSE_MS * 1000 * 1000};
-	struct founder *founder = context;
+	struct auth_bootstrap *bootstrap = context;
 	uint64_t warn_ms = clock_now_ms(clock_real()) + WARN_FIRST_MS;
 	struct synod *synod = NULL;
 
-	pthread_setname_np(pthread_self(), "founder");
-	synod_cancel_use(founder->cancel);
-	while (atomic_load(founder->is_pending) && !synod_is_cancelled(founder->cancel)) {
-		int error = synod != NULL ? SYNOD_OK : connect_with_key(&founder->options, &synod);
+	pthread_setname_np(pthread_self(), "auth-bootstrap");
+	synod_cancel_use(bootstrap->cancel);
+	while (atomic_load(bootstrap->options.awaits_access_control) && !synod_is_cancelled(bootstrap->cancel)) {
+		int error = synod != NULL ? SYNOD_OK : connect_with_key(&bootstrap->options, &synod);
 
 		if (error == SYNOD_OK)
-			error = close_ensemble(synod, founder->administrator);
+			error = close_ensemble(synod, bootstrap->administrator);
 		if (error == SYNOD_OK)
 			log_info("the ensemble is closed: %s administers it",
-			         founder->administrator);
+			         bootstrap->administrator);
 		if (error == SYNOD_OK || error == SYNOD_CONFLICT || error == SYNOD_CANCELLED)
 			break;
-		if (clock_now_ms(clock_real()) >= warn_ms && atomic_load(founder->is_pending)) {
-			warn(founder, synod, error);
+		if (clock_now_ms(clock_real()) >= warn_ms && atomic_load(bootstrap->options.awaits_access_control)) {
+			warn(bootstrap, synod, error);
 			warn_ms = clock_now_ms(clock_real()) + WARN_AGAIN_MS;
 		}
 		nanosleep(&pause, NULL);
@@ -134,32 +135,28 @@ run(void *context)
 	return NULL;
 }
 
-struct founder *
-founder_start(const struct gate_options *options, const char *administrator,
-              const atomic_bool *is_pending)
+struct auth_bootstrap *
+auth_bootstrap_start(const struct gateway_options *options, const char *administrator)
 {
-	struct founder *founder = check_calloc(1, sizeof *founder);
+	struct auth_bootstrap *bootstrap = check_calloc(1, sizeof *bootstrap);
 
-	founder->options = *options;
-	founder->administrator = administrator;
-	founder->is_pending = is_pending;
-	if (synod_cancel_new(&founder->cancel) == SYNOD_OK &&
-	    pthread_create(&founder->thread, NULL, run, founder) == 0)
-		return founder;
+	bootstrap->options = *options;
+	bootstrap->administrator = administrator;
+	if (synod_cancel_new(&bootstrap->cancel) == SYNOD_OK &&
+	    pthread_create(&bootstrap->thread, NULL, run, bootstrap) == 0)
+		return bootstrap;
 	log_error("not serving clients: cannot enable access control: %s",
 	          error_text(SYNOD_NO_MEMORY));
-	synod_cancel_free(founder->cancel);
-	free(founder);
+	synod_cancel_free(bootstrap->cancel);
+	free(bootstrap);
 	return NULL;
 }
 
 void
-founder_stop(struct founder *founder)
+auth_bootstrap_stop(struct auth_bootstrap *bootstrap)
 {
-	if (founder == NULL)
-		return;
-	synod_cancel(founder->cancel);
-	pthread_join(founder->thread, NULL);
-	synod_cancel_free(founder->cancel);
-	free(founder);
+	synod_cancel(bootstrap->cancel);
+	pthread_join(bootstrap->thread, NULL);
+	synod_cancel_free(bootstrap->cancel);
+	free(bootstrap);
 }

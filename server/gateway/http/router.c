@@ -1,32 +1,28 @@
-/* Which function answers a request, and who may ask at all. */
+/*
+ * Checks and routes requests.
+ *
+ * A browser would send any web page's requests to a member on its machine.  So a request is
+ * rejected if it comes from a page of another origin, or if its Host header is not one of this
+ * server's names, which defeats DNS rebinding.
+ */
+#include "server/gateway/http/router.h"
+
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
-#include "server/gateway/http/internal.h"
-#include "server/gateway/rest/health.h"
+#include "server/gateway/http/api.h"
+#include "server/gateway/http/authentication.h"
+#include "server/gateway/http/connection.h"
+#include "server/gateway/http/parameters.h"
+#include "server/gateway/http/server.h"
+#include "server/gateway/http/shedding.h"
 #include "shared/base/check.h"
 #include "shared/net/address.h"
 
-struct route {
-	unsigned methods;
-	const char *path;
-	bool is_below;
-	void (*function)(struct exchange *exchange);
-	const char *parameters;
-	const char *headers;
-};
-
-static const struct route routes[] = {
-#define ROUTE(methods, path, is_below, function, parameters, headers, answers, text)               \
-	{methods, path, is_below, function, parameters, headers},
-#include "server/gateway/rest/routes.def"
-#undef ROUTE
-};
-
-/* ---- who may ask ---- */
+/* ---- admission ---- */
 
 /* "HOST:PORT" or "HOST" without its port. */
 static void
@@ -89,7 +85,7 @@ whole_name(const char *machine)
 /* Whoever knows that the machine is called "debian" could call his own server debian.example: what
  * follows has to be right, too. */
 static bool
-is_machine(struct door *door, const char *host)
+is_machine(struct http_server *server, const char *host)
 {
 	char machine[256] = "";
 
@@ -98,14 +94,14 @@ is_machine(struct door *door, const char *host)
 		return true;
 	if (!begins(host, machine))
 		return false;
-	if (door->machine == NULL)
-		door->machine = whole_name(machine);
-	return begins(door->machine, host);
+	if (server->fqdn == NULL)
+		server->fqdn = whole_name(machine);
+	return begins(server->fqdn, host);
 }
 
 /* A page can only have the names that its own server gave it. */
 static bool
-is_own_host(struct door *door, struct slice field)
+is_own_host(struct http_server *server, struct slice field)
 {
 	char host[ADDRESS_HOST_MAX + 16];
 
@@ -115,10 +111,10 @@ is_own_host(struct door *door, struct slice field)
 	if (host[0] != '\0' && host[strlen(host) - 1] == '.') /* the same name, fully qualified */
 		host[strlen(host) - 1] = '\0';
 	return is_number(host) || strcasecmp(host, "localhost") == 0 ||
-	       ends_with(host, ".localhost") || strcasecmp(host, door->host) == 0 ||
+	       ends_with(host, ".localhost") || strcasecmp(host, server->host) == 0 ||
 	       (host[0] != '\0' &&
-	        (strcasecmp(host, door->name) == 0 || strcasecmp(host, door->advertised) == 0)) ||
-	       is_machine(door, host);
+	        (strcasecmp(host, server->name) == 0 || strcasecmp(host, server->advertised) == 0)) ||
+	       is_machine(server, host);
 }
 
 static bool
@@ -140,27 +136,30 @@ is_own_page(struct slice origin, struct slice host)
 	return false;
 }
 
-/* Those who start, stop and route to members seldom have a certificate. */
 static bool
-is_for_everybody(const char *path)
+is_probe(const struct exchange *exchange)
 {
-	return strcmp(path, "/livez") == 0 || strcmp(path, "/readyz") == 0;
+	for (const struct http_api *const *api = exchange->user->server->apis; *api != NULL; api++)
+		if ((*api)->is_probe != NULL && (*api)->is_probe(exchange->path))
+			return true;
+	return false;
 }
 
 static bool
-may_ask(struct exchange *exchange)
+is_allowed(struct exchange *exchange)
 {
+	struct http_server *server = exchange->user->server;
 	struct slice host = exchange->head.host;
 
-	if (exchange->door->tls.needs_certificate && visitor_name(exchange->visitor)[0] == '\0' &&
-	    !is_for_everybody(exchange->path)) {
+	if (server->tls.needs_certificate && http_connection_certificate_name(exchange->connection)[0] == '\0' &&
+	    !is_probe(exchange)) {
 		exchange_refuse(exchange, 403,
 		                "this member lets in who shows a client's certificate",
 		                "`synod cert issue NAME` makes one: curl --cert NAME.crt --key "
 		                "NAME.key --cacert members.crt");
 		return false;
 	}
-	if (!is_own_host(exchange->door, host)) {
+	if (!is_own_host(server, host)) {
 		exchange_refuse(
 			exchange, 421, "this member does not go by the name in Host",
 			"use its address, localhost or its machine's name; for another one, as "
@@ -175,34 +174,74 @@ may_ask(struct exchange *exchange)
 	return true;
 }
 
-_Static_assert(sizeof routes / sizeof routes[0] <= TALLY_ROUTES, "each has a tally");
+/* ---- routing ---- */
 
-const char *
-route_name(unsigned row, unsigned *methods)
+void
+http_route_label(const void *routes, unsigned row, char *text, size_t size)
 {
-	if (row >= sizeof routes / sizeof routes[0])
-		return NULL;
-	*methods = routes[row].methods;
-	return routes[row].path;
+	const struct http_route *route = (const struct http_route *)routes + row;
+	const char *method = (route->methods & METHOD_GET) != 0    ? "GET"
+	                     : (route->methods & METHOD_PUT) != 0  ? "PUT"
+	                     : (route->methods & METHOD_POST) != 0 ? "POST"
+	                                                           : "DELETE";
+
+	snprintf(text, size, "%s %s", method, route->path);
 }
 
-/* ---- what is asked for ---- */
-
-/* The path behind that of ROUTE; NULL: it is another one. */
-static char *
-rest_of(const struct route *candidate, char *path)
+/* Return how many bytes of PATH the route consumes; 0 if it does not match. */
+static size_t
+match(const struct http_api *api, const struct http_route *route, const char *path)
 {
-	size_t size = strlen(candidate->path);
+	size_t size = strlen(route->path);
 
-	if (strncmp(path, candidate->path, size) != 0)
-		return NULL;
-	if (path[size] == '\0' || (path[size] == '/' && candidate->is_below))
-		return path + size;
-	return strcmp(path + size, "/") == 0 ? path + size + 1 : NULL;
+	if (strncmp(path, route->path, size) != 0)
+		return 0;
+	if (path[size] == '\0' || (path[size] == '/' && route->is_prefix))
+		return size;
+	return api->allows_trailing_slash && strcmp(path + size, "/") == 0 ? size + 1 : 0;
 }
 
-/* Who asks for OPTIONS wants to know the methods; HAProxy, unless told otherwise, whether somebody
- * answers. */
+bool
+router_api_has(const struct http_api *api, const char *path)
+{
+	const struct http_route *routes = api->counters.rows;
+
+	for (unsigned row = 0; row < api->counters.count; row++)
+		if (match(api, &routes[row], path) > 0)
+			return true;
+	return false;
+}
+
+/* Return true if API has taken EXCHANGE.  Otherwise add to METHODS those that its path allows. */
+static bool
+try_api(const struct http_api *api, struct exchange *exchange, unsigned *methods)
+{
+	const struct http_route *routes = api->counters.rows;
+
+	for (unsigned row = 0; row < api->counters.count; row++) {
+		const struct http_route *route = &routes[row];
+		size_t size = match(api, route, exchange->path);
+
+		if (size == 0)
+			continue;
+		*methods |= route->methods;
+		if ((route->methods & exchange->head.method) == 0)
+			continue;
+		exchange->path += size;
+		exchange->tally = &api->counters.tallies[row];
+		if (route->parameters != NULL && (!parameters_check(exchange, route->parameters) ||
+		                                  !headers_check(exchange, route->headers)))
+			return true;
+		if (api->dispatch != NULL)
+			api->dispatch(exchange, row);
+		else
+			route->handler(exchange);
+		return true;
+	}
+	return false;
+}
+
+/* OPTIONS gets a success, because HAProxy uses it for health checks by default. */
 static void
 answer_methods(struct exchange *exchange, unsigned methods)
 {
@@ -223,31 +262,18 @@ answer_methods(struct exchange *exchange, unsigned methods)
 }
 
 static void
-answer(struct exchange *exchange)
+route_request(struct exchange *exchange)
 {
-	bool is_for_nobody =
-		is_for_everybody(exchange->path) || exchange->head.method == METHOD_OPTIONS;
+	bool needs_user = !is_probe(exchange) && exchange->head.method != METHOD_OPTIONS;
 	unsigned methods = 0;
 
 	exchange_waited(exchange);
-	if (!may_ask(exchange) || !health_admits(exchange) ||
-	    (!is_for_nobody && !wing_enter(exchange)) || consul_route(exchange, &methods))
+	if (!is_allowed(exchange) || !shedding_admits(exchange) ||
+	    (needs_user && !authenticate(exchange)))
 		return;
-	for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++) {
-		char *rest = rest_of(&routes[i], exchange->path);
-
-		if (rest == NULL)
-			continue;
-		methods |= routes[i].methods;
-		if ((routes[i].methods & exchange->head.method) == 0)
-			continue;
-		exchange->path = rest;
-		exchange->tally = &exchange->door->gate.options.tallies->http[i];
-		if (parameters_check(exchange, routes[i].parameters) &&
-		    headers_check(exchange, routes[i].headers))
-			routes[i].function(exchange);
-		return;
-	}
+	for (const struct http_api *const *api = exchange->user->server->apis; *api != NULL; api++)
+		if (try_api(*api, exchange, &methods))
+			return;
 	if (methods != 0)
 		answer_methods(exchange, methods);
 	else
@@ -257,9 +283,9 @@ answer(struct exchange *exchange)
 }
 
 void
-route(struct exchange *exchange)
+router_dispatch(struct exchange *exchange)
 {
-	synod_trace_use(exchange->trace.text); /* what is asked of the member for it carries that */
-	answer(exchange);
+	synod_trace_use(exchange->trace.text); /* calls to the member carry the trace */
+	route_request(exchange);
 	synod_trace_use(NULL);
 }

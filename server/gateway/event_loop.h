@@ -1,0 +1,49 @@
+/*
+ * A gateway's thread and its event loop.
+ *
+ * The loop serves the sockets of `transport` and any number of libsynod handles (member_client.h).
+ * All their callbacks run on the loop's thread, so a gateway needs no locks.  Idle handles cost no
+ * time.
+ */
+#ifndef SERVER_GATEWAY_EVENT_LOOP_H
+#define SERVER_GATEWAY_EVENT_LOOP_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "shared/net/transport.h"
+
+struct member_client;
+
+struct event_loop {
+	struct transport *transport; /* NULL: the loop serves handles only */
+	uint64_t now_ms;             /* monotonic time at the start of this turn */
+	int wake_fd;
+	int epoll_fd;
+	struct member_client *scheduled; /* list of the clients to dispatch in this turn */
+	atomic_bool is_closing;
+	pthread_t thread;
+};
+
+/* Return SYNOD_OK or SYNOD_NO_MEMORY.  Call event_loop_fini() in either case, after closing all
+ * streams and listeners. */
+int event_loop_init(struct event_loop *loop, bool has_sockets);
+void event_loop_fini(struct event_loop *loop);
+
+/* Start the thread.  RUN calls event_loop_turn() until `is_closing` is set. */
+int event_loop_start(struct event_loop *loop, void *(*run)(void *context), void *context);
+/* Set `is_closing` and wait for the thread to end. */
+void event_loop_stop(struct event_loop *loop);
+
+/* Interrupt the current or next wait.  May be called from any thread. */
+void event_loop_wake(struct event_loop *loop);
+
+/* Wait for events for at most TIMEOUT_MS (-1: no limit), and handle them. */
+void event_loop_turn(struct event_loop *loop, int timeout_ms);
+
+/* For member_client.c: poll the handle of CLIENT, dispatch it once, or forget it. */
+bool event_loop_add(struct event_loop *loop, struct member_client *client);
+void event_loop_schedule(struct event_loop *loop, struct member_client *client);
+void event_loop_remove(struct event_loop *loop, struct member_client *client);
+
+#endif

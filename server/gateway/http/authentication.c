@@ -1,0 +1,155 @@
+/* Reads the credentials of a request: Basic, Bearer, an API's own token, or a certificate. */
+#include "server/gateway/http/authentication.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "server/gateway/http/api.h"
+#include "server/gateway/http/connection.h"
+#include "server/gateway/http/context_table.h"
+#include "server/gateway/http/router.h"
+#include "server/gateway/http/server.h"
+#include "shared/protocol/access.h"
+#include "shared/tls/transport_tls.h"
+
+#define REJECTED_TTL_MS  3000 /* rejected credentials are not verified again for this time */
+#define CREDENTIALS_SIZE 4096
+
+/* Return what follows SCHEME in an Authorization header; empty if it has another scheme. */
+static struct slice
+after_scheme(struct slice header, const char *scheme)
+{
+	size_t size = strlen(scheme);
+
+	if (header.size <= size || header.bytes[size] != ' ' ||
+	    !slice_is_word((struct slice){header.bytes, size}, scheme))
+		return (struct slice){NULL, 0};
+	while (size < header.size && header.bytes[size] == ' ')
+		size++;
+	return (struct slice){header.bytes + size, header.size - size};
+}
+
+/* Decode "user:password" from base64, with or without padding. */
+static bool
+read_basic(struct slice encoded, struct client_identity *identity, char text[CREDENTIALS_SIZE])
+{
+	size_t size;
+	char *colon;
+
+	while (encoded.size > 0 && encoded.bytes[encoded.size - 1] == '=')
+		encoded.size--;
+	if (encoded.size == 0 ||
+	    sodium_base642bin((unsigned char *)text, CREDENTIALS_SIZE - 1,
+	                      (const char *)encoded.bytes, encoded.size, NULL, &size, NULL,
+	                      sodium_base64_VARIANT_ORIGINAL_NO_PADDING) != 0)
+		return false;
+	text[size] = '\0';
+	colon = strchr(text, ':');
+	if (strlen(text) != size || colon == NULL || colon == text || colon[1] == '\0')
+		return false;
+	*colon = '\0';
+	identity->user = text;
+	identity->password = colon + 1;
+	return true;
+}
+
+/* Return the token in the header or query parameter that an API defines, if there is one. */
+static struct slice
+find_api_token(const struct exchange *exchange)
+{
+	struct slice token = {NULL, 0};
+
+	for (const struct http_api *const *at = exchange->user->server->apis;
+	     *at != NULL && token.size == 0; at++) {
+		const struct http_api *api = *at;
+		const char *parameter = NULL;
+
+		if (api->token_header != NULL)
+			token = head_field(&exchange->head, api->token_header);
+		if (api->token_parameter != NULL)
+			parameter = exchange_parameter(exchange, api->token_parameter);
+		if (token.size == 0 && parameter != NULL && router_api_has(api, exchange->path))
+			token = slice_of(parameter);
+	}
+	return token;
+}
+
+static bool
+is_bearer_optional(const struct exchange *exchange)
+{
+	for (const struct http_api *const *api = exchange->user->server->apis; *api != NULL; api++)
+		if ((*api)->token_header != NULL && router_api_has(*api, exchange->path))
+			return true;
+	return false;
+}
+
+/* Fill IDENTITY with strings in TEXT.  Return false if the credentials are malformed. */
+static bool
+read_secret(const struct exchange *exchange, struct client_identity *identity,
+            char text[CREDENTIALS_SIZE])
+{
+	struct slice header = head_field(&exchange->head, "authorization");
+	struct slice token =
+		header.size > 0 ? after_scheme(header, "bearer") : find_api_token(exchange);
+
+	if (header.size >= CREDENTIALS_SIZE || token.size >= CREDENTIALS_SIZE)
+		return false;
+	if (token.size == 0)
+		return header.size == 0 || read_basic(after_scheme(header, "basic"), identity, text);
+	snprintf(text, CREDENTIALS_SIZE, "%.*s", (int)token.size, (const char *)token.bytes);
+	if (header.size == 0 || is_bearer_optional(exchange)) {
+		identity->user = ACCESS_ANONYMOUS;
+		identity->password = text;
+	} else {
+		identity->token = text;
+	}
+	return true;
+}
+
+bool
+authenticate(struct exchange *exchange)
+{
+	struct http_server *server = exchange->user->server;
+	struct stream *stream = exchange->connection->stream;
+	char text[CREDENTIALS_SIZE], source[300], certificate[CERTIFICATE_ID_SIZE];
+	struct client_identity identity = {.source = source};
+	struct user_context *user;
+
+	stream->ops->peer_address(stream, source, sizeof source);
+	if (!read_secret(exchange, &identity, text)) {
+		exchange_fail(exchange, SYNOD_WRONG_LOGIN,
+		              "Authorization is neither Basic, with user and password, nor Bearer, "
+		              "with a token");
+		return false;
+	}
+	if (!identity_has_secret(&identity)) {
+		const char *name = http_connection_certificate_name(exchange->connection);
+
+		identity.user = name[0] != '\0' ? name : ACCESS_ANONYMOUS;
+		if (name[0] != '\0') {
+			transport_tls_certificate(stream, certificate);
+			identity.certificate = certificate;
+		}
+	}
+	user = context_table_get(server->contexts, &identity);
+	if (user == NULL) {
+		exchange_fail(exchange, SYNOD_BUSY,
+		              "too many users and tokens ask this member over HTTP at once: ask "
+		              "another member too");
+		return false;
+	}
+	user->exchange_count++;
+	user->used_ms = server->loop.now_ms;
+	exchange->user = user;
+	return true;
+}
+
+void
+authentication_failed(struct user_context *user)
+{
+	uint64_t expires_ms = user_context_now_ms(user) + REJECTED_TTL_MS;
+
+	if (identity_has_secret(&user->client.identity) && user->expires_ms > expires_ms)
+		user->expires_ms = expires_ms;
+}

@@ -1,0 +1,451 @@
+/* Reads requests off a connection, one after the other. */
+#include "server/gateway/http/connection.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/base/log.h"
+#include "server/gateway/http/router.h"
+#include "server/gateway/http/server.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+
+/* Of what comes before the answer to the request in front of it was given. */
+#define AHEAD_MAX 65536
+/* Whoever does not read its answers gets no further ones. */
+#define UNREAD_MAX    262144
+
+#define SLOW_MS       30000 /* for a head; for a body, with a millisecond for each byte that came */
+#define IDLE_MS       90000 /* between two requests */
+#define SIGN_MS       15000 /* of life in an endless answer */
+#define PROBE_MS      250   /* from a half-close to the first probe */
+
+#define TLS_HANDSHAKE 0x16 /* the first byte of who speaks TLS */
+#define FRAME_BEGINS  0x00 /* ... and of who takes this for the port of libsynod */
+#define COMPLAINT_MS  60000
+
+const char *
+http_connection_certificate_name(struct http_connection *connection)
+{
+	struct proof proof = {0};
+
+	if (connection->certificate_name == NULL) {
+		if (connection->stream->ops->proof != NULL)
+			connection->stream->ops->proof(connection->stream, &proof);
+		connection->certificate_name = check_strdup(proof.name);
+	}
+	return connection->certificate_name;
+}
+
+static void
+enter(struct http_connection *connection, enum http_state state)
+{
+	connection->state = state;
+	connection->since_ms = connection->server->loop.now_ms;
+}
+
+/* Say why, and leave: what follows on this connection cannot be told from the rest. */
+static void
+turn_away(struct http_connection *connection, unsigned status, const char *why, const char *hint)
+{
+	connection->exchange->head.is_last = true;
+	enter(connection, HTTP_HANDLING);
+	exchange_refuse(connection->exchange, status, why, hint);
+}
+
+/* With a head of SIZE bytes, or none that can be read.  0, or the status with which to refuse it.
+ */
+static unsigned
+make_exchange(struct http_connection *connection, size_t size, const char **why)
+{
+	struct slice head = {connection->input.bytes, size};
+	unsigned status = exchange_new(connection->server, head, &connection->exchange, why);
+
+	connection->exchange->connection = connection;
+	connection->scanned = 0;
+	buffer_consume(&connection->input, size);
+	enter(connection, HTTP_READING_BODY);
+	return status;
+}
+
+static void
+begin_exchange(struct http_connection *connection, size_t size)
+{
+	const char *why = "";
+	unsigned status = make_exchange(connection, size, &why);
+	struct exchange *exchange = connection->exchange;
+
+	if (status != 0) {
+		turn_away(connection, status, why, "nothing was changed");
+	} else if (exchange->head.body_size > BODY_SIZE_MAX) {
+		turn_away(connection, 413, "the body is larger than 4 MiB",
+		          "a node holds at most 1 MiB: store less in one");
+	} else if (exchange->head.wants_continue) {
+		stream_write(connection->stream, slice_of("HTTP/1.1 100 Continue\r\n\r\n"));
+		stream_flush(connection->stream);
+	}
+}
+
+/* Who is greeted with HTTP says at least that the other side speaks no TLS.  The log says more, now
+ * and then. */
+static void
+turn_away_tls(struct http_connection *connection)
+{
+	struct http_server *server = connection->server;
+	const char *why;
+	char address[300];
+
+	if (server->tls_warning_ms == 0 || server->loop.now_ms > server->tls_warning_ms + COMPLAINT_MS) {
+		connection->stream->ops->peer_address(connection->stream, address, sizeof address);
+		log_warning("%s speaks TLS, and this member plain text: it has to ask with "
+		            "http://, or the setting tls is missing here",
+		            address);
+		server->tls_warning_ms = server->loop.now_ms;
+	}
+	make_exchange(connection, 0, &why);
+	turn_away(connection, 400, "this port speaks plain text, and you TLS", "ask it with http://");
+}
+
+static bool
+read_head(struct http_connection *connection)
+{
+	size_t size = head_size(buffer_slice(&connection->input), connection->scanned);
+
+	if (connection->input.size > 0 && connection->input.bytes[0] == TLS_HANDSHAKE) {
+		turn_away_tls(connection);
+		return true;
+	}
+	if (connection->input.size > 0 && connection->input.bytes[0] == FRAME_BEGINS) {
+		const char *why;
+
+		make_exchange(connection, 0, &why);
+		turn_away(connection, 400, "this port speaks HTTP",
+		          "programs with libsynod connect to the port for clients");
+		return true;
+	}
+	if (size == 0 && connection->input.size <= HEAD_SIZE_MAX) {
+		connection->scanned = connection->input.size;
+		return false;
+	}
+	begin_exchange(connection, size <= HEAD_SIZE_MAX ? size : 0);
+	return true;
+}
+
+/* Move what is of the body; true when it is whole. */
+static bool
+take_body(struct http_connection *connection, struct exchange *exchange)
+{
+	struct slice input = buffer_slice(&connection->input);
+	size_t size = exchange->head.body_size - exchange->body.size;
+
+	if (exchange->head.has_chunks) {
+		size = chunks_read(&exchange->chunks, input, &exchange->body, BODY_SIZE_MAX);
+	} else {
+		size = size < input.size ? size : input.size;
+		buffer_append(&exchange->body, input.bytes, size);
+	}
+	buffer_consume(&connection->input, size);
+	CHECK(!exchange->body.failed);
+	return exchange->head.has_chunks ? exchange->chunks.state == CHUNKS_DONE
+	                                 : exchange->body.size == exchange->head.body_size;
+}
+
+/* Is there more to be done with what has arrived? */
+static bool
+read_body(struct http_connection *connection)
+{
+	struct exchange *exchange = connection->exchange;
+	size_t before = exchange->body.size;
+	bool is_whole = take_body(connection, exchange);
+
+	connection->server->request_bodies_size += exchange->body.size - before;
+	if (is_whole) {
+		enter(connection, HTTP_HANDLING);
+		router_dispatch(exchange);
+		return true;
+	}
+	if (exchange->chunks.state == CHUNKS_BROKEN)
+		turn_away(connection, 400, "the chunks of the body are malformed",
+		          "nothing was changed");
+	else if (connection->input.size > 0)
+		turn_away(connection, 413, "the body is larger than 4 MiB",
+		          "a node holds at most 1 MiB: store less in one");
+	else if (connection->server->request_bodies_size > REQUEST_BODIES_SIZE_MAX)
+		turn_away(connection, 503, "too much is being sent to this member",
+		          "try again soon; nothing was changed");
+	else
+		return false;
+	return true;
+}
+
+static bool
+is_reading(const struct http_connection *connection)
+{
+	return connection->stream->ops->pending(connection->stream) <= UNREAD_MAX;
+}
+
+static void
+schedule(struct http_connection *connection)
+{
+	if (connection->is_scheduled)
+		return;
+	connection->is_scheduled = true;
+	TAILQ_INSERT_TAIL(&connection->server->scheduled, connection, scheduled_link);
+	connection->server->scheduled_count++;
+}
+
+void
+http_connection_on_answered(struct http_connection *connection, bool is_last)
+{
+	is_last = is_last || atomic_load(&connection->server->loop.is_closing);
+	enter(connection, is_last ? HTTP_CLOSING : HTTP_READING_HEAD);
+	schedule(connection);
+}
+
+/* Some clients send an empty line after a body (RFC 9112, 2.2): that begins no request. */
+static bool
+has_text(struct slice bytes)
+{
+	for (size_t i = 0; i < bytes.size; i++)
+		if (bytes.bytes[i] != '\r' && bytes.bytes[i] != '\n')
+			return true;
+	return false;
+}
+
+static bool
+has_begun_request(const struct http_connection *connection)
+{
+	return has_text(buffer_slice(&connection->input));
+}
+
+static void
+refuse_incomplete(struct http_connection *connection, unsigned status, const char *why)
+{
+	const char *ignored;
+
+	if (connection->state == HTTP_READING_HEAD)
+		make_exchange(connection, 0, &ignored);
+	turn_away(connection, status, why, "send it again");
+}
+
+/* Handle at most one request: the next one waits until other connections have had their turn. */
+static void
+read_request(struct http_connection *connection)
+{
+	if (connection->state == HTTP_READING_HEAD && (!is_reading(connection) || !read_head(connection))) {
+		if (!connection->is_half_closed || !is_reading(connection))
+			return;
+		if (has_begun_request(connection))
+			refuse_incomplete(connection, 400,
+			                  "the request ends in the middle of its header");
+		else
+			enter(connection, HTTP_CLOSING);
+	} else if (connection->state == HTTP_READING_BODY && !read_body(connection) &&
+	           connection->is_half_closed) {
+		refuse_incomplete(connection, 400, "the request ends in the middle of its body");
+	}
+}
+
+/* Ending a stream gives what was written little time: a slow reader gets all of it before. */
+static void
+leave(struct http_connection *connection)
+{
+	if (connection->is_finishing || connection->stream->ops->pending(connection->stream) > 0)
+		return;
+	connection->is_finishing = true;
+	stream_finish(connection->stream);
+}
+
+/* Do what the input allows, and ask for more.  Never called from inside a route or callback. */
+static void
+serve(struct http_connection *connection)
+{
+	connection->is_being_served = true;
+	read_request(connection);
+	if (connection->state == HTTP_CLOSING)
+		leave(connection);
+	if (!connection->is_receiving &&
+	    (connection->state == HTTP_CLOSING || connection->input.size <= AHEAD_MAX)) {
+		connection->is_receiving = true;
+		stream_receive(connection->stream);
+	}
+	connection->is_being_served = false;
+}
+
+static void
+drop(struct http_connection *connection)
+{
+	struct http_server *server = connection->server;
+
+	LIST_REMOVE(connection, link);
+	server->connection_count--;
+	body_stream_stop(connection);
+	if (connection->exchange != NULL && connection->state == HTTP_READING_BODY)
+		exchange_free(connection->exchange); /* no route has seen it */
+	else if (connection->exchange != NULL)
+		exchange_orphan(connection->exchange);
+	stream_release(connection->stream);
+	buffer_fini(&connection->input);
+	free(connection->certificate_name);
+	free(connection);
+}
+
+void
+http_connections_turn(struct http_server *server)
+{
+	for (size_t count = server->scheduled_count; count > 0; count--) {
+		struct http_connection *connection = TAILQ_FIRST(&server->scheduled);
+
+		TAILQ_REMOVE(&server->scheduled, connection, scheduled_link);
+		server->scheduled_count--;
+		connection->is_scheduled = false;
+		if (connection->is_gone)
+			drop(connection);
+		else
+			serve(connection);
+	}
+}
+
+void
+http_connection_close(struct http_connection *connection)
+{
+	leave(connection);
+	stream_close(connection->stream);
+}
+
+/* ---- the stream's ---- */
+
+/* Called by the poller, or inside serve(), when that asks for more input. */
+static void
+on_data(void *context, struct slice bytes)
+{
+	struct http_connection *connection = context;
+	uint64_t now_ms = connection->server->loop.now_ms;
+
+	connection->is_receiving = false;
+	if (bytes.size == 0) {
+		connection->is_half_closed = true;
+		connection->probe_ms = now_ms + PROBE_MS;
+	}
+	/* The time for a request counts from its first byte, not from the last response. */
+	if (connection->state == HTTP_READING_HEAD && !has_begun_request(connection) && has_text(bytes))
+		connection->since_ms = now_ms;
+	/* Who listens to an answer without an end, or leaves, has nothing more to say. */
+	if (connection->state != HTTP_SENDING_EVENTS && connection->state != HTTP_CLOSING)
+		buffer_append(&connection->input, bytes.bytes, bytes.size);
+	CHECK(!connection->input.failed);
+	if (connection->is_being_served || connection->is_scheduled)
+		schedule(connection);
+	else
+		serve(connection);
+}
+
+/* Called from inside any write to the stream, so it only takes note. */
+static void
+on_close(void *context, int error)
+{
+	struct http_connection *connection = context;
+
+	(void)error;
+	connection->is_gone = true;
+	schedule(connection);
+}
+
+static const struct stream_handler handler = {NULL, on_data, on_close};
+
+void
+http_connection_accept(struct http_server *server, struct stream *stream)
+{
+	static const char full[] = "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 5\r\n"
+				   "Content-Length: 0\r\nConnection: close\r\n\r\n";
+	struct http_connection *connection = check_calloc(1, sizeof *connection);
+
+	connection->server = server;
+	connection->stream = stream;
+	LIST_INSERT_HEAD(&server->connections, connection, link);
+	server->connection_count++;
+	connection->is_receiving = true;
+	enter(connection, server->connection_count > HTTP_CONNECTIONS_MAX ? HTTP_CLOSING : HTTP_READING_HEAD);
+	if (connection->state == HTTP_CLOSING)
+		stream_write(stream, slice_of(full));
+	if (stream->ops->allow_half_close != NULL)
+		stream->ops->allow_half_close(stream);
+	stream_start(stream, &handler, connection);
+	if (connection->state == HTTP_CLOSING) {
+		stream_flush(stream);
+		schedule(connection);
+	}
+}
+
+/* ---- time ---- */
+
+static void
+tick_between_requests(struct http_connection *connection, uint64_t waited_ms)
+{
+	if (connection->input.size > 0 || connection->is_half_closed)
+		schedule(connection); /* it may have read its answers */
+	if (!has_begun_request(connection)) {
+		if (waited_ms > IDLE_MS)
+			http_connection_on_answered(connection, true);
+	} else if (waited_ms > SLOW_MS && !is_reading(connection)) {
+		stream_close(connection->stream);
+	} else if (waited_ms > SLOW_MS && head_size(buffer_slice(&connection->input), 0) == 0) {
+		refuse_incomplete(connection, 408, "the request did not come in time");
+	}
+}
+
+/* Is it time to find out whether a half-closed client is still there? */
+static bool
+is_probe_due(struct http_connection *connection, uint64_t now_ms)
+{
+	if (!connection->is_half_closed || now_ms < connection->probe_ms)
+		return false;
+	connection->probe_ms = now_ms + SIGN_MS;
+	return true;
+}
+
+/* Only requests that can be cancelled wait long enough to be worth a probe. */
+static void
+probe(struct http_connection *connection, uint64_t now_ms)
+{
+	static const char start[] = STATUS_LINE_START;
+
+	if (connection->exchange->on_gone == NULL || connection->probed == sizeof start - 1 ||
+	    !is_probe_due(connection, now_ms))
+		return;
+	stream_write(connection->stream,
+	             (struct slice){(const uint8_t *)start + connection->probed++, 1});
+	stream_flush(connection->stream);
+}
+
+void
+http_connection_tick(struct http_connection *connection, uint64_t now_ms)
+{
+	uint64_t waited_ms = now_ms - connection->since_ms;
+
+	if (connection->is_gone)
+		return;
+	switch (connection->state) {
+	case HTTP_READING_HEAD: tick_between_requests(connection, waited_ms); break;
+	case HTTP_READING_BODY:
+		if (waited_ms > SLOW_MS + connection->exchange->body.size)
+			refuse_incomplete(connection, 408, "the request did not come in time");
+		break;
+	case HTTP_SENDING_EVENTS:
+		if (is_probe_due(connection, now_ms) || waited_ms >= SIGN_MS)
+			exchange_write(connection->exchange, slice_of(":\n\n"), SIZE_MAX);
+		break;
+	case HTTP_CLOSING:
+		if (waited_ms > SLOW_MS)
+			stream_close(connection->stream);
+		else
+			schedule(connection);
+		break;
+	case HTTP_SENDING_BODY:
+		if (waited_ms > IDLE_MS)
+			stream_close(connection->stream);
+		break;
+	case HTTP_HANDLING: probe(connection, now_ms); break;
+	}
+}

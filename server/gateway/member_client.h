@@ -1,0 +1,53 @@
+/* A gateway's connection to its member: a libsynod handle that acts as one user. */
+#ifndef SERVER_GATEWAY_MEMBER_CLIENT_H
+#define SERVER_GATEWAY_MEMBER_CLIENT_H
+
+#include "client/synod.h"
+#include "server/gateway/event_loop.h"
+#include "server/gateway/gateway.h"
+
+/* The user that a client acts as.  All NULL: the ensemble itself, which has every permission. */
+struct client_identity {
+	const char *user; /* without `password`: the gateway has authenticated the user */
+	/* For "anonymous", this is a token that is ignored while access control is off. */
+	const char *password;
+	const char *token;
+	const char *source; /* the caller's address */
+	/* The id of the certificate that names `user` (shared/protocol/revocation.h), or NULL.  The
+	 * member rejects the writes of a revoked certificate. */
+	const char *certificate;
+};
+
+static inline bool
+identity_has_secret(const struct client_identity *identity)
+{
+	return identity->password != NULL || identity->token != NULL;
+}
+
+/* Set the first three fields and zero the rest.  The handle is opened on first use. */
+struct member_client {
+	struct gateway_options options;
+	union { struct client_identity identity, who; }; /* SHIM struct client_identity identity; */
+	struct event_loop *loop; /* NULL after member_client_detach() */
+	struct synod *synod;
+	struct member_client *next_scheduled;
+	bool is_scheduled;
+	bool is_disconnected; /* no further handle is opened */
+	atomic_bool is_closing; /* SHIM */
+};
+
+/* Return the handle, which the loop serves, and open it if necessary.  On failure, log the reason
+ * and return NULL. */
+struct synod *member_client_synod(struct member_client *client);
+
+/* Open a handle for blocking calls, which no event loop serves and which may also query other
+ * members.  May be called from any thread. */
+int member_client_open_blocking(const struct member_client *client, struct synod **synod);
+
+/* Close the handle permanently.  Calls in flight get their results first. */
+void member_client_disconnect(struct member_client *client);
+
+/* Remove CLIENT from its loop, so that another thread can disconnect it. */
+void member_client_detach(struct member_client *client);
+
+#endif

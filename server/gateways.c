@@ -1,0 +1,146 @@
+/* The table of gateways, and the settings that each one takes. */
+#include "server/gateways.h"
+
+#include <string.h>
+
+#include "server/base/log.h"
+#include "server/config/config.h"
+#include "server/gateway/auth_bootstrap.h"
+#include "server/gateway/dns/dns.h"
+#include "server/gateway/http/api.h"
+#include "server/gateway/http/server.h"
+#include "shared/net/naming.h"
+
+extern const struct http_api consul_api, rest_api; /* SHIM */
+extern const struct gateway_counters dns_counters; /* SHIM */
+
+static struct gateway_options
+dialling(const struct config *config, const struct gateway_options *options)
+{
+	struct gateway_options result = *options;
+
+	if (config->tls != CONFIG_TLS_OFF && naming_host_is_any(options->member) &&
+	    config->advertise[0])
+		result.member = config->advertise;
+	return result;
+}
+
+static int
+open_auth_bootstrap(const struct config *config, const struct gateway_options *options,
+                    void **gateway, char *why, size_t size)
+{
+	(void)why;
+	(void)size;
+	if (atomic_load(options->awaits_access_control))
+		*gateway = auth_bootstrap_start(options, config->owner);
+	return SYNOD_OK;
+}
+
+static void
+close_auth_bootstrap(void *gateway)
+{
+	auth_bootstrap_stop(gateway);
+}
+
+/* Without the setting `http`, a member that serves clients on loopback tries the default address.
+ * Another member on this machine may have taken it, which is not an error. */
+static int
+open_http(const struct config *config, const struct gateway_options *options, void **gateway,
+          char *why, size_t size)
+{
+	static const struct http_api *const apis[] = {&consul_api, &rest_api, NULL};
+	const struct gateway_options member = dialling(config, options);
+	bool is_configured = config->http[0] != '\0';
+	const struct http_server_options http = {
+		.address = is_configured ? config->http : HTTP_ADDRESS_DEFAULT,
+		.name = config->http_name,
+		.tls.tls = options->tls,
+		.tls.allows_plain = config->tls == CONFIG_TLS_OPTIONAL,
+		.tls.needs_certificate = config->tls == CONFIG_TLS_ON &&
+	                                 config->tls_clients[0] != '\0' && !config->tls_passwords,
+		.apis = apis,
+	};
+	struct http_server *server;
+	int error;
+
+	if (strcmp(config->http, "off") == 0 ||
+	    (!is_configured && !naming_host_is_loopback(member.member)))
+		return SYNOD_OK;
+	error = http_server_open(&http, &member, &server, why, size);
+	if (error == SYNOD_OK)
+		log_info("HTTP%s on %s", options->tls != NULL ? " over TLS" : "", server->address);
+	else if (!is_configured)
+		log_info("%s; set http to another address, or to off", why);
+	*gateway = server;
+	return is_configured ? error : SYNOD_OK;
+}
+
+static void
+close_http(void *gateway)
+{
+	http_server_close(gateway);
+}
+
+static int
+open_dns(const struct config *config, const struct gateway_options *options, void **gateway,
+         char *why, size_t size)
+{
+	const struct gateway_options member = dialling(config, options);
+	struct dns *dns;
+	int error;
+
+	if (config->dns[0] == '\0' || strcmp(config->dns, "off") == 0)
+		return SYNOD_OK;
+	error = dns_open(config->dns, config->dns_domain, (unsigned)config->dns_ttl, &member, &dns,
+	                 why, size);
+	if (error != SYNOD_OK)
+		return error;
+	log_info("DNS on %s for %s", dns_address(dns), config->dns_domain);
+	*gateway = dns;
+	return SYNOD_OK;
+}
+
+static void
+close_dns(void *gateway)
+{
+	dns_close(gateway);
+}
+
+/* Gateways are opened and closed in this order. */
+static const struct gateway_ops table[] = {
+	{"auth bootstrap", open_auth_bootstrap, close_auth_bootstrap, {NULL}},
+	{"HTTP", open_http, close_http, {&rest_api.counters, &consul_api.counters}},
+	{"DNS", open_dns, close_dns, {&dns_counters}},
+};
+
+#define TABLE_SIZE (sizeof table / sizeof table[0])
+_Static_assert(TABLE_SIZE <= GATEWAYS_MAX, "struct gateways has room for each");
+
+int
+gateways_open(struct gateways *gateways, const struct config *config,
+              const struct gateway_options *options, char *why, size_t size)
+{
+	struct gateway_options complete = *options;
+	size_t count = 0;
+	int error = SYNOD_OK;
+
+	*gateways = (struct gateways){0};
+	for (size_t i = 0; i < TABLE_SIZE; i++)
+		for (size_t k = 0; k < GATEWAY_COUNTERS_MAX && table[i].counters[k] != NULL; k++)
+			gateways->counters[count++] = table[i].counters[k];
+	complete.counters = gateways->counters;
+	for (size_t i = 0; i < TABLE_SIZE && error == SYNOD_OK; i++)
+		error = table[i].open(config, &complete, &gateways->running[i], why, size);
+	return error;
+}
+
+void
+gateways_close(struct gateways *gateways)
+{
+	for (size_t i = 0; i < TABLE_SIZE; i++) {
+		if (gateways->running[i] == NULL)
+			continue;
+		table[i].close(gateways->running[i]);
+		log_debug("%s gateway stopped", table[i].name);
+	}
+}
