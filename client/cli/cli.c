@@ -154,7 +154,7 @@ fail_at_least(const struct cli *cli, const char *subject, int error, uint64_t re
 		must_format("revision %" PRIu64 " was not reached: the ensemble is at %" PRIu64,
 	                    cli->options.number[OPTION_AT_LEAST], revision);
 	int code = cli_refuse(subject, error, what,
-	                      "the number is mistyped, or was told by another ensemble");
+	                      "check the number; it may come from another ensemble");
 
 	free(what);
 	return code;
@@ -164,7 +164,7 @@ fail_at_least(const struct cli *cli, const char *subject, int error, uint64_t re
 static int
 refuse_argument(const struct cli *cli, const char *subject, const char *why)
 {
-	char *hint = must_format("`synod %s --help` shows what it takes", cli->command->name);
+	char *hint = must_format("see `synod %s --help`", cli->command->name);
 	int code = cli_refuse(subject, SYNOD_BAD_ARGUMENT, why, hint);
 
 	free(hint);
@@ -222,7 +222,7 @@ cli_fail(const struct cli *cli, const char *subject, int error, const struct syn
 		      "taken literally",
 		      stderr);
 	if (error_exit_code(error) == EXIT_NO_QUORUM)
-		fprintf(stderr, "; asked: %s", cli_endpoints(cli));
+		fprintf(stderr, "; endpoints: %s", cli_endpoints(cli));
 	fputc('\n', stderr);
 	return error_exit_code(error);
 }
@@ -309,7 +309,7 @@ cli_set_colors(struct cli *cli)
 	else if (strcmp(when, "never") == 0)
 		cli->colors = false;
 	else
-		return cli_usage(cli, "--color: '%s' is none of auto, always, never", when);
+		return cli_usage(cli, "--color: '%s' is not one of auto, always, never", when);
 	return 0;
 }
 
@@ -415,11 +415,11 @@ refuse_login(const struct credentials *credentials, int error, const char *why)
 {
 	if (credentials->access_key[0])
 		return cli_refuse("access key", error, why,
-		                  "it is access.key in the data directory of the member that is "
-		                  "asked, and new at each of its starts");
-	return cli_refuse("who to be", error, why,
-	                  "set SYNOD_TOKEN, or SYNOD_USER and SYNOD_PASSWORD, or write them "
-	                  "into the file of the credentials; see synod(1)");
+		                  "use access.key from the data directory of the member that you "
+		                  "connect to; the key changes at every restart");
+	return cli_refuse("login", error, why,
+	                  "set SYNOD_TOKEN, or SYNOD_USER and SYNOD_PASSWORD, or put them in the "
+	                  "credentials file; see synod(1)");
 }
 
 /* What keeps the credentials from being used; the library has told it to nobody. */
@@ -457,8 +457,8 @@ refuse_credentials(const struct cli *cli, int error)
 	if (code)
 		return code;
 	return cli_refuse("credentials", error, why[0] ? why : error_text(error),
-	                  "mend that, or name the file that `synod init` or `synod cert issue` "
-	                  "printed");
+	                  "fix this, or use the credentials file that `synod init` or `synod cert "
+	                  "issue` printed");
 }
 
 /* Where cli_endpoints() has them from. */
@@ -469,7 +469,7 @@ source_of_endpoints(const struct cli *cli)
 
 	if (cli->options.text[OPTION_ENDPOINTS])
 		return "--endpoints";
-	return variable && variable[0] ? "SYNOD_ENDPOINTS" : "endpoints of the credentials";
+	return variable && variable[0] ? "SYNOD_ENDPOINTS" : "endpoints in the credentials file";
 }
 
 /* An empty file must not silently stand for the default address.  Returns 0 or an exit code. */
@@ -484,10 +484,11 @@ check_empty_credentials(const struct cli *cli)
 	if (file == NULL)
 		file = getenv("SYNOD_CREDENTIALS");
 	if (cli->options.text[OPTION_ENDPOINTS] == NULL && (variable == NULL || !variable[0]))
-		return cli_refuse(file, SYNOD_BAD_CONFIG, CREDENTIALS_ARE_EMPTY ": it is empty",
-		                  "name the file that `synod init` or `synod cert issue` printed");
+		return cli_refuse(
+			file, SYNOD_BAD_CONFIG, CREDENTIALS_ARE_EMPTY ": the file is empty",
+			"use the credentials file that `synod init` or `synod cert issue` printed");
 	if (!cli->quiet)
-		cli_warn(file, "%s: it is empty", CREDENTIALS_ARE_EMPTY);
+		cli_warn(file, "%s: the file is empty", CREDENTIALS_ARE_EMPTY);
 	return 0;
 }
 
@@ -537,7 +538,8 @@ cli_read_options(const struct cli *cli, struct synod_read_options *options)
 		                 kind);
 	if (cli->options.given[OPTION_AT_LEAST]) {
 		if (kind)
-			return cli_usage(cli, "--at-least and --consistency exclude each other");
+			return cli_usage(cli,
+			                 "--at-least and --consistency cannot be used together");
 		options->consistency = SYNOD_AT_LEAST;
 		options->at_least = cli->options.number[OPTION_AT_LEAST];
 	}
@@ -567,11 +569,14 @@ print_overview(FILE *to)
 	      out);
 	for (const struct command *command = commands; command->name; command++)
 		fprintf(out, "  %-10s %s\n", command->name, command->help);
-	fputs("\noptions, before or after the command:\n", out);
+	fputs("\n"
+	      "global options, before or after the command:\n",
+	      out);
 	options_print_help(out, OPTIONS_GLOBAL);
-	fputs("\nexit codes: 0 done, 1 error, 2 usage, 3 not found, 4 conflict, 5 unknown outcome, "
-	      "6 lock lost, 7 no quorum\n`synod COMMAND --help` explains one command, with "
-	      "examples.\n",
+	fputs("\n"
+	      "exit codes: 0 success, 1 error, 2 usage, 3 not found, 4 conflict, 5 unknown "
+	      "outcome, 6 lock lost, 7 no quorum\n"
+	      "Run `synod COMMAND --help` for details and examples.\n",
 	      out);
 	fclose(out);
 	wrap_print(to, must(text), terminal_columns(to));
@@ -592,7 +597,9 @@ print_command_help(const struct command *command)
 	if (command->options & ~OPTIONS_GLOBAL)
 		fputs("\noptions:\n", out);
 	options_print_help(out, command->options & ~OPTIONS_GLOBAL);
-	fputs("\noptions of every command:\n", out);
+	fputs("\n"
+	      "global options:\n",
+	      out);
 	options_print_help(out, OPTIONS_GLOBAL);
 	fclose(out);
 	wrap_print(stdout, must(text), terminal_columns(stdout));
@@ -612,8 +619,8 @@ unknown_command(const struct cli *cli, const char *name)
 	const char *near = suggest(name, command_names);
 
 	if (near)
-		return cli_usage(cli, "there is no command '%s'; did you mean '%s'?", name, near);
-	return cli_usage(cli, "there is no command '%s'", name);
+		return cli_usage(cli, "unknown command '%s'; did you mean '%s'?", name, near);
+	return cli_usage(cli, "unknown command '%s'", name);
 }
 
 /* What the options of the command cannot be, another command may do. */
@@ -692,12 +699,11 @@ run_command(struct cli *cli)
 		return 0;
 	}
 	if (cli->options.given[OPTION_TIMEOUT] && cli->options.number[OPTION_TIMEOUT] == 0)
-		return cli_usage(cli, "--timeout must be more than 0");
+		return cli_usage(cli, "--timeout must be greater than 0");
 	if (cli->word_count < command->words_min)
 		return refuse_too_few(cli);
 	if (cli->word_count > command->words_max)
-		return cli_usage(cli, "'%s' is one argument too many",
-		                 cli->words[command->words_max]);
+		return cli_usage(cli, "unexpected argument '%s'", cli->words[command->words_max]);
 	return command->run(cli);
 }
 

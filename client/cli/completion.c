@@ -37,5 +37,5 @@ command_completion(struct cli *cli)
 		fwrite(scripts[i].begin, 1, size, stdout);
 		return 0;
 	}
-	return cli_usage(cli, "'%s' is none of bash, zsh, fish", cli->words[0]);
+	return cli_usage(cli, "unknown shell '%s'; expected bash, zsh or fish", cli->words[0]);
 }

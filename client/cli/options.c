@@ -206,7 +206,7 @@ describe_problem(struct options *options, option_set allowed, int value, char **
 	if (value == ':') {
 		int option = option_of(optopt);
 
-		snprintf(options->problem, sizeof options->problem, "--%s needs its %s",
+		snprintf(options->problem, sizeof options->problem, "--%s requires an argument: %s",
 		         option >= 0 ? rows[option].word : "?",
 		         option >= 0 ? rows[option].argument : "argument");
 	} else if (optopt >= LONG_ONLY_BASE) {
@@ -215,7 +215,7 @@ describe_problem(struct options *options, option_set allowed, int value, char **
 	} else if (optopt) {
 		snprintf(options->unknown, sizeof options->unknown, "%c", optopt);
 		snprintf(options->problem, sizeof options->problem,
-		         "unknown option '-%c'; a value that begins with '-' goes after '--'",
+		         "unknown option '-%c'; put '--' before a value that starts with '-'",
 		         optopt);
 	} else {
 		describe_unknown(options, allowed, word);

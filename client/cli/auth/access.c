@@ -33,14 +33,13 @@ plan_enable(struct cli *cli, struct rights *rights, void *context)
 	free(*administrator);
 	*administrator = found ? must_copy(found) : NULL;
 	if (!found && !cli->options.given[OPTION_FORCE])
-		return cli_refuse(
-			"access enable", SYNOD_CONFLICT,
-			"nobody could administer the ensemble afterwards",
-			rights_may_have_certificates(cli)
-				? "first `synod access grant NAME admin /`, with the name that is "
-				  "in your certificate"
-				: "first `synod user add NAME`, then `synod access grant NAME "
-				  "admin /`");
+		return cli_refuse("access enable", SYNOD_CONFLICT,
+		                  "the ensemble would have no administrator",
+		                  rights_may_have_certificates(cli)
+		                          ? "first run `synod access grant NAME admin /` with the "
+		                            "name in your certificate"
+		                          : "first run `synod user add NAME`, then `synod access "
+		                            "grant NAME admin /`");
 	if (!rights->is_closed)
 		rights_put(rights, must_copy(ACCESS_CLOSED_PATH), NULL, 0);
 	return 0;
@@ -52,7 +51,7 @@ access_enable(struct cli *cli)
 	char *administrator = NULL, *text;
 	int code = rights_change(cli, plan_enable, &administrator);
 
-	text = must_format("closed: rules count from now on; %s administers the ensemble",
+	text = must_format("access control is enabled; %s is an administrator",
 	                   administrator ? administrator : "nobody");
 	if (code == 0)
 		say(cli, text);
@@ -77,8 +76,8 @@ access_disable(struct cli *cli)
 	int code = rights_change(cli, plan_disable, NULL);
 
 	if (code == 0)
-		say(cli,
-		    "open: everybody who reaches a member may do everything; the rules are kept");
+		say(cli, "access control is disabled: any client that can connect has full access; "
+		         "the rules are kept");
 	return code;
 }
 
@@ -102,7 +101,7 @@ check_subject(const char *subject)
 	    access_name_is_good(slice_of(subject), &why))
 		return 0;
 	return cli_refuse(subject, SYNOD_BAD_ARGUMENT, why,
-	                  "name a user, a role, everyone, or anonymous");
+	                  "give a user, a role, everyone or anonymous");
 }
 
 static int
@@ -114,7 +113,7 @@ check_path(const char *path, const char *hint)
 
 	if (path_check(slice_of(path), &why) == SYNOD_OK)
 		return 0;
-	what = must_format("the path is not valid: %s", why);
+	what = must_format("invalid path: %s", why);
 	code = cli_refuse(path, SYNOD_BAD_PATH, what, hint);
 	free(what);
 	return code;
@@ -164,13 +163,12 @@ access_grant(struct cli *cli)
 	int code = check_subject(grant.subject);
 
 	if (code == 0)
-		code = check_path(
-			grant.path,
-			"the order is WHO RIGHTS PATH, as in: synod access grant web read /app");
+		code = check_path(grant.path, "expected USER|ROLE PERMISSIONS PATH, for example: "
+		                              "synod access grant web read /app");
 	if (code == 0 && !access_parse(slice_of(cli->words[2]), &grant.rights, &wrong))
 		return cli_usage(cli,
-		                 "'%.*s' is no right: there are read, write, create, delete, "
-		                 "lock, watch, admin, all and none",
+		                 "unknown permission '%.*s'; expected read, write, create, delete, "
+		                 "lock, watch, admin, all or none",
 		                 (int)wrong.size, (const char *)wrong.bytes);
 	if (code == 0)
 		code = delegated_ask(cli, &is_delegated);
@@ -187,8 +185,8 @@ access_grant(struct cli *cli)
 	say(cli, text);
 	free(text);
 	if (!grant.is_known)
-		cli_warn(grant.subject, "no user and no role has this name: the rule counts for "
-		                        "whoever has a certificate with it");
+		cli_warn(grant.subject, "no such user or role: the rule applies to any client "
+		                        "whose certificate has this name");
 	return 0;
 }
 
@@ -200,8 +198,9 @@ plan_revoke(struct cli *cli, struct rights *rights, void *context)
 	struct administration before;
 
 	if (!rule)
-		return cli_refuse(grant->subject, SYNOD_NOT_FOUND, "no rule there names him",
-		                  "`synod access show PATH` shows the rules that count at a path");
+		return cli_refuse(grant->subject, SYNOD_NOT_FOUND,
+		                  "there is no rule for this user or role at that path",
+		                  "`synod access show PATH` shows the rules that apply to a path");
 	before = rights_before(cli, rights);
 	rights_delete(rights, rights_rule_path(grant->path, grant->subject));
 	free(rule->path);
@@ -214,7 +213,7 @@ access_revoke(struct cli *cli)
 {
 	struct grant grant = {.subject = cli->words[1], .path = cli->words[2]};
 	int code = check_path(grant.path,
-	                      "the order is WHO PATH, as in: synod access revoke web /app");
+	                      "expected USER|ROLE PATH, for example: synod access revoke web /app");
 	bool is_delegated = false;
 	char *text;
 
@@ -223,7 +222,7 @@ access_revoke(struct cli *cli)
 	if (code == 0)
 		code = is_delegated ? delegated_revoke(cli, grant.subject, grant.path)
 		                    : rights_change(cli, plan_revoke, &grant);
-	text = must_format("%s: no rule at %s any more", grant.subject, grant.path);
+	text = must_format("%s: removed the rule at %s", grant.subject, grant.path);
 	if (code == 0)
 		say(cli, text);
 	free(text);
@@ -267,7 +266,7 @@ access_show(struct cli *cli)
 	cJSON *json = json_object(), *array = json_array();
 	struct rights rights;
 	struct table table;
-	int code = path ? check_path(path, "give one as in: synod access show /app") : 0;
+	int code = path ? check_path(path, "give a path, for example: synod access show /app") : 0;
 
 	if (code == 0)
 		code = rights_read(cli, &rights);
@@ -289,10 +288,10 @@ access_show(struct cli *cli)
 	} else {
 		cJSON_Delete(json);
 		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
-		puts(rights.is_closed
-		             ? "closed: what no rule gives nobody may"
-		             : "open: everybody may do everything, and rules do not count; "
-		               "`synod access enable` closes it");
+		puts(rights.is_closed ? "access control is enabled: requests are denied unless a "
+		                        "rule allows them"
+		                      : "access control is disabled: every client has full access "
+		                        "and the rules are ignored; see `synod access enable`");
 	}
 	table_fini(&table);
 	rights_free(&rights);
@@ -310,7 +309,7 @@ access_check_user(struct cli *cli)
 	char text[ACCESS_TEXT_SIZE];
 	struct table table;
 	int error, code = check_path(
-			   path, "the order is [USER] PATH, as in: synod access check ann /app");
+			   path, "expected [USER] PATH, for example: synod access check ann /app");
 
 	if (code)
 		return code;
@@ -337,9 +336,9 @@ access_check_user(struct cli *cli)
 			fputs(": ", stdout);
 		}
 		printf("%s%s%s\n", text,
-		       access->closed ? "" : ", as everybody: the ensemble is open",
-		       access->rule_count > 0 ? ", by"
-		       : access->closed       ? ": no rule gives more"
+		       access->closed ? "" : ", because access control is disabled",
+		       access->rule_count > 0 ? ", granted by"
+		       : access->closed       ? ": no rule grants more"
 		                              : "");
 		if (access->rule_count > 0)
 			table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
@@ -355,7 +354,7 @@ command_access(struct cli *cli)
 	static const struct word words[] = {
 		{"show", " [PATH]", 0, 1, access_show},
 		{"check", " [USER] PATH", 1, 2, access_check_user},
-		{"grant", " USER|ROLE RIGHTS PATH", 3, 3, access_grant},
+		{"grant", " USER|ROLE PERMISSIONS PATH", 3, 3, access_grant},
 		{"revoke", " USER|ROLE PATH", 2, 2, access_revoke},
 		{"enable", "", 0, 0, access_enable},
 		{"disable", "", 0, 0, access_disable},

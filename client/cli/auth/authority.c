@@ -72,9 +72,9 @@ read_member(char *word, struct place_of_member *member)
 	if (wrong != NULL)
 		return wrong;
 	if (naming_host_is_any(address))
-		return "name the address by which others reach it";
+		return "give an address that other machines can reach";
 	if (naming_port_is_free(address))
-		return "clients need a port from 1 to 65535";
+		return "the client port must be between 1 and 65535";
 	colon = strrchr(address, ':');
 	member->port = (unsigned)atoi(colon + 1);
 	snprintf(member->host, sizeof member->host, "%.*s", (int)(colon - address), address);
@@ -93,7 +93,7 @@ authority_read_members(const struct cli *cli, const char *text,
 		char *whole = must_copy(word);
 		const char *wrong = count < AUTHORITY_MEMBERS_MAX
 		                            ? read_member(word, &members[count])
-		                            : "at most seven members vote";
+		                            : "an ensemble can have at most seven voters";
 
 		for (unsigned i = 0; i < count && wrong == NULL; i++)
 			if (strcmp(members[i].name, members[count].name) == 0)
@@ -135,8 +135,8 @@ write_file(const char *path, const void *bytes, size_t size)
 	int fd = -1, code = 0;
 
 	if (lstat(target, &status) == 0 && !S_ISREG(status.st_mode)) {
-		code = cli_refuse(path, SYNOD_EXISTS, "this is not a regular file",
-		                  "remove it, or let the link point to a file");
+		code = cli_refuse(path, SYNOD_EXISTS, "not a regular file",
+		                  "remove it, or point the link to a regular file");
 	} else {
 		fd = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
 		if (fd < 0 || write(fd, bytes, size) != (ssize_t)size || fsync(fd) != 0 ||
@@ -219,8 +219,8 @@ issue(const struct tls_order *order, const char *path)
 
 	if (error != SYNOD_OK)
 		code = cli_refuse(order->name, error, why,
-		                  "the certificates are made in the directory that `synod init` "
-		                  "made, by its owner: see --dir");
+		                  "certificates must be issued in the directory that `synod init` "
+		                  "created, by the user that owns it; see --dir");
 	if (code == 0 && order->key == NULL)
 		code = write_file(key_path, key.bytes, key.size);
 	if (code == 0)
@@ -258,9 +258,9 @@ authority_found(const char *directory)
 	int code = make_directory(directory);
 
 	if (code == 0 && !is_empty(directory))
-		code = cli_refuse(
-			directory, SYNOD_EXISTS, "the directory is not empty",
-			"name a new one; `synod cert` adds to one that `synod init` made");
+		code = cli_refuse(directory, SYNOD_EXISTS, "the directory is not empty",
+		                  "choose a new directory; use `synod cert` to add to one that "
+		                  "`synod init` created");
 	if (code == 0)
 		code = make_directory(path);
 	/* Ensembles are told apart by it, where a certificate is refused. */
@@ -293,16 +293,17 @@ add(const char *directory, const char *name, const char *whose, struct tls_order
 	order.begin_s = time(NULL) - SKEW_S;
 	order.end_s = time(NULL) + (int64_t)days * DAY_S;
 	if (strcmp(name, "authority") == 0)
-		code = cli_refuse(name, SYNOD_EXISTS, "the authorities are kept under this name",
+		code = cli_refuse(name, SYNOD_EXISTS, "this name is reserved for the CA directory",
 		                  "choose another name");
 	else if (access(authority_key, R_OK) != 0)
-		code = cli_refuse(directory, SYNOD_NOT_FOUND, "there is no authority here",
-		                  "name the directory that `synod init` made with --dir");
+		code = cli_refuse(directory, SYNOD_NOT_FOUND, "no CA found in this directory",
+		                  "use --dir to give the directory that `synod init` created");
 	else if (order.key == NULL && mkdir(place, 0700) != 0)
 		code = errno == EEXIST
-		               ? cli_refuse(place, SYNOD_EXISTS, "there is one of this name",
-		                            "`synod cert renew` gives it another certificate; or "
-		                            "choose another name")
+		               ? cli_refuse(
+					 place, SYNOD_EXISTS,
+					 "a certificate with this name already exists",
+					 "renew it with `synod cert renew`, or choose another name")
 		               : cli_fail_system(place, errno);
 	if (code == 0)
 		code = issue(&order, path);
@@ -326,28 +327,24 @@ configuration_of(const struct place_of_member *member, const char *peers)
 	                                         "owner = \"admin\"\n",
 	                                         peers)
 	                           : must_copy("");
-	char *text =
-		must_format("# Member '%s' of an ensemble that encrypts: synod.conf(5) explains "
-	                    "the settings.\n"
-	                    "# ${SYNOD_CONFIG_DIR} is the directory of this file, and where the "
-	                    "files below are.\n"
-	                    "name = \"%s\"\n"
-	                    "%s"
-	                    "clients = \"%s:%u\"\n"
-	                    "data = \"${SYNOD_CONFIG_DIR}/data\"\n"
-	                    "\n"
-	                    "tls = on\n"
-	                    "tls_certificate = \"%s.crt\"\n"
-	                    "tls_key = \"%s.key\"\n"
-	                    "tls_members = \"members.crt\"\n"
-	                    "tls_clients = \"clients.crt\"\n"
-	                    "# Let in those who have a password or token, and no certificate:\n"
-	                    "#tls_passwords = on\n"
-	                    "\n"
-	                    "# Console, metrics and HTTP, for whoever has a client's certificate:\n"
-	                    "#http = \"%s:7480\"\n",
-	                    member->name, member->name, line, member->host, member->port,
-	                    member->name, member->name, member->host);
+	char *text = must_format(
+		"# Member '%s' of an ensemble that uses TLS. See synod.conf(5) for the settings.\n"
+		"# ${SYNOD_CONFIG_DIR} is the directory of this file. It also holds the files "
+	        "named below.\n"
+		"name = \"%s\"\n"
+		"%sclients = \"%s:%u\"\n"
+		"data = \"${SYNOD_CONFIG_DIR}/data\"\n\n"
+		"tls = on\n"
+		"tls_certificate = \"%s.crt\"\n"
+		"tls_key = \"%s.key\"\n"
+		"tls_members = \"members.crt\"\n"
+		"tls_clients = \"clients.crt\"\n"
+		"# Also accept clients that have a password or token but no certificate:\n"
+		"#tls_passwords = on\n\n"
+		"# Serve the console, metrics and HTTP API to clients with a certificate:\n"
+		"#http = \"%s:7480\"\n",
+		member->name, member->name, line, member->host, member->port, member->name,
+		member->name, member->host);
 
 	free(line);
 	return text;
@@ -382,8 +379,8 @@ authority_add_client(const char *directory, const char *name, const char *endpoi
 {
 	const struct tls_order order = {.use = TLS_USE_CLIENT};
 	char *file = must_format("%s/%s/credentials", directory, name);
-	char *text = must_format("# For clients as '%s': synod --credentials FILE, or "
-	                         "SYNOD_CREDENTIALS=FILE for every program.\n"
+	char *text = must_format("# Credentials of '%s'. Use synod --credentials FILE, or "
+	                         "SYNOD_CREDENTIALS=FILE for any client.\n"
 	                         "endpoints = %s\n"
 	                         "authority = members.crt\n"
 	                         "certificate = %s.crt\n"
@@ -410,10 +407,11 @@ authority_renew(const char *directory, const char *name, const char *host, unsig
 	int error = tls_look(path, &facts, why), code;
 
 	if (error != SYNOD_OK) {
-		code = cli_refuse(name, error, why, "`synod cert ls` shows whose there are");
+		code = cli_refuse(name, error, why, "`synod cert ls` lists the certificates");
 	} else if (host != NULL && facts.use != TLS_USE_MEMBER) {
-		code = cli_refuse(name, SYNOD_BAD_ARGUMENT, "this is a client, without an address",
-		                  "`synod cert renew NAME` needs none");
+		code = cli_refuse(name, SYNOD_BAD_ARGUMENT,
+		                  "this is a client certificate, which has no address",
+		                  "use `synod cert renew NAME` without --member");
 	} else {
 		struct tls_order order = {
 			.use = facts.use, .hosts = host != NULL ? host : facts.hosts, .key = key};
@@ -442,11 +440,11 @@ authority_renew_ca(const char *directory, const char *whose)
 
 	if (error != SYNOD_OK)
 		code = cli_refuse(directory, error, why,
-		                  "name the directory that `synod init` made with --dir");
+		                  "use --dir to give the directory that `synod init` created");
 	else if (!facts.is_own_root)
 		code = cli_refuse(certificate, SYNOD_BAD_ARGUMENT,
-		                  "`synod init` has not made this CA",
-		                  "renew it where it was made");
+		                  "this CA was not created by `synod init`",
+		                  "renew it with the tool that created it");
 	else
 		code = issue(&order, path);
 	free(path);

@@ -93,7 +93,7 @@ check_client(const char *name)
 
 	if (access_name_is_good(slice_of(name), &wrong) &&
 	    (strchr(". ", name[0]) != NULL || name[strlen(name) - 1] == ' '))
-		wrong = "this name begins with '.' or a blank, or ends with one";
+		wrong = "a name must not start with '.', or start or end with a space";
 	return wrong;
 }
 
@@ -164,8 +164,9 @@ for_all(struct cli *cli, const char *directory,
 	int code = 0;
 
 	if (count == 0)
-		code = cli_refuse(directory, SYNOD_NOT_FOUND, "there are no certificates here",
-		                  "name the directory that `synod init` made with --dir");
+		code = cli_refuse(directory, SYNOD_NOT_FOUND,
+		                  "no certificates found in this directory",
+		                  "use --dir to give the directory that `synod init` created");
 	for (size_t i = 0; i < count; i++) {
 		if (code == 0)
 			code = visit(cli, directory, names[i], context);
@@ -232,7 +233,7 @@ find_revoked(struct cli *cli, struct revoked *revoked)
 		return;
 	if (cli->synod != NULL)
 		synod_problem(cli->synod, problem, sizeof problem);
-	cli_warn("revoked certificates", "not known: %s (%s)",
+	cli_warn("revoked certificates", "status unknown: %s (%s)",
 	         problem[0] ? problem : error_text(error), error_name(error));
 }
 
@@ -407,7 +408,7 @@ renew_cas(struct cli *cli, const char *directory)
 	int code = 0;
 
 	if (cli->options.given[OPTION_DAYS])
-		return cli_usage(cli, "the CAs are renewed for 10 years: leave --days out");
+		return cli_usage(cli, "CAs are always renewed for 10 years: omit --days");
 	for (size_t i = 0; i < CA_COUNT && code == 0; i++)
 		code = authority_renew_ca(directory, ca_names[i]);
 	return code == 0 ? for_all(cli, directory, copy_cas, NULL) : code;
@@ -520,7 +521,7 @@ show_file(struct cli *cli, const char *file, struct view *view)
 	int error = tls_look(file, &facts, why);
 
 	if (error != SYNOD_OK)
-		return cli_refuse(file, error, why, "name a certificate in PEM");
+		return cli_refuse(file, error, why, "give a certificate file in PEM format");
 	find_revoked(cli, &view->revoked);
 	if (cli->json)
 		show_json(view, &facts);
@@ -585,7 +586,7 @@ command_cert(struct cli *cli)
 
 	if (cli->options.given[OPTION_DAYS] &&
 	    (cli->options.number[OPTION_DAYS] == 0 || cli->options.number[OPTION_DAYS] > 3650))
-		return cli_usage(cli, "--days must be from 1 to 3650");
+		return cli_usage(cli, "--days must be between 1 and 3650");
 	if (strcmp(what, "renew") == 0 && name != NULL && strcmp(name, "authority") == 0)
 		return renew_cas(cli, directory);
 	if ((strcmp(what, "issue") == 0 || strcmp(what, "renew") == 0) && !cli->quiet)
@@ -604,6 +605,7 @@ command_cert(struct cli *cli)
 	if (strcmp(what, "show") == 0 && name != NULL)
 		return show(cli, directory, name);
 	return cli_usage(cli,
-	                 "'%s' is none of issue [NAME], renew [NAME], revoke NAME, ls, show FILE",
+	                 "unknown subcommand '%s'; expected issue [NAME], renew [NAME], revoke "
+	                 "NAME, ls or show FILE",
 	                 what);
 }

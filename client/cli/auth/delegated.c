@@ -66,6 +66,6 @@ delegated_revoke(struct cli *cli, const char *subject, const char *path)
 	if (error != SYNOD_NOT_FOUND)
 		return finish(cli, path, error, result);
 	synod_result_free(result);
-	return cli_refuse(subject, error, "no rule at this path has that name",
+	return cli_refuse(subject, error, "there is no rule for this user or role at that path",
 	                  "`synod access check USER PATH` shows the rules for a user");
 }

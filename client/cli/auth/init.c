@@ -80,7 +80,8 @@ print_steps(const struct founding *founding, const char *directory)
 	printf("# Then, as the administrator:\n"
 	       "export SYNOD_CREDENTIALS=%s/%s/credentials\n"
 	       "synod status\n"
-	       "# Keep %s/authority safe: whoever has it can make certificates for anybody.\n",
+	       "# Keep %s/authority secret: its keys can issue a certificate for any user or "
+	       "member.\n",
 	       place, ADMINISTRATOR, place);
 	free(place);
 }
@@ -96,15 +97,16 @@ command_init(struct cli *cli)
 	int code;
 
 	if (members == NULL)
-		return cli_usage(cli, "--member says who belongs to it: "
+		return cli_usage(cli, "--member is required, for example: --member "
 		                      "a=10.0.0.1:7400,b=10.0.0.2:7400,c=10.0.0.3:7400");
 	founding.count = authority_read_members(cli, members, founding.members);
 	if (founding.count == 0)
 		return EXIT_USAGE;
 	for (unsigned i = 0; i < founding.count; i++)
 		if (strcmp(founding.members[i].name, ADMINISTRATOR) == 0)
-			return cli_usage(cli, "--member: '" ADMINISTRATOR
-			                      "' is the administrator: choose another name");
+			return cli_usage(
+				cli, "--member: '" ADMINISTRATOR
+				     "' is reserved for the administrator: choose another name");
 	founding.peers = list(&founding, true);
 	founding.endpoints = list(&founding, false);
 	code = write_all(&founding, cli->words[0], days);

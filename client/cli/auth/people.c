@@ -25,16 +25,16 @@ check_name(const char *name)
 	if (access_name_is_good(slice_of(name), &why))
 		return 0;
 	return cli_refuse(name, SYNOD_BAD_ARGUMENT, why,
-	                  "choose another name, without '/', of at most 64 bytes");
+	                  "choose a name of at most 64 bytes without '/'");
 }
 
 /* A rule for one would count for the other. */
 static int
 refuse_same_name(const char *name, const char *as)
 {
-	char *what = must_format("there is a %s of this name", as);
+	char *what = must_format("a %s with this name already exists", as);
 	int code = cli_refuse(name, SYNOD_EXISTS, what,
-	                      "users and roles share their names: choose another");
+	                      "a user and a role cannot have the same name: choose another");
 
 	free(what);
 	return code;
@@ -43,8 +43,7 @@ refuse_same_name(const char *name, const char *as)
 static int
 refuse_unknown(const char *name)
 {
-	return cli_refuse(name, SYNOD_NOT_FOUND, "no user has this name",
-	                  "`synod user ls` shows all of them");
+	return cli_refuse(name, SYNOD_NOT_FOUND, "no such user", "`synod user ls` lists the users");
 }
 
 static char *
@@ -78,8 +77,8 @@ plan_password(struct cli *cli, struct rights *rights, void *context)
 
 	(void)cli;
 	if (change->is_new && person && person->has_password)
-		return cli_refuse(change->name, SYNOD_EXISTS, "this user exists already",
-		                  "`synod user passwd` gives him another password");
+		return cli_refuse(change->name, SYNOD_EXISTS, "this user already exists",
+		                  "use `synod user passwd` to change the password");
 	if (!change->is_new && !person)
 		return refuse_unknown(change->name);
 	if (rights_is_role(rights, change->name))
@@ -128,9 +127,9 @@ change_own(struct cli *cli, const struct secret_change *change)
 	int code = 0;
 
 	if (error == SYNOD_NOT_FOUND)
-		code = cli_refuse(change->name, error, "this user has no password yet",
-		                  "whoever administers the ensemble gives him the first one with "
-		                  "`synod user add`");
+		code = cli_refuse(
+			change->name, error, "this user has no password yet",
+			"an administrator must set the first password with `synod user add`");
 	else if (error != SYNOD_OK)
 		code = cli_fail(cli, change->name, error, result);
 	synod_result_free(result);
@@ -147,7 +146,7 @@ set_password(struct cli *cli, bool is_new, const char *done)
 	bool sees_others = true;
 
 	if (cli->options.given[OPTION_TTL])
-		return cli_usage(cli, "--ttl is for tokens: a password does not end by itself");
+		return cli_usage(cli, "--ttl applies only to tokens: passwords do not expire");
 	if (code == 0 && !is_new)
 		code = ask_for_others(cli, &sees_others);
 	if (code == 0 && sees_others)
@@ -261,15 +260,16 @@ plan_revoke(struct cli *cli, struct rights *rights, void *context)
 			continue;
 		if (found) {
 			buffer_fini(&path);
-			return cli_refuse(id, SYNOD_BAD_ARGUMENT, "several tokens begin like this",
-			                  "give more of what `synod user tokens` shows");
+			return cli_refuse(id, SYNOD_BAD_ARGUMENT,
+			                  "this prefix matches several tokens",
+			                  "give more of the ID that `synod user tokens` shows");
 		}
 		found = token;
 	}
 	buffer_fini(&path);
 	if (!found)
-		return cli_refuse(id, SYNOD_NOT_FOUND, "there is no such token",
-		                  "`synod user tokens` shows all of them");
+		return cli_refuse(id, SYNOD_NOT_FOUND, "no such token",
+		                  "`synod user tokens` lists the tokens");
 	rights_delete(rights, must_format("%s/%s", ACCESS_TOKENS_PATH, found->id));
 	return 0;
 }
@@ -280,7 +280,7 @@ user_revoke(struct cli *cli)
 	int code = rights_change(cli, plan_revoke, cli->words[1]);
 
 	if (code == 0)
-		say_done(cli, "the token opens nothing any more");
+		say_done(cli, "the token was revoked");
 	return code;
 }
 
@@ -465,7 +465,7 @@ user_remove(struct cli *cli)
 	if (!is_known)
 		return refuse_unknown(name);
 	code = rights_change(cli, plan_removal, (void *)name);
-	text = must_format("%s is gone, with tokens, roles and rules", name);
+	text = must_format("removed user %s and its tokens, roles and rules", name);
 	if (code == 0)
 		say_done(cli, text);
 	free(text);
@@ -490,8 +490,8 @@ plan_role_add(struct cli *cli, struct rights *rights, void *context)
 	if (is_self || rights_find_person(rights, change->role))
 		return refuse_same_name(change->role, "user");
 	if (rights_is_role(rights, change->user))
-		return cli_refuse(change->user, SYNOD_BAD_ARGUMENT, "this is a role itself",
-		                  "roles have users: add each of them");
+		return cli_refuse(change->user, SYNOD_BAD_ARGUMENT, "this is a role, not a user",
+		                  "roles cannot be nested: add each user to the role");
 	rights_put(rights, must_format("%s/%s/%s", ACCESS_ROLES_PATH, change->role, change->user),
 	           NULL, 0);
 	return 0;
@@ -539,9 +539,9 @@ plan_role_remove(struct cli *cli, struct rights *rights, void *context)
 	if (!is_there) {
 		free(before.self);
 		return cli_refuse(change->user ? change->user : change->role, SYNOD_NOT_FOUND,
-		                  change->user ? "he does not have this role"
-		                               : "there is no such role",
-		                  "`synod role ls` shows who has which");
+		                  change->user ? "the user does not have this role"
+		                               : "no such role",
+		                  "`synod role ls` lists the roles and their users");
 	}
 	for (size_t i = 0; i < rights->rule_count && !change->user; i++) {
 		if (strcmp(rights->rules[i].subject, change->role) != 0)
@@ -559,10 +559,10 @@ role_remove(struct cli *cli)
 {
 	struct role_change change = {cli->words[1], cli->words[2]};
 	int code = rights_change(cli, plan_role_remove, &change);
-	char *text =
-		must_format("%s%s%s", change.user ? change.user : change.role,
-	                    change.user ? " has no longer the role " : " is gone, with its rules",
-	                    change.user ? change.role : "");
+	char *text = must_format("%s%s%s", change.user ? change.user : change.role,
+	                         change.user ? " no longer has the role "
+	                                     : " was removed, with its rules",
+	                         change.user ? change.role : "");
 
 	if (code == 0)
 		say_done(cli, text);

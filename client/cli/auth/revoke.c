@@ -291,11 +291,11 @@ record(struct cli *cli, const struct tls_facts *facts, bool is_by_name)
 	if (cli->quiet)
 		return 0;
 	if (is_by_name)
-		cli_warn(facts->name, "all certificates issued so far are revoked; deleting the "
-		                      "printed node undoes this");
+		cli_warn(facts->name, "all certificates issued to this name so far are revoked; to "
+		                      "undo this, delete the node that was printed");
 	else
-		cli_warn(facts->name,
-		         "this certificate is revoked; others of this name stay valid");
+		cli_warn(facts->name, "this certificate is revoked; other certificates with this "
+		                      "name stay valid");
 	return 0;
 }
 
@@ -303,7 +303,7 @@ int
 revoke_run(struct cli *cli, const char *directory, const char *name)
 {
 	char *path = authority_certificate(directory, name);
-	char why[TLS_WHY_SIZE] = "there is no certificate of this name";
+	char why[TLS_WHY_SIZE] = "no certificate has this name";
 	bool is_by_name = access(path, F_OK) == 0, is_forced = cli->options.given[OPTION_FORCE];
 	struct tls_facts facts;
 	struct stat status;
@@ -314,17 +314,16 @@ revoke_run(struct cli *cli, const char *directory, const char *name)
 	free(path);
 	if (error != SYNOD_OK)
 		return cli_refuse(name, error, why,
-		                  "`synod cert ls` shows the names; or name a certificate in PEM");
+		                  "`synod cert ls` lists the names; you can also give a "
+		                  "certificate file in PEM format");
 	if (facts.use == TLS_USE_AUTHORITY)
-		return cli_refuse(name, SYNOD_BAD_ARGUMENT,
-		                  "this is the certificate of an authority",
-		                  "take it out of tls_members or tls_clients of every member");
+		return cli_refuse(name, SYNOD_BAD_ARGUMENT, "this is a CA certificate",
+		                  "remove it from tls_members or tls_clients on every member");
 	is_by_name = is_by_name && facts.name[0] != '\0' && strchr(facts.name, '/') == NULL;
 	if (!is_forced && is_own(cli, &facts, is_by_name))
 		return cli_refuse(name, SYNOD_CONFLICT,
-		                  "this is the certificate with which you ask: no member would let "
-		                  "you in any more",
-		                  "have another administrator do it, or use --force");
+		                  "this is your own certificate: revoking it would lock you out",
+		                  "ask another administrator to revoke it, or use --force");
 	code = cli_open(cli);
 	if (code == 0 && !is_forced && facts.use == TLS_USE_MEMBER)
 		code = check_quorum(cli, directory, &facts);

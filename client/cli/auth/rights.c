@@ -23,9 +23,9 @@ static int
 fail(const struct cli *cli, const char *path, int error, const struct synod_result *result)
 {
 	if (error == SYNOD_RESERVED)
-		return cli_refuse("users and rights", error,
-		                  "not every member runs synod 0.2.0 or a later version",
-		                  "`synod status` shows their versions");
+		return cli_refuse("users and permissions", error,
+		                  "access control needs synod 0.2.0 or later on every member",
+		                  "`synod doctor` shows the members' versions");
 	return cli_fail(cli, path, error, result);
 }
 
@@ -378,13 +378,13 @@ rights_check(const struct cli *cli, const struct rights *rights, struct administ
 	int code = 0;
 
 	if (!is_free && before.had_one && !rights_administrator(cli, rights))
-		code = cli_refuse("users and rights", SYNOD_CONFLICT,
-		                  "nobody could administer the ensemble any more",
-		                  "give somebody else admin at / first, or use --force");
+		code = cli_refuse("users and permissions", SYNOD_CONFLICT,
+		                  "the ensemble would have no administrator",
+		                  "first grant admin on / to another user, or use --force");
 	else if (!is_free && before.self && !rights_administers(rights, before.self))
 		code = cli_refuse(before.self, SYNOD_CONFLICT,
-		                  "you could not administer the ensemble any more",
-		                  "let another administrator do it, or use --force");
+		                  "you would lose your own admin permission on /",
+		                  "ask another administrator to do this, or use --force");
 	free(before.self);
 	return code;
 }
@@ -524,7 +524,7 @@ rights_change(struct cli *cli, rights_plan *plan, void *context)
 		if (code != 0 || (!is_late && count <= CHANGES_MAX))
 			return code;
 		if (is_late && monotonic_ns() >= deadline_ns)
-			return cli_refuse("users and rights", SYNOD_CONFLICT,
-			                  "others change them all the time", "try again");
+			return cli_refuse("users and permissions", SYNOD_CONFLICT,
+			                  "too many concurrent changes", "try again");
 	}
 }

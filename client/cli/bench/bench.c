@@ -16,7 +16,7 @@ bench_prefix(const struct cli *cli, const char **prefix)
 	if (!*prefix)
 		*prefix = "/bench";
 	if ((*prefix)[0] != '/' || (*prefix)[1] == '\0')
-		return cli_usage(cli, "--prefix: '%s' is no path below /", *prefix);
+		return cli_usage(cli, "--prefix: '%s' is not a valid path below /", *prefix);
 	return 0;
 }
 
@@ -83,15 +83,14 @@ command_bench(struct cli *cli)
 
 	if (cli->options.given[OPTION_HISTORY]) {
 		if (kind)
-			return cli_usage(cli, "--history has its own workload: leave out '%s'",
-			                 kind);
+			return cli_usage(cli, "--history has its own workload: omit '%s'", kind);
 		return bench_history(cli);
 	}
 	if (!kind)
-		return cli_usage(cli, "say what to measure: " KINDS);
+		return cli_usage(cli, "the workload is missing; expected one of " KINDS);
 	for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
 		if (strcmp(kind, kinds[i].name) == 0)
 			return kinds[i].run(cli);
 	}
-	return cli_usage(cli, "'%s' is none of " KINDS, kind);
+	return cli_usage(cli, "unknown workload '%s'; expected one of " KINDS, kind);
 }

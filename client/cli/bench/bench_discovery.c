@@ -360,15 +360,16 @@ report(const struct discovery_bench *bench)
 		return;
 	}
 	for (size_t i = 0; i < sizeof picks / sizeof picks[0]; i++)
-		printf("pick of %zu instances: %.0f ns, in each of %u threads at a time %.0f ns\n",
+		printf("pick from %zu instances: %.0f ns; with %u concurrent threads %.0f ns\n",
 		       picks[i]->instances, picks[i]->one_ns, bench->threads, picks[i]->many_ns);
-	printf("a change of %zu instances is picked from after %.3f ms (median), %.3f ms (p99)\n",
+	printf("a change among %zu instances reaches the picker after %.3f ms (median), %.3f ms "
+	       "(p99)\n",
 	       bench->instances, bench->changes.median_ms, bench->changes.p99_ms);
 	printf("a resolver of %zu instances starts in %.1f ms (median), %.1f ms (max)\n",
 	       bench->instances, bench->starts.median_ms, bench->starts.max_ms);
-	printf("registered at one member, known at %s after %.2f ms (median), %.2f ms (p99), "
-	       "%zu rounds\n",
-	       bench->is_one_member ? "the same" : "another", bench->told.median_ms,
+	printf("registered at one member, visible at %s after %.2f ms (median), %.2f ms (p99), %zu "
+	       "rounds\n",
+	       bench->is_one_member ? "the same member" : "another", bench->told.median_ms,
 	       bench->told.p99_ms, bench->rounds);
 }
 
@@ -385,8 +386,10 @@ bench_discovery(struct cli *cli)
 
 	if (bench.instances <= FEW || bench.instances > INSTANCES_MAX || bench.rounds == 0 ||
 	    bench.rounds > ROUNDS_MAX)
-		code = cli_usage(cli, "--nodes is %d to %d, --rounds 1 to %d here", FEW + 1,
-		                 INSTANCES_MAX, ROUNDS_MAX);
+		code = cli_usage(cli,
+		                 "--nodes must be between %d and %d, and --rounds between 1 and "
+		                 "%d, for this workload",
+		                 FEW + 1, INSTANCES_MAX, ROUNDS_MAX);
 	if (code == 0)
 		code = cli_open(cli);
 	if (code)

@@ -95,7 +95,8 @@ begin(struct fleet *fleet, struct cli *cli, size_t count)
 {
 	*fleet = (struct fleet){.cli = cli};
 	if (count == 0 || count > FLEET_MAX)
-		return cli_usage(cli, "--connections is 1 to %d here", FLEET_MAX);
+		return cli_usage(cli, "--connections must be between 1 and %d for this workload",
+		                 FLEET_MAX);
 	fleet->handles = must_calloc(count, sizeof *fleet->handles);
 	return 0;
 }

@@ -239,7 +239,7 @@ check_done(void *context, const struct synod_result *result)
 	} else if (node->size != strlen(call->value) ||
 	           memcmp(node->data, call->value, node->size) != 0) {
 		check->different++;
-		problem = "holds another value than the acknowledged one";
+		problem = "its value differs from the acknowledged one";
 	}
 	if (problem && check->lost + check->different + check->unread <= DIFFERENCES_NAMED)
 		cli_warn(call->path, "%s", problem);
@@ -316,7 +316,8 @@ bench_gap_check(struct cli *cli)
 		if (check_line(&check, line))
 			count++;
 		else
-			code = cli_usage(cli, "%s: line %" PRIu64 " is no record", name, count + 1);
+			code = cli_usage(cli, "%s: line %" PRIu64 " is not a valid record", name,
+			                 count + 1);
 	}
 	pipeline_drain(&check.pipeline);
 	pipeline_fini(&check.pipeline);

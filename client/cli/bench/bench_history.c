@@ -254,7 +254,9 @@ history_configure(struct history *history, uint64_t *clients)
 	history->key_count = bench_number(cli, OPTION_KEYS, 8);
 	if (*clients == 0 || *clients > 1000 || history->key_count == 0 ||
 	    history->key_count > 100000)
-		return cli_usage(cli, "--clients is 1 to 1000, --keys 1 to 100,000");
+		return cli_usage(
+			cli,
+			"--clients must be between 1 and 1000, and --keys between 1 and 100,000");
 	history->ops_left = has_ops ? (int_fast64_t)cli->options.number[OPTION_OPS] : INT64_MAX;
 	history->end_ns =
 		seconds_ms ? monotonic_ns() + seconds_ms * NANOSECONDS_PER_MS : UINT64_MAX;

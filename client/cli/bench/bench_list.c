@@ -86,7 +86,8 @@ bench_list(struct cli *cli)
 	int code = bench_prefix(cli, &prefix);
 
 	if (code == 0 && (count == 0 || count > 1000000 || rounds == 0 || rounds > 100000))
-		code = cli_usage(cli, "--nodes is 1 to 1000000, --rounds 1 to 100000 here");
+		code = cli_usage(cli, "--nodes must be between 1 and 1000000, and --rounds between "
+		                      "1 and 100000, for this workload");
 	if (code == 0)
 		code = cli_open(cli);
 	if (code)

@@ -33,21 +33,22 @@ load_configure(struct load *load, const char *kind)
 	if (code)
 		return code;
 	if (load->outstanding == 0 || load->connections == 0 || load->nodes == 0)
-		return cli_usage(cli, "--outstanding, --connections and --nodes are at least 1");
+		return cli_usage(cli,
+		                 "--outstanding, --connections and --nodes must be at least 1");
 	/* A connection without a call would measure nothing. */
 	if (load->connections > load->outstanding && !cli->options.given[OPTION_CONNECTIONS])
 		load->connections = load->outstanding;
 	if (load->connections > load->outstanding)
-		return cli_usage(cli, "--connections is at most --outstanding");
+		return cli_usage(cli, "--connections must not exceed --outstanding");
 	if (load->outstanding > load->connections * LOAD_CONNECTION_MAX)
-		return cli_usage(cli, "--outstanding is at most %d for each connection",
+		return cli_usage(cli, "--outstanding must be at most %d per connection",
 		                 LOAD_CONNECTION_MAX);
 	if (load->nodes > 10000000)
-		return cli_usage(cli, "--nodes is at most 10,000,000");
+		return cli_usage(cli, "--nodes must be at most 10,000,000");
 	if (load->size_bytes > SIZE_MAX_BYTES)
-		return cli_usage(cli, "--size is at most 1M");
+		return cli_usage(cli, "--size must be at most 1M");
 	if (load->seconds_ms == 0)
-		return cli_usage(cli, "--seconds must be more than 0");
+		return cli_usage(cli, "--seconds must be greater than 0");
 	return 0;
 }
 
@@ -151,11 +152,12 @@ load_report(const struct load *load)
 	else
 		report_print(load, report);
 	if (report->histogram.count == 0) {
-		cli_warn("bench", "not one operation succeeded (TIMEOUT)\n  see `synod status`");
+		cli_warn("bench", "no operation succeeded (TIMEOUT)\n"
+		                  "  see `synod status`");
 		code = EXIT_ERROR;
 	}
 	if (load->refused)
-		code = cli_fail(load->cli, "bench: calls were refused", load->refused, NULL);
+		code = cli_fail(load->cli, "bench: requests were rejected", load->refused, NULL);
 	free(report);
 	return code;
 }

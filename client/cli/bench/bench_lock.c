@@ -113,7 +113,8 @@ run(struct lock_bench *bench, struct contender *contenders)
 	if (error)
 		return cli_fail(bench->cli, bench->path, error, NULL);
 	if (atomic_load(&bench->violations) > 0) {
-		cli_warn(bench->path, "the lock was held twice, or a token did not grow");
+		cli_warn(bench->path,
+		         "the lock had two holders at once, or a fencing token did not increase");
 		return EXIT_ERROR;
 	}
 	report(bench, handoffs, seconds);

@@ -155,8 +155,8 @@ check_descriptors(uint64_t count)
 	if (limit.rlim_max >= count + FILES_KEPT && setrlimit(RLIMIT_NOFILE, &limit) == 0)
 		return 0;
 	cli_warn("bench",
-	         "%" PRIu64 " clients need as many descriptors, and %" PRIu64 " are allowed\n"
-	         "  raise the limit (ulimit -n), or give --connections",
+	         "%" PRIu64 " clients need one file descriptor each, but the limit is %" PRIu64 "\n"
+	         "  raise the limit (ulimit -n), or lower --connections",
 	         count, (uint64_t)limit.rlim_max);
 	return EXIT_ERROR;
 }
@@ -344,8 +344,9 @@ take_place(struct pause *pause)
 	          memcmp(result->node.data, MARK, result->node.size) == 0;
 	synod_result_free(result);
 	if (error == SYNOD_OK && !is_ours)
-		return cli_refuse(pause->top, SYNOD_EXISTS, "is not of this bench",
-		                  "choose another place with --prefix");
+		return cli_refuse(pause->top, SYNOD_EXISTS,
+		                  "this node was not created by `synod bench pause`",
+		                  "choose another path with --prefix");
 	if (is_ours && delete_all(pause, pause->top) != 0)
 		return EXIT_ERROR;
 	error = synod_create(pause->cli->synod, pause->top, MARK, strlen(MARK), &parents, NULL);
@@ -388,7 +389,7 @@ choose_kinds(const struct cli *cli, const struct kind **chosen, size_t *count)
 	for (size_t i = 0; i < *count; i++) {
 		chosen[i] = find_kind(names[i]);
 		if (!chosen[i])
-			return cli_usage(cli, "--load: '%s' is none of " KIND_NAMES, names[i]);
+			return cli_usage(cli, "--load: '%s' is not one of " KIND_NAMES, names[i]);
 	}
 	for (; *count < KIND_COUNT && !cli->options.given[OPTION_LOAD]; (*count)++)
 		chosen[*count] = &kinds[*count];
@@ -405,15 +406,18 @@ check_numbers(const struct pause *pause)
 	uint64_t size_bytes = bench_number(cli, OPTION_SIZE, 1);
 
 	if (pause->seconds_ms == 0)
-		return cli_usage(cli, "--seconds must be more than 0");
+		return cli_usage(cli, "--seconds must be greater than 0");
 	if (nodes == 0 || nodes > NODES_MAX)
-		return cli_usage(cli, "--nodes is 1 to %d here", NODES_MAX);
+		return cli_usage(cli, "--nodes must be between 1 and %d for this workload",
+		                 NODES_MAX);
 	if (outstanding == 0 || outstanding > 8 * LOAD_CONNECTION_MAX)
-		return cli_usage(cli, "--outstanding is 1 to %d here", 8 * LOAD_CONNECTION_MAX);
+		return cli_usage(cli, "--outstanding must be between 1 and %d for this workload",
+		                 8 * LOAD_CONNECTION_MAX);
 	if (connections == 0 || connections > FLEET_MAX)
-		return cli_usage(cli, "--connections is 1 to %d here", FLEET_MAX);
+		return cli_usage(cli, "--connections must be between 1 and %d for this workload",
+		                 FLEET_MAX);
 	if (size_bytes > SIZE_LARGE_MAX)
-		return cli_usage(cli, "--size is at most 1M");
+		return cli_usage(cli, "--size must be at most 1M");
 	return 0;
 }
 

@@ -44,7 +44,7 @@ print_probe(const char *load, const struct probe *probe, const struct culprit *c
 		puts("-");
 	}
 	if (probe->failures > 0)
-		printf("%-9s %" PRIu64 " calls failed and were made again: %s\n", "",
+		printf("%-9s %" PRIu64 " requests failed and were retried: %s\n", "",
 		       probe->failures, error_name(probe->error));
 	fflush(stdout);
 }

@@ -79,7 +79,7 @@ bench_sessions(struct cli *cli)
 	int code = 0;
 
 	if (rounds == 0 || rounds > 1000)
-		return cli_usage(cli, "--rounds is 1 to 1000");
+		return cli_usage(cli, "--rounds must be between 1 and 1000");
 	code = bench_reach(cli);
 	if (code)
 		return code;
@@ -189,8 +189,8 @@ ephemeral_run(struct ephemeral_bench *bench)
 		json_add_real(json, "gone_ms", gone_ms);
 		json_print(json);
 	} else {
-		printf("%zu ephemeral nodes of %zu sessions: made in %.1f ms, gone %.1f ms after "
-		       "closing began\n",
+		printf("%zu ephemeral nodes of %zu sessions: created in %.1f ms, deleted %.1f ms "
+		       "after closing began\n",
 		       bench->nodes, bench->sessions, made_ms, gone_ms);
 	}
 	return 0;
@@ -207,7 +207,7 @@ bench_ephemeral(struct cli *cli)
 	int code = bench_prefix(cli, &bench.prefix);
 
 	if (code == 0 && (bench.nodes == 0 || bench.nodes > 1000000))
-		code = cli_usage(cli, "--nodes is 1 to 1000000 here");
+		code = cli_usage(cli, "--nodes must be between 1 and 1000000 for this workload");
 	if (code == 0)
 		code = cli_open(cli);
 	if (code)

@@ -137,8 +137,8 @@ report(const struct watch_bench *bench)
 		json_print(json);
 		return;
 	}
-	printf("%zu watchers of %zu nodes, %zu rounds: the last is told after %.2f ms (median), "
-	       "%.2f ms (max)\n",
+	printf("%zu watchers of %zu nodes, %zu rounds: the last is notified after %.2f ms "
+	       "(median), %.2f ms (max)\n",
 	       bench->watchers, bench->nodes, bench->rounds, times.median_ms, times.max_ms);
 }
 
@@ -168,9 +168,10 @@ bench_watch(struct cli *cli)
 	int code = bench_prefix(cli, &bench.prefix);
 
 	if (code == 0 && (bench.nodes == 0 || bench.nodes > bench.watchers))
-		code = cli_usage(cli, "--nodes is 1 to --connections here");
+		code = cli_usage(cli,
+		                 "--nodes must be between 1 and --connections for this workload");
 	if (code == 0 && (bench.rounds == 0 || bench.rounds > ROUNDS_MAX))
-		code = cli_usage(cli, "--rounds is 1 to %d", ROUNDS_MAX);
+		code = cli_usage(cli, "--rounds must be between 1 and %d", ROUNDS_MAX);
 	if (code == 0)
 		code = cli_open(cli);
 	if (code)

@@ -59,31 +59,30 @@ judge_quorum(struct diagnosis *diagnosis, const struct verdict *verdict, int ref
 {
 	if (verdict->voters == 0 && refusal)
 		add(diagnosis, "ensemble", "quorum", error_hint(refusal),
-		    "no member lets this command in");
+		    "all members rejected this client");
 	else if (verdict->voters == 0)
 		add(diagnosis, "ensemble", "quorum",
-		    "start `synodd`, or say with --endpoints where a member is",
+		    "start `synodd`, or give a member's address with --endpoints",
 		    "no member can be reached");
 	else if (!verdict->has_quorum)
 		add(diagnosis, "ensemble", "quorum",
-		    "start the members that do not answer; if a majority is lost for good, see "
+		    "start the members that are down; if a majority is permanently lost, see "
 		    "--recover in synodd(8)",
-		    "%" PRIu64 " of %" PRIu64 " voters take part: nothing can be written",
+		    "%" PRIu64 " of %" PRIu64 " voters are active: writes cannot be accepted",
 		    verdict->taking_part, verdict->voters);
 	else if (!verdict->leader)
 		add(diagnosis, "ensemble", "quorum",
-		    "ask again; if that stays so, the members cannot reach each other",
-		    "nobody leads");
+		    "try again; if this persists, check the network between the members",
+		    "there is no leader");
 	else if (verdict->more_may_fail == 0 && verdict->voters > 2)
 		add(diagnosis, "ensemble", "quorum",
-		    "bring the members back that are missing, or replace them: `synod member "
-		    "replace`",
-		    "%" PRIu64 " of %" PRIu64 " voters take part: if one more fails, nothing can "
-		    "be written",
+		    "restart the missing members, or replace them with `synod member replace`",
+		    "%" PRIu64 " of %" PRIu64
+		    " voters are active: one more failure will stop all writes",
 		    verdict->taking_part, verdict->voters);
 	else
 		add(diagnosis, "ensemble", "quorum", NULL,
-		    "%" PRIu64 " of %" PRIu64 " voters take part, %s leads, %" PRIu64
+		    "%" PRIu64 " of %" PRIu64 " voters are active, %s is the leader, %" PRIu64
 		    " more may fail",
 		    verdict->taking_part, verdict->voters, verdict->leader, verdict->more_may_fail);
 }
@@ -102,14 +101,15 @@ judge_versions(struct diagnosis *diagnosis, const struct synod_status *status)
 			first = member;
 		} else if (strcmp(member->software, first->software) != 0) {
 			add(diagnosis, "ensemble", "versions",
-			    "upgrade the older ones, one at a time: new features wait for all",
+			    "upgrade the older members one at a time: new features require every "
+			    "member to be upgraded",
 			    "%s runs %s, and %s runs %s", first->name, first->software,
 			    member->name, member->software);
 			return;
 		}
 	}
 	if (first)
-		add(diagnosis, "ensemble", "versions", NULL, "all run %s", first->software);
+		add(diagnosis, "ensemble", "versions", NULL, "all members run %s", first->software);
 }
 
 void
@@ -119,15 +119,14 @@ diagnose_ensemble(struct diagnosis *diagnosis, const struct synod_status *status
 	judge_quorum(diagnosis, verdict, verdict_refusal(status));
 	if (verdict->foreign > 0)
 		add(diagnosis, "ensemble", "identity",
-		    "stop the members that do not belong, or take their addresses out of the "
-		    "endpoints; `synod status --json` shows the cluster_id of each",
-		    "members of different ensembles answer at these endpoints: clients may see "
-		    "different data");
+		    "stop the members of the other ensemble, or remove their addresses from the "
+		    "endpoints; `synod status --json` shows each member's cluster_id",
+		    "the endpoints belong to different ensembles: clients may see different data");
 	judge_versions(diagnosis, status);
 	if (verdict->hashes == HASHES_DIFFER)
 		add(diagnosis, "ensemble", "state",
-		    "make a backup of each member (`synod -e HOST:PORT backup`), then replace the "
-		    "one that differs",
+		    "back up each member (`synod -e HOST:PORT backup`), then replace the member "
+		    "that differs",
 		    "members hold different data at slot %" PRIu64, verdict->hash_slot);
 	else if (verdict->hashes == HASHES_AGREE)
 		add(diagnosis, "ensemble", "state", NULL,
@@ -151,18 +150,18 @@ judge_health(struct diagnosis *diagnosis, const struct synod_member_status *memb
 
 	if (verdict_is_foreign(verdict, member) && verdict_is_idle(verdict, member, why))
 		add(diagnosis, member->name, "health",
-		    "stop it, or take its address out of the endpoints", "%s", why);
+		    "stop this member, or remove its address from the endpoints", "%s", why);
 	else if (member->problem && member->problem[0])
-		add(diagnosis, member->name, "health", "synodd(8) says what to do about each", "%s",
-		    member->problem);
+		add(diagnosis, member->name, "health", "see synodd(8) for how to fix this problem",
+		    "%s", member->problem);
 	else if (verdict_is_idle(verdict, member, why))
 		add(diagnosis, member->name, "health",
-		    "wait if it was just started; else its log says what holds it", "%s", why);
+		    "wait if the member has just started; otherwise check its log", "%s", why);
 	else
 		add(diagnosis, member->name, "health", NULL, "%s", table_or_dash(member->role));
 }
 
-#define NEXT_FASTER_DISK "give its data directory a faster disk, or one of its own"
+#define NEXT_FASTER_DISK "move the data directory to a faster or dedicated disk"
 
 /* Of the words of server/storage/stalls.def those that do not speak of the disk. */
 static const char *
@@ -171,12 +170,13 @@ next_of_stall(const char *cause)
 	static const struct {
 		const char *cause, *next;
 	} others[] = {
-		{"processor", "run less beside it, or give it more processors"},
-		{"leader", "find out in the members' logs who was away, or what the network did"},
-		{"quorum", "find out in the members' logs who was away, or what the network did"},
-		{"command", "have programs write less at once"},
-		{"read", "have programs read less at once: listings in pages"},
-		{"requests", "`synod top` shows the paths; limit_requests bounds a client"},
+		{"processor", "reduce other load on the machine, or add CPUs"},
+		{"leader", "check the members' logs for a member outage or a network problem"},
+		{"quorum", "check the members' logs for a member outage or a network problem"},
+		{"command", "send fewer or smaller writes at a time"},
+		{"read", "send fewer or smaller reads at a time, and paginate large listings"},
+		{"requests", "find the busiest paths with `synod top`; set limit_requests to limit "
+	                     "each client"},
 	};
 
 	for (size_t i = 0; i < sizeof others / sizeof *others; i++)
@@ -192,12 +192,12 @@ judge_speed(struct diagnosis *diagnosis, const struct synod_member_status *membe
 	bool is_slow = member->sync_p99_us > SYNC_SLOW_US;
 
 	add(diagnosis, member->name, "disk", is_slow ? NEXT_FASTER_DISK : NULL,
-	    "one write in a hundred waits %s or more for it", format_us(text, member->sync_p99_us));
+	    "p99 fsync latency is %s", format_us(text, member->sync_p99_us));
 	if (member->stall_count == 0 || member->stalls[0].duration_us < STALL_LONG_US)
-		add(diagnosis, member->name, "stalls", NULL, "none of a second or more");
+		add(diagnosis, member->name, "stalls", NULL, "no stalls of a second or more");
 	else
 		add(diagnosis, member->name, "stalls", next_of_stall(member->stalls[0].cause),
-		    "%s held it for %s", member->stalls[0].cause,
+		    "longest stall: %s for %s", member->stalls[0].cause,
 		    format_us(text, member->stalls[0].duration_us));
 }
 
@@ -215,12 +215,13 @@ judge_clock(struct diagnosis *diagnosis, const struct synod_member_status *membe
 		return;
 	if (apart_ms > CLOCK_APART_MS)
 		add(diagnosis, member->name, "clock",
-		    "have chrony or systemd-timesyncd set the clocks of all machines: certificates "
-		    "and the times of changes go by them",
-		    "is %s or more %s this machine's", format_us(text, (uint64_t)apart_ms * 1000),
+		    "synchronize all clocks with chrony or systemd-timesyncd: certificate checks "
+		    "and timestamps depend on them",
+		    "clock is at least %s %s this machine's",
+		    format_us(text, (uint64_t)apart_ms * 1000),
 		    ahead_ms > 0 ? "ahead of" : "behind");
 	else
-		add(diagnosis, member->name, "clock", NULL, "agrees with this machine's");
+		add(diagnosis, member->name, "clock", NULL, "clock agrees with this machine's");
 }
 
 static void
@@ -232,21 +233,22 @@ judge_silence(struct diagnosis *diagnosis, const struct synod_member_status *mem
 
 	if (verdict_is_refusal(member->error))
 		add(diagnosis, name_of(member), "health", error_hint(member->error),
-		    "does not let this command in: %s", why);
+		    "rejected this client: %s", why);
 	else if (member->error == SYNOD_RETRY)
 		add(diagnosis, name_of(member), "health",
-		    "look at its log and its disk; if the disk does not come back, stop it and "
+		    "check its log and its disk; if the disk does not recover, stop the member and "
 		    "use `synod member replace`",
-		    "runs, but cannot make progress: %s", why);
+		    "is running but cannot make progress: %s", why);
 	else if (are_all_there)
 		add(diagnosis, name_of(member), "health",
-		    "take this address out of SYNOD_ENDPOINTS, or of `endpoints` in the "
-		    "credentials",
-		    "is no member's any more: %s, and all members answer elsewhere", why);
+		    "remove this address from SYNOD_ENDPOINTS, or from `endpoints` in the "
+		    "credentials file",
+		    "no longer belongs to a member: %s, and all members respond at other addresses",
+		    why);
 	else
 		add(diagnosis, name_of(member), "health",
-		    "start synodd there; if it runs, look at its log and at the network between",
-		    "does not answer: %s", why);
+		    "start synodd on that host; if it is running, check its log and the network",
+		    "does not respond: %s", why);
 }
 
 static void
@@ -258,8 +260,10 @@ judge_member(struct diagnosis *diagnosis, const struct synod_member_status *memb
 	judge_clock(diagnosis, member, asked);
 	if (place_open_at(member))
 		add(diagnosis, member->name, "access",
-		    "`synod user add`, `synod access grant NAME admin /`, `synod access enable`",
-		    "is open: whoever reaches %s may do everything", place_open_at(member));
+		    "run `synod user add NAME`, `synod access grant NAME admin /` and `synod "
+		    "access enable`",
+		    "access control is disabled: any client that can connect to %s has full access",
+		    place_open_at(member));
 	if (member->certificate_ends > 0)
 		diagnose_certificate(diagnosis, member->name, (int64_t)member->certificate_ends,
 		                     asked->end_ms / 1000);
@@ -306,14 +310,14 @@ diagnose_certificate(struct diagnosis *diagnosis, const char *subject, int64_t e
 
 	if (left_s <= 0)
 		add(diagnosis, subject, "certificate",
-		    "run `synod cert renew`, and copy the new file to where it is used",
-		    "has ended: nobody believes it any more");
+		    "run `synod cert renew`, then install the new certificate file",
+		    "has expired and is no longer accepted");
 	else
 		add(diagnosis, subject, "certificate",
 		    left_s < SOON_S
-		            ? "run `synod cert renew`, and copy the new file to where it is used"
+		            ? "run `synod cert renew`, then install the new certificate file"
 		            : NULL,
-		    "ends in %" PRId64 " day%s", left_s / DAY_S,
+		    "expires in %" PRId64 " day%s", left_s / DAY_S,
 		    plural((uint64_t)(left_s / DAY_S)));
 }
 
@@ -322,15 +326,14 @@ diagnose_ca(struct diagnosis *diagnosis, const char *file, const char *name, int
             int64_t now_s)
 {
 	static const char next[] =
-		"replace it; `synod cert renew authority` renews the CAs that `synod init` made";
+		"replace it; `synod cert renew authority` renews the CAs that `synod init` created";
 	int64_t left_s = end_s - now_s;
 
 	if (left_s <= 0)
-		add(diagnosis, file, "certificate", next, "of the CA \"%s\" has ended", name);
+		add(diagnosis, file, "certificate", next, "CA \"%s\" has expired", name);
 	else if (left_s < SOON_S)
-		add(diagnosis, file, "certificate", next,
-		    "of the CA \"%s\" ends in %" PRId64 " day%s", name, left_s / DAY_S,
-		    plural((uint64_t)(left_s / DAY_S)));
+		add(diagnosis, file, "certificate", next, "CA \"%s\" expires in %" PRId64 " day%s",
+		    name, left_s / DAY_S, plural((uint64_t)(left_s / DAY_S)));
 }
 
 /* ---- this machine ---- */
@@ -344,14 +347,15 @@ judge_process(struct diagnosis *diagnosis, const struct here_member *member)
 
 	add(diagnosis, subject, "descriptors",
 	    has_room ? NULL
-	             : "start it with more: LimitNOFILE of its systemd unit, or `ulimit -n`; each "
-	               "client needs one",
+	             : "raise the limit with LimitNOFILE in the systemd unit or `ulimit -n`; each "
+	               "client needs one file descriptor",
 	    "%" PRIu64 " of %" PRIu64 " are in use", member->descriptors, member->descriptors_max);
 	if (member->data[0])
 		add(diagnosis, subject, "space",
 		    member->space_bytes >= SPACE_LOW_BYTES
 		            ? NULL
-		            : "make room: below space_reserve_bytes it refuses what makes it grow",
+		            : "free disk space: below space_reserve_bytes the member rejects "
+		              "writes that add data",
 		    "%s free for %s", format_size(text, member->space_bytes), member->data);
 	free(subject);
 }
@@ -361,12 +365,12 @@ diagnose_here(struct diagnosis *diagnosis, const struct here *here)
 {
 	if (here->is_clock_known)
 		add(diagnosis, "this machine", "clock",
-		    here->is_clock_synchronised ? NULL
-		                                : "run chrony or systemd-timesyncd: certificates "
-		                                  "and the times of changes "
-		                                  "go by it, leases and locks do not",
-		    here->is_clock_synchronised ? "is synchronised"
-		                                : "is not synchronised, says the kernel");
+		    here->is_clock_synchronised
+		            ? NULL
+		            : "run chrony or systemd-timesyncd: certificate checks and timestamps "
+		              "depend on the clock (leases and locks do not)",
+		    here->is_clock_synchronised ? "is synchronized"
+		                                : "is not synchronized, according to the kernel");
 	for (size_t i = 0; i < here->member_count; i++)
 		judge_process(diagnosis, &here->members[i]);
 }

@@ -128,15 +128,15 @@ static void
 print_finding(const struct cli *cli, const struct finding *finding)
 {
 	if (finding->next)
-		printf("%sWRONG%s  ", cli_red(cli), cli_plain(cli));
+		printf("%sFAIL%s  ", cli_red(cli), cli_plain(cli));
 	else
-		fputs("fine   ", stdout);
+		fputs("ok    ", stdout);
 	cli_print_name(finding->subject);
 	printf(": %s: ", finding->check);
 	cli_print_name(finding->found);
 	putchar('\n');
 	if (finding->next)
-		printf("       %s\n", finding->next);
+		printf("      %s\n", finding->next);
 }
 
 static void

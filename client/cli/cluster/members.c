@@ -140,14 +140,14 @@ member_transfer(struct cli *cli)
 	int error = synod_transfer(cli->synod, name, (unsigned)cli->options.number[OPTION_TIMEOUT]);
 
 	if (error == SYNOD_BAD_ARGUMENT && name)
-		return cli_refuse(name, error, "no member has this name",
-		                  "`synod member list` shows the members and their names");
+		return cli_refuse(name, error, "no such member",
+		                  "`synod member list` shows the member names");
 	if (error == SYNOD_RETRY)
 		return cli_refuse(
 			name ? name : "member transfer", error,
-			"only the leader can do this, and it was not reached",
-			"give the leader's address with --endpoints: `synod status` shows "
-			"which member leads");
+			"only the leader can transfer leadership, and it could not be reached",
+			"give the leader's address with --endpoints; `synod status` shows the "
+		        "leader");
 	if (error == SYNOD_NOT_READY && name)
 		return cli_refuse(name, error, "this member cannot make progress",
 		                  "`synod status` shows why; choose another member");
@@ -156,7 +156,7 @@ member_transfer(struct cli *cli)
 	if (cli->json)
 		puts("{\"started\":true}");
 	else if (!cli->quiet)
-		printf("leadership goes to %s\n", name ? name : "another member");
+		printf("transferring leadership to %s\n", name ? name : "another member");
 	return 0;
 }
 
@@ -200,10 +200,11 @@ static void
 warn_of_endpoints(const char *name, const char *endpoints, const char *address)
 {
 	if (!place_is_local(address) && place_are_local(endpoints))
-		cli_warn(name,
-		         "only this machine reaches %s: start a member with --clients where "
-		         "others reach it, and ask again; or write such an address behind --join",
-		         endpoints);
+		cli_warn(
+			name,
+			"%s is reachable only from this machine: restart a member with an external "
+		        "--clients address and try again, or put an external address after --join",
+			endpoints);
 }
 
 /* The command names a file, which may be in another directory, or not have been made yet. */
@@ -214,8 +215,8 @@ warn_of_certificate(const struct cli *cli, const char *name, const char *address
 
 	if (access(file, F_OK) != 0 && !cli->quiet)
 		cli_warn(name,
-		         "it needs a certificate: `synod cert issue --member %s=%.*s:7400` makes "
-		         "the directory %s, which belongs on its machine",
+		         "the new member needs a certificate: run `synod cert issue --member "
+		         "%s=%.*s:7400` and copy the directory %s to its machine",
 		         name, (int)(strrchr(address, ':') - address), address, name);
 	free(file);
 }
@@ -250,9 +251,9 @@ check_port(const struct synod_members *members, const char *address)
 	if (!place_is_for_clients(members, address))
 		return 0;
 	return cli_refuse(address, SYNOD_IS_MEMBER,
-	                  "clients connect there to a member of the ensemble",
-	                  "choose another port: a member has one for clients, and this one for the "
-	                  "other members");
+	                  "this is the client address of an existing member",
+	                  "choose another port: this command takes the peer address, which differs "
+	                  "from the client address");
 }
 
 /* An ensemble that began on one machine only. */
@@ -263,10 +264,10 @@ check_reach(const struct synod_members *members, const char *address, const char
 
 	if (hidden == NULL)
 		return 0;
-	return cli_refuse(
-		hidden->name, SYNOD_NOT_READY, "only its own machine can reach this member",
-		"first `synod member move` it to an address that others reach, and start it "
-		"again with such a one for --clients");
+	return cli_refuse(hidden->name, SYNOD_NOT_READY,
+	                  "this member is reachable only from its own machine",
+	                  "first give it an external peer address with `synod member move`, and "
+	                  "restart it with an external --clients address");
 }
 
 static int
@@ -365,11 +366,12 @@ wait_for(struct cli *cli, const char *name, uint64_t standing)
 			return 0;
 		if (progress == PROGRESS_REVOKED)
 			return cli_refuse(name, SYNOD_CONFLICT,
-			                  "another change has taken this one back",
-			                  "`synod member list` shows who belongs to the ensemble");
+			                  "another membership change has canceled this one",
+			                  "`synod member list` shows the current members");
 		if (monotonic_ns() >= end_ns)
-			return cli_refuse(name, SYNOD_TIMEOUT, "the change is still under way",
-			                  "`synod member list` shows how far it has come");
+			return cli_refuse(name, SYNOD_TIMEOUT,
+			                  "the membership change is still in progress",
+			                  "`synod member list` shows its progress");
 		monotonic_sleep_ms(WAIT_PAUSE_MS);
 	}
 }
@@ -413,7 +415,7 @@ advise_revocation(const struct cli *cli, const char *name, const char *when)
 {
 	if (rights_may_have_certificates(cli) && !cli->quiet)
 		cli_warn(name,
-		         "its certificate still has every permission: %srun `synod cert revoke %s`",
+		         "its certificate still grants full access: %srun `synod cert revoke %s`",
 		         when, name);
 }
 
@@ -430,7 +432,7 @@ member_replace(struct cli *cli)
 static int
 member_remove(struct cli *cli)
 {
-	int code = change(cli, SYNOD_GONE, NULL, "is no member any more");
+	int code = change(cli, SYNOD_GONE, NULL, "was removed from the ensemble");
 
 	if (code == 0)
 		advise_revocation(cli, cli->words[1], "");
@@ -440,13 +442,13 @@ member_remove(struct cli *cli)
 static int
 member_promote(struct cli *cli)
 {
-	return change(cli, SYNOD_VOTER, NULL, "is a voter");
+	return change(cli, SYNOD_VOTER, NULL, "is now a voter");
 }
 
 static int
 member_demote(struct cli *cli)
 {
-	return change(cli, SYNOD_LEARNER, NULL, "is a learner");
+	return change(cli, SYNOD_LEARNER, NULL, "is now a learner");
 }
 
 static int
@@ -458,7 +460,7 @@ member_move(struct cli *cli)
 	if (code == 0)
 		code = check_port(members, cli->words[2]);
 	synod_members_free(members);
-	return code ? code : change(cli, 0, cli->words[2], "is reached at ");
+	return code ? code : change(cli, 0, cli->words[2], "now has the peer address ");
 }
 
 static const struct member_word {
@@ -491,12 +493,13 @@ command_member(struct cli *cli)
 		if (cli->word_count - 1 < word->least || cli->word_count - 1 > word->most)
 			return cli_usage(cli, "expected: member %s%s", word->name, word->usage);
 		if (cli->options.given[OPTION_LEARNER] && word->run != member_add)
-			return cli_usage(cli, "--learner is for `member add`: see promote, demote");
+			return cli_usage(cli, "--learner applies only to `member add`; use promote "
+			                      "or demote for an existing member");
 		code = cli_open(cli);
 		return code ? code : word->run(cli);
 	}
 	return cli_usage(cli,
-	                 "'%s' is neither list, transfer, add, replace, remove, promote, demote "
-	                 "nor move",
+	                 "unknown subcommand '%s'; expected list, transfer, add, replace, remove, "
+	                 "promote, demote or move",
 	                 what);
 }

@@ -61,8 +61,8 @@ state_of(const struct synod_quota *quota)
 	if (quota->is_counting)
 		return "still counting";
 	if (quota->nodes >= quota->nodes_max || quota->bytes >= quota->bytes_max)
-		return "used up";
-	return percent_of(quota) >= quota->soft_percent ? "nearly used up" : "fine";
+		return "full";
+	return percent_of(quota) >= quota->soft_percent ? "nearly full" : "fine";
 }
 
 static void
@@ -113,7 +113,7 @@ fail_quotas(const struct cli *cli, const char *path, int error, const struct syn
 {
 	if (error == SYNOD_UNSUPPORTED || error == SYNOD_RESERVED)
 		return cli_refuse(path, error, "quotas need synod 0.2.0 on every member",
-		                  "upgrade the others: `synod status` shows who they are");
+		                  "upgrade the older members; `synod doctor` shows their versions");
 	return cli_fail(cli, path, error, result);
 }
 
@@ -250,7 +250,7 @@ take_away(struct cli *cli, const char *path)
 
 	if (error == SYNOD_NOT_FOUND)
 		code = cli_refuse(path, error, "this path has no quota",
-		                  "`synod quota` shows those that there are");
+		                  "`synod quota` lists all quotas");
 	else if (error)
 		code = fail_quotas(cli, path, error, result);
 	synod_result_free(result);
@@ -269,16 +269,15 @@ check_change(const struct cli *cli, bool is_set)
 	const char *why = "";
 
 	if (cli->word_count < 2)
-		return cli_usage(cli, "of which path? it is missing");
+		return cli_usage(cli, "PATH is missing");
 	if (path_check(slice_of(cli->words[1]), &why) != SYNOD_OK)
-		return cli_usage(cli, "'%s' is no path: %s", cli->words[1], why);
+		return cli_usage(cli, "invalid path '%s': %s", cli->words[1], why);
 	if (path_is_reserved(slice_of(cli->words[1])))
-		return cli_usage(cli, "what is below /synod counts for no quota");
+		return cli_usage(cli, "quotas do not apply to /synod");
 	if (is_set && !has_limits && !options->given[OPTION_SOFT])
-		return cli_usage(cli, "how much may it hold? Say --nodes, --bytes or both");
+		return cli_usage(cli, "a limit is missing: give --nodes, --bytes or both");
 	if (!is_set && (has_limits || options->given[OPTION_SOFT]))
-		return cli_usage(cli,
-		                 "remove takes away the whole quota: it has no limits to name");
+		return cli_usage(cli, "remove deletes the whole quota and takes no limits");
 	return 0;
 }
 
@@ -292,7 +291,8 @@ command_quota(struct cli *cli)
 	if (is_set || strcmp(what, "remove") == 0)
 		code = check_change(cli, is_set);
 	else if (what[0] != '/' || cli->word_count > 1)
-		code = cli_usage(cli, "'%s' is none of set, remove, or a path", what);
+		code = cli_usage(cli, "unknown subcommand '%s'; expected set, remove or a path",
+		                 what);
 	if (code == 0)
 		code = cli_open(cli);
 	if (code)

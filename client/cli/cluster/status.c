@@ -90,24 +90,24 @@ print_nobody(const struct cli *cli, const struct synod_status *status)
 	int refusal = verdict_refusal(status);
 
 	printf("%s%s%s: %s\n", cli_red(cli),
-	       refusal ? "no member lets this command in" : "no member can be reached",
+	       refusal ? "all members rejected this client" : "no member can be reached",
 	       cli_plain(cli),
 	       refusal ? error_hint(refusal)
-	               : "start `synodd`, or say with --endpoints where one is");
+	               : "start `synodd`, or give a member's address with --endpoints");
 }
 
 static void
 print_summary(const struct cli *cli, const struct verdict *verdict)
 {
 	if (verdict->foreign > 0)
-		printf("%sDIFFERENT ENSEMBLES answer at these endpoints: stop the members that do "
-		       "not belong, or take their addresses out; the next line is about that of "
-		       "id %.32s%s\n",
+		printf("%sDIFFERENT ENSEMBLES respond at these endpoints: stop the members of the "
+		       "other ensemble, or remove their addresses; the next line describes "
+		       "ensemble %.32s%s\n",
 		       cli_red(cli), verdict->reference->cluster_id, cli_plain(cli));
 	printf("%" PRIu64 " of %" PRIu64 " members reachable; ", verdict->reachable,
 	       verdict->voters);
 	if (verdict->taking_part < verdict->reachable)
-		printf("%s%" PRIu64 " take no part%s; ", cli_red(cli),
+		printf("%s%" PRIu64 " not participating%s; ", cli_red(cli),
 		       verdict->reachable - verdict->taking_part, cli_plain(cli));
 	if (!verdict->has_quorum)
 		printf("%sno quorum: writes cannot be accepted%s; ", cli_red(cli), cli_plain(cli));
@@ -149,7 +149,7 @@ print_problems(const struct cli *cli, const struct synod_status *status,
 		if (!member->error && member->problem && member->problem[0])
 			print_problem(cli, member, "", member->problem);
 		if (!member->error && verdict_is_idle(verdict, member, why))
-			print_problem(cli, member, " takes no part", why);
+			print_problem(cli, member, " is not participating", why);
 	}
 }
 
@@ -162,9 +162,10 @@ print_openness(const struct cli *cli, const struct synod_status *status)
 
 		if (!address)
 			continue;
-		printf("%sopen: whoever reaches ", cli_red(cli));
+		printf("%saccess control is disabled: any client that can connect to ",
+		       cli_red(cli));
 		cli_print_name(address);
-		printf(" may do everything; `synod access enable` closes it%s\n", cli_plain(cli));
+		printf(" has full access; see `synod access enable`%s\n", cli_plain(cli));
 		return;
 	}
 }

@@ -159,12 +159,12 @@ add_member(struct table *table, const struct sample *before, const struct sample
 static void
 write_summary(const struct cli *cli, const struct verdict *verdict, FILE *out)
 {
-	char *leader = escape_line(verdict->leader ? verdict->leader : "nobody");
+	char *leader = escape_line(verdict->leader ? verdict->leader : "none");
 	bool is_fine = verdict->has_quorum && verdict->leader;
 
-	fprintf(out, "%s%" PRIu64 " of %" PRIu64 " voters take part, %s leads%s%s\n\n",
+	fprintf(out, "%s%" PRIu64 " of %" PRIu64 " voters are active, leader: %s%s%s\n\n",
 	        is_fine ? "" : cli_red(cli), verdict->taking_part, verdict->voters, leader,
-	        is_fine ? "" : ": nothing can be written", is_fine ? "" : cli_plain(cli));
+	        is_fine ? "" : "; writes cannot be accepted", is_fine ? "" : cli_plain(cli));
 	free(leader);
 }
 

@@ -101,7 +101,8 @@ verdict_is_idle(const struct verdict *verdict, const struct synod_member_status 
 
 	if (verdict_is_foreign(verdict, member)) {
 		snprintf(why, VERDICT_WHY_SIZE,
-		         "at %.100s it belongs to another ensemble (id %.32s)", member->endpoint,
+		         "the member at %.100s belongs to another ensemble (id %.32s)",
+		         member->endpoint,
 		         has_ensemble_id(member) ? member->cluster_id : "not yet assigned");
 		return true;
 	}
@@ -118,17 +119,18 @@ verdict_is_idle(const struct verdict *verdict, const struct synod_member_status 
 		return false;
 	if (leader && !leader[0]) {
 		snprintf(why, VERDICT_WHY_SIZE,
-		         "it knows no leader: the others refuse it, or cannot be reached from it");
+		         "it has no leader: the other members reject it, or it cannot reach them");
 		return true;
 	}
 	if (leader && strcmp(leader, verdict->leader) != 0) {
-		snprintf(why, VERDICT_WHY_SIZE, "it takes %.64s for the leader, which is %.64s",
-		         leader, verdict->leader);
+		snprintf(why, VERDICT_WHY_SIZE, "it follows %.64s, but the leader is %.64s", leader,
+		         verdict->leader);
 		return true;
 	}
 	/* What it has not written yet it cannot vouch for. */
 	if (member->length > 0 && verdict->leader_chosen > member->length + LAG_MAX) {
-		snprintf(why, VERDICT_WHY_SIZE, "it is catching up, and lacks %" PRIu64 " slots",
+		snprintf(why, VERDICT_WHY_SIZE,
+		         "it is catching up, and is %" PRIu64 " slots behind",
 		         verdict->leader_chosen - member->length);
 		return true;
 	}

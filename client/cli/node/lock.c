@@ -140,7 +140,7 @@ fail_acquire(const struct hold *hold, int error)
 	    synod_problem(hold->cli->synod, NULL, 0) == SYNOD_OK)
 		return cli_fail(hold->cli, hold->path, SYNOD_HELD, NULL);
 	if (error == SYNOD_CONFLICT)
-		more.message = "others contend for the lock with another number of --holders";
+		more.message = "other contenders use this lock with a different --holders value";
 	return cli_fail(hold->cli, hold->path, error, &more);
 }
 
@@ -236,8 +236,7 @@ run(struct hold *hold)
 	                  hold->session_timeout_ms * KILL_SHARE);
 	if (!hold->child.is_late)
 		return code;
-	cli_warn(hold->path,
-	         "the lock could not be counted on any longer: the command was stopped");
+	cli_warn(hold->path, "the lock may have been lost: the command was stopped");
 	return error_exit_code(SYNOD_NOT_HELD);
 }
 
@@ -254,14 +253,15 @@ check_options(struct cli *cli)
 	const struct options *options = &cli->options;
 
 	if (options->given[OPTION_SHARED] && options->given[OPTION_HOLDERS])
-		return cli_usage(cli, "--shared and --holders exclude each other");
+		return cli_usage(cli, "--shared and --holders cannot be used together");
 	if (is_outside(options, OPTION_HOLDERS, 1, LOCK_LIMIT_MAX))
-		return cli_usage(cli, "--holders is 1 to %d", LOCK_LIMIT_MAX);
+		return cli_usage(cli, "--holders must be between 1 and %d", LOCK_LIMIT_MAX);
 	if (is_outside(options, OPTION_DELAY, 0, LOCK_DELAY_MAX_MS))
-		return cli_usage(cli, "--delay is at most %d seconds", LOCK_DELAY_MAX_MS / 1000);
+		return cli_usage(cli, "--delay must be at most %d seconds",
+		                 LOCK_DELAY_MAX_MS / 1000);
 	if (is_outside(options, OPTION_SESSION_TIMEOUT, SESSION_TIMEOUT_MIN_MS,
 	               SESSION_TIMEOUT_MAX_MS))
-		return cli_usage(cli, "--session-timeout is %d to %d seconds",
+		return cli_usage(cli, "--session-timeout must be between %d and %d seconds",
 		                 SESSION_TIMEOUT_MIN_MS / 1000, SESSION_TIMEOUT_MAX_MS / 1000);
 	return 0;
 }
@@ -299,6 +299,8 @@ int
 command_elect(struct cli *cli)
 {
 	if (!cli->options.given[OPTION_VALUE])
-		return cli_usage(cli, "--value VALUE tells the others who leads");
+		return cli_usage(
+			cli,
+			"--value VALUE is required: it identifies the leader to other clients");
 	return hold_and_run(cli);
 }

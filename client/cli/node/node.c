@@ -149,8 +149,7 @@ read_guard(struct write *write, const struct cli *cli)
 	if (!text)
 		return 0;
 	if (!colon || text[0] != '/' || !parse_count(colon + 1, &write->options.guard.token))
-		return cli_usage(
-			cli, "--guard: '%s' is not the path of a lock, a colon and a token", text);
+		return cli_usage(cli, "--guard: expected LOCK:TOKEN, got '%s'", text);
 	write->lock = must_format("%.*s", (int)(colon - text), text);
 	write->options.guard.lock = write->lock;
 	return 0;
@@ -165,9 +164,10 @@ read_kind(struct write *write, const struct cli *cli)
 	            options->given[OPTION_CONTAINER];
 
 	if (count > 1)
-		return cli_usage(cli, "--lease, --ttl and --container exclude each other");
+		return cli_usage(cli, "--lease, --ttl and --container cannot be used together");
 	if (count > 0 && options->given[OPTION_EXISTING])
-		return cli_usage(cli, "--existing excludes --lease, --ttl and --container");
+		return cli_usage(cli,
+		                 "--existing cannot be used with --lease, --ttl or --container");
 	write->options.lease = options->number[OPTION_LEASE];
 	write->options.ttl_ms = options->number[OPTION_TTL];
 	if (options->given[OPTION_LEASE])
@@ -284,7 +284,7 @@ command_set(struct cli *cli)
 
 	if (is_strict &&
 	    (cli->options.given[OPTION_IF_ABSENT] || cli->options.given[OPTION_PARENTS]))
-		return cli_usage(cli, "--existing excludes --if-absent and --parents");
+		return cli_usage(cli, "--existing cannot be used with --if-absent or --parents");
 	code = value_read(cli, cli->words[1], VALUE_FROM_PIPE, &value);
 	if (code)
 		return code;

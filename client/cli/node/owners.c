@@ -25,9 +25,9 @@ static int
 parse_id(const struct cli *cli, const struct owner_kind *kind, uint64_t *id)
 {
 	if (cli->word_count < 2)
-		return cli_usage(cli, "which %s? its number is missing", kind->name);
+		return cli_usage(cli, "the %s id is missing", kind->name);
 	if (!parse_count(cli->words[1], id) || *id == 0)
-		return cli_usage(cli, "'%s' is not the number of a %s", cli->words[1], kind->name);
+		return cli_usage(cli, "'%s' is not a valid %s id", cli->words[1], kind->name);
 	return 0;
 }
 
@@ -251,7 +251,7 @@ grant(struct cli *cli)
 	int code, error;
 
 	if (cli->word_count < 2)
-		return cli_usage(cli, "for how many seconds? their number is missing");
+		return cli_usage(cli, "SECONDS is missing");
 	if (!parse_seconds(cli->words[1], &ttl_ms))
 		return cli_usage(cli, "'%s' is not a number of seconds such as 30 or 0.5",
 		                 cli->words[1]);
@@ -294,7 +294,7 @@ keep_until_signal(struct cli *cli, const struct synod_owner *lease)
 	if (error)
 		return cli_fail(cli, cli->words[1], error, NULL);
 	if (!cli->quiet) {
-		printf("keeping lease %" PRIu64 " until interrupted\n", lease->id);
+		printf("renewing lease %" PRIu64 " until interrupted\n", lease->id);
 		fflush(stdout);
 	}
 	while (!has_ended) {
@@ -345,7 +345,8 @@ command_lease(struct cli *cli)
 		return show_kind(cli, &leases);
 	if (strcmp(what, "ls") == 0 && cli->word_count == 1)
 		return list_owners(cli, &leases);
-	return cli_usage(cli, "'%s' is none of grant, keep, revoke, show, ls", what);
+	return cli_usage(cli, "unknown subcommand '%s'; expected grant, keep, revoke, show or ls",
+	                 what);
 }
 
 int
@@ -359,7 +360,7 @@ command_session(struct cli *cli)
 		return show_kind(cli, &sessions);
 	if (strcmp(what, "end") == 0)
 		return end_owner(cli, &sessions);
-	return cli_usage(cli, "'%s' is none of ls, show, end", what);
+	return cli_usage(cli, "unknown subcommand '%s'; expected ls, show or end", what);
 }
 
 /* ---- who ---- */
@@ -382,7 +383,7 @@ command_who(struct cli *cli)
 	else if (cli->json)
 		puts("null");
 	else
-		printf("nobody: the node is %s\n", node_kind_name(result->node.stat.kind));
+		printf("no owner: the node is %s\n", node_kind_name(result->node.stat.kind));
 	synod_result_free(result);
 	return code;
 }

@@ -176,7 +176,8 @@ read_script(const struct cli *cli, const char **source, struct value *text)
 
 	if (cli->word_count > 0) {
 		if (name)
-			return cli_usage(cli, "give FILE once");
+			return cli_usage(
+				cli, "give FILE either as an argument or with --file, not both");
 		name = cli->words[0];
 	}
 	if (!name || strcmp(name, "-") == 0) {
@@ -207,7 +208,9 @@ read_text(const struct cli *cli, const char **source, struct buffer *text)
 	free(file.bytes);
 	if (error == SYNOD_BAD_ARGUMENT) {
 		cli_warn(*source,
-		         "line %u: damaged UTF-16 (BAD_ARGUMENT)\n  save the file as UTF-8", line);
+		         "line %u: invalid UTF-16 (BAD_ARGUMENT)\n"
+		         "  save the file as UTF-8",
+		         line);
 		return EXIT_USAGE;
 	}
 	return error ? cli_fail(cli, *source, error, NULL) : 0;

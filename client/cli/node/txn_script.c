@@ -48,9 +48,10 @@ static int
 parse_path(struct parser *parser, const struct word *word, const char **path)
 {
 	if (word->text[0] != '/')
-		return mistake(parser, "'%.80s' is no path: paths begin with '/'", word->text);
+		return mistake(parser, "invalid path '%.80s': a path must start with '/'",
+		               word->text);
 	if (strlen(word->text) != word->size)
-		return mistake(parser, "a path holds no zero byte");
+		return mistake(parser, "a path must not contain a NUL byte");
 	*path = word->text;
 	return 0;
 }
@@ -67,7 +68,8 @@ parse_relation(struct parser *parser, const struct word *word, enum synod_relati
 	else if (word_is(word, ">"))
 		*relation = SYNOD_GREATER;
 	else
-		return mistake(parser, "'%.80s' is none of = != < >", word->text);
+		return mistake(parser, "unknown operator '%.80s'; expected =, !=, < or >",
+		               word->text);
 	return 0;
 }
 
@@ -77,9 +79,9 @@ parse_data_operand(struct parser *parser, const struct word *words, size_t count
                    struct synod_condition *condition)
 {
 	if (condition->relation == SYNOD_LESS || condition->relation == SYNOD_GREATER)
-		return mistake(parser, "data is compared with = or != only");
+		return mistake(parser, "data can be compared only with = or !=");
 	if (count > 1)
-		return mistake(parser, "a text with spaces needs quotes");
+		return mistake(parser, "text that contains spaces must be quoted");
 	if (count == 1) {
 		condition->data = words[0].text;
 		condition->size = words[0].size;
@@ -92,7 +94,7 @@ parse_number_operand(struct parser *parser, const struct word *words, size_t cou
                      struct synod_condition *condition)
 {
 	if (count != 1)
-		return mistake(parser, "one number must follow the relation");
+		return mistake(parser, "expected one number after the operator");
 	if (!parse_count(words[0].text, &condition->number))
 		return mistake(parser, "'%.80s' is not a whole number", words[0].text);
 	return 0;
@@ -106,8 +108,8 @@ parse_condition(struct parser *parser, const struct word *words, size_t count,
 
 	*condition = (struct synod_condition){.kind = SYNOD_IF_EXISTS};
 	if (count < 2)
-		return mistake(parser, "a condition is PATH exists, PATH missing, or PATH FIELD "
-		                       "RELATION VALUE");
+		return mistake(parser, "expected a condition: PATH exists, PATH missing, or PATH "
+		                       "FIELD OPERATOR VALUE");
 	if (parse_path(parser, &words[0], &condition->path) != 0)
 		return -1;
 	if (count == 2 && (word_is(&words[1], "exists") || word_is(&words[1], "missing"))) {
@@ -118,12 +120,12 @@ parse_condition(struct parser *parser, const struct word *words, size_t count,
 		field++;
 	if (!field->name)
 		return mistake(parser,
-		               "'%.80s' is none of exists, missing, version, created, modified, "
-		               "owner, children, children_version, data",
+		               "unknown condition '%.80s'; expected exists, missing, version, "
+		               "created, modified, owner, children, children_version or data",
 		               words[1].text);
 	condition->kind = field->kind;
 	if (count < 3)
-		return mistake(parser, "a relation must follow %s: one of = != < >", field->name);
+		return mistake(parser, "expected an operator after %s: =, !=, < or >", field->name);
 	if (parse_relation(parser, &words[2], &condition->relation) != 0)
 		return -1;
 	return (field->kind == SYNOD_IF_DATA ? parse_data_operand : parse_number_operand)(
@@ -163,7 +165,7 @@ no_verb(struct parser *parser, const char *word)
 		if (is_verb(op))
 			snprintf(verbs + size, sizeof verbs - size, ", %s", op_row(op)->word);
 	}
-	return mistake(parser, "'%.80s' is none of if, then, else%s", word, verbs);
+	return mistake(parser, "unknown statement '%.80s'; expected if, then, else%s", word, verbs);
 }
 
 /* Set the option that WORD stands for. */
@@ -203,11 +205,11 @@ static int
 refuse_word(struct parser *parser, const struct word *word, bool takes_data)
 {
 	const struct word *before = word - 1;
-	const char *why = takes_data ? "; a text with spaces needs quotes" : "";
+	const char *why = takes_data ? "; text that contains spaces must be quoted" : "";
 
 	if (!before->is_quoted && before->size > 0 && before->text[before->size - 1] == ';')
-		why = "; a ';' that ends a statement stands alone";
-	return mistake(parser, "'%.80s' is one word too many%s", word->text, why);
+		why = "; put spaces around a ';' that ends a statement";
+	return mistake(parser, "unexpected word '%.80s'%s", word->text, why);
 }
 
 /* What follows the verb. */
@@ -314,9 +316,9 @@ parse_statement(struct parser *parser)
 	}
 	if (word_is(first, "else")) {
 		if (parser->in_else)
-			return mistake(parser, "there is a second 'else'");
+			return mistake(parser, "'else' may appear only once");
 		if (parser->script->transaction.condition_count == 0)
-			return mistake(parser, "'else' without an 'if' is never done");
+			return mistake(parser, "'else' requires an 'if'");
 		parser->in_else = true;
 		parser->script->has_else = true;
 		return parse_rest(parser);

@@ -95,7 +95,10 @@ read_escape(struct words *words, char *letter)
 		*letter = (char)(high << 4 | low);
 		words->position += 2;
 		break;
-	default: return words_mistake(words, "after a backslash comes one of \" \\ n t xNN");
+	default:
+		return words_mistake(
+			words,
+			"invalid escape: a backslash must be followed by \", \\, n, t or xNN");
 	}
 	words->position++;
 	return 0;
@@ -109,7 +112,7 @@ read_quoted(struct words *words, size_t *size)
 		char letter = peek(words, 0);
 
 		if (letter == '\n')
-			return words_mistake(words, "the quote is not closed on its line");
+			return words_mistake(words, "missing closing quote on this line");
 		words->position++;
 		if (letter == '"')
 			break;
@@ -168,7 +171,8 @@ add_word(struct words *words, bool *ended)
 		return 0;
 	}
 	if (words->count == WORDS_MAX)
-		return words_mistake(words, "too many words; a text with spaces needs quotes");
+		return words_mistake(words,
+		                     "too many words; text that contains spaces must be quoted");
 	words->words[words->count++] = word;
 	return 0;
 }

@@ -54,8 +54,8 @@ take_state(struct follow *follow, const struct synod_event *event)
 {
 	if (event->compacted)
 		cli_warn(follow->cli->words[0],
-		         "the history was not kept long enough or permissions have changed, "
-		         "changes were missed: this is the present state");
+		         "changes were missed because the history was trimmed or permissions "
+		         "changed; continuing from the current state");
 	if (follow->has_command)
 		return watch_command_state(&follow->command, event);
 	for (size_t i = 0; i < event->node_count; i++)

@@ -206,7 +206,7 @@ kill_all(struct child *child, enum offspring_which which)
 		         "  run synod itself as that user",
 		         (int)left, strerror(error));
 	else if (left != 0)
-		cli_warn("the command", "process %d does not end, though it was killed", (int)left);
+		cli_warn("the command", "process %d is still running after SIGKILL", (int)left);
 }
 
 static void

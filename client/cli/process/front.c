@@ -92,7 +92,7 @@ end(int status)
 		_exit(WEXITSTATUS(status));
 	if (command != 0) {
 		end_command(command);
-		say("synod: the process that looked after the command was killed: the command was "
+		say("synod: the process that supervised the command was killed: the command was "
 		    "stopped\n");
 	}
 	_exit(128 + WTERMSIG(status));
@@ -123,7 +123,7 @@ keep_promise(pid_t keeper)
 	kill(keeper, SIGKILL);
 	waitpid(keeper, NULL, 0);
 	end_command(command);
-	say("synod: what was held could not be counted on any longer: the command was stopped\n");
+	say("synod: the lock may have been lost: the command was stopped\n");
 	_exit(error_exit_code(SYNOD_NOT_HELD));
 }
 

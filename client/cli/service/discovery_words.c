@@ -31,10 +31,10 @@ refuse_word(const char *word, const char *const *words, const char *all, char *w
 	const char *near = suggest(word, words);
 
 	if (near != NULL)
-		snprintf(why, WORDS_WHY_SIZE, "'%.*s' is none of %s; did you mean '%s'?",
+		snprintf(why, WORDS_WHY_SIZE, "'%.*s' is not one of %s; did you mean '%s'?",
 		         WORD_SHOWN_MAX, word, all, near);
 	else
-		snprintf(why, WORDS_WHY_SIZE, "'%.*s' is none of %s", WORD_SHOWN_MAX, word, all);
+		snprintf(why, WORDS_WHY_SIZE, "'%.*s' is not one of %s", WORD_SHOWN_MAX, word, all);
 	return false;
 }
 
@@ -163,7 +163,8 @@ parse_check(const char *text, struct synod_check *check, char *why)
 		return true;
 	}
 	snprintf(why, WORDS_WHY_SIZE,
-	         "'%.*s' is none of http[s]://HOST:PORT/PATH, tcp:HOST:PORT, cmd:COMMAND",
+	         "invalid check '%.*s'; expected http[s]://HOST:PORT/PATH, tcp:HOST:PORT or "
+	         "cmd:COMMAND",
 	         WORD_SHOWN_MAX, text);
 	return false;
 }

@@ -18,8 +18,8 @@ check_discovery_name(const struct cli *cli, const char *what, const char *name)
 	if (record_name_is_valid(name))
 		return 0;
 	return cli_usage(cli,
-	                 "'%s' is not the name of %s: 1 to %d of a-z A-Z 0-9 . _ -, beginning with "
-	                 "a letter or a digit",
+	                 "'%s' is not a valid name for %s: use 1 to %d characters from a-z A-Z 0-9 "
+	                 ". _ -, starting with a letter or a digit",
 	                 name, what, RECORD_NAME_MAX);
 }
 
@@ -31,17 +31,19 @@ static const struct bound {
 	uint64_t most;
 	const char *problem;
 } bounds[] = {
-	{OPTION_PORT, 1, 65535, "--port is 1 to 65535"},
-	{OPTION_WEIGHT, 1, 65535, "--weight is 1 to 65535"},
-	{OPTION_BRAKE, 1, 100, "--brake is 1 to 100 percent"},
-	{OPTION_RISE, 1, 1000, "--rise is 1 to 1000"},
-	{OPTION_FALL, 1, 1000, "--fall is 1 to 1000"},
-	{OPTION_CHECK_INTERVAL, 100, 86400000, "--check-interval is 0.1 to 86400 seconds"},
-	{OPTION_CHECK_TIMEOUT, 100, 86400000, "--check-timeout is 0.1 to 86400 seconds"},
-	{OPTION_DRAIN, 0, WAIT_MAX_MS, "--drain is at most 3600 seconds"},
-	{OPTION_KILL_AFTER, 0, WAIT_MAX_MS, "--kill-after is at most 3600 seconds"},
+	{OPTION_PORT, 1, 65535, "--port must be between 1 and 65535"},
+	{OPTION_WEIGHT, 1, 65535, "--weight must be between 1 and 65535"},
+	{OPTION_BRAKE, 1, 100, "--brake must be between 1 and 100 percent"},
+	{OPTION_RISE, 1, 1000, "--rise must be between 1 and 1000"},
+	{OPTION_FALL, 1, 1000, "--fall must be between 1 and 1000"},
+	{OPTION_CHECK_INTERVAL, 100, 86400000,
+         "--check-interval must be between 0.1 and 86400 seconds"},
+	{OPTION_CHECK_TIMEOUT, 100, 86400000,
+         "--check-timeout must be between 0.1 and 86400 seconds"},
+	{OPTION_DRAIN, 0, WAIT_MAX_MS, "--drain must be at most 3600 seconds"},
+	{OPTION_KILL_AFTER, 0, WAIT_MAX_MS, "--kill-after must be at most 3600 seconds"},
 	{OPTION_SESSION_TIMEOUT, SESSION_TIMEOUT_MIN_MS, SESSION_TIMEOUT_MAX_MS,
-         "--session-timeout is 1 to 3600 seconds"},
+         "--session-timeout must be between 1 and 3600 seconds"},
 };
 
 static int
@@ -77,8 +79,7 @@ check_needs_checks(const struct cli *cli)
 
 	for (size_t i = 0; i < sizeof about / sizeof about[0]; i++) {
 		if (cli->options.given[about[i].option])
-			return cli_usage(cli, "--%s is about checks: give a --check too",
-			                 about[i].word);
+			return cli_usage(cli, "--%s requires --check", about[i].word);
 	}
 	return 0;
 }
@@ -112,7 +113,7 @@ read_checks(const struct cli *cli, struct offer *offer)
 	if (count == 0)
 		return check_needs_checks(cli);
 	if (count > CHECKS_MAX)
-		return cli_usage(cli, "there are at most %d checks", CHECKS_MAX);
+		return cli_usage(cli, "at most %d checks are allowed", CHECKS_MAX);
 	for (size_t i = 0; i < count && code == 0; i++)
 		code = read_check(cli, texts[i], &offer->checks[i]);
 	offer->options.checks = offer->checks;
@@ -130,8 +131,8 @@ read_address(const struct cli *cli, struct offer *offer)
 		return 0;
 	if (!local_address(cli_endpoints(cli), offer->address, offer->via))
 		return cli_usage(cli,
-		                 "there is no way to %s, which would show the own address: give it "
-		                 "as --address ADDRESS",
+		                 "cannot determine the local address because there is no route to "
+		                 "%s: use --address ADDRESS",
 		                 cli_endpoints(cli));
 	offer->is_local = true;
 	offer->options.instance.address = offer->address;
@@ -209,7 +210,7 @@ offer_read(const struct cli *cli, const char *service, struct offer *offer)
 	offer->drain_ms = (unsigned)cli->options.number[OPTION_DRAIN];
 	code = check_discovery_name(cli, "a service", service);
 	if (code == 0 && !cli->options.given[OPTION_PORT])
-		code = cli_usage(cli, "--port PORT is missing: where does it listen?");
+		code = cli_usage(cli, "--port PORT is required");
 	if (code == 0)
 		code = check_bounds(cli);
 	if (code == 0)

@@ -38,19 +38,19 @@ check_options(const struct cli *cli)
 	const bool *given = cli->options.given;
 
 	if (given[OPTION_ALL] && given[OPTION_HEALTH])
-		return cli_usage(cli, "--all and --health exclude each other");
+		return cli_usage(cli, "--all and --health cannot be used together");
 	if (given[OPTION_ALL] && given[OPTION_PICK])
-		return cli_usage(cli, "--all and --pick exclude each other: --health says which "
-		                      "may be picked");
+		return cli_usage(cli, "--all and --pick cannot be used together: use --health to "
+		                      "choose which instances may be picked");
 	if (given[OPTION_FOLLOW_CHANGES] && given[OPTION_PICK])
-		return cli_usage(cli, "--watch and --pick exclude each other");
+		return cli_usage(cli, "--watch and --pick cannot be used together");
 	if (given[OPTION_FOLLOW_CHANGES] && given[OPTION_WAIT])
-		return cli_usage(cli, "--watch and --wait exclude each other");
+		return cli_usage(cli, "--watch and --wait cannot be used together");
 	if (given[OPTION_PREFER_ZONE] && !given[OPTION_PICK])
-		return cli_usage(cli, "--prefer-zone is about --pick; --zone chooses among the "
-		                      "instances that are listed");
+		return cli_usage(cli,
+		                 "--prefer-zone requires --pick; use --zone to filter the list");
 	if (given[OPTION_PREFER_ZONE] && given[OPTION_ZONE])
-		return cli_usage(cli, "--zone and --prefer-zone exclude each other");
+		return cli_usage(cli, "--zone and --prefer-zone cannot be used together");
 	return 0;
 }
 
@@ -101,7 +101,7 @@ read_lookup(struct lookup *lookup)
 	int code;
 
 	if (cli->word_count == 0)
-		return cli_usage(cli, "the NAME of the service is missing");
+		return cli_usage(cli, "the service NAME is missing");
 	lookup->service = cli->words[0];
 	code = check_discovery_name(cli, "a service", lookup->service);
 	if (code == 0)
@@ -210,9 +210,9 @@ fail_none(const struct lookup *lookup)
 	if (status.instances == 0)
 		return fail_missing(lookup->cli, lookup->service, NULL);
 	how = census(lookup, &status);
-	what = must_format("no instance %s; there are %s",
-	                   asks_for_some(&lookup->cli->options) ? "is as asked for" : "can be used",
-	                   how);
+	what = must_format(
+		"no instance %s; there are %s",
+		asks_for_some(&lookup->cli->options) ? "matches the filters" : "is available", how);
 	hint = must_format("`synod service show %s` lists them; --wait waits for one",
 	                   lookup->service);
 	code = cli_refuse(lookup->service, SYNOD_NOT_FOUND, what, hint);
@@ -361,9 +361,9 @@ tell_stale(struct follow *follow, const struct synod_resolver_status *now)
 	synod_problem(follow->lookup->cli->synod, problem, sizeof problem);
 	if (now->error != SYNOD_OK)
 		snprintf(problem, sizeof problem, "%s", synod_error_text(now->error));
-	cli_warn(follow->lookup->service, "the answers are old, as of %s: %s",
+	cli_warn(follow->lookup->service, "results are stale, last updated %s: %s",
 	         format_time(since, follow->old_ms),
-	         problem[0] ? problem : "no quorum of the ensemble answers");
+	         problem[0] ? problem : "the ensemble is unreachable or has no quorum");
 }
 
 static void
@@ -371,7 +371,7 @@ tell_fresh(struct follow *follow)
 {
 	follow->is_stale = false;
 	print_change(follow, "fresh", NULL);
-	cli_warn(follow->lookup->service, "the answers are up to date again, after %.1f s",
+	cli_warn(follow->lookup->service, "results are up to date again after %.1f s",
 	         (double)(unix_ms() - follow->old_ms) / 1000);
 }
 
@@ -398,7 +398,7 @@ print_error(struct follow *follow, int error)
 	synod_resolver_problem(follow->lookup->resolver, why, sizeof why);
 	if (error && error != follow->status.error)
 		cli_warn(follow->lookup->service,
-		         "the watch is broken off, and begun again: %s (%s)",
+		         "the watch failed and is being restarted: %s (%s)",
 		         why[0] != '\0' ? why : synod_error_text(error), synod_error_name(error));
 	follow->status.error = error;
 }
@@ -423,7 +423,7 @@ warn_away(struct follow *follow)
 		return;
 	follow->was_warned = true;
 	synod_problem(follow->lookup->cli->synod, problem, sizeof problem);
-	cli_warn(follow->lookup->service, "nothing heard of the ensemble yet; asked: %s",
+	cli_warn(follow->lookup->service, "no response from the ensemble yet; endpoints: %s",
 	         problem[0] ? problem : cli_endpoints(follow->lookup->cli));
 }
 

@@ -125,7 +125,7 @@ keep_deadline(struct run *run)
 	if (run->phase == PHASE_DRAINING) {
 		tell_to_stop(run);
 	} else if (run->has_child && !run->is_killed) {
-		cli_warn(run->cli->words[0], "did not stop in time after signal %d: killed",
+		cli_warn(run->cli->words[0], "did not stop in time after signal %d and was killed",
 		         run->signal);
 		kill_group(run);
 	}
@@ -273,10 +273,9 @@ int
 command_run(struct cli *cli)
 {
 	if (!cli->options.given[OPTION_SERVICE])
-		return cli_usage(cli,
-		                 "--service NAME is missing: of which service is it an instance?");
+		return cli_usage(cli, "--service NAME is required");
 	if (cli->word_count == 0)
-		return cli_usage(cli, "the COMMAND to run is missing: give it after '--'");
+		return cli_usage(cli, "COMMAND is missing: give it after '--'");
 	return offer_and_run(cli, cli->options.text[OPTION_SERVICE], true);
 }
 
@@ -284,6 +283,6 @@ int
 command_register(struct cli *cli)
 {
 	if (cli->word_count == 0)
-		return cli_usage(cli, "the NAME of the service is missing");
+		return cli_usage(cli, "the service NAME is missing");
 	return offer_and_run(cli, cli->words[0], false);
 }

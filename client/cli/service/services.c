@@ -60,16 +60,16 @@ fail_missing(struct cli *cli, const char *service, const char *id)
 			synod_result_free(list);
 			list = NULL;
 		}
-		code = refuse_missing(service, "there is no such service", service, list,
-		                      "`synod services` lists those that there are");
+		code = refuse_missing(service, "no such service", service, list,
+		                      "`synod services` lists the services");
 	} else if (id == NULL) {
-		code = cli_refuse(service, SYNOD_NOT_FOUND, "the service has no instance",
+		code = cli_refuse(service, SYNOD_NOT_FOUND, "the service has no instances",
 		                  "start one with `synod run` or `synod register`; --wait waits "
 		                  "for one");
 	} else {
 		subject = must_format("%s/%s", service, id);
 		hint = must_format("`synod service show %s` lists its instances", service);
-		code = refuse_missing(subject, "the service has no such instance", id, list, hint);
+		code = refuse_missing(subject, "no such instance in this service", id, list, hint);
 		free(subject);
 		free(hint);
 	}
@@ -124,7 +124,7 @@ print_services(const struct cli *cli, const struct synod_services *services)
 		puts("no services");
 	if (left_out > 0 && !cli->quiet)
 		printf("%zu without instances: `synod services | cat` lists them, `synod service "
-		       "remove NAME` ends one\n",
+		       "remove NAME` removes one\n",
 		       left_out);
 	table_fini(&table);
 }
@@ -297,15 +297,14 @@ print_view(const struct cli *cli, const struct view *view)
 	printf("%zu %s, %zu suspect; ", count, count == 1 ? "instance" : "instances",
 	       view->suspects);
 	if (view->brake_holds)
-		printf("%sthe brake (%u%%) holds%s: suspects stay until they come back, are "
-		       "removed, or an hour has passed\n",
+		printf("%smass-expiry protection (brake %u%%) is active%s: suspects are kept until "
+		       "they reconnect, are removed, or an hour has passed\n",
 		       cli_red(cli), view->brake_percent, cli_plain(cli));
 	else if (view->has_brake)
-		printf("the brake (%u%%) does not hold\n", view->brake_percent);
+		printf("mass-expiry protection (brake %u%%) is not active\n", view->brake_percent);
 	else
-		printf("no brake: whoever is silent goes at once; `synod service brake %s %u` "
-		       "makes "
-		       "one\n",
+		printf("no mass-expiry protection: instances are removed as soon as their session "
+		       "expires; enable it with `synod service brake %s %u`\n",
 		       view->service, view->brake_percent);
 }
 
@@ -389,9 +388,9 @@ fail_change(struct cli *cli, const char *service, const char *id, int error, uns
 	subject = id ? must_format("%s/%s", service, id) : must_copy(service);
 	path = must_format("%s/%s", SERVICES_PATH, subject);
 	if (error == SYNOD_BAD_ARGUMENT && id)
-		code = cli_refuse(subject, error, "the record cannot be read",
-		                  "`synod service show` says why; `synod service remove` takes it "
-		                  "away");
+		code = cli_refuse(
+			subject, error, "the instance record is malformed",
+			"`synod service show` shows why; `synod service remove` removes it");
 	else
 		code = denied_fail(cli, subject, error, rights, path);
 	free(path);
@@ -425,7 +424,7 @@ remove_service(struct cli *cli, const char *service)
 	error = synod_delete(cli->synod, path, NULL, &result);
 	if (error == SYNOD_NOT_EMPTY)
 		code = cli_refuse(
-			service, error, "it still has instances",
+			service, error, "the service still has instances",
 			"`synod service show` lists them; give the ID of the one to remove");
 	else if (error)
 		code = fail_change(cli, service, NULL, error, ACCESS_DELETE);
@@ -491,9 +490,11 @@ refuse_deed(const struct cli *cli, const char *name)
 	near = suggest(name, names);
 	if (near)
 		return cli_usage(cli,
-		                 "'%s' is none of show, drain, remove, brake; did you mean '%s'?",
+		                 "unknown subcommand '%s'; expected show, drain, remove or brake; "
+		                 "did you mean '%s'?",
 		                 name, near);
-	return cli_usage(cli, "'%s' is none of show, drain, remove, brake", name);
+	return cli_usage(cli, "unknown subcommand '%s'; expected show, drain, remove or brake",
+	                 name);
 }
 
 static int
@@ -503,22 +504,22 @@ check_words(const struct cli *cli, const struct deed *deed)
 	int code;
 
 	if (cli->word_count < 2)
-		return cli_usage(cli, "%s which service? its NAME is missing", deed->name);
+		return cli_usage(cli, "%s needs the service NAME", deed->name);
 	code = check_discovery_name(cli, "a service", cli->words[1]);
 	if (code)
 		return code;
 	if (deed->more == NULL)
 		return cli->word_count == 2
 		               ? 0
-		               : cli_usage(cli, "'%s' is one argument too many", cli->words[2]);
+		               : cli_usage(cli, "unexpected argument '%s'", cli->words[2]);
 	if (cli->word_count < 3 && deed->run == remove_instance)
 		return 0;
 	if (cli->word_count < 3)
-		return cli_usage(cli, "%s needs the %s too", deed->name, deed->more);
+		return cli_usage(cli, "%s also needs the %s", deed->name, deed->more);
 	if (strcmp(deed->more, "ID") == 0)
 		return check_discovery_name(cli, "an instance", cli->words[2]);
 	if (!parse_percent(cli->words[2], &percent))
-		return cli_usage(cli, "'%s' is not a percentage, 1 to 100", cli->words[2]);
+		return cli_usage(cli, "'%s' is not a percentage between 1 and 100", cli->words[2]);
 	return 0;
 }
 
@@ -528,7 +529,7 @@ command_service(struct cli *cli)
 	int code;
 
 	if (cli->word_count == 0)
-		return cli_usage(cli, "what to do is missing: show, drain, remove or brake");
+		return cli_usage(cli, "the subcommand is missing: show, drain, remove or brake");
 	for (size_t i = 0; i < DEED_COUNT; i++) {
 		if (strcmp(deeds[i].name, cli->words[0]) != 0)
 			continue;

@@ -68,9 +68,10 @@ static int
 fail_register(const struct upkeep *upkeep, int error)
 {
 	if (error == SYNOD_BAD_PATH)
-		return cli_usage(upkeep->cli,
-		                 "no valid name follows from '%s' and the port: give it as --id ID",
-		                 upkeep->offer->options.instance.address);
+		return cli_usage(
+			upkeep->cli,
+			"cannot derive a valid instance id from '%s' and the port: use --id ID",
+			upkeep->offer->options.instance.address);
 	return cli_fail(upkeep->cli, upkeep->offer->service, error, NULL);
 }
 
@@ -114,7 +115,8 @@ upkeep_leave(struct upkeep *upkeep)
 	upkeep->service = NULL;
 	if (error)
 		cli_warn(upkeep->subject,
-		         "could not be deregistered: %s (%s); it goes when its session ends",
+		         "could not be deregistered: %s (%s); it will be removed when its session "
+		         "expires",
 		         synod_error_text(error), synod_error_name(error));
 }
 
@@ -173,7 +175,8 @@ tell_registered(struct upkeep *upkeep)
 	address_text(address, offer->options.instance.address, offer->options.instance.port);
 	if (offer->is_local)
 		cli_warn(upkeep->subject,
-		         "registered as %s, the own address towards %s (--address gives another)",
+		         "registered as %s, the local address used to reach %s (override with "
+		         "--address)",
 		         address, offer->via);
 	else
 		cli_warn(upkeep->subject, "registered as %s", address);
@@ -186,10 +189,10 @@ tell_pending(struct upkeep *upkeep, int error)
 	if (!upkeep->was_registered)
 		return;
 	upkeep->was_warned = true;
-	cli_warn(upkeep->subject,
-	         "not registered any more: %s (%s); it is registered again as soon as the "
-	         "ensemble answers",
-	         synod_error_text(error), synod_error_name(error));
+	cli_warn(
+		upkeep->subject,
+		"no longer registered: %s (%s); will register again when the ensemble is available",
+		synod_error_text(error), synod_error_name(error));
 }
 
 /* The ensemble answers, and will not have it: then waiting alone may not help. */
@@ -197,7 +200,8 @@ static void
 tell_refusal(const struct upkeep *upkeep, int error)
 {
 	cli_warn(upkeep->subject,
-	         "not registered yet: %s%s%s (%s); this is tried again and again\n  %s",
+	         "not registered yet: %s%s%s (%s); retrying\n"
+	         "  %s",
 	         synod_error_text(error), upkeep->why[0] ? ": " : "", upkeep->why,
 	         synod_error_name(error), synod_error_hint(error));
 }
@@ -221,8 +225,8 @@ tell_away(struct upkeep *upkeep, int error)
 		return;
 	}
 	cli_warn(upkeep->subject,
-	         "not registered yet: %s (%s); it is registered as soon as the ensemble answers; "
-	         "asked: %s",
+	         "not registered yet: %s (%s); will register when the ensemble is available; "
+	         "endpoints: %s",
 	         problem[0] ? problem : synod_error_text(error), synod_error_name(error),
 	         cli_endpoints(upkeep->cli));
 }
@@ -232,27 +236,30 @@ static void
 tell_end(const struct upkeep *upkeep, enum synod_service_status status, int error)
 {
 	bool stops = !upkeep->has_command || upkeep->cli->options.given[OPTION_STOP_WHEN_LOST];
-	const char *follows = stops ? "ends" : "goes on without being registered";
+	const char *follows = stops ? "exits" : "keeps running unregistered";
 
 	if (status == SYNOD_SERVICE_TAKEN_OVER)
 		cli_warn(upkeep->subject,
-		         "taken over: another program has registered the same id; this one %s\n"
-		         "  stop one of the two, or give each an --id of its own",
+		         "taken over: another process registered the same id; this one %s\n"
+		         "  stop one of them, or give each a unique --id",
 		         follows);
 	else if (status == SYNOD_SERVICE_REMOVED)
 		cli_warn(upkeep->subject,
-		         "removed: somebody has deleted the registration; this one %s\n"
-		         "  start it anew if it is to be found again",
+		         "removed: another client deleted the registration; this process %s\n"
+		         "  restart it to register again",
 		         follows);
 	else if (status == SYNOD_SERVICE_REFUSED)
-		cli_warn(upkeep->subject, "refused: %s%s%s (%s); this one %s\n  %s",
+		cli_warn(upkeep->subject,
+		         "refused: %s%s%s (%s); this process %s\n"
+		         "  %s",
 		         synod_error_text(error), upkeep->why[0] ? ": " : "", upkeep->why,
 		         synod_error_name(error), follows, synod_error_hint(error));
 	else
 		cli_warn(upkeep->subject,
-		         "draining: somebody has taken it out of service; it gets no new calls\n"
-		         "  let it finish what it has, and stop it (SIGTERM)%s",
-		         upkeep->has_command && stops ? ": that happens now" : "");
+		         "draining: another client took this instance out of service; it receives "
+		         "no new requests\n"
+		         "  let it finish its current requests, then stop it (SIGTERM)%s",
+		         upkeep->has_command && stops ? ": stopping it now" : "");
 }
 
 static void
@@ -260,7 +267,7 @@ tell_news(struct upkeep *upkeep, enum synod_service_status status, int error)
 {
 	if (error == SYNOD_DENIED && status == upkeep->seen && upkeep_is_there(upkeep)) {
 		cli_warn(upkeep->subject,
-		         "still registered, but a drain or removal would go unnoticed: %s (%s)",
+		         "still registered, but cannot watch for a drain or removal: %s (%s)",
 		         upkeep->why[0] ? upkeep->why : synod_error_text(error),
 		         synod_error_name(error));
 		return;

@@ -83,8 +83,9 @@ open_part(struct writing *writing)
 	if (writing->file < 0)
 		return fail_to_write(writing->part, errno);
 	if (flock(writing->file, LOCK_EX | LOCK_NB) != 0)
-		return cli_refuse(writing->part, SYNOD_LOCKED, "another `synod backup` writes it",
-		                  "wait for its end, or choose another name");
+		return cli_refuse(writing->part, SYNOD_LOCKED,
+		                  "another `synod backup` is writing this file",
+		                  "wait for it to finish, or choose another file name");
 	set_signals(writing);
 	return ftruncate(writing->file, 0) == 0 ? 0 : fail_to_write(writing->part, errno);
 }
@@ -97,7 +98,8 @@ open_temporary(struct writing *writing)
 	if (writing->file < 0) {
 		int code = cli_fail_system(writing->part, errno);
 
-		fputs("  set TMPDIR to a directory with room for the backup\n", stderr);
+		fputs("  set TMPDIR to a directory with enough free space for the backup\n",
+		      stderr);
 		free(writing->part);
 		return code;
 	}
@@ -149,20 +151,20 @@ fail_copy(const struct writing *writing, int error, const struct synod_copy *cop
 	if (writing->system_error)
 		return fail_to_write(file_name(writing), writing->system_error);
 	if (error == SYNOD_UNSUPPORTED)
-		return cli_refuse(writing->name, error,
-		                  "no member that answers can make a backup: they are older than "
-		                  "synod 0.2.0",
-		                  "upgrade a member, or use `synod export / DIRECTORY` until then");
+		return cli_refuse(
+			writing->name, error,
+			"no reachable member supports backups: they are older than synod 0.2.0",
+			"upgrade a member, or use `synod export / DIRECTORY` instead");
 	if (error == SYNOD_NOT_FOUND)
-		return cli_refuse(writing->name, SYNOD_IO,
-		                  "the member was started anew during the backup", "try again");
+		return cli_refuse(writing->name, SYNOD_IO, "the member restarted during the backup",
+		                  "try again");
 	/* Which may lie in the future. */
 	if (writing->cli->options.given[OPTION_AT_LEAST] &&
 	    error_exit_code(error) == EXIT_NO_QUORUM)
 		return cli_fail(writing->cli, writing->name, error, NULL);
 	if (error == SYNOD_LIMIT || error == SYNOD_BUSY)
 		return cli_refuse(writing->name, error, copy->message,
-		                  "try again later, or fetch it over a faster connection");
+		                  "try again later, or use a faster connection");
 	if (copy->message[0])
 		return cli_refuse(writing->name, error, copy->message, error_hint(error));
 	return cli_fail(writing->cli, writing->name, error, NULL);

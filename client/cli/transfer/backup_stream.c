@@ -19,8 +19,8 @@
 static int
 refuse_terminal(const char *name)
 {
-	return cli_refuse(name, SYNOD_BAD_ARGUMENT, "a backup is not written to a terminal",
-	                  "redirect the output, or name a file");
+	return cli_refuse(name, SYNOD_BAD_ARGUMENT, "cannot write a backup to a terminal",
+	                  "redirect the output, or give a file name");
 }
 
 static int
@@ -80,11 +80,12 @@ backup_target_open(const struct cli *cli, const char *name, struct backup_target
 		return 0;
 	}
 	if (stat(name, &status) != 0)
-		return cli_refuse(name, SYNOD_IO, "it is a link that cannot be followed",
-		                  "remove the link, or name the file itself");
+		return cli_refuse(name, SYNOD_IO, "cannot follow this symbolic link",
+		                  "remove the link, or give the path of its target");
 	if (S_ISDIR(status.st_mode) || S_ISBLK(status.st_mode))
-		return cli_refuse(name, SYNOD_IO, "it is a directory or a block device",
-		                  "name a file, a pipe, or - for standard output");
+		return cli_refuse(name, SYNOD_IO,
+		                  "cannot write a backup to a directory or a block device",
+		                  "give a file, a pipe, or - for standard output");
 	if (!S_ISREG(entry.st_mode) && is_standard_output(&status))
 		return take_standard_output(name, target);
 	if (!S_ISREG(status.st_mode))

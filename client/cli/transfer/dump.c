@@ -51,7 +51,7 @@ command_dump(struct cli *cli)
 	int code = cli_read_options(cli, &read);
 
 	if (code == 0 && is_raw && cli->json)
-		code = cli_usage(cli, "--null and --json exclude each other");
+		code = cli_usage(cli, "--null and --json cannot be used together");
 	if (code == 0)
 		code = cli_open(cli);
 	if (code)

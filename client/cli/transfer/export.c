@@ -255,7 +255,7 @@ report(const struct export *export)
 		printf("%s node%s, %s in %.1f s\n", format_count(count, export->nodes),
 		       plural_of_report(export->nodes), format_size(size, export->bytes), seconds);
 		if (export->left_out)
-			printf("left out: %s that live with their owners\n",
+			printf("skipped: %s owned by sessions, leases or locks\n",
 			       format_count(count, export->left_out));
 	}
 }

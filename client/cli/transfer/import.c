@@ -94,7 +94,7 @@ read_directory_node(struct import *import, const char *directory, struct import_
 	case FILES_READ: problem = node_file_parse((const char *)bytes, size, &entry->about); break;
 	case FILES_MISSING: break;
 	case FILES_TOO_LARGE:
-	case FILES_NOT_REGULAR: problem = "not a file that export writes"; break;
+	case FILES_NOT_REGULAR: problem = "not in the format that `synod export` writes"; break;
 	case FILES_FAILED: problem = strerror(errno); break;
 	}
 	if (problem) {
@@ -205,8 +205,7 @@ visit(struct import *import, FTS *fts, FTSENT *found, const char *top)
 	case FTS_SL:
 	case FTS_SLNONE: import->links++; break;
 	case FTS_DC:
-		stays_out(import, found->fts_path, "a link back to a directory above it",
-		          &import->links);
+		stays_out(import, found->fts_path, "symbolic link loop", &import->links);
 		break;
 	case FTS_DEFAULT: import->specials++; break;
 	default:
@@ -296,7 +295,7 @@ report_left_out(uint64_t count, const char *what, const char *ending, const char
 static void
 report_text(const struct import *import, double seconds)
 {
-	const char *separator = "left out: ";
+	const char *separator = "skipped: ";
 	char count[UNIT_TEXT_SIZE];
 	char size[UNIT_TEXT_SIZE];
 	char differences[UNIT_TEXT_SIZE];

@@ -76,7 +76,7 @@ import_restore_counters(struct import *import)
 		if (error) {
 			import->refused++;
 			cli_warn(counter->path,
-			         "sequential children begin anew, not with %" PRIu64 ": %s (%s)",
+			         "cannot restore the sequence counter to %" PRIu64 ": %s (%s)",
 			         counter->sequence, error_text(error), error_name(error));
 		}
 		free(counter->path);

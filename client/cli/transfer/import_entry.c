@@ -193,9 +193,10 @@ static void
 compare_data(struct import *import, const struct import_entry *entry, const struct synod_node *node)
 {
 	if (!node->data && entry->bytes)
-		note_difference(import, entry->path, "the node has no data, the file has");
+		note_difference(import, entry->path, "the file has data, but the node has none");
 	else if (node->data && !entry->bytes)
-		note_difference(import, entry->path, "the node has data, the directory has none");
+		note_difference(import, entry->path,
+		                "the node has data, but the directory has none");
 	else if (node->size != entry->size)
 		note_difference(import, entry->path, "the node and the file differ in size");
 	else if (node->size > 0 && memcmp(node->data, entry->bytes, node->size) != 0)

@@ -66,7 +66,7 @@ take_kind(const char *value, struct synod_stat *stat)
 			return NULL;
 		}
 	}
-	return "its kind is none of persistent, container, ttl, service";
+	return "kind must be persistent, container, ttl or service";
 }
 
 static const char *
@@ -87,7 +87,7 @@ take_line(char *line, struct synod_stat *stat)
 		number = &stat->sequence;
 	else if (strcmp(line, "brake_percent") == 0)
 		number = &stat->mode;
-	return number && !parse_count(value, number) ? "a number is none" : NULL;
+	return number && !parse_count(value, number) ? "invalid number" : NULL;
 }
 
 const char *

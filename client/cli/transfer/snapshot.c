@@ -280,6 +280,6 @@ int
 snapshot_say_mixed(const char *path)
 {
 	return cli_refuse(path, SYNOD_RETRY,
-	                  "nodes changed all the time: what was read is of several revisions",
-	                  "do it again, or with smaller parts");
+	                  "the subtree kept changing: the output mixes several revisions",
+	                  "try again, or read smaller subtrees");
 }

@@ -25,12 +25,12 @@ files_name_problem(const char *name)
 	if (size > NAME_SIZE_MAX)
 		return "the name is longer than 255 bytes";
 	if (!utf8_is_valid((struct slice){bytes, size}))
-		return "the name is not UTF-8";
+		return "the name is not valid UTF-8";
 	for (size_t i = 0; i < size; i++) {
 		bool is_c1 = bytes[i] == 0xc2 && bytes[i + 1] < 0xa0;
 
 		if (bytes[i] < 0x20 || bytes[i] == 0x7f || is_c1)
-			return "the name has a control character";
+			return "the name contains a control character";
 	}
 	return NULL;
 }

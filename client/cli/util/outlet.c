@@ -58,8 +58,8 @@ tell_left_out(size_t count)
 {
 	char text[96];
 
-	snprintf(text, sizeof text, "synod: %zu messages were left out, as nobody read them\n",
-	         count);
+	snprintf(text, sizeof text,
+	         "synod: %zu messages were dropped because the output was not being read\n", count);
 	write_all(STDERR_FILENO, text, strlen(text));
 }
 

@@ -73,7 +73,7 @@ char *
 secret_ask(const char *user)
 {
 	int fd = open_terminal();
-	char *prompt = must_format("password of %s: ", user);
+	char *prompt = must_format("password for %s: ", user);
 	char *password = fd >= 0 ? read_hidden(fd, prompt) : NULL;
 
 	free(prompt);
@@ -110,16 +110,16 @@ check(const char *subject, const char *password)
 
 	if (!password[0])
 		return cli_refuse(subject, SYNOD_CANCELLED, "no password was given",
-		                  "type it, or give it in a --file or on standard input");
+		                  "type it, or supply it with --file or on standard input");
 	if (strlen(password) > PASSWORD_BYTES_MAX)
-		return cli_refuse(subject, SYNOD_TOO_LARGE, "a password has at most 1024 bytes",
-		                  "choose a shorter one, or let the program use a token: "
-		                  "`synod user token`");
+		return cli_refuse(
+			subject, SYNOD_TOO_LARGE, "a password must be at most 1024 bytes long",
+			"choose a shorter one, or use a token instead: `synod user token`");
 	if (count_letters(password) >= PASSWORD_LETTERS_MIN)
 		return 0;
-	what = must_format("a password has at least %d letters", PASSWORD_LETTERS_MIN);
+	what = must_format("a password must be at least %d characters long", PASSWORD_LETTERS_MIN);
 	code = cli_refuse(subject, SYNOD_BAD_ARGUMENT, what,
-	                  "several words are easy to remember and hard to guess");
+	                  "a passphrase of several words is easy to remember and hard to guess");
 	free(what);
 	return code;
 }
@@ -132,19 +132,19 @@ choose_on_terminal(const struct cli *cli, const char *user, char **password)
 
 	if (fd < 0)
 		return cli_usage(cli,
-		                 "the password of %s is missing: give it on standard input, "
-		                 "or in a --file",
+		                 "the password for %s is missing: supply it on standard input or "
+		                 "with --file",
 		                 user);
-	prompt = must_format("new password of %s: ", user);
+	prompt = must_format("new password for %s: ", user);
 	*password = read_hidden(fd, prompt);
 	free(prompt);
 	code = *password ? check(user, *password)
 	                 : cli_refuse(user, SYNOD_CANCELLED, "no password was given",
 	                              "nothing was changed");
 	if (code == 0)
-		again = read_hidden(fd, "the same again: ");
+		again = read_hidden(fd, "repeat the password: ");
 	if (code == 0 && (!again || strcmp(again, *password) != 0))
-		code = cli_refuse(user, SYNOD_BAD_ARGUMENT, "the two passwords differ",
+		code = cli_refuse(user, SYNOD_BAD_ARGUMENT, "the passwords do not match",
 		                  "nothing was changed: try again");
 	secret_free(again);
 	close(fd);
@@ -170,7 +170,7 @@ choose_from_file(const char *name, char **password)
 	if (!is_input)
 		fclose(file);
 	if (code == 0 && text_decode(buffer_slice(&bytes), &text, &line) != SYNOD_OK)
-		code = cli_refuse(subject, SYNOD_BAD_ARGUMENT, "this is damaged UTF-16",
+		code = cli_refuse(subject, SYNOD_BAD_ARGUMENT, "invalid UTF-16",
 		                  "save the file as UTF-8");
 	buffer_append(&text, "", 1);
 	if (code == 0) {
@@ -180,8 +180,8 @@ choose_from_file(const char *name, char **password)
 
 		if (start[end] != '\0' || strlen(start) + 1 != text.size)
 			code = cli_refuse(subject, SYNOD_BAD_ARGUMENT,
-			                  "there is more than one line",
-			                  "the file of a password has nothing else in it");
+			                  "the input has more than one line",
+			                  "a password file must contain only the password");
 		start[size] = '\0';
 		if (code == 0)
 			code = check(subject, start);

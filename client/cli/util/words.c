@@ -18,7 +18,7 @@ refuse(struct cli *cli, const struct word *words)
 		free(names);
 		names = longer;
 	}
-	code = cli_usage(cli, "'%s' is none of %s", cli->words[0], names);
+	code = cli_usage(cli, "unknown subcommand '%s'; expected one of %s", cli->words[0], names);
 	free(names);
 	return code;
 }

@@ -123,14 +123,14 @@ each_trouble_of_a_member_is_found(void **state)
 	begin(NULL);
 	members[2].stalls = &long_stall;
 	diagnose();
-	only("b", "stalls", "sync held it for");
+	only("b", "stalls", "longest stall: sync for");
 	assert_string_equal(next_for("b", "stalls"),
-	                    "give its data directory a faster disk, or one of its own");
+	                    "move the data directory to a faster or dedicated disk");
 	end(NULL);
 	begin(NULL);
 	members[2].stalls = &long_wait;
 	diagnose();
-	only("b", "stalls", "leader held it for");
+	only("b", "stalls", "longest stall: leader for");
 	assert_non_null(strstr(next_for("b", "stalls"), "network"));
 	end(NULL);
 	begin(NULL);
@@ -172,7 +172,7 @@ each_trouble_of_a_member_is_found(void **state)
 	begin(NULL);
 	members[2].certificate_ends = NOW_S - 1;
 	diagnose();
-	only("b", "certificate", "has ended");
+	only("b", "certificate", "has expired");
 }
 
 static void
@@ -188,7 +188,7 @@ missing_members_are_found(void **state)
 	members[1] = (struct synod_member_status){.error = SYNOD_TIMEOUT, .endpoint = "a:7400"};
 	verdict_of(&status, &verdict);
 	diagnose_ensemble(&diagnosis, &status, &verdict);
-	only("ensemble", "quorum", "nothing can be written");
+	only("ensemble", "quorum", "writes cannot be accepted");
 	end(NULL);
 	members[0] = (struct synod_member_status){.error = SYNOD_TIMEOUT, .endpoint = "c:7400"};
 	verdict_of(&status, &verdict);
@@ -205,7 +205,7 @@ missing_members_are_found(void **state)
 	members[0].role = "candidate";
 	verdict_of(&status, &verdict);
 	diagnose_ensemble(&diagnosis, &status, &verdict);
-	only("ensemble", "quorum", "nobody leads");
+	only("ensemble", "quorum", "there is no leader");
 }
 
 static void
@@ -232,7 +232,7 @@ troubles_of_the_machine_are_found(void **state)
 	assert_int_equal(diagnosis.count, 0); /* what is not known is not claimed */
 	here = (struct here){.is_clock_known = true};
 	diagnose_here(&diagnosis, &here);
-	only("this machine", "clock", "not synchronised");
+	only("this machine", "clock", "not synchronized");
 	end(NULL);
 	here = (struct here){.is_clock_known = true, .is_clock_synchronised = true};
 	here.member_count = 1;

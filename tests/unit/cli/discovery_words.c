@@ -41,12 +41,13 @@ static void
 refuses_what_is_no_health(void **state)
 {
 	(void)state;
-	assert_no_health("pasing", "'pasing' is none of passing, warning, starting, critical, "
+	assert_no_health("pasing", "'pasing' is not one of passing, warning, starting, critical, "
 	                           "draining, any; did you mean 'passing'?");
-	assert_no_health("", "'' is none of passing, warning, starting, critical, draining, any");
+	assert_no_health("",
+	                 "'' is not one of passing, warning, starting, critical, draining, any");
 	assert_no_health("passing,",
-	                 "'' is none of passing, warning, starting, critical, draining, any");
-	assert_no_health("passing,any", "'any' is none of passing, warning, starting, critical, "
+	                 "'' is not one of passing, warning, starting, critical, draining, any");
+	assert_no_health("passing,any", "'any' is not one of passing, warning, starting, critical, "
 	                                "draining, any");
 }
 
@@ -92,9 +93,9 @@ refuses_what_is_no_rule(void **state)
 	assert_no_rule("hash", "hash needs a key: hash:KEY");
 	assert_no_rule("hash:", "hash needs a key: hash:KEY");
 	assert_no_rule("random:x", "only hash takes a key");
-	assert_no_rule("randm", "'randm' is none of two-choices, round-robin, random, weighted, "
+	assert_no_rule("randm", "'randm' is not one of two-choices, round-robin, random, weighted, "
 	                        "least, hash:KEY; did you mean 'random'?");
-	assert_no_rule("", "'' is none of two-choices, round-robin, random, weighted, least, "
+	assert_no_rule("", "'' is not one of two-choices, round-robin, random, weighted, least, "
 	                   "hash:KEY");
 }
 
@@ -143,8 +144,8 @@ reads_checks(void **state)
 	assert_true(parse_check("https://a/", &check, why));
 	assert_int_equal(check.kind, SYNOD_CHECK_HTTP);
 	assert_false(parse_check("127.0.0.1:80", &check, why));
-	assert_string_equal(why, "'127.0.0.1:80' is none of http[s]://HOST:PORT/PATH, "
-	                         "tcp:HOST:PORT, cmd:COMMAND");
+	assert_string_equal(why, "invalid check '127.0.0.1:80'; expected http[s]://HOST:PORT/PATH, "
+	                         "tcp:HOST:PORT or cmd:COMMAND");
 }
 
 static void

@@ -133,9 +133,9 @@ says_what_is_wrong(void **state)
 	(void)state;
 	assert_refused("set /a --bogus", "unknown or ambiguous option '--bogus'");
 	assert_refused("set /a -5",
-	               "unknown option '-5'; a value that begins with '-' goes after '--'");
-	assert_refused("set /a --if-version", "--if-version needs its VERSION");
-	assert_refused("set /a -e", "--endpoints needs its HOST:PORT,...");
+	               "unknown option '-5'; put '--' before a value that starts with '-'");
+	assert_refused("set /a --if-version", "--if-version requires an argument: VERSION");
+	assert_refused("set /a -e", "--endpoints requires an argument: HOST:PORT,...");
 	assert_refused("set /a --json=yes", "--json takes no argument");
 	assert_refused("set /a --if-version x", "--if-version: 'x' is not a whole number");
 	assert_refused("set /a --size 1Q", "--size: '1Q' is not a size such as 256, 64k or 1M");

@@ -152,45 +152,50 @@ says_where_and_what_is_wrong(void **state)
 	(void)state;
 	assert_refused("", 1, "the transaction is empty");
 	assert_refused("\n\nfrob /a\n", 3,
-	               "'frob' is none of if, then, else, get, stat, list, check, create, "
+	               "unknown statement 'frob'; expected if, then, else, get, stat, list, check, "
+	               "create, "
 	               "set, put, delete");
-	assert_refused("put a 1", 1, "'a' is no path: paths begin with '/'");
+	assert_refused("put a 1", 1, "invalid path 'a': a path must start with '/'");
 	assert_refused("\nput /a two words", 2,
-	               "'words' is one word too many; a text with spaces needs quotes");
-	assert_refused("get /a -r", 1, "'-r' is one word too many");
+	               "unexpected word 'words'; text that contains spaces must be quoted");
+	assert_refused("get /a -r", 1, "unexpected word '-r'");
 	assert_refused("put /a b; get /a", 1,
-	               "'get' is one word too many; a ';' that ends a statement stands alone");
+	               "unexpected word 'get'; put spaces around a ';' that ends a statement");
 	assert_refused("get /a; get /b", 1,
-	               "'get' is one word too many; a ';' that ends a statement stands alone");
+	               "unexpected word 'get'; put spaces around a ';' that ends a statement");
 	assert_refused("get -r /a", 1, "get does not take '-r'");
 	assert_refused("delete", 1, "delete needs a path");
-	assert_refused("put /a \"open\nget /b", 1, "the quote is not closed on its line");
-	assert_refused("put /a \"open", 1, "the quote is not closed on its line");
+	assert_refused("put /a \"open\nget /b", 1, "missing closing quote on this line");
+	assert_refused("put /a \"open", 1, "missing closing quote on this line");
 	assert_refused("put /a \"x\"y", 1, "a space is missing after the closing quote");
-	assert_refused("put /a \"\\q\"", 1, "after a backslash comes one of \" \\ n t xNN");
-	assert_refused("put /a \"\\", 1, "after a backslash comes one of \" \\ n t xNN");
+	assert_refused("put /a \"\\q\"", 1,
+	               "invalid escape: a backslash must be followed by \", \\, n, t or xNN");
+	assert_refused("put /a \"\\", 1,
+	               "invalid escape: a backslash must be followed by \", \\, n, t or xNN");
 	assert_refused("put /a \"\\x4", 1, "\\x needs two hexadecimal digits");
-	assert_refused("get \"/a\\x00b\"", 1, "a path holds no zero byte");
+	assert_refused("get \"/a\\x00b\"", 1, "a path must not contain a NUL byte");
 	assert_refused("get /a b c d e f g h i", 1,
-	               "too many words; a text with spaces needs quotes");
+	               "too many words; text that contains spaces must be quoted");
 }
 
 static void
 says_what_is_wrong_with_a_condition(void **state)
 {
 	(void)state;
-	assert_refused("if /a", 1,
-	               "a condition is PATH exists, PATH missing, or PATH FIELD RELATION VALUE");
+	assert_refused(
+		"if /a", 1,
+		"expected a condition: PATH exists, PATH missing, or PATH FIELD OPERATOR VALUE");
 	assert_refused("if /a versoin = 3", 1,
-	               "'versoin' is none of exists, missing, version, created, modified, owner, "
-	               "children, children_version, data");
-	assert_refused("if /a version", 1, "a relation must follow version: one of = != < >");
-	assert_refused("if /a version == 3", 1, "'==' is none of = != < >");
+	               "unknown condition 'versoin'; expected exists, missing, version, created, "
+	               "modified, owner, "
+	               "children, children_version or data");
+	assert_refused("if /a version", 1, "expected an operator after version: =, !=, < or >");
+	assert_refused("if /a version == 3", 1, "unknown operator '=='; expected =, !=, < or >");
 	assert_refused("if /a version = x", 1, "'x' is not a whole number");
 	assert_refused("if /a version = -1", 1, "'-1' is not a whole number");
-	assert_refused("if /a version =", 1, "one number must follow the relation");
-	assert_refused("if /a data < x", 1, "data is compared with = or != only");
-	assert_refused("if /a data = x y", 1, "a text with spaces needs quotes");
+	assert_refused("if /a version =", 1, "expected one number after the operator");
+	assert_refused("if /a data < x", 1, "data can be compared only with = or !=");
+	assert_refused("if /a data = x y", 1, "text that contains spaces must be quoted");
 }
 
 static void
@@ -201,8 +206,8 @@ insists_on_the_order_of_the_parts(void **state)
 	               "'if' must come before 'then' and all operations");
 	assert_refused("then\nif /b exists", 2, "'if' must come before 'then' and all operations");
 	assert_refused("get /a\nthen get /b", 2, "'then' must come once, before all operations");
-	assert_refused("else get /a", 1, "'else' without an 'if' is never done");
-	assert_refused("if /a exists else get /a else get /b", 1, "there is a second 'else'");
+	assert_refused("else get /a", 1, "'else' requires an 'if'");
+	assert_refused("if /a exists else get /a else get /b", 1, "'else' may appear only once");
 }
 
 static void
@@ -231,7 +236,7 @@ cr_ends_lines_unless_line_ends_are_mixed(void **state)
 	assert_int_equal(script.transaction.then_count, 2);
 	assert_string_equal(script.transaction.then_operations[1].data, "x\ry");
 	txn_script_fini(&script);
-	assert_refused("put /a 1\r\rput b\r", 3, "'b' is no path: paths begin with '/'");
+	assert_refused("put /a 1\r\rput b\r", 3, "invalid path 'b': a path must start with '/'");
 	assert_refused("put /a 1\n# comment\rput /b 2\n", 2,
 	               "the file mixes CR and LF line ends: save it with LF or CRLF only");
 }
