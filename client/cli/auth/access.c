@@ -232,19 +232,20 @@ access_revoke(struct cli *cli)
 /* ---- looking ---- */
 
 static void
-add_rule(struct table *table, cJSON *array, const char *path, const char *subject, unsigned rights)
+add_rule(struct table *table, struct json_writer *json, const char *path, const char *subject,
+         unsigned rights)
 {
-	cJSON *json = json_object();
 	char text[ACCESS_TEXT_SIZE];
 
 	access_format(rights, text);
 	table_add(table, "%s", path);
 	table_add(table, "%s", subject);
 	table_add(table, "%s", text);
-	json_add_text(json, "path", path);
-	json_add_text(json, "subject", subject);
-	json_add_text(json, "rights", text);
-	json_append(array, json);
+	json_open(json, NULL, '{');
+	json_string(json, "path", path);
+	json_string(json, "subject", subject);
+	json_string(json, "rights", text);
+	json_close(json, '}');
 }
 
 static const struct table_column rule_columns[] = {
@@ -263,7 +264,7 @@ static int
 access_show(struct cli *cli)
 {
 	const char *path = cli->words[1];
-	cJSON *json = json_object(), *array = json_array();
+	struct json_writer json;
 	struct rights rights;
 	struct table table;
 	int code = path ? check_path(path, "give a path, for example: synod access show /app") : 0;
@@ -272,6 +273,9 @@ access_show(struct cli *cli)
 		code = rights_read(cli, &rights);
 	if (code)
 		return code;
+	json = json_begin('{');
+	json_bool(&json, "closed", rights.is_closed);
+	json_open(&json, "rules", '[');
 	table_init(&table, rule_columns, 3);
 	if (rights.rule_count > 0)
 		qsort(rights.rules, rights.rule_count, sizeof *rights.rules, compare_rules);
@@ -279,14 +283,13 @@ access_show(struct cli *cli)
 		const struct rule *rule = &rights.rules[i];
 
 		if (!path || path_is_within(slice_of(path), slice_of(rule->path)))
-			add_rule(&table, array, rule->path, rule->subject, rule->rights);
+			add_rule(&table, &json, rule->path, rule->subject, rule->rights);
 	}
-	json_add_bool(json, "closed", rights.is_closed);
-	json_add(json, "rules", array);
+	json_close(&json, ']');
 	if (cli->json) {
-		json_print(json);
+		json_end(&json, '}');
 	} else {
-		cJSON_Delete(json);
+		json_fini(&json);
 		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
 		puts(rights.is_closed ? "access control is enabled: requests are denied unless a "
 		                        "rule allows them"
@@ -304,7 +307,7 @@ access_check_user(struct cli *cli)
 	bool is_other = cli->word_count == 3;
 	const char *user = is_other ? cli->words[1] : NULL;
 	const char *path = cli->words[is_other ? 2 : 1];
-	cJSON *json, *array;
+	struct json_writer json;
 	struct synod_access *access = NULL;
 	char text[ACCESS_TEXT_SIZE];
 	struct table table;
@@ -316,28 +319,28 @@ access_check_user(struct cli *cli)
 	error = rights_ask(cli, path, user, &access);
 	if (error)
 		return denied_fail(cli, path, error, ACCESS_ADMIN, path);
-	json = json_object();
-	array = json_array();
+	access_format(access->closed ? (unsigned)access->rights : ACCESS_ALL, text);
+	json = json_begin('{');
+	json_string(&json, "user", access->user);
+	json_bool(&json, "closed", access->closed);
+	json_string(&json, "rights", text);
+	json_open(&json, "rules", '[');
 	table_init(&table, rule_columns, 3);
 	for (size_t i = 0; i < access->rule_count; i++)
-		add_rule(&table, array, access->rules[i].path, access->rules[i].subject,
+		add_rule(&table, &json, access->rules[i].path, access->rules[i].subject,
 		         (unsigned)access->rules[i].rights);
-	access_format(access->closed ? (unsigned)access->rights : ACCESS_ALL, text);
-	json_add_text(json, "user", access->user);
-	json_add_bool(json, "closed", access->closed);
-	json_add_text(json, "rights", text);
-	json_add(json, "rules", array);
+	json_close(&json, ']');
 	if (cli->json) {
-		json_print(json);
+		json_end(&json, '}');
 	} else {
-		cJSON_Delete(json);
+		json_fini(&json);
 		if (access->user) {
 			cli_print_name(access->user);
 			fputs(": ", stdout);
 		}
 		printf("%s%s%s\n", text,
 		       access->closed ? "" : ", because access control is disabled",
-		       access->rule_count > 0 ? ", granted by"
+		       access->rule_count > 0 ? ", according to"
 		       : access->closed       ? ": no rule grants more"
 		                              : "");
 		if (access->rule_count > 0)

@@ -467,19 +467,19 @@ static void
 show_json(const struct view *view, const struct tls_facts *facts)
 {
 	char fingerprint[FINGERPRINT];
-	cJSON *json = json_object();
+	struct json_writer json = json_begin('{');
 
 	write_hex(facts->fingerprint, fingerprint);
-	json_add_text(json, "name", facts->name);
-	json_add_text(json, "use", word_for(facts->use));
-	json_add_text(json, "issuer", facts->issuer);
-	json_add_text(json, "hosts", facts->hosts);
-	json_add_number(json, "begins", (uint64_t)facts->begin_s);
-	json_add_number(json, "ends", (uint64_t)facts->end_s);
-	json_add_text(json, "fingerprint", fingerprint);
+	json_string(&json, "name", facts->name);
+	json_string(&json, "use", word_for(facts->use));
+	json_string(&json, "issuer", facts->issuer);
+	json_string(&json, "hosts", facts->hosts);
+	json_number(&json, "begins", (uint64_t)facts->begin_s);
+	json_number(&json, "ends", (uint64_t)facts->end_s);
+	json_string(&json, "fingerprint", fingerprint);
 	if (view->revoked.list.is_known)
-		json_add_bool(json, "revoked", is_revoked(&view->revoked, facts));
-	json_print(json);
+		json_bool(&json, "revoked", is_revoked(&view->revoked, facts));
+	json_end(&json, '}');
 }
 
 static const char *

@@ -49,23 +49,25 @@ write_all(const struct founding *founding, const char *directory, unsigned days)
 static void
 print_json(const struct founding *founding, const char *directory)
 {
-	cJSON *json = json_object(), *members = json_array();
+	struct json_writer json = json_begin('{');
 	char *credentials = must_format("%s/%s/credentials", directory, ADMINISTRATOR);
 
+	json_open(&json, "members", '[');
 	for (unsigned i = 0; i < founding->count; i++) {
 		const struct place_of_member *member = &founding->members[i];
 		char *file = must_format("%s/%s/synod.conf", directory, member->name);
-		cJSON *row = json_object();
 
-		json_add_text(row, "name", member->name);
-		json_add_text(row, "config", file);
-		json_append(members, row);
+		json_open(&json, NULL, '{');
+
+		json_string(&json, "name", member->name);
+		json_string(&json, "config", file);
+		json_close(&json, '}');
 		free(file);
 	}
-	json_add(json, "members", members);
-	json_add_text(json, "credentials", credentials);
-	json_add_text(json, "endpoints", founding->endpoints);
-	json_print(json);
+	json_close(&json, ']');
+	json_string(&json, "credentials", credentials);
+	json_string(&json, "endpoints", founding->endpoints);
+	json_end(&json, '}');
 	free(credentials);
 }
 

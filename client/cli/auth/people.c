@@ -9,6 +9,7 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/secret.h"
+#include "client/cli/util/show.h"
 #include "client/cli/util/table.h"
 #include "client/cli/util/words.h"
 #include "shared/base/error.h"
@@ -229,11 +230,11 @@ user_token(struct cli *cli)
 	if (code)
 		return code;
 	if (cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_text(json, "user", change.user);
-		json_add_text(json, "token", token);
-		json_print(json);
+		json_string(&json, "user", change.user);
+		json_string(&json, "token", token);
+		json_end(&json, '}');
 	} else {
 		puts(token);
 	}
@@ -284,20 +285,6 @@ user_revoke(struct cli *cli)
 	return code;
 }
 
-/* What was gathered as JSON and as a table, in the form that was asked for, unless CODE is an
- * error. Both are freed. */
-static void
-print_rows(const struct cli *cli, int code, cJSON *array, struct table *table)
-{
-	if (code == 0 && cli->json)
-		json_print(array);
-	else
-		cJSON_Delete(array);
-	if (code == 0 && !cli->json)
-		table_print(table, stdout, cli_bold(cli), cli_plain(cli));
-	table_fini(table);
-}
-
 static void
 write_time(uint64_t ms, char text[32])
 {
@@ -315,14 +302,13 @@ user_tokens(struct cli *cli)
 		{"ID", false}, {"USER", false}, {"MADE", false}, {"ENDS", false}, {"NOTE", false}};
 	struct rights rights;
 	int code = rights_read(cli, &rights);
-	cJSON *array = json_array();
+	struct json_writer json = json_begin('[');
 	struct table table;
 
 	table_init(&table, columns, 5);
 	for (size_t i = 0; i < rights.token_count; i++) {
 		const struct token *token = &rights.tokens[i];
 		char made[32], ends[32] = "-";
-		cJSON *json;
 
 		if (cli->words[1] && strcmp(cli->words[1], token->user) != 0)
 			continue;
@@ -334,16 +320,16 @@ user_tokens(struct cli *cli)
 		table_add(&table, "%s", made);
 		table_add(&table, "%s", ends);
 		table_add(&table, "%s", token->note ? token->note : "-");
-		json = json_object();
-		json_add_text(json, "id", token->id);
-		json_add_text(json, "user", token->user);
-		json_add_text(json, "note", token->note);
-		json_add_number(json, "created_ms", token->created_ms);
+		json_open(&json, NULL, '{');
+		json_string(&json, "id", token->id);
+		json_string(&json, "user", token->user);
+		json_string(&json, "note", token->note);
+		json_number(&json, "created_ms", token->created_ms);
 		if (token->ttl_ms)
-			json_add_number(json, "ends_ms", token->modified_ms + token->ttl_ms);
-		json_append(array, json);
+			json_number(&json, "ends_ms", token->modified_ms + token->ttl_ms);
+		json_close(&json, '}');
 	}
-	print_rows(cli, code, array, &table);
+	show_rows(cli, code, &json, &table);
 	rights_free(&rights);
 	return code;
 }
@@ -375,27 +361,27 @@ user_list(struct cli *cli)
 		{"USER", false}, {"PASSWORD", false}, {"TOKENS", true}, {"ROLES", false}};
 	struct rights rights;
 	int code = rights_read(cli, &rights);
-	cJSON *array = json_array();
+	struct json_writer json = json_begin('[');
 	struct table table;
 
 	table_init(&table, columns, 4);
 	for (size_t i = 0; i < rights.person_count; i++) {
 		const struct person *person = &rights.people[i];
 		char *roles = roles_of(&rights, person->name);
-		cJSON *json = json_object();
 
 		table_add(&table, "%s", person->name);
 		table_add(&table, "%s", person->has_password ? "yes" : "no");
 		table_add(&table, "%u", person->token_count);
 		table_add(&table, "%s", roles[0] ? roles : "-");
-		json_add_text(json, "user", person->name);
-		json_add_bool(json, "password", person->has_password);
-		json_add_number(json, "tokens", person->token_count);
-		json_add_text(json, "roles", roles);
-		json_append(array, json);
+		json_open(&json, NULL, '{');
+		json_string(&json, "user", person->name);
+		json_bool(&json, "password", person->has_password);
+		json_number(&json, "tokens", person->token_count);
+		json_string(&json, "roles", roles);
+		json_close(&json, '}');
 		free(roles);
 	}
-	print_rows(cli, code, array, &table);
+	show_rows(cli, code, &json, &table);
 	rights_free(&rights);
 	return code;
 }
@@ -576,21 +562,21 @@ role_list(struct cli *cli)
 	static const struct table_column columns[] = {{"ROLE", false}, {"USER", false}};
 	struct rights rights;
 	int code = rights_read(cli, &rights);
-	cJSON *array = json_array();
+	struct json_writer json = json_begin('[');
 	struct table table;
 
 	table_init(&table, columns, 2);
 	for (size_t i = 0; i < rights.membership_count; i++) {
 		const struct membership *membership = &rights.memberships[i];
-		cJSON *json = json_object();
 
 		table_add(&table, "%s", membership->role);
 		table_add(&table, "%s", membership->user ? membership->user : "-");
-		json_add_text(json, "role", membership->role);
-		json_add_text(json, "user", membership->user);
-		json_append(array, json);
+		json_open(&json, NULL, '{');
+		json_string(&json, "role", membership->role);
+		json_string(&json, "user", membership->user);
+		json_close(&json, '}');
 	}
-	print_rows(cli, code, array, &table);
+	show_rows(cli, code, &json, &table);
 	rights_free(&rights);
 	return code;
 }

@@ -329,25 +329,25 @@ measure_told(struct discovery_bench *bench)
 static void
 report_json(const struct discovery_bench *bench)
 {
-	cJSON *json = json_object();
+	struct json_writer json = json_begin('{');
 
-	json_add_text(json, "kind", "discovery");
-	json_add_number(json, "instances", bench->instances);
-	json_add_number(json, "threads", bench->threads);
-	json_add_number(json, "few_instances", bench->few.instances);
-	json_add_real(json, "few_pick_ns", bench->few.one_ns);
-	json_add_real(json, "few_pick_threads_ns", bench->few.many_ns);
-	json_add_real(json, "pick_ns", bench->all.one_ns);
-	json_add_real(json, "pick_threads_ns", bench->all.many_ns);
-	json_add_real(json, "change_ms_median", bench->changes.median_ms);
-	json_add_real(json, "change_ms_p99", bench->changes.p99_ms);
-	json_add_real(json, "start_ms_median", bench->starts.median_ms);
-	json_add_real(json, "start_ms_max", bench->starts.max_ms);
-	json_add_number(json, "rounds", bench->rounds);
-	json_add_bool(json, "other_member", !bench->is_one_member);
-	json_add_real(json, "told_ms_median", bench->told.median_ms);
-	json_add_real(json, "told_ms_p99", bench->told.p99_ms);
-	json_print(json);
+	json_string(&json, "kind", "discovery");
+	json_number(&json, "instances", bench->instances);
+	json_number(&json, "threads", bench->threads);
+	json_number(&json, "few_instances", bench->few.instances);
+	json_real(&json, "few_pick_ns", bench->few.one_ns);
+	json_real(&json, "few_pick_threads_ns", bench->few.many_ns);
+	json_real(&json, "pick_ns", bench->all.one_ns);
+	json_real(&json, "pick_threads_ns", bench->all.many_ns);
+	json_real(&json, "change_ms_median", bench->changes.median_ms);
+	json_real(&json, "change_ms_p99", bench->changes.p99_ms);
+	json_real(&json, "start_ms_median", bench->starts.median_ms);
+	json_real(&json, "start_ms_max", bench->starts.max_ms);
+	json_number(&json, "rounds", bench->rounds);
+	json_bool(&json, "other_member", !bench->is_one_member);
+	json_real(&json, "told_ms_median", bench->told.median_ms);
+	json_real(&json, "told_ms_p99", bench->told.p99_ms);
+	json_end(&json, '}');
 }
 
 static void

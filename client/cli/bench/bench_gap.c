@@ -60,7 +60,7 @@ struct gap {
 	uint64_t longest_ns;
 	uint64_t acknowledged;
 	uint64_t errors;
-	cJSON *gaps;
+	struct json_writer gaps; /* an open array */
 };
 
 static double
@@ -80,11 +80,10 @@ gap_note(struct gap *gap, uint64_t now_ns)
 	if (length_ns <= GAP_SHOWN_MS * NANOSECONDS_PER_MS)
 		return;
 	if (gap->cli->json) {
-		cJSON *json = json_object();
-
-		json_add_real(json, "at_ms", milliseconds(gap->last_ns - gap->start_ns));
-		json_add_real(json, "gap_ms", milliseconds(length_ns));
-		json_append(gap->gaps, json);
+		json_open(&gap->gaps, NULL, '{');
+		json_real(&gap->gaps, "at_ms", milliseconds(gap->last_ns - gap->start_ns));
+		json_real(&gap->gaps, "gap_ms", milliseconds(length_ns));
+		json_close(&gap->gaps, '}');
 		return;
 	}
 	printf("gap of %.0f ms, %.3f s after the start\n", milliseconds(length_ns),
@@ -119,21 +118,22 @@ gap_write(struct gap *gap, uint64_t number)
 }
 
 static int
-gap_report(const struct gap *gap)
+gap_report(struct gap *gap)
 {
 	char text[UNIT_TEXT_SIZE];
 	double seconds = milliseconds(monotonic_ns() - gap->start_ns) / 1e3;
 
 	if (gap->cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_real(json, "longest_gap_ms", milliseconds(gap->longest_ns));
-		json_add_number(json, "acknowledged", gap->acknowledged);
-		json_add_number(json, "errors", gap->errors);
-		json_add_real(json, "seconds", seconds);
-		json_add_text(json, "path", gap->directory);
-		json_add(json, "gaps", cJSON_Duplicate(gap->gaps, true));
-		json_print(json);
+		json_real(&json, "longest_gap_ms", milliseconds(gap->longest_ns));
+		json_number(&json, "acknowledged", gap->acknowledged);
+		json_number(&json, "errors", gap->errors);
+		json_real(&json, "seconds", seconds);
+		json_string(&json, "path", gap->directory);
+		json_close(&gap->gaps, ']');
+		json_raw(&json, "gaps", json_slice(&gap->gaps));
+		json_end(&json, '}');
 	} else {
 		printf("longest gap %.0f ms; %s writes acknowledged, %" PRIu64
 		       " failed, in %.1f s below %s\n",
@@ -194,14 +194,14 @@ bench_gap(struct cli *cli)
 			return cli_fail_system(record, errno);
 		setvbuf(gap.record, NULL, _IOLBF, 0); /* on record as soon as acknowledged */
 	}
-	gap.gaps = json_array();
+	gap.gaps = json_begin('[');
 	gap.directory = gap_directory(prefix);
 	code = cli_open(cli);
 	if (code == 0)
 		code = gap_run(&gap);
 	if (gap.record && fclose(gap.record) != 0 && code == 0)
 		code = cli_fail_system(record, errno);
-	cJSON_Delete(gap.gaps);
+	json_fini(&gap.gaps);
 	free(gap.directory);
 	return code;
 }
@@ -278,13 +278,13 @@ check_report(const struct check *check, uint64_t count)
 	char text[UNIT_TEXT_SIZE];
 
 	if (check->cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_number(json, "checked", count);
-		json_add_number(json, "lost", check->lost);
-		json_add_number(json, "different", check->different);
-		json_add_number(json, "unread", check->unread);
-		json_print(json);
+		json_number(&json, "checked", count);
+		json_number(&json, "lost", check->lost);
+		json_number(&json, "different", check->different);
+		json_number(&json, "unread", check->unread);
+		json_end(&json, '}');
 	} else {
 		printf("%s acknowledged writes checked: %" PRIuFAST64 " lost, %" PRIuFAST64
 		       " different, %" PRIuFAST64 " could not be read\n",

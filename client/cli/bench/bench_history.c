@@ -97,47 +97,48 @@ outcome_of(const struct operation *operation)
 	return "fail";
 }
 
-static cJSON *
-operation_json(const struct client *client, const struct operation *operation)
+static void
+write_operation_json(struct json_writer *json, const struct client *client,
+                     const struct operation *operation)
 {
 	const struct synod_result *result = operation->result;
-	cJSON *json = json_object();
 
-	json_add_number(json, "client", client->number);
-	json_add_number(json, "id", operation->id);
-	json_add_text(json, "op", kind_names[operation->kind]);
-	json_add_text(json, "path", client->history->paths[operation->key]);
+	json_open(json, NULL, '{');
+	json_number(json, "client", client->number);
+	json_number(json, "id", operation->id);
+	json_string(json, "op", kind_names[operation->kind]);
+	json_string(json, "path", client->history->paths[operation->key]);
 	if (operation->value[0])
-		json_add_text(json, "value", operation->value);
+		json_string(json, "value", operation->value);
 	if (operation->kind == KIND_SET_IF)
-		json_add_text(json, "expected", operation->expected);
-	json_add_number(json, "start_ns", operation->start_ns);
-	json_add_number(json, "end_ns", operation->end_ns);
-	json_add_text(json, "result", outcome_of(operation));
-	json_add_text(json, "error", operation->error ? error_name(operation->error) : NULL);
+		json_string(json, "expected", operation->expected);
+	json_number(json, "start_ns", operation->start_ns);
+	json_number(json, "end_ns", operation->end_ns);
+	json_string(json, "result", outcome_of(operation));
+	json_string(json, "error", operation->error ? error_name(operation->error) : NULL);
 	if (result && result->revision)
-		json_add_number(json, "revision", result->revision);
+		json_number(json, "revision", result->revision);
 	else
-		json_add_text(json, "revision", NULL);
+		json_string(json, "revision", NULL);
 	if (operation->kind == KIND_GET) {
 		if (operation->error == SYNOD_OK)
-			json_add_data(json, "read_value", result->node.data, result->node.size);
+			json_data(json, "read_value", result->node.data, result->node.size);
 		else
-			json_add_text(json, "read_value", NULL);
+			json_string(json, "read_value", NULL);
 	}
-	return json;
+	json_close(json, '}');
 }
 
 static void
 operation_write(struct client *client, const struct operation *operation)
 {
 	struct history *history = client->history;
-	cJSON *json = operation_json(client, operation);
-	char *line = must(cJSON_PrintUnformatted(json));
+	struct json_writer json = {.treats_nul_as_binary = true};
 	const char *outcome = outcome_of(operation);
 
+	write_operation_json(&json, client, operation);
 	pthread_mutex_lock(&history->mutex);
-	fprintf(history->file, "%s\n", line);
+	json_write_line(&json, history->file);
 	if (strcmp(outcome, "ok") == 0)
 		history->ok++;
 	else if (strcmp(outcome, "fail") == 0)
@@ -145,8 +146,7 @@ operation_write(struct client *client, const struct operation *operation)
 	else
 		history->unknown++;
 	pthread_mutex_unlock(&history->mutex);
-	cJSON_free(line);
-	cJSON_Delete(json);
+	json_fini(&json);
 }
 
 static int
@@ -329,13 +329,13 @@ history_report(const struct history *history, const char *name)
 	char text[3][UNIT_TEXT_SIZE];
 
 	if (history->cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_text(json, "file", name);
-		json_add_number(json, "ok", history->ok);
-		json_add_number(json, "fail", history->failed);
-		json_add_number(json, "unknown", history->unknown);
-		json_print(json);
+		json_string(&json, "file", name);
+		json_number(&json, "ok", history->ok);
+		json_number(&json, "fail", history->failed);
+		json_number(&json, "unknown", history->unknown);
+		json_end(&json, '}');
 	} else if (!history->cli->quiet) {
 		printf("%s ok, %s failed, %s unknown, in %s\n", format_count(text[0], history->ok),
 		       format_count(text[1], history->failed),

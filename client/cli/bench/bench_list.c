@@ -102,14 +102,14 @@ bench_list(struct cli *cli)
 	if (code)
 		return code;
 	if (cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_text(json, "kind", "list");
-		json_add_number(json, "children", count);
-		json_add_number(json, "size_bytes", size);
-		json_add_real(json, "names_ms_median", names.median_ms);
-		json_add_real(json, "with_data_ms_median", values.median_ms);
-		json_print(json);
+		json_string(&json, "kind", "list");
+		json_number(&json, "children", count);
+		json_number(&json, "size_bytes", size);
+		json_real(&json, "names_ms_median", names.median_ms);
+		json_real(&json, "with_data_ms_median", values.median_ms);
+		json_end(&json, '}');
 	} else {
 		printf("%zu children of %zu bytes: names in %.2f ms (median), with data in %.2f "
 		       "ms\n",

@@ -89,31 +89,31 @@ per_second(const struct load *load, const struct report *report)
 static void
 report_print_json(const struct load *load, const struct report *report)
 {
-	cJSON *json = json_object();
-	cJSON *by_code = json_object();
+	struct json_writer json = json_begin('{');
 
-	json_add_text(json, "kind", load->kind);
-	json_add_real(json, "ops_per_second", per_second(load, report));
-	json_add_number(json, "p50_us", quantile_us(report, 0.5));
-	json_add_number(json, "p90_us", quantile_us(report, 0.9));
-	json_add_number(json, "p99_us", quantile_us(report, 0.99));
-	json_add_number(json, "p999_us", quantile_us(report, 0.999));
-	json_add_number(json, "max_us", quantile_us(report, 1));
-	json_add_number(json, "operations", report->histogram.count);
-	json_add_number(json, "errors", report->error_count);
+	json_string(&json, "kind", load->kind);
+	json_real(&json, "ops_per_second", per_second(load, report));
+	json_number(&json, "p50_us", quantile_us(report, 0.5));
+	json_number(&json, "p90_us", quantile_us(report, 0.9));
+	json_number(&json, "p99_us", quantile_us(report, 0.99));
+	json_number(&json, "p999_us", quantile_us(report, 0.999));
+	json_number(&json, "max_us", quantile_us(report, 1));
+	json_number(&json, "operations", report->histogram.count);
+	json_number(&json, "errors", report->error_count);
+	json_open(&json, "errors_by_code", '{');
 	for (int error = 0; error < LOAD_ERRORS_MAX; error++) {
 		if (report->errors[error])
-			json_add_number(by_code, error_name(error), report->errors[error]);
+			json_number(&json, error_name(error), report->errors[error]);
 	}
-	json_add(json, "errors_by_code", by_code);
-	json_add_real(json, "seconds", (double)load->seconds_ms / 1000);
-	json_add_number(json, "outstanding", load->outstanding);
-	json_add_number(json, "connections", load->connections);
-	json_add_number(json, "size_bytes", load->size_bytes);
-	json_add_number(json, "nodes", load->nodes);
-	json_add_text(json, "consistency",
-	              load->read.consistency == SYNOD_LOCAL ? "local" : "linearizable");
-	json_print(json);
+	json_close(&json, '}');
+	json_real(&json, "seconds", (double)load->seconds_ms / 1000);
+	json_number(&json, "outstanding", load->outstanding);
+	json_number(&json, "connections", load->connections);
+	json_number(&json, "size_bytes", load->size_bytes);
+	json_number(&json, "nodes", load->nodes);
+	json_string(&json, "consistency",
+	            load->read.consistency == SYNOD_LOCAL ? "local" : "linearizable");
+	json_end(&json, '}');
 }
 
 static void

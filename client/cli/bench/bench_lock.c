@@ -74,14 +74,14 @@ static void
 report(const struct lock_bench *bench, uint64_t handoffs, double seconds)
 {
 	if (bench->cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_text(json, "kind", "lock");
-		json_add_number(json, "contenders", bench->fleet.count);
-		json_add_number(json, "handoffs", handoffs);
-		json_add_real(json, "seconds", seconds);
-		json_add_real(json, "handoffs_per_second", (double)handoffs / seconds);
-		json_print(json);
+		json_string(&json, "kind", "lock");
+		json_number(&json, "contenders", bench->fleet.count);
+		json_number(&json, "handoffs", handoffs);
+		json_real(&json, "seconds", seconds);
+		json_real(&json, "handoffs_per_second", (double)handoffs / seconds);
+		json_end(&json, '}');
 		return;
 	}
 	printf("%zu contenders: %.0f hand-offs per second\n", bench->fleet.count,

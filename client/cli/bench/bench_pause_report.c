@@ -52,59 +52,58 @@ print_probe(const char *load, const struct probe *probe, const struct culprit *c
 /* ---- as JSON ---- */
 
 /* 0.1, 0.2, 0.5, 1, 2, 5 ... milliseconds; classes without a wait are left out. */
-static cJSON *
-classes_json(const struct histogram *waits)
+static void
+write_classes_json(struct json_writer *json, const struct histogram *waits)
 {
 	static const unsigned steps[] = {1, 2, 5};
-	cJSON *classes = json_array();
+
 	uint64_t before = 0;
 
+	json_open(json, "histogram", '[');
 	for (uint64_t unit_us = 100; before < waits->count; unit_us *= 10) {
 		for (size_t i = 0; i < sizeof steps / sizeof steps[0] && before < waits->count;
 		     i++) {
 			uint64_t count = histogram_count_to(waits, unit_us * steps[i] * 1000);
-			cJSON *json;
 
 			if (count == before)
 				continue;
-			json = json_object();
-			json_add_number(json, "to_us", unit_us * steps[i]);
-			json_add_number(json, "count", count - before);
-			json_append(classes, json);
+			json_open(json, NULL, '{');
+			json_number(json, "to_us", unit_us * steps[i]);
+			json_number(json, "count", count - before);
+			json_close(json, '}');
 			before = count;
 		}
 	}
-	return classes;
+	json_close(json, ']');
 }
 
-static cJSON *
-culprit_json(const struct culprit *culprit)
+static void
+write_culprit_json(struct json_writer *json, const struct culprit *culprit)
 {
-	cJSON *json;
-
-	if (!culprit->member[0])
-		return cJSON_CreateNull();
-	json = json_object();
-	json_add_text(json, "member", culprit->member);
-	json_add_text(json, "cause", culprit->cause);
-	json_add_number(json, "duration_us", culprit->duration_us);
-	return json;
+	if (!culprit->member[0]) {
+		json_string(json, "max_cause", NULL);
+		return;
+	}
+	json_open(json, "max_cause", '{');
+	json_string(json, "member", culprit->member);
+	json_string(json, "cause", culprit->cause);
+	json_number(json, "duration_us", culprit->duration_us);
+	json_close(json, '}');
 }
 
-static cJSON *
-probe_json(const struct probe *probe, const struct culprit *culprit)
+static void
+write_probe_json(struct json_writer *json, const struct probe *probe, const struct culprit *culprit)
 {
-	cJSON *json = json_object();
-
-	json_add_number(json, "calls", probe->waits.count);
-	json_add_number(json, "failures", probe->failures);
-	json_add_text(json, "error", probe->failures > 0 ? error_name(probe->error) : NULL);
-	json_add_number(json, "p50_us", quantile_us(probe, 0.5));
-	json_add_number(json, "p99_us", quantile_us(probe, 0.99));
-	json_add_number(json, "max_us", quantile_us(probe, 1));
-	json_add(json, "max_cause", culprit_json(culprit));
-	json_add(json, "histogram", classes_json(&probe->waits));
-	return json;
+	json_open(json, probe->is_writer ? "writes" : "reads", '{');
+	json_number(json, "calls", probe->waits.count);
+	json_number(json, "failures", probe->failures);
+	json_string(json, "error", probe->failures > 0 ? error_name(probe->error) : NULL);
+	json_number(json, "p50_us", quantile_us(probe, 0.5));
+	json_number(json, "p99_us", quantile_us(probe, 0.99));
+	json_number(json, "max_us", quantile_us(probe, 1));
+	write_culprit_json(json, culprit);
+	write_classes_json(json, &probe->waits);
+	json_close(json, '}');
 }
 
 /* ---- the report ---- */
@@ -114,7 +113,9 @@ pause_report_begin(struct pause_report *report, const struct cli *cli)
 {
 	*report = (struct pause_report){.cli = cli};
 	if (cli->json) {
-		report->loads = json_array();
+		report->json = json_begin('{');
+		json_string(&report->json, "kind", "pause");
+		json_open(&report->json, "loads", '[');
 		return;
 	}
 	printf("%s%-9s %-6s %8s %9s %9s %9s ", cli_bold(cli), "BESIDE", "PROBE", "CALLS", "P50",
@@ -134,22 +135,19 @@ pause_report_add(struct pause_report *report, const char *load, const struct pro
 		return;
 	}
 	if (load) {
-		report->load = json_object();
-		json_add_text(report->load, "load", load);
-		json_append(report->loads, report->load);
+		json_open(&report->json, NULL, '{');
+		json_string(&report->json, "load", load);
 	}
-	json_add(report->load, probe->is_writer ? "writes" : "reads", probe_json(probe, culprit));
+	write_probe_json(&report->json, probe, culprit);
+	if (!load)
+		json_close(&report->json, '}');
 }
 
 void
 pause_report_end(struct pause_report *report)
 {
-	cJSON *json;
-
 	if (!report->cli->json)
 		return;
-	json = json_object();
-	json_add_text(json, "kind", "pause");
-	json_add(json, "loads", report->loads);
-	json_print(json);
+	json_close(&report->json, ']');
+	json_end(&report->json, '}');
 }

@@ -53,16 +53,16 @@ sessions_report(const struct cli *cli, size_t count, size_t rounds, struct sessi
 	struct times closed = times_of(all->close_ns, rounds);
 
 	if (cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_text(json, "kind", "sessions");
-		json_add_number(json, "sessions", count);
-		json_add_number(json, "rounds", rounds);
-		json_add_real(json, "opened_ms_median", opened.median_ms);
-		json_add_real(json, "opened_ms_max", opened.max_ms);
-		json_add_real(json, "closed_ms_median", closed.median_ms);
-		json_add_real(json, "closed_ms_max", closed.max_ms);
-		json_print(json);
+		json_string(&json, "kind", "sessions");
+		json_number(&json, "sessions", count);
+		json_number(&json, "rounds", rounds);
+		json_real(&json, "opened_ms_median", opened.median_ms);
+		json_real(&json, "opened_ms_max", opened.max_ms);
+		json_real(&json, "closed_ms_median", closed.median_ms);
+		json_real(&json, "closed_ms_max", closed.max_ms);
+		json_end(&json, '}');
 		return;
 	}
 	printf("%zu sessions, %zu rounds: opened in %.1f ms (median; max %.1f), closed in %.1f ms "
@@ -180,14 +180,14 @@ ephemeral_run(struct ephemeral_bench *bench)
 	if (code)
 		return code;
 	if (bench->cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_text(json, "kind", "ephemeral");
-		json_add_number(json, "sessions", bench->sessions);
-		json_add_number(json, "nodes", bench->nodes);
-		json_add_real(json, "made_ms", made_ms);
-		json_add_real(json, "gone_ms", gone_ms);
-		json_print(json);
+		json_string(&json, "kind", "ephemeral");
+		json_number(&json, "sessions", bench->sessions);
+		json_number(&json, "nodes", bench->nodes);
+		json_real(&json, "made_ms", made_ms);
+		json_real(&json, "gone_ms", gone_ms);
+		json_end(&json, '}');
 	} else {
 		printf("%zu ephemeral nodes of %zu sessions: created in %.1f ms, deleted %.1f ms "
 		       "after closing began\n",

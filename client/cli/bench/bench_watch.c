@@ -126,15 +126,15 @@ report(const struct watch_bench *bench)
 	struct times times = times_of(bench->times_ns, bench->rounds);
 
 	if (bench->cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_text(json, "kind", "watch");
-		json_add_number(json, "watchers", bench->watchers);
-		json_add_number(json, "nodes", bench->nodes);
-		json_add_number(json, "rounds", bench->rounds);
-		json_add_real(json, "last_told_ms_median", times.median_ms);
-		json_add_real(json, "last_told_ms_max", times.max_ms);
-		json_print(json);
+		json_string(&json, "kind", "watch");
+		json_number(&json, "watchers", bench->watchers);
+		json_number(&json, "nodes", bench->nodes);
+		json_number(&json, "rounds", bench->rounds);
+		json_real(&json, "last_told_ms_median", times.median_ms);
+		json_real(&json, "last_told_ms_max", times.max_ms);
+		json_end(&json, '}');
 		return;
 	}
 	printf("%zu watchers of %zu nodes, %zu rounds: the last is notified after %.2f ms "

@@ -3,7 +3,7 @@
 #define CLIENT_CLI_DIAGNOSIS_H
 
 #include "client/cli/cluster/here.h"
-#include "client/cli/cluster/verdict.h"
+#include "client/json/verdict.h"
 
 struct finding {
 	char *subject;     /* "ensemble", a member, a process, a file: owned */

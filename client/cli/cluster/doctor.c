@@ -106,22 +106,24 @@ have_all_answered(struct cli *cli, const struct synod_status *status)
 static void
 print_json(const struct diagnosis *diagnosis)
 {
-	cJSON *json = json_object(), *findings = json_array();
+	struct json_writer json = json_begin('{');
 
+	json_open(&json, "findings", '[');
 	for (size_t i = 0; i < diagnosis->count; i++) {
 		const struct finding *finding = &diagnosis->findings[i];
-		cJSON *one = json_object();
 
-		json_add_text(one, "subject", finding->subject);
-		json_add_text(one, "check", finding->check);
-		json_add_bool(one, "fine", !finding->next);
-		json_add_text(one, "found", finding->found);
-		json_add_text(one, "next", finding->next);
-		json_append(findings, one);
+		json_open(&json, NULL, '{');
+
+		json_string(&json, "subject", finding->subject);
+		json_string(&json, "check", finding->check);
+		json_bool(&json, "fine", !finding->next);
+		json_string(&json, "found", finding->found);
+		json_string(&json, "next", finding->next);
+		json_close(&json, '}');
 	}
-	json_add(json, "findings", findings);
-	json_add_number(json, "wrong", diagnosis->wrong_count);
-	json_print(json);
+	json_close(&json, ']');
+	json_number(&json, "wrong", diagnosis->wrong_count);
+	json_end(&json, '}');
 }
 
 static void

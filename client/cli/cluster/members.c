@@ -15,6 +15,7 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/table.h"
+#include "client/json/ensemble.h"
 #include "shared/base/error.h"
 
 #define TOKEN_BYTES   16
@@ -39,47 +40,20 @@ ask_members(struct cli *cli, struct synod_members **members)
 
 /* ---- list ---- */
 
-/* NULL: a member of 0.1.0 has answered. */
-static const char *
-standing_name(uint64_t standing)
-{
-	switch (standing) {
-	case SYNOD_GONE: return "gone";
-	case SYNOD_INVITED: return "invited";
-	case SYNOD_LEARNER: return "learner";
-	case SYNOD_VOTER: return "voter";
-	default: return NULL;
-	}
-}
-
 static void
 print_members_json(const struct synod_members *members)
 {
-	cJSON *array = json_array();
+	struct json_writer json = json_output();
 
-	for (size_t i = 0; i < members->member_count; i++) {
-		const struct synod_member *member = &members->members[i];
-		cJSON *json = json_object();
-
-		json_add_number(json, "id", member->id);
-		json_add_text(json, "name", member->name);
-		json_add_text(json, "role", member->role);
-		json_add_text(json, "peer_address", member->peer_address);
-		json_add_text(json, "client_address", member->client_address);
-		json_add_bool(json, "reachable", member->reachable);
-		json_add_number(json, "matched", member->matched);
-		json_add_text(json, "state", standing_name(member->standing));
-		json_add_text(json, "becomes", standing_name(member->aim));
-		json_add_number(json, "lag", member->lag);
-		json_append(array, json);
-	}
-	json_print(array);
+	json_members(&json, members);
+	json_print(&json);
 }
 
 static void
 add_state(struct table *table, const struct synod_member *member)
 {
-	const char *state = standing_name(member->standing), *aim = standing_name(member->aim);
+	const char *state = member_state_name(member->standing),
+		   *aim = member_state_name(member->aim);
 
 	if (aim && state && member->aim != member->standing)
 		table_add(table, "%s->%s", state, aim);
@@ -147,7 +121,7 @@ member_transfer(struct cli *cli)
 			name ? name : "member transfer", error,
 			"only the leader can transfer leadership, and it could not be reached",
 			"give the leader's address with --endpoints; `synod status` shows the "
-		        "leader");
+			"leader");
 	if (error == SYNOD_NOT_READY && name)
 		return cli_refuse(name, error, "this member cannot make progress",
 		                  "`synod status` shows why; choose another member");
@@ -203,7 +177,7 @@ warn_of_endpoints(const char *name, const char *endpoints, const char *address)
 		cli_warn(
 			name,
 			"%s is reachable only from this machine: restart a member with an external "
-		        "--clients address and try again, or put an external address after --join",
+			"--clients address and try again, or put an external address after --join",
 			endpoints);
 }
 
@@ -301,12 +275,12 @@ add(struct cli *cli, const char *name, const char *address, const char *replaces
 	} else {
 		write_command(cli, members, name, address, token, command);
 		if (cli->json) {
-			cJSON *json = json_object();
+			struct json_writer json = json_begin('{');
 
-			json_add_number(json, "id", result->id);
-			json_add_text(json, "token", token);
-			json_add_text(json, "command", command);
-			json_print(json);
+			json_number(&json, "id", result->id);
+			json_string(&json, "token", token);
+			json_string(&json, "command", command);
+			json_end(&json, '}');
 		} else {
 			puts(command);
 		}

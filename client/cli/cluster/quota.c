@@ -23,21 +23,20 @@ static const struct table_column columns[] = {
 	{"OF", true},     {"USED", true},  {"STATE", false},
 };
 
-static cJSON *
-quota_json(const struct synod_quota *quota)
+static void
+write_quota_json(struct json_writer *json, const struct synod_quota *quota)
 {
-	cJSON *json = json_object();
-
-	json_add_text(json, "path", quota->path);
-	json_add_number(json, "nodes", quota->nodes);
+	json_open(json, NULL, '{');
+	json_string(json, "path", quota->path);
+	json_number(json, "nodes", quota->nodes);
 	if (quota->nodes_max != SYNOD_UNLIMITED)
-		json_add_number(json, "nodes_max", quota->nodes_max);
-	json_add_number(json, "bytes", quota->bytes);
+		json_number(json, "nodes_max", quota->nodes_max);
+	json_number(json, "bytes", quota->bytes);
 	if (quota->bytes_max != SYNOD_UNLIMITED)
-		json_add_number(json, "bytes_max", quota->bytes_max);
-	json_add_number(json, "soft_percent", quota->soft_percent);
-	json_add_bool(json, "counting", quota->is_counting);
-	return json;
+		json_number(json, "bytes_max", quota->bytes_max);
+	json_number(json, "soft_percent", quota->soft_percent);
+	json_bool(json, "counting", quota->is_counting);
+	json_close(json, '}');
 }
 
 /* The larger of both shares. */
@@ -85,7 +84,7 @@ add_row(struct table *table, const struct synod_quota *quota)
 static void
 print_quotas(const struct cli *cli, const struct synod_result *result, const char *path)
 {
-	cJSON *array = cli->json ? json_array() : NULL;
+	struct json_writer json = json_begin('[');
 	struct table table;
 
 	table_init(&table, columns, sizeof columns / sizeof columns[0]);
@@ -94,17 +93,18 @@ print_quotas(const struct cli *cli, const struct synod_result *result, const cha
 
 		if (path && strcmp(quota->path, path) != 0)
 			continue;
-		if (array)
-			json_append(array, quota_json(quota));
+		if (cli->json)
+			write_quota_json(&json, quota);
 		else
 			add_row(&table, quota);
 	}
-	if (array)
-		json_print(array);
+	if (cli->json)
+		json_end(&json, ']');
 	else if (table.cell_count > 0)
 		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
 	else if (!cli->quiet)
 		puts("no quotas");
+	json_fini(&json);
 	table_fini(&table);
 }
 

@@ -7,11 +7,12 @@
 
 #include "client/cli/cluster/place.h"
 #include "client/cli/cluster/status.h"
-#include "client/cli/cluster/verdict.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/table.h"
 #include "client/cli/util/units.h"
+#include "client/json/ensemble.h"
+#include "client/json/verdict.h"
 #include "shared/base/error.h"
 
 #define HASH_SHOWN 12 /* digits; enough to tell states apart by eye, --json has all */
@@ -25,14 +26,6 @@ static const struct table_column status_columns[] = {
 	{"SESSIONS", true}, {"UPTIME", true},  {"STALL", false},
 };
 #define STATUS_COLUMN_COUNT (sizeof status_columns / sizeof status_columns[0])
-
-uint64_t
-status_lag(const struct synod_member_status *member, const struct verdict *verdict)
-{
-	if (verdict_is_foreign(verdict, member))
-		return 0;
-	return verdict->chosen > member->applied ? verdict->chosen - member->applied : 0;
-}
 
 static void
 add_unreachable(struct table *table, const struct synod_member_status *member)
@@ -58,7 +51,7 @@ add_place(struct table *table, const struct synod_member_status *member,
 	table_add(table, "%s", table_or_dash(member->ballot));
 	table_add(table, "%" PRIu64, member->revision);
 	table_add(table, "%" PRIu64, member->applied);
-	table_add(table, "%" PRIu64, status_lag(member, verdict));
+	table_add(table, "%" PRIu64, verdict_lag(verdict, member));
 	table_add(table, "%.*s", HASH_SHOWN, table_or_dash(member->state_hash));
 }
 
@@ -199,119 +192,13 @@ print_status(const struct cli *cli, const struct synod_status *status,
 
 /* ---- status as JSON ---- */
 
-static cJSON *
-stalls_json(const struct synod_member_status *member)
-{
-	cJSON *stalls = json_array();
-
-	for (size_t i = 0; i < member->stall_count; i++) {
-		cJSON *json = json_object();
-
-		json_add_text(json, "cause", member->stalls[i].cause);
-		json_add_number(json, "duration_us", member->stalls[i].duration_us);
-		json_add_number(json, "ago_ms", member->stalls[i].ago_ms);
-		json_append(stalls, json);
-	}
-	return stalls;
-}
-
-static cJSON *
-figures_json(const struct synod_figures *figures, const char *label)
-{
-	cJSON *rows = json_array();
-
-	for (size_t i = 0; figures != NULL && i < figures->count; i++) {
-		cJSON *json = json_object();
-
-		json_add_text(json, label, figures->figures[i].name);
-		json_add_number(json, "value", figures->figures[i].number);
-		json_append(rows, json);
-	}
-	return rows;
-}
-
-static cJSON *
-member_json(const struct synod_member_status *member, const struct verdict *verdict)
-{
-	cJSON *json = json_object();
-	char why[VERDICT_WHY_SIZE];
-
-	json_add_text(json, "endpoint", member->endpoint);
-	json_add_text(json, "name", member->name);
-	json_add_bool(json, "reachable", member->error == SYNOD_OK);
-	json_add_text(json, "error", member->error ? error_name(member->error) : NULL);
-	if (member->error)
-		return json;
-	json_add_number(json, "member_id", member->member_id);
-	json_add_text(json, "role", member->role);
-	json_add_text(json, "leader", member->leader);
-	json_add_text(json, "ballot", member->ballot);
-	json_add_number(json, "epoch", member->epoch);
-	json_add_number(json, "chosen", member->chosen);
-	json_add_number(json, "applied", member->applied);
-	json_add_number(json, "length", member->length);
-	json_add_number(json, "lag", status_lag(member, verdict));
-	json_add_number(json, "revision", member->revision);
-	json_add_number(json, "nodes", member->nodes);
-	json_add_number(json, "sessions", member->sessions);
-	json_add_number(json, "clients", member->clients);
-	json_add_number(json, "pending", member->pending);
-	json_add_number(json, "database_bytes", member->database_bytes);
-	json_add_number(json, "journal_bytes", member->journal_bytes);
-	json_add_number(json, "sync_p99_us", member->sync_p99_us);
-	json_add_number(json, "uptime_ms", member->uptime_ms);
-	json_add_text(json, "state_hash", member->state_hash);
-	json_add_text(json, "software", member->software);
-	json_add_text(json, "problem", member->problem);
-	json_add_text(json, "takes_no_part", verdict_is_idle(verdict, member, why) ? why : NULL);
-	json_add_text(json, "cluster_id", member->cluster_id);
-	json_add_bool(json, "in_other_ensemble", verdict_is_foreign(verdict, member));
-	json_add_number(json, "blocked_ms", member->details->blocked_ms);
-	json_add_number(json, "voters", member->voters);
-	json_add_number(json, "tolerates", member->tolerates);
-	json_add_number(json, "level", member->level);
-	json_add_number(json, "certificate_ends", member->certificate_ends);
-	json_add_number(json, "clock_ms", member->clock_ms);
-	json_add_number(json, "leader_changes", member->leader_changes);
-	json_add_number(json, "watches", member->watches);
-	json_add_number(json, "cache_lookups", member->cache_lookups);
-	json_add_number(json, "cache_hits", member->cache_hits);
-	json_add_number(json, "lock_holders", member->lock_holders);
-	json_add_number(json, "lock_waiters", member->lock_waiters);
-	json_add(json, "suspects", figures_json(member->suspects, "service"));
-	json_add(json, "round_trip_us", figures_json(member->round_trip_us, "member"));
-	json_add_text(json, "outside", member->outside);
-	json_add_text(json, "access",
-	              member->access == 2   ? "closed"
-	              : member->access == 1 ? "open"
-	                                    : NULL);
-	json_add(json, "stalls", stalls_json(member));
-	return json;
-}
-
 static void
 print_status_json(const struct synod_status *status, const struct verdict *verdict)
 {
-	cJSON *json = json_object();
-	cJSON *members = json_array();
+	struct json_writer json = json_output();
 
-	for (size_t i = 0; i < status->member_count; i++)
-		json_append(members, member_json(&status->members[i], verdict));
-	json_add(json, "members", members);
-	json_add_number(json, "voters", verdict->voters);
-	json_add_number(json, "reachable", verdict->reachable);
-	json_add_number(json, "taking_part", verdict->taking_part);
-	json_add_number(json, "in_other_ensembles", verdict->foreign);
-	json_add_number(json, "more_may_fail", verdict->more_may_fail);
-	json_add_bool(json, "has_quorum", verdict->has_quorum);
-	json_add_text(json, "leader", verdict->leader);
-	if (verdict->hashes == HASHES_NOT_COMPARABLE)
-		json_add_text(json, "hashes_agree", NULL);
-	else
-		json_add_bool(json, "hashes_agree", verdict->hashes == HASHES_AGREE);
-	json_add_number(json, "hash_slot", verdict->hash_slot);
-	json_add_number(json, "hash_members", verdict->hash_members);
-	json_print(json);
+	json_status(&json, status, verdict, STATUS_FORMAT_CLI);
+	json_print(&json);
 }
 
 /* ---- status ---- */

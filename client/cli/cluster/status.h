@@ -3,13 +3,10 @@
 #define CLIENT_CLI_STATUS_H
 
 #include "client/cli/cli.h"
-#include "client/cli/cluster/verdict.h"
+#include "client/json/verdict.h"
 
 /* Ask every member, those too that were not given, until the ensemble is settled or --wait is over.
  * 0 and STATUS, to be freed, or an exit code. */
 int status_ask(struct cli *cli, struct synod_status **status, struct verdict *verdict);
-
-/* Slots that the member has still to apply. */
-uint64_t status_lag(const struct synod_member_status *member, const struct verdict *verdict);
 
 #endif

@@ -141,7 +141,7 @@ add_member(struct table *table, const struct sample *before, const struct sample
 	}
 	add_text(table, member->name);
 	add_text(table, member->role);
-	table_add(table, "%" PRIu64, status_lag(member, &now->verdict));
+	table_add(table, "%" PRIu64, verdict_lag(&now->verdict, member));
 	if (isnan(writes))
 		table_add(table, "-");
 	else
@@ -205,57 +205,57 @@ picture(const struct cli *cli, const struct sample *before, const struct sample 
 
 /* ---- for programs ---- */
 
-static cJSON *
-members_json(const struct sample *before, const struct sample *now)
+static void
+write_members_json(struct json_writer *json, const struct sample *before, const struct sample *now)
 {
-	cJSON *members = json_array();
-
+	json_open(json, "members", '[');
 	for (size_t i = 0; i < now->status->member_count; i++) {
 		const struct synod_member_status *member = &now->status->members[i];
 		double writes = writes_of(before, now, member);
-		cJSON *json = json_object();
 
-		json_add_text(json, "endpoint", member->endpoint);
-		json_add_text(json, "name", member->name);
-		json_add_bool(json, "reachable", member->error == SYNOD_OK);
+		json_open(json, NULL, '{');
+		json_string(json, "endpoint", member->endpoint);
+		json_string(json, "name", member->name);
+		json_bool(json, "reachable", member->error == SYNOD_OK);
 		if (!member->error) {
-			json_add_text(json, "role", member->role);
-			json_add_number(json, "lag", status_lag(member, &now->verdict));
+			json_string(json, "role", member->role);
+			json_number(json, "lag", verdict_lag(&now->verdict, member));
 			if (!isnan(writes))
-				json_add_real(json, "writes_per_second", writes);
-			json_add_number(json, "sync_p99_us", member->sync_p99_us);
-			json_add_number(json, "clients", member->clients);
-			json_add_number(json, "pending", member->pending);
-			json_add_number(json, "longest_stall_us",
-			                member->stall_count ? member->stalls[0].duration_us : 0);
+				json_real(json, "writes_per_second", writes);
+			json_number(json, "sync_p99_us", member->sync_p99_us);
+			json_number(json, "clients", member->clients);
+			json_number(json, "pending", member->pending);
+			json_number(json, "longest_stall_us",
+			            member->stall_count ? member->stalls[0].duration_us : 0);
 		}
-		json_append(members, json);
+		json_close(json, '}');
 	}
-	return members;
+	json_close(json, ']');
 }
 
 static void
 print_json(const struct sample *before, const struct sample *now)
 {
-	cJSON *json = json_object(), *paths = json_array();
+	struct json_writer json = json_begin('{');
 	struct timespec clock;
 
 	clock_gettime(CLOCK_REALTIME, &clock);
-	for (size_t i = 0; i < now->hot.count && i < PATHS_PRINTED; i++) {
-		cJSON *path = json_object();
 
-		json_add_text(path, "path", now->hot.paths[i].path);
-		json_add_real(path, "writes_per_second",
-		              (double)now->hot.paths[i].count * now->hot_rate);
-		json_append(paths, path);
+	json_number(&json, "time_ms",
+	            (uint64_t)clock.tv_sec * 1000 + (uint64_t)clock.tv_nsec / 1000000);
+	json_string(&json, "leader", now->verdict.leader);
+	json_bool(&json, "has_quorum", now->verdict.has_quorum);
+	write_members_json(&json, before, now);
+	json_open(&json, "paths", '[');
+	for (size_t i = 0; i < now->hot.count && i < PATHS_PRINTED; i++) {
+		json_open(&json, NULL, '{');
+		json_string(&json, "path", now->hot.paths[i].path);
+		json_real(&json, "writes_per_second",
+		          (double)now->hot.paths[i].count * now->hot_rate);
+		json_close(&json, '}');
 	}
-	json_add_number(json, "time_ms",
-	                (uint64_t)clock.tv_sec * 1000 + (uint64_t)clock.tv_nsec / 1000000);
-	json_add_text(json, "leader", now->verdict.leader);
-	json_add_bool(json, "has_quorum", now->verdict.has_quorum);
-	json_add(json, "members", members_json(before, now));
-	json_add(json, "paths", paths);
-	json_print(json);
+	json_close(&json, ']');
+	json_end(&json, '}');
 }
 
 /* ---- the command ---- */

@@ -16,16 +16,15 @@
 static void
 print_listing_json(const struct synod_result *result)
 {
-	cJSON *array = json_array();
+	struct json_writer json = json_begin('[');
 
 	for (size_t i = 0; i < result->child_count; i++) {
-		cJSON *child = json_object();
-
-		json_add_text(child, "name", result->children[i].path);
-		json_add_stat(child, &result->children[i]);
-		json_append(array, child);
+		json_open(&json, NULL, '{');
+		json_string(&json, "name", result->children[i].path);
+		json_stat(&json, &result->children[i]);
+		json_close(&json, '}');
 	}
-	json_print(array);
+	json_end(&json, ']');
 }
 
 static void
@@ -88,15 +87,15 @@ struct tree {
 	struct synod_read_options options;
 	uint64_t depth_max;
 	uint64_t count;
-	struct table table; /* of a long listing, which needs all rows before the first */
-	const char *branch; /* lines before a child, before the last child, and below each */
+	struct json_writer json; /* printed only if the whole walk succeeds */
+	struct table table;      /* of a long listing, which needs all rows before the first */
+	const char *branch;      /* lines before a child, before the last child, and below each */
 	const char *last_branch;
 	const char *below;
 	const char *below_last;
 };
 
-static int tree_children(struct tree *tree, const char *path, const char *indent, uint64_t depth,
-                         cJSON *json);
+static int tree_children(struct tree *tree, const char *path, const char *indent, uint64_t depth);
 
 static void
 tree_line(struct tree *tree, const char *indent, const char *branch, const struct synod_node *node)
@@ -118,17 +117,15 @@ tree_line(struct tree *tree, const char *indent, const char *branch, const struc
 
 static int
 tree_child(struct tree *tree, const char *parent, const char *indent, uint64_t depth, bool is_last,
-           const struct synod_node *node, cJSON *siblings)
+           const struct synod_node *node)
 {
-	cJSON *json = NULL;
 	int code = 0;
 
 	tree_line(tree, indent, is_last ? tree->last_branch : tree->branch, node);
-	if (siblings) {
-		json = json_object();
-		json_add_text(json, "name", node->path);
-		json_add_stat(json, node);
-		json_append(siblings, json);
+	if (tree->cli->json) {
+		json_open(&tree->json, NULL, '{');
+		json_string(&tree->json, "name", node->path);
+		json_stat(&tree->json, node);
 	}
 	if (node->stat.children > 0 && depth < tree->depth_max) {
 		char *path =
@@ -136,19 +133,20 @@ tree_child(struct tree *tree, const char *parent, const char *indent, uint64_t d
 		char *deeper =
 			must_format("%s%s", indent, is_last ? tree->below_last : tree->below);
 
-		code = tree_children(tree, path, deeper, depth + 1, json);
+		code = tree_children(tree, path, deeper, depth + 1);
 		free(path);
 		free(deeper);
 	}
+	if (tree->cli->json)
+		json_close(&tree->json, '}');
 	return code;
 }
 
 /* Print what lies below PATH; DEPTH is that of its children. */
 static int
-tree_children(struct tree *tree, const char *path, const char *indent, uint64_t depth, cJSON *json)
+tree_children(struct tree *tree, const char *path, const char *indent, uint64_t depth)
 {
 	struct synod_result *result = NULL;
-	cJSON *children = NULL;
 	int code = 0;
 	int error = synod_list(tree->cli->synod, path, &tree->options, &result);
 
@@ -159,13 +157,13 @@ tree_children(struct tree *tree, const char *path, const char *indent, uint64_t 
 		synod_result_free(result);
 		return code;
 	}
-	if (json) {
-		children = json_array();
-		json_add(json, "children", children);
-	}
+	if (tree->cli->json)
+		json_open(&tree->json, "children", '[');
 	for (size_t i = 0; i < result->child_count && code == 0; i++)
 		code = tree_child(tree, path, indent, depth, i + 1 == result->child_count,
-		                  &result->children[i], children);
+		                  &result->children[i]);
+	if (tree->cli->json)
+		json_close(&tree->json, ']');
 	synod_result_free(result);
 	return code;
 }
@@ -183,7 +181,7 @@ tree_choose_lines(struct tree *tree)
 
 /* The node at the top, which is in no listing. */
 static int
-tree_top(struct tree *tree, const char *path, cJSON *json)
+tree_top(struct tree *tree, const char *path)
 {
 	struct synod_result *result = NULL;
 	int error = synod_stat(tree->cli->synod, path, &tree->options, &result);
@@ -196,9 +194,9 @@ tree_top(struct tree *tree, const char *path, cJSON *json)
 
 		node.path = path;
 		tree_line(tree, "", "", &node);
-		if (json) {
-			json_add_text(json, "path", path);
-			json_add_stat(json, &node);
+		if (tree->cli->json) {
+			json_string(&tree->json, "path", path);
+			json_stat(&tree->json, &node);
 		}
 	}
 	synod_result_free(result);
@@ -206,15 +204,15 @@ tree_top(struct tree *tree, const char *path, cJSON *json)
 }
 
 static void
-tree_finish(struct tree *tree, cJSON *json, int code)
+tree_finish(struct tree *tree, int code)
 {
 	char count[UNIT_TEXT_SIZE];
 
-	if (json && code == 0) {
-		json_print(json);
+	if (tree->cli->json && code == 0) {
+		json_end(&tree->json, '}');
 		return;
 	}
-	cJSON_Delete(json);
+	json_fini(&tree->json);
 	if (tree->table.cell_count > 0)
 		table_print(&tree->table, stdout, cli_bold(tree->cli), cli_plain(tree->cli));
 	if (!tree->cli->quiet && code == 0)
@@ -227,20 +225,20 @@ command_tree(struct cli *cli)
 {
 	struct tree tree = {.cli = cli, .options.with_stat = true, .depth_max = UINT64_MAX};
 	const char *path = cli->word_count ? cli->words[0] : "/";
-	cJSON *json = cli->json ? json_object() : NULL;
 	int code = cli_read_options(cli, &tree.options);
 
 	if (cli->options.given[OPTION_DEPTH])
 		tree.depth_max = cli->options.number[OPTION_DEPTH];
+	tree.json = json_begin('{');
 	tree_choose_lines(&tree);
 	table_init(&tree.table, node_columns, NODE_COLUMN_COUNT);
 	if (code == 0)
 		code = cli_open(cli);
 	if (code == 0)
-		code = tree_top(&tree, path, json);
+		code = tree_top(&tree, path);
 	if (code == 0 && tree.depth_max > 0)
-		code = tree_children(&tree, path, "", 1, json);
-	tree_finish(&tree, json, code);
+		code = tree_children(&tree, path, "", 1);
+	tree_finish(&tree, code);
 	table_fini(&tree.table);
 	return code;
 }

@@ -13,7 +13,7 @@
 struct survey {
 	struct cli *cli;
 	struct table table;
-	cJSON *array; /* --json */
+	struct json_writer json; /* printed only if the whole walk succeeds */
 	uint64_t count;
 };
 
@@ -21,14 +21,6 @@ static const struct table_column columns[] = {
 	{"LOCK", false},   {"STATE", false},     {"MODE", false},  {"TOKEN", true},
 	{"SESSION", true}, {"CONTENDER", false}, {"VALUE", false},
 };
-
-static const char *
-mode_of(const struct synod_stat *lock, const struct synod_stat *contender)
-{
-	if (contender->mode == 2)
-		return "shared";
-	return lock->mode > 1 ? "semaphore" : "exclusive";
-}
 
 static void
 add_contender(struct survey *survey, const char *path, const struct synod_stat *lock,
@@ -39,7 +31,7 @@ add_contender(struct survey *survey, const char *path, const struct synod_stat *
 
 	table_add(&survey->table, "%s", path);
 	table_add(&survey->table, "%s", stat->token ? "holds" : "waits");
-	table_add(&survey->table, "%s", mode_of(lock, stat));
+	table_add(&survey->table, "%s", contender_mode_name(lock, stat));
 	if (stat->token)
 		table_add(&survey->table, "%" PRIu64, stat->token);
 	else
@@ -50,41 +42,18 @@ add_contender(struct survey *survey, const char *path, const struct synod_stat *
 	free(value);
 }
 
-static cJSON *
-contender_json(const struct synod_stat *lock, const struct synod_node *contender)
-{
-	cJSON *json = json_object();
-
-	json_add_text(json, "contender", contender->path);
-	json_add_bool(json, "holds", contender->stat.token != 0);
-	json_add_text(json, "mode", mode_of(lock, &contender->stat));
-	json_add_number(json, "token", contender->stat.token);
-	json_add_number(json, "session", contender->stat.owner);
-	json_add_data(json, "value", contender->data, contender->size);
-	return json;
-}
-
 static void
 add_lock(struct survey *survey, const char *path, const struct synod_stat *lock,
          const struct synod_result *contenders)
 {
-	cJSON *array = survey->array ? json_array() : NULL;
-
 	survey->count++;
-	for (size_t i = 0; i < contenders->child_count; i++) {
-		if (array)
-			json_append(array, contender_json(lock, &contenders->children[i]));
-		else
-			add_contender(survey, path, lock, &contenders->children[i]);
+	if (survey->cli->json) {
+		json_lock(&survey->json, path, lock, contenders);
+		return;
 	}
-	if (array) {
-		cJSON *json = json_object();
-
-		json_add_text(json, "lock", path);
-		json_add_number(json, "holders_max", lock->mode);
-		json_add(json, "contenders", array);
-		json_append(survey->array, json);
-	} else if (contenders->child_count == 0) {
+	for (size_t i = 0; i < contenders->child_count; i++)
+		add_contender(survey, path, lock, &contenders->children[i]);
+	if (contenders->child_count == 0) {
 		table_add(&survey->table, "%s", path);
 		table_end_row(&survey->table, "free");
 	}
@@ -124,8 +93,8 @@ visit(struct survey *survey, const char *path, const struct synod_stat *stat)
 static void
 print_survey(struct survey *survey)
 {
-	if (survey->array)
-		json_print(survey->array);
+	if (survey->cli->json)
+		json_end(&survey->json, ']');
 	else if (survey->count > 0)
 		table_print(&survey->table, stdout, cli_bold(survey->cli), cli_plain(survey->cli));
 	else if (!survey->cli->quiet)
@@ -144,14 +113,13 @@ command_locks(struct cli *cli)
 	if (code)
 		return code;
 	table_init(&survey.table, columns, sizeof columns / sizeof columns[0]);
-	survey.array = cli->json ? json_array() : NULL;
+	survey.json = json_begin('[');
 	error = synod_stat(cli->synod, path, NULL, &result);
 	code = error ? cli_fail(cli, path, error, result)
 	             : visit(&survey, path, &result->node.stat);
 	if (code == 0)
 		print_survey(&survey);
-	else
-		cJSON_Delete(survey.array);
+	json_fini(&survey.json);
 	synod_result_free(result);
 	table_fini(&survey.table);
 	return code;

@@ -33,16 +33,16 @@ print_data(const struct synod_node *node)
 static void
 print_node_json(const char *path, const struct synod_result *result, bool with_data)
 {
-	cJSON *json = json_object();
+	struct json_writer json = json_begin('{');
 
-	json_add_text(json, "path", path);
-	json_add_number(json, "revision", result->revision);
+	json_string(&json, "path", path);
+	json_number(&json, "revision", result->revision);
 	if (result->stale_ms)
-		json_add_number(json, "stale_ms", result->stale_ms);
+		json_number(&json, "stale_ms", result->stale_ms);
 	if (with_data)
-		json_add_data(json, "data", result->node.data, result->node.size);
-	json_add_stat(json, &result->node);
-	json_print(json);
+		json_data(&json, "data", result->node.data, result->node.size);
+	json_stat(&json, &result->node);
+	json_end(&json, '}');
 }
 
 int
@@ -218,18 +218,16 @@ write_fini(struct write *write)
 }
 
 static void
-add_previous_json(cJSON *json, const struct synod_result *result)
+write_previous(struct json_writer *json, const struct synod_result *result)
 {
-	cJSON *previous;
-
 	if (!result->has_previous) {
-		json_add_text(json, "previous", NULL);
+		json_string(json, "previous", NULL);
 		return;
 	}
-	previous = json_object();
-	json_add_data(previous, "data", result->previous.data, result->previous.size);
-	json_add_stat(previous, &result->previous);
-	json_add(json, "previous", previous);
+	json_open(json, "previous", '{');
+	json_data(json, "data", result->previous.data, result->previous.size);
+	json_stat(json, &result->previous);
+	json_close(json, '}');
 }
 
 static void
@@ -254,14 +252,14 @@ print_written(const struct cli *cli, const char *path, const struct synod_result
 	bool with_previous = cli->options.given[OPTION_PREVIOUS];
 
 	if (cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_text(json, "path", path);
-		json_add_number(json, "revision", result->revision);
-		json_add_number(json, "version", result->node.stat.version);
+		json_string(&json, "path", path);
+		json_number(&json, "revision", result->revision);
+		json_number(&json, "version", result->node.stat.version);
 		if (with_previous)
-			add_previous_json(json, result);
-		json_print(json);
+			write_previous(&json, result);
+		json_end(&json, '}');
 		return;
 	}
 	if (!cli->quiet)
@@ -312,11 +310,11 @@ print_created(const struct cli *cli, const char *path, const struct synod_result
 	const char *created = result->node.path ? result->node.path : path;
 
 	if (cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_text(json, "path", created);
-		json_add_number(json, "revision", result->revision);
-		json_print(json);
+		json_string(&json, "path", created);
+		json_number(&json, "revision", result->revision);
+		json_end(&json, '}');
 	} else if (!cli->quiet || cli->options.given[OPTION_SEQUENTIAL]) {
 		cli_print_name(created);
 		putchar('\n');
@@ -358,14 +356,14 @@ print_deleted(const struct cli *cli, const char *path, const struct synod_result
 	bool with_previous = cli->options.given[OPTION_PREVIOUS];
 
 	if (cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_text(json, "path", path);
-		json_add_number(json, "revision", result->revision);
-		json_add_number(json, "deleted", result->deleted);
+		json_string(&json, "path", path);
+		json_number(&json, "revision", result->revision);
+		json_number(&json, "deleted", result->deleted);
 		if (with_previous)
-			add_previous_json(json, result);
-		json_print(json);
+			write_previous(&json, result);
+		json_end(&json, '}');
 		return;
 	}
 	if (!cli->quiet)

@@ -8,6 +8,7 @@
 #include "client/cli/util/show.h"
 #include "client/cli/util/signals.h"
 #include "client/cli/util/units.h"
+#include "client/json/ensemble.h"
 #include "shared/base/error.h"
 
 #define LOOK_MS 1000
@@ -63,19 +64,6 @@ find_owner(const struct synod_owners *owners, uint64_t id)
 
 /* ---- showing ---- */
 
-static cJSON *
-owner_json(const struct synod_owner *owner)
-{
-	cJSON *json = json_object();
-
-	json_add_number(json, "id", owner->id);
-	json_add_text(json, "kind", owner->is_lease ? "lease" : "session");
-	json_add_number(json, "timeout_ms", owner->timeout_ms);
-	if (owner->has_remaining)
-		json_add_number(json, "remaining_ms", owner->remaining_ms);
-	return json;
-}
-
 static void
 add_owner_row(struct table *table, const struct synod_owner *owner)
 {
@@ -93,7 +81,7 @@ print_owners(const struct cli *cli, const struct owner_kind *kind,
 {
 	static const struct table_column columns[] = {
 		{"ID", true}, {"TIMEOUT-S", true}, {"REMAINING-S", true}};
-	cJSON *array = cli->json ? json_array() : NULL;
+	struct json_writer json = json_begin('[');
 	struct table table;
 
 	table_init(&table, columns, sizeof columns / sizeof columns[0]);
@@ -102,16 +90,12 @@ print_owners(const struct cli *cli, const struct owner_kind *kind,
 
 		if (owner->is_lease != kind->is_lease)
 			continue;
-		if (array)
-			json_append(array, owner_json(owner));
-		else
-			add_owner_row(&table, owner);
+		add_owner_row(&table, owner);
+		json_open(&json, NULL, '{');
+		json_owner(&json, owner);
+		json_close(&json, '}');
 	}
-	if (array)
-		json_print(array);
-	else
-		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
-	table_fini(&table);
+	show_rows(cli, 0, &json, &table);
 }
 
 static int
@@ -146,13 +130,11 @@ print_owner(const struct synod_owner *owner, const struct synod_result *owned)
 static void
 print_owner_json(const struct synod_owner *owner, const struct synod_result *owned)
 {
-	cJSON *json = owner_json(owner);
-	cJSON *nodes = json_array();
+	struct json_writer json = json_begin('{');
 
-	for (size_t i = 0; i < owned->child_count; i++)
-		json_append(nodes, cJSON_CreateString(owned->children[i].path));
-	json_add(json, "nodes", nodes);
-	json_print(json);
+	json_owner(&json, owner);
+	json_child_names(&json, "nodes", owned);
+	json_end(&json, '}');
 }
 
 static int
@@ -228,11 +210,11 @@ end_owner(struct cli *cli, const struct owner_kind *kind)
 	if (error) {
 		code = cli_fail(cli, cli->words[1], error, result);
 	} else if (cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_number(json, "revision", result->revision);
-		json_add_number(json, "deleted", result->deleted);
-		json_print(json);
+		json_number(&json, "revision", result->revision);
+		json_number(&json, "deleted", result->deleted);
+		json_end(&json, '}');
 	} else if (!cli->quiet) {
 		printf("revision %" PRIu64 " deleted %" PRIu64 "\n", result->revision,
 		       result->deleted);
@@ -262,11 +244,11 @@ grant(struct cli *cli)
 	if (error) {
 		code = cli_fail(cli, cli->words[1], error, result);
 	} else if (cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_number(json, "id", result->id);
-		json_add_number(json, "ttl_ms", result->ttl_ms);
-		json_print(json);
+		json_number(&json, "id", result->id);
+		json_number(&json, "ttl_ms", result->ttl_ms);
+		json_end(&json, '}');
 	} else {
 		printf("%" PRIu64 "\n", result->id);
 	}

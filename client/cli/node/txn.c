@@ -76,35 +76,11 @@ print_operation(const struct synod_operation *operation, const struct synod_resu
 	putchar('\n');
 }
 
-static cJSON *
-operation_json(const struct synod_operation *operation, const struct synod_result *result)
-{
-	uint8_t form = op_row(operation->op)->result;
-	cJSON *json = json_object();
-
-	json_add_text(json, "op", op_row(operation->op)->word);
-	json_add_text(json, "path", path_of(operation, result));
-	if (form == RESULT_NODE)
-		json_add_data(json, "data", result->node.data, result->node.size);
-	if (form == RESULT_DELETED)
-		json_add_number(json, "deleted", result->deleted);
-	if (form == RESULT_CHILDREN) {
-		cJSON *names = json_array();
-
-		for (size_t i = 0; i < result->child_count; i++)
-			json_append(names, must(cJSON_CreateString(result->children[i].path)));
-		json_add(json, "children", names);
-	}
-	json_add_stat(json, &result->node);
-	return json;
-}
-
 static void
 print_done(const struct cli *cli, const struct branch *branch, const struct synod_result *result)
 {
 	size_t count = result->result_count < branch->count ? result->result_count : branch->count;
-	cJSON *json;
-	cJSON *results;
+	struct json_writer json;
 
 	if (!cli->json) {
 		printf("%s revision %" PRIu64 "\n", branch->name, result->revision);
@@ -112,14 +88,14 @@ print_done(const struct cli *cli, const struct branch *branch, const struct syno
 			print_operation(&branch->operations[i], &result->results[i]);
 		return;
 	}
-	json = json_object();
-	results = json_array();
-	json_add_text(json, "branch", branch->name);
-	json_add_number(json, "revision", result->revision);
+	json = json_begin('{');
+	json_string(&json, "branch", branch->name);
+	json_number(&json, "revision", result->revision);
+	json_open(&json, "results", '[');
 	for (size_t i = 0; i < count; i++)
-		json_append(results, operation_json(&branch->operations[i], &result->results[i]));
-	json_add(json, "results", results);
-	json_print(json);
+		json_operation_result(&json, &branch->operations[i], &result->results[i]);
+	json_close(&json, ']');
+	json_end(&json, '}');
 }
 
 /* Name the operation that failed, and where it stands. */

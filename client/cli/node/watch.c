@@ -30,14 +30,14 @@ print_node(const struct cli *cli, uint64_t revision, const struct synod_node *no
 	char *preview;
 
 	if (cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_number(json, "revision", revision);
-		json_add_text(json, "kind", "state");
-		json_add_text(json, "path", node->path);
-		json_add_data(json, "data", node->data, node->size);
-		json_add_stat(json, node);
-		json_print(json);
+		json_number(&json, "revision", revision);
+		json_string(&json, "kind", "state");
+		json_string(&json, "path", node->path);
+		json_data(&json, "data", node->data, node->size);
+		json_stat(&json, node);
+		json_end(&json, '}');
 		return;
 	}
 	printf("%" PRIu64 " %-8s ", revision, "state");

@@ -16,6 +16,7 @@
 
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
+#include "shared/base/array.h"
 
 #define LOOK_MS 2
 
@@ -90,11 +91,7 @@ processes_read(struct processes *processes)
 		if (!isdigit((unsigned char)entry->d_name[0]) ||
 		    !process_read((pid_t)atoi(entry->d_name), &process))
 			continue;
-		if (processes->count == processes->capacity) {
-			processes->capacity = processes->capacity ? processes->capacity * 2 : 256;
-			processes->list = must_resize(processes->list, processes->capacity,
-			                              sizeof *processes->list);
-		}
+		ARRAY_RESERVE(processes->list, processes->capacity, processes->count + 1);
 		processes->list[processes->count++] = process;
 	}
 	if (directory != NULL)

@@ -119,33 +119,6 @@ instance_print(const struct synod_instance *instance)
 	table_fini(&table);
 }
 
-cJSON *
-instance_json(const struct synod_instance *instance)
-{
-	cJSON *json = json_object();
-	cJSON *tags = json_array();
-	cJSON *metadata = json_object();
-
-	json_add_text(json, "id", instance->id);
-	json_add_text(json, "address", instance->address);
-	json_add_number(json, "port", instance->port);
-	json_add_text(json, "state", synod_health_name(instance->health));
-	json_add_bool(json, "suspect", instance->is_suspect);
-	json_add_number(json, "weight", instance->weight);
-	json_add_text(json, "zone", instance->zone);
-	json_add_text(json, "version", instance->version);
-	for (size_t i = 0; i < instance->tag_count; i++)
-		json_append(tags, must(cJSON_CreateString(instance->tags[i])));
-	json_add(json, "tags", tags);
-	for (size_t i = 0; i < instance->metadata_count; i++)
-		json_add_text(metadata, instance->metadata[i].name, instance->metadata[i].value);
-	json_add(json, "metadata", metadata);
-	json_add_number(json, "owner", instance->owner);
-	json_add_number(json, "created", instance->created);
-	json_add_number(json, "modified", instance->modified);
-	return json;
-}
-
 /* ---- comparing ---- */
 
 static bool

@@ -1,8 +1,7 @@
-/* Instances of services: as rows of a table, as JSON, and how two lists of them differ. */
+/* Instances of services: as rows of a table, and how two lists of them differ. */
 #ifndef CLIENT_CLI_INSTANCES_H
 #define CLIENT_CLI_INSTANCES_H
 
-#include "client/cli/util/json.h"
 #include "client/cli/util/table.h"
 #include "client/discovery.h"
 
@@ -15,8 +14,6 @@ void instance_row(struct table *table, const struct synod_instance *instance);
 
 /* The same in one line, single blanks between them, without its end. */
 void instance_print(const struct synod_instance *instance);
-
-cJSON *instance_json(const struct synod_instance *instance);
 
 /* "a,b" and "name=value,...", or "-": to be freed.  Control characters are escaped. */
 char *tags_text(const struct synod_instance *instance);

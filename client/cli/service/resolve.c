@@ -6,11 +6,13 @@
 #include "client/cli/service/instances.h"
 #include "client/cli/service/offer.h"
 #include "client/cli/service/services.h"
+#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/outlet.h"
 #include "client/cli/util/signals.h"
 #include "client/cli/util/units.h"
+#include "client/json/instance.h"
 
 #define HEAR_MS       30000
 #define LOOK_MS       1000
@@ -261,9 +263,12 @@ print_pick(const struct lookup *lookup)
 		return fail_none(lookup);
 	if (error)
 		return cli_fail(lookup->cli, lookup->service, error, NULL);
-	if (lookup->cli->json)
-		json_print(instance_json(pick.instance));
-	else {
+	if (lookup->cli->json) {
+		struct json_writer json = json_output();
+
+		json_instance(&json, NULL, pick.instance);
+		json_print(&json);
+	} else {
 		cli_print_name(address_text(address, pick.instance->address, pick.instance->port));
 		putchar('\n');
 	}
@@ -291,11 +296,11 @@ print_list(const struct lookup *lookup)
 
 	view_init(&view, lookup);
 	if (lookup->cli->json) {
-		cJSON *array = json_array();
+		struct json_writer json = json_begin('[');
 
 		for (size_t i = 0; i < view.list.count; i++)
-			json_append(array, instance_json(view.list.instances[i]));
-		json_print(array);
+			json_instance(&json, NULL, view.list.instances[i]);
+		json_end(&json, ']');
 	} else if (view.list.count > 0) {
 		print_table(lookup->cli, &view.list);
 	}
@@ -324,12 +329,12 @@ print_change(void *context, const char *kind, const struct synod_instance *insta
 	const struct follow *follow = context;
 
 	if (follow->lookup->cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_text(json, "kind", kind);
+		json_string(&json, "kind", kind);
 		if (instance)
-			json_add(json, "instance", instance_json(instance));
-		json_print(json);
+			json_instance(&json, "instance", instance);
+		json_end(&json, '}');
 	} else {
 		printf("%-8s ", kind);
 		if (instance)

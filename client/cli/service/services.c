@@ -11,8 +11,10 @@
 #include "client/cli/service/instances.h"
 #include "client/cli/service/offer.h"
 #include "client/cli/util/denied.h"
+#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/suggest.h"
+#include "client/json/instance.h"
 #include "shared/protocol/protocol.h"
 
 /* ---- what is not there ---- */
@@ -132,24 +134,25 @@ print_services(const struct cli *cli, const struct synod_services *services)
 static void
 print_services_json(const struct synod_services *services)
 {
-	cJSON *array = json_array();
+	struct json_writer json = json_begin('[');
 
 	for (size_t i = 0; i < services->count; i++) {
 		const struct synod_service_summary *service = &services->services[i];
-		cJSON *json = json_object();
 
-		json_add_text(json, "service", service->name);
-		json_add_number(json, "instances", service->instances);
+		json_open(&json, NULL, '{');
+
+		json_string(&json, "service", service->name);
+		json_number(&json, "instances", service->instances);
 		for (unsigned health = 0; health < HEALTH_COUNT; health++)
-			json_add_number(json, synod_health_name((enum synod_health)health),
-			                service->health[health]);
-		json_add_number(json, "suspect", service->suspects);
-		json_add_number(json, "malformed", service->malformed);
-		json_add_number(json, "brake_percent", service->brake_percent);
-		json_add_bool(json, "brake_holds", service->brake_holds);
-		json_append(array, json);
+			json_number(&json, synod_health_name((enum synod_health)health),
+			            service->health[health]);
+		json_number(&json, "suspect", service->suspects);
+		json_number(&json, "malformed", service->malformed);
+		json_number(&json, "brake_percent", service->brake_percent);
+		json_bool(&json, "brake_holds", service->brake_holds);
+		json_close(&json, '}');
 	}
-	json_print(array);
+	json_end(&json, ']');
 }
 
 int
@@ -297,53 +300,50 @@ print_view(const struct cli *cli, const struct view *view)
 	printf("%zu %s, %zu suspect; ", count, count == 1 ? "instance" : "instances",
 	       view->suspects);
 	if (view->brake_holds)
-		printf("%smass-expiry protection (brake %u%%) is active%s: suspects are kept until "
+		printf("%smass-expiry brake (%u%%) is active%s: suspects are kept until "
 		       "they reconnect, are removed, or an hour has passed\n",
 		       cli_red(cli), view->brake_percent, cli_plain(cli));
 	else if (view->has_brake)
-		printf("mass-expiry protection (brake %u%%) is not active\n", view->brake_percent);
+		printf("mass-expiry brake (%u%%) is not active\n", view->brake_percent);
 	else
-		printf("no mass-expiry protection: instances are removed as soon as their session "
+		printf("no mass-expiry brake: instances are removed as soon as their session "
 		       "expires; enable it with `synod service brake %s %u`\n",
 		       view->service, view->brake_percent);
 }
 
-static cJSON *
-malformed_json(const struct sight *sight)
+static void
+write_malformed_json(struct json_writer *json, const struct sight *sight)
 {
-	cJSON *json = json_object();
-
-	json_add_text(json, "id", sight->node->path);
-	json_add_bool(json, "suspect", sight->node->stat.kind == SYNOD_SUSPECT);
-	json_add_number(json, "owner", sight->node->stat.owner);
-	json_add_number(json, "created", sight->node->stat.created);
-	json_add_number(json, "modified", sight->node->stat.modified);
-	json_add_text(json, "reason", sight->why);
-	return json;
+	json_open(json, NULL, '{');
+	json_string(json, "id", sight->node->path);
+	json_bool(json, "suspect", sight->node->stat.kind == SYNOD_SUSPECT);
+	json_number(json, "owner", sight->node->stat.owner);
+	json_number(json, "created", sight->node->stat.created);
+	json_number(json, "modified", sight->node->stat.modified);
+	json_string(json, "reason", sight->why);
+	json_close(json, '}');
 }
 
 static void
 print_view_json(const struct view *view)
 {
-	cJSON *json = json_object();
-	cJSON *instances = json_array();
-	cJSON *malformed = json_array();
+	struct json_writer json = json_begin('{');
 
-	json_add_text(json, "service", view->service);
-	json_add_number(json, "revision", view->list->revision);
-	json_add_number(json, "brake_percent", view->brake_percent);
-	json_add_bool(json, "brake_holds", view->brake_holds);
-	for (size_t i = 0; i < view->list->child_count; i++) {
-		const struct sight *sight = &view->sights[i];
-
-		if (sight->record)
-			json_append(instances, instance_json(&sight->record->instance));
-		else
-			json_append(malformed, malformed_json(sight));
-	}
-	json_add(json, "instances", instances);
-	json_add(json, "malformed", malformed);
-	json_print(json);
+	json_string(&json, "service", view->service);
+	json_number(&json, "revision", view->list->revision);
+	json_number(&json, "brake_percent", view->brake_percent);
+	json_bool(&json, "brake_holds", view->brake_holds);
+	json_open(&json, "instances", '[');
+	for (size_t i = 0; i < view->list->child_count; i++)
+		if (view->sights[i].record)
+			json_instance(&json, NULL, &view->sights[i].record->instance);
+	json_close(&json, ']');
+	json_open(&json, "malformed", '[');
+	for (size_t i = 0; i < view->list->child_count; i++)
+		if (!view->sights[i].record)
+			write_malformed_json(&json, &view->sights[i]);
+	json_close(&json, ']');
+	json_end(&json, '}');
 }
 
 static int

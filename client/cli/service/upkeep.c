@@ -141,13 +141,13 @@ print_registered(const struct upkeep *upkeep)
 	char address[ADDRESS_TEXT_SIZE];
 
 	if (upkeep->cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_text(json, "service", upkeep->offer->service);
-		json_add_text(json, "id", id);
-		json_add_text(json, "address", instance->address);
-		json_add_number(json, "port", instance->port);
-		json_print(json);
+		json_string(&json, "service", upkeep->offer->service);
+		json_string(&json, "id", id);
+		json_string(&json, "address", instance->address);
+		json_number(&json, "port", instance->port);
+		json_end(&json, '}');
 	} else {
 		printf("registered %s %s\n", upkeep->subject,
 		       address_text(address, instance->address, instance->port));

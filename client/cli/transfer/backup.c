@@ -248,15 +248,15 @@ report(const struct cli *cli, const char *what, const struct backup_facts *facts
 	char count[UNIT_TEXT_SIZE];
 
 	if (cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_number(json, "revision", facts->revision);
-		json_add_number(json, "nodes", facts->nodes);
-		json_add_number(json, "sessions", facts->sessions);
-		json_add_number(json, "leases", facts->leases);
-		json_add_text(json, "state_hash", facts->state_hash);
-		json_add_real(json, "seconds", seconds);
-		json_print(json);
+		json_number(&json, "revision", facts->revision);
+		json_number(&json, "nodes", facts->nodes);
+		json_number(&json, "sessions", facts->sessions);
+		json_number(&json, "leases", facts->leases);
+		json_string(&json, "state_hash", facts->state_hash);
+		json_real(&json, "seconds", seconds);
+		json_end(&json, '}');
 	} else if (!cli->quiet) {
 		printf("%s: %s node%s at revision %llu, state hash %s, in %.1f s\n", what,
 		       format_count(count, facts->nodes), plural(facts->nodes),

@@ -12,12 +12,12 @@ static void
 print_json(const struct snapshot_node *node)
 {
 	struct synod_node shown = {.stat = node->stat, .has_stat = true};
-	cJSON *json = json_object();
+	struct json_writer json = json_begin('{');
 
-	json_add_text(json, "path", node->path);
-	json_add_data(json, "data", node->data, node->size);
-	json_add_stat(json, &shown);
-	json_print(json);
+	json_string(&json, "path", node->path);
+	json_data(&json, "data", node->data, node->size);
+	json_stat(&json, &shown);
+	json_end(&json, '}');
 }
 
 /* For programs: path and data as they are, each with a zero byte behind it. */

@@ -243,14 +243,14 @@ report(const struct export *export)
 	char size[UNIT_TEXT_SIZE];
 
 	if (export->cli->json) {
-		cJSON *json = json_object();
+		struct json_writer json = json_begin('{');
 
-		json_add_number(json, "nodes", export->nodes);
-		json_add_number(json, "bytes", export->bytes);
-		json_add_real(json, "seconds", seconds);
-		json_add_number(json, "revision", export->snapshot.revision);
-		json_add_number(json, "left_out", export->left_out);
-		json_print(json);
+		json_number(&json, "nodes", export->nodes);
+		json_number(&json, "bytes", export->bytes);
+		json_real(&json, "seconds", seconds);
+		json_number(&json, "revision", export->snapshot.revision);
+		json_number(&json, "left_out", export->left_out);
+		json_end(&json, '}');
 	} else if (!export->cli->quiet) {
 		printf("%s node%s, %s in %.1f s\n", format_count(count, export->nodes),
 		       plural_of_report(export->nodes), format_size(size, export->bytes), seconds);

@@ -262,21 +262,21 @@ invalid_names(const struct import *import)
 static void
 report_json(const struct import *import, double seconds)
 {
-	cJSON *json = json_object();
+	struct json_writer json = json_begin('{');
 
-	json_add_number(json, "nodes", import->nodes);
-	json_add_number(json, "bytes", import->bytes);
-	json_add_real(json, "seconds", seconds);
-	json_add_number(json, "revision", import->revision);
+	json_number(&json, "nodes", import->nodes);
+	json_number(&json, "bytes", import->bytes);
+	json_real(&json, "seconds", seconds);
+	json_number(&json, "revision", import->revision);
 	if (import->compares)
-		json_add_number(json, "differences", import->differences);
-	json_add_number(json, "symbolic_links", import->links);
-	json_add_number(json, "special_files", import->specials);
-	json_add_number(json, "too_large", import->large);
-	json_add_number(json, "invalid_names", invalid_names(import));
-	json_add_number(json, "unreadable", import->unreadable);
-	json_add_number(json, "refused", import->refused);
-	json_print(json);
+		json_number(&json, "differences", import->differences);
+	json_number(&json, "symbolic_links", import->links);
+	json_number(&json, "special_files", import->specials);
+	json_number(&json, "too_large", import->large);
+	json_number(&json, "invalid_names", invalid_names(import));
+	json_number(&json, "unreadable", import->unreadable);
+	json_number(&json, "refused", import->refused);
+	json_end(&json, '}');
 }
 
 /* WHAT is counted with an ENDING, but for one; or it is a word that needs none. */

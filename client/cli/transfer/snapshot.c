@@ -15,6 +15,7 @@
 #include "client/cli/transfer/snapshot_settle.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
+#include "shared/base/array.h"
 
 #define TRIES_MAX  10
 #define LISTED_MAX 1024 /* children at a time, if nobody writes to them meanwhile */
@@ -41,11 +42,7 @@ snapshot_add(struct snapshot *snapshot, char *path, const struct synod_node *nod
 {
 	struct snapshot_node *copy;
 
-	if (snapshot->count == snapshot->capacity) {
-		snapshot->capacity = snapshot->capacity ? snapshot->capacity * 2 : 64;
-		snapshot->nodes =
-			must_resize(snapshot->nodes, snapshot->capacity, sizeof *snapshot->nodes);
-	}
+	ARRAY_RESERVE(snapshot->nodes, snapshot->capacity, snapshot->count + 1);
 	copy = &snapshot->nodes[snapshot->count++];
 	*copy = (struct snapshot_node){.path = path, .stat = node->stat, .size = node->size};
 	if (node->data) {

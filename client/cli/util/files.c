@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "client/cli/util/memory.h"
+#include "shared/base/array.h"
 #include "shared/base/utf8.h"
 
 #define NAME_SIZE_MAX 255
@@ -77,10 +78,7 @@ read_all(int fd, size_t guess, uint8_t **bytes, size_t *size)
 			return FILES_TOO_LARGE;
 		if (count == 0)
 			return FILES_READ;
-		if (*size == capacity) {
-			capacity *= 2;
-			*bytes = must_resize(*bytes, capacity, 1);
-		}
+		ARRAY_RESERVE(*bytes, capacity, *size + 1);
 	}
 }
 

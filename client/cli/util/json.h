@@ -1,36 +1,24 @@
-/* What the library returns, as JSON. */
+/* Output for --json.  A document is built in memory and printed whole, so that a command that
+ * fails halfway prints none of it. */
 #ifndef CLIENT_CLI_JSON_H
 #define CLIENT_CLI_JSON_H
 
-#include <cjson/cJSON.h>
-#include <stdint.h>
+#include <stdio.h>
 
-#include "client/synod.h"
+#include "client/json/node.h"
+#include "shared/base/json_writer.h"
 
-/* Objects and arrays; never NULL. */
-cJSON *json_object(void);
-cJSON *json_array(void);
+/* Return an empty writer for standard output.  Release it with json_print() or json_fini(). */
+struct json_writer json_output(void);
 
-/* Append OWNED to ARRAY. */
-void json_append(cJSON *array, cJSON *owned);
+/* Print the document as one line and leave JSON empty. */
+void json_print(struct json_writer *json);
 
-/* Add a member called KEY. */
-void json_add(cJSON *object, const char *key, cJSON *owned);
-void json_add_number(cJSON *object, const char *key, uint64_t number); /* all 64 bits */
-void json_add_real(cJSON *object, const char *key, double number);
-void json_add_bool(cJSON *object, const char *key, bool truth);
-void json_add_text(cJSON *object, const char *key, const char *text); /* NULL: null */
+/* The same pair for a document that the caller fills: these also open and close BRACKET. */
+struct json_writer json_begin(char bracket);
+void json_end(struct json_writer *json, char bracket);
 
-/* KEY: the data as a string, null when it is absent; KEY_base64 when it is not text. */
-void json_add_data(cJSON *object, const char *key, const void *data, size_t size);
-
-/* "stat": {...}, unless the node has none. */
-void json_add_stat(cJSON *object, const struct synod_node *node);
-
-/* Print DOCUMENT as one line and free it. */
-void json_print(cJSON *document);
-
-/* BYTES in base64 (RFC 4648), to be freed. */
-char *base64_encode(const void *bytes, size_t size);
+/* Write the document to OUT as one line. */
+void json_write_line(const struct json_writer *json, FILE *out);
 
 #endif

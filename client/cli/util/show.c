@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/util/json.h"
 #include "client/cli/util/units.h"
 
 static void
@@ -79,4 +80,15 @@ node_row(struct table *table, const char *name, const struct synod_stat *stat)
 		table_add(table, "%" PRIu64, stat->owner);
 	else
 		table_add(table, "-");
+}
+
+void
+show_rows(const struct cli *cli, int code, struct json_writer *json, struct table *table)
+{
+	if (code == 0 && cli->json)
+		json_end(json, ']');
+	else if (code == 0)
+		table_print(table, stdout, cli_bold(cli), cli_plain(cli));
+	json_fini(json);
+	table_fini(table);
 }

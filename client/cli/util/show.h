@@ -16,6 +16,10 @@ extern const struct table_column node_columns[NODE_COLUMN_COUNT];
 /* Append the row of NODE, its name already printable. */
 void node_row(struct table *table, const char *name, const struct synod_stat *stat);
 
+/* Finish a listing that was collected both as the open array JSON and as TABLE.  Prints the
+ * requested form unless CODE is an error, and frees both. */
+void show_rows(const struct cli *cli, int code, struct json_writer *json, struct table *table);
+
 /* "created", ...: static texts. */
 const char *change_kind_name(enum synod_change_kind kind);
 

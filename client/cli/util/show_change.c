@@ -23,19 +23,12 @@ change_kind_name(enum synod_change_kind kind)
 static void
 show_change_json(const struct synod_change *change)
 {
-	cJSON *json = json_object();
+	struct json_writer json = json_begin('{');
 
-	json_add_number(json, "revision", change->revision);
-	json_add_number(json, "ordinal", change->ordinal);
-	json_add_text(json, "kind", change_kind_name(change->kind));
-	json_add_text(json, "path", change->path);
-	json_add_number(json, "version", change->version);
-	json_add_number(json, "owner", change->owner);
-	json_add_text(json, "cause", synod_cause_name(change->cause));
-	if (change->previous_owner)
-		json_add_number(json, "previous_owner", change->previous_owner);
-	json_add_data(json, "data", change->data, change->size);
-	json_print(json);
+	json_change(&json, change);
+	if (change->data == NULL)
+		json_string(&json, "data", NULL);
+	json_end(&json, '}');
 }
 
 void

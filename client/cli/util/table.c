@@ -10,6 +10,7 @@
 #include "client/cli/util/escape.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/terminal.h"
+#include "shared/base/array.h"
 
 #define GAP 2 /* between columns */
 
@@ -30,10 +31,7 @@ table_fini(struct table *table)
 static void
 table_add_owned(struct table *table, char *text)
 {
-	if (table->cell_count == table->capacity) {
-		table->capacity = table->capacity ? table->capacity * 2 : 64;
-		table->cells = must_resize(table->cells, table->capacity, sizeof *table->cells);
-	}
+	ARRAY_RESERVE(table->cells, table->capacity, table->cell_count + 1);
 	table->cells[table->cell_count++] = text;
 }
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/cli/util/memory.h"
+#include "shared/base/array.h"
 
 /* Far above what a node can hold, so that the limit stays the servers' to state; it only keeps an
  * endless pipe from filling the memory. */
@@ -19,10 +20,7 @@ value_read_stream(const struct cli *cli, FILE *file, const char *name, struct va
 
 	*value = (struct value){0};
 	do {
-		if (value->size == capacity) {
-			capacity = capacity ? capacity * 2 : 8192;
-			value->bytes = must_resize(value->bytes, capacity, 1);
-		}
+		ARRAY_RESERVE(value->bytes, capacity, value->size + BUFSIZ);
 		value->size += fread(value->bytes + value->size, 1, capacity - value->size, file);
 		if (value->size > STREAM_SIZE_MAX) {
 			free(value->bytes);

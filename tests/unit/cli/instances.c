@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "client/cli/service/instances.h"
+#include "client/json/instance.h"
 
 static struct synod_instance
 instance(const char *id)
@@ -74,8 +75,8 @@ shows_an_instance_as_json(void **state)
 	static const char *const tags[] = {"blue"};
 	static const struct synod_pair metadata[] = {{"team", "x"}};
 	struct synod_instance full = instance("b");
-	cJSON *json;
-	char *text;
+	struct json_writer json = {0};
+	const char *text;
 
 	(void)state;
 	full.tags = tags;
@@ -83,15 +84,15 @@ shows_an_instance_as_json(void **state)
 	full.metadata = metadata;
 	full.metadata_count = 1;
 	full.owner = UINT64_MAX;
-	json = instance_json(&full);
-	text = cJSON_PrintUnformatted(json);
+	json_instance(&json, NULL, &full);
+	buffer_append(&json.text, "", 1);
+	text = (const char *)json.text.bytes;
 	assert_string_equal(
 		text, "{\"id\":\"b\",\"address\":\"10.0.0.1\",\"port\":80,\"state\":\"passing\","
 		      "\"suspect\":false,\"weight\":100,\"zone\":\"\",\"version\":\"\","
 		      "\"tags\":[\"blue\"],\"metadata\":{\"team\":\"x\"},"
 		      "\"owner\":18446744073709551615,\"created\":0,\"modified\":0}");
-	cJSON_free(text);
-	cJSON_Delete(json);
+	json_fini(&json);
 }
 
 /* ---- comparing ---- */

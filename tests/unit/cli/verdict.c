@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/cli/cluster/verdict.h"
+#include "client/json/verdict.h"
 #include "shared/base/error.h"
 
 static struct synod_member_status
