@@ -48,31 +48,31 @@ done
 [ "$(status /v1/kv/app/config -H 'Authorization: Bearer unknown')" = 200 ]
 [ "$(status /v1/tree/app/config -H 'Authorization: Bearer unknown')" = 401 ]
 
-# Nothing leaves an ensemble that nobody could administer.
+# Nothing leaves an ensemble that would have no administrator.
 refuses "synod user add" synod access enable
 refuses "no password was given" synod user add ann
-refuses "at least 8 letters" synod user add ann --file <(echo short)
+refuses "at least 8 characters" synod user add ann --file <(echo short)
 refuses "more than one line" synod user add ann --file <(printf 'correct horse\nbattery\n')
 refuses "at most 1024 bytes" synod user add ann --file <(head -c 2000 /dev/zero | tr '\0' x)
 refuses "'': " synod user add ''
-refuses "--ttl is for tokens" synod user add guest --ttl 60 --file <(echo 'correct horse')
+refuses "--ttl applies only to tokens" synod user add guest --ttl 60 --file <(echo 'correct horse')
 refuses "means somebody else" synod user add everyone --file <(echo 'correct horse')
 synod user add ann --file <(echo 'correct horse')
-refuses "exists already" synod user add ann --file <(echo 'correct horse')
-refuses "no user has this name" synod user passwd bob --file <(echo 'correct horse')
+refuses "already exists" synod user add ann --file <(echo 'correct horse')
+refuses "no such user" synod user passwd bob --file <(echo 'correct horse')
 printf 'пароль из слов' | synod user add вера
-refuses "nobody could administer" synod access enable
+refuses "would have no administrator" synod access enable
 
 # Rules, in the wrong order and in the right one.
-refuses "the order is" synod access grant ann / admin
-refuses "is no right" synod access grant ann everything /
+refuses "expected USER" synod access grant ann / admin
+refuses "unknown permission" synod access grant ann everything /
 synod access grant ann admin /
-prints "no user and no role" synod access grant wbe read /app
+prints "no such user or role" synod access grant wbe read /app
 synod access revoke wbe /app
 synod role add readers вера
-refuses "there is a user of this name" synod role add ann вера
+refuses "a user with this name already exists" synod role add ann вера
 synod access grant readers read,watch /app
-prints "open:" synod access show
+prints "access control is disabled:" synod access show
 synod access enable
 
 # Who is nobody; who is somebody; who says he is.
@@ -87,7 +87,7 @@ refuses "DENIED" "${vera[@]}" set /app/config red
 prints "вера: read,watch" "${vera[@]}" access check /app/config
 prints "readers" "${as_ann[@]}" access check вера /app/config
 "${as_ann[@]}" access grant вера none /app/hidden
-prints "none, by" "${as_ann[@]}" access check вера /app/hidden/deep
+prints "none, according to" "${as_ann[@]}" access check вера /app/hidden/deep
 refuses "DENIED" "${vera[@]}" access check ann /
 refuses "DENIED" "${vera[@]}" member transfer
 refuses "DENIED" "${vera[@]}" backup "$out/backup"
@@ -117,12 +117,12 @@ prints "for her laptop" "${as_ann[@]}" user tokens
 refuses "nobody has this token" env SYNOD_TOKEN="$token" synod get /app/config
 
 # One does not saw off the branch on which one sits, unless one insists; and then there is the key.
-refuses "nobody could administer" "${as_ann[@]}" access revoke ann /
-refuses "nobody could administer" "${as_ann[@]}" user remove ann
+refuses "would have no administrator" "${as_ann[@]}" access revoke ann /
+refuses "would have no administrator" "${as_ann[@]}" user remove ann
 "${as_ann[@]}" user remove ann --force
 refuses "wrong user or password" "${as_ann[@]}" get /secret
 with_key=(synod --access-key "$ENSEMBLE_DIR/a/access.key")
-prints "closed" "${with_key[@]}" access show
+prints "access control is enabled" "${with_key[@]}" access show
 "${with_key[@]}" user add ann --file <(echo 'correct horse')
 "${with_key[@]}" access grant ann admin /
 [ "$("${as_ann[@]}" get /secret)" = red ]

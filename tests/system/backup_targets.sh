@@ -30,7 +30,7 @@ has "$out/report" '"state_hash"' || fail "no report: $(cat "$out/report")"
 synod -q backup - | synod -q backup --verify -
 head -c 8192 "$out/piped" | exits 1 synod backup --verify - 2>/dev/null
 on_terminal "$SYNOD_BIN/synod backup -" >"$out/terminal" || true
-has "$out/terminal" 'not written to a terminal' || fail "a terminal got: $(head -c 200 "$out/terminal")"
+has "$out/terminal" 'cannot write a backup to a terminal' || fail "a terminal got: $(head -c 200 "$out/terminal")"
 
 # A link like /dev/stdout, a named pipe and a device stay what they are.
 ln -s /proc/self/fd/1 "$out/stdout"
@@ -56,8 +56,8 @@ synod -q backup --force "$out/link"
 [ -L "$out/link" ] || fail "the link was replaced"
 is_backup "$out/file"
 ln -s missing "$out/dangling"
-refuses 1 'cannot be followed' backup --force "$out/dangling"
-refuses 1 'is a directory' backup --force "$out/empty"
+refuses 1 'cannot follow' backup --force "$out/dangling"
+refuses 1 'to a directory' backup --force "$out/empty"
 TMPDIR=$out/missing refuses 1 'set TMPDIR' backup "$out/stdout"
 [ -z "$(ls -A "$out/tmp")" ] || fail "temporary files stay: $(ls -A "$out/tmp")"
 

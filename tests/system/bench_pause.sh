@@ -28,9 +28,9 @@ synod bench pause "${FEW[@]}" --load hot --load idle >"$out/two"
 
 # What is there stays there; what another run has left, killed, does not.
 synod put -pq /bench/pause/mine 1
-refuses 4 '/bench/pause: is not of this bench' bench pause "${FEW[@]}"
+refuses 4 '/bench/pause: this node was not created by' bench pause "${FEW[@]}"
 synod get /bench/pause/mine >/dev/null || fail "it is gone"
-refuses 2 "'all' is none of" bench pause --load all
+refuses 2 "'all' is not one of" bench pause --load all
 spawn killed bench pause --seconds 60 --load idle --prefix /killed
 until_true synod get /killed/pause/probe/read
 kill -KILL "$pid"

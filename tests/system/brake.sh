@@ -111,10 +111,10 @@ instance() {
 
 # shows INSTANCES SUSPECTS holds|lets: so many there are, as many of them are suspect, and all others pass.
 shows() {
-	local says='does not hold' text
-	[ "$3" != holds ] || says='holds: suspects stay'
+	local says='is not active' text
+	[ "$3" != holds ] || says='is active: suspects are kept'
 	text=$(synod service show web) || return
-	[[ $text == *"$1 instances, $2 suspect; the brake (50%) $says"* ]] &&
+	[[ $text == *"$1 instances, $2 suspect; mass-expiry brake (50%) $says"* ]] &&
 		[ "$(grep -c ' passing ' <<<"$text")" = $(($1 - $2)) ]
 }
 

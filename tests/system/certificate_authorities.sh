@@ -124,4 +124,4 @@ denied 'CA certificate "short" in tls_clients ends in 2 days' as boss doctor -q
 ends=$(as boss --json status | grep -o '"certificate_ends":[0-9]*' | head -n 1)
 [ "${ends#*:}" -le $(($(date +%s) + 3 * 86400)) ]
 as brief doctor -q >doctor.out 2>&1 || true
-has doctor.out 'brief.chain.*of the CA "short" ends in 2 days'
+has doctor.out 'brief.chain.*CA "short" expires in 2 days'

@@ -160,7 +160,7 @@ scripts_are_in_the_program() {
 	synod completion bash | cmp - etc/completions/synod.bash
 	synod completion zsh | cmp - etc/completions/_synod
 	synod completion fish | cmp - etc/completions/synod.fish
-	refuses 2 'none of bash, zsh, fish' completion tcsh
+	refuses 2 'expected bash, zsh or fish' completion tcsh
 }
 
 trap 'tail -n 5 "$out/screen"; ensemble_cleanup' EXIT

@@ -49,7 +49,7 @@ running() {
 		"'$SYNOD_BIN/synod' resolve --wait 20 running
 		until grep -q registered '$out/local'; do sleep 0.02; done" >"$out/resolved" 2>"$out/local"
 	has "$out/resolved" '^127.0.0.1-81 *127.0.0.1:81 '
-	has "$out/local" 'registered as 127.0.0.1:81, the own address towards '
+	has "$out/local" 'registered as 127.0.0.1:81, the local address used to reach '
 
 	# It is there before the command is.
 	for _ in {1..5}; do
@@ -185,7 +185,7 @@ losing() {
 	first=$pid
 	until_true is passing losing a
 	spawn second run --timeout 60 --service losing --port 2 --id a --stop-when-lost -- sleep 100
-	until_true has "$out/first" 'taken over: .* goes on without'
+	until_true has "$out/first" 'taken over: .* keeps running unregistered'
 	until_true is passing losing a
 	synod resolve losing | grep -q '^a *127.0.0.1:2 '
 	kill -TERM "$first" # which must not take away what is another's now
@@ -193,7 +193,7 @@ losing() {
 	is passing losing a
 	synod service remove losing a | grep -qx 'removed losing/a'
 	ends 6 "$pid"
-	has "$out/second" 'removed: .* ends$'
+	has "$out/second" 'removed: .* exits$'
 	is - losing a
 
 	spawn drained run --timeout 60 --service losing --port 1 --id b -- sleep 100
@@ -237,7 +237,7 @@ registering() {
 	until_true is passing registering db
 	spawn other register --timeout 60 -q registering --port 1 --id db
 	ends 6 "$first"
-	has "$out/register" 'taken over: .* ends$'
+	has "$out/register" 'taken over: .* exits$'
 	kill -TERM "$pid"
 	ends 0 "$pid"
 }
@@ -269,7 +269,7 @@ resolving() {
 	[ "$(ids --meta k=v)" = b ]
 	[ "$(ids --zone x)" = a ]
 	[ "$(ids --service-version 2)" = c ]
-	refuses 3 'no instance is as asked for; there are 2 passing, 1 warning, 1 critical, 2 malformed' \
+	refuses 3 'no instance matches the filters; there are 2 passing, 1 warning, 1 critical, 2 malformed' \
 		resolve resolving --meta k=w
 	[ "$(synod resolve resolving --json --zone nowhere 2>/dev/null)" = '[]' ]
 	synod resolve resolving --pick two-choices | grep -qx '10.0.0.[123]:[123]'
@@ -315,7 +315,7 @@ operating() {
 	put operating a '{"address":"h","port":1,"unknown":[1]}'
 	put operating b '[]'
 	synod service show operating >"$out/show"
-	has "$out/show" '; no brake: .*synod service brake operating 50'
+	has "$out/show" '; no mass-expiry brake: .*synod service brake operating 50'
 	synod service brake operating 30% | grep -qx 'brake of operating: 30%'
 	synod service brake made 100 >/dev/null
 	synod services | grep -q '^made  *0 .* 100%$'
@@ -324,12 +324,12 @@ operating() {
 	synod service show operating >"$out/show"
 	has "$out/show" '^a *h:1 *passing  *- '
 	has "$out/show" '^b *- *malformed *- *[0-9]* *the record: '
-	has "$out/show" '^2 instances, 0 suspect; the brake (30%) does not hold$'
+	has "$out/show" '^2 instances, 0 suspect; mass-expiry brake (30%) is not active$'
 	synod service show --json operating | grep -q '"malformed":\[{"id":"b","suspect":false,.*"reason":"the record'
 	synod service drain operating a >/dev/null
 	is draining operating a
 	synod get /services/operating/a | grep -q '"unknown":\[1\]'
-	refuses 2 'cannot be read' service drain operating b
+	refuses 2 'record is malformed' service drain operating b
 	synod service remove -q operating b
 	is - operating b
 	refuses 3 'no such instance' service remove operating b
@@ -343,7 +343,7 @@ operating() {
 # A service ends by itself when it is told to, and not while somebody may still be called.
 ending_services() {
 	put ending a '{"address":"h","port":1}'
-	refuses 4 'it still has instances' service remove ending
+	refuses 4 'service still has instances' service remove ending
 	has "$out/refused" 'service show'
 	synod service remove -q ending a
 	synod services | grep -q '^ending  *0 '
@@ -398,7 +398,7 @@ suspecting() {
 	kill -KILL "${processes[@]}"
 	until_true has "$out/watch" '^held '
 	synod services | grep -q '^many  *4  *1 .* 3  *0  50%,holds$'
-	synod service show many | grep -q '^4 instances, 3 suspect; the brake (50%) holds: '
+	synod service show many | grep -q '^4 instances, 3 suspect; mass-expiry brake (50%) is active: '
 	[ "$(synod resolve many | grep -c ,suspect)" = 3 ]
 	[ "$(synod resolve --all many | wc -l)" = 5 ]
 	for id in a b c; do # each has been judged, and stays for an hour
@@ -416,12 +416,12 @@ suspecting() {
 }
 
 bad_input() {
-	local grammar='1 to 63 of a-z' many
-	refuses 2 'service NAME is missing' run
-	refuses 2 'service NAME is missing' run web -- true
-	refuses 2 'COMMAND to run is missing' run --service web --port 80
-	refuses 2 'port PORT is missing' run --service web -- true
-	refuses 2 "needs its PORT" run --service web --port
+	local grammar='1 to 63 characters from a-z' many
+	refuses 2 'service NAME is required' run
+	refuses 2 'service NAME is required' run web -- true
+	refuses 2 'COMMAND is missing' run --service web --port 80
+	refuses 2 'port PORT is required' run --service web -- true
+	refuses 2 "requires an argument: PORT" run --service web --port
 	refuses 2 '1 to 65535' run --service web --port 0 -- true
 	refuses 2 '1 to 65535' run --service web --port 65536 -- true
 	refuses 2 "'auto' is not a whole number" run --service web --port auto -- true
@@ -439,40 +439,40 @@ bad_input() {
 	refuses 2 'tags: empty' run --service web --port 80 --tag= -- true
 	mapfile -t many < <(printf -- '--tag=t%d\n' {1..65})
 	refuses 2 'more than 64 times' run --service web --port 80 "${many[@]}" -- true
-	refuses 2 'none of http' run --service web --port 80 --check 127.0.0.1:80 -- true
+	refuses 2 'expected http' run --service web --port 80 --check 127.0.0.1:80 -- true
 	refuses 2 'not HOST:PORT' run --service web --port 80 --check tcp:a -- true
 	refuses 2 'host and port' run --service web --port 80 --check http:// -- true
 	refuses 2 'target is missing' run --service web --port 80 --check cmd: -- true
 	mapfile -t many < <(printf -- '--check=cmd:%d\n' {1..9})
 	refuses 2 'at most 8 checks' run --service web --port 80 "${many[@]}" -- true
-	refuses 2 'give a --check too' run --service web --port 80 --rise 2 -- true
+	refuses 2 'requires --check' run --service web --port 80 --rise 2 -- true
 	refuses 2 '1 to 1000' run --service web --port 80 --check cmd:true --rise 0 -- true
 	refuses 2 '0.1 to 86400' run --service web --port 80 --check cmd:true --check-timeout 0 -- true
 	refuses 2 '1 to 3600' run --service web --port 80 --session-timeout 0.5 -- true
 	refuses 2 'at most 3600' run --service web --port 80 --drain 3601 -- true
 	refuses 2 'at most 3600' run --service web --port 80 --kill-after 3601 -- true
 	refuses 2 'unknown or ambiguous' register web --port 80 --kill-after 1
-	refuses 2 'NAME of the service is missing' register --port 80
-	refuses 2 'one argument too many' register web --port 80 sleep
+	refuses 2 'service NAME is missing' register --port 80
+	refuses 2 'unexpected argument' register web --port 80 sleep
 	refuses 2 'no way to nowhere.invalid' -e nowhere.invalid:1 register web --port 80
-	refuses 2 'NAME of the service is missing' resolve
+	refuses 2 'service NAME is missing' resolve
 	refuses 2 "$grammar" resolve /services/web
 	refuses 3 'no such service' resolve absent
 	refuses 2 'none of two-choices' resolve web --pick best
 	refuses 2 "did you mean 'random'" resolve web --pick randm
 	refuses 2 'hash:KEY' resolve web --pick hash
 	refuses 2 "did you mean 'passing'" resolve web --health pasing
-	refuses 2 'exclude each other' resolve web --all --health passing
-	refuses 2 'exclude each other' resolve web --all --pick random
-	refuses 2 'exclude each other' resolve web --watch --pick random
-	refuses 2 'exclude each other' resolve web --watch --wait 1
-	refuses 2 'exclude each other' resolve web --pick random --zone a --prefer-zone b
-	refuses 2 'is about --pick' resolve web --prefer-zone b
-	refuses 2 'too many' services web
-	refuses 2 'what to do is missing' service
+	refuses 2 'cannot be used together' resolve web --all --health passing
+	refuses 2 'cannot be used together' resolve web --all --pick random
+	refuses 2 'cannot be used together' resolve web --watch --pick random
+	refuses 2 'cannot be used together' resolve web --watch --wait 1
+	refuses 2 'cannot be used together' resolve web --pick random --zone a --prefer-zone b
+	refuses 2 'requires --pick' resolve web --prefer-zone b
+	refuses 2 'unexpected argument' services web
+	refuses 2 'subcommand is missing' service
 	refuses 2 "did you mean 'show'" service shwo web
-	refuses 2 'which service' service show
-	refuses 2 'too many' service show web a
+	refuses 2 'needs the service NAME' service show
+	refuses 2 'unexpected argument' service show web a
 	refuses 2 'needs the ID' service drain web
 	refuses 2 'needs the PERCENT' service brake web
 	refuses 2 'not a percentage' service brake web 0
@@ -517,13 +517,13 @@ losing_the_quorum() {
 		kill -STOP "${MEMBER_PID[$name]}"
 	done
 	until_true is_now stale
-	until_true has_warned 2 '^synod: web: the answers are old, as of 20[0-9-]*T[0-9:.]*Z: [^ ]'
+	until_true has_warned 2 '^synod: web: results are stale, last updated 20[0-9-]*T[0-9:.]*Z: [^ ]'
 	is_now stale
 	for name in a b; do
 		kill -CONT "${MEMBER_PID[$name]}"
 	done
 	until_true is_now fresh
-	until_true has_warned 2 '^synod: web: the answers are up to date again, after [1-9]'
+	until_true has_warned 2 '^synod: web: results are up to date again after [1-9]'
 	is_now fresh
 }
 
@@ -543,7 +543,7 @@ away() {
 	has "$out/resolved" '^  ..'
 	spawn watch resolve --watch web
 	until_true has "$out/run" 'not registered yet: '
-	until_true has "$out/watch" 'nothing heard of the ensemble yet'
+	until_true has "$out/watch" 'no response from the ensemble yet'
 	for name in a b c; do
 		member_start "$name"
 	done

@@ -35,7 +35,7 @@ round_trip() {
 	synod create -q --container /tree/abandoned
 	synod put -q --lease "$lease" /tree/abandoned/leased x
 	synod lock /tree/lock -- "$SYNOD_BIN/synod" export /tree "$out/tree" >"$out/exported"
-	has "$out/exported" '^left out: 5 '
+	has "$out/exported" '^skipped: 5 '
 
 	exits 0 synod import "$out/tree" /copy >/dev/null
 	[ "$(synod ls /copy | tr '\n' ' ')" = '.synod-=x .synod-data .synod-node absent both container empty queue short ' ] ||
@@ -121,7 +121,7 @@ transactions() {
 		synod delete -q /windows
 	done
 	printf '\x00\xd8' >>"$out/utf16"
-	refuses 2 'line 3: damaged UTF-16' txn "$out/utf16"
+	refuses 2 'line 3: invalid UTF-16' txn "$out/utf16"
 }
 
 # Who reads "1 node" is one of us; scripts find what the first release printed.  Where nothing was done the error is all

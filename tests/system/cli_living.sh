@@ -54,7 +54,7 @@ leases() {
 
 	lease=$(synod lease grant 8)
 	spawn keep lease keep "$lease"
-	until_true has "$out/keep" keeping
+	until_true has "$out/keep" renewing
 	synod put --lease "$lease" /r/1 -p -q x
 	synod put --lease "$lease" /r/2 -q x
 	synod lease revoke "$lease" | grep -q 'deleted 2'
@@ -156,7 +156,7 @@ locks() {
 	until_true is_held /locks/a
 	refuses 4 HELD lock --wait 0 /locks/a -- true
 	refuses 4 HELD lock --wait 2 /locks/a -- true
-	refuses 4 'number of --holders' lock --holders 2 /locks/a -- true
+	refuses 4 'different --holders value' lock --holders 2 /locks/a -- true
 	refuses 4 NO_CHILDREN create "/locks/a/$(synod ls /locks/a)/x"
 	refuses 2 'by acquiring it' create /locks/a/x
 	synod locks /locks/a | grep -q '^/locks/a .*holds .*exclusive .*"me"$'
@@ -170,7 +170,7 @@ locks() {
 	refuses 3 'of a session, not of a lease' put --lease "$session" /x y
 	synod session end "$session" >/dev/null
 	ends 6 "$pid"
-	has "$out/lock" 'could not be counted on'
+	has "$out/lock" 'may have been lost'
 }
 
 # Two that share, one that waits behind them; three of a semaphore.
@@ -272,18 +272,18 @@ bad_input() {
 	refuses 2 '1 second to 7 days' lease grant 999999
 	refuses 2 "'-5' is not a number of seconds" lease grant -- -5
 	refuses 2 "'1e9' is not a number of seconds" lease grant 1e9
-	refuses 2 'for how many seconds' lease grant
-	refuses 2 'none of grant' lease fly
-	refuses 2 "'x' is not the number of a lease" lease show x
-	refuses 2 'which session' session end
+	refuses 2 'SECONDS is missing' lease grant
+	refuses 2 'expected grant' lease fly
+	refuses 2 "'x' is not a valid lease id" lease show x
+	refuses 2 'session id is missing' session end
 	refuses 2 '1 second to 10 years' put --ttl 0 /x y
 	refuses 2 '999999999999' put --ttl 999999999999 /x y
-	refuses 2 'exclude each other' put --ttl 5 --container /x y
+	refuses 2 'cannot be used together' put --ttl 5 --container /x y
 	refuses 2 'not absolute' watch no/slash
 	refuses 2 'in the future' watch --from 99999999 /x
 	refuses 6 FENCED put --guard /no/lock:5 /x y
-	refuses 2 'not the path of a lock' put --guard /no/token /x y
-	refuses 2 'not the path of a lock' put --guard no-slash:5 /x y
+	refuses 2 'expected LOCK:TOKEN' put --guard /no/token /x y
+	refuses 2 'expected LOCK:TOKEN' put --guard no-slash:5 /x y
 	refuses 2 'not absolute' lock no-slash -- true
 	refuses 2 'trailing "/"' lock /locks/a/ -- true
 	refuses 2 ': PATH is missing' import /etc
@@ -295,7 +295,7 @@ bad_input() {
 	[ "$(synod get /plain)" = x ]
 	refuses 4 NOT_A_LOCK lock /plain -- true
 	refuses 2 ': COMMAND is missing' lock /locks/a
-	refuses 2 'exclude each other' lock --shared --holders 2 /locks/a -- true
+	refuses 2 'cannot be used together' lock --shared --holders 2 /locks/a -- true
 	refuses 2 '1 to 10000' lock --holders 0 /locks/a -- true
 	refuses 2 '1 to 10000' lock --holders 4294967297 /locks/a -- true
 	refuses 2 '1 to 3600' lock --session-timeout 0.5 /locks/a -- true
@@ -348,7 +348,7 @@ lost_majority() {
 		kill -CONT "${MEMBER_PID[a]}" "${MEMBER_PID[b]}"
 	done
 	ends 6 "$pid"
-	has "$out/lock" 'could not be counted on'
+	has "$out/lock" 'may have been lost'
 	read -r process other <"$out/processes"
 	until_true test_dead "$process"
 	until_true test_dead "$other"

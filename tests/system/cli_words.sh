@@ -44,7 +44,7 @@ unreached() {
 	exits 7 synod -e "127.0.0.1:$1" status >"$out/unreached"
 	has "$out/unreached" '^no member can be reached: start .synodd'
 	SYNOD_PASSWORD=wrong exits 7 synod --user nobody --timeout 60 status >"$out/refused"
-	has "$out/refused" '^no member lets this command in: check both'
+	has "$out/refused" '^all members rejected this client: check both'
 }
 
 guesses() {
@@ -58,7 +58,7 @@ guesses() {
 	refuses 2 "unknown option '--prefix'; did you mean 'synod dump'" get --prefix /a
 	refuses 2 "unknown option '-R'; did you mean 'synod tree'" ls -R /a
 	refuses 2 "unknown or ambiguous option '--nothing'" get --nothing /a
-	refuses 2 '^synod: nobody: no member has this name' member transfer nobody
+	refuses 2 '^synod: nobody: no such member' member transfer nobody
 }
 
 # On a narrow terminal no line is longer: columns follow below each other, and help is filled.
@@ -112,7 +112,7 @@ text_stays_text() {
 	synod log -r /text | grep -qF "/text/$evil 0 \"$evil\""
 	synod --json get "/text/$evil" | grep -qF "$evil"
 	refuses 3 "$(printf '/text/x%s' "${shown//\\/\\\\}")" get "/text/x$evil"
-	refuses 2 "no command 'x${shown//\\/\\\\}'" "x$evil"
+	refuses 2 "unknown command 'x${shown//\\/\\\\}'" "x$evil"
 	have_tool script bsdutils || return 0
 	for words in 'ls /text' 'ls -l /text' 'tree /text' 'dump /text' 'log -r /text' "get '/text/$evil'" \
 		"stat '/text/$evil'" 'watch -r --from 1 -n 2 /text'; do

@@ -25,10 +25,10 @@ synod init "$base/e" --member "a=127.0.0.1:$(free_port)" >"$base/steps"
 client() { says "$1" "$base/e/admin/credentials" "$2" synod --credentials "$base/e/admin/changed" get /; }
 client 'admin/none.key: No such file' 's/admin.key/none.key/'
 client 'belongs to another key' 's/admin.crt/members.crt/'
-client 'synod: endpoints of the credentials: an address is missing' 's/^endpoints = /&,/'
+client 'synod: endpoints in the credentials file: an address is missing' 's/^endpoints = /&,/'
 client 'line 3: there is no =' 's/^authority =/authority/'
 client 'synod: access key: ' '1iaccess_key = none'
-client 'it is access.key in the data directory' '1iaccess_key = none'
+client 'use access.key from the data directory' '1iaccess_key = none'
 client 'changed: the file of the credentials has no settings' '/=/d'
 
 # Files with CR line ends work: the client gets as far as the member, which is not running.
@@ -59,7 +59,7 @@ member "mend it with: chmod 600 $base/e/a/a.key" ''
 
 # Nobody shuts himself out by mistake.
 export SYNOD_CREDENTIALS=$base/e/admin/credentials
-says 'with which you ask' "$SYNOD_CREDENTIALS" '' synod cert revoke admin --dir "$base/e"
+says 'your own certificate' "$SYNOD_CREDENTIALS" '' synod cert revoke admin --dir "$base/e"
 
 # A token of somebody else than the user that is named: nobody acts as whom he does not mean.
 says 'a token says whose it is' "$SYNOD_CREDENTIALS" '' env SYNOD_USER=ann SYNOD_TOKEN=bobs "$SYNOD_BIN/synod" get /

@@ -14,20 +14,20 @@ finds() {
 says() {
 	local code=0
 	synod doctor -q >"$out/found" || code=$?
-	[ "$code" = "$1" ] && grep -A 1 -e "^WRONG  $2" "$out/found" | grep -q '^       [a-z`]'
+	[ "$code" = "$1" ] && grep -A 1 -e "^FAIL  $2" "$out/found" | grep -q '^      [a-z`]'
 }
 
 # Whether this machine's clock is synchronised, or its disk slow, is nothing that a test decides.
 is_fine() {
 	synod doctor -q >"$out/found" || true
-	! grep '^WRONG' "$out/found" | grep -qv -e 'this machine: clock:' -e '^WRONG  [abc]: \(disk\|stalls\):'
+	! grep '^FAIL' "$out/found" | grep -qv -e 'this machine: clock:' -e '^FAIL  [abc]: \(disk\|stalls\):'
 }
 
 ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR
 (until_true is_fine) || fail "$(cat "$out/found")"
-SYNOD_ENDPOINTS=127.0.0.1:$(free_port),$ENDPOINTS finds 1 "127.0.0.1:[0-9]*: health: is no member's any more"
+SYNOD_ENDPOINTS=127.0.0.1:$(free_port),$ENDPOINTS finds 1 "127.0.0.1:[0-9]*: health: no longer belongs to a member"
 synod doctor --timeout 30 --json >"$out/json" || true
 python3 - "$out/json" "${MEMBER_PID[b]}" <<-'END'
 	import json, sys
@@ -43,10 +43,10 @@ END
 prlimit --pid "${MEMBER_PID[b]}" --nofile=200:200
 finds 1 "synodd ${MEMBER_PID[b]} here: descriptors: [0-9]* of 200 are in use"
 member_kill b
-finds 1 "${MEMBER_CLIENTS[b]}: health: does not answer"
-finds 1 'ensemble: quorum: 2 of 3 voters take part'
+finds 1 "${MEMBER_CLIENTS[b]}: health: does not respond"
+finds 1 'ensemble: quorum: 2 of 3 voters are active'
 member_kill c
-finds 7 'ensemble: quorum: 1 of 3 voters take part'
+finds 7 'ensemble: quorum: 1 of 3 voters are active'
 
 # A member on a machine whose clock is an hour ahead.
 "${CC:=cc}" -D_GNU_SOURCE -shared -fPIC -o "$out/ahead.so" tests/preload/ahead.c -ldl

@@ -64,7 +64,7 @@ refuses "DENIED" synod --credentials "$place/ann/credentials" get /hello
 synod access grant ann read,watch /
 synod --credentials "$place/ann/credentials" get /hello
 refuses "no password yet" synod --credentials "$place/ann/credentials" user passwd ann --file <(echo 'correct horse')
-refuses "there is a user of this name" synod role add admin ann
+refuses "a user with this name already exists" synod role add admin ann
 [ "$(cd "$place" && synod cert issue 'Мария Кюри')" = "'./Мария Кюри/credentials'" ]
 synod access grant 'Мария Кюри' read /hello
 synod --credentials "$place/Мария Кюри/credentials" get /hello
@@ -143,7 +143,7 @@ refuses 'this is a client' synod cert renew --member admin=moved.example:7400 --
 synod cert issue --member "d=127.0.0.1:$(free_port)" --dir "$place" >"$out/joining"
 refuses "is new, so the first members must be named" timeout 20 "$SYNOD_BIN/synodd" -f "$place/d/synod.conf"
 read -ra command <<<"$(synod member add d "127.0.0.1:$(free_port)" 2>"$out/elsewhere")" # not from there
-grep -q 'needs a certificate: .synod cert issue --member d=' "$out/elsewhere"
+grep -q 'needs a certificate: run .synod cert issue --member d=' "$out/elsewhere"
 (cd "$place" && exec "$SYNOD_BIN/${command[0]}" "${command[@]:1}" </dev/null >>"$base/d.log" 2>&1) &
 MEMBER_PID[d]=$!
 votes() { synod member list | grep -q '^d .* voter  *[0-9]'; }
@@ -189,7 +189,7 @@ synod delete -q "$(cat "$out/revoked")"
 synod cert renew bob --dir "$place"
 synod -e "127.0.0.1:$(free_port)" cert ls --dir "$place" >"$out/listed" 2>"$out/unknown"
 grep -q '^ann .* - ' "$out/listed"
-grep -q '^synod: revoked certificates: not known: 127.0.0.1:[0-9]*: connection refused' "$out/unknown"
+grep -q '^synod: revoked certificates: status unknown: 127.0.0.1:[0-9]*: connection refused' "$out/unknown"
 
 # A thousand clients lose their leader, and none its session, though each has to log in again.
 synod access grant crowd all /

@@ -68,13 +68,13 @@ keeper_killed() {
 front_stopped() {
 	befalls front-stopped STOP front
 	[ "$code" = 6 ]
-	has "$out/front-stopped.log" 'could not be counted on'
+	has "$out/front-stopped.log" 'may have been lost'
 }
 
 keeper_stopped() {
 	befalls keeper-stopped STOP keeper
 	[ "$code" = 6 ]
-	has "$out/keeper-stopped.log" 'could not be counted on'
+	has "$out/keeper-stopped.log" 'may have been lost'
 }
 
 # A program that runs with the rights of its owner is not told of its parent's death by the system.

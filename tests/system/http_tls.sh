@@ -40,7 +40,7 @@ ann=("${nobody[@]}" --cert ann.crt --key ann.key)
 scheme=https
 start
 export SYNOD_CREDENTIALS=$place/admin/credentials
-closed() { synod access show | grep -q '^closed'; }
+closed() { synod access show | grep -q '^access control is enabled'; }
 until_true closed
 
 # Who he is stands in his certificate, and what he may do in rules.
@@ -101,7 +101,7 @@ says '["veil/hidden/seen"]' "${nobody[@]}" -f -H "X-Consul-Token: $token" "https
 synod access disable
 synod access revoke ann /
 synod access revoke admin /
-says "the name that is in your certificate" synod access enable
+says "the name in your certificate" synod access enable
 stop
 start --tls optional
 "${nobody[@]}" -f "https://$http/v1/members" -o /dev/null

@@ -102,7 +102,7 @@ hang() {
 	has "$out/status" "^c.*$3" || fail "$(cat "$out/status")"
 	! has "$out/status" '1 more may fail' || fail "$(cat "$out/status")"
 	synod doctor -q >"$out/doctor" && fail "doctor finds nothing"
-	has "$out/doctor" "WRONG.*$3" || fail "$(cat "$out/doctor")"
+	has "$out/doctor" "FAIL.*$3" || fail "$(cat "$out/doctor")"
 
 	rm "$out/hangs"
 	until_true answers c /readyz 200

@@ -25,7 +25,7 @@ reports_two_ensembles() {
 	local code=0
 	synod status >"$out/status" || code=$?
 	[ "$code" = 1 ] && has "$out/status" 'DIFFERENT ENSEMBLES' &&
-		has "$out/status" '^c takes no part: .* another ensemble' && has "$out/status" '^2 of 3 members reachable'
+		has "$out/status" '^c is not participating: .* another ensemble' && has "$out/status" '^2 of 3 members reachable'
 }
 
 ENSEMBLE_SECURE=yes
@@ -60,4 +60,4 @@ done
 
 until_true reports_two_ensembles
 synod doctor -q >"$out/doctor" && fail "doctor finds nothing"
-has "$out/doctor" 'members of different ensembles' || fail "$(cat "$out/doctor")"
+has "$out/doctor" 'belong to different ensembles' || fail "$(cat "$out/doctor")"

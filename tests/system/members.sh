@@ -27,7 +27,7 @@ refused() {
 }
 
 is_under_way() (
-	refused 7 'still under way' synod --timeout 1 member promote d
+	refused 7 'still in progress' synod --timeout 1 member promote d
 )
 
 # joins DIRECTORY OPTIONS...: the printed command, with other OPTIONS, in a directory of its own.
@@ -50,11 +50,11 @@ command=$(synod member add d "$address") || fail "not added"
 refused 4 'another member has this' synod member add a "127.0.0.1:$(free_port)"
 refused 4 'another member has this' synod member add e "$address"
 client=${MEMBER_CLIENTS[a]}
-refused 4 'clients connect there' synod member add e "$client"
-refused 4 'clients connect there' synod member move b "$client"
+refused 4 'client address of an existing member' synod member add e "$client"
+refused 4 'client address of an existing member' synod member move b "$client"
 refused 2 'its address must be HOST:PORT' synod member add e 127.0.0.1
 refused 2 'member --help' synod member add e 0.0.0.0:7401
-refused 2 'is for .member add' synod member remove c --learner
+refused 2 'applies only to .member add' synod member remove c --learner
 refused 1 'synod member add' joins wrong --token 0123456789abcdef0123456789abcdef
 refused 1 'no member of this name' joins wrong --name nobody
 refused 2 'exclude each other' joins wrong --peers a=127.0.0.1:1
@@ -98,7 +98,7 @@ synod member remove d >/dev/null || fail "not removed"
 code=0
 wait "$promoting" || code=$?
 case $code:$(<"$ENSEMBLE_DIR/promoted") in
-4:*'taken this one back'* | 3:*) ;; # 3: the removal came first
+4:*'canceled this one'* | 3:*) ;; # 3: the removal came first
 *) fail "who waits for a change is not told that it was taken back: $code" ;;
 esac
 refused 3 'no member of this name' synod member remove d

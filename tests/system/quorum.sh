@@ -42,8 +42,8 @@ lost=${followers[1]}
 member_kill "$lost"
 rm -rf "${ENSEMBLE_DIR:?}/$lost"
 member_start "$lost"
-until_true says "$lost.* takes no part"
-until_true says '; 1 take no part; 0 more may fail;'
+until_true says "$lost.* is not participating"
+until_true says '; 1 not participating; 0 more may fail;'
 
 # Without a quorum the command fails, and the member that is left says so in its log, as it does
 # when it is over.
@@ -53,4 +53,4 @@ until_true grep -q 'no leader with a quorum' "$ENSEMBLE_DIR/$last.log"
 exits 7 synod status >/dev/null
 member_start "$leader"
 until_true grep -q 'a leader with a quorum is in touch again' "$ENSEMBLE_DIR/$last.log"
-until_true says '; 1 take no part; 0 more may fail;'
+until_true says '; 1 not participating; 0 more may fail;'

@@ -57,7 +57,7 @@ synod tree /synod/quotas >"$out/tree"
 has "$out/tree" warning || fail "nobody who watches is told"
 head -c 1100 /dev/zero | exits 1 synod set /team/large - 2>/dev/null
 synod quota set /team --bytes 100 >"$out/set"
-has "$out/set" 'used up' || fail "$(cat "$out/set")"
+has "$out/set" ' full' || fail "$(cat "$out/set")"
 head -c 800 /dev/zero | synod set /team/large - >/dev/null
 head -c 801 /dev/zero | exits 1 synod set /team/large - 2>/dev/null
 [ "$(quota /team nodes_max)" = 10 ] || fail "what was not named has changed"

@@ -67,7 +67,7 @@ synod --credentials "$out/first/credentials" get /app/colour
 ensemble_user root admin /
 cp -a "$pki/root" "$out/root"
 cert renew root
-refuses 4 'with which you ask' --credentials "$out/root/credentials" cert revoke root --dir "$pki"
+refuses 4 'your own certificate' --credentials "$out/root/credentials" cert revoke root --dir "$pki"
 synod --credentials "$out/root/credentials" --timeout 60 cert revoke root --dir "$pki" --force
 is_revoked_at a "$pki/root"
 

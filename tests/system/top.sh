@@ -20,7 +20,7 @@ writes=$!
 # out, and so is a path that nobody writes to in that time: both happen where much else is done.
 two_pictures() {
 	synod top -n 2 >"$out/pictures"
-	[ "$(grep -c '^3 of 3 voters take part, [abc] leads$' "$out/pictures")" = 2 ] &&
+	[ "$(grep -c '^3 of 3 voters are active, leader: [abc]$' "$out/pictures")" = 2 ] &&
 		[ "$(grep -c '^[abc]  *\(leader\|follower\) ' "$out/pictures")" = 6 ] &&
 		[ "$(grep -c '^ *[1-9][0-9]*  /hot$' "$out/pictures")" = 2 ]
 }
