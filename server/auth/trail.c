@@ -11,9 +11,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "server/auth/audit_line.h"
 #include "server/base/log.h"
 #include "server/base/log_writer.h"
-#include "server/member/request/audit.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
 
@@ -102,29 +102,45 @@ write_syslog(void *context, const char *lines, size_t size, size_t *wrote)
 /* ---- lines of its own ---- */
 
 static void
-say(struct trail *trail, const char *action, const char *facts)
+begin_line(const struct trail *trail, struct json_writer *line, const char *action)
 {
-	char line[512];
-	char time[AUDIT_TIME_SIZE];
-	int size = snprintf(
-		line, sizeof line, "{\"time\":\"%s\",\"member\":\"%s\",\"action\":\"%s\"%s}\n",
-		audit_time(clock_wall_ms(clock_real()), time), trail->member, action, facts);
+	audit_line_begin(line, clock_wall_ms(clock_real()), trail->member);
+	json_string(line, "action", action);
+}
 
-	log_writer_put(&trail->writer, line, (size_t)size);
+static void
+end_line(struct trail *trail, struct json_writer *line)
+{
+	audit_line_end(line);
+	/* An oversized line is counted as lost. */
+	log_writer_put(&trail->writer, (const char *)line->text.bytes,
+	               line->text.failed ? SIZE_MAX : line->text.size);
+	json_fini(line);
+}
+
+static void
+say(struct trail *trail, const char *action)
+{
+	struct json_writer line;
+
+	begin_line(trail, &line, action);
+	end_line(trail, &line);
 }
 
 static void
 tell_lost(struct trail *trail)
 {
-	char facts[256];
+	struct json_writer line;
 	int reason;
 	unsigned lost = log_writer_take_lost(&trail->writer, &reason);
 
 	if (lost == 0)
 		return;
-	snprintf(facts, sizeof facts, ",\"count\":%u,\"reason\":\"%s\"", lost,
-	         reason ? strerror(reason) : "more than could be written in time");
-	say(trail, "left_out", facts);
+	begin_line(trail, &line, "left_out");
+	json_number(&line, "count", lost);
+	json_string(&line, "reason",
+	            reason ? strerror(reason) : "more than could be written in time");
+	end_line(trail, &line);
 }
 
 static void
@@ -220,7 +236,7 @@ trail_open(const char *file, const char *syslog, const char *member, struct trai
 		trail_free(trail);
 		return error;
 	}
-	say(trail, "begin", "");
+	say(trail, "begin");
 	*out = trail;
 	return SYNOD_OK;
 }
@@ -255,7 +271,7 @@ trail_close(struct trail *trail)
 	if (trail == NULL)
 		return;
 	tell_lost(trail);
-	say(trail, "end", "");
+	say(trail, "end");
 	log_writer_stop(&trail->writer, CLOSE_MS);
 	/* One that is left behind still uses all this. */
 	if (!log_writer_is_running(&trail->writer))

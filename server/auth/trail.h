@@ -1,7 +1,7 @@
 /*
  * The audit trail's destination: a file, or the system's log.
  *
- * What goes there is said in audit.h.  A thread of its own writes it from a queue
+ * audit_line.h describes the format.  A thread of its own writes it from a queue
  * of bounded size, so that the member never waits; what finds no room, or cannot be written, is
  * counted, and a line says how many are missing there as soon as one can be written:
  *

@@ -7,6 +7,7 @@
 #include "server/member/request/pending.h"
 #include "server/member/state.h"
 #include "server/namespace/safety.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -22,7 +23,7 @@ struct proposals {
 	/* Gathered in this run, proposed together. */
 	struct entry **entries;
 	struct pending **pendings;
-	uint32_t count, capacity;
+	uint32_t count, entries_capacity, pendings_capacity;
 	/* The request of each slot proposed here and not yet fed to the executor. */
 	struct pending **slots;
 	uint64_t slot_count;
@@ -70,13 +71,8 @@ propose(struct member *member, struct entry *entry, struct pending *pending)
 {
 	struct proposals *proposals = member->proposals;
 
-	if (proposals->count == proposals->capacity) {
-		proposals->capacity = proposals->capacity ? proposals->capacity * 2 : 256;
-		proposals->entries = check_realloc(
-			proposals->entries, proposals->capacity * sizeof *proposals->entries);
-		proposals->pendings = check_realloc(
-			proposals->pendings, proposals->capacity * sizeof *proposals->pendings);
-	}
+	ARRAY_RESERVE(proposals->entries, proposals->entries_capacity, proposals->count + 1);
+	ARRAY_RESERVE(proposals->pendings, proposals->pendings_capacity, proposals->count + 1);
 	proposals->entries[proposals->count] = entry;
 	proposals->pendings[proposals->count++] = pending;
 }

@@ -1,15 +1,11 @@
 /* What is noted of a request when it comes, and written when its end is known. */
 #include "server/member/request/audit.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/base/utf8.h"
 #include "shared/protocol/path.h"
 
 /* Of names that nobody has checked. */
@@ -23,73 +19,16 @@
 /* Whoever writes there changes what others may do. */
 static const char *const places[] = {ACCESS_PATH, "/synod/quotas", REVOCATIONS_PATH};
 
-/* ---- JSON ---- */
-
 static void
-append(struct buffer *out, const char *text)
-{
-	buffer_append(out, text, strlen(text));
-}
-
-static void
-append_escape(struct buffer *out, uint32_t code)
-{
-	char escape[16];
-
-	if (code > 0xffff)
-		snprintf(escape, sizeof escape, "\\u%04x\\u%04x", 0xd7c0 + (code >> 10),
-		         0xdc00 + (code & 0x3ff));
-	else
-		snprintf(escape, sizeof escape, "\\u%04x", code);
-	append(out, escape);
-}
-
-/* Every script as it is; what would end the line, or deceive who reads it, escaped. */
-static void
-append_whole_text(struct buffer *out, const char *key, struct slice text)
-{
-	uint32_t before = 0;
-
-	append(out, ",\"");
-	append(out, key);
-	append(out, "\":\"");
-	while (text.size > 0) {
-		uint32_t code = 0xfffd;
-		size_t size = utf8_character(text, &code);
-		size_t taken = size > 0 ? size : 1;
-
-		if (size == 0 || utf8_is_control(code) || utf8_is_hidden(code, before))
-			append_escape(out, code);
-		else if (code == '"' || code == '\\')
-			append(out, code == '"' ? "\\\"" : "\\\\");
-		else
-			buffer_append(out, text.bytes, size);
-		before = code;
-		text.bytes += taken;
-		text.size -= taken;
-	}
-	append(out, "\"");
-}
-
-static void
-append_text(struct buffer *out, const char *key, struct slice text)
+append_text(struct json_writer *out, const char *key, struct slice text)
 {
 	if (text.size > TEXT_MAX)
 		text.size = TEXT_MAX;
-	append_whole_text(out, key, text);
+	json_string_slice(out, key, text);
 }
 
 static void
-append_number(struct buffer *out, const char *key, uint64_t number)
-{
-	char text[64];
-
-	snprintf(text, sizeof text, ",\"%s\":%" PRIu64, key, number);
-	append(out, text);
-}
-
-static void
-append_action(struct buffer *out, const char *name)
+append_action(struct json_writer *out, const char *name)
 {
 	char word[32];
 	size_t size = 0;
@@ -113,23 +52,23 @@ is_watched(const struct operation *operation)
 }
 
 static void
-note_node(struct member *member, struct buffer *note, const struct operation *operation,
+note_node(struct member *member, struct json_writer *note, const struct operation *operation,
           char condition)
 {
 	if (op_class(operation->op) != OP_CLASS_WRITE ||
 	    !(member->options.audits_writes || is_watched(operation)))
 		return;
-	buffer_append(note, &condition, 1);
+	buffer_append(&note->text, &condition, 1);
 	append_action(note, op_name(operation->op));
-	append_whole_text(note, "path", operation->path);
+	json_string_slice(note, "path", operation->path);
 	if ((operation->flags & OP_RECURSIVE) != 0)
-		append(note, ",\"subtree\":true");
-	append(note, "\n");
+		json_bool(note, "subtree", true);
+	buffer_append(&note->text, "\n", 1);
 }
 
 static void
-note_branch(struct member *member, struct buffer *note, struct cursor operations, uint32_t count,
-            char condition)
+note_branch(struct member *member, struct json_writer *note, struct cursor operations,
+            uint32_t count, char condition)
 {
 	for (uint32_t i = 0; i < count; i++) {
 		struct operation operation;
@@ -140,7 +79,7 @@ note_branch(struct member *member, struct buffer *note, struct cursor operations
 }
 
 static void
-note_transaction(struct member *member, struct buffer *note, struct slice body)
+note_transaction(struct member *member, struct json_writer *note, struct slice body)
 {
 	struct transaction transaction;
 
@@ -177,14 +116,14 @@ name_of_aim(uint64_t aim)
 }
 
 static void
-note_other(struct member *member, struct buffer *note, const struct request *request)
+note_other(struct member *member, struct json_writer *note, const struct request *request)
 {
 	struct operation operation;
 
 	if (request_body_decode(request->op, request->body, &operation, NULL) != SYNOD_OK ||
 	    !is_noted(member, &operation))
 		return;
-	append(note, " ");
+	buffer_append(&note->text, &(char){ALWAYS}, 1);
 	append_action(note, op_name(request->op));
 	if (operation.member.size > 0)
 		append_text(note, "name", operation.member);
@@ -195,72 +134,58 @@ note_other(struct member *member, struct buffer *note, const struct request *req
 	if (operation.aim != 0)
 		append_text(note, "becomes", slice_of(name_of_aim(operation.aim)));
 	if (operation.owner != 0)
-		append_number(note, operation.is_session ? "session" : "lease", operation.owner);
-	append(note, "\n");
+		json_number(note, operation.is_session ? "session" : "lease", operation.owner);
+	buffer_append(&note->text, "\n", 1);
 }
 
 void
 audit_begin(struct member *member, struct pending *pending, const struct request *request)
 {
-	struct buffer *note = &pending->note;
+	struct json_writer note = {
+		.text = pending->note, .needs_comma = true, .escapes_invisible = true};
 	const struct op_row *row = op_row(request->op);
 	struct operation operation;
 
 	if (!member->options.audit || row->class == OP_CLASS_READ || row->class == OP_CLASS_WATCH)
 		return;
 	if (request->op == OP_TXN)
-		note_transaction(member, note, request->body);
+		note_transaction(member, &note, request->body);
 	else if (row->word == NULL)
-		note_other(member, note, request);
+		note_other(member, &note, request);
 	else if (operation_decode(request->op, request->body, &operation, NULL) == SYNOD_OK)
-		note_node(member, note, &operation, ALWAYS);
-	if (member->requests.audit_bytes + note->size > AUDIT_KEPT_MAX) {
+		note_node(member, &note, &operation, ALWAYS);
+	pending->note = note.text;
+	if (member->requests.audit_bytes + pending->note.size > AUDIT_KEPT_MAX) {
 		member->options.audit(member->options.audit_context, NULL, 0);
-		buffer_fini(note);
+		buffer_fini(&pending->note);
 	}
-	member->requests.audit_bytes += note->size;
+	member->requests.audit_bytes += pending->note.size;
 }
 
 /* ---- what is written ---- */
 
-const char *
-audit_time(uint64_t wall_ms, char time[AUDIT_TIME_SIZE])
-{
-	time_t seconds = (time_t)(wall_ms / 1000);
-	struct tm utc;
-
-	gmtime_r(&seconds, &utc);
-	strftime(time, AUDIT_TIME_SIZE, "%Y-%m-%dT%H:%M:%S", &utc);
-	snprintf(time + strlen(time), AUDIT_TIME_SIZE - strlen(time), ".%03uZ",
-	         (unsigned)(wall_ms % 1000));
-	return time;
-}
-
 static void
-begin_line(struct member *member, struct buffer *line, const struct client *client)
+begin_line(struct member *member, struct json_writer *line, const struct client *client)
 {
 	struct stream *stream = client->connection->stream;
 	char address[MEMBER_ADDRESS_MAX + 1];
-	char time[AUDIT_TIME_SIZE];
 
-	append(line, "{\"time\":\"");
-	append(line, audit_time(clock_wall_ms(member->options.clock), time));
-	append(line, "\"");
+	audit_line_begin(line, clock_wall_ms(member->options.clock), member->name);
 	stream->ops->peer_address(stream, address, sizeof address);
-	append_text(line, "member", slice_of(member->name));
 	append_text(line, "user", slice_of(client->user[0] ? client->user : ACCESS_ANONYMOUS));
 	append_text(line, "from", slice_of(address));
 }
 
 static void
-end_line(struct member *member, struct buffer *line, const char *result, uint64_t revision)
+end_line(struct member *member, struct json_writer *line, const char *result, uint64_t revision)
 {
 	append_text(line, "result", slice_of(result));
 	if (revision != 0)
-		append_number(line, "revision", revision);
-	append(line, "}\n");
-	CHECK(!line->failed);
-	member->options.audit(member->options.audit_context, (const char *)line->bytes, line->size);
+		json_number(line, "revision", revision);
+	audit_line_end(line);
+	CHECK(!line->text.failed);
+	member->options.audit(member->options.audit_context, (const char *)line->text.bytes,
+	                      line->text.size);
 }
 
 /* It was not done, and the client asks again by itself. */
@@ -285,26 +210,26 @@ write_lines(struct member *member, const struct pending *pending)
 	const struct pending_outcome *outcome = &pending->outcome;
 	const char *at = (const char *)pending->note.bytes;
 	const char *end = at + pending->note.size;
-	struct buffer head = BUFFER_EMPTY, line = BUFFER_EMPTY;
+	struct json_writer line;
+	size_t head_size;
 
-	begin_line(member, &head, pending->client);
+	begin_line(member, &line, pending->client);
 	if (pending->trace.text[0] != '\0')
-		append_text(&head, "traceparent", slice_of(pending->trace.text));
+		append_text(&line, "traceparent", slice_of(pending->trace.text));
+	head_size = line.text.size;
 	while (at < end) {
 		const char *next = memchr(at, '\n', (size_t)(end - at));
 
 		if (*at == ALWAYS || !outcome->has_branch || (*at == IN_THEN) == outcome->is_then) {
-			buffer_clear(&line);
-			buffer_append(&line, head.bytes, head.size);
-			buffer_append(&line, at + 1, (size_t)(next - at - 1));
+			line.text.size = head_size;
+			buffer_append(&line.text, at + 1, (size_t)(next - at - 1));
 			end_line(member, &line,
 			         outcome->is_known ? error_name(outcome->error) : "UNKNOWN",
 			         outcome->revision);
 		}
 		at = next + 1;
 	}
-	buffer_fini(&head);
-	buffer_fini(&line);
+	json_fini(&line);
 }
 
 void
@@ -324,7 +249,7 @@ audit_login(struct member *member, const struct client *client, const char *name
 {
 	struct stream *stream = client->connection->stream;
 	char address[MEMBER_ADDRESS_MAX + 1];
-	struct buffer line = BUFFER_EMPTY;
+	struct json_writer line;
 
 	if (!member->options.audit)
 		return;
@@ -338,5 +263,5 @@ audit_login(struct member *member, const struct client *client, const char *name
 	if (why != NULL)
 		append_text(&line, "reason", slice_of(why));
 	end_line(member, &line, error_name(error), 0);
-	buffer_fini(&line);
+	json_fini(&line);
 }

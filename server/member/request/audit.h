@@ -19,16 +19,10 @@
 #ifndef SERVER_MEMBER_AUDIT_H
 #define SERVER_MEMBER_AUDIT_H
 
+#include "server/auth/audit_line.h"
 #include "server/network/pending.h"
 
 struct member;
-
-/* Longer than any line, with its line feed. */
-#define AUDIT_LINE_MAX 8192
-
-/* "2026-12-24T01:12:37.004Z" */
-#define AUDIT_TIME_SIZE 32
-const char *audit_time(uint64_t wall_ms, char time[AUDIT_TIME_SIZE]);
 
 /* What requests under way have to say is kept up to this size; what would go beyond is left out. */
 #define AUDIT_KEPT_MAX (16u << 20)

@@ -27,6 +27,7 @@
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/base/hash_map.h"
 #include "shared/base/planted.h"
 
 /* A small write costs time as well: so many bytes besides its own. */
@@ -51,12 +52,9 @@
 #define TAKES_MS  20
 #define WINDOW_MS 5000 /* the quickest write of this one and the one before is remembered */
 
-#define BUCKETS   1024 /* a power of two */
-
 /* The writes of one session, or of a connection without one, as long as there are any. */
 struct flow {
-	uint64_t key;
-	struct flow *same_bucket;
+	struct hash_entry by_key;
 	struct flow *next, *previous; /* in the ring, if it has writes that wait */
 	struct pending *first, **end;
 	size_t waiting_bytes;
@@ -66,8 +64,7 @@ struct flow {
 };
 
 struct turns {
-	struct flow *buckets[BUCKETS];
-	unsigned flow_count;
+	struct hash_map flows;
 	struct flow *first; /* of the ring: whose turn is next; NULL: nobody waits */
 	size_t under_way;
 	size_t in_turn;       /* of that, what was beyond somebody's share */
@@ -99,29 +96,19 @@ turns_under_way(const struct member *member)
 
 /* ---- flows ---- */
 
-static struct flow **
-place_of(struct turns *turns, uint64_t key)
-{
-	struct flow **place = &turns->buckets[key & (BUCKETS - 1)];
-
-	while (*place && (*place)->key != key)
-		place = &(*place)->same_bucket;
-	return place;
-}
-
 static struct flow *
 flow_of(struct turns *turns, const struct pending *pending)
 {
 	uint64_t key = pending->session ? pending->session : pending->connection->id;
-	struct flow **place = place_of(turns, key);
+	struct flow *flow =
+		HASH_ITEM(hash_map_find(&turns->flows, hash_integer(key)), struct flow, by_key);
 
-	if (!*place) {
-		*place = check_calloc(1, sizeof **place);
-		turns->flow_count++;
-		(*place)->key = key;
-		(*place)->end = &(*place)->first;
+	if (!flow) {
+		flow = check_calloc(1, sizeof *flow);
+		flow->end = &flow->first;
+		hash_map_insert(&turns->flows, &flow->by_key, hash_integer(key));
 	}
-	return *place;
+	return flow;
 }
 
 static void
@@ -129,8 +116,7 @@ forget_if_idle(struct turns *turns, struct flow *flow)
 {
 	if (flow->under_way > 0 || flow->first)
 		return;
-	*place_of(turns, flow->key) = flow->same_bucket;
-	turns->flow_count--;
+	hash_map_remove(&turns->flows, &flow->by_key);
 	free(flow);
 }
 
@@ -232,7 +218,7 @@ limit_now(const struct member *member)
 static bool
 has_share(const struct member *member, const struct flow *flow, size_t cost)
 {
-	return flow->under_way + cost <= limit_now(member) / member->turns->flow_count ||
+	return flow->under_way + cost <= limit_now(member) / member->turns->flows.count ||
 	       (flow->under_way == 0 && cost <= LITTLE);
 }
 
@@ -415,5 +401,6 @@ turns_free(struct member *member)
 
 	while (turns->first)
 		pending_free(member, take_first(turns));
+	hash_map_fini(&turns->flows);
 	free(turns);
 }

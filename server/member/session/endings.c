@@ -1,23 +1,23 @@
-/* A table of lists, by owner.  What has run out goes before the table grows. */
+/* Maps each session or lease to the connections that renew it. */
 #include "server/member/session/endings.h"
 
 #include <stdlib.h>
 
 #include "shared/base/check.h"
+#include "shared/base/hash_map.h"
 
-#define CAPACITY_MIN 64
+#define SWEEP_COUNT_MIN 64
 
-struct keeping {
-	struct keeping *next;
-	uint64_t owner;
+/* One connection's interest in the end of one owner. */
+struct subscriber {
+	struct hash_entry by_owner;
 	uint64_t connection;
 	uint64_t until_ms;
 };
 
 struct endings {
-	struct keeping **lists;
-	size_t capacity; /* a power of two */
-	size_t count;
+	struct hash_map subscribers;
+	size_t sweep_count; /* expired subscribers are dropped when the map reaches this size */
 };
 
 struct endings *
@@ -25,9 +25,23 @@ endings_new(void)
 {
 	struct endings *endings = check_calloc(1, sizeof *endings);
 
-	endings->capacity = CAPACITY_MIN;
-	endings->lists = check_calloc(endings->capacity, sizeof(struct keeping *));
+	endings->sweep_count = SWEEP_COUNT_MIN;
 	return endings;
+}
+
+static void
+drop_expired(struct endings *endings, uint64_t now_ms)
+{
+	HASH_MAP_EACH (entry, &endings->subscribers) {
+		struct subscriber *subscriber = HASH_ITEM(entry, struct subscriber, by_owner);
+
+		if (subscriber->until_ms > now_ms)
+			continue;
+		hash_map_remove(&endings->subscribers, entry);
+		free(subscriber);
+	}
+	if (endings->subscribers.count > endings->sweep_count / 2)
+		endings->sweep_count *= 2;
 }
 
 void
@@ -35,102 +49,42 @@ endings_free(struct endings *endings)
 {
 	if (!endings)
 		return;
-	for (size_t i = 0; i < endings->capacity; i++) {
-		while (endings->lists[i]) {
-			struct keeping *keeping = endings->lists[i];
-
-			endings->lists[i] = keeping->next;
-			free(keeping);
-		}
-	}
-	free(endings->lists);
+	drop_expired(endings, UINT64_MAX);
+	hash_map_fini(&endings->subscribers);
 	free(endings);
-}
-
-static struct keeping **
-list_of(const struct endings *endings, uint64_t owner)
-{
-	return &endings->lists[(owner * 0x9e3779b97f4a7c15u >> 20) & (endings->capacity - 1)];
-}
-
-static void
-put_in(struct endings *endings, struct keeping *keeping)
-{
-	struct keeping **list = list_of(endings, keeping->owner);
-
-	keeping->next = *list;
-	*list = keeping;
-}
-
-/* Every keeping into a table of CAPACITY, but for those that have run out. */
-static void
-rebuild(struct endings *endings, size_t capacity, uint64_t now_ms)
-{
-	struct endings old = *endings;
-
-	endings->capacity = capacity;
-	endings->lists = check_calloc(capacity, sizeof(struct keeping *));
-	for (size_t i = 0; i < old.capacity; i++) {
-		struct keeping *next;
-
-		for (struct keeping *keeping = old.lists[i]; keeping; keeping = next) {
-			next = keeping->next;
-			if (keeping->until_ms > now_ms) {
-				put_in(endings, keeping);
-				continue;
-			}
-			endings->count--;
-			free(keeping);
-		}
-	}
-	free(old.lists);
-}
-
-static void
-make_room(struct endings *endings, uint64_t now_ms)
-{
-	if (endings->count < endings->capacity)
-		return;
-	rebuild(endings, endings->capacity, now_ms);
-	if (endings->count > endings->capacity / 2)
-		rebuild(endings, endings->capacity * 2, now_ms);
 }
 
 void
 endings_note(struct endings *endings, uint64_t owner, uint64_t connection, uint64_t until_ms,
              uint64_t now_ms)
 {
-	struct keeping *keeping = *list_of(endings, owner);
+	struct subscriber *subscriber;
 
-	while (keeping && (keeping->owner != owner || keeping->connection != connection))
-		keeping = keeping->next;
-	if (!keeping) {
-		make_room(endings, now_ms);
-		keeping = check_calloc(1, sizeof *keeping);
-		keeping->owner = owner;
-		keeping->connection = connection;
-		put_in(endings, keeping);
-		endings->count++;
+	HASH_MAP_EACH_MATCH (entry, &endings->subscribers, hash_integer(owner)) {
+		subscriber = HASH_ITEM(entry, struct subscriber, by_owner);
+		if (subscriber->connection == connection) {
+			subscriber->until_ms = until_ms;
+			return;
+		}
 	}
-	keeping->until_ms = until_ms;
+	if (endings->subscribers.count >= endings->sweep_count)
+		drop_expired(endings, now_ms);
+	subscriber = check_malloc(sizeof *subscriber);
+	*subscriber = (struct subscriber){.connection = connection, .until_ms = until_ms};
+	hash_map_insert(&endings->subscribers, &subscriber->by_owner, hash_integer(owner));
 }
 
 void
 endings_tell(struct endings *endings, uint64_t owner,
              void (*each)(void *context, uint64_t owner, uint64_t connection), void *context)
 {
-	struct keeping **link = list_of(endings, owner);
+	struct hash_entry *entry;
 
-	while (*link) {
-		struct keeping *keeping = *link;
+	while ((entry = hash_map_find(&endings->subscribers, hash_integer(owner))) != NULL) {
+		struct subscriber *subscriber = HASH_ITEM(entry, struct subscriber, by_owner);
 
-		if (keeping->owner != owner) {
-			link = &keeping->next;
-			continue;
-		}
-		*link = keeping->next;
-		endings->count--;
-		each(context, owner, keeping->connection);
-		free(keeping);
+		hash_map_remove(&endings->subscribers, entry);
+		each(context, owner, subscriber->connection);
+		free(subscriber);
 	}
 }

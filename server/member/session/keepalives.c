@@ -25,6 +25,7 @@
 #include "server/member/leadership.h"
 #include "server/member/request/reads.h"
 #include "server/member/state.h"
+#include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -102,10 +103,7 @@ keepalive_batch_free(struct keepalive_batch *batch)
 static void
 batch_add(struct keepalive_batch *batch, const struct keepalive *row)
 {
-	if (batch->count == batch->capacity) {
-		batch->capacity = batch->capacity ? batch->capacity * 2 : 8;
-		batch->rows = check_realloc(batch->rows, batch->capacity * sizeof *batch->rows);
-	}
+	ARRAY_RESERVE(batch->rows, batch->capacity, batch->count + 1);
 	batch->rows[batch->count++] = *row;
 }
 

@@ -11,11 +11,14 @@
 
 #include <stdlib.h>
 
+#include "shared/base/array.h"
 #include "shared/base/check.h"
+#include "shared/base/hash_map.h"
 #include "shared/base/planted.h"
 
 struct row {
-	uint64_t session; /* 0: empty */
+	struct hash_entry by_id;
+	uint64_t session;
 	uint64_t generation;
 	uint64_t deadline_ms; /* once it is expiring: when to propose that again */
 	uint64_t queued_ms;   /* the time in the queue, never later than the deadline */
@@ -30,9 +33,7 @@ struct queued {
 };
 
 struct sessions {
-	struct row *rows;
-	size_t capacity; /* a power of two, or 0 */
-	size_t count;
+	struct hash_map rows;
 	struct queued *queue;
 	size_t queue_capacity, queue_count;
 };
@@ -44,57 +45,10 @@ struct sessions {
  * harm: the second finds no session. */
 #define EXPIRE_AGAIN_MS 1000
 
-/* ---- rows ---- */
-
-static uint64_t
-mixed(uint64_t session)
-{
-	return (session * 0x9e3779b97f4a7c15u) >> 20;
-}
-
-static size_t
-home(const struct sessions *sessions, uint64_t session)
-{
-	return (size_t)mixed(session) & (sessions->capacity - 1);
-}
-
 static struct row *
 find(const struct sessions *sessions, uint64_t session)
 {
-	if (sessions->capacity == 0)
-		return NULL;
-	for (size_t i = home(sessions, session);; i = (i + 1) & (sessions->capacity - 1)) {
-		if (sessions->rows[i].session == session)
-			return &sessions->rows[i];
-		if (sessions->rows[i].session == 0)
-			return NULL;
-	}
-}
-
-static struct row *
-place(struct sessions *sessions, const struct row *row)
-{
-	size_t i = home(sessions, row->session);
-
-	while (sessions->rows[i].session != 0)
-		i = (i + 1) & (sessions->capacity - 1);
-	sessions->rows[i] = *row;
-	return &sessions->rows[i];
-}
-
-static void
-grow(struct sessions *sessions)
-{
-	struct row *old = sessions->rows;
-	size_t old_capacity = sessions->capacity;
-
-	sessions->capacity = old_capacity ? old_capacity * 2 : 64;
-	sessions->rows = check_calloc(sessions->capacity, sizeof *sessions->rows);
-	for (size_t i = 0; i < old_capacity; i++) {
-		if (old[i].session)
-			place(sessions, &old[i]);
-	}
-	free(old);
+	return HASH_ITEM(hash_map_find(&sessions->rows, hash_integer(session)), struct row, by_id);
 }
 
 /* ---- the queue ---- */
@@ -129,11 +83,9 @@ static void
 requeue_all(struct sessions *sessions)
 {
 	sessions->queue_count = 0;
-	for (size_t i = 0; i < sessions->capacity; i++) {
-		const struct row *row = &sessions->rows[i];
+	HASH_MAP_EACH (entry, &sessions->rows) {
+		const struct row *row = HASH_ITEM(entry, struct row, by_id);
 
-		if (row->session == 0)
-			continue;
 		sessions->queue[sessions->queue_count] =
 			(struct queued){row->queued_ms, row->session};
 		sift_up(sessions->queue, sessions->queue_count++);
@@ -148,17 +100,13 @@ requeue_all(struct sessions *sessions)
 static void
 enqueue(struct sessions *sessions, struct row *row)
 {
-	row->queued_ms = row->deadline_ms - mixed(row->session) % (row->timeout_ms / 2 + 1);
-	if (sessions->queue_count == sessions->queue_capacity) {
-		if (sessions->queue_count > 2 * sessions->count) {
-			requeue_all(sessions);
-			return;
-		}
-		sessions->queue_capacity =
-			sessions->queue_capacity ? sessions->queue_capacity * 2 : 64;
-		sessions->queue = check_realloc(sessions->queue,
-		                                sessions->queue_capacity * sizeof *sessions->queue);
+	row->queued_ms = row->deadline_ms - row->by_id.hash % (row->timeout_ms / 2 + 1);
+	if (sessions->queue_count == sessions->queue_capacity &&
+	    sessions->queue_count > 2 * sessions->rows.count) {
+		requeue_all(sessions);
+		return;
 	}
+	ARRAY_RESERVE(sessions->queue, sessions->queue_capacity, sessions->queue_count + 1);
 	sessions->queue[sessions->queue_count] = (struct queued){row->queued_ms, row->session};
 	sift_up(sessions->queue, sessions->queue_count++);
 }
@@ -200,7 +148,9 @@ sessions_free(struct sessions *sessions)
 void
 sessions_clear(struct sessions *sessions)
 {
-	free(sessions->rows);
+	HASH_MAP_EACH (entry, &sessions->rows)
+		free(HASH_ITEM(entry, struct row, by_id));
+	hash_map_fini(&sessions->rows);
 	free(sessions->queue);
 	*sessions = (struct sessions){0};
 }
@@ -208,7 +158,7 @@ sessions_clear(struct sessions *sessions)
 uint64_t
 sessions_count(const struct sessions *sessions)
 {
-	return sessions->count;
+	return sessions->rows.count;
 }
 
 void
@@ -229,39 +179,28 @@ sessions_add(struct sessions *sessions, uint64_t session, bool is_lease, uint64_
 	if (known && known->is_expiring && !PLANTED(EXPIRY_RECALLED))
 		return; /* its EXPIRE is on its way all the same */
 	if (known) {
+		row.by_id = known->by_id;
 		row.queued_ms = known->queued_ms;
 		*known = row;
 		if (row.deadline_ms < row.queued_ms)
 			enqueue(sessions, known);
 		return;
 	}
-	if ((sessions->count + 1) * 2 > sessions->capacity)
-		grow(sessions);
-	known = place(sessions, &row);
-	sessions->count++;
+	known = check_malloc(sizeof *known);
+	*known = row;
+	hash_map_insert(&sessions->rows, &known->by_id, hash_integer(session));
 	enqueue(sessions, known);
 }
 
-/* Backward-shift deletion: no tombstones, so that look-ups stay short. */
 void
 sessions_remove(struct sessions *sessions, uint64_t session)
 {
 	struct row *row = find(sessions, session);
-	size_t mask = sessions->capacity - 1, hole, i;
 
 	if (!row)
 		return;
-	hole = (size_t)(row - sessions->rows);
-	for (i = (hole + 1) & mask; sessions->rows[i].session; i = (i + 1) & mask) {
-		size_t wanted = home(sessions, sessions->rows[i].session);
-
-		if (((i - wanted) & mask) >= ((i - hole) & mask)) {
-			sessions->rows[hole] = sessions->rows[i];
-			hole = i;
-		}
-	}
-	sessions->rows[hole].session = 0;
-	sessions->count--;
+	hash_map_remove(&sessions->rows, &row->by_id);
+	free(row);
 }
 
 bool
@@ -270,7 +209,7 @@ sessions_renew(struct sessions *sessions, uint64_t session, bool is_lease, uint6
 {
 	struct row *row = find(sessions, session);
 
-	if (!row || session == 0 || row->is_expiring)
+	if (!row || row->is_expiring)
 		return false;
 	if (row->is_lease != is_lease && !PLANTED(SESSION_KEPT_AS_LEASE))
 		return false;
@@ -286,7 +225,7 @@ sessions_remaining(const struct sessions *sessions, uint64_t session, uint64_t n
 {
 	const struct row *row = find(sessions, session);
 
-	if (!row || session == 0)
+	if (!row)
 		return false;
 	*remaining_ms =
 		!row->is_expiring && row->deadline_ms > now_ms ? row->deadline_ms - now_ms : 0;
