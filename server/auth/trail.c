@@ -138,8 +138,7 @@ tell_lost(struct trail *trail)
 		return;
 	begin_line(trail, &line, "left_out");
 	json_number(&line, "count", lost);
-	json_string(&line, "reason",
-	            reason ? strerror(reason) : "more than could be written in time");
+	json_string(&line, "reason", reason ? strerror(reason) : "the audit log queue was full");
 	end_line(trail, &line);
 }
 
@@ -155,8 +154,7 @@ on_reopened(void *context, int error_number)
 	const struct trail *trail = context;
 
 	if (error_number != 0)
-		log_error("the audit trail cannot be opened again and goes on in the old file: "
-		          "%s: %s",
+		log_error("cannot reopen the audit log, still writing to the old file: %s: %s",
 		          trail->file, strerror(error_number));
 }
 
@@ -207,7 +205,7 @@ open_destination(struct trail *trail, const char *syslog, int *fd, char *why)
 	}
 	if (error_number == 0)
 		return SYNOD_OK;
-	snprintf(why, TRAIL_WHY_SIZE, "cannot write the audit trail to %.300s: %s",
+	snprintf(why, TRAIL_WHY_SIZE, "cannot write the audit log to %.300s: %s",
 	         trail->file != NULL ? trail->file : syslog, strerror(error_number));
 	return SYNOD_IO;
 }
@@ -218,7 +216,7 @@ trail_open(const char *file, const char *syslog, const char *member, struct trai
 	struct trail *trail = calloc(1, sizeof *trail);
 	int error, fd = -1;
 
-	snprintf(why, TRAIL_WHY_SIZE, "no memory for the audit trail");
+	snprintf(why, TRAIL_WHY_SIZE, "out of memory for the audit log");
 	if (trail == NULL)
 		return SYNOD_NO_MEMORY;
 	trail->socket = -1;

@@ -73,8 +73,8 @@ is_right(const struct verification *verification)
 	bool is_usable = stored[0] != '\0' && is_affordable(stored);
 
 	if (stored[0] != '\0' && !is_usable)
-		log_warning("the password of %s is no hash that members check: set it again with "
-		            "`synod user passwd`",
+		log_warning("the password of %s is not stored as a supported hash: set it again "
+		            "with `synod user passwd`",
 		            verification->user);
 	return crypto_pwhash_str_verify(is_usable ? stored : nobody, verification->password,
 	                                verification->password_size) == 0 &&

@@ -50,7 +50,7 @@ publish(struct executor *executor, uint64_t slot, bool has_changes)
 	int error = watches_publish(executor->watches, executor->namespace, slot, has_changes);
 
 	if (error)
-		recover_from_error(executor, error, "cannot read the history");
+		recover_from_error(executor, error, "cannot read the change history");
 }
 
 static int
@@ -84,7 +84,7 @@ apply_check_logins(struct executor *executor)
 	apply_notify_member(executor); /* for revoked certificates */
 	error = admissions_judge(&executor->admissions, check_login, namespace, &has_ended);
 	if (error) {
-		recover_from_error(executor, error, "cannot read who may log in");
+		recover_from_error(executor, error, "cannot read the credentials");
 		return;
 	}
 	executor->has_ended_logins |= has_ended;
@@ -161,7 +161,7 @@ static void
 warn_of_quota(void *context, struct slice path, struct slice use)
 {
 	(void)context;
-	log_warning("quota is nearly used up path=%.*s use=\"%.*s\"", (int)path.size,
+	log_warning("quota is nearly exhausted path=%.*s use=\"%.*s\"", (int)path.size,
 	            (const char *)path.bytes, (int)use.size, (const char *)use.bytes);
 }
 

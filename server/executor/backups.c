@@ -45,7 +45,7 @@ backups_begin(struct backups *backups, struct database *database, uint64_t id, u
 		.asked_ms = now_ms,
 		.copy = copy,
 	};
-	log_info("a backup begins revision=%lu", (unsigned long)revision);
+	log_info("backup started revision=%lu", (unsigned long)revision);
 	return SYNOD_OK;
 }
 
@@ -97,10 +97,10 @@ break_off(struct backup *backup, struct buffer *result, int error)
 {
 	end(backup);
 	if (error == SYNOD_CLOSED)
-		return refuse(
-			result, SYNOD_LIMIT,
-			"more was written during the backup than a member keeps apart for it");
-	log_error("a backup failed: the database cannot be read");
+		return refuse(result, SYNOD_LIMIT,
+		              "the backup was aborted: concurrent writes exceeded the space that "
+		              "the member reserves for them");
+	log_error("backup failed: cannot read the database");
 	return refuse(result, error, "the member cannot read its database");
 }
 
@@ -112,10 +112,11 @@ backups_read(struct backups *backups, uint64_t id, uint64_t position, uint64_t h
 	struct copy_piece piece;
 
 	if (!backup)
-		return refuse(result, SYNOD_NOT_FOUND, "the member does not have this copy");
+		return refuse(result, SYNOD_NOT_FOUND, "the member has no backup with this id");
 	if (position >= copy_length(&backup->copy)) {
 		end(backup);
-		return refuse(result, SYNOD_NOT_FOUND, "the copy has ended");
+		return refuse(result, SYNOD_NOT_FOUND,
+		              "the position is beyond the end of the backup");
 	}
 	int error = copy_read(&backup->copy, position, &piece);
 	if (error == SYNOD_OK) {

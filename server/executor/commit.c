@@ -30,17 +30,17 @@ record_commit_result(struct executor *executor, bool has_room)
 		return;
 	executor->lacks_room = !has_room;
 	if (has_room)
-		log_info("the database is committed again");
+		log_info("database commits have resumed");
 	else
-		log_error(
-			"the database cannot be committed: disk full; the journal has everything");
+		log_error("cannot commit the database: disk full; all writes are safe in the "
+		          "journal");
 }
 
 void
 commit_on_checkpoint(struct executor *executor, int error)
 {
 	if (error)
-		recover_from_error(executor, error, "cannot copy the log of the database");
+		recover_from_error(executor, error, "cannot checkpoint the database WAL");
 	else
 		executor->checkpointed = executor->copying.settled;
 }
@@ -157,7 +157,7 @@ commit_reclaim_space(struct executor *executor)
 	int error =
 		namespace_limit_history(executor->namespace, HISTORY_BYTES_WHEN_FULL, &has_dropped);
 	if (error) {
-		recover_from_error(executor, error, "cannot shorten the history");
+		recover_from_error(executor, error, "cannot trim the change history");
 		return;
 	}
 	if (has_dropped)

@@ -24,8 +24,8 @@ copying_open(struct copying *copying, struct database *database, enum actor_mode
 	};
 	int error = checkpointer_new(&copying->checkpointer, database, mode, done, context);
 	if (error)
-		log_warning("the database cannot be opened a second time (%s): clients wait while "
-		            "its log is copied",
+		log_warning("cannot open a second database connection (%s): WAL checkpoints will "
+		            "block clients",
 		            error_text(error));
 }
 

@@ -412,7 +412,7 @@ read_catch_up_watches(struct executor *executor)
 		return;
 	error = watches_catch_up(executor->watches, executor->namespace);
 	if (error)
-		recover_from_error(executor, error, "cannot read the history");
+		recover_from_error(executor, error, "cannot read the change history");
 	respond_released(executor);
 }
 

@@ -21,7 +21,8 @@ stop_process(struct executor *executor, int error, const char *what)
 		return;
 	executor->has_failed = true;
 	snprintf(why, sizeof why,
-	         "%s: %s (%s); the journal has everything: start again once the cause is mended",
+	         "%s: %s (%s); all writes are safe in the journal: fix the cause and restart the "
+	         "member",
 	         what, error_text(error),
 	         executor->namespace ? namespace_why(executor->namespace) : "");
 	executor->options.fatal(executor->options.context, error, why);
@@ -53,8 +54,8 @@ log_rebuild(const struct executor *executor, const char *what)
 
 	if (!executor->is_down && !damage_describe(database_handle(executor->database), text))
 		snprintf(text, sizeof text, "%s", namespace_why(executor->namespace));
-	log_error("%s: the database is damaged (%s): it is set aside, and made anew from the "
-	          "journal or from another member's",
+	log_error("%s: the database is corrupt (%s): moving the database aside and rebuilding it "
+	          "from the journal or from another member",
 	          what, text);
 }
 
@@ -78,8 +79,8 @@ recover_from_error(struct executor *executor, int error, const char *what)
 		return;
 	}
 	if (!executor->lacks_room)
-		log_error("%s: the disk or a quota is full; going back to the last commit, the "
-		          "journal has the rest",
+		log_error("%s: disk full or disk quota exceeded; rolling back to the last commit, "
+		          "later writes will be replayed from the journal",
 		          what);
 	executor->lacks_room = true;
 	commit_back_off(executor);
@@ -120,8 +121,8 @@ on_corruption(struct executor *executor, const char *what)
 		return;
 	if (!damage_describe(database_handle(executor->database), text))
 		snprintf(text, sizeof text, "a page cannot be read");
-	log_error("%s: the database is damaged (%s): it stays in use until that of another member "
-	          "has come",
+	log_error("%s: the database is corrupt (%s): using it until a snapshot arrives from "
+	          "another member",
 	          what, text);
 	executor->is_corrupt = true;
 	go_down(executor);
@@ -190,7 +191,7 @@ recover_reopen(struct executor *executor)
 		executor->has_failed = true;
 		executor->options.fatal(
 			executor->options.context, error,
-			"cannot open the database again; the journal has everything");
+			"cannot reopen the database; all writes are safe in the journal");
 		return;
 	}
 	commit_open_checkpointer(executor);
@@ -204,7 +205,7 @@ recover_reopen(struct executor *executor)
 	report_rewound(executor);
 	if (executor->is_installing)
 		report_installed(executor, SYNOD_OK);
-	log_debug("the database is open again; applying from slot %lu on",
+	log_debug("reopened the database; applying from slot %lu",
 	          (unsigned long)executor->reported + 1);
 }
 
@@ -260,9 +261,9 @@ recover_scrub(struct executor *executor)
 	                   &wants_commit);
 	executor->scrubbed_at = applied;
 	if (error == SYNOD_CORRUPT && repair_source(executor) != REPAIR_FROM_JOURNAL)
-		on_corruption(executor, "reading all pages in idle time");
+		on_corruption(executor, "background scrub failed");
 	else if (error)
-		recover_from_error(executor, error, "reading all pages in idle time");
+		recover_from_error(executor, error, "background scrub failed");
 	if (wants_commit && !executor->is_down && !executor->has_failed)
 		commit_now(executor);
 }

@@ -8,7 +8,8 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
-_Static_assert(STATUS_STALLS_MAX == 2 * STALLS_KEPT, "all that are kept are told");
+_Static_assert(STATUS_STALLS_MAX == 2 * STALLS_KEPT,
+               "the status must have room for all recorded stalls");
 
 static void
 tell_stalls(struct stalls *stalls, struct stall_list *list)

@@ -156,7 +156,7 @@ part_with(struct member *member, const struct identity *next)
 			links_refuse(member->links, id, SYNOD_REMOVED, error_text(SYNOD_REMOVED));
 		else
 			links_refuse(member->links, id, SYNOD_RETRY,
-			             "this member is still in an earlier epoch: dial again");
+			             "this member is still in an earlier epoch: reconnect");
 	}
 }
 
@@ -214,7 +214,7 @@ changes_on_saved(struct member *member, const struct identity *saved)
 	take_members(member, saved);
 	member->membership.is_saving = false;
 	if (is_new_epoch) {
-		log_info("epoch %lu has begun: voters=%u learners=%u", (unsigned long)saved->epoch,
+		log_info("epoch %lu started: voters=%u learners=%u", (unsigned long)saved->epoch,
 		         core.voter_count, core.learner_count);
 		member_step(member, &event);
 	}
@@ -247,7 +247,7 @@ changes_admit(struct member *member, const struct hello *hello, char *why)
 		member->membership.is_saving = true;
 		recorder_bind(member->recorder, &next);
 	}
-	snprintf(why, 256, "a member of a later epoch is being recorded: dial again");
+	snprintf(why, 256, "a member of a later epoch is being recorded: reconnect");
 	return SYNOD_RETRY;
 }
 
@@ -259,8 +259,8 @@ changes_on_refused(struct member *member, uint64_t peer, int error)
 
 	if (error != SYNOD_REMOVED || !other)
 		return;
-	snprintf(why, sizeof why, "%s says that %s: %s", other->name, error_text(error),
-	         error_hint(error));
+	snprintf(why, sizeof why, "member %s refused the connection: %s: %s", other->name,
+	         error_text(error), error_hint(error));
 	member_fatal(member, error, why);
 }
 
@@ -416,9 +416,9 @@ tell_why_not(struct member *member)
 
 		used += (size_t)snprintf(names + used, sizeof names - used, "%s%s %s",
 		                         used > 0 ? ", " : "", other ? other->name : "?",
-		                         update->lacks[i].is_up ? "lags" : "is away");
+		                         update->lacks[i].is_up ? "is lagging" : "is unavailable");
 	}
-	log_warning("a change of members waits for a majority of the next voters: %s", names);
+	log_warning("the membership change is waiting for a majority of the new voters: %s", names);
 }
 
 static void

@@ -88,8 +88,8 @@ checkpoints_on_frame(struct member *member, uint64_t from, struct slice body)
 	    (own->hash.low == hash.low && own->hash.high == hash.high))
 		return SYNOD_OK;
 	snprintf(why, sizeof why,
-	         "the state of this member and of %s differ at slot %lu; keep the data directory "
-	         "for inspection and see synodd(8), DAMAGE",
+	         "state hash mismatch between this member and %s at slot %lu; keep the data "
+	         "directory for inspection and see synodd(8), DAMAGE",
 	         member_find(member, from)->name, (unsigned long)slot);
 	if (from == member->view.leader)
 		member_fatal(member, SYNOD_CORRUPT, why);

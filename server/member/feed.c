@@ -181,8 +181,8 @@ feed_on_loaded(struct member *member, struct loaded_item *item)
 		return;
 	if (item->error) {
 		member_fatal(member, item->error,
-		             "the journal cannot be read where the database does not have its "
-		             "effects yet; see synodd(8), DAMAGE");
+		             "cannot read journal entries that have not been applied to the "
+		             "database yet; see synodd(8), DAMAGE");
 		return;
 	}
 	if (item->count == 0 || item->first != member->feed->fed + 1)

@@ -123,8 +123,7 @@ leadership_on_unreadable_journal(struct member *member)
 	     member->now_ms < member->leadership.unreadable_ms + TRANSFER_INTERVAL_MS))
 		return;
 	member->leadership.unreadable_ms = member->now_ms;
-	log_error("giving leadership away: the journal cannot be read where another member needs "
-	          "it");
+	log_error("transferring leadership: cannot read journal entries that another member needs");
 	member_step(member, &event);
 	if (member->view.role == ROLE_LEADER && !member->view.is_serving)
 		step_down(member);
@@ -161,7 +160,7 @@ list_unlinked(const struct member *member, char *text, size_t size)
 {
 	size_t used = 0;
 
-	snprintf(text, size, "nobody");
+	snprintf(text, size, "none");
 	for (unsigned i = 0; i < member->identity.member_count && used < size; i++) {
 		const struct member_identity *other = &member->identity.members[i];
 
@@ -179,13 +178,13 @@ leadership_log_contact(struct member *member)
 
 	if (away_ms >= NO_LEADER_LOG_MS && member->leadership.no_contact_ms == 0) {
 		list_unlinked(member, unlinked, sizeof unlinked);
-		log_warning("no leader with a quorum for %lu ms: writes are not accepted here; not "
-		            "linked with: %s",
+		log_warning("no leader with a quorum for %lu ms: this member is rejecting writes; "
+		            "unreachable members: %s",
 		            (unsigned long)away_ms, unlinked);
 		member->leadership.no_contact_ms = away_ms;
 	} else if (away_ms == 0 && member->leadership.no_contact_ms > 0 &&
 	           member->view.leader != 0) {
-		log_warning("a leader with a quorum is in touch again: %s",
+		log_warning("contact with a leader restored: %s",
 		            member_find(member, member->view.leader)->name);
 		member->leadership.no_contact_ms = 0;
 	}

@@ -45,9 +45,8 @@ static void
 explain(const struct member *member, const char *name, char *why)
 {
 	snprintf(why, 256,
-	         "the ensemble uses features of synod %s, which member %s does not know: start "
-	         "synod "
-	         "%s or a later version there",
+	         "the ensemble uses features of synod %s, which member %s does not support: "
+	         "upgrade it to synod %s or later",
 	         member->identity.release, name, member->identity.release);
 }
 
@@ -183,8 +182,8 @@ propose(struct member *member, unsigned level, const char *who)
 {
 	struct command command = level_command(level);
 
-	log_info("%s knows feature level %u: the ensemble goes on to it, and "
-	         "versions before synod %s can take part no more",
+	log_info("%s supports feature level %u: upgrading the ensemble to it; versions before "
+	         "synod %s can no longer participate",
 	         who, level, level_release(level));
 	proposals_add_command(member, &command);
 }
@@ -277,7 +276,7 @@ levels_check(struct member *member, const struct request *request)
 	if (!gives_up_who_is_away(member, request) || !everybody_knows(member, 1, false))
 		return SYNOD_UNSUPPORTED;
 	member->levels->again_ms = member->now_ms + PROPOSE_AGAIN_MS;
-	propose(member, 1, "every member that is not away");
+	propose(member, 1, "every available member");
 	return SYNOD_RETRY;
 }
 

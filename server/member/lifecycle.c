@@ -266,10 +266,10 @@ lifecycle_close_if_stopping(struct member *member)
 	    (!leadership_is_handed_over(member) && member->now_ms < member->shutdown.deadline_ms))
 		return;
 	if (!leadership_is_handed_over(member))
-		log_warning("nobody has taken leadership over in time: writing stops until others "
-		            "have elected one");
+		log_warning("leadership transfer timed out: writes will pause until the other "
+		            "members elect a leader");
 	else if (member->shutdown.hand_over_length != 0)
-		log_info("another member leads, this one is no longer needed");
+		log_info("leadership transferred to another member; shutting down");
 	member->shutdown.is_closing = true;
 	links_close(member->links);
 	clients_close(member->clients);

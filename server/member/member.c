@@ -348,11 +348,12 @@ log_access_mode(struct member *member)
 	    member->now_ms < member->startup.time_ms + ACCESS_LOG_DELAY_MS)
 		return;
 	if (access == LOGGED_ACCESS_DISABLED && address != NULL)
-		log_warning("the ensemble is open: whoever reaches %s may do everything; `synod "
-		            "access enable` closes it",
+		log_warning("access control is disabled: any client that can connect to %s has "
+		            "full access; run `synod access enable` to enable it",
 		            address);
 	else if (access == LOGGED_ACCESS_ENABLED && member->access.logged == LOGGED_ACCESS_DISABLED)
-		log_info("the ensemble is closed: rules say who may do what");
+		log_info(
+			"access control is enabled: requests are denied unless a rule allows them");
 	member->access.logged = access;
 }
 

@@ -77,9 +77,9 @@ stop_for_contradiction(struct member *member, uint64_t from)
 	char why[512];
 
 	snprintf(why, sizeof why,
-	         "the log of the leader %s lacks what was chosen up to slot %lu: disks of other "
-	         "members were lost or put back as they were before; keep this data directory, "
-	         "it has what they have lost, and see synodd(8), DAMAGE",
+	         "the log of leader %s is missing entries chosen up to slot %lu: the disks of "
+	         "other members were lost or rolled back; keep this data directory, which has the "
+	         "missing entries, and see synodd(8), DAMAGE",
 	         member_find(member, from)->name, (unsigned long)member->view.chosen);
 	member_fatal(member, SYNOD_CORRUPT, why);
 }
@@ -124,7 +124,7 @@ on_hello(void *owner, const struct hello *hello, char *why)
 	if (!known)
 		return changes_admit(member, hello, why);
 	if (hello->disk_id.size != DISK_ID_SIZE) {
-		snprintf(why, 256, "member %s names no disk", known->name);
+		snprintf(why, 256, "member %s sent no disk id", known->name);
 		return SYNOD_WRONG_DISK;
 	}
 	if (levels_on_hello(member, hello, why))
@@ -136,8 +136,8 @@ on_hello(void *owner, const struct hello *hello, char *why)
 			return SYNOD_OK;
 		}
 		snprintf(why, 256,
-		         "member %s comes with another disk than before (replace it: `synod member "
-		         "replace`): it has forgotten what it promised",
+		         "member %s has a different disk than before (replace it with `synod "
+		         "member replace`): it has lost its Paxos promises",
 		         known->name);
 		return SYNOD_WRONG_DISK;
 	}
@@ -150,7 +150,7 @@ on_hello(void *owner, const struct hello *hello, char *why)
 		member->membership.is_saving = true;
 		recorder_bind(member->recorder, &bound);
 	}
-	snprintf(why, 256, "the disk of member %s is being recorded: dial again", known->name);
+	snprintf(why, 256, "the disk id of member %s is being recorded: reconnect", known->name);
 	return SYNOD_RETRY;
 }
 
@@ -276,7 +276,7 @@ on_up(void *owner, uint64_t peer)
 	struct member *member = owner;
 
 	member->membership.peer_facts[member_index(member, peer)] = (struct peer_facts){0};
-	log_info("linked with member %s", member_find(member, peer)->name);
+	log_info("connected to member %s", member_find(member, peer)->name);
 	restoring_on_up(member, peer);
 	pledges_on_up(member, peer); /* before anything that it could answer */
 	send_facts(member, peer);
@@ -287,7 +287,7 @@ on_down(void *owner, uint64_t peer, int error)
 {
 	struct member *member = owner;
 
-	log_info("link with member %s is down: %s", member_find(member, peer)->name,
+	log_info("lost the connection to member %s: %s", member_find(member, peer)->name,
 	         error_text(error));
 	forward_on_link_down(member, peer);
 	restoring_on_down(member);

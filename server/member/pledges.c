@@ -248,8 +248,8 @@ explain(const struct member *member, const struct durable_state *said, char *why
 	char said_text[BALLOT_TEXT_SIZE], found_text[BALLOT_TEXT_SIZE];
 
 	snprintf(why, MEMBER_WHY_SIZE,
-	         "the disk of member %s was put back to an earlier state: it has forgotten what it "
-	         "promised or accepted; restore a copy that is not older, or keep the member "
+	         "the disk of member %s was rolled back to an earlier state and has lost its Paxos "
+	         "promises or accepted entries; restore an up-to-date copy or keep the member "
 	         "stopped, see synodd(8), DAMAGE; promised: %s, now %s; slots: %lu, now %lu",
 	         member->name, ballot_format(said->promised, said_text),
 	         ballot_format(found->promised, found_text), (unsigned long)said->length,

@@ -203,7 +203,8 @@ proposals_remember(struct member *member, struct pending *pending, uint64_t slot
 	struct pending **place = &proposals->slots[slot & (proposals->slot_count - 1)];
 
 	if (*place)
-		pending_fail(member, *place, SYNOD_RETRY, "the namespace is too far behind");
+		pending_fail(member, *place, SYNOD_RETRY,
+		             "too many writes are waiting to be applied");
 	*place = pending;
 	pending->slot = slot;
 	pending->proposed_us = member->now_us;

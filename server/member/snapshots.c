@@ -74,7 +74,8 @@ on_request(void *owner, struct connection *connection, const struct request *req
 	pending = pending_new(member, request->xid, request->op);
 	pending->connection = connection_retain(connection);
 	if (snapshots_lacks_slots(member))
-		pending_fail(member, pending, SYNOD_RETRY, "it is fetching one itself");
+		pending_fail(member, pending, SYNOD_RETRY,
+		             "that member is fetching a snapshot itself");
 	else
 		about_take(member, pending, request);
 	return SYNOD_OK;
@@ -140,7 +141,7 @@ snapshots_on_copier(void *owner, uint64_t peer, struct connection *connection)
 	struct member *member = owner;
 
 	copiers_add(member->snapshots->copiers, connection, peer);
-	log_info("member %s fetches the database", member_find(member, peer)->name);
+	log_info("sending a snapshot to member %s", member_find(member, peer)->name);
 }
 
 /* ---- wanting one ---- */
@@ -170,8 +171,8 @@ snapshots_note_damage(struct member *member, uint64_t slot)
 		return false;
 	if (slot > member->disk.corrupt_slot) {
 		member->disk.corrupt_slot = slot;
-		log_error("the journal is damaged: slot %lu cannot be read%s", (unsigned long)slot,
-		          slot > member->applied ? ", and must come from other members" : "");
+		log_error("the journal is corrupt: slot %lu cannot be read%s", (unsigned long)slot,
+		          slot > member->applied ? " and must be fetched from other members" : "");
 	}
 	return true;
 }
@@ -252,12 +253,13 @@ static const char *
 reason(const struct member *member)
 {
 	if (member->applied < member->view.base)
-		return "the journal begins later";
+		return "the journal starts at a later slot";
 	if (snapshots_lacks_slots(member))
-		return "the journal is damaged behind it";
+		return "the journal is corrupt after that slot";
 	if (executor_is_corrupt(member->executor))
-		return "damaged";
-	return member->view.snapshot_wanted != 0 ? "nobody keeps what follows" : "far behind";
+		return "is corrupt";
+	return member->view.snapshot_wanted != 0 ? "no member still has the following slots"
+	                                         : "this member is far behind";
 }
 
 static void
@@ -272,7 +274,7 @@ begin(struct member *member, unsigned index)
 	snapshots->from = index;
 	snapshots->is_fetching = true;
 	snapshots->begun_ms = snapshots->told_ms = member->now_ms;
-	log_warning("the database is at slot %lu, and %s: fetching that of member %s",
+	log_warning("the database is at slot %lu and %s: fetching a snapshot from member %s",
 	            (unsigned long)member->applied, reason(member), sender->name);
 	fetcher_begin(snapshots->fetcher, &identity, sender->id, least_slot(member));
 }
@@ -296,12 +298,12 @@ snapshots_on_fetched(struct member *member, struct fetched_item *item)
 
 	snapshots->is_fetching = false;
 	if (item->error) {
-		log_warning("the database of member %s has not come: %s; trying again", name,
+		log_warning("cannot fetch a snapshot from member %s: %s; retrying", name,
 		            item->why);
 		snapshots->failures[snapshots->from]++;
 		wait_longer(member);
 	} else {
-		log_info("the database of member %s has come and is whole: slot=%lu nodes=%lu "
+		log_info("received and verified a snapshot from member %s: slot=%lu nodes=%lu "
 		         "seconds=%lu",
 		         name, (unsigned long)item->facts.applied, (unsigned long)item->facts.nodes,
 		         (unsigned long)(member->now_ms - snapshots->begun_ms) / 1000);
@@ -389,8 +391,7 @@ snapshots_on_announced(struct member *member, struct announced_item *item)
 	struct snapshots *snapshots = member->snapshots;
 
 	if (item->error) {
-		log_error("cannot install the database of another member: %s",
-		          error_text(item->error));
+		log_error("cannot install the snapshot: %s", error_text(item->error));
 		end(snapshots);
 		wait_longer(member);
 	} else {
@@ -424,8 +425,7 @@ snapshots_on_installed(struct member *member, struct installed_item *item)
 
 	snapshots->is_installing = false;
 	if (item->error) {
-		log_error("cannot install the database of another member: %s",
-		          error_text(item->error));
+		log_error("cannot install the snapshot: %s", error_text(item->error));
 		snapshots->install_ms = member->now_ms + INSTALL_AGAIN_MS;
 	}
 	/* What is not there, or not needed, is fetched anew once it is. */
@@ -456,7 +456,7 @@ snapshots_on_rewound(struct member *member, uint64_t before)
 	    (member->view.role == ROLE_LEADER && applied > member->highest_applied))
 		stand_back(member);
 	if (snapshots->is_installing && applied == snapshots->facts.applied) {
-		log_info("the database of member %s is in use here: slot=%lu",
+		log_info("now using the snapshot from member %s: slot=%lu",
 		         member->identity.members[snapshots->from].name, (unsigned long)applied);
 		snapshots->wait_ms = AGAIN_MIN_MS;
 	}
@@ -509,16 +509,16 @@ snapshots_describe(const struct member *member, char *text, size_t size)
 
 	fetcher_progress(snapshots->fetcher, &bytes, &total);
 	if (snapshots->is_fetching && total == 0)
-		snprintf(text, size, "fetching the database of %s", name);
+		snprintf(text, size, "fetching a snapshot from %s", name);
 	else if (snapshots->is_fetching)
-		snprintf(text, size, "fetching the database of %s: %lu of %lu MiB", name,
+		snprintf(text, size, "fetching a snapshot from %s: %lu of %lu MiB", name,
 		         (unsigned long)(bytes >> 20), (unsigned long)(total >> 20) + 1);
 	else if (snapshots->is_whole)
-		snprintf(text, size, "the database of %s is here, the journal is catching up",
+		snprintf(text, size, "received a snapshot from %s; the journal is catching up",
 		         name);
 	else if (snapshots_lacks_slots(member))
 		snprintf(text, size,
-		         "slots %lu to %lu are missing: no member that has them answers",
+		         "slots %lu to %lu are missing: no member that has them is responding",
 		         (unsigned long)member->applied + 1, (unsigned long)last_missing(member));
 	else
 		return false;

@@ -93,11 +93,11 @@ log_change(const struct member *member, enum readiness_state state, bool is_shed
 	if (is_blocked(state))
 		log_warning("cannot make progress: %s; %s clients=%u applied=%lu",
 		            readiness_text(state),
-		            is_shedding ? "clients are sent to other members"
-		                        : "requests wait, because no other member votes",
+		            is_shedding ? "redirecting clients to other members"
+		                        : "requests are waiting because there is no other voter",
 		            clients_count(member->clients), (unsigned long)member->applied);
 	else if (is_blocked(member->watchdog.state))
-		log_warning("making progress again, clients are accepted: blocked_ms=%lu",
+		log_warning("making progress again and accepting clients: blocked_ms=%lu",
 		            (unsigned long)watchdog_blocked_ms(member));
 }
 

@@ -139,7 +139,7 @@ check(struct fetcher *fetcher)
 	if (PLANTED(SNAPSHOT_UNVERIFIED) && facts.applied > 0)
 		error = SYNOD_OK;
 	if (!error && facts.applied < fetcher->order->at_least) {
-		snprintf(why, sizeof why, "it is of slot %lu, and slot %lu is needed",
+		snprintf(why, sizeof why, "the snapshot is at slot %lu, but slot %lu is needed",
 		         (unsigned long)facts.applied, (unsigned long)fetcher->order->at_least);
 		error = SYNOD_NOT_FOUND;
 	}
@@ -193,7 +193,8 @@ begin_copy(struct fetcher *fetcher)
 	fetcher->copy = 0;
 	fetcher->position = 0;
 	if (fetcher->copies++ == COPIES_MAX) {
-		fail(fetcher, SYNOD_LIMIT, "it writes more than can be sent meanwhile");
+		fail(fetcher, SYNOD_LIMIT,
+		     "the sender's database changes faster than it can be transferred");
 		return;
 	}
 	snapshot_close(fetcher->snapshot);
@@ -216,7 +217,7 @@ check_room(struct fetcher *fetcher, uint64_t size, char *why, size_t why_size)
 	disk->ops->free_bytes(disk, fetcher->options.directory, &free);
 	if (free >= missing && free - missing >= fetcher->options.space_reserve)
 		return SYNOD_OK;
-	snprintf(why, why_size, "it needs %lu MiB more than are free in %.256s",
+	snprintf(why, why_size, "the snapshot needs %lu MiB more free space in %.256s",
 	         (unsigned long)((missing + fetcher->options.space_reserve - free) >> 20) + 1,
 	         fetcher->options.directory);
 	return SYNOD_NO_SPACE;
@@ -243,7 +244,7 @@ take_piece(struct fetcher *fetcher, struct slice result)
 
 	if (error || piece.size_bytes == 0 ||
 	    (piece.next != 0 && piece.next <= fetcher->position)) {
-		fail(fetcher, SYNOD_BAD_MESSAGE, "it sends what is no piece of a copy");
+		fail(fetcher, SYNOD_BAD_MESSAGE, "the sender sent an invalid snapshot chunk");
 		return;
 	}
 	if (fetcher->copy == 0 && check_room(fetcher, piece.size_bytes, why, sizeof why)) {
@@ -323,7 +324,7 @@ on_hello(struct fetcher *fetcher, const struct frame *frame)
 	               (sender->has_disk_id &&
 	                memcmp(hello.disk_id.bytes, sender->disk_id, DISK_ID_SIZE) != 0))) {
 		snprintf(why, sizeof why,
-		         "another member, or another disk, answers at its address");
+		         "a different member or disk responded at the sender's address");
 		error = SYNOD_WRONG_MEMBER;
 	}
 	if (error) {
@@ -485,7 +486,7 @@ tick(struct fetcher *fetcher)
 
 	fetcher->is_ticking = false;
 	if (fetcher->order && now_ms >= fetcher->heard_ms + ANSWER_TIMEOUT_MS)
-		fail(fetcher, SYNOD_TIMEOUT, "it does not answer");
+		fail(fetcher, SYNOD_TIMEOUT, "the sender is not responding");
 }
 
 static void
@@ -513,7 +514,7 @@ on_item(void *owner, struct actor_item *item)
 	case ITEM_BEGIN: begin(fetcher, (struct order *)item); return;
 	case ITEM_TICK: tick(fetcher); return;
 	case ITEM_CLOSE: close_all(fetcher); return;
-	default: CHECK(!"an item that the fetcher knows");
+	default: CHECK(!"unknown fetcher item");
 	}
 }
 

@@ -31,8 +31,8 @@ on_item(void *owner, struct actor_item *item)
 
 	(void)item;
 	if (error && !keeper->has_failed)
-		log_warning("cannot keep what is known of the members' disks: %s (%s); it is tried "
-		            "again",
+		log_warning("cannot save the high-water marks of the members' disks: %s (%s); will "
+		            "retry",
 		            error_text(error), keeper->disk->ops->why(keeper->disk));
 	/* After a failure the other place stays as it is: it is the one that can be read. */
 	if (!error)

@@ -63,8 +63,8 @@ stop_process(struct recorder *recorder, int error, const char *what)
 	char why[512];
 
 	snprintf(why, sizeof why,
-	         "%s: %s (%s); nothing that was not durable has been promised: repair the disk, "
-	         "then start again",
+	         "%s: %s (%s); everything that was acknowledged is durable: repair the disk and "
+	         "restart the member",
 	         what, error_text(error), disk_real_why());
 	recorder->options.fatal(recorder->options.context, error, why);
 }
@@ -215,9 +215,9 @@ look_at_space(struct recorder *recorder)
 		char room[SPACE_TEXT_SIZE];
 
 		space_describe(recorder->options.space, room);
-		log_warning("disk nearly full: %s; reads and deletes go on", room);
+		log_warning("disk nearly full: %s; reads and deletes are still accepted", room);
 	} else {
-		log_info("disk space is back: taking writes again");
+		log_info("disk space is available: accepting writes again");
 	}
 	post_space(recorder);
 }
@@ -286,8 +286,8 @@ commit(struct recorder *recorder)
 		error = commit_journal(recorder);
 		if (error == SYNOD_NO_SPACE) {
 			if (!recorder->is_full)
-				log_error("the journal cannot grow: disk full; writing stops until "
-				          "there is room");
+				log_error("cannot extend the journal: disk full; writes are paused "
+				          "until space is freed");
 			recorder->is_full = true;
 			post_space(recorder);
 			return;
@@ -319,7 +319,7 @@ retry_full(struct recorder *recorder)
 	recorder->is_full = false;
 	commit(recorder);
 	if (!recorder->is_full) {
-		log_info("the journal can grow again");
+		log_info("journal writes have resumed");
 		post_space(recorder);
 	}
 }
@@ -393,8 +393,8 @@ leave_damage(struct recorder *recorder)
 	if (error && error != SYNOD_NO_SPACE)
 		stop_process(recorder, error, "cannot write the journal");
 	if (last > 0)
-		log_warning("the journal was damaged in slots %lu to %lu: the database has their "
-		            "effects, so the journal begins behind them now",
+		log_warning("the journal was corrupt in slots %lu to %lu: they are already "
+		            "applied, so the journal now starts after them",
 		            (unsigned long)first, (unsigned long)last);
 }
 
@@ -416,8 +416,9 @@ trim(struct recorder *recorder)
 		space_for_extras(recorder->options.space, recorder->options.journal_keep));
 	/* Where the journal itself has failed, the next commit says so and stops the member. */
 	if (error && error != SYNOD_NO_SPACE && !recorder->cannot_trim)
-		log_warning("cannot remove old segments of the journal, it goes on growing: %s",
-		            disk_real_why());
+		log_warning(
+			"cannot remove old journal segments, so the journal will keep growing: %s",
+			disk_real_why());
 	recorder->cannot_trim = error && error != SYNOD_NO_SPACE;
 	recorder->journal_bytes = journal_bytes(journal);
 	if (journal_base(journal) > base)
@@ -488,7 +489,7 @@ on_item(void *owner, struct actor_item *item)
 		tick(recorder);
 		recorder->ticks++;
 		return;
-	default: CHECK(!"an item that the recorder knows");
+	default: CHECK(!"unknown journal writer item");
 	}
 }
 

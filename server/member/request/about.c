@@ -97,16 +97,16 @@ describe_problem(const struct member *member, char *text, size_t size)
 	if (is_hung)
 		problem = readiness_text(state);
 	else if (member->disk.is_full)
-		problem = "disk full: not accepting values";
+		problem = "disk full: rejecting all writes";
 	else if (member->disk.is_low)
-		problem = "disk nearly full: refusing growth";
+		problem = "disk nearly full: rejecting writes that add data";
 	else if (snapshots_describe(member, text, size) || bootstrap_describe(member, text, size))
 		return true;
 	else if (!member_find(member, member->view.leader))
 		problem = "no leader is known";
 	else if (member->leadership.unchosen_ms != 0 &&
 	         member->now_ms >= member->leadership.unchosen_ms + WATCHDOG_LIMIT_MS)
-		problem = "writes wait: a majority of the voters does not write them to disk";
+		problem = "writes are stalled: a majority of the voters is not persisting them";
 	else if (access_setup_is_pending(member->options.awaits_access_control))
 		problem = readiness_text(READINESS_NO_ACCESS_CONTROL);
 	if (problem == NULL && state == READINESS_BEHIND)
@@ -185,7 +185,7 @@ transfer_to(struct member *member, struct pending *pending, struct slice body)
 	struct operation transfer;
 
 	if (request_body_decode(OP_TRANSFER, body, &transfer, NULL)) {
-		pending_fail(member, pending, SYNOD_BAD_MESSAGE, "TRANSFER needs [member name]");
+		pending_fail(member, pending, SYNOD_BAD_MESSAGE, "TRANSFER requires [member name]");
 		return;
 	}
 	for (unsigned i = 0; i < member->identity.member_count && transfer.member.size > 0; i++) {
@@ -193,12 +193,13 @@ transfer_to(struct member *member, struct pending *pending, struct slice body)
 			target = &member->identity.members[i];
 	}
 	if (transfer.member.size > 0 && !target) {
-		pending_fail(member, pending, SYNOD_BAD_ARGUMENT, "no member has this name");
+		pending_fail(member, pending, SYNOD_BAD_ARGUMENT,
+		             "there is no member with this name");
 		return;
 	}
 	if (member->view.role != ROLE_LEADER) {
 		pending_fail(member, pending, SYNOD_RETRY,
-		             "this member does not lead: ask the leader");
+		             "this member is not the leader: send the request to the leader");
 		return;
 	}
 	if (target && member->membership.peer_facts[target - member->identity.members].is_blocked) {
@@ -242,7 +243,7 @@ take_sessions(struct member *member, struct pending *pending, const struct reque
 
 	if (request_body_decode(OP_SESSIONS, request->body, &sessions, NULL)) {
 		pending_fail(member, pending, SYNOD_BAD_MESSAGE,
-		             "SESSIONS needs [after id, limit]");
+		             "SESSIONS requires [after id, limit]");
 		return;
 	}
 	pending_set_body(member, pending, request->body.bytes, request->body.size);
@@ -257,7 +258,7 @@ take_backup(struct member *member, struct pending *pending, const struct request
 
 	if (request_body_decode(OP_BACKUP, request->body, &backup, NULL)) {
 		pending_fail(member, pending, SYNOD_BAD_MESSAGE,
-		             "BACKUP needs [copy, position, at_least]");
+		             "BACKUP requires [copy, position, at_least]");
 		return;
 	}
 	pending_set_body(member, pending, request->body.bytes, request->body.size);

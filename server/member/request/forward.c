@@ -175,7 +175,7 @@ forward_on_link_down(struct member *member, uint64_t peer)
 
 	for (uint64_t i = 0; i < forwards->slot_count; i++)
 		if (forwards->slots[i] && forwards->slots[i]->target == peer)
-			give_back(member, &forwards->slots[i], "the leader did not answer");
+			give_back(member, &forwards->slots[i], "the leader did not respond");
 }
 
 void
@@ -199,5 +199,5 @@ forward_tick(struct member *member)
 	for (uint64_t i = 0; i < forwards->slot_count; i++)
 		if (forwards->slots[i] &&
 		    member->now_ms - forwards->slots[i]->started_ms > FORWARD_WAIT_MAX_MS)
-			give_back(member, &forwards->slots[i], "the leader did not answer");
+			give_back(member, &forwards->slots[i], "the leader did not respond");
 }

@@ -36,8 +36,9 @@ log_failure(struct member *member, const char *user, const char *source, const c
 	member->access.login_failures++;
 	if (member->now_ms < member->access.login_logged_ms + FAILURES_LOG_MS)
 		return;
-	log_warning("a client at %s could not log in%s%s: %s%s", source, user[0] ? " as " : "",
-	            user, why, member->access.login_failures > 1 ? ", and others before" : "");
+	log_warning("login failed for the client at %s%s%s: %s%s", source, user[0] ? " as " : "",
+	            user, why,
+	            member->access.login_failures > 1 ? " (earlier failures were not logged)" : "");
 	member->access.login_logged_ms = member->now_ms;
 	member->access.login_failures = 0;
 }
@@ -57,7 +58,8 @@ refuse(struct member *member, struct pending *pending, const char *user, const c
 {
 	if (pending->consistency == CONSISTENCY_LOCAL) { /* the others may know better */
 		put_off(member, pending, SYNOD_NO_QUORUM,
-		        "no leader, and here this login is wrong");
+		        "the credentials do not match this member's data, and there is no leader "
+		        "to confirm that");
 		return;
 	}
 	log_failure(member, user, source, why);
@@ -148,10 +150,10 @@ copy_name(char name[ACCESS_NAME_MAX + 1], struct slice user)
 static bool
 is_good(const struct operation *login, const char **why)
 {
-	*why = "LOGIN needs [user or nil, secret or nil, key or nil]";
+	*why = "LOGIN requires [user or nil, secret or nil, key or nil]";
 	if (login->secret.size == 0 && login->key.size == 0)
 		return false;
-	*why = "a password has at most 1024 bytes";
+	*why = "the password is longer than 1024 bytes";
 	if (login->secret.size > PASSWORD_SIZE_MAX)
 		return false;
 	return login->user.size == 0 || access_name_is_good(login->user, why) ||
@@ -196,11 +198,12 @@ logins_take(struct member *member, struct pending *pending, const struct request
 
 	if (client->in_progress > 1 || client->session != 0) {
 		pending_fail(member, pending, SYNOD_BAD_ARGUMENT,
-		             "a connection logs in before it asks for anything else");
+		             "LOGIN must precede all other requests on a connection");
 		return;
 	}
 	if (request_body_decode(OP_LOGIN, request->body, &login, NULL)) {
-		pending_fail(member, pending, SYNOD_BAD_MESSAGE, "LOGIN needs [user, secret, key]");
+		pending_fail(member, pending, SYNOD_BAD_MESSAGE,
+		             "LOGIN requires [user, secret, key]");
 		return;
 	}
 	pending->consistency = CONSISTENCY_LINEARIZABLE;
@@ -213,7 +216,8 @@ logins_take(struct member *member, struct pending *pending, const struct request
 	client->is_logging_in = true;
 	client->is_gateway = login.key.size > 0 && has_key(member, client, login.key);
 	if (login.key.size > 0 && !client->is_gateway)
-		refuse(member, pending, user, source, "this is not the present key of this member");
+		refuse(member, pending, user, source,
+		       "the key does not match this member's current key");
 	else if (login.secret.size == 0 && login_is_anonymous(&login))
 		become(member, pending, "", source);
 	else if (login.secret.size == 0)
@@ -254,7 +258,7 @@ verify(struct member *member, struct pending *pending, const struct operation *l
 	if (verifier_check(member->verifier, verification))
 		return;
 	verification_free(verification);
-	put_off(member, pending, SYNOD_BUSY, "too many passwords wait to be looked at");
+	put_off(member, pending, SYNOD_BUSY, "too many password checks are queued");
 }
 
 void
@@ -277,7 +281,7 @@ logins_on_found(struct member *member, struct pending *pending)
 	if (!login_is_token(&login)) {
 		verify(member, pending, &login, source, stored);
 	} else if (stored.size == 0) {
-		refuse(member, pending, "", source, "nobody has this token");
+		refuse(member, pending, "", source, "unknown token");
 	} else {
 		copy_name(user, stored);
 		become(member, pending, strcmp(user, ACCESS_ANONYMOUS) == 0 ? "" : user, source);
@@ -294,7 +298,7 @@ logins_on_verified(struct member *member, struct verification *verification)
 	if (verification->is_right) {
 		become(member, pending, verification->user, verification->source);
 	} else if (verification->wait_ms > 0) {
-		snprintf(why, sizeof why, "too many wrong passwords: try again in %u s",
+		snprintf(why, sizeof why, "too many failed login attempts: try again in %u s",
 		         (unsigned)((verification->wait_ms + 999) / 1000));
 		put_off(member, pending, SYNOD_BUSY, why);
 	} else {
@@ -383,7 +387,7 @@ logins_defer(const struct member *member, const struct client *client,
 	    !is_served_before_access_control(member, client, request->op))
 		return readiness_text(READINESS_NO_ACCESS_CONTROL);
 	if (relies_on_local_state(member, request) && logins_may_be_revoked(member, client))
-		return "this member has just started, and does not know yet which credentials "
-		       "have been revoked";
+		return "this member has just started and does not yet know which credentials have "
+		       "been revoked";
 	return NULL;
 }

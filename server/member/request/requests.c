@@ -158,12 +158,13 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 	int error = levels_check(member, request);
 
 	if (error) {
-		pending_fail(member, pending, error,
-		             error == SYNOD_RETRY ? NULL
-		             : (op_row(request->op)->traits & OP_OF_LEVEL_2) != 0
-		                     ? "every member must run synod 0.3.0 first"
-		                     : "every member must run synod 0.2.0 first: `synod status` "
-		                       "shows their versions; one that is gone can be replaced");
+		pending_fail(
+			member, pending, error,
+			error == SYNOD_RETRY ? NULL
+			: (op_row(request->op)->traits & OP_OF_LEVEL_2) != 0
+				? "every member must run synod 0.3.0 first"
+				: "every member must run synod 0.2.0 first: `synod status` shows "
+		                  "their versions; a permanently failed member can be replaced");
 		return;
 	}
 	if (pending->origin != 0) {
@@ -177,7 +178,8 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 	}
 	error = has_secret(request->op) ? hide_secret(member, pending, request) : SYNOD_OK;
 	if (error) {
-		pending_fail(member, pending, error, "a secret has 16 to 64 bytes");
+		pending_fail(member, pending, error,
+		             "the session secret must be 16 to 64 bytes long");
 		return;
 	}
 	if (request->op == OP_LEASE_GRANT && member->level >= 2)
@@ -209,7 +211,9 @@ take_read(struct member *member, struct pending *pending, const struct request *
 		if (pending->stale_ms > STALE_UNKNOWN_MS)
 			pending->stale_ms = STALE_UNKNOWN_MS;
 		break;
-	default: pending_fail(member, pending, SYNOD_BAD_ARGUMENT, "unknown consistency"); return;
+	default:
+		pending_fail(member, pending, SYNOD_BAD_ARGUMENT, "unknown consistency level");
+		return;
 	}
 	feed_read(member, pending);
 }
@@ -291,7 +295,7 @@ take_attach(struct member *member, struct pending *pending, const struct request
 
 	if (request_body_decode(OP_SESSION_ATTACH, request->body, &attach, NULL)) {
 		pending_fail(member, pending, SYNOD_BAD_MESSAGE,
-		             "SESSION_ATTACH needs [session, secret]");
+		             "SESSION_ATTACH requires [session, secret]");
 		return;
 	}
 	pending->session = attach.owner;
@@ -377,7 +381,7 @@ on_request(void *owner, struct client *client, const struct request *arrived)
 	}
 	if (client->is_logging_in) {
 		clients_answer_error(client, request.xid, SYNOD_RETRY,
-		                     "wait for the answer to LOGIN");
+		                     "a LOGIN is in progress: wait for its response");
 		return;
 	}
 	deferral = logins_defer(member, client, &request);
@@ -388,7 +392,7 @@ on_request(void *owner, struct client *client, const struct request *arrived)
 	if (member->requests.pending_count >= PENDING_MAX ||
 	    member->requests.pending_bytes + request.body.size > PENDING_BYTES_MAX) {
 		clients_answer_error(client, request.xid, SYNOD_BUSY,
-		                     "this member holds too many requests");
+		                     "this member has too many pending requests");
 		return;
 	}
 	if (!is_of_service_cache(client, request.op, request.consistency))

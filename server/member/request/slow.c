@@ -105,7 +105,7 @@ slow_end(struct member *member, const struct pending *pending)
 	write_stages(member, pending, end_us, stages, sizeof stages);
 	pending->connection->stream->ops->peer_address(pending->connection->stream, from,
 	                                               sizeof from);
-	log_warning("a request was slow: %s%s%s took %" PRIu64 " ms result=%s session=%" PRIu64
+	log_warning("slow request: %s%s%s took %" PRIu64 " ms result=%s session=%" PRIu64
 	            " user=%s from=%s%s%s%s%s%s%s",
 	            op_name(pending->op), pending->subject[0] ? " " : "", pending->subject,
 	            (end_us - pending->started_us) / 1000, error_name(pending->outcome.error),

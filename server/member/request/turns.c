@@ -150,7 +150,7 @@ wait_for_turn(struct member *member, struct flow *flow, struct pending *pending,
 {
 	if (flow->waiting_bytes + pending->cost > TURNS_WAITING_MAX) {
 		pending_fail(member, pending, SYNOD_BUSY,
-		             "this session has too much that waits for its turn");
+		             "this session has too many queued writes");
 		return;
 	}
 	buffer_clear(&member->scratch);

@@ -62,10 +62,10 @@ bootstrap_listen(struct member *member)
 		    strcmp(peer->address, self->address) == 0)
 			continue;
 		if (links_listen_also(member->links, peer->address) != SYNOD_OK)
-			log_warning(
-				"cannot listen at %s, this member's address in the configured "
-				"peers: new members with those peers may found a second ensemble",
-				peer->address);
+			log_warning("cannot listen on %s, this member's address in the configured "
+			            "peers: new members with that peer list could form a second "
+			            "ensemble",
+			            peer->address);
 		return;
 	}
 }
@@ -138,7 +138,7 @@ bootstrap_describe(const struct member *member, char *text, size_t size)
 
 	if (other == NULL)
 		return false;
-	snprintf(text, size, "not founding an ensemble: member %.40s refuses this one (%s)",
+	snprintf(text, size, "cannot form an ensemble: member %.40s rejects this member (%s)",
 	         other->name, error_name(member->bootstrap.peers[other->id].refusal));
 	return true;
 }
@@ -154,11 +154,12 @@ static const char *
 advice_for(int error)
 {
 	if (error == SYNOD_WRONG_DISK)
-		return "the ensemble exists, and this member had another data directory: put that "
-		       "back, or use `synod member replace`, or --recover if a majority is lost";
+		return "the ensemble already exists and this member had a different data "
+		       "directory: put that directory back, or use `synod member replace`, or "
+		       "--recover if a majority is lost";
 	if (error == SYNOD_WRONG_CLUSTER)
 		return "to grow an existing ensemble, empty this data directory and use `synod "
-		       "member add`; to found a new one, give all members the same peers";
+		       "member add`; to form a new one, give all members the same peers";
 	return "correct the address, certificate or version of that member, or stop it and "
 	       "restart this one";
 }
@@ -173,7 +174,7 @@ bootstrap_on_refused(struct member *member, uint64_t peer, int error)
 	    error == member->bootstrap.peers[peer].refusal)
 		return;
 	member->bootstrap.peers[peer] = (struct bootstrap_peer){.refusal = error};
-	log_error("not founding an ensemble: member %s at %s refuses this one (%s); %s",
+	log_error("cannot form an ensemble: member %s at %s rejects this member (%s); %s",
 	          other->name, other->address, error_name(error), advice_for(error));
 }
 
@@ -197,9 +198,9 @@ bootstrap_on_foreign_hello(struct member *member, const struct hello *hello)
 	if (!member->bootstrap.has_rival_id || !has_founded ||
 	    !slice_equal(hello->cluster_id, rival_id))
 		return;
-	member_fatal(member, SYNOD_WRONG_CLUSTER,
-	             "the other members in the configured peers have founded a second ensemble, "
-	             "and this data directory belongs to the first: stop them, empty their data "
-	             "directories, set peers back to the list in force, and add members with "
-	             "`synod member add`");
+	member_fatal(
+		member, SYNOD_WRONG_CLUSTER,
+		"the other members in the configured peers have formed a second ensemble, and this "
+	        "data directory belongs to the first: stop them, empty their data directories, set "
+	        "peers back to the current member list, and add members with `synod member add`");
 }

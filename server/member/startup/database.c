@@ -20,11 +20,10 @@ install_snapshot(struct member *member, char *why)
 
 	if (error)
 		snprintf(why, MEMBER_WHY_SIZE,
-		         "%.512s: the database that came from another member cannot take its place "
-		         "(%s)",
+		         "%.512s: cannot install the snapshot received from another member (%s)",
 		         options->data, options->disk->ops->why(options->disk));
 	else if (is_new)
-		log_info("the database that came from another member has taken its place");
+		log_info("installed the snapshot received from another member");
 	return error;
 }
 
@@ -70,11 +69,12 @@ startup_open_database(struct member *member, struct opened *opened, char *why)
 		if (opened->database)
 			damage_log(database_handle(opened->database));
 		snprintf(why + used, MEMBER_WHY_SIZE - used,
-		         "; nobody else has it, and the journal begins later: restore the newest "
-		         "backup, see synodd(8), DAMAGE");
+		         "; no other member has a copy and the journal has been trimmed: restore "
+		         "the newest backup, see synodd(8), DAMAGE");
 		return error;
 	}
-	log_error("%s: it is set aside, and made anew from the journal or from another member's",
+	log_error("%s: moving the database aside and rebuilding it from the journal or from "
+	          "another member",
 	          why);
 	database_close(opened->database);
 	opened->database = NULL;
@@ -94,7 +94,7 @@ startup_reopen(void *context, struct namespace **namespace, struct database **da
 	*namespace = opened.namespace;
 	*database = opened.database;
 	if (error)
-		log_error("cannot open the database again: %s", why);
+		log_error("cannot reopen the database: %s", why);
 	return error;
 }
 
@@ -145,8 +145,8 @@ startup_resume_snapshot(struct member *member, struct opened *opened, char *why)
 	if (!error)
 		error = identity_save(opened->identity_store, identity);
 	if (error) {
-		snprintf(why, MEMBER_WHY_SIZE, "%.512s: cannot be written (%s)", options->data,
-		         options->disk->ops->why(options->disk));
+		snprintf(why, MEMBER_WHY_SIZE, "%.512s: cannot write to the directory (%s)",
+		         options->data, options->disk->ops->why(options->disk));
 		return error;
 	}
 	error = startup_make_journal(member, facts.applied, why);

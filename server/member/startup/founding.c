@@ -68,17 +68,17 @@ founding_judge(const struct identity *identity, const struct member_options *opt
 	write_list(options->peers, options->peer_count, configured);
 	if (self && strcmp(self->name, options->name) != 0) {
 		snprintf(text, FOUNDING_TEXT_SIZE,
-		         "%s belongs to the member \"%s\", not to \"%s\": give that --name, or "
-		         "another --data; its peers: %s; those of the configuration: %s",
+		         "%s belongs to member \"%s\", not \"%s\": use that --name or a different "
+		         "--data; stored peers: %s; configured peers: %s",
 		         options->data, self->name, options->name, in_force, configured);
 		return FOUNDING_FOREIGN;
 	}
 	/* Founders have the first ids, from 1, and version 0 or 1 until somebody comes or goes. */
 	if (options->join != NULL && (identity->self == 1 || identity->version <= 1)) {
 		snprintf(text, FOUNDING_TEXT_SIZE,
-		         "%s has not joined an ensemble, but holds a member that founded one, with "
-		         "the peers %s: to join, give a --data that is new or empty; to start the "
-		         "member that is there, leave --join out",
+		         "%s belongs to an initial member of an ensemble with the peers %s and "
+		         "cannot join another: to join, use a new or empty --data directory; to "
+		         "start the existing member, omit --join",
 		         options->data, in_force);
 		return FOUNDING_FOREIGN;
 	}
@@ -86,17 +86,16 @@ founding_judge(const struct identity *identity, const struct member_options *opt
 		return FOUNDING_SAME;
 	if (ballot_is_none(identity->promised)) {
 		snprintf(text, FOUNDING_TEXT_SIZE,
-		         "this member has promised nothing yet, so it takes the corrected peers "
-		         "when it starts: %s; before: %s",
+		         "this member has not voted yet, so it adopts the corrected peers at "
+		         "startup: %s; previous peers: %s",
 		         configured, in_force);
 		return FOUNDING_CORRECTED;
 	}
 	snprintf(text, FOUNDING_TEXT_SIZE,
-	         "the configured peers are not in force: this member already belongs to an "
-	         "ensemble, whose members change with `synod member`; set peers to the list in "
-	         "force, or "
-	         "found another ensemble in new data directories, see synodd(8), Identity; in "
-	         "force: %s; configured: %s",
+	         "the configured peers are ignored: this member already belongs to an ensemble, "
+	         "whose membership is changed with `synod member`; set peers to the current list, "
+	         "or form a new ensemble in new data directories, see synodd(8), Identity; "
+	         "current: %s; configured: %s",
 	         in_force, configured);
 	return FOUNDING_SETTLED;
 }
@@ -125,7 +124,7 @@ founding_identity(const struct member_options *options, const struct identity *b
 		}
 	}
 	if (identity->self == 0) {
-		snprintf(why, MEMBER_WHY_SIZE, "--name %s is not among --peers", options->name);
+		snprintf(why, MEMBER_WHY_SIZE, "--name %s is not listed in --peers", options->name);
 		return SYNOD_BAD_CONFIG;
 	}
 	identity_cluster_id(identity->members, identity->member_count, identity->cluster_id);

@@ -30,15 +30,15 @@ check_is_new(struct disk *disk, const char *directory, char *why)
 	int error = disk->ops->list(disk, directory, find_state, &has_state);
 
 	if (error) {
-		snprintf(why, MEMBER_WHY_SIZE, "%s: cannot be listed (%s)", directory,
+		snprintf(why, MEMBER_WHY_SIZE, "%s: cannot list the directory (%s)", directory,
 		         disk->ops->why(disk));
 		return error;
 	}
 	if (!has_state)
 		return SYNOD_OK;
 	snprintf(why, MEMBER_WHY_SIZE,
-	         "%s has a journal or a database, but no promise file: a promise was lost, so this "
-	         "member must not vote; " REPLACE_MEMBER,
+	         "%s has a journal or a database, but no promise file: a Paxos promise was lost, "
+	         "so this member must not vote; " REPLACE_MEMBER,
 	         directory);
 	return SYNOD_CORRUPT;
 }
@@ -48,9 +48,9 @@ static int
 refuse_to_restore(const struct member_options *options, char *why)
 {
 	snprintf(why, MEMBER_WHY_SIZE,
-	         "%s holds a member already, or what an interrupted --restore left there: to "
-	         "restore, give a --data that is new or empty; to start the member that is there, "
-	         "leave --restore out",
+	         "%s already contains a member or the remains of an interrupted --restore: to "
+	         "restore, use a new or empty --data directory; to start the existing member, omit "
+	         "--restore",
 	         options->data);
 	return SYNOD_BAD_ARGUMENT;
 }
@@ -67,8 +67,8 @@ join_ensemble(struct member *member, char *why)
 		joining_disk_id(options->disk, options->data, options->clock, identity->disk_id);
 
 	if (error) {
-		snprintf(why, MEMBER_WHY_SIZE, "%s: cannot be written (%s)", options->data,
-		         options->disk->ops->why(options->disk));
+		snprintf(why, MEMBER_WHY_SIZE, "%s: cannot write to the directory (%s)",
+		         options->data, options->disk->ops->why(options->disk));
 		return error;
 	}
 	error = options->join(options->join_context, identity->disk_id, &configuration, why);
@@ -92,10 +92,11 @@ found_ensemble(struct member *member, char *why)
 	struct identity fresh = {0};
 
 	if (options->peer_count == 0 || options->peer_count > PAXOS_VOTERS_MAX) {
-		snprintf(why, MEMBER_WHY_SIZE,
-		         "%s is new, so the first members must be named: use --peers; or join "
-		         "others with the command that `synod member add` prints",
-		         options->data);
+		snprintf(
+			why, MEMBER_WHY_SIZE,
+			"%s is a new data directory: list the initial members with --peers, or "
+		        "join an existing ensemble with the command that `synod member add` prints",
+			options->data);
 		return SYNOD_BAD_CONFIG;
 	}
 	options->clock->ops->random(options->clock, fresh.disk_id, sizeof fresh.disk_id);
@@ -119,9 +120,8 @@ format(struct member *member, struct opened *opened, char *why)
 	/* An earlier start may have created the directory and stopped before syncing it. */
 	error = startup_sync_parent(options->disk, options->data);
 	if (error) {
-		snprintf(why, MEMBER_WHY_SIZE,
-		         "%s: the directory that holds it cannot be synced (%s)", options->data,
-		         options->disk->ops->why(options->disk));
+		snprintf(why, MEMBER_WHY_SIZE, "%s: cannot sync the parent directory (%s)",
+		         options->data, options->disk->ops->why(options->disk));
 		return error;
 	}
 	if (options->join)
@@ -149,7 +149,7 @@ startup_open_identity(struct member *member, struct opened *opened, char *why)
 	if (options->restore)
 		return refuse_to_restore(options, why);
 	if (!member_find(member, member->identity.self)) {
-		snprintf(why, MEMBER_WHY_SIZE, "%s: the promise file names no member of its own",
+		snprintf(why, MEMBER_WHY_SIZE, "%s: the promise file does not list this member",
 		         options->data);
 		return SYNOD_CORRUPT;
 	}
@@ -194,8 +194,8 @@ startup_reconcile_peers(struct member *member, struct opened *opened, char *why)
 	/* Without a promise nothing was accepted (check_consistency()), so this is a restore. */
 	if (founding == FOUNDING_CORRECTED && opened->recovered.length > 0) {
 		snprintf(why, MEMBER_WHY_SIZE,
-		         "%s was restored for other peers: remove it, and restore again with the "
-		         "corrected ones",
+		         "%s was restored with a different peer list: remove it and restore again "
+		         "with the corrected list",
 		         member->options.data);
 		return SYNOD_BAD_CONFIG;
 	}

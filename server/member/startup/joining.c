@@ -173,7 +173,7 @@ ask_one(struct round *round, unsigned index)
 	if (error == SYNOD_OK && !is_admitted(round->configuration, round->joining->name)) {
 		error = SYNOD_RETRY;
 		snprintf(round->texts[index], sizeof round->texts[index],
-		         "it knows of this machine, and waits for a majority of the voters");
+		         "the join is registered and is waiting for a majority of the voters");
 	}
 	round->asked = index + 1;
 	round->problems[index] =
@@ -224,7 +224,7 @@ ask_until_admitted(struct round *round, char *why)
 		if (now_ms - begun_ms >= JOINING_PATIENCE_MS || round->joining->is_given_up())
 			return error;
 		if (now_ms >= news_ms)
-			log_warning("still trying: %s", why);
+			log_warning("retrying: %s", why);
 		if (now_ms >= news_ms)
 			news_ms = now_ms + NEWS_MS;
 		pause_ms(PAUSE_MS);

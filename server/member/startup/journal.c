@@ -81,9 +81,8 @@ check_has_segments(struct member *member, const char *directory, char *why)
 	if (disk->ops->list(disk, directory, find_segment, name) == SYNOD_OK && name[0] != '\0')
 		return SYNOD_OK;
 	snprintf(why, MEMBER_WHY_SIZE,
-	         "%.512s: the journal has no segments, though this member has promised: accepted "
-	         "values "
-	         "were lost, so it must not vote; " REPLACE_MEMBER,
+	         "%.512s: the journal has no segments although this member has voted before: "
+	         "accepted values were lost, so it must not vote; " REPLACE_MEMBER,
 	         directory);
 	return SYNOD_CORRUPT;
 }
@@ -96,11 +95,12 @@ log_corruption(const struct journal_recovered *recovered, uint64_t applied)
 	if (last == 0)
 		return;
 	if (last <= applied)
-		log_error("the journal is damaged where the database already holds its effects: "
-		          "slots %lu to %lu cannot be sent to other members from here",
+		log_error("the journal is corrupt where it is already applied (slots %lu to %lu): "
+		          "this member cannot send these slots to other members",
 		          first, last);
 	else
-		log_error("the journal is damaged: slots %lu to %lu must come from other members",
+		log_error("the journal is corrupt: slots %lu to %lu must be fetched from other "
+		          "members",
 		          first, last);
 }
 
@@ -129,8 +129,8 @@ startup_open_journal(struct member *member, struct opened *opened, char *why)
 	if (error)
 		return error;
 	if (opened->recovered.torn_bytes > 0)
-		log_warning("cut an unfinished batch off the journal: it was never acknowledged "
-		            "bytes=%lu",
+		log_warning("truncated an incomplete, unacknowledged batch at the end of the "
+		            "journal bytes=%lu",
 		            (unsigned long)opened->recovered.torn_bytes);
 	log_corruption(&opened->recovered, applied);
 	return SYNOD_OK;
@@ -169,7 +169,7 @@ startup_remove_journal(struct member *member, struct opened *opened, char *why)
 	startup_path(options, "journal", path);
 	error = remove_segments(options->disk, path);
 	if (error)
-		snprintf(why, MEMBER_WHY_SIZE, "%.512s: the empty journal cannot be made anew (%s)",
+		snprintf(why, MEMBER_WHY_SIZE, "%.512s: cannot recreate the empty journal (%s)",
 		         path, options->disk->ops->why(options->disk));
 	return error;
 }

@@ -207,7 +207,8 @@ recovery_look(const struct member_options *options, struct recovery *recovery, c
 	              : identity_look(options->disk, options->data, &recovery->identity, why);
 	if (error == SYNOD_NOT_FOUND)
 		snprintf(why, MEMBER_WHY_SIZE,
-		         "%.512s holds no member: give the --data of one that is left",
+		         "%.512s is not a member's data directory: use the --data of a surviving "
+		         "member",
 		         options->data);
 	if (error)
 		return error;
@@ -228,9 +229,8 @@ recovery_look(const struct member_options *options, struct recovery *recovery, c
 	if (recovery->last > 0)
 		return SYNOD_OK;
 	snprintf(why, MEMBER_WHY_SIZE,
-	         "%.512s holds none of the ensemble's data: its member had not received the "
-	         "database "
-	         "yet, or has lost it. Recover another member, or restore a backup",
+	         "%.512s contains none of the ensemble's data: its member never received the "
+	         "database or has lost it. Recover another member, or restore a backup",
 	         options->data);
 	return SYNOD_NOT_FOUND;
 }
@@ -297,7 +297,7 @@ save_opened(struct member *member, struct opened *opened, char *why)
 	error = options->disk->ops->rename(options->disk, path, path_in(options, SAVED, saved));
 	if (!error)
 		error = options->disk->ops->sync_directory(options->disk, options->data);
-	return error ? fail(options, error, "cannot keep " SAVED, why) : SYNOD_OK;
+	return error ? fail(options, error, "cannot save " SAVED, why) : SYNOD_OK;
 }
 
 /* All that is there, as a backup. */
@@ -384,7 +384,7 @@ set_aside(const struct member_options *options, char *why)
 		error = disk->ops->rename(disk, moving, path_in(options, ASIDE, aside));
 	if (!error)
 		error = disk->ops->sync_directory(disk, options->data);
-	return error ? fail(options, error, "the old member's files cannot be set aside", why)
+	return error ? fail(options, error, "cannot move the old member's files aside", why)
 	             : SYNOD_OK;
 }
 
@@ -425,7 +425,7 @@ remove_unfinished(const struct member_options *options, char *why)
 	while (!(error = look_at_names(options, &names)) && names.state[0])
 		if ((error = remove_whole(options->disk, path_in(options, names.state, path))))
 			break;
-	return error ? fail(options, error, "what an earlier try has left cannot be removed", why)
+	return error ? fail(options, error, "cannot remove the files of an earlier attempt", why)
 	             : SYNOD_OK;
 }
 
@@ -481,7 +481,7 @@ make_member(const struct member_options *options, struct disk_file *lock, bool i
 	if (!error)
 		error = startup_open(member, &opened, why);
 	if (!error && (error = promise(member, &opened)))
-		fail(options, error, "the new member cannot be written", why);
+		fail(options, error, "cannot write the new member's files", why);
 	*alone = member->identity;
 	close_member(member, &opened, lock);
 	return error;
@@ -491,8 +491,9 @@ static int
 refuse_second(const struct member_options *options, char *why)
 {
 	snprintf(why, MEMBER_WHY_SIZE,
-	         "%.512s/" ASIDE " is what an earlier recovery has set aside: move it to another "
-	         "place, or remove it if nobody needs it any more, and try again",
+	         "%.512s/" ASIDE
+	         " contains the files that an earlier recovery moved aside: move it elsewhere, or "
+	         "remove it if it is no longer needed, and try again",
 	         options->data);
 	return SYNOD_EXISTS;
 }
@@ -505,7 +506,7 @@ run_locked(const struct member_options *options, struct disk_file *lock, struct 
 	int error = look_at_names(options, &names);
 
 	if (error)
-		return fail(options, error, "cannot be listed", why);
+		return fail(options, error, "cannot list the directory", why);
 	if (!is_interrupted(&names)) {
 		if (names.has_aside)
 			return refuse_second(options, why);
@@ -523,7 +524,7 @@ run_locked(const struct member_options *options, struct disk_file *lock, struct 
 	error = move(options, SAVED, ASIDE);
 	if (!error)
 		error = options->disk->ops->sync_directory(options->disk, options->data);
-	return error ? fail(options, error, "cannot put " SAVED " with the old files", why)
+	return error ? fail(options, error, "cannot move " SAVED " next to the old files", why)
 	             : SYNOD_OK;
 }
 

@@ -188,7 +188,7 @@ finish(struct member *member, const char *path, char *why)
 		log_warning(
 			"the clock is not set, or is behind the backup: fencing tokens may repeat "
 			"those of an earlier restore of this backup");
-	log_info("the restore is finished: revisions go on above %" PRIu64, slot);
+	log_info("the restore is finished: revisions continue above %" PRIu64, slot);
 	return SYNOD_OK;
 }
 
@@ -211,11 +211,10 @@ look_at_database(struct member *member, const char *path, char *why)
 static int
 refuse_incomplete(const struct member *member, const char *name, char *why)
 {
-	snprintf(
-		why, MEMBER_WHY_SIZE,
-		"%.512s holds an unfinished restore whose file %s is missing or damaged: empty the "
-		"directory, and restore again",
-		member->options.data, name);
+	snprintf(why, MEMBER_WHY_SIZE,
+	         "%.512s contains an unfinished restore whose file %s is missing or corrupt: empty "
+	         "the directory and restore again",
+	         member->options.data, name);
 	return SYNOD_BAD_CONFIG;
 }
 

@@ -89,11 +89,11 @@ startup_lock(const struct member_options *options, struct disk_file **lock, char
 	startup_path(options, "lock", path);
 	int error = disk->ops->lock(disk, path, lock);
 	if (error == SYNOD_LOCKED)
-		snprintf(why, MEMBER_WHY_SIZE, "%s: another synodd uses this data directory",
+		snprintf(why, MEMBER_WHY_SIZE, "%s: the data directory is in use by another synodd",
 		         options->data);
 	else if (error)
-		snprintf(why, MEMBER_WHY_SIZE, "%s: cannot be written (%s)", options->data,
-		         disk->ops->why(disk));
+		snprintf(why, MEMBER_WHY_SIZE, "%s: cannot write to the directory (%s)",
+		         options->data, disk->ops->why(disk));
 	return error;
 }
 
@@ -108,9 +108,8 @@ check_consistency(struct member *member, struct opened *opened, char *why)
 
 	if (ballot_compare(recovered->accepted, member->identity.promised) > 0) {
 		snprintf(why, MEMBER_WHY_SIZE,
-		         "%s: the promise files are older than the journal: a promise was lost, so "
-		         "this "
-		         "member must not vote; " REPLACE_MEMBER,
+		         "%s: the promise files are older than the journal: a Paxos promise was "
+		         "lost, so this member must not vote; " REPLACE_MEMBER,
 		         member->options.data);
 		return SYNOD_CORRUPT;
 	}
@@ -118,8 +117,8 @@ check_consistency(struct member *member, struct opened *opened, char *why)
 	if (recovered->first_slot > namespace_applied(opened->namespace) + 1 &&
 	    !member->has_others) {
 		snprintf(why, MEMBER_WHY_SIZE,
-		         "%s: the journal begins behind slot %lu, but the database has only slot "
-		         "%lu: put back namespace.db, or restore a backup",
+		         "%s: the journal starts after slot %lu, but the database ends at slot "
+		         "%lu: put the current namespace.db back, or restore a backup",
 		         member->options.data, (unsigned long)recovered->first_slot - 1,
 		         (unsigned long)namespace_applied(opened->namespace));
 		return SYNOD_CORRUPT;
@@ -159,7 +158,7 @@ startup_open(struct member *member, struct opened *opened, char *why)
 	member->pledges = pledges_new();
 	error = make_directories(disk, options->data);
 	if (error) {
-		snprintf(why, MEMBER_WHY_SIZE, "%s: cannot make the data directory (%s)",
+		snprintf(why, MEMBER_WHY_SIZE, "%s: cannot create the data directory (%s)",
 		         options->data, disk->ops->why(disk));
 		return error;
 	}

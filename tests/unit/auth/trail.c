@@ -195,7 +195,7 @@ nobody_waits_for_a_reader_who_is_away(void **state)
 		found += count_from(&counted, content + size);
 	} while (found < count);
 	assert_int_equal(found, count);
-	assert_non_null(strstr(content, "\"reason\":\"more than could be written in time\""));
+	assert_non_null(strstr(content, "\"reason\":\"the audit log queue was full\""));
 	trail_close(trail);
 	close(reader);
 }

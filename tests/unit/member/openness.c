@@ -37,7 +37,8 @@ warns_of(const char *clients, const char *http, const char *address)
 	fd = open(path, O_RDONLY);
 	CHECK(fd >= 0 && read(fd, text, sizeof text - 1) >= 0);
 	close(fd);
-	snprintf(wanted, sizeof wanted, "open: whoever reaches %s may do everything", address);
+	snprintf(wanted, sizeof wanted,
+	         "disabled: any client that can connect to %s has full access", address);
 	return strstr(text, wanted) != NULL;
 }
 

@@ -48,16 +48,16 @@ a_disk_is_recorded_durably_before_its_member_is_let_in(void **state)
 	memcpy(disk_id, known->disk_id, sizeof disk_id);
 	known->has_disk_id = false;
 	assert_int_equal(greet(stage, 0, 3, disk_id, why), SYNOD_RETRY);
-	assert_non_null(strstr(why, "dial again"));
+	assert_non_null(strstr(why, "reconnect"));
 	assert_int_equal(greet(stage, 0, 3, disk_id, why), SYNOD_RETRY);
 	assert_false(known->has_disk_id);
 	stage_run(stage, 1);
 	assert_true(known->has_disk_id);
 	assert_int_equal(greet(stage, 0, 3, disk_id, why), SYNOD_OK);
 	assert_int_equal(greet(stage, 0, 3, other, why), SYNOD_WRONG_DISK);
-	assert_non_null(strstr(why, "forgotten what it promised"));
+	assert_non_null(strstr(why, "lost its Paxos promises"));
 	assert_int_equal(greet(stage, 0, 3, NULL, why), SYNOD_WRONG_DISK);
-	assert_non_null(strstr(why, "names no disk"));
+	assert_non_null(strstr(why, "sent no disk id"));
 	stage_free(stage);
 }
 
@@ -172,7 +172,8 @@ a_state_other_than_the_leaders_is_fatal(void **state)
 	assert_int_equal(tell_hash(stage, 1, 2 * CHECKPOINT_SLOTS, 6), SYNOD_OK);
 	assert_int_equal(row->fatal_count, 1);
 	assert_int_equal(row->fatal_error, SYNOD_CORRUPT);
-	assert_non_null(strstr(row->why, "differ at slot 8192"));
+	assert_non_null(strstr(row->why, "state hash mismatch"));
+	assert_non_null(strstr(row->why, "at slot 8192"));
 	stage_free(stage);
 }
 

@@ -105,7 +105,8 @@ a_member_stops_when_its_own_disk_has_held_more_and_never_else(void **state)
 	assert_int_equal(say(stage, 2, &pledge), SYNOD_WRONG_DISK);
 	assert_int_equal(row->fatal_count, 1);
 	assert_int_equal(row->fatal_error, SYNOD_WRONG_DISK);
-	assert_non_null(strstr(row->why, "the disk of member c was put back to an earlier state"));
+	assert_non_null(
+		strstr(row->why, "the disk of member c was rolled back to an earlier state"));
 	assert_non_null(strstr(row->why, "DAMAGE"));
 	pledge.held = *known(stage, 2, 3);
 	pledge.held.promised.round++;
@@ -223,7 +224,7 @@ is_kept_out(struct stage *stage, unsigned index, unsigned witness)
 	/* It need not be told again. */
 	stage_stop(stage, index);
 	assert_int_equal(stage_start(stage, index), SYNOD_WRONG_DISK);
-	assert_non_null(strstr(row->why, "put back to an earlier state"));
+	assert_non_null(strstr(row->why, "rolled back to an earlier state"));
 
 	row->fatal_count = 0;
 	put_back(stage, index, newest);

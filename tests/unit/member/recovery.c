@@ -319,7 +319,7 @@ a_directory_without_a_member_is_refused(void **state)
 	fixture_init(&fixture);
 	fixture.options.data = fixture.directory;
 	assert_int_equal(recovery_look(&fixture.options, &found, fixture.why), SYNOD_NOT_FOUND);
-	assert_non_null(strstr(fixture.why, "holds no member"));
+	assert_non_null(strstr(fixture.why, "is not a member's data directory"));
 	fixture_fini(&fixture);
 }
 
@@ -352,7 +352,7 @@ a_member_that_would_be_refused_can_be_recovered(void **state)
 	memcpy(pledge.disk_id, old.disk_id, DISK_ID_SIZE);
 	assert_int_equal(pledges_write(disk_real(), DATA, PLEDGE_PLACE_LAST, &pledge, 1), SYNOD_OK);
 	assert_int_equal(recovery_look(&fixture.options, &found, fixture.why), SYNOD_OK);
-	assert_non_null(strstr(found.refusal, "put back to an earlier state"));
+	assert_non_null(strstr(found.refusal, "rolled back to an earlier state"));
 	assert_int_equal(recover(&fixture), SYNOD_OK);
 	assert_recovered(&fixture, &old);
 	fixture_fini(&fixture);

@@ -83,14 +83,14 @@ the_log_says_where_the_time_of_a_slow_write_went(void **state)
 	stage_part_first(stage, false);
 	assert_int_equal(caller_result(&caller, first), SYNOD_OK);
 	assert_int_equal(caller_result(&caller, second), SYNOD_BAD_PATH);
-	line = strstr(read_log(), "a request was slow: PUT /slow took");
+	line = strstr(read_log(), "slow request: PUT /slow took");
 	assert_non_null(line);
 	assert_true(number_after(line, "quorum_ms=") >= APART_MS / 2);
 	assert_true(number_after(line, "journal_ms=") < APART_MS / 2);
 	assert_true(number_after(line, "session=") != 0);
 	assert_non_null(strstr(line, "traceparent=" TRACEPARENT));
 	assert_null(strstr(line, "secret"));
-	assert_null(strstr(strchr(line, '\n'), "a request was slow")); /* the second was left out */
+	assert_null(strstr(strchr(line, '\n'), "slow request")); /* the second was left out */
 	assert_int_equal(member->requests.slow.left_out, 1);
 	caller_close(&caller);
 	stage_free(stage);

@@ -228,10 +228,10 @@ a_first_start_needs_the_members_and_itself_among_them(void **state)
 
 	(void)state;
 	set_name(fixture, "dave");
-	assert_refused(fixture, SYNOD_BAD_CONFIG, "--name dave is not among --peers");
+	assert_refused(fixture, SYNOD_BAD_CONFIG, "--name dave is not listed in --peers");
 	set_name(fixture, "bob");
 	fixture->member.options.peer_count = 0;
-	assert_refused(fixture, SYNOD_BAD_CONFIG, "use --peers");
+	assert_refused(fixture, SYNOD_BAD_CONFIG, "members with --peers");
 	fixture_free(fixture);
 }
 
@@ -342,7 +342,7 @@ a_member_that_has_promised_keeps_its_list(void **state)
 	                 FOUNDING_SETTLED);
 	assert_non_null(strstr(text, "carol=127.0.0.1:7403"));
 	assert_non_null(strstr(text, "carol=127.0.0.1:7409"));
-	assert_non_null(strstr(text, "set peers to the list in force"));
+	assert_non_null(strstr(text, "set peers to the current list"));
 	fixture_free(fixture);
 }
 
@@ -371,7 +371,7 @@ another_members_directory_is_refused(void **state)
 	(void)state;
 	assert_int_equal(open_data(fixture), SYNOD_OK);
 	set_name(fixture, "alice");
-	assert_refused(fixture, SYNOD_WRONG_MEMBER, "belongs to the member \"bob\"");
+	assert_refused(fixture, SYNOD_WRONG_MEMBER, "belongs to member \"bob\"");
 	fixture_free(fixture);
 }
 
@@ -385,7 +385,7 @@ a_directory_in_use_is_refused(void **state)
 	assert_int_equal(open_data(fixture), SYNOD_OK);
 	close_data(fixture);
 	assert_int_equal(fixture->disk->ops->lock(fixture->disk, DATA "/lock", &lock), SYNOD_OK);
-	assert_refused(fixture, SYNOD_LOCKED, "another synodd uses this data directory");
+	assert_refused(fixture, SYNOD_LOCKED, "the data directory is in use by another synodd");
 	lock->ops->close(lock);
 	assert_int_equal(open_data(fixture), SYNOD_OK);
 	fixture_free(fixture);
@@ -406,7 +406,7 @@ lost_promise_files_are_not_taken_for_a_new_directory(void **state)
 	close_data(fixture);
 	remove_file(fixture, DATA "/promise.a");
 	remove_file(fixture, DATA "/promise.b");
-	assert_refused(fixture, SYNOD_CORRUPT, "a promise was lost");
+	assert_refused(fixture, SYNOD_CORRUPT, "a Paxos promise was lost");
 	fixture_free(fixture);
 }
 
@@ -477,7 +477,7 @@ a_directory_that_cannot_be_made_is_named(void **state)
 
 	(void)state;
 	memory_disk_fail_at(fixture->disk, 1, SYNOD_IO);
-	assert_refused(fixture, SYNOD_IO, DATA ": cannot make the data directory");
+	assert_refused(fixture, SYNOD_IO, DATA ": cannot create the data directory");
 	fixture_free(fixture);
 }
 

@@ -332,7 +332,7 @@ what_is_no_piece_ends_it(void **state)
 	assert_int_equal(fetch(), SYNOD_BAD_MESSAGE);
 	behaviour = STANDS_STILL;
 	assert_int_equal(fetch(), SYNOD_BAD_MESSAGE);
-	assert_string_equal(fetched->why, "it sends what is no piece of a copy");
+	assert_string_equal(fetched->why, "the sender sent an invalid snapshot chunk");
 }
 
 static void
