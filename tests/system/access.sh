@@ -114,7 +114,7 @@ prints "for her laptop" "${as_ann[@]}" user tokens
 [ "$(status /readyz)" = 200 ]
 
 "${as_ann[@]}" user revoke "$token"
-refuses "nobody has this token" env SYNOD_TOKEN="$token" synod get /app/config
+refuses "unknown token" env SYNOD_TOKEN="$token" synod get /app/config
 
 # One does not saw off the branch on which one sits, unless one insists; and then there is the key.
 refuses "would have no administrator" "${as_ann[@]}" access revoke ann /
@@ -134,7 +134,7 @@ prints "access control is enabled" "${with_key[@]}" access show
 # shellcheck disable=SC2016 # nothing in it is to be expanded
 "${as_ann[@]}" put -q /synod/access/users/eve \
 	'$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHRzYWx0c2FsdA$bm90aGluZy1ub3RoaW5nLW5vdGhpbmctbm90aGluZy0'
-guessing() { SYNOD_USER=eve SYNOD_PASSWORD=guess synod --timeout 1 get /secret 2>&1 | grep "too many wrong passwords"; }
+guessing() { SYNOD_USER=eve SYNOD_PASSWORD=guess synod --timeout 1 get /secret 2>&1 | grep "too many failed login attempts"; }
 until_true guessing
 [ "$("${as_ann[@]}" get /secret)" = red ]
 

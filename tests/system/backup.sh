@@ -107,7 +107,7 @@ export -f backup_to_small_disk
 ! unshare -m true 2>/dev/null || unshare -m bash -c backup_to_small_disk || fail "a full disk: $(cat "$out/full")"
 
 # What cannot be restored is refused, and leaves nothing in the way.
-does_not_restore 'holds a member already\|another synodd' "$out/backup" "$ENSEMBLE_DIR/a"
+does_not_restore 'already contains a member\|another synodd' "$out/backup" "$ENSEMBLE_DIR/a"
 head -c 1000000 "$out/backup" >"$out/short"
 does_not_restore 'cut short' "$out/short" "$out/new"
 does_not_restore 'no such file' "$out/none" "$out/new"
@@ -134,7 +134,7 @@ until_true has "$out/watch" '/told 0 "x"' # as a change, or as the present state
 
 # The same members can be restarted; --restore is for new directories.
 member_kill a
-does_not_restore 'leave --restore out' "$out/backup" "$ENSEMBLE_DIR/a"
+does_not_restore 'omit --restore' "$out/backup" "$ENSEMBLE_DIR/a"
 member_start a
 ensemble_agrees 30 || fail "a restored member does not start again"
 
@@ -143,7 +143,7 @@ member_stop b
 rm "$ENSEMBLE_DIR"/b/namespace.db*
 member_start b
 ensemble_agrees 30 || fail "a lost database does not come back: $(tail -n 5 "$ENSEMBLE_DIR/b.log")"
-until_true has "$ENSEMBLE_DIR/b.log" 'has taken its place' # and not from its journal
+until_true has "$ENSEMBLE_DIR/b.log" 'installed the snapshot' # and not from its journal
 
 # Members that did not begin with the same backup do not take each other for their own.
 stop_all

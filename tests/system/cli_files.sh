@@ -59,7 +59,7 @@ round_trip() {
 # here further than it could be brought by making nodes.
 counters() {
 	for _ in {1..200}; do
-		grep -q 'goes on to it' "$ENSEMBLE_DIR"/*.log && break
+		grep -q 'upgrading the ensemble to it' "$ENSEMBLE_DIR"/*.log && break
 		sleep 0.1
 	done
 	sed -i 's/^sequence: .*/sequence: 3000000000/' "$out/tree/queue/.synod-node"

@@ -99,11 +99,11 @@ logged() {
 wrong=a=127.0.0.1:1,b=127.0.0.1:2,c=127.0.0.1:33
 right=a=127.0.0.1:1,b=127.0.0.1:2,c=127.0.0.1:3
 start "$wrong"
-expect 0 "takes the corrected peers when it starts: $right; before: $wrong" \
+expect 0 "adopts the corrected peers at startup: $right; previous peers: $wrong" \
 	-n --name a --data "$place/a" --peers "$right"
 stop
 start "$right"
-logged "takes the corrected peers when it starts: $right; before: $wrong"
+logged "adopts the corrected peers at startup: $right; previous peers: $wrong"
 stop
 expect 0 '^configuration is valid$' -n --name a --data "$place/a" --peers "$right"
 ! grep -q warning "$place/out" || { cat "$place/out"; exit 1; }
@@ -115,13 +115,13 @@ done
 
 # A member alone takes part at once: it keeps its list, and says so.
 start a=127.0.0.1:1
-logged 'takes the corrected peers'
+logged 'adopts the corrected peers'
 logged 'leading: '
-expect 0 "in force: a=127.0.0.1:1; configured: $right" -n --name a --data "$place/a" --peers "$right"
+expect 0 "current: a=127.0.0.1:1; configured: $right" -n --name a --data "$place/a" --peers "$right"
 expect 0 'valid, but the data directory was made for another' -n --name a --data "$place/a" --peers "$right"
 expect 0 'belongs to the member "a", not to "b"' -n --name b --data "$place/a" --peers "$right"
 stop
 start "$right"
-logged "warning .*not in force: .*in force: a=127.0.0.1:1; configured: $right"
+logged "warning .*are ignored: .*current: a=127.0.0.1:1; configured: $right"
 logged 'leading: '
 stop

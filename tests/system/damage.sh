@@ -65,7 +65,7 @@ member_stop "$hurt" || fail "$hurt did not stop"
 flip "$data/namespace.db" 3000
 member_start "$hurt"
 nothing_is_lost "$hurt"
-says "$hurt" 'page 1 at offset 0 is damaged.*set aside'
+says "$hurt" 'page 1 at offset 0 is damaged.*moving the database aside'
 
 # Pages that only readers meet, under a member that works.
 member_stop "$hurt" || fail "$hurt did not stop"
@@ -76,7 +76,7 @@ for i in {1..60}; do
 	synod -e "${MEMBER_CLIENTS[$hurt]}" get --consistency local "/data/$i" >"$out/got" || true
 	[ ! -s "$out/got" ] || cmp -s "$out/got" "$out/large" || fail "/data/$i was answered with damage"
 done
-until_true has "$ENSEMBLE_DIR/$hurt.log" 'the database is damaged (page '
+until_true has "$ENSEMBLE_DIR/$hurt.log" 'the database is corrupt (page '
 nothing_is_lost "$hurt"
 
 # The journal, and no database that would make up for it.
@@ -85,4 +85,4 @@ rm "$data/namespace.db"
 flip "$data/journal/00000001.seg" 5000000
 member_start "$hurt"
 nothing_is_lost "$hurt"
-says "$hurt" 'the journal is damaged: slots .* must come from other members'
+says "$hurt" 'the journal is corrupt: slots .* must be fetched from other members'

@@ -18,7 +18,7 @@ for name in b c; do
 	member_start "$name"
 done
 for name in b c; do
-	until_true has "$ENSEMBLE_DIR/$name.log" 'not founding an ensemble: member a .*WRONG_CLUSTER'
+	until_true has "$ENSEMBLE_DIR/$name.log" 'cannot form an ensemble: member a .*WRONG_CLUSTER'
 done
 [ "$(synod -e "$ENDPOINTS" --timeout 60 get /key)" = old ] || fail "a new client does not find the first ensemble"
 member_stop a || fail "the member does not stop cleanly: $(tail -n 5 "$ENSEMBLE_DIR/a.log")"

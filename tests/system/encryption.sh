@@ -141,7 +141,7 @@ refuses 'this is a client' synod cert renew --member admin=moved.example:7400 --
 
 # Members that join bring a certificate, too.
 synod cert issue --member "d=127.0.0.1:$(free_port)" --dir "$place" >"$out/joining"
-refuses "is new, so the first members must be named" timeout 20 "$SYNOD_BIN/synodd" -f "$place/d/synod.conf"
+refuses "is a new data directory: list the initial members" timeout 20 "$SYNOD_BIN/synodd" -f "$place/d/synod.conf"
 read -ra command <<<"$(synod member add d "127.0.0.1:$(free_port)" 2>"$out/elsewhere")" # not from there
 grep -q 'needs a certificate: run .synod cert issue --member d=' "$out/elsewhere"
 (cd "$place" && exec "$SYNOD_BIN/${command[0]}" "${command[@]:1}" </dev/null >>"$base/d.log" 2>&1) &

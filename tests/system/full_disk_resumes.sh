@@ -15,7 +15,7 @@ ENSEMBLE_SECURE=yes
 
 # is_low NAME: the member's last message about its disk says that it is nearly full.
 is_low() {
-	grep -e 'disk nearly full' -e 'disk space is back' "$ENSEMBLE_DIR/$1.log" | tail -n 1 | grep -q 'nearly full'
+	grep -e 'disk nearly full' -e 'disk space is available' "$ENSEMBLE_DIR/$1.log" | tail -n 1 | grep -q 'nearly full'
 }
 
 has_room() {

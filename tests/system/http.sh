@@ -37,8 +37,8 @@ def put(trace):
 def log(names):
     return "".join(open(name).read() for name in glob.glob(sys.argv[2] + "/" + names))
 expected = [("a.log", r"over HTTP was slow: /v1/tree/large .* traceparent=" + trace),
-            ("a.log", r"a request was slow: PUT /large .* forwarded=yes traceparent=" + trace),
-            ("[bc].log", r"a request was slow: PUT /large .* \(a member\) .* traceparent=" + trace)]
+            ("a.log", r"slow request: PUT /large .* forwarded=yes traceparent=" + trace),
+            ("[bc].log", r"slow request: PUT /large .* \(a member\) .* traceparent=" + trace)]
 for _ in range(100):
     put(trace)
     expected = [(names, line) for names, line in expected if not re.search(line, log(names))]

@@ -32,7 +32,7 @@ ENSEMBLE_SECURE=yes
 ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR
-! grep 'warning.*dial again' "$ENSEMBLE_DIR"/?.log || fail "a healthy first start logs refusals"
+! grep 'warning.*\(dial again\|: reconnect\)' "$ENSEMBLE_DIR"/?.log || fail "a healthy first start logs refusals"
 until_true transfers b c a
 until_true leads c
 ensemble_user ann read /app

@@ -19,7 +19,7 @@ agree
 
 event "a join by snapshot"
 add_member d voter
-has "$ENSEMBLE_DIR/d.log" 'the database of member .* is in use here' || fail "d has not used a snapshot"
+has "$ENSEMBLE_DIR/d.log" 'now using the snapshot from member' || fail "d has not used a snapshot"
 check d
 
 address=$(member_field b peer_address)

@@ -68,8 +68,8 @@ refused 1 'joined already' joins second
 alone=$!
 until_true grep -q ' started: ' "$ENSEMBLE_DIR/alone.log"
 kill "$alone" && wait "$alone"
-refused 1 'a member that founded one' joins alone
-refused 0 'a member that founded one' joins alone -n
+refused 1 'an initial member of an ensemble' joins alone
+refused 0 'an initial member of an ensemble' joins alone -n
 
 # ---- learning, voting, moving ----
 

@@ -50,7 +50,7 @@ mv "$ENSEMBLE_DIR/copy" "$ENSEMBLE_DIR/$older"
 member_start "$third"
 member_start "$older"
 member_ends "$older"
-reason="the disk of member $older was put back to an earlier state"
+reason="the disk of member $older was rolled back to an earlier state"
 grep -q "stopping: $reason.*DAMAGE" "$ENSEMBLE_DIR/$older.log" ||
 	fail "no reason: $(tail -n 3 "$ENSEMBLE_DIR/$older.log")"
 exits 7 synod status >/dev/null # one member is no quorum

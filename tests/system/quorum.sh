@@ -52,5 +52,5 @@ last=${followers[0]}
 until_true grep -q 'no leader with a quorum' "$ENSEMBLE_DIR/$last.log"
 exits 7 synod status >/dev/null
 member_start "$leader"
-until_true grep -q 'a leader with a quorum is in touch again' "$ENSEMBLE_DIR/$last.log"
+until_true grep -q 'contact with a leader restored' "$ENSEMBLE_DIR/$last.log"
 until_true says '; 1 not participating; 0 more may fail;'

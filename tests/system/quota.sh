@@ -22,7 +22,7 @@ times() {
 }
 
 has_tried_again() {
-	[ "$(times 'the database is open again')" -ge 4 ]
+	[ "$(times 'reopened the database')" -ge 4 ]
 }
 
 is_refused() {
@@ -48,7 +48,7 @@ until_true [ ! -e "$ENSEMBLE_DIR/a/ballast" ] # what was held back is for this
 
 rm "$ENSEMBLE_DIR/a.used-up"
 until_true synod --timeout 5 put /grow x
-until_true grep -q 'committed again' "$ENSEMBLE_DIR/a.log"
+until_true grep -q 'commits have resumed' "$ENSEMBLE_DIR/a.log"
 until_true [ -e "$ENSEMBLE_DIR/a/ballast" ]
 member_kill a
 member_start a

@@ -20,7 +20,7 @@ quota() {
 all_have_warned() {
 	local name
 	for name in a b c; do
-		grep -q 'quota is nearly used up path=/team ' "$ENSEMBLE_DIR/$name.log" || return
+		grep -q 'quota is nearly exhausted path=/team ' "$ENSEMBLE_DIR/$name.log" || return
 	done
 }
 

@@ -32,7 +32,7 @@ before=$(token)
 "$SYNOD_BIN/synod" -e "$ENDPOINTS" watch /later >"$ENSEMBLE_DIR/watched" 2>/dev/null &
 watch=$!
 ensemble_agrees 30 || fail "the members do not agree"
-recover 1 'another synodd uses this data directory' --yes
+recover 1 'the data directory is in use by another synodd' --yes
 
 # One is gone, which an ensemble bears: there is nothing to recover.
 member_kill a

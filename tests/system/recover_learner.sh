@@ -57,5 +57,5 @@ member_start a
 until_true has "$ENSEMBLE_DIR/a.log" 'started: name=a'
 member_kill a
 exits 1 "${MEMBER_COMMAND[@]}" --recover --yes >"$out/recover" 2>&1
-has "$out/recover" "holds none of the ensemble's data" || fail "not refused: $(cat "$out/recover")"
+has "$out/recover" "contains none of the ensemble's data" || fail "not refused: $(cat "$out/recover")"
 echo "a learner becomes a new ensemble, and its certificates stay in place"

@@ -106,7 +106,7 @@ all_agree
 granted=$(token_of_waiter)
 [ "$granted" -gt "$token" ] || fail "the waiting lease got token $granted after the second restore, not one above $token"
 [ "$granted" -lt "$again" ] || fail "the late member began at its own slot"
-! has "$ENSEMBLE_DIR/a.log" 'fetching that of' || fail "the late member did not use its backup"
+! has "$ENSEMBLE_DIR/a.log" 'fetching a snapshot from' || fail "the late member did not use its backup"
 [ -z "$(find "$ENSEMBLE_DIR" -name 'restore-vote*')" ] || fail "a finished restore left its vote file"
 
 # In an ensemble of another lineage, the lease's id would be that of another client's lease.

@@ -57,13 +57,13 @@ member_stop a
 damage_table meta
 member_start a
 serves_the_value a
-has "$log" 'it is set aside' || fail "the damage was not reported: $(cat "$log")"
+has "$log" 'moving the database aside' || fail "the damage was not reported: $(cat "$log")"
 member_stop a
 
 # A directory without promise files is not empty.
 rm "$data"/promise*
 cp "$data/namespace.db" "$out/before"
-start_fails 'holds a member already' --restore "$backup"
+start_fails 'already contains a member' --restore "$backup"
 cmp "$data/namespace.db" "$out/before"
 
 # Backups that were edited, or are being edited.
@@ -100,10 +100,10 @@ mv "$data" "$out/restored"
 # The journal of a restored member begins after the backup, so it cannot replace the database.
 use_data "$out/restored"
 damage_table meta
-start_fails 'the journal begins later: restore the newest backup'
+start_fails 'the journal has been trimmed: restore the newest backup'
 use_data "$out/restored"
 rm "$data"/namespace.db*
-start_fails 'the database has only slot 0: put back namespace.db'
+start_fails 'the database ends at slot 0: put the current namespace.db back'
 cp "$out/restored"/namespace.db* "$data"
 member_start a
 serves_the_value a
@@ -119,15 +119,15 @@ mv "$data" "$out/unfinished"
 
 use_data "$out/unfinished"
 rm "$data/restore-vote"
-start_fails 'unfinished restore whose file restore-vote is missing or damaged'
+start_fails 'unfinished restore whose file restore-vote is missing or corrupt'
 use_data "$out/unfinished"
 printf X | dd of="$data/restore-vote" conv=notrunc status=none
-start_fails 'unfinished restore whose file restore-vote is missing or damaged'
+start_fails 'unfinished restore whose file restore-vote is missing or corrupt'
 use_data "$out/unfinished"
 rm "$data"/namespace.db*
-start_fails 'unfinished restore whose file namespace.db is missing or damaged'
+start_fails 'unfinished restore whose file namespace.db is missing or corrupt'
 use_data "$out/unfinished"
-ENSEMBLE_PEERS=$ENSEMBLE_PEERS,c=127.0.0.1:$(free_port) start_fails 'was restored for other peers'
+ENSEMBLE_PEERS=$ENSEMBLE_PEERS,c=127.0.0.1:$(free_port) start_fails 'was restored with a different peer list'
 
 # With intact files, the restore finishes.
 use_data "$out/unfinished"

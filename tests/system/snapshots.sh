@@ -56,8 +56,8 @@ member_kill "$receiver"
 rm "$ENSEMBLE_DIR/$receiver"/namespace.db*
 member_start "$receiver"
 for pause in 0 0.05 0.1 0.2 0.4 0.8; do
-	begun=$(says "$receiver" ': fetching that of member')
-	until_true eval "says_again $receiver ': fetching that of member' $begun || has $ENSEMBLE_DIR/$receiver.log 'is in use here'"
+	begun=$(says "$receiver" ': fetching a snapshot from member')
+	until_true eval "says_again $receiver ': fetching a snapshot from member' $begun || has $ENSEMBLE_DIR/$receiver.log 'now using the snapshot'"
 	sleep "$pause"
 	for name in "$receiver" "$sender"; do
 		member_kill "$name"
@@ -65,7 +65,7 @@ for pause in 0 0.05 0.1 0.2 0.4 0.8; do
 		sleep 0.3
 	done
 done
-until_true grep -q 'is in use here\|has taken its place' "$ENSEMBLE_DIR/$receiver.log"
+until_true grep -q 'now using the snapshot\|installed the snapshot' "$ENSEMBLE_DIR/$receiver.log"
 ensemble_agrees 60 || fail "no agreement after a lost database: $(tail -n 5 "$ENSEMBLE_DIR/$receiver.log")"
 
 # Away for longer than the journal is kept.
@@ -83,7 +83,7 @@ for name in a b c; do # the others have the newest slots in memory until then
 	until_true synod get /first
 done
 member_start "$away"
-until_true grep -q 'nobody keeps what follows: fetching that of member' "$ENSEMBLE_DIR/$away.log"
+until_true grep -q 'no member still has the following slots: fetching a snapshot from member' "$ENSEMBLE_DIR/$away.log"
 ensemble_agrees 60 || fail "no agreement after an absence: $(tail -n 5 "$ENSEMBLE_DIR/$away.log")"
 
 kill -INT "$writer"

@@ -101,7 +101,7 @@ a_second_process_on_the_same_directory_is_refused(void **state)
 	assert_true(ensemble_start_all(&ensemble));
 	put_some(&ensemble, 1);
 	assert_int_equal(run_member(&other, 0, "a", ensemble.members[0].data), 1);
-	assert_says("another synodd uses this data directory");
+	assert_says("the data directory is in use by another synodd");
 	put_some(&ensemble, 1);
 	ensemble_fini(&other);
 	ensemble_fini(&ensemble);
@@ -119,7 +119,7 @@ another_name_on_the_same_directory_is_refused(void **state)
 	assert_true(ensemble_agrees(&ensemble, 30000)); /* also the slowest to start */
 	ensemble_signal(&ensemble, 0, SIGTERM);
 	assert_int_equal(run_member(&ensemble, 0, "b", ensemble.members[0].data), 1);
-	assert_says("belongs to the member \"a\"");
+	assert_says("belongs to member \"a\"");
 	ensemble_fini(&ensemble);
 }
 
@@ -190,7 +190,7 @@ a_known_member_with_an_empty_disk_is_refused_and_the_others_go_on(void **state)
 	snprintf(command, sizeof command, "rm -rf %s", ensemble.members[2].data);
 	assert_int_equal(system(command), 0);
 	assert_true(ensemble_start(&ensemble, 2));
-	wait_log(ensemble.members[2].log, "another disk than before");
+	wait_log(ensemble.members[2].log, "a different disk than before");
 	put_some(&ensemble, 10);
 	/* With one of the two others gone there is no quorum: the forgetful one must not make one.
 	 */

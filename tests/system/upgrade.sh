@@ -108,7 +108,7 @@ works "c is new"
 
 # Now everybody knows the next level.
 for _ in {1..200}; do
-	grep -q 'goes on to it' "$ENSEMBLE_DIR"/*.log && break
+	grep -q 'upgrading the ensemble to it' "$ENSEMBLE_DIR"/*.log && break
 	sleep 0.1
 done
 works "all new"
@@ -132,10 +132,10 @@ mv "$ENSEMBLE_DIR/c" "$ENSEMBLE_DIR/c.after"
 mv "$ENSEMBLE_DIR/c.before" "$ENSEMBLE_DIR/c"
 SYNOD_BIN=$RELEASED member_start c
 for _ in {1..200}; do
-	grep -q 'start synod [0-9.]* or a later version' "$ENSEMBLE_DIR/c.log" && break
+	grep -q 'upgrade it to synod [0-9.]* or later' "$ENSEMBLE_DIR/c.log" && break
 	sleep 0.1
 done
-grep -q 'start synod [0-9.]* or a later version' "$ENSEMBLE_DIR/c.log" ||
+grep -q 'upgrade it to synod [0-9.]* or later' "$ENSEMBLE_DIR/c.log" ||
 	fail "the old member is not told which version it needs"
 member_stop c || fail "c did not stop"
 rm -r "$ENSEMBLE_DIR/c"

@@ -33,7 +33,7 @@ member_start b
 until_true synod put /b new
 
 synod member demote b 2>"$ENSEMBLE_DIR/refused" && fail "c may still come back as it was"
-grep -q 'one that is gone can be replaced' "$ENSEMBLE_DIR/refused" || fail "$(cat "$ENSEMBLE_DIR/refused")"
+grep -q 'a permanently failed member can be replaced' "$ENSEMBLE_DIR/refused" || fail "$(cat "$ENSEMBLE_DIR/refused")"
 SYNOD_BIN=$RELEASED member_start c
 ensemble_agrees 30 || fail "c did not come back as it was"
 member_kill c
