@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The examples do what their comments say, with three members.
+# The examples do what their comments say, with three members.  released.sh also runs this with the examples of 0.1.0,
+# so some patterns accept their wording too.
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -63,7 +64,7 @@ expect bob 'bob leads'
 run carol "$SYNOD_BIN/examples/election" carol
 carol=$pid
 kill -TERM "$bob"
-expect bob 'does not lead any more'
+expect bob 'is no longer the leader\|does not lead any more'
 expect carol 'carol leads'
 kill -TERM "$carol"
 wait "$bob" "$carol"
@@ -77,7 +78,7 @@ expect config '/example/config/colour = blue'
 expect config '/example/config/sizes/large = 12'
 expect config '/example/config/colour = green'
 "$SYNOD_BIN/synod" delete /example/config/colour >/dev/null
-expect config '/example/config/colour is gone'
+expect config '/example/config/colour \(was deleted\|is gone\)'
 kill -TERM "$pid"
 wait "$pid"
 
@@ -87,15 +88,15 @@ one=$pid
 expect one '/example/group/one'
 run two "$SYNOD_BIN/examples/membership" two
 two=$pid
-expect one 'came: /example/group/two'
+expect one '\(joined\|came\): /example/group/two'
 expect two '/example/group/one'
 run three "$SYNOD_BIN/examples/membership" three
 three=$pid
-expect one 'came: /example/group/three'
+expect one '\(joined\|came\): /example/group/three'
 kill -TERM "$two"
-expect one 'went: /example/group/two (closed)'
+expect one '\(left\|went\): /example/group/two (closed)'
 kill -KILL "$three"
-expect one 'went: /example/group/three (expired)'
+expect one '\(left\|went\): /example/group/three (expired)'
 kill -TERM "$one"
 wait "$one" "$two"
 
