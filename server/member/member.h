@@ -139,7 +139,7 @@ struct member_options {
  * when new), scan the journal, listen, and start.  On failure the error and, in
  * WHY (MEMBER_WHY_SIZE bytes), what was wrong and what to do.
  */
-int member_new(const struct member_options *options, struct member **member, char *why);
+int member_new(const struct member_options *options, struct member **result, char *why);
 
 /*
  * Begin to hand over leadership and then to close the network.  The actors keep running until
