@@ -1,15 +1,13 @@
 /*
- * A configuration that follows the ensemble: every node below /example/config is a
- * setting.
+ * Live configuration: every node below /example/config is a setting.
  *
  *     ./configuration &
  *     synod put -p /example/config/colour green
  *
- * One watch tells the present state first, and then every change, in order, none
- * missing and none twice, whatever happens to connections and members.  Only when
- * the program was away for so long that the history is gone, a new state comes
- * instead of the changes: "forget what you knew".  So a state and a change are all that
- * has to be understood; there is no reading and no race between reading and watching.
+ * One watch delivers the current state, then every change once and in order, across
+ * reconnects and leader changes.  If the program was disconnected for so long that the
+ * history is gone, it receives a new state that replaces the old one.  The program therefore
+ * handles only states and changes, and there is no race between reading and watching.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -48,7 +46,7 @@ on_event(const struct synod_event *event)
 			const struct synod_change *change = &event->changes[i];
 
 			if (change->kind == SYNOD_DELETED)
-				printf("%s is gone: back to its default\n", change->path);
+				printf("%s was deleted: using the default\n", change->path);
 			else
 				apply(change->path, change->data);
 		}
@@ -79,7 +77,7 @@ main(void)
 	if (error == SYNOD_OK)
 		error = synod_watch_open(synod, CONFIG, &options, &watch);
 	while (error == SYNOD_OK && !should_stop) {
-		/* Wait in turns of half a second, so that a signal is noticed. */
+		/* Wake up twice a second to check for a signal. */
 		error = synod_watch_next(watch, 500, &event);
 		if (error == SYNOD_OK)
 			on_event(event);
@@ -88,6 +86,6 @@ main(void)
 	}
 	if (error != SYNOD_OK)
 		fprintf(stderr, "%s: %s\n", CONFIG, synod_error_text(error));
-	synod_close(synod); /* with its watch */
+	synod_close(synod); /* also closes the watch */
 	return error != SYNOD_OK;
 }

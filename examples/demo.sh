@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# What Synod does, on real input, explained as it happens: `make demo`.
+# A narrated demonstration of replication and failover: `make demo`.
 #
-# Three members on loopback; the machine's own files loaded into the namespace
-# and compared byte by byte; the leader killed while a writer goes on; the dead
-# member brought back.  Ends non-zero if anything was lost.
+# Starts three members on loopback, imports this machine's files and compares them byte
+# by byte, kills the leader during writes, and restarts it.  Exits with a non-zero status
+# if any data was lost.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 : "${SYNOD_BIN:=$PWD/build/release}"
 export SYNOD_BIN
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
-ENSEMBLE_SECURE=no # the demo shows a first, open ensemble
+ENSEMBLE_SECURE=no # the demo uses the default settings
 
 readonly GAP_SECONDS=8
 step=0
@@ -32,7 +32,7 @@ indent() {
 	sed 's/^/   | /'
 }
 
-lost() {
+fail() {
 	printf '\n%sFAILED:%s %s\n' "$bold" "$plain" "$1"
 	[ -z "$ENSEMBLE_DIR" ] || tail -n 5 "$ENSEMBLE_DIR"/*.log 2>/dev/null | indent
 	exit 1
@@ -46,7 +46,7 @@ synod() {
 	"$SYNOD_BIN/synod" -e "$ENDPOINTS" "$@"
 }
 
-# Another member than the one that leads: what it answers has come to it through Paxos.
+# Prints the name of a follower, which has received its data through replication.
 follower() {
 	local name leader
 	leader=$(ensemble_leader)
@@ -58,28 +58,27 @@ follower() {
 start_three() {
 	local started
 	say "Start three members: a, b and c." \
-		"Each is a process with a data directory of its own; they agree through Paxos." \
-		"Two of the three are a majority: the loss of any one is borne."
+		"Each is a process with its own data directory; they replicate with Paxos." \
+		"Two members are a quorum, so the ensemble tolerates one failure."
 	started=$(date +%s%N)
-	ensemble_start a b c || lost "the members did not start"
+	ensemble_start a b c || fail "the members did not start"
 	leader=$(ensemble_leader)
-	echo "   all three serve after $(seconds_since "$started") s; they have elected $leader:"
+	echo "   all three are ready after $(seconds_since "$started") s; the leader is $leader:"
 	ensemble_status | indent
 }
 
-# Programs change their files, also now: what is loaded and compared later is a copy.
+# The files may change during the demo, so it imports and compares a copy.
 copy() {
 	local files=$ENSEMBLE_DIR/files$1
 	mkdir -p "${files%/*}"
 	cp -a "$1" "${files%/*}" 2>"$ENSEMBLE_DIR/uncopied" || true
 	if [ -s "$ENSEMBLE_DIR/uncopied" ]; then
-		echo "   | left out: $(wc -l <"$ENSEMBLE_DIR/uncopied") that this user may not read"
+		echo "   | skipped $(wc -l <"$ENSEMBLE_DIR/uncopied") files that this user cannot read"
 	fi
 }
 
-# What was left out because it cannot be a node is named and counted, and no loss; anything else that
-# the command complains of is.
-only_left_out() {
+# True if the only errors are about files that were skipped because they cannot be stored as nodes.
+only_skipped() {
 	! grep '^synod: ' "$1" | grep -qv ': not \(imported\|compared\): '
 }
 
@@ -89,9 +88,9 @@ load() {
 	copy "$1"
 	synod import --skip-large --skip-invalid "$ENSEMBLE_DIR/files$1" "$1" >"$ENSEMBLE_DIR/import" 2>&1 || status=$?
 	grep -v '^synod: ' "$ENSEMBLE_DIR/import" | indent
-	if [ "$status" != 0 ] && ! only_left_out "$ENSEMBLE_DIR/import"; then
+	if [ "$status" != 0 ] && ! only_skipped "$ENSEMBLE_DIR/import"; then
 		grep '^synod: ' "$ENSEMBLE_DIR/import" | indent
-		lost "import of $1"
+		fail "import of $1"
 	fi
 }
 
@@ -103,38 +102,38 @@ load_files() {
 	trees=(/etc)
 	[ "$(count_nodes)" -ge 3000 ] || trees+=(/usr/share/doc)
 	[ "$(count_nodes)" -ge 3000 ] || trees+=(/usr/include)
-	say "Load this machine's own files (${trees[*]}) into the namespace." \
-		"A directory becomes a node, a file a node with the file's bytes." \
-		"Each write is answered when a majority has it on disk." \
-		"Links, devices and files above 1 MiB are left out and counted."
+	say "Import this machine's files (${trees[*]}) into the namespace." \
+		"Each directory becomes an empty node, and each file a node with the file's contents." \
+		"Each write is acknowledged once a majority has it on disk." \
+		"Links, devices and files larger than 1 MiB are skipped and counted."
 	local tree
 	for tree in "${trees[@]}"; do
 		load "$tree"
 	done
-	ensemble_agrees 60 || lost "the members did not come to the same state"
+	ensemble_agrees 60 || fail "the members did not reach the same state"
 }
 
 compare_files() {
 	local other tree
 	other=$(follower)
-	say "Read everything back from $other, which does not lead, and compare every byte." \
-		"What it has, it has learnt from $(ensemble_leader); it answers from its own database."
+	say "Read everything back from the follower $other, and compare every byte." \
+		"It replicated the data from $(ensemble_leader), and serves these reads from its own database."
 	for tree in "${trees[@]}"; do
 		"$SYNOD_BIN/synod" -e "${MEMBER_CLIENTS[$other]}" import --compare --consistency local \
 			--skip-large --skip-invalid "$ENSEMBLE_DIR/files$tree" "$tree" >"$ENSEMBLE_DIR/compare" 2>&1
 		grep -v '^synod: ' "$ENSEMBLE_DIR/compare" | indent
 		grep -q ': no differences' "$ENSEMBLE_DIR/compare" ||
-			{ indent <"$ENSEMBLE_DIR/compare"; lost "$tree differs from what was loaded"; }
-		only_left_out "$ENSEMBLE_DIR/compare" || { indent <"$ENSEMBLE_DIR/compare"; lost "comparison of $tree"; }
+			{ indent <"$ENSEMBLE_DIR/compare"; fail "$tree differs from what was imported"; }
+		only_skipped "$ENSEMBLE_DIR/compare" || { indent <"$ENSEMBLE_DIR/compare"; fail "comparison of $tree"; }
 	done
 }
 
 kill_the_leader() {
 	local pid
 	leader=$(ensemble_leader)
-	say "Kill the leader while a writer goes on." \
-		"A writer writes without pause for $GAP_SECONDS s, one write after the other, and notes" \
-		"each one that was acknowledged.  After 2 s the leader, $leader, gets SIGKILL."
+	say "Kill the leader while a client is writing." \
+		"The client writes continuously for $GAP_SECONDS s, one write at a time, and records" \
+		"every acknowledged write.  After 2 s the leader, $leader, gets SIGKILL."
 	synod bench gap --seconds "$GAP_SECONDS" --record "$ENSEMBLE_DIR/acknowledged" \
 		>"$ENSEMBLE_DIR/gap" 2>&1 &
 	writer=$!
@@ -142,45 +141,45 @@ kill_the_leader() {
 	pid=${MEMBER_PID[$leader]}
 	member_kill "$leader"
 	echo "   killed $leader (process $pid)"
-	wait "$writer" || { indent <"$ENSEMBLE_DIR/gap"; lost "the writer did not get through"; }
+	wait "$writer" || { indent <"$ENSEMBLE_DIR/gap"; fail "the writing client failed"; }
 	dead=$leader
 	leader=$(ensemble_leader)
 	if [ -z "$leader" ] || [ "$leader" = "$dead" ]; then
-		lost "nobody took over"
+		fail "no new leader was elected"
 	fi
-	echo "   $leader leads now.  What the writer saw:"
+	echo "   $leader is the new leader.  The client measured:"
 	indent <"$ENSEMBLE_DIR/gap"
 }
 
-bring_it_back() {
+restart_the_member() {
 	local started
-	say "Start $dead again." \
-		"It reads its journal, learns from $leader what it has missed, and applies it." \
-		"The hash of its whole state must then be that of the others."
+	say "Restart $dead." \
+		"It replays its journal and fetches the writes that it missed from $leader." \
+		"Its state hash must then equal that of the other members."
 	started=$(date +%s%N)
 	member_start "$dead"
-	ensemble_agrees 60 || { ensemble_status | indent; lost "$dead did not catch up"; }
+	ensemble_agrees 60 || { ensemble_status | indent; fail "$dead did not catch up"; }
 	echo "   caught up after $(seconds_since "$started") s:"
 	ensemble_status | indent
-	ensemble_status --timeout 30 --json >"$ENSEMBLE_DIR/status" || lost "status"
+	ensemble_status --timeout 30 --json >"$ENSEMBLE_DIR/status" || fail "status"
 	hashes=$(sed 's/"state_hash"/\n&/g' "$ENSEMBLE_DIR/status" |
 		sed -n 's/^"state_hash"[^0-9a-f]*\([0-9a-f]*\).*/\1/p' | sort -u)
-	[ "$(grep -c . <<<"$hashes")" = 1 ] || lost "the state hashes differ: $hashes"
-	echo "   one hash on all three: $hashes"
+	[ "$(grep -c . <<<"$hashes")" = 1 ] || fail "the state hashes differ: $hashes"
+	echo "   all three members have the state hash: $hashes"
 }
 
 check_the_writes() {
-	say "Check every write that was acknowledged, against the restarted $dead itself."
+	say "Verify every acknowledged write by reading it from the restarted member $dead."
 	"$SYNOD_BIN/synod" -e "${MEMBER_CLIENTS[$dead]}" bench gap --check "$ENSEMBLE_DIR/acknowledged" \
-		>"$ENSEMBLE_DIR/check" 2>&1 || { indent <"$ENSEMBLE_DIR/check"; lost "an acknowledged write is gone"; }
+		>"$ENSEMBLE_DIR/check" 2>&1 || { indent <"$ENSEMBLE_DIR/check"; fail "an acknowledged write is missing"; }
 	indent <"$ENSEMBLE_DIR/check"
 }
 
 stop_all() {
 	local name
-	say "Stop the three members, and remove what was made in ${ENSEMBLE_DIR%/*}."
+	say "Stop the three members, and remove their temporary files from ${ENSEMBLE_DIR%/*}."
 	for name in a b c; do
-		member_stop "$name" || lost "$name ended with status $?"
+		member_stop "$name" || fail "$name exited with status $?"
 	done
 }
 
@@ -189,8 +188,8 @@ start_three
 load_files
 compare_files
 kill_the_leader
-bring_it_back
+restart_the_member
 check_the_writes
 stop_all
-printf '\n%sNothing that was acknowledged was lost.%s  The whole took %s s.\n' \
+printf '\n%sNo acknowledged write was lost.%s  The demo took %s s.\n' \
 	"$bold" "$plain" "$(seconds_since "$total")"

@@ -1,13 +1,12 @@
 /*
- * Leader election: of several workers one works, the others stand by.
+ * Leader election: one of several workers is active, and the others stand by.
  *
  *     ./election alice &  ./election bob &
  *
- * Leading means holding a token.  Two things keep a deposed leader from doing
- * harm.  It stops by itself when synod_election_remaining_ms() runs out, which
- * happens before anybody else can be elected.  And should it be too slow even for
- * that (stopped by a debugger, say, between the question and the write), the guard
- * makes the ensemble refuse what it writes with an old token.
+ * Two mechanisms keep a deposed leader from doing harm.  It stops working when
+ * synod_election_remaining_ms() reaches zero, which happens before another candidate
+ * can be elected.  If it is paused between that check and a write, the ensemble rejects
+ * the write, because its guard carries an old fencing token.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -25,7 +24,7 @@ on_signal(int number)
 	should_stop = 1;
 }
 
-/* One piece of work: here, to write down who did it. */
+/* Does one unit of work: records the leader's name. */
 static int
 work(struct synod *synod, struct synod_election *election, const char *name)
 {
@@ -53,17 +52,17 @@ lead(struct synod *synod, struct synod_election *election, const char *name)
 			break;
 		nanosleep(&pause, NULL);
 	}
-	printf("%s does not lead any more\n", name);
+	printf("%s is no longer the leader\n", name);
 	fflush(stdout);
 }
 
 int
 main(int argc, char **argv)
 {
-	/* A leader that dies is replaced after this time, one that resigns at once. */
+	/* A crashed leader is replaced after this time; one that resigns, at once. */
 	struct synod_options options = {.session_timeout_ms = 2000};
-	/* Waiting is done in turns of a second, so that a signal is noticed. */
-	struct synod_election_options turn = {.wait_ms = 1000};
+	/* Wake up once a second to check for a signal. */
+	struct synod_election_options campaign = {.wait_ms = 1000};
 	const char *name = argc > 1 ? argv[1] : "worker";
 	struct synod_election *election;
 	struct synod *synod;
@@ -74,12 +73,12 @@ main(int argc, char **argv)
 	error = synod_open(&options, &synod);
 	while (error == SYNOD_OK && !should_stop) {
 		error = synod_election_campaign(synod, "/example/worker/leader", name, strlen(name),
-		                                &turn, &election);
+		                                &campaign, &election);
 		if (error == SYNOD_OK) {
 			lead(synod, election, name);
 			synod_election_resign(election, 0);
 		} else if (error == SYNOD_TIMEOUT || error == SYNOD_SESSION_ENDED) {
-			error = SYNOD_OK; /* somebody else leads; or contend again */
+			error = SYNOD_OK; /* not elected yet: campaign again */
 		}
 	}
 	if (error != SYNOD_OK)

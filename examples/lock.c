@@ -1,13 +1,12 @@
 /*
- * A lock, and a write that only its holder can make: selling from a stock without
- * selling anything twice.
+ * A lock with fenced writes: sell from a stock without selling any item twice.
  *
- *     ./lock 3        sells three pieces, each under the lock
+ *     ./lock 3        sell three items, each under the lock
  *
- * The lock alone is not enough.  Its holder may be held up (a page fault, a long
- * pause) until its session has ended and the lock belongs to somebody else, and then
- * go on as if nothing had happened.  So each write carries the lock's token as a guard:
- * tokens only grow, and one that does not hold any more is refused.
+ * The lock alone is not enough.  Its holder may be paused until its session has expired
+ * and another client holds the lock, and then continue without noticing.  Each write
+ * therefore carries the lock's fencing token as a guard, and the ensemble rejects a write
+ * whose token is no longer current.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,7 +24,7 @@ report(const char *what, int error)
 	return error;
 }
 
-/* Read, decide, write: between the two nobody else may do the same. */
+/* A read-modify-write, which the lock protects from other sellers. */
 static int
 sell_one(struct synod *synod, struct synod_lock *lock)
 {
@@ -76,7 +75,7 @@ main(int argc, char **argv)
 
 	if (error != SYNOD_OK)
 		return report("open", error);
-	/* Whoever comes first fills the stock. */
+	/* The first process to run creates the stock. */
 	error = synod_create(synod, STOCK, "10", 2, &with_parents, NULL);
 	if (error == SYNOD_EXISTS)
 		error = SYNOD_OK;

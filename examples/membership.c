@@ -1,14 +1,14 @@
 /*
- * Group membership: who is there?
+ * Group membership: track which processes are alive.
  *
  *     ./membership alice &  ./membership bob &
  *
- * A member of the group is an ephemeral node, which lives as long as the session
- * that made it.  A process that ends takes its node away at once; one that dies, or is
- * cut off, after the session's timeout.  Everybody watches the group.
+ * Each process creates an ephemeral node, which lives as long as its session, and
+ * watches the group.  The node is deleted at once when the process exits cleanly, and
+ * after the session timeout when it crashes or is cut off.
  *
- * A session can end without the process ending, if nobody in the ensemble heard
- * of it for too long.  Then its node is gone, and the member has to come back.
+ * A session can also expire while its process is running, if the ensemble has not heard
+ * from it for too long.  The process must then create its node again.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -27,7 +27,7 @@ on_signal(int number)
 	should_stop = 1;
 }
 
-/* Put, not create: a node that our predecessor of the same name left behind is taken over. */
+/* Uses put, not create, to take over a node left by an earlier process with this name. */
 static int
 join(struct synod *synod, const char *name, uint64_t *session)
 {
@@ -46,7 +46,7 @@ on_event(const struct synod_event *event)
 {
 	for (size_t i = 0; i < event->node_count; i++) {
 		if (strcmp(event->nodes[i].path, GROUP) != 0)
-			printf("is here: %s\n", event->nodes[i].path);
+			printf("present: %s\n", event->nodes[i].path);
 	}
 	for (size_t i = 0; i < event->change_count; i++) {
 		const struct synod_change *change = &event->changes[i];
@@ -54,9 +54,9 @@ on_event(const struct synod_event *event)
 		if (strcmp(change->path, GROUP) == 0)
 			continue;
 		if (change->kind == SYNOD_CREATED)
-			printf("came: %s\n", change->path);
+			printf("joined: %s\n", change->path);
 		else if (change->kind == SYNOD_DELETED)
-			printf("went: %s (%s)\n", change->path, synod_cause_name(change->cause));
+			printf("left: %s (%s)\n", change->path, synod_cause_name(change->cause));
 	}
 	fflush(stdout);
 }
@@ -66,7 +66,7 @@ main(int argc, char **argv)
 {
 	struct synod_options options = {.session_timeout_ms = 2000};
 	struct synod_watch_options children = {.scope = SYNOD_WATCH_CHILDREN, .initial = true};
-	const char *name = argc > 1 ? argv[1] : "somebody";
+	const char *name = argc > 1 ? argv[1] : "unnamed";
 	const struct synod_event *event;
 	struct synod_watch *watch;
 	struct synod *synod;
@@ -79,7 +79,7 @@ main(int argc, char **argv)
 		error = synod_watch_open(synod, GROUP, &children, &watch);
 	while (error == SYNOD_OK && !should_stop) {
 		if (session == 0 || synod_session_id(synod) != session)
-			join(synod, name, &session); /* if it fails: again in the next turn */
+			join(synod, name, &session); /* retried in the next iteration */
 		error = synod_watch_next(watch, 500, &event);
 		if (error == SYNOD_OK)
 			on_event(event);

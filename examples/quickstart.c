@@ -1,18 +1,17 @@
 /*
- * The first steps with libsynod: open, put, get, list, and a write that happens
- * only if nobody else was faster.
+ * First steps with libsynod: open, put, get, list, and compare-and-swap.
  *
  *     cc quickstart.c $(pkg-config --cflags --libs synod) -o quickstart
  *     ./quickstart 127.0.0.1:7400
  *
- * Leave out the address to use $SYNOD_ENDPOINTS, or a member on this machine.
+ * Omit the address to use $SYNOD_ENDPOINTS, or a member on this machine.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include <synod/synod.h>
 
-/* What a call returns is enough to decide; its name and text are for people. */
+/* Programs act on the error code; its name, text and hint are for users. */
 static int
 report(const char *what, int error)
 {
@@ -21,7 +20,7 @@ report(const char *what, int error)
 	return 1;
 }
 
-/* Whom the library cannot reach, while it goes on trying. */
+/* Prints warnings, such as unreachable members, while the library keeps retrying. */
 static void
 warn(void *context, enum synod_log_level level, const char *text)
 {
@@ -31,9 +30,8 @@ warn(void *context, enum synod_log_level level, const char *text)
 }
 
 /*
- * Set the counter to one more than it is.  Between our reading and our writing
- * somebody else may have written: the condition on the version then refuses the
- * write, and we read again.  Nothing is lost and no lock is needed.
+ * Increments the counter without a lock.  If another client writes between the read and
+ * the write, the version condition fails and the loop reads the counter again.
  */
 static int
 count_visit(struct synod *synod)
@@ -76,18 +74,17 @@ main(int argc, char **argv)
 	struct synod_result *result;
 	struct synod *synod;
 
-	/* Returns at once: members are searched for in the background. */
+	/* Returns at once: the library connects in the background. */
 	int error = synod_open(&options, &synod);
 	if (error)
 		return report("open", error);
 
-	/* Create the node, or replace its data.  When this returns SYNOD_OK, a majority has it on
-	 * disk. */
+	/* Create the node or replace its data.  SYNOD_OK means that a majority has it on disk. */
 	error = synod_put(synod, "/quickstart/greeting", "hello", 5, &with_parents, NULL);
 	if (error)
 		return report("put /quickstart/greeting", error);
 
-	/* Only the first run creates the counter; later ones find it there. */
+	/* Only the first run creates the counter. */
 	error = synod_create(synod, "/quickstart/visits", "0", 1, NULL, NULL);
 	if (error && error != SYNOD_EXISTS)
 		return report("create /quickstart/visits", error);
@@ -95,7 +92,7 @@ main(int argc, char **argv)
 	if (error)
 		return report("count", error);
 
-	/* The children with their data, all of one revision. */
+	/* List the children and their data at one revision. */
 	error = synod_list(synod, "/quickstart", &with_data, &result);
 	if (error)
 		return report("list /quickstart", error);

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""The first steps in Python: put, get, a watch, a lock whose writes are fenced, and an error.
+"""First steps in Python: put, get, a watch, a lock whose writes are fenced, and an error.
 
     python3 quickstart.py 127.0.0.1:7400
 
-Leave out the address to use $SYNOD_ENDPOINTS, or a member on this machine.
+Omit the address to use $SYNOD_ENDPOINTS, or a member on this machine.
 """
 
 import sys
@@ -19,7 +19,7 @@ with synod.Client(sys.argv[1] if len(sys.argv) > 1 else None) as client:
         for change in next(watch).changes:
             print(change.path, change.kind, change.data)
 
-    with client.lock("/quickstart/lock") as lock:  # waits for its turn
+    with client.lock("/quickstart/lock") as lock:  # blocks until granted
         client.put("/quickstart/holder", "me", guard=lock)
         print("written under the lock with token", lock.token)
 

@@ -1,10 +1,10 @@
 /*
- * The first steps in C++17: put, get, list, a lock whose writes are fenced, and an error.
+ * First steps in C++17: put, get, list, a lock whose writes are fenced, and an error.
  *
  *     c++ -std=c++17 quickstart_cpp.cc $(pkg-config --cflags --libs synod) -o quickstart_cpp
  *     ./quickstart_cpp 127.0.0.1:7400
  *
- * Leave out the address to use $SYNOD_ENDPOINTS, or a member on this machine.
+ * Omit the address to use $SYNOD_ENDPOINTS, or a member on this machine.
  */
 #include <iostream>
 
@@ -23,7 +23,7 @@ main(int argc, char **argv)
 			std::cout << child.path << " = " << child.data.value_or("(no data)") << '\n';
 		std::cout << "/nothing " << (client.get("/nothing") ? "exists" : "does not exist") << '\n';
 
-		/* Waits for its turn, and gives the lock back at the end of the block. */
+		/* Blocks until granted, and releases the lock at the end of the scope. */
 		synodpp::lock lock(client, "/quickstart/lock");
 
 		client.put("/quickstart/holder", "me", lock.fenced());
@@ -33,5 +33,5 @@ main(int argc, char **argv)
 		std::cout << error.what() << " (" << error.name() << ")\n  " << error.hint() << '\n';
 		return error.code() == SYNOD_EXISTS ? 0 : 1;
 	}
-	return 1; /* the node was there: create() must have thrown */
+	return 1; /* not reached: create() throws because the node exists */
 }

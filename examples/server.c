@@ -1,16 +1,15 @@
 /*
- * A web server that registers itself, so that others find it: see caller.c.
+ * A web server that registers itself as a service instance; caller.c is its client.
  *
  *     ./server &  ./server &
  *
- * It listens first, on a port that the system chooses, and registers then: whoever finds
- * an instance can reach it.  The registration lives as long as the server.  If the server
- * dies, it becomes suspect after the session's timeout, which callers avoid, and goes
- * after that time once more.  If the ensemble loses the session although the server
- * lives, the library registers it again.
+ * It listens on a free port before it registers, so every instance that a client finds is
+ * reachable.  If the server crashes, its instance becomes suspect after the session timeout,
+ * so callers avoid it, and is removed after a second timeout.  If the session expires while
+ * the server is running, the library registers the instance again.
  *
- * On SIGTERM it is drained: no new calls come once everybody has noticed, and the
- * calls that are there already are finished.
+ * On SIGTERM the server drains: callers stop picking it, and it finishes the requests that
+ * still arrive.
  */
 #include <netinet/in.h>
 #include <poll.h>
@@ -32,7 +31,7 @@ on_signal(int number)
 }
 
 static int
-listen_somewhere(unsigned *port)
+listen_on_free_port(unsigned *port)
 {
 	struct sockaddr_in local = {.sin_family = AF_INET};
 	socklen_t size = sizeof local;
@@ -47,7 +46,7 @@ listen_somewhere(unsigned *port)
 }
 
 static void
-answer(int listener, unsigned port)
+serve(int listener, unsigned port)
 {
 	char request[1024], body[64], text[256];
 	int client = accept(listener, NULL, NULL);
@@ -76,7 +75,7 @@ main(void)
 
 	signal(SIGTERM, on_signal);
 	signal(SIGINT, on_signal);
-	listener.fd = listen_somewhere(&web.instance.port);
+	listener.fd = listen_on_free_port(&web.instance.port);
 	if (listener.fd < 0 || synod_open(&options, &synod) != SYNOD_OK)
 		return 1;
 	error = synod_service_register(synod, "example-web", &web, &service);
@@ -85,12 +84,12 @@ main(void)
 		fflush(stdout);
 		while (!should_stop) {
 			if (poll(&listener, 1, 200) > 0)
-				answer(listener.fd, web.instance.port);
+				serve(listener.fd, web.instance.port);
 		}
-		/* Answering goes on in a thread of its own in a server that has more to do. */
+		/* A real server would keep serving on another thread during this call. */
 		synod_service_set_health(service, SYNOD_DRAINING);
 		while (poll(&listener, 1, 500) > 0)
-			answer(listener.fd, web.instance.port);
+			serve(listener.fd, web.instance.port);
 		synod_service_deregister(service, 0);
 	} else {
 		fprintf(stderr, "register: %s\n", synod_error_text(error));

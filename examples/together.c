@@ -1,13 +1,12 @@
 /*
- * All three uses together: workers that find each other, one of them leads, and what
- * they write is fenced.
+ * Service discovery, leader election and a lock in one program.
  *
  *     ./together alice &  ./together bob &  ./together carol &
  *
- * Each registers as a worker and campaigns.  The leader hands out tasks, to whichever
- * worker the resolver picks.  A worker that gets a task does it under a lock: it counts
- * it, and the lock's token makes sure that nobody counts with a lock that was lost.
- * Kill any of them: the others notice, elect, and go on.
+ * Each process registers as a worker and campaigns.  The leader sends tasks to the workers
+ * that the resolver picks.  A worker performs a task by incrementing a counter under a lock,
+ * and the fencing token prevents a write after the lock was lost.  Kill any process: the
+ * others elect a new leader if necessary and continue.
  */
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -43,7 +42,7 @@ on_deposed(void *name, struct synod_election *election)
 }
 
 static void
-hand_out(struct synod_resolver *workers, int fd)
+send_task(struct synod_resolver *workers, int fd)
 {
 	struct sockaddr_in to = {.sin_family = AF_INET};
 	struct synod_pick pick;
@@ -108,6 +107,6 @@ main(int argc, char **argv)
 		if (poll(&tasks, 1, 50) > 0 && recv(tasks.fd, task, sizeof task, 0) > 0)
 			do_task(synod, name);
 		else if (atomic_load(&leads))
-			hand_out(workers, tasks.fd);
+			send_task(workers, tasks.fd);
 	}
 }

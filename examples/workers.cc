@@ -1,9 +1,9 @@
 /*
- * A pool of threads that take jobs from a queue, and a clean stop: none waits on, no job is lost.
+ * A thread pool that takes jobs from a queue, and shuts down cleanly without losing a job.
  *
  *     c++ -std=c++17 -pthread workers.cc $(pkg-config --cflags --libs synod) -o workers
- *     ./workers 4 100        four threads, and 100 jobs to begin with
- *     kill %1                they finish what they have in hand
+ *     ./workers 4 100 &      start four threads and enqueue 100 jobs
+ *     kill %1                each thread finishes its current job and exits
  */
 #include <csignal>
 #include <cstdio>
@@ -16,7 +16,7 @@
 
 static const char queue[] = "/example/jobs";
 
-/* Until the thread's calls are cancelled. */
+/* Processes jobs until the thread's calls are cancelled. */
 static void
 work(const synodpp::client &client, const synodpp::cancel &stop, int number)
 {
