@@ -1,0 +1,18 @@
+# Runs the commands of the README's first session, except the build; see harness.sh.
+# shellcheck shell=bash
+
+# Without --data the member would use this machine's own data directory.
+mapfile -t commands < <(sed -n '/^## First session/,/^## /s/^    \$ //p' "$TOP/README.md" |
+	sed -e '/^make /d' -e 's/^synodd /&--data data /')
+OUTPUT=session.log
+for STEP in "${commands[@]}"; do
+	# A reader takes longer to type the next command than a server takes to start.
+	case $STEP in
+	'curl localhost'*) eventually curl -f localhost:7480/readyz ;;
+	'curl http:'*) eventually curl -f localhost:8080 ;;
+	esac
+	eval "$STEP" >>"$OUTPUT" 2>&1
+done
+printed '^blue'
+printed 'with token [1-9]'
+printed synodd.log # the directory listing of the web server

@@ -1,0 +1,34 @@
+# Runs the code blocks of docs/backup.md; see harness.sh.
+# shellcheck shell=bash
+
+deploy
+synod -q put -p /app/setting before
+
+run 'Taking a backup'
+run 'Taking a backup'
+run 'Verifying a backup'
+run 'Inspecting a backup'
+printed '^/app/setting\|0\|before$'
+synod -q put /app/setting after
+
+run_on 'a b c' 'Restoring a backup'
+for name in a b c; do
+	on "$name" foreground 'Restoring a backup' 2
+done
+run 'Restoring a backup'
+for name in a b c; do
+	on "$name" interrupt
+	on "$name" again 'Restoring a backup' 4
+done
+expect '^before$' synod get /app/setting
+expect '^revision [0-9]{15} ' synod put /app/setting restored
+synod status --wait 60 >"$OUTPUT"
+
+member_kill b
+member_kill c
+on a run 'Recovering from the loss of a majority'
+on a run 'Recovering from the loss of a majority'
+on a run 'Recovering from the loss of a majority'
+expect '^restored$' synod get /app/setting
+synod -q put /app/setting recovered
+[ -d machines/a/var/lib/synod/before-recovery ]

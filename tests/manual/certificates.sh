@@ -1,0 +1,23 @@
+# Runs the code blocks of docs/certificates.md; see harness.sh.
+# shellcheck shell=bash
+
+deploy
+synod -q put /app value
+
+run 'Issuing a client certificate'
+take 'The credentials file'
+echo "$BLOCK" >ann/documented
+expect '^value$' synod --credentials ann/documented get /app
+
+cp a/a.crt old.crt
+run 'Expiry and renewal'
+exits 1 cmp a/a.crt old.crt
+on a run 'Expiry and renewal'
+run 'Renewing the CAs'
+expect '^value$' synod --credentials ann/credentials -e 10.0.0.1:7400 get /app
+
+run Revocation
+printed ^/synod/revoked/
+exits 1 prints value synod --credentials ann/credentials --timeout 2 get /app
+run Revocation
+expect '^value$' synod --credentials ann/credentials get /app

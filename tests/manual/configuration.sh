@@ -1,0 +1,30 @@
+# Runs the code blocks of docs/configuration.md; see harness.sh.
+# shellcheck shell=bash
+
+start_single_member
+
+run 'Storing and reading values'
+printed '^/app/db/port .*5432'
+run Compare-and-swap
+printed '^exit status 4$'
+expect '^5433$' synod get /app/db/port
+run 'Changing several values atomically'
+expect '^6432$' synod get /app/db/port
+
+run 'Watching for changes'
+eventually grep '"workers": 16' pool.json
+run 'Watching for changes'
+run 'Viewing the change history'
+printed 'modified .*/app/db/host .*db2'
+
+run 'Values that expire'
+expect '^ttl_ms: *3600000' synod stat /app/banner
+exits 3 synod get /app/debug
+run 'Read consistency'
+printed '^db2.example.org'
+run 'Importing and exporting files'
+expect '^6432$' synod get /staging/db/port
+
+build 'Watching configuration in C'
+./program >events.log &
+eventually grep 'at revision [1-9]' events.log

@@ -1,0 +1,31 @@
+# Runs the code blocks of docs/getting-started.md; see harness.sh.
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # the page's blocks set variables
+
+run 'Starting a member'
+run 'Writing and reading a node'
+printed '^blue'
+run 'Writing and reading a node'
+printed '^blue'
+
+run 'Watching for changes'
+events=$OUTPUT
+eventually grep 'state .*/config/colour .*blue' "$events"
+run 'Watching for changes'
+eventually grep 'modified .*/config/colour .*green' "$events"
+run 'Watching for changes'
+
+run 'Registering and finding a service'
+printed 'synodd.log' # the directory listing of the web server
+exits 143 wait "$web"
+run 'Taking a lock and electing a leader'
+printed 'with token [1-9]'
+printed 'is the leader'
+run 'Stopping the member'
+
+run 'Running three members on one machine'
+run 'Running three members on one machine'
+printed '^again'
+run 'Running three members on one machine'
+wait "$b"
+wait "$c"

@@ -1,0 +1,20 @@
+# Runs the code blocks of docs/libraries.md; see harness.sh.
+# shellcheck shell=bash
+
+start_single_member
+
+build 'Connecting from C'
+expect '^OK$' ./program
+expect '^world$' synod get /hello
+
+build 'Cancelling blocked calls'
+timeout 60 ./program
+
+build C++
+expect '^blue$' ./program
+expect '^done$' synod get /report
+
+take Python
+SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=$TOP/client/python "${SYNOD_PYTHON[@]}" -B -c "$BLOCK" >"$OUTPUT" 2>&1
+printed '^10.0.0.7 8080$'
+printed /config/colour

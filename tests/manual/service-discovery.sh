@@ -1,0 +1,32 @@
+# Runs the code blocks of docs/service-discovery.md; see harness.sh.
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # the page's blocks set variables
+
+start_single_member --dns 127.0.0.1:8600
+
+run 'Registering an instance'
+run 'Registering an instance'
+expect '10.0.0.7:5432' synod resolve db --wait 60
+run 'Finding instances'
+printed '^127.0.0.1:8080$'
+run 'Finding instances'
+printed '"web-1"'
+printed ' 8080 .*synod'
+
+run 'Draining and removing an instance'
+exits 3 synod resolve web
+expect web-1 synod resolve web --health draining
+run 'Draining and removing an instance'
+exits 143 wait "$web"
+wait "$db"
+exits 3 synod resolve db --all
+
+run 'Mass-expiry protection'
+expect '^brake_percent: *75' synod stat /services/web
+
+build 'Service discovery in C' 'pause();'
+./program &
+expect '10.0.0.7:8080' synod resolve web --wait 60
+rm program
+build 'Service discovery in C'
+expect '^called 10.0.0.7:8080$' ./program

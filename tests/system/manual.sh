@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Runs the code blocks of the manual's task pages against real members.
+# tests/manual/<page>.sh drives docs/<page>.md.
+#
+#     MANUAL_PAGES="backup locks"     only these pages
+set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+
+need_tool curl
+need_tool jq
+need_tool sqlite3
+need_tool dig bind9-dnsutils
+need_tool ip iproute2
+
+# The pages name fixed addresses and ports, so each gets a network namespace of its own.
+isolated=(unshare --net)
+"${isolated[@]}" true 2>/dev/null || isolated+=(--map-root-user)
+"${isolated[@]}" true 2>/dev/null || skip "cannot create a network namespace"
+
+logs=$(mktemp -d)
+trap 'rm -rf "$logs"' EXIT
+
+run_page() {
+	local start=$SECONDS
+	if "${isolated[@]}" bash tests/manual/harness.sh "$1" >"$logs/$1" 2>&1 </dev/null; then
+		echo "$1.md: passed in $((SECONDS - start)) s"
+		rm "$logs/$1"
+	fi
+}
+
+for page in ${MANUAL_PAGES:-deployment backup security libraries certificates upgrades monitoring troubleshooting \
+	getting-started service-discovery leader-election locks configuration limits README}; do
+	[ "$(jobs -pr | wc -l)" -lt 3 ] || wait -n || true
+	run_page "$page" &
+done
+wait
+
+# Only the logs of failed pages are left.
+! grep -rh '' "$logs"
