@@ -1,21 +1,16 @@
-/* /v1/agent and registering in /v1/catalog: what programs say of their services. */
+/* Registers and deregisters services, through /v1/agent/service and /v1/catalog. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#include "server/gateway/consul/task.h"
+#include "server/gateway/consul/service_update.h"
+#include "server/gateway/http/connection.h"
 #include "shared/base/error.h"
 #include "shared/net/address.h"
 #include "shared/net/naming.h"
 
-#define NOTE_SIZE_MAX                                                                              \
-	4096 /* of a check's output, as in Consul, and of a reason for maintenance                 \
-	      */
+/* ---- addresses ---- */
 
-/* ---- who and where ---- */
-
-/* The host of ADDRESS; "" if nobody else can reach it. */
+/* Store the host of ADDRESS, or "" if it is a wildcard or loopback address. */
 static void
 host_of(const char *address, char host[ADDRESS_HOST_MAX + 1])
 {
@@ -28,128 +23,100 @@ host_of(const char *address, char host[ADDRESS_HOST_MAX + 1])
 }
 
 static void
-own_address(const struct exchange *exchange, char host[ADDRESS_HOST_MAX + 1])
+member_address(const struct exchange *exchange, char host[ADDRESS_HOST_MAX + 1])
 {
-	host_of(exchange->door->gate.options.member, host);
+	host_of(exchange->user->client.options.member, host);
 	if (host[0] == '\0')
 		strcpy(host, "127.0.0.1");
 }
 
-/* Where the caller is; on this machine it is where the member is. */
+/* Store the client's host.  A local client gets the member's host. */
 static void
-caller_address(const struct exchange *exchange, char host[ADDRESS_HOST_MAX + 1])
+client_address(const struct exchange *exchange, char host[ADDRESS_HOST_MAX + 1])
 {
-	struct visitor *visitor = exchange->visitor;
+	struct http_connection *connection = exchange->connection;
 	char address[300] = "";
 
-	if (visitor != NULL)
-		visitor->stream->ops->peer_address(visitor->stream, address, sizeof address);
+	if (connection != NULL)
+		connection->stream->ops->peer_address(connection->stream, address, sizeof address);
 	host_of(address, host);
 	if (host[0] == '\0')
-		own_address(exchange, host);
+		member_address(exchange, host);
 }
 
-static const char *
-own_name(const struct exchange *exchange)
-{
-	return exchange->door->gate.options.name;
-}
+/* ---- services ---- */
 
-/* ---- registering ---- */
-
-/* Registered again, a service goes on with what was last said of it. */
+/* SERVICE is update->json or a part of it. */
 static void
-keep_status(struct task *task)
-{
-	const cJSON *own = cJSON_GetObjectItemCaseSensitive(task->record, "consul");
-	const cJSON *old = cJSON_GetObjectItemCaseSensitive(task->old, "consul");
-	const char *status = offer_text(old, "status");
-
-	if (!cJSON_HasObjectItem(own, "ttl_ms") || !cJSON_HasObjectItem(old, "ttl_ms") ||
-	    strcmp(offer_text(own, "check_id"), offer_text(old, "check_id")) != 0)
-		return;
-	offer_set(task->record, "status", status);
-	offer_set(task->record, "output", offer_text(old, "output"));
-	offer_judge(task->record);
-}
-
-static void
-store_registration(struct task *task)
-{
-	keep_status(task);
-	task_store(task);
-}
-
-/* SERVICE is a part of task->json, or all of it. */
-static void
-register_service(struct task *task, const cJSON *service, const char *node_address,
+register_service(struct service_update *update, const cJSON *service, const char *node_address,
                  const char *address)
 {
-	char why[400] = "";
+	char reason[400] = "";
 
-	task->record = offer_make(service, task->node, node_address, address, why);
-	if (task->record != NULL) {
-		task_find(
-			task,
-			offer_text(cJSON_GetObjectItemCaseSensitive(task->record, "consul"), "id"),
-			store_registration);
+	update->record =
+		record_from_registration(service, update->node, node_address, address, reason);
+	if (update->record != NULL) {
+		service_update_load(update, record_field(update->record, "id"),
+		                    service_update_register);
 		return;
 	}
-	consul_refuse(task->exchange, 400, "%s", why);
-	task_free(task);
+	consul_respond_error(update->exchange, 400, "%s", reason);
+	service_update_free(update);
 }
 
 void
-consul_register(struct exchange *exchange)
+consul_service_register(struct exchange *exchange)
 {
-	char address[ADDRESS_HOST_MAX + 1], own[ADDRESS_HOST_MAX + 1];
-	cJSON *json = consul_body(exchange);
-	struct task *task;
+	char address[ADDRESS_HOST_MAX + 1], node_address[ADDRESS_HOST_MAX + 1];
+	cJSON *json = consul_parse_body(exchange);
+	struct service_update *update;
 
 	if (json == NULL)
 		return;
-	caller_address(exchange, address);
-	own_address(exchange, own);
-	task = task_new(exchange, own_name(exchange));
-	task->json = json;
-	register_service(task, json, own, address);
+	client_address(exchange, address);
+	member_address(exchange, node_address);
+	update = service_update_new(exchange, NULL);
+	update->json = json;
+	register_service(update, json, node_address, address);
 }
 
 static void
-remove_registration(struct task *task)
+remove_registration(struct service_update *update)
 {
-	if (task->old != NULL)
-		task_remove(task);
+	if (update->old != NULL)
+		service_update_remove(update);
 	else
-		task_answer(task); /* what is not there is removed already */
+		service_update_respond(update); /* deregistration is idempotent */
 }
 
 void
-consul_deregister(struct exchange *exchange)
+consul_service_deregister(struct exchange *exchange)
 {
-	task_find(task_new(exchange, own_name(exchange)), consul_rest(exchange),
-	          remove_registration);
+	service_update_load(service_update_new(exchange, NULL), consul_path_suffix(exchange),
+	                    remove_registration);
 }
 
-/* ---- of other nodes ---- */
+/* ---- catalog registration ---- */
 
-/* A name of a node there is one of a member here, or looks like one. */
-static struct task *
-task_of_node(struct exchange *exchange, cJSON *json)
+/* Start an update for the Node in JSON, which follows the rules for member names.  Takes
+ * ownership of JSON.  If the name is invalid, respond and return NULL. */
+static struct service_update *
+update_for_node(struct exchange *exchange, cJSON *json)
 {
-	const char *node = offer_text(json, "Node");
-	struct task *task;
+	const char *node = consul_json_string(json, "Node");
+	struct service_update *update;
 
-	if (naming_check_name(node) != NULL || strlen(node) > OFFER_NAME_MAX) {
-		consul_refuse(exchange, 400,
-		              "Must provide node: 1 to 63 letters, digits, '.', '_' and '-'");
+	if (naming_check_name(node) != NULL || strlen(node) > SERVICE_NAME_MAX) {
+		consul_respond_error(
+			exchange, 400,
+			"Must provide node: use 1 to 63 letters, digits, '.', '_' or '-'");
 		cJSON_Delete(json);
 		return NULL;
 	}
-	task = task_new(exchange, node);
-	task->json = json;
-	task->answers_truth = true;
-	return task;
+	update = service_update_new(exchange, node);
+	update->json = json;
+	update->responds_true = true;
+	return update;
 }
 
 /* 1 for passing, 2 for warning, 3 for critical, and 0 for any other STATUS. */
@@ -169,8 +136,9 @@ worst_check(const cJSON *checks, const char *service_id)
 
 	cJSON_ArrayForEach(check, checks)
 	{
-		if (strcmp(offer_text(check, "ServiceID"), service_id) == 0 &&
-		    severity(offer_text(check, "Status")) > severity(offer_text(worst, "Status")))
+		if (strcmp(consul_json_string(check, "ServiceID"), service_id) == 0 &&
+		    severity(consul_json_string(check, "Status")) >
+		            severity(consul_json_string(worst, "Status")))
 			worst = check;
 	}
 	return worst;
@@ -184,50 +152,51 @@ first_service_id(const cJSON *checks)
 
 	cJSON_ArrayForEach(check, checks)
 	{
-		if (offer_text(check, "ServiceID")[0] != '\0')
-			return offer_text(check, "ServiceID");
+		if (consul_json_string(check, "ServiceID")[0] != '\0')
+			return consul_json_string(check, "ServiceID");
 	}
 	return "";
 }
 
-/* task->json is an array of checks.  A record holds one check, so the stored one is replaced only
- * if the request reports on it or has a worse one. */
+/* update->json is an array of checks.  A record holds one check, so the stored one is replaced
+ * only if the request reports on it or has a worse one. */
 static void
-update_catalog_check(struct task *task)
+update_catalog_check(struct service_update *update)
 {
-	const cJSON *own = cJSON_GetObjectItemCaseSensitive(task->old, "consul");
-	const cJSON *worst = worst_check(task->json, offer_text(own, "id")), *check;
-	bool replaces = severity(offer_text(worst, "Status")) > severity(offer_text(own, "status"));
-	char why[400];
+	const cJSON *worst = worst_check(update->json, record_field(update->old, "id")), *check;
+	bool replaces = severity(consul_json_string(worst, "Status")) >
+	                severity(record_field(update->old, "status"));
+	char reason[400];
 
-	cJSON_ArrayForEach(check, task->json)
+	cJSON_ArrayForEach(check, update->json)
 	{
-		const char *id = offer_text(check, "CheckID");
+		const char *id = consul_json_string(check, "CheckID");
 
-		if (strcmp(offer_text(check, "ServiceID"), offer_text(own, "id")) == 0 &&
-		    (id[0] == '\0' || strcmp(id, offer_text(own, "check_id")) == 0))
+		if (strcmp(consul_json_string(check, "ServiceID"),
+		           record_field(update->old, "id")) == 0 &&
+		    (id[0] == '\0' || strcmp(id, record_field(update->old, "check_id")) == 0))
 			replaces = true;
 	}
-	if (task->old == NULL || worst == NULL || !replaces) {
-		task_answer(task);
+	if (update->old == NULL || worst == NULL || !replaces) {
+		service_update_respond(update);
 		return;
 	}
-	task->record = cJSON_Duplicate(task->old, true);
-	if (offer_take_check(task->record, worst, why)) {
-		offer_judge(task->record);
-		task_store(task);
+	update->record = cJSON_Duplicate(update->old, true);
+	if (record_set_check(update->record, worst, reason)) {
+		record_update_state(update->record);
+		service_update_store(update);
 		return;
 	}
-	consul_refuse(task->exchange, 400, "%s", why);
-	task_free(task);
+	consul_respond_error(update->exchange, 400, "%s", reason);
+	service_update_free(update);
 }
 
 /* Apply the checks of a catalog registration that has no Service. */
 static void
-register_catalog_checks(struct task *task)
+register_catalog_checks(struct service_update *update)
 {
-	cJSON *checks = cJSON_DetachItemFromObject(task->json, "Checks");
-	cJSON *check = cJSON_DetachItemFromObject(task->json, "Check");
+	cJSON *checks = cJSON_DetachItemFromObject(update->json, "Checks");
+	cJSON *check = cJSON_DetachItemFromObject(update->json, "Check");
 
 	if (!cJSON_IsArray(checks)) {
 		cJSON_Delete(checks);
@@ -235,299 +204,62 @@ register_catalog_checks(struct task *task)
 	}
 	if (check != NULL)
 		cJSON_AddItemToArray(checks, check);
-	cJSON_Delete(task->json);
-	task->json = checks;
+	cJSON_Delete(update->json);
+	update->json = checks;
 	if (first_service_id(checks)[0] != '\0')
-		task_find(task, first_service_id(checks), update_catalog_check);
+		service_update_load(update, first_service_id(checks), update_catalog_check);
 	else
-		task_answer(task); /* a node is there as long as it offers something */
+		service_update_respond(update); /* a node exists only through its services */
 }
 
 void
 consul_catalog_register(struct exchange *exchange)
 {
-	cJSON *json = consul_body(exchange), *service;
+	cJSON *json = consul_parse_body(exchange), *service;
 	const char *address;
-	struct task *task = json != NULL ? task_of_node(exchange, json) : NULL;
+	struct service_update *update = json != NULL ? update_for_node(exchange, json) : NULL;
 
-	if (task == NULL)
+	if (update == NULL)
 		return;
-	address = offer_text(json, "Address");
+	address = consul_json_string(json, "Address");
 	service = cJSON_GetObjectItem(json, "Service");
 	if (address[0] == '\0') {
-		consul_refuse(exchange, 400, "Must provide address");
-		task_free(task);
+		consul_respond_error(exchange, 400, "Must provide address");
+		service_update_free(update);
 	} else if (!cJSON_IsObject(service)) {
-		register_catalog_checks(task);
+		register_catalog_checks(update);
 	} else {
 		cJSON *check = cJSON_DetachItemFromObject(json, "Check");
-		const char *id = offer_text(service, "ID");
+		const char *id = consul_json_string(service, "ID");
 		const cJSON *worst =
 			worst_check(cJSON_GetObjectItem(json, "Checks"),
-		                    id[0] != '\0' ? id : offer_text(service, "Service"));
+		                    id[0] != '\0' ? id : consul_json_string(service, "Service"));
 
-		if (severity(offer_text(worst, "Status")) > severity(offer_text(check, "Status"))) {
+		if (severity(consul_json_string(worst, "Status")) >
+		    severity(consul_json_string(check, "Status"))) {
 			cJSON_Delete(check);
 			check = cJSON_Duplicate(worst, true);
 		}
 		if (check != NULL)
 			cJSON_AddItemToObject(service, "Check", check);
-		register_service(task, service, address, address);
+		register_service(update, service, address, address);
 	}
 }
 
 void
 consul_catalog_deregister(struct exchange *exchange)
 {
-	cJSON *json = consul_body(exchange);
-	struct task *task = json != NULL ? task_of_node(exchange, json) : NULL;
+	cJSON *json = consul_parse_body(exchange);
+	struct service_update *update = json != NULL ? update_for_node(exchange, json) : NULL;
 
-	if (task == NULL)
+	if (update == NULL)
 		return;
-	if (offer_text(json, "ServiceID")[0] != '\0') {
-		task_find(task, offer_text(json, "ServiceID"), remove_registration);
-		return;
-	}
-	consul_refuse(exchange, 400,
-	              "ServiceID is missing: a node goes with the last of its services");
-	task_free(task);
-}
-
-/* ---- reports ---- */
-
-/* Set FIELD to TEXT, cut after a whole character so that it takes at most NOTE_SIZE_MAX bytes in
- * JSON.  A full disk or quota admits a record that turns critical only if it grows by little. */
-static void
-set_note(cJSON *record, const char *field, const char *text)
-{
-	char note[NOTE_SIZE_MAX + 1];
-	size_t size = 0;
-
-	for (size_t encoded = 0; text != NULL && text[size] != '\0'; size++) {
-		encoded += strchr("\"\\\n\r\t", text[size]) != NULL ? 2
-		           : (uint8_t)text[size] < ' '              ? 6
-		                                                    : 1;
-		if (encoded > NOTE_SIZE_MAX)
-			break;
-	}
-	while (size > 0 && ((uint8_t)text[size] & 0xc0) == 0x80)
-		size--;
-	snprintf(note, sizeof note, "%.*s", (int)size, text != NULL ? text : "");
-	offer_set(record, field, text != NULL ? note : NULL);
-}
-
-static bool
-has_news(const struct task *task)
-{
-	const cJSON *own = cJSON_GetObjectItemCaseSensitive(task->old, "consul");
-
-	return strcmp(offer_text(own, "status"), task->status) != 0 ||
-	       (uint64_t)time(NULL) * 1000 > task->modified_ms + task_forget_ms(task->old) / 2;
-}
-
-/* What was said last is written only if it is something else: the lease says the rest. */
-static void
-on_kept(void *context, int error, uint64_t lease, unsigned remaining_ms)
-{
-	struct task *task = context;
-
-	(void)lease;
-	(void)remaining_ms;
-	if (error == SYNOD_NO_LEASE)
-		task->lease = 0;
-	if (error != SYNOD_OK && error != SYNOD_NO_LEASE) {
-		exchange_fail(task->exchange, error, NULL);
-		task_free(task);
-	} else if (error == SYNOD_NO_LEASE || has_news(task)) {
-		offer_set(task->record, "status", task->status);
-		set_note(task->record, "output", task->output);
-		offer_judge(task->record);
-		task_store(task);
-	} else {
-		task_answer(task);
-	}
-}
-
-static void
-take_report(struct task *task)
-{
-	const cJSON *own = cJSON_GetObjectItemCaseSensitive(task->old, "consul");
-	const cJSON *ttl = cJSON_GetObjectItemCaseSensitive(own, "ttl_ms");
-	int error;
-
-	if (!cJSON_IsNumber(ttl)) {
-		consul_refuse(task->exchange, 500,
-		              "CheckID \"%.200s\" does not have associated TTL",
-		              consul_rest(task->exchange));
-		task_free(task);
+	if (consul_json_string(json, "ServiceID")[0] != '\0') {
+		service_update_load(update, consul_json_string(json, "ServiceID"),
+		                    remove_registration);
 		return;
 	}
-	task->record = cJSON_Duplicate(task->old, true);
-	error = lease_keep_once(task->exchange->door, task->lease, (uint64_t)ttl->valuedouble,
-	                        on_kept, task, NULL);
-	if (error != SYNOD_OK)
-		on_kept(task, error, 0, 0);
-}
-
-static void
-report(struct exchange *exchange, const char *status)
-{
-	const char *note = exchange_parameter(exchange, "note");
-	struct task *task = task_new(exchange, own_name(exchange));
-
-	task->status = status;
-	task->output = note != NULL ? note : "";
-	task_find_check(task, consul_rest(exchange), take_report);
-}
-
-void
-consul_check_pass(struct exchange *exchange)
-{
-	report(exchange, "passing");
-}
-
-void
-consul_check_warn(struct exchange *exchange)
-{
-	report(exchange, "warning");
-}
-
-void
-consul_check_fail(struct exchange *exchange)
-{
-	report(exchange, "critical");
-}
-
-void
-consul_check_update(struct exchange *exchange)
-{
-	static const char *const states[] = {"passing", "warning", "critical"};
-	cJSON *json = consul_body(exchange);
-	struct task *task;
-
-	if (json == NULL)
-		return;
-	task = task_new(exchange, own_name(exchange));
-	task->json = json;
-	task->output = offer_text(json, "Output");
-	for (size_t i = 0; i < 3; i++)
-		if (strcmp(offer_text(json, "Status"), states[i]) == 0)
-			task->status = states[i];
-	if (task->status != NULL) {
-		task_find_check(task, consul_rest(exchange), take_report);
-		return;
-	}
-	consul_refuse(exchange, 400, "Invalid check status: '%.40s'", offer_text(json, "Status"));
-	task_free(task);
-}
-
-/* ---- checks, and times without service ---- */
-
-static void
-add_check(struct task *task)
-{
-	const cJSON *own = cJSON_GetObjectItemCaseSensitive(task->old, "consul");
-	const char *id = offer_text(task->json, "CheckID"), *before = offer_text(own, "check_id");
-	char why[400];
-
-	if (task->old == NULL) {
-		consul_refuse(task->exchange, 500, "ServiceID \"%.200s\" does not exist",
-		              offer_text(task->json, "ServiceID"));
-	} else if (before[0] != '\0' && strcmp(before, id) != 0) {
-		consul_refuse(
-			task->exchange, 400,
-			"the service has the check \"%.200s\", and one is all it can have here: "
-			"report the worst to it",
-			before);
-	} else {
-		task->record = cJSON_Duplicate(task->old, true);
-		if (offer_take_check(task->record, task->json, why)) {
-			store_registration(task);
-			return;
-		}
-		consul_refuse(task->exchange, 400, "%s", why);
-	}
-	task_free(task);
-}
-
-void
-consul_check_register(struct exchange *exchange)
-{
-	cJSON *json = consul_body(exchange);
-	const char *id;
-	struct task *task;
-
-	if (json == NULL)
-		return;
-	id = offer_text(json, "CheckID")[0] ? offer_text(json, "CheckID") : offer_text(json, "ID");
-	if (id[0] == '\0')
-		id = offer_text(json, "Name");
-	if (offer_text(json, "ServiceID")[0] == '\0' || id[0] == '\0') {
-		consul_refuse(exchange, 400,
-		              "a check needs a Name, and the ServiceID of a service that was "
-		              "registered here: members are watched by each other");
-		cJSON_Delete(json);
-		return;
-	}
-	if (!cJSON_HasObjectItem(json, "CheckID"))
-		cJSON_AddStringToObject(json, "CheckID", id);
-	task = task_new(exchange, own_name(exchange));
-	task->json = json;
-	task_find(task, offer_text(json, "ServiceID"), add_check);
-}
-
-static void
-drop_check(struct task *task)
-{
-	static const char *const fields[] = {"check_id", "check_name", "notes",    "status",
-	                                     "output",   "ttl_ms",     "forget_ms"};
-
-	if (task->old == NULL) {
-		task_answer(task);
-		return;
-	}
-	task->record = cJSON_Duplicate(task->old, true);
-	for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
-		offer_set(task->record, fields[i], NULL);
-	offer_judge(task->record);
-	task_store(task);
-}
-
-void
-consul_check_deregister(struct exchange *exchange)
-{
-	task_find_check(task_new(exchange, own_name(exchange)), consul_rest(exchange), drop_check);
-}
-
-static void
-set_maintenance(struct task *task)
-{
-	const char *reason = exchange_parameter(task->exchange, "reason");
-	bool is_on = strcmp(exchange_parameter(task->exchange, "enable"), "true") == 0;
-
-	if (task->old == NULL) {
-		consul_refuse(task->exchange, 404, "Unknown service \"%.200s\"",
-		              consul_rest(task->exchange));
-		task_free(task);
-		return;
-	}
-	task->record = cJSON_Duplicate(task->old, true);
-	set_note(task->record, "maintenance",
-	         !is_on                                ? NULL
-	         : reason != NULL && reason[0] != '\0' ? reason
-	                                               : "Maintenance mode is enabled");
-	offer_judge(task->record);
-	task_store(task);
-}
-
-void
-consul_maintenance(struct exchange *exchange)
-{
-	const char *enable = exchange_parameter(exchange, "enable");
-
-	if (enable != NULL && (strcmp(enable, "true") == 0 || strcmp(enable, "false") == 0))
-		task_find(task_new(exchange, own_name(exchange)), consul_rest(exchange),
-		          set_maintenance);
-	else
-		consul_refuse(exchange, 400, "Missing value for enable: it is true or false");
+	consul_respond_error(exchange, 400,
+	                     "ServiceID is required: a node is removed with its last service");
+	service_update_free(update);
 }

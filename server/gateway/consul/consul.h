@@ -1,108 +1,86 @@
 /*
- * Consul's API, for programs that were written for it.
+ * Consul's HTTP API.  consul.def lists the routes, and docs/consul.md the differences from Consul.
  *
- * The routes are in consul.def, and docs/consul.md says what differs.  Keys are the
- * nodes of the one tree, services are records as libsynod makes them, and sessions
- * are leases.  What only Consul knows of a key stands in nodes below KEYS_PLACE, of a
- * service in its record.
+ * Keys are nodes (kv.h), services are the records that libsynod uses (service_record.h), and
+ * sessions are leases (session.c).  X-Consul-Index is a revision at which the response is valid;
+ * a request with ?index= waits for a later change (blocking_query.h).
  *
- * X-Consul-Index is a revision at which the answer is true.  Who asks with ?index= waits
- * for a change behind it, with a watch of just what the answer is made of.
+ * This header declares what all handlers use.
  */
-#ifndef SERVER_GATEWAY_HTTP_CONSUL_H
-#define SERVER_GATEWAY_HTTP_CONSUL_H
+#ifndef SERVER_GATEWAY_CONSUL_CONSUL_H
+#define SERVER_GATEWAY_CONSUL_CONSUL_H
 
 #include <cjson/cJSON.h>
 
-#include "server/gateway/http/internal.h"
+#include "server/gateway/http/api.h"
 #include "shared/protocol/path.h"
 
-#define KEYS_PLACE     "/consul/keys"
-#define SESSIONS_PLACE "/consul/sessions"
-#define AGENTS_PLACE   "/consul/agents"
-#define DATACENTER     "dc1"
-#define SESSION_SIZE   37 /* of its name, with the zero at its end */
+#define KV_METADATA_PATH "/consul/keys"
+#define SESSIONS_PATH    "/consul/sessions"
+#define AGENTS_PATH      "/consul/agents"
+#define DATACENTER       "dc1"
+#define CONSUL_PATH_SIZE (PATH_SIZE_MAX + 64)
+#define SESSION_ID_SIZE  37 /* including the terminating zero */
 
-#define PLACE_SIZE     (PATH_SIZE_MAX + 64)
+/* The field of a session's node that holds its lock-delay lease.  Responses omit it. */
+#define SESSION_DELAY_LEASE "Shadow"
 
-/* What an answer is made of: a change there ends the wait for a newer one. */
-struct interest {
-	char path[2][PLACE_SIZE]; /* "": nothing */
-	enum synod_scope scope[2];
-	bool has_prefix;         /* else everything counts */
-	char prefix[PLACE_SIZE]; /* of the keys that count */
+extern const struct http_api consul_api;
+
+struct consul_server_state {
+	atomic_size_t reserved_bytes; /* see consul_reserve_memory() */
 };
 
-typedef bool consul_interest(struct exchange *exchange, struct interest *interest);
+/* ---- requests and responses (message.c) ---- */
 
-/* ---- answers (consul.c) ---- */
+/* Return the part of the request path after the route's path, without its leading slash. */
+const char *consul_path_suffix(const struct exchange *exchange);
 
-/* In the head: REVISION, unless the wait has ended without a change. */
-void consul_index(struct exchange *exchange, uint64_t revision);
+/* Parse the body as a JSON object; an empty body is {}.  On error, respond and return NULL. */
+cJSON *consul_parse_body(struct exchange *exchange);
 
-/* With a document or JSON, which is freed, or a truth, or nothing at all. */
-void consul_answer(struct exchange *exchange, uint64_t revision, struct json_writer *document);
-void consul_answer_json(struct exchange *exchange, uint64_t revision, cJSON *json);
-void consul_answer_truth(struct exchange *exchange, bool truth);
-void consul_answer_missing(struct exchange *exchange, uint64_t revision);
+/* Return the read options for the request's consistency mode.  After a blocking query wakes up,
+ * any member that has the revision of the change can serve the read. */
+struct synod_read_options consul_read_options(const struct exchange *exchange, synod_done *done,
+                                              void *context);
 
-/* Consul's errors are texts. */
-void consul_refuse(struct exchange *exchange, unsigned status, const char *format, ...)
+/* Add SIZE bytes to *RESERVED, the memory of one response under construction.  Return false if all
+ * responses together exceed the limit.  In both cases the caller releases *RESERVED later. */
+bool consul_reserve_memory(struct user_context *user, size_t *reserved, size_t size);
+void consul_release_memory(struct user_context *user, size_t reserved);
+
+/* Set the X-Consul-* headers.  The index is REVISION, or the client's if its query timed out. */
+void consul_set_index(struct exchange *exchange, uint64_t revision);
+
+/* Send the response.  WRITER and JSON are freed. */
+void consul_respond(struct exchange *exchange, uint64_t revision, struct json_writer *writer);
+void consul_respond_json(struct exchange *exchange, uint64_t revision, cJSON *json);
+void consul_respond_bool(struct exchange *exchange, bool value);
+void consul_respond_not_found(struct exchange *exchange, uint64_t revision);
+
+/* Send an error as plain text, as Consul does.  Clients match some of Consul's messages, so keep
+ * the wording of those that imitate them. */
+void consul_respond_error(struct exchange *exchange, unsigned status, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
-/* How to read: what has woken the exchange is in any member that has the revision. */
-struct synod_read_options consul_reading(const struct exchange *exchange, synod_done *done,
-                                         void *context);
+/* ---- encodings (encoding.c) ---- */
 
-/* SIZE more bytes are kept for an answer that has *GATHERED so far.  False: there are too many, of
- * this one and all others.  What was gathered is given back with consul_release(). */
-bool consul_gather(struct door *door, size_t *gathered, size_t size);
-void consul_release(struct door *door, size_t gathered);
+/* Parse a Go duration such as "10s", "1m30s" or "1.5h". */
+bool consul_parse_duration(const char *text, uint64_t *milliseconds);
 
-/* What is behind the route's path, without the slash in front of it. */
-const char *consul_rest(const struct exchange *exchange);
+/* Convert between a lease and its session ID.  An invalid ID yields lease 0. */
+void consul_session_id(uint64_t lease, char id[SESSION_ID_SIZE]);
+uint64_t consul_session_lease(const char *id);
 
-/* The body as an object; NULL: it is none, and the exchange was answered.  An empty one is {}. */
-cJSON *consul_body(struct exchange *exchange);
+/* The caller frees the result. */
+char *consul_base64_encode(const void *data, size_t size);
 
-/* ---- words (consul_words.c) ---- */
+/* Return the string FIELD of JSON, or "".  Field names match in any letter case, as in Consul. */
+const char *consul_json_string(const cJSON *json, const char *field);
 
-/* "10s", "1m30s", "1.5h", as Go writes them.  False: it is no such. */
-bool consul_duration(const char *text, uint64_t *milliseconds);
+/* ---- route handlers ---- */
 
-/* A session's name, which looks as a UUID does, and the lease that it stands for (0: none). */
-void consul_session_name(uint64_t lease, char name[SESSION_SIZE]);
-uint64_t consul_session_lease(const char *name);
-
-/* Data as base64, to be freed. */
-char *consul_base64(const void *data, size_t size);
-
-/* ---- keys (consul_keys.c) ---- */
-
-/*
- * Where KEY is, and what only Consul knows of it: "a/b" is /a/b, and beside it stands
- * KEYS_PLACE/a/b with the children
- *
- *     !flags    a number, unless it is 0
- *     !lock     since it was first acquired; as many children were ever made as LockIndex says, and
- *               one is there, owned by the session's lease, while the key is held
- *     !delay    as long as nobody else may have it after its holder's time ran out: it hangs on a
- *               second lease of the session, which lasts longer by LockDelay
- *     !folder   the key "a/b/", with the same children of its own
- *
- * False: it is too long.
- */
-bool consul_key_places(const char *key, char node[PLACE_SIZE], char side[PLACE_SIZE]);
-
-/* Is it below a place where services and the like are kept? */
-bool consul_key_is_hidden(const char *key);
-
-/* The node at PATH was deleted at REVISION: those above it that hold nothing go, too
- * (consul_tidy.c). */
-void consul_tidy(struct door *door, const char *path, uint64_t revision);
-
-#define CONSUL(methods, path, is_below, function, interest, text)                                  \
-	void function(struct exchange *exchange);
+#define CONSUL(methods, path, has_suffix, handler, watch) void handler(struct exchange *exchange);
 #include "server/gateway/consul/consul.def"
 #undef CONSUL
 

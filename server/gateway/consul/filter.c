@@ -1,4 +1,4 @@
-/* Reads an expression and judges an entry in one go. */
+/* A recursive-descent parser that evaluates a filter expression as it reads it. */
 #include "server/gateway/consul/filter.h"
 
 #include <stdarg.h>
@@ -6,39 +6,39 @@
 #include <string.h>
 
 #define DEPTH_MAX 50
-#define WORD_MAX  256
+#define TOKEN_MAX 256
 
-struct reader {
+struct parser {
 	const char *text, *at;
 	const cJSON *entry;
-	char *why;
+	char *reason;
 	unsigned depth;
 };
 
-struct word {
+struct token {
 	enum {
-		WORD_NONE,
-		WORD_PLAIN,
-		WORD_QUOTED,
-		WORD_SIGN
+		TOKEN_END,
+		TOKEN_WORD,
+		TOKEN_STRING,
+		TOKEN_OPERATOR
 	} kind;
-	char text[WORD_MAX + 1];
+	char text[TOKEN_MAX + 1];
 };
 
 __attribute__((format(printf, 2, 3))) static bool
-wrong(struct reader *reader, const char *format, ...)
+fail(struct parser *parser, const char *format, ...)
 {
 	va_list arguments;
 
-	if (reader->why[0] != '\0')
+	if (parser->reason[0] != '\0')
 		return false;
 	va_start(arguments, format);
-	vsnprintf(reader->why, FILTER_WHY_SIZE, format, arguments);
+	vsnprintf(parser->reason, FILTER_ERROR_SIZE, format, arguments);
 	va_end(arguments);
 	return false;
 }
 
-/* ---- words ---- */
+/* ---- tokens ---- */
 
 static const char *
 skip_blanks(const char *at)
@@ -47,79 +47,79 @@ skip_blanks(const char *at)
 }
 
 static bool
-take_quoted(struct reader *reader, struct word *word)
+read_string(struct parser *parser, struct token *token)
 {
-	char quote = *reader->at++;
+	char quote = *parser->at++;
 	size_t size = 0;
 
-	word->kind = WORD_QUOTED;
-	for (; *reader->at != '\0' && *reader->at != quote && size < WORD_MAX; reader->at++) {
-		if (quote == '"' && *reader->at == '\\' && reader->at[1] != '\0')
-			reader->at++;
-		word->text[size++] = *reader->at;
+	token->kind = TOKEN_STRING;
+	for (; *parser->at != '\0' && *parser->at != quote && size < TOKEN_MAX; parser->at++) {
+		if (quote == '"' && *parser->at == '\\' && parser->at[1] != '\0')
+			parser->at++;
+		token->text[size++] = *parser->at;
 	}
-	word->text[size] = '\0';
-	if (*reader->at != quote)
-		return wrong(reader, "a text in the filter has no end, or is too long");
-	reader->at++;
+	token->text[size] = '\0';
+	if (*parser->at != quote)
+		return fail(parser, "a quoted string is unterminated or too long");
+	parser->at++;
 	return true;
 }
 
-/* The next word; of a field with its brackets. */
+/* Read the next token.  A selector includes its bracketed parts. */
 static bool
-take_word(struct reader *reader, struct word *word)
+read_token(struct parser *parser, struct token *token)
 {
 	size_t size = 0;
 
-	*word = (struct word){0};
-	reader->at = skip_blanks(reader->at);
-	if (*reader->at == '"' || *reader->at == '`')
-		return take_quoted(reader, word);
-	if (*reader->at == '\0')
+	*token = (struct token){0};
+	parser->at = skip_blanks(parser->at);
+	if (*parser->at == '"' || *parser->at == '`')
+		return read_string(parser, token);
+	if (*parser->at == '\0')
 		return true;
-	if (strchr("()", *reader->at) != NULL || strncmp(reader->at, "==", 2) == 0 ||
-	    strncmp(reader->at, "!=", 2) == 0) {
-		word->kind = WORD_SIGN;
-		size = strchr("()", *reader->at) != NULL ? 1 : 2;
+	if (strchr("()", *parser->at) != NULL || strncmp(parser->at, "==", 2) == 0 ||
+	    strncmp(parser->at, "!=", 2) == 0) {
+		token->kind = TOKEN_OPERATOR;
+		size = strchr("()", *parser->at) != NULL ? 1 : 2;
 	} else {
-		word->kind = WORD_PLAIN;
-		while (reader->at[size] != '\0' &&
-		       strchr(" \t\r\n()=!\"`[", reader->at[size]) == NULL)
+		token->kind = TOKEN_WORD;
+		while (parser->at[size] != '\0' &&
+		       strchr(" \t\r\n()=!\"`[", parser->at[size]) == NULL)
 			size++;
-		while (reader->at[size] == '[') {
-			const char *end = strchr(reader->at + size, ']');
+		while (parser->at[size] == '[') {
+			const char *end = strchr(parser->at + size, ']');
 
 			if (end == NULL)
-				return wrong(reader, "a '[' in the filter has no ']'");
-			size = (size_t)(end - reader->at) + 1;
+				return fail(parser, "missing ']' in a selector");
+			size = (size_t)(end - parser->at) + 1;
 		}
 	}
-	if (size == 0 || size > WORD_MAX)
-		return wrong(reader, "the filter cannot be read from '%.40s' on", reader->at);
-	memcpy(word->text, reader->at, size);
-	word->text[size] = '\0';
-	reader->at += size;
+	if (size == 0 || size > TOKEN_MAX)
+		return fail(parser, "syntax error at '%.40s'", parser->at);
+	memcpy(token->text, parser->at, size);
+	token->text[size] = '\0';
+	parser->at += size;
 	return true;
 }
 
 static bool
-take_if(struct reader *reader, const char *expected)
+accept_token(struct parser *parser, const char *expected)
 {
-	const char *before = reader->at;
-	struct word word;
+	const char *before = parser->at;
+	struct token token;
 
-	if (take_word(reader, &word) && word.kind != WORD_QUOTED &&
-	    strcmp(word.text, expected) == 0)
+	if (read_token(parser, &token) && token.kind != TOKEN_STRING &&
+	    strcmp(token.text, expected) == 0)
 		return true;
-	reader->at = before;
+	parser->at = before;
 	return false;
 }
 
-/* ---- fields ---- */
+/* ---- selectors ---- */
 
-/* Objects whose fields are the user's own: one that is not there is no mistake. */
+/* In maps with user-defined keys, a missing key is not an error. */
 static bool
-is_free(const cJSON *object)
+is_user_map(const cJSON *object)
 {
 	const char *name = object->string != NULL ? object->string : "";
 	size_t size = strlen(name);
@@ -128,46 +128,46 @@ is_free(const cJSON *object)
 	       (size >= 15 && strcmp(name + size - 15, "TaggedAddresses") == 0);
 }
 
-/* NAME (WORD_MAX + 1 bytes) is the next one of FIELD: up to a dot, or in brackets.  What follows.
- */
+/* Copy the next part of SELECTOR, dotted or bracketed, to NAME (TOKEN_MAX + 1 bytes).  Return
+ * the rest. */
 static const char *
-next_name(const char *field, char *name)
+next_name(const char *selector, char *name)
 {
 	bool is_quoted;
 	size_t size;
 
-	field += field[0] == '.';
-	if (field[0] != '[') {
-		size = strcspn(field, ".[");
-		memcpy(name, field, size);
+	selector += selector[0] == '.';
+	if (selector[0] != '[') {
+		size = strcspn(selector, ".[");
+		memcpy(name, selector, size);
 		name[size] = '\0';
-		return field + size;
+		return selector + size;
 	}
-	is_quoted = field[1] == '"';
-	field += 1 + is_quoted;
-	size = strcspn(field, is_quoted ? "\"" : "]");
-	memcpy(name, field, size);
+	is_quoted = selector[1] == '"';
+	selector += 1 + is_quoted;
+	size = strcspn(selector, is_quoted ? "\"" : "]");
+	memcpy(name, selector, size);
 	name[size] = '\0';
-	field += size;
-	field += is_quoted && field[0] == '"';
-	return field + (field[0] == ']');
+	selector += size;
+	selector += is_quoted && selector[0] == '"';
+	return selector + (selector[0] == ']');
 }
 
-/* NULL: there is none; if that is a mistake, WHY says so. */
+/* Return the selected value or NULL.  An invalid selector also sets the parser's error. */
 static const cJSON *
-find(struct reader *reader, const char *field)
+select_value(struct parser *parser, const char *selector)
 {
-	const cJSON *at = reader->entry;
-	const char *rest = field;
-	char name[WORD_MAX + 1];
+	const cJSON *at = parser->entry;
+	const char *rest = selector;
+	char name[TOKEN_MAX + 1];
 
 	while (at != NULL && *rest != '\0') {
 		const cJSON *object = at;
 
 		rest = next_name(rest, name);
 		at = cJSON_GetObjectItemCaseSensitive(object, name);
-		if (at == NULL && !is_free(object))
-			wrong(reader, "Selector \"%.100s\" is not valid", field);
+		if (at == NULL && !is_user_map(object))
+			fail(parser, "Selector \"%.100s\" is not valid", selector);
 	}
 	return at;
 }
@@ -187,7 +187,7 @@ equals(const cJSON *value, const char *text)
 	return strcmp(number, text) == 0;
 }
 
-/* An element of a list, a name in an object, or a part of a text. */
+/* Test for an array element, an object key or a substring. */
 static bool
 contains(const cJSON *value, const char *text)
 {
@@ -210,101 +210,102 @@ is_empty(const cJSON *value)
 	                             : cJSON_GetArraySize(value) == 0;
 }
 
-/* ---- the grammar ---- */
+/* ---- grammar ---- */
 
-static bool either(struct reader *reader);
+static bool parse_or(struct parser *parser);
 
-/* Behind a first word that is a FIELD, or a VALUE. */
+/* Parse the rest of a MATCH whose first token, a selector or a value, is FIRST. */
 static bool
-match(struct reader *reader, const struct word *first)
+parse_match(struct parser *parser, const struct token *first)
 {
-	struct word other;
-	bool is_not, result;
+	struct token other;
+	bool is_negated, result;
 
-	if (take_if(reader, "==") || take_if(reader, "!=")) {
-		is_not = reader->at[-2] == '!';
-		if (!take_word(reader, &other) || other.kind == WORD_NONE ||
-		    other.kind == WORD_SIGN)
-			return wrong(reader, "a value is missing in the filter");
-		return equals(find(reader, first->text), other.text) != is_not;
+	if (accept_token(parser, "==") || accept_token(parser, "!=")) {
+		is_negated = parser->at[-2] == '!';
+		if (!read_token(parser, &other) || other.kind == TOKEN_END ||
+		    other.kind == TOKEN_OPERATOR)
+			return fail(parser, "expected a value after the operator");
+		return equals(select_value(parser, first->text), other.text) != is_negated;
 	}
-	if (take_if(reader, "is")) {
-		is_not = take_if(reader, "not");
-		if (!take_if(reader, "empty"))
-			return wrong(reader, "'is' is followed by 'empty' or 'not empty'");
-		return is_empty(find(reader, first->text)) != is_not;
+	if (accept_token(parser, "is")) {
+		is_negated = accept_token(parser, "not");
+		if (!accept_token(parser, "empty"))
+			return fail(parser, "expected 'empty' or 'not empty' after 'is'");
+		return is_empty(select_value(parser, first->text)) != is_negated;
 	}
-	is_not = take_if(reader, "not");
-	if (take_if(reader, "in")) {
-		if (!take_word(reader, &other) || other.kind != WORD_PLAIN)
-			return wrong(reader, "a field is missing behind 'in' in the filter");
-		result = contains(find(reader, other.text), first->text);
-	} else if (take_if(reader, "contains")) {
-		if (!take_word(reader, &other) || other.kind == WORD_NONE ||
-		    other.kind == WORD_SIGN)
-			return wrong(reader, "a value is missing in the filter");
-		result = contains(find(reader, first->text), other.text);
+	is_negated = accept_token(parser, "not");
+	if (accept_token(parser, "in")) {
+		if (!read_token(parser, &other) || other.kind != TOKEN_WORD)
+			return fail(parser, "expected a selector after 'in'");
+		result = contains(select_value(parser, other.text), first->text);
+	} else if (accept_token(parser, "contains")) {
+		if (!read_token(parser, &other) || other.kind == TOKEN_END ||
+		    other.kind == TOKEN_OPERATOR)
+			return fail(parser, "expected a value after the operator");
+		result = contains(select_value(parser, first->text), other.text);
 	} else {
-		return wrong(reader,
-		             "behind '%.60s' the filter needs one of ==, !=, in, not in, contains, "
-		             "not contains, is empty and is not empty",
-		             first->text);
+		return fail(parser,
+		            "expected an operator after '%.60s': ==, !=, in, not in, contains, not "
+		            "contains, is empty or is not empty",
+		            first->text);
 	}
-	return result != is_not;
+	return result != is_negated;
 }
 
 static bool
-term(struct reader *reader)
+parse_term(struct parser *parser)
 {
-	struct word word;
+	struct token token;
 	bool result;
 
-	if (++reader->depth > DEPTH_MAX)
-		return wrong(reader, "the filter is nested too deeply");
-	if (take_if(reader, "not")) {
-		result = !term(reader);
-	} else if (take_if(reader, "(")) {
-		result = either(reader);
-		if (!take_if(reader, ")"))
-			wrong(reader, "a '(' in the filter has no ')'");
-	} else if (!take_word(reader, &word) || word.kind == WORD_NONE || word.kind == WORD_SIGN) {
-		result = wrong(reader, "the filter ends too early, or has a sign too many");
+	if (++parser->depth > DEPTH_MAX)
+		return fail(parser, "the filter is nested too deeply");
+	if (accept_token(parser, "not")) {
+		result = !parse_term(parser);
+	} else if (accept_token(parser, "(")) {
+		result = parse_or(parser);
+		if (!accept_token(parser, ")"))
+			fail(parser, "missing ')'");
+	} else if (!read_token(parser, &token) || token.kind == TOKEN_END ||
+	           token.kind == TOKEN_OPERATOR) {
+		result = fail(parser, "expected a selector, a value, 'not' or '('");
 	} else {
-		result = match(reader, &word);
+		result = parse_match(parser, &token);
 	}
-	reader->depth--;
+	parser->depth--;
 	return result;
 }
 
 static bool
-both(struct reader *reader)
+parse_and(struct parser *parser)
 {
-	bool result = term(reader);
+	bool result = parse_term(parser);
 
-	while (reader->why[0] == '\0' && take_if(reader, "and"))
-		result = term(reader) && result;
+	while (parser->reason[0] == '\0' && accept_token(parser, "and"))
+		result = parse_term(parser) && result;
 	return result;
 }
 
 static bool
-either(struct reader *reader)
+parse_or(struct parser *parser)
 {
-	bool result = both(reader);
+	bool result = parse_and(parser);
 
-	while (reader->why[0] == '\0' && take_if(reader, "or"))
-		result = both(reader) || result;
+	while (parser->reason[0] == '\0' && accept_token(parser, "or"))
+		result = parse_and(parser) || result;
 	return result;
 }
 
 bool
-consul_filter(const char *text, const cJSON *entry, char why[FILTER_WHY_SIZE])
+consul_filter_matches(const char *text, const cJSON *entry, char reason[FILTER_ERROR_SIZE])
 {
-	struct reader reader = {.text = text, .at = text, .entry = entry, .why = why};
+	struct parser parser = {.text = text, .at = text, .entry = entry, .reason = reason};
 	bool result;
 
-	why[0] = '\0';
-	result = either(&reader);
-	if (why[0] == '\0' && *skip_blanks(reader.at) != '\0')
-		wrong(&reader, "the filter cannot be read from '%.40s' on", reader.at);
-	return result && why[0] == '\0';
+	reason[0] = '\0';
+	result = parse_or(&parser);
+	if (reason[0] == '\0' && *skip_blanks(parser.at) != '\0')
+		fail(&parser, "syntax error at '%.40s'", parser.at);
+	return result && reason[0] == '\0';
 }

@@ -1,52 +1,50 @@
-/* /v1/kv: one key. */
+/* /v1/kv: get, put and delete of a single key. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/consul/deal.h"
-#include "server/gateway/consul/entry.h"
+#include "server/gateway/consul/kv_txn.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
-/* What stands beside a key comes before the keys below it, by name: so many are enough. */
-#define MARKS_MAX 16
+/* Metadata nodes sort before the keys below them, so a short listing includes them all. */
+#define METADATA_NODES_MAX 16
 
 void
-consul_add_entry(struct json_writer *document, const char *name, const struct entry *entry)
+kv_write_entry(struct json_writer *writer, const char *name, const struct kv_entry *entry)
 {
-	char session[SESSION_SIZE];
+	char session[SESSION_ID_SIZE];
 
-	json_open(document, name, '{');
-	json_number(document, "LockIndex", entry->locks);
-	json_string(document, "Key", entry->key);
-	json_number(document, "Flags", entry->flags);
-	json_string(document, "Value",
+	json_open(writer, name, '{');
+	json_number(writer, "LockIndex", entry->lock_index);
+	json_string(writer, "Key", entry->key);
+	json_number(writer, "Flags", entry->flags);
+	json_string(writer, "Value",
 	            entry->value != NULL && entry->value[0] != '\0' ? entry->value : NULL);
 	if (entry->session != 0) {
-		consul_session_name(entry->session, session);
-		json_string(document, "Session", session);
+		consul_session_id(entry->session, session);
+		json_string(writer, "Session", session);
 	}
-	json_number(document, "CreateIndex", entry->created);
-	json_number(document, "ModifyIndex", entry->modified);
-	json_close(document, '}');
+	json_number(writer, "CreateIndex", entry->created);
+	json_number(writer, "ModifyIndex", entry->modified);
+	json_close(writer, '}');
 }
 
 /* ---- reading ---- */
 
-/* A key, and what stands beside it, come in answers of their own; the least revision is true of
- * all.
- */
+/* A key and its metadata are read separately.  The response's index is the lowest revision of
+ * those reads, so a blocking query that starts from it misses no change. */
 struct lookup {
 	struct exchange *exchange;
-	char side[PLACE_SIZE];
-	struct entry entry;
+	char metadata[CONSUL_PATH_SIZE];
+	struct kv_entry entry;
 	unsigned pending;
 	uint64_t revision;
 	struct failure failure;
 };
 
 static bool
-is_there(struct lookup *lookup, const struct synod_result *result)
+accept_result(struct lookup *lookup, const struct synod_result *result)
 {
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND)
 		failure_set(&lookup->failure, result->error, result->message);
@@ -56,40 +54,40 @@ is_there(struct lookup *lookup, const struct synod_result *result)
 }
 
 static void
-settle(struct lookup *lookup)
+finish_read(struct lookup *lookup)
 {
 	struct exchange *exchange = lookup->exchange;
-	struct json_writer document = {0};
+	struct json_writer writer = {0};
 
 	if (--lookup->pending > 0)
 		return;
 	if (lookup->failure.error != SYNOD_OK) {
 		exchange_fail(exchange, lookup->failure.error, lookup->failure.why);
 	} else if (lookup->entry.value == NULL) {
-		consul_answer_missing(exchange, lookup->revision);
+		consul_respond_not_found(exchange, lookup->revision);
 	} else {
-		json_open(&document, NULL, '[');
-		consul_add_entry(&document, NULL, &lookup->entry);
-		json_close(&document, ']');
-		consul_answer(exchange, lookup->revision, &document);
+		json_open(&writer, NULL, '[');
+		kv_write_entry(&writer, NULL, &lookup->entry);
+		json_close(&writer, ']');
+		consul_respond(exchange, lookup->revision, &writer);
 	}
 	free(lookup->entry.value);
 	free(lookup);
 }
 
-typedef int reading(struct synod *synod, const char *path, const struct synod_read_options *options,
-                    struct synod_result **result);
+typedef int read_function(struct synod *synod, const char *path,
+                          const struct synod_read_options *options, struct synod_result **result);
 
 static void
-ask(struct lookup *lookup, reading *read, const char *path, synod_done *done)
+start_read(struct lookup *lookup, read_function *read, const char *path, synod_done *done)
 {
-	struct synod_read_options options = consul_reading(lookup->exchange, done, lookup);
+	struct synod_read_options options = consul_read_options(lookup->exchange, done, lookup);
 	int error;
 
 	options.with_stat = true;
 	options.with_data = read == synod_list;
-	options.limit = read == synod_list ? MARKS_MAX : 0;
-	error = read(lookup->exchange->door->gate.synod, path, &options, NULL);
+	options.limit = read == synod_list ? METADATA_NODES_MAX : 0;
+	error = read(lookup->exchange->user->client.synod, path, &options, NULL);
 	if (error == SYNOD_OK)
 		lookup->pending++;
 	else
@@ -101,33 +99,33 @@ on_holder(void *context, const struct synod_result *result)
 {
 	struct lookup *lookup = context;
 
-	is_there(lookup, result);
+	accept_result(lookup, result);
 	if (result->child_count > 0)
 		lookup->entry.session = result->children[0].stat.owner;
-	settle(lookup);
+	finish_read(lookup);
 }
 
-/* Most keys have none. */
+/* Most keys have no metadata nodes. */
 static void
-on_marks(void *context, const struct synod_result *result)
+on_metadata(void *context, const struct synod_result *result)
 {
 	struct lookup *lookup = context;
-	char path[PLACE_SIZE + 8];
+	char path[CONSUL_PATH_SIZE + 8];
 
-	is_there(lookup, result);
+	accept_result(lookup, result);
 	for (size_t i = 0; i < result->child_count; i++) {
-		const struct synod_node *mark = &result->children[i];
+		const struct synod_node *child = &result->children[i];
 
-		if (strcmp(mark->path, "!flags") == 0 && mark->data != NULL)
-			lookup->entry.flags = strtoull(mark->data, NULL, 10);
-		if (strcmp(mark->path, "!lock") != 0)
+		if (strcmp(child->path, "!flags") == 0 && child->data != NULL)
+			lookup->entry.flags = strtoull(child->data, NULL, 10);
+		if (strcmp(child->path, "!lock") != 0)
 			continue;
-		lookup->entry.locks = mark->stat.sequence;
-		snprintf(path, sizeof path, "%s/!lock", lookup->side);
-		if (mark->stat.children > 0)
-			ask(lookup, synod_list, path, on_holder);
+		lookup->entry.lock_index = child->stat.sequence;
+		snprintf(path, sizeof path, "%s/!lock", lookup->metadata);
+		if (child->stat.children > 0)
+			start_read(lookup, synod_list, path, on_holder);
 	}
-	settle(lookup);
+	finish_read(lookup);
 }
 
 static void
@@ -136,12 +134,12 @@ on_node(void *context, const struct synod_result *result)
 	struct lookup *lookup = context;
 	const struct synod_node *node = &result->node;
 
-	if (is_there(lookup, result) && node->data != NULL) {
-		lookup->entry.value = consul_base64(node->data, node->size);
+	if (accept_result(lookup, result) && node->data != NULL) {
+		lookup->entry.value = consul_base64_encode(node->data, node->size);
 		lookup->entry.created = node->stat.created;
 		lookup->entry.modified = node->stat.modified;
 	}
-	settle(lookup);
+	finish_read(lookup);
 }
 
 static void
@@ -153,48 +151,48 @@ on_raw(void *context, const struct synod_result *result)
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND) {
 		exchange_fail(exchange, result->error, result->message);
 	} else if (data.bytes == NULL) {
-		consul_answer_missing(exchange, result->revision);
+		consul_respond_not_found(exchange, result->revision);
 	} else {
-		consul_index(exchange, result->revision);
+		consul_set_index(exchange, result->revision);
 		exchange_answer(exchange, 200, "text/plain; charset=utf-8", data);
 	}
 }
 
 static void
-look_up(struct exchange *exchange, const char *node, const char *side)
+get_key(struct exchange *exchange, const char *node, const char *metadata)
 {
 	struct lookup *lookup = check_calloc(1, sizeof *lookup);
 
 	lookup->exchange = exchange;
-	lookup->entry.key = consul_rest(exchange);
-	lookup->pending = 1; /* for this function */
-	strcpy(lookup->side, side);
-	ask(lookup, synod_get, node, on_node);
-	ask(lookup, synod_list, side, on_marks);
-	settle(lookup);
+	lookup->entry.key = consul_path_suffix(exchange);
+	lookup->pending = 1; /* released at the end of this function */
+	strcpy(lookup->metadata, metadata);
+	start_read(lookup, synod_get, node, on_node);
+	start_read(lookup, synod_list, metadata, on_metadata);
+	finish_read(lookup);
 }
 
 void
 consul_kv_get(struct exchange *exchange)
 {
-	struct synod *synod = gate_synod(&exchange->door->gate);
-	const char *key = consul_rest(exchange);
-	struct synod_read_options options = consul_reading(exchange, on_raw, exchange);
-	char node[PLACE_SIZE], side[PLACE_SIZE];
+	struct synod *synod = exchange_synod(exchange);
+	const char *key = consul_path_suffix(exchange);
+	struct synod_read_options options = consul_read_options(exchange, on_raw, exchange);
+	char node[CONSUL_PATH_SIZE], metadata[CONSUL_PATH_SIZE];
 	int error = SYNOD_NO_MEMORY;
 
 	if (exchange_has(exchange, "recurse") || exchange_has(exchange, "keys")) {
-		consul_prefix_get(exchange);
+		kv_list_prefix(exchange);
 	} else if (key[0] == '\0') {
-		consul_refuse(exchange, 400, "Missing key name");
-	} else if (!consul_key_places(key, node, side) || consul_key_is_hidden(key) ||
+		consul_respond_error(exchange, 400, "Missing key name");
+	} else if (!kv_key_paths(key, node, metadata) || kv_key_is_reserved(key) ||
 	           path_check(slice_of(node), NULL) != SYNOD_OK) {
-		consul_answer_missing(exchange, 0); /* nobody can have made it */
+		consul_respond_not_found(exchange, 0); /* no such key can exist */
 	} else {
 		if (synod != NULL && exchange_has(exchange, "raw"))
 			error = synod_get(synod, node, &options, NULL);
 		else if (synod != NULL)
-			look_up(exchange, node, side), error = SYNOD_OK;
+			get_key(exchange, node, metadata), error = SYNOD_OK;
 		if (error != SYNOD_OK)
 			exchange_fail(exchange, error, NULL);
 	}
@@ -203,20 +201,20 @@ consul_kv_get(struct exchange *exchange)
 /* ---- writing ---- */
 
 static void
-on_written(struct deal *deal, uint64_t revision, bool is_done)
+on_written(struct kv_txn *txn, uint64_t revision, bool is_committed)
 {
-	const struct wish *wish = &deal->wishes[0];
+	const struct kv_op *op = &txn->ops[0];
 
 	(void)revision;
-	if (wish->is_wrong)
-		consul_refuse(deal->exchange, 500, "%s", wish->why);
+	if (op->is_invalid)
+		consul_respond_error(txn->exchange, 500, "%s", op->reason);
 	else
-		consul_answer_truth(deal->exchange, is_done);
+		consul_respond_bool(txn->exchange, is_committed);
 }
 
-/* False: a number is none, and the exchange was answered. */
+/* Parse the optional parameter NAME.  If it is invalid, respond and return false. */
 static bool
-read_number(struct exchange *exchange, const char *name, uint64_t *number)
+parse_number(struct exchange *exchange, const char *name, uint64_t *number)
 {
 	const char *text = exchange_parameter(exchange, name);
 	char *end;
@@ -226,56 +224,57 @@ read_number(struct exchange *exchange, const char *name, uint64_t *number)
 	*number = strtoull(text, &end, 10);
 	if (text[0] >= '0' && text[0] <= '9' && *end == '\0')
 		return true;
-	consul_refuse(exchange, 400, "%s is no whole number", name);
+	consul_respond_error(exchange, 400, "%s must be a non-negative integer", name);
 	return false;
 }
 
 static bool
-read_session(struct exchange *exchange, const char *name, enum wish_verb verb, struct wish *wish)
+parse_session(struct exchange *exchange, const char *name, enum kv_verb verb, struct kv_op *op)
 {
 	const char *text = exchange_parameter(exchange, name);
 
 	if (text == NULL)
 		return true;
-	wish->verb = verb;
-	wish->session = consul_session_lease(text);
-	if (wish->session != 0)
+	op->verb = verb;
+	op->session = consul_session_lease(text);
+	if (op->session != 0)
 		return true;
-	consul_refuse(exchange, 500, "invalid session \"%.60s\": PUT /v1/session/create makes one",
-	              text);
+	consul_respond_error(exchange, 500,
+	                     "invalid session \"%.60s\": create one with PUT /v1/session/create",
+	                     text);
 	return false;
 }
 
 static void
-write_key(struct exchange *exchange, enum wish_verb verb)
+write_key(struct exchange *exchange, enum kv_verb verb)
 {
-	struct deal *deal = deal_new(exchange, 1, on_written);
-	struct wish *wish = &deal->wishes[0];
+	struct kv_txn *txn = kv_txn_new(exchange, 1, on_written);
+	struct kv_op *op = &txn->ops[0];
 
-	wish->verb = verb;
-	wish->key = consul_rest(exchange);
-	wish->data = buffer_slice(&exchange->body);
-	wish->has_index = exchange_has(exchange, "cas");
-	if (read_number(exchange, "flags", &wish->flags) &&
-	    read_number(exchange, "cas", &wish->index) &&
-	    read_session(exchange, "acquire", WISH_LOCK, wish) &&
-	    read_session(exchange, "release", WISH_UNLOCK, wish))
-		deal_begin(deal);
+	op->verb = verb;
+	op->key = consul_path_suffix(exchange);
+	op->data = buffer_slice(&exchange->body);
+	op->has_index = exchange_has(exchange, "cas");
+	if (parse_number(exchange, "flags", &op->flags) &&
+	    parse_number(exchange, "cas", &op->index) &&
+	    parse_session(exchange, "acquire", KV_LOCK, op) &&
+	    parse_session(exchange, "release", KV_UNLOCK, op))
+		kv_txn_start(txn);
 	else
-		deal_free(deal);
+		kv_txn_free(txn);
 }
 
 void
 consul_kv_put(struct exchange *exchange)
 {
-	write_key(exchange, WISH_SET);
+	write_key(exchange, KV_SET);
 }
 
 void
 consul_kv_delete(struct exchange *exchange)
 {
 	if (exchange_has(exchange, "recurse"))
-		consul_prefix_delete(exchange);
+		kv_delete_prefix(exchange);
 	else
-		write_key(exchange, WISH_DELETE);
+		write_key(exchange, KV_DELETE);
 }

@@ -1,34 +1,35 @@
 /*
- * /v1/session: leases with a name.
+ * /v1/session: Consul sessions, implemented with leases.
  *
- * A session is a lease, and a node at SESSIONS_PLACE that hangs on it, whose data is what
- * Consul's clients are told of it.  The keys that it holds hang on it, too: see consul.h.
+ * A session is a lease and a node below SESSIONS_PATH that is attached to it.  The node holds the
+ * session's JSON description.  The session's locks are attached to the same lease (see kv.h).
  *
- * With a LockDelay it has a second lease, its shadow, which lasts longer by that.  So what the
- * session held stays out of reach for as long when its time runs out, and is free at once when it
- * is ended: then the shadow goes first.
+ * A session with a LockDelay has a second lease, which lasts longer by that delay and keeps the
+ * session's keys unavailable after it expires.  Destroying the session revokes that lease first, so
+ * the keys are available at once.
  */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/consul/offer.h"
-#include "server/gateway/http/annex.h"
+#include "server/gateway/consul/consul.h"
+#include "server/gateway/http/lease_renewal.h"
+#include "server/gateway/http/worker_pool.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
-#define TTL_MIN_MS   10000
-#define TTL_MAX_MS   86400000
-#define ENDLESS_MS   604740000 /* without a TTL: as long as leases can be, and a delay */
-#define DELAY_MS     15000
-#define DELAY_MAX_MS 60000
+#define TTL_MIN_MS            10000
+#define TTL_MAX_MS            86400000
+#define NO_TTL_MS             604740000 /* the longest lease, minus the longest lock delay */
+#define LOCK_DELAY_DEFAULT_MS 15000
+#define LOCK_DELAY_MAX_MS     60000
 
-struct opening {
+struct creation {
 	struct exchange *exchange;
 	cJSON *json;
-	char id[SESSION_SIZE];
-	uint64_t lease, shadow; /* 0: not granted */
+	char id[SESSION_ID_SIZE];
+	uint64_t lease, delay_lease; /* 0 until granted */
 };
 
 static uint64_t
@@ -42,21 +43,21 @@ delay_of(const cJSON *session)
 static uint64_t
 ttl_of(const cJSON *session)
 {
-	uint64_t ttl_ms = ENDLESS_MS;
-	const char *ttl = offer_text(session, "TTL");
+	uint64_t ttl_ms = NO_TTL_MS;
+	const char *ttl = consul_json_string(session, "TTL");
 
 	if (ttl[0] != '\0')
-		consul_duration(ttl, &ttl_ms);
+		consul_parse_duration(ttl, &ttl_ms);
 	return ttl_ms;
 }
 
 static void
-session_path(const char *id, char path[PLACE_SIZE])
+session_path(const char *id, char path[CONSUL_PATH_SIZE])
 {
-	snprintf(path, PLACE_SIZE, "%s/%s", SESSIONS_PLACE, id);
+	snprintf(path, CONSUL_PATH_SIZE, "%s/%s", SESSIONS_PATH, id);
 }
 
-/* ---- opening ---- */
+/* ---- create ---- */
 
 static void
 on_discarded(void *context, const struct synod_result *result)
@@ -67,116 +68,121 @@ on_discarded(void *context, const struct synod_result *result)
 
 /* The lease of a session that could not be created would count against its user's limit. */
 static void
-discard(struct opening *opening, uint64_t lease)
+discard(struct creation *creation, uint64_t lease)
 {
 	const struct synod_call call = {.done = on_discarded};
 
 	if (lease != 0)
-		synod_lease_revoke(opening->exchange->door->gate.synod, lease, &call, NULL);
+		synod_lease_revoke(creation->exchange->user->client.synod, lease, &call, NULL);
 }
 
 static void
-end_opening(struct opening *opening, int error, const char *why)
+finish_creation(struct creation *creation, int error, const char *reason)
 {
-	struct exchange *exchange = opening->exchange;
-	struct json_writer document = {0};
+	struct exchange *exchange = creation->exchange;
+	struct json_writer writer = {0};
 
 	if (error != SYNOD_OK) {
-		discard(opening, opening->lease);
-		discard(opening, opening->shadow);
-		exchange_fail(exchange, error, why);
+		discard(creation, creation->lease);
+		discard(creation, creation->delay_lease);
+		exchange_fail(exchange, error, reason);
 	} else {
-		json_open(&document, NULL, '{');
-		json_string(&document, "ID", opening->id);
-		json_close(&document, '}');
-		answer_document(exchange, 200, &document);
+		json_open(&writer, NULL, '{');
+		json_string(&writer, "ID", creation->id);
+		json_close(&writer, '}');
+		exchange_answer_json(exchange, 200, &writer);
 	}
-	cJSON_Delete(opening->json);
-	free(opening);
+	cJSON_Delete(creation->json);
+	free(creation);
 }
 
 static void
-on_named(void *context, const struct synod_result *result)
+on_stored(void *context, const struct synod_result *result)
 {
-	end_opening(context, result->error, result->message);
+	finish_creation(context, result->error, result->message);
 }
 
 static void
 on_granted(void *context, const struct synod_result *result)
 {
-	struct opening *opening = context;
-	struct synod_write_options options = {.call = {.done = on_named, .context = opening},
+	struct creation *creation = context;
+	struct synod_write_options options = {.call = {.done = on_stored, .context = creation},
 	                                      .make_parents = true,
 	                                      .kind = SYNOD_LEASED,
 	                                      .lease = result->id};
-	char path[PLACE_SIZE];
+	char path[CONSUL_PATH_SIZE];
 	char *text;
 	int error;
 
 	if (result->error != SYNOD_OK) {
-		end_opening(opening, result->error, result->message);
+		finish_creation(creation, result->error, result->message);
 		return;
 	}
-	opening->lease = result->id;
-	consul_session_name(result->id, opening->id);
-	session_path(opening->id, path);
-	cJSON_AddStringToObject(opening->json, "ID", opening->id);
-	text = cJSON_PrintUnformatted(opening->json);
+	creation->lease = result->id;
+	consul_session_id(result->id, creation->id);
+	session_path(creation->id, path);
+	cJSON_AddStringToObject(creation->json, "ID", creation->id);
+	text = cJSON_PrintUnformatted(creation->json);
 	CHECK(text != NULL);
-	error = synod_put(opening->exchange->door->gate.synod, path, text, strlen(text), &options,
-	                  NULL);
+	error = synod_put(creation->exchange->user->client.synod, path, text, strlen(text),
+	                  &options, NULL);
 	cJSON_free(text);
 	if (error != SYNOD_OK)
-		end_opening(opening, error, NULL);
+		finish_creation(creation, error, NULL);
 }
 
-/* "15s", or a number: of seconds if it is small, else of nanoseconds, as in Consul. */
+/* LockDelay is a duration such as "15s", or a number: seconds below 1000, otherwise nanoseconds,
+ * as in Consul. */
 static bool
-read_delay(const cJSON *json, uint64_t *delay_ms)
+parse_lock_delay(const cJSON *json, uint64_t *delay_ms)
 {
 	const cJSON *value = cJSON_GetObjectItem(json, "LockDelay");
 
-	*delay_ms = DELAY_MS;
-	if (cJSON_IsNumber(value) && value->valuedouble > DELAY_MAX_MS * 1e7)
-		return false; /* it may not even fit an integer */
+	*delay_ms = LOCK_DELAY_DEFAULT_MS;
+	if (cJSON_IsNumber(value) && value->valuedouble > LOCK_DELAY_MAX_MS * 1e7)
+		return false; /* the conversion below could overflow */
 	if (cJSON_IsNumber(value) && value->valuedouble >= 0)
 		*delay_ms = (uint64_t)(value->valuedouble < 1000 ? value->valuedouble * 1000
 		                                                 : value->valuedouble / 1e6);
 	else if (cJSON_IsString(value) && value->valuestring[0] != '\0' &&
-	         !consul_duration(value->valuestring, delay_ms))
+	         !consul_parse_duration(value->valuestring, delay_ms))
 		return false;
-	return *delay_ms <= DELAY_MAX_MS;
+	return *delay_ms <= LOCK_DELAY_MAX_MS;
 }
 
-/* NULL: the exchange was answered. */
+/* Build the session's description.  If the request is invalid, respond and return NULL. */
 static cJSON *
-describe(struct exchange *exchange, const cJSON *json)
+session_from_request(struct exchange *exchange, const cJSON *json)
 {
-	const char *ttl = offer_text(json, "TTL"), *behavior = offer_text(json, "Behavior");
-	const char *node = offer_text(json, "Node");
+	const char *ttl = consul_json_string(json, "TTL"),
+		   *behavior = consul_json_string(json, "Behavior");
+	const char *node = consul_json_string(json, "Node");
 	uint64_t delay_ms, ttl_ms;
 	cJSON *session;
 
 	if (ttl[0] != '\0' &&
-	    (!consul_duration(ttl, &ttl_ms) || ttl_ms < TTL_MIN_MS || ttl_ms > TTL_MAX_MS)) {
-		consul_refuse(exchange, 400,
-		              "Invalid Session TTL '%.40s', must be between [10s=24h0m0s]", ttl);
+	    (!consul_parse_duration(ttl, &ttl_ms) || ttl_ms < TTL_MIN_MS || ttl_ms > TTL_MAX_MS)) {
+		consul_respond_error(exchange, 400,
+		                     "Invalid Session TTL '%.40s', must be between [10s=24h0m0s]",
+		                     ttl);
 		return NULL;
 	}
 	if (behavior[0] != '\0' && strcmp(behavior, "release") != 0 &&
 	    strcmp(behavior, "delete") != 0) {
-		consul_refuse(exchange, 400, "Invalid Behavior setting '%.40s': release or delete",
-		              behavior);
+		consul_respond_error(exchange, 400,
+		                     "Invalid Behavior setting '%.40s': must be release or delete",
+		                     behavior);
 		return NULL;
 	}
-	if (!read_delay(json, &delay_ms)) {
-		consul_refuse(exchange, 400, "Invalid LockDelay: from 0s to 60s");
+	if (!parse_lock_delay(json, &delay_ms)) {
+		consul_respond_error(exchange, 400,
+		                     "Invalid LockDelay: must be between 0s and 60s");
 		return NULL;
 	}
 	session = cJSON_CreateObject();
-	cJSON_AddStringToObject(session, "Name", offer_text(json, "Name"));
+	cJSON_AddStringToObject(session, "Name", consul_json_string(json, "Name"));
 	cJSON_AddStringToObject(session, "Node",
-	                        node[0] ? node : exchange->door->gate.options.name);
+	                        node[0] ? node : exchange->user->client.options.name);
 	cJSON_AddNumberToObject(session, "LockDelay", (double)delay_ms * 1e6);
 	cJSON_AddStringToObject(session, "Behavior", behavior[0] ? behavior : "release");
 	cJSON_AddStringToObject(session, "TTL", ttl);
@@ -186,51 +192,51 @@ describe(struct exchange *exchange, const cJSON *json)
 }
 
 static void
-grant(struct opening *opening, uint64_t ttl_ms, synod_done *done)
+grant(struct creation *creation, uint64_t ttl_ms, synod_done *done)
 {
-	struct synod *synod = gate_synod(&opening->exchange->door->gate);
-	struct synod_call call = {.done = done, .context = opening};
+	struct synod *synod = exchange_synod(creation->exchange);
+	struct synod_call call = {.done = done, .context = creation};
 	int error = synod != NULL ? synod_lease_grant(synod, ttl_ms, &call, NULL) : SYNOD_NO_MEMORY;
 
 	if (error != SYNOD_OK)
-		end_opening(opening, error, NULL);
+		finish_creation(creation, error, NULL);
 }
 
 static void
-on_shadow(void *context, const struct synod_result *result)
+on_delay_lease_granted(void *context, const struct synod_result *result)
 {
-	struct opening *opening = context;
+	struct creation *creation = context;
 	char id[24];
 
 	if (result->error != SYNOD_OK) {
-		end_opening(opening, result->error, result->message);
+		finish_creation(creation, result->error, result->message);
 		return;
 	}
-	opening->shadow = result->id;
+	creation->delay_lease = result->id;
 	snprintf(id, sizeof id, "%" PRIu64, result->id);
-	cJSON_AddStringToObject(opening->json, SESSION_SHADOW, id);
-	grant(opening, ttl_of(opening->json), on_granted);
+	cJSON_AddStringToObject(creation->json, SESSION_DELAY_LEASE, id);
+	grant(creation, ttl_of(creation->json), on_granted);
 }
 
 void
 consul_session_create(struct exchange *exchange)
 {
-	cJSON *json = consul_body(exchange), *session;
-	struct opening *opening;
+	cJSON *json = consul_parse_body(exchange), *session;
+	struct creation *creation;
 
-	session = json != NULL ? describe(exchange, json) : NULL;
+	session = json != NULL ? session_from_request(exchange, json) : NULL;
 	cJSON_Delete(json);
 	if (session == NULL)
 		return;
-	opening = check_calloc(1, sizeof *opening);
-	*opening = (struct opening){.exchange = exchange, .json = session};
+	creation = check_calloc(1, sizeof *creation);
+	*creation = (struct creation){.exchange = exchange, .json = session};
 	if (delay_of(session) > 0)
-		grant(opening, ttl_of(session) + delay_of(session), on_shadow);
+		grant(creation, ttl_of(session) + delay_of(session), on_delay_lease_granted);
 	else
-		grant(opening, ttl_of(session), on_granted);
+		grant(creation, ttl_of(session), on_granted);
 }
 
-/* ---- reading ---- */
+/* ---- info and list ---- */
 
 static void
 add_session(cJSON *list, const struct synod_node *node, const char *wanted_node)
@@ -238,18 +244,19 @@ add_session(cJSON *list, const struct synod_node *node, const char *wanted_node)
 	cJSON *session = node->data != NULL ? cJSON_ParseWithLength(node->data, node->size) : NULL;
 
 	if (!cJSON_IsObject(session) ||
-	    (wanted_node != NULL && strcmp(offer_text(session, "Node"), wanted_node) != 0)) {
+	    (wanted_node != NULL &&
+	     strcmp(consul_json_string(session, "Node"), wanted_node) != 0)) {
 		cJSON_Delete(session);
 		return;
 	}
-	cJSON_DeleteItemFromObjectCaseSensitive(session, SESSION_SHADOW);
+	cJSON_DeleteItemFromObjectCaseSensitive(session, SESSION_DELAY_LEASE);
 	cJSON_AddNumberToObject(session, "CreateIndex", (double)node->stat.created);
 	cJSON_AddNumberToObject(session, "ModifyIndex", (double)node->stat.modified);
 	cJSON_AddItemToArray(list, session);
 }
 
 static void
-answer_sessions(struct exchange *exchange, const struct synod_result *result, const char *node)
+respond_sessions(struct exchange *exchange, const struct synod_result *result, const char *node)
 {
 	cJSON *list;
 
@@ -257,8 +264,8 @@ answer_sessions(struct exchange *exchange, const struct synod_result *result, co
 		exchange_fail(exchange, result->error, result->message);
 		return;
 	}
-	if (annex_is_for(exchange, result->child_count)) {
-		annex_send(exchange, node != NULL ? consul_session_node : consul_session_list);
+	if (worker_is_needed(exchange, result->child_count)) {
+		worker_submit(exchange, node != NULL ? consul_session_node : consul_session_list);
 		return;
 	}
 	list = cJSON_CreateArray();
@@ -266,13 +273,13 @@ answer_sessions(struct exchange *exchange, const struct synod_result *result, co
 		add_session(list, &result->node, node);
 	for (size_t i = 0; i < result->child_count; i++)
 		add_session(list, &result->children[i], node);
-	consul_answer_json(exchange, result->revision, list);
+	consul_respond_json(exchange, result->revision, list);
 }
 
 static void
 on_sessions(void *context, const struct synod_result *result)
 {
-	answer_sessions(context, result, NULL);
+	respond_sessions(context, result, NULL);
 }
 
 static void
@@ -280,20 +287,20 @@ on_sessions_of_node(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
 
-	answer_sessions(exchange, result, consul_rest(exchange));
+	respond_sessions(exchange, result, consul_path_suffix(exchange));
 }
 
 static void
 list_sessions(struct exchange *exchange, synod_done *done)
 {
-	struct synod *synod = gate_synod(&exchange->door->gate);
-	struct synod_read_options options = consul_reading(exchange, done, exchange);
+	struct synod *synod = exchange_synod(exchange);
+	struct synod_read_options options = consul_read_options(exchange, done, exchange);
 	int error = SYNOD_NO_MEMORY;
 
 	options.with_stat = options.with_data = true;
-	options.limit = annex_limit(exchange, 0);
+	options.limit = worker_read_limit(exchange, 0);
 	if (synod != NULL)
-		error = synod_list(synod, SESSIONS_PLACE, &options, NULL);
+		error = synod_list(synod, SESSIONS_PATH, &options, NULL);
 	if (error != SYNOD_OK)
 		exchange_fail(exchange, error, NULL);
 }
@@ -310,61 +317,63 @@ consul_session_node(struct exchange *exchange)
 	list_sessions(exchange, on_sessions_of_node);
 }
 
-static void
-get_session(struct exchange *exchange, synod_done *done)
+/* Read the node of the session that the path names. */
+static int
+get_session(struct exchange *exchange, const struct synod_read_options *options)
 {
-	struct synod *synod = gate_synod(&exchange->door->gate);
-	struct synod_read_options options = consul_reading(exchange, done, exchange);
-	char path[PLACE_SIZE], id[SESSION_SIZE];
-	int error = SYNOD_NO_MEMORY;
+	struct synod *synod = exchange_synod(exchange);
+	char path[CONSUL_PATH_SIZE], id[SESSION_ID_SIZE];
 
-	consul_session_name(consul_session_lease(consul_rest(exchange)), id);
+	consul_session_id(consul_session_lease(consul_path_suffix(exchange)), id);
 	session_path(id, path);
-	if (synod != NULL)
-		error = synod_get(synod, path, &options, NULL);
+	return synod != NULL ? synod_get(synod, path, options, NULL) : SYNOD_NO_MEMORY;
+}
+
+/* An unknown ID yields an empty list. */
+void
+consul_session_info(struct exchange *exchange)
+{
+	struct synod_read_options options = consul_read_options(exchange, on_sessions, exchange);
+	int error = get_session(exchange, &options);
+
 	if (error != SYNOD_OK)
 		exchange_fail(exchange, error, NULL);
 }
 
-void
-consul_session_info(struct exchange *exchange)
-{
-	get_session(exchange, on_sessions); /* an unknown one is an empty list */
-}
+/* ---- renew and destroy ---- */
 
-/* ---- keeping and ending ---- */
-
-/* What is done to both leases of a session, to its shadow first. */
-struct care {
+/* A renew or destroy request.  It acts on the lock-delay lease first, then on the main lease. */
+struct session_change {
 	struct exchange *exchange;
-	cJSON *list; /* of the session alone */
+	cJSON *list; /* the response: an array with this session */
 	uint64_t revision;
-	uint64_t lease, shadow;
+	uint64_t lease, delay_lease;
 	uint64_t ttl_ms, delay_ms;
 };
 
 static void
-end_care(struct care *care, int error, const char *why)
+finish_renew(struct session_change *change, int error, const char *reason)
 {
-	struct exchange *exchange = care->exchange;
-	cJSON *list = care->list;
-	uint64_t revision = care->revision;
+	struct exchange *exchange = change->exchange;
+	cJSON *list = change->list;
+	uint64_t revision = change->revision;
 
-	free(care);
+	free(change);
 	if (error == SYNOD_OK) {
-		consul_answer_json(exchange, revision, list);
+		consul_respond_json(exchange, revision, list);
 		return;
 	}
 	cJSON_Delete(list);
 	if (error == SYNOD_NO_LEASE)
-		consul_refuse(exchange, 404, "Session id '%.60s' not found", consul_rest(exchange));
+		consul_respond_error(exchange, 404, "Session id '%.60s' not found",
+		                     consul_path_suffix(exchange));
 	else
-		exchange_fail(exchange, error, why);
+		exchange_fail(exchange, error, reason);
 }
 
-/* SYNOD_OK, or NO_LEASE: there is no such session. */
+/* Return SYNOD_NO_LEASE if the session does not exist. */
 static int
-take_session(struct care *care, const struct synod_result *result)
+load_session(struct session_change *change, const struct synod_result *result)
 {
 	cJSON *session;
 
@@ -373,135 +382,131 @@ take_session(struct care *care, const struct synod_result *result)
 	if (result->node.data == NULL)
 		return SYNOD_NO_LEASE;
 	session = cJSON_ParseWithLength(result->node.data, result->node.size);
-	care->shadow = strtoull(offer_text(session, SESSION_SHADOW), NULL, 10);
-	care->ttl_ms = ttl_of(session);
-	care->delay_ms = delay_of(session);
-	care->revision = result->revision;
-	care->list = cJSON_CreateArray();
+	change->delay_lease = strtoull(consul_json_string(session, SESSION_DELAY_LEASE), NULL, 10);
+	change->ttl_ms = ttl_of(session);
+	change->delay_ms = delay_of(session);
+	change->revision = result->revision;
+	change->list = cJSON_CreateArray();
 	cJSON_Delete(session);
-	add_session(care->list, &result->node, NULL);
+	add_session(change->list, &result->node, NULL);
 	return SYNOD_OK;
 }
 
 static void
-begin_care(struct exchange *exchange, synod_done *done)
+start_change(struct exchange *exchange, synod_done *done)
 {
-	struct synod *synod = gate_synod(&exchange->door->gate);
-	struct care *care = check_calloc(1, sizeof *care);
-	struct synod_read_options options = {.call = {.done = done, .context = care}};
-	char path[PLACE_SIZE], id[SESSION_SIZE];
-	int error = SYNOD_NO_MEMORY;
+	struct session_change *change = check_calloc(1, sizeof *change);
+	struct synod_read_options options = {.call = {.done = done, .context = change}};
+	int error;
 
-	care->exchange = exchange;
-	care->lease = consul_session_lease(consul_rest(exchange));
-	consul_session_name(care->lease, id);
-	session_path(id, path);
-	if (synod != NULL)
-		error = synod_get(synod, path, &options, NULL);
+	change->exchange = exchange;
+	change->lease = consul_session_lease(consul_path_suffix(exchange));
+	error = get_session(exchange, &options);
 	if (error != SYNOD_OK)
-		end_care(care, error, NULL);
+		finish_renew(change, error, NULL);
 }
 
 static void
-on_kept(void *context, int error, uint64_t lease, unsigned remaining_ms)
+on_renewed(void *context, int error, uint64_t lease, unsigned remaining_ms)
 {
 	(void)lease;
 	(void)remaining_ms;
-	end_care(context, error, NULL);
+	finish_renew(context, error, NULL);
 }
 
 static void
-on_shadow_kept(void *context, int error, uint64_t lease, unsigned remaining_ms)
+on_delay_lease_renewed(void *context, int error, uint64_t lease, unsigned remaining_ms)
 {
-	struct care *care = context;
+	struct session_change *change = context;
 
 	(void)lease;
 	(void)remaining_ms;
 	if (error == SYNOD_OK)
-		error = lease_keep_once(care->exchange->door, care->lease, care->ttl_ms, on_kept,
-		                        care, NULL);
+		error = lease_renew_once(change->exchange->user, change->lease, change->ttl_ms,
+		                         on_renewed, change, NULL);
 	if (error != SYNOD_OK)
-		end_care(care, error, NULL);
+		finish_renew(change, error, NULL);
 }
 
 static void
-on_to_keep(void *context, const struct synod_result *result)
+on_loaded_for_renew(void *context, const struct synod_result *result)
 {
-	struct care *care = context;
-	int error = take_session(care, result);
+	struct session_change *change = context;
+	int error = load_session(change, result);
 
-	if (error == SYNOD_OK && care->shadow != 0)
-		error = lease_keep_once(care->exchange->door, care->shadow,
-		                        care->ttl_ms + care->delay_ms, on_shadow_kept, care, NULL);
+	if (error == SYNOD_OK && change->delay_lease != 0)
+		error = lease_renew_once(change->exchange->user, change->delay_lease,
+		                         change->ttl_ms + change->delay_ms, on_delay_lease_renewed,
+		                         change, NULL);
 	else if (error == SYNOD_OK)
-		on_shadow_kept(care, SYNOD_OK, 0, 0);
+		on_delay_lease_renewed(change, SYNOD_OK, 0, 0);
 	if (error != SYNOD_OK)
-		end_care(care, error, error == result->error ? result->message : NULL);
+		finish_renew(change, error, error == result->error ? result->message : NULL);
 }
 
 void
 consul_session_renew(struct exchange *exchange)
 {
-	begin_care(exchange, on_to_keep);
+	start_change(exchange, on_loaded_for_renew);
 }
 
-/* What has ended already, or never was, is no error. */
+/* Destroying an unknown or expired session succeeds. */
 static void
-end_session(struct care *care, int error, const char *why)
+finish_destroy(struct session_change *change, int error, const char *reason)
 {
-	struct exchange *exchange = care->exchange;
+	struct exchange *exchange = change->exchange;
 
-	cJSON_Delete(care->list);
-	free(care);
+	cJSON_Delete(change->list);
+	free(change);
 	if (error == SYNOD_OK || error == SYNOD_NO_LEASE)
-		consul_answer_truth(exchange, true);
+		consul_respond_bool(exchange, true);
 	else
-		exchange_fail(exchange, error, why);
+		exchange_fail(exchange, error, reason);
 }
 
 static void
-on_ended(void *context, const struct synod_result *result)
+on_revoked(void *context, const struct synod_result *result)
 {
-	end_session(context, result->error, result->message);
+	finish_destroy(context, result->error, result->message);
 }
 
 static void
-revoke(struct care *care, uint64_t lease, synod_done *done)
+revoke(struct session_change *change, uint64_t lease, synod_done *done)
 {
-	struct synod_call call = {.done = done, .context = care};
-	int error = synod_lease_revoke(care->exchange->door->gate.synod, lease, &call, NULL);
+	struct synod_call call = {.done = done, .context = change};
+	int error = synod_lease_revoke(change->exchange->user->client.synod, lease, &call, NULL);
 
 	if (error != SYNOD_OK)
-		end_session(care, error, NULL);
+		finish_destroy(change, error, NULL);
 }
 
 static void
-on_shadow_ended(void *context, const struct synod_result *result)
+on_delay_lease_revoked(void *context, const struct synod_result *result)
 {
-	struct care *care = context;
+	struct session_change *change = context;
 
 	if (result->error != SYNOD_OK && result->error != SYNOD_NO_LEASE)
-		end_session(care, result->error, result->message);
+		finish_destroy(change, result->error, result->message);
 	else
-		revoke(care, care->lease, on_ended);
+		revoke(change, change->lease, on_revoked);
 }
 
 static void
-on_to_end(void *context, const struct synod_result *result)
+on_loaded_for_destroy(void *context, const struct synod_result *result)
 {
-	struct care *care = context;
-	int error = take_session(care, result);
+	struct session_change *change = context;
+	int error = load_session(change, result);
 
 	if (error != SYNOD_OK)
-		end_session(care, error, result->message);
-	else if (care->shadow != 0)
-		revoke(care, care->shadow, on_shadow_ended);
+		finish_destroy(change, error, result->message);
+	else if (change->delay_lease != 0)
+		revoke(change, change->delay_lease, on_delay_lease_revoked);
 	else
-		revoke(care, care->lease, on_ended);
+		revoke(change, change->lease, on_revoked);
 }
 
 void
 consul_session_destroy(struct exchange *exchange)
 {
-	begin_care(exchange, on_to_end);
+	start_change(exchange, on_loaded_for_destroy);
 }

@@ -1,108 +1,106 @@
-/* /v1/txn: several keys at once, as [{"KV": {"Verb": "set", "Key": "a", "Value": "aGk="}}, ...]. */
+/* /v1/txn: KV transactions, such as [{"KV": {"Verb": "set", "Key": "a", "Value": "aGk="}}]. */
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/consul/deal.h"
-#include "server/gateway/consul/entry.h"
-#include "server/gateway/consul/offer.h"
+#include "server/gateway/consul/kv_txn.h"
 #include "server/gateway/http/json.h"
 #include "shared/base/check.h"
 
 static const struct {
 	const char *name;
-	enum wish_verb verb;
+	enum kv_verb verb;
 	bool has_index;
 } verbs[] = {
-	{"set", WISH_SET, false},
-	{"cas", WISH_SET, true},
-	{"lock", WISH_LOCK, false},
-	{"unlock", WISH_UNLOCK, false},
-	{"delete", WISH_DELETE, false},
-	{"delete-cas", WISH_DELETE, true},
-	{"get", WISH_GET, false},
-	{"get-or-empty", WISH_GET_OR_NONE, false},
-	{"check-index", WISH_CHECK_INDEX, true},
-	{"check-session", WISH_CHECK_SESSION, false},
-	{"check-not-exists", WISH_CHECK_ABSENT, false},
+	{"set", KV_SET, false},
+	{"cas", KV_SET, true},
+	{"lock", KV_LOCK, false},
+	{"unlock", KV_UNLOCK, false},
+	{"delete", KV_DELETE, false},
+	{"delete-cas", KV_DELETE, true},
+	{"get", KV_GET, false},
+	{"get-or-empty", KV_GET_OR_EMPTY, false},
+	{"check-index", KV_CHECK_INDEX, true},
+	{"check-session", KV_CHECK_SESSION, false},
+	{"check-not-exists", KV_CHECK_NOT_EXISTS, false},
 };
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void
-add_result(struct json_writer *document, const struct wish *wish)
+add_result(struct json_writer *writer, const struct kv_op *op)
 {
-	const struct key_facts *facts = &wish->facts;
-	struct entry entry = {.key = wish->key, .value = wish->value};
+	const struct key_state *state = &op->state;
+	struct kv_entry entry = {.key = op->key, .value = op->value};
 
-	if (wish->verb == WISH_DELETE || wish->verb == WISH_CHECK_ABSENT)
+	if (op->verb == KV_DELETE || op->verb == KV_CHECK_NOT_EXISTS)
 		return;
-	entry.flags = wish->verb <= WISH_UNLOCK ? wish->flags : facts->flags;
-	entry.locks = facts->locks + (wish->verb == WISH_LOCK && facts->held_by == 0);
-	entry.session = wish->verb == WISH_LOCK     ? wish->session
-	                : wish->verb == WISH_UNLOCK ? 0
-	                                            : facts->held_by;
-	entry.created = facts->created;
-	entry.modified = facts->modified;
-	json_open(document, NULL, '{');
-	consul_add_entry(document, "KV", &entry);
-	json_close(document, '}');
+	entry.flags = op->verb <= KV_UNLOCK ? op->flags : state->flags;
+	entry.lock_index = state->lock_index + (op->verb == KV_LOCK && state->held_by == 0);
+	entry.session = op->verb == KV_LOCK     ? op->session
+	                : op->verb == KV_UNLOCK ? 0
+	                                        : state->held_by;
+	entry.created = state->created;
+	entry.modified = state->modified;
+	json_open(writer, NULL, '{');
+	kv_write_entry(writer, "KV", &entry);
+	json_close(writer, '}');
 }
 
 static void
-add_errors(struct json_writer *document, const struct deal *deal)
+add_errors(struct json_writer *writer, const struct kv_txn *txn)
 {
-	for (size_t i = 0; i < deal->count; i++) {
-		if (deal->wishes[i].why[0] == '\0')
+	for (size_t i = 0; i < txn->count; i++) {
+		if (txn->ops[i].reason[0] == '\0')
 			continue;
-		json_open(document, NULL, '{');
-		json_number(document, "OpIndex", i);
-		json_string(document, "What", deal->wishes[i].why);
-		json_close(document, '}');
+		json_open(writer, NULL, '{');
+		json_number(writer, "OpIndex", i);
+		json_string(writer, "What", txn->ops[i].reason);
+		json_close(writer, '}');
 	}
 }
 
 static void
-on_done(struct deal *deal, uint64_t revision, bool is_done)
+on_done(struct kv_txn *txn, uint64_t revision, bool is_committed)
 {
-	struct json_writer document = {0};
+	struct json_writer writer = {0};
 
-	json_open(&document, NULL, '{');
-	if (is_done) {
-		json_open(&document, "Results", '[');
-		for (size_t i = 0; i < deal->count; i++)
-			add_result(&document, &deal->wishes[i]);
-		json_close(&document, ']');
-		json_string(&document, "Errors", NULL);
+	json_open(&writer, NULL, '{');
+	if (is_committed) {
+		json_open(&writer, "Results", '[');
+		for (size_t i = 0; i < txn->count; i++)
+			add_result(&writer, &txn->ops[i]);
+		json_close(&writer, ']');
+		json_string(&writer, "Errors", NULL);
 	} else {
-		json_string(&document, "Results", NULL);
-		json_open(&document, "Errors", '[');
-		add_errors(&document, deal);
-		json_close(&document, ']');
+		json_string(&writer, "Results", NULL);
+		json_open(&writer, "Errors", '[');
+		add_errors(&writer, txn);
+		json_close(&writer, ']');
 	}
-	json_close(&document, '}');
-	consul_index(deal->exchange, revision);
-	answer_document(deal->exchange, is_done ? 200 : 409, &document);
+	json_close(&writer, '}');
+	consul_set_index(txn->exchange, revision);
+	exchange_answer_json(txn->exchange, is_committed ? 200 : 409, &writer);
 }
 
-/* ---- reading ---- */
+/* ---- requests ---- */
 
 static bool
-read_value(struct deal *deal, struct wish *wish, const char *text, size_t *used)
+decode_value(struct kv_txn *txn, struct kv_op *op, const char *text, size_t *used)
 {
 	size_t size;
 
-	if (sodium_base642bin(deal->data + *used, strlen(text) + 1, text, strlen(text), NULL, &size,
+	if (sodium_base642bin(txn->data + *used, strlen(text) + 1, text, strlen(text), NULL, &size,
 	                      NULL, sodium_base64_VARIANT_ORIGINAL) != 0)
 		return false;
-	wish->data = (struct slice){deal->data + *used, size};
+	op->data = (struct slice){txn->data + *used, size};
 	*used += size;
 	return true;
 }
 
 static uint64_t
-read_number(const cJSON *json, const char *name)
+number_field(const cJSON *json, const char *name)
 {
 	const cJSON *value = cJSON_GetObjectItem(json, name);
 
@@ -111,77 +109,78 @@ read_number(const cJSON *json, const char *name)
 	               : 0;
 }
 
-/* NULL, or what is wrong. */
+/* Return NULL on success, or an error message. */
 static const char *
-read_wish(struct deal *deal, struct wish *wish, const cJSON *json, size_t *used)
+parse_op(struct kv_txn *txn, struct kv_op *op, const cJSON *json, size_t *used)
 {
 	const cJSON *operation = cJSON_GetObjectItem(json, "KV");
-	const char *verb = offer_text(operation, "Verb");
-	const char *session = offer_text(operation, "Session");
+	const char *verb = consul_json_string(operation, "Verb");
+	const char *session = consul_json_string(operation, "Session");
 
 	if (!cJSON_IsObject(operation))
-		return "only operations on keys are known here, as {\"KV\": {...}}";
+		return "only KV operations are supported: use {\"KV\": {...}}";
 	for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {
 		if (strcmp(verb, verbs[i].name) != 0)
 			continue;
-		wish->verb = verbs[i].verb;
-		wish->has_index = verbs[i].has_index;
-		wish->key = offer_text(operation, "Key");
-		wish->flags = read_number(operation, "Flags");
-		wish->index = read_number(operation, "Index");
-		wish->session = consul_session_lease(session);
-		if ((wish->verb == WISH_LOCK || wish->verb == WISH_UNLOCK) && wish->session == 0)
-			return "there is no such session";
-		if (!read_value(deal, wish, offer_text(operation, "Value"), used))
-			return "Value is no base64";
+		op->verb = verbs[i].verb;
+		op->has_index = verbs[i].has_index;
+		op->key = consul_json_string(operation, "Key");
+		op->flags = number_field(operation, "Flags");
+		op->index = number_field(operation, "Index");
+		op->session = consul_session_lease(session);
+		if ((op->verb == KV_LOCK || op->verb == KV_UNLOCK) && op->session == 0)
+			return "invalid session: no such session exists";
+		if (!decode_value(txn, op, consul_json_string(operation, "Value"), used))
+			return "Value is not valid base64";
 		return NULL;
 	}
-	return "unknown KV verb: set, cas, lock, unlock, delete, delete-cas, get, get-or-empty, "
-	       "check-index, check-session and check-not-exists are known";
+	return "unknown KV verb: the supported verbs are set, cas, lock, unlock, delete, "
+	       "delete-cas, get, get-or-empty, check-index, check-session and check-not-exists";
 }
 
 static void
-refuse(struct deal *deal, size_t index, const char *why)
+reject_op(struct kv_txn *txn, size_t index, const char *reason)
 {
-	deal->wishes[index].why[0] = '\0';
-	snprintf(deal->wishes[index].why, sizeof deal->wishes[index].why, "%s", why);
-	on_done(deal, 0, false);
-	deal_free(deal);
+	txn->ops[index].reason[0] = '\0';
+	snprintf(txn->ops[index].reason, sizeof txn->ops[index].reason, "%s", reason);
+	on_done(txn, 0, false);
+	kv_txn_free(txn);
 }
 
 void
 consul_txn(struct exchange *exchange)
 {
 	struct slice body = buffer_slice(&exchange->body);
-	char fault[JSON_WHY_SIZE];
-	cJSON *json = json_read(body, fault);
+	char parse_error[JSON_WHY_SIZE];
+	cJSON *json = json_read(body, parse_error);
 	size_t count = (size_t)cJSON_GetArraySize(json), used = 0, i = 0;
-	struct deal *deal;
-	const char *why = NULL;
+	struct kv_txn *txn;
+	const char *reason = NULL;
 	const cJSON *item;
 
 	if (json == NULL) {
-		consul_refuse(exchange, 400, "Request decode failed: %s", fault);
+		consul_respond_error(exchange, 400, "Request decode failed: %s", parse_error);
 		return;
 	}
-	if (!cJSON_IsArray(json) || count > WISHES_MAX) {
+	if (!cJSON_IsArray(json) || count > KV_OPS_MAX) {
 		cJSON_Delete(json);
-		consul_refuse(exchange, count > WISHES_MAX ? 413 : 400,
-		              "a transaction is a list of at most %d operations", WISHES_MAX);
+		consul_respond_error(exchange, count > KV_OPS_MAX ? 413 : 400,
+		                     "a transaction must be a JSON array of at most %d operations",
+		                     KV_OPS_MAX);
 		return;
 	}
-	deal = deal_new(exchange, count, on_done);
-	deal->json = json;
-	deal->data = check_malloc(body.size + WISHES_MAX);
+	txn = kv_txn_new(exchange, count, on_done);
+	txn->json = json;
+	txn->data = check_malloc(body.size + KV_OPS_MAX);
 	cJSON_ArrayForEach(item, json)
 	{
-		why = read_wish(deal, &deal->wishes[i], item, &used);
-		if (why != NULL)
+		reason = parse_op(txn, &txn->ops[i], item, &used);
+		if (reason != NULL)
 			break;
 		i++;
 	}
-	if (why != NULL)
-		refuse(deal, i, why);
+	if (reason != NULL)
+		reject_op(txn, i, reason);
 	else
-		deal_begin(deal);
+		kv_txn_start(txn);
 }

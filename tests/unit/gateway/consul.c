@@ -1,4 +1,4 @@
-/* Consul's API: what is written is read, and docs/consul.md names every route. */
+/* Consul's API: durations, session IDs, filters, and the route list in docs/consul.md. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,15 +17,15 @@
 static const struct {
 	unsigned methods;
 	const char *path;
-	bool is_below;
+	bool has_suffix;
 } routes[] = {
-#define CONSUL(methods, path, is_below, function, interest, text) {methods, path, is_below},
+#define CONSUL(methods, path, has_suffix, handler, watch) {methods, path, has_suffix},
 #include "server/gateway/consul/consul.def"
 #undef CONSUL
 };
 
 static void
-the_page_names_every_route(void **state)
+manual_lists_every_route(void **state)
 {
 	static char page[65536];
 	FILE *file = fopen(PAGE, "r");
@@ -42,14 +42,14 @@ the_page_names_every_route(void **state)
 		         methods & METHOD_PUT   ? "PUT"
 		         : methods & METHOD_GET ? "GET"
 		                                : "DELETE",
-		         routes[i].path, routes[i].is_below ? "/" : "`");
+		         routes[i].path, routes[i].has_suffix ? "/" : "`");
 		if (strstr(page, text) == NULL)
 			fail_msg("%s does not name %s", PAGE, text);
 	}
 }
 
 static void
-reads_durations(void **state)
+parses_durations(void **state)
 {
 	static const struct {
 		const char *text;
@@ -62,23 +62,23 @@ reads_durations(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
-		assert_true(consul_duration(good[i].text, &milliseconds));
+		assert_true(consul_parse_duration(good[i].text, &milliseconds));
 		assert_int_equal(milliseconds, good[i].milliseconds);
 	}
 	for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
-		if (consul_duration(bad[i], &milliseconds))
+		if (consul_parse_duration(bad[i], &milliseconds))
 			fail_msg("'%s' is read as a duration", bad[i]);
 }
 
 static void
-names_of_sessions_are_leases(void **state)
+session_ids_encode_leases(void **state)
 {
 	static const uint64_t leases[] = {1, 4711, UINT64_C(0x123456789abcdef0), UINT64_MAX};
-	char name[SESSION_SIZE];
+	char name[SESSION_ID_SIZE];
 
 	(void)state;
 	for (size_t i = 0; i < sizeof leases / sizeof leases[0]; i++) {
-		consul_session_name(leases[i], name);
+		consul_session_id(leases[i], name);
 		assert_int_equal(strlen(name), 36);
 		assert_true(consul_session_lease(name) == leases[i]);
 	}
@@ -91,7 +91,7 @@ names_of_sessions_are_leases(void **state)
 static void
 filters_entries(void **state)
 {
-	static const char *const right[] = {
+	static const char *const matching[] = {
 		"Service.Port == 80",
 		"Service.Port!=81 and Service.Port==80",
 		"\"a\" in Service.Tags",
@@ -110,7 +110,7 @@ filters_entries(void **state)
 		"Service.Name == \"say \\\"hi\\\"\"",
 		"Service.Enabled == true",
 	};
-	static const char *const wrong[] = {
+	static const char *const invalid[] = {
 		"",
 		"Service.Port",
 		"Service.Port ==",
@@ -127,29 +127,29 @@ filters_entries(void **state)
 		"Service.Name == \"open",
 		"Service.Meta[\"a == 1",
 	};
-	char why[FILTER_WHY_SIZE], deep[400];
+	char reason[FILTER_ERROR_SIZE], deep[400];
 	cJSON *entry = cJSON_Parse(
 		"{\"Service\": {\"Port\": 80, \"Tags\": [\"a\", \"b\"], \"Enabled\": true,"
 		" \"Name\": \"say \\\"hi\\\"\","
 		" \"Meta\": {\"team\": \"x y\", \"a.b\": \"1\"}}}");
 
 	(void)state;
-	for (size_t i = 0; i < sizeof right / sizeof right[0]; i++) {
-		if (!consul_filter(right[i], entry, why))
-			fail_msg("%s: not so, %s", right[i], why);
-		snprintf(deep, sizeof deep, "not (%s)", right[i]);
-		if (consul_filter(deep, entry, why) || why[0] != '\0')
-			fail_msg("%s: still so, %s", deep, why);
-		consul_filter(right[i], NULL, why);
-		assert_string_equal(why, "");
+	for (size_t i = 0; i < sizeof matching / sizeof matching[0]; i++) {
+		if (!consul_filter_matches(matching[i], entry, reason))
+			fail_msg("%s: does not match: %s", matching[i], reason);
+		snprintf(deep, sizeof deep, "not (%s)", matching[i]);
+		if (consul_filter_matches(deep, entry, reason) || reason[0] != '\0')
+			fail_msg("%s: still matches: %s", deep, reason);
+		consul_filter_matches(matching[i], NULL, reason);
+		assert_string_equal(reason, "");
 	}
-	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-		if (consul_filter(wrong[i], entry, why) || why[0] == '\0')
-			fail_msg("'%s' is no mistake", wrong[i]);
+	for (size_t i = 0; i < sizeof invalid / sizeof invalid[0]; i++)
+		if (consul_filter_matches(invalid[i], entry, reason) || reason[0] == '\0')
+			fail_msg("'%s' is accepted", invalid[i]);
 	memset(deep, '(', sizeof deep - 1);
 	deep[sizeof deep - 1] = '\0';
-	assert_false(consul_filter(deep, entry, why));
-	assert_non_null(strstr(why, "deep"));
+	assert_false(consul_filter_matches(deep, entry, reason));
+	assert_non_null(strstr(reason, "deep"));
 	cJSON_Delete(entry);
 }
 
@@ -157,9 +157,9 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(the_page_names_every_route),
-		cmocka_unit_test(reads_durations),
-		cmocka_unit_test(names_of_sessions_are_leases),
+		cmocka_unit_test(manual_lists_every_route),
+		cmocka_unit_test(parses_durations),
+		cmocka_unit_test(session_ids_encode_leases),
 		cmocka_unit_test(filters_entries),
 	};
 

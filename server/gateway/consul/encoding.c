@@ -1,4 +1,4 @@
-/* Times, sessions and data, as Consul writes them. */
+/* Consul's text encodings: durations, session IDs, base64 values and JSON fields. */
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -8,23 +8,23 @@
 #include "server/gateway/consul/consul.h"
 #include "shared/base/check.h"
 
-/* What all names of sessions begin with: the letters of "synod", in a UUID of version 8, whose
- * digits mean what its maker wants (RFC 9562, 5.8). */
+/* A session ID is a version 8 (custom) UUID (RFC 9562, 5.8): "synod" in ASCII, then the lease
+ * ID. */
 #define SESSION_FORMAT "73796e6f-6400-8000-%04x-%012" PRIx64
 
 static const struct {
-	const char *name;
+	const char *id;
 	double milliseconds;
 } units[] = {{"ns", 1e-6}, {"us", 1e-3}, {"\u00b5s", 1e-3}, {"\u03bcs", 1e-3},
              {"ms", 1},    {"s", 1000},  {"m", 60000},      {"h", 3600000}};
 
 static double
-take_unit(const char **text)
+parse_unit(const char **text)
 {
 	size_t size = strcspn(*text, "0123456789.");
 
 	for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
-		if (strlen(units[i].name) == size && memcmp(units[i].name, *text, size) == 0) {
+		if (strlen(units[i].id) == size && memcmp(units[i].id, *text, size) == 0) {
 			*text += size;
 			return units[i].milliseconds;
 		}
@@ -32,7 +32,7 @@ take_unit(const char **text)
 }
 
 bool
-consul_duration(const char *text, uint64_t *milliseconds)
+consul_parse_duration(const char *text, uint64_t *milliseconds)
 {
 	double sum = 0;
 
@@ -52,7 +52,7 @@ consul_duration(const char *text, uint64_t *milliseconds)
 		digits[size] = '\0';
 		number = strtod(digits, &end);
 		text += size;
-		unit = take_unit(&text);
+		unit = parse_unit(&text);
 		if (*end != '\0' || end == digits || unit == 0)
 			return false;
 		sum += number * unit;
@@ -62,30 +62,38 @@ consul_duration(const char *text, uint64_t *milliseconds)
 }
 
 void
-consul_session_name(uint64_t lease, char name[SESSION_SIZE])
+consul_session_id(uint64_t lease, char id[SESSION_ID_SIZE])
 {
-	snprintf(name, SESSION_SIZE, SESSION_FORMAT, (unsigned)(lease >> 48),
+	snprintf(id, SESSION_ID_SIZE, SESSION_FORMAT, (unsigned)(lease >> 48),
 	         lease & UINT64_C(0xffffffffffff));
 }
 
 uint64_t
-consul_session_lease(const char *name)
+consul_session_lease(const char *id)
 {
-	char again[SESSION_SIZE];
+	char canonical[SESSION_ID_SIZE];
 	uint64_t lease;
 
-	if (strlen(name) != SESSION_SIZE - 1)
+	if (strlen(id) != SESSION_ID_SIZE - 1)
 		return 0;
-	lease = strtoull(name + 19, NULL, 16) << 48 | strtoull(name + 24, NULL, 16);
-	consul_session_name(lease, again);
-	return strcasecmp(name, again) == 0 ? lease : 0;
+	lease = strtoull(id + 19, NULL, 16) << 48 | strtoull(id + 24, NULL, 16);
+	consul_session_id(lease, canonical);
+	return strcasecmp(id, canonical) == 0 ? lease : 0;
 }
 
 char *
-consul_base64(const void *data, size_t size)
+consul_base64_encode(const void *data, size_t size)
 {
-	size_t room = sodium_base64_encoded_len(size, sodium_base64_VARIANT_ORIGINAL);
-	char *text = check_malloc(room);
+	size_t text_size = sodium_base64_encoded_len(size, sodium_base64_VARIANT_ORIGINAL);
+	char *text = check_malloc(text_size);
 
-	return sodium_bin2base64(text, room, data, size, sodium_base64_VARIANT_ORIGINAL);
+	return sodium_bin2base64(text, text_size, data, size, sodium_base64_VARIANT_ORIGINAL);
+}
+
+const char *
+consul_json_string(const cJSON *json, const char *field)
+{
+	const char *text = cJSON_GetStringValue(cJSON_GetObjectItem(json, field));
+
+	return text != NULL ? text : "";
 }

@@ -1,0 +1,35 @@
+/* Registers Consul's API with the HTTP server. */
+#include "server/gateway/consul/blocking_query.h"
+
+static const struct http_route routes[] = {
+#define CONSUL(methods, path, has_suffix, handler, watch)                                          \
+	{methods, path, has_suffix, handler, NULL, NULL},
+#include "server/gateway/consul/consul.def"
+#undef CONSUL
+};
+
+static watch_spec_builder *const watches[] = {
+#define CONSUL(methods, path, has_suffix, handler, watch) watch,
+#include "server/gateway/consul/consul.def"
+#undef CONSUL
+};
+
+static struct tally tallies[sizeof routes / sizeof routes[0]];
+
+static void
+dispatch(struct exchange *exchange, unsigned row)
+{
+	if (!blocking_query_start(exchange, &routes[row], watches[row]))
+		routes[row].handler(exchange);
+}
+
+const struct http_api consul_api = {
+	.counters = HTTP_ROUTES("consul", routes, tallies),
+	.dispatch = dispatch,
+	.token_header = "x-consul-token",
+	.token_parameter = "token",
+	.server_state_size = sizeof(struct consul_server_state),
+	.user_state_size = sizeof(struct blocking_queries),
+	.tick = blocking_queries_tick,
+	.close = blocking_queries_close,
+};
