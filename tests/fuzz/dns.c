@@ -1,5 +1,5 @@
-/* Questions over DNS: whatever comes, an answer is well formed, fits, and belongs to its question.
- */
+/* Fuzzes the DNS parser: each response must be well formed, fit its size limit, and match its
+ * query. */
 #include "server/gateway/dns/query.h"
 #include "shared/base/check.h"
 
@@ -22,14 +22,15 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	const struct synod_instance *const instances[] = {&one, &other};
 	struct buffer out = BUFFER_EMPTY;
 	struct dns_query query;
-	enum dns_next next =
-		dns_query_read(&zone, (struct slice){bytes, size}, false, &query, &out);
+	enum dns_action next =
+		dns_query_parse(&zone, (struct slice){bytes, size}, false, &query, &out);
 
-	if (next == DNS_ASK && query.subject == DNS_REVERSE)
-		dns_query_point(&query, (struct slice){(const uint8_t *)"web\0a.b", 8}, &out);
-	else if (next == DNS_ASK)
+	if (next == DNS_LOOK_UP && query.name_kind == DNS_REVERSE)
+		dns_query_answer_reverse(&query, (struct slice){(const uint8_t *)"web\0a.b", 8},
+		                         &out);
+	else if (next == DNS_LOOK_UP)
 		dns_query_answer(&query, instances, 2, true, &out);
-	if (next != DNS_SILENT && out.size > 0) {
+	if (next != DNS_DROP && out.size > 0) {
 		CHECK(out.size >= 12);
 		CHECK(out.size <= DNS_UDP_SIZE_MAX || out.size <= size + 12);
 		CHECK(out.bytes[0] == bytes[0]);

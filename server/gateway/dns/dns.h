@@ -1,23 +1,29 @@
 /*
- * The DNS door: services for whoever can look up a name.
+ * The DNS gateway: an authoritative server for service names, over UDP and TCP.
  *
- * It is the authority for one domain, over UDP and TCP, and knows nothing of others.
- * Answers come from memory (server/gateway/offers.h), also while the ensemble is away;
- * server/gateway/dns/query.h has the names.
+ * It serves one domain and does not recurse.  Responses come from the service cache, which also
+ * works without a quorum.  query.h lists the names.
  */
 #ifndef SERVER_GATEWAY_DNS_DNS_H
 #define SERVER_GATEWAY_DNS_DNS_H
 
-#include "server/gateway/gate.h"
+#include "server/gateway/gateway.h"
 
 struct dns;
 
-/* Answer on ADDRESS (port 0: the system chooses) for DOMAIN; TTL_S: how long others may remember
- * it.  SYNOD_OK, SYNOD_IN_USE, BAD_ARGUMENT, IO or NO_MEMORY, and then in WHY (SIZE bytes) the
- * reason for people. */
+/* Request metrics, by query type and response code. */
+extern const struct gateway_counters dns_counters;
+
+/* Serve DOMAIN on ADDRESS, with TTL_S in every record.  With port 0, the system chooses a port.
+ * On failure, return SYNOD_IN_USE, SYNOD_BAD_ARGUMENT, SYNOD_IO or SYNOD_NO_MEMORY, and write a
+ * message to REASON, which has SIZE bytes. */
 int dns_open(const char *address, const char *domain, unsigned ttl_s,
-             const struct gate_options *options, struct dns **dns, char *why, size_t size);
+             const struct gateway_options *options, struct dns **result, char *reason, size_t size);
+
+/* Return the HOST:PORT that the gateway listens on. */
 const char *dns_address(const struct dns *dns);
-void dns_close(struct dns *dns); /* accepts NULL */
+
+/* Accepts NULL. */
+void dns_close(struct dns *dns);
 
 #endif

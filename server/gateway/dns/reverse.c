@@ -1,4 +1,4 @@
-/* Keeps the addresses of all records. */
+/* Maintains the reverse index from a watch on all service records. */
 #include "server/gateway/dns/reverse.h"
 
 #include <arpa/inet.h>
@@ -6,61 +6,58 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
-#include <xxhash.h>
 
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/base/hash_map.h"
 
-#define SERVICES  "/services/"
-#define BUCKETS   16384
-#define KEPT_MS   600000
-#define FIRST_MS  5000  /* until the ensemble has said who is there */
-#define AGAIN_MS  60000 /* when there were too many */
-#define RETRY_MS  1000  /* after any other failure */
-#define TURN_MAX  500   /* records that are read in a turn, */
-#define TURN_SIZE 65536 /* or bytes of them */
+#define SERVICES           "/services/"
+#define IDLE_MS            600000
+#define LOAD_TIMEOUT_MS    5000
+#define RETRY_TOO_LARGE_MS 60000
+#define RETRY_MS           1000 /* after any other failure */
+#define BATCH_RECORDS      500
+#define BATCH_BYTES        65536
 
-/* NAME is SERVICE/ID. */
-struct place {
-	struct place *next_named, *next_near; /* in the same bucket */
+/* An indexed instance.  `name` is SERVICE/ID. */
+struct record {
+	struct hash_entry by_name, by_address;
 	struct reverse_key key;
 	char name[];
 };
 
-/* A record that was told, and is to be read. */
-struct heard {
-	STAILQ_ENTRY(heard) next;
+/* A change that has been received but not yet indexed. */
+struct queued {
+	STAILQ_ENTRY(queued) next;
 	size_t size;
-	char *data; /* NULL: it is gone */
+	char *data; /* NULL if the record was deleted */
 	char path[];
 };
 
-struct asking {
-	struct asking *next;
+struct lookup {
+	struct lookup *next;
 	struct reverse_key key;
-	reverse_told *tell;
+	reverse_callback *callback;
 	void *context;
 	uint64_t since_ms;
 };
 
 struct reverse {
 	struct synod_watch *watch;
-	STAILQ_HEAD(, heard) heard;
-	bool is_in_state;  /* more of it follows */
-	bool is_whole;     /* all of it was told, */
-	bool is_heard;     /* and read */
-	int error;         /* why the watch has ended */
-	uint64_t retry_ms; /* when it may be opened again */
-	uint64_t asked_ms;
+	STAILQ_HEAD(, queued) queue;
+	bool is_receiving; /* more of the initial state follows */
+	bool is_received;  /* the whole initial state has arrived */
+	bool is_loaded;    /* and has been indexed */
+	int error;         /* why the watch ended */
+	uint64_t retry_ms; /* when the watch may be reopened */
+	uint64_t used_ms;
 	uint64_t now_ms;
-	size_t place_count;
-	struct place *named[BUCKETS];
-	struct place *near[BUCKETS];
-	struct asking *asking;
+	struct hash_map by_name, by_address;
+	struct lookup *lookups; /* pending */
 };
 
 bool
-reverse_key_read(const char *text, struct reverse_key *key)
+reverse_key_parse(const char *text, struct reverse_key *key)
 {
 	*key = (struct reverse_key){{[10] = 0xff, [11] = 0xff}};
 	return inet_pton(AF_INET, text, key->bytes + 12) == 1 ||
@@ -72,125 +69,110 @@ reverse_new(void)
 {
 	struct reverse *reverse = check_calloc(1, sizeof *reverse);
 
-	STAILQ_INIT(&reverse->heard);
+	STAILQ_INIT(&reverse->queue);
 	return reverse;
 }
 
-/* ---- places ---- */
+/* ---- the index ---- */
 
-static size_t
-bucket_of(const void *bytes, size_t size)
+static uint64_t
+hash_address(const struct reverse_key *key)
 {
-	return XXH3_64bits(bytes, size) % BUCKETS;
-}
-
-static struct place **
-near_place(struct reverse *reverse, const struct reverse_key *key)
-{
-	return &reverse->near[bucket_of(key->bytes, sizeof key->bytes)];
+	return hash_bytes((struct slice){key->bytes, sizeof key->bytes});
 }
 
 static void
-drop(struct reverse *reverse, struct place **link)
+remove_record(struct reverse *reverse, struct record *record)
 {
-	struct place *place = *link;
-	struct place **near = near_place(reverse, &place->key);
-
-	*link = place->next_named;
-	while (*near != place)
-		near = &(*near)->next_near;
-	*near = place->next_near;
-	free(place);
-	reverse->place_count--;
+	hash_map_remove(&reverse->by_name, &record->by_name);
+	hash_map_remove(&reverse->by_address, &record->by_address);
+	free(record);
 }
 
 static void
-drop_all(struct reverse *reverse)
+add_record(struct reverse *reverse, const char *name, const struct reverse_key *key)
 {
-	for (size_t i = 0; i < BUCKETS; i++)
-		while (reverse->named[i] != NULL)
-			drop(reverse, &reverse->named[i]);
-}
+	size_t size = strlen(name) + 1;
+	struct record *record = check_malloc(sizeof *record + size);
 
-static void
-add(struct reverse *reverse, struct place **link, const char *name, const struct reverse_key *key)
-{
-	struct place *place = check_malloc(sizeof *place + strlen(name) + 1);
-	struct place **near = near_place(reverse, key);
-
-	*place = (struct place){*link, *near, *key};
-	strcpy(place->name, name);
-	*link = place;
-	*near = place;
-	reverse->place_count++;
+	record->key = *key;
+	memcpy(record->name, name, size);
+	hash_map_insert(&reverse->by_name, &record->by_name, hash_bytes(slice_of(name)));
+	hash_map_insert(&reverse->by_address, &record->by_address, hash_address(key));
 }
 
 static bool
-read_record(const void *data, size_t size, struct reverse_key *key)
+parse_address(const void *data, size_t size, struct reverse_key *key)
 {
 	cJSON *record = data != NULL ? cJSON_ParseWithLength(data, size) : NULL;
 	const char *address = cJSON_GetStringValue(cJSON_GetObjectItem(record, "address"));
-	bool has_number = address != NULL && reverse_key_read(address, key);
+	bool has_ip = address != NULL && reverse_key_parse(address, key);
 
 	cJSON_Delete(record);
-	return has_number;
+	return has_ip;
 }
 
-/* PATH has this DATA now; NULL: it is gone. */
+/* Index the new DATA of PATH, or remove PATH if DATA is NULL. */
 static void
-set(struct reverse *reverse, const char *path, const void *data, size_t size)
+update_record(struct reverse *reverse, const char *path, const void *data, size_t size)
 {
 	size_t begin = strlen(SERVICES);
 	const char *name = path + begin;
 	struct reverse_key key;
-	struct place **link;
 
 	if (strncmp(path, SERVICES, begin) != 0 || strchr(name, '/') == NULL)
 		return;
-	link = &reverse->named[bucket_of(name, strlen(name))];
-	while (*link != NULL && strcmp((*link)->name, name) != 0)
-		link = &(*link)->next_named;
-	if (*link != NULL)
-		drop(reverse, link);
-	if (read_record(data, size, &key))
-		add(reverse, link, name, &key);
+	HASH_MAP_EACH_MATCH (entry, &reverse->by_name, hash_bytes(slice_of(name))) {
+		struct record *record = HASH_ITEM(entry, struct record, by_name);
+
+		if (strcmp(record->name, name) == 0) {
+			remove_record(reverse, record);
+			break;
+		}
+	}
+	if (parse_address(data, size, &key))
+		add_record(reverse, name, &key);
 }
 
 /* ---- the watch ---- */
 
 static void
-keep(struct reverse *reverse, const char *path, const void *data, size_t size)
+enqueue(struct reverse *reverse, const char *path, const void *data, size_t size)
 {
 	size_t path_size = strlen(path) + 1;
-	struct heard *heard = check_malloc(sizeof *heard + path_size + (data != NULL ? size : 0));
+	struct queued *queued =
+		check_malloc(sizeof *queued + path_size + (data != NULL ? size : 0));
 
-	heard->size = data != NULL ? size : 0;
-	heard->data = data != NULL ? heard->path + path_size : NULL;
-	memcpy(heard->path, path, path_size);
-	if (heard->size > 0)
-		memcpy(heard->data, data, size);
-	STAILQ_INSERT_TAIL(&reverse->heard, heard, next);
+	queued->size = data != NULL ? size : 0;
+	queued->data = data != NULL ? queued->path + path_size : NULL;
+	memcpy(queued->path, path, path_size);
+	if (queued->size > 0)
+		memcpy(queued->data, data, size);
+	STAILQ_INSERT_TAIL(&reverse->queue, queued, next);
 }
 
-static struct heard *
-take(struct reverse *reverse)
+static struct queued *
+dequeue(struct reverse *reverse)
 {
-	struct heard *heard = STAILQ_FIRST(&reverse->heard);
+	struct queued *queued = STAILQ_FIRST(&reverse->queue);
 
-	if (heard != NULL)
-		STAILQ_REMOVE_HEAD(&reverse->heard, next);
-	return heard;
+	if (queued != NULL)
+		STAILQ_REMOVE_HEAD(&reverse->queue, next);
+	return queued;
 }
 
 static void
-forget(struct reverse *reverse)
+clear(struct reverse *reverse)
 {
-	struct heard *heard;
+	struct queued *queued;
 
-	while ((heard = take(reverse)) != NULL)
-		free(heard);
-	drop_all(reverse);
-	reverse->is_heard = reverse->is_whole = false;
+	while ((queued = dequeue(reverse)) != NULL)
+		free(queued);
+	HASH_MAP_EACH (entry, &reverse->by_name)
+		free(HASH_ITEM(entry, struct record, by_name));
+	hash_map_fini(&reverse->by_name);
+	hash_map_fini(&reverse->by_address);
+	reverse->is_loaded = reverse->is_received = false;
 }
 
 static void
@@ -199,68 +181,68 @@ stop(struct reverse *reverse, int error)
 	struct synod_watch *watch = reverse->watch;
 
 	reverse->watch = NULL;
-	reverse->is_in_state = false;
+	reverse->is_receiving = false;
 	reverse->error = error;
 	reverse->retry_ms =
 		reverse->now_ms +
-		(error == SYNOD_LIMIT || error == SYNOD_TOO_LARGE ? AGAIN_MS : RETRY_MS);
-	forget(reverse);
+		(error == SYNOD_LIMIT || error == SYNOD_TOO_LARGE ? RETRY_TOO_LARGE_MS : RETRY_MS);
+	clear(reverse);
 	synod_watch_close(watch);
 }
 
-static void settle(struct reverse *reverse);
+static void complete_lookups(struct reverse *reverse);
 
 void
-reverse_hear(struct reverse *reverse, const struct synod_event *event)
+reverse_queue_event(struct reverse *reverse, const struct synod_event *event)
 {
 	if (event->kind == SYNOD_EVENT_STATE) {
-		if (!reverse->is_in_state)
-			forget(reverse);
-		reverse->is_in_state = event->more;
-		reverse->is_whole = !event->more;
+		if (!reverse->is_receiving)
+			clear(reverse);
+		reverse->is_receiving = event->more;
+		reverse->is_received = !event->more;
 		for (size_t i = 0; i < event->node_count; i++)
-			keep(reverse, event->nodes[i].path, event->nodes[i].data,
-			     event->nodes[i].size);
+			enqueue(reverse, event->nodes[i].path, event->nodes[i].data,
+			        event->nodes[i].size);
 	}
 	for (size_t i = 0; event->kind == SYNOD_EVENT_CHANGES && i < event->change_count; i++) {
 		const struct synod_change *change = &event->changes[i];
 		bool is_gone = change->kind == SYNOD_DELETED;
 
-		keep(reverse, change->path, is_gone ? NULL : change->data, change->size);
+		enqueue(reverse, change->path, is_gone ? NULL : change->data, change->size);
 	}
 	if (event->kind == SYNOD_EVENT_END) {
 		stop(reverse, event->error);
-		settle(reverse);
+		complete_lookups(reverse);
 	}
 }
 
 bool
-reverse_turn(struct reverse *reverse)
+reverse_process(struct reverse *reverse)
 {
-	struct heard *heard = NULL;
+	struct queued *queued = NULL;
 	size_t count = 0, size = 0;
 
-	if (STAILQ_EMPTY(&reverse->heard) && reverse->is_heard == reverse->is_whole)
+	if (STAILQ_EMPTY(&reverse->queue) && reverse->is_loaded == reverse->is_received)
 		return false;
-	while (count < TURN_MAX && size < TURN_SIZE && (heard = take(reverse)) != NULL) {
-		set(reverse, heard->path, heard->data, heard->size);
+	while (count < BATCH_RECORDS && size < BATCH_BYTES && (queued = dequeue(reverse)) != NULL) {
+		update_record(reverse, queued->path, queued->data, queued->size);
 		count++;
-		size += heard->size;
-		free(heard);
+		size += queued->size;
+		free(queued);
 	}
-	if (reverse->place_count > REVERSE_RECORDS_MAX)
+	if (reverse->by_name.count > REVERSE_RECORDS_MAX)
 		stop(reverse, SYNOD_LIMIT);
-	else if (reverse->is_whole && STAILQ_EMPTY(&reverse->heard))
-		reverse->is_heard = true;
-	settle(reverse);
-	return !STAILQ_EMPTY(&reverse->heard);
+	else if (reverse->is_received && STAILQ_EMPTY(&reverse->queue))
+		reverse->is_loaded = true;
+	complete_lookups(reverse);
+	return !STAILQ_EMPTY(&reverse->queue);
 }
 
 static void
 on_event(void *context, struct synod_watch *watch, const struct synod_event *event)
 {
 	(void)watch;
-	reverse_hear(context, event);
+	reverse_queue_event(context, event);
 }
 
 static int
@@ -285,7 +267,7 @@ open_watch(struct reverse *reverse, struct synod *synod)
 	return synod_watch_open(synod, "/services", &options, &reverse->watch);
 }
 
-/* ---- asking ---- */
+/* ---- lookups ---- */
 
 static bool
 is_listed(const char *const *services, size_t count, const char *service)
@@ -297,83 +279,85 @@ is_listed(const char *const *services, size_t count, const char *service)
 }
 
 static void
-tell_services(struct reverse *reverse, const struct reverse_key *key, reverse_told *tell,
-              void *context)
+report_services(struct reverse *reverse, const struct reverse_key *key, reverse_callback *callback,
+                void *context)
 {
 	char *services[REVERSE_SERVICES_MAX] = {NULL};
 	size_t count = 0;
 
-	for (const struct place *place = *near_place(reverse, key);
-	     place != NULL && count < REVERSE_SERVICES_MAX; place = place->next_near) {
+	HASH_MAP_EACH_MATCH (entry, &reverse->by_address, hash_address(key)) {
+		const struct record *record = HASH_ITEM(entry, struct record, by_address);
 		char *service;
 
-		if (memcmp(&place->key, key, sizeof *key) != 0)
+		if (count == REVERSE_SERVICES_MAX)
+			break;
+		if (memcmp(&record->key, key, sizeof *key) != 0)
 			continue;
-		service = check_strdup(place->name);
+		service = check_strdup(record->name);
 		*strchr(service, '/') = '\0';
 		if (is_listed((const char *const *)services, count, service))
 			free(service);
 		else
 			services[count++] = service;
 	}
-	tell(context, SYNOD_OK, (const char *const *)services, count);
+	callback(context, SYNOD_OK, (const char *const *)services, count);
 	while (count > 0)
 		free(services[--count]);
 }
 
-/* SYNOD_RETRY: not known yet. */
+/* Return SYNOD_RETRY while the index is loading. */
 static int
 state_of(const struct reverse *reverse)
 {
-	return reverse->is_heard ? SYNOD_OK : reverse->error != 0 ? reverse->error : SYNOD_RETRY;
+	return reverse->is_loaded ? SYNOD_OK : reverse->error != 0 ? reverse->error : SYNOD_RETRY;
 }
 
-/* Tell those for whom there is an answer now. */
+/* Complete the pending lookups that have a result or have timed out. */
 static void
-settle(struct reverse *reverse)
+complete_lookups(struct reverse *reverse)
 {
-	struct asking *rest = reverse->asking;
+	struct lookup *rest = reverse->lookups;
 
-	reverse->asking = NULL; /* the callbacks may add to it */
+	reverse->lookups = NULL; /* the callbacks may add to it */
 	while (rest != NULL) {
-		struct asking *asking = rest;
+		struct lookup *lookup = rest;
 		int error = state_of(reverse);
 
-		rest = asking->next;
-		if (error == SYNOD_RETRY && reverse->now_ms > asking->since_ms + FIRST_MS)
+		rest = lookup->next;
+		if (error == SYNOD_RETRY && reverse->now_ms > lookup->since_ms + LOAD_TIMEOUT_MS)
 			error = SYNOD_NO_QUORUM;
 		if (error == SYNOD_RETRY) {
-			asking->next = reverse->asking;
-			reverse->asking = asking;
+			lookup->next = reverse->lookups;
+			reverse->lookups = lookup;
 			continue;
 		}
 		if (error == SYNOD_OK)
-			tell_services(reverse, &asking->key, asking->tell, asking->context);
+			report_services(reverse, &lookup->key, lookup->callback, lookup->context);
 		else
-			asking->tell(asking->context, error, NULL, 0);
-		free(asking);
+			lookup->callback(lookup->context, error, NULL, 0);
+		free(lookup);
 	}
 }
 
 void
-reverse_ask(struct reverse *reverse, struct synod *synod, const struct reverse_key *key,
-            uint64_t now_ms, reverse_told *tell, void *context)
+reverse_lookup(struct reverse *reverse, struct synod *synod, const struct reverse_key *key,
+               uint64_t now_ms, reverse_callback *callback, void *context)
 {
-	struct asking *asking;
+	struct lookup *lookup;
 	int error;
 
-	reverse->now_ms = reverse->asked_ms = now_ms;
+	reverse->now_ms = reverse->used_ms = now_ms;
 	error = open_watch(reverse, synod);
 	if (error == SYNOD_OK)
 		error = state_of(reverse);
 	if (error == SYNOD_OK) {
-		tell_services(reverse, key, tell, context);
+		report_services(reverse, key, callback, context);
 	} else if (error != SYNOD_RETRY) {
-		tell(context, error, NULL, 0);
+		callback(context, error, NULL, 0);
 	} else {
-		asking = check_malloc(sizeof *asking);
-		*asking = (struct asking){reverse->asking, *key, tell, context, now_ms};
-		reverse->asking = asking;
+		lookup = check_malloc(sizeof *lookup);
+		*lookup = (struct lookup){reverse->lookups, *key, callback, context, now_ms};
+		reverse->lookups = lookup;
 	}
 }
 
@@ -381,8 +365,8 @@ void
 reverse_tick(struct reverse *reverse, uint64_t now_ms)
 {
 	reverse->now_ms = now_ms;
-	settle(reverse);
-	if (reverse->watch != NULL && now_ms >= reverse->asked_ms + KEPT_MS)
+	complete_lookups(reverse);
+	if (reverse->watch != NULL && now_ms >= reverse->used_ms + IDLE_MS)
 		stop(reverse, SYNOD_OK);
 }
 
@@ -392,6 +376,6 @@ reverse_free(struct reverse *reverse)
 	if (reverse == NULL)
 		return;
 	stop(reverse, SYNOD_CLOSED);
-	settle(reverse);
+	complete_lookups(reverse);
 	free(reverse);
 }

@@ -1,13 +1,12 @@
 /*
- * Which services have instances at an address.
+ * The reverse index: maps an IP address to the services that have instances there.
  *
- * One watch tells all records, from the first question until nobody has asked for ten minutes, and
- * some hundred bytes are kept of each.  It says where to look, and not who can be used.  More
- * records than a watch can tell (16 MiB), or than REVERSE_RECORDS_MAX, are too many: then nobody is
- * told anything.
+ * The first lookup opens a watch on all service records, which is closed after ten minutes without
+ * a lookup.  The index ignores health: it only says which services to look up.  Lookups fail if the
+ * records exceed the size limit of a watch (16 MiB) or REVERSE_RECORDS_MAX.
  *
- * What the watch tells is kept as it is, and read some hundred records at a time, between which
- * others have their turn: reverse_turn().
+ * Watch events are queued, and reverse_process() parses them in small batches so that the event
+ * loop stays responsive.
  */
 #ifndef SERVER_GATEWAY_DNS_REVERSE_H
 #define SERVER_GATEWAY_DNS_REVERSE_H
@@ -19,38 +18,39 @@
 #include "client/synod.h"
 
 #define REVERSE_RECORDS_MAX  100000
-#define REVERSE_SERVICES_MAX 100 /* at one address; others are left out */
+#define REVERSE_SERVICES_MAX 100 /* per address; further services are omitted */
 
 struct reverse;
 
-/* An address of either kind: those of IPv4 as RFC 4291, 2.5.5.2, maps them. */
+/* An IPv6 address, or an IPv4-mapped one (RFC 4291, 2.5.5.2). */
 struct reverse_key {
 	uint8_t bytes[16];
 };
 
-/* False: TEXT is a name. */
-bool reverse_key_read(const char *text, struct reverse_key *key);
+/* Return false if TEXT is not an IP address. */
+bool reverse_key_parse(const char *text, struct reverse_key *key);
 
-/* SERVICES are valid during the call.  An ERROR, and none: NO_QUORUM (nothing has been heard in
- * time), LIMIT, TOO_LARGE (there are too many), DENIED and others. */
-typedef void reverse_told(void *context, int error, const char *const *services, size_t count);
+/* SERVICES are valid during the call.  With an ERROR there are none: SYNOD_NO_QUORUM if the
+ * index was not loaded in time, SYNOD_LIMIT or SYNOD_TOO_LARGE for too many records, or the
+ * watch's error. */
+typedef void reverse_callback(void *context, int error, const char *const *services, size_t count);
 
 struct reverse *reverse_new(void);
-/* Before the handle is closed.  Those who still wait are told SYNOD_CLOSED.  Accepts NULL. */
+/* Call this before closing the client handle.  Pending lookups get SYNOD_CLOSED.  Accepts NULL. */
 void reverse_free(struct reverse *reverse);
 
-/* TELL is called once, now or within five seconds. */
-void reverse_ask(struct reverse *reverse, struct synod *synod, const struct reverse_key *key,
-                 uint64_t now_ms, reverse_told *tell, void *context);
+/* CALLBACK is called once, immediately or within five seconds. */
+void reverse_lookup(struct reverse *reverse, struct synod *synod, const struct reverse_key *key,
+                    uint64_t now_ms, reverse_callback *callback, void *context);
 
-/* What the watch on all services has told.  For tests; else the watch calls it. */
-void reverse_hear(struct reverse *reverse, const struct synod_event *event);
+/* Queue an event of the watch on /services.  Only tests call this directly. */
+void reverse_queue_event(struct reverse *reverse, const struct synod_event *event);
 
-/* Read some of that, and tell those for whom there is an answer then.  Once a turn.  True: there is
- * more to read. */
-bool reverse_turn(struct reverse *reverse);
+/* Index one batch of queued records and complete pending lookups.  Call this once per loop
+ * iteration.  Return true if more records are queued. */
+bool reverse_process(struct reverse *reverse);
 
-/* Once a second. */
+/* Call this once a second. */
 void reverse_tick(struct reverse *reverse, uint64_t now_ms);
 
 #endif

@@ -1,4 +1,4 @@
-/* Answers of the DNS door, from bytes to bytes. */
+/* The DNS gateway's queries and responses, in wire format. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,11 +15,11 @@ static const struct dns_zone zone = {"synod.example", "127.0.0.1:8600", 5};
 static struct synod_instance instances[400];
 static const struct synod_instance *rows[400];
 static char addresses[400][20];
-static struct slice near; /* who is at the address that is asked for */
+static struct slice near; /* the instances that a reverse lookup finds */
 
-/* The answer to NAME and TYPE; UDP_SIZE 0: without EDNS. */
+/* Return the response for NAME and TYPE.  A UDP_SIZE of 0 disables EDNS. */
 static ldns_pkt *
-ask(const char *name, ldns_rr_type type, size_t count, uint16_t udp_size, bool is_stream)
+ask(const char *name, ldns_rr_type type, size_t count, uint16_t udp_size, bool is_tcp)
 {
 	ldns_pkt *question =
 		ldns_pkt_query_new(ldns_dname_new_frm_str(name), type, LDNS_RR_CLASS_IN, LDNS_RD);
@@ -33,16 +33,17 @@ ask(const char *name, ldns_rr_type type, size_t count, uint16_t udp_size, bool i
 		ldns_pkt_set_edns_udp_size(question, udp_size);
 	ldns_pkt_set_id(question, 4711);
 	assert_int_equal(ldns_pkt2wire(&bytes, question, &size), LDNS_STATUS_OK);
-	if (dns_query_read(&zone, (struct slice){bytes, size}, is_stream, &query, &out) != DNS_ASK)
+	if (dns_query_parse(&zone, (struct slice){bytes, size}, is_tcp, &query, &out) !=
+	    DNS_LOOK_UP)
 		assert_true(out.size > 0);
-	else if (query.subject == DNS_REVERSE)
-		dns_query_point(&query, near, &out);
+	else if (query.name_kind == DNS_REVERSE)
+		dns_query_answer_reverse(&query, near, &out);
 	else
 		dns_query_answer(&query, rows, count, strcmp(query.service, "nix") != 0, &out);
 	assert_int_equal(ldns_wire2pkt(&answer, out.bytes, out.size), LDNS_STATUS_OK);
 	assert_int_equal(ldns_pkt_id(answer), 4711);
 	assert_true(ldns_pkt_qr(answer));
-	if (!is_stream)
+	if (!is_tcp)
 		assert_true(out.size <= (udp_size > 512 ? udp_size : 512));
 	dns_query_fini(&query);
 	buffer_fini(&out);
@@ -107,14 +108,14 @@ answers_what_was_asked(void **state)
 		assert_int_equal(ldns_pkt_get_rcode(answer), cases[i].code);
 		assert_int_equal(ldns_pkt_ancount(answer), cases[i].answers);
 		assert_int_equal(ldns_pkt_arcount(answer), cases[i].others);
-		/* Who is told that there is nothing is told for how long. */
+		/* A negative response has an SOA, which sets its cache time. */
 		assert_int_equal(ldns_pkt_nscount(answer),
 		                 cases[i].answers == 0 && cases[i].code != LDNS_RCODE_REFUSED);
 		ldns_pkt_free(answer);
 	}
 }
 
-/* Where SRV and TXT say the rest. */
+/* PTR records point to names that have SRV and TXT records. */
 static void
 pointers_lead_to_instances(void **state)
 {
@@ -141,7 +142,7 @@ pointers_lead_to_instances(void **state)
 	instances[0].id = id;
 }
 
-/* Under names that lead back to it. */
+/* A reverse lookup returns the instances' own names. */
 static void
 names_who_is_at_an_address(void **state)
 {
@@ -185,7 +186,7 @@ names_who_is_at_an_address(void **state)
 	free(name);
 	ldns_pkt_free(answer);
 
-	/* Who asks for others, too, has to ask somebody else for them. */
+	/* An unknown address is refused, so that the resolver asks another server. */
 	near = (struct slice){NULL, 0};
 	answer = ask(cases[0].name, LDNS_RR_TYPE_PTR, 0, 0, false);
 	assert_int_equal(ldns_pkt_get_rcode(answer), LDNS_RCODE_REFUSED);
@@ -243,19 +244,19 @@ refuses_what_is_no_question(void **state)
 
 	(void)state;
 	assert_int_equal(
-		dns_query_read(&zone, (struct slice){bytes, sizeof bytes}, false, &query, &out),
+		dns_query_parse(&zone, (struct slice){bytes, sizeof bytes}, false, &query, &out),
 		DNS_ANSWERED);
 	assert_int_equal(out.size, 12);
 	assert_int_equal(out.bytes[3] & 15, LDNS_RCODE_FORMERR);
 	dns_query_fini(&query);
-	/* Two that answer answers would never end. */
+	/* Responding to a response could start an endless loop. */
 	bytes[2] |= 0x80;
 	assert_int_equal(
-		dns_query_read(&zone, (struct slice){bytes, sizeof bytes}, false, &query, &out),
-		DNS_SILENT);
+		dns_query_parse(&zone, (struct slice){bytes, sizeof bytes}, false, &query, &out),
+		DNS_DROP);
 	dns_query_fini(&query);
-	assert_int_equal(dns_query_read(&zone, (struct slice){bytes, 11}, false, &query, &out),
-	                 DNS_SILENT);
+	assert_int_equal(dns_query_parse(&zone, (struct slice){bytes, 11}, false, &query, &out),
+	                 DNS_DROP);
 	dns_query_fini(&query);
 	buffer_fini(&out);
 }
@@ -275,7 +276,7 @@ ask_with_opt(uint8_t count, bool is_do_set)
 	buffer_append(&in, question, sizeof question - 1);
 	for (unsigned i = 0; i < count; i++)
 		buffer_append(&in, opt, sizeof opt);
-	assert_int_equal(dns_query_read(&zone, buffer_slice(&in), false, &query, &out),
+	assert_int_equal(dns_query_parse(&zone, buffer_slice(&in), false, &query, &out),
 	                 DNS_ANSWERED);
 	assert_int_equal(ldns_wire2pkt(&answer, out.bytes, out.size), LDNS_STATUS_OK);
 	dns_query_fini(&query);

@@ -1,4 +1,4 @@
-/* Reverse look-ups: many records are read in slices, and nobody is answered before the last. */
+/* The reverse index parses records in batches, and completes lookups only after the last one. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,26 +12,26 @@
 
 #define RECORDS 2600 /* of 100 services */
 
-struct told {
+struct outcome {
 	unsigned times;
 	int error;
 	size_t count;
 };
 
 static void
-tell(void *context, int error, const char *const *services, size_t count)
+callback(void *context, int error, const char *const *services, size_t count)
 {
-	struct told *told = context;
+	struct outcome *outcome = context;
 
 	(void)services;
-	told->times++;
-	told->error = error;
-	told->count = count;
+	outcome->times++;
+	outcome->error = error;
+	outcome->count = count;
 }
 
-/* The state of all services, each instance at an address of its own but for the last number. */
+/* Queue the initial state: 100 services, whose Nth instances share one address. */
 static void
-hear_state(struct reverse *reverse)
+queue_state(struct reverse *reverse)
 {
 	static struct synod_node nodes[RECORDS];
 	static char paths[RECORDS][40], records[RECORDS][40];
@@ -45,49 +45,49 @@ hear_state(struct reverse *reverse)
 		nodes[i].data = records[i];
 		nodes[i].size = strlen(records[i]);
 	}
-	reverse_hear(reverse, &event);
-	memset(records, 0, sizeof records); /* they were the event's */
+	reverse_queue_event(reverse, &event);
+	memset(records, 0, sizeof records); /* the index must have copied them */
 }
 
 static void
-hear_end_of(struct reverse *reverse, const char *path)
+queue_delete(struct reverse *reverse, const char *path)
 {
 	const struct synod_change change = {.kind = SYNOD_DELETED, .path = path};
 	const struct synod_event event = {
 		.kind = SYNOD_EVENT_CHANGES, .changes = &change, .change_count = 1};
 
-	reverse_hear(reverse, &event);
+	reverse_queue_event(reverse, &event);
 }
 
 static void
-reads_many_records_in_slices(void **state)
+indexes_many_records_in_batches(void **state)
 {
 	const struct synod_options options = {.endpoints = "127.0.0.1:1", .own_loop = true};
 	struct reverse *reverse = reverse_new();
-	struct synod *synod; /* whose loop nobody runs: it reaches nobody */
+	struct synod *synod; /* its loop never runs, so it never connects */
 	struct reverse_key key;
-	struct told told = {0};
+	struct outcome outcome = {0};
 	unsigned turns = 0;
 
 	(void)state;
 	assert_int_equal(synod_open(&options, &synod), SYNOD_OK);
-	assert_true(reverse_key_read("10.0.0.25", &key));
-	reverse_ask(reverse, synod, &key, 1, tell, &told);
-	hear_state(reverse);
-	while (reverse_turn(reverse)) {
+	assert_true(reverse_key_parse("10.0.0.25", &key));
+	reverse_lookup(reverse, synod, &key, 1, callback, &outcome);
+	queue_state(reverse);
+	while (reverse_process(reverse)) {
 		turns++;
-		assert_int_equal(told.times, 0);
+		assert_int_equal(outcome.times, 0);
 	}
 	assert_true(turns >= 5);
-	assert_int_equal(told.times, 1);
-	assert_int_equal(told.error, SYNOD_OK);
-	assert_int_equal(told.count, 100);
+	assert_int_equal(outcome.times, 1);
+	assert_int_equal(outcome.error, SYNOD_OK);
+	assert_int_equal(outcome.count, 100);
 
-	hear_end_of(reverse, "/services/s0/i25");
-	assert_false(reverse_turn(reverse));
-	reverse_ask(reverse, synod, &key, 2, tell, &told);
-	assert_int_equal(told.times, 2);
-	assert_int_equal(told.count, 99);
+	queue_delete(reverse, "/services/s0/i25");
+	assert_false(reverse_process(reverse));
+	reverse_lookup(reverse, synod, &key, 2, callback, &outcome);
+	assert_int_equal(outcome.times, 2);
+	assert_int_equal(outcome.count, 99);
 	reverse_free(reverse);
 	synod_close(synod);
 }
@@ -96,7 +96,7 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(reads_many_records_in_slices),
+		cmocka_unit_test(indexes_many_records_in_batches),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,188 @@
+/* DNS over TCP, with pipelined queries. */
+#include <stdlib.h>
+
+#include "server/gateway/dns/server.h"
+#include "shared/base/check.h"
+
+#define CONNECTIONS_MAX 1000
+#define PIPELINE_MAX    64 /* unanswered queries per connection */
+
+/* Each message on a connection is preceded by its two-byte length (RFC 1035, 4.2.2). */
+struct dns_connection {
+	struct dns_connection *next, *previous;
+	struct dns *dns;
+	struct stream *stream;
+	struct buffer input;
+	unsigned pending;
+	uint64_t active_ms;
+	bool is_receiving;
+	bool is_parsing; /* parse_queries() is running, and a response must not re-enter it */
+	bool has_ended;  /* the client has half-closed the stream, and may still await answers */
+	bool is_closed;  /* freed when no query is pending */
+};
+
+static void
+parse_queries(struct dns_connection *connection)
+{
+	const struct dns_peer peer = {.connection = connection};
+
+	connection->is_parsing = true;
+	while (connection->input.size >= 2 && connection->pending < PIPELINE_MAX) {
+		const uint8_t *bytes = connection->input.bytes;
+		size_t size = (size_t)bytes[0] << 8 | bytes[1];
+
+		if (connection->input.size < size + 2)
+			break;
+		dns_handle_query(connection->dns, (struct slice){bytes + 2, size}, &peer);
+		buffer_consume(&connection->input, size + 2);
+	}
+	connection->is_parsing = false;
+}
+
+static void
+resume(struct dns_connection *connection)
+{
+	if (connection->is_closed || connection->is_parsing || connection->is_receiving ||
+	    atomic_load(&connection->dns->loop.is_closing))
+		return;
+	parse_queries(connection);
+	if (connection->pending >= PIPELINE_MAX ||
+	    (connection->has_ended && connection->pending > 0))
+		return;
+	if (connection->has_ended)
+		connection->stream->ops->finish(connection->stream);
+	connection->is_receiving = true;
+	stream_receive(connection->stream);
+}
+
+void
+dns_tcp_send(struct dns_connection *connection, struct slice response)
+{
+	const uint8_t size[] = {(uint8_t)(response.size >> 8), (uint8_t)response.size};
+
+	if (connection->is_closed)
+		return;
+	stream_write(connection->stream, (struct slice){size, 2});
+	stream_write(connection->stream, response);
+	stream_flush(connection->stream);
+}
+
+void
+dns_tcp_hold(struct dns_connection *connection)
+{
+	connection->pending++;
+}
+
+void
+dns_tcp_release(struct dns_connection *connection)
+{
+	connection->pending--;
+	resume(connection);
+}
+
+static void
+on_data(void *context, struct slice bytes)
+{
+	struct dns_connection *connection = context;
+
+	connection->is_receiving = false;
+	connection->active_ms = connection->dns->loop.now_ms;
+	connection->has_ended = bytes.size == 0;
+	if (bytes.size > 0)
+		buffer_append(&connection->input, bytes.bytes, bytes.size);
+	CHECK(!connection->input.failed);
+	resume(connection);
+}
+
+static void
+on_close(void *context, int error)
+{
+	struct dns_connection *connection = context;
+	struct dns *dns = connection->dns;
+
+	(void)error;
+	connection->is_closed = true;
+	if (connection->previous != NULL)
+		connection->previous->next = connection->next;
+	else
+		dns->connections = connection->next;
+	if (connection->next != NULL)
+		connection->next->previous = connection->previous;
+	dns->connection_count--;
+	connection->next = dns->closed;
+	dns->closed = connection;
+}
+
+static const struct stream_handler connection_handler = {NULL, on_data, on_close};
+
+static void
+on_accept(void *context, struct stream *stream)
+{
+	struct dns *dns = context;
+	struct dns_connection *connection;
+
+	if (dns->connection_count >= CONNECTIONS_MAX) {
+		stream_release(stream);
+		return;
+	}
+	connection = check_calloc(1, sizeof *connection);
+	*connection = (struct dns_connection){.next = dns->connections,
+	                                      .dns = dns,
+	                                      .stream = stream,
+	                                      .active_ms = dns->loop.now_ms,
+	                                      .is_receiving = true};
+	if (dns->connections != NULL)
+		dns->connections->previous = connection;
+	dns->connections = connection;
+	dns->connection_count++;
+	stream->ops->allow_half_close(stream);
+	stream_start(stream, &connection_handler, connection);
+}
+
+static void
+on_listener_closed(void *context)
+{
+	struct dns *dns = context;
+
+	dns->is_listener_closed = true;
+}
+
+const struct listener_handler dns_tcp_handler = {on_accept, on_listener_closed, NULL};
+
+void
+dns_tcp_free_closed(struct dns *dns)
+{
+	struct dns_connection **link = &dns->closed;
+
+	while (*link != NULL) {
+		struct dns_connection *connection = *link;
+
+		if (connection->pending > 0) {
+			link = &connection->next;
+			continue;
+		}
+		*link = connection->next;
+		stream_release(connection->stream);
+		buffer_fini(&connection->input);
+		free(connection);
+	}
+}
+
+void
+dns_tcp_close_idle(struct dns *dns, uint64_t cutoff_ms)
+{
+	struct dns_connection *connection = dns->connections;
+
+	while (connection != NULL) {
+		struct dns_connection *next = connection->next;
+
+		if (connection->active_ms <= cutoff_ms)
+			stream_close(connection->stream);
+		/* A stream reports its close only while it is receiving. */
+		if (connection->active_ms <= cutoff_ms && !connection->is_receiving) {
+			connection->is_receiving = true;
+			stream_receive(connection->stream);
+		}
+		connection = next;
+	}
+}
