@@ -164,7 +164,7 @@ def check_sessions():
 def begin_delay():
     """A session whose time runs out while other things are checked."""
     lost = client.session.create("lost", ttl=10, lock_delay=2)
-    assert client.kv.put("delayed", "a", acquire=lost)
+    until(lambda: client.kv.put("delayed", "a", acquire=lost))  # an earlier attempt's lock delay may still apply
     return client.kv.get("delayed")[0]
 
 
