@@ -77,7 +77,7 @@ status=0
 "$SYNOD_BIN/synodd" --data "$ENSEMBLE_DIR/other" --clients 127.0.0.1:0 --listen 127.0.0.1:0 --http off \
 	--dns "127.0.0.1:$port" 2>"$ENSEMBLE_DIR/other.log" || status=$?
 [ "$status" = 1 ]
-grep -q "cannot answer DNS on 127.0.0.1:$port" "$ENSEMBLE_DIR/other.log"
+grep -q "cannot listen for DNS on 127.0.0.1:$port" "$ENSEMBLE_DIR/other.log"
 
 # While the ensemble is away, what was heard last; and that is counted.
 stale() {
