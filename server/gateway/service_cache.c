@@ -13,18 +13,18 @@
 #include "shared/base/hash_map.h"
 #include "shared/net/naming.h"
 
-#define SERVICES       "/services"
-#define IDLE_MS        600000
-#define LOOKUP_TIMEOUT_MS       5000 /* until the ensemble has said who is there */
-#define RETRY_MS       1000 /* between attempts to open the watch on the names */
-#define ENTRIES_MAX    8000 /* below the number of watches that a handle may have */
-#define UNVERIFIED_MAX 256  /* pending lookups of names that may not exist or be permitted */
-#define NAME_SIZE      64
-#define WHY_SIZE       512
+#define SERVICES          "/services"
+#define IDLE_MS           600000
+#define LOOKUP_TIMEOUT_MS 5000 /* for the first state of the watch or resolver */
+#define RETRY_MS          1000 /* between attempts to open the watch on the names */
+#define ENTRIES_MAX       8000 /* below the number of watches that a handle may have */
+#define UNVERIFIED_MAX    256  /* pending lookups of names that may not exist or be permitted */
+#define NAME_SIZE         64
+#define WHY_SIZE          512
 
 struct service {
 	struct hash_entry by_name;
-	struct entry *entry; /* NULL: nobody has asked for it lately */
+	struct entry *entry; /* NULL: it has not been looked up recently */
 	uint64_t state;      /* the last state of the watch on the names that listed it */
 	char name[];
 };
@@ -43,7 +43,7 @@ TAILQ_HEAD(entry_list, entry);
 
 struct service_lookup {
 	struct service_lookup *next;
-	service_lookup_done *done; /* NULL: forgotten */
+	service_lookup_done *done; /* NULL: cancelled */
 	void *context;
 	uint64_t since_ms;
 	char name[];
@@ -53,14 +53,14 @@ struct service_cache {
 	struct synod *synod;
 	struct synod_watch *watch; /* of the services' names */
 	bool has_all_names;
-	bool is_in_state; /* the rest of it follows */
+	bool is_in_state; /* more of the initial state follows */
 	bool is_direct;   /* the watch has failed: services are looked up by their exact names */
 	bool is_closing;
 	uint64_t state; /* counts the states of the watch */
 	uint64_t retry_ms;
-	struct hash_map services; /* by their names in lower case */
-	struct entry_list entries;      /* the least recently used first */
-	struct entry_list retired;      /* to be closed by the next callback or tick */
+	struct hash_map services;  /* by their names in lower case */
+	struct entry_list entries; /* the least recently used first */
+	struct entry_list retired; /* to be closed by the next callback or tick */
 	size_t entry_count, unverified_count;
 	struct service_lookup *lookups; /* pending */
 	uint64_t now_ms;
@@ -231,7 +231,7 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 
 		if (name != NULL && change->kind == SYNOD_CREATED)
 			add(cache, name);
-		if (name != NULL && change->kind == SYNOD_DELETED )
+		if (name != NULL && change->kind == SYNOD_DELETED)
 			drop(cache, find(cache, name, true));
 	}
 	complete_lookups(cache);
@@ -352,7 +352,8 @@ find_entry(struct service_cache *cache, const char *name, struct entry **result)
 
 /* DONE gets copies, because it may call service_cache_lookup(), which may drop the service. */
 static void
-report(service_lookup_done *done, void *context, int error, const char *name, const struct entry *entry)
+report(service_lookup_done *done, void *context, int error, const char *name,
+       const struct entry *entry)
 {
 	char stored[NAME_SIZE], why[WHY_SIZE] = "";
 
@@ -395,8 +396,8 @@ complete_lookups(struct service_cache *cache)
 }
 
 struct service_lookup *
-service_cache_lookup(struct service_cache *cache, struct synod *synod, const char *name, uint64_t now_ms,
-           service_lookup_done *done, void *context)
+service_cache_lookup(struct service_cache *cache, struct synod *synod, const char *name,
+                     uint64_t now_ms, service_lookup_done *done, void *context)
 {
 	struct entry *entry = NULL;
 	struct service_lookup *lookup;
@@ -466,11 +467,11 @@ service_cache_free(struct service_cache *cache)
 	free(cache);
 }
 
-/* ---- whom to call ---- */
+/* ---- selecting instances ---- */
 
 size_t
 instances_select(struct synod_instances *instances, size_t count, instance_test *test,
-              const void *argument)
+                 const void *argument)
 {
 	const struct synod_instance **rows = (const struct synod_instance **)instances->instances;
 	size_t selected = 0;
@@ -496,7 +497,7 @@ is_not_suspect(const struct synod_instance *instance, const void *argument)
 
 size_t
 instances_select_usable(struct synod_resolver *resolver, struct synod_instances *instances,
-                     size_t count)
+                        size_t count)
 {
 	struct synod_resolver_status status;
 	size_t selected;
@@ -510,7 +511,7 @@ instances_select_usable(struct synod_resolver *resolver, struct synod_instances 
 
 int
 instances_get_usable(struct synod_resolver *resolver, const struct synod_filter *filter,
-              struct synod_instances **instances, size_t *count)
+                     struct synod_instances **instances, size_t *count)
 {
 	int error = synod_resolver_list(resolver, filter, instances);
 

@@ -1,6 +1,5 @@
 /*
- * Services at hand: who provides what, kept up to date by watches, for doors that are asked
- * again and again.
+ * A cache of services and their instances, kept up to date by watches.
  *
  * One watch reports the names of all services, so a lookup of one that does not exist costs
  * nothing.  A service that was looked up has a resolver, until it is unused for ten minutes or is
@@ -20,28 +19,29 @@
 
 struct service_cache;
 
-/* NAME as it is written, and its resolver, both valid during the call.  With an ERROR there is no
- * resolver: NOT_FOUND (there is no such service), NO_QUORUM (nothing has been heard of it in time),
- * DENIED, LIMIT and others.  WHY is the member's explanation, or NULL. */
+/* NAME is the service's stored name; it and RESOLVER are valid during the call.  With an ERROR
+ * there is no resolver: NOT_FOUND, NO_QUORUM (the lookup timed out), DENIED, LIMIT and others.  WHY
+ * is the member's explanation, or NULL. */
 typedef void service_lookup_done(void *context, int error, const char *why, const char *name,
-                        struct synod_resolver *resolver);
+                                 struct synod_resolver *resolver);
 
 struct service_cache *service_cache_new(void);
 
-/* Before the handle is closed.  Those who still wait are told SYNOD_CLOSED.  Accepts NULL. */
+/* Call before closing the handle.  Pending lookups fail with SYNOD_CLOSED.  Accepts NULL. */
 void service_cache_free(struct service_cache *cache);
 
-/* DONE is called once, now or within five seconds.  The result, unless it was told already, is for
- * service_lookup_cancel(). */
-struct service_lookup *service_cache_lookup(struct service_cache *cache, struct synod *synod, const char *name,
-                          uint64_t now_ms, service_lookup_done *done, void *context);
-/* It need not be told any more. */
+/* Look up the service NAME.  DONE is called once, now or within five seconds.  Return the pending
+ * lookup, or NULL if DONE has been called. */
+struct service_lookup *service_cache_lookup(struct service_cache *cache, struct synod *synod,
+                                            const char *name, uint64_t now_ms,
+                                            service_lookup_done *done, void *context);
+/* Do not call the callback of LOOKUP. */
 void service_lookup_cancel(struct service_lookup *lookup);
 
-/* How many instances the service has; SIZE_MAX: nobody has asked for it lately. */
+/* Return the number of instances of a service, or SIZE_MAX if it is not cached. */
 size_t service_cache_size(struct service_cache *cache, const char *name);
 
-/* Once a second. */
+/* Expire lookups and unused resolvers.  Called once a second. */
 void service_cache_tick(struct service_cache *cache, uint64_t now_ms);
 
 typedef bool instance_test(const struct synod_instance *instance, const void *argument);
@@ -49,19 +49,16 @@ typedef bool instance_test(const struct synod_instance *instance, const void *ar
 /* Among the first COUNT of INSTANCES, move those that pass TEST to the front, in their order, and
  * return their number.  The list stays complete, as synod_instances_free() needs it. */
 size_t instances_select(struct synod_instances *instances, size_t count, instance_test *test,
-                     const void *argument);
+                        const void *argument);
 
 /* Select in the same way those that are not suspect, or all if there are no others or the brake
  * holds. */
 size_t instances_select_usable(struct synod_resolver *resolver, struct synod_instances *instances,
-                            size_t count);
+                               size_t count);
 
-/*
- * Those that calls should go to, of those that satisfy FILTER: the first *COUNT in INSTANCES,
- * which synod_instances_free() takes back.  Suspects are among them only if there are no
- * others, or the brake holds.
- */
+/* List the instances that satisfy FILTER, and select the usable ones as the first *COUNT.  Free
+ * INSTANCES with synod_instances_free(). */
 int instances_get_usable(struct synod_resolver *resolver, const struct synod_filter *filter,
-                  struct synod_instances **instances, size_t *count);
+                         struct synod_instances **instances, size_t *count);
 
 #endif

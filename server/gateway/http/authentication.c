@@ -96,7 +96,8 @@ read_secret(const struct exchange *exchange, struct client_identity *identity,
 	if (header.size >= CREDENTIALS_SIZE || token.size >= CREDENTIALS_SIZE)
 		return false;
 	if (token.size == 0)
-		return header.size == 0 || read_basic(after_scheme(header, "basic"), identity, text);
+		return header.size == 0 ||
+		       read_basic(after_scheme(header, "basic"), identity, text);
 	snprintf(text, CREDENTIALS_SIZE, "%.*s", (int)token.size, (const char *)token.bytes);
 	if (header.size == 0 || is_bearer_optional(exchange)) {
 		identity->user = ACCESS_ANONYMOUS;
@@ -119,8 +120,8 @@ authenticate(struct exchange *exchange)
 	stream->ops->peer_address(stream, source, sizeof source);
 	if (!read_secret(exchange, &identity, text)) {
 		exchange_fail(exchange, SYNOD_WRONG_LOGIN,
-		              "Authorization is neither Basic, with user and password, nor Bearer, "
-		              "with a token");
+		              "the Authorization header must be Basic with a user and password, or "
+		              "Bearer with a token");
 		return false;
 	}
 	if (!identity_has_secret(&identity)) {
@@ -135,8 +136,8 @@ authenticate(struct exchange *exchange)
 	user = context_table_get(server->contexts, &identity);
 	if (user == NULL) {
 		exchange_fail(exchange, SYNOD_BUSY,
-		              "too many users and tokens ask this member over HTTP at once: ask "
-		              "another member too");
+		              "too many distinct users and tokens have HTTP requests in flight on "
+		              "this member: spread the requests across members");
 		return false;
 	}
 	user->exchange_count++;

@@ -1,4 +1,4 @@
-/* Hands out large bodies, piece by piece. */
+/* Writes large response bodies in chunks, round-robin across connections. */
 #include "server/gateway/http/body_stream.h"
 
 #include <stdlib.h>
@@ -7,7 +7,7 @@
 #include "server/gateway/http/server.h"
 #include "shared/base/check.h"
 
-/* So much is written before others have their turn. */
+/* The most that is written in one turn of the event loop. */
 #define TURN_SIZE (4 * BODY_CHUNK_SIZE)
 
 struct shared_body *
@@ -62,7 +62,7 @@ body_stream_stop(struct http_connection *connection)
 }
 
 static void
-go_on(struct http_connection *connection)
+on_body_sent(struct http_connection *connection)
 {
 	if (connection->exchange == NULL) {
 		http_connection_on_answered(connection, connection->is_last);
@@ -72,13 +72,14 @@ go_on(struct http_connection *connection)
 	connection->exchange->resume(connection->exchange, SYNOD_OK, NULL);
 }
 
-/* The size of what was written; 0: the connection has not read enough of what it got before. */
+/* Return the number of bytes written: 0 if the client has too much unread output. */
 static size_t
-hand_on(struct http_connection *connection)
+write_chunk(struct http_connection *connection)
 {
 	struct slice rest = buffer_slice(&connection->body->text);
 
-	if (connection->is_gone || connection->stream->ops->pending(connection->stream) > BODY_CHUNK_SIZE)
+	if (connection->is_gone ||
+	    connection->stream->ops->pending(connection->stream) > BODY_CHUNK_SIZE)
 		return 0;
 	rest.bytes += connection->body_written;
 	rest.size -= connection->body_written;
@@ -90,13 +91,12 @@ hand_on(struct http_connection *connection)
 	stream_flush(connection->stream);
 	if (!connection->is_gone && connection->body_written == connection->body->text.size) {
 		body_stream_stop(connection);
-		go_on(connection);
+		on_body_sent(connection);
 	}
 	return rest.size;
 }
 
-/* Whoever has had a piece, or could not take one, goes to the end.  Others may leave, and come,
- * meanwhile. */
+/* Each connection that was tried moves to the end of the queue, which may change meanwhile. */
 bool
 body_streams_turn(struct http_server *server)
 {
@@ -109,7 +109,7 @@ body_streams_turn(struct http_server *server)
 			break;
 		TAILQ_REMOVE(&server->streaming, connection, streaming_link);
 		TAILQ_INSERT_TAIL(&server->streaming, connection, streaming_link);
-		written += hand_on(connection);
+		written += write_chunk(connection);
 	}
 	return written > 0;
 }

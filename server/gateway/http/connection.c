@@ -1,4 +1,4 @@
-/* Reads requests off a connection, one after the other. */
+/* Reads requests from a connection, one at a time, and enforces limits and timeouts. */
 #include "server/gateway/http/connection.h"
 
 #include <stdio.h>
@@ -11,19 +11,19 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
-/* Of what comes before the answer to the request in front of it was given. */
-#define AHEAD_MAX 65536
-/* Whoever does not read its answers gets no further ones. */
-#define UNREAD_MAX    262144
+/* Pipelined input that is buffered while an earlier request is being handled. */
+#define READ_AHEAD_MAX 65536
+/* Backpressure: with more unread output than this, no further request is read. */
+#define UNREAD_MAX      262144
 
-#define SLOW_MS       30000 /* for a head; for a body, with a millisecond for each byte that came */
-#define IDLE_MS       90000 /* between two requests */
-#define SIGN_MS       15000 /* of life in an endless answer */
-#define PROBE_MS      250   /* from a half-close to the first probe */
+#define READ_TIMEOUT_MS 30000 /* for a header; for a body, plus 1 ms per byte received */
+#define IDLE_MS         90000 /* between two requests */
+#define HEARTBEAT_MS    15000 /* on an idle event stream */
+#define PROBE_MS        250   /* from a half-close to the first probe */
 
-#define TLS_HANDSHAKE 0x16 /* the first byte of who speaks TLS */
-#define FRAME_BEGINS  0x00 /* ... and of who takes this for the port of libsynod */
-#define COMPLAINT_MS  60000
+#define TLS_HANDSHAKE   0x16 /* the first byte from a TLS client */
+#define NATIVE_FRAME    0x00 /* the first byte from a libsynod client */
+#define TLS_WARNING_MS  60000
 
 const char *
 http_connection_certificate_name(struct http_connection *connection)
@@ -39,23 +39,22 @@ http_connection_certificate_name(struct http_connection *connection)
 }
 
 static void
-enter(struct http_connection *connection, enum http_state state)
+set_state(struct http_connection *connection, enum http_state state)
 {
 	connection->state = state;
 	connection->since_ms = connection->server->loop.now_ms;
 }
 
-/* Say why, and leave: what follows on this connection cannot be told from the rest. */
+/* Send an error and close the connection: the start of the next request cannot be found. */
 static void
-turn_away(struct http_connection *connection, unsigned status, const char *why, const char *hint)
+reject(struct http_connection *connection, unsigned status, const char *why, const char *hint)
 {
 	connection->exchange->head.is_last = true;
-	enter(connection, HTTP_HANDLING);
+	set_state(connection, HTTP_HANDLING);
 	exchange_refuse(connection->exchange, status, why, hint);
 }
 
-/* With a head of SIZE bytes, or none that can be read.  0, or the status with which to refuse it.
- */
+/* Parse a header of SIZE bytes (0: unreadable).  Return 0, or the status to reject it with. */
 static unsigned
 make_exchange(struct http_connection *connection, size_t size, const char **why)
 {
@@ -65,7 +64,7 @@ make_exchange(struct http_connection *connection, size_t size, const char **why)
 	connection->exchange->connection = connection;
 	connection->scanned = 0;
 	buffer_consume(&connection->input, size);
-	enter(connection, HTTP_READING_BODY);
+	set_state(connection, HTTP_READING_BODY);
 	return status;
 }
 
@@ -77,34 +76,35 @@ begin_exchange(struct http_connection *connection, size_t size)
 	struct exchange *exchange = connection->exchange;
 
 	if (status != 0) {
-		turn_away(connection, status, why, "nothing was changed");
+		reject(connection, status, why, "nothing was changed");
 	} else if (exchange->head.body_size > BODY_SIZE_MAX) {
-		turn_away(connection, 413, "the body is larger than 4 MiB",
-		          "a node holds at most 1 MiB: store less in one");
+		reject(connection, 413, "the body is larger than 4 MiB",
+		       "a node holds at most 1 MiB: split the data across several nodes");
 	} else if (exchange->head.wants_continue) {
 		stream_write(connection->stream, slice_of("HTTP/1.1 100 Continue\r\n\r\n"));
 		stream_flush(connection->stream);
 	}
 }
 
-/* Who is greeted with HTTP says at least that the other side speaks no TLS.  The log says more, now
- * and then. */
+/* A TLS client cannot read the response, so the cause is also logged, at a limited rate. */
 static void
-turn_away_tls(struct http_connection *connection)
+reject_tls(struct http_connection *connection)
 {
 	struct http_server *server = connection->server;
 	const char *why;
 	char address[300];
 
-	if (server->tls_warning_ms == 0 || server->loop.now_ms > server->tls_warning_ms + COMPLAINT_MS) {
+	if (server->tls_warning_ms == 0 ||
+	    server->loop.now_ms > server->tls_warning_ms + TLS_WARNING_MS) {
 		connection->stream->ops->peer_address(connection->stream, address, sizeof address);
-		log_warning("%s speaks TLS, and this member plain text: it has to ask with "
-		            "http://, or the setting tls is missing here",
+		log_warning("client %s sent a TLS handshake to the plain HTTP port: use http:// on "
+		            "the client, or set tls on this member",
 		            address);
 		server->tls_warning_ms = server->loop.now_ms;
 	}
 	make_exchange(connection, 0, &why);
-	turn_away(connection, 400, "this port speaks plain text, and you TLS", "ask it with http://");
+	reject(connection, 400, "received a TLS handshake, but this port serves plain HTTP",
+	       "use http://");
 }
 
 static bool
@@ -113,15 +113,15 @@ read_head(struct http_connection *connection)
 	size_t size = head_size(buffer_slice(&connection->input), connection->scanned);
 
 	if (connection->input.size > 0 && connection->input.bytes[0] == TLS_HANDSHAKE) {
-		turn_away_tls(connection);
+		reject_tls(connection);
 		return true;
 	}
-	if (connection->input.size > 0 && connection->input.bytes[0] == FRAME_BEGINS) {
+	if (connection->input.size > 0 && connection->input.bytes[0] == NATIVE_FRAME) {
 		const char *why;
 
 		make_exchange(connection, 0, &why);
-		turn_away(connection, 400, "this port speaks HTTP",
-		          "programs with libsynod connect to the port for clients");
+		reject(connection, 400, "this port serves HTTP, not the native protocol",
+		       "connect libsynod clients to the client port");
 		return true;
 	}
 	if (size == 0 && connection->input.size <= HEAD_SIZE_MAX) {
@@ -132,7 +132,7 @@ read_head(struct http_connection *connection)
 	return true;
 }
 
-/* Move what is of the body; true when it is whole. */
+/* Move input to the request body.  Return true when the body is complete. */
 static bool
 take_body(struct http_connection *connection, struct exchange *exchange)
 {
@@ -151,7 +151,7 @@ take_body(struct http_connection *connection, struct exchange *exchange)
 	                                 : exchange->body.size == exchange->head.body_size;
 }
 
-/* Is there more to be done with what has arrived? */
+/* Return false if more input is needed. */
 static bool
 read_body(struct http_connection *connection)
 {
@@ -161,19 +161,20 @@ read_body(struct http_connection *connection)
 
 	connection->server->request_bodies_size += exchange->body.size - before;
 	if (is_whole) {
-		enter(connection, HTTP_HANDLING);
+		set_state(connection, HTTP_HANDLING);
 		router_dispatch(exchange);
 		return true;
 	}
 	if (exchange->chunks.state == CHUNKS_BROKEN)
-		turn_away(connection, 400, "the chunks of the body are malformed",
-		          "nothing was changed");
+		reject(connection, 400, "the chunked encoding of the body is malformed",
+		       "nothing was changed");
 	else if (connection->input.size > 0)
-		turn_away(connection, 413, "the body is larger than 4 MiB",
-		          "a node holds at most 1 MiB: store less in one");
+		reject(connection, 413, "the body is larger than 4 MiB",
+		       "a node holds at most 1 MiB: split the data across several nodes");
 	else if (connection->server->request_bodies_size > REQUEST_BODIES_SIZE_MAX)
-		turn_away(connection, 503, "too much is being sent to this member",
-		          "try again soon; nothing was changed");
+		reject(connection, 503,
+		       "this member has reached its memory limit for request bodies",
+		       "retry shortly; nothing was changed");
 	else
 		return false;
 	return true;
@@ -199,7 +200,7 @@ void
 http_connection_on_answered(struct http_connection *connection, bool is_last)
 {
 	is_last = is_last || atomic_load(&connection->server->loop.is_closing);
-	enter(connection, is_last ? HTTP_CLOSING : HTTP_READING_HEAD);
+	set_state(connection, is_last ? HTTP_CLOSING : HTTP_READING_HEAD);
 	schedule(connection);
 }
 
@@ -226,30 +227,31 @@ refuse_incomplete(struct http_connection *connection, unsigned status, const cha
 
 	if (connection->state == HTTP_READING_HEAD)
 		make_exchange(connection, 0, &ignored);
-	turn_away(connection, status, why, "send it again");
+	reject(connection, status, why, "retry the request");
 }
 
 /* Handle at most one request: the next one waits until other connections have had their turn. */
 static void
 read_request(struct http_connection *connection)
 {
-	if (connection->state == HTTP_READING_HEAD && (!is_reading(connection) || !read_head(connection))) {
+	if (connection->state == HTTP_READING_HEAD &&
+	    (!is_reading(connection) || !read_head(connection))) {
 		if (!connection->is_half_closed || !is_reading(connection))
 			return;
 		if (has_begun_request(connection))
 			refuse_incomplete(connection, 400,
 			                  "the request ends in the middle of its header");
 		else
-			enter(connection, HTTP_CLOSING);
+			set_state(connection, HTTP_CLOSING);
 	} else if (connection->state == HTTP_READING_BODY && !read_body(connection) &&
 	           connection->is_half_closed) {
 		refuse_incomplete(connection, 400, "the request ends in the middle of its body");
 	}
 }
 
-/* Ending a stream gives what was written little time: a slow reader gets all of it before. */
+/* Finishing a stream starts a short deadline, so wait until a slow reader has all the output. */
 static void
-leave(struct http_connection *connection)
+finish_stream(struct http_connection *connection)
 {
 	if (connection->is_finishing || connection->stream->ops->pending(connection->stream) > 0)
 		return;
@@ -264,9 +266,9 @@ serve(struct http_connection *connection)
 	connection->is_being_served = true;
 	read_request(connection);
 	if (connection->state == HTTP_CLOSING)
-		leave(connection);
+		finish_stream(connection);
 	if (!connection->is_receiving &&
-	    (connection->state == HTTP_CLOSING || connection->input.size <= AHEAD_MAX)) {
+	    (connection->state == HTTP_CLOSING || connection->input.size <= READ_AHEAD_MAX)) {
 		connection->is_receiving = true;
 		stream_receive(connection->stream);
 	}
@@ -274,7 +276,7 @@ serve(struct http_connection *connection)
 }
 
 static void
-drop(struct http_connection *connection)
+connection_free(struct http_connection *connection)
 {
 	struct http_server *server = connection->server;
 
@@ -301,7 +303,7 @@ http_connections_turn(struct http_server *server)
 		server->scheduled_count--;
 		connection->is_scheduled = false;
 		if (connection->is_gone)
-			drop(connection);
+			connection_free(connection);
 		else
 			serve(connection);
 	}
@@ -310,11 +312,11 @@ http_connections_turn(struct http_server *server)
 void
 http_connection_close(struct http_connection *connection)
 {
-	leave(connection);
+	finish_stream(connection);
 	stream_close(connection->stream);
 }
 
-/* ---- the stream's ---- */
+/* ---- stream callbacks ---- */
 
 /* Called by the poller, or inside serve(), when that asks for more input. */
 static void
@@ -329,9 +331,10 @@ on_data(void *context, struct slice bytes)
 		connection->probe_ms = now_ms + PROBE_MS;
 	}
 	/* The time for a request counts from its first byte, not from the last response. */
-	if (connection->state == HTTP_READING_HEAD && !has_begun_request(connection) && has_text(bytes))
+	if (connection->state == HTTP_READING_HEAD && !has_begun_request(connection) &&
+	    has_text(bytes))
 		connection->since_ms = now_ms;
-	/* Who listens to an answer without an end, or leaves, has nothing more to say. */
+	/* Input is discarded during an event stream and after the last response. */
 	if (connection->state != HTTP_SENDING_EVENTS && connection->state != HTTP_CLOSING)
 		buffer_append(&connection->input, bytes.bytes, bytes.size);
 	CHECK(!connection->input.failed);
@@ -366,7 +369,8 @@ http_connection_accept(struct http_server *server, struct stream *stream)
 	LIST_INSERT_HEAD(&server->connections, connection, link);
 	server->connection_count++;
 	connection->is_receiving = true;
-	enter(connection, server->connection_count > HTTP_CONNECTIONS_MAX ? HTTP_CLOSING : HTTP_READING_HEAD);
+	set_state(connection, server->connection_count > HTTP_CONNECTIONS_MAX ? HTTP_CLOSING
+	                                                                      : HTTP_READING_HEAD);
 	if (connection->state == HTTP_CLOSING)
 		stream_write(stream, slice_of(full));
 	if (stream->ops->allow_half_close != NULL)
@@ -378,20 +382,21 @@ http_connection_accept(struct http_server *server, struct stream *stream)
 	}
 }
 
-/* ---- time ---- */
+/* ---- timeouts ---- */
 
 static void
 tick_between_requests(struct http_connection *connection, uint64_t waited_ms)
 {
 	if (connection->input.size > 0 || connection->is_half_closed)
-		schedule(connection); /* it may have read its answers */
+		schedule(connection); /* the client may have read its responses */
 	if (!has_begun_request(connection)) {
 		if (waited_ms > IDLE_MS)
 			http_connection_on_answered(connection, true);
-	} else if (waited_ms > SLOW_MS && !is_reading(connection)) {
+	} else if (waited_ms > READ_TIMEOUT_MS && !is_reading(connection)) {
 		stream_close(connection->stream);
-	} else if (waited_ms > SLOW_MS && head_size(buffer_slice(&connection->input), 0) == 0) {
-		refuse_incomplete(connection, 408, "the request did not come in time");
+	} else if (waited_ms > READ_TIMEOUT_MS &&
+	           head_size(buffer_slice(&connection->input), 0) == 0) {
+		refuse_incomplete(connection, 408, "timed out while reading the request");
 	}
 }
 
@@ -401,7 +406,7 @@ is_probe_due(struct http_connection *connection, uint64_t now_ms)
 {
 	if (!connection->is_half_closed || now_ms < connection->probe_ms)
 		return false;
-	connection->probe_ms = now_ms + SIGN_MS;
+	connection->probe_ms = now_ms + HEARTBEAT_MS;
 	return true;
 }
 
@@ -429,15 +434,15 @@ http_connection_tick(struct http_connection *connection, uint64_t now_ms)
 	switch (connection->state) {
 	case HTTP_READING_HEAD: tick_between_requests(connection, waited_ms); break;
 	case HTTP_READING_BODY:
-		if (waited_ms > SLOW_MS + connection->exchange->body.size)
-			refuse_incomplete(connection, 408, "the request did not come in time");
+		if (waited_ms > READ_TIMEOUT_MS + connection->exchange->body.size)
+			refuse_incomplete(connection, 408, "timed out while reading the request");
 		break;
 	case HTTP_SENDING_EVENTS:
-		if (is_probe_due(connection, now_ms) || waited_ms >= SIGN_MS)
+		if (is_probe_due(connection, now_ms) || waited_ms >= HEARTBEAT_MS)
 			exchange_write(connection->exchange, slice_of(":\n\n"), SIZE_MAX);
 		break;
 	case HTTP_CLOSING:
-		if (waited_ms > SLOW_MS)
+		if (waited_ms > READ_TIMEOUT_MS)
 			stream_close(connection->stream);
 		else
 			schedule(connection);

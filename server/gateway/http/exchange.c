@@ -1,4 +1,4 @@
-/* Requests as they are read, and answers as they are written. */
+/* Decodes requests and writes responses. */
 #include "server/gateway/http/exchange.h"
 
 #include <inttypes.h>
@@ -30,8 +30,8 @@ digit_of(char c)
 	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-/* Decode TEXT in place ("%20", and '+' as a blank in parameters).  False: an escape is cut or no
- * hexadecimal number, or a zero byte, which would end the text early. */
+/* Percent-decode TEXT in place; in parameters, '+' is a space.  Return false for a malformed
+ * escape, or for %00, which would truncate the string. */
 static bool
 decode(char *text, bool is_parameter)
 {
@@ -54,7 +54,7 @@ decode(char *text, bool is_parameter)
 	return true;
 }
 
-/* All that are given have to hold.  The second is one of Consul's that has no effect. */
+/* Repeated tags must all match.  Consul's node-meta has no effect. */
 static bool
 may_repeat(const char *name)
 {
@@ -79,10 +79,10 @@ decode_parameters(struct exchange *exchange, char *query, const char **why)
 		if (value != NULL)
 			*value++ = '\0';
 		*parameter = (struct parameter){word, value != NULL ? value : ""};
-		*why = "a parameter has a broken %-escape";
+		*why = "a query parameter has invalid percent-encoding";
 		if (!decode(word, true) || (value != NULL && !decode(value, true)))
 			return 400;
-		*why = "a parameter is given twice";
+		*why = "a query parameter is given twice";
 		if (!may_repeat(word) && exchange_has(exchange, word))
 			return 400;
 		exchange->parameter_count++;
@@ -90,8 +90,8 @@ decode_parameters(struct exchange *exchange, char *query, const char **why)
 	return 0;
 }
 
-unsigned
-exchange_decode(struct exchange *exchange, const char **why)
+static unsigned
+decode_target(struct exchange *exchange, const char **why)
 {
 	struct slice target = exchange->head.target;
 	char *query;
@@ -103,14 +103,15 @@ exchange_decode(struct exchange *exchange, const char **why)
 	if (query != NULL)
 		*query++ = '\0';
 	exchange->path = exchange->decoded;
-	*why = "the path has a broken %-escape";
+	*why = "the path has invalid percent-encoding";
 	if (!decode(exchange->path, false))
 		return 400;
 	return query != NULL ? decode_parameters(exchange, query, why) : 0;
 }
 
 unsigned
-exchange_new(struct http_server *server, struct slice head, struct exchange **result, const char **why)
+exchange_new(struct http_server *server, struct slice head, struct exchange **result,
+             const char **why)
 {
 	struct exchange *exchange = check_calloc(1, sizeof *exchange);
 	unsigned status;
@@ -118,7 +119,7 @@ exchange_new(struct http_server *server, struct slice head, struct exchange **re
 	exchange->user = &server->own;
 	server->exchange_count++;
 	*result = exchange;
-	*why = "the head of the request is larger than 16 KiB";
+	*why = "the request header is larger than 16 KiB";
 	if (head.size == 0)
 		return 431;
 	buffer_append(&exchange->text, head.bytes, head.size);
@@ -126,7 +127,7 @@ exchange_new(struct http_server *server, struct slice head, struct exchange **re
 	status = head_read(buffer_slice(&exchange->text), &exchange->head, why);
 	if (head_count(&exchange->head, "traceparent") == 1)
 		trace_read(head_field(&exchange->head, "traceparent"), &exchange->trace);
-	return status != 0 ? status : exchange_decode(exchange, why);
+	return status != 0 ? status : decode_target(exchange, why);
 }
 
 /* ---- lifetime: see "Ownership" in exchange.h ---- */
@@ -258,8 +259,8 @@ exchange_number(struct exchange *exchange, const char *name, uint64_t otherwise,
 		*number = strtoull(text, &end, 10);
 		return true;
 	}
-	snprintf(why, sizeof why, "%.60s is no whole number", name);
-	exchange_refuse(exchange, 400, why, "write it in digits, as in ?limit=100");
+	snprintf(why, sizeof why, "%.60s must be a non-negative integer", name);
+	exchange_refuse(exchange, 400, why, "use decimal digits, as in ?limit=100");
 	return false;
 }
 
@@ -287,8 +288,8 @@ exchange_id(struct exchange *exchange, uint64_t *id)
 		*id = strtoull(text, NULL, 10);
 		return true;
 	}
-	exchange_refuse(exchange, 404, "this is no number of a session or lease",
-	                "GET /v1/sessions shows those that live");
+	exchange_refuse(exchange, 404, "the path does not end with a valid session or lease ID",
+	                "GET /v1/sessions lists the active sessions and leases");
 	return false;
 }
 
@@ -300,7 +301,7 @@ exchange_header(const struct exchange *exchange, const char *name)
 	return head_field(&exchange->head, name);
 }
 
-/* ---- answering ---- */
+/* ---- responses ---- */
 
 static const struct {
 	unsigned number;
@@ -388,12 +389,12 @@ exchange_waited(struct exchange *exchange)
 }
 
 static void
-note_slow(struct exchange *exchange, unsigned status, uint64_t duration_us)
+log_if_slow(struct exchange *exchange, unsigned status, uint64_t duration_us)
 {
 	struct user_context *user = exchange->user;
 	uint64_t limit_us = user->client.options.slow_request_ms * UINT64_C(1000);
 	struct slice target =
-		exchange->head.target; /* up to its parameters, where secrets can be */
+		exchange->head.target; /* logged without the query, which may hold secrets */
 	const uint8_t *end = memchr(target.bytes, '?', target.size);
 
 	if (limit_us == 0 || duration_us < limit_us)
@@ -404,7 +405,7 @@ note_slow(struct exchange *exchange, unsigned status, uint64_t duration_us)
 	}
 	if (end != NULL)
 		target.size = (size_t)(end - target.bytes);
-	log_warning("a request over HTTP was slow: %.*s took %" PRIu64
+	log_warning("slow HTTP request: %.*s took %" PRIu64
 	            " ms status=%u traceparent=%s left_out=%u",
 	            (int)(target.size < 200 ? target.size : 200), (const char *)target.bytes,
 	            duration_us / 1000, status, exchange->trace.text, user->slow_skipped);
@@ -412,7 +413,7 @@ note_slow(struct exchange *exchange, unsigned status, uint64_t duration_us)
 	user->slow_skipped = 0;
 }
 
-/* Errors count by the row of their status. */
+/* Record the request in its tally.  Errors are indexed by their row in statuses.def. */
 static void
 count(struct exchange *exchange, unsigned status)
 {
@@ -427,7 +428,7 @@ count(struct exchange *exchange, unsigned status)
 	duration_us = clock_now_us(clock_real()) - exchange->begun_us;
 	tally_add(exchange->tally, error, duration_us);
 	exchange->tally = NULL;
-	note_slow(exchange, status, duration_us);
+	log_if_slow(exchange, status, duration_us);
 }
 
 const char *
@@ -469,7 +470,7 @@ add_cache_fields(struct exchange *exchange)
 		exchange_field(exchange, "Cache-Control", "no-cache");
 }
 
-/* The first line and all fields; TYPE NULL: there is no body. */
+/* Write the status line and the header.  TYPE is NULL if there is no body. */
 static void
 write_head(struct exchange *exchange, unsigned status, const char *type, bool has_end, size_t size)
 {
@@ -494,34 +495,34 @@ write_head(struct exchange *exchange, unsigned status, const char *type, bool ha
 	stream_write(stream, buffer_slice(&exchange->fields));
 }
 
-static void give(struct exchange *exchange, unsigned status, const char *type, struct slice body,
-                 struct shared_body *shared);
+static void respond(struct exchange *exchange, unsigned status, const char *type, struct slice body,
+                    struct shared_body *shared);
 
 static void
-answer_alike(struct exchange *exchange, unsigned status, const char *type, struct slice body,
-             struct shared_body *shared)
+respond_to_followers(struct exchange *exchange, unsigned status, const char *type,
+                     struct slice body, struct shared_body *shared)
 {
 	while (exchange->followers != NULL) {
 		struct exchange *other = exchange->followers;
 
 		exchange->followers = other->followers;
 		other->followers = NULL;
-		other->begun_us = exchange->begun_us; /* it has waited as long */
+		other->begun_us = exchange->begun_us; /* it shares the work */
 		buffer_append(&other->fields, exchange->fields.bytes, exchange->fields.size);
-		give(other, status, type, body, shared);
+		respond(other, status, type, body, shared);
 	}
 }
 
-/* BODY is in PARCEL, unless that is NULL. */
+/* If SHARED is not NULL, it holds BODY, which is then streamed. */
 static void
-give(struct exchange *exchange, unsigned status, const char *type, struct slice body,
-     struct shared_body *shared)
+respond(struct exchange *exchange, unsigned status, const char *type, struct slice body,
+        struct shared_body *shared)
 {
 	struct http_connection *connection = exchange->connection;
 	bool is_last = exchange->head.is_last;
 	bool has_body = exchange->head.method != METHOD_HEAD && body.size > 0;
 
-	answer_alike(exchange, status, type, body, shared);
+	respond_to_followers(exchange, status, type, body, shared);
 	count(exchange, status);
 	if (connection != NULL) {
 		write_head(exchange, status, type, true, body.size);
@@ -536,14 +537,15 @@ give(struct exchange *exchange, unsigned status, const char *type, struct slice 
 		http_connection_on_answered(connection, is_last);
 }
 
-/* The connection listens already, and goes on doing so. */
+/* Send TEXT as the beginning of an event stream whose header has been sent. */
 static void
-give_beginning(struct exchange *exchange, struct buffer *text)
+send_initial_events(struct exchange *exchange, struct buffer *text)
 {
 	struct shared_body *shared = shared_body_new(exchange->user->server, text);
 
 	if (shared == NULL) {
-		exchange->resume(exchange, SYNOD_BUSY, "large answers that were not read yet");
+		exchange->resume(exchange, SYNOD_BUSY,
+		                 "too many large responses are waiting for clients to read them");
 		return;
 	}
 	exchange->on_gone = exchange_free;
@@ -560,7 +562,7 @@ exchange_answer(struct exchange *exchange, unsigned status, const char *type, st
 	struct buffer text = BUFFER_EMPTY;
 
 	if (body.size <= BODY_CHUNK_SIZE && exchange->job == NULL) {
-		give(exchange, status, type, body, NULL);
+		respond(exchange, status, type, body, NULL);
 		return;
 	}
 	buffer_append(&text, body.bytes, body.size);
@@ -579,20 +581,21 @@ exchange_answer_text(struct exchange *exchange, unsigned status, const char *typ
 		return;
 	}
 	if (exchange->resume != NULL) {
-		give_beginning(exchange, text);
+		send_initial_events(exchange, text);
 		return;
 	}
 	if (text->size <= BODY_CHUNK_SIZE) {
-		give(exchange, status, type, buffer_slice(text), NULL);
+		respond(exchange, status, type, buffer_slice(text), NULL);
 		buffer_fini(text);
 		return;
 	}
 	shared = shared_body_new(exchange->user->server, text);
 	if (shared == NULL) {
-		exchange_fail(exchange, SYNOD_BUSY, "large answers that were not read yet");
+		exchange_fail(exchange, SYNOD_BUSY,
+		              "too many large responses are waiting for clients to read them");
 		return;
 	}
-	give(exchange, status, type, buffer_slice(&shared->text), shared);
+	respond(exchange, status, type, buffer_slice(&shared->text), shared);
 	shared_body_release(shared);
 }
 
@@ -607,16 +610,16 @@ static void
 answer_error(struct exchange *exchange, unsigned status, const char *name, const char *why,
              const char *hint)
 {
-	struct json_writer document = {0};
+	struct json_writer body = {0};
 
-	json_open(&document, NULL, '{');
-	json_string(&document, "error", name);
-	json_string(&document, "message", why);
-	json_string(&document, "hint", hint);
-	json_close(&document, '}');
+	json_open(&body, NULL, '{');
+	json_string(&body, "error", name);
+	json_string(&body, "message", why);
+	json_string(&body, "hint", hint);
+	json_close(&body, '}');
 	if (status == 503)
 		exchange_field(exchange, "Retry-After", "1");
-	exchange_answer_json(exchange, status, &document);
+	exchange_answer_json(exchange, status, &body);
 }
 
 unsigned
@@ -634,17 +637,16 @@ exchange_status(struct exchange *exchange, int error)
 	return status;
 }
 
-/* In the words of who asks here, where those of the command line are of no use. */
+/* Replace the hints that refer to command-line options. */
 static const char *
 hint_of(int error)
 {
 	switch (error) {
 	case SYNOD_NO_PARENT:
-		return "create the parent first, or ask for missing ones to be made, with "
-		       "`parents`";
-	case SYNOD_TOO_LARGE: return "send less in one request, or ask for less";
+		return "create the parent first, or use `parents` to create missing parents";
+	case SYNOD_TOO_LARGE: return "send or request less data at a time";
 	case SYNOD_NOT_EMPTY:
-		return "delete the children first, or the whole subtree, with `recurse`";
+		return "delete the children first, or use `recurse` to delete the whole subtree";
 	default: return error_hint(error);
 	}
 }
@@ -675,7 +677,7 @@ exchange_fail(struct exchange *exchange, int error, const char *why)
 	status = exchange_status(exchange, error);
 	if ((error == SYNOD_TIMEOUT || error == SYNOD_NO_QUORUM) &&
 	    exchange_has(exchange, "min_revision"))
-		why = "no member that can be reached has min_revision";
+		why = "no reachable member has min_revision";
 	if (why != NULL && why[0] != '\0')
 		snprintf(text, sizeof text, "%s: %s", error_text(error), why);
 	else
@@ -703,7 +705,7 @@ exchange_begin(struct exchange *exchange, const char *type)
 		return;
 	exchange->head.is_last = true;
 	exchange_field(exchange, "Cache-Control", "no-store");
-	exchange_field(exchange, "X-Accel-Buffering", "no"); /* nginx would keep it to itself */
+	exchange_field(exchange, "X-Accel-Buffering", "no"); /* nginx would buffer the stream */
 	write_head(exchange, 200, type, false, 0);
 	stream_flush(exchange->connection->stream);
 	exchange->connection->state = HTTP_SENDING_EVENTS;
@@ -711,7 +713,7 @@ exchange_begin(struct exchange *exchange, const char *type)
 }
 
 bool
-exchange_write(struct exchange *exchange, struct slice piece, size_t unread_max)
+exchange_write(struct exchange *exchange, struct slice chunk, size_t unread_max)
 {
 	struct http_connection *connection = exchange->connection;
 
@@ -720,7 +722,7 @@ exchange_write(struct exchange *exchange, struct slice piece, size_t unread_max)
 	if (connection->stream->ops->pending(connection->stream) > unread_max)
 		return false;
 	connection->since_ms = user_context_now_ms(exchange->user);
-	stream_write(connection->stream, piece);
+	stream_write(connection->stream, chunk);
 	stream_flush(connection->stream);
 	return true;
 }

@@ -1,9 +1,9 @@
 /*
- * One request over HTTP, and its answer.
+ * One HTTP request and its response.
  *
- * A route's function is called once the request is whole.  It answers at once, or
- * keeps the exchange until a call of the library has its result.  Everything runs on the thread
- * of the HTTP server.
+ * A route's handler is called once the request is complete.  It answers at once, or keeps the
+ * exchange until a call of the library has its result.  Everything runs on the thread of the HTTP
+ * server, except for jobs (worker_pool.h).
  *
  * Ownership.  The event loop owns every exchange and every connection, and is the only code that
  * frees one: at the end of a turn, when no handler is running.  A route only *finishes* its
@@ -15,7 +15,7 @@
  * schedules the next request of its connection; the loop acts on both later.  Closing a watch
  * runs no callback.  So the state of a route cannot change under it, whatever it calls.
  *
- * A client that disconnects does not finish the exchange: `visitor` becomes NULL, and the loop
+ * A client that disconnects does not finish the exchange: `connection` becomes NULL, and the loop
  * calls on_gone, if the route has set it or sets it later.
  */
 #ifndef SERVER_GATEWAY_HTTP_EXCHANGE_H
@@ -59,32 +59,31 @@ struct exchange {
 	bool is_finished;          /* it is freed at the end of the turn */
 	union { struct user_context *user, *user_context; }; /* SHIM struct user_context *user; */
 	union { struct http_connection *connection, *http_connection; }; /* SHIM struct http_connection *connection; */
-	struct buffer text;      /* the head, as it came */
+	struct buffer text;      /* the header, as received */
 	struct head head;
 	struct chunks chunks;
 	struct buffer body;
-	char *path; /* decoded: what is behind the route's own, or all of it */
+	char *path; /* decoded; after routing, the part that follows the route's path */
 	char *decoded;
 	struct parameter parameters[PARAMETERS_MAX];
 	unsigned parameter_count;
-	const char *headers;  /* that its route looks at */
-	struct tally *tally;  /* counts it, once it is answered */
-	uint64_t begun_us;    /* when its route was found, or what it waited for has come */
-	struct trace trace;   /* the request's */
-	struct buffer fields; /* of the answer, so far */
-	/* Of an exchange that goes on: told once when the visitor has gone.  It ends the exchange,
-	 * or sees to it that somebody does. */
+	const char *headers;  /* the names of those that its route reads */
+	struct tally *tally;  /* where it is counted when it is answered */
+	uint64_t begun_us;    /* when it was routed, or its wait ended */
+	struct trace trace;   /* from the traceparent header */
+	struct buffer fields; /* the response header, so far */
+	/* Called once if the client disconnects.  It must finish the exchange, now or later. */
 	void (*on_gone)(struct exchange *exchange);
-	void *work; /* the route's own */
-	/* Others who asked the same: they get the same answer.  A list. */
+	void *work; /* the handler's own state */
+	/* A list of identical requests, which get the same response. */
 	union { struct exchange *followers, *alike; }; /* SHIM struct exchange *followers; */
-	/* Of Consul's routes: any member that has this revision may answer; the index that the
-	 * answer keeps.  0: none. */
+	/* After a blocking query: the revision that a member needs to answer it, and the index to
+	 * report if nothing has changed.  0: none. */
 	uint64_t at_least, index;
-	/* It stands in for another one, on the thread of an annex (annex.h). */
+	/* Set in the copy that a worker handles (worker_pool.h). */
 	union { struct job *job, *order; }; /* SHIM struct job *job; */
-	/* Of an answer without an end that an annex begins: called once the visitor has got that,
-	 * which is true at TOLD; or with an error, if there is none. */
+	/* For an event stream that begins with a worker's snapshot: called when the client has
+	 * received the snapshot, which is as of `snapshot_revision`, or with an error. */
 	void (*resume)(struct exchange *exchange, int error, const char *why);
 	union { uint64_t snapshot_revision, told; }; /* SHIM uint64_t snapshot_revision; */
 	/* Of a conditional write: the node was looked up first, and was last modified at this
@@ -93,73 +92,71 @@ struct exchange {
 	uint64_t modified;
 };
 
-/* NULL: not given; "" for one without a value. */
+/* Return a query parameter: NULL if it is absent, "" if it has no value. */
 const char *exchange_parameter(const struct exchange *exchange, const char *name);
 bool exchange_has(const struct exchange *exchange, const char *name);
-/* How many `tag` there are, and which. */
+/* Store the values of all `tag` parameters, and return their number. */
 unsigned exchange_tags(const struct exchange *exchange, const char *tags[PARAMETERS_MAX]);
 
-/* A whole number, or OTHERWISE if it is not given.  False: it is no such, and the exchange was
- * answered. */
+/* Parse an integer parameter, whose default is OTHERWISE.  Return false if it is malformed and
+ * the exchange has been answered. */
 bool exchange_number(struct exchange *exchange, const char *name, uint64_t otherwise,
                      uint64_t *number);
 
-/* Seconds, perhaps with a fraction, as milliseconds.  False: it is not given, or no such. */
+/* Parse a parameter in seconds.  Return false if it is absent or malformed. */
 bool exchange_seconds(const struct exchange *exchange, const char *name, uint64_t *milliseconds);
 
-/* The number behind the route's path: of a session or lease.  False: there is none, and the
- * exchange was answered. */
+/* Parse the session or lease ID that follows the route's path.  Return false if there is none
+ * and the exchange has been answered. */
 bool exchange_id(struct exchange *exchange, uint64_t *id);
 
-/* The header field NAME, which the row of the route has; absent: there is none. */
+/* Return the header NAME, which the route must list; its `bytes` are NULL if it is absent. */
 struct slice exchange_header(const struct exchange *exchange, const char *name);
 
 /* Write the present time as the Date field has it (RFC 9110, 5.6.7). */
 #define DATE_SIZE 32
 void exchange_format_date(char text[DATE_SIZE]);
 
-/* Add "NAME: VALUE" to the answer. */
+/* Add "NAME: VALUE" to the response header. */
 void exchange_field(struct exchange *exchange, const char *name, const char *value);
 void exchange_field_number(struct exchange *exchange, const char *name, uint64_t number);
 
-/* The whole answer. */
+/* Send a complete response, and finish the exchange. */
 void exchange_answer(struct exchange *exchange, unsigned status, const char *type,
                      struct slice body);
-/* The same; TEXT is taken over, which saves a copy of a large one. */
+/* The same, but take ownership of TEXT, which saves copying a large body. */
 void exchange_answer_text(struct exchange *exchange, unsigned status, const char *type,
                           struct buffer *text);
 
 /* The same for JSON; BODY is freed. */
 void exchange_answer_json(struct exchange *exchange, unsigned status, struct json_writer *body);
 
-/* {"error": "NOT_FOUND", "message": ..., "hint": ...}, with the status that fits ERROR.  WHY may be
- * NULL. */
+/* Respond with {"error", "message", "hint"} and the status for ERROR.  WHY may be NULL. */
 void exchange_fail(struct exchange *exchange, int error, const char *why);
-/* The same where the request itself is wrong in a way that only HTTP knows. */
+/* The same for a request that is invalid at the HTTP level. */
 void exchange_refuse(struct exchange *exchange, unsigned status, const char *why, const char *hint);
 unsigned exchange_status_of(int error);
 unsigned exchange_status_at(unsigned row); /* of statuses.def; 0: there is no such */
-/* The same for an answer to EXCHANGE: 401, with the field that belongs to it, if he has to log in.
- */
+/* Return the status for ERROR.  If the client must log in, that is 401, and WWW-Authenticate is
+ * added to the response. */
 unsigned exchange_status(struct exchange *exchange, int error);
 
-/* An answer without an end: its head, and then pieces.  A piece returns false when the visitor
- * does not read: the caller ends the exchange. */
+/* Send an event stream: its header, then chunks.  If exchange_write() returns false, the client
+ * has gone or has more than UNREAD_MAX bytes unread, and the caller must end the stream. */
 void exchange_begin(struct exchange *exchange, const char *type);
-bool exchange_write(struct exchange *exchange, struct slice piece, size_t unread_max);
+bool exchange_write(struct exchange *exchange, struct slice chunk, size_t unread_max);
 void exchange_end(struct exchange *exchange);
 
-/* It was asked to wait, and has: that time does not count as work. */
+/* Restart the clock of EXCHANGE, so that a requested wait is not counted as latency. */
 void exchange_waited(struct exchange *exchange);
 
-/* ---- for those who serve it (visitor.c, door.c) ---- */
+/* ---- for connection.c and server.c ---- */
 
-/* HEAD is a whole one, or nothing: then it was too large.  0, or the status with which to refuse
- * it.
- */
+/* Parse HEAD, which is empty if it was too large.  Return 0, or the status to reject it with; the
+ * exchange is created in either case. */
 unsigned exchange_new(struct http_server *server, struct slice head, struct exchange **exchange,
                       const char **why);
-/* Finish EXCHANGE without an answer. */
+/* Finish EXCHANGE without a response. */
 void exchange_free(struct exchange *exchange);
 /* Detach EXCHANGE from its connection, and call its on_gone.  For the event loop only. */
 void exchange_orphan(struct exchange *exchange);
@@ -167,7 +164,5 @@ void exchange_orphan(struct exchange *exchange);
 void exchanges_cancel_orphans(struct http_server *server);
 /* Free the finished exchanges.  For the event loop only, at the end of a turn. */
 void exchanges_reap(struct http_server *server);
-/* The path and the parameters.  0, or a status. */
-unsigned exchange_decode(struct exchange *exchange, const char **why);
 
 #endif

@@ -133,13 +133,13 @@ read_request_line(struct slice line, struct head *head, const char **why)
 	struct slice method = until(&line, ' ');
 	struct slice target = until(&line, ' ');
 
-	*why = "the first line is not METHOD PATH HTTP/1.1";
+	*why = "malformed request line: expected METHOD PATH HTTP/1.1";
 	if (!is_token(method) || target.size == 0)
 		return 400;
 	if (line.size != 8 || memcmp(line.bytes, "HTTP/", 5) != 0 || line.bytes[7] < '0' ||
 	    line.bytes[7] > '9')
 		return 400;
-	*why = "only HTTP/1.1 and HTTP/1.0 are spoken here";
+	*why = "only HTTP/1.1 and HTTP/1.0 are supported";
 	if (line.bytes[5] != '1' || line.bytes[6] != '.')
 		return 505;
 	head->is_old = line.bytes[7] == '0';
@@ -150,10 +150,10 @@ read_request_line(struct slice line, struct head *head, const char **why)
 	read_target(target, head);
 	if (head->method == METHOD_OPTIONS && slice_is_word(target, "*")) /* the server itself */
 		head->target = slice_of("/");
-	*why = "a path begins with '/'";
+	*why = "the request path must begin with '/'";
 	if (head->target.bytes[0] != '/')
 		return 400;
-	*why = "the method is none of GET, HEAD, PUT, POST, DELETE and OPTIONS";
+	*why = "the method must be GET, HEAD, PUT, POST, DELETE or OPTIONS";
 	return head->method != 0 ? 0 : 501;
 }
 
@@ -166,7 +166,7 @@ read_field(struct slice line, struct head *head, const char **why)
 	*why = "too many header fields";
 	if (head->field_count == HEAD_FIELDS_MAX)
 		return 431;
-	*why = "a header field is not NAME: VALUE in one line";
+	*why = "malformed header field: expected NAME: VALUE on one line";
 	if (colon == NULL)
 		return 400;
 	field->name = until(&line, ':');
@@ -217,19 +217,19 @@ read_framing(struct head *head, const char **why)
 	struct slice coding = head_field(head, "transfer-encoding");
 	struct slice length = head_field(head, "content-length");
 
-	*why = "there are two lengths of one body";
+	*why = "the request has more than one Content-Length or Transfer-Encoding header";
 	if (head_count(head, "content-length") > 1 || head_count(head, "transfer-encoding") > 1 ||
 	    (coding.bytes != NULL && length.bytes != NULL))
 		return 400;
-	*why = "Content-Length is no number";
+	*why = "Content-Length is not a valid number";
 	if (length.bytes != NULL && !read_size(length, &head->body_size))
 		return 400;
 	if (coding.bytes == NULL)
 		return 0;
-	*why = "HTTP/1.0 has no Transfer-Encoding";
+	*why = "Transfer-Encoding is not allowed in HTTP/1.0";
 	if (head->is_old)
 		return 400;
-	*why = "no Transfer-Encoding but chunked is known here";
+	*why = "the only supported Transfer-Encoding is chunked";
 	head->has_chunks = slice_is_word(coding, "chunked");
 	return head->has_chunks ? 0 : 501;
 }
@@ -268,21 +268,21 @@ read_meaning(struct head *head, const char **why)
 {
 	struct slice expect = head_field(head, "expect");
 
-	*why = "there must be one Host";
+	*why = "the request must have exactly one Host header";
 	if (head_count(head, "host") != 1 && !(head->is_old && head_count(head, "host") == 0))
 		return 400;
 	if (head->host.bytes == NULL)
 		head->host = head_field(head, "host");
 	head->is_last = lists(head, "connection", "close") ||
 	                (head->is_old && !lists(head, "connection", "keep-alive"));
-	*why = "no Content-Encoding is known here: send the body as it is";
+	*why = "Content-Encoding is not supported: send the body uncompressed";
 	if (!has_plain_body(head))
 		return 415;
 	/* RFC 9110, 14.5: the part would be stored as the whole. */
 	*why = "PUT with Content-Range is not supported: send the whole value";
 	if (head->method == METHOD_PUT && head_count(head, "content-range") > 0)
 		return 400;
-	*why = "no Expect but 100-continue is known here";
+	*why = "the only supported Expect value is 100-continue";
 	if (expect.bytes != NULL && !slice_is_word(expect, "100-continue"))
 		return 417;
 	/* RFC 9110, 10.1.1: HTTP/1.0 has no interim responses. */
@@ -297,14 +297,14 @@ head_read(struct slice bytes, struct head *head, const char **why)
 	unsigned status;
 
 	*head = (struct head){0};
-	*why = "lines end with CR and LF, and have no control characters";
+	*why = "header lines must end with CRLF and contain no control characters";
 	while (line.size == 0)
 		if (!take_line(&bytes, &line))
 			return 400;
 	status = read_request_line(line, head, why);
 	while (status == 0) {
 		if (!take_line(&bytes, &line)) {
-			*why = "lines end with CR and LF, and have no control characters";
+			*why = "header lines must end with CRLF and contain no control characters";
 			return 400;
 		}
 		if (line.size == 0)

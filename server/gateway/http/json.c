@@ -42,12 +42,12 @@ json_read(struct slice text, char why[JSON_WHY_SIZE])
 	cJSON *json;
 
 	if (!utf8_is_valid(text)) {
-		snprintf(why, JSON_WHY_SIZE, "the body is not UTF-8");
+		snprintf(why, JSON_WHY_SIZE, "the body is not valid UTF-8");
 		return NULL;
 	}
 	if (wrong < text.size) {
-		snprintf(why, JSON_WHY_SIZE, "the body has a text with a zero byte, at byte %zu",
-		         wrong);
+		snprintf(why, JSON_WHY_SIZE,
+		         "a string in the body contains a NUL character at byte %zu", wrong);
 		return NULL;
 	}
 	json = cJSON_ParseWithLengthOpts(begin, text.size, &end, false);
@@ -55,6 +55,6 @@ json_read(struct slice text, char why[JSON_WHY_SIZE])
 	if (json != NULL && wrong == text.size)
 		return json;
 	cJSON_Delete(json);
-	snprintf(why, JSON_WHY_SIZE, "the body is no JSON: byte %zu is wrong", wrong);
+	snprintf(why, JSON_WHY_SIZE, "the body is not valid JSON: syntax error at byte %zu", wrong);
 	return NULL;
 }

@@ -1,4 +1,4 @@
-/* What the parameters and header fields of a request say is looked at before its route is. */
+/* Validates query parameters and headers before a route's handler runs. */
 #include "server/gateway/http/parameters.h"
 
 #include <stdio.h>
@@ -51,7 +51,7 @@ is_no(const char *value)
 	return strcasecmp(value, "false") == 0 || strcmp(value, "0") == 0;
 }
 
-/* NULL: it has the form; else what it has to be. */
+/* Return NULL if VALUE has FORM, or else the requirement that it violates. */
 static const char *
 fault_of(enum form form, const char *value)
 {
@@ -60,13 +60,13 @@ fault_of(enum form form, const char *value)
 
 	if (form == FLAG && size > 0 && !is_no(value) && strcasecmp(value, "true") != 0 &&
 	    strcmp(value, "1") != 0)
-		return "is given by its name alone, or as true or false";
+		return "must be true or false, or have no value";
 	if (form == NUMBER && (size == 0 || size > 19 || strspn(value, "0123456789") != size))
-		return "is a whole number, in digits";
+		return "must be a non-negative integer";
 	if (form == SECONDS &&
 	    (size == 0 || value[0] == '.' || size > 19 || strspn(value, "0123456789.") != size ||
 	     (point != NULL && strchr(point + 1, '.') != NULL)))
-		return "is a number of seconds, as in 30 or 0.5";
+		return "must be a number of seconds, such as 30 or 0.5";
 	return NULL;
 }
 
@@ -91,9 +91,10 @@ parameters_check(struct exchange *exchange, const char *known)
 		const char *fault = fault_of(form, parameter.value);
 		char hint[300];
 
-		snprintf(hint, sizeof hint, "known are: %s", known[0] ? known : "none");
+		snprintf(hint, sizeof hint, "valid parameters: %s", known[0] ? known : "none");
 		if (!is_listed(known, parameter.name))
-			return refuse(exchange, parameter.name, "is no parameter here", hint);
+			return refuse(exchange, parameter.name,
+			              "is not a parameter of this endpoint", hint);
 		if (fault != NULL)
 			return refuse(exchange, parameter.name, fault, "nothing was changed");
 		if (form != FLAG || !is_no(parameter.value))
@@ -103,8 +104,7 @@ parameters_check(struct exchange *exchange, const char *known)
 	return true;
 }
 
-/* Of two only one would be looked at, and nobody could say which.  Lists of entity tags may take
- * several lines. */
+/* A repeated header is ambiguous, except for lists of entity tags, which may span lines. */
 bool
 headers_check(struct exchange *exchange, const char *known)
 {

@@ -24,7 +24,7 @@
 
 /* ---- admission ---- */
 
-/* "HOST:PORT" or "HOST" without its port. */
+/* Copy the host of "HOST:PORT" or "HOST". */
 static void
 without_port(struct slice text, char *host, size_t size)
 {
@@ -42,7 +42,7 @@ without_port(struct slice text, char *host, size_t size)
 }
 
 static bool
-is_number(const char *host)
+is_ip_address(const char *host)
 {
 	struct address address;
 	char text[ADDRESS_HOST_MAX + 8];
@@ -59,9 +59,9 @@ ends_with(const char *text, const char *end)
 	return size >= end_size && strcasecmp(text + size - end_size, end) == 0;
 }
 
-/* Is HOST the NAME, or the first of its parts? */
+/* Is HOST equal to NAME, or to its leading labels? */
 static bool
-begins(const char *name, const char *host)
+has_labels(const char *name, const char *host)
 {
 	size_t size = strlen(host);
 
@@ -70,7 +70,7 @@ begins(const char *name, const char *host)
 }
 
 static char *
-whole_name(const char *machine)
+lookup_fqdn(const char *machine)
 {
 	const struct addrinfo hints = {.ai_flags = AI_CANONNAME};
 	struct addrinfo *found = NULL;
@@ -82,43 +82,43 @@ whole_name(const char *machine)
 	return name;
 }
 
-/* Whoever knows that the machine is called "debian" could call his own server debian.example: what
- * follows has to be right, too. */
+/* A matching first label is not enough: for a machine called "debian", an attacker could use
+ * debian.example. */
 static bool
 is_machine(struct http_server *server, const char *host)
 {
 	char machine[256] = "";
 
 	gethostname(machine, sizeof machine - 1);
-	if (begins(machine, host))
+	if (has_labels(machine, host))
 		return true;
-	if (!begins(host, machine))
+	if (!has_labels(host, machine))
 		return false;
 	if (server->fqdn == NULL)
-		server->fqdn = whole_name(machine);
-	return begins(server->fqdn, host);
+		server->fqdn = lookup_fqdn(machine);
+	return has_labels(server->fqdn, host);
 }
 
-/* A page can only have the names that its own server gave it. */
+/* Accept only names that an attacker's DNS server cannot control. */
 static bool
 is_own_host(struct http_server *server, struct slice field)
 {
 	char host[ADDRESS_HOST_MAX + 16];
 
-	if (field.bytes == NULL) /* HTTP/1.0, which no browser speaks */
+	if (field.bytes == NULL) /* HTTP/1.0, which no browser uses */
 		return true;
 	without_port(field, host, sizeof host);
 	if (host[0] != '\0' && host[strlen(host) - 1] == '.') /* the same name, fully qualified */
 		host[strlen(host) - 1] = '\0';
-	return is_number(host) || strcasecmp(host, "localhost") == 0 ||
+	return is_ip_address(host) || strcasecmp(host, "localhost") == 0 ||
 	       ends_with(host, ".localhost") || strcasecmp(host, server->host) == 0 ||
-	       (host[0] != '\0' &&
-	        (strcasecmp(host, server->name) == 0 || strcasecmp(host, server->advertised) == 0)) ||
+	       (host[0] != '\0' && (strcasecmp(host, server->name) == 0 ||
+	                            strcasecmp(host, server->advertised) == 0)) ||
 	       is_machine(server, host);
 }
 
 static bool
-is_own_page(struct slice origin, struct slice host)
+is_same_origin(struct slice origin, struct slice host)
 {
 	static const char *const schemes[] = {"http://", "https://"};
 
@@ -151,24 +151,25 @@ is_allowed(struct exchange *exchange)
 	struct http_server *server = exchange->user->server;
 	struct slice host = exchange->head.host;
 
-	if (server->tls.needs_certificate && http_connection_certificate_name(exchange->connection)[0] == '\0' &&
+	if (server->tls.needs_certificate &&
+	    http_connection_certificate_name(exchange->connection)[0] == '\0' &&
 	    !is_probe(exchange)) {
-		exchange_refuse(exchange, 403,
-		                "this member lets in who shows a client's certificate",
-		                "`synod cert issue NAME` makes one: curl --cert NAME.crt --key "
+		exchange_refuse(exchange, 403, "this member requires a client certificate",
+		                "create one with `synod cert issue NAME`, then use curl --cert "
+		                "NAME.crt --key "
 		                "NAME.key --cacert members.crt");
 		return false;
 	}
 	if (!is_own_host(server, host)) {
 		exchange_refuse(
-			exchange, 421, "this member does not go by the name in Host",
-			"use its address, localhost or its machine's name; for another one, as "
-			"that of a proxy, set http_name in its configuration");
+			exchange, 421, "the Host header is not a name of this member",
+			"use the member's IP address, its host name or localhost; to allow another "
+		        "name, such as a proxy's, set http_name in its configuration");
 		return false;
 	}
-	if (!is_own_page(head_field(&exchange->head, "origin"), host)) {
-		exchange_refuse(exchange, 403, "the request comes from a page of another origin",
-		                "let the page's own server ask");
+	if (!is_same_origin(head_field(&exchange->head, "origin"), host)) {
+		exchange_refuse(exchange, 403, "cross-origin requests are not allowed",
+		                "send the request from the web application's server");
 		return false;
 	}
 	return true;
@@ -257,8 +258,8 @@ answer_methods(struct exchange *exchange, unsigned methods)
 	if (exchange->head.method == METHOD_OPTIONS)
 		exchange_answer(exchange, 204, NULL, (struct slice){NULL, 0});
 	else
-		exchange_refuse(exchange, 405, "this path does not know that method",
-		                "the field Allow names those it knows");
+		exchange_refuse(exchange, 405, "this method is not allowed on this path",
+		                "the Allow header lists the supported methods");
 }
 
 static void
@@ -277,9 +278,9 @@ route_request(struct exchange *exchange)
 	if (methods != 0)
 		answer_methods(exchange, methods);
 	else
-		exchange_refuse(exchange, 404, "there is nothing at this path",
-		                "nodes are below /v1/tree; docs/http.md has all requests, and "
-		                "docs/consul.md those of Consul's API");
+		exchange_refuse(exchange, 404, "no such endpoint",
+		                "nodes are under /v1/tree; see docs/http.md for all endpoints, and "
+		                "docs/consul.md for the Consul API");
 }
 
 void

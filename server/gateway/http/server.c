@@ -24,9 +24,8 @@
 static void
 format_tls_required(struct http_server *server)
 {
-	static const char body[] =
-		"{\"error\":\"WRONG_PROTOCOL\",\"message\":\"this port takes TLS "
-		"only\",\"hint\":\"ask it with https://\"}\n";
+	static const char body[] = "{\"error\":\"WRONG_PROTOCOL\",\"message\":\"this port requires "
+	                           "TLS\",\"hint\":\"use https://\"}\n";
 	char date[DATE_SIZE];
 
 	exchange_format_date(date);
@@ -176,7 +175,8 @@ server_new(const struct http_server_options *options, const struct gateway_optio
 	server->apis = options->apis;
 	server->tls = options->tls;
 	server->name = options->name;
-	if (gateway->advertise == NULL || address_parse(gateway->advertise, &advertised) != SYNOD_OK)
+	if (gateway->advertise == NULL ||
+	    address_parse(gateway->advertise, &advertised) != SYNOD_OK)
 		advertised.host[0] = '\0';
 	server->advertised = check_strdup(advertised.host);
 	for (size_t i = 0; server->apis[i] != NULL; i++) {

@@ -38,7 +38,8 @@ shedding_must_close(const struct http_connection *connection)
 	if (exchange == NULL || readiness == NULL)
 		return false;
 	if (atomic_load(&readiness->is_shedding))
-		return is_stream || (connection->state == HTTP_HANDLING && exchange->on_gone != NULL);
+		return is_stream ||
+		       (connection->state == HTTP_HANDLING && exchange->on_gone != NULL);
 	if (!is_stream || atomic_load(&readiness->state) != READINESS_NO_LEADER)
 		return false;
 	/* With TLS the gateway's client may have moved to a member that has a leader. */

@@ -21,7 +21,7 @@ struct subtree_reader {
 	void *context;
 	char *path;
 	bool with_data;
-	bool is_limited; /* on the main thread: stop at INLINE_ITEMS_MAX nodes */
+	bool is_limited; /* on the event loop: stop at INLINE_ITEMS_MAX nodes */
 
 	/* The walk, breadth first. */
 	bool is_in_flight;
@@ -247,8 +247,8 @@ on_watch_event(void *context, struct synod_watch *watch, const struct synod_even
 }
 
 int
-subtree_reader_open(struct exchange *exchange, const char *path, bool with_data, synod_on_event *on_event,
-             void *context, struct subtree_reader **result)
+subtree_reader_open(struct exchange *exchange, const char *path, bool with_data,
+                    synod_on_event *on_event, void *context, struct subtree_reader **result)
 {
 	struct subtree_reader *reader = check_malloc(sizeof *reader);
 	const struct synod_watch_options options = {

@@ -29,13 +29,15 @@ refuses_what_would_be_cut(void **state)
 	static const struct {
 		const char *text, *why;
 	} cases[] = {
-		{"{\"path\": \"/a\\u0000b\"}", "the body has a text with a zero byte, at byte 12"},
-		{"{\"a\\\\\\u0000\": 1}", "the body has a text with a zero byte, at byte 5"},
-		{"{} {}", "the body is no JSON: byte 3 is wrong"},
-		{"[1] x", "the body is no JSON: byte 4 is wrong"},
-		{"", "the body is no JSON: byte 0 is wrong"},
-		{"[\"\\", "the body is no JSON: byte 2 is wrong"},
-		{"\"\xff\"", "the body is not UTF-8"},
+		{"{\"path\": \"/a\\u0000b\"}",
+	         "a string in the body contains a NUL character at byte 12"},
+		{"{\"a\\\\\\u0000\": 1}",
+	         "a string in the body contains a NUL character at byte 5"},
+		{"{} {}", "the body is not valid JSON: syntax error at byte 3"},
+		{"[1] x", "the body is not valid JSON: syntax error at byte 4"},
+		{"", "the body is not valid JSON: syntax error at byte 0"},
+		{"[\"\\", "the body is not valid JSON: syntax error at byte 2"},
+		{"\"\xff\"", "the body is not valid UTF-8"},
 	};
 	static const uint8_t zero[] = {'{', '}', 0};
 	char why[JSON_WHY_SIZE];
