@@ -36,7 +36,7 @@ def put(trace):
     assert answer.status in (200, 201), answer.status
 def log(names):
     return "".join(open(name).read() for name in glob.glob(sys.argv[2] + "/" + names))
-expected = [("a.log", r"over HTTP was slow: /v1/tree/large .* traceparent=" + trace),
+expected = [("a.log", r"slow HTTP request: /v1/tree/large .* traceparent=" + trace),
             ("a.log", r"slow request: PUT /large .* forwarded=yes traceparent=" + trace),
             ("[bc].log", r"slow request: PUT /large .* \(a member\) .* traceparent=" + trace)]
 for _ in range(100):
@@ -109,7 +109,7 @@ def is_stale():
 while known_leader() != "false" or not is_stale():
     time.sleep(0.1)
 END
-until_true grep 'a request over HTTP was slow: /v1/tree/a took .* status=503 traceparent=00-0af7651916cd43dd8448eb211c80319c-' \
+until_true grep 'slow HTTP request: /v1/tree/a took .* status=503 traceparent=00-0af7651916cd43dd8448eb211c80319c-' \
 	"$ENSEMBLE_DIR/a.log"
 member_stop a
 

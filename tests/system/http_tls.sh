@@ -48,8 +48,8 @@ says "DENIED" "${ann[@]}" "https://$http/v1/tree/"
 synod access grant ann all /
 
 # Plain text is told so, and so is whoever has no certificate; those who look after the process need none.
-says "this port takes TLS only" curl -sS "http://$http/v1/members"
-says "client's certificate" "${nobody[@]}" "https://$http/v1/members"
+says "this port requires TLS" curl -sS "http://$http/v1/members"
+says "requires a client certificate" "${nobody[@]}" "https://$http/v1/members"
 says ok "${nobody[@]}" "https://$http/livez"
 
 # Small, large, and as it happens.
@@ -110,5 +110,5 @@ stop
 scheme=http
 start --tls off
 says "wrong version" "${ann[@]}" "https://$http/v1/members"
-until_true grep -q "speaks TLS, and this member plain text" "$ENSEMBLE_DIR/log"
+until_true grep -q "sent a TLS handshake to the plain HTTP port" "$ENSEMBLE_DIR/log"
 stop
