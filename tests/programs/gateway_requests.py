@@ -125,34 +125,38 @@ def rest_transactions():
 def consul_invalid_registrations():
     for fields, message in (
             ({"Name": ""}, "Missing service name"),
-            ({"Address": "10.0.0.1:80"}, "the Address '10.0.0.1:80' is no host without a port"),
-            ({"ID": "i" * 201}, "the ID is longer than 200 bytes"),
-            ({"Port": 65536}, "Port is no number from 1 to 65535"),
-            ({"Weights": {"Passing": 0}}, "Weights.Passing is no number from 1 to 65535"),
-            *(({"Tags": tags}, "Tags is no list of texts, each with characters only")
+            ({"Address": "10.0.0.1:80"},
+             "invalid Address '10.0.0.1:80': must be a host name or an IP address, without a port"),
+            ({"ID": "i" * 201}, "the service ID is longer than 200 bytes"),
+            ({"Port": 65536}, "Port must be a number between 0 and 65535"),
+            ({"Weights": {"Passing": 0}}, "Weights.Passing must be a number between 1 and 65535"),
+            *(({"Tags": tags}, "Tags must be an array of non-empty UTF-8 strings without control characters")
               for tags in (["a", 1], [""], ["a\nb"], {"a": "b"})),
-            *(({"Meta": meta}, "Meta is no object with texts, each with a name")
+            *(({"Meta": meta},
+               "Meta must be an object with UTF-8 string values, and with non-empty keys without control characters")
               for meta in ({"a": 1}, {"": "a"}, ["a"])),
-            ({"Tags": [f"t{i}" for i in range(65)]}, "a service has at most 64 tags, and 64 fields of Meta"),
-            ({"Check": {"Name": "c"}}, 'a check needs a TTL, as in "TTL": "10s"'),
-            ({"Check": {"TTL": "169h"}}, "the TTL '169h' is none of 1s to 168h"),
-            ({"Check": {"TTL": "1h", "Status": "up"}}, "the status 'up' is none of passing, warning and critical"),
+            ({"Tags": [f"t{i}" for i in range(65)]}, "a service can have at most 64 tags and 64 Meta keys"),
+            ({"Check": {"Name": "c"}}, 'a check needs a TTL, for example "TTL": "10s"'),
+            ({"Check": {"TTL": "169h"}}, "invalid TTL '169h': must be between 1s and 168h"),
+            ({"Check": {"TTL": "1h", "Status": "up"}},
+             "invalid check status 'up': must be passing, warning or critical"),
             ({"Check": {"TTL": "1h", "DeregisterCriticalServiceAfter": "soon"}},
-             'DeregisterCriticalServiceAfter is no time, as in "90m"'),
+             'DeregisterCriticalServiceAfter must be a duration such as "90m"'),
             ({"Check": {"TTL": "1h"}, "Checks": [{"TTL": "1h"}]},
-             "a service has one check here: report the worst of them to it")):
+             "only one check per service is supported: combine the results into one TTL check")):
         consul_error("PUT", REGISTER, {"Name": "rejected", **fields}, message)
     status, _, data = ADMIN.request("PUT", REGISTER, {"Name": "rejected", "Meta": {"a": "x" * 65536}})
-    assert status == 413 and b"at most 64 KiB of tags and Meta" in data, (status, data)
+    assert status == 413 and b"including its tags and Meta, is larger than 64 KiB" in data, (status, data)
     equal(ADMIN.status("GET", "/v1/tree/services/rejected"), 404)
     ADMIN.ok("PUT", REGISTER, {"Name": "empty", "Tags": {}, "Meta": []})  # as Lua and PHP encode empty collections
     for target in ("/v1/catalog/register", "/v1/catalog/deregister"):
-        consul_error("PUT", target, {"Node": "a/b"}, "Must provide node: 1 to 63 letters, digits, '.', '_' and '-'")
+        consul_error("PUT", target, {"Node": "a/b"},
+                     "Must provide node: use 1 to 63 letters, digits, '.', '_' or '-'")
     consul_error("PUT", "/v1/catalog/register", {"Node": "n"}, "Must provide address")
     consul_error("PUT", "/v1/catalog/deregister", {"Node": "n"},
-                 "ServiceID is missing: a node goes with the last of its services")
+                 "ServiceID is required: a node is removed with its last service")
     consul_error("PUT", "/v1/agent/service/deregister/" + "i" * 300, None,
-                 f"the ID '{'i' * 100}' is too long, or no text")
+                 f"invalid ID '{'i' * 100}': too long, or not valid UTF-8")
 
 
 def instance(service):
@@ -179,22 +183,23 @@ def consul_services():
 
     for expression, count in (('Service.ID contains "b/1"', 1), ('Service.ID contains "db"', 0)):
         equal(len(ADMIN.ok("GET", filtered(expression))), count, expression)
-    for expression, message in (("Service.ID contains", b"a value is missing in the filter"),
-                                ("= 1", b"the filter cannot be read from '= 1' on")):
+    for expression, message in (("Service.ID contains", b"expected a value after the operator"),
+                                ("= 1", b"syntax error at '= 1'")):
         status, _, data = ADMIN.request("GET", filtered(expression))
         assert status == 400 and message in data, (expression, status, data)
 
     consul_error("PUT", "/v1/agent/check/update/alive", {"Status": "up"}, "Invalid check status: 'up'")
     consul_error("PUT", "/v1/agent/service/maintenance/web?enable=1", None,
-                 "Missing value for enable: it is true or false")
+                 "Missing value for enable: must be true or false")
     register_check = "/v1/agent/check/register"
     consul_error("PUT", register_check, {"Name": "disk", "TTL": "1h"},
-                 "a check needs a Name, and the ServiceID of a service that was registered here: "
-                 "members are watched by each other")
+                 "a check needs a Name and the ServiceID of a service registered on this member: "
+                 "node checks are not supported")
     consul_error("PUT", register_check, {"Name": "second", "ServiceID": "web/100%", "TTL": "1h"},
-                 'the service has the check "alive", and one is all it can have here: report the worst to it')
+                 'the service already has the check "alive", and only one check per service is supported: '
+                 'combine the results into that check')
     consul_error("PUT", register_check, {"Name": "alive", "ServiceID": "web/100%", "TTL": "1ms"},
-                 "the TTL '1ms' is none of 1s to 168h")
+                 "invalid TTL '1ms': must be between 1s and 168h")
     equal(check_of("web")["Status"], "passing")
 
     # Long output is truncated at a character boundary.  One of the two offsets puts the limit inside a character.
@@ -232,7 +237,7 @@ def consul_catalog():
 
 def consul_sessions():
     consul_error("PUT", "/v1/session/create", {"Behavior": "keep"},
-                 "Invalid Behavior setting 'keep': release or delete")
+                 "Invalid Behavior setting 'keep': must be release or delete")
     for delay in (2, 2000000000):  # small numbers are seconds, large ones nanoseconds
         session = ADMIN.ok("PUT", "/v1/session/create", {"LockDelay": delay})["ID"]
         equal(ADMIN.ok("GET", "/v1/session/info/" + session)[0]["LockDelay"], 2000000000)
@@ -255,7 +260,7 @@ def consul_transactions(session, held, free):
     write = {"KV": {"Verb": "set", "Key": "guarded", "Value": "eA=="}}
     for operation, message in (
             ({"Verb": "get", "Key": "none"}, 'key "none" doesn\'t exist'),
-            ({"Verb": "set", "Key": "none", "Value": "?"}, "Value is no base64"),
+            ({"Verb": "set", "Key": "none", "Value": "?"}, "Value is not valid base64"),
             ({"Verb": "check-index", "Key": "none", "Index": 1},
              'failed index check for key "none", key doesn\'t exist'),
             ({"Verb": "check-index", "Key": held, "Index": 1},
@@ -264,7 +269,7 @@ def consul_transactions(session, held, free):
              f'failed session check for key "{free}", current session "" != "{session}"')):
         status, _, data = ADMIN.request("PUT", "/v1/txn", [write, {"KV": operation}])
         equal((status, json.loads(data)), (409, {"Results": None, "Errors": [{"OpIndex": 1, "What": message}]}))
-    consul_error("PUT", "/v1/txn", [write] * 129, "a transaction is a list of at most 128 operations", 413)
+    consul_error("PUT", "/v1/txn", [write] * 129, "a transaction must be a JSON array of at most 128 operations", 413)
     equal(ADMIN.status("GET", "/v1/kv/guarded?raw"), 404)
     ADMIN.ok("PUT", "/v1/txn", [{"KV": {"Verb": "check-index", "Key": held, "Index": index}},
                                 {"KV": {"Verb": "check-session", "Key": held, "Session": session}}, write])
