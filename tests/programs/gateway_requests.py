@@ -35,21 +35,21 @@ def children(path):
 
 def rest_parameters():
     for target in ("/v1/tree/", "/v1/log/", "/v1/services", "/v1/locks/x"):
-        rest_error("GET", target + "?consistency=stale", "consistency is neither linearizable nor local")
-    rest_error("GET", "/v1/tree/?consistency=local&min_revision=1", "min_revision and consistency exclude each other")
+        rest_error("GET", target + "?consistency=stale", "consistency must be linearizable or local")
+    rest_error("GET", "/v1/tree/?consistency=local&min_revision=1", "min_revision and consistency are mutually exclusive")
     rest_error("GET", "/v1/log/?limit=-1", "limit is a whole number, in digits")
     rest_error("GET", "/v1/watch/?from=x", "from is a whole number, in digits")
     rest_error("GET", "/v1/services/web?" + "&".join(["tag=a"] * 33), "too many parameters")
     rest_error("DELETE", "/v1/locks/x?lease=1&token=x", "token is a whole number, in digits")
     for query, message in (("if_version=1.5", "if_version is a whole number, in digits"),
-                           ("lock=/x", "lock and token belong together"),
-                           ("token=1", "lock and token belong together"),
-                           ("container&ttl=5", "container, lease and ttl exclude each other"),
+                           ("lock=/x", "lock and token must be given together"),
+                           ("token=1", "lock and token must be given together"),
+                           ("container&ttl=5", "container, lease and ttl are mutually exclusive"),
                            ("ttl=soon", "ttl is a number of seconds, as in 30 or 0.5")):
         rest_error("PUT", "/v1/tree/rejected?" + query, message, "x")
     equal(ADMIN.status("GET", "/v1/tree/rejected"), 404)
     for method, target in (("POST", "/v1/leases?ttl=0"), ("POST", "/v1/leases?ttl=604801"), ("PUT", "/v1/leases/1")):
-        rest_error(method, target, "ttl is a number of seconds, from 1 to 604800")
+        rest_error(method, target, "ttl must be a number of seconds from 1 to 604800")
 
 
 def rest_writes():
@@ -103,20 +103,20 @@ def rest_transactions():
 
     delete = {"op": "delete", "path": "/txn", "recurse": True}
     for condition, message in (
-            (1, "a condition is no object"),
-            ({"path": "/txn"}, "a condition says nothing"),
-            ({"path": "/txn", "size": 1}, "a condition has the unknown field 'size'"),
-            ({"path": "/txn", "exists": True, "version": 1}, "a condition is about more than one field: make two"),
+            (1, "a condition must be an object"),
+            ({"path": "/txn"}, "a condition has no field to test"),
+            ({"path": "/txn", "size": 1}, "condition field 'size' is unknown or has the wrong type"),
+            ({"path": "/txn", "exists": True, "version": 1}, "a condition can test only one field; use one condition per field"),
             # An unsupported operator must not be taken for a similar one.
             *(({"path": "/txn", "children": operator + " 2"},
-               "a condition has a children that is no number, or a comparison other than <, > and !=")
+               "condition field 'children' must be a number or a comparison with <, > or !=")
               for operator in ("<=", ">=", "<>", "=>", "!"))):
         rest_error("POST", "/v1/txn", message, {"if": [condition], "then": [delete], "else": [delete]})
     for body, message in (
-            ({"if": [{"path": "/txn", "exists": True}] * 65}, "if is an array of at most 64 conditions"),
-            ({"else": [delete] * 129}, "else is an array of at most 128 operations"),
-            ({"then": [delete, "get"]}, "an operation is no object"),
-            ({"then": [{**delete, "ttl": "5"}]}, "an operation has no such field, or not of this type: 'ttl'")):
+            ({"if": [{"path": "/txn", "exists": True}] * 65}, "'if' must be an array of at most 64 conditions"),
+            ({"else": [delete] * 129}, "'else' must be an array of at most 128 operations"),
+            ({"then": [delete, "get"]}, "an operation must be an object"),
+            ({"then": [{**delete, "ttl": "5"}]}, "operation field 'ttl' is unknown or has an invalid value")):
         rest_error("POST", "/v1/txn", message, body)
     equal(ADMIN.status("POST", "/v1/txn", {"then": [{**delete, "if": [{"children": 1}]}]}), 412)
     equal(ADMIN.ok("POST", "/v1/txn", {"then": [{**delete, "if": [{"children": 2}]}]})["results"][0]["deleted"], 3)

@@ -1,41 +1,41 @@
-/* /v1/access: who asks, and what he may do. */
+/* /v1/access: the current user and their permissions on a path. */
 #include <string.h>
 
-#include "server/gateway/http/errand.h"
-#include "server/gateway/http/internal.h"
+#include "server/gateway/http/worker_pool.h"
+#include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
 #include "shared/protocol/access.h"
 
-#define ACCESS_MS 5000
+#define ACCESS_TIMEOUT_MS 5000
 
 static void
-add_rights(struct json_writer *document, uint64_t rights)
+write_permissions(struct json_writer *json, uint64_t rights)
 {
 	char text[ACCESS_TEXT_SIZE];
 	char *rest = text, *word;
 
-	json_open(document, "rights", '[');
+	json_open(json, "rights", '[');
 	access_format((unsigned)rights, text);
 	while (rights != 0 && (word = strsep(&rest, ",")) != NULL)
-		json_string(document, NULL, word);
-	json_close(document, ']');
+		json_string(json, NULL, word);
+	json_close(json, ']');
 }
 
 static int
-tell_access(const struct exchange *exchange, struct json_writer *document)
+write_access(const struct exchange *exchange, struct json_writer *json)
 {
-	struct synod *synod = exchange->door->gate.synod;
+	struct synod *synod = exchange->user->client.synod;
 	struct synod_access *access;
-	int error = synod_access(synod, tree_path(exchange), NULL, ACCESS_MS, &access);
+	int error = synod_access(synod, request_path(exchange), NULL, ACCESS_TIMEOUT_MS, &access);
 
 	if (error != SYNOD_OK)
 		return error;
-	json_open(document, NULL, '{');
-	json_string(document, "path", tree_path(exchange));
-	json_string(document, "user", access->user);
-	json_bool(document, "closed", access->closed);
-	add_rights(document, access->closed ? access->rights : ACCESS_ALL);
-	json_close(document, '}');
+	json_open(json, NULL, '{');
+	json_string(json, "path", request_path(exchange));
+	json_string(json, "user", access->user);
+	json_bool(json, "closed", access->closed);
+	write_permissions(json, access->closed ? access->rights : ACCESS_ALL);
+	json_close(json, '}');
 	synod_access_free(access);
 	return SYNOD_OK;
 }
@@ -43,8 +43,8 @@ tell_access(const struct exchange *exchange, struct json_writer *document)
 void
 access_get(struct exchange *exchange)
 {
-	if (exchange_has(exchange, "login") && wing_is_for_nobody(exchange->door))
-		exchange_fail(exchange, SYNOD_WRONG_LOGIN, "nobody has logged in");
+	if (exchange_has(exchange, "login") && user_context_is_anonymous(exchange->user))
+		exchange_fail(exchange, SYNOD_WRONG_LOGIN, "the request has no credentials");
 	else
-		errand_send(exchange, access_get, NULL, tell_access);
+		worker_run_blocking(exchange, access_get, NULL, write_access);
 }

@@ -1,10 +1,10 @@
-/* Files that are in the program. */
-#ifndef SERVER_GATEWAY_HTTP_ASSET_H
-#define SERVER_GATEWAY_HTTP_ASSET_H
+/* Embeds files in the executable. */
+#ifndef SERVER_GATEWAY_REST_ASSET_H
+#define SERVER_GATEWAY_REST_ASSET_H
 
 #include "shared/base/buffer.h"
 
-/* The bytes of FILE, whose path begins at the root of the repository, between two names. */
+/* Embed FILE, relative to the repository root, between two symbols. */
 #define ASSET(name, file)                                                                          \
 	__asm__(".pushsection .rodata\n"                                                           \
 	        ".global asset_" #name "\n.hidden asset_" #name "\n"                               \

@@ -1,14 +1,14 @@
-/* The console's pages, which are in the program. */
-#include "server/gateway/http/internal.h"
+/* Serves the console's embedded files. */
 #include "server/gateway/rest/asset.h"
+#include "server/gateway/rest/rest.h"
 
 ASSET(page, "server/gateway/rest/console/index.html")
 ASSET(script, "server/gateway/rest/console/console.js")
 ASSET(style, "server/gateway/rest/console/console.css")
 
-/* Nothing of others is run or shown, and no other page holds this one. */
+/* The policy forbids content from other origins, and framing by other pages. */
 static void
-answer(struct exchange *exchange, const char *type, struct slice page)
+send_asset(struct exchange *exchange, const char *type, struct slice page)
 {
 	exchange_field(exchange, "Content-Security-Policy",
 	               "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'; "
@@ -21,17 +21,17 @@ answer(struct exchange *exchange, const char *type, struct slice page)
 void
 page_get(struct exchange *exchange)
 {
-	answer(exchange, "text/html; charset=utf-8", ASSET_SLICE(page));
+	send_asset(exchange, "text/html; charset=utf-8", ASSET_SLICE(page));
 }
 
 void
 script_get(struct exchange *exchange)
 {
-	answer(exchange, "text/javascript; charset=utf-8", ASSET_SLICE(script));
+	send_asset(exchange, "text/javascript; charset=utf-8", ASSET_SLICE(script));
 }
 
 void
 style_get(struct exchange *exchange)
 {
-	answer(exchange, "text/css; charset=utf-8", ASSET_SLICE(style));
+	send_asset(exchange, "text/css; charset=utf-8", ASSET_SLICE(style));
 }

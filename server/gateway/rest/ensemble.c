@@ -1,24 +1,20 @@
-/* /v1/status, /v1/members and /v1/sessions: the ensemble about itself. */
-#include <stdio.h>
+/* /v1/status and /v1/members. */
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "client/json/ensemble.h"
-#include "server/gateway/http/errand.h"
-#include "server/gateway/http/internal.h"
+#include "server/gateway/http/server.h"
+#include "server/gateway/http/worker_pool.h"
+#include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
-#define STATUS_MS   1000
-#define LEARN_TRIES 4
-#define LEARN_US    50000
+#define STATUS_TIMEOUT_MS  1000
+#define DISCOVERY_TRIES    4
+#define DISCOVERY_DELAY_US 50000
 
-/* ---- members ---- */
-
-/* Of the others the handle hears from the first member that it speaks with: a moment after that. */
 int
-ensemble_refusal(struct synod_status *status)
+status_check_access(struct synod_status *status)
 {
 	int error = SYNOD_OK;
 
@@ -34,21 +30,22 @@ ensemble_refusal(struct synod_status *status)
 	return error;
 }
 
+/* A new handle learns of the other members shortly after it connects, so retry until it has. */
 static int
-ask_all(struct synod *synod, struct synod_status **status)
+query_all_members(struct synod *synod, struct synod_status **status)
 {
 	struct synod_members *members = NULL;
-	int error = synod_members(synod, STATUS_MS, &members);
+	int error = synod_members(synod, STATUS_TIMEOUT_MS, &members);
 	size_t count = error == SYNOD_OK ? members->member_count : 0;
 
 	synod_members_free(members);
-	error = synod_status(synod, STATUS_MS, status);
-	for (unsigned i = 0; i < LEARN_TRIES && error == SYNOD_OK; i++) {
+	error = synod_status(synod, STATUS_TIMEOUT_MS, status);
+	for (unsigned i = 0; i < DISCOVERY_TRIES && error == SYNOD_OK; i++) {
 		if ((*status)->member_count >= count)
 			break;
 		synod_status_free(*status);
-		usleep(LEARN_US);
-		error = synod_status(synod, STATUS_MS, status);
+		usleep(DISCOVERY_DELAY_US);
+		error = synod_status(synod, STATUS_TIMEOUT_MS, status);
 	}
 	return error;
 }
@@ -58,14 +55,14 @@ ask_all(struct synod *synod, struct synod_status **status)
 static struct synod *
 open_plain(const struct exchange *exchange)
 {
-	struct gate gate = {.options = exchange->door->gate.options,
-	                    .who = exchange->door->gate.who};
+	struct member_client client = {.options = exchange->user->client.options,
+	                               .identity = exchange->user->client.identity};
 	struct synod *synod = NULL;
 
-	if (gate.options.authority == NULL || !door_whole(exchange->door)->tls.allows_plain)
+	if (client.options.authority == NULL || !exchange->user->server->tls.allows_plain)
 		return NULL;
-	gate.options.authority = NULL;
-	gate_connect(&gate, false, &synod);
+	client.options.authority = NULL;
+	member_client_open_blocking(&client, &synod);
 	return synod;
 }
 
@@ -77,7 +74,7 @@ retry_plain(const struct exchange *exchange, const struct synod_member_status *m
 	struct synod_status *status = NULL;
 
 	if (plain != NULL &&
-	    synod_status_of(plain, member->endpoint, STATUS_MS, &status) == SYNOD_OK &&
+	    synod_status_of(plain, member->endpoint, STATUS_TIMEOUT_MS, &status) == SYNOD_OK &&
 	    status->members[0].error == SYNOD_UNTRUSTED) {
 		synod_status_free(status);
 		status = NULL;
@@ -87,8 +84,8 @@ retry_plain(const struct exchange *exchange, const struct synod_member_status *m
 }
 
 static void
-write_status(const struct exchange *exchange, struct json_writer *document,
-             const struct synod_status *status)
+write_merged_status(const struct exchange *exchange, struct json_writer *json,
+                    const struct synod_status *status)
 {
 	size_t count = status->member_count;
 	struct synod_status merged = {check_calloc(count + 1, sizeof *merged.members), count};
@@ -101,7 +98,7 @@ write_status(const struct exchange *exchange, struct json_writer *document,
 			retried[i] != NULL ? retried[i]->members[0] : status->members[i];
 	}
 	verdict_of(&merged, &verdict);
-	json_status(document, &merged, &verdict, STATUS_FORMAT_HTTP);
+	json_status(json, &merged, &verdict, STATUS_FORMAT_HTTP);
 	for (size_t i = 0; i < count; i++)
 		synod_status_free(retried[i]);
 	free(retried);
@@ -109,17 +106,17 @@ write_status(const struct exchange *exchange, struct json_writer *document,
 }
 
 static int
-tell_status(const struct exchange *exchange, struct json_writer *document)
+write_status(const struct exchange *exchange, struct json_writer *json)
 {
-	struct synod *synod = exchange->door->gate.synod;
+	struct synod *synod = exchange->user->client.synod;
 	struct synod_status *status;
-	int error = ask_all(synod, &status);
+	int error = query_all_members(synod, &status);
 
 	if (error == SYNOD_OK)
-		error = ensemble_refusal(status);
+		error = status_check_access(status);
 	if (error != SYNOD_OK)
 		return error;
-	write_status(exchange, document, status);
+	write_merged_status(exchange, json, status);
 	synod_status_free(status);
 	return SYNOD_OK;
 }
@@ -127,7 +124,7 @@ tell_status(const struct exchange *exchange, struct json_writer *document)
 void
 status_get(struct exchange *exchange)
 {
-	errand_send(exchange, status_get, NULL, tell_status);
+	worker_run_blocking(exchange, status_get, NULL, write_status);
 }
 
 /* Only the leader knows the progress of the others. */
@@ -143,13 +140,13 @@ count_with_progress(const struct synod_members *members)
 
 /* Replace *MEMBERS by the leader's list, if the leader does not speak TLS yet. */
 static void
-ask_plain_leader(const struct exchange *exchange, struct synod_members **members)
+query_plain_leader(const struct exchange *exchange, struct synod_members **members)
 {
 	bool is_complete = count_with_progress(*members) > 1 || (*members)->member_count < 2;
 	struct synod *plain = is_complete ? NULL : open_plain(exchange);
 	struct synod_members *better = NULL;
 
-	if (plain != NULL && synod_members(plain, STATUS_MS, &better) == SYNOD_OK &&
+	if (plain != NULL && synod_members(plain, STATUS_TIMEOUT_MS, &better) == SYNOD_OK &&
 	    count_with_progress(better) > 1) {
 		synod_members_free(*members);
 		*members = better;
@@ -160,16 +157,16 @@ ask_plain_leader(const struct exchange *exchange, struct synod_members **members
 }
 
 static int
-tell_members(const struct exchange *exchange, struct json_writer *document)
+write_members(const struct exchange *exchange, struct json_writer *json)
 {
-	struct synod *synod = exchange->door->gate.synod;
+	struct synod *synod = exchange->user->client.synod;
 	struct synod_members *members;
-	int error = synod_members(synod, STATUS_MS, &members);
+	int error = synod_members(synod, STATUS_TIMEOUT_MS, &members);
 
 	if (error != SYNOD_OK)
 		return error;
-	ask_plain_leader(exchange, &members);
-	json_members(document, members);
+	query_plain_leader(exchange, &members);
+	json_members(json, members);
 	synod_members_free(members);
 	return SYNOD_OK;
 }
@@ -177,123 +174,5 @@ tell_members(const struct exchange *exchange, struct json_writer *document)
 void
 members_get(struct exchange *exchange)
 {
-	errand_send(exchange, members_get, NULL, tell_members);
-}
-
-/* ---- sessions and leases ---- */
-
-static int
-tell_sessions(const struct exchange *exchange, struct json_writer *document)
-{
-	struct synod *synod = exchange->door->gate.synod;
-	struct synod_owners *owners;
-	int error = synod_owners(synod, STATUS_MS, &owners);
-
-	if (error != SYNOD_OK)
-		return error;
-	json_open(document, NULL, '[');
-	for (size_t i = 0; i < owners->owner_count; i++) {
-		json_open(document, NULL, '{');
-		json_owner(document, &owners->owners[i]);
-		json_close(document, '}');
-	}
-	json_close(document, ']');
-	synod_owners_free(owners);
-	return SYNOD_OK;
-}
-
-static void
-on_owned(void *context, const struct synod_result *result)
-{
-	struct exchange *exchange = context;
-	struct json_writer document = {0};
-
-	if (result->error != SYNOD_OK) {
-		exchange_fail(exchange, result->error, result->message);
-		return;
-	}
-	json_open(&document, NULL, '{');
-	json_number(&document, "revision", result->revision);
-	json_child_names(&document, "nodes", result);
-	json_bool(&document, "more", result->more);
-	json_close(&document, '}');
-	answer_document(exchange, 200, &document);
-}
-
-void
-sessions_get(struct exchange *exchange)
-{
-	struct synod_read_options options = {.call = {.done = on_owned, .context = exchange},
-	                                     .limit = 10000};
-	struct synod *synod;
-	uint64_t id;
-	int error = SYNOD_NO_MEMORY;
-
-	if (exchange->path[0] == '\0' || strcmp(exchange->path, "/") == 0) {
-		errand_send(exchange, sessions_get, NULL, tell_sessions);
-		return;
-	}
-	if (!exchange_id(exchange, &id))
-		return;
-	synod = gate_synod(&exchange->door->gate);
-	if (synod != NULL)
-		error = synod_owned(synod, id, &options, NULL);
-	if (error != SYNOD_OK)
-		exchange_fail(exchange, error, NULL);
-}
-
-struct ending {
-	struct exchange *exchange;
-	uint64_t id;
-	bool is_lease;
-};
-
-static void
-on_ended(void *context, const struct synod_result *result)
-{
-	struct ending *ending = context;
-	struct exchange *exchange = ending->exchange;
-	struct synod_call call = {.done = on_ended, .context = ending};
-	struct json_writer document = {0};
-
-	/* Which of both the number is of, only the ensemble knows. */
-	if (result->error == SYNOD_NO_LEASE && !ending->is_lease) {
-		ending->is_lease = true;
-		if (synod_lease_revoke(exchange->door->gate.synod, ending->id, &call, NULL) ==
-		    SYNOD_OK)
-			return;
-	}
-	free(ending);
-	if (result->error != SYNOD_OK) {
-		exchange_fail(exchange, result->error, result->message);
-		return;
-	}
-	json_open(&document, NULL, '{');
-	json_number(&document, "revision", result->revision);
-	json_number(&document, "deleted", result->deleted);
-	json_close(&document, '}');
-	answer_document(exchange, 200, &document);
-}
-
-void
-sessions_delete(struct exchange *exchange)
-{
-	struct synod *synod = gate_synod(&exchange->door->gate);
-	struct ending *ending;
-	struct synod_call call = {.done = on_ended};
-	uint64_t id;
-	int error = SYNOD_NO_MEMORY;
-
-	if (!exchange_id(exchange, &id))
-		return;
-	ending = malloc(sizeof *ending);
-	call.context = ending;
-	if (ending != NULL && synod != NULL) {
-		*ending = (struct ending){exchange, id, false};
-		error = synod_session_end(synod, id, &call, NULL);
-	}
-	if (error != SYNOD_OK) {
-		free(ending);
-		exchange_fail(exchange, error, NULL);
-	}
+	worker_run_blocking(exchange, members_get, NULL, write_members);
 }

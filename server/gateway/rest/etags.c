@@ -5,7 +5,7 @@
 
 #define REVISION_DIGITS_MAX 18
 
-static const char malformed[] = "is neither * nor a list of entity tags in quotes";
+static const char malformed[] = "must be * or a list of quoted entity tags";
 
 static void
 skip(struct slice *text, size_t size)
@@ -71,7 +71,7 @@ read_line(struct slice text, bool allows_weak, struct etags *etags)
 	bool is_any = slice_is_word(text, "*");
 
 	if (etags->is_any || (is_any && etags->is_present))
-		return "is given twice, and * cannot be part of a list";
+		return "is given twice, and * cannot be combined with other values";
 	etags->is_present = true;
 	etags->is_any = is_any;
 	skip_any_of(&text, " \t,");

@@ -4,8 +4,8 @@
  * The entity tag of a node is the revision of the last change of its data, in quotes.  Any other
  * well-formed tag is accepted, and matches nothing.  No I/O and no allocation.
  */
-#ifndef SERVER_GATEWAY_HTTP_ETAGS_H
-#define SERVER_GATEWAY_HTTP_ETAGS_H
+#ifndef SERVER_GATEWAY_REST_ETAGS_H
+#define SERVER_GATEWAY_REST_ETAGS_H
 
 #include "server/gateway/http/head.h"
 

@@ -1,68 +1,20 @@
-/* /livez and /readyz, for those who start, stop and route to members. */
-#include "server/gateway/rest/health.h"
-
+/* /livez and /readyz: liveness and readiness probes. */
 #include <stdio.h>
-#include <string.h>
 
-#include "server/gateway/http/internal.h"
-#include "shared/base/clock.h"
+#include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
 
-#define READY_MS 2000
+#define READY_TIMEOUT_MS 2000
 
 static enum readiness_state
-state_of(const struct door *door)
+readiness_of(const struct user_context *user)
 {
-	const struct readiness *readiness = door->gate.options.readiness;
+	const struct readiness *readiness = user->client.options.readiness;
 
 	return readiness != NULL ? (enum readiness_state)atomic_load(&readiness->state)
 	                         : READINESS_OK;
 }
 
-static bool
-is_shedding(const struct door *door)
-{
-	const struct readiness *readiness = door->gate.options.readiness;
-
-	return readiness != NULL && atomic_load(&readiness->is_shedding);
-}
-
-/* The probes, the console's files and what describes the members help to find the cause. */
-static bool
-is_diagnostic(const char *path)
-{
-	return strncmp(path, "/v1/", 4) != 0 || strcmp(path, "/v1/status") == 0 ||
-	       strcmp(path, "/v1/members") == 0 || strcmp(path, "/v1/openapi.json") == 0;
-}
-
-bool
-health_admits(struct exchange *exchange)
-{
-	if (!is_shedding(exchange->door) || is_diagnostic(exchange->path))
-		return true;
-	exchange_fail(exchange, SYNOD_RETRY, readiness_text(state_of(exchange->door)));
-	return false;
-}
-
-bool
-health_ends_wait(const struct visitor *visitor)
-{
-	const struct exchange *exchange = visitor->exchange;
-	bool is_stream = visitor->state == VISITOR_LISTENS;
-	struct synod *synod;
-
-	if (exchange == NULL)
-		return false;
-	if (is_shedding(visitor->door))
-		return is_stream || (visitor->state == VISITOR_WAITS && exchange->on_gone != NULL);
-	if (!is_stream || state_of(visitor->door) != READINESS_NO_LEADER)
-		return false;
-	/* With TLS the gateway's client may have moved to a member that has a leader. */
-	synod = exchange->door->gate.synod;
-	return synod != NULL && synod_problem(synod, NULL, 0) != SYNOD_OK;
-}
-
-/* Whoever reads this is answered by a thread of the process. */
 void
 livez_get(struct exchange *exchange)
 {
@@ -76,7 +28,7 @@ on_committed(void *context, const struct synod_result *result)
 	struct exchange *exchange = context;
 	char text[600];
 
-	exchange->door->readiness[exchange_has(exchange, "verbose")] = NULL;
+	rest_state(exchange->user)->readiness_probes[exchange_has(exchange, "verbose")] = NULL;
 	if (exchange_has(exchange, "verbose") || result->error != SYNOD_OK)
 		snprintf(text, sizeof text, "[+] process\n[%c] write: %s%s%s\n%s\n",
 		         result->error ? '-' : '+', error_text(result->error),
@@ -89,7 +41,7 @@ on_committed(void *context, const struct synod_result *result)
 }
 
 static void
-answer_not_ready(struct exchange *exchange, enum readiness_state state)
+respond_not_ready(struct exchange *exchange, enum readiness_state state)
 {
 	char text[600];
 
@@ -102,32 +54,34 @@ answer_not_ready(struct exchange *exchange, enum readiness_state state)
 	exchange_answer(exchange, 503, "text/plain; charset=utf-8", slice_of(text));
 }
 
-/* A transaction that changes nothing is committed like every other write: it needs a quorum, a
- * leader, and room on the disks.  Those who ask meanwhile get the same answer: anybody may ask, and
- * as often as he likes. */
+/* An empty transaction is committed like any other write: it needs a quorum, a leader and disk
+ * space.  Probes need no credentials, so concurrent ones share one transaction to bound the load.
+ */
 void
 readyz_get(struct exchange *exchange)
 {
-	struct exchange **first = &exchange->door->readiness[exchange_has(exchange, "verbose")];
-	struct synod *synod = gate_synod(&exchange->door->gate);
-	struct synod_transaction nothing = {0};
-	struct synod_write_options options = {
-		.call = {.done = on_committed, .context = exchange, .timeout_ms = READY_MS}};
-	enum readiness_state state = state_of(exchange->door);
+	struct exchange **first =
+		&rest_state(exchange->user)->readiness_probes[exchange_has(exchange, "verbose")];
+	struct synod *synod = exchange_synod(exchange);
+	struct synod_transaction empty = {0};
+	struct synod_write_options options = {.call = {.done = on_committed,
+	                                               .context = exchange,
+	                                               .timeout_ms = READY_TIMEOUT_MS}};
+	enum readiness_state state = readiness_of(exchange->user);
 	int error = SYNOD_NO_MEMORY;
 
 	/* The write alone would not show this: other members may commit it. */
 	if (state != READINESS_OK) {
-		answer_not_ready(exchange, state);
+		respond_not_ready(exchange, state);
 		return;
 	}
 	if (*first != NULL) {
-		exchange->alike = (*first)->alike;
-		(*first)->alike = exchange;
+		exchange->followers = (*first)->followers;
+		(*first)->followers = exchange;
 		return;
 	}
 	if (synod != NULL)
-		error = synod_txn(synod, &nothing, &options, NULL);
+		error = synod_txn(synod, &empty, &options, NULL);
 	if (error == SYNOD_OK)
 		*first = exchange;
 	else

@@ -1,108 +1,109 @@
 /*
- * /v1/locks/PATH: locks for programs that call now and then.
+ * PUT and DELETE on /v1/locks/PATH: acquires and releases locks.
  *
- * A lease contends in their place, and whoever names it can ask again: for the same place
- * in the queue, or for the token.  So a request that waits may end at any time, with its connection
- * too, and nothing is lost.  While it waits the lease is kept alive.
+ * The contender belongs to a lease, and repeating a request with that lease returns the same queue
+ * position or token.  A waiting request can therefore end at any time, or lose its connection,
+ * without losing anything.  The lease is renewed while the request waits.
  */
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "server/gateway/http/internal.h"
+#include "server/gateway/http/lease_renewal.h"
+#include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/protocol.h"
 
-#define WAIT_MS     30000
-#define WAIT_MAX_MS 600000
+#define WAIT_DEFAULT_MS 30000
+#define WAIT_MAX_MS     600000
 
-struct claim {
-	struct claim *next; /* in door->claims, while it waits */
+struct lock_request {
+	struct lock_request *next; /* in rest_state.lock_waiters */
 	struct exchange *exchange;
 	struct synod_contend_options options;
 	struct synod_watch *watch; /* of the contender, while it waits */
-	uint64_t until_ms;
+	uint64_t deadline_ms;
 	/* The user may take the lock but not watch it, so the gateway watches the contender. */
 	bool lacks_watch_permission;
 };
 
-static void on_place(void *context, const struct synod_result *result);
+static void on_contended(void *context, const struct synod_result *result);
 
 static void
-end_claim(struct claim *claim, int error, const char *why)
+fail_request(struct lock_request *request, int error, const char *why)
 {
-	struct exchange *exchange = claim->exchange;
+	struct exchange *exchange = request->exchange;
 
-	free(claim);
+	free(request);
 	exchange_fail(exchange, error, why);
 }
 
 static void
-contend(struct claim *claim)
+contend(struct lock_request *request)
 {
-	struct exchange *exchange = claim->exchange;
-	struct synod *synod = gate_synod(&exchange->door->gate);
+	struct exchange *exchange = request->exchange;
+	struct synod *synod = exchange_synod(exchange);
 	int error = SYNOD_NO_MEMORY;
 
-	claim->options.call = (struct synod_call){.done = on_place, .context = claim};
+	request->options.call = (struct synod_call){.done = on_contended, .context = request};
 	if (synod != NULL)
-		error = synod_contend(synod, tree_path(exchange), &claim->options, NULL);
+		error = synod_contend(synod, request_path(exchange), &request->options, NULL);
 	if (error != SYNOD_OK)
-		end_claim(claim, error, NULL);
+		fail_request(request, error, NULL);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void
-answer_claim(struct claim *claim, const char *contender, uint64_t token, uint64_t ahead)
+respond(struct lock_request *request, const char *contender, uint64_t token, uint64_t ahead)
 {
-	struct exchange *exchange = claim->exchange;
-	struct json_writer document = {0};
+	struct exchange *exchange = request->exchange;
+	struct json_writer json = {0};
 
-	json_open(&document, NULL, '{');
-	json_string(&document, "lock", tree_path(exchange));
-	json_string(&document, "contender", contender);
-	json_number(&document, "lease", claim->options.lease);
-	json_number(&document, "token", token);
+	json_open(&json, NULL, '{');
+	json_string(&json, "lock", request_path(exchange));
+	json_string(&json, "contender", contender);
+	json_number(&json, "lease", request->options.lease);
+	json_number(&json, "token", token);
 	if (token == 0)
-		json_number(&document, "ahead", ahead);
-	json_close(&document, '}');
-	free(claim);
-	answer_document(exchange, token != 0 ? 200 : 202, &document);
+		json_number(&json, "ahead", ahead);
+	json_close(&json, '}');
+	free(request);
+	exchange_answer_json(exchange, token != 0 ? 200 : 202, &json);
 }
 
 /* ---- waiting ---- */
 
-/* It is the caller's again. */
+/* Stop waiting.  The caller must complete or free REQUEST. */
 static void
-end_wait(struct claim *claim)
+end_wait(struct lock_request *request)
 {
-	struct exchange *exchange = claim->exchange;
-	struct claim **link = &exchange->door->claims;
+	struct exchange *exchange = request->exchange;
+	struct lock_request **link = &rest_state(exchange->user)->lock_waiters;
 
-	while (*link != claim)
+	while (*link != request)
 		link = &(*link)->next;
-	*link = claim->next;
-	synod_watch_close(claim->watch);
-	lease_release(exchange->door, claim->options.lease);
-	claim->watch = NULL;
+	*link = request->next;
+	synod_watch_close(request->watch);
+	lease_unpin(exchange->user, request->options.lease);
+	request->watch = NULL;
 	exchange_waited(exchange);
 	exchange->on_gone = NULL;
 }
 
-/* The place in the queue stays, as long as the lease does. */
+/* The contender keeps its queue position for as long as the lease lives. */
 static void
 on_gone(struct exchange *exchange)
 {
-	struct claim *claim = exchange->work;
+	struct lock_request *request = exchange->work;
 
-	end_wait(claim);
-	free(claim);
+	end_wait(request);
+	free(request);
 	exchange_free(exchange);
 }
 
 static void
-on_changes(struct claim *claim, const struct synod_event *event)
+on_changes(struct lock_request *request, const struct synod_event *event)
 {
 	const struct synod_change *last = &event->changes[event->change_count - 1];
 	uint64_t token = 0;
@@ -112,107 +113,107 @@ on_changes(struct claim *claim, const struct synod_event *event)
 			token = event->changes[i].revision;
 	if (last->kind != SYNOD_DELETED && token == 0)
 		return;
-	end_wait(claim);
-	if (last->kind != SYNOD_DELETED && claim->lacks_watch_permission)
-		contend(claim); /* the member decides whether the user still gets the token */
+	end_wait(request);
+	if (last->kind != SYNOD_DELETED && request->lacks_watch_permission)
+		contend(request); /* the member decides whether the user still gets the token */
 	else if (last->kind != SYNOD_DELETED)
-		answer_claim(claim, last->path, token, 0);
+		respond(request, last->path, token, 0);
 	else if (last->cause == SYNOD_CAUSE_REQUEST)
-		end_claim(claim, SYNOD_NOT_HELD, "somebody has taken it out of the queue");
+		fail_request(request, SYNOD_NOT_HELD,
+		             "the contender was removed from the queue by another request");
 	else
-		end_claim(claim, SYNOD_NO_LEASE, NULL);
+		fail_request(request, SYNOD_NO_LEASE, NULL);
 }
 
 static void
 on_event(void *context, struct synod_watch *watch, const struct synod_event *event)
 {
-	struct claim *claim = context;
+	struct lock_request *request = context;
 
 	(void)watch;
 	if (event->kind == SYNOD_EVENT_CHANGES && event->change_count > 0) {
-		on_changes(claim, event);
+		on_changes(request, event);
 	} else if (event->kind == SYNOD_EVENT_STATE) {
-		/* What has happened meanwhile is not kept: ask for the place once more. */
-		end_wait(claim);
-		contend(claim);
+		/* The changes have been compacted: query the position again. */
+		end_wait(request);
+		contend(request);
 	} else if (event->kind == SYNOD_EVENT_END && event->error == SYNOD_DENIED &&
-	           !claim->lacks_watch_permission) {
-		claim->lacks_watch_permission = true;
-		end_wait(claim);
-		contend(claim);
+	           !request->lacks_watch_permission) {
+		request->lacks_watch_permission = true;
+		end_wait(request);
+		contend(request);
 	} else if (event->kind == SYNOD_EVENT_END) {
-		end_wait(claim);
-		end_claim(claim, event->error, event->message);
+		end_wait(request);
+		fail_request(request, event->error, event->message);
 	}
 }
 
-/* False: too many wait already, and this one is told what is so now. */
+/* Return false if the request cannot wait; the caller then reports its current position. */
 static bool
-begin_wait(struct claim *claim, const struct synod_result *result)
+begin_wait(struct lock_request *request, const struct synod_result *result)
 {
-	struct exchange *exchange = claim->exchange;
-	struct door *door = exchange->door;
+	struct exchange *exchange = request->exchange;
+	struct user_context *user = exchange->user;
 	struct synod_watch_options options = {
 		.from = result->revision + 1,
 		.allow_stale = 1, /* the gateway's own watch, which counts against no limit */
 		.on_event = on_event,
-		.context = claim,
+		.context = request,
 	};
 
-	if (gate_now_ms(&door->gate) >= claim->until_ms || exchange->visitor == NULL ||
-	    atomic_load(&door->gate.is_closing) ||
-	    lease_hold(door, claim->options.lease) != SYNOD_OK)
+	if (user_context_now_ms(user) >= request->deadline_ms || exchange->connection == NULL ||
+	    user_context_is_closing(user) || lease_pin(user, request->options.lease) != SYNOD_OK)
 		return false;
-	if (synod_watch_open(claim->lacks_watch_permission ? door_own_synod(door)
-	                                                   : door->gate.synod,
-	                     result->node.path, &options, &claim->watch) != SYNOD_OK) {
-		lease_release(door, claim->options.lease);
+	if (synod_watch_open(request->lacks_watch_permission ? user_context_privileged_synod(user)
+	                                                     : user->client.synod,
+	                     result->node.path, &options, &request->watch) != SYNOD_OK) {
+		lease_unpin(user, request->options.lease);
 		return false;
 	}
-	claim->next = door->claims;
-	door->claims = claim;
-	exchange->work = claim;
+	request->next = rest_state(user)->lock_waiters;
+	rest_state(user)->lock_waiters = request;
+	exchange->work = request;
 	exchange->on_gone = on_gone;
 	return true;
 }
 
 static void
-on_place(void *context, const struct synod_result *result)
+on_contended(void *context, const struct synod_result *result)
 {
-	struct claim *claim = context;
+	struct lock_request *request = context;
 
 	if (result->error != SYNOD_OK) {
-		end_claim(claim, result->error, result->message);
+		fail_request(request, result->error, result->message);
 		return;
 	}
-	if (result->token == 0 && begin_wait(claim, result))
+	if (result->token == 0 && begin_wait(request, result))
 		return;
 	if (result->token == 0)
-		exchange_field(claim->exchange, "Retry-After", "1");
-	answer_claim(claim, result->node.path, result->token, result->ahead);
+		exchange_field(request->exchange, "Retry-After", "1");
+	respond(request, result->node.path, result->token, result->ahead);
 }
 
 void
-locks_tick(struct door *door)
+locks_tick(struct user_context *user)
 {
-	bool is_closing = atomic_load(&door->gate.is_closing);
-	struct claim *claim = door->claims;
+	bool is_closing = user_context_is_closing(user);
+	struct lock_request *request = rest_state(user)->lock_waiters;
 
-	while (claim != NULL) {
-		struct claim *next = claim->next;
+	while (request != NULL) {
+		struct lock_request *next = request->next;
 
-		if (is_closing || gate_now_ms(&door->gate) >= claim->until_ms) {
-			claim->until_ms = 0;
-			end_wait(claim);
-			contend(claim); /* how many are ahead by now */
+		if (is_closing || user_context_now_ms(user) >= request->deadline_ms) {
+			request->deadline_ms = 0;
+			end_wait(request);
+			contend(request); /* to report the current position */
 		}
-		claim = next;
+		request = next;
 	}
 }
 
 /* ---- requests ---- */
 
-/* False: there is none, and the exchange was answered. */
+/* Return false after responding with an error. */
 static bool
 read_lease(struct exchange *exchange, uint64_t *lease)
 {
@@ -220,45 +221,45 @@ read_lease(struct exchange *exchange, uint64_t *lease)
 		return false;
 	if (*lease != 0)
 		return true;
-	exchange_refuse(exchange, 400, "a lock needs a lease that holds it",
-	                "POST /v1/leases?ttl=30 grants one: name its id in ?lease=");
+	exchange_refuse(exchange, 400, "the lease parameter is required",
+	                "grant a lease with POST /v1/leases?ttl=30 and pass its id as ?lease=ID");
 	return false;
 }
 
 static bool
-read_time(struct exchange *exchange, const char *name, uint64_t otherwise_ms, uint64_t most_ms,
+read_time(struct exchange *exchange, const char *name, uint64_t default_ms, uint64_t max_ms,
           uint64_t *milliseconds)
 {
 	char why[100];
 
-	*milliseconds = otherwise_ms;
+	*milliseconds = default_ms;
 	if (!exchange_has(exchange, name) ||
-	    (exchange_seconds(exchange, name, milliseconds) && *milliseconds <= most_ms))
+	    (exchange_seconds(exchange, name, milliseconds) && *milliseconds <= max_ms))
 		return true;
-	snprintf(why, sizeof why, "%s is no number of seconds up to %u", name,
-	         (unsigned)(most_ms / 1000));
+	snprintf(why, sizeof why, "%s must be a number of seconds from 0 to %u", name,
+	         (unsigned)(max_ms / 1000));
 	exchange_refuse(exchange, 400, why, "nothing was changed");
 	return false;
 }
 
 static bool
-read_claim(struct exchange *exchange, struct claim *claim)
+parse_request(struct exchange *exchange, struct lock_request *request)
 {
-	struct synod_contend_options *options = &claim->options;
+	struct synod_contend_options *options = &request->options;
 	uint64_t wait_ms, delay_ms, holders;
 
 	if (!read_lease(exchange, &options->lease) ||
-	    !read_time(exchange, "wait", WAIT_MS, WAIT_MAX_MS, &wait_ms) ||
+	    !read_time(exchange, "wait", WAIT_DEFAULT_MS, WAIT_MAX_MS, &wait_ms) ||
 	    !read_time(exchange, "delay", 0, LOCK_DELAY_MAX_MS, &delay_ms) ||
 	    !exchange_number(exchange, "holders", 1, &holders))
 		return false;
 	if (holders == 0 || holders > LOCK_LIMIT_MAX) {
-		exchange_refuse(exchange, 400, "holders is a number from 1 to 10000",
-		                "it says how many may hold the lock at a time");
+		exchange_refuse(exchange, 400, "holders must be a number from 1 to 10000",
+		                "it sets the maximum number of concurrent holders");
 		return false;
 	}
-	claim->exchange = exchange;
-	claim->until_ms = gate_now_ms(&exchange->door->gate) + wait_ms;
+	request->exchange = exchange;
+	request->deadline_ms = user_context_now_ms(exchange->user) + wait_ms;
 	options->value = exchange->body.bytes;
 	options->size = exchange->body.size;
 	options->shared = exchange_has(exchange, "shared");
@@ -271,37 +272,37 @@ read_claim(struct exchange *exchange, struct claim *claim)
 void
 lock_put(struct exchange *exchange)
 {
-	struct claim claim = {0}, *kept;
+	struct lock_request request = {0}, *copy;
 
-	if (!read_claim(exchange, &claim))
+	if (!parse_request(exchange, &request))
 		return;
-	kept = check_malloc(sizeof *kept);
-	*kept = claim;
-	contend(kept);
+	copy = check_malloc(sizeof *copy);
+	*copy = request;
+	contend(copy);
 }
 
 static void
 on_withdrawn(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
-	struct json_writer document = {0};
+	struct json_writer json = {0};
 
 	if (result->error != SYNOD_OK) {
 		exchange_fail(exchange, result->error, result->message);
 		return;
 	}
-	json_open(&document, NULL, '{');
-	json_string(&document, "lock", tree_path(exchange));
-	json_number(&document, "revision", result->revision);
-	json_number(&document, "token", result->token);
-	json_close(&document, '}');
-	answer_document(exchange, 200, &document);
+	json_open(&json, NULL, '{');
+	json_string(&json, "lock", request_path(exchange));
+	json_number(&json, "revision", result->revision);
+	json_number(&json, "token", result->token);
+	json_close(&json, '}');
+	exchange_answer_json(exchange, 200, &json);
 }
 
 void
 lock_delete(struct exchange *exchange)
 {
-	struct synod *synod = gate_synod(&exchange->door->gate);
+	struct synod *synod = exchange_synod(exchange);
 	struct synod_call call = {.done = on_withdrawn, .context = exchange};
 	uint64_t lease, token;
 	int error = SYNOD_NO_MEMORY;
@@ -309,7 +310,8 @@ lock_delete(struct exchange *exchange)
 	if (!read_lease(exchange, &lease) || !exchange_number(exchange, "token", 0, &token))
 		return;
 	if (synod != NULL)
-		error = synod_lease_withdraw(synod, tree_path(exchange), lease, token, &call, NULL);
+		error = synod_lease_withdraw(synod, request_path(exchange), lease, token, &call,
+		                             NULL);
 	if (error != SYNOD_OK)
 		exchange_fail(exchange, error, NULL);
 }

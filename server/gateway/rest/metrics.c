@@ -1,4 +1,4 @@
-/* /metrics: this member in figures, in OpenMetrics, for Prometheus. */
+/* /metrics: this member's metrics in OpenMetrics format. */
 #include <ctype.h>
 #include <dirent.h>
 #include <inttypes.h>
@@ -9,18 +9,18 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "server/gateway/http/errand.h"
-#include "server/gateway/http/internal.h"
+#include "server/gateway/http/worker_pool.h"
+#include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
 #include "shared/protocol/op.h"
 
-#define METRICS_MS 250
+#define STATUS_TIMEOUT_MS 250
 
-/* ---- single figures ---- */
+/* ---- metrics without labels ---- */
 
-/* As OpenMetrics wants it before the values. */
+/* Append the TYPE and HELP lines, which precede the samples. */
 static void
-add_head(struct buffer *text, const char *name, const char *kind, const char *help)
+add_metadata(struct buffer *text, const char *name, const char *kind, const char *help)
 {
 	char line[600];
 
@@ -29,7 +29,7 @@ add_head(struct buffer *text, const char *name, const char *kind, const char *he
 	buffer_append(text, line, strlen(line));
 }
 
-/* NAN: it has none here. */
+/* A VALUE of NAN omits the metric. */
 static void
 add_metric(struct buffer *text, const char *name, const char *kind, const char *help, double value)
 {
@@ -37,7 +37,7 @@ add_metric(struct buffer *text, const char *name, const char *kind, const char *
 
 	if (isnan(value))
 		return;
-	add_head(text, name, kind, help);
+	add_metadata(text, name, kind, help);
 	snprintf(line, sizeof line, "synod_%s%s %.15g\n", name,
 	         strcmp(kind, "counter") == 0 ? "_total" : "", value);
 	buffer_append(text, line, strlen(line));
@@ -89,7 +89,7 @@ max_descriptors(void)
 }
 
 static double
-disk_free_bytes(const struct gate_options *options)
+disk_free_bytes(const struct gateway_options *options)
 {
 	struct statvfs disk;
 
@@ -98,56 +98,19 @@ disk_free_bytes(const struct gate_options *options)
 	return (double)disk.f_bavail * (double)disk.f_frsize;
 }
 
-/* ---- requests, by door and operation ---- */
+/* ---- requests, by protocol and operation ---- */
 
-/* The doors, and what the rows of their tallies are: NULL: there is no such row. */
-struct tallied {
-	const char *door;
-	const struct tally *rows;
-	unsigned count;
-	const char *(*name)(unsigned row, unsigned *methods);
-	const char *(*error)(unsigned number);
-};
-
-static const char *
-name_of_op(unsigned op, unsigned *methods)
+static void
+native_operation_label(const void *rows, unsigned op, char *text, size_t size)
 {
-	*methods = 0;
-	return op_class(op) != OP_CLASS_NONE ? op_name(op) : NULL;
+	(void)rows;
+	snprintf(text, size, "%s", op_class(op) != OP_CLASS_NONE ? op_name(op) : "");
 }
 
 static const char *
-name_of_question(unsigned question, unsigned *methods)
-{
-	static const char *const names[TALLY_QUESTIONS] = {"other", "A",   "AAAA",
-	                                                   "SRV",   "TXT", "PTR"};
-
-	*methods = 0;
-	return names[question];
-}
-
-static const char *
-name_of_error(unsigned error)
+native_error_label(unsigned error)
 {
 	return error_name((int)error);
-}
-
-static const char *
-name_of_status(unsigned row)
-{
-	static _Thread_local char text[16];
-
-	snprintf(text, sizeof text, "%u", exchange_status_at(row));
-	return text;
-}
-
-static const char *
-name_of_rcode(unsigned rcode)
-{
-	static const char *const names[] = {"NOERROR",  "FORMERR", "SERVFAIL",
-	                                    "NXDOMAIN", "NOTIMP",  "REFUSED"};
-
-	return rcode < sizeof names / sizeof names[0] ? names[rcode] : "other";
 }
 
 static uint64_t
@@ -156,26 +119,12 @@ read_number(const atomic_uint_fast64_t *number)
 	return atomic_load_explicit(number, memory_order_relaxed);
 }
 
-/* door="http",operation="GET /v1/tree", */
-static void
-write_labels(char *text, size_t size, const struct tallied *tallied, const char *name,
-             unsigned methods)
-{
-	const char *method = (methods & METHOD_GET) != 0    ? "GET "
-	                     : (methods & METHOD_PUT) != 0  ? "PUT "
-	                     : (methods & METHOD_POST) != 0 ? "POST "
-	                     : methods != 0                 ? "DELETE "
-	                                                    : "";
-
-	snprintf(text, size, "door=\"%s\",operation=\"%s%s\",", tallied->door, method, name);
-}
-
-/* LABELS: none, or some with a comma behind them. */
+/* LABELS is empty or ends with a comma. */
 static void
 add_histogram(struct buffer *text, const char *name, const char *labels, const struct tally *tally)
 {
 	uint64_t count = 0;
-	char line[1000], alone[300] = "";
+	char line[1000], braced[300] = "";
 
 	for (unsigned i = 0; i <= TALLY_BUCKETS; i++) {
 		char bound[32] = "+Inf";
@@ -188,19 +137,19 @@ add_histogram(struct buffer *text, const char *name, const char *labels, const s
 		buffer_append(text, line, strlen(line));
 	}
 	if (labels[0] != '\0')
-		snprintf(alone, sizeof alone, "{%.*s}", (int)strlen(labels) - 1, labels);
+		snprintf(braced, sizeof braced, "{%.*s}", (int)strlen(labels) - 1, labels);
 	snprintf(line, sizeof line, "synod_%s_count%s %" PRIu64 "\nsynod_%s_sum%s %.6f\n", name,
-	         alone, count, name, alone, (double)read_number(&tally->total_us) / 1e6);
+	         braced, count, name, braced, (double)read_number(&tally->total_us) / 1e6);
 	buffer_append(text, line, strlen(line));
 }
 
 static void
-add_durations(struct buffer *text, const struct tallied *tallied, const struct tally *tally,
-              const char *labels)
+add_durations(struct buffer *text, const struct gateway_counters *counters,
+              const struct tally *tally, const char *labels)
 {
 	uint64_t count = 0;
 
-	(void)tallied;
+	(void)counters;
 	for (unsigned i = 0; i <= TALLY_BUCKETS; i++)
 		count += read_number(&tally->buckets[i]);
 	if (count > 0)
@@ -208,7 +157,7 @@ add_durations(struct buffer *text, const struct tallied *tallied, const struct t
 }
 
 static void
-add_errors(struct buffer *text, const struct tallied *tallied, const struct tally *tally,
+add_errors(struct buffer *text, const struct gateway_counters *counters, const struct tally *tally,
            const char *labels)
 {
 	char line[400];
@@ -220,78 +169,84 @@ add_errors(struct buffer *text, const struct tallied *tallied, const struct tall
 			continue;
 		snprintf(line, sizeof line,
 		         "synod_request_errors_total{%serror=\"%s\"} %" PRIu64 "\n", labels,
-		         tallied->error(i), count);
+		         counters->error(i), count);
 		buffer_append(text, line, strlen(line));
 	}
 }
 
-typedef void add_lines(struct buffer *text, const struct tallied *tallied,
+typedef void add_lines(struct buffer *text, const struct gateway_counters *counters,
                        const struct tally *tally, const char *labels);
 
 static void
 add_tally(struct buffer *text, const char *name, const char *help, const struct tally *tally)
 {
-	add_head(text, name, "histogram", help);
+	add_metadata(text, name, "histogram", help);
 	add_histogram(text, name, "", tally);
 }
 
-/* Nothing of what nobody has asked for. */
 static void
-add_family(struct buffer *text, const struct tallies *tallies, const char *name, const char *kind,
-           const char *help, add_lines *add)
+add_protocol(struct buffer *text, const struct gateway_counters *counters, add_lines *add)
 {
-	const struct tallied doors[] = {
-		{"native", tallies->native, TALLY_OPS, name_of_op, name_of_error},
-		{"http", tallies->http, TALLY_ROUTES, route_name, name_of_status},
-		{"consul", tallies->consul, TALLY_ROUTES, consul_route_name, name_of_status},
-		{"dns", tallies->dns, TALLY_QUESTIONS, name_of_question, name_of_rcode},
-	};
-	char labels[200];
+	char operation[120], labels[200];
 
-	add_head(text, name, kind, help);
-	for (unsigned i = 0; i < sizeof doors / sizeof doors[0]; i++) {
-		for (unsigned row = 0; row < doors[i].count; row++) {
-			unsigned methods;
-			const char *operation = doors[i].name(row, &methods);
-
-			if (operation == NULL)
-				continue;
-			write_labels(labels, sizeof labels, &doors[i], operation, methods);
-			add(text, &doors[i], &doors[i].rows[row], labels);
-		}
+	for (unsigned row = 0; row < counters->count; row++) {
+		counters->operation(counters->rows, row, operation, sizeof operation);
+		if (operation[0] == '\0')
+			continue;
+		snprintf(labels, sizeof labels, "door=\"%s\",operation=\"%s\",", counters->name,
+		         operation);
+		add(text, counters, &counters->tallies[row], labels);
 	}
 }
 
-/* ---- one for each of several things ---- */
+/* Operations that have never been requested are omitted. */
+static void
+add_family(struct buffer *text, const struct gateway_options *options, const char *name,
+           const char *kind, const char *help, add_lines *add)
+{
+	const struct gateway_counters native = {
+		.name = "native",
+		.tallies = options->tallies->native,
+		.count = TALLY_OPS,
+		.operation = native_operation_label,
+		.error = native_error_label,
+	};
+
+	add_metadata(text, name, kind, help);
+	add_protocol(text, &native, add);
+	for (size_t i = 0; options->counters[i] != NULL; i++)
+		add_protocol(text, options->counters[i], add);
+}
+
+/* ---- metrics with one label ---- */
 
 void
-metrics_add_labelled(struct buffer *text, const char *name, const char *label, const char *of,
-                     double value)
+metrics_add_labelled(struct buffer *text, const char *name, const char *label,
+                     const char *label_value, double value)
 {
 	char part[200];
 
 	snprintf(part, sizeof part, "%s{%s=\"", name, label);
 	buffer_append(text, part, strlen(part));
-	for (; *of != '\0'; of++) {
-		if (*of == '"' || *of == '\\')
+	for (; *label_value != '\0'; label_value++) {
+		if (*label_value == '"' || *label_value == '\\')
 			buffer_append(text, "\\", 1);
-		buffer_append(text, of, 1);
+		buffer_append(text, label_value, 1);
 	}
 	snprintf(part, sizeof part, "\"} %.15g\n", value);
 	buffer_append(text, part, strlen(part));
 }
 
-/* ---- what the member says of itself ---- */
+/* ---- the member's status ---- */
 
-/* A row of shared/protocol/status.def: times are in seconds here, and the words begin a sentence.
- */
+/* The metric for a row of shared/protocol/status.def, with times converted to seconds. */
 struct row {
 	char name[60], help[200];
 	double unit;
 };
 
 static struct row
-row_of(const char *field, const char *about)
+row_of(const char *field, const char *description)
 {
 	size_t size = strlen(field);
 	const char *end = size > 3 ? field + size - 3 : "";
@@ -304,65 +259,70 @@ row_of(const char *field, const char *about)
 	snprintf(row.name, sizeof row.name, "%s%.*s%s",
 	         strncmp(field, "member_", 7) == 0 ? "" : "member_", (int)size, field,
 	         row.unit < 1 ? "_seconds" : "");
-	snprintf(row.help, sizeof row.help, "%c%s.", toupper((unsigned char)about[0]), about + 1);
+	snprintf(row.help, sizeof row.help, "%c%s.", toupper((unsigned char)description[0]),
+	         description + 1);
 	return row;
 }
 
 static void
-add_number(struct buffer *text, const char *field, const char *kind, const char *about,
+add_number(struct buffer *text, const char *field, const char *kind, const char *description,
            uint64_t number)
 {
-	struct row row = row_of(field, about);
+	struct row row = row_of(field, description);
 
 	add_metric(text, row.name, kind, row.help, (double)number * row.unit);
 }
 
 static void
-add_figures(struct buffer *text, const char *field, const char *label, const char *about,
-            const struct synod_figures *figures)
+add_labelled_numbers(struct buffer *text, const char *field, const char *label,
+                     const char *description, const struct synod_figures *figures)
 {
-	struct row row = row_of(field, about);
+	struct row row = row_of(field, description);
 	char name[80];
 
-	add_head(text, row.name, "gauge", row.help);
+	add_metadata(text, row.name, "gauge", row.help);
 	snprintf(name, sizeof name, "synod_%s", row.name);
 	for (size_t i = 0; figures != NULL && i < figures->count; i++)
 		metrics_add_labelled(text, name, label, figures->figures[i].name,
 		                     (double)figures->figures[i].number * row.unit);
 }
 
-/* ---- all ---- */
+/* ---- the response ---- */
 
 static int
-tell_metrics(const struct exchange *exchange, struct json_writer *document)
+write_metrics(const struct exchange *exchange, struct json_writer *json)
 {
-	struct synod *synod = exchange->door->gate.synod;
-	const struct gate_options *gate = &exchange->door->gate.options;
-	struct buffer *text = &document->text;
+	struct synod *synod = exchange->user->client.synod;
+	const struct gateway_options *options = &exchange->user->client.options;
+	struct buffer *text = &json->text;
 	const struct synod_member_status *own;
 	struct synod_status *status;
-	int error = synod_status_of(synod, gate->member, METRICS_MS, &status);
+	int error = synod_status_of(synod, options->member, STATUS_TIMEOUT_MS, &status);
 
 	if (error == SYNOD_OK)
-		error = ensemble_refusal(status);
+		error = status_check_access(status);
 	if (error != SYNOD_OK)
 		return error;
 	own = status->members[0].error == SYNOD_OK ? &status->members[0] : NULL;
-#define ANSWERED(value)                 (own != NULL ? (double)(value) : NAN)
+#define IF_UP(value)                    (own != NULL ? (double)(value) : NAN)
 #define METRIC(name, kind, help, value) add_metric(text, #name, #kind, help, value);
 #include "server/gateway/rest/metrics.def"
 	if (own != NULL) {
 #define STATUS_TEXT(field, text)
 #define STATUS_ROLE(field)
 #define STATUS_STALLS(field)
-#define STATUS_FIGURES(field, label, about) add_figures(text, #field, #label, about, own->field);
-#define STATUS_NUMBER(field, about)         add_number(text, #field, "gauge", about, own->field);
-#define STATUS_DETAIL(field, about)         add_number(text, #field, "gauge", about, own->details->field);
-#define STATUS_COUNTER(field, about)        add_number(text, #field, "counter", about, own->field);
+#define STATUS_FIGURES(field, label, description)                                                  \
+	add_labelled_numbers(text, #field, #label, description, own->field);
+#define STATUS_NUMBER(field, description)                                                          \
+	add_number(text, #field, "gauge", description, own->field);
+#define STATUS_DETAIL(field, description)                                                          \
+	add_number(text, #field, "gauge", description, own->details->field);
+#define STATUS_COUNTER(field, description)                                                         \
+	add_number(text, #field, "counter", description, own->field);
 #include "shared/protocol/status.def"
 	}
-#define TALLY(name, help, tally)      add_tally(text, #name, help, &gate->tallies->tally);
-#define FAMILY(name, kind, help, add) add_family(text, gate->tallies, #name, #kind, help, add);
+#define TALLY(name, help, tally)      add_tally(text, #name, help, &options->tallies->tally);
+#define FAMILY(name, kind, help, add) add_family(text, options, #name, #kind, help, add);
 #include "server/gateway/rest/metrics.def"
 	metrics_add_quotas(synod, text);
 	buffer_append(text, "# EOF\n", 6);
@@ -373,6 +333,7 @@ tell_metrics(const struct exchange *exchange, struct json_writer *document)
 void
 metrics_get(struct exchange *exchange)
 {
-	errand_send(exchange, metrics_get,
-	            "application/openmetrics-text; version=1.0.0; charset=utf-8", tell_metrics);
+	worker_run_blocking(exchange, metrics_get,
+	                    "application/openmetrics-text; version=1.0.0; charset=utf-8",
+	                    write_metrics);
 }

@@ -1,16 +1,16 @@
-/* What /metrics has of quotas: limits and use, by path. */
+/* Quota metrics: limits and usage by path. */
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/http/internal.h"
+#include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
 
-#define QUOTAS_MS   250
-#define QUOTAS_TOLD 100 /* the fullest ones */
+#define QUOTAS_TIMEOUT_MS   250
+#define QUOTAS_EXPORTED_MAX 100 /* the fullest ones */
 
-/* What is used of the limit, of which there may be none. */
+/* Return the fraction of LIMIT that is used, or 0 if there is no limit. */
 static double
 share_of(uint64_t use, uint64_t limit)
 {
@@ -26,7 +26,7 @@ fullness(const struct synod_quota *quota)
 	            share_of(quota->bytes, quota->bytes_max));
 }
 
-/* The fullest first; else by path. */
+/* Sort the fullest first, then by path. */
 static int
 compare_quotas(const void *a, const void *b)
 {
@@ -45,31 +45,33 @@ add_quota(struct buffer *text, const char *name, const char *path, uint64_t valu
 		metrics_add_labelled(text, name, "path", path, (double)value);
 }
 
-#define ADD_QUOTAS(text, result, field, about)                                                     \
+#define ADD_QUOTAS(text, result, field, help)                                                      \
 	do {                                                                                       \
 		static const char head[] = "# TYPE synod_quota_" #field " gauge\n"                 \
-					   "# HELP synod_quota_" #field " " about "\n";            \
+					   "# HELP synod_quota_" #field " " help "\n";             \
                                                                                                    \
 		buffer_append(text, head, sizeof head - 1);                                        \
-		for (size_t i = 0; i < (result)->quota_count && i < QUOTAS_TOLD; i++)              \
+		for (size_t i = 0; i < (result)->quota_count && i < QUOTAS_EXPORTED_MAX; i++)      \
 			add_quota(text, "synod_quota_" #field, (result)->quotas[i].path,           \
 			          (result)->quotas[i].field);                                      \
 	} while (0)
 
-/* Without an answer in time they are left out. */
+/* The metrics are omitted if the member does not respond in time. */
 void
 metrics_add_quotas(struct synod *synod, struct buffer *text)
 {
-	const struct synod_read_options options = {.call = {.timeout_ms = QUOTAS_MS},
+	const struct synod_read_options options = {.call = {.timeout_ms = QUOTAS_TIMEOUT_MS},
 	                                           .consistency = SYNOD_LOCAL};
 	struct synod_result *result = NULL;
 
 	if (synod_quotas(synod, "/", &options, &result) == SYNOD_OK && result->quota_count > 0) {
 		qsort(result->quotas, result->quota_count, sizeof *result->quotas, compare_quotas);
-		ADD_QUOTAS(text, result, nodes, "Nodes at the path and below it.");
-		ADD_QUOTAS(text, result, nodes_max, "Nodes that there may be.");
-		ADD_QUOTAS(text, result, bytes, "Data of the nodes at the path and below it.");
-		ADD_QUOTAS(text, result, bytes_max, "Data that there may be.");
+		ADD_QUOTAS(text, result, nodes, "Number of nodes in the subtree.");
+		ADD_QUOTAS(text, result, nodes_max,
+		           "Maximum number of nodes that the quota allows.");
+		ADD_QUOTAS(text, result, bytes, "Bytes of node data in the subtree.");
+		ADD_QUOTAS(text, result, bytes_max,
+		           "Maximum bytes of node data that the quota allows.");
 	}
 	synod_result_free(result);
 }

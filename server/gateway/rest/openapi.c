@@ -1,6 +1,6 @@
-/* /v1/openapi.json: the routes, for programs that write clients. */
-#include "server/gateway/http/internal.h"
+/* /v1/openapi.json: the embedded OpenAPI description. */
 #include "server/gateway/rest/asset.h"
+#include "server/gateway/rest/rest.h"
 
 ASSET(openapi, "docs/openapi.json")
 

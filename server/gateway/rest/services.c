@@ -1,148 +1,149 @@
-/* /v1/services and /v1/sd: who offers a service, as programs with our library see it. */
+/* /v1/services and /v1/sd: service instances, as the client library's resolver sees them. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/json/instance.h"
-#include "server/gateway/http/annex.h"
-#include "server/gateway/http/internal.h"
+#include "server/gateway/http/worker_pool.h"
+#include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/naming.h"
 
-/* RESOLVER is NULL where nobody has ever offered the service: that is no error. */
-typedef void service_answer(struct exchange *exchange, const char *name,
-                            struct synod_resolver *resolver);
+/* RESOLVER is NULL if the service has never been registered, which is not an error. */
+typedef void service_responder(struct exchange *exchange, const char *name,
+                               struct synod_resolver *resolver);
 
-/* What a request waits for. */
-struct inquiry {
+struct service_query {
 	struct exchange *exchange;
-	struct asking *asking;
-	void (*begin)(struct exchange *exchange);
-	service_answer *answer;
+	struct service_lookup *lookup;
+	void (*handler)(struct exchange *exchange);
+	service_responder *respond;
 };
 
 static void
 on_gone(struct exchange *exchange)
 {
-	struct inquiry *inquiry = exchange->work;
+	struct service_query *query = exchange->work;
 
-	offers_forget(inquiry->asking);
-	free(inquiry);
+	service_lookup_cancel(query->lookup);
+	free(query);
 	exchange_free(exchange);
 }
 
 static void
-on_told(void *context, int error, const char *why, const char *name,
-        struct synod_resolver *resolver)
+on_resolved(void *context, int error, const char *why, const char *name,
+            struct synod_resolver *resolver)
 {
-	struct inquiry *inquiry = context;
-	struct exchange *exchange = inquiry->exchange;
+	struct service_query *query = context;
+	struct exchange *exchange = query->exchange;
 
-	exchange->on_gone = NULL; /* from here on this function owns the inquiry */
+	exchange->on_gone = NULL; /* from here on this function owns the query */
 	if (error == SYNOD_OK || error == SYNOD_NOT_FOUND)
-		inquiry->answer(exchange, name, resolver);
+		query->respond(exchange, name, resolver);
 	else
 		exchange_fail(exchange, error, why);
-	free(inquiry);
+	free(query);
 }
 
 static const char *
-name_in(const struct exchange *exchange)
+service_name(const struct exchange *exchange)
 {
 	return exchange->path[0] == '/' ? exchange->path + 1 : exchange->path;
 }
 
 static void
-inquire(struct inquiry *inquiry)
+resolve(struct service_query *query)
 {
-	struct exchange *exchange = inquiry->exchange;
-	struct door *door = exchange->door;
-	struct asking *asking = offers_ask(door->offers, gate_synod(&door->gate), name_in(exchange),
-	                                   gate_now_ms(&door->gate), on_told, inquiry);
+	struct exchange *exchange = query->exchange;
+	struct user_context *user = exchange->user;
+	struct service_lookup *lookup = service_cache_lookup(
+		user->service_cache, user_context_synod(user), service_name(exchange),
+		user_context_now_ms(user), on_resolved, query);
 
-	if (asking == NULL) /* it has been answered */
+	if (lookup == NULL) /* on_resolved() has already run */
 		return;
-	inquiry->asking = asking;
-	exchange->work = inquiry;
+	query->lookup = lookup;
+	exchange->work = query;
 	exchange->on_gone = on_gone;
 }
 
-/* Services with many instances are kept at hand in the annex. */
+/* Large services are cached by the worker instead of the event loop. */
 static void
-choose_place(struct inquiry *inquiry, uint64_t size)
+resolve_or_delegate(struct service_query *query, uint64_t size)
 {
-	struct exchange *exchange = inquiry->exchange;
+	struct exchange *exchange = query->exchange;
 
-	if (!annex_is_for(exchange, size)) {
-		inquire(inquiry);
+	if (!worker_is_needed(exchange, size)) {
+		resolve(query);
 		return;
 	}
-	annex_send(exchange, inquiry->begin);
-	free(inquiry);
+	worker_submit(exchange, query->handler);
+	free(query);
 }
 
 static void
 on_size(void *context, const struct synod_result *result)
 {
-	struct inquiry *inquiry = context;
+	struct service_query *query = context;
 
 	/* The cache cannot tell a service that a rule hides from one without instances. */
 	if (result->error == SYNOD_DENIED) {
-		exchange_fail(inquiry->exchange, result->error, result->message);
-		free(inquiry);
+		exchange_fail(query->exchange, result->error, result->message);
+		free(query);
 		return;
 	}
-	choose_place(inquiry, result->error == SYNOD_OK ? result->node.stat.children : 0);
+	resolve_or_delegate(query, result->error == SYNOD_OK ? result->node.stat.children : 0);
 }
 
-/* This member knows how large the service is, also while the others are away. */
+/* A local read finds the size of the service even without a quorum. */
 static int
-ask_size(struct inquiry *inquiry)
+query_size(struct service_query *query)
 {
 	const struct synod_read_options options = {
-		.call = {.done = on_size, .context = inquiry},
+		.call = {.done = on_size, .context = query},
 		.consistency = SYNOD_LOCAL,
 	};
-	struct synod *synod = gate_synod(&inquiry->exchange->door->gate);
+	struct synod *synod = exchange_synod(query->exchange);
 	char path[300];
 
-	snprintf(path, sizeof path, "/services/%s", name_in(inquiry->exchange));
+	snprintf(path, sizeof path, "/services/%s", service_name(query->exchange));
 	return synod != NULL ? synod_stat(synod, path, &options, NULL) : SYNOD_NO_MEMORY;
 }
 
 static void
-ask(struct exchange *exchange, void (*begin)(struct exchange *exchange), service_answer *answer)
+start_query(struct exchange *exchange, void (*handler)(struct exchange *exchange),
+            service_responder *respond)
 {
-	struct inquiry *inquiry;
+	struct service_query *query;
 	size_t size;
 
-	if (naming_check_name(name_in(exchange)) != NULL) {
-		exchange_fail(exchange, SYNOD_BAD_PATH, "this is no name of a service");
+	if (naming_check_name(service_name(exchange)) != NULL) {
+		exchange_fail(exchange, SYNOD_BAD_PATH, "invalid service name");
 		return;
 	}
-	inquiry = check_calloc(1, sizeof *inquiry);
-	*inquiry = (struct inquiry){exchange, NULL, begin, answer};
-	size = offers_size(exchange->door->offers, name_in(exchange));
-	if (exchange->order != NULL)
-		inquire(inquiry);
+	query = check_calloc(1, sizeof *query);
+	*query = (struct service_query){exchange, NULL, handler, respond};
+	size = service_cache_size(exchange->user->service_cache, service_name(exchange));
+	if (exchange->job != NULL)
+		resolve(query);
 	else if (size != SIZE_MAX)
-		choose_place(inquiry, size);
-	else if (ask_size(inquiry) != SYNOD_OK)
-		inquire(inquiry);
+		resolve_or_delegate(query, size);
+	else if (query_size(query) != SYNOD_OK)
+		resolve(query);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
-/* False: it was answered with an error. */
+/* Return false after responding with an error. */
 static bool
 select_instances(struct exchange *exchange, struct synod_resolver *resolver,
                  struct synod_instances **instances, size_t *count)
 {
 	const char *tags[PARAMETERS_MAX];
-	bool is_for_all = exchange_has(exchange, "all");
+	bool wants_all = exchange_has(exchange, "all");
 	struct synod_filter filter = {
-		.health = is_for_all ? (1u << (SYNOD_DRAINING + 1)) - 1 : 0,
+		.health = wants_all ? (1u << (SYNOD_DRAINING + 1)) - 1 : 0,
 		.tags = tags,
 		.tag_count = exchange_tags(exchange, tags),
 		.zone = exchange_parameter(exchange, "zone"),
@@ -152,45 +153,45 @@ select_instances(struct exchange *exchange, struct synod_resolver *resolver,
 	*instances = NULL;
 	*count = 0;
 	if (resolver != NULL)
-		error = offers_usable(resolver, &filter, instances, count);
+		error = instances_get_usable(resolver, &filter, instances, count);
 	if (error != SYNOD_OK)
 		exchange_fail(exchange, error, NULL);
-	else if (is_for_all && *instances != NULL)
+	else if (wants_all && *instances != NULL)
 		*count = (*instances)->count;
 	return error == SYNOD_OK;
 }
 
 static void
-answer_service(struct exchange *exchange, const char *name, struct synod_resolver *resolver)
+respond_with_instances(struct exchange *exchange, const char *name, struct synod_resolver *resolver)
 {
-	int problem = synod_problem(exchange->door->gate.synod, NULL, 0);
+	int problem = synod_problem(exchange->user->client.synod, NULL, 0);
 	struct synod_resolver_status status = {0};
 	struct synod_instances *instances;
-	struct json_writer document = {0};
+	struct json_writer json = {0};
 	size_t count;
 
 	if (!select_instances(exchange, resolver, &instances, &count))
 		return;
 	if (resolver != NULL)
 		synod_resolver_status(resolver, &status);
-	json_open(&document, NULL, '{');
-	json_string(&document, "service", name);
-	json_number(&document, "revision", status.revision);
-	json_bool(&document, "stale",
+	json_open(&json, NULL, '{');
+	json_string(&json, "service", name);
+	json_number(&json, "revision", status.revision);
+	json_bool(&json, "stale",
 	          status.is_stale || (problem != SYNOD_OK && problem != SYNOD_BUSY));
-	json_bool(&document, "brake_holds", status.brake_holds);
-	json_number(&document, "malformed", status.malformed);
-	json_open(&document, "instances", '[');
+	json_bool(&json, "brake_holds", status.brake_holds);
+	json_number(&json, "malformed", status.malformed);
+	json_open(&json, "instances", '[');
 	for (size_t i = 0; i < count; i++)
-		json_instance(&document, NULL, instances->instances[i]);
-	json_close(&document, ']');
-	json_close(&document, '}');
+		json_instance(&json, NULL, instances->instances[i]);
+	json_close(&json, ']');
+	json_close(&json, '}');
 	synod_instances_free(instances);
-	answer_document(exchange, 200, &document);
+	exchange_answer_json(exchange, 200, &json);
 }
 
 static void
-add_label(struct json_writer *document, const char *name, const char *value)
+add_label(struct json_writer *json, const char *name, const char *value)
 {
 	char label[200];
 
@@ -198,12 +199,12 @@ add_label(struct json_writer *document, const char *name, const char *value)
 	for (char *c = label; *c != '\0'; c++)
 		if (!((*c >= '0' && *c <= '9') || ((*c | 0x20) >= 'a' && (*c | 0x20) <= 'z')))
 			*c = '_';
-	json_string(document, label, value);
+	json_string(json, label, value);
 }
 
-/* As Consul's: with a comma before and behind each, so that ".*,blue,.*" finds one. */
+/* As in Consul, each tag is enclosed in commas, so that ".*,blue,.*" matches it. */
 static void
-add_tags(struct json_writer *document, const struct synod_instance *instance)
+add_tags(struct json_writer *json, const struct synod_instance *instance)
 {
 	struct buffer tags = BUFFER_EMPTY;
 
@@ -215,105 +216,105 @@ add_tags(struct json_writer *document, const struct synod_instance *instance)
 	}
 	buffer_append(&tags, "", 1);
 	CHECK(!tags.failed);
-	add_label(document, "tags", (const char *)tags.bytes);
+	add_label(json, "tags", (const char *)tags.bytes);
 	buffer_fini(&tags);
 }
 
 static void
-add_target(struct json_writer *document, const char *service, const struct synod_instance *instance)
+add_target(struct json_writer *json, const char *service, const struct synod_instance *instance)
 {
 	char address[400];
 
 	snprintf(address, sizeof address, strchr(instance->address, ':') ? "[%s]:%u" : "%s:%u",
 	         instance->address, instance->port);
-	json_open(document, NULL, '{');
-	json_open(document, "targets", '[');
-	json_string(document, NULL, address);
-	json_close(document, ']');
-	json_open(document, "labels", '{');
-	add_label(document, "service", service);
-	add_label(document, "id", instance->id);
-	add_label(document, "state", synod_health_name(instance->health));
-	add_label(document, "zone", instance->zone);
-	add_label(document, "version", instance->version);
-	add_tags(document, instance);
+	json_open(json, NULL, '{');
+	json_open(json, "targets", '[');
+	json_string(json, NULL, address);
+	json_close(json, ']');
+	json_open(json, "labels", '{');
+	add_label(json, "service", service);
+	add_label(json, "id", instance->id);
+	add_label(json, "state", synod_health_name(instance->health));
+	add_label(json, "zone", instance->zone);
+	add_label(json, "version", instance->version);
+	add_tags(json, instance);
 	for (size_t i = 0; i < instance->metadata_count; i++) {
 		char name[160];
 
 		snprintf(name, sizeof name, "metadata_%s", instance->metadata[i].name);
-		add_label(document, name, instance->metadata[i].value);
+		add_label(json, name, instance->metadata[i].value);
 	}
-	json_close(document, '}');
-	json_close(document, '}');
+	json_close(json, '}');
+	json_close(json, '}');
 }
 
 static void
-answer_targets(struct exchange *exchange, const char *name, struct synod_resolver *resolver)
+respond_with_targets(struct exchange *exchange, const char *name, struct synod_resolver *resolver)
 {
 	struct synod_instances *instances;
-	struct json_writer document = {0};
+	struct json_writer json = {0};
 	size_t count;
 
 	if (!select_instances(exchange, resolver, &instances, &count))
 		return;
-	json_open(&document, NULL, '[');
+	json_open(&json, NULL, '[');
 	for (size_t i = 0; i < count; i++)
-		add_target(&document, name, instances->instances[i]);
-	json_close(&document, ']');
+		add_target(&json, name, instances->instances[i]);
+	json_close(&json, ']');
 	synod_instances_free(instances);
-	answer_document(exchange, 200, &document);
+	exchange_answer_json(exchange, 200, &json);
 }
 
 void
 service_get(struct exchange *exchange)
 {
-	ask(exchange, service_get, answer_service);
+	start_query(exchange, service_get, respond_with_instances);
 }
 
 void
 sd_get(struct exchange *exchange)
 {
-	ask(exchange, sd_get, answer_targets);
+	start_query(exchange, sd_get, respond_with_targets);
 }
 
 static void
 on_services(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
-	struct json_writer document = {0};
+	struct json_writer json = {0};
 
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND) {
 		exchange_fail(exchange, result->error, result->message);
 		return;
 	}
-	if (annex_is_for(exchange, result->child_count)) {
-		annex_send(exchange, services_get);
+	if (worker_is_needed(exchange, result->child_count)) {
+		worker_submit(exchange, services_get);
 		return;
 	}
-	json_open(&document, NULL, '{');
-	json_number(&document, "revision", result->revision);
-	json_open(&document, "services", '[');
+	json_open(&json, NULL, '{');
+	json_number(&json, "revision", result->revision);
+	json_open(&json, "services", '[');
 	for (size_t i = 0; i < result->child_count; i++) {
-		json_open(&document, NULL, '{');
-		json_string(&document, "name", result->children[i].path);
-		json_number(&document, "instances", result->children[i].stat.children);
-		json_close(&document, '}');
+		json_open(&json, NULL, '{');
+		json_string(&json, "name", result->children[i].path);
+		json_number(&json, "instances", result->children[i].stat.children);
+		json_close(&json, '}');
 	}
-	json_close(&document, ']');
-	json_close(&document, '}');
-	answer_document(exchange, 200, &document);
+	json_close(&json, ']');
+	json_close(&json, '}');
+	exchange_answer_json(exchange, 200, &json);
 }
 
 void
 services_get(struct exchange *exchange)
 {
-	struct synod *synod = gate_synod(&exchange->door->gate);
+	struct synod *synod = exchange_synod(exchange);
 	struct synod_read_options options = {.call = {.done = on_services, .context = exchange},
 	                                     .with_stat = true,
-	                                     .limit = annex_limit(exchange, 0)};
+	                                     .limit = worker_read_limit(exchange, 0)};
 	int error = SYNOD_NO_MEMORY;
 
-	if (!tree_read_options(exchange, &options))
+	if (!request_read_options(exchange, &options))
 		return;
 	if (synod != NULL)
 		error = synod_list(synod, "/services", &options, NULL);

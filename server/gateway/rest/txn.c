@@ -1,14 +1,14 @@
 /*
  * /v1/txn: transactions as JSON.
  *
- *   {"if":   [CONDITION...],          all must hold; left out: none
+ *   {"if":   [CONDITION...],          all must hold; optional
  *    "then": [OPERATION...],
  *    "else": [OPERATION...]}          if one does not
  *
  *   CONDITION  {"path": "/a", FIELD: VALUE}, with one FIELD:
- *              exists: true or false; data: a text, or null for none;
+ *              exists: true or false; data: a string, or null for none;
  *              version, created, modified, owner, children, children_version: a number, or
- *              a text such as "< 5", "> 5" or "!= 5"; token: that of a present holder of the lock
+ *              a string such as "< 5", "> 5" or "!= 5"; token: a current holder's fencing token
  *   OPERATION  {"op": "put", "path": "/a", "data": "text", ...}
  *              op: get, stat, list, check, create, set, put, delete; also data_base64,
  *              parents, sequential, recurse: true; ttl: seconds; if: [CONDITION...], whose path may
@@ -21,17 +21,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/http/internal.h"
 #include "server/gateway/http/json.h"
+#include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/op.h"
 #include "shared/protocol/protocol.h"
 
-/* Larger numbers are not exact in JSON as most programs read it. */
+/* Most JSON parsers cannot represent larger integers exactly. */
 #define EXACT_MAX 9007199254740992.0
 
-/* An object here has fewer. */
+/* No valid object has this many keys. */
 #define MEMBERS_MAX 16
 
 struct step {
@@ -41,25 +41,25 @@ struct step {
 	uint8_t *data; /* from base64 */
 };
 
-struct script {
+struct txn_request {
 	cJSON *json;
 	struct synod_transaction transaction;
 	struct synod_condition *conditions;
 	struct step *steps[2]; /* then, else */
 	size_t counts[2];
 	struct synod_operation *operations[2];
-	char why[300]; /* empty: all is well */
+	char why[300]; /* the parse error, or empty */
 };
 
 static const char *const branches[] = {"then", "else"};
 
 __attribute__((format(printf, 2, 3))) static bool
-wrong(struct script *script, const char *format, ...)
+invalid(struct txn_request *txn, const char *format, ...)
 {
 	va_list arguments;
 
 	va_start(arguments, format);
-	vsnprintf(script->why, sizeof script->why, format, arguments);
+	vsnprintf(txn->why, sizeof txn->why, format, arguments);
 	va_end(arguments);
 	return false;
 }
@@ -77,7 +77,7 @@ static const struct {
 };
 
 static bool
-read_whole(const cJSON *value, uint64_t *number)
+read_integer(const cJSON *value, uint64_t *number)
 {
 	if (!cJSON_IsNumber(value) || value->valuedouble < 0 || value->valuedouble > EXACT_MAX)
 		return false;
@@ -93,7 +93,7 @@ read_relation(const cJSON *value, struct synod_condition *condition)
 	char *end;
 
 	if (text == NULL)
-		return read_whole(value, &condition->number);
+		return read_integer(value, &condition->number);
 	if (text[0] == '<')
 		condition->relation = SYNOD_LESS;
 	else if (text[0] == '>')
@@ -112,7 +112,7 @@ read_relation(const cJSON *value, struct synod_condition *condition)
 }
 
 static bool
-read_field(struct script *script, const cJSON *field, struct synod_condition *condition)
+read_field(struct txn_request *txn, const cJSON *field, struct synod_condition *condition)
 {
 	if (strcmp(field->string, "exists") == 0 && cJSON_IsBool(field)) {
 		condition->kind = SYNOD_IF_EXISTS;
@@ -130,23 +130,24 @@ read_field(struct script *script, const cJSON *field, struct synod_condition *co
 			continue;
 		condition->kind = numbers[i].kind;
 		return read_relation(field, condition) ||
-		       wrong(script,
-		             "a condition has a %s that is no number, or a comparison other than "
-		             "<, > and !=",
-		             field->string);
+		       invalid(txn,
+		               "condition field '%s' must be a number or a comparison with <, > or "
+		               "!=",
+		               field->string);
 	}
-	return wrong(script, "a condition has the unknown field '%.60s'", field->string);
+	return invalid(txn, "condition field '%.60s' is unknown or has the wrong type",
+	               field->string);
 }
 
 static bool
-read_condition(struct script *script, const cJSON *json, bool needs_path,
+read_condition(struct txn_request *txn, const cJSON *json, bool needs_path,
                struct synod_condition *condition)
 {
 	unsigned fields = 0;
 	const cJSON *field;
 
 	if (!cJSON_IsObject(json))
-		return wrong(script, "a condition is no object");
+		return invalid(txn, "a condition must be an object");
 	cJSON_ArrayForEach(field, json)
 	{
 		if (strcmp(field->string, "path") == 0 && cJSON_IsString(field) &&
@@ -155,17 +156,19 @@ read_condition(struct script *script, const cJSON *json, bool needs_path,
 			continue;
 		}
 		if (fields++ > 0)
-			return wrong(script, "a condition is about more than one field: make two");
-		if (!read_field(script, field, condition))
+			return invalid(
+				txn,
+				"a condition can test only one field; use one condition per field");
+		if (!read_field(txn, field, condition))
 			return false;
 	}
 	if (fields == 0)
-		return wrong(script, "a condition says nothing");
-	return condition->path != NULL || !needs_path || wrong(script, "a condition has no path");
+		return invalid(txn, "a condition has no field to test");
+	return condition->path != NULL || !needs_path || invalid(txn, "a condition has no path");
 }
 
 static bool
-read_conditions(struct script *script, const cJSON *json, bool need_paths,
+read_conditions(struct txn_request *txn, const cJSON *json, bool need_paths,
                 struct synod_condition **conditions, size_t *count)
 {
 	size_t size = (size_t)cJSON_GetArraySize(json);
@@ -174,10 +177,11 @@ read_conditions(struct script *script, const cJSON *json, bool need_paths,
 	if (json == NULL)
 		return true;
 	if (!cJSON_IsArray(json) || size > CONDITIONS_MAX)
-		return wrong(script, "if is an array of at most %d conditions", CONDITIONS_MAX);
+		return invalid(txn, "'if' must be an array of at most %d conditions",
+		               CONDITIONS_MAX);
 	*conditions = check_calloc(size + 1, sizeof **conditions);
 	for (const cJSON *item = json->child; item != NULL; item = item->next)
-		if (!read_condition(script, item, need_paths, &(*conditions)[(*count)++]))
+		if (!read_condition(txn, item, need_paths, &(*conditions)[(*count)++]))
 			return false;
 	return true;
 }
@@ -214,7 +218,7 @@ read_base64(struct step *step, const char *text)
 }
 
 static bool
-read_member(struct script *script, const cJSON *field, struct step *step)
+read_member(struct txn_request *txn, const cJSON *field, struct step *step)
 {
 	struct synod_operation *operation = &step->operation;
 	const char *name = field->string;
@@ -222,7 +226,7 @@ read_member(struct script *script, const cJSON *field, struct step *step)
 
 	if (strcmp(name, "op") == 0)
 		return read_op(text, &operation->op) ||
-		       wrong(script, "there is no op '%.60s'", text != NULL ? text : "");
+		       invalid(txn, "unknown op '%.60s'", text != NULL ? text : "");
 	if (strcmp(name, "path") == 0 && text != NULL) {
 		operation->path = text;
 	} else if (strcmp(name, "data") == 0 && text != NULL && operation->data == NULL) {
@@ -231,7 +235,9 @@ read_member(struct script *script, const cJSON *field, struct step *step)
 	} else if (strcmp(name, "data") == 0 && cJSON_IsNull(field)) {
 		return true;
 	} else if (strcmp(name, "data_base64") == 0) {
-		return read_base64(step, text) || wrong(script, "data_base64 is no base64");
+		return read_base64(step, text) ||
+		       invalid(txn,
+		               "data_base64 must be valid base64 and cannot be combined with data");
 	} else if (strcmp(name, "parents") == 0 && cJSON_IsBool(field)) {
 		step->write.make_parents = cJSON_IsTrue(field);
 	} else if (strcmp(name, "sequential") == 0 && cJSON_IsBool(field)) {
@@ -243,174 +249,173 @@ read_member(struct script *script, const cJSON *field, struct step *step)
 		step->write.kind = SYNOD_TTL;
 		step->write.ttl_ms = (uint64_t)(field->valuedouble * 1000);
 	} else if (strcmp(name, "if") == 0) {
-		return read_conditions(script, field, false, &step->conditions,
+		return read_conditions(txn, field, false, &step->conditions,
 		                       &step->write.condition_count);
 	} else {
-		return wrong(script, "an operation has no such field, or not of this type: '%.60s'",
-		             name);
+		return invalid(txn, "operation field '%.60s' is unknown or has an invalid value",
+		               name);
 	}
 	return true;
 }
 
 static bool
-read_branch(struct script *script, const cJSON *json, unsigned which)
+read_branch(struct txn_request *txn, const cJSON *json, unsigned branch)
 {
 	size_t size = (size_t)cJSON_GetArraySize(json);
 
 	if (json == NULL)
 		return true;
 	if (!cJSON_IsArray(json) || size > TXN_OPERATIONS_MAX)
-		return wrong(script, "%s is an array of at most %d operations", branches[which],
-		             TXN_OPERATIONS_MAX);
-	script->steps[which] = check_calloc(size + 1, sizeof *script->steps[which]);
-	script->operations[which] = check_calloc(size + 1, sizeof *script->operations[which]);
+		return invalid(txn, "'%s' must be an array of at most %d operations",
+		               branches[branch], TXN_OPERATIONS_MAX);
+	txn->steps[branch] = check_calloc(size + 1, sizeof *txn->steps[branch]);
+	txn->operations[branch] = check_calloc(size + 1, sizeof *txn->operations[branch]);
 	for (const cJSON *item = json->child; item != NULL; item = item->next) {
-		struct step *step = &script->steps[which][script->counts[which]];
+		struct step *step = &txn->steps[branch][txn->counts[branch]];
 
 		if (!cJSON_IsObject(item))
-			return wrong(script, "an operation is no object");
-		script->counts[which]++;
+			return invalid(txn, "an operation must be an object");
+		txn->counts[branch]++;
 		for (const cJSON *field = item->child; field != NULL; field = field->next)
-			if (!read_member(script, field, step))
+			if (!read_member(txn, field, step))
 				return false;
 		if (step->operation.op == 0 || step->operation.path == NULL)
-			return wrong(script, "an operation has no op, or no path");
+			return invalid(txn, "an operation requires 'op' and 'path'");
 		step->write.conditions = step->conditions;
 		step->operation.write = &step->write;
-		script->operations[which][script->counts[which] - 1] = step->operation;
+		txn->operations[branch][txn->counts[branch] - 1] = step->operation;
 	}
 	return true;
 }
 
-/* ---- the whole ---- */
+/* ---- the request ---- */
 
-/*
- * What is wrong with the members of an object, or NULL.  Of two with one name different programs
- * read different ones.  Each is compared with all before it, while everybody else waits: hence
- * the bound.
- */
+/* Return what is wrong with the keys of JSON, or NULL.  Parsers disagree about duplicate keys, so
+ * they are rejected.  The check is quadratic and runs on the event loop, hence the limit. */
 static const char *
-inspect(const cJSON *json)
+check_keys(const cJSON *json)
 {
 	const char *why = NULL;
 	unsigned count = 0;
 
 	for (const cJSON *item = json->child; item != NULL && why == NULL; item = item->next) {
 		if (cJSON_IsObject(json) && ++count > MEMBERS_MAX)
-			return "an object has more members than there are names";
+			return "an object has too many keys";
 		if (cJSON_IsObject(json))
 			for (const cJSON *other = json->child; other != item; other = other->next)
 				if (strcmp(item->string, other->string) == 0)
-					return "an object has two members of one name";
-		why = inspect(item);
+					return "an object has a duplicate key";
+		why = check_keys(item);
 	}
 	return why;
 }
 
 static bool
-read_script(struct script *script, struct slice body)
+parse_txn(struct txn_request *txn, struct slice body)
 {
 	char fault[JSON_WHY_SIZE];
 	const char *why;
 	const cJSON *item;
 	size_t count;
 
-	script->json = json_read(body, fault);
-	if (script->json == NULL)
-		return wrong(script, "%s", fault);
-	if (!cJSON_IsObject(script->json))
-		return wrong(script, "the body is no JSON object");
-	why = inspect(script->json);
+	txn->json = json_read(body, fault);
+	if (txn->json == NULL)
+		return invalid(txn, "%s", fault);
+	if (!cJSON_IsObject(txn->json))
+		return invalid(txn, "the request body must be a JSON object");
+	why = check_keys(txn->json);
 	if (why != NULL)
-		return wrong(script, "%s", why);
-	cJSON_ArrayForEach(item, script->json)
+		return invalid(txn, "%s", why);
+	cJSON_ArrayForEach(item, txn->json)
 	{
 		bool is_read =
-			strcmp(item->string, "then") == 0   ? read_branch(script, item, 0)
-			: strcmp(item->string, "else") == 0 ? read_branch(script, item, 1)
+			strcmp(item->string, "then") == 0   ? read_branch(txn, item, 0)
+			: strcmp(item->string, "else") == 0 ? read_branch(txn, item, 1)
 			: strcmp(item->string, "if") == 0
-				? read_conditions(script, item, true, &script->conditions, &count)
-				: wrong(script, "there is no member '%.60s'", item->string);
+				? read_conditions(txn, item, true, &txn->conditions, &count)
+				: invalid(txn,
+		                          "unknown key '%.60s'; expected 'if', 'then' or 'else'",
+		                          item->string);
 
 		if (!is_read)
 			return false;
 		if (strcmp(item->string, "if") == 0)
-			script->transaction.condition_count = count;
+			txn->transaction.condition_count = count;
 	}
-	script->transaction.conditions = script->conditions;
-	script->transaction.then_operations = script->operations[0];
-	script->transaction.then_count = script->counts[0];
-	script->transaction.else_operations = script->operations[1];
-	script->transaction.else_count = script->counts[1];
+	txn->transaction.conditions = txn->conditions;
+	txn->transaction.then_operations = txn->operations[0];
+	txn->transaction.then_count = txn->counts[0];
+	txn->transaction.else_operations = txn->operations[1];
+	txn->transaction.else_count = txn->counts[1];
 	return true;
 }
 
 static void
-script_free(struct script *script)
+txn_free(struct txn_request *txn)
 {
 	for (unsigned i = 0; i < 2; i++) {
-		for (size_t j = 0; j < script->counts[i]; j++) {
-			free(script->steps[i][j].conditions);
-			free(script->steps[i][j].data);
+		for (size_t j = 0; j < txn->counts[i]; j++) {
+			free(txn->steps[i][j].conditions);
+			free(txn->steps[i][j].data);
 		}
-		free(script->steps[i]);
-		free(script->operations[i]);
+		free(txn->steps[i]);
+		free(txn->operations[i]);
 	}
-	free(script->conditions);
-	cJSON_Delete(script->json);
-	free(script);
+	free(txn->conditions);
+	cJSON_Delete(txn->json);
+	free(txn);
 }
 
 static void
 on_done(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
-	struct script *script = exchange->work;
-	unsigned which = !result->then_taken;
-	struct json_writer document = {0};
+	struct txn_request *txn = exchange->work;
+	unsigned branch = !result->then_taken;
+	struct json_writer json = {0};
 	char why[FAILURE_SIZE];
 
 	if (result->error != SYNOD_OK) {
 		const char *message = result->message != NULL ? result->message : "";
 
 		snprintf(why, sizeof why, "%s%soperation %d of %s; nothing was changed", message,
-		         message[0] != '\0' ? ": " : "", result->failed_index + 1, branches[which]);
+		         message[0] != '\0' ? ": " : "", result->failed_index + 1,
+		         branches[branch]);
 		exchange_fail(exchange, result->error,
 		              result->failed_index >= 0 ? why : result->message);
-		script_free(script);
+		txn_free(txn);
 		return;
 	}
-	json_open(&document, NULL, '{');
-	json_string(&document, "branch", branches[which]);
-	json_number(&document, "revision", result->revision);
-	json_open(&document, "results", '[');
-	for (size_t i = 0; i < result->result_count && i < script->counts[which]; i++)
-		json_operation_result(&document, &script->operations[which][i],
-		                      &result->results[i]);
-	json_close(&document, ']');
-	json_close(&document, '}');
-	answer_document(exchange, 200, &document);
-	script_free(script);
+	json_open(&json, NULL, '{');
+	json_string(&json, "branch", branches[branch]);
+	json_number(&json, "revision", result->revision);
+	json_open(&json, "results", '[');
+	for (size_t i = 0; i < result->result_count && i < txn->counts[branch]; i++)
+		json_operation_result(&json, &txn->operations[branch][i], &result->results[i]);
+	json_close(&json, ']');
+	json_close(&json, '}');
+	exchange_answer_json(exchange, 200, &json);
+	txn_free(txn);
 }
 
 void
 txn_post(struct exchange *exchange)
 {
-	struct synod *synod = gate_synod(&exchange->door->gate);
-	struct script *script = check_calloc(1, sizeof *script);
+	struct synod *synod = exchange_synod(exchange);
+	struct txn_request *txn = check_calloc(1, sizeof *txn);
 	struct synod_write_options options = {.call = {.done = on_done, .context = exchange}};
 	int error = SYNOD_NO_MEMORY;
 
-	if (!read_script(script, buffer_slice(&exchange->body))) {
-		exchange_refuse(exchange, 400, script->why, "nothing was changed");
-		script_free(script);
+	if (!parse_txn(txn, buffer_slice(&exchange->body))) {
+		exchange_refuse(exchange, 400, txn->why, "nothing was changed");
+		txn_free(txn);
 		return;
 	}
-	exchange->work = script;
+	exchange->work = txn;
 	if (synod != NULL)
-		error = synod_txn(synod, &script->transaction, &options, NULL);
+		error = synod_txn(synod, &txn->transaction, &options, NULL);
 	if (error == SYNOD_OK)
 		return;
-	exchange_fail(exchange, error, "see docs/http.md for the form of a transaction");
-	script_free(script);
+	exchange_fail(exchange, error, "see docs/http.md for the transaction format");
+	txn_free(txn);
 }

@@ -1,20 +1,19 @@
-/* /v1/watch: changes as server-sent events, which a browser's EventSource goes on with by itself.
- */
+/* /v1/watch: streams changes as server-sent events. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/http/annex.h"
-#include "server/gateway/http/internal.h"
+#include "server/gateway/http/worker_pool.h"
+#include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
-/* Who reads slower than this is cut off, and goes on from the last id that it has seen. */
+/* A client with more unread bytes is disconnected, and resumes from its last event id. */
 #define UNREAD_CHANGES_MAX (1u << 20)
-#define UNREAD_STATE_MAX   (24u << 20) /* a state comes at once, and is 16 MiB at most */
+#define UNREAD_STATE_MAX   (24u << 20) /* a snapshot of up to 16 MiB arrives at once */
 
-#define EVENTS             "text/event-stream"
+#define EVENT_STREAM       "text/event-stream"
 
 static struct synod_watch_options
 options_of(const struct exchange *exchange, synod_on_event *on_event, void *context)
@@ -30,37 +29,25 @@ options_of(const struct exchange *exchange, synod_on_event *on_event, void *cont
 }
 
 static void
-add_changes(struct json_writer *document, const struct synod_event *event)
+add_nodes(struct json_writer *json, const struct synod_event *event)
 {
-	json_open(document, "changes", '[');
-	for (size_t i = 0; i < event->change_count; i++) {
-		json_open(document, NULL, '{');
-		json_change(document, &event->changes[i]);
-		json_close(document, '}');
-	}
-	json_close(document, ']');
-}
-
-static void
-add_nodes(struct json_writer *document, const struct synod_event *event)
-{
-	json_bool(document, "compacted", event->compacted);
-	json_open(document, "nodes", '[');
+	json_bool(json, "compacted", event->compacted);
+	json_open(json, "nodes", '[');
 	for (size_t i = 0; i < event->node_count; i++) {
 		const struct synod_node *node = &event->nodes[i];
 
-		json_open(document, NULL, '{');
-		json_string(document, "path", node->path);
+		json_open(json, NULL, '{');
+		json_string(json, "path", node->path);
 		if (node->data != NULL)
-			json_data(document, "data", node->data, node->size);
-		json_stat(document, node);
-		json_close(document, '}');
+			json_data(json, "data", node->data, node->size);
+		json_stat(json, node);
+		json_close(json, '}');
 	}
-	json_close(document, ']');
+	json_close(json, ']');
 }
 
 static const char *
-name_of(const struct synod_event *event)
+event_name(const struct synod_event *event)
 {
 	switch (event->kind) {
 	case SYNOD_EVENT_CHANGES: return "changes";
@@ -69,109 +56,109 @@ name_of(const struct synod_event *event)
 	}
 }
 
-/* An id stands only where a revision is whole: who goes on behind it misses nothing. */
+/* Only the last event of a revision has an id, so a client that resumes from it misses nothing. */
 static void
-write_event(struct json_writer *document, const struct synod_event *event)
+write_event(struct json_writer *json, const struct synod_event *event)
 {
 	char text[80];
 
 	if (event->kind != SYNOD_EVENT_END && !event->more) {
 		snprintf(text, sizeof text, "id: %" PRIu64 "\n", event->revision);
-		buffer_append(&document->text, text, strlen(text));
+		buffer_append(&json->text, text, strlen(text));
 	}
 	if (event->kind == SYNOD_EVENT_MARK) {
-		buffer_append(&document->text, "\n", 1);
+		buffer_append(&json->text, "\n", 1);
 		return;
 	}
-	snprintf(text, sizeof text, "event: %s\ndata: ", name_of(event));
-	buffer_append(&document->text, text, strlen(text));
-	document->needs_comma = false;
-	json_open(document, NULL, '{');
+	snprintf(text, sizeof text, "event: %s\ndata: ", event_name(event));
+	buffer_append(&json->text, text, strlen(text));
+	json->needs_comma = false;
+	json_open(json, NULL, '{');
 	if (event->kind == SYNOD_EVENT_END) {
-		json_string(document, "error", error_name(event->error));
-		json_string(document, "message",
+		json_string(json, "error", error_name(event->error));
+		json_string(json, "message",
 		            event->message != NULL ? event->message : error_text(event->error));
 	} else {
-		json_number(document, "revision", event->revision);
-		json_bool(document, "more", event->more);
+		json_number(json, "revision", event->revision);
+		json_bool(json, "more", event->more);
 	}
 	if (event->kind == SYNOD_EVENT_CHANGES)
-		add_changes(document, event);
+		changes_write(json, event->changes, event->change_count);
 	else if (event->kind == SYNOD_EVENT_STATE)
-		add_nodes(document, event);
-	json_close(document, '}');
-	buffer_append(&document->text, "\n\n", 2);
+		add_nodes(json, event);
+	json_close(json, '}');
+	buffer_append(&json->text, "\n\n", 2);
 }
 
-/* ---- a large state, which an annex writes ---- */
+/* ---- a large initial snapshot, written by a worker ---- */
 
-struct beginning {
+struct snapshot {
 	struct exchange *exchange;
 	struct synod_watch *watch;
-	struct json_writer document;
+	struct json_writer json;
 	uint64_t revision;
 };
 
 static void
-end_beginning(struct beginning *beginning)
+snapshot_free(struct snapshot *snapshot)
 {
-	synod_watch_close(beginning->watch);
-	json_fini(&beginning->document);
-	free(beginning);
+	synod_watch_close(snapshot->watch);
+	json_fini(&snapshot->json);
+	free(snapshot);
 }
 
 static void
-on_unwanted(struct exchange *exchange)
+on_snapshot_gone(struct exchange *exchange)
 {
-	end_beginning(exchange->work);
+	snapshot_free(exchange->work);
 	exchange_free(exchange);
 }
 
-/* A state that begins anew makes what came before void. */
+/* A snapshot with a new revision replaces the chunks received so far. */
 static void
 on_state(void *context, struct synod_watch *watch, const struct synod_event *event)
 {
-	struct beginning *beginning = context;
-	struct exchange *exchange = beginning->exchange;
+	struct snapshot *snapshot = context;
+	struct exchange *exchange = snapshot->exchange;
 
 	(void)watch;
 	if (event->kind == SYNOD_EVENT_END) {
-		end_beginning(beginning);
+		snapshot_free(snapshot);
 		exchange_fail(exchange, event->error, event->message);
 		return;
 	}
 	if (event->kind != SYNOD_EVENT_STATE)
 		return;
-	if (event->revision != beginning->revision)
-		buffer_clear(&beginning->document.text);
-	beginning->revision = event->revision;
-	write_event(&beginning->document, event);
+	if (event->revision != snapshot->revision)
+		buffer_clear(&snapshot->json.text);
+	snapshot->revision = event->revision;
+	write_event(&snapshot->json, event);
 	if (event->more)
 		return;
-	exchange->told = event->revision;
-	exchange_answer_text(exchange, 200, EVENTS, &beginning->document.text);
-	end_beginning(beginning);
+	exchange->snapshot_revision = event->revision;
+	exchange_answer_text(exchange, 200, EVENT_STREAM, &snapshot->json.text);
+	snapshot_free(snapshot);
 }
 
 static void
-write_state(struct exchange *exchange)
+write_snapshot(struct exchange *exchange)
 {
-	struct synod *synod = gate_synod(&exchange->door->gate);
-	struct beginning *beginning = check_calloc(1, sizeof *beginning);
-	struct synod_watch_options options = options_of(exchange, on_state, beginning);
+	struct synod *synod = exchange_synod(exchange);
+	struct snapshot *snapshot = check_calloc(1, sizeof *snapshot);
+	struct synod_watch_options options = options_of(exchange, on_state, snapshot);
 	int error = SYNOD_NO_MEMORY;
 
-	beginning->exchange = exchange;
+	snapshot->exchange = exchange;
 	options.initial = true;
 	if (synod != NULL)
-		error = synod_watch_open(synod, tree_path(exchange), &options, &beginning->watch);
+		error = synod_watch_open(synod, request_path(exchange), &options, &snapshot->watch);
 	if (error != SYNOD_OK) {
-		free(beginning);
+		free(snapshot);
 		exchange_fail(exchange, error, NULL);
 		return;
 	}
-	exchange->work = beginning;
-	exchange->on_gone = on_unwanted;
+	exchange->work = snapshot;
+	exchange->on_gone = on_snapshot_gone;
 }
 
 /* ---- the watch ---- */
@@ -188,7 +175,7 @@ static void on_event(void *context, struct synod_watch *watch, const struct syno
 static int
 open_watch(struct exchange *exchange, uint64_t from, bool initial)
 {
-	struct synod *synod = gate_synod(&exchange->door->gate);
+	struct synod *synod = exchange_synod(exchange);
 	struct synod_watch_options options = options_of(exchange, on_event, exchange);
 	struct synod_watch *watch = NULL;
 	int error = SYNOD_NO_MEMORY;
@@ -197,7 +184,7 @@ open_watch(struct exchange *exchange, uint64_t from, bool initial)
 	options.initial = initial;
 	options.marks = true;
 	if (synod != NULL)
-		error = synod_watch_open(synod, tree_path(exchange), &options, &watch);
+		error = synod_watch_open(synod, request_path(exchange), &options, &watch);
 	if (error == SYNOD_OK) {
 		exchange->work = watch;
 		exchange->on_gone = on_gone;
@@ -205,52 +192,52 @@ open_watch(struct exchange *exchange, uint64_t from, bool initial)
 	return error;
 }
 
-/* Behind the state, or with its end if there is none. */
+/* Continue after the worker's snapshot, or end the stream if that failed. */
 static void
-go_on(struct exchange *exchange, int error, const char *why)
+resume_watch(struct exchange *exchange, int error, const char *why)
 {
 	struct synod_event end = {.kind = SYNOD_EVENT_END, .error = error, .message = why};
 
-	if (atomic_load(&exchange->door->gate.is_closing))
+	if (user_context_is_closing(exchange->user))
 		end.error = SYNOD_CLOSED;
 	if (end.error == SYNOD_OK)
-		end.error = open_watch(exchange, exchange->told + 1, false);
+		end.error = open_watch(exchange, exchange->snapshot_revision + 1, false);
 	if (end.error != SYNOD_OK)
 		on_event(exchange, NULL, &end);
 }
 
 static void
-have_state_written(struct exchange *exchange)
+delegate_snapshot(struct exchange *exchange)
 {
-	exchange->go_on = go_on;
-	annex_send(exchange, write_state);
+	exchange->resume = resume_watch;
+	worker_submit(exchange, write_snapshot);
 }
 
 static void
 on_event(void *context, struct synod_watch *watch, const struct synod_event *event)
 {
 	struct exchange *exchange = context;
-	struct json_writer document = {0};
+	struct json_writer json = {0};
 	bool is_state = event->kind == SYNOD_EVENT_STATE;
-	bool is_read;
+	bool is_written;
 
 	if (is_state && !event->compacted &&
-	    annex_is_for(exchange, event->more ? UINT64_MAX : event->node_count)) {
+	    worker_is_needed(exchange, event->more ? UINT64_MAX : event->node_count)) {
 		synod_watch_close(watch);
-		have_state_written(exchange);
+		delegate_snapshot(exchange);
 		return;
 	}
-	write_event(&document, event);
-	is_read = exchange_write(exchange, json_slice(&document),
-	                         is_state ? UNREAD_STATE_MAX : UNREAD_CHANGES_MAX);
-	json_fini(&document);
-	if (is_read && event->kind != SYNOD_EVENT_END)
+	write_event(&json, event);
+	is_written = exchange_write(exchange, json_slice(&json),
+	                            is_state ? UNREAD_STATE_MAX : UNREAD_CHANGES_MAX);
+	json_fini(&json);
+	if (is_written && event->kind != SYNOD_EVENT_END)
 		return;
 	synod_watch_close(watch);
 	exchange_end(exchange);
 }
 
-/* What the browser has seen is behind what the page first asked for. */
+/* Last-Event-ID takes precedence over `from`: a browser reconnects with the original URL. */
 static bool
 read_from(struct exchange *exchange, uint64_t *from)
 {
@@ -268,40 +255,40 @@ read_from(struct exchange *exchange, uint64_t *from)
 }
 
 static void
-begin(struct exchange *exchange, uint64_t from, bool initial)
+start_stream(struct exchange *exchange, uint64_t from, bool initial)
 {
 	int error = open_watch(exchange, from, initial);
 
 	if (error != SYNOD_OK)
 		exchange_fail(exchange, error, NULL);
 	else
-		exchange_begin(exchange, EVENTS);
+		exchange_begin(exchange, EVENT_STREAM);
 }
 
-/* Most large states are seen to be large before one comes. */
+/* This listing detects most large snapshots before they are requested. */
 static void
-on_top(void *context, const struct synod_result *result)
+on_root_listed(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
-	uint64_t count =
-		exchange_has(exchange, "recurse") ? annex_count(result) : result->child_count;
+	uint64_t count = exchange_has(exchange, "recurse") ? worker_count_nodes(result)
+	                                                   : result->child_count;
 
-	if (!annex_is_for(exchange, count) || exchange->visitor == NULL) {
-		begin(exchange, 0, true);
+	if (!worker_is_needed(exchange, count) || exchange->connection == NULL) {
+		start_stream(exchange, 0, true);
 		return;
 	}
-	exchange_begin(exchange, EVENTS);
-	have_state_written(exchange);
+	exchange_begin(exchange, EVENT_STREAM);
+	delegate_snapshot(exchange);
 }
 
 void
 watch_get(struct exchange *exchange)
 {
-	struct synod *synod = gate_synod(&exchange->door->gate);
-	struct synod_read_options options = {.call = {.done = on_top, .context = exchange},
+	struct synod *synod = exchange_synod(exchange);
+	struct synod_read_options options = {.call = {.done = on_root_listed, .context = exchange},
 	                                     .consistency = SYNOD_LOCAL,
 	                                     .with_stat = true,
-	                                     .limit = ANNEX_SMALL_MAX + 1};
+	                                     .limit = INLINE_ITEMS_MAX + 1};
 	bool initial = exchange_has(exchange, "initial") &&
 	               exchange_header(exchange, "Last-Event-ID").size == 0;
 	uint64_t from;
@@ -309,6 +296,6 @@ watch_get(struct exchange *exchange)
 	if (!read_from(exchange, &from))
 		return;
 	if (!initial || options_of(exchange, NULL, NULL).scope == SYNOD_WATCH_NODE ||
-	    synod == NULL || synod_list(synod, tree_path(exchange), &options, NULL) != SYNOD_OK)
-		begin(exchange, from, initial);
+	    synod == NULL || synod_list(synod, request_path(exchange), &options, NULL) != SYNOD_OK)
+		start_stream(exchange, from, initial);
 }

@@ -22,7 +22,7 @@ static const struct route {
 	bool is_below;
 	const char *parameters, *headers, *answers;
 } routes[] = {
-#define ROUTE(methods, path, is_below, function, parameters, headers, answers, text)               \
+#define ROUTE(methods, path, is_below, function, parameters, headers, answers)                     \
 	{methods, path, is_below, parameters, headers, answers},
 #include "server/gateway/rest/routes.def"
 #undef ROUTE

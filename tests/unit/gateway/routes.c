@@ -17,7 +17,7 @@ static const struct {
 	const char *path;
 	const char *parameters;
 } routes[] = {
-#define ROUTE(methods, path, is_below, function, parameters, headers, answers, text)               \
+#define ROUTE(methods, path, is_below, function, parameters, headers, answers)                     \
 	{methods, path, parameters},
 #include "server/gateway/rest/routes.def"
 #undef ROUTE

@@ -1,0 +1,58 @@
+/* Synod's REST API: the route handlers, and what they share.  docs/http.md describes the API. */
+#ifndef SERVER_GATEWAY_REST_REST_H
+#define SERVER_GATEWAY_REST_REST_H
+
+#include "client/json/node.h"
+#include "server/gateway/http/api.h"
+
+#define LIST_LIMIT_DEFAULT 10000
+
+extern const struct http_api rest_api;
+
+/* The API's state for one user. */
+struct rest_state {
+	struct lock_request *lock_waiters;
+	struct exchange *readiness_probes[2]; /* in flight; indexed by `verbose` */
+};
+
+static inline struct rest_state *
+rest_state(const struct user_context *user)
+{
+	return http_user_state(user, &rest_api);
+}
+
+#define ROUTE(methods, path, is_prefix, handler, parameters, headers, statuses)                    \
+	void handler(struct exchange *exchange);
+#include "server/gateway/rest/routes.def"
+#undef ROUTE
+
+/* Return the path of the node that the request names. */
+const char *request_path(const struct exchange *exchange);
+
+/* Return the request body as node data: never NULL, which would mean "no data". */
+const void *request_data(const struct exchange *exchange);
+
+/* Parse `consistency` and `min_revision`.  Return false after responding with an error. */
+bool request_read_options(struct exchange *exchange, struct synod_read_options *options);
+
+/* Respond with ERROR.  If the path is invalid and MESSAGE is NULL, say what is wrong with it. */
+void request_fail(struct exchange *exchange, int error, const char *message);
+
+/* If RESULT is an error, respond with it and return true. */
+bool request_has_failed(struct exchange *exchange, const struct synod_result *result);
+
+/* Write "changes": [...]. */
+void changes_write(struct json_writer *json, const struct synod_change *changes, size_t count);
+
+/* Respond to the lock requests of USER whose wait is over. */
+void locks_tick(struct user_context *user);
+
+/* If no member responded and one denied access, free STATUS and return that error. */
+int status_check_access(struct synod_status *status);
+
+/* Append one sample of the metric NAME, with LABEL set to LABEL_VALUE. */
+void metrics_add_labelled(struct buffer *text, const char *name, const char *label,
+                          const char *label_value, double value);
+void metrics_add_quotas(struct synod *synod, struct buffer *text);
+
+#endif
