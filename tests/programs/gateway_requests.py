@@ -37,15 +37,15 @@ def rest_parameters():
     for target in ("/v1/tree/", "/v1/log/", "/v1/services", "/v1/locks/x"):
         rest_error("GET", target + "?consistency=stale", "consistency must be linearizable or local")
     rest_error("GET", "/v1/tree/?consistency=local&min_revision=1", "min_revision and consistency are mutually exclusive")
-    rest_error("GET", "/v1/log/?limit=-1", "limit is a whole number, in digits")
-    rest_error("GET", "/v1/watch/?from=x", "from is a whole number, in digits")
+    rest_error("GET", "/v1/log/?limit=-1", "limit must be a non-negative integer")
+    rest_error("GET", "/v1/watch/?from=x", "from must be a non-negative integer")
     rest_error("GET", "/v1/services/web?" + "&".join(["tag=a"] * 33), "too many parameters")
-    rest_error("DELETE", "/v1/locks/x?lease=1&token=x", "token is a whole number, in digits")
-    for query, message in (("if_version=1.5", "if_version is a whole number, in digits"),
+    rest_error("DELETE", "/v1/locks/x?lease=1&token=x", "token must be a non-negative integer")
+    for query, message in (("if_version=1.5", "if_version must be a non-negative integer"),
                            ("lock=/x", "lock and token must be given together"),
                            ("token=1", "lock and token must be given together"),
                            ("container&ttl=5", "container, lease and ttl are mutually exclusive"),
-                           ("ttl=soon", "ttl is a number of seconds, as in 30 or 0.5")):
+                           ("ttl=soon", "ttl must be a number of seconds, such as 30 or 0.5")):
         rest_error("PUT", "/v1/tree/rejected?" + query, message, "x")
     equal(ADMIN.status("GET", "/v1/tree/rejected"), 404)
     for method, target in (("POST", "/v1/leases?ttl=0"), ("POST", "/v1/leases?ttl=604801"), ("PUT", "/v1/leases/1")):
