@@ -55,15 +55,15 @@ make_filters(struct encryption *encryption, const struct config *config, struct 
 		.keeps_buffers = true,
 		.revokes_on_review = true,
 		.allows_plain = config->tls == CONFIG_TLS_OPTIONAL,
-		.refusal = "this port takes TLS only: the other member needs the setting tls = on",
+		.refusal = "this port requires TLS: set tls = on at the other member",
 	};
 	const struct transport_tls_options for_clients = {
 		.inner = ports,
 		.tls = encryption->clients,
 		.allows_plain = config->tls == CONFIG_TLS_OPTIONAL,
 		.allows_nameless = config->tls_passwords,
-		.refusal = "this port takes TLS only: name credentials in SYNOD_CREDENTIALS "
-			   "(clients from 0.2.0 on)",
+		.refusal = "this port requires TLS: set SYNOD_CREDENTIALS to a credentials file "
+			   "(client 0.2.0 or later)",
 	};
 	const struct transport_tls_options to_join = {
 		.inner = ports,
@@ -128,7 +128,7 @@ is_of_another_ca(const struct config *config, char *text, size_t size)
 	                  !tls_is_own_of_member(encryption.members, why);
 
 	if (is_refused)
-		snprintf(text, size, "members that trust %.200s refuse this member: %.400s",
+		snprintf(text, size, "members that trust %.200s will reject this member: %.400s",
 		         config->tls_members, why);
 	encryption_close(&encryption);
 	return is_refused;
@@ -145,7 +145,8 @@ encryption_is_of_another(const struct config *config, char *text, size_t size)
 		return false;
 	if (tls_facts_name_member(&facts, config->name))
 		return is_of_another_ca(config, text, size);
-	snprintf(text, size, "%s is for \"%s\": other members refuse \"%s\" with it",
+	snprintf(text, size,
+	         "%s is issued to \"%s\": other members will reject it for member \"%s\"",
 	         config->tls_certificate, facts.name, config->name);
 	return true;
 }
@@ -164,9 +165,9 @@ read_again(struct encryption *encryption)
 	if (error == SYNOD_OK)
 		error = other_error;
 	if (error == SYNOD_OK)
-		log_info("read the certificates again: new connections use them");
+		log_info("reloaded the certificates: new connections use them");
 	else
-		log_error("the certificates stay as they were: %s", why);
+		log_error("cannot reload the certificates, keeping the old ones: %s", why);
 	encryption->warned_s = 0;
 }
 
@@ -178,13 +179,13 @@ describe_expiry(const struct tls_expiry *expiry, int64_t left_s, char *text, siz
 		[TLS_SOURCE_AUTHORITY] = "tls_clients",
 		[TLS_SOURCE_MEMBERS] = "tls_members",
 	};
-	char when[40] = "has ended";
+	char when[40] = "has expired";
 
 	if (left_s > 0)
-		snprintf(when, sizeof when, "ends in %ld day%s", (long)(left_s / DAY_S),
+		snprintf(when, sizeof when, "expires in %ld day%s", (long)(left_s / DAY_S),
 		         left_s / DAY_S == 1 ? "" : "s");
 	if (expiry->source == TLS_SOURCE_OWN)
-		snprintf(text, size, "this member's certificate %s: `synod cert renew`", when);
+		snprintf(text, size, "this member's certificate %s: run `synod cert renew`", when);
 	else
 		snprintf(text, size, "the CA certificate \"%.48s\" in %s %s: replace it",
 		         expiry->name, settings[expiry->source], when);

@@ -46,7 +46,7 @@ check_handle(struct synod *synod, const struct synod_call *how, const char **why
 	if (handle_check(synod) != SYNOD_OK)
 		return SYNOD_FORKED;
 	if (how->done == NULL && session_is_in_callback()) {
-		*why = "a call that blocks, from inside a callback";
+		*why = "a blocking call is not allowed inside a callback";
 		return SYNOD_BAD_ARGUMENT;
 	}
 	return atomic_load(&synod->is_closing) ? SYNOD_CLOSED : SYNOD_OK;

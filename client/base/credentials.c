@@ -40,7 +40,7 @@ strip(struct slice text)
 	return text;
 }
 
-#define NO_BREAK_SPACE "there is a no-break space (U+00A0): replace it with a blank"
+#define NO_BREAK_SPACE "found a no-break space (U+00A0): replace it with a normal space"
 
 static bool
 has_no_break_space(struct slice text)
@@ -104,7 +104,7 @@ store_value(const struct row *row, struct slice value, const char *directory, ch
 	int size;
 
 	if (value.size == 0)
-		return "nothing stands behind the =";
+		return "the value after = is missing";
 	size = snprintf(field, CREDENTIALS_VALUE_MAX + 1, "%s%s%.*s", is_beside ? directory : "",
 	                is_beside ? "/" : "", (int)value.size, (const char *)value.bytes);
 	if (size > CREDENTIALS_VALUE_MAX)
@@ -121,7 +121,7 @@ take_value(const struct row *row, struct slice value, const char *directory,
 	const char *wrong;
 
 	if (field[0] != '\0')
-		return "this is set twice";
+		return "duplicate setting";
 	wrong = store_value(row, value, directory, field);
 	if (wrong != NULL || field == credentials->password ||
 	    (row->is_path && access(field, F_OK) == 0))
@@ -145,17 +145,17 @@ take_line(struct slice line, const char *directory, struct credentials *credenti
 	if (line.size == 0 || line.bytes[0] == '#')
 		return text_has_inner_cr(line) ? TEXT_MIXED_LINE_ENDS : NULL;
 	if (memchr(line.bytes, '\0', line.size) != NULL)
-		return "there is a zero byte: this is no text";
+		return "found a NUL byte: this is not a text file";
 	equals = memchr(line.bytes, '=', line.size);
 	if (equals == NULL)
-		return "there is no =; lines are like: certificate = FILE";
+		return "missing '='; expected a line such as: certificate = FILE";
 	row = row_of(strip((struct slice){line.bytes, (size_t)(equals - line.bytes)}));
 	if (row == NULL &&
 	    has_no_break_space((struct slice){line.bytes, (size_t)(equals - line.bytes)}))
 		return NO_BREAK_SPACE;
 	if (row == NULL)
-		return "this version knows only endpoints, authority, certificate, key, user, "
-		       "password, token and access_key";
+		return "unknown setting; expected endpoints, authority, certificate, key, user, "
+		       "password, token or access_key";
 	return take_value(
 		row,
 		strip((struct slice){equals + 1, line.size - (size_t)(equals + 1 - line.bytes)}),
@@ -255,18 +255,19 @@ credentials_read(const char *file, struct credentials *credentials, char *why)
 	if (error == SYNOD_IO)
 		snprintf(reason, sizeof reason, "%s", strerror(errno));
 	else if (error != SYNOD_OK)
-		snprintf(reason, sizeof reason, "larger than 64 KiB: no file of credentials");
+		snprintf(reason, sizeof reason, "larger than 64 KiB: not a credentials file");
 	else if (text_decode(buffer_slice(&bytes), &text, &line) != SYNOD_OK)
 		error = SYNOD_BAD_CONFIG;
 	if (error == SYNOD_OK)
 		error = credentials_parse(buffer_slice(&text), directory, credentials, reason);
 	else if (reason[0] == '\0')
 		snprintf(reason, sizeof reason,
-		         "this is no text, or damaged UTF-16: save it as UTF-8");
+		         "not a text file, or invalid UTF-16: save it as UTF-8");
 	if (error == SYNOD_OK && is_for_others(file, credentials)) {
 		error = SYNOD_BAD_CONFIG;
 		snprintf(reason, sizeof reason,
-		         "it has a password or a token, and everybody may read it: chmod 600 it");
+		         "the file contains a password or token and is readable by other users: "
+		         "run chmod 600 on it");
 	}
 	if (error != SYNOD_OK)
 		snprintf(why, CREDENTIALS_WHY_SIZE, "%.200s: %.250s", file, reason);
@@ -360,12 +361,12 @@ read_key(const char *file, char key[CREDENTIALS_KEY_SIZE], char *why)
 	buffer_fini(&text);
 	if (error == SYNOD_IO) {
 		snprintf(why, CREDENTIALS_WHY_SIZE, "%.200s: %s%s", file, strerror(problem),
-		         problem == EACCES ? "; it is for the user whom the member runs as" : "");
+		         problem == EACCES ? "; only the user that runs synodd can read it" : "");
 		return SYNOD_IO;
 	}
 	if (key[0] != '\0')
 		return SYNOD_OK;
-	snprintf(why, CREDENTIALS_WHY_SIZE, "%.200s: this is no key of a member", file);
+	snprintf(why, CREDENTIALS_WHY_SIZE, "%.200s: not a member's access key", file);
 	return SYNOD_BAD_CONFIG;
 }
 
@@ -376,14 +377,15 @@ check_parts(const struct credentials *credentials, char *why)
 	const char *wrong = NULL;
 
 	if (credentials->token[0] != '\0' && credentials->password[0] != '\0')
-		wrong = "a token needs no password: leave one of them out";
+		wrong = "both a token and a password are set: remove one of them";
 	else if (credentials->token[0] != '\0' && credentials->user[0] != '\0' && !has_key)
-		wrong = "a token says whose it is: leave the user out";
+		wrong = "both a token and a user are set: remove the user, because the token "
+			"identifies it";
 	else if (credentials->password[0] != '\0' && credentials->user[0] == '\0')
-		wrong = "there is a password without a user";
+		wrong = "a password is set without a user";
 	else if (credentials->user[0] != '\0' && credentials->password[0] == '\0' &&
 	         credentials->token[0] == '\0' && !has_key)
-		wrong = "there is a user without a password";
+		wrong = "a user is set without a password";
 	if (wrong == NULL)
 		return SYNOD_OK;
 	snprintf(why, CREDENTIALS_WHY_SIZE, "%s", wrong);

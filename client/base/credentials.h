@@ -65,7 +65,7 @@ void credentials_forget_login(struct credentials *credentials);
 bool credentials_encrypt(const struct credentials *credentials);
 
 /* The reason to refuse an empty file, unless the endpoints are given in another way. */
-#define CREDENTIALS_ARE_EMPTY "the file of the credentials has no settings"
+#define CREDENTIALS_ARE_EMPTY "the credentials file has no settings"
 
 /* Return true if the password looks as if it had been written with quotes or a comment. */
 bool credentials_password_has_markup(const struct credentials *credentials);

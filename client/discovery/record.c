@@ -134,14 +134,14 @@ read_number(const cJSON *item, unsigned *number)
 	if (!(item->valuedouble >= 1 && item->valuedouble <= 65535))
 		return "not between 1 and 65535";
 	*number = (unsigned)item->valuedouble;
-	return *number == item->valuedouble ? NULL : "not a whole number";
+	return *number == item->valuedouble ? NULL : "not an integer";
 }
 
 static const char *
 read_text(const cJSON *item, const char **text)
 {
 	if (!cJSON_IsString(item))
-		return "not a text";
+		return "not a string";
 	*text = item->valuestring;
 	return NULL;
 }
@@ -169,7 +169,7 @@ read_state(struct reading *reading, const cJSON *item)
 		return wrong;
 	health = record_health_of(name);
 	if (health < 0)
-		return "none of passing, warning, starting, critical, draining";
+		return "must be passing, warning, starting, critical or draining";
 	reading->instance.health = (enum synod_health)health;
 	return NULL;
 }
@@ -205,7 +205,7 @@ read_tags(struct reading *reading, const cJSON *array)
 		if (count == RECORD_LIST_MAX)
 			return "more than 64";
 		if (read_text(item, &reading->tags[count++]) != NULL)
-			return "one of them is not a text";
+			return "an element is not a string";
 	}
 	reading->instance.tags = reading->tags;
 	reading->instance.tag_count = count;
@@ -228,7 +228,7 @@ read_metadata(struct reading *reading, const cJSON *object)
 			return "more than 64";
 		pair->name = item->string;
 		if (read_text(item, &pair->value) != NULL)
-			return "a value is not a text";
+			return "a value is not a string";
 	}
 	reading->instance.metadata = reading->metadata;
 	reading->instance.metadata_count = count;
@@ -256,7 +256,7 @@ read_member(struct reading *reading, const cJSON *item, char *why)
 		if (strcmp(item->string, fields[i].name) != 0)
 			continue;
 		if (reading->seen & (1u << i))
-			return malformed(why, fields[i].name, "given twice");
+			return malformed(why, fields[i].name, "duplicate field");
 		reading->seen |= 1u << i;
 		wrong = cJSON_IsNull(item) ? NULL : fields[i].read(reading, item);
 		return wrong == NULL ? SYNOD_OK : malformed(why, fields[i].name, wrong);
@@ -300,12 +300,12 @@ inspect(const char *text, size_t size)
 	struct walk walk = {.text = text, .size = size, .wanted = NO_MEMBER};
 
 	if (text == NULL)
-		return "there is no data";
+		return "the node has no data";
 	if (size > RECORD_SIZE_MAX)
 		return "larger than 64 KiB";
 	if (!utf8_is_valid((struct slice){(const uint8_t *)text, size}))
 		return "not valid UTF-8";
-	return walk_over(&walk) ? NULL : "control characters, or nested too deeply";
+	return walk_over(&walk) ? NULL : "contains control characters, or is nested too deeply";
 }
 
 /* Parse TEXT and read what it says.  *JSON, to be deleted in any case, keeps the texts. */
@@ -320,7 +320,7 @@ parse(const char *text, size_t size, struct reading *reading, cJSON **json, char
 		return malformed(why, "the record", wrong);
 	*json = cJSON_ParseWithLengthOpts(text, size, &end, false);
 	if (*json == NULL || !is_blank(end, text + size))
-		return malformed(why, "the record", "not JSON");
+		return malformed(why, "the record", "not valid JSON");
 	return read_object(reading, *json, why);
 }
 

@@ -123,7 +123,7 @@ check_address(const char *address, char *why)
 		size++;
 	if (address[size] == '\0' || is_ipv6(address))
 		return SYNOD_OK;
-	return refuse(why, "address", "neither a host name nor a number (without port)");
+	return refuse(why, "address", "not a host name or IP address (without a port)");
 }
 
 /* A text that may be absent, in which other programs look for what they know. */
@@ -133,7 +133,7 @@ check_word(const char *field, const char *word, char *why)
 	if (word != NULL && !is_utf8(word))
 		return refuse(why, field, "not valid UTF-8");
 	if (word != NULL && has_control(word))
-		return refuse(why, field, "control characters");
+		return refuse(why, field, "contains control characters");
 	return SYNOD_OK;
 }
 
@@ -172,7 +172,7 @@ check_pair(const struct synod_instance *instance, size_t index, char *why)
 		return refuse(why, "metadata", "a value is missing, or not valid UTF-8");
 	for (size_t i = 0; i < index; i++) {
 		if (strcmp(instance->metadata[i].name, pair->name) == 0)
-			return refuse(why, "metadata", "a name is there twice");
+			return refuse(why, "metadata", "duplicate key");
 	}
 	return SYNOD_OK;
 }
@@ -199,7 +199,7 @@ check_numbers(const struct synod_instance *instance, char *why)
 	if (instance->weight > 65535)
 		return refuse(why, "weight", "not between 1 and 65535");
 	if ((size_t)instance->health >= HEALTH_COUNT)
-		return refuse(why, "state", "no such health");
+		return refuse(why, "state", "unknown health status");
 	return SYNOD_OK;
 }
 
@@ -209,7 +209,7 @@ check(const struct synod_instance *instance, char *why)
 	int error;
 
 	if (!record_name_is_valid(instance->id)) {
-		refuse(why, "id", "not 1 to 63 of a-z A-Z 0-9 . _ -");
+		refuse(why, "id", "must be 1 to 63 characters from a-z A-Z 0-9 . _ -");
 		return SYNOD_BAD_PATH;
 	}
 	error = check_address(instance->address, why);

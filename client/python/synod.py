@@ -228,7 +228,7 @@ def _load():
     try:
         library = ctypes.CDLL(os.environ.get("SYNOD_LIBRARY", _LIBRARY))
     except OSError as error:
-        raise ImportError("%s; install libsynod, or have SYNOD_LIBRARY name the file" % error) from None
+        raise ImportError("%s; install libsynod, or set SYNOD_LIBRARY to its path" % error) from None
     text = c_char_p
     declarations = {  # what is returned, then the arguments
         "version": (text,), "error_name": (text, c_int), "error_text": (text, c_int), "error_hint": (text, c_int),
@@ -588,7 +588,7 @@ def _word(words, number):
 
 def _number(words, word):
     if not word or word not in words:
-        raise ValueError("%r is none of %s" % (word, ", ".join(filter(None, words))))
+        raise ValueError("%r is not one of %s" % (word, ", ".join(filter(None, words))))
     return words[word] if isinstance(words, dict) else words.index(word)
 
 
@@ -598,7 +598,7 @@ def _text(value):
 
 def _bytes(value):
     if value is not None and not isinstance(value, (str, bytes)):
-        raise TypeError("data is str or bytes, not %s" % type(value).__name__)
+        raise TypeError("data must be str or bytes, not %s" % type(value).__name__)
     return value.encode("utf-8", "surrogateescape") if isinstance(value, str) else value
 
 
@@ -606,7 +606,7 @@ def _name(value):
     """For what C ends at a zero byte."""
     value = _bytes(value)
     if value is not None and b"\0" in value:
-        raise ValueError("a zero byte in %r" % value)
+        raise ValueError("%r contains a NUL byte" % value)
     return value
 
 

@@ -38,7 +38,8 @@ on_time(void *context)
 	monitor_lock(&lock->monitor);
 	is_retrying = lock->is_retrying;
 	if (lock->phase == PHASE_WAITING && lock->token == 0)
-		lock_keep_message(&lock->options, "others held it, as far as is known");
+		lock_keep_message(&lock->options,
+		                  "the lock was held by another session when last checked");
 	if (lock->phase != PHASE_HELD && lock->phase != PHASE_OVER)
 		news = lock_settle(lock, lock->is_refused ? lock->error : SYNOD_TIMEOUT);
 	monitor_unlock(&lock->monitor);

@@ -182,7 +182,8 @@ keepalives_on_time(struct session *session)
 			session->leases.unanswered_us = session->now_us;
 		if (endpoints_count(session->options.endpoints) > 1)
 			uplink_switch(&session->uplink, SYNOD_NO_QUORUM,
-			              "the member answers no keepalives", session->now_us);
+			              "the member is not responding to keepalives",
+			              session->now_us);
 	}
 	if (session->uplink.state == UPLINK_UP && !session->is_closing &&
 	    (is_session_due(session) || session->now_us >= leases_next_us(&session->leases)))

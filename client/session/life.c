@@ -116,8 +116,8 @@ life_report(struct session *session)
 	if (!is_news || session->is_closing)
 		return;
 	if (session->is_overdue_reported)
-		session_log(session, SYNOD_LOG_WARNING,
-		            "session %" PRIu64 " can no longer be counted on", session->id);
+		session_log(session, SYNOD_LOG_WARNING, "session %" PRIu64 " may have expired",
+		            session->id);
 	session_tell_state(session, state, remaining_ms(session, session->now_us));
 	hooks_report(session->options.hooks, state, remaining_ms(session, session->now_us));
 }
@@ -209,7 +209,8 @@ void
 life_end(struct session *session)
 {
 	session_log(session, SYNOD_LOG_WARNING,
-	            "session %" PRIu64 " has ended, with everything that it owned", session->id);
+	            "session %" PRIu64 " has ended, and the nodes that it owned are deleted",
+	            session->id);
 	requests_unawait(session, &session->attach_call);
 	forget(session);
 	session->has_expired = true;
@@ -236,7 +237,7 @@ on_attached(struct session *session, const struct response *response)
 	if (cursor_finish(&cursor) != SYNOD_OK || id == 0 || timeout_ms < SESSION_TIMEOUT_MIN_MS ||
 	    (session->life == LIFE_OPEN && id != session->id)) {
 		uplink_switch(&session->uplink, SYNOD_BAD_MESSAGE,
-		              "its answer about the session makes no sense", session->now_us);
+		              "invalid session response from the member", session->now_us);
 		return;
 	}
 	if (session->life == LIFE_OPENING)
@@ -255,8 +256,8 @@ on_attached(struct session *session, const struct response *response)
 	if (PLANTED(ATTACH_RENEWS))
 		life_confirm(session, session->now_us, timeout_ms);
 	session_log(session, has_opened ? SYNOD_LOG_INFO : SYNOD_LOG_DEBUG,
-	            "session %" PRIu64 " %s, for %" PRIu64 " ms without a sign of life", id,
-	            has_opened ? "has begun" : "goes on", timeout_ms);
+	            "session %" PRIu64 " %s, timeout %" PRIu64 " ms", id,
+	            has_opened ? "opened" : "resumed", timeout_ms);
 	if (has_opened) { /* perhaps by an earlier copy of the request, but not before the first */
 		meter_add(&session->meter.sessions, 1);
 		life_confirm(session, session->opening_us, timeout_ms);
@@ -348,7 +349,7 @@ learn(struct session *session, const struct response *response)
 	uplink_on_renewed(&session->uplink, changed);
 	for (unsigned i = 0; i < endpoints_count(endpoints); i++)
 		if (i >= known || (changed & UINT64_C(1) << i) != 0)
-			session_log(session, SYNOD_LOG_DEBUG, "there is a member at %s too",
+			session_log(session, SYNOD_LOG_DEBUG, "discovered a member at %s",
 			            endpoints_at(endpoints, i));
 }
 
@@ -358,8 +359,8 @@ void
 life_in_other_ensemble(struct session *session)
 {
 	session_log(session, SYNOD_LOG_WARNING,
-	            "the ensemble was set up anew: sessions and revisions of before are void, and "
-	            "so are leases unless it was restored from a backup that has them");
+	            "the ensemble was recreated: earlier sessions and revisions are invalid, and "
+	            "so are leases unless they were restored from a backup");
 	session->has_moved = true;
 	session->seen_revision = 0;
 	session->read_revision = 0;
@@ -402,7 +403,7 @@ on_probed(struct session *session, const struct response *response)
 	if (response->revision >= session->probe_revision || PLANTED(HISTORY_GOES_BACK))
 		return;
 	life_in_other_ensemble(session);
-	uplink_switch(&session->uplink, SYNOD_RETRY, "its ensemble was set up anew",
+	uplink_switch(&session->uplink, SYNOD_RETRY, "the member's ensemble was recreated",
 	              session->now_us);
 }
 

@@ -149,7 +149,7 @@ pages_on_response(struct pages *pages, struct slice body, const struct response 
 	if (!result->more || (pages->limit > 0 && count_of(pages) >= pages->limit))
 		return false;
 	if (count_of(pages) == had) {
-		outcome_fail(pages->outcome, SYNOD_BAD_MESSAGE, "a page brought nothing new");
+		outcome_fail(pages->outcome, SYNOD_BAD_MESSAGE, "paging made no progress");
 		return false;
 	}
 	set_next(pages);

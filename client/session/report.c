@@ -38,8 +38,8 @@ has_room(struct session *session)
 		session->log.lines = 0;
 		session->log.left_out = 0;
 		if (left_out > 0) {
-			snprintf(text, sizeof text, "%u line%s left out here", left_out,
-			         left_out == 1 ? " was" : "s were");
+			snprintf(text, sizeof text, "%u log line%s dropped", left_out,
+			         left_out == 1 ? "" : "s");
 			write_line(session, SYNOD_LOG_WARNING, text);
 		}
 	}
@@ -77,12 +77,13 @@ explain(struct session *session, struct synod_state_info *info, char *why, size_
 	if (info->state == SYNOD_EXPIRED) {
 		info->error = session->has_moved ? SYNOD_WRONG_CLUSTER : SYNOD_SESSION_ENDED;
 		snprintf(why, size, "%s",
-		         session->has_moved ? "the ensemble was set up anew"
+		         session->has_moved ? "the ensemble was recreated"
 		                            : "the ensemble has ended the session");
 	} else if (session->ending_us != 0) {
 		info->error = SYNOD_SESSION_ENDED;
 		snprintf(why, size,
-		         "the ensemble has ended the session; its last writes await their answers");
+		         "the ensemble has ended the session; its last writes are still waiting "
+		         "for responses");
 	} else if (info->state == SYNOD_SUSPENDED && uplink->state == UPLINK_UP) {
 		info->error = SYNOD_TIMEOUT;
 		snprintf(why, size, "the session is not confirmed");

@@ -50,12 +50,13 @@ check_conditions(const struct synod_condition *conditions, size_t count, const c
 	if (count > CONDITIONS_MAX)
 		return refuse(why, SYNOD_BAD_ARGUMENT, "more than 64 conditions");
 	if (count > 0 && conditions == NULL)
-		return refuse(why, SYNOD_BAD_ARGUMENT, "conditions are counted but not given");
+		return refuse(why, SYNOD_BAD_ARGUMENT,
+		              "the condition count is not 0, but the conditions are NULL");
 	for (size_t i = 0; i < count; i++) {
 		if ((unsigned)conditions[i].kind > UINT8_MAX ||
 		    (unsigned)conditions[i].relation > UINT8_MAX)
 			return refuse(why, SYNOD_BAD_ARGUMENT,
-			              "unknown kind or relation of a condition");
+			              "unknown condition kind or relation");
 		if (conditions[i].data == NULL && conditions[i].size > 0)
 			return refuse(why, SYNOD_BAD_ARGUMENT,
 			              "data is NULL but its size is not 0");
@@ -143,7 +144,7 @@ hold_locks(const struct synod_condition *conditions, size_t count, const struct 
 		if (lock == NULL || lock_path_hold(lock, token) == SYNOD_OK)
 			continue;
 		release_locks(conditions, count, guard, i);
-		return refuse(why, SYNOD_FENCED, "the lock of the guard was released");
+		return refuse(why, SYNOD_FENCED, "the guard's lock was released");
 	}
 	return SYNOD_OK;
 }
@@ -162,7 +163,8 @@ prepare_conditions(const struct synod_condition *conditions, size_t count,
 	if (error != SYNOD_OK)
 		return error;
 	if (guard != NULL && guard->lock != NULL && count == CONDITIONS_MAX)
-		return refuse(why, SYNOD_BAD_ARGUMENT, "more than 64 conditions with the guard");
+		return refuse(why, SYNOD_BAD_ARGUMENT,
+		              "more than 64 conditions, including the guard");
 	error = hold_locks(conditions, count, guard, why);
 	if (error != SYNOD_OK)
 		return error;
@@ -234,10 +236,10 @@ set_kind(struct operation *operation, const struct synod_write_options *options,
 	    (options->kind != SYNOD_PERSISTENT || options->lease != 0 || options->ttl_ms != 0 ||
 	     options->brake_percent != 0 || options->sequence_min != 0))
 		return refuse(why, SYNOD_BAD_ARGUMENT,
-		              "a kind, lease, ttl, brake or counter in an operation that places no "
-		              "node");
+		              "kind, lease, ttl, brake and counter are valid only in an operation "
+		              "that creates a node");
 	if ((unsigned)options->kind > UINT8_MAX)
-		return refuse(why, SYNOD_BAD_ARGUMENT, "unknown kind of node");
+		return refuse(why, SYNOD_BAD_ARGUMENT, "unknown node kind");
 	operation->kind = (uint8_t)options->kind;
 	operation->lease = options->lease;
 	operation->ttl_ms = options->ttl_ms;
@@ -332,7 +334,8 @@ append_branch(struct buffer *out, const struct synod_operation *operations, size
 	if (count > TXN_OPERATIONS_MAX)
 		return refuse(why, SYNOD_BAD_ARGUMENT, "more than 128 operations in a branch");
 	if (count > 0 && operations == NULL)
-		return refuse(why, SYNOD_BAD_ARGUMENT, "operations are counted but not given");
+		return refuse(why, SYNOD_BAD_ARGUMENT,
+		              "the operation count is not 0, but the operations are NULL");
 	pack_array(out, (uint32_t)count);
 	for (size_t i = 0; i < count; i++) {
 		const struct synod_operation *operation = &operations[i];
@@ -447,7 +450,7 @@ request_revoke(struct buffer *out, uint64_t id, bool is_session, const char **wh
 	size_t begin = out->size;
 
 	if (id == 0)
-		return refuse(why, SYNOD_BAD_ARGUMENT, "0 is no lease and no session");
+		return refuse(why, SYNOD_BAD_ARGUMENT, "0 is not a valid lease or session id");
 	request_body_encode(out, &revoke);
 	return check_encoded(out, begin, OP_REVOKE, why);
 }
@@ -475,9 +478,9 @@ request_member_add(struct buffer *out, const char *name, const char *address,
 	size_t begin = out->size;
 
 	if (name == NULL || address == NULL)
-		return refuse(why, SYNOD_BAD_ARGUMENT, "a new member has a name and an address");
+		return refuse(why, SYNOD_BAD_ARGUMENT, "a new member needs a name and an address");
 	if (add.secret.size < SESSION_SECRET_MIN || add.secret.size > SESSION_SECRET_MAX)
-		return refuse(why, SYNOD_BAD_ARGUMENT, "a token has 16 to 64 bytes");
+		return refuse(why, SYNOD_BAD_ARGUMENT, "a token must be 16 to 64 bytes long");
 	request_body_encode(out, &add);
 	return check_encoded(out, begin, OP_MEMBER_ADD, why);
 }
@@ -495,7 +498,7 @@ request_member_change(struct buffer *out, const char *name,
 	size_t begin = out->size;
 
 	if (name == NULL)
-		return refuse(why, SYNOD_BAD_ARGUMENT, "no member is named");
+		return refuse(why, SYNOD_BAD_ARGUMENT, "the member name is missing");
 	request_body_encode(out, &change);
 	return check_encoded(out, begin, OP_MEMBER_CHANGE, why);
 }

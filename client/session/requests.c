@@ -291,7 +291,7 @@ requests_on_refusal(struct session *session, struct backlog *backlog, int error)
 	uint64_t since_us = session->uplink.up_since_us;
 
 	if (backlog->trouble_since_us == 0)
-		session_log(session, SYNOD_LOG_INFO, "%s does not take %s for now: %s",
+		session_log(session, SYNOD_LOG_INFO, "%s is temporarily rejecting %s: %s",
 		            endpoints_at(session->options.endpoints, session->uplink.index),
 		            name_of(session, backlog), error_text(error));
 	/* An election is over soon, but not what keeps a member from following. */
@@ -478,7 +478,7 @@ on_answer(struct session *session, struct call *call, const struct response *res
 		return;
 	}
 	if (backlog->trouble_since_us != 0)
-		session_log(session, SYNOD_LOG_INFO, "%s are taken again, after %" PRIu64 " ms",
+		session_log(session, SYNOD_LOG_INFO, "%s are accepted again after %" PRIu64 " ms",
 		            name_of(session, backlog),
 		            (session->now_us - backlog->trouble_since_us) / 1000);
 	backlog_on_answer(backlog);
@@ -544,7 +544,7 @@ expire(struct session *session, struct backlog *backlog, struct call *call, bool
 		outcomes_tell_error(session, call,
 		                    PLANTED(UNKNOWN_TOLD_AS_TIMEOUT) ? SYNOD_TIMEOUT
 		                                                     : SYNOD_UNKNOWN,
-		                    "no answer came in time");
+		                    "timed out waiting for a response");
 		reduce_to_nothing(session, call);
 		outcomes_tell_kept(session);
 		return;
@@ -635,7 +635,7 @@ check_progress(struct session *session)
 	session->progress_us = session->now_us;
 	if (endpoints_count(session->options.endpoints) > 1) {
 		uplink_switch(&session->uplink, SYNOD_TIMEOUT,
-		              "the member does not answer requests", session->now_us);
+		              "the member is not responding to requests", session->now_us);
 		return;
 	}
 	go_back_all(session);

@@ -566,7 +566,6 @@ outcome_decode(struct outcome *outcome, uint8_t op, struct slice body,
 	if (outcome->arena.has_failed)
 		outcome_fail(outcome, SYNOD_NO_MEMORY, NULL);
 	else if (cursor_finish(&cursor) != SYNOD_OK)
-		outcome_fail(
-			outcome, SYNOD_BAD_MESSAGE,
-			"the member's answer does not have the form that this operation's has");
+		outcome_fail(outcome, SYNOD_BAD_MESSAGE,
+		             "the member's response has the wrong format for this operation");
 }

@@ -84,7 +84,7 @@ on_failure(void *owner, bool was_up, bool is_news)
 	const struct uplink *uplink = &session->uplink;
 
 	session_log(session, was_up || is_news ? SYNOD_LOG_INFO : SYNOD_LOG_DEBUG, "%s %s: %s",
-	            was_up ? "left" : "no connection to",
+	            was_up ? "disconnected from" : "cannot connect to",
 	            endpoints_at(session->options.endpoints, uplink->index),
 	            uplink->problems[uplink->index]);
 }

@@ -62,7 +62,7 @@ trouble_describe(const struct session *session, int meaning, char *text, size_t 
 
 	snprintf(text, size, "%s: %s",
 	         endpoints_at(session->uplink.endpoints, session->uplink.index),
-	         is_closed ? "its disk is full, and it cannot read its data for now"
+	         is_closed ? "the member's disk is full, and it temporarily cannot read its data"
 	                   : error_text(meaning));
 }
 
@@ -124,7 +124,7 @@ trouble_look(struct session *session)
 		return;
 	if (!session->log.has_absence && is_long_ago(session, session->absent_since_us)) {
 		session->log.has_absence = true;
-		session_log(session, SYNOD_LOG_WARNING, "no member answers: %s", text);
+		session_log(session, SYNOD_LOG_WARNING, "no member is responding: %s", text);
 	}
 	session_note_trouble(session, uplink_is_rejected(uplink) ? uplink->error : SYNOD_TIMEOUT,
 	                     text);

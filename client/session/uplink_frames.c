@@ -56,7 +56,7 @@ check_cluster(struct uplink *uplink, struct slice id, uint64_t now_us, const cha
 		bool is_given = endpoints_is_given(uplink->endpoints, uplink->index);
 
 		if (is_given || id.bytes == NULL)
-			*why = "it belongs to another ensemble";
+			*why = "the member belongs to another ensemble";
 		if (!is_given && id.bytes != NULL)
 			return SYNOD_WRONG_CLUSTER;
 		if (id.bytes == NULL || (uplink->is_bound && !may_follow(uplink, now_us)))
@@ -230,8 +230,8 @@ on_pong(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
 		uplink->away_count = 0;
 	} else if (should_switch(uplink, now_us)) {
 		uplink->away_count++;
-		uplink_switch(uplink, SYNOD_NO_QUORUM, "it has lost touch with the other members",
-		              now_us);
+		uplink_switch(uplink, SYNOD_NO_QUORUM,
+		              "the member has lost contact with the other members", now_us);
 	}
 	return SYNOD_OK;
 }
@@ -288,8 +288,8 @@ uplink_on_frame(struct connection *connection, const struct frame *frame)
 	else if (frame->type == FRAME_HELLO)
 		on_hello(uplink, frame, now_us);
 	else
-		uplink_fail(uplink, SYNOD_BAD_MESSAGE,
-		            "it does not greet as a member of Synod does", now_us);
+		uplink_fail(uplink, SYNOD_BAD_MESSAGE, "the server did not send a Synod handshake",
+		            now_us);
 	return SYNOD_OK;
 }
 

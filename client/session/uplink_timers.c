@@ -53,12 +53,12 @@ uplink_heard_us(const struct uplink *uplink)
 void
 uplink_fail_timeout(struct uplink *uplink, uint64_t now_us)
 {
-	const char *why = "no greeting in time";
+	const char *why = "the handshake timed out";
 
 	if (uplink->state == UPLINK_UP)
-		why = "the member has fallen silent";
+		why = "the member stopped responding";
 	else if (uplink->is_logging_in)
-		why = "no answer to the login in time";
+		why = "the login timed out";
 	uplink_fail(uplink, SYNOD_TIMEOUT, why, now_us);
 }
 

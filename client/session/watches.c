@@ -285,7 +285,7 @@ watches_on_answer(struct session *session, struct call *call, const struct respo
 	    (!watch->asks_initial && watch->position.is_known &&
 	     first != watch->position.revision + 1)) {
 		uplink_switch(&session->uplink, SYNOD_BAD_MESSAGE,
-		              "its answer about a watch makes no sense", session->now_us);
+		              "invalid watch response from the member", session->now_us);
 		return;
 	}
 	if (watch->asks_initial)

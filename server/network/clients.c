@@ -320,7 +320,7 @@ on_request(struct entry *entry, const struct frame *frame)
 		return error;
 	if (client->in_progress >= CLIENT_REQUESTS_MAX) {
 		clients_answer_error(client, request.xid, SYNOD_BUSY,
-		                     "too many requests of this connection are in progress");
+		                     "too many requests in flight on this connection");
 		return SYNOD_OK;
 	}
 	if (charge_anonymous_gateway(entry, request.op))
@@ -464,7 +464,8 @@ static void
 on_stream(void *owner, struct stream *stream, uint64_t now_ms)
 {
 	struct clients *clients = owner;
-	char why[LIMITS_WHY_SIZE] = "this member has as many connections as it may";
+	char why[LIMITS_WHY_SIZE] =
+		"this member has reached its connection limit (connections_max)";
 	bool has_place = clients->count < clients->options.connections_max;
 	struct payers payers = {0};
 	struct entry *entry;
@@ -585,8 +586,8 @@ clients_tick(struct clients *clients, uint64_t now_ms)
 			continue;
 		}
 		refuse(entry_of(client), SYNOD_TIMEOUT,
-		       client->connection->is_up ? "nothing was heard for too long"
-		                                 : "no greeting came in time");
+		       client->connection->is_up ? "the connection was idle for too long"
+		                                 : "the handshake timed out");
 	}
 	clients->scan_ms = next_ms;
 	return next_ms;
@@ -602,8 +603,8 @@ on_no_room(void *owner, unsigned count, uint64_t now_ms)
 	clients->refused_count += count;
 	if (now_ms < clients->refused_logged_ms + REFUSED_LOG_MS)
 		return;
-	log_warning("refused %u client%s: this process has no file descriptor left; allow it more "
-	            "(LimitNOFILE= of its unit, ulimit -n), or end some clients",
+	log_warning("refused %u client%s: out of file descriptors; raise the limit (LimitNOFILE= "
+	            "in the systemd unit, or ulimit -n), or disconnect some clients",
 	            clients->refused_count, clients->refused_count == 1 ? "" : "s");
 	clients->refused_logged_ms = now_ms;
 	clients->refused_count = 0;

@@ -91,8 +91,8 @@ check_cluster(const struct hello *hello, const struct identity *identity, char *
 	if (slice_equal(hello->cluster_id, ours))
 		return SYNOD_OK;
 	snprintf(why, GREETING_WHY_MAX,
-	         "the two belong to different clusters: their --peers differ, they were not "
-	         "restored from the same backup, or an address leads to another ensemble");
+	         "cluster id mismatch: the members have different --peers, were not restored from "
+	         "the same backup, or an address leads to another ensemble");
 	return SYNOD_WRONG_CLUSTER;
 }
 
@@ -101,9 +101,8 @@ check_member(const struct hello *hello, const struct identity *identity, char *w
 {
 	if (hello->member_id == identity->self) {
 		snprintf(why, GREETING_WHY_MAX,
-		         "the greeting claims this member's own id: two processes were started "
-		         "with the "
-		         "same --name, or the address is this member's own");
+		         "the peer claims this member's own id: two processes were started with "
+		         "the same --name, or the address is this member's own");
 		return SYNOD_WRONG_MEMBER;
 	}
 	return SYNOD_OK;
@@ -116,14 +115,14 @@ greeting_check(const struct frame *frame, enum hello_role role, const struct ide
 	int error = hello_decode(frame->body, hello);
 
 	if (error != SYNOD_OK) {
-		snprintf(why, GREETING_WHY_MAX, "the greeting is malformed");
+		snprintf(why, GREETING_WHY_MAX, "malformed handshake");
 		return error;
 	}
 	if (hello->version_min > PROTOCOL_VERSION_MAX ||
 	    hello->version_max < PROTOCOL_VERSION_MIN) {
 		snprintf(why, GREETING_WHY_MAX,
-		         "no common protocol version: the greeting says %u to %u, this member "
-		         "speaks %u to %u",
+		         "no common protocol version: the peer supports %u to %u, this member "
+		         "supports %u to %u",
 		         hello->version_min, hello->version_max, PROTOCOL_VERSION_MIN,
 		         PROTOCOL_VERSION_MAX);
 		return SYNOD_WRONG_PROTOCOL;
@@ -152,7 +151,7 @@ greeting_prove(const struct connection *connection, const struct identity *ident
 		return SYNOD_OK;
 	connection_proof(connection, &proof);
 	snprintf(why, GREETING_WHY_MAX,
-	         "a certificate for '%.63s' is not one for member '%s', as which it greets",
+	         "the peer's certificate is for '%.63s', but it identifies itself as member '%s'",
 	         proof.name, name);
 	return SYNOD_UNTRUSTED;
 }

@@ -158,9 +158,10 @@ limits_set_users(struct limits *limits, struct slice list)
 		if (name.size > ACCESS_NAME_MAX)
 			continue;
 		if (!limits_parse(text, user->may)) {
-			log_warning("the limits of %.*s count for nothing: expected some of "
-			            "requests=1000, connections=20, sessions=20, watches=500",
-			            (int)name.size, (const char *)name.bytes);
+			log_warning(
+				"ignoring the invalid limits of user %.*s: expected a list such as "
+				"requests=1000, connections=20, sessions=20, watches=500",
+				(int)name.size, (const char *)name.bytes);
 			continue;
 		}
 		snprintf(user->name, sizeof user->name, "%.*s", (int)name.size,
@@ -305,7 +306,7 @@ payers_release(struct payers *payers)
 static void
 refuse(const struct payer *payer, enum limit limit, char *why)
 {
-	snprintf(why, LIMITS_WHY_SIZE, "%s %.100s may have %" PRIu64 " %s (limit_%s)",
+	snprintf(why, LIMITS_WHY_SIZE, "%s %.100s is limited to %" PRIu64 " %s (limit_%s)",
 	         payer->name[0] == 'u' ? "user" : "address", payer->name + 1, payer->may[limit],
 	         words[limit].text, words[limit].word);
 }

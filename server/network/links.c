@@ -217,8 +217,8 @@ on_closed(struct connection *connection, int error)
 		            connection->refuse_error, error_text(connection->refuse_error));
 	if (!connection->is_up && error == SYNOD_UNTRUSTED && !peer->is_logged) {
 		connection_why(connection, error, why, sizeof why);
-		refusal_log(&links->refusals, now(links), "no trust between members", connection,
-		            error, why);
+		refusal_log(&links->refusals, now(links), "TLS handshake with a member failed",
+		            connection, error, why);
 		report_refusal(peer, error);
 	}
 	if (!peer->is_dialled && !connection->is_up)
@@ -282,7 +282,7 @@ check_purpose(struct peer *peer, const struct hello *hello, char *why)
 	struct links *links = peer->links;
 
 	if (peer->is_dialled && hello->role != HELLO_MEMBER) {
-		snprintf(why, GREETING_WHY_MAX, "the greeting is not that of a member");
+		snprintf(why, GREETING_WHY_MAX, "the handshake is not from a member");
 		return SYNOD_BAD_MESSAGE;
 	}
 	if (peer->is_dialled && hello->member_id != peer->member) {
@@ -294,7 +294,7 @@ check_purpose(struct peer *peer, const struct hello *hello, char *why)
 
 		if (link != NULL)
 			link->occupant = hello->member_id;
-		snprintf(why, GREETING_WHY_MAX, "member '%s' answers at the address of member '%s'",
+		snprintf(why, GREETING_WHY_MAX, "found member '%s' at the address of member '%s'",
 		         found != NULL ? found->name : "?", wanted != NULL ? wanted->name : "?");
 		return SYNOD_WRONG_MEMBER;
 	}
@@ -452,8 +452,8 @@ dial(struct links *links, struct link *link, uint64_t now_ms)
 	                        links->options.silence_ms, links->options.actor, &peer_handler,
 	                        links, FRAME_PEER_MAX, now_ms, &peer->connection);
 	if (error != SYNOD_OK) {
-		log_warning("cannot dial member %s: %s address=%s", member->name, error_text(error),
-		            member->address);
+		log_warning("cannot connect to member %s: %s address=%s", member->name,
+		            error_text(error), member->address);
 		peer_free(peer);
 		plan_dial(links, link);
 		return;
@@ -528,7 +528,7 @@ tick_stranger(struct peer *peer, uint64_t now_ms)
 	if (peer->is_dialled)
 		connection_close(peer->connection);
 	else
-		refuse(peer, SYNOD_TIMEOUT, "no greeting came in time");
+		refuse(peer, SYNOD_TIMEOUT, "the handshake timed out");
 	return UINT64_MAX;
 }
 

@@ -67,12 +67,12 @@ listening_explain(const char *address, int error, char *why, size_t size)
 
 	snprintf(why, size, "%s", error_text(error));
 	if (address_parse(address, &parsed) != SYNOD_OK) {
-		snprintf(why, size, "this is no HOST:PORT or [IPV6]:PORT");
+		snprintf(why, size, "expected HOST:PORT or [IPV6]:PORT");
 		return;
 	}
 	refusal = getaddrinfo(parsed.host, parsed.port, &hints, &results);
 	if (refusal != 0 && parsed.is_number) {
-		snprintf(why, size, "this machine does not have that interface");
+		snprintf(why, size, "this host has no such network interface");
 		return;
 	}
 	if (refusal != 0) {
@@ -82,7 +82,7 @@ listening_explain(const char *address, int error, char *why, size_t size)
 	refusal = try_to_bind(results);
 	freeaddrinfo(results);
 	if (refusal == EADDRNOTAVAIL) {
-		snprintf(why, size, "this machine does not have that address, but ");
+		snprintf(why, size, "this host does not have that address; it has ");
 		append_own_addresses(why, size);
 	} else if (refusal == EADDRINUSE) {
 		snprintf(why, size, "the address is in use by another process");

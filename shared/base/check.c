@@ -34,7 +34,7 @@ require_memory(void *memory, unsigned long size_bytes)
 	if (memory == NULL) {
 		char text[64];
 
-		snprintf(text, sizeof text, "out of memory: %lu bytes wanted", size_bytes);
+		snprintf(text, sizeof text, "out of memory: cannot allocate %lu bytes", size_bytes);
 		stop(text);
 	}
 	return memory;

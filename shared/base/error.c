@@ -22,8 +22,8 @@ static const struct error_row unknown_row = {
 	-1,
 	1,
 	"?",
-	"an error that this program does not know",
-	"the other program is newer: upgrade this one",
+	"unknown error code",
+	"the other side runs a newer version: upgrade this program",
 };
 
 static const struct error_row *
@@ -58,16 +58,16 @@ const char *
 error_hint_system(int system_error)
 {
 	switch (system_error) {
-	case ENOENT: return "check the name; a relative one begins in the present directory";
+	case ENOENT: return "check the path; a relative path starts in the current directory";
 	case EACCES:
-	case EPERM: return "run it as a user who may do that, or change the permissions";
-	case EISDIR: return "name a file, not a directory";
-	case ENOTDIR: return "check the name: a part of it that should be a directory is a file";
-	case ELOOP: return "name what the symbolic link leads to";
-	case ENOEXEC: return "begin the script with a line such as #!/bin/sh";
-	case EROFS: return "choose a place that can be written to";
+	case EPERM: return "run the command as a user with access, or change the file permissions";
+	case EISDIR: return "specify a file, not a directory";
+	case ENOTDIR: return "check the path: one of its directory components is a file";
+	case ELOOP: return "specify the target of the symbolic link";
+	case ENOEXEC: return "start the script with a line such as #!/bin/sh";
+	case EROFS: return "choose a writable location";
 	case ENOSPC:
-	case EDQUOT: return "free some space, or choose another place";
+	case EDQUOT: return "free some disk space, or choose another location";
 	default: return NULL;
 	}
 }

@@ -31,6 +31,6 @@ bool text_has_inner_cr(struct slice line);
 /* U+00A0 looks like a blank, and comes with text that was copied from a web page. */
 #define TEXT_NO_BREAK_SPACE  "\xc2\xa0"
 
-#define TEXT_MIXED_LINE_ENDS "the file mixes CR and LF line ends: save it with LF or CRLF only"
+#define TEXT_MIXED_LINE_ENDS "the file mixes CR and LF line endings: save it with LF or CRLF only"
 
 #endif

@@ -239,11 +239,10 @@ refuse_bytes(struct connection *connection, int error, struct slice bytes)
 	if (!connection->is_up && bytes.size > strlen(http) &&
 	    memcmp(bytes.bytes, http, strlen(http)) == 0) {
 		error = SYNOD_WRONG_PROTOCOL;
-		connection->refuse_why = "HTTP is spoken there: members have another port for "
-					 "clients, 7400 unless `clients` names one";
+		connection->refuse_why = "this is an HTTP port: use the member's client port (the "
+					 "`clients` setting, default 7400)";
 	}
-	connection_refuse(connection, error,
-	                  is_tls ? "TLS came to a port that takes plain text" : NULL);
+	connection_refuse(connection, error, is_tls ? "received TLS on a plain-text port" : NULL);
 }
 
 static void
@@ -383,7 +382,7 @@ connection_refusal(const struct frame *frame, char *text, size_t size)
 		cursor_skip(&cursor, count - 2);
 	cursor_leave(&cursor);
 	if (count < 2 || cursor_finish(&cursor) != SYNOD_OK || error > INT32_MAX) {
-		snprintf(text, size, "an unreadable refusal");
+		snprintf(text, size, "malformed REFUSED frame");
 		return SYNOD_BAD_MESSAGE;
 	}
 	snprintf(text, size, "%.*s", (int)(words.size < size ? words.size : size),
@@ -476,7 +475,7 @@ connection_listen(struct connection_listener *listener, struct transport *transp
 	listener->close_item.kind = CONNECTION_ITEM_UNHEARD;
 	listener->no_room_item.kind = CONNECTION_ITEM_NO_ROOM;
 	connection_write_refusal(&listener->no_room_frame, SYNOD_BUSY,
-	                         "this member has no file descriptor left for another connection");
+	                         "this member is out of file descriptors");
 	if (listener->no_room_frame.failed)
 		return SYNOD_NO_MEMORY;
 	error = transport->ops->listen(transport, address, &handler, listener, &listener->listener);

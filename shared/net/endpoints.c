@@ -181,7 +181,7 @@ hint_for(const char *word)
 	size_t host_size = port_offset(word, size);
 
 	if (strstr(word, "://") != NULL)
-		return "expected HOST:PORT alone, without \"http://\" or the like";
+		return "expected HOST:PORT without a scheme such as \"http://\"";
 	if (port_is_valid(word, size))
 		return "a host is missing before the port: expected HOST:PORT";
 	if (size > 0 && host_size == size - 1)
@@ -191,7 +191,7 @@ hint_for(const char *word)
 	if (what_is_wrong_in_brackets(word) != NULL)
 		return what_is_wrong_in_brackets(word);
 	if (host_size < size && host_is_valid(word, host_size))
-		return "a port is a number from 1 to 65535";
+		return "the port must be a number from 1 to 65535";
 	return "expected HOST:PORT, with IPv6 in brackets: [::1]:7400";
 }
 
@@ -206,7 +206,7 @@ explain_word(const char *text, size_t word_size, char *why, size_t size)
 	if (word_size == 0)
 		snprintf(why, size, "an address is missing before or after a comma");
 	else
-		snprintf(why, size, "'%s' is no address: %s", word, hint_for(word));
+		snprintf(why, size, "invalid address '%s': %s", word, hint_for(word));
 }
 
 void
@@ -230,7 +230,7 @@ endpoints_explain(const char *text, char *why, size_t size)
 		if (*text == '\0')
 			break;
 		if (*text++ != ',') {
-			snprintf(why, size, "after '%s' a comma is missing, not a blank", address);
+			snprintf(why, size, "expected a comma after '%s', not a space", address);
 			return;
 		}
 		count++;

@@ -294,17 +294,17 @@ describe(int error)
 	switch (error) {
 	case 0: return NULL;
 	case EAI_NONAME:
-	case EAI_NODATA: return "the name is not known";
-	case EAI_AGAIN: return "no name server answers";
-	case EAI_MEMORY: return "no memory is left to look up the name";
-	default: return "the name cannot be looked up";
+	case EAI_NODATA: return "unknown host name";
+	case EAI_AGAIN: return "no name server responded";
+	case EAI_MEMORY: return "out of memory while resolving the host name";
+	default: return "cannot resolve the host name";
 	}
 }
 
 const char *
 lookup_end(struct lookup *lookup, struct socket_addresses *addresses)
 {
-	const char *why = "the name was not looked up in time";
+	const char *why = "resolving the host name timed out";
 	bool is_done;
 
 	pthread_mutex_lock(&lookup->mutex);

@@ -68,9 +68,9 @@ naming_check_address(const char *text)
 	if (strlen(text) > MEMBER_ADDRESS_MAX)
 		return "an address has at most 261 bytes";
 	if (strstr(text, "://"))
-		return "must be HOST:PORT alone, without what stands before and with \"://\"";
+		return "must be HOST:PORT without a scheme such as \"http://\"";
 	if (strchr(text, ','))
-		return "must be one HOST:PORT; a comma does not belong there";
+		return "must be a single HOST:PORT, not a comma-separated list";
 	if (port < 0 || port > 65535)
 		return form;
 	host_size = (size_t)(strrchr(text, ':') - text);

@@ -129,7 +129,7 @@ on_frame(struct connection *connection, const struct frame *frame)
 		on_hello(question, frame);
 	} else if (!connection->is_up) {
 		question_settle(question, SYNOD_BAD_MESSAGE,
-		                "it does not greet as a member of Synod does");
+		                "the server did not send a Synod handshake");
 	} else if (frame->type == FRAME_RESPONSE && question->is_logging_in) {
 		on_login(question, frame);
 	} else if (frame->type == FRAME_RESPONSE) {

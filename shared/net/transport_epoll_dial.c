@@ -229,7 +229,7 @@ static void
 go_on(struct dial *dial)
 {
 	const char *why = strchr(dial->address.host, '%') != NULL
-	                          ? "this machine does not have that interface"
+	                          ? "this host has no such network interface"
 	                          : "the address cannot be used";
 	int error = SYNOD_OK;
 
@@ -246,7 +246,7 @@ go_on(struct dial *dial)
 		                     &dial->lookup);
 	}
 	if (error != SYNOD_OK)
-		fail(dial, error, "the name cannot be looked up: too much is going on", 0);
+		fail(dial, error, "cannot resolve the host name: too many lookups in progress", 0);
 }
 
 static void

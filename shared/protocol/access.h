@@ -97,7 +97,7 @@ bool access_login_read(struct slice text, struct access_login *login);
 void access_login_path(struct buffer *out, const struct access_login *login);
 
 /* What whoever has not logged in is told with SYNOD_DENIED: clients of 0.1.0 know neither that nor
- * logins, but they show the text. */
+ * logins, but they show the text.  It is stored in replicated responses: do not reword it. */
 #define ACCESS_LOG_IN "the ensemble is closed: log in first (clients from 0.2.0 on)"
 
 /* May a user or a role have this name?  It is one component of a path, none of the words above, and

@@ -9,6 +9,9 @@
 #include "shared/protocol/access.h"
 #include "shared/protocol/quota.h"
 
+/* The error texts in this file are stored in responses that feed the state hash.  Members of all
+ * versions must produce the same bytes, so rewording one needs a new feature level. */
+
 static bool
 has_control(struct slice text)
 {

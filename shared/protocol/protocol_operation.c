@@ -8,6 +8,9 @@
 #include "shared/protocol/path.h"
 #include "shared/protocol/protocol.h"
 
+/* The error texts in this file are stored in responses that feed the state hash.  Members of all
+ * versions must produce the same bytes, so rewording one needs a new feature level. */
+
 /* ---- encoding ---- */
 
 void

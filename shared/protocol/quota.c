@@ -8,6 +8,9 @@
 #include "shared/protocol/access.h"
 #include "shared/protocol/path.h"
 
+/* The error texts in this file are stored in responses that feed the state hash.  Members of all
+ * versions must produce the same bytes, so rewording one needs a new feature level. */
+
 /* Up to the next line end, which is taken too. */
 static struct slice
 take_line(struct slice *text)

@@ -397,7 +397,7 @@ check_end(const struct tls *tls, const struct tls_files *files, char *why)
 		return SYNOD_BAD_CONFIG;
 	}
 	tls_format_time(X509_get0_notAfter(files->certificate), end, sizeof end);
-	snprintf(why, TLS_WHY_SIZE, "%.300s: this certificate ended on %s",
+	snprintf(why, TLS_WHY_SIZE, "%.300s: this certificate expired on %s",
 	         tls->options.certificate, end);
 	return SYNOD_BAD_CONFIG;
 }
@@ -421,7 +421,7 @@ load(struct tls *tls, char *why)
 	if (error == SYNOD_OK && (context = make_context(tls, &files)) == NULL) {
 		const char *reason = ERR_reason_error_string(ERR_peek_last_error());
 
-		snprintf(why, TLS_WHY_SIZE, "%.300s: OpenSSL does not take it: %s",
+		snprintf(why, TLS_WHY_SIZE, "%.300s: rejected by OpenSSL: %s",
 		         tls->options.certificate != NULL ? tls->options.certificate
 		                                          : "certificates",
 		         reason != NULL ? reason : error_text(SYNOD_NO_MEMORY));
@@ -576,7 +576,7 @@ tls_is_own_of_member(struct tls *tls, char *why)
 	bool is_member;
 	SSL *ssl;
 
-	snprintf(why, TLS_WHY_SIZE, "its certificate cannot be checked");
+	snprintf(why, TLS_WHY_SIZE, "the peer's certificate cannot be verified");
 	if (!tls_enter())
 		return false;
 	pthread_mutex_lock(&tls->mutex);

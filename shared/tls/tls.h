@@ -24,7 +24,7 @@
 #define TLS_FINGERPRINT_SIZE 32 /* SHA-256 of a certificate */
 
 /* The reason that a stream gives after the peer has refused this side's certificate as revoked. */
-#define TLS_OWN_IS_REVOKED "the certificate shown by this side is revoked"
+#define TLS_OWN_IS_REVOKED "the local certificate is revoked"
 
 struct tls;
 

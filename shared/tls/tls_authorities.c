@@ -115,11 +115,11 @@ refuse_overlap(const struct tls_options *options, const struct anchor *anchor, c
 	tls_name(anchor->certificate, member_ca, sizeof member_ca);
 	tls_name(anchor->client_ca, client_ca, sizeof client_ca);
 	if (!have_same_key(anchor->certificate, anchor->client_ca))
-		snprintf(relation, sizeof relation, "is above \"%s\"", client_ca);
+		snprintf(relation, sizeof relation, "is an issuer of \"%s\"", client_ca);
 	snprintf(why, TLS_WHY_SIZE,
-	         "a client certificate could pass for a member's: the certificate authority \"%s\" "
-	         "in tls_members (%.150s) %s in tls_clients (%.150s); set tls_members to a CA that "
-	         "issues member certificates only, which may be an intermediate CA",
+	         "a client certificate could be accepted as a member's: the certificate authority "
+	         "\"%s\" in tls_members (%.150s) %s in tls_clients (%.150s); set tls_members to a "
+	         "CA that issues member certificates only, which may be an intermediate CA",
 	         member_ca, options->members, relation, options->authority);
 	return SYNOD_BAD_CONFIG;
 }

@@ -34,7 +34,7 @@ complain(char *why, const char *file, const char *format, ...)
 static int
 complain_of_system(char *why, const char *file)
 {
-	const char *hint = errno == ENOENT ? "check the name" : error_hint_system(errno);
+	const char *hint = errno == ENOENT ? "check the path" : error_hint_system(errno);
 
 	complain(why, file, "%s%s%s", strerror(errno), hint != NULL ? "; " : "",
 	         hint != NULL ? hint : "");
@@ -64,8 +64,8 @@ read_file(const char *file, bool is_secret, struct buffer *bytes, char *why)
 		error = complain(why, file, "not a regular file");
 	else if (is_secret && is_for_others(&status))
 		error = complain(why, file,
-		                 "others can read this key, so it is not used; mend it with: chmod "
-		                 "600 %.300s",
+		                 "the private key is readable by other users, so it is not used; "
+		                 "run: chmod 600 %.300s",
 		                 file);
 	while (error == SYNOD_OK && bytes->size <= FILE_SIZE_MAX) {
 		uint8_t *room = buffer_reserve(bytes, 4096);
@@ -80,7 +80,7 @@ read_file(const char *file, bool is_secret, struct buffer *bytes, char *why)
 	if (error == SYNOD_OK && count < 0)
 		error = complain_of_system(why, file);
 	if (error == SYNOD_OK && bytes->size > FILE_SIZE_MAX)
-		error = complain(why, file, "larger than 4 MiB: neither certificate nor key");
+		error = complain(why, file, "larger than 4 MiB: not a certificate or key");
 	close(fd);
 	return error;
 }
@@ -97,7 +97,7 @@ open_text(const char *file, bool is_secret, struct buffer *text, BIO **bio, char
 	if (error == SYNOD_OK) {
 		error = text_decode(buffer_slice(&bytes), text, &line);
 		if (error == SYNOD_BAD_ARGUMENT)
-			error = complain(why, file, "this is broken UTF-16: save the file as text");
+			error = complain(why, file, "invalid UTF-16: save the file as UTF-8");
 	}
 	for (size_t i = 0; i < text->size; i++) /* OpenSSL knows only LF and CRLF */
 		if (text->bytes[i] == '\r' &&
@@ -134,7 +134,7 @@ complain_of_content(char *why, const char *file, const struct buffer *text, cons
 		                "this is DER, not PEM; convert it: openssl %s -inform DER -in FILE "
 		                "-out FILE.pem",
 		                command);
-	return complain(why, file, "there is no %s in it (-----BEGIN ...-----)", wanted);
+	return complain(why, file, "the file contains no %s (-----BEGIN ...-----)", wanted);
 }
 
 /* ---- certificates ---- */
@@ -157,7 +157,8 @@ tls_certificates_read(const char *file, STACK_OF(X509) * *certificates, char *wh
 		}
 	}
 	if (error == SYNOD_OK && ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
-		error = complain(why, file, "certificate %d in it is damaged: copy the file again",
+		error = complain(why, file,
+		                 "certificate %d in the file is corrupt: copy the file again",
 		                 sk_X509_num(*certificates) + 1);
 	else if (error == SYNOD_OK && sk_X509_num(*certificates) == 0)
 		error = complain_of_content(why, file, &text, "certificate", "x509");
@@ -216,7 +217,7 @@ take_own(struct tls_files *files, const struct tls_options *options, const char 
 	}
 	ERR_clear_error();
 	return complain(why, options->certificate,
-	                "this certificate belongs to another key than that in %.200s", key_file);
+	                "the certificate does not match the key in %.200s", key_file);
 }
 
 int

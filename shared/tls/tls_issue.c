@@ -232,9 +232,9 @@ make(struct making *making, struct buffer *certificate, struct buffer *key, char
 	if (making->key != NULL && making->certificate != NULL && compose(making) &&
 	    write_out(making, certificate, key))
 		return SYNOD_OK;
-	snprintf(why, TLS_WHY_SIZE, "a certificate for %.100s cannot be made: %s", order->name,
+	snprintf(why, TLS_WHY_SIZE, "cannot create a certificate for %.100s: %s", order->name,
 	         ERR_peek_last_error() != 0 ? ERR_reason_error_string(ERR_peek_last_error())
-	                                    : "a host has no valid name");
+	                                    : "invalid host name");
 	return SYNOD_BAD_ARGUMENT;
 }
 

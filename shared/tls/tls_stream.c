@@ -345,8 +345,8 @@ detect_protocol(struct tls_stream *stream)
 			error = SYNOD_BUSY;
 		fail(stream, error,
 		     error == SYNOD_BUSY ? reason
-		                         : "it speaks plain text, and this side TLS: leave the "
-		                           "credentials out, or set tls = on there");
+		                         : "the peer does not use TLS: connect without "
+		                           "credentials, or set tls = on at the peer");
 	} else if (options->allows_plain) {
 		stream->state = TLS_PLAIN;
 	} else {
@@ -355,7 +355,8 @@ detect_protocol(struct tls_stream *stream)
 		else
 			connection_write_refusal(&stream->cipher, SYNOD_WRONG_PROTOCOL,
 			                         options->refusal);
-		fail(stream, SYNOD_UNTRUSTED, "it speaks plain text, and this port takes TLS only");
+		fail(stream, SYNOD_UNTRUSTED,
+		     "the peer does not use TLS, but this port requires TLS");
 	}
 }
 

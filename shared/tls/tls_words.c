@@ -116,27 +116,30 @@ tls_explain_verdict(int error, X509 *certificate, char *text, size_t size)
 	case X509_V_ERR_CERT_HAS_EXPIRED:
 		if (certificate != NULL)
 			tls_format_time(X509_get0_notAfter(certificate), words, sizeof words);
-		snprintf(text, size, "its certificate ended on %s", words);
+		snprintf(text, size, "the peer's certificate expired on %s", words);
 		return;
 	case X509_V_ERR_CERT_NOT_YET_VALID:
 		if (certificate != NULL)
 			tls_format_time(X509_get0_notBefore(certificate), words, sizeof words);
 		snprintf(text, size,
-		         "its certificate begins on %s: is the clock of one of the two machines "
-		         "wrong?",
+		         "the peer's certificate is not valid before %s: check the clocks of both "
+		         "hosts",
 		         words);
 		return;
-	case X509_V_ERR_CERT_REVOKED: snprintf(text, size, "its certificate is revoked"); return;
+	case X509_V_ERR_CERT_REVOKED:
+		snprintf(text, size, "the peer's certificate is revoked");
+		return;
 	case X509_V_ERR_HOSTNAME_MISMATCH:
 	case X509_V_ERR_IP_ADDRESS_MISMATCH:
 		if (certificate != NULL)
 			tls_hosts(certificate, words, sizeof words);
 		if (certificate != NULL && words[0] == '\0')
 			tls_name(certificate, words, sizeof words);
-		snprintf(text, size, "its certificate is for %s, and not for this address", words);
+		snprintf(text, size, "the peer's certificate is for %s, not for this address",
+		         words);
 		return;
 	case X509_V_ERR_INVALID_PURPOSE:
-		snprintf(text, size, "its certificate is not made for this use");
+		snprintf(text, size, "the peer's certificate has the wrong key usage");
 		return;
 	case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
 	case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
@@ -147,12 +150,11 @@ tls_explain_verdict(int error, X509 *certificate, char *text, size_t size)
 		if (certificate != NULL)
 			tls_common_name(X509_get_issuer_name(certificate), issuer, sizeof issuer);
 		snprintf(text, size,
-		         "its certificate comes from \"%s\", which is not among the authorities "
-		         "trusted here",
+		         "the peer's certificate is issued by \"%s\", which is not a trusted CA",
 		         issuer);
 		return;
 	default:
-		snprintf(text, size, "its certificate is not accepted: %s",
+		snprintf(text, size, "the peer's certificate was rejected: %s",
 		         X509_verify_cert_error_string(error));
 	}
 }
@@ -165,22 +167,19 @@ explain_alert(int alert, char *text, size_t size)
 		int alert;
 		const char *words;
 	} rows[] = {
-		{SSL3_AD_BAD_CERTIFICATE, "it does not accept the certificate shown by this side"},
-		{SSL3_AD_UNSUPPORTED_CERTIFICATE,
-	         "the certificate shown by this side is not made for this use"},
+		{SSL3_AD_BAD_CERTIFICATE, "the peer does not accept the local certificate"},
+		{SSL3_AD_UNSUPPORTED_CERTIFICATE, "the local certificate has the wrong key usage"},
 		{SSL3_AD_CERTIFICATE_REVOKED, TLS_OWN_IS_REVOKED},
 		{SSL3_AD_CERTIFICATE_EXPIRED,
-	         "the certificate shown by this side has ended, or not begun yet"},
-		{SSL3_AD_CERTIFICATE_UNKNOWN,
-	         "it does not accept the certificate shown by this side"},
-		{TLS1_AD_UNKNOWN_CA,
-	         "the certificate shown by this side comes from an authority that it does not "
-	         "trust"},
-		{TLS1_AD_ACCESS_DENIED, "the certificate shown by this side is refused there"},
-		{TLS1_AD_PROTOCOL_VERSION, "the two have no version of TLS in common"},
+	         "the local certificate has expired or is not yet valid"},
+		{SSL3_AD_CERTIFICATE_UNKNOWN, "the peer does not accept the local certificate"},
+		{TLS1_AD_UNKNOWN_CA, "the peer does not trust the CA of the local certificate"},
+		{TLS1_AD_ACCESS_DENIED, "the peer denied access to the local certificate"},
+		{TLS1_AD_PROTOCOL_VERSION, "no common TLS version"},
 		{SSL3_AD_HANDSHAKE_FAILURE,
-	         "the two agree on no way to encrypt, or it wants a certificate"},
-		{TLS13_AD_CERTIFICATE_REQUIRED, "it wants a certificate, and this side has none"},
+	         "no common cipher suite, or the peer requires a client certificate"},
+		{TLS13_AD_CERTIFICATE_REQUIRED,
+	         "the peer requires a client certificate, and none is configured"},
 	};
 
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -189,7 +188,7 @@ explain_alert(int alert, char *text, size_t size)
 			return;
 		}
 	}
-	snprintf(text, size, "it has ended the encrypted connection: %s",
+	snprintf(text, size, "the peer closed the TLS connection: %s",
 	         SSL_alert_desc_string_long(alert));
 }
 
@@ -203,8 +202,7 @@ tls_explain(char *text, size_t size)
 	if (ERR_GET_LIB(error) == ERR_LIB_SSL && reason >= SSL_AD_REASON_OFFSET)
 		explain_alert(reason - SSL_AD_REASON_OFFSET, text, size);
 	else if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
-		snprintf(text, size, "it shows no certificate");
+		snprintf(text, size, "the peer sent no certificate");
 	else
-		snprintf(text, size, "no encrypted connection: %s",
-		         words != NULL ? words : "the bytes make no sense");
+		snprintf(text, size, "TLS error: %s", words != NULL ? words : "invalid TLS data");
 }

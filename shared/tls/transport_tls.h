@@ -41,8 +41,8 @@ struct transport_tls_options {
 struct transport *transport_tls_new(const struct transport_tls_options *options);
 
 /* Write the struct certificate_id of the peer's certificate as text.  TEXT is empty if the peer has
- * shown none, or STREAM belongs to another kind of transport. */
-void transport_tls_certificate(struct stream *stream, char text[CERTIFICATE_ID_SIZE]);
+ * shown none, or BASE belongs to another kind of transport. */
+void transport_tls_certificate(struct stream *base, char text[CERTIFICATE_ID_SIZE]);
 
 /* Close the streams whose certificate has been revoked since the last call. */
 void transport_tls_review(struct transport *transport);

@@ -64,7 +64,7 @@ def refusals(client):
         assert words in str(raises(error, function, *arguments)), (function, arguments)
     with client.lock("/refusals"), synod.Client() as other:
         other.get("/")  # it is in touch with the ensemble before it waits
-        assert "others held it" in str(raises(synod.Timeout, other.lock, "/refusals", wait=1))
+        assert "held by another session" in str(raises(synod.Timeout, other.lock, "/refusals", wait=1))
     assert "fewer than 2" in str(raises(synod.Timeout, client.resolver("nobody").wait, 2, 0.1))
 
 
@@ -172,7 +172,7 @@ raises(synod.Closed, client.get, "/")
 raises(synod.Closed, kept.next)
 raises(synod.BadArgument, synod.Client, "no port:no port")
 credentials = os.environ.get("SYNOD_CREDENTIALS", "")
-for error, words, login in ((synod.BadConfig, "a password without a user", {"password": "correct horse"}),
+for error, words, login in ((synod.BadConfig, "a password is set without a user", {"password": "correct horse"}),
                             (synod.Io, "/nowhere: No such file", {})):
     try:
         synod.Client(**login)

@@ -68,7 +68,7 @@ def check_tree():
     assert ask("GET", "/v1/tree/a", headers={"If-None-Match": tag})[0] == 304
     assert ask("PUT", "/v1/tree/a", b"two", {"If-Match": tag})[0] == 200
     assert ask_json("PUT", "/v1/tree/a", b"three", {"If-Match": tag}) == (412, {
-        "error": "CONFLICT", "message": "a condition does not hold", "hint": "read the node again and decide anew"})
+        "error": "CONFLICT", "message": "a condition failed", "hint": "read the node again, and retry if the change still applies"})
     assert ask("PUT", "/v1/tree/a", b"", {"If-None-Match": "*"})[0] == 412
     assert command("get", "/a") == b"two"
 

@@ -49,7 +49,7 @@ refuse_tcp(const struct synod_check *check)
 static const char *
 refuse_function(const struct synod_check *check)
 {
-	return check->run == NULL ? "there is no function to run" : NULL;
+	return check->run == NULL ? "the check function is missing" : NULL;
 }
 
 static const struct kind {
@@ -76,18 +76,18 @@ refuse(const struct synod_check *check)
 
 	if ((unsigned)check->kind >= sizeof kinds / sizeof kinds[0] ||
 	    kinds[check->kind].run == NULL)
-		return "there is no such kind of check";
+		return "unknown check kind";
 	kind = &kinds[check->kind];
 	if (kind->has_target && (check->target == NULL || check->target[0] == '\0'))
 		return "the target is missing";
 	if (kind->has_target && strnlen(check->target, TARGET_MAX + 1) > TARGET_MAX)
 		return "the target is too long";
 	if (!time_is_valid(check->interval_ms))
-		return "the interval is not within 100 ms and a day";
+		return "the interval must be between 100 ms and one day";
 	if (!time_is_valid(check->timeout_ms))
-		return "the timeout is not within 100 ms and a day";
+		return "the timeout must be between 100 ms and one day";
 	if (check->rise > COUNT_LIMIT || check->fall > COUNT_LIMIT)
-		return "rise or fall is above 1,000";
+		return "rise and fall must be at most 1,000";
 	return kind->refuse != NULL ? kind->refuse(check) : NULL;
 }
 

@@ -220,11 +220,11 @@ judge(struct check_run *run, struct command *command)
 	int code;
 
 	if (command->status[0] == '\0')
-		return check_run_fail(run, "the command was killed with its group%s%s", colon,
-		                      line);
+		return check_run_fail(run, "the command and its process group were killed%s%s",
+		                      colon, line);
 	code = atoi(command->status);
 	if (code > EXIT_BY_SIGNAL && code < EXIT_BY_SIGNAL + NSIG)
-		return check_run_fail(run, "exit code %d, as by signal %d%s%s", code,
+		return check_run_fail(run, "exit code %d (signal %d)%s%s", code,
 		                      code - EXIT_BY_SIGNAL, colon, line);
 	check_run_say(run, "exit code %d%s%s", code, colon, line);
 	if (code == EXIT_SUCCESS)

@@ -29,12 +29,13 @@ resolve_name(struct check_run *run, const struct address *address, struct addres
 
 	if (done_fd < 0 ||
 	    lookup_start(address, LOOKUP_FOR_CHECK, on_resolved, &done_fd, &lookup) != SYNOD_OK) {
-		check_run_fail(run, "cannot look up %s: too much is going on", address->host);
+		check_run_fail(run, "cannot resolve %s: too many lookups in progress",
+		               address->host);
 	} else {
 		if (check_run_wait(run, done_fd, POLLIN) == CHECK_READY)
-			check_run_fail(run, "the name %s is not known", address->host);
+			check_run_fail(run, "cannot resolve host %s", address->host);
 		else
-			check_run_fail(run, "the name %s was not resolved within %u ms",
+			check_run_fail(run, "resolving host %s timed out after %u ms",
 			               address->host, run->check->timeout_ms);
 		lookup_end(lookup, &addresses);
 	}
@@ -130,7 +131,7 @@ start_connecting(const struct address_number *number)
 static enum synod_health
 fail_connecting(struct check_run *run, int error)
 {
-	return check_run_fail(run, "no connection: %s", strerrordesc_np(error));
+	return check_run_fail(run, "cannot connect: %s", strerrordesc_np(error));
 }
 
 /* *MAY_GO_ON: another address may be tried. */

@@ -43,7 +43,7 @@ check_run_wait(const struct check_run *run, int fd, short events)
 enum synod_health
 check_run_late(struct check_run *run)
 {
-	return check_run_fail(run, "no answer within %u ms", run->check->timeout_ms);
+	return check_run_fail(run, "timed out after %u ms", run->check->timeout_ms);
 }
 
 /* How many bytes the character at TEXT has, at least 1; *IS_SHOWN: whether it may be shown. */
@@ -125,10 +125,11 @@ check_run_function(struct check_run *run)
 	if (check_run_left_ms(run) == 0)
 		return check_run_late(run);
 	if (outcome == SYNOD_PASSING || outcome == SYNOD_WARNING || outcome == SYNOD_CRITICAL) {
-		check_run_say(run, "the function says %s", synod_health_name(outcome));
+		check_run_say(run, "the check function returned %s", synod_health_name(outcome));
 		return outcome;
 	}
-	return check_run_fail(run, "the function returned %d, which is no outcome of a check",
+	return check_run_fail(run,
+	                      "the check function returned %d, which is not a valid health status",
 	                      (int)outcome);
 }
 

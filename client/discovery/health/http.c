@@ -41,7 +41,7 @@ parse_host(const char *host, size_t length, struct http_url *url, const char **w
 	if (length == 0 || length >= sizeof url->host)
 		return SYNOD_BAD_ARGUMENT;
 	if (memchr(host, '@', length) != NULL) {
-		*why = "the URL must not carry a user or a password";
+		*why = "the URL must not contain a user name or password";
 		return SYNOD_BAD_ARGUMENT;
 	}
 	memcpy(url->host, host, length);
@@ -77,7 +77,7 @@ http_url_parse(const char *text, struct http_url *url, const char **why)
 	size_t length;
 	int error;
 
-	*why = "the URL has a space, a control character or one beyond ASCII";
+	*why = "the URL contains a space, a control character or a non-ASCII character";
 	if (!is_printable_ascii(text))
 		return SYNOD_BAD_ARGUMENT;
 	*why = "the URL does not begin with http:// or https://";

@@ -264,9 +264,9 @@ perform(struct http_client *client, struct exchange *exchange)
 
 /* ---- outcomes ---- */
 
-#define MALFORMED "the answer is not well-formed HTTP"
-#define CUT_SHORT "the answer was cut short"
-#define TOO_LONG  "the head of the answer is too long"
+#define MALFORMED "malformed HTTP response"
+#define CUT_SHORT "truncated HTTP response"
+#define TOO_LONG  "the response headers are too long"
 
 static int
 fail(struct http_answer *answer, int error, const char *words)
@@ -284,7 +284,7 @@ fail_to_connect(struct exchange *exchange, struct http_answer *answer)
 
 	curl.curl_easy_getinfo(exchange->easy, CURLINFO_OS_ERRNO, &system_error);
 	return fail(answer, SYNOD_IO,
-	            system_error != 0 ? strerrordesc_np((int)system_error) : "no connection");
+	            system_error != 0 ? strerrordesc_np((int)system_error) : "cannot connect");
 }
 
 static int
@@ -298,7 +298,7 @@ judge(struct exchange *exchange, int result, struct http_answer *answer)
 	switch (result) {
 	case -1: return fail(answer, SYNOD_CLOSED, "aborted");
 	case CURLE_OK: break;
-	case CURLE_OPERATION_TIMEDOUT: return fail(answer, SYNOD_TIMEOUT, "no answer in time");
+	case CURLE_OPERATION_TIMEDOUT: return fail(answer, SYNOD_TIMEOUT, "timed out");
 	case CURLE_OUT_OF_MEMORY: /* it also says so of a line that is too long */
 		if (exchange->head_size > 0)
 			return fail(answer, SYNOD_BAD_MESSAGE, TOO_LONG);

@@ -267,7 +267,7 @@ check_options(const struct synod_service_options *options, char *why)
 {
 	if (options->brake_percent > 100 || options->check_count > CHECKS_MAX) {
 		snprintf(why, RECORD_WHY_SIZE,
-		         "the brake is at most 100 %%, and there are at most %d checks",
+		         "brake_percent must be at most 100, and at most %d checks are allowed",
 		         CHECKS_MAX);
 		return SYNOD_BAD_ARGUMENT;
 	}

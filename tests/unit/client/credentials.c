@@ -51,10 +51,10 @@ says_which_line_is_wrong(void **state)
 	char *text = calloc(1, 6000);
 
 	(void)state;
-	assert_refused("\nkey ann.key", "line 2: there is no =");
-	assert_refused("keys = ann.key", "line 1: this version knows only");
-	assert_refused("key = a\nkey = b", "line 2: this is set twice");
-	assert_refused("key =  ", "line 1: nothing stands behind the =");
+	assert_refused("\nkey ann.key", "line 2: missing '='");
+	assert_refused("keys = ann.key", "line 1: unknown setting");
+	assert_refused("key = a\nkey = b", "line 2: duplicate setting");
+	assert_refused("key =  ", "line 1: the value after = is missing");
 	assert_int_equal(SYNOD_BAD_CONFIG,
 	                 credentials_parse((struct slice){(const uint8_t *)"key=\0", 6}, "",
 	                                   &credentials, why));
@@ -102,10 +102,10 @@ quotes_and_comments_are_not_part_of_a_value(void **state)
 	assert_string_equal("ann", credentials.user);
 	assert_refused("key = \"a.key", "line 1: the quote is not closed");
 	assert_refused("key = \"a\" b", "line 1: only a # comment may follow");
-	assert_refused("key = \"\"", "line 1: nothing stands behind the =");
-	assert_refused("key\xc2\xa0= k", "line 1: there is a no-break space");
-	assert_refused("token =\xc2\xa0t", "line 1: there is a no-break space");
-	assert_refused("key = # none", "line 1: nothing stands behind the =");
+	assert_refused("key = \"\"", "line 1: the value after = is missing");
+	assert_refused("key\xc2\xa0= k", "line 1: found a no-break space");
+	assert_refused("token =\xc2\xa0t", "line 1: found a no-break space");
+	assert_refused("key = # none", "line 1: the value after = is missing");
 }
 
 static void
@@ -134,7 +134,7 @@ cr_ends_lines_unless_line_ends_are_mixed(void **state)
 	assert_int_equal(SYNOD_OK, parse("# comment\rendpoints = a:1\rpassword = p\r\n"));
 	assert_string_equal("a:1", credentials.endpoints);
 	assert_string_equal("p", credentials.password);
-	assert_refused("# comment\r\rkey\r", "line 3: there is no =");
+	assert_refused("# comment\r\rkey\r", "line 3: missing '='");
 	assert_refused("# comment\rendpoints = a:1\nkey = k\n", "line 1: the file mixes CR and LF");
 	assert_refused("user = u\nendpoints = a:1\rkey = k\n", "line 2: the file mixes CR and LF");
 }

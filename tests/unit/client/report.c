@@ -120,7 +120,7 @@ tells_whom_it_is_connected_with_and_why_it_left(void **state)
 	put("/a", SYNOD_OK);
 	assert_true(was_told_of_member("connected to", "\n"));
 	assert_true(was_told_of_member("connected", " OK: \n"));
-	assert_true(was_told("has begun"));
+	assert_true(was_told(" opened, timeout "));
 	fake_member_drop_all(setting->members[0]);
 	fake_world_run_for(setting->world, 1000);
 	assert_true(was_told_of_member("left", ": the member closed the connection\n"));
@@ -137,7 +137,7 @@ tells_why_a_session_has_expired(void **state)
 		setting->members[0],
 		(struct fake_fault){.op = OP_PUT, .count = 1, .action = FAKE_END_SESSION});
 	put("/b", SYNOD_OK);
-	assert_true(was_told("has ended, with everything that it owned\n"));
+	assert_true(was_told("has ended, and the nodes that it owned are deleted\n"));
 	assert_true(was_told_of_member("expired",
 	                               " SESSION_ENDED: the ensemble has ended the session\n"));
 }
@@ -151,8 +151,8 @@ tells_each_reason_once_and_after_a_while_that_nobody_answers(void **state)
 	open_at("127.0.0.1:7", 0);
 	fake_world_run_for(setting->world, 3000);
 	count = line_count;
-	assert_true(was_told("no connection to 127.0.0.1:7: "));
-	assert_true(was_told("no member answers: 127.0.0.1:7: "));
+	assert_true(was_told("cannot connect to 127.0.0.1:7: "));
+	assert_true(was_told("no member is responding: 127.0.0.1:7: "));
 	assert_true(was_told("suspended nobody "));
 	fake_world_run_for(setting->world, 60000);
 	assert_int_equal(line_count, count);
@@ -185,7 +185,7 @@ writes_a_bounded_number_of_lines(void **state)
 	fake_world_run_for(setting->world, 2000);
 	put("/c", SYNOD_OK);
 	session_log(session, SYNOD_LOG_INFO, "the next");
-	assert_true(was_told("950 lines were left out here\nthe next\n"));
+	assert_true(was_told("950 log lines dropped\nthe next\n"));
 }
 
 static void

@@ -100,7 +100,7 @@ gives_up_a_member_that_does_not_greet(void **state)
 	assert_int_equal(get(1900, &reply), SYNOD_TIMEOUT);
 	fake_world_run_for(setting->world, 200);
 	assert_int_equal(synod_problem(setting->synod, text, sizeof text), SYNOD_TIMEOUT);
-	assert_non_null(strstr(text, "no greeting in time"));
+	assert_non_null(strstr(text, "the handshake timed out"));
 }
 
 /* Each greeting takes 2.4 s: somebody who always leaves after two never gets one. */
@@ -173,7 +173,7 @@ says_at_once_when_no_member_speaks_its_protocol(void **state)
 		                         SYNOD_WRONG_PROTOCOL);
 	setting_open(setting, 3, 0);
 	assert_int_equal(get(5000, &reply), SYNOD_WRONG_PROTOCOL);
-	assert_non_null(strstr(reply.message, "no common protocol"));
+	assert_non_null(strstr(reply.message, "protocol mismatch"));
 	assert_non_null(strstr(reply.message, "127.0.0.1:"));
 	setting_put(setting, "/a", 5000, &reply);
 	assert_int_equal(setting_await(setting, &reply, 10), SYNOD_WRONG_PROTOCOL);
@@ -311,7 +311,7 @@ tells_of_a_full_disk_that_hides_everything(void **state)
 	setting_open(setting, 1, 0);
 	assert_int_equal(get(60000, &reply), SYNOD_NO_SPACE);
 	assert_int_equal(synod_problem(setting->synod, text, sizeof text), SYNOD_NO_SPACE);
-	assert_non_null(strstr(text, "its disk is full"));
+	assert_non_null(strstr(text, "the member's disk is full"));
 }
 
 /* All members were replaced, one after the other, while it stayed with the same one. */

@@ -475,7 +475,7 @@ an_http_check_fails_on_garbage(void **state)
 
 	(void)state;
 	assert_int_equal(verdict.health, SYNOD_CRITICAL);
-	assert_string_equal(verdict.why, "the answer is not well-formed HTTP");
+	assert_string_equal(verdict.why, "malformed HTTP response");
 }
 
 static void
@@ -490,9 +490,9 @@ an_http_check_is_broken_off_at_its_timeout(void **state)
 
 	(void)state;
 	assert_int_equal(silent.health, SYNOD_CRITICAL);
-	assert_string_equal(silent.why, "no answer within 150 ms");
+	assert_string_equal(silent.why, "timed out after 150 ms");
 	assert_int_equal(slow.health, SYNOD_CRITICAL);
-	assert_string_equal(slow.why, "no answer within 150 ms");
+	assert_string_equal(slow.why, "timed out after 150 ms");
 }
 
 static void
@@ -543,7 +543,7 @@ a_name_that_nobody_knows_is_a_failure(void **state)
 	(void)state;
 	assert_int_equal(verdict.health, SYNOD_CRITICAL);
 	assert_ptr_equal(strstr(verdict.why, "the name nobody-x"), verdict.why);
-	assert_non_null(strstr(verdict.why, "is not known"));
+	assert_non_null(strstr(verdict.why, "cannot resolve host"));
 }
 
 /* ---- TCP ---- */
@@ -575,7 +575,7 @@ a_tcp_check_fails_when_nobody_listens(void **state)
 	snprintf(target, sizeof target, "127.0.0.1:%u", stub_closed_port());
 	verdict = first_verdict(&(struct synod_check){.kind = SYNOD_CHECK_TCP, .target = target});
 	assert_int_equal(verdict.health, SYNOD_CRITICAL);
-	assert_string_equal(verdict.why, "no connection: Connection refused");
+	assert_string_equal(verdict.why, "cannot connect: Connection refused");
 }
 
 /* A listener whose queue is full: the system answers no more connections. */
@@ -628,7 +628,7 @@ a_tcp_check_is_broken_off_at_its_timeout(void **state)
 		.kind = SYNOD_CHECK_TCP, .target = target, .timeout_ms = 150});
 	full_listener_close(&listener);
 	assert_int_equal(verdict.health, SYNOD_CRITICAL);
-	assert_string_equal(verdict.why, "no answer within 150 ms");
+	assert_string_equal(verdict.why, "timed out after 150 ms");
 }
 
 /* ---- commands ---- */
@@ -660,7 +660,7 @@ a_command_judges_by_its_exit_code_and_its_first_line(void **state)
 	         "exit code 0: \xc3\xa4\xe2\x82\xac\xf0\x9f\x98\x80"},
 		{"exit 0 3>&1; ", SYNOD_PASSING, "exit code 0"},
 		{"exec 3>/dev/null; echo 1 >&3; exit 0", SYNOD_PASSING, "exit code 0"},
-		{"kill 0", SYNOD_CRITICAL, "the command was killed with its group"},
+		{"kill 0", SYNOD_CRITICAL, "the command and its process group were killed"},
 	};
 
 	(void)state;
@@ -866,7 +866,7 @@ a_hanging_command_is_killed_with_its_children_at_its_timeout(void **state)
 		                                              .timeout_ms = timeout_ms,
 		                                              .interval_ms = FOREVER_MS});
 		assert_int_equal(verdict.health, SYNOD_CRITICAL);
-		snprintf(expected, sizeof expected, "no answer within %u ms", timeout_ms);
+		snprintf(expected, sizeof expected, "timed out after %u ms", timeout_ms);
 		assert_string_equal(verdict.why, expected);
 	} while (!file_is_there(scratch.file) && timeout_ms < PATIENCE_MS / 2);
 	pid = read_pid(scratch.file);
@@ -963,7 +963,7 @@ a_function_that_is_late_has_failed(void **state)
 
 	(void)state;
 	assert_int_equal(verdict.health, SYNOD_CRITICAL);
-	assert_string_equal(verdict.why, "no answer within 100 ms");
+	assert_string_equal(verdict.why, "timed out after 100 ms");
 }
 
 /* ---- together ---- */

@@ -100,34 +100,34 @@ static void
 what_is_no_record_is_malformed_and_named(void **state)
 {
 	(void)state;
-	assert_malformed("", "the record: not JSON");
-	assert_malformed("hello", "the record: not JSON");
-	assert_malformed("{" PLAIN "} x", "the record: not JSON");
-	assert_malformed("{" PLAIN, "the record: not JSON");
+	assert_malformed("", "the record: not valid JSON");
+	assert_malformed("hello", "the record: not valid JSON");
+	assert_malformed("{" PLAIN "} x", "the record: not valid JSON");
+	assert_malformed("{" PLAIN, "the record: not valid JSON");
 	assert_malformed("[1]", "the record: not a JSON object");
 	assert_malformed("null", "the record: not a JSON object");
 	assert_malformed("{\"port\":1}", "address: missing");
 	assert_malformed("{\"address\":\"h\"}", "port: missing");
-	assert_malformed("{\"address\":7,\"port\":1}", "address: not a text");
+	assert_malformed("{\"address\":7,\"port\":1}", "address: not a string");
 	assert_malformed("{\"address\":\"h:80\",\"port\":1}",
-	                 "address: neither a host name nor a number (without port)");
+	                 "address: not a host name or IP address (without a port)");
 	assert_malformed("{\"address\":\"h\",\"port\":\"1\"}", "port: not a number");
 	assert_malformed("{\"address\":\"h\",\"port\":0}", "port: not between 1 and 65535");
 	assert_malformed("{\"address\":\"h\",\"port\":65536}", "port: not between 1 and 65535");
 	assert_malformed("{\"address\":\"h\",\"port\":1e999}", "port: not between 1 and 65535");
-	assert_malformed("{\"address\":\"h\",\"port\":80.5}", "port: not a whole number");
-	assert_malformed("{" PLAIN ",\"port\":2}", "port: given twice");
+	assert_malformed("{\"address\":\"h\",\"port\":80.5}", "port: not an integer");
+	assert_malformed("{" PLAIN ",\"port\":2}", "port: duplicate field");
 	assert_malformed("{" PLAIN ",\"weight\":0}", "weight: not between 1 and 65535");
 	assert_malformed("{" PLAIN ",\"state\":\"fine\"}",
-	                 "state: none of passing, warning, starting, critical, draining");
-	assert_malformed("{" PLAIN ",\"zone\":1}", "zone: not a text");
-	assert_malformed("{" PLAIN ",\"version\":[]}", "version: not a text");
+	                 "state: must be passing, warning, starting, critical or draining");
+	assert_malformed("{" PLAIN ",\"zone\":1}", "zone: not a string");
+	assert_malformed("{" PLAIN ",\"version\":[]}", "version: not a string");
 	assert_malformed("{" PLAIN ",\"tags\":\"a\"}", "tags: not an array");
-	assert_malformed("{" PLAIN ",\"tags\":[1]}", "tags: one of them is not a text");
+	assert_malformed("{" PLAIN ",\"tags\":[1]}", "tags: an element is not a string");
 	assert_malformed("{" PLAIN ",\"metadata\":[]}", "metadata: not an object");
-	assert_malformed("{" PLAIN ",\"metadata\":{\"a\":1}}", "metadata: a value is not a text");
+	assert_malformed("{" PLAIN ",\"metadata\":{\"a\":1}}", "metadata: a value is not a string");
 	assert_malformed("{" PLAIN ",\"metadata\":{\"a\":\"1\",\"a\":\"2\"}}",
-	                 "metadata: a name is there twice");
+	                 "metadata: duplicate key");
 }
 
 static void
@@ -137,18 +137,18 @@ what_the_parser_would_let_pass_is_malformed(void **state)
 	static const char tail[] = "{" PLAIN "}\0{";
 
 	(void)state;
-	assert_malformed_bytes(NULL, 0, "the record: there is no data");
+	assert_malformed_bytes(NULL, 0, "the record: the node has no data");
 	assert_malformed_bytes(zero, sizeof zero - 1,
-	                       "the record: control characters, or nested too deeply");
+	                       "the record: contains control characters, or is nested too deeply");
 	assert_malformed_bytes(tail, sizeof tail - 1,
-	                       "the record: control characters, or nested too deeply");
+	                       "the record: contains control characters, or is nested too deeply");
 	assert_malformed("{" PLAIN ",\"zone\":\"a\\u0000b\"}",
-	                 "the record: control characters, or nested too deeply");
+	                 "the record: contains control characters, or is nested too deeply");
 	assert_malformed("{" PLAIN ",\"zone\":\"a\nb\"}",
-	                 "the record: control characters, or nested too deeply");
-	assert_malformed("{" PLAIN ",\"zone\":\"a\\nb\"}", "zone: control characters");
+	                 "the record: contains control characters, or is nested too deeply");
+	assert_malformed("{" PLAIN ",\"zone\":\"a\\nb\"}", "zone: contains control characters");
 	assert_malformed("{" PLAIN ",\"zone\":\"\xc0\x80\"}", "the record: not valid UTF-8");
-	assert_malformed("{" PLAIN ",\"zone\":\"\\ud800\"}", "the record: not JSON");
+	assert_malformed("{" PLAIN ",\"zone\":\"\\ud800\"}", "the record: not valid JSON");
 	record_release(read_well("{" PLAIN ",\"zone\":\"\\\\u0000\"}"));
 }
 
@@ -161,8 +161,9 @@ depth_and_size_are_bounded(void **state)
 	(void)state;
 	assert_non_null(text);
 	memset(text, '[', RECORD_SIZE_MAX + 1);
-	assert_malformed_bytes(text, 33, "the record: control characters, or nested too deeply");
-	assert_malformed_bytes(text, 32, "the record: not JSON");
+	assert_malformed_bytes(text, 33,
+	                       "the record: contains control characters, or is nested too deeply");
+	assert_malformed_bytes(text, 32, "the record: not valid JSON");
 	assert_malformed_bytes(text, RECORD_SIZE_MAX + 1, "the record: larger than 64 KiB");
 	memset(text, ' ', RECORD_SIZE_MAX + 1);
 	memcpy(text, "{" PLAIN "}", strlen("{" PLAIN "}"));
@@ -193,7 +194,7 @@ a_name_outside_of_the_grammar_is_malformed(void **state)
 
 	(void)state;
 	assert_int_equal(record_read("-a", FULL, strlen(FULL), &record, why), SYNOD_BAD_MESSAGE);
-	assert_string_equal(why, "id: not 1 to 63 of a-z A-Z 0-9 . _ -");
+	assert_string_equal(why, "id: must be 1 to 63 characters from a-z A-Z 0-9 . _ -");
 }
 
 static void

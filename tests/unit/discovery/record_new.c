@@ -157,7 +157,8 @@ what_is_wrong_is_named(void **state)
 
 	(void)state;
 	instance.id = "a/b";
-	assert_refused(instance, SYNOD_BAD_PATH, "id: not 1 to 63 of a-z A-Z 0-9 . _ -");
+	assert_refused(instance, SYNOD_BAD_PATH,
+	               "id: must be 1 to 63 characters from a-z A-Z 0-9 . _ -");
 	instance = plain();
 	instance.address = NULL;
 	assert_refused(instance, SYNOD_BAD_ARGUMENT, "address: missing");
@@ -169,24 +170,24 @@ what_is_wrong_is_named(void **state)
 	assert_refused(instance, SYNOD_BAD_ARGUMENT, "weight: not between 1 and 65535");
 	instance = plain();
 	instance.health = (enum synod_health)5;
-	assert_refused(instance, SYNOD_BAD_ARGUMENT, "state: no such health");
+	assert_refused(instance, SYNOD_BAD_ARGUMENT, "state: unknown health status");
 	instance = plain();
 	instance.zone = "\xff";
 	assert_refused(instance, SYNOD_BAD_ARGUMENT, "zone: not valid UTF-8");
 	instance = plain();
 	instance.version = "\xc2\x85";
-	assert_refused(instance, SYNOD_BAD_ARGUMENT, "version: control characters");
+	assert_refused(instance, SYNOD_BAD_ARGUMENT, "version: contains control characters");
 	instance = plain();
 	instance.tag_count = 1;
 	assert_refused(instance, SYNOD_BAD_ARGUMENT, "tags: missing");
 	instance.tags = tags;
-	assert_refused(instance, SYNOD_BAD_ARGUMENT, "tags: control characters");
+	assert_refused(instance, SYNOD_BAD_ARGUMENT, "tags: contains control characters");
 	tags[0] = "";
 	assert_refused(instance, SYNOD_BAD_ARGUMENT, "tags: empty");
 	instance = plain();
 	instance.metadata = twice;
 	instance.metadata_count = 2;
-	assert_refused(instance, SYNOD_BAD_ARGUMENT, "metadata: a name is there twice");
+	assert_refused(instance, SYNOD_BAD_ARGUMENT, "metadata: duplicate key");
 	instance.metadata_count = 65;
 	assert_refused(instance, SYNOD_BAD_ARGUMENT, "metadata: more than 64");
 	instance.metadata = absent;

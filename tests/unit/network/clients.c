@@ -549,7 +549,7 @@ refuses_a_client_of_another_cluster(void **state)
 
 	(void)state;
 	hello.cluster_id = (struct slice){other, CLUSTER_ID_SIZE};
-	refuse_hello(&hello, SYNOD_WRONG_CLUSTER, "different clusters");
+	refuse_hello(&hello, SYNOD_WRONG_CLUSTER, "cluster id mismatch");
 }
 
 static void

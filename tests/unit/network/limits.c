@@ -66,12 +66,12 @@ a_user_has_one_limit_wherever_he_comes_from(void **state)
 	assert_true(payers_take(&first, LIMIT_SESSIONS, why));
 	assert_true(payers_take(&second, LIMIT_SESSIONS, why));
 	assert_false(payers_take(&second, LIMIT_SESSIONS, why));
-	assert_string_equal(why,
-	                    "user ann may have 2 sessions opened at this member (limit_sessions)");
+	assert_string_equal(
+		why, "user ann is limited to 2 sessions opened at this member (limit_sessions)");
 	assert_true(payers_take(&other, LIMIT_SESSIONS, why));
 	/* What was refused has cost the address nothing: it has two. */
 	assert_false(payers_take(&other, LIMIT_SESSIONS, why));
-	assert_non_null(strstr(why, "address 10.0.0.2 may have 2 "));
+	assert_non_null(strstr(why, "address 10.0.0.2 is limited to 2 "));
 	payers_give(&first, LIMIT_SESSIONS);
 	payers_give(&other, LIMIT_SESSIONS);
 	assert_true(payers_take(&second, LIMIT_SESSIONS, why));
@@ -114,8 +114,8 @@ requests_are_paid_for_with_time(void **state)
 	for (unsigned i = 0; i < 100; i++)
 		assert_true(payers_ask(&payers, 5000, why));
 	assert_false(payers_ask(&payers, 5000, why));
-	assert_string_equal(why,
-	                    "address 10.0.0.1 may have 100 requests per second (limit_requests)");
+	assert_string_equal(
+		why, "address 10.0.0.1 is limited to 100 requests per second (limit_requests)");
 	for (uint64_t ms = 5000; ms < 6000; ms++) {
 		bool is_taken = payers_ask(&payers, ms, why);
 

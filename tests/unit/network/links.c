@@ -461,7 +461,7 @@ refuses_another_cluster(void **state)
 	visitors_cluster[3] ^= 1;
 	visit();
 	visitor_say_hello(&visitor, &hello);
-	expect_refusal(SYNOD_WRONG_CLUSTER, "different clusters");
+	expect_refusal(SYNOD_WRONG_CLUSTER, "cluster id mismatch");
 }
 
 static void
@@ -473,7 +473,7 @@ refuses_a_member_without_a_cluster(void **state)
 	hello.cluster_id = (struct slice){NULL, 0};
 	visit();
 	visitor_say_hello(&visitor, &hello);
-	expect_refusal(SYNOD_WRONG_CLUSTER, "different clusters");
+	expect_refusal(SYNOD_WRONG_CLUSTER, "cluster id mismatch");
 }
 
 /* Members enter an epoch one after the other, and have to speak meanwhile. */
@@ -557,7 +557,7 @@ refuses_a_malformed_greeting(void **state)
 	(void)state;
 	visit();
 	visitor_say_frame(&visitor, FRAME_HELLO, slice_of("\x93\x01"));
-	expect_refusal(SYNOD_BAD_MESSAGE, "greeting is malformed");
+	expect_refusal(SYNOD_BAD_MESSAGE, "malformed handshake");
 }
 
 static void

@@ -132,7 +132,7 @@ refuses_a_key_that_others_can_read_and_says_what_mends_it(void **state)
 	(void)state;
 	assert_int_equal(0, chmod(certificates_path("b.key"), 0644));
 	assert_int_equal(SYNOD_BAD_CONFIG, load("b.crt", "b.key", NULL));
-	assert_says("others can read this key");
+	assert_says("readable by other users");
 	snprintf(command, sizeof command, "%s", strstr(why, "chmod 600 "));
 	assert_int_equal(0, system(command));
 	assert_int_equal(SYNOD_OK, load("b.crt", "b.key", NULL));
@@ -160,11 +160,11 @@ says_what_else_is_wrong_with_a_file(void **state)
 	assert_int_equal(SYNOD_IO, load("missing.crt", "a.key", NULL));
 	assert_says("missing.crt: No such file");
 	assert_int_equal(SYNOD_BAD_CONFIG, load("a.crt", "b.key", NULL));
-	assert_says("belongs to another key than that in ");
+	assert_says("does not match the key in ");
 	assert_int_equal(SYNOD_BAD_CONFIG, load("a.key", "a.key", NULL));
-	assert_says("there is no certificate in it");
+	assert_says("the file contains no certificate");
 	assert_int_equal(SYNOD_BAD_CONFIG, load("a.crt", "a.crt", NULL));
-	assert_says("there is no private key in it");
+	assert_says("the file contains no private key");
 	run("openssl x509 -in %s -outform DER -out %s", certificates_path("a.crt"),
 	    certificates_path("a.der"));
 	assert_int_equal(SYNOD_BAD_CONFIG, load("a.der", "a.key", NULL));
@@ -174,7 +174,7 @@ says_what_else_is_wrong_with_a_file(void **state)
 	assert_int_equal(SYNOD_BAD_CONFIG, load("damaged.crt", "a.key", NULL));
 	certificates_write("empty.crt", "", 0);
 	assert_int_equal(SYNOD_BAD_CONFIG, load("a.crt", "a.key", "empty.crt"));
-	assert_says("there is no certificate in it");
+	assert_says("the file contains no certificate");
 	assert_int_equal(SYNOD_BAD_CONFIG, load("a.crt", "a.key", "."));
 	assert_says("not a regular file");
 	buffer_fini(&text);
@@ -215,7 +215,7 @@ reads_files_that_have_changed_and_keeps_the_old_ones_if_they_are_wrong(void **st
 	assert_false(tls_is_outdated(tls)); /* told once */
 	certificates_make("c", order_of("c", -2 * DAY_S, -DAY_S), "members");
 	assert_int_equal(SYNOD_BAD_CONFIG, tls_reload(tls, why));
-	assert_says("this certificate ended on ");
+	assert_says("this certificate expired on ");
 	assert_int_equal(longer.end_s, tls_end_s(tls));
 	tls_release(tls);
 }

@@ -118,7 +118,7 @@ static void
 says_that_an_interface_is_not_there(void **state)
 {
 	(void)state;
-	assert_closes_because("[fe80::1%nope]:7400", "this machine does not have that interface");
+	assert_closes_because("[fe80::1%nope]:7400", "this host has no such network interface");
 }
 
 static void

@@ -321,7 +321,7 @@ whoever_speaks_plain_text_to_a_port_for_tls_is_told_so(void **state)
 	meet(&meeting, server_for_clients(), NULL);
 	assert_true(fake_world_run_until(world, &meeting.accepted.is_closed, WAIT_MS));
 	assert_true(fake_world_run_until(world, &meeting.dialled.is_closed, WAIT_MS));
-	assert_non_null(strstr(meeting.accepted.reason, "it speaks plain text"));
+	assert_non_null(strstr(meeting.accepted.reason, "the peer does not use TLS"));
 	assert_int_equal(SYNOD_OK, frame_parse((struct slice){(uint8_t *)meeting.dialled.text,
 	                                                      meeting.dialled.size},
 	                                       FRAME_CLIENT_MAX, &frame, &used));
@@ -344,7 +344,7 @@ whoever_speaks_tls_to_a_port_for_plain_text_is_told_so(void **state)
 	stream_flush(meeting.accepted.stream);
 	assert_true(fake_world_run_until(world, &meeting.dialled.is_closed, WAIT_MS));
 	assert_int_equal(SYNOD_UNTRUSTED, meeting.dialled.error);
-	assert_non_null(strstr(meeting.dialled.reason, "it speaks plain text"));
+	assert_non_null(strstr(meeting.dialled.reason, "the peer does not use TLS"));
 	buffer_fini(&refusal);
 	part(&meeting);
 }
@@ -384,14 +384,13 @@ a_certificate_must_be_in_its_time(void **state)
 	(void)state;
 	assert_refused(certificates_use("a", "members", NULL),
 	               with_dates("late", -2 * DAY_S, -DAY_S, TLS_USE_CLIENT, "members"),
-	               "its certificate ended on ", "has ended, or not begun yet");
+	               "the peer's certificate expired on ", "has expired or is not yet valid");
 	assert_refused(certificates_use("a", "members", NULL),
 	               with_dates("early", DAY_S / 2, DAY_S, TLS_USE_CLIENT, "members"),
-	               "is the clock of one of the two machines wrong?",
-	               "has ended, or not begun yet");
+	               "check the clocks of both hosts", "has expired or is not yet valid");
 	assert_refused(with_dates("late", -2 * DAY_S, -DAY_S, TLS_USE_MEMBER, "members"),
-	               certificates_use("b", "members", NULL), "has ended, or not begun yet",
-	               "its certificate ended on ");
+	               certificates_use("b", "members", NULL), "has expired or is not yet valid",
+	               "the peer's certificate expired on ");
 }
 
 static void
@@ -400,15 +399,15 @@ a_certificate_must_come_from_the_authority(void **state)
 	(void)state;
 	assert_refused(certificates_use("a", "members", NULL),
 	               certificates_use("ann", "members", NULL),
-	               "comes from \"clients of a test\", which is not among the authorities",
-	               "comes from an authority that it does not trust");
+	               "is issued by \"clients of a test\", which is not a trusted CA",
+	               "does not trust the CA of the local certificate");
 	assert_refused(certificates_use("a", "members", NULL),
 	               with_dates("self", -DAY_S, DAY_S, TLS_USE_CLIENT, NULL),
-	               "which is not among the authorities",
-	               "comes from an authority that it does not trust");
+	               "which is not a trusted CA",
+	               "does not trust the CA of the local certificate");
 	assert_refused(certificates_use("a", "members", NULL),
-	               certificates_use(NULL, "members", NULL), "it shows no certificate",
-	               "it wants a certificate, and this side has none");
+	               certificates_use(NULL, "members", NULL), "the peer sent no certificate",
+	               "the peer requires a client certificate, and none is configured");
 }
 
 /* Even if one authority vouches for both. */
@@ -417,8 +416,8 @@ a_clients_certificate_is_none_for_a_member(void **state)
 {
 	(void)state;
 	assert_refused(with_dates("pretender", -DAY_S, DAY_S, TLS_USE_CLIENT, "members"),
-	               certificates_use("b", "members", NULL), "not made for this use",
-	               "its certificate is not made for this use");
+	               certificates_use("b", "members", NULL), "has the wrong key usage",
+	               "the peer's certificate has the wrong key usage");
 }
 
 static void
@@ -435,7 +434,7 @@ who_is_dialled_must_have_a_certificate_for_that_address(void **state)
 	certificates_make("elsewhere", order, "members");
 	assert_refused(certificates_use("elsewhere", "members", NULL),
 	               certificates_use("b", "members", NULL), "this side",
-	               "its certificate is for elsewhere.example, 10.0.0.1, and not for this");
+	               "the peer's certificate is for elsewhere.example, 10.0.0.1, not for this");
 }
 
 /* What was found good for nobody in particular is not good for everybody. */
@@ -463,7 +462,7 @@ a_certificate_that_is_known_is_still_for_its_own_address_only(void **state)
 	}
 	is_host_checked = true;
 	assert_refused(certificates_use("elsewhere", "members", NULL), client, "this side",
-	               "its certificate is for elsewhere.example, and not for this");
+	               "the peer's certificate is for elsewhere.example, not for this");
 }
 
 static void
@@ -488,8 +487,7 @@ a_revoked_certificate_is_refused_and_its_connections_end(void **state)
 	assert_true(fake_world_run_until(world, &meeting.accepted.is_closed, WAIT_MS));
 	part(&meeting);
 	assert_refused(server, certificates_use("ann", "members", NULL),
-	               "its certificate is revoked",
-	               "the certificate shown by this side is revoked");
+	               "the peer's certificate is revoked", "the local certificate is revoked");
 }
 
 /* The HTTP gateway reviews its streams only now and then. */
