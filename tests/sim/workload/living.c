@@ -251,7 +251,8 @@ open_handle(struct living_client *client)
 {
 	struct host *host = client->host;
 	struct world *world = host->world;
-	struct environment environment = {&host->place.transport, &host->clock, ACTOR_MANUAL};
+	struct environment environment = {
+		.transport = &host->place.transport, .clock = &host->clock, .mode = ACTOR_MANUAL};
 	struct synod_hook_options hook = {.on_time = on_time, .context = client};
 	char endpoints[ENDPOINTS_SIZE] = "";
 	struct synod_login login;

@@ -389,7 +389,8 @@ workload_start(struct host *host)
 {
 	struct world *world = host->world;
 	struct client *client = &world->workload->clients[host->index - MEMBERS_LIMIT];
-	struct environment environment = {&host->place.transport, &host->clock, ACTOR_MANUAL};
+	struct environment environment = {
+		.transport = &host->place.transport, .clock = &host->clock, .mode = ACTOR_MANUAL};
 	char endpoints[ENDPOINTS_SIZE] = "";
 	struct synod_options options = {
 		.endpoints = endpoints,
