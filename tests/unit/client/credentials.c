@@ -58,7 +58,7 @@ says_which_line_is_wrong(void **state)
 	assert_int_equal(SYNOD_BAD_CONFIG,
 	                 credentials_parse((struct slice){(const uint8_t *)"key=\0", 6}, "",
 	                                   &credentials, why));
-	assert_non_null(strstr(why, "zero byte"));
+	assert_non_null(strstr(why, "NUL byte"));
 	memset(text, 'x', 5999);
 	memcpy(text, "key=", 4);
 	assert_refused(text, "the value is too long");

@@ -123,7 +123,8 @@ tells_whom_it_is_connected_with_and_why_it_left(void **state)
 	assert_true(was_told(" opened, timeout "));
 	fake_member_drop_all(setting->members[0]);
 	fake_world_run_for(setting->world, 1000);
-	assert_true(was_told_of_member("left", ": the member closed the connection\n"));
+	assert_true(
+		was_told_of_member("disconnected from", ": the member closed the connection\n"));
 	assert_true(was_told_of_member("suspended", " CLOSED: the member closed the connection\n"));
 }
 

@@ -542,8 +542,7 @@ a_name_that_nobody_knows_is_a_failure(void **state)
 
 	(void)state;
 	assert_int_equal(verdict.health, SYNOD_CRITICAL);
-	assert_ptr_equal(strstr(verdict.why, "the name nobody-x"), verdict.why);
-	assert_non_null(strstr(verdict.why, "cannot resolve host"));
+	assert_ptr_equal(strstr(verdict.why, "cannot resolve host nobody-x"), verdict.why);
 }
 
 /* ---- TCP ---- */

@@ -70,7 +70,7 @@ refuses_what_is_no_url_and_says_why(void **state)
 		{"http://u:p@a.example/", "password"},
 		{"http://a.example/x y", "space"},
 		{"http://a.example/x\r\nHost: b", "space"},
-		{"http://a.example/\xc3\xa4", "beyond"},
+		{"http://a.example/\xc3\xa4", "non-ASCII"},
 	};
 	struct http_url url;
 	const char *why;

@@ -466,7 +466,7 @@ refuses_who_does_not_greet_in_time(void **state)
 	run_until(clients_count(service.clients) == 1);
 	assert_int_equal(0, visitor.refusal);
 	service.skipped_ms = HELLO_TIMEOUT_MS + 1000;
-	expect_refusal(&visitor, SYNOD_TIMEOUT, "in time");
+	expect_refusal(&visitor, SYNOD_TIMEOUT, "handshake timed out");
 	assert_int_equal(0, service.gone_count);
 }
 
@@ -602,7 +602,7 @@ refuses_a_frame_larger_than_any_request(void **state)
 	(void)state;
 	enter(&visitor);
 	visitor_say(&visitor, (struct slice){header, sizeof header});
-	expect_refusal(&visitor, SYNOD_TOO_LARGE, "larger");
+	expect_refusal(&visitor, SYNOD_TOO_LARGE, "exceeds the size limit");
 }
 
 static void

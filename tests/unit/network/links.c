@@ -612,7 +612,7 @@ refuses_who_does_not_greet_in_time(void **state)
 		visitor_run(&visitor);
 		usleep(1000);
 	}
-	expect_refusal(SYNOD_TIMEOUT, "in time");
+	expect_refusal(SYNOD_TIMEOUT, "handshake timed out");
 }
 
 static void

@@ -433,7 +433,7 @@ who_is_dialled_must_have_a_certificate_for_that_address(void **state)
 	(void)certificates_path("");
 	certificates_make("elsewhere", order, "members");
 	assert_refused(certificates_use("elsewhere", "members", NULL),
-	               certificates_use("b", "members", NULL), "this side",
+	               certificates_use("b", "members", NULL), "the local certificate",
 	               "the peer's certificate is for elsewhere.example, 10.0.0.1, not for this");
 }
 
@@ -461,7 +461,8 @@ a_certificate_that_is_known_is_still_for_its_own_address_only(void **state)
 		part(&meeting);
 	}
 	is_host_checked = true;
-	assert_refused(certificates_use("elsewhere", "members", NULL), client, "this side",
+	assert_refused(certificates_use("elsewhere", "members", NULL), client,
+	               "the local certificate",
 	               "the peer's certificate is for elsewhere.example, not for this");
 }
 
