@@ -79,7 +79,7 @@ synod access enable
 refuses "log in first" synod get /app/config
 refuses "DENIED" synod status
 refuses "wrong user or password" env SYNOD_USER=ann SYNOD_PASSWORD='wrong horse' synod get /app/config
-refuses "there is a user without a password" env SYNOD_USER=ann synod get /app/config
+refuses "a user is set without a password" env SYNOD_USER=ann synod get /app/config
 [ "$("${as_ann[@]}" get /secret)" = red ]
 vera=(env SYNOD_USER=вера SYNOD_PASSWORD='пароль из слов' synod)
 [ "$("${vera[@]}" get /app/config)" = blue ]

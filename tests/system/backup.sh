@@ -99,7 +99,7 @@ grep -q 'File too large' "$out/full" || fail "$(cat "$out/full")"
 backup_to_small_disk() {
 	mount -t tmpfs -o size=2m none "$out/small" || return 0
 	! "$SYNOD_BIN/synod" backup "$out/small/cut" 2>"$out/full" || return
-	grep -q 'No space left' "$out/full" && grep -q 'free some space' "$out/full" && [ -z "$(ls -A "$out/small")" ]
+	grep -q 'No space left' "$out/full" && grep -q 'free some disk space' "$out/full" && [ -z "$(ls -A "$out/small")" ]
 }
 mkdir "$out/small"
 export out

@@ -74,26 +74,26 @@ check() {
 
 accepted() {
 	check "$@" -n >check.out 2>&1
-	! has check.out 'refuse this member' || fail "$(cat check.out)"
+	! has check.out 'reject this member' || fail "$(cat check.out)"
 }
 
 set -x
-# A member does not start if a client certificate could pass for a member's.
+# A member does not start if a client certificate could be accepted as a member's.
 cat members.crt clients.crt root.crt >bundle
 denied '"members" in tls_members .* is also in tls_clients' check members.crt members.crt -n
-denied '"root" in tls_members .* is above "clients"' check root.crt clients.crt -n
-denied '"root" in tls_members .* is above "clients"' check root.crt teams.chain -n
-denied 'could pass for a member' check bundle clients.crt -n
-denied 'could pass for a member' check root.crt clients.chain
+denied '"root" in tls_members .* is an issuer of "clients"' check root.crt clients.crt -n
+denied '"root" in tls_members .* is an issuer of "clients"' check root.crt teams.chain -n
+denied 'could be accepted as a member' check bundle clients.crt -n
+denied 'could be accepted as a member' check root.crt clients.chain
 [ ! -e unused ]
 accepted members.crt clients.crt
 accepted members.chain root.crt
-check printers.chain clients.chain -n 2>&1 | grep 'refuse this member: its certificate comes from "members"'
+check printers.chain clients.chain -n 2>&1 | grep 'reject this member: the peer.s certificate is issued by "members"'
 
 # A client certificate with a member's name does not join the ensemble.
 start a a --http "$http"
 start b client-b
-until_true has a.log 'no trust between members: its certificate comes from "clients"'
+until_true has a.log 'TLS handshake with a member failed: the peer.s certificate is issued by "clients"'
 member_kill b
 start b b
 as boss put -q /private value
@@ -103,7 +103,7 @@ denied DENIED as ann get /private
 as ann --json access check / | grep '"Änn"'
 denied DENIED as client-b get /private
 denied DENIED as of-root get /private
-denied 'authority that it does not trust' as printer get /private
+denied 'does not trust the CA of the local certificate' as printer get /private
 [ "$(as a get /private)" = value ]
 web() { curl -s --noproxy '*' -m 60 -o /dev/null -w '%{http_code}' --cacert root.crt --cert "$1.chain" --key "$1.key" "https://$http$2"; }
 [ "$(web boss /v1/tree/private)" = 200 ]
@@ -112,15 +112,15 @@ web() { curl -s --noproxy '*' -m 60 -o /dev/null -w '%{http_code}' --cacert root
 
 # A reload that would mix the CAs is refused.
 cp root.crt new && mv new trusted-members
-until_true has a.log 'the certificates stay as they were: a client certificate could pass'
+until_true has a.log 'keeping the old ones: a client certificate could be accepted'
 denied DENIED as ann get /private
 [ "$(as boss get /private)" = value ]
 
 # A CA that expires soon is reported, although all other certificates last longer.
 cp members.crt new && mv new trusted-members
 cat clients.crt short.crt >new && mv new trusted-clients
-until_true has a.log 'warning .*the CA certificate "short" in tls_clients ends in 2 days'
-denied 'CA certificate "short" in tls_clients ends in 2 days' as boss doctor -q
+until_true has a.log 'warning .*the CA certificate "short" in tls_clients expires in 2 days'
+denied 'CA certificate "short" in tls_clients expires in 2 days' as boss doctor -q
 ends=$(as boss --json status | grep -o '"certificate_ends":[0-9]*' | head -n 1)
 [ "${ends#*:}" -le $(($(date +%s) + 3 * 86400)) ]
 as brief doctor -q >doctor.out 2>&1 || true

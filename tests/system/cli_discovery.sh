@@ -435,7 +435,7 @@ bad_input() {
 	refuses 2 '1 to 100' run --service web --port 80 --brake 101 -- true
 	refuses 2 'is not NAME=VALUE' run --service web --port 80 --meta x -- true
 	refuses 2 'no name before' run --service web --port 80 --meta =x -- true
-	refuses 2 'there twice' run --service web --port 80 --meta x=1 --meta x=2 -- true
+	refuses 2 'duplicate key' run --service web --port 80 --meta x=1 --meta x=2 -- true
 	refuses 2 'tags: empty' run --service web --port 80 --tag= -- true
 	mapfile -t many < <(printf -- '--tag=t%d\n' {1..65})
 	refuses 2 'more than 64 times' run --service web --port 80 "${many[@]}" -- true

@@ -27,7 +27,7 @@ nobody_there() {
 	unreached "$port"
 	synod -v -e "127.0.0.1:$port,$ENDPOINTS" put /verbose 1 2>"$out/verbose"
 	has "$out/verbose" "^synod: connected to $ENDPOINTS\$"
-	has "$out/verbose" '^synod: session [0-9]* has begun'
+	has "$out/verbose" '^synod: session [0-9]* opened'
 }
 
 # Whatever the command, it names whom it could not reach, and why; and nobody is said to hold a lock.
@@ -44,7 +44,7 @@ unreached() {
 	exits 7 synod -e "127.0.0.1:$1" status >"$out/unreached"
 	has "$out/unreached" '^no member can be reached: start .synodd'
 	SYNOD_PASSWORD=wrong exits 7 synod --user nobody --timeout 60 status >"$out/refused"
-	has "$out/refused" '^all members rejected this client: check both'
+	has "$out/refused" '^all members rejected this client: check the user name and password'
 }
 
 guesses() {

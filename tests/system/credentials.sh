@@ -24,12 +24,12 @@ synod init "$base/e" --member "a=127.0.0.1:$(free_port)" >"$base/steps"
 
 client() { says "$1" "$base/e/admin/credentials" "$2" synod --credentials "$base/e/admin/changed" get /; }
 client 'admin/none.key: No such file' 's/admin.key/none.key/'
-client 'belongs to another key' 's/admin.crt/members.crt/'
+client 'does not match the key' 's/admin.crt/members.crt/'
 client 'synod: endpoints in the credentials file: an address is missing' 's/^endpoints = /&,/'
-client 'line 3: there is no =' 's/^authority =/authority/'
+client 'line 3: missing .=.' 's/^authority =/authority/'
 client 'synod: access key: ' '1iaccess_key = none'
 client 'use access.key from the data directory' '1iaccess_key = none'
-client 'changed: the file of the credentials has no settings' '/=/d'
+client 'changed: the credentials file has no settings' '/=/d'
 
 # Files with CR line ends work: the client gets as far as the member, which is not running.
 cp -r "$base/e/admin" "$base/cr"
@@ -44,22 +44,22 @@ ln -s "$base/linked.crt" "$base/e/a/members.crt"
 [ -L "$base/e/a/members.crt" ]
 cmp "$base/linked.crt" "$base/e/authority/members.crt"
 ! cmp -s "$base/linked.crt" <(tr '\r' '\n' <"$base/cr/members.crt") || fail "the CA was not renewed"
-[ "$("$SYNOD_BIN/synodd" -n -f "$base/e/a/synod.conf" 2>&1 | grep -c 'refuse this member')" = 0 ]
+[ "$("$SYNOD_BIN/synodd" -n -f "$base/e/a/synod.conf" 2>&1 | grep -c 'reject this member')" = 0 ]
 synod cert ls --dir "$base/e" | grep '^authority/clients  *authority '
 synod cert renew --dir "$base/e" 2>&1 | grep 'nothing to renew'
 
 member() { says "$1" "$base/e/a/synod.conf" "$2" "$SYNOD_BIN/synodd" -n -f "$base/e/a/changed"; }
 "$SYNOD_BIN/synodd" -n -f "$base/e/a/synod.conf"
 member 'a/none.key: No such file' 's/a.key/none.key/'
-member 'belongs to another key' 's/"a.crt"/"members.crt"/'
-member 'there is no private key in it' '/^tls_key/d'
+member 'does not match the key' 's/"a.crt"/"members.crt"/'
+member 'the file contains no private key' '/^tls_key/d'
 member 'owner "everyone": this name means somebody else' 's/^owner = .*/owner = "everyone"/'
 chmod 644 "$base/e/a/a.key"
-member "mend it with: chmod 600 $base/e/a/a.key" ''
+member "run: chmod 600 $base/e/a/a.key" ''
 
 # Nobody shuts himself out by mistake.
 export SYNOD_CREDENTIALS=$base/e/admin/credentials
 says 'your own certificate' "$SYNOD_CREDENTIALS" '' synod cert revoke admin --dir "$base/e"
 
 # A token of somebody else than the user that is named: nobody acts as whom he does not mean.
-says 'a token says whose it is' "$SYNOD_CREDENTIALS" '' env SYNOD_USER=ann SYNOD_TOKEN=bobs "$SYNOD_BIN/synod" get /
+says 'both a token and a user are set' "$SYNOD_CREDENTIALS" '' env SYNOD_USER=ann SYNOD_TOKEN=bobs "$SYNOD_BIN/synod" get /

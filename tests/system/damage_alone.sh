@@ -40,7 +40,7 @@ MEMBER_OPTIONS=()
 member_start a
 ensemble_agrees 30 || fail "it does not start: $(tail -n 5 "$log")"
 synod --timeout 3 get /data/hurt >"$ENSEMBLE_DIR/got" 2>"$ENSEMBLE_DIR/why" && fail "it was answered with damage"
-grep -q 'stored data is damaged' "$ENSEMBLE_DIR/why" || fail "it does not say why: $(cat "$ENSEMBLE_DIR/why")"
+grep -q 'stored data is corrupt' "$ENSEMBLE_DIR/why" || fail "it does not say why: $(cat "$ENSEMBLE_DIR/why")"
 until_true has "$log" 'the data of node /data/hurt is damaged'
 [ "$(synod get /other/50)" = "$filler" ] || fail "/other/50 is not served"
 synod set /other/50 later >/dev/null || fail "/other/50 cannot be written"

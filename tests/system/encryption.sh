@@ -55,7 +55,7 @@ synod status --wait 30
 
 # A configuration that names the certificate of another member.
 sed 's/"a\.\(crt\|key\)"/"..\/b\/b.\1"/' "$place/a/synod.conf" >"$place/a/wrong.conf"
-synodd -f "$place/a/wrong.conf" -n 2>&1 | grep -q 'b\.crt is for "b": other members refuse "a"'
+synodd -f "$place/a/wrong.conf" -n 2>&1 | grep -q 'b\.crt is issued to "b": other members will reject it for member "a"'
 [ "$(synodd -f "$place/a/synod.conf" -n 2>&1)" = "configuration is valid" ]
 
 # Another client; and whoever has no certificate, or speaks plain text.
@@ -73,28 +73,28 @@ synod --credentials "$place/Мария Кюри/credentials" get /hello
 	run --service web --port 80 -- sh -c 'cd / && synod get /hello')
 refuses "means somebody else" synod cert issue everyone --dir "$place"
 plain() { env -u SYNOD_CREDENTIALS "$SYNOD_BIN/synod" -e "${members##*=}" "$@"; }
-refuses "no common protocol: ${members##*=}: the member refused the connection: this port takes TLS only" plain get /hello
-until_true log_has c "it speaks plain text"
+refuses "protocol mismatch: ${members##*=}: the member refused the connection: this port requires TLS" plain get /hello
+until_true log_has c "the peer does not use TLS"
 
-refuses "it wants a certificate" env SYNOD_CREDENTIALS= SYNOD_AUTHORITY="$place/ann/members.crt" \
+refuses "the peer requires a client certificate" env SYNOD_CREDENTIALS= SYNOD_AUTHORITY="$place/ann/members.crt" \
 	"$SYNOD_BIN/synod" -e "${members##*=}" get /hello
 
 # Certificates of another ensemble, either way round; one that was for members; one that has ended.
 synod init "$base/other" --member "a=127.0.0.1:$(free_port)" >"$out/other"
-refuses "there is a password without a user" env SYNOD_PASSWORD=secret synod get /hello
-refuses "not among the authorities" synod --credentials "$base/other/admin/credentials" -e "${members##*=}" get /hello
-refuses "comes from an authority that it does not trust" env SYNOD_CERTIFICATE="$base/other/admin/admin.crt" \
+refuses "a password is set without a user" env SYNOD_PASSWORD=secret synod get /hello
+refuses "which is not a trusted CA" synod --credentials "$base/other/admin/credentials" -e "${members##*=}" get /hello
+refuses "does not trust the CA of the local certificate" env SYNOD_CERTIFICATE="$base/other/admin/admin.crt" \
 	SYNOD_KEY="$base/other/admin/admin.key" "$SYNOD_BIN/synod" get /hello
 
 # A client's certificate makes no member, nor does that of another member.
 kill "${MEMBER_PID[b]}"
 wait "${MEMBER_PID[b]}"
 member_up b --tls-certificate "$place/ann/ann.crt" --tls-key "$place/ann/ann.key"
-until_true log_has a "no trust between members: its certificate"
+until_true log_has a "TLS handshake with a member failed: the peer's certificate"
 kill "${MEMBER_PID[b]}"
 wait "${MEMBER_PID[b]}" || true
 member_up b --tls-certificate "$place/c/c.crt" --tls-key "$place/c/c.key"
-until_true log_has a "a certificate for 'c' is not one for member 'b'"
+until_true log_has a "certificate is for 'c', but it identifies itself as member 'b'"
 kill "${MEMBER_PID[b]}"
 wait "${MEMBER_PID[b]}" || true
 member_up b
@@ -119,7 +119,7 @@ for _ in 1 2 3; do
 	sleep 0.5
 done
 [ "$before" != "$(synod cert show "$place/a/a.crt")" ]
-for name in a b c; do until_true log_has "$name" "read the certificates again"; done
+for name in a b c; do until_true log_has "$name" "reloaded the certificates"; done
 kill -HUP "${MEMBER_PID[a]}"
 wait "$load"
 unset "MEMBER_PID[load]"
@@ -128,8 +128,8 @@ synod status --wait 30
 
 # One that ends soon is spoken of, and `renew` without a name finds it.
 synod cert renew a --dir "$place" --days 10
-until_true log_has a "this member's certificate ends in"
-synod --timeout 30 status | grep "a: this member's certificate ends in"
+until_true log_has a "this member's certificate expires in"
+synod --timeout 30 status | grep "a: this member's certificate expires in"
 [ "$(synod cert renew --dir "$place")" = "$place/a/a.crt" ]
 
 # A member that moves needs one for its new address; a client has none.
@@ -169,7 +169,7 @@ MEMBER_PID[watcher]=$!
 synod stat "$(cat "$out/revoked")" >/dev/null
 refused_ann() {
 	! synod --credentials "$place/ann/credentials" get /hello >"$out/refused" 2>&1 &&
-		grep -q "the certificate shown by this side is revoked" "$out/refused"
+		grep -q "the local certificate is revoked" "$out/refused"
 }
 until_true refused_ann
 until_true grep -q "revoked" "$out/watch"

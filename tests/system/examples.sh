@@ -43,7 +43,7 @@ echo "quickstart: what the comments say"
 echo "python: what the comments say"
 SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=client/python "${SYNOD_PYTHON[@]}" -B examples/quickstart.py >"$out/python"
 expect python 'token [0-9]'
-expect python 'the node exists already'
+expect python 'the node already exists'
 
 echo "lock: two shops sell ten pieces, and no more"
 run shop1 "$SYNOD_BIN/examples/lock" 8

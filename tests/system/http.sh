@@ -82,7 +82,7 @@ grep -q "cannot listen for HTTP on $http" "$ENSEMBLE_DIR/other.log"
 
 # Whoever asks at the wrong port is told so.
 synod -e "$http" get /a 2>"$ENSEMBLE_DIR/wrong-port" && fail "HTTP was taken for the port for clients"
-grep -q "HTTP is spoken there: members have another port" "$ENSEMBLE_DIR/wrong-port"
+grep -q "this is an HTTP port: use the member's client port" "$ENSEMBLE_DIR/wrong-port"
 
 # Without a quorum nothing is ready, and everybody is told why.
 member_kill b

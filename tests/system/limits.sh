@@ -49,7 +49,7 @@ member_stop a
 # Sessions; and a user who may have fewer.
 start --limit-sessions 50
 until_true synod put -pq /synod/access/limits/ann 'session=2'
-until_true grep -q "the limits of ann count for nothing" "$base/a.log"
+until_true grep -q "ignoring the invalid limits of user ann" "$base/a.log"
 until_true synod put -pq /synod/access/limits/admin 'sessions=2'
 holds one
 holds two

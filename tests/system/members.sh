@@ -47,8 +47,8 @@ until_true synod member list # and then the level has risen
 address=127.0.0.1:$(free_port)
 synod cert issue --member "d=127.0.0.1:$(free_port)" --dir "$ENSEMBLE_PKI" >/dev/null || fail "no certificate"
 command=$(synod member add d "$address") || fail "not added"
-refused 4 'another member has this' synod member add a "127.0.0.1:$(free_port)"
-refused 4 'another member has this' synod member add e "$address"
+refused 4 'another member already has this' synod member add a "127.0.0.1:$(free_port)"
+refused 4 'another member already has this' synod member add e "$address"
 client=${MEMBER_CLIENTS[a]}
 refused 4 'client address of an existing member' synod member add e "$client"
 refused 4 'client address of an existing member' synod member move b "$client"
@@ -56,7 +56,7 @@ refused 2 'its address must be HOST:PORT' synod member add e 127.0.0.1
 refused 2 'member --help' synod member add e 0.0.0.0:7401
 refused 2 'applies only to .member add' synod member remove c --learner
 refused 1 'synod member add' joins wrong --token 0123456789abcdef0123456789abcdef
-refused 1 'no member of this name' joins wrong --name nobody
+refused 1 'no member with this name' joins wrong --name nobody
 refused 2 'exclude each other' joins wrong --peers a=127.0.0.1:1
 member_join d "$command"
 until_true is_in_state d voter
@@ -101,7 +101,7 @@ case $code:$(<"$ENSEMBLE_DIR/promoted") in
 4:*'canceled this one'* | 3:*) ;; # 3: the removal came first
 *) fail "who waits for a change is not told that it was taken back: $code" ;;
 esac
-refused 3 'no member of this name' synod member remove d
+refused 3 'no member with this name' synod member remove d
 
 # ---- going ----
 
@@ -112,4 +112,4 @@ MEMBER_PID[e]=
 ensemble_agrees 30 || fail "no agreement: $(synod status)"
 member_kill b
 until_true is_away b
-refused 1 'up and caught up' synod member remove c
+refused 1 'up and in sync' synod member remove c

@@ -84,11 +84,11 @@ done
 for _ in {1..300}; do
 	status=0
 	synod --timeout 1 ls / >"$place/out" 2>&1 || status=$?
-	! grep -q "as many connections as it may" "$place/out" || break # not for another reason, as a busy machine
+	! grep -q "reached its connection limit" "$place/out" || break # not for another reason, as a busy machine
 	sleep 0.1
 done
 [ "$status" != 0 ] || fail "there was room for everybody, so nothing was tested"
-grep -q "as many connections as it may" "$place/out" || fail "the client was not told why: $(cat "$place/out")"
+grep -q "reached its connection limit" "$place/out" || fail "the client was not told why: $(cat "$place/out")"
 kill -KILL "${crowd[@]}" 2>/dev/null || true
 crowd=()
 synod --timeout 60 put /after-the-crowd 1 -q || fail "the member does not recover from a crowd"

@@ -14,7 +14,7 @@ export SYNOD_ENDPOINTS=$ENDPOINTS
 "$SYNOD_BIN/examples/quickstart_cpp" "$ENDPOINTS" >"$ENSEMBLE_DIR/cpp"
 grep -q 'greeting = hello' "$ENSEMBLE_DIR/cpp"
 grep -q 'written under the lock with token [1-9]' "$ENSEMBLE_DIR/cpp"
-grep -q '/quickstart/greeting: the node exists already (EXISTS)' "$ENSEMBLE_DIR/cpp"
+grep -q '/quickstart/greeting: the node already exists (EXISTS)' "$ENSEMBLE_DIR/cpp"
 
 # A SIGTERM ends it cleanly, and what was written is there again after it.
 member_stop one

@@ -75,7 +75,7 @@ kill "$watch"
 # One that was not gone after all is refused, and says why.
 member_start b
 for _ in {1..300}; do
-	! grep -q 'refused by a member: .*different clusters' "$ENSEMBLE_DIR/b.log" || break
+	! grep -q 'refused by a member: .*cluster id mismatch' "$ENSEMBLE_DIR/b.log" || break
 	sleep 0.1
 done
-grep -q 'refused by a member: .*different clusters' "$ENSEMBLE_DIR/b.log" || fail "the old member is not refused"
+grep -q 'refused by a member: .*cluster id mismatch' "$ENSEMBLE_DIR/b.log" || fail "the old member is not refused"

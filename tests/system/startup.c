@@ -230,7 +230,7 @@ a_member_of_another_cluster_is_refused(void **state)
 	other.extra[0] = "--listen";
 	other.extra[1] = "127.0.0.1:0";
 	assert_true(ensemble_start(&other, 2));
-	wait_log(other.members[2].log, "different clusters");
+	wait_log(other.members[2].log, "cluster id mismatch");
 	ensemble_signal(&other, 2, SIGKILL);
 	put_some(&ensemble, 1);
 	ensemble_fini(&ensemble);
