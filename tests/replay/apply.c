@@ -7,13 +7,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/namespace/namespace.h"
 #if __has_include("server/namespace/hash.h")
 #include "server/namespace/hash.h"
-#else
-#include "server/namespace/internal.h" /* in the sources of an older release */
-#endif
-#include "server/namespace/namespace.h"
 #include "shared/base/error.h"
+#else /* the layout of the first release */
+#include "server/namespace/internal.h"
+#include "shared/error.h"
+#endif
 
 #define VALUE_MAX    (1u << 20)
 #define COMMIT_EVERY 50
