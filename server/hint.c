@@ -35,18 +35,18 @@ hint_for_owner(const char *data)
 
 	if (access(data, F_OK) == 0)
 		snprintf(text, sizeof text,
-		         "it has to belong to user %u, who starts this, with all that is in it: "
-		         "chown -R %u %s",
+		         "the data directory and its contents must belong to user %u, which runs "
+		         "synodd: chown -R %u %s",
 		         user, user, data);
 	else if (errno == EACCES)
 		snprintf(text, sizeof text,
-		         "user %u, who starts this, may not enter a directory above it: allow "
-		         "that (chmod o+x), or choose another --data",
+		         "user %u, which runs synodd, cannot enter a parent of the data directory: "
+		         "grant access (chmod o+x), or choose another --data",
 		         user);
 	else
 		snprintf(text, sizeof text,
-		         "make it for user %u, who starts this, or choose another --data: "
-		         "install -d -m 700 -o %u %s",
+		         "create the data directory for user %u, which runs synodd, or choose "
+		         "another --data: install -d -m 700 -o %u %s",
 		         user, user, data);
 	return text;
 }
@@ -59,10 +59,11 @@ hint_for_system(const char *why, const struct config *config)
 	if (system_error == EACCES && strstr(why, config->data) != NULL)
 		return hint_for_owner(config->data);
 	if (system_error == EMFILE)
-		return "raise the limit of open files: ulimit -n, or LimitNOFILE= of the service";
+		return "raise the limit of open files: ulimit -n, or LimitNOFILE= in the systemd "
+		       "unit";
 	if (system_error == 0 && strstr(why, "cannot listen for ") != NULL)
-		return "name an address that this machine has, or 0.0.0.0 for all of them; "
-		       "--listen names the one for members";
+		return "use an address of this machine, or 0.0.0.0 for all interfaces; --listen "
+		       "sets the address for member connections";
 	return error_hint_system(system_error);
 }
 
@@ -71,7 +72,7 @@ static const char *
 hint_for_missing(const char *why)
 {
 	return strstr(why, "mkdir ") != NULL
-	               ? "nobody can make a directory there: choose another --data"
+	               ? "directories cannot be created there: choose another --data"
 	               : error_hint_system(ENOENT);
 }
 
@@ -86,8 +87,8 @@ hint_for_start(int error, const char *why, const struct config *config)
 	if (error == SYNOD_BAD_ARGUMENT)
 		return "correct the setting; synod.conf(5) explains each";
 	if (error == SYNOD_RETRY && config->join)
-		return "see with `synod status` that a majority of the ensemble runs, and that "
-		       "--join names its addresses for clients; then run the same command again";
+		return "check with `synod status` that a majority of the ensemble is running and "
+		       "that --join lists its client addresses, then run the same command again";
 	if (error == SYNOD_NOT_FOUND)
 		return hint_for_missing(why);
 	if (error == SYNOD_IO || error == SYNOD_NO_SPACE)
@@ -106,7 +107,7 @@ hint_at_loopback(const char *address, const char *setting)
 	    parsed.is_number || address_resolve(&parsed, &number, 1, &count) != SYNOD_OK ||
 	    !naming_host_is_loopback(number.text))
 		return;
-	log_warning("%s is %s on this machine, which no other one reaches: correct /etc/hosts, or "
-	            "set %s to an address of the network",
+	log_warning("%s resolves to the loopback address %s, which other machines cannot reach: "
+	            "correct /etc/hosts, or set %s to a network address",
 	            address, number.text, setting);
 }

@@ -160,7 +160,7 @@ keep_reading(void)
 	sets[0].permitted = 1u << CAP_DAC_READ_SEARCH;
 	sets[0].effective = sets[0].permitted;
 	if (syscall(SYS_capset, &header, sets) != 0)
-		log_debug("cannot keep the right to read everything");
+		log_debug("cannot keep the capability to read all files");
 }
 
 /* What is made in somebody's directory is his: the nearest that is there decides. */

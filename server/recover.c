@@ -73,11 +73,11 @@ say_member(const struct recovery *recovery, unsigned i)
 	if (is_self)
 		known = &recovery->held;
 	if (known->length == 0)
-		tell(stdout, "  %-15s nothing is known of it\n", member->name);
+		tell(stdout, "  %-15s unknown\n", member->name);
 	else
 		tell(stdout, "  %-15s ballot %-12s slot %lu%s\n", member->name,
 		     ballot_format(known->accepted, ballot), (unsigned long)known->length,
-		     is_self ? " (here)" : "");
+		     is_self ? " (this member)" : "");
 }
 
 static void
@@ -85,17 +85,18 @@ say_what_is_there(const struct member_options *options, const struct recovery *r
 {
 	const struct identity *identity = &recovery->identity;
 
-	tell(stdout, "%s is that of member %s.  What the members' disks are known to hold:\n",
+	tell(stdout,
+	     "%s is the data directory of member %s.  Last known state of each member's disk:\n",
 	     options->data, self_of(identity)->name);
 	for (unsigned i = 0; i < identity->member_count; i++)
 		say_member(recovery, i);
 	if (recovery->last > recovery->applied)
 		tell(stdout,
-		     "Slots %lu to %lu were accepted here, and may have been agreed on: they are "
-		     "kept.\n",
+		     "Slots %lu to %lu were accepted by this member and may have been committed: "
+		     "they will be kept.\n",
 		     (unsigned long)recovery->applied + 1, (unsigned long)recovery->last);
 	if (recovery->refusal[0])
-		tell(stdout, "A start here is refused: %s\n", recovery->refusal);
+		tell(stdout, "This member cannot start normally: %s\n", recovery->refusal);
 }
 
 /* ---- what would be lost ---- */
@@ -113,15 +114,15 @@ say_known_loss(const struct recovery *recovery, unsigned i)
 		tell(stdout, "  - slots %lu to %lu, which member %s had",
 		     (unsigned long)recovery->last + 1, (unsigned long)known->length, name);
 	else
-		tell(stdout, "  - what member %s had from a later leader", name);
-	puts(": if its directory is left, recover that one");
+		tell(stdout, "  - values that member %s accepted from a later leader", name);
+	puts(": if its data directory survives, recover that one instead");
 }
 
 static void
 say_losses(const struct recovery *recovery)
 {
 	time_t seconds = (time_t)(recovery->wall_ms / 1000);
-	char newest[64] = "the newest one here";
+	char newest[64] = "its last known write";
 	struct tm parts;
 
 	if (seconds > 0 && gmtime_r(&seconds, &parts))
@@ -130,15 +131,16 @@ say_losses(const struct recovery *recovery)
 	for (unsigned i = 0; i < recovery->identity.member_count; i++)
 		say_known_loss(recovery, i);
 	if (recovery->last < recovery->held.length)
-		tell(stdout, "  - slots %lu to %lu, which cannot be read here\n",
+		tell(stdout, "  - slots %lu to %lu, which cannot be read from this directory\n",
 		     (unsigned long)recovery->last + 1, (unsigned long)recovery->held.length);
-	tell(stdout, "  - writes that the others agreed on without this member after %s, if any\n",
+	tell(stdout,
+	     "  - any writes that the other members committed without this member after %s\n",
 	     newest);
-	puts("  - all sessions, with their locks and ephemeral nodes; clients begin new ones\n"
-	     "  - the history of changes (synod log)\n"
+	puts("  - all sessions, with their locks and ephemeral nodes; clients open new sessions\n"
+	     "  - the change history (synod log)\n"
 	     "\n"
-	     "Look at every directory that is left, with `synodd --recover -n`.  Recover only\n"
-	     "one: that with the highest ballot and, if several have it, the highest slot.");
+	     "Run `synodd --recover -n` on every surviving data directory.  Recover only one:\n"
+	     "the one with the highest ballot or, if the ballots are equal, the highest slot.");
 }
 
 /* ---- is the majority really gone? ---- */
@@ -151,7 +153,7 @@ say_who_answers(const struct identity *identity, const struct recovery_others *o
 
 		if (member->id != identity->self)
 			tell(stdout, "  %-15s %s at %s\n", member->name,
-			     others->answers[i] ? "answers" : "does not answer", member->address);
+			     others->answers[i] ? "responds" : "does not respond", member->address);
 	}
 }
 
@@ -162,21 +164,21 @@ look_for_majority(const struct member_options *options, const struct recovery *r
 	struct recovery_others others;
 	char why[MEMBER_WHY_SIZE] = "";
 
-	puts("\nLooking for the other members ...");
+	puts("\nContacting the other members ...");
 	fflush(stdout);
 	int error = recovery_look_for_others(options, name, &others, why);
 	if (error) {
 		fail(error, why);
-		return fail(error, "so whether the others still have a majority cannot be found "
-		                   "out; nothing was changed");
+		return fail(error, "cannot determine whether the other members still have a "
+		                   "majority; nothing was changed");
 	}
 	say_who_answers(&recovery->identity, &others);
 	if (!others.are_majority)
 		return 0;
 	tell(stderr,
-	     "synodd: member %s and others that answer are a majority: nothing is lost, and "
-	     "nothing "
-	     "was changed.\n  Start it as usual, without --recover\n",
+	     "synodd: member %s and the members that respond form a majority, so no recovery is "
+	     "needed; nothing was changed.\n"
+	     "  Start it as usual, without --recover\n",
 	     name);
 	return 1;
 }
@@ -191,11 +193,11 @@ ask(const struct config *config)
 	if (config->is_confirmed)
 		return 0;
 	if (!isatty(STDIN_FILENO)) {
-		fputs("synodd: nothing was changed.  To make the new ensemble, add --yes\n",
+		fputs("synodd: nothing was changed.  To create the new ensemble, add --yes\n",
 		      stderr);
 		return 1;
 	}
-	fputs("\nMake a new ensemble of this directory?  Type yes: ", stdout);
+	fputs("\nCreate a new ensemble from this directory?  Type yes to continue: ", stdout);
 	fflush(stdout);
 	if (fgets(answer, sizeof answer, stdin) && strcmp(answer, "yes\n") == 0)
 		return 0;
@@ -216,11 +218,12 @@ make_ensemble(const struct member_options *options)
 		return fail(error, why);
 	const struct member_identity *self = self_of(&alone);
 	tell(stdout,
-	     "\nMember %s is a new ensemble of one.  Now\n"
+	     "\nMember %s is now a new ensemble of one.  Next steps:\n"
 	     "  - set peers to %s=%s in its configuration, and start it as usual, without --join\n"
-	     "  - leave the other old members stopped: they are refused\n"
-	     "  - the old files are in %s/" RECOVERY_ASIDE ": remove them when all is well\n"
-	     "  - to have several members again, run `synod member add NAME HOST:PORT` for each\n",
+	     "  - keep the other old members stopped: the new ensemble refuses them\n"
+	     "  - the old files are in %s/" RECOVERY_ASIDE
+	     ": delete them after you have checked the data\n"
+	     "  - to add members, run `synod member add NAME HOST:PORT` for each\n",
 	     self->name, self->name, self->address, options->data);
 	return 0;
 }
@@ -235,7 +238,7 @@ is_agreed(const struct config *config, const struct member_options *options,
 	say_what_is_there(options, recovery);
 	*status = 1;
 	if (is_alone && !recovery->refusal[0]) {
-		fputs("synodd: this is an ensemble of one already: start it as usual, without "
+		fputs("synodd: this is already an ensemble of one: start it as usual, without "
 		      "--recover\n",
 		      stderr);
 		return false;
@@ -246,8 +249,8 @@ is_agreed(const struct config *config, const struct member_options *options,
 		return false;
 	}
 	if (recovery->refusal[0] && !is_alone)
-		puts("\nThis member cannot find out whether the others still have a majority.\n"
-		     "Make sure that they have none (`synod status`) before you go on.");
+		puts("\nThis member cannot determine whether the others still have a majority.\n"
+		     "Check with `synod status` that they do not before you continue.");
 	else if (!is_alone && look_for_majority(options, recovery))
 		return false;
 	return ask(config) == 0;
@@ -270,11 +273,12 @@ recover(const struct config *config, const struct member_options *options)
 	if (error)
 		return fail(error, why);
 	if (recovery.is_interrupted && config->is_dry_run) {
-		puts("A recovery was interrupted here: `synodd --recover` goes on with it.");
+		puts("A recovery of this directory was interrupted: run `synodd --recover` to "
+		     "resume it.");
 		return 0;
 	}
 	if (recovery.is_interrupted)
-		puts("Going on with a recovery that was interrupted.");
+		puts("Resuming an interrupted recovery.");
 	else if (!is_agreed(config, options, &recovery, &status))
 		return status;
 	return make_ensemble(options);

@@ -95,9 +95,9 @@ tell_lost(void)
 
 	if (lost == 0)
 		return;
-	snprintf(text, sizeof text, "%u line%s of this log %s lost here: %s", lost,
-	         lost == 1 ? "" : "s", lost == 1 ? "is" : "are",
-	         reason ? strerror(reason) : "nobody took them for too long");
+	snprintf(text, sizeof text, "%u log line%s %s dropped: %s", lost, lost == 1 ? "" : "s",
+	         lost == 1 ? "was" : "were",
+	         reason ? strerror(reason) : "the log's destination was blocked for too long");
 	write_line(LOG_LEVEL_WARNING, text);
 }
 
@@ -226,9 +226,9 @@ on_reopened(void *context, int error_number)
 {
 	(void)context;
 	if (error_number == 0)
-		log_info("log opened again");
+		log_info("log file reopened");
 	else
-		log_error("the log cannot be opened again and goes on in the old file: %s",
+		log_error("cannot reopen the log file; still writing to the old one: %s",
 		          strerror(error_number));
 }
 

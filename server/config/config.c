@@ -96,15 +96,13 @@ bad_option(int found, char **argv, char *why)
 		suggestion = setting_nearest(key);
 	}
 	if (suggestion)
-		snprintf(why, CONFIG_WHY_SIZE, "%.100s: no such option; did you mean --%s?", word,
+		snprintf(why, CONFIG_WHY_SIZE, "%.100s: unknown option; did you mean --%s?", word,
 		         suggestion);
 	else if (optopt && strncmp(word, "--", 2) != 0)
-		snprintf(why, CONFIG_WHY_SIZE, "-%c: no such option; see synodd --help", optopt);
+		snprintf(why, CONFIG_WHY_SIZE, "-%c: unknown option; see synodd --help", optopt);
 	else
 		snprintf(why, CONFIG_WHY_SIZE,
-		         "%.100s: no such option, or not a clear one; see "
-		         "synodd --help",
-		         word);
+		         "%.100s: unknown or ambiguous option; see synodd --help", word);
 	for (char *c = why; suggestion && *c; c++)
 		*c = *c == '_' ? '-' : *c;
 	return SYNOD_BAD_ARGUMENT;
@@ -163,7 +161,7 @@ walk(struct config *config, int argc, char **argv, bool is_for_settings, const c
 		}
 	}
 	if (optind < argc) {
-		snprintf(why, CONFIG_WHY_SIZE, "\"%.100s\": not an option; see synodd --help",
+		snprintf(why, CONFIG_WHY_SIZE, "\"%.100s\": unexpected argument; see synodd --help",
 		         argv[optind]);
 		return SYNOD_BAD_ARGUMENT;
 	}
@@ -237,16 +235,18 @@ check_joining(const struct config *config, char *why)
 	if (config->join == NULL && config->token == NULL)
 		return SYNOD_OK;
 	if (config->join == NULL)
-		wrong = "--token is for --join, which names members of the ensemble: run the whole "
-			"command that `synod member add` printed";
+		wrong = "--token requires --join: run the whole command that `synod member add` "
+			"printed";
 	else if (config->token != NULL && (strlen(config->token) < SESSION_SECRET_MIN ||
 	                                   strlen(config->token) > SESSION_SECRET_MAX))
-		wrong = "--token is cut short, or no token: copy the whole command that `synod "
+		wrong = "--token is truncated or invalid: copy the whole command that `synod "
 			"member add` printed";
 	else if (config->peers[0] != '\0')
-		wrong = "--join and peers exclude each other: peers found a new ensemble";
+		wrong = "--join cannot be used with peers, which creates a new ensemble: remove "
+			"one of them";
 	else if (config->restore != NULL)
-		wrong = "--join and --restore exclude each other: a backup begins a new ensemble";
+		wrong = "--join cannot be used with --restore, which creates a new ensemble: "
+			"remove one of them";
 	else if (config->name[0] == '\0')
 		wrong = "--join needs the --name that was given to `synod member add`";
 	if (wrong == NULL)
@@ -272,8 +272,8 @@ finish_members(struct config *config, char *why)
 		strcpy(config->name, config->members[0].name);
 	if (!config->name[0]) {
 		snprintf(why, CONFIG_WHY_SIZE,
-		         "name is not set: say which of the members in peers this one is (--name "
-		         "%s)",
+		         "name is not set: set it to this member's name in peers (for example "
+		         "--name %s)",
 		         config->members[0].name);
 		return SYNOD_BAD_CONFIG;
 	}
@@ -284,8 +284,7 @@ finish_members(struct config *config, char *why)
 	}
 	if (!config->self) {
 		snprintf(why, CONFIG_WHY_SIZE,
-		         "name \"%s\" is not in peers \"%.300s\": add it there, or correct one of "
-		         "them",
+		         "name \"%s\" is not in peers \"%.300s\": correct name or peers",
 		         config->name, config->peers);
 		return SYNOD_BAD_CONFIG;
 	}
@@ -321,9 +320,8 @@ check_addresses(struct config *config, char *why)
 	}
 	if (naming_host_is_any(config->clients) && !config->advertise[0])
 		config_warn(config,
-		            "clients listens on every address (%s), which cannot be told to "
-		            "others: set "
-		            "advertise to the address that clients reach",
+		            "clients listens on all interfaces (%s), which is not an address that "
+		            "clients can connect to: set advertise to one that they can reach",
 		            config->clients);
 	return SYNOD_OK;
 }
@@ -333,17 +331,17 @@ check_times(const struct config *config, char *why)
 {
 	if (config->election_timeout_min_ms >= config->election_timeout_max_ms) {
 		snprintf(why, CONFIG_WHY_SIZE,
-		         "election_timeout_min_ms %" PRIu64 " must be less than "
-		         "election_timeout_max_ms %" PRIu64
-		         ": members must not all wait equally long",
+		         "election_timeout_min_ms %" PRIu64
+		         " must be less than election_timeout_max_ms %" PRIu64
+		         ", so that members time out at different moments",
 		         config->election_timeout_min_ms, config->election_timeout_max_ms);
 		return SYNOD_BAD_CONFIG;
 	}
 	if (config->heartbeat_ms * 2 > config->election_timeout_min_ms) {
 		snprintf(why, CONFIG_WHY_SIZE,
-		         "heartbeat_ms %" PRIu64 " must be at most half of "
-		         "election_timeout_min_ms %" PRIu64
-		         ": one lost heartbeat must not cost the leader",
+		         "heartbeat_ms %" PRIu64
+		         " must be at most half of election_timeout_min_ms %" PRIu64
+		         ", so that one lost heartbeat does not cause an election",
 		         config->heartbeat_ms, config->election_timeout_min_ms);
 		return SYNOD_BAD_CONFIG;
 	}
@@ -358,7 +356,8 @@ check_owner(const struct config *config, char *why)
 
 	if (!config->owner[0] || access_name_is_good(slice_of(config->owner), &wrong))
 		return SYNOD_OK;
-	snprintf(why, CONFIG_WHY_SIZE, "owner \"%s\": %s: name one user", config->owner, wrong);
+	snprintf(why, CONFIG_WHY_SIZE, "owner \"%s\": %s: specify one user name", config->owner,
+	         wrong);
 	return SYNOD_BAD_CONFIG;
 }
 
@@ -370,20 +369,18 @@ check_tls(struct config *config, char *why)
 	const char *missing = NULL;
 
 	if (config->tls == CONFIG_TLS_OFF && (config->tls_certificate[0] || config->tls_members[0]))
-		config_warn(
-			config,
-			"tls is off, so that the settings tls_... count for nothing: set it to on");
+		config_warn(config,
+		            "the tls_* settings are ignored because tls is off: set tls to on");
 	if (config->tls == CONFIG_TLS_OFF)
 		return SYNOD_OK;
 	if (!config->tls_certificate[0])
-		missing = "tls_certificate, the certificate that this member shows";
+		missing = "tls_certificate, this member's certificate";
 	else if (!config->tls_members[0])
-		missing = "tls_members, the authority that members' certificates come from";
+		missing = "tls_members, the CA that issues the members' certificates";
 	if (missing == NULL)
 		return SYNOD_OK;
 	snprintf(why, CONFIG_WHY_SIZE,
-	         "tls needs %s: `synod init` makes a configuration with all that belongs to it",
-	         missing);
+	         "tls needs %s: `synod init` generates a complete configuration", missing);
 	return SYNOD_BAD_CONFIG;
 }
 
@@ -422,18 +419,18 @@ config_print_help(FILE *out)
 	      "       synodd --join HOST:PORT,... --token TOKEN --name NAME [--SETTING VALUE ...]\n"
 	      "\n"
 	      "  -f, --config FILE   read settings from FILE; the command line overrides them\n"
-	      "  -n, --check         check the configuration and end\n"
-	      "  -d, --foreground    write the log to standard error, whatever log_file says\n"
-	      "  --restore FILE      begin a new ensemble with a backup, on every member the same\n"
-	      "  --recover           a majority is gone for good: make a new ensemble of one of "
-	      "DIR;\n"
-	      "                      with -n only say what it holds; with --yes do not ask\n"
-	      "  --join HOST:PORT,...  join the ensemble whose members listen there for clients\n"
-	      "  --token TOKEN       with the invitation that `synod member add` printed\n"
-	      "  -h, --help          print this\n"
+	      "  -n, --check         check the configuration and exit\n"
+	      "  -d, --foreground    log to standard error, even if log_file is set\n"
+	      "  --restore FILE      create a new ensemble from a backup (the same on every "
+	      "member)\n"
+	      "  --recover           after the permanent loss of a majority, turn DIR into a new\n"
+	      "                      one-member ensemble; -n only reports, --yes skips the prompt\n"
+	      "  --join HOST:PORT,...  join an existing ensemble, given its client addresses\n"
+	      "  --token TOKEN       the join token that `synod member add` printed\n"
+	      "  -h, --help          print this help\n"
 	      "  -V, --version       print the version\n"
 	      "\n"
-	      "Settings (in the file with '_' for '-'; synod.conf(5) explains each):\n",
+	      "Settings (write '_' for '-' in the file; see synod.conf(5)):\n",
 	      out);
 	for (size_t i = 0; i < SETTING_COUNT; i++) {
 		int width = fprintf(out, "  --%s %s", line.names[i], settings[i].argument);
@@ -443,12 +440,12 @@ config_print_help(FILE *out)
 		setting_default(&settings[i], value);
 		fprintf(out, value[0] ? " [%s]\n" : "\n", value);
 	}
-	fputs("\n"
-	      "Examples:\n"
-	      "  synodd                              one member alone, on 127.0.0.1\n"
-	      "  synodd -f /etc/synod.conf -n        is the file all right?\n"
+	fputs("\nExamples:\n"
+	      "  synodd                              run a single member on 127.0.0.1\n"
+	      "  synodd -f /etc/synod.conf -n        check a configuration file\n"
 	      "  synodd --name a --data /var/lib/synod --clients 10.0.0.1:7400 \\\n"
 	      "      --peers a=10.0.0.1:7401,b=10.0.0.2:7401,c=10.0.0.3:7401\n"
-	      "                                      one of three; the others alike, as b and c\n",
+	      "                                      run member a of three; start b and c "
+	      "likewise\n",
 	      out);
 }

@@ -60,15 +60,15 @@ on_syntax_error(cfg_t *cfg, const char *format, va_list arguments)
 		return;
 	vsnprintf(text, sizeof text, format, arguments);
 	if (sscanf(text, "no such option '%63[^']", word) == 1) {
-		snprintf(text, sizeof text, "\"%s\" is no setting", word);
+		snprintf(text, sizeof text, "unknown setting \"%s\"", word);
 		suggestion = setting_nearest(word);
 	}
 	snprintf(reading.why, CONFIG_WHY_SIZE, "%.160s:%d: %s%s%s%s", reading.file, cfg->line, text,
 	         suggestion ? "; did you mean " : "", suggestion ? suggestion : "",
 	         !word[0] || suggestion ? ""
 	         : strspn(word, SETTING_LETTERS) == strlen(word)
-	                 ? "; synod.conf(5) lists them all"
-	                 : "; a value with spaces or signs stands in double quotes");
+	                 ? "; synod.conf(5) lists all settings"
+	                 : "; put a value with spaces or special characters in double quotes");
 	reading.error = SYNOD_BAD_CONFIG;
 }
 
@@ -113,7 +113,7 @@ blank_comments(char *text, const char **wrong)
 		} else if (*c == '/' && c[1] == '*' && (c == text || !is_word(c[-1]))) {
 			char *end = strstr(c + 2, "*/");
 
-			*wrong = "this comment does not end: */ is missing";
+			*wrong = "unterminated comment: */ is missing";
 			if (!end)
 				return c;
 			for (; c < end + 2; c++)
@@ -207,20 +207,19 @@ check_values(const char *text, const char *file, char *why)
 		if (has_value(c)) { /* accepted before, as a part of the value */
 			config_warn(reading.config,
 			            "%.160s:%u: the value of %.*s begins with a typographic quote, "
-			            "which "
-			            "is taken as a part of it: use \"",
+			            "which becomes part of the value: use \"",
 			            file, line_of(text, c), (int)strspn(name, SETTING_LETTERS),
 			            name);
 			continue;
 		}
 		snprintf(why, CONFIG_WHY_SIZE,
-		         "%.160s:%u: %.*s has no value: give it one, or remove the line", file,
+		         "%.160s:%u: %.*s has no value: add one, or remove the line", file,
 		         line_of(text, c), (int)strspn(name, SETTING_LETTERS), name);
 		return SYNOD_BAD_CONFIG;
 	}
 	if (quote == NULL)
 		return SYNOD_OK;
-	snprintf(why, CONFIG_WHY_SIZE, "%.160s:%u: a quote is not closed, here or in a line before",
+	snprintf(why, CONFIG_WHY_SIZE, "%.160s:%u: unterminated quote on this or an earlier line",
 	         file, line_of(text, quote));
 	return SYNOD_BAD_CONFIG;
 }
@@ -245,7 +244,7 @@ parse(char *text, const char *file, char *why)
 	int status = cfg_parse_buf(cfg, text);
 
 	if (status != CFG_SUCCESS && reading.error == SYNOD_OK) {
-		snprintf(why, CONFIG_WHY_SIZE, "%.160s:%d: not understood", file, cfg->line);
+		snprintf(why, CONFIG_WHY_SIZE, "%.160s:%d: syntax error", file, cfg->line);
 		reading.error = SYNOD_BAD_CONFIG;
 	}
 	cfg_free(cfg);
@@ -273,15 +272,15 @@ check_and_parse(char *text, const char *file, char *why)
 	 */
 	if (variable)
 		config_warn(reading.config,
-		            "%.160s:%u: the environment has no variable %s, so nothing stands in "
-		            "its place: set it, or write ${%s:-DEFAULT}",
+		            "%.160s:%u: the environment variable %s is not set and expands to "
+		            "nothing: set it, or write ${%s:-DEFAULT}",
 		            file, line_of(text, variable), name, name);
 	int error = parse(text, file, why);
 	const char *space = strstr(text, TEXT_NO_BREAK_SPACE);
 
 	if (error != SYNOD_OK && space != NULL)
 		snprintf(why + strlen(why), CONFIG_WHY_SIZE - strlen(why),
-		         "; line %u has a no-break space (U+00A0), which is not a blank",
+		         "; line %u has a no-break space (U+00A0): replace it with a normal space",
 		         line_of(text, space));
 	return error;
 }
@@ -294,12 +293,12 @@ config_parse_text(struct config *config, const char *file, struct slice bytes, c
 	int error = text_decode(bytes, &text, &line);
 
 	if (error != SYNOD_OK) {
-		snprintf(why, CONFIG_WHY_SIZE,
-		         "%.160s:%u: this is broken UTF-16: save the file as UTF-8", file, line);
+		snprintf(why, CONFIG_WHY_SIZE, "%.160s:%u: invalid UTF-16: save the file as UTF-8",
+		         file, line);
 		error = SYNOD_BAD_CONFIG;
 	} else if (text.size && memchr(text.bytes, 0, text.size)) {
 		/* libconfuse takes a C string: it would silently stop at a zero byte. */
-		snprintf(why, CONFIG_WHY_SIZE, "%.160s: contains a zero byte: not a text file",
+		snprintf(why, CONFIG_WHY_SIZE, "%.160s: not a text file: it contains a zero byte",
 		         file);
 		error = SYNOD_BAD_CONFIG;
 	} else {
@@ -333,7 +332,9 @@ read_file(const char *file, struct buffer *text, char *why)
 		goto fail;
 	if (!S_ISREG(status.st_mode)) {
 		snprintf(why, CONFIG_WHY_SIZE,
-		         "%.300s: not a regular file; name one, as synod.conf", file);
+		         "%.300s: not a regular file; specify a configuration file, such as "
+		         "synod.conf",
+		         file);
 		close(fd);
 		return SYNOD_IO;
 	}

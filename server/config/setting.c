@@ -55,11 +55,10 @@ set_path(char *field, const char *value, const char *where, char *why)
 		return set_text(field, CONFIG_PATH_MAX + 1, value, value_path, where, why);
 	if ((value[1] && value[1] != '/') || !home || home[0] != '/') {
 		snprintf(why, CONFIG_WHY_SIZE,
-		         "%s: \"%.100s\": %s (a directory of that name is \"./%.100s\")", where,
-		         value,
-		         value[1] && value[1] != '/'
-		                 ? "write the home directory of another user out"
-		                 : "HOME is not set, so ~ means nothing",
+		         "%s: \"%.100s\": %s (for a directory with that name, write \"./%.100s\")",
+		         where, value,
+		         value[1] && value[1] != '/' ? "~USER is not expanded: write the full path"
+		                                     : "cannot expand ~ because HOME is not set",
 		         value);
 		return SYNOD_BAD_CONFIG;
 	}
@@ -116,7 +115,7 @@ set_number(const struct setting *setting, uint64_t *field, const char *value, co
 	snprintf(why, CONFIG_WHY_SIZE,
 	         "%s: \"%.100s\": must be a whole number from %" PRIu64 " to %" PRIu64 "%s", where,
 	         value, setting->least, setting->most,
-	         is_size ? " (K, M or G may follow it: 64M)" : "");
+	         is_size ? " (with an optional suffix K, M or G, as in 64M)" : "");
 	return SYNOD_BAD_CONFIG;
 }
 

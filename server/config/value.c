@@ -85,7 +85,7 @@ parse_peer(const char *text, size_t size, struct member_identity *member, char *
 
 	if (!equals) {
 		snprintf(why, VALUE_WHY_SIZE,
-		         "\"%.100s\": must be NAME=HOST:PORT (in a file the whole list stands in "
+		         "\"%.100s\": must be NAME=HOST:PORT (in a file, put the whole list in "
 		         "double quotes)",
 		         part);
 		return SYNOD_BAD_CONFIG;
@@ -97,7 +97,8 @@ parse_peer(const char *text, size_t size, struct member_identity *member, char *
 	if (!wrong && naming_port_is_free(equals + 1))
 		wrong = "the other members need a port from 1 to 65535";
 	if (!wrong && naming_host_is_any(equals + 1))
-		wrong = "must be an address that the other members reach; see listen for binding";
+		wrong = "must be an address that the other members can reach; set listen to bind "
+			"to all interfaces";
 	if (wrong) {
 		snprintf(why, VALUE_WHY_SIZE, "\"%.100s=%.100s\": %s", part, equals + 1, wrong);
 		return SYNOD_BAD_CONFIG;
@@ -115,8 +116,7 @@ check_differences(const struct member_identity *members, unsigned count, char *w
 		for (unsigned j = 0; j < i; j++) {
 			if (strcmp(members[i].name, members[j].name) == 0) {
 				snprintf(why, VALUE_WHY_SIZE,
-				         "\"%s\" stands there twice: every member needs a name of "
-				         "its own",
+				         "\"%s\" is listed twice: member names must be unique",
 				         members[i].name);
 				return SYNOD_BAD_CONFIG;
 			}

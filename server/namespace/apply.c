@@ -154,7 +154,7 @@ apply_write(struct namespace *namespace, const struct command *command, struct a
 		return error;
 	if (is_orphan && command->op != OP_SESSION_CLOSE)
 		return answer_error(answer, SYNOD_SESSION_ENDED,
-		                    "the login that opened it holds no more");
+		                    "the credentials that opened this session are no longer valid");
 	namespace->user = session_user(session);
 	if (PLANTED(DEDUPE_BY_SEQ_ALONE))
 		session = session_oldest(&namespace->sessions);

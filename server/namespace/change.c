@@ -443,7 +443,7 @@ each_in_chunk(struct namespace *namespace, struct slice packed, struct reading *
 
 		change_decode(&cursor, &change);
 		if (cursor.failed)
-			return fault_corrupt(namespace, "a chunk of the history is damaged");
+			return fault_corrupt(namespace, "a chunk of the change history is damaged");
 		if (change.revision > range->from ||
 		    (change.revision == range->from && change.ordinal >= range->ordinal))
 			reading->go_on = reading->each(reading->context, &change);

@@ -290,12 +290,14 @@ configuration_join(struct configuration *configuration, const struct operation *
 	struct configured *member = configuration_named(configuration, operation->member);
 
 	if (member == NULL)
-		return refuse(why, SYNOD_NO_MEMBER, "no member of this name is invited");
+		return refuse(
+			why, SYNOD_NO_MEMBER,
+			"no member with this name has been added: run `synod member add` first");
 	if (!member->has_token ||
 	    !slice_equal(operation->secret, (struct slice){member->token_hash, TOKEN_HASH_SIZE}))
 		return refuse(why, SYNOD_WRONG_TOKEN, NULL);
 	if (operation->disk.size != DISK_ID_SIZE)
-		return refuse(why, SYNOD_BAD_ARGUMENT, "a member joins with the id of its disk");
+		return refuse(why, SYNOD_BAD_ARGUMENT, "the join request has no valid disk id");
 	if (member->has_disk_id) {
 		if (memcmp(member->disk_id, operation->disk.bytes, DISK_ID_SIZE) == 0)
 			return SYNOD_OK; /* asked again */

@@ -17,7 +17,7 @@ int
 configuration_take(struct namespace *namespace, const struct command *record)
 {
 	if (configuration_decode(record->disk_id, &namespace->configuration) != SYNOD_OK)
-		return fault_corrupt(namespace, "the record of the ensemble's members is damaged");
+		return fault_corrupt(namespace, "the membership record is damaged");
 	return SYNOD_OK;
 }
 
@@ -61,7 +61,9 @@ configuration_follow(struct namespace *namespace, struct slice packed)
 
 	/* Whoever has sealed an epoch with something else has a state that is not ours. */
 	if (configuration_decode(packed, &next) != SYNOD_OK || next.epoch != present->epoch + 1)
-		return fault_corrupt(namespace, "a change of members does not follow on the last");
+		return fault_corrupt(
+			namespace,
+			"a membership change does not follow from the previous membership");
 	changed = *present;
 	configuration_enter(&changed, &next, namespace->slot);
 	return write_configuration(namespace, &changed);

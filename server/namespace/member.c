@@ -122,7 +122,8 @@ member_record(struct namespace *namespace, const struct command *command, struct
 	if (command->member == RECORD_CONFIGURATION && namespace->level > 0)
 		return configuration_found(namespace, command, answer);
 	if (!is_recordable(command))
-		return answer_error(answer, SYNOD_BAD_ARGUMENT, "a fact of the member is too long");
+		return answer_error(answer, SYNOD_BAD_ARGUMENT,
+		                    "a field of the member record is too long");
 	/* A leader that hears nothing of its proposal makes another; clients rely on the first. */
 	if (command->member == RECORD_ENSEMBLE && namespace->has_ensemble_id)
 		return answer_error(answer, SYNOD_EXISTS, NULL);

@@ -133,9 +133,9 @@ static int
 fault_format(struct namespace *namespace, bool is_newer)
 {
 	if (!is_newer)
-		return fault_corrupt(namespace, "the database has a schema of another version");
+		return fault_corrupt(namespace, "the database has an unsupported schema version");
 	snprintf(namespace->why, sizeof namespace->why,
-	         "the database was written by a newer version of synodd: start that one, or a "
+	         "the database was written by a newer version of synodd: start that version or a "
 	         "later one");
 	return SYNOD_WRONG_PROTOCOL;
 }
@@ -150,7 +150,7 @@ meta_read(struct namespace *namespace)
 	if (error != SYNOD_OK)
 		return error;
 	if (!has_row)
-		return fault_corrupt(namespace, "the table meta is empty");
+		return fault_corrupt(namespace, "the database table \"meta\" is empty");
 	uint64_t format = column_u64(statement, 0);
 
 	if (format < SCHEMA_FORMAT || format > SCHEMA_FORMAT_LARGE) {
@@ -221,17 +221,17 @@ open_database(struct namespace *namespace)
 	int error = has_table(namespace, "meta", &is_old); /* else it is empty */
 
 	if (error == SYNOD_OK && !is_old)
-		error = run_sql(namespace, "making the schema", schema);
+		error = run_sql(namespace, "creating the schema", schema);
 	if (error == SYNOD_OK)
 		error = has_table(namespace, "cut", &has_cuts);
 	if (error == SYNOD_OK && !has_cuts)
-		error = run_sql(namespace, "adding to the schema", schema_cuts);
+		error = run_sql(namespace, "extending the schema", schema_cuts);
 	if (error == SYNOD_OK)
-		error = run_sql(namespace, "adding to the schema", schema_users);
+		error = run_sql(namespace, "extending the schema", schema_users);
 	if (error == SYNOD_OK)
 		error = has_table(namespace, "large", &has_large);
 	if (error == SYNOD_OK && !has_large)
-		error = run_sql(namespace, "adding to the schema", schema_large);
+		error = run_sql(namespace, "extending the schema", schema_large);
 	if (error != SYNOD_OK)
 		return error;
 	if (is_old)

@@ -99,7 +99,8 @@ cuts_purge(struct namespace *namespace)
 		place_begin(place, cut);
 	error = cut_each_row(namespace, cut, place, forget_row, &purge);
 	if (error == SYNOD_OK && (purge.count == 0 || purge.count > cut->left))
-		error = fault_corrupt(namespace, "a deleted subtree has not the nodes it had");
+		error = fault_corrupt(namespace,
+		                      "a deleted subtree has an unexpected number of nodes");
 	if (error == SYNOD_OK)
 		error = finish_slice(namespace, cut, &purge);
 	buffer_fini(&purge.path);

@@ -260,8 +260,8 @@ real_read(struct disk_file *file, uint64_t offset, void *bytes, size_t size)
 		if (got < 0)
 			return failure("read", real(file)->path, errno);
 		if (got == 0) {
-			snprintf(last_failure, sizeof last_failure, "read %s: beyond its end",
-			         real(file)->path);
+			snprintf(last_failure, sizeof last_failure,
+			         "read %s: beyond the end of the file", real(file)->path);
 			return SYNOD_IO;
 		}
 		at += got;

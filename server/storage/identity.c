@@ -321,21 +321,22 @@ choose(const char *directory, const struct copy copies[2], const struct copy **c
 	if (a->state == COPY_MISSING && b->state == COPY_MISSING)
 		return SYNOD_NOT_FOUND;
 	if (a->state == COPY_NEWER || b->state == COPY_NEWER) {
-		snprintf(why, WHY_SIZE, "%s/promise.*: a newer format; upgrade synodd", directory);
+		snprintf(why, WHY_SIZE, "%s/promise.*: written in a newer format; upgrade synodd",
+		         directory);
 		return SYNOD_WRONG_PROTOCOL;
 	}
 	if (a->state != COPY_GOOD && b->state != COPY_GOOD) {
 		snprintf(why, WHY_SIZE,
-		         "%s/promise.a and promise.b: damaged; what this member has promised is "
-		         "lost, so it must not vote; " REPLACE_MEMBER,
+		         "%s/promise.a and promise.b are both damaged. This member has lost its "
+		         "promises and must not vote; " REPLACE_MEMBER,
 		         directory);
 		return SYNOD_CORRUPT;
 	}
 	if (a->state == COPY_GOOD && b->state == COPY_GOOD &&
 	    !same_member(&a->identity, &b->identity)) {
 		snprintf(why, WHY_SIZE,
-		         "%s/promise.a and promise.b belong to different members. Put back the "
-		         "files that belong together",
+		         "%s/promise.a and promise.b belong to different members. Restore this "
+		         "member's own files",
 		         directory);
 		return SYNOD_CORRUPT;
 	}
@@ -344,7 +345,7 @@ choose(const char *directory, const struct copy copies[2], const struct copy **c
 	*chosen = is_b ? b : a;
 	if ((*chosen)->identity.level <= LEVEL_NEWEST)
 		return SYNOD_OK;
-	snprintf(why, WHY_SIZE, "%s: written by synod %s; start that version or a later one here",
+	snprintf(why, WHY_SIZE, "%s: written by synod %s; start that version or a later one",
 	         directory, (*chosen)->identity.release);
 	return SYNOD_WRONG_PROTOCOL;
 }
@@ -490,7 +491,7 @@ identity_create(struct disk *disk, const char *directory, const struct identity 
 	}
 	identity_close(created);
 	if (error == SYNOD_EXISTS) {
-		snprintf(why, WHY_SIZE, "%s: holds a member's promise already", directory);
+		snprintf(why, WHY_SIZE, "%s: already contains a member's promise files", directory);
 		return SYNOD_EXISTS;
 	}
 	snprintf(why, WHY_SIZE, "%s", disk->ops->why(disk));

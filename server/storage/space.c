@@ -90,15 +90,16 @@ space_describe(struct space *space, char *text)
 	space->disk->ops->free_bytes(space->disk, space->directory, &free_bytes);
 	if (space->is_capped && free_bytes >= needed) {
 		snprintf(text, SPACE_TEXT_SIZE,
-		         "a quota is used up although %.1f of %.1f MiB are free, growth needs %.1f "
-		         "MiB (space_reserve_bytes is %llu)",
+		         "a disk quota is exhausted although %.1f of %.1f MiB are free; writes "
+		         "that add data need %.1f MiB (space_reserve_bytes is %llu)",
 		         mebibytes(free_bytes), mebibytes(total),
 		         mebibytes(2 * space->reserve_bytes),
 		         (unsigned long long)space->reserve_bytes);
 		return;
 	}
 	snprintf(text, SPACE_TEXT_SIZE,
-	         "%.1f of %.1f MiB are free, growth needs %.1f MiB (space_reserve_bytes is %llu)",
+	         "%.1f of %.1f MiB are free; writes that add data need %.1f MiB "
+	         "(space_reserve_bytes is %llu)",
 	         mebibytes(free_bytes), mebibytes(total), mebibytes(needed),
 	         (unsigned long long)space->reserve_bytes);
 }

@@ -98,14 +98,14 @@ complaint(const struct watches *watches, const struct namespace *namespace,
 		return NULL; /* see deny() */
 	*error = SYNOD_BAD_ARGUMENT;
 	if (watch_table_find(&watches->table, pending->connection->id, request->watch))
-		return "this connection has a watch of that number";
+		return "this connection already has a watch with that number";
 	if (request->from > namespace_applied(namespace) + 1)
-		return "the first revision to be told is in the future";
+		return "the watch's start revision is in the future";
 	*error = SYNOD_LIMIT;
 	if (subscriber && subscriber->count >= WATCHES_PER_CLIENT_MAX + WATCHES_ENDING_MAX)
-		return "this connection has as many watches as it may";
+		return "this connection has reached its limit of watches";
 	if (watches->table.watches.count >= WATCHES_MAX)
-		return "this member keeps as many watches as it may";
+		return "this member has reached its limit of watches";
 	*error = SYNOD_OK;
 	return NULL;
 }
@@ -166,7 +166,8 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
 	*revision = namespace_revision(namespace);
 	*error = watch_request_decode(body, &request, &why);
 	if (*error == SYNOD_OK && was_ended(watches, pending, request.watch))
-		return refuse(error, SYNOD_CLOSED, "the watch was ended before it began", result);
+		return refuse(error, SYNOD_CLOSED, "the watch was cancelled before it started",
+		              result);
 	if (*error != SYNOD_OK)
 		return refuse(error, *error, why, result);
 	failure =
@@ -192,7 +193,8 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
 			if (failure != SYNOD_OK)
 				return failure;
 			return refuse(error, SYNOD_TOO_LARGE,
-			              "the present state is too large to begin with", result);
+			              "the initial state of the watch is too large to send",
+			              result);
 		}
 	} else if (from <= applied && from <= *revision) {
 		if (PLANTED(WATCH_OFF_BY_ONE) && from < applied)
@@ -246,7 +248,7 @@ watches_end(struct watches *watches, const struct pending *pending, struct buffe
 		return SYNOD_OK;
 	}
 	if (!watch) {
-		pack_string(result, slice_of("this connection has no watch of that number"));
+		pack_string(result, slice_of("this connection has no watch with that number"));
 		return SYNOD_NOT_FOUND;
 	}
 	remove_watch(watches, watch);

@@ -24,7 +24,7 @@ static const struct {
 	{"the journal cannot grow", offsetof(struct statistics, full_journals)},
 	{"the database cannot be committed", offsetof(struct statistics, waiting_commits)},
 	{"*going back to the last commit", offsetof(struct statistics, rewinds)},
-	{"all pages of the database were read", offsetof(struct statistics, scrubs)},
+	{"database scrub found no damage", offsetof(struct statistics, scrubs)},
 	{"the journal is damaged", offsetof(struct statistics, journals_damaged)},
 	{"reading all pages in idle time", offsetof(struct statistics, damage_found)},
 	{"*: fetching that of member", offsetof(struct statistics, snapshots_begun)},

@@ -25,10 +25,10 @@ static const char *
 explain(const struct access_login *login, bool exists)
 {
 	if (login->token.size > 0)
-		return exists ? "this token was issued anew"
-		              : "this token was revoked, or its time is over";
-	return exists ? "this user has another password now"
-	              : "this user was removed, or has no password any more";
+		return exists ? "the token was reissued; log in with the new token"
+		              : "the token was revoked or has expired";
+	return exists ? "the user's password has changed"
+	              : "the user was removed or no longer has a password";
 }
 
 static int

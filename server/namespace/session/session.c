@@ -322,7 +322,7 @@ session_of_row(struct namespace *namespace, struct session *session)
 		error = answers_load(session, column_bytes(statement, 6));
 	}
 	if (error != SYNOD_OK)
-		return fault_corrupt(namespace, "the row of a session is damaged");
+		return fault_corrupt(namespace, "a session's row is damaged");
 	session->hash = session_hash_of(session);
 	return SYNOD_OK;
 }
@@ -388,7 +388,9 @@ load_owners(struct namespace *namespace)
 		if (session == NULL && namespace->cuts.count > 0)
 			continue;
 		if (session == NULL) {
-			error = fault_corrupt(namespace, "a node has an owner that does not exist");
+			error = fault_corrupt(
+				namespace,
+				"a node is owned by a session or lease that does not exist");
 			break;
 		}
 		session->has_owned = true;

@@ -61,34 +61,32 @@ backup_fault(sqlite3 *db, const char *path, int result, char *why)
 	switch (result & 0xff) {
 	case SQLITE_NOTADB:
 		snprintf(why, BACKUP_WHY_SIZE,
-		         "%s is no backup: it is not a SQLite file. Give a file that `synod "
-		         "backup` wrote",
+		         "%s is not a backup: it is not a SQLite file. Use a file written by "
+		         "`synod backup`",
 		         path);
 		return SYNOD_BAD_ARGUMENT;
 	case SQLITE_CORRUPT:
 		snprintf(why, BACKUP_WHY_SIZE,
-		         "%s is damaged or was cut short (%s). Use another copy of it, or an older "
-		         "backup",
+		         "%s is damaged or truncated (%s). Use another copy or an older backup",
 		         path, sqlite3_errmsg(db));
 		return SYNOD_CORRUPT;
 	case SQLITE_CANTOPEN:
 	case SQLITE_PERM:
-		snprintf(
-			why, BACKUP_WHY_SIZE,
-			"%s cannot be opened. Check that it is a file, and that this user may read "
-			"it",
-			path);
+		snprintf(why, BACKUP_WHY_SIZE,
+		         "%s cannot be opened. Check that it is a file and that this user can read "
+		         "it",
+		         path);
 		return SYNOD_IO;
 	case SQLITE_BUSY:
 		snprintf(why, BACKUP_WHY_SIZE,
-		         "%s is in use by another program. Wait for its end; a member's own "
-		         "database is no backup",
+		         "%s is in use by another program. Wait until that program exits; a "
+		         "member's own database is not a backup",
 		         path);
 		return SYNOD_LOCKED;
 	case SQLITE_FULL:
 		snprintf(why, BACKUP_WHY_SIZE,
-		         "%s: no space is left there. Free some, or choose "
-		         "another file system",
+		         "%s: no space left on the file system. Free some space, or use another "
+		         "file system",
 		         path);
 		return SYNOD_NO_SPACE;
 	default:
@@ -102,9 +100,8 @@ static int
 corrupt(const char *path, const char *what, char *why)
 {
 	snprintf(why, BACKUP_WHY_SIZE,
-	         "%s is damaged or was altered: %.200s. Use another copy of it, or an older "
-	         "backup",
-	         path, what);
+	         "%s is damaged or was modified: %.200s. Use another copy or an older backup", path,
+	         what);
 	return SYNOD_CORRUPT;
 }
 
@@ -223,7 +220,7 @@ check_rows(sqlite3 *db, struct backup_facts *facts, char *reason)
 		snprintf(reason, BACKUP_WHY_SIZE, "%s", namespace_why(namespace));
 		error = SYNOD_CORRUPT;
 	} else if (hash.low != kept.low || hash.high != kept.high) {
-		snprintf(reason, BACKUP_WHY_SIZE, "its rows do not add up to its state hash");
+		snprintf(reason, BACKUP_WHY_SIZE, "its rows do not match its state hash");
 		error = SYNOD_CORRUPT;
 	}
 	namespace_close(namespace);
@@ -325,8 +322,8 @@ check_format(sqlite3 *db, const char *path, char *why)
 		return backup_fault(db, path, result, why);
 	if (application != BACKUP_APPLICATION) {
 		snprintf(why, BACKUP_WHY_SIZE,
-		         "%s is no backup: it is a SQLite file of another kind. Give a file that "
-		         "`synod backup` wrote; a member's own database is none",
+		         "%s is not a backup: it is another kind of SQLite file. Use a file "
+		         "written by `synod backup`, not a member's own database",
 		         path);
 		return SYNOD_BAD_ARGUMENT;
 	}
@@ -335,7 +332,9 @@ check_format(sqlite3 *db, const char *path, char *why)
 		return backup_fault(db, path, SQLITE_CORRUPT, why);
 	if (format > FORMAT) {
 		snprintf(why, BACKUP_WHY_SIZE,
-		         "%s was written by a newer version of synod. Use that version here", path);
+		         "%s was written by a newer version of synod. Use that version or a later "
+		         "one",
+		         path);
 		return SYNOD_WRONG_PROTOCOL;
 	}
 	return SYNOD_OK;
@@ -357,7 +356,8 @@ check_seal(sqlite3 *db, const char *path, const struct backup_facts *facts, char
 		result = backup_number(db, sql, &count);
 	if (result != SQLITE_OK)
 		return backup_fault(db, path, result, why);
-	return count == 1 ? SYNOD_OK : corrupt(path, "its seal is broken", why);
+	return count == 1 ? SYNOD_OK
+	                  : corrupt(path, "its checksum does not match its contents", why);
 }
 
 static bool
@@ -367,15 +367,15 @@ is_readable_file(const char *path, char *why)
 	int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 
 	if (file < 0 && errno == ENOENT)
-		snprintf(why, BACKUP_WHY_SIZE, "%s: there is no such file. Check the name", path);
+		snprintf(why, BACKUP_WHY_SIZE, "%s: no such file. Check the name", path);
 	else if (file < 0 || fstat(file, &status) != 0)
-		snprintf(
-			why, BACKUP_WHY_SIZE,
-			"%s cannot be read by user %u (%s). Copy it to where that user may read it",
-			path, (unsigned)geteuid(), strerror(errno));
+		snprintf(why, BACKUP_WHY_SIZE,
+		         "%s cannot be read by user %u (%s). Copy it to a place where that user "
+		         "can read it",
+		         path, (unsigned)geteuid(), strerror(errno));
 	else if (!S_ISREG(status.st_mode))
 		snprintf(why, BACKUP_WHY_SIZE,
-		         "%s is not a file. Give one that `synod backup` wrote", path);
+		         "%s is not a regular file. Use a file written by `synod backup`", path);
 	if (file >= 0)
 		close(file);
 	return S_ISREG(status.st_mode);

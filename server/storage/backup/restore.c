@@ -269,7 +269,7 @@ commit_and_close(struct database *opened, const char *database, int error, char 
 	if (error == SYNOD_NO_SPACE || error == SYNOD_CLOSED) {
 		error = SYNOD_NO_SPACE;
 		snprintf(why, BACKUP_WHY_SIZE,
-		         "%s: no space is left for the restore. Free some, and try again",
+		         "%s: no space left for the restore. Free some space and try again",
 		         database);
 	} else if (error) {
 		snprintf(cause, sizeof cause, "%.250s",
@@ -330,7 +330,8 @@ run_trial(sqlite3 *from, sqlite3 *trial, const struct backup_facts *facts, uint6
 	if (!error)
 		error = backup_check(trial, &restored, why);
 	if (!error && (restored.sessions != 0 || restored.leases != facts->leases)) {
-		snprintf(why, BACKUP_WHY_SIZE, "the result has the wrong sessions or leases");
+		snprintf(why, BACKUP_WHY_SIZE,
+		         "the restored database has the wrong sessions or leases");
 		return SYNOD_CORRUPT;
 	}
 	return error;
@@ -349,10 +350,9 @@ explain_trial(const char *path, sqlite3 *trial, int error, const char *cause, ch
 		         "written (%.200s). Set TMPDIR to a directory with room for the backup",
 		         path, cause);
 	else
-		snprintf(
-			why, BACKUP_WHY_SIZE,
-			"%s cannot be restored: %.200s. Use another copy of it, or an older backup",
-			path, cause);
+		snprintf(why, BACKUP_WHY_SIZE,
+		         "%s cannot be restored: %.200s. Use another copy or an older backup", path,
+		         cause);
 }
 
 int

@@ -129,7 +129,7 @@ salvage(struct disk *disk, struct database *database, const char *vfs, const cha
 
 	why[0] = '\0';
 	if (error) {
-		snprintf(why, BACKUP_WHY_SIZE, "%s: the database cannot be copied there: %s (%s)",
+		snprintf(why, BACKUP_WHY_SIZE, "%s: cannot copy the database to this path: %s (%s)",
 		         path, error_text(error), disk->ops->why(disk));
 		return error;
 	}

@@ -155,7 +155,7 @@ check_belongs(struct namespace *namespace, const struct identity *identity, char
 		belonging.is_foreign = true;
 	if (!belonging.is_foreign)
 		return SYNOD_OK;
-	snprintf(why, SNAPSHOT_WHY_SIZE, "it is the database of another ensemble");
+	snprintf(why, SNAPSHOT_WHY_SIZE, "the database belongs to another ensemble");
 	return SYNOD_WRONG_CLUSTER;
 }
 

@@ -62,7 +62,7 @@ damage_describe(sqlite3 *db, char *text)
 		return false;
 	find_table(db, table, sizeof table);
 	snprintf(text, DAMAGE_TEXT_SIZE, "%s %lu at offset %lu is damaged%s%s",
-	         damage.is_in_log ? "frame of the log" : "page", (unsigned long)damage.page,
+	         damage.is_in_log ? "WAL frame" : "page", (unsigned long)damage.page,
 	         (unsigned long)damage.offset, table[0] ? ", in table " : "", table);
 	return true;
 }
@@ -173,7 +173,9 @@ damage_log(sqlite3 *db)
 	          damage_describe(db, text) ? text : "a page cannot be read");
 	uint64_t count = damage_each_node(db, log_node, &told);
 	if (count > NODES_TOLD_MAX)
-		log_error("and that of %lu more nodes", (unsigned long)(count - NODES_TOLD_MAX));
+		log_error("the data of %lu more nodes is damaged",
+		          (unsigned long)(count - NODES_TOLD_MAX));
 	if (count == 0)
-		log_warning("no node has suffered: the page holds history, sessions or nothing");
+		log_warning("no node is affected: the damaged page holds history or sessions, or "
+		            "is unused");
 }

@@ -98,7 +98,7 @@ advice(int error)
 	case SYNOD_CORRUPT: return "";
 	case SYNOD_NO_SPACE: return ". Free space on its file system";
 	case SYNOD_LOCKED: return ". Another process has it open";
-	default: return ". Check that the directory can be written";
+	default: return ". Check that the directory is writable";
 	}
 }
 
@@ -114,11 +114,10 @@ explain(const struct database *database, int result, char *why)
 		words = damage;
 	if (database->handle &&
 	    sqlite3_extended_errcode(database->handle) == SQLITE_CANTOPEN_SYMLINK)
-		snprintf(
-			why, WHY_SIZE,
-			"%s is a link. The database must be a file of its own: link the whole data "
-			"directory instead",
-			database->path);
+		snprintf(why, WHY_SIZE,
+		         "%s is a link, but the database must be a regular file. Link the whole "
+		         "data directory instead",
+		         database->path);
 	else
 		snprintf(why, WHY_SIZE, "%s: %s%s", database->path, words, advice(error));
 	return error;
@@ -364,18 +363,18 @@ is_put_off(struct database *database)
 		return false;
 	set_application(database, 0);
 	sqlite3_exec(database->handle, "COMMIT; BEGIN IMMEDIATE", NULL, NULL, NULL);
-	log_warning(
-		"%s has no checksums yet, so damage may not be noticed: the last start was ended "
-		"while it was written anew. The next one tries again, and takes longer",
-		database->path);
+	log_warning("%s has no checksums yet, so damage may go undetected: the previous start was "
+	            "interrupted while adding them. The next start tries again and takes longer",
+	            database->path);
 	return true;
 }
 
 static int
 protect_large(struct database *database)
 {
-	log_info("%s gets checksums: %lu MiB are written anew, once, before this member serves",
-	         database->path, (unsigned long)(database_pages(database) * PAGE_BYTES >> 20));
+	log_info(
+		"adding checksums to %s: rewriting %lu MiB once, before this member serves clients",
+		database->path, (unsigned long)(database_pages(database) * PAGE_BYTES >> 20));
 	set_application(database, WRITTEN_ANEW);
 	int error = database_protect(database);
 	if (is_in_transaction(database) && (error == SYNOD_OK || !is_to_stop(NULL)))
@@ -401,11 +400,10 @@ protect_if_due(struct database *database, uint64_t pages_max)
 		return error;
 	database->has_no_room = true;
 	if (!is_to_stop(NULL))
-		log_warning(
-			"%s has no checksums yet, so damage may not be noticed: to write it anew "
-			"failed (%s). Free as much space as it takes, there and in /var/tmp, and "
-			"restart",
-			database->path, error_text(error));
+		log_warning("%s has no checksums yet, so damage may go undetected: rewriting it "
+		            "failed (%s). Free as much space as the file takes, both on its file "
+		            "system and in /var/tmp, and restart",
+		            database->path, error_text(error));
 	return SYNOD_OK;
 }
 

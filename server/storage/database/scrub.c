@@ -82,7 +82,7 @@ finish_pass(struct scrub *scrub, struct database *database, uint64_t wall_ms)
 	};
 	if (has_found)
 		return SYNOD_OK;
-	log_info("all pages of the database were read and are sound: pages=%lu seconds=%lu",
+	log_info("database scrub found no damage: pages=%lu seconds=%lu",
 	         (unsigned long)database_pages(database), (unsigned long)seconds);
 	return database_note_checked(database, wall_ms);
 }

@@ -128,8 +128,8 @@ scan_all(struct recovery *recovery)
 	if (error == SYNOD_OK && recovery->continues) {
 		recovery->segment++;
 		error = recovery_corrupt(recovery,
-		                         "this segment is missing: the one before says that the "
-		                         "journal goes on in it. " QUARANTINE);
+		                         "this segment is missing, but the previous segment says "
+		                         "that the journal continues in it. " QUARANTINE);
 	}
 	return error;
 }
@@ -193,8 +193,8 @@ check_holes(struct recovery *recovery, uint64_t chosen_hint, struct journal_reco
 			return recovery_corrupt(
 				recovery,
 				"damage at offset %" PRIu64 " in slots %" PRIu64 " to %" PRIu64
-				", which were acknowledged and are not known to be chosen "
-				"(slot %" PRIu64 " is). " QUARANTINE,
+				", which were acknowledged but are not known to be chosen (the "
+				"last slot known to be chosen is %" PRIu64 "). " QUARANTINE,
 				(uint64_t)point->offset * JOURNAL_RECORD_ALIGN, point->first, last,
 				chosen_hint);
 	}
@@ -285,8 +285,8 @@ read_tail(struct recovery *recovery, struct journal_recovered *recovered)
 		                         recovered->tail + (slot - recovered->tail_first), &count);
 		if (error != SYNOD_OK) {
 			snprintf(recovery->why, JOURNAL_WHY_SIZE,
-			         "%s: slot %" PRIu64 " cannot be read a second time",
-			         journal->directory, slot);
+			         "%s: cannot read slot %" PRIu64 " again", journal->directory,
+			         slot);
 			return error;
 		}
 		slot += count;
@@ -301,9 +301,8 @@ start_empty(struct recovery *recovery, uint64_t chosen_hint)
 
 	recovery->segment = 1;
 	if (!ballot_is_none(journal->identity.promised) || chosen_hint > journal->options.base)
-		return recovery_corrupt(
-			recovery, "the whole journal is missing, though this member has taken part "
-				  "before. " QUARANTINE);
+		return recovery_corrupt(recovery, "the whole journal is missing, although this "
+		                                  "member has voted before. " QUARANTINE);
 	recovery_begin(recovery, journal->options.base);
 	int error = journal_segment_create_first(journal);
 	return error == SYNOD_OK ? SYNOD_OK : recovery_failed(recovery, error);

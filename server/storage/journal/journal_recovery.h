@@ -6,7 +6,7 @@
 #include "server/storage/journal/journal_internal.h"
 
 #define QUARANTINE                                                                                 \
-	"This member may have forgotten what it accepted, so it must not vote; " REPLACE_MEMBER
+	"This member may have lost values that it accepted, so it must not vote; " REPLACE_MEMBER
 
 struct recovery {
 	struct journal *journal;

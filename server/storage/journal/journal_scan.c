@@ -42,7 +42,8 @@ read_segment(struct recovery *recovery, struct disk_file *file)
 		return recovery_corrupt(recovery,
 		                        "the segment is shorter than its header. " QUARANTINE);
 	if (size > INDEX_OFFSET_MAX)
-		return recovery_corrupt(recovery, "the segment is larger than any can be");
+		return recovery_corrupt(recovery,
+		                        "the segment is larger than the maximum segment size");
 	size_t sectors = JOURNAL_SECTOR((size_t)size);
 	if (sectors > recovery->capacity) {
 		free(recovery->bytes);
@@ -64,8 +65,8 @@ read_segment(struct recovery *recovery, struct disk_file *file)
 	return ends_whole ? SYNOD_OK
 	                  : recovery_corrupt(
 				    recovery,
-				    "the segment was cut short at %" PRIu64
-				    " bytes: its last sector is always kept zero. " QUARANTINE,
+				    "the segment was truncated at %" PRIu64
+				    " bytes: it does not end with a zeroed sector. " QUARANTINE,
 				    size);
 }
 
@@ -78,7 +79,7 @@ check_identity(struct recovery *recovery, const struct journal_header *header)
 
 	if (memcmp(header->cluster_id, identity->cluster_id, CLUSTER_ID_SIZE) != 0) {
 		error = SYNOD_WRONG_CLUSTER;
-		what = "another cluster";
+		what = "another ensemble";
 	} else if (header->member != identity->self) {
 		error = SYNOD_WRONG_MEMBER;
 		what = "another member";
@@ -87,11 +88,10 @@ check_identity(struct recovery *recovery, const struct journal_header *header)
 		what = "another disk of this member";
 	}
 	if (error != SYNOD_OK)
-		recovery_corrupt(
-			recovery,
-			"the segment was written by %s: it does not belong to this data directory. "
-			"Put back the files that belong together",
-			what);
+		recovery_corrupt(recovery,
+		                 "the segment was written by %s and does not belong in this data "
+		                 "directory. Restore this member's own files",
+		                 what);
 	return error;
 }
 
@@ -108,16 +108,17 @@ bridge(struct recovery *recovery, uint64_t offset, struct ballot accepted, uint6
 	struct journal_log *log = recovery->log;
 
 	if (!ballot_equal(accepted, log->accepted))
-		return recovery_corrupt(recovery,
-		                        "damage from offset %" PRIu64
-		                        " on hides a change of ballot, so it is "
-		                        "unknown which slots it touched. " QUARANTINE,
-		                        offset);
+		return recovery_corrupt(
+			recovery,
+			"damage at offset %" PRIu64
+			" hides a change of ballot, so the affected slots are unknown. " QUARANTINE,
+			offset);
 	if (before < log->base)
-		return recovery_corrupt(recovery,
-		                        "behind the damage from offset %" PRIu64
-		                        " on the log would end before it begins. " QUARANTINE,
-		                        offset);
+		return recovery_corrupt(
+			recovery,
+			"after the damage at offset %" PRIu64
+			", the journal's last slot would precede its first. " QUARANTINE,
+			offset);
 	if (before > log->length)
 		journal_log_hole(log, log->length + 1, before, recovery->segment, offset);
 	else
@@ -142,13 +143,13 @@ check_header(struct recovery *recovery, bool is_first, size_t previous_end)
 		return error;
 	if (header.segment != recovery->segment)
 		return recovery_corrupt(recovery,
-		                        "the header says that this is segment %" PRIu64
-		                        ": was the file renamed?",
+		                        "the header identifies this file as segment %" PRIu64
+		                        "; check whether it was renamed",
 		                        header.segment);
 	if (header.segment == 1 &&
 	    (header.number != 1 || header.chain != log->chain || !ballot_is_none(header.accepted)))
-		return recovery_corrupt(recovery,
-		                        "the first segment does not begin a journal. " QUARANTINE);
+		return recovery_corrupt(
+			recovery, "the first segment is not the start of a journal. " QUARANTINE);
 	if (is_first) {
 		recovery_begin(recovery, header.first_slot - 1);
 		log->accepted = header.accepted;
@@ -163,9 +164,9 @@ check_header(struct recovery *recovery, bool is_first, size_t previous_end)
 	recovery->segment--;
 	if (header.number <= log->number)
 		return recovery_corrupt(recovery,
-		                        "its %" PRIu64
-		                        " records and the next segment, which begins with "
-		                        "record %" PRIu64 ", contradict each other. " QUARANTINE,
+		                        "the segment ends with record %" PRIu64
+		                        ", but the next segment begins with record %" PRIu64
+		                        ". " QUARANTINE,
 		                        log->number - 1, header.number);
 	error = bridge(recovery, previous_end, header.accepted, header.first_slot - 1);
 	recovery->segment++;
@@ -200,8 +201,8 @@ apply_records(struct recovery *recovery, size_t start, size_t end)
 		if (!journal_log_apply(recovery->log, &record, recovery->segment, at))
 			return recovery_corrupt(
 				recovery,
-				"the record at offset %zu is intact but cannot follow the "
-				"one before it. " QUARANTINE,
+				"the record at offset %zu is intact but inconsistent with the "
+				"previous record. " QUARANTINE,
 				at);
 		if (record.type == RECORD_ENTRY)
 			remember_size(recovery, &record);
@@ -225,11 +226,10 @@ skip_batch(struct recovery *recovery, const struct batch_scan *scan,
 		lowest = log->base + 1;
 	if (lowest == 0 || lowest > log->length + 1 || lowest > mark->slot + 1 ||
 	    ballot_compare(mark->ballot, log->accepted) < 0)
-		return recovery_corrupt(
-			recovery,
-			"the end mark at offset %zu is intact but cannot follow what is "
-			"before it. " QUARANTINE,
-			own->at);
+		return recovery_corrupt(recovery,
+		                        "the end mark at offset %zu is intact but inconsistent "
+		                        "with the preceding records. " QUARANTINE,
+		                        own->at);
 	journal_log_hole(log, lowest, mark->slot, recovery->segment, scan->bad);
 	log->accepted = mark->ballot;
 	log->number = mark->number + 1;

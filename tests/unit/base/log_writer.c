@@ -105,8 +105,9 @@ count_lost(void)
 	for (const char *at = content; (at = strstr(at, "warning a: ")) != NULL; at++) {
 		unsigned lost;
 
-		assert_int_equal(sscanf(at, "warning a: %u line", &lost), 1);
-		assert_non_null(strstr(at, "lost here: nobody took them for too long\n"));
+		assert_int_equal(sscanf(at, "warning a: %u log line", &lost), 1);
+		assert_non_null(
+			strstr(at, "dropped: the log's destination was blocked for too long\n"));
 		count += lost;
 	}
 	return count;
@@ -208,7 +209,7 @@ opens_the_file_again_between_two_lines(void **state)
 	assert_null(strstr(content, "after"));
 	read_file(file);
 	assert_non_null(strstr(content, "after"));
-	assert_non_null(strstr(content, "log opened again"));
+	assert_non_null(strstr(content, "log file reopened"));
 	assert_null(strstr(content, "between"));
 }
 
@@ -227,7 +228,7 @@ goes_on_in_the_old_file_when_it_cannot_open_the_new_one(void **state)
 	rmdir(file);
 	read_file(rotated);
 	assert_non_null(strstr(content, "after"));
-	assert_non_null(strstr(content, "goes on in the old file: Is a directory"));
+	assert_non_null(strstr(content, "still writing to the old one: Is a directory"));
 }
 
 static void
@@ -246,8 +247,7 @@ tells_what_a_full_disk_has_cost(void **state)
 	log_info("three");
 	log_close();
 	read_file(file);
-	assert_non_null(
-		strstr(content, "lines of this log are lost here: No space left on device"));
+	assert_non_null(strstr(content, "log lines were dropped: No space left on device"));
 	assert_non_null(strstr(content, "three"));
 	assert_null(strstr(content, "two"));
 }

@@ -145,7 +145,7 @@ refuses_peers_that_share_a_name_or_an_address(void **state)
 {
 	(void)state;
 	assert_int_equal(parse("--name", "a", "--peers", "a=h:1,b=h:2,a=h:3"), SYNOD_BAD_CONFIG);
-	assert_says("--peers: \"a\" stands there twice");
+	assert_says("--peers: \"a\" is listed twice");
 	assert_int_equal(parse("--name", "a", "--peers", "a=h:1,b=h:1"), SYNOD_BAD_CONFIG);
 	assert_says("a and b have the same address h:1");
 }
@@ -368,7 +368,7 @@ counts_lines_across_comments_and_quotes(void **state)
 	assert_string_equal(config.data, "x\n#y");
 	assert_string_equal(config.log_file, "/a//b");
 	assert_int_equal(parse_file_text("name = a\n /* name = b\n"), SYNOD_BAD_CONFIG);
-	assert_says("test.conf:2: this comment does not end");
+	assert_says("test.conf:2: unterminated comment");
 }
 
 static void
@@ -376,9 +376,9 @@ suggests_the_setting_that_was_probably_meant(void **state)
 {
 	(void)state;
 	assert_int_equal(parse_file_text("\nheart_beat_ms = 5\n"), SYNOD_BAD_CONFIG);
-	assert_says("test.conf:2: \"heart_beat_ms\" is no setting; did you mean heartbeat_ms");
+	assert_says("test.conf:2: unknown setting \"heart_beat_ms\"; did you mean heartbeat_ms");
 	assert_int_equal(parse_file_text("colour = blue\n"), SYNOD_BAD_CONFIG);
-	assert_says("\"colour\" is no setting; synod.conf(5)");
+	assert_says("unknown setting \"colour\"; synod.conf(5)");
 }
 
 static void
@@ -435,7 +435,7 @@ reads_files_saved_on_windows(void **state)
 	assert_int_equal(config_parse_text(&config, "test.conf",
 	                                   (struct slice){(const uint8_t *)utf16, 5}, why),
 	                 SYNOD_BAD_CONFIG);
-	assert_says("test.conf:1: this is broken UTF-16");
+	assert_says("test.conf:1: invalid UTF-16");
 }
 
 /* A member of 0.1.0 may well have its data there. */
@@ -449,7 +449,7 @@ an_unset_variable_is_nothing_and_warned_of(void **state)
 	assert_string_equal(config.data, "/synod");
 	assert_int_equal(config.warning_count, 1);
 	assert_non_null(strstr(config.warnings[0],
-	                       "test.conf:2: the environment has no variable SYNOD_TEST_DISK"));
+	                       "test.conf:2: the environment variable SYNOD_TEST_DISK is not set"));
 	assert_int_equal(parse_file_text("data = '${SYNOD_TEST_DISK}/synod'\n"), SYNOD_OK);
 	assert_string_equal(config.data, "${SYNOD_TEST_DISK}/synod");
 	assert_int_equal(parse_file_text("data = \"${SYNOD_TEST_DISK:-/mnt}/synod\"\n"), SYNOD_OK);
@@ -470,7 +470,7 @@ a_tilde_is_the_home_directory(void **state)
 	assert_int_equal(parse("--data=./~"), SYNOD_OK);
 	assert_string_equal(config.data, "./~");
 	assert_int_equal(parse("--data=~you/synod"), SYNOD_BAD_CONFIG);
-	assert_says("--data: \"~you/synod\": write the home directory of another user out");
+	assert_says("--data: \"~you/synod\": ~USER is not expanded");
 }
 
 static void
@@ -638,13 +638,13 @@ refuses_a_wrong_command_line(void **state)
 	(void)state;
 	assert_int_equal(parse("--peer", "a=h:1"), SYNOD_OK); /* a clear beginning is enough */
 	assert_int_equal(parse("--hartbeat-ms", "5"), SYNOD_BAD_ARGUMENT);
-	assert_says("--hartbeat-ms: no such option; did you mean --heartbeat-ms?");
+	assert_says("--hartbeat-ms: unknown option; did you mean --heartbeat-ms?");
 	assert_int_equal(parse("--name"), SYNOD_BAD_ARGUMENT);
 	assert_says("--name needs a value");
 	assert_int_equal(parse("-x"), SYNOD_BAD_ARGUMENT);
-	assert_says("-x: no such option");
+	assert_says("-x: unknown option");
 	assert_int_equal(parse("start"), SYNOD_BAD_ARGUMENT);
-	assert_says("\"start\": not an option");
+	assert_says("\"start\": unexpected argument");
 }
 
 static void
@@ -659,7 +659,7 @@ help_shows_every_setting(void **state)
 	for (size_t i = 0; i < SETTING_COUNT; i++)
 		assert_non_null(strstr(text, settings[i].help));
 	assert_non_null(strstr(text, "--election-timeout-max-ms MS"));
-	assert_non_null(strstr(text, "segments [64M]\n"));
+	assert_non_null(strstr(text, "segment [64M]\n"));
 }
 
 /* The whole of a file.  Lines that begin with MARGIN, if there is one, become one without it. */
@@ -772,10 +772,10 @@ joins_only_with_the_whole_command(void **state)
 	assert_int_equal(parse("--join", "h:1", "--token", token, "--name", "d"), SYNOD_OK);
 	assert_int_equal(parse("--join", "h:1", "--name", "d"), SYNOD_OK); /* a later start */
 	assert_int_equal(parse("--token", token, "--name", "d"), SYNOD_BAD_CONFIG);
-	assert_says("--token is for --join");
+	assert_says("--token requires --join");
 	assert_int_equal(parse("--join", "h:1", "--token", "0123", "--name", "d"),
 	                 SYNOD_BAD_CONFIG);
-	assert_says("cut short");
+	assert_says("--token is truncated");
 	assert_int_equal(parse("--join", "h:1", "--token", "--name", "d"), SYNOD_BAD_ARGUMENT);
 	assert_says("--token needs a value, not --name");
 	assert_int_equal(parse("--join", "h:1", "--token", token), SYNOD_BAD_CONFIG);
@@ -791,7 +791,7 @@ cr_ends_lines_unless_line_ends_are_mixed(void **state)
 	assert_string_equal(config.name, "a");
 	assert_int_equal(config.heartbeat_ms, 20);
 	assert_int_equal(parse_file_text("/* a\rb */\rnmae = a\r"), SYNOD_BAD_CONFIG);
-	assert_says("test.conf:3: \"nmae\" is no setting");
+	assert_says("test.conf:3: unknown setting \"nmae\"");
 	assert_int_equal(parse_file_text("name = a\n# comment\rtls = on\n"), SYNOD_BAD_CONFIG);
 	assert_says("test.conf:2: the file mixes CR and LF");
 }
@@ -805,7 +805,7 @@ missing_value_and_open_quote_are_named(void **state)
 	assert_int_equal(parse_file_text("data = # later\r\nname = a\r\n"), SYNOD_BAD_CONFIG);
 	assert_says("test.conf:1: data has no value");
 	assert_int_equal(parse_file_text("name = \"a\"\"\ntls = on\n"), SYNOD_BAD_CONFIG);
-	assert_says("test.conf:1: a quote is not closed");
+	assert_says("test.conf:1: unterminated quote");
 	assert_int_equal(parse_file_text("name\xc2\xa0= a\n"), SYNOD_BAD_CONFIG);
 	assert_says("line 1 has a no-break space");
 	assert_int_equal(parse_file_text("name =\n\tb\ndata = \"/x=\"\n"), SYNOD_OK);

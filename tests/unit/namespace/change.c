@@ -201,7 +201,8 @@ refuses_a_damaged_chunk(void **state)
 	commit(&fixture);
 	execute(fixture.db, "UPDATE change SET changes = x'98c1'");
 	assert_int_equal(history_each(fixture.namespace, 0, see, &seen), SYNOD_CORRUPT);
-	assert_string_equal(namespace_why(fixture.namespace), "a chunk of the history is damaged");
+	assert_string_equal(namespace_why(fixture.namespace),
+	                    "a chunk of the change history is damaged");
 	fixture_close(&fixture);
 }
 

@@ -146,14 +146,14 @@ refuses_a_schema_of_another_version(void **state)
 	namespace_close(fixture.namespace);
 	execute(fixture.db, "UPDATE meta SET format = 1");
 	assert_int_equal(namespace_open(&fixture.namespace, fixture.db, NULL, why), SYNOD_CORRUPT);
-	assert_string_equal(why, "the database has a schema of another version");
+	assert_string_equal(why, "the database has an unsupported schema version");
 	execute(fixture.db, "UPDATE meta SET format = 4");
 	assert_int_equal(namespace_open(&fixture.namespace, fixture.db, NULL, why),
 	                 SYNOD_WRONG_PROTOCOL); /* and does not make it anew */
 	assert_non_null(strstr(why, "newer version"));
 	execute(fixture.db, "DELETE FROM meta");
 	assert_int_equal(namespace_open(&fixture.namespace, fixture.db, NULL, why), SYNOD_CORRUPT);
-	assert_string_equal(why, "the table meta is empty");
+	assert_string_equal(why, "the database table \"meta\" is empty");
 	fixture_close(&fixture);
 }
 

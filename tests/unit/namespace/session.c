@@ -105,7 +105,7 @@ refuses_a_damaged_row(void **state)
 	execute(fixture.db, "UPDATE session SET seq = 3");
 	assert_int_equal(namespace_open(&fixture.namespace, fixture.db, NULL, why), SYNOD_CORRUPT);
 	assert_null(fixture.namespace);
-	assert_string_equal(why, "the row of a session is damaged");
+	assert_string_equal(why, "a session's row is damaged");
 	fixture_close(&fixture);
 }
 

@@ -132,7 +132,7 @@ what_is_no_backup_is_told_apart(void **state)
 	for (int i = 0; i < 500; i++)
 		fputs("not a database\n", file);
 	fclose(file);
-	assert_refused(SYNOD_BAD_ARGUMENT, "is no backup");
+	assert_refused(SYNOD_BAD_ARGUMENT, "is not a backup");
 	unlink(path);
 	assert_refused(SYNOD_NOT_FOUND, "no such file");
 }
@@ -147,7 +147,7 @@ one_that_was_cut_short_is_refused(void **state)
 	assert_int_equal(truncate(path, status.st_size - 4096), 0);
 	assert_refused(SYNOD_CORRUPT, "older backup");
 	assert_int_equal(truncate(path, 0), 0);
-	assert_refused(SYNOD_BAD_ARGUMENT, "is no backup");
+	assert_refused(SYNOD_BAD_ARGUMENT, "is not a backup");
 }
 
 static void
@@ -155,13 +155,13 @@ one_that_was_altered_is_refused(void **state)
 {
 	(void)state;
 	change("UPDATE node SET data = x'00' WHERE name = 'b'");
-	assert_refused(SYNOD_CORRUPT, "do not add up");
+	assert_refused(SYNOD_CORRUPT, "do not match its state hash");
 	change("UPDATE node SET data = CAST('two' AS BLOB) WHERE name = 'b'");
 	assert_int_equal(backup_verify(path, &facts, why), SYNOD_OK);
 	change("UPDATE meta SET applied = applied + 1");
-	assert_refused(SYNOD_CORRUPT, "seal");
+	assert_refused(SYNOD_CORRUPT, "checksum does not match");
 	change("UPDATE meta SET applied = applied - 1; DELETE FROM change");
-	assert_refused(SYNOD_CORRUPT, "seal");
+	assert_refused(SYNOD_CORRUPT, "checksum does not match");
 }
 
 /* Bits may flip in what is unused; then everything is still there. */

@@ -115,7 +115,7 @@ a_first_segment_must_begin_with_the_first_record(void **state)
 	header.number++;
 	journal_header_encode(&header, bytes);
 	write_header(1, bytes);
-	assert_refused("00000001.seg", "does not begin a journal");
+	assert_refused("00000001.seg", "is not the start of a journal");
 }
 
 static void
@@ -128,7 +128,7 @@ overlapping_segments_are_refused(void **state)
 	header.number--;
 	journal_header_encode(&header, bytes);
 	write_header(3, bytes);
-	assert_refused("00000002.seg", "contradict each other");
+	assert_refused("00000002.seg", "but the next segment begins with record");
 }
 
 static void

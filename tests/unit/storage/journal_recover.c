@@ -379,7 +379,7 @@ a_file_that_was_cut_short_is_noticed(void **state)
 		size_t size = find_record(1, RECORD_END, i) + JOURNAL_SECTOR_SIZE;
 		memory_disk_put(fixture->disk, fixture_segment(1),
 		                (struct slice){copy.bytes, size});
-		assert_quarantined("cut short");
+		assert_quarantined("was truncated");
 	}
 	free(copy.bytes);
 }

@@ -313,7 +313,7 @@ damage_in_the_log_reaches_neither_readers_nor_the_database(void **state)
 
 	char damage[DAMAGE_TEXT_SIZE];
 	assert_true(damage_describe(database_handle(database), damage));
-	assert_non_null(strstr(damage, "frame of the log 101 at offset 412056"));
+	assert_non_null(strstr(damage, "WAL frame 101 at offset 412056"));
 }
 
 /* Leave the files as they are when the process is killed: a close would clean up. */

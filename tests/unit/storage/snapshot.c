@@ -131,7 +131,7 @@ the_database_of_another_ensemble_is_refused(void **state)
 	identity.members[1].disk_id[0] ^= 1;
 	assert_int_equal(snapshot_check(directory, NULL, &identity, &facts, why),
 	                 SYNOD_WRONG_CLUSTER);
-	assert_string_equal(why, "it is the database of another ensemble");
+	assert_string_equal(why, "the database belongs to another ensemble");
 }
 
 static void
@@ -157,7 +157,7 @@ a_part_that_was_altered_is_refused(void **state)
 	make_part();
 	change_part("UPDATE member SET name='x' WHERE id=2");
 	assert_int_equal(snapshot_check(directory, NULL, &identity, &facts, why), SYNOD_CORRUPT);
-	assert_string_equal(why, "its rows do not add up to its state hash");
+	assert_string_equal(why, "its rows do not match its state hash");
 }
 
 static void

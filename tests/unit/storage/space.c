@@ -224,7 +224,7 @@ gives_the_ballast_up_for_a_quota(void **state)
 	assert_int_equal(space_check(space), SPACE_LOW);
 	assert_null(memory_disk_content(disk, "data/ballast").bytes);
 	space_describe(space, text);
-	assert_non_null(strstr(text, "a quota is used up"));
+	assert_non_null(strstr(text, "a disk quota is exhausted"));
 	assert_int_equal(file->ops->allocate(file, 9 * RESERVE + RESERVE / 2), SYNOD_OK);
 
 	assert_int_equal(file->ops->truncate(file, 8 * RESERVE), SYNOD_OK);
