@@ -478,9 +478,9 @@ says_what_is_wrong_with_an_address(void **state)
 {
 	(void)state;
 	assert_int_equal(parse("--clients", "http://127.0.0.1:7400"), SYNOD_BAD_CONFIG);
-	assert_says("--clients: \"http://127.0.0.1:7400\": must be HOST:PORT alone");
+	assert_says("--clients: \"http://127.0.0.1:7400\": must be HOST:PORT without a scheme");
 	assert_int_equal(parse("--clients", "127.0.0.1:7400,"), SYNOD_BAD_CONFIG);
-	assert_says("a comma does not belong there");
+	assert_says("not a comma-separated list");
 	assert_int_equal(parse("--name", "a", "--peers", "a=h:1,b=h:2,"), SYNOD_BAD_CONFIG);
 	assert_says("missing before or after a comma");
 	assert_int_equal(parse("--name", "a", "--peers", "a=h:1, b=h:2 ,c=h:3"), SYNOD_OK);
@@ -509,7 +509,7 @@ refuses_what_is_not_a_readable_file(void **state)
 {
 	(void)state;
 	assert_int_equal(parse("-f", "/nonexistent/synod.conf"), SYNOD_IO);
-	assert_says("/nonexistent/synod.conf: No such file or directory; check the name");
+	assert_says("/nonexistent/synod.conf: No such file or directory; check the path");
 	assert_int_equal(parse("-f", "/"), SYNOD_IO);
 	assert_says("not a regular file");
 	assert_int_equal(parse("-f", "/dev/zero"), SYNOD_IO);
