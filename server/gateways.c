@@ -6,13 +6,11 @@
 #include "server/base/log.h"
 #include "server/config/config.h"
 #include "server/gateway/auth_bootstrap.h"
+#include "server/gateway/consul/consul.h"
 #include "server/gateway/dns/dns.h"
-#include "server/gateway/http/api.h"
 #include "server/gateway/http/server.h"
+#include "server/gateway/rest/rest.h"
 #include "shared/net/naming.h"
-
-extern const struct http_api consul_api, rest_api; /* SHIM */
-extern const struct gateway_counters dns_counters; /* SHIM */
 
 static struct gateway_options
 dialling(const struct config *config, const struct gateway_options *options)

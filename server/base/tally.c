@@ -1,7 +1,7 @@
-/* Counting requests. */
+/* Request metrics. */
 #include "server/base/tally.h"
 
-/* From what is answered out of memory to what somebody gives up on. */
+/* From a read served from memory to the usual client timeout. */
 const uint64_t tally_bounds_us[TALLY_BUCKETS] = {100,   300,    1000,   3000,    10000,   30000,
                                                  60000, 100000, 300000, 1000000, 3000000, 10000000};
 

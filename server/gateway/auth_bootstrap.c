@@ -114,8 +114,10 @@ run(void *context)
 
 	pthread_setname_np(pthread_self(), "auth-bootstrap");
 	synod_cancel_use(bootstrap->cancel);
-	while (atomic_load(bootstrap->options.awaits_access_control) && !synod_is_cancelled(bootstrap->cancel)) {
-		int error = synod != NULL ? SYNOD_OK : connect_with_key(&bootstrap->options, &synod);
+	while (atomic_load(bootstrap->options.awaits_access_control) &&
+	       !synod_is_cancelled(bootstrap->cancel)) {
+		int error =
+			synod != NULL ? SYNOD_OK : connect_with_key(&bootstrap->options, &synod);
 
 		if (error == SYNOD_OK)
 			error = close_ensemble(synod, bootstrap->administrator);
@@ -124,7 +126,8 @@ run(void *context)
 			         bootstrap->administrator);
 		if (error == SYNOD_OK || error == SYNOD_CONFLICT || error == SYNOD_CANCELLED)
 			break;
-		if (clock_now_ms(clock_real()) >= warn_ms && atomic_load(bootstrap->options.awaits_access_control)) {
+		if (clock_now_ms(clock_real()) >= warn_ms &&
+		    atomic_load(bootstrap->options.awaits_access_control)) {
 			warn(bootstrap, synod, error);
 			warn_ms = clock_now_ms(clock_real()) + WARN_AGAIN_MS;
 		}

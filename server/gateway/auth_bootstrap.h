@@ -14,7 +14,8 @@ struct auth_bootstrap;
 
 /* The member serves no clients while *IS_PENDING is set, and the log says what it waits for.
  * Returns NULL if there is no thread for it, which the log says too. */
-struct auth_bootstrap *auth_bootstrap_start(const struct gateway_options *options, const char *administrator);
+struct auth_bootstrap *auth_bootstrap_start(const struct gateway_options *options,
+                                            const char *administrator);
 void auth_bootstrap_stop(struct auth_bootstrap *bootstrap);
 
 #endif

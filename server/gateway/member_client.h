@@ -27,13 +27,12 @@ identity_has_secret(const struct client_identity *identity)
 /* Set the first three fields and zero the rest.  The handle is opened on first use. */
 struct member_client {
 	struct gateway_options options;
-	union { struct client_identity identity, who; }; /* SHIM struct client_identity identity; */
+	struct client_identity identity;
 	struct event_loop *loop; /* NULL after member_client_detach() */
 	struct synod *synod;
 	struct member_client *next_scheduled;
 	bool is_scheduled;
 	bool is_disconnected; /* no further handle is opened */
-	atomic_bool is_closing; /* SHIM */
 };
 
 /* Return the handle, which the loop serves, and open it if necessary.  On failure, log the reason

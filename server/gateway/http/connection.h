@@ -23,7 +23,7 @@
 /* Of all requests being received or handled.  Beyond it, requests with a body are rejected. */
 #define REQUEST_BODIES_SIZE_MAX (64u << 20)
 
-#define STATUS_LINE_START "HTTP/1.1 "
+#define STATUS_LINE_START       "HTTP/1.1 "
 
 enum http_state {
 	HTTP_READING_HEAD, /* idle, or part of a header has arrived */
@@ -37,7 +37,6 @@ enum http_state {
 struct http_connection {
 	LIST_ENTRY(http_connection) link;
 	struct http_server *server;
-	struct user_context *user_context; /* SHIM */
 	struct stream *stream;
 	char *certificate_name; /* NULL until it is needed */
 	struct buffer input;    /* received and not yet parsed */

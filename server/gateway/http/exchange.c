@@ -321,8 +321,8 @@ reason_of(unsigned status)
 	return "Error";
 }
 
-unsigned
-exchange_status_of(int error)
+static unsigned
+status_of(int error)
 {
 	switch (error) {
 	case SYNOD_OK: return 200;
@@ -435,12 +435,6 @@ const char *
 http_status_label(unsigned index)
 {
 	return index < sizeof statuses / sizeof statuses[0] ? statuses[index].label : "0";
-}
-
-unsigned
-exchange_status_at(unsigned row)
-{
-	return row < sizeof statuses / sizeof statuses[0] ? statuses[row].number : 0;
 }
 
 void
@@ -625,7 +619,7 @@ answer_error(struct exchange *exchange, unsigned status, const char *name, const
 unsigned
 exchange_status(struct exchange *exchange, int error)
 {
-	unsigned status = exchange_status_of(error);
+	unsigned status = status_of(error);
 
 	if (error == SYNOD_WRONG_LOGIN)
 		authentication_failed(exchange->user);

@@ -57,9 +57,9 @@ struct exchange {
 	LIST_ENTRY(exchange) link; /* among the server's orphaned or finished exchanges */
 	bool is_orphaned;          /* its client has disconnected */
 	bool is_finished;          /* it is freed at the end of the turn */
-	union { struct user_context *user, *user_context; }; /* SHIM struct user_context *user; */
-	union { struct http_connection *connection, *http_connection; }; /* SHIM struct http_connection *connection; */
-	struct buffer text;      /* the header, as received */
+	struct user_context *user; /* the server's own until the request is authenticated */
+	struct http_connection *connection; /* NULL: the client has disconnected */
+	struct buffer text;                 /* the header, as received */
 	struct head head;
 	struct chunks chunks;
 	struct buffer body;
@@ -76,16 +76,16 @@ struct exchange {
 	void (*on_gone)(struct exchange *exchange);
 	void *work; /* the handler's own state */
 	/* A list of identical requests, which get the same response. */
-	union { struct exchange *followers, *alike; }; /* SHIM struct exchange *followers; */
+	struct exchange *followers;
 	/* After a blocking query: the revision that a member needs to answer it, and the index to
 	 * report if nothing has changed.  0: none. */
 	uint64_t at_least, index;
 	/* Set in the copy that a worker handles (worker_pool.h). */
-	union { struct job *job, *order; }; /* SHIM struct job *job; */
+	struct job *job;
 	/* For an event stream that begins with a worker's snapshot: called when the client has
 	 * received the snapshot, which is as of `snapshot_revision`, or with an error. */
 	void (*resume)(struct exchange *exchange, int error, const char *why);
-	union { uint64_t snapshot_revision, told; }; /* SHIM uint64_t snapshot_revision; */
+	uint64_t snapshot_revision;
 	/* Of a conditional write: the node was looked up first, and was last modified at this
 	 * revision (0: it does not exist). */
 	bool is_looked_up;
@@ -135,8 +135,6 @@ void exchange_answer_json(struct exchange *exchange, unsigned status, struct jso
 void exchange_fail(struct exchange *exchange, int error, const char *why);
 /* The same for a request that is invalid at the HTTP level. */
 void exchange_refuse(struct exchange *exchange, unsigned status, const char *why, const char *hint);
-unsigned exchange_status_of(int error);
-unsigned exchange_status_at(unsigned row); /* of statuses.def; 0: there is no such */
 /* Return the status for ERROR.  If the client must log in, that is 401, and WWW-Authenticate is
  * added to the response. */
 unsigned exchange_status(struct exchange *exchange, int error);

@@ -164,7 +164,7 @@ is_allowed(struct exchange *exchange)
 		exchange_refuse(
 			exchange, 421, "the Host header is not a name of this member",
 			"use the member's IP address, its host name or localhost; to allow another "
-		        "name, such as a proxy's, set http_name in its configuration");
+			"name, such as a proxy's, set http_name in its configuration");
 		return false;
 	}
 	if (!is_same_origin(head_field(&exchange->head, "origin"), host)) {

@@ -25,7 +25,7 @@ static void
 format_tls_required(struct http_server *server)
 {
 	static const char body[] = "{\"error\":\"WRONG_PROTOCOL\",\"message\":\"this port requires "
-	                           "TLS\",\"hint\":\"use https://\"}\n";
+				   "TLS\",\"hint\":\"use https://\"}\n";
 	char date[DATE_SIZE];
 
 	exchange_format_date(date);
@@ -185,7 +185,6 @@ server_new(const struct http_server_options *options, const struct gateway_optio
 			server->api_states[i] = check_calloc(1, server->apis[i]->server_state_size);
 	}
 	user_context_init(&server->own, server, &server->loop, &(struct client_identity){0});
-	server->own.tls.allows_plain = options->tls.allows_plain; /* SHIM */
 	server->contexts = context_table_new(server);
 	TAILQ_INIT(&server->streaming);
 	TAILQ_INIT(&server->scheduled);

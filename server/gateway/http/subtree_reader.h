@@ -19,7 +19,7 @@ struct subtree_reader;
  * is large enough for worker_submit().
  */
 int subtree_reader_open(struct exchange *exchange, const char *path, bool with_data,
-                 synod_on_event *on_event, void *context, struct subtree_reader **result);
+                        synod_on_event *on_event, void *context, struct subtree_reader **result);
 
 /* No event follows.  May be called from ON_EVENT.  Accepts NULL. */
 void subtree_reader_close(struct subtree_reader *reader);

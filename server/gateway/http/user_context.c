@@ -94,7 +94,6 @@ user_context_end_waits(struct user_context *user)
 {
 	CHECK(user_context_is_closing(user));
 
-	user->client.is_closing = true; /* SHIM */
 	tick_apis(user);
 }
 

@@ -21,18 +21,13 @@ struct http_server;
 
 struct user_context {
 	struct http_server *server;
-	union { struct member_client client, member_client; }; /* SHIM struct member_client client; */
+	struct member_client client;
 	struct member_client *privileged; /* see user_context_privileged_synod() */
 	struct service_cache *service_cache;
-	union { struct lease_renewal *renewals; struct keeping *keepings; }; /* SHIM struct lease_renewal *renewals; */
-	union { struct pinned_lease *pinned_leases; struct held *held; }; /* SHIM struct pinned_lease *pinned_leases; */
+	struct lease_renewal *renewals;
+	struct pinned_lease *pinned_leases;
 	struct worker_pool workers;
 	void *api_states[HTTP_APIS_MAX];
-	struct claim *claims; /* SHIM */
-	struct crowd *crowds[256]; /* SHIM */
-	struct exchange *readiness[2]; /* SHIM */
-	atomic_size_t gathered_size; /* SHIM */
-	struct { bool allows_plain; } tls; /* SHIM */
 	uint64_t slow_logged_ms; /* when a slow request was last logged */
 	unsigned slow_skipped;   /* slow requests since then */
 

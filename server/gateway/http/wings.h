@@ -1,2 +1,0 @@
-/* Temporary. */
-#include "server/gateway/http/internal.h"
