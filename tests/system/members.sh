@@ -56,13 +56,8 @@ refused 2 'its address must be HOST:PORT' synod member add e 127.0.0.1
 refused 2 'member --help' synod member add e 0.0.0.0:7401
 refused 2 'applies only to .member add' synod member remove c --learner
 refused 1 'synod member add' joins wrong --token 0123456789abcdef0123456789abcdef
-<<<<<<< Updated upstream
-refused 1 'no member with this name' joins wrong --name nobody
-refused 2 'exclude each other' joins wrong --peers a=127.0.0.1:1
-=======
 refused 1 'no member with this name has been added' joins wrong --name nobody
 refused 2 'cannot be used with peers' joins wrong --peers a=127.0.0.1:1
->>>>>>> Stashed changes
 member_join d "$command"
 until_true is_in_state d voter
 refused 1 'joined already' joins second

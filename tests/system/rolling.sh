@@ -39,11 +39,7 @@ for name in a b c "$(ensemble_leader)" "$(ensemble_leader)"; do
 	# It goes when the next leader has all that it needs, and not before.
 	if [ "$leader" = "$name" ]; then
 		handed_over=$((handed_over + 1))
-<<<<<<< Updated upstream
-		[ "$(grep -c 'leadership transferred to another member' "$ENSEMBLE_DIR/$name.log")" = "$(grep -c 'handing leadership over' "$ENSEMBLE_DIR/$name.log")" ] ||
-=======
-		[ "$(grep -c 'another member leads' "$ENSEMBLE_DIR/$name.log")" = "$(grep -c 'transferring leadership' "$ENSEMBLE_DIR/$name.log")" ] ||
->>>>>>> Stashed changes
+		[ "$(grep -c 'leadership transferred to another member' "$ENSEMBLE_DIR/$name.log")" = "$(grep -c 'transferring leadership' "$ENSEMBLE_DIR/$name.log")" ] ||
 			fail "$name did not wait for its successor"
 	fi
 	for client in a b c; do goes_on "$client"; done
