@@ -238,7 +238,7 @@ cr_ends_lines_unless_line_ends_are_mixed(void **state)
 	txn_script_fini(&script);
 	assert_refused("put /a 1\r\rput b\r", 3, "invalid path 'b': a path must start with '/'");
 	assert_refused("put /a 1\n# comment\rput /b 2\n", 2,
-	               "the file mixes CR and LF line ends: save it with LF or CRLF only");
+	               "the file mixes CR and LF line endings: save it with LF or CRLF only");
 }
 
 int
