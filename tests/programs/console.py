@@ -168,7 +168,7 @@ try:
     browser.wait(shown % (3, "pink") + " && document.activeElement.innerText === 'Save'")
     synod("set", "/shop/colour", "white")
     browser.value(save % "black")
-    browser.wait("document.querySelector('#news').innerText.includes('condition does not hold')")
+    browser.wait("document.querySelector('#news').innerText.includes('a condition failed')")
     assert synod("get", "/shop/colour").strip() == "white"
     browser.value("document.querySelector('details').open = true")
     browser.wait("document.querySelectorAll('.added').length === 5")
