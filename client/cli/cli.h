@@ -1,4 +1,4 @@
-/* What every command of `synod` is given and may call. */
+/* The state and the helpers that all commands of `synod` share. */
 #ifndef CLIENT_CLI_CLI_H
 #define CLIENT_CLI_CLI_H
 
@@ -19,13 +19,13 @@ enum exit_code {
 struct cli {
 	const struct command *command;
 	struct options options; /* global ones and the command's */
-	char **words;           /* what follows the command and is no option */
+	char **words;           /* positional arguments */
 	int word_count;
 	struct synod *synod; /* after cli_open() */
 	bool json;
 	bool quiet;
 	bool colors; /* of standard output */
-	bool is_trouble_told;
+	bool has_warned_unavailable;
 };
 
 struct command {
@@ -37,12 +37,15 @@ struct command {
 	int words_max;
 	const char *help;     /* one line */
 	const char *details;  /* paragraphs, or "" */
-	const char *examples; /* one a line */
+	const char *examples; /* one per line */
 };
 
 /* The table of commands.def, ended by a row without a name. */
 extern const struct command commands[];
 extern const char *const command_names[];
+
+/* Return the command called NAME, or NULL. */
+const struct command *command_find(const char *name);
 
 /* The options that the command of this NAME has taken since release 0.1.0; none if it is newer. */
 option_set command_released(const char *name);
@@ -50,9 +53,15 @@ option_set command_released(const char *name);
 /* The whole program: parse, run, and return the exit code. */
 int cli_main(int argc, char **argv);
 
+/* ---- connect.c ---- */
+
+/* Return the credentials, read on first use.  They are empty if absent or unreadable. */
+struct credentials;
+const struct credentials *cli_credentials(const struct cli *cli);
+
 /* Open the handle to the ensemble that the global options name.  Returns 0 or an exit code. */
 int cli_open(struct cli *cli);
-/* The same with OPTIONS of the command's own, made from cli_synod_options(). */
+/* The same with custom OPTIONS, derived from cli_synod_options(). */
 int cli_open_with(struct cli *cli, const struct synod_options *options);
 
 /* The endpoints that the global options name. */
@@ -61,11 +70,13 @@ const char *cli_endpoints(const struct cli *cli);
 /* Options of a handle: the endpoints and the timeout. */
 struct synod_options cli_synod_options(const struct cli *cli);
 
-/* --timeout, or the library's own. */
+/* Return --timeout, or the library's default. */
 unsigned cli_timeout_ms(const struct cli *cli);
 
-/* Until when a command tries again, where others change the same, by monotonic_ns(). */
+/* Return the deadline for retries after a conflict, on the clock of monotonic_ns(). */
 uint64_t cli_deadline_ns(const struct cli *cli);
+
+/* ---- errors.c ---- */
 
 /* Report that the command line is wrong, and return EXIT_USAGE. */
 int cli_usage(const struct cli *cli, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -77,20 +88,21 @@ int cli_usage(const struct cli *cli, const char *format, ...) __attribute__((for
 int cli_fail(const struct cli *cli, const char *subject, int error,
              const struct synod_result *result);
 
-/* The same with words of our own: WHAT happened, and what to do next. */
+/* The same with a custom message: WHAT happened, and a HINT on what to do next. */
 int cli_refuse(const char *subject, int error, const char *what, const char *hint);
 
 /* The same for the errno of a system call. */
 int cli_fail_system(const char *subject, int system_error);
 
-/* Say on standard error what is the matter with SUBJECT, without ending anything. */
+/* Print a warning about SUBJECT on standard error. */
 void cli_warn(const char *subject, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* ---- cli.c ---- */
 
 /* Fill OPTIONS from --consistency and --at-least.  Returns 0 or EXIT_USAGE. */
 int cli_read_options(const struct cli *cli, struct synod_read_options *options);
 
-/* Print a path, a name or a field of others' making on standard output as it is, unless that is a
- * terminal. */
+/* Print untrusted text, such as a path, on standard output; escape it on a terminal. */
 void cli_print_name(const char *name);
 
 /* Terminal sequences, or "" when colours are off. */

@@ -1,0 +1,205 @@
+/* Reports errors and warnings in one format for all commands.  See cli.h. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/base/credentials.h"
+#include "client/cli/cli.h"
+#include "client/cli/util/escape.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/util/progress.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+
+#define REVISION_TIMEOUT_MS 1000
+
+/* Escapes the message, which may contain text from other clients. */
+__attribute__((format(printf, 2, 0))) static void
+print_message(FILE *out, const char *format, va_list arguments)
+{
+	char *text = NULL;
+	int size = vasprintf(&text, format, arguments);
+
+	must(size < 0 ? NULL : text);
+	escape_print(out, text, (size_t)size, ESCAPE_TEXT);
+	free(text);
+}
+
+int
+cli_usage(const struct cli *cli, const char *format, ...)
+{
+	const char *name = cli->command ? cli->command->name : NULL;
+	va_list arguments;
+
+	progress_hide();
+	fputs("synod: ", stderr);
+	if (name)
+		fprintf(stderr, "%s: ", name);
+	va_start(arguments, format);
+	print_message(stderr, format, arguments);
+	va_end(arguments);
+	fputs(" (BAD_ARGUMENT)\n", stderr);
+	if (name)
+		fprintf(stderr, "  usage: synod %s [OPTION...] %s; see `synod %s --help`\n", name,
+		        cli->command->usage, name);
+	else
+		fputs("  see `synod help`\n", stderr);
+	return EXIT_USAGE;
+}
+
+/* The library rejects an invalid path without a message, so repeat its check here. */
+static void
+explain_path(const struct cli *cli, const char *subject, char *why, size_t size)
+{
+	const char *problem = NULL;
+
+	for (int i = 0; i < cli->word_count; i++)
+		if (strcmp(cli->words[i], subject) == 0 &&
+		    path_check(slice_of(subject), &problem) != SYNOD_OK)
+			snprintf(why, size, "%s", problem);
+}
+
+/* Find the reason for ERROR: the member's message, or the last connection error. */
+static void
+find_reason(const struct cli *cli, int error, const struct synod_result *result, char *why,
+            size_t size)
+{
+	int connection_error;
+
+	why[0] = '\0';
+	if (result && result->message && result->message[0]) {
+		snprintf(why, size, "%s", result->message);
+		return;
+	}
+	connection_error = cli->synod ? synod_problem(cli->synod, why, size) : SYNOD_OK;
+	if (connection_error != error && error_exit_code(error) != EXIT_NO_QUORUM)
+		why[0] = '\0';
+}
+
+/* Return the ensemble's revision if it is below --at-least, and 0 otherwise. */
+static uint64_t
+revision_if_behind(const struct cli *cli, int error)
+{
+	struct synod_read_options options = {.call.timeout_ms = REVISION_TIMEOUT_MS};
+	struct synod_result *result = NULL;
+	uint64_t revision = 0;
+
+	if (!cli->synod || !cli->options.given[OPTION_AT_LEAST] ||
+	    error_exit_code(error) != EXIT_NO_QUORUM)
+		return 0;
+	if (synod_stat(cli->synod, "/", &options, &result) == SYNOD_OK &&
+	    result->revision < cli->options.number[OPTION_AT_LEAST])
+		revision = result->revision;
+	synod_result_free(result);
+	return revision;
+}
+
+/* Members wait for a future revision, so a wrong --at-least looks like a timeout. */
+static int
+fail_at_least(const struct cli *cli, const char *subject, int error, uint64_t revision)
+{
+	char *what =
+		must_format("revision %" PRIu64 " was not reached: the ensemble is at %" PRIu64,
+	                    cli->options.number[OPTION_AT_LEAST], revision);
+	int code = cli_refuse(subject, error, what,
+	                      "check the number; it may come from another ensemble");
+
+	free(what);
+	return code;
+}
+
+/* Report WHY instead of the generic text of SYNOD_BAD_ARGUMENT. */
+static int
+fail_argument(const struct cli *cli, const char *subject, const char *why)
+{
+	char *hint = must_format("see `synod %s --help`", cli->command->name);
+	int code = cli_refuse(subject, SYNOD_BAD_ARGUMENT, why, hint);
+
+	free(hint);
+	return code;
+}
+
+/* Prints an empty subject as ''. */
+static void
+print_subject(FILE *out, const char *subject)
+{
+	fputs("synod: ", out);
+	if (subject[0] == '\0')
+		subject = "''";
+	escape_print(out, subject, strlen(subject), ESCAPE_LINE);
+}
+
+int
+cli_fail(const struct cli *cli, const char *subject, int error, const struct synod_result *result)
+{
+	uint64_t revision = revision_if_behind(cli, error);
+	char why[1024];
+
+	if (revision)
+		return fail_at_least(cli, subject, error, revision);
+	find_reason(cli, error, result, why, sizeof why);
+	if (error == SYNOD_BAD_PATH && !why[0])
+		explain_path(cli, subject, why, sizeof why);
+	if (error == SYNOD_BAD_ARGUMENT && why[0])
+		return fail_argument(cli, subject, why);
+	progress_hide();
+	print_subject(stderr, subject);
+	if (!strstr(why, error_text(error))) /* the member's message may repeat it */
+		fprintf(stderr, ": %s", error_text(error));
+	if (why[0]) {
+		fputs(": ", stderr);
+		escape_print(stderr, why, strlen(why), ESCAPE_LINE);
+	}
+	fprintf(stderr, " (%s)\n  %s", error_name(error), error_hint(error));
+	if (error == SYNOD_WRONG_LOGIN && credentials_password_has_markup(cli_credentials(cli)))
+		fputs("; the password was sent with its quotes or # comment, because it is always "
+		      "taken literally",
+		      stderr);
+	if (error_exit_code(error) == EXIT_NO_QUORUM)
+		fprintf(stderr, "; endpoints: %s", cli_endpoints(cli));
+	fputc('\n', stderr);
+	return error_exit_code(error);
+}
+
+int
+cli_refuse(const char *subject, int error, const char *what, const char *hint)
+{
+	progress_hide();
+	print_subject(stderr, subject);
+	fputs(": ", stderr);
+	escape_print(stderr, what, strlen(what), ESCAPE_LINE);
+	fprintf(stderr, " (%s)\n  ", error_name(error));
+	escape_print(stderr, hint, strlen(hint), ESCAPE_LINE);
+	fputc('\n', stderr);
+	return error_exit_code(error);
+}
+
+int
+cli_fail_system(const char *subject, int system_error)
+{
+	progress_hide();
+	print_subject(stderr, subject);
+	fprintf(stderr, ": %s (%s)\n", strerror(system_error), strerrorname_np(system_error));
+	return EXIT_ERROR;
+}
+
+void
+cli_warn(const char *subject, const char *format, ...)
+{
+	va_list arguments;
+	char *text = NULL;
+	size_t size;
+	FILE *out = must(open_memstream(&text, &size));
+
+	print_subject(out, subject);
+	fputs(": ", out);
+	va_start(arguments, format);
+	print_message(out, format, arguments);
+	va_end(arguments);
+	fputc('\n', out);
+	fclose(out);
+	progress_hide();
+	fputs(must(text), stderr); /* one write: threads and child processes share stderr */
+	free(text);
+}

@@ -1,0 +1,18 @@
+/* Help texts, generated from commands.def and options.def. */
+#ifndef CLIENT_CLI_HELP_H
+#define CLIENT_CLI_HELP_H
+
+#include <stdio.h>
+
+#include "client/cli/cli.h"
+
+/* Print the list of commands and the global options. */
+void help_print_overview(FILE *to);
+
+/* Print the usage, options and examples of COMMAND on standard output. */
+void help_print_command(const struct command *command);
+
+/* Report that no command is called NAME, suggest a similar one, and return EXIT_USAGE. */
+int help_unknown_command(const struct cli *cli, const char *name);
+
+#endif
