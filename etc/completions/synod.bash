@@ -1,7 +1,7 @@
 # Completion of synod(1), for bash 3.2 and later.  Commands and options come from `synod --help`
 # itself, paths and services from the ensemble (within a second, or not at all).
 #
-# Names of nodes are other people's text: here they are never expanded, and what is put on the command
+# Node names are untrusted: here they are never expanded, and what is put on the command
 # line is quoted.  So `compgen -W` has no place here: it would run a node called "$(reboot)".
 
 _synod_options()
@@ -127,7 +127,7 @@ _synod_paths()
 		COMPREPLY=("$text/")
 	elif [[ $typed == /* ]]; then
 		_synod_offer "${synod[@]}" ls -- "${parent:-/}"
-		# It is there already: go on to what is below it.
+		# The path is complete: continue with its children.
 		if [[ ${#COMPREPLY[@]} == 1 && ${COMPREPLY[0]} == "$text$quote" &&
 			"$("${synod[@]}" ls -n 1 -- "$typed" 2>/dev/null)" ]]; then
 			COMPREPLY=("$text/")
@@ -155,7 +155,7 @@ _synod_files()
 	_synod_offer _synod_list_files
 }
 
-# Whether an option is followed by what it is given: in the help that stands in capitals.
+# Test whether an option takes an argument, which the help shows in capitals.
 _synod_takes()
 {
 	case "$1" in
@@ -164,7 +164,7 @@ _synod_takes()
 	[[ $command && $(synod "$command" --help 2>/dev/null) == *" $1 "[[:upper:]]* ]]
 }
 
-# What an option is given.
+# Complete the argument of an option.
 _synod_value()
 {
 	case "$1" in
@@ -186,7 +186,7 @@ _synod_value()
 	esac
 }
 
-# What the command that `synod lock` and others run is given.
+# Complete the command line that `synod lock` and similar commands run.
 _synod_other_command()
 {
 	if [[ $1 == 0 && $typed != */* ]]; then

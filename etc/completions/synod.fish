@@ -1,7 +1,7 @@
 # Completion of synod(1), for fish 3.1 and later.  Commands and options come from `synod --help`
 # itself, paths and services from the ensemble (within a second, or not at all).
 #
-# Names of nodes are other people's text: they are only ever printed, and fish quotes what it puts on
+# Node names are untrusted: they are only ever printed, and fish quotes what it puts on
 # the command line.
 
 function __synod_commands
@@ -29,7 +29,7 @@ function __synod_paths # __synod_paths TYPED SYNOD...
     test -n "$root"; or set root /
     for name in ($synod ls -- $root 2>/dev/null)
         printf '%s\n' "$parent/$name"
-        # It is there already: what is below it, too.
+        # The path is complete: also offer its children.
         if test "$parent/$name" = "$typed"; and count ($synod ls -n 1 -- $typed 2>/dev/null) >/dev/null
             printf '%s\n' "$typed/"
         end
@@ -40,7 +40,7 @@ function __synod_services
     $argv ls -- /services 2>/dev/null
 end
 
-# What an option that takes something is given.
+# Complete the argument of an option.
 function __synod_value # __synod_value OPTION COMMAND TYPED SYNOD...
     switch $argv[1]
         case --color
@@ -109,7 +109,7 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
     end
 end
 
-# Whether an option is followed by what it is given: in the help that stands in capitals.
+# Test whether an option takes an argument, which the help shows in capitals.
 function __synod_takes # __synod_takes OPTION [COMMAND]
     synod $argv[2..-1] --help 2>/dev/null | string match -q -r -- "(^| )"(string escape --style=regex -- $argv[1])" [A-Z]"
 end
