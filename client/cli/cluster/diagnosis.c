@@ -217,11 +217,11 @@ judge_clock(struct diagnosis *diagnosis, const struct synod_member_status *membe
 		add(diagnosis, member->name, "clock",
 		    "synchronize all clocks with chrony or systemd-timesyncd: certificate checks "
 		    "and timestamps depend on them",
-		    "clock is at least %s %s this machine's",
+		    "is at least %s %s this machine's",
 		    format_us(text, (uint64_t)apart_ms * 1000),
 		    ahead_ms > 0 ? "ahead of" : "behind");
 	else
-		add(diagnosis, member->name, "clock", NULL, "clock agrees with this machine's");
+		add(diagnosis, member->name, "clock", NULL, "agrees with this machine's");
 }
 
 static void

@@ -71,7 +71,7 @@ fail_missing(struct cli *cli, const char *service, const char *id)
 	} else {
 		subject = must_format("%s/%s", service, id);
 		hint = must_format("`synod service show %s` lists its instances", service);
-		code = refuse_missing(subject, "no such instance in this service", id, list, hint);
+		code = refuse_missing(subject, "no such instance", id, list, hint);
 		free(subject);
 		free(hint);
 	}
