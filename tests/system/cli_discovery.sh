@@ -42,7 +42,7 @@ running() {
 	has "$out/resolved" '^\[{"id":"one","address":"10.1.2.3","port":8080,"state":"passing","suspect":false,"weight":7,"zone":"a","version":"1.2","tags":\["blue","green"\],"metadata":{"team":"x"},"owner":[1-9]'
 	has "$out/run" 'registered as 10.1.2.3:8080$'
 	is - running one
-	refuses 3 'no instance (NOT_FOUND)' resolve running
+	refuses 3 'no instances (NOT_FOUND)' resolve running
 
 	# The own address is found, and said; the id follows from it.
 	exits 0 synod run --timeout 60 --service running --port 81 -- sh -c \
@@ -422,8 +422,8 @@ bad_input() {
 	refuses 2 'COMMAND is missing' run --service web --port 80
 	refuses 2 'port PORT is required' run --service web -- true
 	refuses 2 "requires an argument: PORT" run --service web --port
-	refuses 2 '1 to 65535' run --service web --port 0 -- true
-	refuses 2 '1 to 65535' run --service web --port 65536 -- true
+	refuses 2 'between 1 and 65535' run --service web --port 0 -- true
+	refuses 2 'between 1 and 65535' run --service web --port 65536 -- true
 	refuses 2 "'auto' is not a whole number" run --service web --port auto -- true
 	refuses 2 "$grammar" run --service we/b --port 80 -- true
 	refuses 2 "$grammar" run --service -- --port 80 -- true
@@ -431,8 +431,8 @@ bad_input() {
 	refuses 2 "$grammar" run --service web --id 'a b' --port 80 -- true
 	refuses 2 'without port' run --service web --address 10.0.0.1:80 --port 80 -- true
 	refuses 2 'not an address' run --service web --address '' --port 80 -- true
-	refuses 2 '1 to 65535' run --service web --port 80 --weight 0 -- true
-	refuses 2 '1 to 100' run --service web --port 80 --brake 101 -- true
+	refuses 2 'between 1 and 65535' run --service web --port 80 --weight 0 -- true
+	refuses 2 'between 1 and 100' run --service web --port 80 --brake 101 -- true
 	refuses 2 'is not NAME=VALUE' run --service web --port 80 --meta x -- true
 	refuses 2 'no name before' run --service web --port 80 --meta =x -- true
 	refuses 2 'duplicate key' run --service web --port 80 --meta x=1 --meta x=2 -- true
@@ -446,19 +446,19 @@ bad_input() {
 	mapfile -t many < <(printf -- '--check=cmd:%d\n' {1..9})
 	refuses 2 'at most 8 checks' run --service web --port 80 "${many[@]}" -- true
 	refuses 2 'requires --check' run --service web --port 80 --rise 2 -- true
-	refuses 2 '1 to 1000' run --service web --port 80 --check cmd:true --rise 0 -- true
-	refuses 2 '0.1 to 86400' run --service web --port 80 --check cmd:true --check-timeout 0 -- true
-	refuses 2 '1 to 3600' run --service web --port 80 --session-timeout 0.5 -- true
+	refuses 2 'between 1 and 1000' run --service web --port 80 --check cmd:true --rise 0 -- true
+	refuses 2 'between 0.1 and 86400' run --service web --port 80 --check cmd:true --check-timeout 0 -- true
+	refuses 2 'between 1 and 3600' run --service web --port 80 --session-timeout 0.5 -- true
 	refuses 2 'at most 3600' run --service web --port 80 --drain 3601 -- true
 	refuses 2 'at most 3600' run --service web --port 80 --kill-after 3601 -- true
 	refuses 2 'unknown or ambiguous' register web --port 80 --kill-after 1
 	refuses 2 'service NAME is missing' register --port 80
 	refuses 2 'unexpected argument' register web --port 80 sleep
-	refuses 2 'no way to nowhere.invalid' -e nowhere.invalid:1 register web --port 80
+	refuses 2 'no route to nowhere.invalid' -e nowhere.invalid:1 register web --port 80
 	refuses 2 'service NAME is missing' resolve
 	refuses 2 "$grammar" resolve /services/web
 	refuses 3 'no such service' resolve absent
-	refuses 2 'none of two-choices' resolve web --pick best
+	refuses 2 'not one of two-choices' resolve web --pick best
 	refuses 2 "did you mean 'random'" resolve web --pick randm
 	refuses 2 'hash:KEY' resolve web --pick hash
 	refuses 2 "did you mean 'passing'" resolve web --health pasing

@@ -296,16 +296,16 @@ bad_input() {
 	refuses 4 NOT_A_LOCK lock /plain -- true
 	refuses 2 ': COMMAND is missing' lock /locks/a
 	refuses 2 'cannot be used together' lock --shared --holders 2 /locks/a -- true
-	refuses 2 '1 to 10000' lock --holders 0 /locks/a -- true
-	refuses 2 '1 to 10000' lock --holders 4294967297 /locks/a -- true
-	refuses 2 '1 to 3600' lock --session-timeout 0.5 /locks/a -- true
-	refuses 2 '1 to 3600' lock --session-timeout 0 /locks/a -- true
+	refuses 2 'between 1 and 10000' lock --holders 0 /locks/a -- true
+	refuses 2 'between 1 and 10000' lock --holders 4294967297 /locks/a -- true
+	refuses 2 'between 1 and 3600' lock --session-timeout 0.5 /locks/a -- true
+	refuses 2 'between 1 and 3600' lock --session-timeout 0 /locks/a -- true
 	refuses 2 'at most 600' lock --delay 601 /locks/a -- true
 	refuses 2 "'-1' is not a number of seconds" lock --wait -1 /locks/a -- true
 	refuses 2 '.--value VALUE' elect /leaders/x -- true
 	refuses 3 NOT_FOUND who /nowhere
 	refuses 3 NOT_FOUND locks /nowhere
-	synod who /plain | grep -q '^nobody'
+	synod who /plain | grep -q '^no owner'
 }
 
 documented() {

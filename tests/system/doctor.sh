@@ -51,7 +51,7 @@ finds 7 'ensemble: quorum: 1 of 3 voters are active'
 # A member on a machine whose clock is an hour ahead.
 "${CC:=cc}" -D_GNU_SOURCE -shared -fPIC -o "$out/ahead.so" tests/preload/ahead.c -ldl
 LD_PRELOAD=$out/ahead.so member_start c
-finds 1 'c: clock: is [0-9.]* s or more ahead of this machine'
+finds 1 'c: clock: is at least [0-9.]* s ahead of this machine'
 
 # Certificates that end soon: the member's, and the own one.
 port=$(free_port)
@@ -61,5 +61,5 @@ MEMBER_PID[d]=$!
 unset SYNOD_ENDPOINTS
 export SYNOD_CREDENTIALS=$out/closed/admin/credentials
 synod status --wait 30 >/dev/null
-finds 1 'd: certificate: ends in 9 days'
-finds 1 '.*/admin.crt: certificate: ends in 9 days'
+finds 1 'd: certificate: expires in 9 days'
+finds 1 '.*/admin.crt: certificate: expires in 9 days'
