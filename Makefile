@@ -140,7 +140,8 @@ NEEDS_library := $(if $(findstring clang,$(CC)),clang,gcc)=$(firstword $(filter-
 is_library    := $(if $(MAKECMDGOALS),$(if $(filter-out libraries install-library,$(MAKECMDGOALS)),,yes))
 NEEDS_build   := $(NEEDS_library) $(if $(is_library),,$(LIBRARIES_server))
 NEEDS_test    := cmocka libuv g++=g++ iproute2=ip zsh=zsh abigail-tools=abidiff python3=python3 valgrind=valgrind \
-                 ldnsutils=drill curl=curl python3-consul=python:consul
+                 ldnsutils=drill curl=curl python3-consul=python:consul \
+                 bind9-dnsutils=dig jq=jq sqlite3=sqlite3
 NEEDS_fuzz    := clang=clang libclang-rt-dev=clang:libclang_rt.fuzzer
 NEEDS_pc      := pkg-config=pkg-config
 NEEDS_package := dpkg-dev=dpkg-shlibdeps
