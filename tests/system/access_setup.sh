@@ -28,7 +28,7 @@ member_stop a
 rm -f "$ENSEMBLE_DIR/a/access.key"
 mkdir -p "$ENSEMBLE_DIR/a/access.key/in-the-way"
 member_start a --owner boss
-not_ready() { member_curl a '' /readyz | grep 'owner is set, and access control is not on yet'; }
+not_ready() { member_curl a '' /readyz | grep 'owner is set, and access control is not enabled yet'; }
 until_true not_ready
 exits 7 synod --timeout 1 put /secret changed
 exits 7 synod --timeout 1 get --consistency local /secret

@@ -109,10 +109,10 @@ export -f backup_to_small_disk
 # What cannot be restored is refused, and leaves nothing in the way.
 does_not_restore 'already contains a member\|another synodd' "$out/backup" "$ENSEMBLE_DIR/a"
 head -c 1000000 "$out/backup" >"$out/short"
-does_not_restore 'cut short' "$out/short" "$out/new"
+does_not_restore 'truncated' "$out/short" "$out/new"
 does_not_restore 'no such file' "$out/none" "$out/new"
-does_not_restore 'is no backup' "$out/large" "$out/new"
-does_not_restore 'is not a file' "$out" "$out/new"
+does_not_restore 'is not a backup' "$out/large" "$out/new"
+does_not_restore 'is not a regular file' "$out" "$out/new"
 ! grep -q 'correct the setting' "$out/refused" || fail "a setting is not what was wrong"
 
 # The old ensemble is gone; a new one begins with the backup on each member.

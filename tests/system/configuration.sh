@@ -26,13 +26,13 @@ expect 0 'valid' -n -f etc/synod.conf
 expect 0 'could not be looked at' -n --data etc/synod.conf
 expect 0 'Examples:' --help
 expect 0 'synod [0-9]' --version
-expect 2 'no such option; did you mean --clients' --client-s h:1
+expect 2 'unknown option; did you mean --clients' --client-s h:1
 expect 2 'needs a value' --name
 expect 2 'No such file' -n -f "$place/none"
 expect 2 'not a regular file' -n -f "$place"
 expect 2 'is not in peers' --name x --peers a=127.0.0.1:1 -n
 printf 'name = a\nhart_beat_ms = 3\n' >"$place/conf"
-expect 2 "conf:2: \"hart_beat_ms\" is no setting; did you mean heartbeat_ms" -f "$place/conf"
+expect 2 "conf:2: unknown setting \"hart_beat_ms\"; did you mean heartbeat_ms" -f "$place/conf"
 printf 'heartbeat_ms = 3\n' >"$place/conf"
 expect 2 "conf:1: heartbeat_ms: \"3\": must be a whole number from 5 to 10000" -f "$place/conf"
 head -c 4096 /dev/urandom >"$place/conf"
@@ -42,7 +42,7 @@ expect 0 'valid' -n -f "$place/conf2" --heartbeat-ms 20
 expect 0 'odd number' -n --name a --peers a=127.0.0.1:1,b=127.0.0.1:2
 
 # Who has no data directory, or cannot write to it, is told what helps.
-expect 1 'make a directory there: choose another --data' --data /proc/none
+expect 1 'cannot be created there: choose another --data' --data /proc/none
 if [ "$(id -u)" = 0 ]; then
 	chmod 711 "$place"
 	install -m 755 "$SYNOD_BIN/synodd" "$place/synodd"
@@ -59,7 +59,7 @@ if [ "$(id -u)" = 0 ]; then
 	mkdir -m 700 "$place/closed"
 	setpriv --reuid 1234 --regid 1234 --clear-groups "$place/synodd" --data "$place/closed/none" >"$place/out" 2>&1 &&
 		exit 1
-	grep -q 'user 1234, who starts this, may not enter a directory above it' "$place/out" || {
+	grep -q 'user 1234, which runs synodd, cannot enter a parent of the data directory' "$place/out" || {
 		echo "a directory that nobody may enter, and no way in:"
 		cat "$place/out"
 		exit 1

@@ -55,7 +55,7 @@ locker=$!
 until_true test -s "$out/lock"
 "${ann[@]}" user revoke "$first"
 for member in a b c; do
-	ends "first-$member" "this token was revoked"
+	ends "first-$member" "the token was revoked"
 	goes_on "second-$member"
 done
 code=0
@@ -76,7 +76,7 @@ for member in a b c; do
 		--file <(echo "battery staple $member")
 	password="battery staple $member"
 done
-ends old "this user has another password now"
+ends old "the user's password has changed"
 goes_on second-a
 
 # Removed while a member is away, and made anew under the same name, with the same password: whoever was there
@@ -84,9 +84,9 @@ goes_on second-a
 watch_as password-a a SYNOD_USER=web SYNOD_PASSWORD="$password"
 member_kill c
 "${ann[@]}" user remove web
-ends second-a "this token was revoked"
-ends second-b "this token was revoked"
-ends password-a "this user was removed"
+ends second-a "the token was revoked"
+ends second-b "the token was revoked"
+ends password-a "the user was removed"
 "${ann[@]}" user add web --file <(echo "$password")
 "${ann[@]}" access grant web all /app
 member_start c

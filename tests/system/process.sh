@@ -147,7 +147,7 @@ if unshare --mount --fork true 2>/dev/null; then
 		--data "$place/named" "${own[@]}" --clients me.example:0 2>"$place/i.log" &
 	address "$place/i.log" >/dev/null
 	for _ in {1..300}; do
-		! grep -q "me.example:[0-9]* is 127.0.1.1:[0-9]* on this machine" "$place/i.log" || break
+		! grep -q "me.example:[0-9]* resolves to the loopback address 127.0.1.1:[0-9]*" "$place/i.log" || break
 		sleep 0.1
 	done
 	grep -q "or set clients to" "$place/i.log" || fail "nobody is told that a name leads to loopback: $(cat "$place/i.log")"
@@ -174,6 +174,6 @@ if unshare --mount --fork true 2>/dev/null && released_build; then
 		mount -t tmpfs -o ro none /var/tmp && cd /tmp && exec env -u TMPDIR /mnt/synodd --data /mnt --name a "$@"' \
 		"$place/old" "${own[@]}" 2>"$place/g.log" &
 	address "$place/g.log" >/dev/null
-	grep -q "gets checksums" "$place/g.log" || fail "nothing was written anew: $(cat "$place/g.log")"
+	grep -q "adding checksums" "$place/g.log" || fail "nothing was written anew: $(cat "$place/g.log")"
 	! grep "has no checksums" "$place/g.log" || exit 1
 fi

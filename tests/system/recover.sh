@@ -38,7 +38,7 @@ recover 1 'the data directory is in use by another synodd' --yes
 member_kill a
 member_kill c
 rm -r "$ENSEMBLE_DIR/c"
-recover 1 'are a majority: nothing is lost' --yes
+recover 1 'form a majority, so no recovery is needed' --yes
 
 member_kill b
 recover 0 'What would be lost' -n
@@ -46,9 +46,9 @@ recover 1 'add --yes'
 [ ! -e "$ENSEMBLE_DIR/a/before-recovery" ] || fail "it did not ask"
 # Done by root, it is for the user whom the directory belongs to, also in a place that is closed to that user.
 chown -R 1234:1234 "$ENSEMBLE_DIR/a" 2>/dev/null || true
-recover 0 'Member a is a new ensemble of one' --yes
+recover 0 'Member a is now a new ensemble of one' --yes
 [ -z "$(find "$ENSEMBLE_DIR/a" ! -uid "$(stat -c %u "$ENSEMBLE_DIR/a")")" ] || fail "files belong to another user"
-recover 1 'an ensemble of one already' --yes
+recover 1 'already an ensemble of one' --yes
 
 # Broken off before the new member was whole: what is there is no new directory for a start, and goes on.
 mv "$ENSEMBLE_DIR/a/before-recovery/recovered.db" "$ENSEMBLE_DIR/a"
@@ -56,8 +56,8 @@ rm "$ENSEMBLE_DIR"/a/promise.*
 member_start a
 ! wait "${MEMBER_PID[a]}" || fail "a member started on half a recovery"
 grep -q 'a recovery was interrupted' "$ENSEMBLE_DIR/a.log" || fail "no word about the recovery"
-recover 0 'was interrupted here' -n
-recover 0 'Member a is a new ensemble of one' --yes
+recover 0 'of this directory was interrupted' -n
+recover 0 'Member a is now a new ensemble of one' --yes
 
 # The configuration still names all three.
 member_start a

@@ -88,7 +88,7 @@ has "$out/denied" "cannot be read by user $(id -u) (Permission denied)" || fail 
 # The disk quota is used up: see tests/preload/quota.c.
 "$CC" -D_GNU_SOURCE -shared -fPIC -o "$out/quota.so" tests/preload/quota.c -ldl
 touch "$data.used-up"
-QUOTA_DIRECTORY=$data LD_PRELOAD=$out/quota.so start_fails 'no space is left' --restore "$backup"
+QUOTA_DIRECTORY=$data LD_PRELOAD=$out/quota.so start_fails 'no space left' --restore "$backup"
 [ -z "$(find "$data" -name 'namespace.db*')" ] || fail "a partial database stays: $(ls "$data")"
 
 # The failed attempts do not block the next one.
