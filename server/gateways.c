@@ -12,17 +12,6 @@
 #include "server/gateway/rest/rest.h"
 #include "shared/net/naming.h"
 
-static struct gateway_options
-dialling(const struct config *config, const struct gateway_options *options)
-{
-	struct gateway_options result = *options;
-
-	if (config->tls != CONFIG_TLS_OFF && naming_host_is_any(options->member) &&
-	    config->advertise[0])
-		result.member = config->advertise;
-	return result;
-}
-
 static int
 open_auth_bootstrap(const struct config *config, const struct gateway_options *options,
                     void **gateway, char *why, size_t size)
@@ -47,7 +36,6 @@ open_http(const struct config *config, const struct gateway_options *options, vo
           char *why, size_t size)
 {
 	static const struct http_api *const apis[] = {&consul_api, &rest_api, NULL};
-	const struct gateway_options member = dialling(config, options);
 	bool is_configured = config->http[0] != '\0';
 	const struct http_server_options http = {
 		.address = is_configured ? config->http : HTTP_ADDRESS_DEFAULT,
@@ -62,9 +50,9 @@ open_http(const struct config *config, const struct gateway_options *options, vo
 	int error;
 
 	if (strcmp(config->http, "off") == 0 ||
-	    (!is_configured && !naming_host_is_loopback(member.member)))
+	    (!is_configured && !naming_host_is_loopback(options->member)))
 		return SYNOD_OK;
-	error = http_server_open(&http, &member, &server, why, size);
+	error = http_server_open(&http, options, &server, why, size);
 	if (error == SYNOD_OK)
 		log_info("HTTP%s on %s", options->tls != NULL ? " over TLS" : "", server->address);
 	else if (!is_configured)
@@ -83,13 +71,12 @@ static int
 open_dns(const struct config *config, const struct gateway_options *options, void **gateway,
          char *why, size_t size)
 {
-	const struct gateway_options member = dialling(config, options);
 	struct dns *dns;
 	int error;
 
 	if (config->dns[0] == '\0' || strcmp(config->dns, "off") == 0)
 		return SYNOD_OK;
-	error = dns_open(config->dns, config->dns_domain, (unsigned)config->dns_ttl, &member, &dns,
+	error = dns_open(config->dns, config->dns_domain, (unsigned)config->dns_ttl, options, &dns,
 	                 why, size);
 	if (error != SYNOD_OK)
 		return error;
@@ -127,6 +114,10 @@ gateways_open(struct gateways *gateways, const struct config *config,
 		for (size_t k = 0; k < GATEWAY_COUNTERS_MAX && table[i].counters[k] != NULL; k++)
 			gateways->counters[count++] = table[i].counters[k];
 	complete.counters = gateways->counters;
+	/* With TLS, clients must be given an address that the member's certificate names. */
+	if (config->tls != CONFIG_TLS_OFF && naming_host_is_any(options->member) &&
+	    config->advertise[0] != '\0')
+		complete.member = config->advertise;
 	for (size_t i = 0; i < TABLE_SIZE && error == SYNOD_OK; i++)
 		error = table[i].open(config, &complete, &gateways->running[i], why, size);
 	return error;

@@ -23,7 +23,7 @@
 #include "server/recover.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/net/transport.h"
+#include "shared/net/transport_local.h"
 
 #ifndef SYNOD_RELEASE
 #define SYNOD_RELEASE "unknown"
@@ -241,15 +241,24 @@ join(void *context, const uint8_t *disk_id, struct configuration *configuration,
 
 /* ---- gateways ---- */
 
+/* Links between members go over nng, applications over epoll; both may be encrypted. */
+struct network {
+	struct transport *links, *ports;
+	struct encryption encryption;
+	struct transport *clients; /* the encrypted `ports`, and the gateways in process */
+};
+
 static int
-open_gateways(const struct config *config, const struct member *member, struct tls *tls,
-              struct gateways *gateways, char *why)
+open_gateways(const struct config *config, const struct member *member,
+              const struct network *network, struct gateways *gateways, char *why)
 {
 	struct gateway_options options = {
 		.member = member_clients_address(member),
 		.name = config->name,
 		.advertise = config->advertise,
-		.tls = tls,
+		.transport = network->clients,
+		.tls = network->encryption.clients,
+		.has_audit_log = trail != NULL,
 		.data = config->data,
 		.space_reserve_bytes = config->space_reserve_bytes,
 		.tallies = &tallies,
@@ -269,12 +278,6 @@ open_gateways(const struct config *config, const struct member *member, struct t
 
 /* ---- running ---- */
 
-/* Links between members go over nng, applications over epoll; both may be encrypted. */
-struct network {
-	struct transport *links, *ports;
-	struct encryption encryption;
-};
-
 static int
 open_network(struct network *network, const struct config *config, struct member_options *options,
              char *why)
@@ -286,8 +289,15 @@ open_network(struct network *network, const struct config *config, struct member
 	if (network->links && network->ports)
 		error = encryption_open(&network->encryption, config, network->links,
 		                        network->ports, why);
+	if (error == SYNOD_OK) {
+		network->clients = transport_local_new(&(struct transport_local_options){
+			.inner = network->encryption.ports,
+			.poller = transport_poller(network->ports),
+		});
+		error = network->clients != NULL ? SYNOD_OK : SYNOD_NO_MEMORY;
+	}
 	options->transport = network->encryption.links;
-	options->clients_transport = network->encryption.ports;
+	options->clients_transport = network->clients;
 	if (network->encryption.members != NULL) {
 		options->revoke = encryption_revoke;
 		options->certificate = encryption_certificate;
@@ -299,6 +309,8 @@ open_network(struct network *network, const struct config *config, struct member
 static void
 close_network(struct network *network)
 {
+	if (network->clients)
+		network->clients->ops->free(network->clients);
 	encryption_close(&network->encryption);
 	if (network->ports)
 		network->ports->ops->free(network->ports);
@@ -366,7 +378,7 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 	if (key_keep(config->data, key, why, sizeof why))
 		log_warning("%s: there is no way in for people who have locked themselves out",
 		            why);
-	error = open_gateways(config, member, network.encryption.clients, &gateways, why);
+	error = open_gateways(config, member, &network, &gateways, why);
 	if (error == SYNOD_OK)
 		*is_restarting = wait_for_the_end(signals, &network.encryption);
 	else

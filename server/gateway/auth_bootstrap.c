@@ -1,13 +1,13 @@
 /* One transaction, as soon as there is a majority for it. */
 #include "server/gateway/auth_bootstrap.h"
 
-#include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "client/local.h"
 #include "client/synod.h"
 #include "server/base/log.h"
 #include "shared/base/check.h"
@@ -65,26 +65,18 @@ close_ensemble(struct synod *synod, const char *administrator)
 	return error;
 }
 
-/* Unlike gate_connect(), this shows the member's key also without TLS: the member serves no
- * anonymous client yet. */
+/* Without TLS files, the handle stays with this member. */
 static int
-connect_with_key(const struct gateway_options *member, struct synod **synod)
+open_handle(const struct gateway_options *member, struct synod **synod)
 {
-	const struct synod_tls tls = {.authority = member->authority,
-	                              .certificate = member->certificate,
-	                              .key = member->key};
-	char key[PATH_MAX];
-	const struct synod_login login = {.access_key = key};
+	const struct local_options local = {.server = member->transport, .vouches = true};
 	const struct synod_options options = {
-		.login = &login,
 		.endpoints = member->member,
 		.call_timeout_ms = CALL_TIMEOUT_MS,
-		.credentials = "", /* whatever the environment of the server says */
-		.tls = tls.authority != NULL ? &tls : NULL,
+		.credentials = "", /* ignore the server's environment */
 	};
 
-	snprintf(key, sizeof key, "%s/access.key", member->data);
-	return synod_open(&options, synod);
+	return handle_open_local(&options, &local, synod);
 }
 
 static void
@@ -94,9 +86,6 @@ warn(const struct auth_bootstrap *bootstrap, struct synod *synod, int error)
 
 	if (synod != NULL)
 		synod_problem(synod, problem, sizeof problem);
-	else
-		snprintf(problem, sizeof problem, "cannot log in with %.300s/access.key: %s",
-		         bootstrap->options.data, error_text(error));
 	if (error == SYNOD_RESERVED)
 		snprintf(problem, sizeof problem, "every member must run synod 0.2.0 or later");
 	log_warning("not serving clients until access control is on for owner %s: %s",
@@ -116,8 +105,7 @@ run(void *context)
 	synod_cancel_use(bootstrap->cancel);
 	while (atomic_load(bootstrap->options.awaits_access_control) &&
 	       !synod_is_cancelled(bootstrap->cancel)) {
-		int error =
-			synod != NULL ? SYNOD_OK : connect_with_key(&bootstrap->options, &synod);
+		int error = synod != NULL ? SYNOD_OK : open_handle(&bootstrap->options, &synod);
 
 		if (error == SYNOD_OK)
 			error = close_ensemble(synod, bootstrap->administrator);

@@ -1,4 +1,4 @@
-/* The event loop of a gateway: one epoll set for its sockets and its libsynod handles. */
+/* The event loop of a gateway: an epoll set for its sockets, and a queue of libsynod handles. */
 #include "server/gateway/event_loop.h"
 
 #include <sys/epoll.h>
@@ -9,7 +9,7 @@
 #include "shared/base/clock.h"
 #include "shared/net/poller.h"
 
-#define EVENTS_MAX 128 /* per turn */
+#define EVENTS_MAX 2 /* `wake_fd` and the transport */
 
 static bool
 watch_descriptor(struct event_loop *loop, int descriptor, void *source)
@@ -27,6 +27,8 @@ event_loop_init(struct event_loop *loop, bool has_sockets)
 		.epoll_fd = epoll_create1(EPOLL_CLOEXEC),
 		.now_ms = clock_now_ms(clock_real()),
 	};
+	pthread_mutex_init(&loop->mutex, NULL);
+	TAILQ_INIT(&loop->scheduled);
 	if (!watch_descriptor(loop, loop->wake_fd, &loop->wake_fd))
 		return SYNOD_NO_MEMORY;
 	if (!has_sockets)
@@ -47,6 +49,7 @@ event_loop_fini(struct event_loop *loop)
 		close(loop->wake_fd);
 	if (loop->epoll_fd >= 0)
 		close(loop->epoll_fd);
+	pthread_mutex_destroy(&loop->mutex);
 }
 
 int
@@ -69,66 +72,85 @@ event_loop_wake(struct event_loop *loop)
 	eventfd_write(loop->wake_fd, 1);
 }
 
-/* Closing the handle removes its descriptor from the set. */
-bool
-event_loop_add(struct event_loop *loop, struct member_client *client)
-{
-	return watch_descriptor(loop, synod_fd(client->synod), client);
-}
-
 void
 event_loop_schedule(struct event_loop *loop, struct member_client *client)
 {
-	if (client->is_scheduled)
+	bool was_waiting = false;
+
+	pthread_mutex_lock(&loop->mutex);
+	if (!client->is_scheduled && !client->is_removed) {
+		client->is_scheduled = true;
+		TAILQ_INSERT_TAIL(&loop->scheduled, client, scheduled_link);
+		loop->scheduled_count++;
+		was_waiting = loop->is_waiting;
+		loop->is_waiting = false;
+	}
+	pthread_mutex_unlock(&loop->mutex);
+	if (was_waiting)
+		event_loop_wake(loop);
+}
+
+/* The mutex is held. */
+static void
+unschedule(struct event_loop *loop, struct member_client *client)
+{
+	if (!client->is_scheduled)
 		return;
-	client->is_scheduled = true;
-	client->next_scheduled = loop->scheduled;
-	loop->scheduled = client;
+	client->is_scheduled = false;
+	TAILQ_REMOVE(&loop->scheduled, client, scheduled_link);
+	loop->scheduled_count--;
 }
 
 void
 event_loop_remove(struct event_loop *loop, struct member_client *client)
 {
-	struct member_client **link = &loop->scheduled;
-
-	while (*link != NULL && *link != client)
-		link = &(*link)->next_scheduled;
-	if (*link != NULL)
-		*link = client->next_scheduled;
-	if (client->synod != NULL)
-		epoll_ctl(loop->epoll_fd, EPOLL_CTL_DEL, synod_fd(client->synod), NULL);
+	pthread_mutex_lock(&loop->mutex);
+	client->is_removed = true;
+	unschedule(loop, client);
+	pthread_mutex_unlock(&loop->mutex);
 }
 
-/* The transport needs no scheduling: it is polled in every turn. */
+/* Returns the new value: the loop does not wait while a client is scheduled. */
+static bool
+set_waiting(struct event_loop *loop, bool wants_to_wait)
+{
+	bool is_waiting;
+
+	pthread_mutex_lock(&loop->mutex);
+	is_waiting = loop->is_waiting = wants_to_wait && loop->scheduled_count == 0;
+	pthread_mutex_unlock(&loop->mutex);
+	return is_waiting;
+}
+
+/* The transport's event needs no handling: it is polled in every turn. */
 static void
 wait_for_events(struct event_loop *loop, int timeout_ms)
 {
 	struct epoll_event events[EVENTS_MAX];
-	int count = epoll_wait(loop->epoll_fd, events, EVENTS_MAX, timeout_ms);
+	int count = epoll_wait(loop->epoll_fd, events, EVENTS_MAX,
+	                       set_waiting(loop, true) ? timeout_ms : 0);
 	eventfd_t wakeups;
 
-	for (int i = 0; i < count; i++) {
+	set_waiting(loop, false);
+	for (int i = 0; i < count; i++)
 		if (events[i].data.ptr == &loop->wake_fd)
 			eventfd_read(loop->wake_fd, &wakeups);
-		else if (events[i].data.ptr != &loop->transport)
-			event_loop_schedule(loop, events[i].data.ptr);
-	}
 }
 
-/* Clients that a callback schedules are dispatched in the next turn. */
+/* Clients that are scheduled meanwhile are dispatched in the next turn. */
 static void
 dispatch_clients(struct event_loop *loop)
 {
-	struct member_client *client = loop->scheduled;
+	pthread_mutex_lock(&loop->mutex);
+	for (size_t left = loop->scheduled_count; left > 0 && loop->scheduled_count > 0; left--) {
+		struct member_client *client = TAILQ_FIRST(&loop->scheduled);
 
-	loop->scheduled = NULL;
-	while (client != NULL) {
-		struct member_client *next = client->next_scheduled;
-
-		client->is_scheduled = false;
+		unschedule(loop, client);
+		pthread_mutex_unlock(&loop->mutex);
 		synod_dispatch(client->synod);
-		client = next;
+		pthread_mutex_lock(&loop->mutex);
 	}
+	pthread_mutex_unlock(&loop->mutex);
 }
 
 void

@@ -10,6 +10,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <sys/queue.h>
 
 #include "shared/net/transport.h"
 
@@ -20,9 +21,12 @@ struct event_loop {
 	uint64_t now_ms;             /* monotonic time at the start of this turn */
 	int wake_fd;
 	int epoll_fd;
-	struct member_client *scheduled; /* list of the clients to dispatch in this turn */
 	atomic_bool is_closing;
 	pthread_t thread;
+	pthread_mutex_t mutex; /* for the fields below, and the clients' scheduling state */
+	TAILQ_HEAD(, member_client) scheduled; /* the clients whose handles have work */
+	size_t scheduled_count;
+	bool is_waiting; /* scheduling a client must wake the thread */
 };
 
 /* Return SYNOD_OK or SYNOD_NO_MEMORY.  Call event_loop_fini() in either case, after closing all
@@ -41,8 +45,7 @@ void event_loop_wake(struct event_loop *loop);
 /* Wait for events for at most TIMEOUT_MS (-1: no limit), and handle them. */
 void event_loop_turn(struct event_loop *loop, int timeout_ms);
 
-/* For member_client.c: poll the handle of CLIENT, dispatch it once, or forget it. */
-bool event_loop_add(struct event_loop *loop, struct member_client *client);
+/* For member_client.c, from any thread: dispatch the handle of CLIENT once, or never again. */
 void event_loop_schedule(struct event_loop *loop, struct member_client *client);
 void event_loop_remove(struct event_loop *loop, struct member_client *client);
 

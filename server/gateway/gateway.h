@@ -16,6 +16,7 @@
 
 struct config;
 struct tls;
+struct transport;
 
 /* The request metrics of one protocol: one tally per operation.  They last as long as the
  * process. */
@@ -32,14 +33,17 @@ struct gateway_counters {
 
 /* The member that a gateway serves.  All pointers stay valid until the gateway is closed. */
 struct gateway_options {
-	const char *member;    /* HOST:PORT where the member listens for clients */
-	const char *name;      /* the member's name */
+	struct transport *transport; /* on which the member accepts in-process connections */
+	const char *member;          /* HOST:PORT where the member listens for clients */
+	const char *name;            /* the member's name */
 	const char *advertise; /* the address that clients are given; "": the same as `member` */
-	/* PEM files: the members' CA, and this member's certificate and key.  NULL without TLS. */
+	/* PEM files for queries to other members: their CA, and this member's certificate and key.
+	 * NULL without TLS. */
 	const char *authority, *certificate, *key;
 	struct tls *tls;  /* the TLS context of the client port, or NULL */
 	const char *data; /* the member's data directory, or NULL */
 	uint64_t space_reserve_bytes;
+	bool has_audit_log;
 	struct tallies *tallies; /* the member's metrics */
 	/* The metrics of all gateways, ending with NULL. */
 	const struct gateway_counters *const *counters;

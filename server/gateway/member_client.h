@@ -1,4 +1,4 @@
-/* A gateway's connection to its member: a libsynod handle that acts as one user. */
+/* A gateway's in-process connection to its member: a libsynod handle that acts as one user. */
 #ifndef SERVER_GATEWAY_MEMBER_CLIENT_H
 #define SERVER_GATEWAY_MEMBER_CLIENT_H
 
@@ -12,7 +12,7 @@ struct client_identity {
 	/* For "anonymous", this is a token that is ignored while access control is off. */
 	const char *password;
 	const char *token;
-	const char *source; /* the caller's address */
+	const char *source; /* the caller's address; NULL if callers share the client */
 	/* The id of the certificate that names `user` (shared/protocol/revocation.h), or NULL.  The
 	 * member rejects the writes of a revoked certificate. */
 	const char *certificate;
@@ -30,8 +30,9 @@ struct member_client {
 	struct client_identity identity;
 	struct event_loop *loop; /* NULL after member_client_detach() */
 	struct synod *synod;
-	struct member_client *next_scheduled;
-	bool is_scheduled;
+	struct event_loop *dispatcher; /* `loop` when the handle was opened; read by any thread */
+	TAILQ_ENTRY(member_client) scheduled_link;
+	bool is_scheduled, is_removed;
 	bool is_disconnected; /* no further handle is opened */
 };
 

@@ -9,7 +9,6 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <xxhash.h>
 
 #include "server/gateway/http/lease_renewal.h"
@@ -21,11 +20,6 @@
 #define IDLE_MS          120000
 #define REAPER_THREADS   16
 #define REAPER_QUEUE_MAX 256 /* with a longer queue, a full table admits no new users */
-
-/* A context has a loop and both ends of a connection.  All contexts together may use at most half
- * of the process's descriptors. */
-#define FILES_PER_CONTEXT 12
-#define USER_CONTEXTS_MIN 16
 
 TAILQ_HEAD(context_list, user_context);
 
@@ -44,7 +38,6 @@ struct context_table {
 	struct http_server *server;
 	struct hash_map by_identity;
 	uint64_t seed;
-	size_t capacity;
 	struct context_list contexts; /* the most recently used first */
 	struct user_context *polled;  /* a list */
 	struct user_context *evicted; /* a list, passed to the reaper at the end of the turn */
@@ -55,15 +48,8 @@ struct context_table *
 context_table_new(struct http_server *server)
 {
 	struct context_table *table = check_calloc(1, sizeof *table);
-	struct rlimit files;
 
 	table->server = server;
-	table->capacity = USER_CONTEXTS_MAX;
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0 &&
-	    files.rlim_cur / FILES_PER_CONTEXT < USER_CONTEXTS_MAX)
-		table->capacity = files.rlim_cur / FILES_PER_CONTEXT;
-	if (table->capacity < USER_CONTEXTS_MIN)
-		table->capacity = USER_CONTEXTS_MIN;
 	table->seed = clock_random(clock_real());
 	TAILQ_INIT(&table->contexts);
 	TAILQ_INIT(&table->reaper.queue);
@@ -90,8 +76,7 @@ host_of(const char *source)
 	                      port != NULL ? (size_t)(port - source) : strlen(source)};
 }
 
-/* A secret matches only from the same host, so that guesses from elsewhere are throttled by the
- * member.  A context from before access control was enabled may hold an unverified token. */
+/* A context from before access control was enabled may hold an unverified token. */
 static bool
 matches(const struct user_context *user, const struct client_identity *identity)
 {
@@ -102,7 +87,7 @@ matches(const struct user_context *user, const struct client_identity *identity)
 	       is_same(own->user, identity->user) && is_same(own->password, identity->password) &&
 	       is_same(own->token, identity->token) &&
 	       is_same(own->certificate, identity->certificate) &&
-	       (!identity_has_secret(identity) ||
+	       (identity->source == NULL ||
 	        slice_equal(host_of(own->source), host_of(identity->source)));
 }
 
@@ -117,7 +102,7 @@ hash_identity(const struct context_table *table, const struct client_identity *i
 	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
 		if (texts[i] != NULL)
 			hash = XXH3_64bits_withSeed(texts[i], strlen(texts[i]), hash + i);
-	if (identity_has_secret(identity))
+	if (identity->source != NULL)
 		hash = XXH3_64bits_withSeed(identity->source, host_of(identity->source).size, hash);
 	return hash;
 }
@@ -239,8 +224,8 @@ evict_oldest(struct context_table *table)
 	return user != NULL;
 }
 
-struct user_context *
-context_table_get(struct context_table *table, const struct client_identity *identity)
+static struct user_context *
+find_or_add(struct context_table *table, const struct client_identity *identity)
 {
 	struct http_server *server = table->server;
 	uint64_t hash = hash_identity(table, identity);
@@ -254,7 +239,7 @@ context_table_get(struct context_table *table, const struct client_identity *ide
 			return user;
 		}
 	}
-	if (table->by_identity.count >= table->capacity && !evict_oldest(table))
+	if (table->by_identity.count >= USER_CONTEXTS_MAX && !evict_oldest(table))
 		return NULL;
 	user = check_malloc(sizeof *user);
 	user_context_init(user, server, &server->loop, identity);
@@ -264,6 +249,18 @@ context_table_get(struct context_table *table, const struct client_identity *ide
 	hash_map_insert(&table->by_identity, &user->by_identity, hash);
 	TAILQ_INSERT_HEAD(&table->contexts, user, link);
 	return user;
+}
+
+/* The member needs the client's address to throttle guessed secrets and for the audit log, so each
+ * host then has its own context.  Otherwise all hosts share one context and its caches. */
+struct user_context *
+context_table_get(struct context_table *table, const struct client_identity *identity)
+{
+	struct client_identity key = *identity;
+
+	if (!identity_has_secret(identity) && !table->server->gateway.has_audit_log)
+		key.source = NULL;
+	return find_or_add(table, &key);
 }
 
 /* ---- periodic work ---- */
