@@ -94,12 +94,14 @@ bool
 watch_keys(struct exchange *exchange, struct watch_spec *spec)
 {
 	const char *key = consul_path_suffix(exchange);
+	size_t size;
 
 	if (exchange_has(exchange, "recurse") || exchange_has(exchange, "keys"))
 		return watch_prefix(key, spec);
 	if (!kv_key_paths(key, spec->path[0], spec->path[1]))
 		return false;
-	strcat(spec->path[1], "/!lock");
+	size = strlen(spec->path[1]);
+	snprintf(spec->path[1] + size, CONSUL_PATH_SIZE - size, "/!lock");
 	spec->scope[0] = SYNOD_WATCH_NODE;
 	spec->scope[1] = SYNOD_WATCH_CHILDREN;
 	return true;

@@ -166,7 +166,7 @@ get_key(struct exchange *exchange, const char *node, const char *metadata)
 	lookup->exchange = exchange;
 	lookup->entry.key = consul_path_suffix(exchange);
 	lookup->pending = 1; /* released at the end of this function */
-	strcpy(lookup->metadata, metadata);
+	snprintf(lookup->metadata, sizeof lookup->metadata, "%s", metadata);
 	start_read(lookup, synod_get, node, on_node);
 	start_read(lookup, synod_list, metadata, on_metadata);
 	finish_read(lookup);

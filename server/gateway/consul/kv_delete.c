@@ -70,7 +70,7 @@ finish_tree(struct deletion *deletion)
 
 	if (deletion->revision != 0 && kv_parent_size(consul_path_suffix(deletion->exchange)) > 0) {
 		parent_path(deletion, path);
-		strcat(path, "/"); /* prune from this node upward */
+		memcpy(path + strlen(path), "/", sizeof "/"); /* prune from this node upward */
 		kv_prune_parents(deletion->exchange->user, path, deletion->revision);
 	}
 	if (!deletion->in_metadata) {

@@ -40,7 +40,7 @@ kv_key_paths(const char *key, char node[CONSUL_PATH_SIZE], char metadata[CONSUL_
 		return false;
 	if (key[size - 1] == '/') {
 		snprintf(metadata, CONSUL_PATH_SIZE, "%s/%s!folder", KV_METADATA_PATH, key);
-		strcpy(node, metadata);
+		memcpy(node, metadata, strlen(metadata) + 1);
 	} else {
 		snprintf(metadata, CONSUL_PATH_SIZE, "%s/%s", KV_METADATA_PATH, key);
 		snprintf(node, CONSUL_PATH_SIZE, "/%s", key);
@@ -65,6 +65,6 @@ kv_name_before(const char *name, char *text, size_t capacity)
 		return false;
 	memcpy(text, name, size - 1);
 	text[size - 1] = (char)(name[size - 1] - 1);
-	strcpy(text + size, "~~~~");
+	memcpy(text + size, "~~~~", sizeof "~~~~");
 	return true;
 }

@@ -4,6 +4,7 @@
  * Consul has no directories, but here a key's parents are nodes, created with the first key below
  * them.  After a delete, each parent without data or children is removed, from the bottom up.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -75,6 +76,6 @@ kv_prune_parents(struct user_context *user, const char *path, uint64_t revision)
 
 	prune->user = user;
 	prune->revision = revision;
-	strcpy(prune->path, path);
+	snprintf(prune->path, sizeof prune->path, "%s", path);
 	prune_parent(prune);
 }

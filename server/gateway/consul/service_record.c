@@ -253,7 +253,7 @@ parse_port_and_weight(cJSON *record, const cJSON *json, char reason[400])
 	if (weight != NULL &&
 	    (!cJSON_IsNumber(weight) || weight->valuedouble < 1 || weight->valuedouble > 65535))
 		return fail(reason, "Weights.Passing must be a number between 1 and 65535");
-	if (cJSON_IsNumber(port) && port->valueint > 0)
+	if (port != NULL && cJSON_IsNumber(port) && port->valueint > 0)
 		set(record, "port", cJSON_CreateNumber(port->valueint));
 	if (weight != NULL)
 		set(record, "weight", cJSON_CreateNumber(weight->valueint));

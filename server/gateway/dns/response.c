@@ -195,7 +195,7 @@ static void
 push_text(ldns_rr *record, const char *text)
 {
 	uint8_t bytes[TEXT_MAX + 1];
-	size_t size = strlen(text) < TEXT_MAX ? strlen(text) : TEXT_MAX;
+	size_t size = strnlen(text, TEXT_MAX);
 
 	bytes[0] = (uint8_t)size;
 	memcpy(bytes + 1, text, size);
