@@ -1,4 +1,4 @@
-/* synodd: reads the configuration, runs one member, and ends it cleanly. */
+/* synodd: reads the configuration, runs one member, and stops it cleanly. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -31,8 +31,8 @@
 
 #define SOFTWARE "synod " SYNOD_RELEASE
 
-/* After a failed write nobody knows what a new start would read: people must look first.  Who
- * starts members by itself, and tries a failed start (1) again, asks for another status here. */
+/* After a failed write, an operator must check the disk before the member restarts.  A supervisor
+ * that retries failed starts (status 1) sets this variable to get a distinct exit status. */
 #define FATAL_STATUS  "SYNODD_FATAL_STATUS"
 
 #define FATAL_LIMIT_S 2
@@ -40,18 +40,18 @@
 
 static bool is_log_in_file;
 static struct trail *trail;    /* NULL: there is none */
-static struct tallies tallies; /* of all requests, however they come */
+static struct tallies tallies; /* the member's metrics */
 static atomic_bool has_access_control;
 static struct readiness readiness;
 static atomic_bool awaits_access_control;
 
-/* The log has it, even if it is blocked; and the terminal, if that is another place. */
+/* Write TEXT to the log, even if the log thread is blocked, and to stderr if the log is a file. */
 static void
 say_last_words(const char *text)
 {
 	char line[1024];
 
-	alarm(FATAL_LIMIT_S); /* whatever may still hold us up: this member ends */
+	alarm(FATAL_LIMIT_S); /* exit even if writing blocks */
 	log_last_words(text);
 	if (is_log_in_file) {
 		snprintf(line, sizeof line, "synodd: %s\n", text);
@@ -105,7 +105,7 @@ fill_options(const struct config *config, struct member_options *options)
 		.name = config->name,
 		.data = config->data,
 		.restore = config->restore,
-		/* Who encrypts names all members: without them he joins, and has begun already. */
+		/* With TLS, a member without `peers` is joining or has been started before. */
 		.peer_count = config->tls != CONFIG_TLS_OFF && !config->peers[0]
 	                              ? 0
 	                              : config->member_count,
@@ -144,8 +144,8 @@ fill_options(const struct config *config, struct member_options *options)
 	memcpy(options->peers, config->members, sizeof options->peers);
 }
 
-/* Until SIGTERM or SIGINT.  SIGHUP opens log and audit trail, and reads certificates anew.  All
- * signals are blocked in every thread and taken here, so that no handler ever runs.  Returns
+/* Wait for SIGTERM or SIGINT.  SIGHUP reopens the log and the audit log, and reloads certificates.
+ * All signals are blocked in every thread and taken here, so that no handler ever runs.  Return
  * true if the member wants to be restarted instead. */
 static bool
 wait_for_the_end(const sigset_t *signals, struct encryption *encryption)
@@ -171,7 +171,7 @@ wait_for_the_end(const sigset_t *signals, struct encryption *encryption)
 	}
 }
 
-/* A start that failed is told where people look: in the log, and at the terminal. */
+/* Report a failed start in the log and on stderr, and return the exit status. */
 static int
 fail_to_start(int error, const char *why, const char *hint)
 {
@@ -192,8 +192,8 @@ room_for_clients(const struct config *config)
 	unsigned room = process_room_for_clients(wanted, &files);
 
 	if (room < wanted)
-		log_warning("room for %u clients, not for the %u of connections_max: this process "
-		            "may open %lu files; raise that limit (ulimit -n, LimitNOFILE=)",
+		log_warning("accepting at most %u clients instead of connections_max (%u): the "
+		            "open file limit is %lu; raise it with ulimit -n or LimitNOFILE=",
 		            room, wanted, files);
 	return room;
 }
@@ -231,7 +231,8 @@ join(void *context, const uint8_t *disk_id, struct configuration *configuration,
 
 	if (joining.token == NULL) {
 		snprintf(why, MEMBER_WHY_SIZE,
-		         "%.600s is new, so --join needs the --token that `synod member add` "
+		         "data directory %.600s is new, so --join needs the --token that `synod "
+		         "member add` "
 		         "printed",
 		         invitation->config->data);
 		return SYNOD_WRONG_TOKEN;
@@ -359,7 +360,7 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 		close_network(&network);
 		return fail_to_start(SYNOD_CORRUPT,
 		                     "a recovery was interrupted in this data directory",
-		                     "run `synodd --recover` again, which goes on with it");
+		                     "run `synodd --recover` again to resume it");
 	}
 	invitation.transport = network.encryption.joining;
 	if (config->join != NULL) {
@@ -376,7 +377,8 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 	hint_at_loopback(member_peers_address(member), "listen");
 	hint_at_loopback(member_clients_address(member), "clients");
 	if (key_keep(config->data, key, why, sizeof why))
-		log_warning("%s: there is no way in for people who have locked themselves out",
+		log_warning("%s: without the access key, administrators who are locked out cannot "
+		            "regain access",
 		            why);
 	error = open_gateways(config, member, &network, &gateways, why);
 	if (error == SYNOD_OK)
@@ -405,9 +407,9 @@ open_trail(const struct config *config)
 	                   why);
 	if (error != SYNOD_OK)
 		fail_to_start(error, why,
-		              is_syslog ? "start the system's log, or name a file in audit"
-		                        : "make its directory and let this user write there, or "
-		                          "set audit to off");
+		              is_syslog ? "start the syslog daemon, or set audit to a file"
+		                        : "create its directory and make it writable by this user, "
+		                          "or set audit to off");
 	return error;
 }
 
@@ -421,11 +423,11 @@ start(const struct config *config)
 
 	process_prepare(&signals);
 	if (sodium_init() < 0) {
-		fprintf(stderr, "synodd: libsodium cannot be initialised\n");
+		fprintf(stderr, "synodd: cannot initialize libsodium\n");
 		return 1;
 	}
 	if ((config->recovers || config->restore) && !process_become_owner(config->data)) {
-		fprintf(stderr, "synodd: cannot go on as the user whom %s belongs to: %s\n",
+		fprintf(stderr, "synodd: cannot switch to the user that owns %s: %s\n",
 		        config->data, strerror(errno));
 		return 1;
 	}
@@ -434,8 +436,8 @@ start(const struct config *config)
 	if (log_open(is_log_in_file ? config->log_file : NULL, config->name, config->log_level)) {
 		fprintf(stderr,
 		        "synodd: cannot write the log to %s: %s\n"
-		        "  make its directory and let this user write there, or leave log_file "
-		        "out\n",
+		        "  create its directory and make it writable by this user, or unset "
+		        "log_file\n",
 		        config->log_file, strerror(errno));
 		return 1;
 	}
@@ -443,14 +445,15 @@ start(const struct config *config)
 		char why[128];
 
 		snprintf(why, sizeof why,
-		         "this process may have %u threads more, and a member needs %u", found,
-		         wanted);
+		         "this process can create only %u more threads, but a member needs %u",
+		         found, wanted);
 		return fail_to_start(SYNOD_LIMIT, why,
 		                     "raise the limit of the container (pids.max), of the service "
 		                     "(TasksMax=) or of the user (ulimit -u)");
 	}
 	if (log_start_thread()) {
-		fprintf(stderr, "synodd: the log: %s\n", error_text(SYNOD_NO_MEMORY));
+		fprintf(stderr, "synodd: cannot start the log thread: %s\n",
+		        error_text(SYNOD_NO_MEMORY));
 		return 1;
 	}
 	check_on_failure = say_last_words;
@@ -464,7 +467,7 @@ start(const struct config *config)
 	return status;
 }
 
-/* In words that files of others may have a part in. */
+/* Print a message that may contain untrusted text. */
 static void
 complain(const char *what, const char *why)
 {
@@ -475,7 +478,7 @@ complain(const char *what, const char *why)
 	fprintf(stderr, "synodd: %s\n", text);
 }
 
-/* Of SETTING, which members do not start without. */
+/* Warn if the directory of FILE, the value of SETTING, is missing: the member would not start. */
 static void
 check_directory_of(const char *setting, const char *file)
 {
@@ -488,13 +491,14 @@ check_directory_of(const char *setting, const char *file)
 	snprintf(text, sizeof text, "%.*s", size, file);
 	if (access(text, F_OK) == 0 || errno != ENOENT)
 		return;
-	snprintf(text, sizeof text, "%s needs the directory %.*s, which is missing: make it first",
-	         setting, size, file);
+	snprintf(text, sizeof text,
+	         "%s needs the directory %.*s, which is missing: create it first", setting, size,
+	         file);
 	complain("warning: ", text);
 }
 
 /* -n: the settings are valid, but certificates may be missing, and the data directory may have been
- * made for others.  It is only read, so that a member may be running there. */
+ * created for another configuration.  It is only read, so a member may be using it. */
 static int
 check(const struct config *config)
 {
@@ -524,15 +528,16 @@ check(const struct config *config)
 	else if (error != SYNOD_NOT_FOUND)
 		complain("warning: the data directory cannot be checked: ", why);
 	else if (options.peer_count == 0 && options.join == NULL)
-		complain("warning: the data directory is new, and no peers are named: begin with "
-		         "the command that `synod member add` prints",
+		complain("warning: the data directory is new and peers is not set: start the "
+		         "member with the command that `synod member add` prints",
 		         "");
 	if (text[0])
 		complain("warning: ", text);
 	if (founding == FOUNDING_SETTLED || founding == FOUNDING_FOREIGN)
-		puts("configuration is valid, but the data directory was made for another");
+		puts("configuration is valid, but the data directory was created with a different "
+		     "configuration");
 	else if (error != SYNOD_OK && error != SYNOD_NOT_FOUND)
-		puts("configuration is valid, but the data directory could not be looked at");
+		puts("configuration is valid, but the data directory could not be checked");
 	else
 		puts("configuration is valid");
 	return 0;

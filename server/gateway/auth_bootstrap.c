@@ -1,4 +1,4 @@
-/* One transaction, as soon as there is a majority for it. */
+/* Retries one transaction until there is a quorum to commit it. */
 #include "server/gateway/auth_bootstrap.h"
 
 #include <pthread.h>
@@ -28,13 +28,13 @@ struct auth_bootstrap {
 	pthread_t thread;
 };
 
-/* SYNOD_OK: it is closed now; CONFLICT: somebody has decided about that before. */
+/* Return SYNOD_CONFLICT if the ensemble has been bootstrapped before. */
 static int
-close_ensemble(struct synod *synod, const char *administrator)
+enable_access_control(struct synod *synod, const char *administrator)
 {
 	const struct synod_condition condition = {.kind = SYNOD_IF_EXISTS, .path = FOUNDED_PATH};
 	const struct synod_write_options options = {.make_parents = true};
-	struct buffer place = BUFFER_EMPTY, rule = BUFFER_EMPTY;
+	struct buffer rules = BUFFER_EMPTY, rule = BUFFER_EMPTY;
 	struct synod_operation operations[] = {
 		{.op = SYNOD_OP_PUT, .path = FOUNDED_PATH, .write = &options},
 		{.op = SYNOD_OP_PUT, .path = ACCESS_CLOSED_PATH, .write = &options},
@@ -48,19 +48,19 @@ close_ensemble(struct synod *synod, const char *administrator)
 	struct synod_result *result = NULL;
 	int error;
 
-	access_rules_path(&place, slice_of("/"));
+	access_rules_path(&rules, slice_of("/"));
 	access_rule_path(&rule, slice_of("/"), slice_of(administrator));
-	buffer_append(&place, "", 1);
+	buffer_append(&rules, "", 1);
 	buffer_append(&rule, "", 1);
-	CHECK(!place.failed);
+	CHECK(!rules.failed);
 	CHECK(!rule.failed);
-	operations[2].path = (const char *)place.bytes;
+	operations[2].path = (const char *)rules.bytes;
 	operations[3].path = (const char *)rule.bytes;
 	error = synod_txn(synod, &transaction, NULL, &result);
 	if (error == SYNOD_OK && !result->then_taken)
 		error = SYNOD_CONFLICT;
 	synod_result_free(result);
-	buffer_fini(&place);
+	buffer_fini(&rules);
 	buffer_fini(&rule);
 	return error;
 }
@@ -108,9 +108,9 @@ run(void *context)
 		int error = synod != NULL ? SYNOD_OK : open_handle(&bootstrap->options, &synod);
 
 		if (error == SYNOD_OK)
-			error = close_ensemble(synod, bootstrap->administrator);
+			error = enable_access_control(synod, bootstrap->administrator);
 		if (error == SYNOD_OK)
-			log_info("the ensemble is closed: %s administers it",
+			log_info("access control is enabled: the administrator is %s",
 			         bootstrap->administrator);
 		if (error == SYNOD_OK || error == SYNOD_CONFLICT || error == SYNOD_CANCELLED)
 			break;

@@ -1,9 +1,8 @@
 /*
- * The bootstrap: closes an ensemble that is new, and says who administers it.
+ * Enables access control in a new ensemble, with the setting `owner` as its administrator.
  *
- * That stands in nodes, which only a majority can write: so it is tried until there is one, at
- * every member.  It is done once: a node of its own says so, and whoever opens the ensemble later
- * finds it open after the next start, too.
+ * That takes a replicated write, so every member retries it until there is a quorum.  A marker node
+ * makes it happen only once: access control that is disabled later stays so after a restart.
  */
 #ifndef SERVER_GATEWAY_AUTH_BOOTSTRAP_H
 #define SERVER_GATEWAY_AUTH_BOOTSTRAP_H
@@ -12,8 +11,8 @@
 
 struct auth_bootstrap;
 
-/* The member serves no clients while *IS_PENDING is set, and the log says what it waits for.
- * Returns NULL if there is no thread for it, which the log says too. */
+/* The member serves no clients while `awaits_access_control` is set, and the reason is logged.
+ * Return NULL, after logging an error, if the thread cannot be started. */
 struct auth_bootstrap *auth_bootstrap_start(const struct gateway_options *options,
                                             const char *administrator);
 void auth_bootstrap_stop(struct auth_bootstrap *bootstrap);
