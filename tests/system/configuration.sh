@@ -23,7 +23,7 @@ expect() {
 
 expect 0 'valid' -n
 expect 0 'valid' -n -f etc/synod.conf
-expect 0 'could not be looked at' -n --data etc/synod.conf
+expect 0 'could not be checked' -n --data etc/synod.conf
 expect 0 'Examples:' --help
 expect 0 'synod [0-9]' --version
 expect 2 'unknown option; did you mean --clients' --client-s h:1
@@ -118,7 +118,7 @@ start a=127.0.0.1:1
 logged 'adopts the corrected peers'
 logged 'leading: '
 expect 0 "current: a=127.0.0.1:1; configured: $right" -n --name a --data "$place/a" --peers "$right"
-expect 0 'valid, but the data directory was made for another' -n --name a --data "$place/a" --peers "$right"
+expect 0 'valid, but the data directory was created with a different configuration' -n --name a --data "$place/a" --peers "$right"
 expect 0 'belongs to the member "a", not to "b"' -n --name b --data "$place/a" --peers "$right"
 stop
 start "$right"

@@ -74,7 +74,7 @@ grep -q "none/log: No such file or directory" "$place/out" || fail "$(cat "$plac
 (ulimit -n 80 && exec synodd --data "$place/a" "${own[@]}" 2>"$place/c.log") &
 pid=$!
 SYNOD_ENDPOINTS=$(address "$place/c.log")
-grep -q "warning synod: room for [0-9]* clients, not for the 10000" "$place/c.log" ||
+grep -q "warning synod: accepting at most [0-9]* clients instead of connections_max (10000)" "$place/c.log" ||
 	fail "nothing in the log says how few clients there is room for: $(cat "$place/c.log")"
 for i in {1..40}; do
 	synod watch --timeout 60 "/crowd-$i" >/dev/null 2>"$place/watch-$i" &
@@ -104,7 +104,7 @@ if [ "$(id -u)" = 0 ]; then
 	timeout -k 1 20 prlimit --nproc=20 setpriv --reuid 1235 --regid 1235 --clear-groups "$place/synodd" \
 		--data "$place/few" "${own[@]}" 2>"$place/out" || status=$?
 	[ "$status" = 1 ] || fail "with few threads the status was $status: $(cat "$place/out")"
-	grep -q "may have [0-9]* threads more, and a member needs" "$place/out" || fail "$(cat "$place/out")"
+	grep -q "can create only [0-9]* more threads, but a member needs" "$place/out" || fail "$(cat "$place/out")"
 fi
 
 # Process 1 of a container ends when it is asked to from within, and buries orphans.
