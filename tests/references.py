@@ -31,6 +31,8 @@ def files():
 
 
 def broken(path):
+    if path.startswith("tests/replay/"):  # also compiled against the sources of earlier releases
+        return
     text = read(path)
     yield from (name for name in PATH.findall(text) if not os.path.exists(name) and "NAME" not in name)
     for target, anchor in LINK.findall(without_code(text)) if path.endswith(".md") else ():

@@ -2,7 +2,8 @@
  * Keeps a member with the setting `owner` from serving clients until access control is on.
  *
  * The wait ends when the member's own database shows that access control is on, or that it was
- * enabled once and an administrator has disabled it since.  server/gateway/founder.h enables it.
+ * enabled once and an administrator has disabled it since.  server/gateway/auth_bootstrap.h enables
+ * it.
  */
 #ifndef SERVER_AUTH_ACCESS_SETUP_H
 #define SERVER_AUTH_ACCESS_SETUP_H
