@@ -119,7 +119,7 @@ logged 'adopts the corrected peers'
 logged 'leading: '
 expect 0 "current: a=127.0.0.1:1; configured: $right" -n --name a --data "$place/a" --peers "$right"
 expect 0 'valid, but the data directory was created with a different configuration' -n --name a --data "$place/a" --peers "$right"
-expect 0 'belongs to the member "a", not to "b"' -n --name b --data "$place/a" --peers "$right"
+expect 0 'belongs to member "a", not "b"' -n --name b --data "$place/a" --peers "$right"
 stop
 start "$right"
 logged "warning .*are ignored: .*current: a=127.0.0.1:1; configured: $right"
