@@ -98,7 +98,7 @@ def check_tree():
         assert ask("GET", path)[0] == 400, path
     assert ask("PUT", "/v1/tree/synod/x", b"")[0] == 403
     assert ask("GET", "/v1/tree/nowhere")[0] == 404
-    assert b"with `parents`" in ask("PUT", "/v1/tree/no/parent", b"x")[2]
+    assert b"use `parents`" in ask("PUT", "/v1/tree/no/parent", b"x")[2]
 
 
 def check_listings():
