@@ -8,6 +8,7 @@
 #define CLIENT_LOCAL_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct synod;
 struct synod_options;
@@ -32,5 +33,15 @@ struct local_options {
 /* Like synod_open().  The handle has no descriptor of its own. */
 int handle_open_local(const struct synod_options *options, const struct local_options *local,
                       struct synod **synod);
+
+/* What synod_fd() returns for such a handle with own_loop.  A recipe that has to wait then uses
+ * the functions below instead of poll(). */
+#define HANDLE_FD_LOCAL (-2)
+
+/* Wait until synod_dispatch() has work, or there has been a dispatch or an interrupt since
+ * handle_turns() returned TURNS. */
+uint64_t handle_turns(struct synod *synod);
+void handle_await_work(struct synod *synod, uint64_t turns);
+void handle_interrupt(struct synod *synod);
 
 #endif

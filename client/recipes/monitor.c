@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/base/cancel.h"
+#include "client/local.h"
 
 int
 monitor_init(struct monitor *monitor, struct synod *synod)
@@ -50,6 +51,8 @@ monitor_signal(struct monitor *monitor)
 	pthread_cond_signal(&monitor->changed);
 	if (monitor->wake_fd >= 0)
 		(void)!eventfd_write(monitor->wake_fd, 1);
+	if (monitor->is_dispatching)
+		handle_interrupt(monitor->synod);
 }
 
 /* Another thread may dispatch what this one waits for: its signal comes through wake_fd. */
@@ -67,9 +70,27 @@ dispatch(struct monitor *monitor)
 	synod_dispatch(monitor->synod);
 }
 
+/* The same for a loop without descriptors.  The monitor is held, and given up meanwhile. */
+static void
+dispatch_local(struct monitor *monitor)
+{
+	uint64_t turns = handle_turns(monitor->synod);
+
+	monitor->is_dispatching = true;
+	monitor_unlock(monitor);
+	handle_await_work(monitor->synod, turns);
+	synod_dispatch(monitor->synod);
+	monitor_lock(monitor);
+	monitor->is_dispatching = false;
+}
+
 void
 monitor_wait(struct monitor *monitor)
 {
+	if (monitor->synod_fd == HANDLE_FD_LOCAL) {
+		dispatch_local(monitor);
+		return;
+	}
 	if (monitor->synod_fd < 0) {
 		pthread_cond_wait(&monitor->changed, &monitor->mutex);
 		return;

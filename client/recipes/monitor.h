@@ -16,8 +16,9 @@ struct monitor {
 	pthread_mutex_t mutex;
 	pthread_cond_t changed;
 	struct synod *synod;
-	int synod_fd; /* -1: the library has threads of its own */
+	int synod_fd; /* -1: the library has threads of its own; or HANDLE_FD_LOCAL */
 	int wake_fd;
+	bool is_dispatching; /* a thread waits in dispatch_local() */
 	unsigned references;
 	struct synod_watch *watch;
 	bool is_watch_over; /* none takes its place any more */

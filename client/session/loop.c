@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <sys/eventfd.h>
 
+#include "client/local.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
 
@@ -101,7 +102,7 @@ loop_detach(struct loop *loop)
 int
 loop_fd(const struct loop *loop)
 {
-	return loop->notify == NULL ? poller_fd(loop->poller) : -1;
+	return loop->notify == NULL ? poller_fd(loop->poller) : HANDLE_FD_LOCAL;
 }
 
 /* Other threads keep posting, so one batch is the limit: the caller has other work too. */
@@ -169,15 +170,13 @@ wait_for_another(struct loop *loop, unsigned timeout_ms)
 	pthread_cond_timedwait(&loop->changed, &loop->lock, &until);
 }
 
-static void
-turn_without_descriptors(struct loop *loop, uint64_t since, unsigned timeout_ms)
+void
+loop_await_work(struct loop *loop, uint64_t since, unsigned timeout_ms)
 {
 	pthread_mutex_lock(&loop->lock);
 	if (loop->turns == since && !atomic_load(&loop->is_posted))
 		wait_for_another(loop, timeout_ms);
 	pthread_mutex_unlock(&loop->lock);
-	if (atomic_load(&loop->is_posted))
-		loop_run(loop);
 }
 
 void
@@ -189,7 +188,9 @@ loop_turn(struct loop *loop, uint64_t since, unsigned timeout_ms)
 	bool is_ours;
 
 	if (loop->notify != NULL) {
-		turn_without_descriptors(loop, since, timeout_ms);
+		loop_await_work(loop, since, timeout_ms);
+		if (atomic_load(&loop->is_posted))
+			loop_run(loop);
 		return;
 	}
 	pthread_mutex_lock(&loop->lock);

@@ -56,6 +56,9 @@ void loop_stir(struct loop *loop);
 
 uint64_t loop_turns(struct loop *loop);
 
+/* For a loop without descriptors: the waiting part of loop_turn(). */
+void loop_await_work(struct loop *loop, uint64_t since, unsigned timeout_ms);
+
 /* Wait until there is something to do and do it, at most TIMEOUT_MS (UINT_MAX: no limit).  Returns
  * at once if there were turns since loop_turns() was SINCE: look first whether they brought what
  * is waited for.  Returns early now and then, so that the caller sees when its time ran out while
