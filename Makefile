@@ -476,7 +476,7 @@ analyze: deps-lint $(SCHEMA) $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%) ## 
 
 MAN_PAGES := $(wildcard etc/man/*.[1358])
 INSTALLED_EXAMPLES := $(wildcard examples/*.c examples/*.cc examples/*.sh examples/*.py examples/*.h)
-DOCUMENTS  := $(wildcard docs/*.md) docs/openapi.json
+DOCUMENTS  := $(wildcard docs/*.md) docs/openapi.json docs/console.png
 MONITORING := etc/grafana/synod.json etc/prometheus/synod.rules.yml
 
 .PHONY: install-library
