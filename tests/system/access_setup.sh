@@ -14,8 +14,8 @@ need_tool drill ldnsutils
 ENSEMBLE_SECURE=no # the ensemble must be open first, with data in it
 ENSEMBLE_GATEWAYS=yes
 MEMBER_OPTIONS=(--segment-bytes 1M)
-ensemble_start a
-export SYNOD_ENDPOINTS=$ENDPOINTS
+ensemble_start a b
+export SYNOD_ENDPOINTS=${MEMBER_CLIENTS[a]}
 out=$ENSEMBLE_DIR
 
 set -x
@@ -23,10 +23,9 @@ synod put -q /secret value
 add_instance web/1 10.0.0.1
 dns_becomes a web.service "NOERROR 10.0.0.1"
 member_stop a
+member_stop b
 
-# The member cannot store its key, so it has no way to enable access control.
-rm -f "$ENSEMBLE_DIR/a/access.key"
-mkdir -p "$ENSEMBLE_DIR/a/access.key/in-the-way"
+# Without a quorum, the member cannot enable access control.
 member_start a --owner boss
 not_ready() { member_curl a '' /readyz | grep 'owner is set, and access control is not enabled yet'; }
 until_true not_ready
@@ -37,8 +36,8 @@ exits 7 synod --timeout 1 get --consistency local /secret
 until_true has "$ENSEMBLE_DIR/a.log" 'warning .*not serving clients until access control is on for owner boss'
 member_stop a
 
-# Without that obstacle the first answer is a refusal.
-rm -r "$ENSEMBLE_DIR/a/access.key"
+# With a quorum, the first answer is a refusal.
+member_start b --owner boss
 member_start a --owner boss
 refuses 1 DENIED --timeout 60 put /secret changed
 with_key() { synod --access-key "$ENSEMBLE_DIR/a/access.key" --timeout 60 "$@"; }
