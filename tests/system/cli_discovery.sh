@@ -429,7 +429,7 @@ bad_input() {
 	refuses 2 "$grammar" run --service -- --port 80 -- true
 	refuses 2 "$grammar" run --service "$(printf 'x%.0s' {1..64})" --port 80 -- true
 	refuses 2 "$grammar" run --service web --id 'a b' --port 80 -- true
-	refuses 2 'without port' run --service web --address 10.0.0.1:80 --port 80 -- true
+	refuses 2 'without a port' run --service web --address 10.0.0.1:80 --port 80 -- true
 	refuses 2 'not an address' run --service web --address '' --port 80 -- true
 	refuses 2 'between 1 and 65535' run --service web --port 80 --weight 0 -- true
 	refuses 2 'between 1 and 100' run --service web --port 80 --brake 101 -- true
