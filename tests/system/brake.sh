@@ -203,7 +203,7 @@ the_brake_holds_when_most_are_cut_at_once() {
 	[ "$(cat "$ENSEMBLE_DIR/next")" = granted ] || fail "not granted: $(cat "$ENSEMBLE_DIR/next")"
 	within_bound $((SESSION_S * 1000 + SLACK_MS)) || fail "the lock was granted $passed_ms ms after the cut"
 	while [ $(($(milliseconds) - started_ms)) -lt "$BOUND_MS" ]; do
-		synod service show web | grep -q '^10 instances, .* holds: ' || fail "some of the ten are gone"
+		synod service show web | grep -q '^10 instances, .* is active: ' || fail "some of the ten are gone"
 		sleep 0.2
 	done
 	until_true shows 10 8 holds
