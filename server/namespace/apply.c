@@ -92,7 +92,8 @@ repeat_answer(const struct session *session, const struct command *command, stru
 	struct kept_answer kept;
 
 	if (command->seq <= session->acknowledged) {
-		answer_error(answer, SYNOD_BAD_ARGUMENT, "the write was acknowledged already");
+		answer_error(answer, SYNOD_BAD_ARGUMENT,
+		             "the client has already acknowledged the response to this write");
 		return;
 	}
 	answers_find(session, command->seq, &kept);
@@ -113,7 +114,7 @@ run_and_keep(struct namespace *namespace, struct session *session, const struct 
 
 	if (error != SYNOD_OK)
 		return error;
-	answer_finish(answer, start);
+	answer_finish(namespace, answer, start);
 	kept = (struct kept_answer){
 		.error = answer->error,
 		.revision = namespace->revision,
@@ -134,7 +135,8 @@ execute_write(struct namespace *namespace, struct session *session, const struct
 	if (command->op == OP_SESSION_CLOSE)
 		return session_command_close(namespace, session, answer, applied);
 	if (answers_are_full(session, command->acknowledged))
-		return answer_error(answer, SYNOD_BUSY, "too many answers are not acknowledged");
+		return answer_error(answer, SYNOD_BUSY,
+		                    "the session has too many unacknowledged responses");
 	return run_and_keep(namespace, session, command, answer, applied);
 }
 
@@ -274,7 +276,7 @@ namespace_apply(struct namespace *namespace, uint64_t slot, struct slice value,
 		error = end(namespace);
 	if (error != SYNOD_OK)
 		return error;
-	answer_finish(&answer, start);
+	answer_finish(namespace, &answer, start);
 	applied->error = answer.error;
 	if (!answer.is_repeated)
 		applied->revision = namespace->revision;

@@ -61,7 +61,8 @@ take_address(const struct configuration *configuration, struct slice text,
 		              "65535 and at most 261 bytes");
 	if (naming_port_is_free(out) || naming_host_is_any(out))
 		return refuse(why, SYNOD_BAD_ARGUMENT,
-		              "the other members must be able to dial it: name a host and a port");
+		              "the address must have a host and port that the other members can "
+		              "connect to");
 	for (unsigned i = 0; i < configuration->count; i++) {
 		const struct configured *other = &configuration->members[i];
 
@@ -150,7 +151,7 @@ find_replaced(struct configuration *configuration, struct slice name, uint64_t *
 		return refuse(why, SYNOD_NO_MEMBER, "the member to be replaced does not exist");
 	if (old->standing != STANDING_VOTER || old->aim != STANDING_VOTER)
 		return refuse(why, SYNOD_BAD_ARGUMENT,
-		              "only a voter is replaced: remove a learner, and add another");
+		              "only a voter can be replaced: remove the learner and add a new one");
 	*id = old->id;
 	return SYNOD_OK;
 }
@@ -166,7 +167,7 @@ check_room(const struct configuration *configuration, const struct configured *a
 		return refuse(why, SYNOD_LIMIT,
 		              "an ensemble has at most 7 voters: add it as a learner");
 	if (added->replaces != 0 && is_replaced(configuration, added->replaces))
-		return refuse(why, SYNOD_CHANGING, "another member is to replace this one already");
+		return refuse(why, SYNOD_CHANGING, "this member is already being replaced");
 	return SYNOD_OK;
 }
 
@@ -197,16 +198,18 @@ configuration_add(struct configuration *configuration, const struct operation *o
 		return error;
 	if (added.replaces != 0 && added.aim != STANDING_VOTER)
 		return refuse(why, SYNOD_BAD_ARGUMENT,
-		              "whoever replaces a voter votes: add a learner by itself");
+		              "the replacement for a voter cannot be a learner: add the learner "
+		              "separately");
 	if (operation->secret.size != TOKEN_HASH_SIZE)
-		return refuse(why, SYNOD_BAD_ARGUMENT, "an invitation needs a secret");
+		return refuse(why, SYNOD_BAD_ARGUMENT,
+		              "adding a member requires the hash of a join token");
 	memcpy(added.token_hash, operation->secret.bytes, TOKEN_HASH_SIZE);
 	if (known != NULL && !is_invited_alike(known, &added))
 		return refuse(why, SYNOD_IS_MEMBER,
 		              is_only_invited(known)
-		                      ? "it is invited to another address or for another part: "
-		                        "take that back first with `synod member remove`"
-		                      : "there is a member of this name already");
+		                      ? "this member was already added with a different address or "
+		                        "role: run `synod member remove` first"
+		                      : "a member with this name already exists");
 	if (known == NULL) {
 		error = check_room(configuration, &added, why);
 		if (error != SYNOD_OK)
@@ -237,7 +240,9 @@ check_aim(const struct configuration *configuration, const struct configured *me
           const char **why)
 {
 	if (aim == STANDING_INVITED)
-		return refuse(why, SYNOD_BAD_ARGUMENT, "a member is invited by adding it");
+		return refuse(why, SYNOD_BAD_ARGUMENT,
+		              "a member cannot return to the invited state: use `synod member add` "
+		              "for a new one");
 	if (is_only_invited(member) && aim != STANDING_GONE)
 		return refuse(why, SYNOD_BAD_ARGUMENT, "this member has not joined yet");
 	if (!is_only_invited(member) && is_changing(configuration, member))
@@ -262,7 +267,8 @@ configuration_change(struct configuration *configuration, const struct operation
 	if (member == NULL)
 		return refuse(why, SYNOD_NO_MEMBER, NULL);
 	if (operation->aim == 0 && operation->address.size == 0)
-		return refuse(why, SYNOD_BAD_ARGUMENT, "neither an aim nor an address is given");
+		return refuse(why, SYNOD_BAD_ARGUMENT,
+		              "the request has neither a target state nor an address");
 	if (operation->address.size > 0)
 		error = take_address(configuration, operation->address, member, member->replaces,
 		                     address, why);

@@ -28,7 +28,7 @@ namespace_read(struct namespace *namespace, struct slice user, uint8_t op, struc
 		if (code != SYNOD_OK)
 			return code;
 	}
-	answer_finish(&answer, start);
+	answer_finish(namespace, &answer, start);
 	*error = answer.error;
 	return SYNOD_OK;
 }

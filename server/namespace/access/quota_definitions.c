@@ -56,12 +56,14 @@ check_definition(struct namespace *namespace, struct slice name, uint8_t kind, s
 	if (!quota_parse(data, &limits, &why))
 		return answer_error(answer, SYNOD_BAD_ARGUMENT, why);
 	if (kind != NODE_PERSISTENT)
-		return answer_error(answer, SYNOD_BAD_ARGUMENT, "a quota is a persistent node");
+		return answer_error(answer, SYNOD_BAD_ARGUMENT,
+		                    "a quota definition must be a persistent node");
 	quota_path(&path, limits.path);
 	CHECK(!path.failed);
 	if (!slice_equal(path_name(buffer_slice(&path)), name))
 		answer_error(answer, SYNOD_BAD_ARGUMENT,
-		             "the quota of this path has another name: `synod quota set` knows it");
+		             "the name of the quota's node does not match its path: use `synod "
+		             "quota set`");
 	buffer_fini(&path);
 	return SYNOD_OK;
 }

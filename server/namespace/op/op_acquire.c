@@ -34,8 +34,9 @@ check_place(struct namespace *namespace, const struct operation *operation, stru
 
 	if (operation->path.size + 1 + SEQUENCE_DIGITS_MAX > PATH_SIZE_MAX ||
 	    path_depth(operation->path) >= PATH_DEPTH_MAX)
-		return answer_error(answer, SYNOD_BAD_PATH,
-		                    "no room below the lock for the names of its contenders");
+		return answer_error(
+			answer, SYNOD_BAD_PATH,
+			"the lock's path is too long or too deep to have contender nodes below it");
 	error = node_find(namespace, operation->path, &node);
 	if (error != SYNOD_OK)
 		return error;
@@ -55,7 +56,8 @@ check_again(const struct operation *operation, const struct node *node,
 {
 	if (contender->mode != mode_of(operation) || node->stat.holders != holders_of(operation))
 		return answer_error(answer, SYNOD_EXISTS,
-		                    "this lease contends for the lock already, in another way");
+		                    "this lease already holds or waits for the lock, with a "
+		                    "different mode or holder limit");
 	if ((operation->flags & OP_TRY) != 0 && contender->token == 0)
 		return answer_error(answer, SYNOD_HELD, NULL);
 	return SYNOD_OK;
@@ -78,15 +80,16 @@ check_queue(struct namespace *namespace, const struct operation *operation, stru
 		return check_again(operation, node, own, answer);
 	if (own != NULL)
 		return answer_error(answer, SYNOD_EXISTS,
-		                    "this session holds the lock already, or waits for it");
+		                    "this session already holds or waits for the lock");
 	if (lock->count > 0 && node->stat.holders != holders_of(operation))
 		return answer_error(answer, SYNOD_CONFLICT,
-		                    "others contend for the lock with another limit");
+		                    "the lock is in use with a different holder limit");
 	if ((operation->flags & OP_TRY) != 0 &&
 	    !lock_admits(namespace, lock, node, mode_of(operation), holders_of(operation)))
 		return answer_error(answer, SYNOD_HELD, NULL);
 	if (lock->count >= CONTENDERS_PER_LOCK_MAX)
-		return answer_error(answer, SYNOD_LIMIT, "10000 contend for this lock");
+		return answer_error(answer, SYNOD_LIMIT,
+		                    "the lock has reached its limit of 10000 holders and waiters");
 	return SYNOD_OK;
 }
 
@@ -105,8 +108,9 @@ check_owner(struct namespace *namespace, uint64_t id, struct answer *answer)
 		return error;
 	if (contenders >= CONTENDERS_PER_SESSION_MAX)
 		return answer_error(answer, SYNOD_LIMIT,
-		                    owner->is_lease ? "this lease contends for 1024 locks"
-		                                    : "this session contends for 1024 locks");
+		                    owner->is_lease
+		                            ? "this lease has reached its limit of 1024 locks"
+		                            : "this session has reached its limit of 1024 locks");
 	return SYNOD_OK;
 }
 

@@ -46,7 +46,7 @@ parent_check(struct namespace *namespace, const struct operation *operation, str
 		return answer_error(answer, SYNOD_NO_CHILDREN, NULL);
 	if (parent->stat.kind == NODE_LOCK)
 		return answer_error(answer, SYNOD_BAD_ARGUMENT,
-		                    "children of a lock are made by acquiring it");
+		                    "cannot create a node below a lock: acquire the lock instead");
 	return SYNOD_OK;
 }
 

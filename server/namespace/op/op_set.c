@@ -32,7 +32,7 @@ check_take_over(struct namespace *namespace, const struct node *node, const stru
 {
 	if (node->stat.kind == NODE_LOCK || node->stat.kind == NODE_CONTENDER)
 		answer_error(answer, SYNOD_BAD_ARGUMENT,
-		             "a lock and its contenders keep their kinds");
+		             "cannot change the kind of a lock or of its contenders");
 	else if (life->owner != 0 && !access_sees_children(namespace, node_path(node)))
 		answer_error(answer, SYNOD_DENIED,
 		             denial_below(namespace, ACCESS_READ, node_path(node),

@@ -1,9 +1,11 @@
 /* The table of operations, and what several of them share. */
-#include "server/namespace/op/operation.h"
+#include <string.h>
+
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/denial.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/node.h"
+#include "server/namespace/op/operation.h"
 #include "server/namespace/safety.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/state.h"
@@ -43,12 +45,30 @@ answer_error(struct answer *answer, int error, const char *why)
 	return SYNOD_OK;
 }
 
+/* Return the wording of TEXT that the ensemble's feature level requires. */
+static const char *
+text_for_level(const struct namespace *namespace, const char *text)
+{
+	static const struct {
+		const char *text, *old_text;
+	} legacy[] = {
+#define LEGACY_TEXT(text, old_text) {text, old_text},
+#include "server/namespace/op/legacy_texts.def"
+	};
+
+	for (size_t i = 0; namespace->level < 2 && i < sizeof legacy / sizeof *legacy; i++)
+		if (strcmp(text, legacy[i].text) == 0)
+			return legacy[i].old_text;
+	return text;
+}
+
 void
-answer_finish(struct answer *answer, size_t start)
+answer_finish(const struct namespace *namespace, struct answer *answer, size_t start)
 {
 	if (answer->error != SYNOD_OK && answer->result->size == start) {
 		if (answer->why != NULL)
-			pack_string(answer->result, slice_of(answer->why));
+			pack_string(answer->result,
+			            slice_of(text_for_level(namespace, answer->why)));
 		else
 			pack_nil(answer->result);
 	}

@@ -16,11 +16,11 @@ struct answer {
 
 /*
  * Set the error of ANSWER and return SYNOD_OK.  The response to a write is stored in its session
- * and enters the state hash, so changing a WHY that a write can return needs a new feature level.
+ * and enters the state hash: see legacy_texts.def before changing a WHY.
  */
 int answer_error(struct answer *answer, int error, const char *why);
 /* If ANSWER is an error with no result from START on, append its reason as the result. */
-void answer_finish(struct answer *answer, size_t start);
+void answer_finish(const struct namespace *namespace, struct answer *answer, size_t start);
 
 typedef int operation_function(struct namespace *namespace, const struct operation *operation,
                                struct answer *answer);

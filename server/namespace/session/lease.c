@@ -77,7 +77,8 @@ check_revocable(struct namespace *namespace, const struct command *command,
 	else if (!session->is_lease && !revoke->is_session)
 		answer_error(answer, SYNOD_NO_LEASE, "this is the id of a session, not of a lease");
 	else if (revoke->owner == command->session)
-		answer_error(answer, SYNOD_BAD_ARGUMENT, "a session ends itself by closing");
+		answer_error(answer, SYNOD_BAD_ARGUMENT,
+		             "a session cannot revoke itself: close it instead");
 }
 
 int

@@ -226,9 +226,8 @@ op_owned(struct namespace *namespace, const struct operation *operation, struct 
 		return error;
 	owner = session_find(namespace, operation->owner);
 	if (owner == NULL || !session_is_own(namespace, owner))
-		return answer_error(
-			answer, SYNOD_NO_LEASE,
-			denial_of_lease(namespace, "neither a session nor a lease has this id"));
+		return answer_error(answer, SYNOD_NO_LEASE,
+		                    denial_of_lease(namespace, "no session or lease has this id"));
 	error = nodes_write_back(namespace);
 	if (error == SYNOD_OK)
 		error = gather_page(namespace, operation, &count, &more);

@@ -135,7 +135,7 @@ namespace_attach(struct namespace *namespace, uint64_t id, struct slice secret_h
 		answer_error(&answer, SYNOD_DENIED, "the session belongs to another user");
 	else
 		answer_session(result, session);
-	answer_finish(&answer, start);
+	answer_finish(namespace, &answer, start);
 	*error = answer.error;
 	return SYNOD_OK;
 }

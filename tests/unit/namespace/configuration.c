@@ -302,7 +302,7 @@ a_learner_replaces_nobody(void **state)
 	(void)state;
 	assert_int_equal(add_with(&configuration, "d", "d:1", STANDING_LEARNER, "b"),
 	                 SYNOD_BAD_ARGUMENT);
-	assert_non_null(strstr(why, "add a learner by itself"));
+	assert_non_null(strstr(why, "add the learner separately"));
 }
 
 static void

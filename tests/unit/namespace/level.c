@@ -277,6 +277,34 @@ a_transaction_that_fails_puts_the_counter_back(void **state)
 	fixture_close(&fixture);
 }
 
+static void
+assert_child_of_lock_is_refused_with(struct fixture *fixture, const char *text)
+{
+	struct cursor cursor;
+
+	assert_int_equal(create(fixture, "/lock/child"), SYNOD_BAD_ARGUMENT);
+	cursor_init(&cursor, buffer_slice(&fixture->result));
+	assert_true(slice_equal(cursor_string(&cursor), slice_of(text)));
+}
+
+static void
+errors_keep_their_released_wording_below_level_2(void **state)
+{
+	const char *old_text = "children of a lock are made by acquiring it";
+	struct fixture fixture;
+
+	(void)state;
+	fixture_open(&fixture);
+	assert_int_equal(write_node(&fixture, OP_ACQUIRE, 0, "/lock", NULL), SYNOD_OK);
+	assert_child_of_lock_is_refused_with(&fixture, old_text);
+	assert_int_equal(raise_to(&fixture, 1), SYNOD_OK);
+	assert_child_of_lock_is_refused_with(&fixture, old_text);
+	assert_int_equal(raise_to(&fixture, 2), SYNOD_OK);
+	assert_child_of_lock_is_refused_with(
+		&fixture, "cannot create a node below a lock: acquire the lock instead");
+	fixture_close(&fixture);
+}
+
 int
 main(void)
 {
@@ -290,6 +318,7 @@ main(void)
 		cmocka_unit_test(a_counter_never_goes_back_and_has_room_to_go_on),
 		cmocka_unit_test(a_transaction_that_fails_puts_the_counter_back),
 		cmocka_unit_test(a_delayed_proposal_does_not_lower_the_level),
+		cmocka_unit_test(errors_keep_their_released_wording_below_level_2),
 		cmocka_unit_test(no_other_value_raises_the_level),
 	};
 
