@@ -228,7 +228,7 @@ two_that_are_cut_go() {
 	start_clock
 	cut near
 	until [ "$(synod ls /services/web | grep -c near)" = 0 ]; do
-		! synod service show web | grep -q ' holds: ' || fail "the brake holds for two of ten"
+		! synod service show web | grep -q ' is active: ' || fail "the brake holds for two of ten"
 		within_bound "$BOUND_MS" || fail "still there $passed_ms ms after the cut"
 		sleep 0.05
 	done
