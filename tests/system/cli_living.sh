@@ -158,7 +158,7 @@ locks() {
 	refuses 4 HELD lock --wait 2 /locks/a -- true
 	refuses 4 'different --holders value' lock --holders 2 /locks/a -- true
 	refuses 4 NO_CHILDREN create "/locks/a/$(synod ls /locks/a)/x"
-	refuses 2 'by acquiring it' create /locks/a/x
+	refuses 2 'acquire the lock instead' create /locks/a/x
 	synod locks /locks/a | grep -q '^/locks/a .*holds .*exclusive .*"me"$'
 	session=$(synod locks --json /locks/a | grep -o '"session":[0-9]*' | cut -d : -f 2)
 	synod session ls | grep -q "^ *$session "

@@ -87,7 +87,7 @@ exits 2 synod quota set /synod/x --nodes 1 2>/dev/null
 exits 2 synod quota set /a --nodes 1 --soft 200 2>/dev/null
 exits 2 synod quota limit /a 2>/dev/null
 exits 2 synod put /synod/quotas/mine '/a' 2>"$out/refused"
-has "$out/refused" 'limits nodes, bytes or both' || fail "$(cat "$out/refused")"
+has "$out/refused" 'must limit nodes, bytes or both' || fail "$(cat "$out/refused")"
 
 # Whoever wants a lock or registers a service is told the limit, too, and registered when there is room.
 synod quota set /services --nodes 1 >/dev/null
