@@ -1,32 +1,31 @@
-"""Synod from Python: nodes, watches, locks, elections and discovery.
+"""Synod client for Python: nodes, watches, locks, elections and service discovery.
 
     import synod
 
-    with synod.Client() as client:                       # $SYNOD_ENDPOINTS, or this machine
+    with synod.Client() as client:                       # $SYNOD_ENDPOINTS, or localhost
         client.put("/config/colour", "blue", parents=True)
         print(client.get("/config/colour").data)         # b'blue'
-        with client.lock("/locks/report") as lock:       # waits for its turn
+        with client.lock("/locks/report") as lock:       # blocks until the lock is held
             client.put("/report", "done", parents=True, guard=lock)
         for event in client.watch("/config", "subtree", initial=True):
             print(event)
 
-A thin cover over libsynod: its manual pages, `man libsynod` and so on, say what each call promises.
+This module wraps libsynod; `man libsynod` describes the guarantees of each call.
 
-Errors are exceptions, named after the library's: SYNOD_NOT_FOUND is synod.NotFound.  Unknown is the one
-that is no answer: the write may or may not have happened.
+Errors are exceptions named after the library's codes: SYNOD_NOT_FOUND is synod.NotFound.  After Unknown, the
+write may or may not have been applied.
 
-Times are in seconds.  Data is bytes; text that is written is encoded as UTF-8.
+Times are in seconds.  Data is bytes; a str is written as UTF-8.
 
-Threads.  A client may be used by many at once, and others run while a call waits; close it when they have
-done with it.  Callbacks run in other threads: they must not block, and calls that would block are refused
-there.
+Threads.  A client is thread-safe and releases the GIL while it waits; close it after all threads have finished
+with it.  Callbacks run in other threads and must not block; blocking calls fail there.
 
-Signals.  Ctrl-C, and every signal whose handler raises, ends whatever the main thread waits for.  A write that
-was sent already has another second for its answer; it may have happened.
+Signals.  Ctrl-C, or any signal whose handler raises, interrupts the main thread's call.  A write that was
+already sent waits one more second for its response, and may have been applied.
 
-What the library does by itself, such as going to another member, is told to the logger "synod".
+The library logs reconnections and similar events to the logger "synod".
 
-After a fork the child opens clients of its own; calls on those it has inherited raise Forked.
+After a fork, the child must open its own clients; calls on inherited ones raise Forked.
 """
 
 import atexit
@@ -347,8 +346,8 @@ _traces = threading.local()  # `own`: what the thread's calls carry
 
 
 class trace:
-    """In the block all that this thread calls carries TRACEPARENT (W3C, Trace Context): by it the calls are found
-    again in the members' audit trail and in the log of slow requests.
+    """Attach TRACEPARENT (W3C Trace Context) to this thread's calls in the block.  Members write it to the audit
+    log and the slow-request log.
 
         with synod.trace("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"):
             client.put("/config/limit", b"10")
@@ -427,7 +426,7 @@ _c = _load()
 
 
 class Error(Exception):
-    """A call that did not end as SYNOD_OK: `code`, `name`, and `hint`, the next step."""
+    """A failed call, with its error `code` and `name`, and a `hint` on what to do next."""
 
     code = None
 
@@ -496,7 +495,7 @@ def _check(code, about="", message=""):
 
 
 class Stat(NamedTuple):
-    """A node's numbers, as in struct synod_stat."""
+    """A node's metadata, as in struct synod_stat."""
     created: int
     modified: int
     children_modified: int
@@ -517,7 +516,7 @@ class Stat(NamedTuple):
 
 
 class Node(NamedTuple):
-    """A node as it was at `revision`; no data (None) is not empty data."""
+    """A node at `revision`.  Absent data (None) differs from empty data."""
     path: str  # in a listing: the child's name
     data: Optional[bytes]
     stat: Optional[Stat]
@@ -534,7 +533,7 @@ class Change(NamedTuple):
 
 
 class Event(NamedTuple):
-    """What a watch tells: `changes` of whole revisions, or `nodes`, the state that replaces what was known."""
+    """A watch event: `changes` of whole revisions, or `nodes`, a state that replaces all earlier state."""
     kind: str  # "changes", "state" or "mark"
     revision: int
     changes: list
@@ -564,7 +563,7 @@ class Instance(NamedTuple):
 
 
 class Outcome(NamedTuple):
-    """Of a transaction: whether its conditions held, and a node for each operation."""
+    """The result of a transaction: whether its conditions held, and a node for each operation."""
     held: bool
     nodes: list
     revision: int
@@ -766,7 +765,7 @@ class _Part:
 
 
 class Watch(_Part):
-    """Iterate over it: every change once, in order, whatever happens to members and connections."""
+    """An iterator over changes: each once and in order, also across reconnections and failovers."""
 
     def __init__(self, client, path, scope, initial, data, start, marks):
         super().__init__(client)
@@ -779,7 +778,7 @@ class Watch(_Part):
         self._path = path
 
     def next(self, timeout=None):
-        """The next event; None if there was none in time."""
+        """Return the next event, or None on timeout."""
         event = POINTER(_Event)()
         left = _FOREVER if timeout is None else _ms(timeout) if timeout else 0
         while True:
@@ -816,10 +815,10 @@ class Watch(_Part):
 
 
 class Lock(_Part):
-    """A lock that is held, until the end of the `with` block or release().
+    """A lock, held until the end of the `with` block or release().
 
-    `token` grows from holder to holder; a write with guard=lock is refused with Fenced once it is lost.  A
-    block that comes to its end although the lock was lost raises NotHeld."""
+    `token` is the fencing token.  A write with guard=lock raises Fenced once the lock is lost.  Leaving the
+    block after the lock was lost raises NotHeld."""
 
     _name = "lock"
 
@@ -851,7 +850,7 @@ class Lock(_Part):
 
     @property
     def remaining(self):
-        """How long it can still be counted on without hearing from the ensemble."""
+        """How long the lock is still certain to be held."""
         return self._call("remaining_ms") / 1000
 
     def _end(self, patience_ms=0):
@@ -859,7 +858,7 @@ class Lock(_Part):
         return _c.synod_lock_release(handle, patience_ms) if handle else 0
 
     def release(self):
-        """Give it back; NotHeld if it was lost before."""
+        """Release the lock.  Raises NotHeld if it was lost."""
         _check(self._end(), self.path)
 
     def close(self):
@@ -873,7 +872,7 @@ class Lock(_Part):
 
 
 class Leadership(Lock):
-    """As a lock, with a value that everybody sees."""
+    """Leadership of an election: a lock whose value names the leader."""
 
     _name = "election"
 
@@ -887,7 +886,7 @@ class Leadership(Lock):
 
 
 class Lease:
-    """Nodes hang on it by its `id`; it is kept alive until revoke(), or until its client is closed."""
+    """A lease, renewed until revoke() or until its client is closed."""
 
     def __init__(self, client, ttl):
         self._client = client
@@ -929,7 +928,7 @@ class Registration(_Part):
 
 
 class Pick:
-    """An instance for one call; leave the `with` block with an exception, and it counts as failed."""
+    """An instance picked for one call.  An exception in the `with` block counts as its failure."""
 
     def __init__(self, resolver, options):
         self._pick = _Pick()
@@ -949,7 +948,7 @@ class Pick:
 
 
 class Resolver(_Part):
-    """A local copy of a service's instances, which goes on answering while the ensemble is away."""
+    """A local copy of a service's instances, which stays usable while the ensemble is unavailable."""
 
     def __init__(self, client, service):
         super().__init__(client)
@@ -957,14 +956,14 @@ class Resolver(_Part):
         _check(_c.synod_resolver_open(client._use(), _name(service), None, byref(self._handle)), service)
 
     def wait(self, count=1, timeout=30):
-        """Until so many instances can be picked."""
+        """Wait until enough instances are usable."""
         error = _c.synod_resolver_wait(self._use(), count, _ms(timeout))
         self._check_access()
         few = "no instance" if count == 1 else "fewer than %d instances" % count
         _check(error, self.service, few if _errors.get(error) is Timeout else "")
 
     def pick(self, key=None, avoid=None):
-        """`with resolver.pick() as instance:` call it."""
+        """Pick an instance for one call: `with resolver.pick() as instance:`."""
         self._check_access()
         key = _bytes(key)
         return Pick(self, _PickOptions(key=key, key_size=len(key or b""), avoid=_name(avoid)))
@@ -1006,10 +1005,10 @@ def _instance(instance):
 
 
 class Client:
-    """A handle for an ensemble, with its session.  Close it, or use it in a `with` block.
+    """A connection to an ensemble, with its session.  Close it, or use it in a `with` block.
 
-    on_state(State) is called at every change.  user with password, or token, say who this program
-    is, where its certificate or the environment does not."""
+    on_state(State) is called at every state change.  Pass user and password, or token, unless a
+    certificate or the environment provides the credentials."""
 
     def __init__(self, endpoints=None, session_timeout=None, timeout=None, on_state=None, user=None, password=None,
                  token=None):
@@ -1033,7 +1032,7 @@ class Client:
         _open.add(self)
 
     def close(self):
-        """End the session, with everything that it owns."""
+        """End the session, which deletes its ephemeral nodes and releases its locks."""
         for part in list(self._parts):
             part._on_client_close()
         handle = _take(self)
@@ -1069,17 +1068,17 @@ class Client:
 
     @property
     def session(self):
-        """The present session's id; 0 when none is open."""
+        """The session's id, or 0 if none is open."""
         return _c.synod_session_id(self._use())
 
     # Reads.
 
     def get(self, path, consistency="linearizable", timeout=None):
-        """The node at PATH with its data; NotFound."""
+        """Return the node at PATH with its data.  Raises NotFound."""
         return self._read("get", path, consistency, timeout, lambda result: _node(result.node, result.revision))
 
     def stat(self, path, consistency="linearizable", timeout=None):
-        """The node without its data."""
+        """Return the node without its data."""
         return self._read("stat", path, consistency, timeout, lambda result: _node(result.node, result.revision))
 
     def exists(self, path):
@@ -1090,7 +1089,7 @@ class Client:
             return False
 
     def list(self, path, consistency="linearizable", timeout=None):
-        """The children of a node, by name, with their data."""
+        """Return the children of a node with their data, sorted by name."""
         return self._read("list", path, consistency, timeout,
                           lambda result: [_node(result.children[i], result.revision)
                                           for i in range(result.child_count)])
@@ -1104,19 +1103,19 @@ class Client:
     # missing ones; kind="ephemeral"; lease; ttl; guard, a lock that must be held.
 
     def put(self, path, data=None, **options):
-        """Create the node or replace its data; the revision."""
+        """Create the node or replace its data, and return the revision."""
         return self._write("put", path, data, options, lambda result: result.revision)
 
     def set(self, path, data=None, **options):
-        """Replace the data of a node that exists; the revision."""
+        """Replace the data of an existing node, and return the revision."""
         return self._write("set", path, data, options, lambda result: result.revision)
 
     def create(self, path, data=None, **options):
-        """Create a node; its path, to which sequential=True appends a number."""
+        """Create a node and return its path, to which sequential=True appends a number."""
         return self._write("create", path, data, options, lambda result: _text(result.node.path))
 
     def delete(self, path, **options):
-        """Delete a node, with recursive=True the subtree; how many nodes."""
+        """Delete a node, or with recursive=True its subtree, and return the number of nodes deleted."""
         return self._call("delete", path, _name(path), byref(_write_options(**options)),
                           read=lambda result: result.deleted)
 
@@ -1126,7 +1125,7 @@ class Client:
                           read=read)
 
     def transact(self, then, when=(), otherwise=(), timeout=None, guard=None):
-        """All of THEN in one revision if everything of WHEN holds, else all of OTHERWISE.
+        """Atomically run THEN if all conditions in WHEN hold, and OTHERWISE if not.
 
         client.transact([("put", "/a", "1"), ("delete", "/b")], when=[("/a", "version", 3)])"""
         transaction = _Transaction(conditions=_conditions(when), condition_count=len(when),
@@ -1143,11 +1142,11 @@ class Client:
     # What lasts.
 
     def watch(self, path, scope="node", initial=False, data=True, start=0, marks=False):
-        """The events of a node, of its "children" too, or of the whole "subtree"."""
+        """Watch a node, the node and its "children", or its whole "subtree"."""
         return Watch(self, path, scope, initial, data, start, marks)
 
     def lock(self, path, value=None, shared=False, holders=0, wait=None, try_only=False, on_lost=None):
-        """Wait for a lock (WAIT seconds at most: Timeout; with try_only not at all: Held)."""
+        """Acquire a lock.  Raises Timeout after WAIT seconds, or with try_only raises Held instead of waiting."""
         value = _bytes(value)
 
         def start(common, handle):
@@ -1159,7 +1158,7 @@ class Client:
         return Lock(self, path, on_lost, start)
 
     def lead(self, path, value="", wait=None, on_lost=None):
-        """Campaign, and wait until we lead."""
+        """Campaign, and block until this client is the leader."""
         value = _bytes(value)
 
         def start(common, handle):
@@ -1170,12 +1169,12 @@ class Client:
         return Leadership(self, path, on_lost, start)
 
     def leader(self, path):
-        """The value of whoever leads now; NotFound if nobody does."""
+        """Return the current leader's value.  Raises NotFound if there is no leader."""
         return self._call("election_leader", path, _name(path), byref(_Call()),
                           read=lambda result: _data(result.node.data, result.node.size))
 
     def lease(self, ttl):
-        """Grant a lease and keep it alive; write with lease=it what is to go with it."""
+        """Grant a lease and keep renewing it.  Nodes written with lease=LEASE are deleted when it ends."""
         return Lease(self, ttl)
 
     def register(self, service, address, port, id=None, health="passing", weight=0, zone=None, version=None,
@@ -1189,7 +1188,7 @@ class Client:
         return Registration(self, service, options)
 
     def resolver(self, service):
-        """Follow the instances of a service, and pick one for each call."""
+        """Return a resolver that tracks the instances of a service."""
         return Resolver(self, service)
 
 
