@@ -188,7 +188,7 @@ access_name_is_good(struct slice name, const char **why)
 
 	for (size_t i = 0; i < sizeof taken / sizeof taken[0]; i++)
 		if (slice_equal(name, slice_of(taken[i])))
-			wrong = "this name means somebody else";
+			wrong = "this name is reserved";
 	if (name.size > ACCESS_NAME_MAX)
 		wrong = "a name has at most 64 bytes";
 	if (wrong == NULL)

@@ -53,7 +53,7 @@ member() { says "$1" "$base/e/a/synod.conf" "$2" "$SYNOD_BIN/synodd" -n -f "$bas
 member 'a/none.key: No such file' 's/a.key/none.key/'
 member 'does not match the key' 's/"a.crt"/"members.crt"/'
 member 'the file contains no private key' '/^tls_key/d'
-member 'owner "everyone": this name means somebody else' 's/^owner = .*/owner = "everyone"/'
+member 'owner "everyone": this name is reserved' 's/^owner = .*/owner = "everyone"/'
 chmod 644 "$base/e/a/a.key"
 member "run: chmod 600 $base/e/a/a.key" ''
 

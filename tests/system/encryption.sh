@@ -71,7 +71,7 @@ synod --credentials "$place/Мария Кюри/credentials" get /hello
 # What it runs has the same credentials, wherever it works.
 (cd "$place" && env -u SYNOD_CREDENTIALS "$SYNOD_BIN/synod" --credentials admin/credentials \
 	run --service web --port 80 -- sh -c 'cd / && synod get /hello')
-refuses "means somebody else" synod cert issue everyone --dir "$place"
+refuses "is reserved" synod cert issue everyone --dir "$place"
 plain() { env -u SYNOD_CREDENTIALS "$SYNOD_BIN/synod" -e "${members##*=}" "$@"; }
 refuses "protocol mismatch: ${members##*=}: the member refused the connection: this port requires TLS" plain get /hello
 until_true log_has c "the peer does not use TLS"

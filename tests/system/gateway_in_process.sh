@@ -88,6 +88,7 @@ guess() { says BUSY http 60 /v1/tree/app/colour -u "bob:wrong$((guesses += 1))" 
 guesses=0
 until_true guess
 [ "$(grep -c '"from":"127.0.0.60:.*WRONG_LOGIN' "$out/audit")" -ge 10 ]
+has "$out/audit" '"for":"127.0.0.60:.*WRONG_LOGIN' # the field that 0.2.0 has for this address
 [ "$(http 61 /v1/tree/app/colour -f -u 'bob:correct horse')" = blue ]
 
 # A user's limits count over all addresses.

@@ -6,6 +6,7 @@
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/net/transport_local.h"
 #include "shared/protocol/path.h"
 
 /* Of names that nobody has checked. */
@@ -258,7 +259,9 @@ audit_login(struct member *member, const struct client *client, const char *name
 	append_action(&line, "LOGIN");
 	if (error != SYNOD_OK && name[0] != '\0')
 		append_text(&line, "name", slice_of(name));
-	if (source != NULL && strcmp(source, address) != 0)
+	/* The login of an HTTP client has "for" even where "from" is the same address. */
+	if (source != NULL &&
+	    strcmp(source, stream_is_in_process(stream) ? TRANSPORT_LOCAL_PEER : address) != 0)
 		append_text(&line, "for", slice_of(source));
 	if (why != NULL)
 		append_text(&line, "reason", slice_of(why));

@@ -92,7 +92,7 @@ refuses_names_that_mean_somebody_else(void **state)
 	(void)state;
 	assert_true(access_name_is_good(slice_of("grün 日本"), NULL));
 	assert_false(access_name_is_good(slice_of("everyone"), &why));
-	assert_string_equal(why, "this name means somebody else");
+	assert_string_equal(why, "this name is reserved");
 	assert_false(access_name_is_good(slice_of("anonymous"), NULL));
 	assert_false(access_name_is_good(slice_of("*"), NULL));
 	assert_false(access_name_is_good(slice_of(""), NULL));
