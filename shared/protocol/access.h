@@ -96,9 +96,11 @@ bool access_login_read(struct slice text, struct access_login *login);
 /* Append the path of the node that has the secret. */
 void access_login_path(struct buffer *out, const struct access_login *login);
 
-/* What whoever has not logged in is told with SYNOD_DENIED: clients of 0.1.0 know neither that nor
- * logins, but they show the text.  It is stored in replicated responses: do not reword it. */
-#define ACCESS_LOG_IN "the ensemble is closed: log in first (clients from 0.2.0 on)"
+/*
+ * The text of SYNOD_DENIED for an anonymous client.  Clients of 0.1.0 know neither that error nor
+ * logins, but they show the text.  Sessions store it: see server/namespace/op/legacy_texts.def.
+ */
+#define ACCESS_LOG_IN "access control is enabled: log in first (needs client 0.2.0 or later)"
 
 /* May a user or a role have this name?  It is one component of a path, none of the words above, and
  * at most ACCESS_NAME_MAX bytes.  WHY (may be NULL) receives a static text. */

@@ -53,7 +53,7 @@ text_problem(struct slice text)
 	if (!utf8_is_valid(text))
 		return "not valid UTF-8";
 	if (text.size > 0 && memchr(text.bytes, '\r', text.size) != NULL)
-		return "a carriage return, with which lines from Windows end";
+		return "carriage return (from a Windows line ending?)";
 	if (has_control(text))
 		return "control character";
 	return NULL;

@@ -133,7 +133,7 @@ check_flags(struct verdict *verdict, const struct operation *operation, const st
 	if ((operation->flags & ~(uint32_t)OP_FLAGS_KNOWN) != 0)
 		refuse(verdict, SYNOD_UNSUPPORTED, "unknown flag");
 	if ((operation->flags & ~row->flags) != 0)
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "a flag that this operation does not have");
+		refuse(verdict, SYNOD_BAD_ARGUMENT, "a flag is not valid for this operation");
 }
 
 static void
@@ -151,7 +151,8 @@ check_written_path(struct verdict *verdict, struct slice path)
 {
 	check_path(verdict, path);
 	if (verdict->error == SYNOD_OK && path_is_reserved(path) && !path_is_administered(path))
-		refuse(verdict, SYNOD_RESERVED, "/synod is written by the system only");
+		refuse(verdict, SYNOD_RESERVED,
+		       "/synod is reserved: only the ensemble can write there");
 }
 
 /* A prefix is as good as what it becomes with the longest counter. */
@@ -189,7 +190,8 @@ check_target(struct verdict *verdict, const struct operation *operation, const s
 	check_written_path(verdict, operation->path);
 	if (verdict->error == SYNOD_OK && path_is_root(operation->path) &&
 	    (row->traits & OP_TAKES_ROOT) == 0)
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "the root always exists: it can only be set");
+		refuse(verdict, SYNOD_BAD_ARGUMENT,
+		       "the root node cannot be created or deleted, only set");
 }
 
 static void
@@ -198,7 +200,7 @@ check_data(struct verdict *verdict, const struct operation *operation, const str
 	if (operation->data.size > DATA_SIZE_MAX)
 		refuse(verdict, SYNOD_TOO_LARGE, "the data is larger than 1 MiB");
 	if (operation->data.bytes != NULL && (row->traits & OP_HAS_DATA) == 0)
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "data in an operation that writes none");
+		refuse(verdict, SYNOD_BAD_ARGUMENT, "this operation does not take data");
 }
 
 /* What is said of whose a node is and how long it lives must fit its kind.  All is zero, and fits,
@@ -209,20 +211,21 @@ check_life(struct verdict *verdict, const struct operation *operation)
 	if (operation->kind > NODE_SUSPECT)
 		refuse(verdict, SYNOD_UNSUPPORTED, "unknown kind of node");
 	if (operation->kind == NODE_LOCK || operation->kind == NODE_CONTENDER)
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "locks and contenders are made by acquiring");
+		refuse(verdict, SYNOD_BAD_ARGUMENT,
+		       "lock and contender nodes are created only by acquiring a lock");
 	if (operation->kind == NODE_SUSPECT)
 		refuse(verdict, SYNOD_BAD_ARGUMENT,
-		       "a node becomes suspect only when its owner's time runs out");
+		       "a node becomes suspect only when its session or lease expires");
 	if ((operation->kind == NODE_LEASED) != (operation->lease != 0))
 		refuse(verdict, SYNOD_BAD_ARGUMENT,
-		       "a lease belongs to a leased node, and to no other kind");
+		       "a leased node requires a lease, and other kinds cannot have one");
 	if (operation->kind != NODE_TTL && operation->ttl_ms != 0)
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "a ttl belongs to a node of kind ttl");
+		refuse(verdict, SYNOD_BAD_ARGUMENT, "only a node of kind ttl can have a ttl");
 	if (operation->kind == NODE_TTL && operation->ttl_ms == 0)
 		refuse(verdict, SYNOD_BAD_ARGUMENT,
 		       "a node of kind ttl needs a ttl: 1 second to 10 years");
 	if (operation->kind != NODE_SERVICE && operation->brake_percent != 0)
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "a brake belongs to a service");
+		refuse(verdict, SYNOD_BAD_ARGUMENT, "only a service node can have a brake");
 }
 
 static void
@@ -233,11 +236,14 @@ check_relation(struct verdict *verdict, const struct condition *condition)
 	if (relation < RELATION_EQUAL || relation > RELATION_GREATER)
 		refuse(verdict, SYNOD_UNSUPPORTED, "unknown relation in a condition");
 	if (condition->kind == CONDITION_EXISTS && relation != RELATION_EQUAL)
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "existence can only be equal to 0 or 1");
+		refuse(verdict, SYNOD_BAD_ARGUMENT,
+		       "a condition on existence must test for equality with 0 or 1");
 	if (condition->kind == CONDITION_TOKEN && relation != RELATION_EQUAL)
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "a token can only be equal");
+		refuse(verdict, SYNOD_BAD_ARGUMENT,
+		       "a condition on a fencing token must test for equality");
 	if (condition->kind == CONDITION_DATA && relation > RELATION_NOT_EQUAL)
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "data can only be equal or not equal");
+		refuse(verdict, SYNOD_BAD_ARGUMENT,
+		       "a condition on data must test for equality or inequality");
 }
 
 static void
@@ -249,9 +255,10 @@ check_condition(struct verdict *verdict, const struct condition *condition, bool
 	if (condition->path.bytes != NULL)
 		check_path(verdict, condition->path);
 	else if (!has_own_path)
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "a condition here must name its path");
+		refuse(verdict, SYNOD_BAD_ARGUMENT, "this condition requires a path");
 	if (condition->kind == CONDITION_EXISTS && condition->number > 1)
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "existence can only be equal to 0 or 1");
+		refuse(verdict, SYNOD_BAD_ARGUMENT,
+		       "a condition on existence must test for equality with 0 or 1");
 	if (condition->data.size > DATA_SIZE_MAX)
 		refuse(verdict, SYNOD_TOO_LARGE, "the data of a condition is larger than 1 MiB");
 }
@@ -324,7 +331,7 @@ operation_decode(uint8_t op, struct slice body, struct operation *operation, con
 	operation_read(&cursor, op, operation);
 	if ((row->traits & OP_ALONE) == 0)
 		refuse(&verdict, SYNOD_BAD_ARGUMENT,
-		       "this operation stands only inside a transaction");
+		       "this operation is allowed only inside a transaction");
 	if (!cursor.failed)
 		check_operation(&verdict, operation);
 	return conclude(&verdict, &cursor, why);
@@ -340,9 +347,10 @@ check_inside(struct verdict *verdict, uint8_t op)
 	if (row->class == OP_CLASS_NONE)
 		refuse(verdict, SYNOD_UNSUPPORTED, "unknown operation in a transaction");
 	if (op == OP_TXN)
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "a transaction inside a transaction");
+		refuse(verdict, SYNOD_BAD_ARGUMENT, "transactions cannot be nested");
 	if ((row->traits & OP_INSIDE) == 0)
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "an operation that no transaction can contain");
+		refuse(verdict, SYNOD_BAD_ARGUMENT,
+		       "this operation is not allowed inside a transaction");
 }
 
 /* As conditions_read(), checking each operation on the way. */

@@ -50,13 +50,13 @@ static const char *
 problem_of(const struct quota_limits *limits)
 {
 	if (path_check(limits->path, NULL) != 0)
-		return "the first line of a quota is a path";
+		return "the first line of a quota must be a path";
 	if (path_is_reserved(limits->path))
-		return "what is below /synod counts for no quota";
+		return "quotas do not apply below /synod";
 	if (limits->nodes == QUOTA_NONE && limits->bytes == QUOTA_NONE)
-		return "a quota limits nodes, bytes or both";
+		return "a quota must limit nodes, bytes or both";
 	if (limits->soft_percent < 10 || limits->soft_percent > 100)
-		return "the soft share of a quota is 10 to 100 percent";
+		return "the soft limit of a quota must be 10 to 100 percent";
 	return NULL;
 }
 
