@@ -53,7 +53,7 @@ refuses_with_a_reason(void **state)
 		{"/a/../b", "a component is \".\" or \"..\""},
 		{"/a/..", "a component is \".\" or \"..\""},
 		{"/a\nb", "control character"},
-		{"/a\r", "a carriage return, with which lines from Windows end"},
+		{"/a\r", "carriage return (from a Windows line ending?)"},
 		{"/\x7f", "control character"},
 		{"/\xc2\x80", "control character"},
 		{"/\xc2\x9f", "control character"},

@@ -795,7 +795,7 @@ refuses_a_transaction_inside_a_transaction(void **state)
 	pack_string(&body, slice_of("/a"));
 	assert_int_equal(transaction_decode(buffer_slice(&body), &transaction, &why),
 	                 SYNOD_BAD_ARGUMENT);
-	assert_string_equal(why, "a transaction inside a transaction");
+	assert_string_equal(why, "transactions cannot be nested");
 }
 
 static void
