@@ -415,7 +415,7 @@ service_cache_lookup(struct service_cache *cache, struct synod *synod, const cha
 	}
 	lookup = check_calloc(1, sizeof *lookup + strlen(name) + 1);
 	*lookup = (struct service_lookup){cache->lookups, done, context, now_ms};
-	strcpy(lookup->name, name);
+	memcpy(lookup->name, name, strlen(name) + 1);
 	cache->lookups = lookup;
 	return lookup;
 }
@@ -446,8 +446,10 @@ service_cache_tick(struct service_cache *cache, uint64_t now_ms)
 	cache->now_ms = now_ms;
 	complete_lookups(cache);
 	while ((oldest = TAILQ_FIRST(&cache->entries)) != NULL &&
-	       now_ms >= oldest->used_ms + IDLE_MS)
+	       now_ms >= oldest->used_ms + IDLE_MS) {
 		evict(oldest);
+		CHECK(TAILQ_FIRST(&cache->entries) != oldest);
+	}
 	close_retired(cache);
 }
 

@@ -9,7 +9,6 @@ for STEP in "${commands[@]}"; do
 	# A reader takes longer to type the next command than a server takes to start.
 	case $STEP in
 	'curl localhost'*) eventually curl -f localhost:7480/readyz ;;
-	'curl http:'*) eventually curl -f localhost:8080 ;;
 	esac
 	eval "$STEP" >>"$OUTPUT" 2>&1
 done

@@ -26,7 +26,7 @@ client() { says "$1" "$base/e/admin/credentials" "$2" synod --credentials "$base
 client 'admin/none.key: No such file' 's/admin.key/none.key/'
 client 'does not match the key' 's/admin.crt/members.crt/'
 client 'synod: endpoints in the credentials file: an address is missing' 's/^endpoints = /&,/'
-client 'line 3: missing .=.' 's/^authority =/authority/'
+client "line 3: missing '='" 's/^authority =/authority/'
 client 'synod: access key: ' '1iaccess_key = none'
 client 'use access.key from the data directory' '1iaccess_key = none'
 client 'changed: the credentials file has no settings' '/=/d'

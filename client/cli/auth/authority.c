@@ -330,7 +330,7 @@ configuration_of(const struct place_of_member *member, const char *peers)
 	char *text = must_format(
 		"# Member '%s' of an ensemble that uses TLS. See synod.conf(5) for the settings.\n"
 		"# ${SYNOD_CONFIG_DIR} is the directory of this file. It also holds the files "
-	        "named below.\n"
+		"named below.\n"
 		"name = \"%s\"\n"
 		"%sclients = \"%s:%u\"\n"
 		"data = \"${SYNOD_CONFIG_DIR}/data\"\n\n"

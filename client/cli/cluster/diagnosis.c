@@ -217,8 +217,7 @@ judge_clock(struct diagnosis *diagnosis, const struct synod_member_status *membe
 		add(diagnosis, member->name, "clock",
 		    "synchronize all clocks with chrony or systemd-timesyncd: certificate checks "
 		    "and timestamps depend on them",
-		    "is at least %s %s this machine's",
-		    format_us(text, (uint64_t)apart_ms * 1000),
+		    "is at least %s %s this machine's", format_us(text, (uint64_t)apart_ms * 1000),
 		    ahead_ms > 0 ? "ahead of" : "behind");
 	else
 		add(diagnosis, member->name, "clock", NULL, "agrees with this machine's");

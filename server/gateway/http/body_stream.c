@@ -76,8 +76,11 @@ on_body_sent(struct http_connection *connection)
 static size_t
 write_chunk(struct http_connection *connection)
 {
-	struct slice rest = buffer_slice(&connection->body->text);
+	struct slice rest;
 
+	CHECK(connection->body != NULL);
+
+	rest = buffer_slice(&connection->body->text);
 	if (connection->is_gone ||
 	    connection->stream->ops->pending(connection->stream) > BODY_CHUNK_SIZE)
 		return 0;

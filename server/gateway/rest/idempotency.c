@@ -125,7 +125,7 @@ create_in_transaction(struct keyed_create *request)
 		{.op = SYNOD_OP_CREATE, .path = request->key, .write = &key_options},
 		{.op = SYNOD_OP_CREATE,
 	         .path = request_path(exchange),
-	         .data = request_data(exchange),
+	         .data = request_value(exchange),
 	         .size = exchange->body.size,
 	         .write = &request->options},
 	};
@@ -190,7 +190,7 @@ idempotent_create(struct exchange *exchange, struct slice key,
 	keyed.idempotency_key = text;
 	keyed.want_stat = true;
 	if (synod != NULL)
-		error = synod_create(synod, request_path(exchange), request_data(exchange),
+		error = synod_create(synod, request_path(exchange), request_value(exchange),
 		                     exchange->body.size, &keyed, NULL);
 	free(text);
 	if (error == SYNOD_OK)

@@ -51,7 +51,7 @@ request_path(const struct exchange *exchange)
 }
 
 const void *
-request_data(const struct exchange *exchange)
+request_value(const struct exchange *exchange)
 {
 	return exchange->body.size > 0 ? (const void *)exchange->body.bytes : "";
 }

@@ -30,7 +30,7 @@ rest_state(const struct user_context *user)
 const char *request_path(const struct exchange *exchange);
 
 /* Return the request body as node data: never NULL, which would mean "no data". */
-const void *request_data(const struct exchange *exchange);
+const void *request_value(const struct exchange *exchange);
 
 /* Parse `consistency` and `min_revision`.  Return false after responding with an error. */
 bool request_read_options(struct exchange *exchange, struct synod_read_options *options);

@@ -214,7 +214,7 @@ tree_put(struct exchange *exchange)
 	if (!read_conditions(exchange, &request) || !read_lifetime(exchange, &request))
 		return;
 	if (synod != NULL)
-		error = synod_put(synod, request_path(exchange), request_data(exchange),
+		error = synod_put(synod, request_path(exchange), request_value(exchange),
 		                  exchange->body.size, &request.options, NULL);
 	if (error != SYNOD_OK)
 		request_fail(exchange, error, NULL);
@@ -278,7 +278,7 @@ tree_post(struct exchange *exchange)
 		return;
 	}
 	if (synod != NULL)
-		error = synod_create(synod, request_path(exchange), request_data(exchange),
+		error = synod_create(synod, request_path(exchange), request_value(exchange),
 		                     exchange->body.size, &request.options, NULL);
 	if (error != SYNOD_OK)
 		request_fail(exchange, error, NULL);

@@ -164,7 +164,7 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 			: (op_row(request->op)->traits & OP_OF_LEVEL_2) != 0
 				? "every member must run synod 0.3.0 first"
 				: "every member must run synod 0.2.0 first: `synod status` shows "
-		                  "their versions; a permanently failed member can be replaced");
+				  "their versions; a permanently failed member can be replaced");
 		return;
 	}
 	if (pending->origin != 0) {

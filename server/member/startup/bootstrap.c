@@ -201,6 +201,6 @@ bootstrap_on_foreign_hello(struct member *member, const struct hello *hello)
 	member_fatal(
 		member, SYNOD_WRONG_CLUSTER,
 		"the other members in the configured peers have formed a second ensemble, and this "
-	        "data directory belongs to the first: stop them, empty their data directories, set "
-	        "peers back to the current member list, and add members with `synod member add`");
+		"data directory belongs to the first: stop them, empty their data directories, set "
+		"peers back to the current member list, and add members with `synod member add`");
 }

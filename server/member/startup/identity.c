@@ -95,7 +95,7 @@ found_ensemble(struct member *member, char *why)
 		snprintf(
 			why, MEMBER_WHY_SIZE,
 			"%s is a new data directory: list the initial members with --peers, or "
-		        "join an existing ensemble with the command that `synod member add` prints",
+			"join an existing ensemble with the command that `synod member add` prints",
 			options->data);
 		return SYNOD_BAD_CONFIG;
 	}
