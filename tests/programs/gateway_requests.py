@@ -36,7 +36,8 @@ def children(path):
 def rest_parameters():
     for target in ("/v1/tree/", "/v1/log/", "/v1/services", "/v1/locks/x"):
         rest_error("GET", target + "?consistency=stale", "consistency must be linearizable or local")
-    rest_error("GET", "/v1/tree/?consistency=local&min_revision=1", "min_revision and consistency are mutually exclusive")
+    rest_error("GET", "/v1/tree/?consistency=local&min_revision=1",
+               "min_revision and consistency are mutually exclusive")
     rest_error("GET", "/v1/log/?limit=-1", "limit must be a non-negative integer")
     rest_error("GET", "/v1/watch/?from=x", "from must be a non-negative integer")
     rest_error("GET", "/v1/services/web?" + "&".join(["tag=a"] * 33), "too many parameters")
@@ -106,7 +107,8 @@ def rest_transactions():
             (1, "a condition must be an object"),
             ({"path": "/txn"}, "a condition has no field to test"),
             ({"path": "/txn", "size": 1}, "condition field 'size' is unknown or has the wrong type"),
-            ({"path": "/txn", "exists": True, "version": 1}, "a condition can test only one field; use one condition per field"),
+            ({"path": "/txn", "exists": True, "version": 1},
+             "a condition can test only one field; use one condition per field"),
             # An unsupported operator must not be taken for a similar one.
             *(({"path": "/txn", "children": operator + " 2"},
                "condition field 'children' must be a number or a comparison with <, > or !=")

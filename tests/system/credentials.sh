@@ -16,7 +16,7 @@ says() {
 	sed "$edit" "$file" >"${file%/*}/changed"
 	! "$@" >"$base/said" 2>&1 </dev/null || fail "not refused: $edit"
 	grep -qF -- "$words" "$base/said" || fail "$edit: no \"$words\" in: $(cat "$base/said")"
-	! grep -qF "present directory" "$base/said" || fail "$edit: names in files begin beside them"
+	! grep -qF "current directory" "$base/said" || fail "$edit: names in files begin beside them"
 }
 
 set -x

@@ -60,7 +60,7 @@ refused 1 'no member with this name has been added' joins wrong --name nobody
 refused 2 'cannot be used with peers' joins wrong --peers a=127.0.0.1:1
 member_join d "$command"
 until_true is_in_state d voter
-refused 1 'joined already' joins second
+refused 1 'already joined' joins second
 
 # A directory that was founded alone, by a start without --join, is not taken for one that has joined.
 "$SYNOD_BIN/synodd" --name d --data "$ENSEMBLE_DIR/alone" --peers "d=127.0.0.1:$(free_port)" --clients 127.0.0.1:0 \
