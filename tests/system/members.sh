@@ -90,7 +90,7 @@ is_in_state d learner || fail "d votes"
 member_kill d
 until_true is_away d
 until_true is_under_way # as soon as the ensemble knows of it within that second
-refused 4 'under way' synod member remove c
+refused 4 'change is in progress' synod member remove c
 synod member promote d >"$ENSEMBLE_DIR/promoted" 2>&1 &
 promoting=$!
 until_true is_in_state d 'learner->voter'
