@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <xxhash.h>
 
 #include "server/gateway/http/lease_renewal.h"
@@ -16,10 +17,12 @@
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 
-#define SECRET_TTL_MS    600000 /* a password or token is verified again after this time */
-#define IDLE_MS          120000
-#define REAPER_THREADS   16
-#define REAPER_QUEUE_MAX 256 /* with a longer queue, a full table admits no new users */
+#define CONTEXTS_MIN      16
+#define FILES_PER_CONTEXT 12
+#define SECRET_TTL_MS     600000 /* a password or token is verified again after this time */
+#define IDLE_MS           120000
+#define REAPER_THREADS    16
+#define REAPER_QUEUE_MAX  256 /* with a longer queue, a full table admits no new users */
 
 TAILQ_HEAD(context_list, user_context);
 
@@ -37,6 +40,7 @@ struct reaper {
 struct context_table {
 	struct http_server *server;
 	struct hash_map by_identity;
+	size_t count_max;
 	uint64_t seed;
 	struct context_list contexts; /* the most recently used first */
 	struct user_context *polled;  /* a list */
@@ -44,12 +48,28 @@ struct context_table {
 	struct reaper reaper;
 };
 
+/* Each context takes one of the member's client connections, and a low limit of open files lowers
+ * their number.  Idle contexts must leave most of them to other clients. */
+static size_t
+contexts_max(void)
+{
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files) != 0 ||
+	    files.rlim_cur / FILES_PER_CONTEXT >= USER_CONTEXTS_MAX)
+		return USER_CONTEXTS_MAX;
+	if (files.rlim_cur / FILES_PER_CONTEXT < CONTEXTS_MIN)
+		return CONTEXTS_MIN;
+	return files.rlim_cur / FILES_PER_CONTEXT;
+}
+
 struct context_table *
 context_table_new(struct http_server *server)
 {
 	struct context_table *table = check_calloc(1, sizeof *table);
 
 	table->server = server;
+	table->count_max = contexts_max();
 	table->seed = clock_random(clock_real());
 	TAILQ_INIT(&table->contexts);
 	TAILQ_INIT(&table->reaper.queue);
@@ -239,7 +259,7 @@ find_or_add(struct context_table *table, const struct client_identity *identity)
 			return user;
 		}
 	}
-	if (table->by_identity.count >= USER_CONTEXTS_MAX && !evict_oldest(table))
+	if (table->by_identity.count >= table->count_max && !evict_oldest(table))
 		return NULL;
 	user = check_malloc(sizeof *user);
 	user_context_init(user, server, &server->loop, identity);
