@@ -288,7 +288,7 @@ on_down(void *owner, uint64_t peer, int error)
 	struct member *member = owner;
 
 	log_info("lost the connection to member %s: %s", member_find(member, peer)->name,
-	         error_text(error));
+	         error == SYNOD_CLOSED ? "connection closed" : error_text(error));
 	forward_on_link_down(member, peer);
 	restoring_on_down(member);
 	if (peer == member->view.leader)

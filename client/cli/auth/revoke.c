@@ -292,7 +292,7 @@ record(struct cli *cli, const struct tls_facts *facts, bool is_by_name)
 		return 0;
 	if (is_by_name)
 		cli_warn(facts->name, "all certificates issued to this name so far are revoked; to "
-		                      "undo this, delete the node that was printed");
+		                      "undo this, delete the node whose path this command prints");
 	else
 		cli_warn(facts->name, "this certificate is revoked; other certificates with this "
 		                      "name stay valid");
@@ -303,7 +303,9 @@ int
 revoke_run(struct cli *cli, const char *directory, const char *name)
 {
 	char *path = authority_certificate(directory, name);
-	char why[TLS_WHY_SIZE] = "no certificate has this name";
+	char why[TLS_WHY_SIZE] =
+		"no certificate has this name in this directory; give the directory that "
+		"`synod init` created with --dir";
 	bool is_by_name = access(path, F_OK) == 0, is_forced = cli->options.given[OPTION_FORCE];
 	struct tls_facts facts;
 	struct stat status;

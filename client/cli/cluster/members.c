@@ -188,10 +188,12 @@ warn_of_certificate(const struct cli *cli, const char *name, const char *address
 	char *file = must_format("%s/synod.conf", name);
 
 	if (access(file, F_OK) != 0 && !cli->quiet)
-		cli_warn(name,
-		         "the new member needs a certificate: run `synod cert issue --member "
-		         "%s=%.*s:7400` and copy the directory %s to its machine",
-		         name, (int)(strrchr(address, ':') - address), address, name);
+		cli_warn(
+			name,
+			"the new member needs a certificate: run `synod cert issue --member "
+			"%s=%.*s:7400` in the directory that `synod init` created, unless you have "
+			"done so, and copy the new directory %s to its machine",
+			name, (int)(strrchr(address, ':') - address), address, name);
 	free(file);
 }
 
@@ -389,7 +391,8 @@ advise_revocation(const struct cli *cli, const char *name, const char *when)
 {
 	if (rights_may_have_certificates(cli) && !cli->quiet)
 		cli_warn(name,
-		         "its certificate still grants full access: %srun `synod cert revoke %s`",
+		         "its certificate still grants full access: %srun `synod cert revoke %s` "
+		         "in the directory that `synod init` created",
 		         when, name);
 }
 
