@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../.." || exit 1
 export BENCH_SECONDS
 
 native() {
-	"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" bench "$@" --seconds "$BENCH_SECONDS" --json |
+	"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" bench "$@" --seconds "$BENCH_SECONDS" --warmup 0 --json |
 		sed -n 's/.*"ops_per_second":\([0-9]*\).*/\1/p'
 }
 
@@ -24,8 +24,6 @@ report() {
 # One run of the build in SYNOD_BIN.  $1 is the HTTP and DNS load generator.
 measure() {
 	local load=$1 http dns
-	# shellcheck source=tests/support/ensemble.sh
-	. tests/support/ensemble.sh
 	ENSEMBLE_SECURE=no # `make bench-security` measures TLS
 	ENSEMBLE_GATEWAYS=yes
 	ensemble_start a b c >&2 || exit 1
@@ -46,6 +44,8 @@ measure() {
 }
 
 if [ "${1:-}" = --measure ]; then
+	# shellcheck source=tests/support/ensemble.sh
+	. tests/support/ensemble.sh
 	measure "$2"
 	exit
 fi
