@@ -37,6 +37,7 @@ unset SYNOD_USER SYNOD_PASSWORD SYNOD_TOKEN SYNOD_ACCESS_KEY
 unset "${!CONSUL_@}"
 
 declare -A MEMBER_PID=() MEMBER_CLIENTS=() MEMBER_JOIN=() MEMBER_HTTP=() MEMBER_DNS=() MEMBER_EXTRA=()
+declare -A PROCESS_PORTS=() # by process id: the ports on which a member will serve clients
 MEMBER_OPTIONS=()
 : "${ENSEMBLE_SECURE:=yes}" "${ENSEMBLE_GATEWAYS:=no}"
 ENSEMBLE_SYNOD=$SYNOD_BIN/synod # makes the certificates, also while SYNOD_BIN names an older release
@@ -153,6 +154,31 @@ member_start() {
 	ASAN_OPTIONS=${ASAN_OPTIONS:-}:$reports TSAN_OPTIONS=${TSAN_OPTIONS:-}:$reports \
 		"${MEMBER_COMMAND[@]}" "${@:2}" </dev/null >>"$ENSEMBLE_DIR/$1.log" 2>&1 &
 	MEMBER_PID[$1]=$!
+	PROCESS_PORTS[$!]=$(serving_ports "${MEMBER_COMMAND[@]}" "${@:2}")
+}
+
+# serving_ports ARGUMENT...: prints the client, HTTP and DNS ports of a member's command line.
+serving_ports() {
+	local -A ports=()
+	while [ $# -gt 1 ]; do
+		case $1 in --clients | --http | --dns) ports[$1]=${2##*:} ;; esac
+		shift
+	done
+	printf '%s\n' "${ports[@]}" | grep -x '[1-9][0-9]*' || true
+}
+
+# members_listen SECONDS: waits until every running member has opened its ports.  `synod status --wait` does not
+# imply that: it ignores learners, and a member opens its gateways after its client port.
+members_listen() {
+	local deadline=$((SECONDS + $1)) name port
+	for name in "${!MEMBER_PID[@]}"; do
+		for port in ${PROCESS_PORTS[${MEMBER_PID[$name]:-none}]:-}; do
+			while member_runs "$name" && ! port_is_taken "$port"; do
+				[ "$SECONDS" -le "$deadline" ] || return 1
+				sleep 0.02
+			done
+		done
+	done
 }
 
 # member_join NAME COMMAND: the command as it was printed, but for where it keeps its data and listens.
@@ -195,9 +221,9 @@ ensemble_leader() {
 	return 1
 }
 
-# Wait until all members take part and have what was written; at most $1 seconds.
+# Wait until all running members listen and all voters are in sync; at most $1 seconds for each of the two.
 ensemble_agrees() {
-	ensemble_status --wait "$1" >/dev/null 2>&1
+	members_listen "$1" && ensemble_status --wait "$1" >/dev/null 2>&1
 }
 
 # ensemble_serves MEMBER...: all of them, within a minute; it is over when one has ended.

@@ -63,6 +63,7 @@ members_changed() {
 }
 
 agree() {
+	members_listen 90 || fail "a member has not opened its ports"
 	members_changed
 	ensemble_status --wait 90 >"$ENSEMBLE_DIR/status" 2>&1 || fail "the members do not agree: $(cat "$ENSEMBLE_DIR/status")"
 }
