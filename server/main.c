@@ -250,7 +250,7 @@ struct network {
 };
 
 static int
-open_gateways(const struct config *config, const struct member *member,
+open_gateways(const struct config *config, const struct member *member, unsigned connections_max,
               const struct network *network, struct gateways *gateways, char *why)
 {
 	struct gateway_options options = {
@@ -259,6 +259,7 @@ open_gateways(const struct config *config, const struct member *member,
 		.advertise = config->advertise,
 		.transport = network->clients,
 		.tls = network->encryption.clients,
+		.connections_max = connections_max,
 		.has_audit_log = trail != NULL,
 		.data = config->data,
 		.space_reserve_bytes = config->space_reserve_bytes,
@@ -380,7 +381,7 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 		log_warning("%s: without the access key, administrators who are locked out cannot "
 		            "regain access",
 		            why);
-	error = open_gateways(config, member, &network, &gateways, why);
+	error = open_gateways(config, member, options.connections_max, &network, &gateways, why);
 	if (error == SYNOD_OK)
 		*is_restarting = wait_for_the_end(signals, &network.encryption);
 	else

@@ -43,6 +43,7 @@ struct gateway_options {
 	struct tls *tls;  /* the TLS context of the client port, or NULL */
 	const char *data; /* the member's data directory, or NULL */
 	uint64_t space_reserve_bytes;
+	unsigned connections_max; /* of the member; in-process connections count too */
 	bool has_audit_log;
 	struct tallies *tallies; /* the member's metrics */
 	/* The metrics of all gateways, ending with NULL. */

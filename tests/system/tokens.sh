@@ -96,9 +96,17 @@ SYNOD_USER=ann SYNOD_PASSWORD='correct horse ann' synod user revoke "$token"
 sed -i 1d "$ENSEMBLE_DIR/web.tokens"
 member_stop a
 
-# Where a process may open few files, there is room for few.
-ulimit -n 512
+# The tokens take at most half of the member's connections, so native clients can still connect.
+fills_half() {
+	until_true curl -fsS "http://$http/readyz"
+	python3 "$ENSEMBLE_DIR/fleet.py" "$http" "$ENSEMBLE_DIR" few
+	[ "$(SYNOD_USER=ann SYNOD_PASSWORD='correct horse ann' synod get /web/config)" = yellow ]
+	member_stop a
+}
+member_start a --connections-max 80
+fills_half
+
+# A low limit of open files lowers the number of connections.
+ulimit -n 256
 member_start a
-ensemble_agrees 15 || until_true curl -fsS "http://$http/readyz"
-python3 "$ENSEMBLE_DIR/fleet.py" "$http" "$ENSEMBLE_DIR" few
-member_stop a
+fills_half

@@ -9,7 +9,6 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <xxhash.h>
 
 #include "server/gateway/http/lease_renewal.h"
@@ -17,12 +16,10 @@
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 
-#define CONTEXTS_MIN      16
-#define FILES_PER_CONTEXT 12
-#define SECRET_TTL_MS     600000 /* a password or token is verified again after this time */
-#define IDLE_MS           120000
-#define REAPER_THREADS    16
-#define REAPER_QUEUE_MAX  256 /* with a longer queue, a full table admits no new users */
+#define SECRET_TTL_MS    600000 /* a password or token is verified again after this time */
+#define IDLE_MS          120000
+#define REAPER_THREADS   16
+#define REAPER_QUEUE_MAX 256 /* with a longer queue, a full table admits no new users */
 
 TAILQ_HEAD(context_list, user_context);
 
@@ -48,19 +45,14 @@ struct context_table {
 	struct reaper reaper;
 };
 
-/* Each context takes one of the member's client connections, and a low limit of open files lowers
- * their number.  Idle contexts must leave most of them to other clients. */
+/* Each context takes one of the member's client connections, and keeps it while idle.  Half of
+ * them are left to other clients. */
 static size_t
-contexts_max(void)
+contexts_max(unsigned connections_max)
 {
-	struct rlimit files;
+	size_t half = (connections_max + 1) / 2;
 
-	if (getrlimit(RLIMIT_NOFILE, &files) != 0 ||
-	    files.rlim_cur / FILES_PER_CONTEXT >= USER_CONTEXTS_MAX)
-		return USER_CONTEXTS_MAX;
-	if (files.rlim_cur / FILES_PER_CONTEXT < CONTEXTS_MIN)
-		return CONTEXTS_MIN;
-	return files.rlim_cur / FILES_PER_CONTEXT;
+	return half < USER_CONTEXTS_MAX ? half : USER_CONTEXTS_MAX;
 }
 
 struct context_table *
@@ -69,7 +61,7 @@ context_table_new(struct http_server *server)
 	struct context_table *table = check_calloc(1, sizeof *table);
 
 	table->server = server;
-	table->count_max = contexts_max();
+	table->count_max = contexts_max(server->gateway.connections_max);
 	table->seed = clock_random(clock_real());
 	TAILQ_INIT(&table->contexts);
 	TAILQ_INIT(&table->reaper.queue);

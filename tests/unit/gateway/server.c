@@ -109,7 +109,8 @@ start(void **state)
 	static atomic_bool has_access_control;
 	const struct http_server_options options = {
 		.address = "127.0.0.1:0", .name = "", .apis = apis};
-	const struct gateway_options gateway = {.has_access_control = &has_access_control};
+	const struct gateway_options gateway = {.has_access_control = &has_access_control,
+	                                        .connections_max = 100};
 	char why[200];
 
 	(void)state;
