@@ -20,14 +20,14 @@ write_stalls(struct json_writer *json, const struct synod_member_status *member)
 }
 
 static void
-write_figures(struct json_writer *json, const char *name, const char *label,
-              const struct synod_figures *figures)
+write_labelled_values(struct json_writer *json, const char *name, const char *label,
+                      const struct synod_figures *values)
 {
 	json_open(json, name, '[');
-	for (size_t i = 0; figures != NULL && i < figures->count; i++) {
+	for (size_t i = 0; values != NULL && i < values->count; i++) {
 		json_open(json, NULL, '{');
-		json_string(json, label, figures->figures[i].name);
-		json_number(json, "value", figures->figures[i].number);
+		json_string(json, label, values->figures[i].name);
+		json_number(json, "value", values->figures[i].number);
 		json_close(json, '}');
 	}
 	json_close(json, ']');
@@ -49,12 +49,13 @@ static void
 write_reported_fields(struct json_writer *json, const struct synod_member_status *member,
                       enum status_format format)
 {
-#define STATUS_TEXT(field, text)           json_string(json, #field, member->field);
-#define STATUS_NUMBER(field, text)         write_status_number(json, #field, member->field, format);
-#define STATUS_DETAIL(field, text)         json_number(json, #field, member->details->field);
-#define STATUS_ROLE(field)                 json_string(json, #field, member->field);
-#define STATUS_STALLS(field)               write_stalls(json, member);
-#define STATUS_FIGURES(field, label, text) write_figures(json, #field, #label, member->field);
+#define STATUS_TEXT(field, text)   json_string(json, #field, member->field);
+#define STATUS_NUMBER(field, text) write_status_number(json, #field, member->field, format);
+#define STATUS_DETAIL(field, text) json_number(json, #field, member->details->field);
+#define STATUS_ROLE(field)         json_string(json, #field, member->field);
+#define STATUS_STALLS(field)       write_stalls(json, member);
+#define STATUS_FIGURES(field, label, text)                                                         \
+	write_labelled_values(json, #field, #label, member->field);
 #include "shared/protocol/status.def"
 }
 

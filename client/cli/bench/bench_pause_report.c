@@ -78,7 +78,7 @@ write_classes_json(struct json_writer *json, const struct histogram *waits)
 }
 
 static void
-write_culprit_json(struct json_writer *json, const struct culprit *culprit)
+write_max_cause_json(struct json_writer *json, const struct culprit *culprit)
 {
 	if (!culprit->member[0]) {
 		json_string(json, "max_cause", NULL);
@@ -101,7 +101,7 @@ write_probe_json(struct json_writer *json, const struct probe *probe, const stru
 	json_number(json, "p50_us", quantile_us(probe, 0.5));
 	json_number(json, "p99_us", quantile_us(probe, 0.99));
 	json_number(json, "max_us", quantile_us(probe, 1));
-	write_culprit_json(json, culprit);
+	write_max_cause_json(json, culprit);
 	write_classes_json(json, &probe->waits);
 	json_close(json, '}');
 }

@@ -103,12 +103,6 @@ escape_preview(const void *data, size_t size, size_t width)
 	return must(text);
 }
 
-bool
-is_text(const void *data, size_t size)
-{
-	return !memchr(data, 0, size) && utf8_is_valid((struct slice){data, size});
-}
-
 size_t
 character_count(const char *text)
 {

@@ -27,9 +27,6 @@ char *escape_line(const char *text);
  * by the caller.  "-" without quotes for absent data (NULL). */
 char *escape_preview(const void *data, size_t size, size_t width);
 
-/* True if DATA is UTF-8 without a zero byte, so that JSON can carry it as a string. */
-bool is_text(const void *data, size_t size);
-
 /* Characters (code points) of UTF-8 TEXT; every byte that is none counts as one. */
 size_t character_count(const char *text);
 

@@ -275,16 +275,16 @@ add_number(struct buffer *text, const char *field, const char *kind, const char 
 
 static void
 add_labelled_numbers(struct buffer *text, const char *field, const char *label,
-                     const char *description, const struct synod_figures *figures)
+                     const char *description, const struct synod_figures *values)
 {
 	struct row row = row_of(field, description);
 	char name[80];
 
 	add_metadata(text, row.name, "gauge", row.help);
 	snprintf(name, sizeof name, "synod_%s", row.name);
-	for (size_t i = 0; figures != NULL && i < figures->count; i++)
-		metrics_add_labelled(text, name, label, figures->figures[i].name,
-		                     (double)figures->figures[i].number * row.unit);
+	for (size_t i = 0; values != NULL && i < values->count; i++)
+		metrics_add_labelled(text, name, label, values->figures[i].name,
+		                     (double)values->figures[i].number * row.unit);
 }
 
 /* ---- the response ---- */

@@ -112,13 +112,9 @@ previews_the_beginning(void **state)
 }
 
 static void
-knows_text_from_bytes(void **state)
+counts_characters(void **state)
 {
 	(void)state;
-	assert_true(is_text("", 0));
-	assert_true(is_text("a\033", 2));
-	assert_false(is_text("a\0", 2));
-	assert_false(is_text("\xff", 1));
 	assert_int_equal(character_count("grün\xff"), 5);
 }
 
@@ -133,7 +129,7 @@ main(void)
 		cmocka_unit_test(leaves_fields_what_deceives_only_people),
 		cmocka_unit_test(keeps_a_line_one_line),
 		cmocka_unit_test(previews_the_beginning),
-		cmocka_unit_test(knows_text_from_bytes),
+		cmocka_unit_test(counts_characters),
 	};
 
 	alarm(120);
