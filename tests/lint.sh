@@ -206,8 +206,13 @@ check_references() {
 	python3 tests/references.py || complain "fix these references"
 }
 
+check_legacy_texts() {
+	python3 tests/legacy_texts.py || complain "rewording the error of a write needs a feature level"
+}
+
 check_includes
 check_references
+check_legacy_texts
 check_words
 check_names
 check_version

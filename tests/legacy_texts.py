@@ -1,0 +1,23 @@
+"""Report rows of legacy_texts.def whose text is no longer in the source.  Run by tests/lint.sh.
+
+The table matches by exact string.  If a message is reworded without its row, members of different releases store
+different responses, and their state hashes diverge.
+"""
+import re
+import sys
+from pathlib import Path
+
+TABLE = Path("server/namespace/op/legacy_texts.def")
+
+
+def read_with_literals_joined(path):
+    return re.sub(r'"\s*\\?\n\s*"', "", path.read_text())
+
+
+sources = [path for folder in ("server", "shared") for path in Path(folder).rglob("*")
+           if path.suffix in (".c", ".h", ".def") and path != TABLE]
+source = "".join(map(read_with_literals_joined, sources))
+texts = re.findall(r'^LEGACY_TEXT\(("(?:[^"\\]|\\.)*")', read_with_literals_joined(TABLE), re.M)
+if not texts:
+    sys.exit(f"{TABLE}: no rows found")
+sys.exit("\n".join(f"{TABLE}: no source file contains {text}" for text in texts if text not in source) or None)
