@@ -59,6 +59,14 @@ until_true() {
 	fail "never true: $*"
 }
 
+# flip FILE OFFSET: one bit, in place.
+flip() {
+	local byte
+	byte=$(od -An -tu1 -j "$2" -N 1 "$1")
+	# shellcheck disable=SC2059 # the format is the byte
+	printf "\\x$(printf %02x $((byte ^ 16)))" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
+}
+
 # has FILE PATTERN
 has() {
 	grep -qs -e "$2" "$1"

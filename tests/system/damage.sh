@@ -6,14 +6,6 @@ set -eu
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 
-# flip FILE OFFSET: one bit, in place.
-flip() {
-	local byte
-	byte=$(od -An -tu1 -j "$2" -N 1 "$1")
-	# shellcheck disable=SC2059 # the format is the byte
-	printf "\\x$(printf %02x $((byte ^ 16)))" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
-}
-
 # flip_pages FILE EVERY: in one page of so many, also if the member sets the file aside meanwhile.
 flip_pages() {
 	local file page pages

@@ -12,7 +12,7 @@ state detects /app/limited quotas_cli
 
 # One byte in the middle of a large value.
 synod get /app/large/70000 >"$ENSEMBLE_DIR/value"
-printf 'x' | dd of="$ENSEMBLE_DIR/value" bs=1 seek=35000 conv=notrunc status=none
+flip "$ENSEMBLE_DIR/value" 35000
 synod -q set /app/large/70000 --file "$ENSEMBLE_DIR/value"
 state detects /app/large/70000 nodes_cli nodes_library nodes_http nodes_watch
 

@@ -37,7 +37,7 @@ damage_table() {
 	local end
 	end=$(sql "$data/namespace.db?immutable=1" \
 		"SELECT rootpage * page_size FROM sqlite_schema, pragma_page_size WHERE name = '$1'")
-	printf '\377' | dd of="$data/namespace.db" bs=1 seek=$((end - 1000)) conv=notrunc status=none
+	flip "$data/namespace.db" $((end - 1000))
 }
 
 serves_the_value() {
@@ -121,7 +121,7 @@ use_data "$out/unfinished"
 rm "$data/restore-vote"
 start_fails 'unfinished restore whose file restore-vote is missing or corrupt'
 use_data "$out/unfinished"
-printf X | dd of="$data/restore-vote" conv=notrunc status=none
+flip "$data/restore-vote" 0
 start_fails 'unfinished restore whose file restore-vote is missing or corrupt'
 use_data "$out/unfinished"
 rm "$data"/namespace.db*

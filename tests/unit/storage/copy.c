@@ -203,7 +203,9 @@ a_damaged_page_is_not_copied(void **state)
 	FILE *file = fopen(path, "r+");
 	assert_non_null(file);
 	fseek(file, 10 * COPY_PAGE_BYTES + 2000, SEEK_SET);
-	fputs("x", file);
+	int byte = fgetc(file); /* random data: a fixed value could leave it unchanged */
+	fseek(file, -1, SEEK_CUR);
+	fputc(byte ^ 1, file);
 	fclose(file);
 	assert_int_equal(database_commit(database), SYNOD_OK);
 	assert_int_equal(copy_begin(&copy, database), SYNOD_OK);
