@@ -19,17 +19,20 @@ names() { sed -n 's/^PLANTED_BUG(\([A-Z_]*\),.*/\1/p' shared/base/planted.def; }
 text_of() { sed -n "s/^PLANTED_BUG($1, *\"\(.*\)\")/\1/p" shared/base/planted.def; }
 files_of() { grep -rlE "PLANTED\($1\)" --include='*.[ch]' shared server client tests/sim; }
 
-# The unit tests beside the sources FILES.
+# The unit tests that exercise the sources FILES: first those of their own layer, then those of the layers that use it.
 tests_of() {
-	local file layer
+	local file layers layer
 	for file in "$@"; do
 		case $file in
-		shared/*) layer=shared ;;
-		client/api/* | client/base/* | client/session/* | client/recipes/*) layer=client ;;
-		*) layer=$(cut -d/ -f2 <<<"$file") ;;
+		shared/*) layers='shared base client discovery' ;;
+		client/api/* | client/base/* | client/session/* | client/recipes/*) layers=client ;;
+		server/*) layers="$(cut -d/ -f2 <<<"$file") executor member" ;;
+		*) layers=$(cut -d/ -f2 <<<"$file") ;;
 		esac
-		find "tests/unit/$layer" -name '*.c' 2>/dev/null | sed 's|^tests/unit/||; s|\.c$||'
-	done | sort -u
+		for layer in $layers; do
+			find "tests/unit/$layer" -name '*.c' 2>/dev/null | sed 's|^tests/unit/||; s|\.c$||' | sort
+		done
+	done | awk '!seen[$0]++'
 }
 
 # "12998 states (rivals)", or nothing.
