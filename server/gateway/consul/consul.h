@@ -36,7 +36,11 @@ struct consul_server_state {
 /* Return the part of the request path after the route's path, without its leading slash. */
 const char *consul_path_suffix(const struct exchange *exchange);
 
-/* Parse the body as a JSON object; an empty body is {}.  On error, respond and return NULL. */
+/* Return the name of the only datacenter. */
+const char *consul_datacenter(const struct exchange *exchange);
+
+/* Parse the body as a JSON object; an empty body and `null` are {}.  On error, respond and return
+ * NULL. */
 cJSON *consul_parse_body(struct exchange *exchange);
 
 /* Return the read options for the request's consistency mode.  After a blocking query wakes up,
@@ -80,7 +84,7 @@ const char *consul_json_string(const cJSON *json, const char *field);
 
 /* ---- route handlers ---- */
 
-#define CONSUL(methods, path, has_suffix, handler, watch) void handler(struct exchange *exchange);
+#define CONSUL(methods, path, has_suffix, handler, ...) void handler(struct exchange *exchange);
 #include "server/gateway/consul/consul.def"
 #undef CONSUL
 

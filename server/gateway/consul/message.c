@@ -17,6 +17,13 @@ consul_path_suffix(const struct exchange *exchange)
 	return exchange->path[0] == '/' ? exchange->path + 1 : exchange->path;
 }
 
+const char *
+consul_datacenter(const struct exchange *exchange)
+{
+	(void)exchange;
+	return DATACENTER;
+}
+
 cJSON *
 consul_parse_body(struct exchange *exchange)
 {
@@ -24,6 +31,10 @@ consul_parse_body(struct exchange *exchange)
 	char reason[JSON_WHY_SIZE] = "the request body must be a JSON object";
 	cJSON *json = body.size > 0 ? json_read(body, reason) : cJSON_CreateObject();
 
+	if (cJSON_IsNull(json)) {
+		cJSON_Delete(json);
+		json = cJSON_CreateObject();
+	}
 	if (cJSON_IsObject(json))
 		return json;
 	cJSON_Delete(json);

@@ -1,15 +1,22 @@
 /* Registers Consul's API with the HTTP server. */
 #include "server/gateway/consul/blocking_query.h"
+#include "server/gateway/consul/query_options.h"
 
 static const struct http_route routes[] = {
-#define CONSUL(methods, path, has_suffix, handler, watch)                                          \
+#define CONSUL(methods, path, has_suffix, handler, ...)                                            \
 	{methods, path, has_suffix, handler, NULL, NULL},
 #include "server/gateway/consul/consul.def"
 #undef CONSUL
 };
 
 static watch_spec_builder *const watches[] = {
-#define CONSUL(methods, path, has_suffix, handler, watch) watch,
+#define CONSUL(methods, path, has_suffix, handler, watch, parameters) watch,
+#include "server/gateway/consul/consul.def"
+#undef CONSUL
+};
+
+static const char *const parameter_lists[] = {
+#define CONSUL(methods, path, has_suffix, handler, watch, parameters) parameters,
 #include "server/gateway/consul/consul.def"
 #undef CONSUL
 };
@@ -19,7 +26,8 @@ static struct tally tallies[sizeof routes / sizeof routes[0]];
 static void
 dispatch(struct exchange *exchange, unsigned row)
 {
-	if (!blocking_query_start(exchange, &routes[row], watches[row]))
+	if (query_options_check(exchange, parameter_lists[row]) &&
+	    !blocking_query_start(exchange, &routes[row], watches[row]))
 		routes[row].handler(exchange);
 }
 

@@ -1,4 +1,4 @@
-/* Consul's API: durations, session IDs, filters, and the route list in docs/consul.md. */
+/* Consul's API: durations, session IDs, filters, and the route list in docs/consul-endpoints.md. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,40 +12,85 @@
 #include "server/gateway/consul/consul.h"
 #include "server/gateway/consul/filter.h"
 
-#define PAGE "docs/consul.md"
+#define PAGE        "docs/consul-endpoints.md"
 
-static const struct {
+#define ROUTE_COUNT (sizeof routes / sizeof routes[0])
+/* The page describes these once, and names their group in each row. */
+#define READ_OPTIONS "dc index wait stale max_stale consistent leader cached "
+
+static const struct route {
 	unsigned methods;
 	const char *path;
 	bool has_suffix;
+	const char *parameters;
 } routes[] = {
-#define CONSUL(methods, path, has_suffix, handler, watch) {methods, path, has_suffix},
+#define CONSUL(methods, path, has_suffix, handler, watch, parameters)                              \
+	{methods, path, has_suffix, parameters},
 #include "server/gateway/consul/consul.def"
 #undef CONSUL
 };
+
+/* Write the second cell of the row of ROUTE, with the bars around it. */
+static void
+format_parameters(const struct route *route, char *text, size_t size)
+{
+	bool has_options = strncmp(route->parameters, READ_OPTIONS, strlen(READ_OPTIONS)) == 0;
+	char *words = strdup(route->parameters + (has_options ? strlen(READ_OPTIONS) : 0));
+	char *rest = words, *word;
+	FILE *out = fmemopen(text, size, "w");
+	const char *comma = has_options ? "," : "";
+
+	fputs(has_options ? "| read options" : "|", out);
+	while ((word = strsep(&rest, " ")) != NULL) {
+		if (word[0] == '\0')
+			continue;
+		fprintf(out, word[0] == '!' ? "%s ~~`%s`~~" : "%s `%s`", comma,
+		        word + (word[0] == '!'));
+		comma = ",";
+	}
+	fputs(" |", out);
+	fclose(out);
+	free(words);
+}
+
+static void
+check_row(const char *page, const struct route *route)
+{
+	const char *method = route->methods & METHOD_PUT   ? "PUT"
+	                     : route->methods & METHOD_GET ? "GET"
+	                                                   : "DELETE";
+	char start[100], cell[300];
+	const char *row = page;
+
+	snprintf(start, sizeof start, "\n| `%s %s%s", method, route->path,
+	         route->has_suffix ? "/" : "`");
+	format_parameters(route, cell, sizeof cell);
+	/* A suffix is a placeholder in capitals; anything else is a longer route. */
+	while ((row = strstr(row, start)) != NULL) {
+		row += strlen(start);
+		if ((!route->has_suffix || (*row >= 'A' && *row <= 'Z')) &&
+		    strncmp(row + strcspn(row, "|"), cell, strlen(cell)) == 0)
+			return;
+	}
+	fail_msg("%s needs the row%s%s %s", PAGE, start, route->has_suffix ? "NAME`" : "", cell);
+}
 
 static void
 manual_lists_every_route(void **state)
 {
 	static char page[65536];
 	FILE *file = fopen(PAGE, "r");
-	char text[100];
+	size_t rows = 0;
 
 	(void)state;
 	assert_non_null(file);
 	page[fread(page, 1, sizeof page - 1, file)] = '\0';
 	fclose(file);
-	for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++) {
-		unsigned methods = routes[i].methods;
-
-		snprintf(text, sizeof text, "`%s %s%s",
-		         methods & METHOD_PUT   ? "PUT"
-		         : methods & METHOD_GET ? "GET"
-		                                : "DELETE",
-		         routes[i].path, routes[i].has_suffix ? "/" : "`");
-		if (strstr(page, text) == NULL)
-			fail_msg("%s does not name %s", PAGE, text);
-	}
+	for (size_t i = 0; i < ROUTE_COUNT; i++)
+		check_row(page, &routes[i]);
+	for (const char *at = page; (at = strstr(at, "\n| `")) != NULL; at++)
+		rows += strncmp(at + 4 + strspn(at + 4, "GETPUDL"), " /v1/", 5) == 0;
+	assert_int_equal(rows, ROUTE_COUNT);
 }
 
 static void
