@@ -14,6 +14,7 @@
 #include "server/base/readiness.h"
 #include "server/base/tally.h"
 
+struct catalog_index;
 struct config;
 struct tls;
 struct transport;
@@ -37,6 +38,9 @@ struct gateway_options {
 	const char *member;          /* HOST:PORT where the member listens for clients */
 	const char *name;            /* the member's name */
 	const char *advertise; /* the address that clients are given; "": the same as `member` */
+	const char *peers;      /* HOST:PORT where the member listens for other members */
+	const char *dns;        /* the setting of that name */
+	const char *datacenter; /* the name that Consul's API reports */
 	/* PEM files for queries to other members: their CA, and this member's certificate and key.
 	 * NULL without TLS. */
 	const char *authority, *certificate, *key;
@@ -52,6 +56,7 @@ struct gateway_options {
 	const atomic_bool *awaits_access_control; /* see auth_bootstrap.h */
 	unsigned slow_request_ms;                 /* slower requests are logged; 0: none are */
 	const struct readiness *readiness;        /* NULL: the member is assumed to be ready */
+	struct catalog_index *catalog;            /* see catalog/index.h */
 };
 
 #define GATEWAY_COUNTERS_MAX 2

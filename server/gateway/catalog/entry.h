@@ -1,0 +1,106 @@
+/*
+ * The entries of the catalog index: instances, their checks, services and nodes.
+ *
+ * Entries are immutable and may be read by any thread.  One that was found in a view is valid as
+ * long as that view; an instance can also be retained by itself.  Strings are "" if absent, unless
+ * a comment says otherwise.
+ */
+#ifndef SERVER_GATEWAY_CATALOG_ENTRY_H
+#define SERVER_GATEWAY_CATALOG_ENTRY_H
+
+#include <stdatomic.h>
+
+#include "client/discovery.h"
+
+#define CATALOG_PATH "/services"
+
+/* The first member of every entry. */
+struct catalog_item {
+	atomic_uint references;
+	void (*free)(struct catalog_item *item);
+};
+
+/* An IPv6 address, or an IPv4-mapped one (RFC 4291, 2.5.5.2). */
+struct catalog_address {
+	uint8_t bytes[16];
+};
+
+/*
+ * A check as Consul's API names it.  Besides the "checks" of a record, these are the single check
+ * of a record written by 0.2.0, the state of a native instance without checks, and maintenance
+ * mode.
+ */
+struct catalog_check {
+	const struct catalog_instance *owner;
+	const char *id, *name, *notes, *output;
+	const char *kind;         /* as in the record, or "maintenance" */
+	enum synod_health status; /* passing, warning or critical, as stored */
+	bool is_protected;        /* critical, but mass-expiry protection holds */
+	bool is_derived;          /* it is not an element of the record's "checks" */
+};
+
+/* The node /services/SERVICE/NAME. */
+struct catalog_instance {
+	struct catalog_item item;
+	const char *service;
+	/* `id` is NAME.  `is_suspect`, `owner`, `created` and `modified` are always set. */
+	struct synod_instance instance;
+	const char *text; /* the node's data, followed by a zero byte */
+	size_t size;
+	/* libsynod accepts the record.  If not, `instance` has the fields that could be read. */
+	bool is_valid;
+	bool is_consul; /* the record has a "consul" object */
+	bool is_listed; /* Consul's API shows it: it is valid, or has a "consul" object */
+	bool is_node;   /* it describes a node and its checks, and is no instance of a service */
+
+	/* For a native instance the node is its address, and the ID is NAME. */
+	const char *node, *node_address, *consul_id;
+	const struct catalog_check *checks;
+	size_t check_count;
+	bool has_ip;
+	struct catalog_address ip;
+
+	/* For Consul's responses.  The JSON texts are NULL if absent. */
+	const char *consul_address; /* "" if the registration had none */
+	const char *node_id;
+	const char *tagged_addresses_json;
+	unsigned passing_weight, warning_weight;
+	bool enables_tag_override;
+	uint64_t definition_hash; /* of everything but the state and the checks */
+
+	struct record *record; /* private: holds the strings of `instance` */
+};
+
+struct catalog_tree;
+
+/* The node /services/NAME. */
+struct catalog_service {
+	struct catalog_item item;
+	size_t instances; /* all children */
+	size_t listed, suspects, malformed;
+	size_t health[SYNOD_DRAINING + 1]; /* without suspects and malformed records */
+	unsigned brake_percent;
+	/* The revision of the last change of the service or an instance, deletions included.  It is
+	 * the same on every member. */
+	uint64_t revision;
+	struct catalog_tree *tags; /* private: see catalog_each_tag() */
+	char name[];
+};
+
+/* A node of Consul's catalog.  It exists while it has a record or a listed instance. */
+struct catalog_node {
+	struct catalog_item item;
+	const struct catalog_instance *record; /* or NULL */
+	size_t instances;
+	uint64_t changed; /* neither it nor its instances changed after this revision */
+	char name[];
+};
+
+/* Return INSTANCE, with one more reference. */
+const struct catalog_instance *catalog_instance_retain(const struct catalog_instance *instance);
+void catalog_instance_release(const struct catalog_instance *instance); /* accepts NULL */
+
+/* Return false if TEXT is not an IP address. */
+bool catalog_address_parse(const char *text, struct catalog_address *address);
+
+#endif

@@ -1,0 +1,41 @@
+/*
+ * Grants: what one user may do below /services, according to the access rules of a view.
+ *
+ * The decisions are made by the namespace's own code (server/namespace/access).  A grant is
+ * immutable, and any thread may use it.
+ */
+#ifndef SERVER_GATEWAY_CATALOG_GRANT_H
+#define SERVER_GATEWAY_CATALOG_GRANT_H
+
+#include "server/gateway/catalog/view.h"
+#include "shared/protocol/access.h"
+
+struct catalog_grant;
+
+/* Return the grant of USER ("": anonymous; ACCESS_ENSEMBLE: the member itself).  It is valid as
+ * long as VIEW.  It is computed once for each user and state of the rules. */
+const struct catalog_grant *catalog_grant_of(const struct catalog_view *view, const char *user);
+
+/* Return true if the user has all of RIGHTS (enum access_right) at /services/SERVICE/NAME.  NAME,
+ * or both, may be NULL for the paths above. */
+bool catalog_permits(const struct catalog_grant *grant, unsigned rights, const char *service,
+                     const char *name);
+
+/* Return true if the user has RIGHTS at both INSTANCE and its service, as a listing requires. */
+bool catalog_permits_instance(const struct catalog_grant *grant, unsigned rights,
+                              const struct catalog_instance *instance);
+
+/* Return true if the user has RIGHTS at /services or at any service, existing or not. */
+bool catalog_permits_some(const struct catalog_grant *grant, unsigned rights);
+
+/* Return true if the user has RIGHTS at SERVICE and at every instance that it could have. */
+bool catalog_permits_all(const struct catalog_grant *grant, unsigned rights, const char *service);
+
+/* Return a value that differs between grants that decide differently. */
+uint64_t catalog_grant_hash(const struct catalog_grant *grant);
+
+/* Write the member's message for a refusal of RIGHTS at SERVICE (NULL: /services) to TEXT. */
+void catalog_explain_denial(const struct catalog_grant *grant, unsigned rights, const char *service,
+                            char *text, size_t size);
+
+#endif

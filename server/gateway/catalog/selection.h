@@ -1,0 +1,23 @@
+/* Selects the instances of a service that a user may see, by the rules of libsynod's resolver. */
+#ifndef SERVER_GATEWAY_CATALOG_SELECTION_H
+#define SERVER_GATEWAY_CATALOG_SELECTION_H
+
+#include "server/gateway/catalog/grant.h"
+
+/* Valid as long as the view.  A zeroed selection is empty; the caller frees `rows`. */
+struct catalog_selection {
+	const struct synod_instance **rows; /* by name */
+	size_t count, capacity;
+};
+
+/* Select the valid instances of SERVICE at which GRANT gives RIGHTS, and that match FILTER (NULL:
+ * all, in any state).  Suspects are included. */
+void catalog_select(const struct catalog_view *view, const struct catalog_service *service,
+                    const struct catalog_grant *grant, unsigned rights,
+                    const struct synod_filter *filter, struct catalog_selection *selection);
+
+/* Remove the suspects, unless there are no other instances or mass-expiry protection holds. */
+void catalog_keep_usable(const struct catalog_service *service,
+                         struct catalog_selection *selection);
+
+#endif

@@ -1,0 +1,90 @@
+/*
+ * A view of the catalog index: all records below /services at one revision.
+ *
+ * A view is immutable.  Any thread may read it for any time, without a lock and without delaying
+ * updates.  Views share their unchanged parts, so holding one costs only the memory of what has
+ * changed since.  A lookup takes logarithmic time, and a visit constant time per entry.
+ *
+ * A view is privileged: filter what a client gets with a grant (grant.h).
+ */
+#ifndef SERVER_GATEWAY_CATALOG_VIEW_H
+#define SERVER_GATEWAY_CATALOG_VIEW_H
+
+#include "server/gateway/catalog/entry.h"
+
+struct catalog_view;
+
+/* Return VIEW, with one more reference. */
+const struct catalog_view *catalog_view_retain(const struct catalog_view *view);
+void catalog_view_release(const struct catalog_view *view); /* accepts NULL */
+
+/* Return the revision of the last change below /services.  It is the same on every member. */
+uint64_t catalog_view_revision(const struct catalog_view *view);
+
+/* A visitor returns false to end the visit. */
+typedef bool catalog_service_visitor(void *context, const struct catalog_service *service);
+typedef bool catalog_instance_visitor(void *context, const struct catalog_instance *instance);
+typedef bool catalog_node_visitor(void *context, const struct catalog_node *node);
+typedef bool catalog_check_visitor(void *context, const struct catalog_check *check);
+typedef bool catalog_tag_visitor(void *context, const char *tag);
+
+/* ---- services ---- */
+
+/* Return the service with exactly this name, or NULL. */
+const struct catalog_service *catalog_get_service(const struct catalog_view *view,
+                                                  const char *name);
+
+/* Visit the services that are called NAME in any letter case, in byte order; all if it is NULL. */
+void catalog_each_service(const struct catalog_view *view, const char *name,
+                          catalog_service_visitor *visit, void *context);
+
+/* Visit the distinct tags of the listed instances of SERVICE, in byte order. */
+void catalog_each_tag(const struct catalog_service *service, catalog_tag_visitor *visit,
+                      void *context);
+
+/* Return true if mass-expiry protection keeps the suspects of SERVICE in use. */
+bool catalog_brake_holds(const struct catalog_service *service);
+
+/* ---- instances ---- */
+
+/* Return the instance at /services/SERVICE/NAME, or NULL. */
+const struct catalog_instance *catalog_get_instance(const struct catalog_view *view,
+                                                    const char *service, const char *name);
+
+/* Visit the instances of the service with exactly this name, by name, malformed ones too.  If
+ * SERVICE is NULL, visit those of all services, and the records of nodes. */
+void catalog_each_instance(const struct catalog_view *view, const char *service,
+                           catalog_instance_visitor *visit, void *context);
+
+/* Visit the valid instances whose address is ADDRESS. */
+void catalog_each_at_address(const struct catalog_view *view, const struct catalog_address *address,
+                             catalog_instance_visitor *visit, void *context);
+
+/* ---- nodes and checks; names of nodes match in any letter case ---- */
+
+const struct catalog_node *catalog_get_node(const struct catalog_view *view, const char *name);
+void catalog_each_node(const struct catalog_view *view, catalog_node_visitor *visit, void *context);
+
+/* Visit the listed instances on NODE, by Consul service ID; only those with ID unless it is NULL.
+ * Instances of different services can have the same ID. */
+void catalog_each_on_node(const struct catalog_view *view, const char *node, const char *id,
+                          catalog_instance_visitor *visit, void *context);
+
+/* Visit the checks of NODE and of its instances, by check ID; only those with ID unless it is NULL.
+ * If NODE is NULL, visit all checks, by node. */
+void catalog_each_check(const struct catalog_view *view, const char *node, const char *id,
+                        catalog_check_visitor *visit, void *context);
+
+/* Visit the checks for which catalog_check_status() is STATUS. */
+void catalog_each_check_in_state(const struct catalog_view *view, enum synod_health status,
+                                 catalog_check_visitor *visit, void *context);
+
+/* Return true if INSTANCE is a suspect that mass-expiry protection does not keep in use. */
+bool catalog_is_expired(const struct catalog_view *view, const struct catalog_instance *instance);
+
+/* Return the status that Consul's API shows: a protected check is a warning, and the checks of an
+ * expired instance are critical. */
+enum synod_health catalog_check_status(const struct catalog_view *view,
+                                       const struct catalog_check *check);
+
+#endif
