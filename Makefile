@@ -143,6 +143,7 @@ NEEDS_test    := cmocka libuv g++=g++ iproute2=ip zsh=zsh abigail-tools=abidiff 
                  ldnsutils=drill curl=curl python3-consul=python:consul \
                  bind9-dnsutils=dig jq=jq sqlite3=sqlite3
 NEEDS_fuzz    := clang=clang libclang-rt-dev=clang:libclang_rt.fuzzer
+NEEDS_patroni := patroni=patroni postgresql=pg_createcluster python3-psycopg2=python:psycopg2
 NEEDS_pc      := pkg-config=pkg-config
 NEEDS_package := dpkg-dev=dpkg-shlibdeps
 NEEDS_lint    := clang-format=clang-format shellcheck=shellcheck mandoc=mandoc clang-tidy=clang-tidy \
@@ -158,6 +159,7 @@ endif
 endef
 $(eval $(call dependency_rule,build,))
 $(eval $(call dependency_rule,test,deps-build))
+$(eval $(call dependency_rule,patroni,deps-test))
 $(eval $(call dependency_rule,pc,deps-test))
 $(eval $(call dependency_rule,package,deps-pc))
 $(eval $(call dependency_rule,fuzz,deps-test))
@@ -202,9 +204,10 @@ $(B)/synodd: $(B)/obj/server/main.o $(call archives,$(SERVER_LAYERS) gateway jso
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_server) $(LIBS_client) $(LIBS_shared)
 
-# The same code as libsynod.a, with one more visible function: see client/local.h.
-$(B)/obj/libsynod-server.o: $(B)/libsynod.a
-	$(Q)objcopy --globalize-symbol=handle_open_local $(B)/obj/libsynod.o $@
+# The same code as libsynod.a, in which the gateways also see client/local.h and the service records.
+SERVER_VISIBLE := handle_open_local handle_user record_*
+$(B)/obj/libsynod-server.o: $(B)/libsynod.a Makefile
+	$(Q)objcopy --wildcard $(SERVER_VISIBLE:%='--globalize-symbol=%') $(B)/obj/libsynod.o $@
 
 # Backups are checked by what members check their databases with.
 $(B)/synod: $(B)/obj/client/cli/main.o $(call archives,cli json discovery client storage namespace paxos base shared)
@@ -395,6 +398,20 @@ check-newest: deps-pc $(NEWEST)/prefix/complete ## run the storage and TLS tests
 	+$(Q)$(MAKE) BUILD=$(BUILD)/newest PKG_CONFIG_PATH=$(NEWEST)/prefix/lib/pkgconfig ONLY="$(or $(ONLY),$(NEWEST_TESTS))" \
 		CPPFLAGS="$(CPPFLAGS) -isystem$(NEWEST)/prefix/include" \
 		LDFLAGS="$(LDFLAGS) -L$(NEWEST)/prefix/lib -Wl,-rpath,$(NEWEST)/prefix/lib" check
+
+# Patroni comes from Debian, and the other programs from conda-forge.  SERVERS=consul runs the control.
+PROGRAMS       ?= patroni vault opentofu nomad traefik
+SERVERS        ?= open secured
+CONDA_PROGRAMS := $(filter-out patroni,$(PROGRAMS)) $(filter consul,$(SERVERS))
+CONDA_PREFIXES := $(CONDA_PROGRAMS:%=$(abspath $(BUILD))/programs/%)
+$(CONDA_PREFIXES:%=%/complete):
+	@command -v micromamba >/dev/null || { echo "micromamba is missing: it installs $(notdir $(@D)) from conda-forge"; exit 1; }
+	$(Q)rm -rf $(@D)
+	$(Q)micromamba create -y -q -p $(@D) --override-channels -c conda-forge $(notdir $(@D))
+	$(Q)touch $@
+.PHONY: check-programs
+check-programs: programs $(if $(filter patroni,$(PROGRAMS)),deps-patroni,deps-test) $(CONDA_PREFIXES:%=%/complete) ## run real Consul clients, or PROGRAMS="patroni vault" (as root)
+	+$(Q)$(RUN_ENV) PATH="$(subst $() ,,$(CONDA_PREFIXES:%=%/bin:))$$PATH" tests/applications/all.sh "$(PROGRAMS)" "$(SERVERS)"
 
 # Members that are killed keep their counters: see tests/coverage/survivor.c.
 ifeq ($(FLAVOUR),coverage)

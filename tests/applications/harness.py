@@ -1,0 +1,176 @@
+"""What the tests of real Consul client programs share: the server under test, processes and waiting."""
+
+import argparse
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import socket
+import ssl
+import subprocess
+import tempfile
+import threading
+import time
+import urllib.error
+import urllib.request
+
+TIMEOUT_S = 180
+processes = []
+
+
+def until(what, condition):
+    """Return the first true result of CONDITION.  A server that is not up yet counts as false."""
+    begun = time.monotonic()
+    result = None
+    while time.monotonic() - begun < TIMEOUT_S:
+        try:
+            result = condition()
+            if result:
+                print(f"ok {what} ({time.monotonic() - begun:.1f} s)", flush=True)
+                return result
+        except (OSError, subprocess.CalledProcessError) as error:
+            result = error
+        time.sleep(0.3)
+    raise AssertionError(f"timed out: {what}; last result: {result!r}")
+
+
+def run(*command, env=None):
+    """Run COMMAND to its end and return its output."""
+    done = subprocess.run(command, env={**os.environ, **(env or {})}, capture_output=True, text=True, timeout=TIMEOUT_S)
+    with open("commands.log", "a") as log:
+        log.write(f"$ {' '.join(command)[:200]}\n{done.stderr}")
+    done.check_returncode()
+    return done.stdout.strip()
+
+
+def start(name, *command, env=None, user=None):
+    """Start COMMAND in the background, with its output in NAME.log."""
+    with open(f"{name}.log", "a") as log:
+        process = subprocess.Popen(command, env={**os.environ, **(env or {})}, stdout=log, stderr=log, user=user)
+    processes.append(process)
+    return process
+
+
+def write(name, text):
+    pathlib.Path(name).write_text(text)
+
+
+def read(name):
+    return pathlib.Path(name).read_text(errors="replace")
+
+
+def fetch(url, method="GET", body=None, headers=None, context=None):
+    """Return the status and the body of a response."""
+    request = urllib.request.Request(url, body, headers or {}, method=method)
+    try:
+        with urllib.request.urlopen(request, timeout=20, context=context) as response:
+            return response.status, response.read()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read()
+
+
+class Server:
+    """Consul's API, served by the members of an ensemble or by Consul."""
+
+    def __init__(self, addresses, ca, permissions):
+        self.is_consul = not addresses
+        self.addresses = addresses or ["127.0.0.1:8500"] * 3
+        self.scheme = "https" if ca else "http"
+        self.ca = shutil.copy(ca, os.getcwd()) if ca else ""
+        self.context = ssl.create_default_context(cafile=ca) if ca else None
+        self.token = self.own_token = ""
+        if ca:
+            os.chmod(self.ca, 0o644)
+            self.token = self._create_user("program", permissions)
+            self.own_token = self._create_user("test", {"/": "all"})
+        if self.is_consul:
+            start("consul", "consul", "agent", "-dev", "-bind", "127.0.0.1", "-log-level", "info",
+                  "-hcl", "disable_update_check = true")
+        until("the server has a leader", lambda: self.request("GET", "status/leader"))
+
+    @staticmethod
+    def _create_user(name, permissions):
+        subprocess.run(["synod", "-q", "user", "add", name], input=os.urandom(12).hex(), text=True, check=True)
+        for path, granted in permissions.items():
+            run("synod", "access", "grant", name, granted, path)
+        return run("synod", "user", "token", name)
+
+    def request(self, method, path, body=None):
+        """Send a request as the test's own user to the last member, and return the decoded response."""
+        if isinstance(body, dict):
+            body = json.dumps(body)
+        status, text = fetch(f"{self.scheme}://{self.addresses[-1]}/v1/{path}", method, body and body.encode(),
+                             {"X-Consul-Token": self.own_token} if self.own_token else {}, self.context)
+        if status != 200:
+            raise OSError(f"{method} {path}: {status} {text!r}")
+        return json.loads(text) if text else None
+
+    def passing_ports(self, service, tag=None):
+        entries = self.request("GET", f"health/service/{service}?passing" + (f"&tag={tag}" if tag else ""))
+        return sorted(entry["Service"]["Port"] for entry in entries)
+
+
+class Relay:
+    """Forwards TCP connections, and can drop all traffic as a network partition does."""
+
+    def __init__(self, target):
+        host, port = target.split(":")
+        self.target = (host, int(port))
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        self.is_connected = threading.Event()
+        self.is_connected.set()
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def _accept(self):
+        while True:
+            client = self.listener.accept()[0]
+            self.is_connected.wait()
+            try:
+                server = socket.create_connection(self.target)
+            except OSError:
+                client.close()
+                continue
+            for pair in (client, server), (server, client):
+                threading.Thread(target=self._copy, args=pair, daemon=True).start()
+
+    def _copy(self, source, destination):
+        with contextlib.suppress(OSError):
+            while data := source.recv(65536):
+                self.is_connected.wait()
+                destination.sendall(data)
+        self.is_connected.wait()
+        with contextlib.suppress(OSError):
+            destination.shutdown(socket.SHUT_WR)
+
+
+def stop_processes():
+    for process in processes:
+        process.terminate()
+    for process in processes:
+        try:
+            process.wait(15)
+        except subprocess.TimeoutExpired:
+            process.kill()
+
+
+def main(test, version_command, permissions):
+    """Call TEST with a Server, in a temporary directory.  PERMISSIONS are those of the program's token."""
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--members", nargs="+")
+    parser.add_argument("--ca")
+    arguments = parser.parse_args()
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
+        os.chmod(directory, 0o755)  # some programs run as another user
+        os.chdir(directory)
+        os.environ.update(HOME=directory, CHECKPOINT_DISABLE="1")
+        print("version:", run(*version_command).splitlines()[0], flush=True)
+        try:
+            test(Server(arguments.members, arguments.ca, permissions))
+        except BaseException:
+            for log in sorted(pathlib.Path().glob("*.log")):
+                print(f"--- the end of {log}", *(line[:400] for line in read(log).splitlines()[-25:]), sep="\n", flush=True)
+            raise
+        finally:
+            stop_processes()
