@@ -11,6 +11,10 @@
  * rest to empty.  Unknown fields are ignored.  A malformed record is counted, but never returned to
  * callers.
  *
+ * An instance whose checks are run by the ensemble (synod_instance_register()) is persistent or
+ * attached to a lease.  Its record also has "checks", the latest result of each check, from which
+ * the state is derived.  A drained instance may have "maintenance", the reason for the drain.
+ *
  * Names of services and instances have 1 to 63 characters from a-z A-Z 0-9 . _ -, and begin with a
  * letter or a digit.
  *
@@ -54,6 +58,52 @@ struct synod_pair {
 	const char *value;
 };
 
+enum synod_check_kind {
+	/* TARGET is an http:// or https:// URL.  2xx passes, 429 warns, anything else fails.  Up to
+	 * five redirects are followed, and certificates must be valid.  Needs libcurl at run
+	 * time. */
+	SYNOD_CHECK_HTTP = 1,
+	SYNOD_CHECK_TCP = 2, /* TARGET is HOST:PORT and must accept a connection */
+	/* TARGET is run with /bin/sh -c.  Exit status 0 passes, 1 warns.  It runs in its own
+	 * process group with /dev/null as input; the group is killed when the command exits or
+	 * times out.  The program may ignore SIGCHLD. */
+	SYNOD_CHECK_COMMAND = 3,
+	SYNOD_CHECK_FUNCTION = 4, /* RUN returns the health: passing, warning or critical */
+	/* Only for checks that the ensemble runs: see struct synod_check_definition. */
+	SYNOD_CHECK_GRPC = 5,
+	SYNOD_CHECK_TTL = 6,
+	SYNOD_CHECK_EXTERNAL = 7,
+};
+
+/* What set the status of a check. */
+enum synod_check_source {
+	SYNOD_SOURCE_INITIAL = 0, /* the registration; there is no result yet */
+	SYNOD_SOURCE_REPORT = 1,  /* a client */
+	SYNOD_SOURCE_PROBE = 2,   /* a member that ran the check */
+	SYNOD_SOURCE_EXPIRY = 3,  /* no report arrived within the TTL */
+};
+
+/* Return "http", "ttl", "probe", "expiry" and so on.  The strings are static and never NULL. */
+SYNOD_API const char *synod_check_kind_name(enum synod_check_kind kind);
+SYNOD_API const char *synod_check_source_name(enum synod_check_source source);
+
+/* The latest result of a check that the ensemble runs.  No string is NULL. */
+struct synod_check_result {
+	const char *id;
+	const char *name;
+	const char *notes;
+	const char *output; /* the reason for the status; may contain control characters */
+	enum synod_check_kind kind;
+	enum synod_health status; /* passing, warning or critical */
+	enum synod_check_source source;
+	bool is_protected; /* critical, but counted as warning by mass-expiry protection */
+	uint64_t since_ms; /* Unix time of the last status change */
+	uint64_t ttl_ms;
+	uint64_t deregister_after_ms;
+	uint64_t lease; /* of a TTL check; 0: none */
+	uint64_t reserved[4];
+};
+
 struct synod_instance {
 	const char *id;
 	const char *address; /* host name or IP address, without port or brackets */
@@ -71,25 +121,15 @@ struct synod_instance {
 	uint64_t owner;   /* session or lease; 0: none */
 	uint64_t created; /* revisions */
 	uint64_t modified;
-	uint64_t reserved[4];
+	const struct synod_check_result *checks; /* those that the ensemble runs */
+	size_t check_count;
+	const char *maintenance; /* the reason for a drain; NULL: none was given */
+	uint64_t reserved[1];
 };
 
 /* ---- registration ---- */
 
 struct synod_service;
-
-enum synod_check_kind {
-	/* TARGET is an http:// or https:// URL.  2xx passes, 429 warns, anything else fails.  Up to
-	 * five redirects are followed, and certificates must be valid.  Needs libcurl at run
-	 * time. */
-	SYNOD_CHECK_HTTP = 1,
-	SYNOD_CHECK_TCP = 2, /* TARGET is HOST:PORT and must accept a connection */
-	/* TARGET is run with /bin/sh -c.  Exit status 0 passes, 1 warns.  It runs in its own
-	 * process group with /dev/null as input; the group is killed when the command exits or
-	 * times out.  The program may ignore SIGCHLD. */
-	SYNOD_CHECK_COMMAND = 3,
-	SYNOD_CHECK_FUNCTION = 4, /* RUN returns the health: passing, warning or critical */
-};
 
 struct synod_check {
 	enum synod_check_kind kind;
@@ -185,6 +225,109 @@ SYNOD_API enum synod_health synod_service_health(struct synod_service *service);
  * is then deleted with the session.
  */
 SYNOD_API int synod_service_deregister(struct synod_service *service, unsigned drain_ms);
+
+/* ---- instances with checks that the ensemble runs ---- */
+
+/* A check that the members run.  Consumers of the service see only its struct synod_check_result,
+ * so the target, the headers and the body may contain credentials. */
+struct synod_check_definition {
+	/* HTTP, TCP, GRPC, TTL (critical unless reported every TTL_MS) or EXTERNAL (changed only by
+	 * reports).  The ensemble never runs commands. */
+	enum synod_check_kind kind;
+	/* Up to 512 bytes, unique in the instance.  NULL: the name of the kind, such as "http", and
+	 * then "http-2" and so on. */
+	const char *id;
+	const char *name;  /* up to 512 bytes; NULL: empty */
+	const char *notes; /* up to 4,096 bytes; NULL: empty */
+	/* HTTP: a URL.  TCP: HOST:PORT.  GRPC: HOST:PORT or HOST:PORT/SERVICE. */
+	const char *target;
+	uint64_t interval_ms; /* 1 s to 24 h; 0: 10,000 */
+	uint64_t timeout_ms;  /* up to 24 h; 0: 10,000 */
+	uint64_t ttl_ms;      /* TTL: 1 s to 7 days */
+	/* Remove the instance when the check has been critical for this long; 0: never. */
+	uint64_t deregister_after_ms;
+	/* Consecutive results that change the status. */
+	unsigned successes_before_passing; /* 0: 1 */
+	unsigned failures_before_warning;  /* 0: failures_before_critical */
+	unsigned failures_before_critical; /* 0: 1 */
+	/* HTTP only. */
+	const char *method;               /* NULL: GET */
+	const struct synod_pair *headers; /* at most 64, with 8 KiB in total; names may repeat */
+	size_t header_count;
+	const char *body; /* up to 16 KiB of UTF-8 */
+	bool disable_redirects;
+	bool use_tls; /* TCP and GRPC; for HTTP, the URL decides */
+	bool tls_skip_verify;
+	const char *tls_server_name;
+	/* The status and output of a new check.  Without HAS_STATUS it is critical, and the instance
+	 * is starting.  An EXTERNAL check takes them at every registration. */
+	bool has_status;
+	enum synod_health status;
+	const char *output;
+	uint64_t reserved[6];
+};
+
+struct synod_update_options {
+	/* The result that a callback receives has only `error`, `message` and `revision`. */
+	struct synod_call call;
+	/* Optional.  It receives the reason for an error that the function returns, or "". */
+	char *message;
+	size_t message_size;
+	uint64_t reserved[4];
+};
+
+struct synod_registration {
+	/* A NULL id becomes "ADDRESS-PORT".  HEALTH applies only to an instance without checks. */
+	struct synod_instance instance;
+	const struct synod_check_definition *checks; /* at most 32 */
+	size_t check_count;
+	uint64_t lease;         /* the instance ends with this lease; 0: it is persistent */
+	unsigned brake_percent; /* as in struct synod_service_options */
+	bool keep_other_checks; /* keep the registered checks that CHECKS does not name */
+	uint64_t reserved[6];
+};
+
+/*
+ * The following functions block, or call options->call.done, as described in synod.h.  Their
+ * arguments are copied, and OPTIONS may be NULL.  Each reads the record and writes it back if it is
+ * unchanged, so calls that are in flight together are not ordered.  They need the read and write
+ * permissions on the instance.  Besides the errors of synod_put(), they return SYNOD_BAD_PATH
+ * (names), SYNOD_BAD_ARGUMENT and SYNOD_NOT_FOUND (the instance or the check).
+ */
+
+/*
+ * Register an instance that outlives this program.  Registering again replaces its fields and
+ * checks, but keeps a drain and the status of every check with the same id.  An identical
+ * registration changes nothing, except that it restarts the TTLs.
+ *
+ * Returns SYNOD_UNSUPPORTED for checks other than EXTERNAL until every member has version 0.3.0.
+ */
+SYNOD_API int synod_instance_register(struct synod *synod, const char *service,
+                                      const struct synod_registration *registration,
+                                      const struct synod_update_options *options);
+
+/* Remove an instance and its checks.  Needs the read and delete permissions. */
+SYNOD_API int synod_instance_deregister(struct synod *synod, const char *service, const char *id,
+                                        const struct synod_update_options *options);
+
+/*
+ * Set the status (passing, warning or critical) of a TTL or EXTERNAL check, and restart its TTL.  A
+ * NULL CHECK selects the only such check.  OUTPUT may be NULL, and is truncated to 4,096 bytes.  A
+ * report that changes nothing writes nothing.
+ */
+SYNOD_API int synod_instance_report(struct synod *synod, const char *service, const char *id,
+                                    const char *check, enum synod_health status, const char *output,
+                                    const struct synod_update_options *options);
+
+/* Set an instance to draining until synod_instance_undrain().  REASON is truncated to 4,096 bytes;
+ * NULL keeps an earlier reason. */
+SYNOD_API int synod_instance_drain(struct synod *synod, const char *service, const char *id,
+                                   const char *reason, const struct synod_update_options *options);
+
+/* End a drain.  Returns SYNOD_BAD_ARGUMENT for an instance of synod_service_register(), whose
+ * program has been told to exit. */
+SYNOD_API int synod_instance_undrain(struct synod *synod, const char *service, const char *id,
+                                     const struct synod_update_options *options);
 
 /* ---- resolvers and load balancing ---- */
 
