@@ -8,10 +8,13 @@
 #define CLIENT_LOCAL_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct synod;
 struct synod_options;
+struct synod_read_options;
+struct synod_result;
 struct transport;
 
 struct local_options {
@@ -33,6 +36,13 @@ struct local_options {
 /* Like synod_open().  The handle has no descriptor of its own. */
 int handle_open_local(const struct synod_options *options, const struct local_options *local,
                       struct synod **synod);
+
+/*
+ * Start OP, which is OP_KV_READ or OP_KV_WRITE, with the encoded REQUEST.  The encoded response is
+ * result->node.data.  Only `call` of OPTIONS applies, and for a read `consistency` and `at_least`.
+ */
+int handle_call(struct synod *synod, uint8_t op, const char *path, const void *request, size_t size,
+                const struct synod_read_options *options, struct synod_result **result);
 
 /* What synod_fd() returns for such a handle with own_loop.  A recipe that has to wait then uses
  * the functions below instead of poll(). */

@@ -504,7 +504,8 @@ struct synod_result {
 	size_t result_count;
 	struct synod_quota *quotas; /* quotas: by path */
 	size_t quota_count;
-	uint64_t reserved[6];
+	uint64_t permissions; /* SYNOD_OP_ACCESS: a set of SYNOD_MAY_READ and so on */
+	uint64_t reserved[5];
 };
 
 SYNOD_API void synod_result_free(struct synod_result *result); /* accepts NULL */
@@ -672,6 +673,7 @@ enum synod_op {
 	SYNOD_OP_STAT = 2,
 	SYNOD_OP_LIST = 3,
 	SYNOD_OP_CHECK = 5,
+	SYNOD_OP_ACCESS = 7, /* synod_read_txn() only */
 	SYNOD_OP_CREATE = 10,
 	SYNOD_OP_SET = 11,
 	SYNOD_OP_PUT = 12,
@@ -710,6 +712,23 @@ struct synod_transaction {
  */
 SYNOD_API int synod_txn(struct synod *synod, const struct synod_transaction *transaction,
                         const struct synod_write_options *options, struct synod_result **result);
+
+/*
+ * Execute a read-only transaction: its conditions and all reads of the chosen branch see the state
+ * at result->revision.  It is served like any other read, so it is not logged and needs no session.
+ * Only call, consistency and at_least of OPTIONS apply.
+ *
+ * A branch has up to 1,024 operations: GET, STAT, LIST (one page: see `more`), CHECK, and ACCESS,
+ * which returns the caller's permissions at a path.  Each has an entry in result->results with its
+ * own error, such as SYNOD_NOT_FOUND, SYNOD_DENIED or SYNOD_CONFLICT; the others still run.
+ *
+ * Returns SYNOD_OK if a branch was executed; result->then_taken says which.  The whole call fails
+ * with SYNOD_DENIED or SYNOD_FENCED for one of the transaction's own conditions, SYNOD_TOO_LARGE if
+ * the results exceed 2 MiB, and SYNOD_UNSUPPORTED at a member older than 0.3.0.
+ */
+SYNOD_API int synod_read_txn(struct synod *synod, const struct synod_transaction *transaction,
+                             const struct synod_read_options *options,
+                             struct synod_result **result);
 
 /* ---- watches ---- */
 

@@ -1,5 +1,6 @@
 /* The calls on nodes.  Each encodes and checks its request in the calling thread. */
 #include "client/api/submit.h"
+#include "client/local.h"
 #include "client/session/pages.h"
 #include "client/session/request.h"
 #include "shared/base/error.h"
@@ -72,7 +73,39 @@ synod_txn(struct synod *synod, const struct synod_transaction *transaction,
 	return submit(synod, call, how, error, why, result);
 }
 
+int
+register_call(struct synod *synod, const struct register_request *request,
+              const struct synod_write_options *options, struct synod_result **result)
+{
+	static const struct synod_write_options defaults;
+	const char *why = NULL;
+	struct call *call;
+	int error;
+
+	if (options == NULL)
+		options = &defaults;
+	error = submit_begin(synod, &options->call, OP_REGISTER, result, &call);
+	if (error != SYNOD_OK)
+		return error;
+	error = request_register(&call->body, request, options, &why);
+	return submit(synod, call, &options->call, error, why, result);
+}
+
 /* ---- reads ---- */
+
+static const struct synod_read_options read_defaults;
+
+static int
+set_consistency(struct call *call, const struct synod_read_options *options, const char **why)
+{
+	if ((unsigned)options->consistency > SYNOD_LOCAL) {
+		*why = "unknown consistency";
+		return SYNOD_BAD_ARGUMENT;
+	}
+	call->consistency = (uint8_t)options->consistency;
+	call->at_least = options->at_least;
+	return SYNOD_OK;
+}
 
 static int
 encode_read(struct call *call, const char *path, const struct synod_read_options *options,
@@ -84,12 +117,8 @@ encode_read(struct call *call, const char *path, const struct synod_read_options
 		*why = "the path is NULL";
 		return SYNOD_BAD_ARGUMENT;
 	}
-	if ((unsigned)options->consistency > SYNOD_LOCAL) {
-		*why = "unknown consistency";
+	if (set_consistency(call, options, why) != SYNOD_OK)
 		return SYNOD_BAD_ARGUMENT;
-	}
-	call->consistency = (uint8_t)options->consistency;
-	call->at_least = options->at_least;
 	if (call->op == OP_LIST || call->op == OP_LOG || call->op == OP_OWNED) {
 		call->pages = pages_new(call->op, path, options);
 		if (call->pages == NULL)
@@ -104,17 +133,57 @@ static int
 read_node(struct synod *synod, uint8_t op, const char *path,
           const struct synod_read_options *options, struct synod_result **result)
 {
-	static const struct synod_read_options defaults;
 	const char *why = NULL;
 	struct call *call;
 	int error;
 
 	if (options == NULL)
-		options = &defaults;
+		options = &read_defaults;
 	error = submit_begin(synod, &options->call, op, result, &call);
 	if (error != SYNOD_OK)
 		return error;
 	error = encode_read(call, path, options, &why);
+	return submit(synod, call, &options->call, error, why, result);
+}
+
+int
+synod_read_txn(struct synod *synod, const struct synod_transaction *transaction,
+               const struct synod_read_options *options, struct synod_result **result)
+{
+	const char *why = NULL;
+	struct call *call;
+	int error;
+
+	if (options == NULL)
+		options = &read_defaults;
+	error = submit_begin(synod, &options->call, OP_READ_TXN, result, &call);
+	if (error != SYNOD_OK)
+		return error;
+	error = set_consistency(call, options, &why);
+	if (error == SYNOD_OK)
+		error = request_read_txn(&call->body, transaction, &why);
+	return submit(synod, call, &options->call, error, why, result);
+}
+
+int
+handle_call(struct synod *synod, uint8_t op, const char *path, const void *request, size_t size,
+            const struct synod_read_options *options, struct synod_result **result)
+{
+	const struct operation operation = {
+		.op = op, .path = slice_of(path), .key = {request, size}};
+	const char *why = NULL;
+	struct call *call;
+	int error;
+
+	if (options == NULL)
+		options = &read_defaults;
+	error = submit_begin(synod, &options->call, op, result, &call);
+	if (error != SYNOD_OK)
+		return error;
+	if (op_class(op) == OP_CLASS_READ)
+		error = set_consistency(call, options, &why);
+	if (error == SYNOD_OK)
+		error = request_read(&call->body, &operation, &why);
 	return submit(synod, call, &options->call, error, why, result);
 }
 

@@ -3,6 +3,7 @@
 
 #include "client/base/lock_path.h"
 #include "shared/base/error.h"
+#include "shared/protocol/check_nodes.h"
 #include "shared/protocol/frame.h"
 
 /* Room for the frame and the head of the request. */
@@ -212,6 +213,8 @@ check_encoded(const struct buffer *out, size_t begin, uint8_t op, const char **w
 		return refuse(why, SYNOD_TOO_LARGE, "the request is larger than 2 MiB");
 	if (op == OP_TXN)
 		error = transaction_decode(body, &transaction, why);
+	else if (op == OP_READ_TXN)
+		error = read_transaction_decode(body, &transaction, why);
 	else if (op_row(op)->word != NULL)
 		error = operation_decode(op, body, &operation, why);
 	else
@@ -328,10 +331,12 @@ append_read_inside(struct buffer *out, const struct synod_operation *from, const
 }
 
 static int
-append_branch(struct buffer *out, const struct synod_operation *operations, size_t count,
-              const char **why)
+append_branch(struct buffer *out, uint8_t op, const struct synod_operation *operations,
+              size_t count, const char **why)
 {
-	if (count > TXN_OPERATIONS_MAX)
+	if (op == OP_READ_TXN && count > READ_TXN_OPERATIONS_MAX)
+		return refuse(why, SYNOD_BAD_ARGUMENT, "more than 1024 operations in a branch");
+	if (op == OP_TXN && count > TXN_OPERATIONS_MAX)
 		return refuse(why, SYNOD_BAD_ARGUMENT, "more than 128 operations in a branch");
 	if (count > 0 && operations == NULL)
 		return refuse(why, SYNOD_BAD_ARGUMENT,
@@ -358,7 +363,7 @@ append_branch(struct buffer *out, const struct synod_operation *operations, size
 }
 
 static int
-append_txn(struct buffer *out, const struct synod_transaction *transaction,
+append_txn(struct buffer *out, uint8_t op, const struct synod_transaction *transaction,
            const struct synod_guard *guard, const char **why)
 {
 	struct condition conditions[CONDITIONS_MAX];
@@ -374,23 +379,80 @@ append_txn(struct buffer *out, const struct synod_transaction *transaction,
 		condition_encode(out, &conditions[i]);
 	release_locks(transaction->conditions, transaction->condition_count, guard,
 	              transaction->condition_count + 1);
-	error = append_branch(out, transaction->then_operations, transaction->then_count, why);
+	error = append_branch(out, op, transaction->then_operations, transaction->then_count, why);
 	if (error != SYNOD_OK)
 		return error;
-	return append_branch(out, transaction->else_operations, transaction->else_count, why);
+	return append_branch(out, op, transaction->else_operations, transaction->else_count, why);
 }
 
-int
-request_txn(struct buffer *out, const struct synod_transaction *transaction,
-            const struct synod_guard *guard, const char **why)
+static int
+encode_txn(struct buffer *out, uint8_t op, const struct synod_transaction *transaction,
+           const struct synod_guard *guard, const char **why)
 {
 	size_t begin = out->size;
 	int error;
 
 	if (transaction == NULL)
 		return refuse(why, SYNOD_BAD_ARGUMENT, "the transaction is NULL");
-	error = append_txn(out, transaction, guard, why);
-	return error != SYNOD_OK ? error : check_encoded(out, begin, OP_TXN, why);
+	error = append_txn(out, op, transaction, guard, why);
+	return error != SYNOD_OK ? error : check_encoded(out, begin, op, why);
+}
+
+int
+request_txn(struct buffer *out, const struct synod_transaction *transaction,
+            const struct synod_guard *guard, const char **why)
+{
+	return encode_txn(out, OP_TXN, transaction, guard, why);
+}
+
+int
+request_read_txn(struct buffer *out, const struct synod_transaction *transaction, const char **why)
+{
+	return encode_txn(out, OP_READ_TXN, transaction, NULL, why);
+}
+
+/* ---- registration ---- */
+
+static int
+append_register(struct buffer *out, const struct register_request *request, struct slice checks,
+                const struct synod_write_options *options, const char **why)
+{
+	struct operation operation = {
+		.op = OP_REGISTER,
+		.flags = write_flags(options),
+		.data = request_data(request->data, request->size),
+		.sets_kind = request->sets_kind,
+		.checks = checks,
+		.replaces_checks = request->replaces_checks,
+	};
+	int error = check_operation(request->path, operation.data, why);
+
+	if (error == SYNOD_OK)
+		error = set_kind(&operation, options, why);
+	if (error != SYNOD_OK)
+		return error;
+	operation.path = slice_of(request->path);
+	if (request->origin != NULL)
+		operation.address = slice_of(request->origin);
+	return append_operation(out, &operation, options->conditions, options->condition_count,
+	                        &options->guard, why);
+}
+
+int
+request_register(struct buffer *out, const struct register_request *request,
+                 const struct synod_write_options *options, const char **why)
+{
+	struct buffer checks = BUFFER_EMPTY;
+	size_t begin = out->size;
+	int error;
+
+	if (request->check_count > CHECK_CHANGES_MAX)
+		return refuse(why, SYNOD_BAD_ARGUMENT, "more than 128 changes of checks");
+	check_changes_encode(&checks, request->checks, (uint32_t)request->check_count);
+	error = checks.failed ? refuse(why, SYNOD_NO_MEMORY, NULL)
+	                      : append_register(out, request, buffer_slice(&checks), options, why);
+	buffer_fini(&checks);
+	return error != SYNOD_OK ? error : check_encoded(out, begin, OP_REGISTER, why);
 }
 
 /* ---- locks, leases, sessions ---- */

@@ -2,6 +2,7 @@
 #ifndef CLIENT_SESSION_REQUEST_H
 #define CLIENT_SESSION_REQUEST_H
 
+#include "client/register_call.h"
 #include "client/synod.h"
 #include "shared/protocol/protocol.h"
 
@@ -14,6 +15,10 @@ int request_write(struct buffer *out, uint8_t op, const char *path, struct slice
                   const struct synod_write_options *options, const char **why);
 int request_txn(struct buffer *out, const struct synod_transaction *transaction,
                 const struct synod_guard *guard, const char **why);
+int request_read_txn(struct buffer *out, const struct synod_transaction *transaction,
+                     const char **why);
+int request_register(struct buffer *out, const struct register_request *request,
+                     const struct synod_write_options *options, const char **why);
 int request_contend(struct buffer *out, const char *path,
                     const struct synod_contend_options *options, const char **why);
 int request_withdraw(struct buffer *out, const char *path, uint64_t lease, uint64_t token,

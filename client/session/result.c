@@ -404,6 +404,26 @@ read_quotas(struct arena *arena, struct cursor *cursor, struct synod_result *res
 	fields_leave(&fields);
 }
 
+static void
+read_opaque(struct arena *arena, struct cursor *cursor, struct synod_node *node)
+{
+	struct fields fields = fields_enter(cursor, 1);
+
+	set_data(arena, field_binary(&fields), &node->data, &node->size);
+	fields_leave(&fields);
+}
+
+static void
+read_permissions(struct cursor *cursor, struct synod_result *result)
+{
+	struct fields fields = fields_enter(cursor, 2);
+	bool is_enforced = fields_next(&fields) && cursor_bool(cursor);
+	uint64_t granted = field_u64(&fields);
+
+	result->permissions = is_enforced ? granted : ACCESS_ALL;
+	fields_leave(&fields);
+}
+
 /* The result of one operation: everything but what comes in pages, and TXN. */
 static void
 read_simple(struct arena *arena, uint8_t op, struct cursor *cursor, struct synod_result *result)
@@ -426,6 +446,8 @@ read_simple(struct arena *arena, uint8_t op, struct cursor *cursor, struct synod
 	case RESULT_LEASE: read_numbers(cursor, &result->id, &result->ttl_ms); break;
 	case RESULT_COUNT: read_numbers(cursor, &result->deleted, NULL); break;
 	case RESULT_QUOTAS: read_quotas(arena, cursor, result); break;
+	case RESULT_OPAQUE: read_opaque(arena, cursor, &result->node); break;
+	case RESULT_RIGHTS: read_permissions(cursor, result); break;
 	case RESULT_MEMBER: read_numbers(cursor, &result->id, NULL); break;
 	default: cursor_skip(cursor, 1); break;
 	}
@@ -469,13 +491,14 @@ read_pairs(struct outcome *outcome, struct cursor *cursor, struct cursor operati
 		operation_next(&operations, &operation);
 		read_pair(&outcome->arena, &operation, cursor, &result->results[i]);
 		result->results[i].revision = result->revision;
+		result->results[i].stale_ms = result->stale_ms;
 		result->result_count = i + 1;
 	}
 	cursor_leave(cursor);
 }
 
 static void
-read_txn(struct outcome *outcome, struct slice body, struct cursor *cursor)
+read_txn(struct outcome *outcome, uint8_t op, struct slice body, struct cursor *cursor)
 {
 	struct synod_result *result = &outcome->result;
 	struct transaction transaction;
@@ -493,12 +516,17 @@ read_txn(struct outcome *outcome, struct slice body, struct cursor *cursor)
 			result->failed_index = (int)failed_index;
 	}
 	fields_next(&fields);
-	if (transaction_decode(body, &transaction, NULL) != SYNOD_OK)
+	if ((op == OP_TXN ? transaction_decode : read_transaction_decode)(body, &transaction,
+	                                                                  NULL) != SYNOD_OK)
 		cursor_fail(cursor);
 	else if (result->then_taken)
 		read_pairs(outcome, cursor, transaction.then_operations, transaction.then_count);
 	else
 		read_pairs(outcome, cursor, transaction.else_operations, transaction.else_count);
+	if (op == OP_READ_TXN && !cursor->failed &&
+	    result->result_count !=
+	            (result->then_taken ? transaction.then_count : transaction.else_count))
+		cursor_fail(cursor);
 	if (fields_next(&fields))
 		read_message(&outcome->arena, cursor, result);
 	fields_leave(&fields);
@@ -536,7 +564,7 @@ read_result(struct outcome *outcome, uint8_t op, struct slice body, struct curso
 
 	if (form == RESULT_BRANCH &&
 	    (result->error == SYNOD_OK || !(cursor_is_nil(cursor) || is_string(cursor))))
-		read_txn(outcome, body, cursor);
+		read_txn(outcome, op, body, cursor);
 	else if (result->error != SYNOD_OK)
 		read_message(&outcome->arena, cursor, result);
 	else if (form == RESULT_CHILDREN)
@@ -568,4 +596,9 @@ outcome_decode(struct outcome *outcome, uint8_t op, struct slice body,
 	else if (cursor_finish(&cursor) != SYNOD_OK)
 		outcome_fail(outcome, SYNOD_BAD_MESSAGE,
 		             "the member's response has the wrong format for this operation");
+	else if (result->error == SYNOD_UNSUPPORTED && result->message == NULL &&
+	         (op == OP_READ_TXN || op == OP_KV_READ ||
+	          (op_row(op)->traits & OP_OF_LEVEL_2) != 0))
+		result->message =
+			"the member is too old for this operation: upgrade it to synod 0.3.0";
 }

@@ -3,31 +3,39 @@
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
 
+static int
+run_read(struct namespace *namespace, uint8_t op, struct slice body, struct answer *answer)
+{
+	struct operation operation;
+	const char *why = NULL;
+	int error;
+
+	if (op_class(op) != OP_CLASS_READ)
+		return answer_error(answer, SYNOD_UNSUPPORTED, NULL);
+	if (op == OP_READ_TXN)
+		return read_transaction_run(namespace, body, answer);
+	error = operation_decode(op, body, &operation, &why);
+	if (error != SYNOD_OK)
+		return answer_error(answer, error, why);
+	namespace->listings.is_standalone_read = op == OP_LIST;
+	error = operation_run(namespace, &operation, answer);
+	namespace->listings.is_standalone_read = false;
+	return error;
+}
+
 int
 namespace_read(struct namespace *namespace, struct slice user, uint8_t op, struct slice body,
                int *error, uint64_t *revision, struct buffer *result)
 {
 	struct answer answer = {.result = result};
-	struct operation operation;
-	const char *why = NULL;
 	size_t start = result->size;
-	int code;
+	int fault;
 
 	namespace->user = user;
 	*revision = namespace->revision;
-	if (op_class(op) != OP_CLASS_READ)
-		code = SYNOD_UNSUPPORTED;
-	else
-		code = operation_decode(op, body, &operation, &why);
-	if (code != SYNOD_OK) {
-		answer_error(&answer, code, why);
-	} else {
-		namespace->listings.is_standalone_read = op == OP_LIST;
-		code = operation_run(namespace, &operation, &answer);
-		namespace->listings.is_standalone_read = false;
-		if (code != SYNOD_OK)
-			return code;
-	}
+	fault = run_read(namespace, op, body, &answer);
+	if (fault != SYNOD_OK)
+		return fault;
 	answer_finish(namespace, &answer, start);
 	*error = answer.error;
 	return SYNOD_OK;

@@ -36,14 +36,15 @@ enum op_right {
 };
 
 enum op_trait {
-	OP_ALONE = 1 << 0,      /* may be a request of its own */
-	OP_INSIDE = 1 << 1,     /* may stand in a transaction */
-	OP_HAS_DATA = 1 << 2,   /* brings data with it */
-	OP_TAKES_ROOT = 1 << 3, /* a write that may be about the root */
-	OP_WHEN_FULL = 1 << 4,  /* a write that is taken while the disk is nearly full */
-	OP_OWN_BODY = 1 << 5,   /* has a codec of its own: transaction_decode() and others */
-	OP_OF_LEVEL_1 = 1 << 6, /* a write that members of 0.1.0 do not know */
-	OP_OF_LEVEL_2 = 1 << 7, /* the same for 0.2.0 */
+	OP_ALONE = 1 << 0,       /* may be a request of its own */
+	OP_INSIDE = 1 << 1,      /* may stand in a transaction */
+	OP_HAS_DATA = 1 << 2,    /* brings data with it */
+	OP_TAKES_ROOT = 1 << 3,  /* a write that may be about the root */
+	OP_WHEN_FULL = 1 << 4,   /* a write that is taken while the disk is nearly full */
+	OP_OWN_BODY = 1 << 5,    /* has a codec of its own: transaction_decode() and others */
+	OP_OF_LEVEL_1 = 1 << 6,  /* a write that members of 0.1.0 do not know */
+	OP_OF_LEVEL_2 = 1 << 7,  /* the same for 0.2.0 */
+	OP_INSIDE_READ = 1 << 8, /* allowed in a READ_TXN, though not in a TXN */
 };
 
 enum op_flags {
@@ -89,7 +90,7 @@ struct argument {
 	const char *wrong; /* said of one that is out of these bounds */
 };
 
-#define OP_ARGUMENTS_MAX 5
+#define OP_ARGUMENTS_MAX 8
 
 struct op_row {
 	const char *name; /* "CREATE" */
@@ -97,7 +98,7 @@ struct op_row {
 	const char *text;
 	uint8_t class;                                   /* enum op_class */
 	uint8_t right;                                   /* enum op_right */
-	uint8_t traits;                                  /* enum op_trait */
+	uint16_t traits;                                 /* enum op_trait */
 	uint8_t result;                                  /* enum op_result */
 	uint32_t flags;                                  /* that it knows: enum op_flags */
 	struct argument arguments[OP_ARGUMENTS_MAX + 1]; /* up to the first without a name */

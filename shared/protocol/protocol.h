@@ -36,6 +36,9 @@
  *   condition  [kind, relation, path or nil (the operation's own), value]
  *   TXN        [conditions, then, else]; then, else: [[op, operation]...]; every condition
  *              of the transaction itself names its path
+ *   READ_TXN   the same, with reads only.  Its result has an entry for every operation of the
+ *              branch, each with its own error, and no failed index
+ *   REGISTER   see check_nodes.h.  The member that receives it sets ADDRESS and MEMBER
  *   WATCH      [watch, path, scope, flags, from]
  *
  *   stat       [created, modified, children_modified, version, children_version,
@@ -98,13 +101,14 @@
 #include "shared/protocol/op.h"
 #include "shared/protocol/pack.h"
 
-#define PROTOCOL_VERSION_MIN 1
-#define PROTOCOL_VERSION_MAX 1
+#define PROTOCOL_VERSION_MIN    1
+#define PROTOCOL_VERSION_MAX    1
 
-#define DATA_SIZE_MAX        (1u << 20) /* of one node, bytes */
-#define TXN_OPERATIONS_MAX   128        /* in each branch */
-#define CONDITIONS_MAX       64         /* of one operation or transaction */
-#define SEQUENCE_DIGITS_MAX  20         /* of the counter in a sequential node's name */
+#define DATA_SIZE_MAX           (1u << 20) /* of one node, bytes */
+#define TXN_OPERATIONS_MAX      128        /* in each branch */
+#define READ_TXN_OPERATIONS_MAX 1024
+#define CONDITIONS_MAX          64 /* of one operation or transaction */
+#define SEQUENCE_DIGITS_MAX     20 /* of the counter in a sequential node's name */
 /* A larger sequence_min counts as this one, which leaves room to count on.  Members of 0.1.0 skip
  * the field whatever it holds, and apply the same log: so nothing in it is an error. */
 #define SEQUENCE_MIN_MAX   UINT64_C(1000000000000000000)
@@ -192,6 +196,11 @@ struct operation {
 	uint64_t ttl_ms;        /* of a ttl node, or of a lease */
 	uint64_t brake_percent; /* of a service; 0: BRAKE_PERCENT */
 	uint64_t sequence_min;  /* stat.sequence is at least this afterwards */
+
+	/* Registration. */
+	struct slice checks;  /* packed changes of check nodes: check_changes_decode() */
+	bool replaces_checks; /* remove the check nodes that are not named */
+	bool sets_kind;       /* an existing record gets KIND even if that is persistent */
 
 	/* Locks. */
 	uint64_t holders;  /* how many may hold it at a time; 0: 1 */
@@ -536,6 +545,9 @@ int request_body_decode(uint8_t op, struct slice body, struct operation *operati
 
 /* As operation_decode() for a TXN: every operation of both branches is checked. */
 int transaction_decode(struct slice body, struct transaction *transaction, const char **why);
+
+/* The same for a READ_TXN. */
+int read_transaction_decode(struct slice body, struct transaction *transaction, const char **why);
 
 /* The next of operation->conditions; only after a successful decode.  Cannot fail. */
 void condition_next(struct cursor *conditions, struct condition *condition);

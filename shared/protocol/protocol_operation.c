@@ -5,6 +5,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/arguments.h"
+#include "shared/protocol/check_nodes.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/protocol.h"
 
@@ -224,8 +225,38 @@ check_life(struct verdict *verdict, const struct operation *operation)
 	if (operation->kind == NODE_TTL && operation->ttl_ms == 0)
 		refuse(verdict, SYNOD_BAD_ARGUMENT,
 		       "a node of kind ttl needs a ttl: 1 second to 10 years");
-	if (operation->kind != NODE_SERVICE && operation->brake_percent != 0)
+	if (operation->kind != NODE_SERVICE && operation->brake_percent != 0 &&
+	    operation->op != OP_REGISTER)
 		refuse(verdict, SYNOD_BAD_ARGUMENT, "only a service node can have a brake");
+}
+
+static bool
+is_origin_part(struct slice text, const char *separators)
+{
+	for (size_t i = 0; i < text.size; i++)
+		if (strchr(separators, text.bytes[i]) != NULL)
+			return false;
+	return text.size <= CHECK_ORIGIN_PART_MAX;
+}
+
+static void
+check_register(struct verdict *verdict, const struct operation *operation)
+{
+	struct check_node_change changes[CHECK_CHANGES_MAX];
+	const char *why = NULL;
+	uint32_t count;
+	int error = check_changes_decode(operation->checks, changes, &count, &why);
+
+	if (verdict->error == SYNOD_OK && !check_is_record_path(operation->path))
+		refuse(verdict, SYNOD_BAD_PATH,
+		       "the path of an instance must be /services/SERVICE/ID");
+	if (operation->kind > NODE_LEASED)
+		refuse(verdict, SYNOD_BAD_ARGUMENT,
+		       "an instance must be persistent, ephemeral or leased");
+	if (!is_origin_part(operation->address, " \n") || !is_origin_part(operation->member, "\n"))
+		refuse(verdict, SYNOD_BAD_ARGUMENT, "the origin is not a valid address");
+	if (error != SYNOD_OK)
+		refuse(verdict, error, why);
 }
 
 static void
@@ -292,6 +323,8 @@ check_operation(struct verdict *verdict, const struct operation *operation)
 	check_flags(verdict, operation, row);
 	check_target(verdict, operation, row);
 	check_data(verdict, operation, row);
+	if (operation->op == OP_REGISTER)
+		check_register(verdict, operation);
 	if (row->arguments[0].kind == ARGUMENT_KIND)
 		check_life(verdict, operation);
 	if ((operation->flags & OP_SHARED) != 0 && operation->holders > 1)
@@ -353,16 +386,36 @@ check_inside(struct verdict *verdict, uint8_t op)
 		       "this operation is not allowed inside a transaction");
 }
 
+static void
+check_inside_read(struct verdict *verdict, uint8_t op)
+{
+	const struct op_row *row = op_row(op);
+
+	if (row->class == OP_CLASS_WRITE)
+		refuse(verdict, SYNOD_BAD_ARGUMENT,
+		       "a read-only transaction cannot contain a write");
+	if ((row->traits & OP_INSIDE_READ) == 0)
+		check_inside(verdict, op);
+}
+
+/* What the branches of a kind of transaction may contain. */
+struct branch_rules {
+	uint32_t count_max;
+	const char *too_many;
+	void (*check)(struct verdict *verdict, uint8_t op);
+};
+
 /* As conditions_read(), checking each operation on the way. */
 static uint32_t
-branch_read(struct verdict *verdict, struct cursor *cursor, struct cursor *first)
+branch_read(struct verdict *verdict, const struct branch_rules *rules, struct cursor *cursor,
+            struct cursor *first)
 {
 	struct operation operation;
 	uint32_t count = cursor_array(cursor);
 
 	*first = *cursor;
-	if (count > TXN_OPERATIONS_MAX) {
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "more than 128 operations in a branch");
+	if (count > rules->count_max) {
+		refuse(verdict, SYNOD_BAD_ARGUMENT, rules->too_many);
 		cursor_skip(cursor, count);
 		cursor_leave(cursor);
 		return 0;
@@ -371,15 +424,16 @@ branch_read(struct verdict *verdict, struct cursor *cursor, struct cursor *first
 		pair_read(cursor, &operation);
 		if (cursor->failed)
 			break;
-		check_inside(verdict, operation.op);
+		rules->check(verdict, operation.op);
 		check_operation(verdict, &operation);
 	}
 	cursor_leave(cursor);
 	return count;
 }
 
-int
-transaction_decode(struct slice body, struct transaction *transaction, const char **why)
+static int
+decode_transaction(const struct branch_rules *rules, struct slice body,
+                   struct transaction *transaction, const char **why)
 {
 	struct verdict verdict = {0};
 	struct cursor cursor;
@@ -392,13 +446,32 @@ transaction_decode(struct slice body, struct transaction *transaction, const cha
 		transaction->condition_count = conditions_read(&cursor, &transaction->conditions);
 	if (fields_next(&fields))
 		transaction->then_count =
-			branch_read(&verdict, &cursor, &transaction->then_operations);
+			branch_read(&verdict, rules, &cursor, &transaction->then_operations);
 	if (fields_next(&fields))
 		transaction->else_count =
-			branch_read(&verdict, &cursor, &transaction->else_operations);
+			branch_read(&verdict, rules, &cursor, &transaction->else_operations);
 	fields_leave(&fields);
 	if (!cursor.failed)
 		check_conditions(&verdict, transaction->conditions, transaction->condition_count,
 		                 false);
 	return conclude(&verdict, &cursor, why);
+}
+
+int
+transaction_decode(struct slice body, struct transaction *transaction, const char **why)
+{
+	static const struct branch_rules rules = {
+		TXN_OPERATIONS_MAX, "more than 128 operations in a branch", check_inside};
+
+	return decode_transaction(&rules, body, transaction, why);
+}
+
+int
+read_transaction_decode(struct slice body, struct transaction *transaction, const char **why)
+{
+	static const struct branch_rules rules = {READ_TXN_OPERATIONS_MAX,
+	                                          "more than 1024 operations in a branch",
+	                                          check_inside_read};
+
+	return decode_transaction(&rules, body, transaction, why);
 }

@@ -194,9 +194,12 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 static void
 take_read(struct member *member, struct pending *pending, const struct request *request)
 {
+	struct transaction transaction;
 	struct operation operation;
 	const char *why = NULL;
-	int error = operation_decode(request->op, request->body, &operation, &why);
+	int error = request->op == OP_READ_TXN
+	                    ? read_transaction_decode(request->body, &transaction, &why)
+	                    : operation_decode(request->op, request->body, &operation, &why);
 
 	if (error) {
 		pending_fail(member, pending, error, why);

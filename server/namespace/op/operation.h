@@ -34,6 +34,7 @@ typedef int operation_function(struct namespace *namespace, const struct operati
 int operation_run(struct namespace *namespace, const struct operation *operation,
                   struct answer *answer);
 int transaction_run(struct namespace *namespace, struct slice body, struct answer *answer);
+int read_transaction_run(struct namespace *namespace, struct slice body, struct answer *answer);
 
 /*
  * Evaluate CONDITIONS.  *VERDICT is SYNOD_OK if all hold, FENCED if a fencing token is stale,

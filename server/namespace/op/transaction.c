@@ -1,4 +1,5 @@
-/* TXN: if conditions then operations else operations, all or nothing, in one revision. */
+/* TXN: if conditions then operations else operations, all or nothing, in one revision.  READ_TXN:
+ * the same with reads, each of which may fail by itself. */
 #include "server/namespace/access/denial.h"
 #include "server/namespace/access/quotas.h"
 #include "server/namespace/op/operation.h"
@@ -120,5 +121,57 @@ transaction_run(struct namespace *namespace, struct slice body, struct answer *a
 	error = each.error != SYNOD_OK ? undo_rollback(namespace) : undo_forget(namespace);
 	answer_branch(namespace, answer->result, &branch, &each, done);
 	answer->error = each.error;
+	return error;
+}
+
+/* ---- read-only transactions ---- */
+
+/* Append [error, result] of the next operation to OUT. */
+static int
+read_one(struct namespace *namespace, struct branch *branch, struct buffer *out)
+{
+	struct answer each = {.result = &namespace->results};
+	struct operation operation;
+	int error;
+
+	buffer_clear(each.result);
+	operation_next(&branch->operations, &operation);
+	error = operation_run(namespace, &operation, &each);
+	if (error != SYNOD_OK)
+		return error;
+	answer_finish(namespace, &each, 0);
+	pack_array(out, 2);
+	pack_u64(out, (uint64_t)each.error);
+	pack_raw(out, buffer_slice(each.result));
+	return SYNOD_OK;
+}
+
+int
+read_transaction_run(struct namespace *namespace, struct slice body, struct answer *answer)
+{
+	struct buffer *out = answer->result;
+	size_t start = out->size;
+	struct transaction transaction;
+	struct branch branch = {0};
+	const char *why = NULL;
+	int error = read_transaction_decode(body, &transaction, &why);
+
+	if (error != SYNOD_OK)
+		return answer_error(answer, error, why);
+	error = choose(namespace, &transaction, &branch, answer);
+	if (error != SYNOD_OK || answer->error != SYNOD_OK)
+		return error;
+	pack_array(out, 3);
+	pack_bool(out, branch.is_then);
+	pack_nil(out);
+	pack_array(out, branch.count);
+	for (uint32_t i = 0; i < branch.count && error == SYNOD_OK; i++) {
+		error = read_one(namespace, &branch, out);
+		if (error == SYNOD_OK && out->size - start > RESPONSE_SIZE_MAX) {
+			out->size = start;
+			return answer_error(answer, SYNOD_TOO_LARGE,
+			                    "the results of the transaction are larger than 2 MiB");
+		}
+	}
 	return error;
 }
