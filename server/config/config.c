@@ -384,6 +384,18 @@ check_tls(struct config *config, char *why)
 	return SYNOD_BAD_CONFIG;
 }
 
+static int
+check_datacenter(const struct config *config, char *why)
+{
+	const char *name = config->datacenter;
+
+	if (name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-_")] == '\0')
+		return SYNOD_OK;
+	snprintf(why, CONFIG_WHY_SIZE,
+	         "datacenter: \"%s\": must consist of lower-case letters, digits, - and _", name);
+	return SYNOD_BAD_CONFIG;
+}
+
 int
 config_finish(struct config *config, char *why)
 {
@@ -399,6 +411,8 @@ config_finish(struct config *config, char *why)
 		error = check_owner(config, why);
 	if (error == SYNOD_OK)
 		error = check_tls(config, why);
+	if (error == SYNOD_OK)
+		error = check_datacenter(config, why);
 	if (error == SYNOD_OK)
 		error = finish_data(config, why);
 	if (config->is_foreground)

@@ -11,6 +11,7 @@
 
 #include <stdio.h>
 
+#include "server/base/ip_network.h"
 #include "server/base/log.h"
 #include "server/paxos/paxos.h"
 #include "server/storage/identity.h"
@@ -53,18 +54,19 @@ struct config {
 	 * address in the configuration in force (which peers is only the first of), log_file for
 	 * standard error, http for HTTP on loopback if clients is there too ("off": nowhere).
 	 */
-#define FIELD_NAME(key)    char key[MEMBER_NAME_MAX + 1];
-#define FIELD_PATH(key)    char key[CONFIG_PATH_MAX + 1];
-#define FIELD_FILE(key)    char key[CONFIG_PATH_MAX + 1];
-#define FIELD_SWITCH(key)  bool key;
-#define FIELD_TLS(key)     enum config_tls key;
-#define FIELD_PEERS(key)   char key[CONFIG_PEERS_MAX + 1];
-#define FIELD_ADDRESS(key) char key[MEMBER_ADDRESS_MAX + 1];
-#define FIELD_DOOR(key)    char key[MEMBER_ADDRESS_MAX + 1];
-#define FIELD_LEVEL(key)   enum log_level key;
-#define FIELD_COUNT(key)   uint64_t key;
-#define FIELD_SIZE(key)    uint64_t key;
-#define SETTING(key, kind) FIELD_##kind(key)
+#define FIELD_NAME(key)     char key[MEMBER_NAME_MAX + 1];
+#define FIELD_PATH(key)     char key[CONFIG_PATH_MAX + 1];
+#define FIELD_FILE(key)     char key[CONFIG_PATH_MAX + 1];
+#define FIELD_SWITCH(key)   bool key;
+#define FIELD_TLS(key)      enum config_tls key;
+#define FIELD_PEERS(key)    char key[CONFIG_PEERS_MAX + 1];
+#define FIELD_ADDRESS(key)  char key[MEMBER_ADDRESS_MAX + 1];
+#define FIELD_DOOR(key)     char key[MEMBER_ADDRESS_MAX + 1];
+#define FIELD_LEVEL(key)    enum log_level key;
+#define FIELD_COUNT(key)    uint64_t key;
+#define FIELD_SIZE(key)     uint64_t key;
+#define FIELD_NETWORKS(key) struct ip_networks key;
+#define SETTING(key, kind)  FIELD_##kind(key)
 #include "server/config/settings.def"
 #undef SETTING
 

@@ -133,6 +133,17 @@ set_peers(struct config *config, const char *value, const char *where, char *why
 	return SYNOD_OK;
 }
 
+static int
+set_networks(struct ip_networks *field, const char *value, const char *where, char *why)
+{
+	const char *wrong = ip_networks_parse(value, field);
+
+	if (wrong == NULL)
+		return SYNOD_OK;
+	snprintf(why, CONFIG_WHY_SIZE, "%s: \"%.100s\": %s", where, value, wrong);
+	return SYNOD_BAD_CONFIG;
+}
+
 int
 setting_set(struct config *config, const struct setting *setting, const char *value,
             const char *where, char *why)
@@ -152,6 +163,7 @@ setting_set(struct config *config, const struct setting *setting, const char *va
 	case KIND_DOOR:
 		return set_text(field, MEMBER_ADDRESS_MAX + 1, value, value_door, where, why);
 	case KIND_PEERS: return set_peers(config, value, where, why);
+	case KIND_NETWORKS: return set_networks(field, value, where, why);
 	case KIND_LEVEL:
 		if (log_level_from_name(value, field) == SYNOD_OK)
 			return SYNOD_OK;
