@@ -70,7 +70,9 @@ REQUESTS = {
     "consul_status_leader": [""],
     "consul_status_peers": [""],
     "consul_raft_configuration": [""],
-    "consul_agent_self": [""],
+    "consul_agent_self": ["", "?pretty"],
+    "consul_agent_version": [""], "consul_autopilot_health": [""], "consul_coordinate_nodes": [""],
+    "consul_token_self": [""],
     "consul_agent_members": [""],
     "consul_agent_services": [""], "consul_agent_checks": [""], "consul_catalog_datacenters": [""],
     "consul_service_register": [("", service("w{n}")), ("", service("w{n}", "9s")), ("", {"Name": "other{n}"})],
@@ -125,7 +127,7 @@ def read_routes():
     for name in ("rest/routes.def", "consul/consul.def"):
         with open("server/gateway/" + name) as file:
             text = file.read()
-        rows = re.findall(r'^(?:ROUTE|CONSUL)\((\w+), "([^"]+)", \w+, (\w+),', text, re.M)
+        rows = re.findall(r'^(?:ROUTE|CONSUL)\((\w+), "([^"]+)",\s+\w+,\s+(\w+),', text, re.M)
         assert len(rows) == len(re.findall(r"^(?:ROUTE|CONSUL)\(", text, re.M)), "cannot parse a row of " + name
         routes += [(methods.get(method, method.replace("METHOD_", "")), path, function)
                    for method, path, function in rows]

@@ -24,7 +24,7 @@ def assert_names(text, *words):
 def assert_denied(client, request, *words):
     status, _, body = client.request(*request)
     assert status == 403, (request, status, body)
-    assert_names(json.loads(body)["message"], *words)
+    assert_names(body.decode(), *words)
 
 
 def start(client, method, target, watches):

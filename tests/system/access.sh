@@ -109,7 +109,7 @@ prints "for her laptop" "${as_ann[@]}" user tokens
 [ "$(status "/v1/kv/app/config?raw" -H "X-Consul-Token: $token")" = 200 ]
 [ "$(status "/v1/kv/app/config?raw&token=$token")" = 200 ]
 [ "$(status /v1/kv/app/config -X PUT -d red -H "X-Consul-Token: $token")" = 403 ]
-[ "$(status /v1/kv/app/config -H 'X-Consul-Token: unknown')" = 401 ]
+[ "$(status /v1/kv/app/config -H 'X-Consul-Token: unknown')" = 403 ]
 [ "$(status /v1/status)" = 401 ]
 [ "$(status /readyz)" = 200 ]
 

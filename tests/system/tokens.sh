@@ -75,7 +75,7 @@ else:
         sys.exit("nobody was refused")
     except AssertionError as refused:
         status, text = refused.args[0]
-        assert status == 503 and json.loads(text)["error"] == "BUSY" and "too many distinct users and tokens" in text, text
+        assert status == 503 and "too many distinct users and tokens" in text, text
     assert 16 <= len(waiting) < 100, len(waiting)
     token = tokens[0][1]  # who is there is served
     status, text, _ = answer(ask(token, "/v1/kv/web/config", "PUT", b"yellow"))

@@ -28,7 +28,8 @@
 extern const struct http_api consul_api;
 
 struct consul_server_state {
-	atomic_size_t reserved_bytes; /* see consul_reserve_memory() */
+	atomic_size_t reserved_bytes;        /* see consul_reserve_memory() */
+	atomic_uint_fast64_t leader_seen_ms; /* when a response last found a leader */
 };
 
 /* ---- requests and responses (message.c) ---- */

@@ -20,8 +20,9 @@ consul_path_suffix(const struct exchange *exchange)
 const char *
 consul_datacenter(const struct exchange *exchange)
 {
-	(void)exchange;
-	return DATACENTER;
+	const char *name = exchange->user->client.options.datacenter;
+
+	return name != NULL ? name : DATACENTER;
 }
 
 cJSON *
@@ -71,16 +72,42 @@ consul_release_memory(struct user_context *user, size_t reserved)
 	atomic_fetch_sub(&state->reserved_bytes, reserved);
 }
 
+static bool
+knows_leader(const struct exchange *exchange)
+{
+	const struct member_client *client = &exchange->user->client;
+	const struct readiness *readiness = client->options.readiness;
+
+	if (!exchange_has(exchange, "stale"))
+		return true; /* the read was linearizable */
+	return (readiness == NULL || atomic_load(&readiness->state) == READINESS_OK) &&
+	       (client->synod == NULL || synod_problem(client->synod, NULL, 0) == SYNOD_OK);
+}
+
+/* Clients compare X-Consul-LastContact with their own limit, so it is an upper bound. */
+static void
+set_leader_contact(struct exchange *exchange)
+{
+	struct consul_server_state *state = http_server_state(exchange->user, &consul_api);
+	uint64_t now_ms = user_context_now_ms(exchange->user), seen_ms = now_ms;
+	bool has_leader = knows_leader(exchange);
+
+	if (has_leader)
+		atomic_store(&state->leader_seen_ms, now_ms);
+	else
+		seen_ms = atomic_load(&state->leader_seen_ms);
+	exchange_field(exchange, "X-Consul-KnownLeader", has_leader ? "true" : "false");
+	exchange_field_number(exchange, "X-Consul-LastContact",
+	                      now_ms > seen_ms ? now_ms - seen_ms : 0);
+}
+
 void
 consul_set_index(struct exchange *exchange, uint64_t revision)
 {
 	uint64_t index = exchange->index != 0 ? exchange->index : revision;
 
 	exchange_field_number(exchange, "X-Consul-Index", index > 0 ? index : 1);
-	exchange_field(exchange, "X-Consul-KnownLeader",
-	               synod_problem(exchange->user->client.synod, NULL, 0) == SYNOD_OK ? "true"
-	                                                                                : "false");
-	exchange_field(exchange, "X-Consul-LastContact", "0");
+	set_leader_contact(exchange);
 }
 
 void
@@ -118,7 +145,7 @@ consul_respond_not_found(struct exchange *exchange, uint64_t revision)
 void
 consul_respond_error(struct exchange *exchange, unsigned status, const char *format, ...)
 {
-	char text[600];
+	char text[FAILURE_SIZE + 300];
 	va_list arguments;
 
 	va_start(arguments, format);

@@ -26,6 +26,8 @@ static const struct unsupported {
 	{"peer", NULL, {""}, "cluster peering"},
 	{"sameness-group", NULL, {""}, "sameness groups"},
 	{"segment", NULL, {"", "_all"}, "network segments"},
+	{"index", NULL, {"", "0"}, "blocking queries on this endpoint"},
+	{"filter", NULL, {""}, "filters on this endpoint"},
 	{"ingress", NULL, {"false", "0"}, "ingress gateways"},
 };
 
@@ -88,7 +90,8 @@ check_support(struct exchange *exchange, const char *declared)
 	return true;
 }
 
-/* Keep only the parameters that are (or, if ARE_KEPT is false, are not) among NAMES. */
+/* Keep only the parameters that are (or, if ARE_KEPT is false, are not) among NAMES.  `pretty`
+ * always stays, because blocking queries with equal parameters share a response. */
 static void
 select_parameters(struct exchange *exchange, const char *names, bool are_kept)
 {
@@ -97,7 +100,8 @@ select_parameters(struct exchange *exchange, const char *names, bool are_kept)
 	for (unsigned i = 0; i < exchange->parameter_count; i++) {
 		const char *name = exchange->parameters[i].name;
 
-		if ((strpbrk(name, " !") == NULL && is_listed(names, name)) == are_kept)
+		if (strcmp(name, "pretty") == 0 ||
+		    (strpbrk(name, " !") == NULL && is_listed(names, name)) == are_kept)
 			exchange->parameters[count++] = exchange->parameters[i];
 	}
 	exchange->parameter_count = count;
@@ -145,6 +149,7 @@ query_options_check(struct exchange *exchange, const char *declared)
 {
 	if (!check_headers(exchange) || !check_support(exchange, declared))
 		return false;
+	exchange->indents_json = exchange_has(exchange, "pretty");
 	select_parameters(exchange, declared, true);
 	return check_consistency(exchange) && check_datacenter(exchange);
 }

@@ -1,5 +1,6 @@
 /* Registers Consul's API with the HTTP server. */
 #include "server/gateway/consul/blocking_query.h"
+#include "server/gateway/consul/errors.h"
 #include "server/gateway/consul/query_options.h"
 
 static const struct http_route routes[] = {
@@ -34,6 +35,9 @@ dispatch(struct exchange *exchange, unsigned row)
 const struct http_api consul_api = {
 	.counters = HTTP_ROUTES("consul", routes, tallies),
 	.dispatch = dispatch,
+	.redirect = consul_redirect,
+	.send_error = consul_send_error,
+	.allows_repeated_parameters = true,
 	.token_header = "x-consul-token",
 	.token_parameter = "token",
 	.server_state_size = sizeof(struct consul_server_state),

@@ -1,15 +1,26 @@
-/* Ensemble status: /v1/status, /v1/operator/raft, /v1/agent/self and /v1/agent/members. */
+/* Ensemble status: /v1/status, /v1/operator and /v1/agent/members. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/consul/consul.h"
+#include "server/gateway/consul/self.h"
 #include "server/gateway/http/worker_pool.h"
 #include "shared/base/error.h"
-#include "shared/net/address.h"
 
-/* The Consul version that is reported.  Clients use it to detect features. */
-#define CONSUL_VERSION "1.7.3"
+/* The default of max_trailing_logs in Consul's autopilot. */
+#define HEALTHY_LAG_MAX 250
+
+static bool
+is_leader(const struct synod_member *member)
+{
+	return strcmp(member->role, "leader") == 0;
+}
+
+/* Release 0.1.0 has only voters, and reports no state. */
+static bool
+is_voter(const struct synod_member *member)
+{
+	return member->standing == SYNOD_VOTER || member->standing == 0;
+}
 
 /* ---- blocking jobs, run on a worker thread ---- */
 
@@ -22,7 +33,7 @@ write_leader(const struct exchange *exchange, struct json_writer *writer)
 	int error = synod_members(synod, 0, &members);
 
 	for (size_t i = 0; error == SYNOD_OK && i < members->member_count; i++)
-		if (strcmp(members->members[i].role, "leader") == 0)
+		if (is_leader(&members->members[i]))
 			leader = members->members[i].peer_address;
 	if (error == SYNOD_OK)
 		json_string(writer, NULL, leader);
@@ -39,38 +50,11 @@ write_peers(const struct exchange *exchange, struct json_writer *writer)
 
 	json_open(writer, NULL, '[');
 	for (size_t i = 0; error == SYNOD_OK && i < members->member_count; i++)
-		if (members->members[i].standing == SYNOD_VOTER ||
-		    members->members[i].standing == 0)
+		if (is_voter(&members->members[i]))
 			json_string(writer, NULL, members->members[i].peer_address);
 	json_close(writer, ']');
 	synod_members_free(members);
 	return error;
-}
-
-static void
-write_member(struct json_writer *writer, const char *name, const char *peer_address, bool is_alive)
-{
-	struct address address = {0};
-
-	address_parse(peer_address, &address);
-	json_open(writer, NULL, '{');
-	json_string(writer, "Name", name);
-	json_string(writer, "Addr", address.host);
-	json_number(writer, "Port", strtoull(address.port, NULL, 10));
-	json_open(writer, "Tags", '{');
-	json_string(writer, "role", "consul");
-	json_string(writer, "dc", DATACENTER);
-	json_string(writer, "build", CONSUL_VERSION ":");
-	json_string(writer, "segment", "");
-	json_close(writer, '}');
-	json_number(writer, "Status", is_alive ? 1 : 4);
-	json_number(writer, "ProtocolMin", 1);
-	json_number(writer, "ProtocolMax", 5);
-	json_number(writer, "ProtocolCur", 2);
-	json_number(writer, "DelegateMin", 2);
-	json_number(writer, "DelegateMax", 5);
-	json_number(writer, "DelegateCur", 4);
-	json_close(writer, '}');
 }
 
 static int
@@ -82,11 +66,23 @@ write_members(const struct exchange *exchange, struct json_writer *writer)
 
 	json_open(writer, NULL, '[');
 	for (size_t i = 0; error == SYNOD_OK && i < members->member_count; i++)
-		write_member(writer, members->members[i].name, members->members[i].peer_address,
-		             members->members[i].reachable);
+		consul_write_member(exchange, writer, NULL, &members->members[i]);
 	json_close(writer, ']');
 	synod_members_free(members);
 	return error;
+}
+
+static void
+write_server(struct json_writer *writer, const char *name_field, const struct synod_member *member)
+{
+	char id[24];
+
+	snprintf(id, sizeof id, "%u", (unsigned)member->id);
+	json_string(writer, "ID", id);
+	json_string(writer, name_field, member->name);
+	json_string(writer, "Address", member->peer_address);
+	json_bool(writer, "Leader", is_leader(member));
+	json_bool(writer, "Voter", is_voter(member));
 }
 
 static int
@@ -100,23 +96,70 @@ write_raft_configuration(const struct exchange *exchange, struct json_writer *wr
 	json_open(writer, "Servers", '[');
 	for (size_t i = 0; error == SYNOD_OK && i < members->member_count; i++) {
 		const struct synod_member *member = &members->members[i];
-		char id[24];
 
-		snprintf(id, sizeof id, "%u", (unsigned)member->id);
 		json_open(writer, NULL, '{');
-		json_string(writer, "ID", id);
-		json_string(writer, "Node", member->name);
-		json_string(writer, "Address", member->peer_address);
-		json_bool(writer, "Leader", strcmp(member->role, "leader") == 0);
+		write_server(writer, "Node", member);
 		json_string(writer, "ProtocolVersion", "3");
-		json_bool(writer, "Voter",
-		          member->standing == SYNOD_VOTER || member->standing == 0);
 		json_close(writer, '}');
 	}
 	json_close(writer, ']');
 	json_number(writer, "Index", 0);
 	json_close(writer, '}');
 	synod_members_free(members);
+	return error;
+}
+
+static bool
+is_healthy(const struct synod_member *member)
+{
+	return member->reachable && member->lag <= HEALTHY_LAG_MAX;
+}
+
+/* Return SYNOD_NO_QUORUM if there is no leader, which alone knows how far the others lag. */
+static int
+write_health(const struct synod_members *members, struct json_writer *writer, bool *are_healthy)
+{
+	size_t voters = 0, healthy_voters = 0, quorum;
+	bool has_leader = false;
+
+	*are_healthy = true;
+	json_open(writer, NULL, '{');
+	json_open(writer, "Servers", '[');
+	for (size_t i = 0; i < members->member_count; i++) {
+		const struct synod_member *member = &members->members[i];
+
+		has_leader |= is_leader(member);
+		*are_healthy &= is_healthy(member);
+		voters += is_voter(member);
+		healthy_voters += is_voter(member) && is_healthy(member);
+		json_open(writer, NULL, '{');
+		write_server(writer, "Name", member);
+		json_string(writer, "SerfStatus", member->reachable ? "alive" : "failed");
+		json_string(writer, "Version", CONSUL_VERSION);
+		json_number(writer, "LastIndex", member->matched);
+		json_bool(writer, "Healthy", is_healthy(member));
+		json_close(writer, '}');
+	}
+	json_close(writer, ']');
+	quorum = voters / 2 + 1;
+	json_bool(writer, "Healthy", *are_healthy);
+	json_number(writer, "FailureTolerance",
+	            healthy_voters > quorum ? healthy_voters - quorum : 0);
+	json_close(writer, '}');
+	return has_leader ? SYNOD_OK : SYNOD_NO_QUORUM;
+}
+
+/* Consul reports an unhealthy cluster with the same body and the status 429. */
+static int
+respond_with_health(struct exchange *exchange, const struct synod_members *members)
+{
+	struct json_writer writer = {0};
+	bool are_healthy;
+	int error = write_health(members, &writer, &are_healthy);
+
+	if (error == SYNOD_OK)
+		exchange_answer_json(exchange, are_healthy ? 200 : 429, &writer);
+	json_fini(&writer);
 	return error;
 }
 
@@ -147,29 +190,18 @@ consul_agent_members(struct exchange *exchange)
 }
 
 void
-consul_agent_self(struct exchange *exchange)
+consul_autopilot_health(struct exchange *exchange)
 {
-	const struct gateway_options *options = &exchange->user->client.options;
-	struct json_writer writer = {0};
+	struct synod *synod = worker_blocking_synod(exchange, consul_autopilot_health);
+	struct synod_members *members = NULL;
+	int error;
 
-	json_open(&writer, NULL, '{');
-	json_open(&writer, "Config", '{');
-	json_string(&writer, "Datacenter", DATACENTER);
-	json_string(&writer, "NodeName", options->name);
-	json_string(&writer, "NodeID", "");
-	json_string(&writer, "Revision", "synod " SYNOD_VERSION);
-	json_bool(&writer, "Server", true);
-	json_string(&writer, "Version", CONSUL_VERSION);
-	json_close(&writer, '}');
-	json_open(&writer, "Member", '{');
-	json_string(&writer, "Name", options->name);
-	json_string(&writer, "Addr", options->member);
-	json_number(&writer, "Status", 1);
-	json_close(&writer, '}');
-	json_open(&writer, "Stats", '{');
-	json_close(&writer, '}');
-	json_open(&writer, "Meta", '{');
-	json_close(&writer, '}');
-	json_close(&writer, '}');
-	exchange_answer_json(exchange, 200, &writer);
+	if (synod == NULL)
+		return;
+	error = synod_members(synod, 0, &members);
+	if (error == SYNOD_OK)
+		error = respond_with_health(exchange, members);
+	if (error != SYNOD_OK)
+		exchange_fail(exchange, error, NULL);
+	synod_members_free(members);
 }

@@ -28,6 +28,14 @@ struct http_api {
 	/* Called in place of the handler of the route with index ROW. */
 	void (*dispatch)(struct exchange *exchange, unsigned row);
 
+	/* Called for a path that no other API has.  Return true if it has sent a redirect. */
+	bool (*redirect)(struct exchange *exchange);
+	/* Send an error in the API's own format.  ERROR is SYNOD_OK for a request that is invalid
+	 * at the HTTP level.  STATUS is the one that the default format has. */
+	void (*send_error)(struct exchange *exchange, unsigned status, int error, const char *why,
+	                   const char *hint);
+	bool allows_repeated_parameters; /* the first value counts */
+
 	/* Is PATH a health probe?  Probes need no credentials, and run in the server's own
 	 * context. */
 	bool (*is_probe)(const char *path);

@@ -3,6 +3,7 @@
 
 #include <sodium.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "server/gateway/http/api.h"
@@ -10,6 +11,7 @@
 #include "server/gateway/http/context_table.h"
 #include "server/gateway/http/router.h"
 #include "server/gateway/http/server.h"
+#include "shared/base/check.h"
 #include "shared/protocol/access.h"
 #include "shared/tls/transport_tls.h"
 
@@ -84,14 +86,29 @@ is_bearer_optional(const struct exchange *exchange)
 	return false;
 }
 
+static struct slice
+find_token(const struct exchange *exchange)
+{
+	struct slice header = head_field(&exchange->head, "authorization");
+
+	return header.size > 0 ? after_scheme(header, "bearer") : find_api_token(exchange);
+}
+
+bool
+authentication_has_token(const struct exchange *exchange)
+{
+	const atomic_bool *is_enabled = exchange->user->server->gateway.has_access_control;
+
+	return is_enabled != NULL && atomic_load(is_enabled) && find_token(exchange).size > 0;
+}
+
 /* Fill IDENTITY with strings in TEXT.  Return false if the credentials are malformed. */
 static bool
 read_secret(const struct exchange *exchange, struct client_identity *identity,
             char text[CREDENTIALS_SIZE])
 {
 	struct slice header = head_field(&exchange->head, "authorization");
-	struct slice token =
-		header.size > 0 ? after_scheme(header, "bearer") : find_api_token(exchange);
+	struct slice token = find_token(exchange);
 
 	if (header.size >= CREDENTIALS_SIZE || token.size >= CREDENTIALS_SIZE)
 		return false;
@@ -144,6 +161,48 @@ authenticate(struct exchange *exchange)
 	user->used_ms = server->loop.now_ms;
 	exchange->user = user;
 	return true;
+}
+
+struct verification {
+	struct exchange *exchange;
+	exchange_handler *next;
+};
+
+/* A denial shows that the login has succeeded. */
+static void
+on_verified(void *context, const struct synod_result *result)
+{
+	struct verification verification = *(struct verification *)context;
+
+	free(context);
+	if (result->error != SYNOD_OK && result->error != SYNOD_DENIED) {
+		exchange_fail(verification.exchange, result->error, result->message);
+	} else if (verification.exchange->connection == NULL) {
+		exchange_free(verification.exchange);
+	} else {
+		synod_trace_use(verification.exchange->trace.text);
+		verification.next(verification.exchange);
+		synod_trace_use(NULL);
+	}
+}
+
+void
+authentication_verify(struct exchange *exchange, exchange_handler *next)
+{
+	struct verification *verification = check_malloc(sizeof *verification);
+	const struct synod_read_options options = {
+		.call = {.done = on_verified, .context = verification},
+		.consistency = SYNOD_LOCAL,
+	};
+	struct synod *synod = exchange_synod(exchange);
+	int error;
+
+	*verification = (struct verification){exchange, next};
+	error = synod != NULL ? synod_stat(synod, "/", &options, NULL) : SYNOD_NO_MEMORY;
+	if (error != SYNOD_OK) {
+		free(verification);
+		exchange_fail(exchange, error, NULL);
+	}
 }
 
 void

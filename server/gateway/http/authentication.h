@@ -13,4 +13,11 @@ bool authenticate(struct exchange *exchange);
 /* The member has rejected the credentials of USER: let the context expire soon. */
 void authentication_failed(struct user_context *user);
 
+/* Return true if access control is enabled and EXCHANGE presents a token, valid or not. */
+bool authentication_has_token(const struct exchange *exchange);
+
+/* Have the member check the credentials of EXCHANGE, then call NEXT or send the error.  Only code
+ * that makes no other call with the user's handle needs this. */
+void authentication_verify(struct exchange *exchange, void (*next)(struct exchange *exchange));
+
 #endif

@@ -11,11 +11,14 @@
 #include "server/gateway/http/api.h"
 #include "server/gateway/http/authentication.h"
 #include "server/gateway/http/connection.h"
+#include "server/gateway/http/json.h"
 #include "server/gateway/http/parameters.h"
+#include "server/gateway/http/router.h"
 #include "server/gateway/http/server.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
 #include "shared/base/error.h"
+#include "shared/net/address.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/protocol.h"
 
@@ -54,11 +57,12 @@ decode(char *text, bool is_parameter)
 	return true;
 }
 
-/* Repeated tags must all match.  Consul's node-meta has no effect. */
+/* Repeated tags must all match. */
 static bool
-may_repeat(const char *name)
+may_repeat(const struct exchange *exchange, const char *name)
 {
-	return strcmp(name, "tag") == 0 || strcmp(name, "node-meta") == 0;
+	return strcmp(name, "tag") == 0 ||
+	       (exchange->api != NULL && exchange->api->allows_repeated_parameters);
 }
 
 static unsigned
@@ -83,7 +87,7 @@ decode_parameters(struct exchange *exchange, char *query, const char **why)
 		if (!decode(word, true) || (value != NULL && !decode(value, true)))
 			return 400;
 		*why = "a query parameter is given twice";
-		if (!may_repeat(word) && exchange_has(exchange, word))
+		if (!may_repeat(exchange, word) && exchange_has(exchange, word))
 			return 400;
 		exchange->parameter_count++;
 	}
@@ -106,6 +110,8 @@ decode_target(struct exchange *exchange, const char **why)
 	*why = "the path has invalid percent-encoding";
 	if (!decode(exchange->path, false))
 		return 400;
+	exchange->api =
+		router_find_api(exchange->user->server, exchange->path, exchange->head.method);
 	return query != NULL ? decode_parameters(exchange, query, why) : 0;
 }
 
@@ -299,6 +305,24 @@ exchange_header(const struct exchange *exchange, const char *name)
 	CHECK(is_listed(exchange->headers, name));
 
 	return head_field(&exchange->head, name);
+}
+
+void
+exchange_client_ip(const struct exchange *exchange, char ip[CLIENT_IP_SIZE])
+{
+	struct stream *stream = exchange->connection != NULL ? exchange->connection->stream : NULL;
+	struct address address;
+	char text[300] = "";
+	bool is_mapped;
+
+	ip[0] = '\0';
+	if (stream != NULL)
+		stream->ops->peer_address(stream, text, sizeof text);
+	if (address_parse(text, &address) != SYNOD_OK || !address.is_number)
+		return;
+	/* A socket on [::] shows an IPv4 client as ::ffff:a.b.c.d. */
+	is_mapped = strncmp(address.host, "::ffff:", 7) == 0 && strchr(address.host, '.');
+	snprintf(ip, CLIENT_IP_SIZE, "%.63s", address.host + (is_mapped ? 7 : 0));
 }
 
 /* ---- responses ---- */
@@ -555,7 +579,7 @@ exchange_answer(struct exchange *exchange, unsigned status, const char *type, st
 {
 	struct buffer text = BUFFER_EMPTY;
 
-	if (body.size <= BODY_CHUNK_SIZE && exchange->job == NULL) {
+	if (body.size <= BODY_CHUNK_SIZE && exchange->job == NULL && !exchange->indents_json) {
 		respond(exchange, status, type, body, NULL);
 		return;
 	}
@@ -569,6 +593,8 @@ exchange_answer_text(struct exchange *exchange, unsigned status, const char *typ
 {
 	struct shared_body *shared;
 
+	if (exchange->indents_json && type != NULL && strcmp(type, "application/json") == 0)
+		json_indent(text);
 	CHECK(!text->failed);
 	if (exchange->job != NULL) {
 		job_answer(exchange->job, status, type, text);
@@ -598,6 +624,12 @@ exchange_answer_json(struct exchange *exchange, unsigned status, struct json_wri
 {
 	buffer_append(&body->text, "\n", 1);
 	exchange_answer_text(exchange, status, "application/json", &body->text);
+}
+
+static bool
+has_own_errors(const struct exchange *exchange)
+{
+	return exchange->api != NULL && exchange->api->send_error != NULL;
 }
 
 static void
@@ -668,6 +700,12 @@ exchange_fail(struct exchange *exchange, int error, const char *why)
 		exchange->resume(exchange, error, why);
 		return;
 	}
+	if (has_own_errors(exchange)) {
+		if (error == SYNOD_WRONG_LOGIN)
+			authentication_failed(exchange->user);
+		exchange->api->send_error(exchange, status_of(error), error, why, NULL);
+		return;
+	}
 	status = exchange_status(exchange, error);
 	if ((error == SYNOD_TIMEOUT || error == SYNOD_NO_QUORUM) &&
 	    exchange_has(exchange, "min_revision"))
@@ -688,7 +726,10 @@ exchange_fail(struct exchange *exchange, int error, const char *why)
 void
 exchange_refuse(struct exchange *exchange, unsigned status, const char *why, const char *hint)
 {
-	answer_error(exchange, status, error_name(SYNOD_BAD_ARGUMENT), why, hint);
+	if (has_own_errors(exchange))
+		exchange->api->send_error(exchange, status, SYNOD_OK, why, hint);
+	else
+		answer_error(exchange, status, error_name(SYNOD_BAD_ARGUMENT), why, hint);
 }
 
 void

@@ -35,7 +35,10 @@
 #define FAILURE_SIZE   1400 /* of a member's message, which may name a user and a path */
 
 struct exchange;
+struct http_api;
+struct http_route;
 struct http_server;
+struct watch_spec;
 
 typedef void exchange_handler(struct exchange *exchange);
 
@@ -65,6 +68,8 @@ struct exchange {
 	struct buffer body;
 	char *path; /* decoded; after routing, the part that follows the route's path */
 	char *decoded;
+	const struct http_api *api; /* the one that has a route for the path, or NULL */
+	bool indents_json;          /* in the response */
 	struct parameter parameters[PARAMETERS_MAX];
 	unsigned parameter_count;
 	const char *headers;  /* the names of those that its route reads */
@@ -80,6 +85,12 @@ struct exchange {
 	/* After a blocking query: the revision that a member needs to answer it, and the index to
 	 * report if nothing has changed.  0: none. */
 	uint64_t at_least, index;
+	/* Of a blocking query (consul/blocking_query.h); zero for other requests. */
+	struct {
+		const struct http_route *route;
+		bool (*watch)(struct exchange *exchange, struct watch_spec *spec);
+		uint64_t index, deadline_ms;
+	} blocking;
 	/* Set in the copy that a worker handles (worker_pool.h). */
 	struct job *job;
 	/* For an event stream that begins with a worker's snapshot: called when the client has
@@ -113,6 +124,11 @@ bool exchange_id(struct exchange *exchange, uint64_t *id);
 /* Return the header NAME, which the route must list; its `bytes` are NULL if it is absent. */
 struct slice exchange_header(const struct exchange *exchange, const char *name);
 
+/* Store the client's IP address, without port or brackets; "" if it has disconnected, or on a
+ * worker. */
+#define CLIENT_IP_SIZE 64
+void exchange_client_ip(const struct exchange *exchange, char ip[CLIENT_IP_SIZE]);
+
 /* Write the present time as the Date field has it (RFC 9110, 5.6.7). */
 #define DATE_SIZE 32
 void exchange_format_date(char text[DATE_SIZE]);
@@ -131,7 +147,8 @@ void exchange_answer_text(struct exchange *exchange, unsigned status, const char
 /* The same for JSON; BODY is freed. */
 void exchange_answer_json(struct exchange *exchange, unsigned status, struct json_writer *body);
 
-/* Respond with {"error", "message", "hint"} and the status for ERROR.  WHY may be NULL. */
+/* Respond with {"error", "message", "hint"} and the status for ERROR, unless the API has its own
+ * format.  WHY may be NULL. */
 void exchange_fail(struct exchange *exchange, int error, const char *why);
 /* The same for a request that is invalid at the HTTP level. */
 void exchange_refuse(struct exchange *exchange, unsigned status, const char *why, const char *hint);

@@ -19,6 +19,15 @@ slice_is_word(struct slice slice, const char *word)
 	       strncasecmp((const char *)slice.bytes, word, slice.size) == 0;
 }
 
+const char *
+head_method_name(enum method method)
+{
+	for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++)
+		if (methods[i].method == method)
+			return methods[i].name;
+	return "";
+}
+
 size_t
 head_size(struct slice bytes, size_t looked)
 {

@@ -59,6 +59,8 @@ struct slice head_field(const struct head *head, const char *name);
 
 unsigned head_count(const struct head *head, const char *name);
 
+const char *head_method_name(enum method method);
+
 /* The same text, in any letter case? */
 bool slice_is_word(struct slice slice, const char *word);
 

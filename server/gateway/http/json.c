@@ -1,4 +1,4 @@
-/* Reads JSON. */
+/* Reads and indents JSON. */
 #include "server/gateway/http/json.h"
 
 #include <stdio.h>
@@ -57,4 +57,55 @@ json_read(struct slice text, char why[JSON_WHY_SIZE])
 	cJSON_Delete(json);
 	snprintf(why, JSON_WHY_SIZE, "the body is not valid JSON: syntax error at byte %zu", wrong);
 	return NULL;
+}
+
+static void
+start_line(struct buffer *out, size_t depth)
+{
+	buffer_append(out, "\n", 1);
+	while (depth-- > 0)
+		buffer_append(out, "    ", 4);
+}
+
+/* Return the size of the token at START: a string, an empty object or array, or one byte. */
+static size_t
+token_size(struct slice text, size_t start)
+{
+	uint8_t first = text.bytes[start];
+	size_t end = start + 1;
+
+	if ((first == '{' || first == '[') && end < text.size &&
+	    text.bytes[end] == (first == '{' ? '}' : ']'))
+		return 2;
+	if (first != '"')
+		return 1;
+	while (end < text.size && text.bytes[end] != '"')
+		end += text.bytes[end] == '\\' ? 2 : 1;
+	return (end < text.size ? end + 1 : text.size) - start;
+}
+
+void
+json_indent(struct buffer *text)
+{
+	struct slice in = buffer_slice(text);
+	struct buffer out = BUFFER_EMPTY;
+	size_t depth = 0;
+
+	for (size_t at = skip_blanks(in, 0); at < in.size; at = skip_blanks(in, at)) {
+		size_t size = token_size(in, at);
+		int mark = size == 1 ? in.bytes[at] : 0;
+
+		if ((mark == '}' || mark == ']') && depth > 0)
+			start_line(&out, --depth);
+		buffer_append(&out, in.bytes + at, size);
+		if (mark == '{' || mark == '[' || mark == ',')
+			start_line(&out, depth += mark != ',');
+		else if (mark == ':')
+			buffer_append(&out, " ", 1);
+		at += size;
+	}
+	start_line(&out, 0);
+	out.failed |= text->failed;
+	buffer_fini(text);
+	*text = out;
 }

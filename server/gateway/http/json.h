@@ -11,4 +11,7 @@
 /* TEXT, to be deleted; or NULL, and in WHY what is wrong with it. */
 cJSON *json_read(struct slice text, char why[JSON_WHY_SIZE]);
 
+/* Rewrite the valid JSON in TEXT with one value per line.  Numbers and strings keep their bytes. */
+void json_indent(struct buffer *text);
+
 #endif

@@ -2,120 +2,25 @@
  * Checks and routes requests.
  *
  * A browser would send any web page's requests to a member on its machine.  So a request is
- * rejected if it comes from a page of another origin, or if its Host header is not one of this
- * server's names, which defeats DNS rebinding.
+ * rejected if it comes from a page of another origin, or if its Host header could be the result of
+ * DNS rebinding (host_names.c).  A valid token makes any Host acceptable: a browser never adds one
+ * by itself, and a page that knows a token gains nothing from the browser.
  */
 #include "server/gateway/http/router.h"
 
-#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <unistd.h>
 
 #include "server/gateway/http/api.h"
 #include "server/gateway/http/authentication.h"
 #include "server/gateway/http/connection.h"
+#include "server/gateway/http/host_names.h"
 #include "server/gateway/http/parameters.h"
 #include "server/gateway/http/server.h"
 #include "server/gateway/http/shedding.h"
-#include "shared/base/check.h"
-#include "shared/net/address.h"
 
 /* ---- admission ---- */
-
-/* Copy the host of "HOST:PORT" or "HOST". */
-static void
-without_port(struct slice text, char *host, size_t size)
-{
-	struct address address;
-	char *colon;
-
-	snprintf(host, size, "%.*s", (int)text.size, text.size > 0 ? (const char *)text.bytes : "");
-	if (address_parse(host, &address) == SYNOD_OK) {
-		snprintf(host, size, "%s", address.host);
-		return;
-	}
-	colon = strrchr(host, ':');
-	if (host[0] != '[' && colon != NULL)
-		*colon = '\0';
-}
-
-static bool
-is_ip_address(const char *host)
-{
-	struct address address;
-	char text[ADDRESS_HOST_MAX + 8];
-
-	snprintf(text, sizeof text, strchr(host, ':') && host[0] != '[' ? "[%s]:1" : "%s:1", host);
-	return address_parse(text, &address) == SYNOD_OK && address.is_number;
-}
-
-static bool
-ends_with(const char *text, const char *end)
-{
-	size_t size = strlen(text), end_size = strlen(end);
-
-	return size >= end_size && strcasecmp(text + size - end_size, end) == 0;
-}
-
-/* Is HOST equal to NAME, or to its leading labels? */
-static bool
-has_labels(const char *name, const char *host)
-{
-	size_t size = strlen(host);
-
-	return size > 0 && strncasecmp(name, host, size) == 0 &&
-	       (name[size] == '\0' || name[size] == '.');
-}
-
-static char *
-lookup_fqdn(const char *machine)
-{
-	const struct addrinfo hints = {.ai_flags = AI_CANONNAME};
-	struct addrinfo *found = NULL;
-	bool is_known = getaddrinfo(machine, NULL, &hints, &found) == 0 && found->ai_canonname;
-	char *name = check_strdup(is_known ? found->ai_canonname : machine);
-
-	if (found != NULL)
-		freeaddrinfo(found);
-	return name;
-}
-
-/* A matching first label is not enough: for a machine called "debian", an attacker could use
- * debian.example. */
-static bool
-is_machine(struct http_server *server, const char *host)
-{
-	char machine[256] = "";
-
-	gethostname(machine, sizeof machine - 1);
-	if (has_labels(machine, host))
-		return true;
-	if (!has_labels(host, machine))
-		return false;
-	if (server->fqdn == NULL)
-		server->fqdn = lookup_fqdn(machine);
-	return has_labels(server->fqdn, host);
-}
-
-/* Accept only names that an attacker's DNS server cannot control. */
-static bool
-is_own_host(struct http_server *server, struct slice field)
-{
-	char host[ADDRESS_HOST_MAX + 16];
-
-	if (field.bytes == NULL) /* HTTP/1.0, which no browser uses */
-		return true;
-	without_port(field, host, sizeof host);
-	if (host[0] != '\0' && host[strlen(host) - 1] == '.') /* the same name, fully qualified */
-		host[strlen(host) - 1] = '\0';
-	return is_ip_address(host) || strcasecmp(host, "localhost") == 0 ||
-	       ends_with(host, ".localhost") || strcasecmp(host, server->host) == 0 ||
-	       (host[0] != '\0' && (strcasecmp(host, server->name) == 0 ||
-	                            strcasecmp(host, server->advertised) == 0)) ||
-	       is_machine(server, host);
-}
 
 static bool
 is_same_origin(struct slice origin, struct slice host)
@@ -146,7 +51,13 @@ is_probe(const struct exchange *exchange)
 }
 
 static bool
-is_allowed(struct exchange *exchange)
+needs_user(const struct exchange *exchange)
+{
+	return !is_probe(exchange) && exchange->head.method != METHOD_OPTIONS;
+}
+
+static bool
+is_allowed(struct exchange *exchange, bool is_trusted_host)
 {
 	struct http_server *server = exchange->user->server;
 	struct slice host = exchange->head.host;
@@ -160,7 +71,7 @@ is_allowed(struct exchange *exchange)
 		                "NAME.key --cacert members.crt");
 		return false;
 	}
-	if (!is_own_host(server, host)) {
+	if (!is_trusted_host && !(needs_user(exchange) && authentication_has_token(exchange))) {
 		exchange_refuse(
 			exchange, 421, "the Host header is not a name of this member",
 			"use the member's IP address, its host name or localhost; to allow another "
@@ -202,14 +113,50 @@ match(const struct http_api *api, const struct http_route *route, const char *pa
 	return api->allows_trailing_slash && strcmp(path + size, "/") == 0 ? size + 1 : 0;
 }
 
-bool
-router_api_has(const struct http_api *api, const char *path)
+static unsigned
+methods_of(const struct http_api *api, const char *path)
 {
 	const struct http_route *routes = api->counters.rows;
+	unsigned methods = 0;
 
 	for (unsigned row = 0; row < api->counters.count; row++)
 		if (match(api, &routes[row], path) > 0)
-			return true;
+			methods |= routes[row].methods;
+	return methods;
+}
+
+bool
+router_api_has(const struct http_api *api, const char *path)
+{
+	return methods_of(api, path) != 0;
+}
+
+const struct http_api *
+router_find_api(const struct http_server *server, const char *path, unsigned method)
+{
+	const struct http_api *first = NULL;
+
+	for (const struct http_api *const *api = server->apis; *api != NULL; api++) {
+		unsigned methods = methods_of(*api, path);
+
+		if ((methods & method) != 0)
+			return *api;
+		if (first == NULL && methods != 0)
+			first = *api;
+	}
+	return first;
+}
+
+/* A health check must not write with the address of a member.  Some of Consul's writes accept GET,
+ * so the route decides, and not the method. */
+static bool
+admits_health_check(struct exchange *exchange, const struct http_route *route)
+{
+	if (head_count(&exchange->head, "synod-check") == 0 ||
+	    (route->methods & ~(METHOD_GET | METHOD_HEAD)) == 0)
+		return true;
+	exchange_refuse(exchange, 403, "health checks may only read from a member",
+	                "check a route such as /readyz");
 	return false;
 }
 
@@ -230,6 +177,8 @@ try_api(const struct http_api *api, struct exchange *exchange, unsigned *methods
 			continue;
 		exchange->path += size;
 		exchange->tally = &api->counters.tallies[row];
+		if (!admits_health_check(exchange, route))
+			return true;
 		if (route->parameters != NULL && (!parameters_check(exchange, route->parameters) ||
 		                                  !headers_check(exchange, route->headers)))
 			return true;
@@ -262,16 +211,21 @@ answer_methods(struct exchange *exchange, unsigned methods)
 		                "the Allow header lists the supported methods");
 }
 
+static bool
+is_redirected(struct exchange *exchange)
+{
+	for (const struct http_api *const *api = exchange->user->server->apis; *api != NULL; api++)
+		if ((*api)->redirect != NULL && (exchange->api == NULL || exchange->api == *api) &&
+		    (*api)->redirect(exchange))
+			return true;
+	return false;
+}
+
 static void
 route_request(struct exchange *exchange)
 {
-	bool needs_user = !is_probe(exchange) && exchange->head.method != METHOD_OPTIONS;
 	unsigned methods = 0;
 
-	exchange_waited(exchange);
-	if (!is_allowed(exchange) || !shedding_admits(exchange) ||
-	    (needs_user && !authenticate(exchange)))
-		return;
 	for (const struct http_api *const *api = exchange->user->server->apis; *api != NULL; api++)
 		if (try_api(*api, exchange, &methods))
 			return;
@@ -283,10 +237,25 @@ route_request(struct exchange *exchange)
 		                "docs/consul.md for the Consul API");
 }
 
+static void
+admit_request(struct exchange *exchange)
+{
+	bool is_trusted_host = host_is_trusted(exchange->user->server, &exchange->head);
+
+	exchange_waited(exchange);
+	if (!is_allowed(exchange, is_trusted_host) || is_redirected(exchange) ||
+	    !shedding_admits(exchange) || (needs_user(exchange) && !authenticate(exchange)))
+		return;
+	if (is_trusted_host)
+		route_request(exchange);
+	else
+		authentication_verify(exchange, route_request);
+}
+
 void
 router_dispatch(struct exchange *exchange)
 {
 	synod_trace_use(exchange->trace.text); /* calls to the member carry the trace */
-	route_request(exchange);
+	admit_request(exchange);
 	synod_trace_use(NULL);
 }

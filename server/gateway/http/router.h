@@ -6,10 +6,15 @@
 
 struct exchange;
 struct http_api;
+struct http_server;
 
 void router_dispatch(struct exchange *exchange);
 
 /* Does a route of API match PATH, with any method? */
 bool router_api_has(const struct http_api *api, const char *path);
+
+/* Return the API that serves METHOD on PATH, else the first that has PATH, else NULL. */
+const struct http_api *router_find_api(const struct http_server *server, const char *path,
+                                       unsigned method);
 
 #endif

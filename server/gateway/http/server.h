@@ -50,7 +50,7 @@ struct http_server {
 	bool is_listener_closed;
 	char address[300];
 
-	/* The names that the Host header may have (router.c). */
+	/* The names that the Host header may have (host_names.c). */
 	char *host;       /* from the listening address */
 	const char *name; /* from the options */
 	char *advertised; /* from the advertised address; "": none */

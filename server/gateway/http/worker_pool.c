@@ -262,22 +262,33 @@ worker_submit(struct exchange *exchange, exchange_handler *handler)
 	submit(exchange, WORKER_LARGE, handler);
 }
 
-void
-worker_run_blocking(struct exchange *exchange, exchange_handler *handler, const char *type,
-                    blocking_job *write_body)
+struct synod *
+worker_blocking_synod(struct exchange *exchange, exchange_handler *handler)
 {
 	struct member_client *client = &exchange->user->client;
-	struct json_writer body = {0};
 	int error = SYNOD_OK;
 
 	if (exchange->job == NULL) {
 		submit(exchange, WORKER_BLOCKING, handler);
-		return;
+		return NULL;
 	}
 	if (client->synod == NULL)
 		error = member_client_open_blocking(client, &client->synod);
-	if (error == SYNOD_OK)
-		error = write_body(exchange, &body);
+	if (error != SYNOD_OK)
+		exchange_fail(exchange, error, NULL);
+	return error == SYNOD_OK ? client->synod : NULL;
+}
+
+void
+worker_run_blocking(struct exchange *exchange, exchange_handler *handler, const char *type,
+                    blocking_job *write_body)
+{
+	struct json_writer body = {0};
+	int error;
+
+	if (worker_blocking_synod(exchange, handler) == NULL)
+		return;
+	error = write_body(exchange, &body);
 	if (error != SYNOD_OK)
 		exchange_fail(exchange, error, NULL);
 	else if (type != NULL)
@@ -301,6 +312,7 @@ complete(struct job *job)
 	if (job->error != SYNOD_OK) {
 		exchange_fail(exchange, job->error, job->why);
 	} else {
+		exchange->indents_json = false; /* the worker has done that */
 		buffer_append(&exchange->fields, fields->bytes, fields->size);
 		exchange_answer_text(exchange, job->status, job->type, &job->text);
 	}

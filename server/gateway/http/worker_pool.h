@@ -68,6 +68,10 @@ typedef int blocking_job(const struct exchange *exchange, struct json_writer *bo
 void worker_run_blocking(struct exchange *exchange, exchange_handler *handler, const char *type,
                          blocking_job *write_body);
 
+/* For a handler that chooses the status itself.  On the worker, return the handle for blocking
+ * calls.  Otherwise return NULL: HANDLER is called again there, or the exchange has failed. */
+struct synod *worker_blocking_synod(struct exchange *exchange, exchange_handler *handler);
+
 /* ---- for exchange.c: record the outcome of a job ---- */
 
 /* Takes ownership of TEXT. */

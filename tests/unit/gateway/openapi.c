@@ -268,7 +268,7 @@ says_what_every_error_means(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof statuses / sizeof statuses[0]; i++) {
 		snprintf(text, sizeof text, "%u: %s", statuses[i].number, statuses[i].text);
-		if (statuses[i].number >= 400 && strstr(description, text) == NULL)
+		if (statuses[i].text[0] != '\0' && strstr(description, text) == NULL)
 			fail_msg("%s: the description of errors lacks \"%s\"", PAGE, text);
 	}
 }

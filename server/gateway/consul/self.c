@@ -1,0 +1,197 @@
+/* What clients ask when they start: /v1/agent/self, the version, their token, and coordinates. */
+#include "server/gateway/consul/self.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/gateway/http/authentication.h"
+#include "server/gateway/http/worker_pool.h"
+#include "shared/net/address.h"
+#include "shared/net/naming.h"
+#include "shared/protocol/access.h"
+
+#define REVISION "synod " SYNOD_VERSION
+
+/* The values of Status in a member. */
+#define STATUS_ALIVE  1
+#define STATUS_FAILED 4
+
+void
+consul_write_member(const struct exchange *exchange, struct json_writer *writer, const char *name,
+                    const struct synod_member *member)
+{
+	bool is_wan = exchange_has(exchange, "wan");
+	struct address address = {0};
+	char member_name[200];
+
+	snprintf(member_name, sizeof member_name, "%s%s%s", member->name, is_wan ? "." : "",
+	         is_wan ? consul_datacenter(exchange) : "");
+	address_parse(member->peer_address, &address);
+	json_open(writer, name, '{');
+	json_string(writer, "Name", member_name);
+	json_string(writer, "Addr", address.host);
+	json_number(writer, "Port", strtoull(address.port, NULL, 10));
+	json_open(writer, "Tags", '{');
+	json_string(writer, "role", "consul");
+	json_string(writer, "dc", consul_datacenter(exchange));
+	json_string(writer, "build", CONSUL_VERSION ":");
+	json_string(writer, "port", address.port);
+	json_string(writer, "segment", "");
+	json_string(writer, "vsn", "2");
+	json_close(writer, '}');
+	json_number(writer, "Status", member->reachable ? STATUS_ALIVE : STATUS_FAILED);
+	json_number(writer, "ProtocolMin", 1);
+	json_number(writer, "ProtocolMax", 5);
+	json_number(writer, "ProtocolCur", 2);
+	json_number(writer, "DelegateMin", 2);
+	json_number(writer, "DelegateMax", 5);
+	json_number(writer, "DelegateCur", 4);
+	json_close(writer, '}');
+}
+
+static bool
+is_specific(const char *address)
+{
+	return address != NULL && address[0] != '\0' && !naming_host_is_any(address);
+}
+
+/* Vault advertises the host of this address as its own, so a wildcard is the last resort. */
+static const char *
+own_address(const struct gateway_options *options)
+{
+	if (is_specific(options->advertise))
+		return options->advertise;
+	if (is_specific(options->member) || !is_specific(options->peers))
+		return options->member;
+	return options->peers;
+}
+
+static void
+write_dns(struct json_writer *writer, const char *setting)
+{
+	struct address address;
+	bool is_on = setting != NULL && address_parse(setting, &address) == SYNOD_OK;
+
+	if (is_on)
+		json_number(writer, "DNSPort", strtoull(address.port, NULL, 10));
+	else
+		json_raw(writer, "DNSPort", slice_of("-1"));
+	json_open(writer, "DNSAddrs", '[');
+	for (int is_udp = 0; is_on && address.is_number && is_udp <= 1; is_udp++) {
+		char text[ADDRESS_HOST_MAX + 32];
+
+		snprintf(text, sizeof text, "%s://%s", is_udp ? "udp" : "tcp", setting);
+		json_string(writer, NULL, text);
+	}
+	json_close(writer, ']');
+}
+
+/* Nomad warns about each of these fields that is missing.  A port of -1 means "off". */
+static void
+write_debug_config(const struct exchange *exchange, struct json_writer *writer)
+{
+	const struct gateway_options *options = &exchange->user->client.options;
+
+	json_open(writer, "DebugConfig", '{');
+	json_string(writer, "Datacenter", consul_datacenter(exchange));
+	json_string(writer, "NodeName", options->name);
+	json_bool(writer, "ConnectEnabled", false);
+	json_raw(writer, "GRPCPort", slice_of("-1"));
+	json_raw(writer, "GRPCTLSPort", slice_of("-1"));
+	write_dns(writer, options->dns);
+	json_close(writer, '}');
+}
+
+static void
+respond_with_self(struct exchange *exchange)
+{
+	const struct gateway_options *options = &exchange->user->client.options;
+	const struct synod_member self = {
+		.name = options->name, .peer_address = own_address(options), .reachable = true};
+	struct json_writer writer = {0};
+
+	json_open(&writer, NULL, '{');
+	json_open(&writer, "Config", '{');
+	json_string(&writer, "Datacenter", consul_datacenter(exchange));
+	json_string(&writer, "PrimaryDatacenter", consul_datacenter(exchange));
+	json_string(&writer, "NodeName", options->name);
+	json_string(&writer, "NodeID", "");
+	json_string(&writer, "Revision", REVISION);
+	json_bool(&writer, "Server", true);
+	json_string(&writer, "Version", CONSUL_VERSION);
+	json_close(&writer, '}');
+	write_debug_config(exchange, &writer);
+	consul_write_member(exchange, &writer, "Member", &self);
+	json_raw(&writer, "Stats", slice_of("{}"));
+	json_raw(&writer, "Meta", slice_of("{}"));
+	json_close(&writer, '}');
+	exchange_answer_json(exchange, 200, &writer);
+}
+
+/* Clients use this route to test their token. */
+void
+consul_agent_self(struct exchange *exchange)
+{
+	if (authentication_has_token(exchange))
+		authentication_verify(exchange, respond_with_self);
+	else
+		respond_with_self(exchange);
+}
+
+void
+consul_agent_version(struct exchange *exchange)
+{
+	struct json_writer writer = {0};
+
+	json_open(&writer, NULL, '{');
+	json_string(&writer, "SHA", REVISION);
+	json_string(&writer, "HumanVersion", CONSUL_VERSION);
+	json_string(&writer, "FIPS", "");
+	json_close(&writer, '}');
+	exchange_answer_json(exchange, 200, &writer);
+}
+
+/* No node has a coordinate, as in Consul with disable_coordinates. */
+void
+consul_coordinate_nodes(struct exchange *exchange)
+{
+	consul_respond_json(exchange, 1, cJSON_CreateArray());
+}
+
+/* A token has its user's permissions and no policies of its own, so it is named after the user. */
+static void
+respond_with_token(struct exchange *exchange, const char *user)
+{
+	struct json_writer writer = {0};
+	char description[ACCESS_NAME_MAX + 32];
+
+	snprintf(description, sizeof description, "Synod user %s", user);
+	json_open(&writer, NULL, '{');
+	json_string(&writer, "AccessorID", user);
+	json_string(&writer, "Description", description);
+	json_bool(&writer, "Local", false);
+	json_close(&writer, '}');
+	consul_set_index(exchange, 1);
+	exchange_answer_json(exchange, 200, &writer);
+}
+
+void
+consul_token_self(struct exchange *exchange)
+{
+	struct synod *synod = worker_blocking_synod(exchange, consul_token_self);
+	struct synod_access *access = NULL;
+	int error;
+
+	if (synod == NULL)
+		return;
+	error = synod_access(synod, "/", NULL, 0, &access);
+	if (error != SYNOD_OK)
+		exchange_fail(exchange, error, NULL);
+	else if (!access->closed)
+		consul_respond_error(exchange, 401, "ACL support disabled");
+	else
+		respond_with_token(exchange,
+		                   access->user != NULL ? access->user : ACCESS_ANONYMOUS);
+	synod_access_free(access);
+}

@@ -1,0 +1,148 @@
+/*
+ * Protects against DNS rebinding, in which a web page points its own host name at this server.
+ *
+ * Such requests are same-origin, so only the Host header shows them.  Two kinds of name are safe:
+ *
+ * - A name of this member, which the administrator controls.
+ * - A name that cannot be registered in the public DNS, such as "consul" or "web.service.consul",
+ *   in a request that does not come from a browser.  Neither condition is enough.  A host on the
+ *   local network can answer for such a name (LLMNR, mDNS, a search domain), and so can a user who
+ *   registers a service.  And a proxy may remove the headers by which a browser is recognized.
+ */
+#include "server/gateway/http/host_names.h"
+
+#include <netdb.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "server/gateway/http/server.h"
+#include "shared/base/check.h"
+#include "shared/net/address.h"
+
+/* Copy the host of "HOST:PORT" or "HOST". */
+static void
+without_port(struct slice text, char *host, size_t size)
+{
+	struct address address;
+	char *colon;
+
+	snprintf(host, size, "%.*s", (int)text.size, text.size > 0 ? (const char *)text.bytes : "");
+	if (address_parse(host, &address) == SYNOD_OK) {
+		snprintf(host, size, "%s", address.host);
+		return;
+	}
+	colon = strrchr(host, ':');
+	if (host[0] != '[' && colon != NULL)
+		*colon = '\0';
+}
+
+static bool
+is_ip_address(const char *host)
+{
+	struct address address;
+	char text[ADDRESS_HOST_MAX + 8];
+
+	snprintf(text, sizeof text, strchr(host, ':') && host[0] != '[' ? "[%s]:1" : "%s:1", host);
+	return address_parse(text, &address) == SYNOD_OK && address.is_number;
+}
+
+static bool
+ends_with(const char *text, const char *end)
+{
+	size_t size = strlen(text), end_size = strlen(end);
+
+	return size >= end_size && strcasecmp(text + size - end_size, end) == 0;
+}
+
+/* Is HOST equal to NAME, or to its leading labels? */
+static bool
+has_labels(const char *name, const char *host)
+{
+	size_t size = strlen(host);
+
+	return size > 0 && strncasecmp(name, host, size) == 0 &&
+	       (name[size] == '\0' || name[size] == '.');
+}
+
+static char *
+lookup_fqdn(const char *machine)
+{
+	const struct addrinfo hints = {.ai_flags = AI_CANONNAME};
+	struct addrinfo *found = NULL;
+	bool is_known = getaddrinfo(machine, NULL, &hints, &found) == 0 && found->ai_canonname;
+	char *name = check_strdup(is_known ? found->ai_canonname : machine);
+
+	if (found != NULL)
+		freeaddrinfo(found);
+	return name;
+}
+
+/* A matching first label is not enough: for a machine called "debian", an attacker could use
+ * debian.example. */
+static bool
+is_machine(struct http_server *server, const char *host)
+{
+	char machine[256] = "";
+
+	gethostname(machine, sizeof machine - 1);
+	if (has_labels(machine, host))
+		return true;
+	if (!has_labels(host, machine))
+		return false;
+	if (server->fqdn == NULL)
+		server->fqdn = lookup_fqdn(machine);
+	return has_labels(server->fqdn, host);
+}
+
+static bool
+is_own_name(struct http_server *server, const char *host)
+{
+	return is_ip_address(host) || strcasecmp(host, "localhost") == 0 ||
+	       ends_with(host, ".localhost") || strcasecmp(host, server->host) == 0 ||
+	       (host[0] != '\0' && (strcasecmp(host, server->name) == 0 ||
+	                            strcasecmp(host, server->advertised) == 0)) ||
+	       is_machine(server, host);
+}
+
+static bool
+is_private_name(const char *host)
+{
+	static const char *const domains[] = {".consul",    ".synod", ".internal",    ".local",
+	                                      ".home.arpa", ".svc",   ".localdomain", ".lan"};
+
+	for (size_t i = 0; i < sizeof domains / sizeof domains[0]; i++)
+		if (ends_with(host, domains[i]))
+			return true;
+	return host[0] != '\0' && strchr(host, '.') == NULL;
+}
+
+/* Browsers add Accept-Language to every request: a page can change its value, but not remove it.
+ * The other headers may be absent, and a page can replace User-Agent. */
+static bool
+is_from_browser(const struct head *head)
+{
+	static const char *const names[] = {"accept-language", "origin", "referer",
+	                                    "sec-fetch-site", "upgrade-insecure-requests"};
+
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+		if (head_count(head, names[i]) > 0)
+			return true;
+	return false;
+}
+
+bool
+host_is_trusted(struct http_server *server, const struct head *head)
+{
+	char host[ADDRESS_HOST_MAX + 16];
+
+	if (head->host.bytes == NULL) /* HTTP/1.0, which no browser uses */
+		return true;
+	if (head->host.size >= sizeof host) /* a truncated name could pass for another */
+		return false;
+	without_port(head->host, host, sizeof host);
+	if (host[0] != '\0' && host[strlen(host) - 1] == '.') /* the same name, fully qualified */
+		host[strlen(host) - 1] = '\0';
+	return (is_private_name(host) && !is_from_browser(head)) || is_own_name(server, host);
+}
