@@ -1,0 +1,34 @@
+"""The differences from Consul that are tolerated.  Each rule is a row of docs/consul-differences.md.
+
+A rule's example is a sequence that shows the difference.  The test runs it, so a rule cannot outlive its cause.
+"""
+
+import re
+from typing import Callable, NamedTuple
+
+PAGE = "docs/consul-differences.md"
+
+
+class Rule(NamedTuple):
+    name: str
+    example: str
+    applies: Callable
+
+
+RULES: list = []
+
+
+def rule(example):
+    def add(function):
+        RULES.append(Rule(function.__name__.replace("_", "-"), example, function))
+        return function
+
+    return add
+
+
+def documentation_errors():
+    with open(PAGE) as page:
+        rows = re.findall(r"^\| `([a-z0-9-]+)` \|", page.read(), re.M)
+    names = [rule.name for rule in RULES]
+    return [f"the rule {name} has no row in {PAGE}" for name in names if name not in rows] + \
+        [f"the row {name} of {PAGE} has no rule" for name in rows if name not in names]

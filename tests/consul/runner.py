@@ -1,0 +1,82 @@
+"""Runs a sequence on both servers, and shortens one that shows a difference."""
+
+import collections
+import itertools
+import time
+
+from compare import Comparison
+
+SHRINK_ATTEMPTS = 60
+PATIENCE_AFTER_FAILURE_S = 3
+
+
+class Runner:
+    def __init__(self, consul, synod, targets, rules, members):
+        self.consul, self.synod, self.targets, self.rules, self.members = consul, synod, targets, rules, members
+        self.tolerated = collections.Counter()  # by rule name
+        self.statuses = collections.Counter()  # of Consul's responses
+        self._runs = itertools.count(time.time_ns() // 1000000)
+
+    def _rule_for(self, difference):
+        return next((rule for rule in self.rules if rule.applies(difference)), None)
+
+    def _execute(self, step):
+        expected = self.consul.execute(step)
+        if not step.settle:
+            return expected, self.synod.execute(step)
+
+        def has_settled(response):
+            return all(map(self._rule_for, Comparison().differences(step, expected, response)))
+
+        return expected, self.synod.poll(step, has_settled)
+
+    def run(self, steps):
+        """Return (number of steps, difference) for each difference that no rule tolerates."""
+        run = next(self._runs)
+        for server in (self.consul, self.synod):
+            server.reset(run, self.members)
+        self.targets.statuses.clear()
+        comparison, failures = Comparison(), []
+        for count, step in enumerate(steps, 1):
+            if step.method == "TARGET":
+                self.targets.statuses[step.target] = step.body
+                continue
+            try:
+                expected, found = self._execute(step)
+            except Exception:
+                print("a server failed at the last of these steps:", *steps[:count], sep="\n    ")
+                raise
+            self.statuses[expected.status] += 1
+            self.consul.remember(step, expected)
+            self.synod.remember(step, found)
+            for difference in comparison.differences(step, expected, found):
+                if rule := self._rule_for(difference):
+                    self.tolerated[rule.name] += 1
+                else:
+                    failures.append((count, difference))
+                    self.synod.patience_s = PATIENCE_AFTER_FAILURE_S
+            if step.method != "GET" and (succeeded(expected) != succeeded(found)):
+                break  # the states differ from here on
+        return failures
+
+    def shrink(self, steps, difference):
+        """Remove steps, in ever smaller groups, while the last one shows the same kind of difference."""
+        attempts = 0
+        size = len(steps) - 1
+        while size >= 1 and attempts < SHRINK_ATTEMPTS:
+            start = 0
+            while start < len(steps) - 1 and attempts < SHRINK_ATTEMPTS:
+                shorter = steps[:start] + steps[min(start + size, len(steps) - 1):]
+                attempts += 10 if any(step.until for step in shorter) else 1
+                again = [found for count, found in self.run(shorter)
+                         if count == len(shorter) and found.signature == difference.signature]
+                if again:
+                    steps, difference = shorter, again[0]
+                else:
+                    start += size
+            size = min(size // 2, len(steps) - 1) if size > 1 else 0
+        return steps, difference
+
+
+def succeeded(response):
+    return response.status == 200 and response.body is not False

@@ -1,0 +1,233 @@
+"""One side of the comparison: a Consul agent or a Synod ensemble, and the IDs and indexes that it has returned."""
+
+import http.client
+import json
+import re
+import select
+import ssl
+import time
+from typing import Any, NamedTuple
+from urllib.parse import unquote, urlsplit
+
+from steps import url
+
+UNKNOWN_SESSION = "00000000-1111-2222-3333-444444444444"
+SHORT_WAIT_S = 0.03
+RESPONSE_TIMEOUT_S = 60
+PATIENCE_S = 30
+HEADERS = ("Content-Type", "Location", "X-Consul-KnownLeader")
+INDEX_PLACEHOLDER = re.compile(r'"(\$\{(?:modify|index):[^}]*\})"')
+
+
+class Response(NamedTuple):
+    status: int
+    headers: dict
+    index: Any  # X-Consul-Index, or None
+    body: Any  # parsed if it is JSON, else Latin-1 text
+    blocking: str = ""  # what the step's blocking query did
+
+
+def contains(value, pattern):
+    if isinstance(pattern, dict):
+        return isinstance(value, dict) and all(contains(value.get(name), part) for name, part in pattern.items())
+    if isinstance(pattern, list):
+        return isinstance(value, list) and all(any(contains(item, part) for item in value) for part in pattern)
+    return value == pattern
+
+
+def objects(value):
+    """Yield every JSON object in VALUE."""
+    if isinstance(value, dict):
+        yield value
+    if isinstance(value, (dict, list)):
+        for part in value.values() if isinstance(value, dict) else value:
+            yield from objects(part)
+
+
+def with_parameters(target, parameters):
+    return target + ("&" if "?" in target else "?") + parameters
+
+
+class Server:
+    def __init__(self, urls, ports, authority=None, token=None):
+        self.urls = [urlsplit(address) for address in urls]
+        self.ports = ports
+        self.patience_s = PATIENCE_S
+        self._context = ssl.create_default_context(cafile=authority) if authority else None
+        self._headers = {"X-Consul-Token": token} if token else {}
+        self._connections = {}
+        self._run = time.time_ns() // 1000000
+        self._values = {}  # by placeholder
+        self._identity = {}  # placeholders by the text that they stand for
+        agent = self.request("GET", "/v1/agent/self").body
+        self._identity[agent["Config"].get("NodeID") or "(none)"] = "${node}"
+        port = (agent["Member"].get("Tags") or {}).get("port")
+        self._identity.update({f'Port":{space}{port},': 'Port":"${server-port}",' for space in ("", " ")})
+
+    def _connect(self, member):
+        address = self.urls[member % len(self.urls)].netloc
+        if self._context:
+            return http.client.HTTPSConnection(address, timeout=RESPONSE_TIMEOUT_S, context=self._context)
+        return http.client.HTTPConnection(address, timeout=RESPONSE_TIMEOUT_S)
+
+    def _expand(self, text):
+        def value(match):
+            kind, _, argument = match[1].partition(":")
+            if kind == "bytes":
+                return "A" * int(argument)
+            if kind == "port":
+                return str(self.ports[argument])
+            if kind == "run":
+                return str(self._run)
+            return str(self._values.get((kind, unquote(argument)), UNKNOWN_SESSION if kind == "session" else 1))
+
+        while "${" in text:  # innermost first
+            text = re.sub(r"\$\{([^{}]*)\}", value, text)
+        return text
+
+    def _encode(self, body):
+        if body is None or isinstance(body, str):
+            return body and self._expand(body).encode("latin-1")
+        return self._expand(INDEX_PLACEHOLDER.sub(r"\1", json.dumps(body))).encode()
+
+    def _abstract(self, text):
+        """Replace the IDs that this server has chosen by their placeholders."""
+        for (kind, name), value in self._values.items():
+            if kind == "session":
+                text = text.replace(value, "${session:%s}" % name)
+        for value, placeholder in self._identity.items():
+            text = text.replace(value, placeholder)
+        return text
+
+    def _receive(self, connection, target, save=""):
+        response = connection.getresponse()
+        data = response.read()
+        headers = {name: response.headers[name] for name in HEADERS if name in response.headers}
+        if "Content-Type" in headers:
+            headers["Content-Type"] = headers["Content-Type"].partition(";")[0]
+        if "X-Consul-LastContact" in response.headers:  # a time, so only its form can be compared
+            headers["X-Consul-LastContact"] = re.sub(r"^\d+$", "a number", response.headers["X-Consul-LastContact"])
+        if save and response.status == 200:
+            self._values["session", save] = json.loads(data)["ID"]
+        if headers.get("Content-Type") == "application/json" and data:
+            body = json.loads(self._abstract(data.decode()))
+        else:
+            body = self._abstract(data.decode("latin-1"))
+        if target.startswith("/v1/catalog/services") and isinstance(body, dict):  # Consul's order of tags is random
+            body = {name: sorted(tags) for name, tags in body.items()}
+        index = response.headers["X-Consul-Index"]
+        return Response(response.status, headers, index and int(index), body)
+
+    def request(self, method, target, body=None, member=0, save=""):
+        member %= len(self.urls)
+        connection = self._connections.get(member)
+        if connection is None:
+            connection = self._connections[member] = self._connect(member)
+        try:
+            connection.request(method, self._expand(target), self._encode(body), self._headers)
+        except (BrokenPipeError, ConnectionResetError):
+            pass  # a server may refuse a large body before it has read it
+        try:
+            return self._receive(connection, target, save)
+        except ConnectionResetError:
+            connection.close()
+            return Response(0, {}, None, "the connection was closed")
+
+    def _start_query(self, target, member, index, wait):
+        connection = self._connect(member)
+        connection.request("GET", self._expand(with_parameters(target, f"index={index}&wait={wait}")),
+                           headers=self._headers)
+        return connection
+
+    def _finish_query(self, connection, target):
+        """Return the response, or None if the query is still waiting."""
+        connection.sock.settimeout(self.patience_s)
+        try:
+            return self._receive(connection, target)
+        except TimeoutError:
+            return None
+        finally:
+            connection.close()
+
+    def _block(self, step):
+        """A query that is due gets a long wait time and any other a short one, so speed does not decide the result."""
+        current = self.request("GET", step.target, member=step.member)
+        index = int(self._expand(step.block))
+        is_due = index == 0 or (current.index or index + 1) > index
+        start = time.monotonic()
+        query = self._start_query(step.target, step.member, index, "5m" if is_due else f"{SHORT_WAIT_S}s")
+        response = self._finish_query(query, step.target)
+        if response is None:
+            return current._replace(blocking="hangs")
+        if is_due:
+            return response._replace(blocking="returns at once")
+        return response._replace(blocking="waits" if time.monotonic() - start >= SHORT_WAIT_S else "returns early")
+
+    def _write_under_watch(self, step):
+        member = step.member + 1
+        before = self.request("GET", step.watch, member=member)
+        query = self._start_query(step.watch, member, before.index, "5m")
+        response = self.request(step.method, step.target, step.body, step.member, step.save)
+        after = self.request("GET", step.watch, member=member)
+        if after.body == before.body:
+            # A query may return without a change, but only with a new index.  With TLS, a session ticket makes the
+            # socket readable too.
+            is_answered = not self._context and select.select([query.sock], [], [], 0)[0]
+            query.close()
+            outcome = "wakes without a change" if is_answered and after.index == before.index else "no change"
+        elif (after.index or 0) <= (before.index or 0):
+            query.close()
+            outcome = "misses a change"
+        elif woken := self._finish_query(query, step.watch):
+            outcome = "wakes" if woken.index > before.index else "wakes without a new index"
+        else:
+            outcome = "hangs"
+        return response._replace(blocking=outcome)
+
+    def poll(self, step, is_done):
+        deadline = time.monotonic() + self.patience_s
+        while True:
+            response = self.request(step.method, step.target, step.body, step.member)
+            if is_done(response) or time.monotonic() >= deadline:
+                return response
+            time.sleep(0.05)
+
+    def execute(self, step):
+        if step.block:
+            return self._block(step)
+        if step.watch:
+            return self._write_under_watch(step)
+        if step.until is not None:
+            return self.poll(step, lambda response: contains(response.body, step.until))
+        return self.request(step.method, step.target, step.body, step.member, step.save)
+
+    def remember(self, step, response):
+        if response.index:
+            self._values["index", unquote(self._expand(step.target))] = response.index
+        for entry in objects(response.body):
+            if "Key" in entry and "ModifyIndex" in entry:
+                self._values["modify", entry["Key"]] = entry["ModifyIndex"]
+
+    def _read(self, path):
+        response = self.request("GET", url(path))
+        return response.body or [] if response.status == 200 else []
+
+    def reset(self, run, agent):
+        """Remove what the last sequence has left.  AGENT is the name of the agent's own node."""
+        self._values = {}
+        self._run = run
+        for entry in self._read("session/list"):
+            self.request("PUT", url("session/destroy/" + entry["ID"]))
+        self.request("DELETE", "/v1/kv/?recurse")
+        for name in self._read("agent/services"):
+            self.request("PUT", url("agent/service/deregister/" + name))
+        for name in self._read("agent/checks"):
+            self.request("PUT", url("agent/check/deregister/" + name))
+        for node in self._read("catalog/nodes"):
+            if node["Node"] not in agent:
+                self._remove_node(node["Node"])
+
+    def _remove_node(self, name):
+        if self.request("PUT", "/v1/catalog/deregister", {"Node": name}).status != 200:  # 0.2.0 needs each service
+            for service in self._read("catalog/node/" + name)["Services"]:
+                self.request("PUT", "/v1/catalog/deregister", {"Node": name, "ServiceID": service})

@@ -1,0 +1,94 @@
+#!/usr/bin/env bash
+# Synod responds as a real Consul does, except for the rows of docs/consul-differences.md.
+#
+#     DIFFERENTIAL="--area kv,txn --seed 100 --sequences 50"   options of tests/consul/main.py
+#     DIFFERENTIAL_SETUPS="open secured"                       what Consul is compared with; see the functions below
+set -eu
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+# shellcheck source=tests/support/released.sh
+. tests/support/released.sh
+PATH=$PATH:$PWD/build/ci/consul/bin
+need_tool consul "consul, from conda-forge"
+version=$(consul version | sed -n '1s/^Consul v//p')
+[ "$version" = 1.7.3 ] || { fail_in_ci "Consul is $version, not 1.7.3"; skip "the rules describe Consul 1.7.3, not $version"; }
+
+read -ra options <<<"${DIFFERENTIAL:-}"
+ENSEMBLE_GATEWAYS=yes
+work=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX")
+agents=()
+trap 'agents_stop; rm -rf "$work"' EXIT
+
+agents_stop() {
+	kill_own KILL "${agents[@]}"
+	wait 2>/dev/null
+	grep -hs -m 1 -A 12 ^panic "$work"/*.log || true
+}
+
+# consul_start: starts an agent with the name of Synod's first member, and sets AGENT to its URL.
+consul_start() {
+	local port log=$work/consul-${#agents[@]}.log
+	port=$(free_port)
+	AGENT=http://127.0.0.1:$port
+	consul agent -dev -node a -bind 127.0.0.1 -log-level warn -http-port "$port" -dns-port -1 -grpc-port -1 \
+		-server-port "$(free_port)" -serf-lan-port "$(free_port)" -serf-wan-port -1 \
+		-hcl 'disable_update_check = true disable_coordinates = true connect { enabled = false }' \
+		-hcl 'limits { http_max_conns_per_client = 10000 }' >"$log" 2>&1 &
+	agents+=($!)
+	for _ in {1..600}; do # until the agent has written its node to the catalog
+		! curl -s "$AGENT/v1/catalog/node/a" | grep -q lan_ipv4 || return 0
+		sleep 0.1
+	done
+	cat "$log"
+	return 1
+}
+
+compare() {
+	PYTHONDONTWRITEBYTECODE=1 python3 tests/consul/main.py --consul "$reference" "$@" "${options[@]}"
+}
+
+# One member without TLS and access control, as a developer runs it.
+setup_open() {
+	ENSEMBLE_SECURE=no
+	ensemble_start a
+	[ ${#options[@]} != 0 ] || options=(--examples)
+	compare --synod "http://${MEMBER_HTTP[a]}"
+}
+
+# Three members with TLS and access control; the requests are spread over them.
+setup_secured() {
+	ensemble_start a b c
+	ensemble_user ann read,write,create,delete,lock,watch /
+	SYNOD_TOKEN=$("$SYNOD_BIN/synod" -e "$ENDPOINTS" user token ann differential)
+	export SYNOD_TOKEN
+	compare --synod "https://${MEMBER_HTTP[a]},https://${MEMBER_HTTP[b]},https://${MEMBER_HTTP[c]}" \
+		--authority "$ENSEMBLE_PKI/admin/members.crt" --seed 1001 --sequences 5
+}
+
+# A control: a second Consul needs no rule.
+setup_consul() {
+	trap agents_stop EXIT
+	consul_start
+	compare --synod "$AGENT" --no-rules --sequences 3
+}
+
+# A control: release 0.2.0 differs in every area.
+setup_released() {
+	released_build 0.2.0 || { skip_part "the history does not contain release 0.2.0"; return; }
+	SYNOD_BIN=$RELEASED_0_2 ENSEMBLE_SECURE=no
+	ensemble_start a
+	for area in kv txn session agent catalog; do
+		compare --synod "http://${MEMBER_HTTP[a]}" --area "$area" --sequences 1 --shrink 0 >"$work/released" || true
+		grep '^[1-9][0-9]* kinds of difference' "$work/released" || { cat "$work/released"; return 1; }
+	done
+}
+
+consul_start
+reference=$AGENT
+for setup in ${DIFFERENTIAL_SETUPS:-open secured consul released}; do
+	echo "[$SECONDS s] $setup"
+	("setup_$setup")
+done
+echo "[$SECONDS s] done"
