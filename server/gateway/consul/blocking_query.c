@@ -1,25 +1,20 @@
 /* Parks blocking queries until a watch reports a change or their wait time ends. */
 #include "server/gateway/consul/blocking_query.h"
 
+#include <errno.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/consul/kv.h"
 #include "server/gateway/http/connection.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
 #define WAIT_DEFAULT_MS 300000
 #define WAIT_MAX_MS     600000
-
-/* The nodes that a response depends on. */
-struct watch_spec {
-	char path[2][CONSUL_PATH_SIZE]; /* "" if unused */
-	enum synod_scope scope[2];
-	bool has_prefix; /* only changes to keys that start with `prefix` count */
-	char prefix[CONSUL_PATH_SIZE];
-};
+#define JITTER_FRACTION 16
+#define TIMER_MS        1000 /* the interval of blocking_queries_tick() */
 
 /* ---- what to watch ---- */
 
@@ -49,71 +44,12 @@ watch_sessions(struct exchange *exchange, struct watch_spec *spec)
 	return true;
 }
 
-static void
-watch_subtrees(struct watch_spec *spec, size_t size)
-{
-	snprintf(spec->path[0], CONSUL_PATH_SIZE, "/%.*s", (int)size, spec->prefix);
-	snprintf(spec->path[1], CONSUL_PATH_SIZE, "%s%s%.*s", KV_METADATA_PATH, size > 0 ? "/" : "",
-	         (int)size, spec->prefix);
-}
-
-/* If the user may not watch the parent, the prefix selects only the node with that exact name.
- * Return false if SPEC already watches that node. */
-static bool
-narrow_watch(struct watch_spec *spec)
-{
-	size_t size = strlen(spec->prefix);
-
-	if (!spec->has_prefix || size == 0 || spec->prefix[size - 1] == '/' ||
-	    strcmp(spec->path[0] + 1, spec->prefix) == 0)
-		return false;
-	watch_subtrees(spec, size);
-	return true;
-}
-
-/* Watch the keys that start with PREFIX, and their metadata. */
-static bool
-watch_prefix(const char *prefix, struct watch_spec *spec)
-{
-	size_t size = strlen(prefix);
-
-	while (size > 0 && prefix[size - 1] != '/')
-		size--;
-	while (size > 0 && prefix[size - 1] == '/')
-		size--;
-	if (strlen(prefix) > PATH_SIZE_MAX)
-		return false;
-	spec->has_prefix = true;
-	snprintf(spec->prefix, sizeof spec->prefix, "%s", prefix);
-	spec->scope[0] = spec->scope[1] = SYNOD_WATCH_SUBTREE;
-	watch_subtrees(spec, size);
-	return true;
-}
-
-bool
-watch_keys(struct exchange *exchange, struct watch_spec *spec)
-{
-	const char *key = consul_path_suffix(exchange);
-	size_t size;
-
-	if (exchange_has(exchange, "recurse") || exchange_has(exchange, "keys"))
-		return watch_prefix(key, spec);
-	if (!kv_key_paths(key, spec->path[0], spec->path[1]))
-		return false;
-	size = strlen(spec->path[1]);
-	snprintf(spec->path[1] + size, CONSUL_PATH_SIZE - size, "/!lock");
-	spec->scope[0] = SYNOD_WATCH_NODE;
-	spec->scope[1] = SYNOD_WATCH_CHILDREN;
-	return true;
-}
-
 /* ---- query groups ---- */
 
 struct waiter {
 	LIST_ENTRY(waiter) link;
 	struct exchange *exchange;
 	struct query_group *group;
-	uint64_t deadline_ms;
 };
 
 /* Identical queries from the same user share one set of watches and one response. */
@@ -124,15 +60,16 @@ struct query_group {
 	char *key; /* NULL once the group is closed; the next tick frees it */
 	exchange_handler *handler;
 	struct watch_spec spec;
-	uint64_t index;
-	struct synod_watch *watches[2];
+	uint64_t revision; /* changes after it wake the group */
+	struct synod_watch *watches[WATCH_SPEC_PATHS];
+	void *subscription;
 	LIST_HEAD(, waiter) waiters;
 };
 
 static void
 close_watches(struct query_group *group)
 {
-	for (size_t i = 0; i < 2; i++) {
+	for (size_t i = 0; i < WATCH_SPEC_PATHS; i++) {
 		synod_watch_close(group->watches[i]);
 		group->watches[i] = NULL;
 	}
@@ -142,6 +79,9 @@ static void
 close_group(struct query_group *group)
 {
 	close_watches(group);
+	if (group->subscription != NULL)
+		group->spec.unsubscribe(group->subscription);
+	group->subscription = NULL;
 	hash_map_remove(&group->queries->by_key, &group->by_key);
 	free(group->key);
 	group->key = NULL;
@@ -171,7 +111,7 @@ take_due_waiters(struct query_group *group, uint64_t now_ms)
 	while (waiter != NULL) {
 		struct waiter *next = LIST_NEXT(waiter, link);
 
-		if (waiter->deadline_ms <= now_ms) {
+		if (waiter->exchange->blocking.deadline_ms <= now_ms) {
 			struct exchange *exchange = remove_waiter(waiter);
 
 			exchange->followers = first;
@@ -194,18 +134,34 @@ on_gone(struct exchange *exchange)
 		close_group(group);
 }
 
-static bool
-is_relevant(const struct query_group *group, const struct synod_change *change)
+static void
+add_waiter(struct query_group *group, struct exchange *exchange)
 {
-	const char *path = change->path;
-	size_t place = sizeof KV_METADATA_PATH - 1;
+	struct waiter *waiter = check_malloc(sizeof *waiter);
 
-	if (!group->spec.has_prefix)
-		return true;
-	if (strncmp(path, KV_METADATA_PATH "/", place + 1) == 0)
-		path += place;
-	return !kv_key_is_reserved(path + 1) &&
-	       strncmp(path + 1, group->spec.prefix, strlen(group->spec.prefix)) == 0;
+	*waiter = (struct waiter){.exchange = exchange, .group = group};
+	exchange->work = waiter;
+	exchange->on_gone = on_gone;
+	LIST_INSERT_HEAD(&group->waiters, waiter, link);
+}
+
+/* Run the handler once for all waiters that are due at NOW_MS. */
+static void
+run_due_waiters(struct query_group *group, uint64_t now_ms)
+{
+	struct exchange *exchange = group->key != NULL ? take_due_waiters(group, now_ms) : NULL;
+
+	if (exchange == NULL)
+		return;
+	synod_trace_use(exchange->trace.text);
+	group->handler(exchange);
+	synod_trace_use(NULL);
+}
+
+void
+blocking_query_wake(struct query_group *group)
+{
+	run_due_waiters(group, UINT64_MAX);
 }
 
 static int open_watches(struct query_group *group, struct synod *synod);
@@ -214,7 +170,7 @@ static int open_watches(struct query_group *group, struct synod *synod);
 static bool
 retry_with_narrower_watch(struct query_group *group)
 {
-	if (!narrow_watch(&group->spec))
+	if (group->spec.narrow == NULL || !group->spec.narrow(&group->spec))
 		return false;
 	close_watches(group);
 	return open_watches(group, LIST_FIRST(&group->waiters)->exchange->user->client.synod) ==
@@ -226,40 +182,30 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 {
 	struct query_group *group = context;
 	bool is_due = event->kind != SYNOD_EVENT_CHANGES;
-	struct exchange *exchange;
 
 	(void)watch;
 	for (size_t i = 0; i < event->change_count && !is_due; i++)
-		is_due = is_relevant(group, &event->changes[i]);
+		is_due = group->spec.is_relevant == NULL ||
+		         group->spec.is_relevant(&group->spec, event->changes[i].path);
 	if (!is_due || group->key == NULL)
 		return;
-	if (event->kind == SYNOD_EVENT_END && event->error == SYNOD_DENIED &&
-	    retry_with_narrower_watch(group))
-		return;
-	exchange = take_due_waiters(group, UINT64_MAX);
-	/* An index beyond the current revision comes from another ensemble.  Respond with the
-	 * current index, so that the client resets its own. */
-	if (event->kind == SYNOD_EVENT_END && event->error != SYNOD_BAD_ARGUMENT) {
-		exchange_fail(exchange, event->error, event->message);
-		return;
-	}
-	exchange->at_least = event->kind == SYNOD_EVENT_END ? 0 : event->revision;
-	synod_trace_use(exchange->trace.text);
-	group->handler(exchange);
-	synod_trace_use(NULL);
+	if (event->kind != SYNOD_EVENT_END)
+		blocking_query_wake(group);
+	else if (event->error != SYNOD_DENIED || !retry_with_narrower_watch(group))
+		exchange_fail(take_due_waiters(group, UINT64_MAX), event->error, event->message);
 }
 
 static int
 open_watches(struct query_group *group, struct synod *synod)
 {
 	struct synod_watch_options options = {
-		.from = group->index + 1,
+		.from = group->revision + 1,
 		.on_event = on_event,
 		.context = group,
 	};
 	int error = synod != NULL ? SYNOD_OK : SYNOD_NO_MEMORY;
 
-	for (size_t i = 0; i < 2 && error == SYNOD_OK; i++) {
+	for (size_t i = 0; i < WATCH_SPEC_PATHS && error == SYNOD_OK; i++) {
 		options.scope = group->spec.scope[i];
 		if (group->spec.path[i][0] != '\0')
 			error = synod_watch_open(synod, group->spec.path[i], &options,
@@ -268,29 +214,37 @@ open_watches(struct query_group *group, struct synod *synod)
 	return error;
 }
 
+/* The length comes first, because a decoded path or parameter can contain any separator. */
+static void
+append_field(struct buffer *text, const char *field)
+{
+	char length[24];
+
+	buffer_append(text, length, (size_t)snprintf(length, sizeof length, " %zu:", strlen(field)));
+	buffer_append(text, field, strlen(field));
+}
+
 /* Build the key of a group from the request (without ?wait=) and the client's identity. */
 static char *
-group_key(struct exchange *exchange, const struct http_route *route)
+group_key(struct exchange *exchange)
 {
+	const struct http_route *route = exchange->blocking.route;
 	struct slice credentials = head_field(&exchange->head, "authorization");
 	struct buffer text = BUFFER_EMPTY;
 
 	buffer_append(&text, route->path, strlen(route->path));
-	buffer_append(&text, exchange->path, strlen(exchange->path));
+	append_field(&text, exchange->path);
 	for (unsigned i = 0; i < exchange->parameter_count; i++) {
 		const struct parameter *parameter = &exchange->parameters[i];
 
 		if (strcmp(parameter->name, "wait") == 0)
 			continue;
-		buffer_append(&text, "\n", 1);
-		buffer_append(&text, parameter->name, strlen(parameter->name));
-		buffer_append(&text, "\n", 1);
-		buffer_append(&text, parameter->value, strlen(parameter->value));
+		append_field(&text, parameter->name);
+		append_field(&text, parameter->value);
 	}
 	buffer_append(&text, "\n\n", 2);
-	buffer_append(&text, http_connection_certificate_name(exchange->connection),
-	              strlen(http_connection_certificate_name(exchange->connection)));
-	buffer_append(&text, "\n", 1);
+	if (exchange->connection != NULL)
+		append_field(&text, http_connection_certificate_name(exchange->connection));
 	if (credentials.size > 0)
 		buffer_append(&text, credentials.bytes, credentials.size);
 	buffer_append(&text, "", 1);
@@ -298,91 +252,157 @@ group_key(struct exchange *exchange, const struct http_route *route)
 	return (char *)text.bytes;
 }
 
-/* Return NULL if the request has nothing to watch. */
 static struct query_group *
-find_or_add_group(struct exchange *exchange, const struct http_route *route,
-                  watch_spec_builder *watch)
+find_group(struct exchange *exchange, const char *key)
 {
 	struct blocking_queries *queries = http_user_state(exchange->user, &consul_api);
-	char *key = group_key(exchange, route);
-	uint64_t hash = hash_bytes(slice_of(key));
-	struct query_group *group;
 
-	HASH_MAP_EACH_MATCH (entry, &queries->by_key, hash) {
-		group = HASH_ITEM(entry, struct query_group, by_key);
-		if (strcmp(group->key, key) == 0) {
-			free(key);
+	HASH_MAP_EACH_MATCH (entry, &queries->by_key, hash_bytes(slice_of(key))) {
+		struct query_group *group = HASH_ITEM(entry, struct query_group, by_key);
+
+		if (strcmp(group->key, key) == 0)
 			return group;
-		}
 	}
-	group = check_calloc(1, sizeof *group);
-	if (!watch(exchange, &group->spec)) {
-		free(key);
+	return NULL;
+}
+
+/* Return NULL if the request has nothing to watch. */
+static struct query_group *
+add_group(struct exchange *exchange, const char *key, uint64_t revision)
+{
+	struct blocking_queries *queries = http_user_state(exchange->user, &consul_api);
+	struct query_group *group = check_calloc(1, sizeof *group);
+
+	if (!exchange->blocking.watch(exchange, &group->spec)) {
 		free(group);
 		return NULL;
 	}
 	group->queries = queries;
-	group->key = key;
-	group->handler = route->handler;
-	group->index = strtoull(exchange_parameter(exchange, "index"), NULL, 10);
-	hash_map_insert(&queries->by_key, &group->by_key, hash);
+	group->key = check_strdup(key);
+	group->handler = exchange->blocking.route->handler;
+	group->revision = revision;
+	hash_map_insert(&queries->by_key, &group->by_key, hash_bytes(slice_of(key)));
 	LIST_INSERT_HEAD(&queries->groups, group, link);
 	return group;
+}
+
+/* ---- requests ---- */
+
+/* As in Consul, the wait grows by up to a sixteenth, so that clients do not return together.  The
+ * timer's resolution is part of that. */
+static uint64_t
+with_jitter(uint64_t wait_ms)
+{
+	uint64_t jitter_ms = wait_ms / JITTER_FRACTION;
+
+	return jitter_ms > TIMER_MS ? wait_ms + randombytes_uniform((uint32_t)(jitter_ms - TIMER_MS))
+	                            : wait_ms;
+}
+
+bool
+blocking_query_parse(struct exchange *exchange, uint64_t *index, uint64_t *wait_ms)
+{
+	const char *number = exchange_parameter(exchange, "index");
+	const char *wait = exchange_parameter(exchange, "wait");
+
+	*index = *wait_ms = 0;
+	if (wait != NULL && wait[0] != '\0' &&
+	    !consul_parse_duration(wait + (wait[0] == '-' || wait[0] == '+'), wait_ms)) {
+		consul_respond_error(exchange, 400, "Invalid wait time");
+		return false;
+	}
+	if (wait == NULL || wait[0] == '-' || *wait_ms == 0)
+		*wait_ms = WAIT_DEFAULT_MS;
+	*wait_ms = with_jitter(*wait_ms < WAIT_MAX_MS ? *wait_ms : WAIT_MAX_MS);
+	if (number == NULL)
+		return true;
+	errno = 0;
+	*index = strtoull(number, NULL, 10);
+	if (errno == 0 && strspn(number, "0123456789") == strlen(number))
+		return true;
+	consul_respond_error(exchange, 400, "Invalid index");
+	return false;
 }
 
 bool
 blocking_query_start(struct exchange *exchange, const struct http_route *route,
                      watch_spec_builder *watch)
 {
-	const char *index = exchange_parameter(exchange, "index");
-	const char *time = exchange_parameter(exchange, "wait");
-	struct user_context *user = exchange->user;
 	struct query_group *group;
-	struct waiter *waiter;
-	uint64_t wait_ms = WAIT_DEFAULT_MS;
-	int error = SYNOD_OK;
+	uint64_t index, wait_ms;
+	char *key;
 
-	if (index != NULL && strspn(index, "0123456789") != strlen(index)) {
-		consul_respond_error(exchange, 400,
-		                     "Invalid index: must be a non-negative integer");
-		return true;
-	}
-	if (user_context_is_closing(user) || watch == NULL || index == NULL ||
-	    strtoull(index, NULL, 10) == 0)
+	if (watch == NULL)
 		return false;
-	if (time != NULL && time[0] != '\0' && !consul_parse_duration(time, &wait_ms)) {
-		consul_respond_error(exchange, 400,
-		                     "Invalid wait time: must be a duration such as 10s or 5m");
+	if (!blocking_query_parse(exchange, &index, &wait_ms))
 		return true;
-	}
-	group = find_or_add_group(exchange, route, watch);
-	if (group == NULL)
+	if (index == 0 || user_context_is_closing(exchange->user))
 		return false;
-	waiter = check_calloc(1, sizeof *waiter);
-	*waiter = (struct waiter){.exchange = exchange, .group = group};
-	if (wait_ms == 0)
-		wait_ms = WAIT_DEFAULT_MS;
-	waiter->deadline_ms =
-		user_context_now_ms(user) + (wait_ms < WAIT_MAX_MS ? wait_ms : WAIT_MAX_MS);
-	exchange->work = waiter;
-	exchange->on_gone = on_gone;
-	if (LIST_EMPTY(&group->waiters))
-		error = open_watches(group, user_context_synod(user));
-	LIST_INSERT_HEAD(&group->waiters, waiter, link);
-	if (error != SYNOD_OK)
-		exchange_fail(take_due_waiters(group, UINT64_MAX), error, NULL);
-	return true;
+	exchange->blocking.route = route;
+	exchange->blocking.watch = watch;
+	exchange->blocking.index = index;
+	exchange->blocking.deadline_ms = user_context_now_ms(exchange->user) + wait_ms;
+	/* An open group has seen no change since its own read, so this request needs none. */
+	key = group_key(exchange);
+	group = find_group(exchange, key);
+	free(key);
+	if (group != NULL)
+		add_waiter(group, exchange);
+	return group != NULL;
 }
 
-static void
-respond_to_timed_out(struct query_group *group, uint64_t now_ms)
+uint64_t
+blocking_query_index(const struct exchange *exchange)
 {
-	struct exchange *exchange = group->key != NULL ? take_due_waiters(group, now_ms) : NULL;
+	if (exchange->job != NULL || user_context_is_closing(exchange->user) ||
+	    exchange->blocking.deadline_ms <= user_context_now_ms(exchange->user))
+		return 0;
+	return exchange->blocking.index;
+}
 
-	if (exchange == NULL)
-		return;
-	exchange->index = group->index;
-	group->handler(exchange);
+/* Park EXCHANGE and its followers in GROUP, and start to watch if they are the first. */
+static void
+park(struct query_group *group, struct exchange *exchange)
+{
+	int error = SYNOD_OK;
+
+	if (LIST_EMPTY(&group->waiters) && group->spec.subscribe != NULL)
+		error = group->spec.subscribe(&group->spec, exchange, group, group->revision,
+		                              &group->subscription);
+	else if (LIST_EMPTY(&group->waiters))
+		error = open_watches(group, exchange_synod(exchange));
+	while (exchange != NULL) {
+		struct exchange *next = exchange->followers;
+
+		exchange->followers = NULL;
+		add_waiter(group, exchange);
+		exchange = next;
+	}
+	if (error != SYNOD_OK)
+		exchange_fail(take_due_waiters(group, UINT64_MAX), error, NULL);
+}
+
+bool
+blocking_query_wait(struct exchange *exchange, uint64_t index, uint64_t revision)
+{
+	uint64_t awaited = blocking_query_index(exchange);
+	struct query_group *group;
+	char *key;
+
+	if (awaited == 0 || index > awaited)
+		return false;
+	/* An index beyond the current revision comes from another ensemble.  Respond with the
+	 * current index, so that the client resets its own.  A stale read may merely lag. */
+	if (awaited > revision && awaited > 1 && !exchange_has(exchange, "stale"))
+		return false;
+	key = group_key(exchange);
+	group = find_group(exchange, key);
+	if (group == NULL)
+		group = add_group(exchange, key, revision);
+	free(key);
+	if (group != NULL)
+		park(group, exchange);
+	return group != NULL;
 }
 
 /* A group may close inside one of its own watch callbacks, so it is freed later. */
@@ -411,7 +431,7 @@ blocking_queries_tick(struct user_context *user)
 	/* A response may start further queries, which are inserted at the head. */
 	for (struct query_group *group = LIST_FIRST(&queries->groups); group != NULL;
 	     group = LIST_NEXT(group, link))
-		respond_to_timed_out(group, now_ms);
+		run_due_waiters(group, now_ms);
 	free_closed_groups(queries);
 }
 
