@@ -216,6 +216,35 @@ namespace_permits_some(const struct namespace *namespace, struct slice user, uns
 	return has_below(place, &asker, rights_for(access, &asker, path), rights, true);
 }
 
+static void
+visit_differences(const struct access_place *place, const struct asker *asker, unsigned above,
+                  rights_visitor *visit, void *context)
+{
+	const struct access_place *child;
+
+	LIST_FOREACH(child, &place->children, link)
+	{
+		unsigned given = rights_below(child, asker, above);
+
+		if (given != above)
+			visit(context, rules_path(child), given);
+		visit_differences(child, asker, given, visit, context);
+	}
+}
+
+void
+rules_each_difference(const struct access *access, struct slice user, struct slice path,
+                      rights_visitor *visit, void *context)
+{
+	const struct access_place *place = rules_find(access, path);
+	const struct asker asker = asker_of(access, user);
+	unsigned rights = may_do_all(access, user) ? ACCESS_ALL : rights_for(access, &asker, path);
+
+	visit(context, path, rights);
+	if (place != NULL)
+		visit_differences(place, &asker, rights, visit, context);
+}
+
 static uint64_t
 visibility_below(const struct access_place *place, const struct asker *asker, unsigned above,
                  unsigned rights, unsigned depth)

@@ -356,6 +356,13 @@ take(struct access *access, const struct found *found)
 	return true;
 }
 
+void
+rules_add_node(struct access *access, struct slice path, struct slice data)
+{
+	make_decisions(access);
+	take(access, &(struct found){.path = path, .exists = true, .data = data});
+}
+
 static bool
 take_item(void *context, const struct state_item *item)
 {

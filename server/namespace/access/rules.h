@@ -64,6 +64,15 @@ bool rules_is_key(struct slice key, struct slice path);
 /* The part of PATH number INDEX, from 0; empty if it has fewer. */
 struct slice rules_part(struct slice path, unsigned index);
 
+/* Add the node at PATH to tables that belong to no namespace (rule_set.h). */
+void rules_add_node(struct access *access, struct slice path, struct slice data);
+
+/* Report the permissions of USER at PATH, and then at each path below it where they differ from
+ * those at its parent.  Several threads may call this at once (access.c). */
+typedef void rights_visitor(void *context, struct slice path, unsigned rights);
+void rules_each_difference(const struct access *access, struct slice user, struct slice path,
+                           rights_visitor *visit, void *context);
+
 /* rule_changes.c */
 
 /* The permissions of SUBJECT at and below PATH changed in REVISION. */
