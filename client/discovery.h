@@ -122,9 +122,9 @@ struct synod_instance {
 	uint64_t created; /* revisions */
 	uint64_t modified;
 	const struct synod_check_result *checks; /* those that the ensemble runs */
-	size_t check_count;
-	const char *maintenance; /* the reason for a drain; NULL: none was given */
-	uint64_t reserved[1];
+	const char *maintenance;                 /* the reason for a drain; NULL: none was given */
+	uint64_t check_count;
+	uint64_t reserved[3 - 2 * sizeof(void *) / 8]; /* the same size with 32-bit pointers */
 };
 
 /* ---- registration ---- */
@@ -259,8 +259,8 @@ struct synod_check_definition {
 	bool use_tls; /* TCP and GRPC; for HTTP, the URL decides */
 	bool tls_skip_verify;
 	const char *tls_server_name;
-	/* The status and output of a new check.  Without HAS_STATUS it is critical, and the instance
-	 * is starting.  An EXTERNAL check takes them at every registration. */
+	/* The status and output of a new check.  Without HAS_STATUS it is critical, and the
+	 * instance is starting.  An EXTERNAL check takes them at every registration. */
 	bool has_status;
 	enum synod_health status;
 	const char *output;

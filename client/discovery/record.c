@@ -1,12 +1,4 @@
-/*
- * Records as JSON: read from what anybody may have written, and written again.
- *
- * cJSON reads more than JSON: control characters in strings, texts that end early
- * at a zero, a thousand levels, several members of one name.  So a text is first
- * walked over, without memory, for what cJSON would let pass.  The walk also finds where each
- * member's value stands, so that one of them can be exchanged with every other byte as
- * it was: cJSON would give back large numbers rounded.
- */
+/* Records as JSON: read from what anybody may have written, and written again. */
 #include "client/discovery/record.h"
 
 #include <stdio.h>
@@ -14,10 +6,8 @@
 
 #include <cjson/cJSON.h>
 
-#include "shared/base/utf8.h"
-
-#define DEPTH_MAX 32
-#define NO_MEMBER SIZE_MAX
+#include "client/discovery/instance/check_result.h"
+#include "client/discovery/instance/json_text.h"
 
 static int
 malformed(char *why, const char *field, const char *what)
@@ -25,93 +15,6 @@ malformed(char *why, const char *field, const char *what)
 	if (why != NULL)
 		snprintf(why, RECORD_WHY_SIZE, "%s: %s", field, what);
 	return SYNOD_BAD_MESSAGE;
-}
-
-/* ---- the walk ---- */
-
-struct walk {
-	const char *text;
-	size_t size;
-	size_t at;
-	unsigned depth;
-	size_t members; /* of the outermost object, whose values have begun */
-	/* The value of one of them: from BEGIN to END, if END is not 0. */
-	size_t wanted; /* which; or NO_MEMBER */
-	size_t begin;
-	size_t end;
-	bool is_inside;
-};
-
-/* Past the closing quote, or the end of the text.  False: something that JSON does not allow. */
-static bool
-walk_string(struct walk *walk)
-{
-	for (walk->at++; walk->at < walk->size; walk->at++) {
-		char byte = walk->text[walk->at];
-
-		if ((unsigned char)byte < 0x20)
-			return false;
-		if (byte == '"')
-			return true;
-		if (byte != '\\')
-			continue;
-		walk->at++;
-		if (walk->size - walk->at >= 5 && memcmp(walk->text + walk->at, "u0000", 5) == 0)
-			return false;
-	}
-	return true;
-}
-
-static void
-end_value(struct walk *walk)
-{
-	if (walk->depth != 1 || !walk->is_inside)
-		return;
-	walk->end = walk->at;
-	walk->is_inside = false;
-}
-
-static void
-begin_value(struct walk *walk)
-{
-	if (walk->depth != 1 || walk->members++ != walk->wanted)
-		return;
-	walk->begin = walk->at + 1;
-	walk->is_inside = true;
-}
-
-/* A byte outside of strings. */
-static bool
-walk_byte(struct walk *walk, char byte)
-{
-	switch (byte) {
-	case '{':
-	case '[': return ++walk->depth <= DEPTH_MAX;
-	case '}':
-	case ']':
-		end_value(walk);
-		if (walk->depth > 0)
-			walk->depth--;
-		return true;
-	case ',': end_value(walk); return true;
-	case ':': begin_value(walk); return true;
-	case '\t':
-	case '\n':
-	case '\r': return true;
-	default: return (unsigned char)byte >= 0x20;
-	}
-}
-
-static bool
-walk_over(struct walk *walk)
-{
-	for (; walk->at < walk->size; walk->at++) {
-		char byte = walk->text[walk->at];
-
-		if (byte == '"' ? !walk_string(walk) : !walk_byte(walk, byte))
-			return false;
-	}
-	return true;
 }
 
 /* ---- reading ---- */
@@ -285,55 +188,47 @@ read_object(struct reading *reading, const cJSON *object, char *why)
 	return SYNOD_OK;
 }
 
-static bool
-is_blank(const char *text, const char *end)
-{
-	while (text < end && strchr(" \t\r\n", *text) != NULL)
-		text++;
-	return text == end;
-}
-
-/* What is wrong with TEXT, before it is worth parsing; or NULL. */
-static const char *
-inspect(const char *text, size_t size)
-{
-	struct walk walk = {.text = text, .size = size, .wanted = NO_MEMBER};
-
-	if (text == NULL)
-		return "the node has no data";
-	if (size > RECORD_SIZE_MAX)
-		return "larger than 64 KiB";
-	if (!utf8_is_valid((struct slice){(const uint8_t *)text, size}))
-		return "not valid UTF-8";
-	return walk_over(&walk) ? NULL : "contains control characters, or is nested too deeply";
-}
-
 /* Parse TEXT and read what it says.  *JSON, to be deleted in any case, keeps the texts. */
 static int
 parse(const char *text, size_t size, struct reading *reading, cJSON **json, char *why)
 {
-	const char *wrong = inspect(text, size);
-	const char *end = NULL;
+	const char *problem = "the node has no data";
 
 	*json = NULL;
-	if (wrong != NULL)
-		return malformed(why, "the record", wrong);
-	*json = cJSON_ParseWithLengthOpts(text, size, &end, false);
-	if (*json == NULL || !is_blank(end, text + size))
-		return malformed(why, "the record", "not valid JSON");
-	return read_object(reading, *json, why);
+	if (size > RECORD_SIZE_MAX)
+		problem = "larger than 64 KiB";
+	else if (text != NULL)
+		*json = json_text_parse((struct slice){(const uint8_t *)text, size}, &problem);
+	return *json != NULL ? read_object(reading, *json, why)
+	                     : malformed(why, "the record", problem);
+}
+
+/* Fields of these names that have another form belong to the program that wrote them. */
+static void
+read_results(struct synod_instance *instance, const cJSON *object,
+             struct synod_check_result checks[INSTANCE_CHECKS_MAX])
+{
+	instance->checks = checks;
+	instance->check_count =
+		check_results_read(cJSON_GetObjectItemCaseSensitive(object, "checks"), checks);
+	if (instance->health == SYNOD_DRAINING)
+		instance->maintenance = cJSON_GetStringValue(
+			cJSON_GetObjectItemCaseSensitive(object, "maintenance"));
 }
 
 int
 record_read(const char *id, const void *text, size_t size, struct record **record, char *why)
 {
+	struct synod_check_result checks[INSTANCE_CHECKS_MAX];
 	struct reading reading = {.instance.id = id};
 	cJSON *json;
 	int error = parse(text, size, &reading, &json, why);
 
 	*record = NULL;
-	if (error == SYNOD_OK)
-		error = record_new(&reading.instance, record, why);
+	if (error == SYNOD_OK) {
+		read_results(&reading.instance, json, checks);
+		error = record_new_with_results(&reading.instance, record, why);
+	}
 	cJSON_Delete(json);
 	return error == SYNOD_BAD_ARGUMENT || error == SYNOD_BAD_PATH ? SYNOD_BAD_MESSAGE : error;
 }
@@ -414,36 +309,38 @@ append_text(struct buffer *buffer, const char *text)
 	buffer_append(buffer, text, strlen(text));
 }
 
-/* Which member of OBJECT is its state; NO_MEMBER: none. */
-static size_t
-find_state(const cJSON *object)
+/* Find the text of the state in OBJECT, with the white space around it. */
+static bool
+find_state(const cJSON *object, struct slice text, size_t *begin, size_t *end)
 {
-	const cJSON *item;
-	size_t index = 0;
+	struct slice rest = json_text_enter(text);
 
-	cJSON_ArrayForEach(item, object)
-	{
-		if (strcmp(item->string, "state") == 0)
-			return index;
-		index++;
+	*begin = *end = (size_t)(rest.bytes - text.bytes);
+	for (const cJSON *item = object->child; item != NULL; item = item->next) {
+		struct slice value = json_text_next(&rest);
+
+		if (strcmp(item->string, "state") != 0)
+			continue;
+		for (*begin = (size_t)(value.bytes - text.bytes); text.bytes[*begin - 1] != ':';)
+			--*begin;
+		*end = (size_t)(rest.bytes - text.bytes) - 1;
+		return true;
 	}
-	return NO_MEMBER;
+	return false;
 }
 
 /* A record is no empty object, so that a comma can follow. */
 static void
-splice(const char *text, size_t size, size_t state, const char *health, struct buffer *rewritten)
+splice(const cJSON *object, struct slice text, const char *health, struct buffer *rewritten)
 {
-	struct walk walk = {.text = text, .size = size, .wanted = state};
+	size_t begin, end;
+	bool has_state = find_state(object, text, &begin, &end);
 
-	walk_over(&walk);
-	if (walk.end == 0)
-		walk.begin = walk.end = (size_t)((const char *)memchr(text, '{', size) - text) + 1;
-	buffer_append(rewritten, text, walk.begin);
-	append_text(rewritten, state == NO_MEMBER ? "\"state\": \"" : " \"");
+	buffer_append(rewritten, text.bytes, begin);
+	append_text(rewritten, has_state ? " \"" : "\"state\": \"");
 	append_text(rewritten, health);
-	append_text(rewritten, state == NO_MEMBER ? "\", " : "\"");
-	buffer_append(rewritten, text + walk.end, size - walk.end);
+	append_text(rewritten, has_state ? "\"" : "\", ");
+	buffer_append(rewritten, text.bytes + end, text.size - end);
 }
 
 int
@@ -455,7 +352,7 @@ record_rewrite_health(const void *text, size_t size, enum synod_health health,
 	int error = parse(text, size, &reading, &json, why);
 
 	if (error == SYNOD_OK)
-		splice(text, size, find_state(json), synod_health_name(health), rewritten);
+		splice(json, (struct slice){text, size}, synod_health_name(health), rewritten);
 	cJSON_Delete(json);
 	if (error == SYNOD_OK && rewritten->failed)
 		error = SYNOD_NO_MEMORY;

@@ -47,6 +47,10 @@ int record_make(const struct synod_instance *instance, struct record **record, c
 /* The same, but however long its text may be. */
 int record_new(const struct synod_instance *instance, struct record **record, char *why);
 
+/* Like record_new(), and keep the check results and the maintenance reason. */
+int record_new_with_results(const struct synod_instance *instance, struct record **record,
+                            char *why);
+
 /* Append the JSON text, in one line with a final newline, fields in the order of discovery.h, empty
  * ones left out.  buffer->failed tells of a lack of memory. */
 void record_write(const struct record *record, struct buffer *text);
@@ -69,6 +73,10 @@ bool record_name_is_valid(const char *name);
 
 /* PATH (SERVICE_PATH_SIZE bytes) of a service (ID NULL) or an instance.  The names are valid. */
 void record_path(char *path, const char *service, const char *id);
+
+/* Write the id of an instance that was registered without one to ID. */
+#define INSTANCE_ID_SIZE 64
+void instance_default_id(const char *address, unsigned port, char id[INSTANCE_ID_SIZE]);
 
 /* The state word; -1 if there is none of that name. */
 int record_health_of(const char *name);

@@ -63,6 +63,21 @@ record_path(char *path, const char *service, const char *id)
 	         id != NULL ? "/" : "", RECORD_NAME_MAX, id != NULL ? id : "");
 }
 
+void
+instance_default_id(const char *address, unsigned port, char id[INSTANCE_ID_SIZE])
+{
+	size_t port_size = (size_t)snprintf(NULL, 0, "-%u", port);
+	size_t size = 0;
+
+	for (; *address != '\0' && size < RECORD_NAME_MAX - port_size; address++) {
+		if (size > 0 ? is_name_char(*address) : is_alphanumeric(*address))
+			id[size++] = *address;
+		else if (size > 0)
+			id[size++] = '-';
+	}
+	snprintf(id + size, INSTANCE_ID_SIZE - size, "%s%u", size > 0 ? "-" : "", port);
+}
+
 /* ---- what an instance must be ---- */
 
 static int
@@ -235,12 +250,27 @@ text_size(const char *text)
 }
 
 static size_t
+results_size(const struct synod_instance *instance)
+{
+	size_t size = instance->maintenance != NULL ? text_size(instance->maintenance) : 0;
+
+	for (size_t i = 0; i < instance->check_count; i++) {
+		const struct synod_check_result *check = &instance->checks[i];
+
+		size += sizeof *check + text_size(check->id) + text_size(check->name) +
+		        text_size(check->notes) + text_size(check->output);
+	}
+	return size;
+}
+
+static size_t
 block_size(const struct synod_instance *instance)
 {
 	size_t size = sizeof(struct record) + instance->tag_count * sizeof(char *) +
 	              instance->metadata_count * sizeof(struct synod_pair) +
 	              text_size(instance->id) + text_size(instance->address) +
-	              text_size(instance->zone) + text_size(instance->version);
+	              text_size(instance->zone) + text_size(instance->version) +
+	              results_size(instance);
 
 	for (size_t i = 0; i < instance->tag_count; i++)
 		size += text_size(instance->tags[i]);
@@ -263,17 +293,35 @@ put_text(char **place, const char *text)
 	return copy;
 }
 
+/* INSTANCE still points to the results that it was copied from. */
+static void
+put_results(char **place, struct synod_instance *instance, struct synod_check_result *checks)
+{
+	for (size_t i = 0; i < instance->check_count; i++) {
+		checks[i] = instance->checks[i];
+		checks[i].id = put_text(place, checks[i].id);
+		checks[i].name = put_text(place, checks[i].name);
+		checks[i].notes = put_text(place, checks[i].notes);
+		checks[i].output = put_text(place, checks[i].output);
+	}
+	instance->checks = checks;
+	if (instance->maintenance != NULL)
+		instance->maintenance = put_text(place, instance->maintenance);
+}
+
 static struct record *
 copy(const struct synod_instance *instance)
 {
 	struct record *record = malloc(block_size(instance));
+	struct synod_check_result *checks;
 	struct synod_pair *metadata;
 	const char **tags;
 	char *place;
 
 	if (record == NULL)
 		return NULL;
-	metadata = (struct synod_pair *)(record + 1);
+	checks = (struct synod_check_result *)(record + 1);
+	metadata = (struct synod_pair *)(checks + instance->check_count);
 	tags = (const char **)(metadata + instance->metadata_count);
 	place = (char *)(tags + instance->tag_count);
 	record->instance = *instance;
@@ -292,13 +340,14 @@ copy(const struct synod_instance *instance)
 		metadata[i].name = put_text(&place, instance->metadata[i].name);
 		metadata[i].value = put_text(&place, instance->metadata[i].value);
 	}
+	put_results(&place, &record->instance, checks);
 	return record;
 }
 
 /* ---- records ---- */
 
 int
-record_new(const struct synod_instance *instance, struct record **record, char *why)
+record_new_with_results(const struct synod_instance *instance, struct record **record, char *why)
 {
 	struct synod_instance plain = *instance;
 	int error = check(instance, why);
@@ -310,6 +359,16 @@ record_new(const struct synod_instance *instance, struct record **record, char *
 	plain.owner = plain.created = plain.modified = 0;
 	*record = copy(&plain);
 	return *record != NULL ? SYNOD_OK : SYNOD_NO_MEMORY;
+}
+
+int
+record_new(const struct synod_instance *instance, struct record **record, char *why)
+{
+	struct synod_instance plain = *instance;
+
+	plain.check_count = 0;
+	plain.maintenance = NULL;
+	return record_new_with_results(&plain, record, why);
 }
 
 int

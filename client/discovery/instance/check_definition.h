@@ -20,8 +20,8 @@
 
 struct cJSON;
 
-#define INSTANCE_WHY_SIZE   512
-#define INSTANCE_CHECKS_MAX 32
+#define INSTANCE_WHY_SIZE       512
+#define INSTANCE_CHECKS_MAX     32
 
 #define CHECK_ID_MAX            512 /* bytes; also of the name */
 #define CHECK_NOTES_MAX         4096

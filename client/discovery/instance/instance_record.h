@@ -34,9 +34,12 @@ struct instance_record {
 	struct instance_check details[INSTANCE_CHECKS_MAX];
 	struct json_member *fields;
 	enum synod_health health; /* the state without checks and drain */
+	bool has_wrong_state;     /* the stored state differs from the derived one */
 	bool is_malformed;        /* the node exists, but does not hold a record */
 	bool is_registered;       /* the node's owner becomes `lease` */
-	bool has_new_checks;      /* the set of checks or a definition may have changed */
+	bool is_deregistered;
+	bool has_new_checks; /* the set of checks or a definition may have changed */
+	bool needs_room;     /* it has grown, and must leave room for status changes */
 	uint64_t lease;
 	struct arena *arena;
 };
@@ -72,7 +75,7 @@ void instance_record_set_field(struct instance_record *record, const char *name,
 const struct synod_check_result *instance_record_check(const struct instance_record *record,
                                                        const char *id);
 
-/* ---- transitions (instance_edit.c) ---- */
+/* ---- transitions (instance_registration.c, instance_edit.c) ---- */
 
 struct instance_registration {
 	/* A JSON object.  It replaces address, port, weight, zone, version, tags and metadata, and
@@ -93,7 +96,7 @@ int instance_record_register(struct instance_record *record,
                              const struct instance_registration *registration, char *why);
 
 /* Add or replace a check.  A check with the same id keeps its status, unless the new one is
- * EXTERNAL.  A TTL that has not expired restarts. */
+ * EXTERNAL and has one.  A TTL that has not expired restarts. */
 int instance_record_put_check(struct instance_record *record,
                               const struct synod_check_definition *definition, char *why);
 int instance_record_remove_check(struct instance_record *record, const char *id, char *why);
@@ -102,8 +105,8 @@ int instance_record_remove_check(struct instance_record *record, const char *id,
 int instance_record_report(struct instance_record *record, const char *id, enum synod_health status,
                            const char *output, char *why);
 
-/* Apply the result of a probe.  The caller counts the thresholds.  IS_PROTECTED applies only to
- * critical. */
+/* Apply the result of a probe.  The caller counts the thresholds.  A probe that confirms the
+ * previous one keeps its output.  IS_PROTECTED applies only to critical. */
 int instance_record_probe(struct instance_record *record, const char *id, enum synod_health status,
                           const char *output, bool is_protected, char *why);
 

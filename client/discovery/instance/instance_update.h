@@ -4,7 +4,7 @@
  * An update reads /services/SERVICE/ID, lets the caller edit the record, renews or grants the
  * leases of TTL checks, and writes the record if its revision is unchanged.  After a conflict it
  * starts again.  An unchanged record is not written, but the write permission is still checked.
- * Leases that the record no longer uses are revoked.
+ * The ensemble ends the lease of a marker that is removed or replaced.
  *
  * Records without TTL checks and probes are written with operations that every release supports.
  */
@@ -12,6 +12,9 @@
 #define CLIENT_DISCOVERY_INSTANCE_INSTANCE_UPDATE_H
 
 #include "client/discovery/instance/instance_record.h"
+#include "client/discovery/record.h"
+
+#define INSTANCE_CONDITIONS_MAX 4
 
 /* Change RECORD, which may not exist, and return SYNOD_OK; or end the update with an error and WHY.
  * It runs as a callback of the handle, once per attempt, each time with a newly read record. */
@@ -25,6 +28,10 @@ struct instance_update_options {
 	void *edit_context; /* must stay valid until the update ends */
 	/* Optional; called once with EDIT_CONTEXT, also if instance_update() fails. */
 	void (*free_context)(void *context);
+	/* Further conditions of the write, each with a path and without data; copied.  If one does
+	 * not hold, the update ends with SYNOD_CONFLICT. */
+	const struct synod_condition *conditions;
+	size_t condition_count; /* at most INSTANCE_CONDITIONS_MAX */
 	const char *origin;     /* gateways: the IP address of their client; copied */
 	unsigned brake_percent; /* of a service that the update creates; 0: the default */
 	char *message;          /* optional; the reason for an error that the function returns */
@@ -36,13 +43,13 @@ struct instance_update_options {
 int instance_update(struct synod *synod, const char *service, const char *id,
                     const struct instance_update_options *options);
 
-/* Like synod_instance_register(), for a gateway whose client has the IP address ORIGIN. */
+/* Return SYNOD_OK if an instance may have ADDED_PROBES more HTTP, TCP and gRPC checks. */
+typedef int instance_admit(size_t added_probes, char *why);
+
+/* Like synod_instance_register(), for a gateway whose client has the IP address ORIGIN.  ADMIT may
+ * be NULL. */
 int instance_register_from(struct synod *synod, const char *service,
                            const struct synod_registration *registration, const char *origin,
-                           const struct synod_update_options *options);
-
-/* Write the id of an instance that was registered without one to ID. */
-#define INSTANCE_ID_SIZE 64
-void instance_default_id(const char *address, unsigned port, char id[INSTANCE_ID_SIZE]);
+                           instance_admit *admit, const struct synod_update_options *options);
 
 #endif

@@ -242,26 +242,6 @@ add_hooks(struct synod_service *service)
 
 /* ---- making one ---- */
 
-/* "ADDRESS-PORT" within the grammar. */
-static void
-make_id(char *id, const struct synod_instance *instance)
-{
-	size_t port_size = (size_t)snprintf(NULL, 0, "-%u", instance->port);
-	const char *address = instance->address;
-	size_t size = 0;
-
-	while (*address != '\0' && size < RECORD_NAME_MAX - port_size) {
-		char plain[2] = {*address++, '\0'};
-
-		if (record_name_is_valid(plain))
-			id[size++] = plain[0];
-		else if (size > 0)
-			id[size++] = plain[0] == '.' || plain[0] == '_' ? plain[0] : '-';
-	}
-	snprintf(id + size, RECORD_NAME_MAX + 1 - size, "%s%u", size > 0 ? "-" : "",
-	         instance->port);
-}
-
 static int
 check_options(const struct synod_service_options *options, char *why)
 {
@@ -291,7 +271,7 @@ make_record(const struct synod_service_options *options, struct record **record,
 			snprintf(why, RECORD_WHY_SIZE, "an instance needs an address");
 			return SYNOD_BAD_ARGUMENT;
 		}
-		make_id(id, &instance);
+		instance_default_id(instance.address, instance.port, id);
 		instance.id = id;
 	}
 	return record_make(&instance, record, why);
