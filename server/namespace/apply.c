@@ -3,6 +3,7 @@
 #include "server/namespace/access/denial.h"
 #include "server/namespace/access/quotas.h"
 #include "server/namespace/change.h"
+#include "server/namespace/check_tree.h"
 #include "server/namespace/collect.h"
 #include "server/namespace/configure.h"
 #include "server/namespace/member.h"
@@ -229,6 +230,8 @@ end(struct namespace *namespace)
 {
 	int error = locks_settle(namespace);
 
+	if (error == SYNOD_OK)
+		error = check_tree_settle(namespace);
 	if (error == SYNOD_OK)
 		error = quotas_settle(namespace);
 	if (error == SYNOD_OK)

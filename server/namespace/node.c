@@ -6,6 +6,7 @@
 #include "server/namespace/access/quotas.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/change.h"
+#include "server/namespace/check_tree.h"
 #include "server/namespace/collect.h"
 #include "server/namespace/counts.h"
 #include "server/namespace/cut.h"
@@ -490,6 +491,17 @@ charge_data(struct namespace *namespace, const struct node *node, uint64_t bytes
 	return SYNOD_OK;
 }
 
+int
+node_set_check_bytes(struct namespace *namespace, struct node *node, uint64_t bytes)
+{
+	uint64_t had = node->stat.token;
+
+	node_begin_change(namespace, node);
+	node->stat.token = bytes;
+	node_end_change(namespace, node);
+	return PLANTED(CHECKS_FREE_OF_QUOTA) ? SYNOD_OK : charge_data(namespace, node, bytes - had);
+}
+
 static void
 write_data(struct namespace *namespace, struct node *node, struct slice data)
 {
@@ -558,7 +570,7 @@ node_take_over(struct namespace *namespace, struct node *node, struct slice data
 int
 node_delete(struct namespace *namespace, struct node *parent, struct node *node)
 {
-	uint64_t size = node->stat.data_size;
+	uint64_t size = node->stat.data_size + check_tree_bytes(node_path(node), &node->stat);
 	int error = SYNOD_OK;
 
 	CHECK(node->stat.children == 0);
@@ -567,6 +579,7 @@ node_delete(struct namespace *namespace, struct node *parent, struct node *node)
 		error = lock_lose(namespace, node_path(node), &node->stat, namespace->cause);
 	if (error != SYNOD_OK)
 		return error;
+	check_tree_note_deletion(namespace, node);
 	history_append(namespace, CHANGE_DELETED, node_path(node), &node->stat,
 	               (struct slice){NULL, 0});
 	session_count_owned(namespace, &node->stat, -1);

@@ -39,6 +39,8 @@ struct node_life {
 void node_create(struct namespace *namespace, struct node *parent, struct slice path,
                  struct slice data, const struct node_life *life, struct node **result);
 int node_write(struct namespace *namespace, struct node *node, struct slice data);
+/* Set the size of the check nodes of a record, and charge the difference: see check_tree.h. */
+int node_set_check_bytes(struct namespace *namespace, struct node *node, uint64_t bytes);
 /* Write DATA and give NODE the kind and owner in LIFE, regardless of its previous owner. */
 int node_take_over(struct namespace *namespace, struct node *node, struct slice data,
                    const struct node_life *life);

@@ -1,6 +1,8 @@
 /* Recognizes the writes that a full disk or a quota must not block; safety.h has the rules. */
 #include "server/namespace/safety.h"
 
+#include <string.h>
+
 #include "server/namespace/access/access.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/node.h"
@@ -9,16 +11,18 @@
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 #include "shared/protocol/access.h"
+#include "shared/protocol/check_nodes.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/revocation.h"
 
 /* Where records of instances are: SERVICES/NAME/ID, and the Consul gateway's copy of each. */
-#define SERVICES_PATH        "/services"
-#define CONSUL_AGENTS_PATH   "/consul/agents"
+#define SERVICES_PATH          "/services"
+#define CONSUL_AGENTS_PATH     "/consul/agents"
 
-#define RECORD_SIZE_MAX      (64U << 10) /* resolvers ignore larger records */
-#define ACCESS_DATA_SIZE_MAX PATH_SIZE_MAX
-#define NODE_OVERHEAD_BYTES  256 /* roughly what a row and its index entries take */
+#define RECORD_SIZE_MAX        (64U << 10) /* resolvers ignore larger records */
+#define ACCESS_DATA_SIZE_MAX   PATH_SIZE_MAX
+#define CHECKERS_DATA_SIZE_MAX 1024
+#define NODE_OVERHEAD_BYTES    256 /* roughly what a row and its index entries take */
 
 /* ---- records of instances ---- */
 
@@ -94,15 +98,43 @@ is_at_depth(struct slice path, const char *ancestor, unsigned depth_min, unsigne
 	return depth >= depth_min && depth <= depth_max;
 }
 
+static bool
+writes_record(const struct operation *operation)
+{
+	return (operation->op == OP_SET || operation->op == OP_PUT ||
+	        operation->op == OP_REGISTER) &&
+	       operation->data.size <= RECORD_SIZE_MAX &&
+	       (is_at_depth(operation->path, SERVICES_PATH, 2, 2) ||
+	        is_at_depth(operation->path, CONSUL_AGENTS_PATH, 2, 2));
+}
+
 /* Does OPERATION write the record of an instance that is out of service? */
 static bool
 writes_withdrawn_record(const struct operation *operation)
 {
-	return (operation->op == OP_SET || operation->op == OP_PUT) &&
-	       operation->data.size <= RECORD_SIZE_MAX &&
-	       (is_at_depth(operation->path, SERVICES_PATH, 2, 2) ||
-	        is_at_depth(operation->path, CONSUL_AGENTS_PATH, 2, 2)) &&
-	       withdrawal_of(operation->data) != IN_SERVICE;
+	return writes_record(operation) && withdrawal_of(operation->data) != IN_SERVICE;
+}
+
+static bool
+contains(struct slice text, const char *part)
+{
+	return text.size > 0 && memmem(text.bytes, text.size, part, strlen(part)) != NULL;
+}
+
+/* Does OPERATION write a record with a status that a member has determined? */
+static bool
+writes_checked_record(const struct operation *operation)
+{
+	return writes_record(operation) && (contains(operation->data, "\"source\":\"probe\"") ||
+	                                    contains(operation->data, "\"source\":\"expiry\""));
+}
+
+/* operation_run() refuses these for every user but the ensemble. */
+static bool
+coordinates_checks(const struct operation *operation)
+{
+	return check_is_checkers_path(operation->path) &&
+	       operation->data.size <= CHECKERS_DATA_SIZE_MAX;
 }
 
 /* ---- other operations ---- */
@@ -159,6 +191,7 @@ screen_operation(struct screen *screen, const struct operation *operation)
 	else if (is_marker(operation))
 		screen->has_marker = true;
 	else if (clears_data(operation) || writes_withdrawn_record(operation) ||
+	         writes_checked_record(operation) || coordinates_checks(operation) ||
 	         is_access_write(operation, true))
 		screen->has_candidate = true;
 	else if (operation->op != OP_CREATE || operation->kind != NODE_SERVICE ||
@@ -221,12 +254,15 @@ safety_screen(uint8_t op, struct slice body)
 
 /* NODE is the one that OPERATION is about to replace. */
 static void
-note_record(struct safety *safety, const struct operation *operation, const struct node *node)
+note_record(struct safety *safety, const struct operation *operation, const struct node *node,
+            bool is_check_result)
 {
 	bool is_small = operation->data.size <= node->stat.data_size + SAFETY_WITHDRAWAL_GROWTH_MAX;
 
 	if (!is_small || !node->stat.has_data)
 		safety->has_other = true;
+	else if (is_check_result)
+		safety->has_check_result = true;
 	else if (withdrawal_of(operation->data) > withdrawal_of(node_data(node)))
 		safety->has_withdrawal = true;
 	else
@@ -238,7 +274,7 @@ safety_note(struct namespace *namespace, const struct operation *operation)
 {
 	struct safety *safety = &namespace->safety;
 	struct node *node = NULL;
-	bool is_record;
+	bool is_record, is_check_result;
 	int error;
 
 	if (namespace->level < 2 || op_class(operation->op) != OP_CLASS_WRITE ||
@@ -246,7 +282,11 @@ safety_note(struct namespace *namespace, const struct operation *operation)
 		return SYNOD_OK;
 	if (operation->op == OP_CREATE_ONCE) /* on a low disk it only repeats a result */
 		return SYNOD_OK;
-	is_record = writes_withdrawn_record(operation);
+	if (coordinates_checks(operation))
+		return SYNOD_OK;
+	is_check_result = slice_equal(namespace->user, slice_of(ACCESS_ENSEMBLE)) &&
+	                  writes_checked_record(operation);
+	is_record = is_check_result || writes_withdrawn_record(operation);
 	if (safety->space == COMMAND_SPACE_AMPLE && !is_record) { /* spare the lookup */
 		safety->has_other |= !is_removal(operation);
 		return SYNOD_OK;
@@ -262,7 +302,7 @@ safety_note(struct namespace *namespace, const struct operation *operation)
 	    (clears_data(operation) && node != NULL && node->stat.has_data))
 		safety->has_removal = true;
 	else if (is_record && node != NULL)
-		note_record(safety, operation, node);
+		note_record(safety, operation, node, is_check_result);
 	else if (is_marker(operation))
 		safety->has_marker = true;
 	else if (is_access_write(operation, node != NULL))
@@ -272,12 +312,19 @@ safety_note(struct namespace *namespace, const struct operation *operation)
 	return SYNOD_OK;
 }
 
+void
+safety_note_growth(struct namespace *namespace)
+{
+	namespace->safety.has_other = true;
+}
+
 bool
 safety_is_quota_exempt(const struct namespace *namespace)
 {
 	const struct safety *safety = &namespace->safety;
 
-	return safety->has_withdrawal && !safety->has_rewrite && !safety->has_other;
+	return (safety->has_withdrawal || safety->has_check_result) && !safety->has_rewrite &&
+	       !safety->has_other;
 }
 
 static bool

@@ -11,15 +11,19 @@
  *                   draining, or from one of these to both;
  *   an access write a rule, an existing password, the switch for access control, or a certificate
  *                   revocation, with a small value;
+ *   a check result  the ensemble itself writes a record that has the result of a health check, or a
+ *                   small node with which the members coordinate their checks;
  *   a rewrite       another change to a record that is and stays out of service; or
  *   any other write in a transaction that also has a removal and does not grow the data, as the
  *                   release of a Consul lock does.
  *
  * Removals and withdrawals cannot be repeated without a write that is refused, so the existing data
- * bounds them.  The last three kinds can be repeated.  The leader counts their bytes against a
- * reserve; once that is used up, only access writes of an administrator of "/" remain.
+ * bounds them.  The other kinds can be repeated.  The leader counts their bytes against a reserve;
+ * once that is used up, only check results and the access writes of an administrator of "/" remain.
+ * A REGISTER is judged by its record, unless it adds to the definitions of checks.
  *
- * A command that only removes and withdraws is also exempt from the byte limit of quotas.
+ * A command that only removes, withdraws and writes check results is also exempt from the byte
+ * limit of quotas.
  *
  * All of this begins with feature level 2.  Before it, the leader admits the transactions that only
  * read and remove, which need no judgment.
@@ -54,15 +58,18 @@ struct safety {
 	bool has_withdrawal;      /* an instance became critical or began to drain */
 	bool has_marker;          /* ACCESS_PATH was written, as in every change of permissions */
 	bool has_access;          /* a rule, a password or a certificate revocation was written */
-	bool has_rewrite;         /* the record of an instance that was already out of service */
-	bool has_other;           /* any other write */
-	int64_t added_bytes;      /* of data, at most */
+	bool has_check_result;
+	bool has_rewrite;    /* the record of an instance that was already out of service */
+	bool has_other;      /* any other write */
+	int64_t added_bytes; /* of data, at most */
 };
 
 /* Begin a write of namespace->user that was proposed with SPACE. */
 void safety_begin(struct namespace *namespace, uint8_t space);
 /* Classify OPERATION before it runs.  Returns SYNOD_OK, or a fault. */
 int safety_note(struct namespace *namespace, const struct operation *operation);
+/* Note that the running operation adds data that safety_note() could not foresee. */
+void safety_note_growth(struct namespace *namespace);
 /* Return true if the command only deleted nodes and took instances out of service. */
 bool safety_is_quota_exempt(const struct namespace *namespace);
 /* Set NO_SPACE in ANSWER if the disk has no room for the command.  Call it before undo_forget(). */

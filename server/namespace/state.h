@@ -60,6 +60,7 @@ struct namespace
 	enum change_cause cause;
 	uint64_t previous_owner; /* of the node that is being taken over, or becomes suspect */
 	struct safety safety;
+	struct buffer deleted_records; /* for check_tree_settle() */
 
 	struct node_cache cache;
 	struct cut_table cuts;

@@ -86,7 +86,7 @@ validate_change(const struct check_node_change *changes, uint32_t index, const c
 			"a check that is kept or removed cannot have a definition or a lease");
 	if (change->content.size > CHECK_CONTENT_SIZE_MAX)
 		return refuse(why, SYNOD_TOO_LARGE,
-		              "the definition of a check is larger than 16 KiB");
+		              "the definition of a check is larger than 64 KiB");
 	for (uint32_t i = 0; i < index; i++)
 		if (slice_equal(changes[i].name, change->name))
 			return refuse(why, SYNOD_BAD_ARGUMENT, "two checks have the same name");
@@ -124,4 +124,10 @@ bool
 check_is_record_path(struct slice path)
 {
 	return path_is_within(path, slice_of(CHECK_RECORDS_PATH)) && path_depth(path) == 3;
+}
+
+bool
+check_is_checkers_path(struct slice path)
+{
+	return path_is_reserved(path) && path_is_within(path, slice_of(CHECKERS_PATH));
 }

@@ -20,10 +20,13 @@
 
 #include "shared/protocol/pack.h"
 
-#define CHECK_NODES_PATH         "/synod/checks"
-#define CHECK_RECORDS_PATH       "/services"
+#define CHECK_NODES_PATH   "/synod/checks"
+#define CHECK_RECORDS_PATH "/services"
+/* Where the members that run checks coordinate.  Only the user ACCESS_ENSEMBLE may write there,
+ * from feature level 2 on. */
+#define CHECKERS_PATH            "/synod/checkers"
 
-#define CHECK_CONTENT_SIZE_MAX   (16U << 10)
+#define CHECK_CONTENT_SIZE_MAX   (64U << 10)
 #define CHECK_NODES_PER_KIND_MAX 32      /* definitions of one instance; the same for markers */
 #define CHECK_NODES_MAX          1000000 /* in the ensemble */
 #define CHECK_CHANGES_MAX        128     /* in one REGISTER */
@@ -65,5 +68,7 @@ int check_changes_decode(struct slice packed, struct check_node_change *changes,
 
 /* Return true if PATH has the form /services/SERVICE/ID. */
 bool check_is_record_path(struct slice path);
+/* Return true for CHECKERS_PATH and its descendants. */
+bool check_is_checkers_path(struct slice path);
 
 #endif

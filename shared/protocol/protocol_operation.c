@@ -151,7 +151,8 @@ static void
 check_written_path(struct verdict *verdict, struct slice path)
 {
 	check_path(verdict, path);
-	if (verdict->error == SYNOD_OK && path_is_reserved(path) && !path_is_administered(path))
+	if (verdict->error == SYNOD_OK && path_is_reserved(path) && !path_is_administered(path) &&
+	    !check_is_checkers_path(path))
 		refuse(verdict, SYNOD_RESERVED,
 		       "/synod is reserved: only the ensemble can write there");
 }

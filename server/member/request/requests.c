@@ -12,6 +12,7 @@
 #include "server/member/request/audit.h"
 #include "server/member/request/forward.h"
 #include "server/member/request/logins.h"
+#include "server/member/request/origin.h"
 #include "server/member/request/pending.h"
 #include "server/member/request/reads.h"
 #include "server/member/request/slow.h"
@@ -20,6 +21,8 @@
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/base/planted.h"
+#include "shared/protocol/check_nodes.h"
 #include "shared/protocol/path.h"
 
 /* The body with the hash of the secret in place of the secret, which is nowhere written down, and
@@ -61,14 +64,23 @@ hide_secret(struct member *member, const struct pending *pending, struct request
 	return SYNOD_OK;
 }
 
+/* Return true if members of an earlier release refuse a write to PATH when they apply it. */
 static bool
-writes_reserved(struct cursor operations, uint32_t count)
+is_reserved_at_level(const struct member *member, struct slice path)
+{
+	return member->level == 0 ? path_is_reserved(path)
+	                          : member->level == 1 && check_is_checkers_path(path);
+}
+
+static bool
+writes_reserved(const struct member *member, struct cursor operations, uint32_t count)
 {
 	for (uint32_t i = 0; i < count; i++) {
 		struct operation operation;
 
 		operation_next(&operations, &operation);
-		if (op_class(operation.op) == OP_CLASS_WRITE && path_is_reserved(operation.path))
+		if (op_class(operation.op) == OP_CLASS_WRITE &&
+		    is_reserved_at_level(member, operation.path))
 			return true;
 	}
 	return false;
@@ -80,9 +92,9 @@ check_transaction(const struct member *member, struct slice body)
 	struct transaction transaction;
 	int error = transaction_decode(body, &transaction, NULL);
 
-	if (error == SYNOD_OK && member->level == 0 &&
-	    (writes_reserved(transaction.then_operations, transaction.then_count) ||
-	     writes_reserved(transaction.else_operations, transaction.else_count)))
+	if (error == SYNOD_OK && member->level < 2 &&
+	    (writes_reserved(member, transaction.then_operations, transaction.then_count) ||
+	     writes_reserved(member, transaction.else_operations, transaction.else_count)))
 		error = SYNOD_RESERVED;
 	return error;
 }
@@ -102,8 +114,7 @@ requests_check_write(const struct member *member, const struct request *request)
 	if (error == SYNOD_OK && member->level == 0 && operation.lease != 0 &&
 	    (request->op == OP_ACQUIRE || request->op == OP_RELEASE))
 		error = SYNOD_UNSUPPORTED;
-	/* Members of the release before refuse it when it is applied. */
-	if (error == SYNOD_OK && member->level == 0 && path_is_reserved(operation.path))
+	if (error == SYNOD_OK && is_reserved_at_level(member, operation.path))
 		error = SYNOD_RESERVED;
 	return error;
 }
@@ -182,6 +193,8 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 		             "the session secret must be 16 to 64 bytes long");
 		return;
 	}
+	if (request->op == OP_REGISTER)
+		origin_stamp(member, pending->client, request);
 	if (request->op == OP_LEASE_GRANT && member->level >= 2)
 		pay_for_lease(member, pending, request);
 	if (member_leads(member))
@@ -207,7 +220,11 @@ take_read(struct member *member, struct pending *pending, const struct request *
 	}
 	pending_set_body(member, pending, request->body.bytes, request->body.size);
 	switch (request->consistency) {
-	case CONSISTENCY_LINEARIZABLE: reads_add(member, pending); return;
+	case CONSISTENCY_LINEARIZABLE:
+		if (PLANTED(READ_TXN_UNCONFIRMED) && request->op == OP_READ_TXN)
+			break;
+		reads_add(member, pending);
+		return;
 	case CONSISTENCY_AT_LEAST: pending->index = request->at_least; break;
 	case CONSISTENCY_LOCAL:
 		pending->stale_ms = paxos_stale_ms(member->paxos, member->now_ms);

@@ -11,6 +11,7 @@
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/check_nodes.h"
 #include "shared/protocol/path.h"
 
 static operation_function *const functions[] = {
@@ -27,6 +28,10 @@ operation_run(struct namespace *namespace, const struct operation *operation, st
 	CHECK(operation->op < sizeof functions / sizeof functions[0]);
 	CHECK(functions[operation->op] != NULL);
 
+	if (op_class(operation->op) == OP_CLASS_WRITE && check_is_checkers_path(operation->path) &&
+	    !slice_equal(namespace->user, slice_of(ACCESS_ENSEMBLE)))
+		return answer_error(answer, SYNOD_RESERVED,
+		                    "/synod is reserved: only the ensemble can write there");
 	error = nodes_trim(namespace);
 	if (error == SYNOD_OK)
 		error = access_check(namespace, operation, answer);

@@ -1,0 +1,19 @@
+/* The origin of health checks: where the client that registers them runs. */
+#ifndef SERVER_MEMBER_ORIGIN_H
+#define SERVER_MEMBER_ORIGIN_H
+
+#include "shared/protocol/protocol.h"
+
+struct client;
+struct member;
+
+/*
+ * Replace the `address` and `member` arguments of the REGISTER in REQUEST by the origin of CLIENT
+ * (shared/protocol/check_nodes.h).  The new body is in member->body.
+ *
+ * A write must use up its sequence number, so a refusal travels through the log: the address is
+ * left out, and the operation fails when it is applied.
+ */
+void origin_stamp(struct member *member, const struct client *client, struct request *request);
+
+#endif

@@ -1,0 +1,199 @@
+/* Counts check nodes, and deletes them with their records. */
+#include "server/namespace/check_tree.h"
+
+#include <string.h>
+
+#include "server/namespace/node.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/state.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+#include "shared/protocol/check_nodes.h"
+#include "shared/protocol/path.h"
+
+/* Follows the path of a deleted node in namespace->deleted_records, which is read backwards. */
+struct deletion {
+	uint16_t path_size;
+	uint16_t cause; /* enum change_cause */
+};
+
+void
+check_tree_path(struct buffer *out, struct slice path)
+{
+	size_t prefix = sizeof CHECK_RECORDS_PATH - 1;
+
+	buffer_append(out, CHECK_NODES_PATH, sizeof CHECK_NODES_PATH - 1);
+	buffer_append(out, path.bytes + prefix, path.size - prefix);
+	CHECK(!out->failed);
+}
+
+uint64_t
+check_tree_bytes(struct slice path, const struct node_stat *stat)
+{
+	return stat->token != 0 && stat->kind != NODE_CONTENDER && check_is_record_path(path)
+	               ? stat->token
+	               : 0;
+}
+
+int
+check_tree_delete(struct namespace *namespace, struct slice path)
+{
+	struct node *node, *parent;
+	int error = nodes_trim(namespace);
+
+	if (error == SYNOD_OK)
+		error = node_find_with_parent(namespace, path, &node, &parent);
+	return error == SYNOD_OK ? node_delete(namespace, parent, node) : error;
+}
+
+/* ---- counting ---- */
+
+int
+check_tree_count(struct namespace *namespace, struct slice directory, uint64_t *count)
+{
+	struct node *node;
+	int error = node_find(namespace, directory, &node);
+
+	*count = error == SYNOD_OK && node != NULL ? node->stat.token : 0;
+	return error;
+}
+
+/* Add STEP, modulo 2^64, to DIRECTORY and its ancestors within the tree. */
+static int
+add_count(struct namespace *namespace, struct slice directory, uint64_t step)
+{
+	int error = SYNOD_OK;
+
+	for (; error == SYNOD_OK && path_is_within(directory, slice_of(CHECK_NODES_PATH));
+	     directory = path_parent(directory)) {
+		struct node *node;
+
+		error = node_find(namespace, directory, &node);
+		if (error != SYNOD_OK)
+			break;
+		CHECK(node != NULL);
+		node_begin_change(namespace, node);
+		node->stat.token += step;
+		node_end_change(namespace, node);
+		if (node->stat.token == 0)
+			error = check_tree_delete(namespace, directory);
+	}
+	return error;
+}
+
+int
+check_tree_set_count(struct namespace *namespace, struct slice directory, uint64_t count)
+{
+	uint64_t old;
+	int error = check_tree_count(namespace, directory, &old);
+
+	return error != SYNOD_OK || old == count ? error
+	                                         : add_count(namespace, directory, count - old);
+}
+
+/* ---- deleting with the record ---- */
+
+void
+check_tree_note_deletion(struct namespace *namespace, const struct node *node)
+{
+	struct slice path = node_path(node);
+	struct deletion deletion = {(uint16_t)path.size, (uint16_t) namespace->cause};
+
+	if (namespace->level < 2 || !path_is_within(path, slice_of(CHECK_RECORDS_PATH)))
+		return;
+	if (path_depth(path) > 2 && check_tree_bytes(path, &node->stat) == 0)
+		return;
+	if (PLANTED(CHECKS_OUTLIVE_RECORD) && namespace->cause != CAUSE_REQUEST)
+		return;
+	buffer_append(&namespace->deleted_records, path.bytes, path.size);
+	buffer_append(&namespace->deleted_records, &deletion, sizeof deletion);
+	CHECK(!namespace->deleted_records.failed);
+}
+
+static bool
+add_path(void *context, const struct state_item *item)
+{
+	pack_string(context, item->path);
+	return true;
+}
+
+/* Never with a tombstone: one command can delete more records than it can leave tombstones. */
+static int
+delete_instance(struct namespace *namespace, struct slice directory)
+{
+	struct buffer paths = BUFFER_EMPTY;
+	struct cursor cursor;
+	int error = namespace_each_node(namespace, directory, WATCH_CHILDREN, add_path, &paths);
+
+	CHECK(!paths.failed);
+	cursor_init(&cursor, buffer_slice(&paths));
+	cursor_string(&cursor); /* the directory itself */
+	while (error == SYNOD_OK && cursor.at < cursor.end)
+		error = check_tree_delete(namespace, cursor_string(&cursor));
+	buffer_fini(&paths);
+	return error == SYNOD_OK ? check_tree_set_count(namespace, directory, 0) : error;
+}
+
+/* DIRECTORY is that of a service, or the whole tree, and has COUNT check nodes. */
+static int
+delete_subtree(struct namespace *namespace, struct slice directory, uint64_t count)
+{
+	const struct operation delete = {.op = OP_DELETE, .flags = OP_RECURSIVE, .path = directory};
+	struct buffer result = BUFFER_EMPTY;
+	struct answer answer = {.result = &result};
+	int error = op_delete(namespace, &delete, &answer);
+
+	buffer_fini(&result);
+	if (error != SYNOD_OK)
+		return error;
+	CHECK(answer.error == SYNOD_OK);
+	return add_count(namespace, path_parent(directory), 0 - count);
+}
+
+/* DIRECTORY is the counterpart of PATH, which the command has deleted at least once. */
+static int
+settle_one(struct namespace *namespace, struct slice path, struct slice directory)
+{
+	struct node *node;
+	uint64_t count;
+	int error = node_find(namespace, path, &node);
+
+	if (error != SYNOD_OK)
+		return error;
+	if (node != NULL &&
+	    (node->stat.created != namespace->slot || PLANTED(CHECKS_OF_EARLIER_RECORD)))
+		return SYNOD_OK; /* the deletion was undone */
+	error = check_tree_count(namespace, directory, &count);
+	if (error != SYNOD_OK || count == 0)
+		return error;
+	error = check_is_record_path(path) ? delete_instance(namespace, directory)
+	                                   : delete_subtree(namespace, directory, count);
+	return error == SYNOD_OK ? history_relieve(namespace) : error;
+}
+
+/* Backwards, so that a service comes before its records, and a large one goes with a tombstone. */
+int
+check_tree_settle(struct namespace *namespace)
+{
+	struct buffer *deleted = &namespace->deleted_records;
+	struct buffer directory = BUFFER_EMPTY;
+	int error = SYNOD_OK;
+
+	while (deleted->size > 0 && error == SYNOD_OK) {
+		struct deletion deletion;
+		struct slice path;
+
+		memcpy(&deletion, deleted->bytes + deleted->size - sizeof deletion,
+		       sizeof deletion);
+		deleted->size -= sizeof deletion + deletion.path_size;
+		path = (struct slice){deleted->bytes + deleted->size, deletion.path_size};
+		buffer_clear(&directory);
+		check_tree_path(&directory, path);
+		namespace->cause = deletion.cause;
+		error = settle_one(namespace, path, buffer_slice(&directory));
+	}
+	namespace->cause = CAUSE_REQUEST;
+	buffer_fini(&directory);
+	return error;
+}
