@@ -96,6 +96,8 @@ apply_publish_access_mode(struct executor *executor)
 {
 	if (executor->options.is_closed != NULL)
 		atomic_store(executor->options.is_closed, namespace_is_closed(executor->namespace));
+	if (executor->options.feature_level != NULL)
+		atomic_store(executor->options.feature_level, namespace_level(executor->namespace));
 }
 
 /* While slots behind the floor are applied again, the guard keeps the newer state that it has. */

@@ -152,6 +152,7 @@ struct executor_options {
 	void *context;
 	struct tallies *tallies;     /* may be NULL */
 	atomic_bool *is_closed;      /* see member.h; may be NULL */
+	atomic_uint *feature_level;  /* see member.h; may be NULL */
 	struct ballot promised;      /* at the start */
 	unsigned commit_interval_ms; /* default 100 */
 	size_t watch_output_max;     /* default WATCH_OUTPUT_MAX */

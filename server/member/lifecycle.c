@@ -229,6 +229,7 @@ start_actors(struct member *member, struct opened *opened)
 		.look = inspect_namespace,
 		.tallies = options->tallies,
 		.is_closed = options->is_closed,
+		.feature_level = options->feature_level,
 		.context = member,
 		.promised = member->identity.promised,
 		.watch_output_max = options->watch_output_max,
