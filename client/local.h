@@ -40,6 +40,9 @@ int handle_open_local(const struct synod_options *options, const struct local_op
 /*
  * Start OP, which is OP_KV_READ or OP_KV_WRITE, with the encoded REQUEST.  The encoded response is
  * result->node.data.  Only `call` of OPTIONS applies, and for a read `consistency` and `at_least`.
+ *
+ * Without a REQUEST, OP may also be OP_MEMBERS, or OP_ACCESS, for which result->node.data is the
+ * name of the handle's user: empty or NULL for an anonymous client.
  */
 int handle_call(struct synod *synod, uint8_t op, const char *path, const void *request, size_t size,
                 const struct synod_read_options *options, struct synod_result **result);

@@ -414,12 +414,17 @@ read_opaque(struct arena *arena, struct cursor *cursor, struct synod_node *node)
 }
 
 static void
-read_permissions(struct cursor *cursor, struct synod_result *result)
+read_permissions(struct arena *arena, struct cursor *cursor, struct synod_result *result)
 {
 	struct fields fields = fields_enter(cursor, 2);
 	bool is_enforced = fields_next(&fields) && cursor_bool(cursor);
 	uint64_t granted = field_u64(&fields);
+	struct slice user;
 
+	if (fields_next(&fields))
+		cursor_skip(cursor, 1); /* the rules */
+	user = field_optional_string(&fields);
+	set_data(arena, user, &result->node.data, &result->node.size);
 	result->permissions = is_enforced ? granted : ACCESS_ALL;
 	fields_leave(&fields);
 }
@@ -447,7 +452,10 @@ read_simple(struct arena *arena, uint8_t op, struct cursor *cursor, struct synod
 	case RESULT_COUNT: read_numbers(cursor, &result->deleted, NULL); break;
 	case RESULT_QUOTAS: read_quotas(arena, cursor, result); break;
 	case RESULT_OPAQUE: read_opaque(arena, cursor, &result->node); break;
-	case RESULT_RIGHTS: read_permissions(cursor, result); break;
+	case RESULT_RIGHTS: read_permissions(arena, cursor, result); break;
+	case RESULT_MEMBERS:
+		set_data(arena, cursor_raw(cursor), &result->node.data, &result->node.size);
+		break;
 	case RESULT_MEMBER: read_numbers(cursor, &result->id, NULL); break;
 	default: cursor_skip(cursor, 1); break;
 	}
