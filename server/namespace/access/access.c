@@ -13,6 +13,7 @@
 #include "server/namespace/access/denial.h"
 #include "server/namespace/access/rules.h"
 #include "server/namespace/cache.h"
+#include "server/namespace/check_tree.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/session/lock.h"
@@ -344,6 +345,8 @@ void
 namespace_mask(const struct namespace *namespace, struct slice user, struct slice path,
                struct node_stat *stat)
 {
+	if (check_tree_bytes(path, stat) != 0)
+		stat->token = 0;
 	if (sees_children(namespace, user, path))
 		return;
 	stat->children = 0;

@@ -2,6 +2,7 @@
 #include "server/namespace/access/quota_table.h"
 #include "server/namespace/access/quotas.h"
 #include "server/namespace/cache.h"
+#include "server/namespace/check_tree.h"
 #include "server/namespace/cut.h"
 #include "server/namespace/node.h"
 #include "server/namespace/sql/statement.h"
@@ -32,7 +33,8 @@ quota_begin(struct namespace *namespace, struct quota *quota)
 	set(&quota->parent, quota->limits.path);
 	set(&quota->name, slice_of(""));
 	if (node != NULL)
-		quota_add(namespace, quota, 1, node->stat.data_size);
+		quota_add(namespace, quota, 1,
+		          node->stat.data_size + check_tree_bytes(node_path(node), &node->stat));
 	return SYNOD_OK;
 }
 
@@ -55,12 +57,30 @@ finish_parent(struct namespace *namespace, struct quota *quota)
 	return error;
 }
 
+/* Return the bytes that ROW is charged with: its data and, for a record, its check nodes. */
+static uint64_t
+charged_bytes(sqlite3_stmt *row)
+{
+	const struct node_stat stat = {.kind = (uint8_t)column_u64(row, 4),
+	                               .token = column_u64(row, 5)};
+	struct buffer path = BUFFER_EMPTY;
+	uint64_t bytes = column_u64(row, 3);
+
+	if (stat.token == 0)
+		return bytes;
+	path_of_row(&path, row);
+	CHECK(!path.failed);
+	bytes += check_tree_bytes(buffer_slice(&path), &stat);
+	buffer_fini(&path);
+	return bytes;
+}
+
 static int
 count_row(struct namespace *namespace, struct quota *quota, sqlite3_stmt *row)
 {
 	struct slice parent = column_text(row, 0);
 	struct slice name = column_text(row, 1);
-	uint64_t size = column_u64(row, 3);
+	uint64_t size = charged_bytes(row);
 	int error = SYNOD_OK;
 
 	if (!slice_equal(parent, buffer_slice(&quota->parent))) {

@@ -204,7 +204,8 @@ may_be_refused(struct namespace *namespace, const struct operation *operation)
 		return true;
 	if (quotas->count == 0)
 		return false;
-	if (operation->op == OP_CREATE_ONCE || generates_name(quotas, operation))
+	if (operation->op == OP_CREATE_ONCE || operation->op == OP_REGISTER ||
+	    generates_name(quotas, operation))
 		return true;
 	found = quotas_covering(quotas, operation->path);
 	for (unsigned i = 0; i < found->count; i++) {

@@ -4,7 +4,8 @@
  * Usage.  A quota counts the node at its path and all descendants of any kind, including locks,
  * contenders and the nodes of sessions and leases.  The byte limit covers data only, so bounding
  * the number of nodes needs a node limit.  /synod is never counted, so a limit can be changed while
- * it is reached.  Nested quotas count independently, and each can refuse a write.
+ * it is reached; check nodes count as data of their record (check_tree.h).
+ * Nested quotas count independently, and each can refuse a write.
  *
  * The counters are in memory and in the table `quota`, which every commit updates.  Each change of
  * a node passes through quotas_charge(), which looks up the prefixes of its path.  Replacing data
