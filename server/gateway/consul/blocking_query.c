@@ -370,7 +370,9 @@ park(struct query_group *group, struct exchange *exchange)
 		error = group->spec.subscribe(&group->spec, exchange, group, group->revision,
 		                              &group->subscription);
 	else if (LIST_EMPTY(&group->waiters))
-		error = open_watches(group, exchange_synod(exchange));
+		error = open_watches(group, group->spec.is_privileged
+		                                    ? user_context_privileged_synod(exchange->user)
+		                                    : exchange_synod(exchange));
 	while (exchange != NULL) {
 		struct exchange *next = exchange->followers;
 

@@ -28,6 +28,7 @@ struct blocking_queries {
 struct watch_spec {
 	char path[WATCH_SPEC_PATHS][CONSUL_PATH_SIZE]; /* "" if unused */
 	enum synod_scope scope[WATCH_SPEC_PATHS];
+	bool is_privileged; /* watch with every permission; the handler filters what it sends */
 	char subject[CONSUL_PATH_SIZE]; /* for the functions below, which are all optional */
 	/* Return true if a change of the node at PATH can affect the response. */
 	bool (*is_relevant)(const struct watch_spec *spec, const char *path);
