@@ -257,6 +257,7 @@ open_gateways(const struct config *config, const struct member *member, unsigned
 		.member = member_clients_address(member),
 		.name = config->name,
 		.advertise = config->advertise,
+		.peers = member_peers_address(member),
 		.transport = network->clients,
 		.tls = network->encryption.clients,
 		.connections_max = connections_max,
