@@ -1,5 +1,6 @@
 /* Leases that the handle keeps alive, as the application has them. */
-#include "client/api/handle.h"
+#include "client/api/submit.h"
+#include "client/lease_renew.h"
 #include "shared/base/error.h"
 
 int
@@ -20,6 +21,18 @@ synod_lease_keep(struct synod *synod, uint64_t lease, uint64_t ttl_ms,
 	if (error == SYNOD_OK)
 		session_wake(synod->session);
 	return error;
+}
+
+int
+lease_renew_call(struct synod *synod, uint64_t lease, const struct synod_call *how)
+{
+	struct call *call;
+	int error = submit_begin(synod, how, CALL_RENEW, NULL, &call);
+
+	if (error != SYNOD_OK)
+		return error;
+	pack_u64(&call->body, lease);
+	return submit(synod, call, how, call->body.failed ? SYNOD_NO_MEMORY : SYNOD_OK, NULL, NULL);
 }
 
 int

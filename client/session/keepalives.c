@@ -101,7 +101,9 @@ keepalives_on_alive(struct session *session, const struct frame *frame)
 		cursor_skip(&cursor, 1);
 	}
 	fields_leave(&fields);
-	if (cursor_finish(&cursor) != SYNOD_OK || !is_remembered(session, number))
+	if (cursor_finish(&cursor) != SYNOD_OK ||
+	    renewals_on_alive(session, number, leases.at != NULL ? &leases : NULL) ||
+	    !is_remembered(session, number))
 		return;
 	sent_us = session->keepalive_sent_us[number % KEEPALIVES_REMEMBERED];
 	if (leases.at != NULL && !cursor_is_nil(&leases))

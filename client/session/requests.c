@@ -666,6 +666,10 @@ requests_take(struct session *session, struct call *call)
 		finish_with_error(session, call, SYNOD_CANCELLED, NULL);
 		return;
 	}
+	if (call->op == CALL_RENEW) {
+		renewals_take(session, call);
+		return;
+	}
 	call->deadline_us = session->now_us + call->timeout_ms * UINT64_C(1000);
 	if (call->deadline_us < session->earliest_deadline_us)
 		session->earliest_deadline_us = call->deadline_us;

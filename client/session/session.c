@@ -72,6 +72,7 @@ on_down(void *owner)
 	atomic_store(&session->meter.member, NULL);
 	session->absent_since_us = session->now_us;
 	requests_on_down(session);
+	renewals_on_down(session);
 	life_on_down(session);
 	watches_on_down(session);
 }
@@ -149,6 +150,7 @@ on_tick(struct session *session)
 		return;
 	uplink_on_time(&session->uplink, session->now_us);
 	requests_on_time(session);
+	renewals_on_time(session);
 	life_on_time(session);
 	trouble_look(session);
 	hooks_on_time(session->options.hooks, session->now_us);
@@ -168,6 +170,7 @@ next_us(struct session *session)
 	uint64_t next = earlier(uplink_next_us(&session->uplink), life_next_us(session));
 
 	next = earlier(next, requests_next_us(session));
+	next = earlier(next, renewals_next_us(session));
 	next = earlier(next, trouble_next_us(session));
 	next = earlier(next, hooks_next_us(session->options.hooks));
 	if (session->close_deadline_us != 0)
@@ -215,6 +218,7 @@ take_close(struct session *session)
 	session->close_deadline_us = session->now_us + CLOSE_MS * UINT64_C(1000);
 	requests_pump(session); /* what hooks asked for a moment ago */
 	watches_close(session);
+	renewals_fail(session, SYNOD_CLOSED, NULL);
 	requests_close(session);
 }
 
@@ -252,6 +256,7 @@ give_up(struct session *session)
 
 	uplink_describe(&session->uplink, text, sizeof text);
 	requests_refuse_all(session, session->uplink.error, text);
+	renewals_fail(session, session->uplink.error, text);
 	watches_refuse_all(session, session->uplink.error, text);
 }
 
@@ -273,6 +278,7 @@ on_idle(void *owner)
 		return;
 	}
 	requests_pump(session);
+	renewals_pump(session);
 	uplink->is_listening = atomic_load(&session->watches.count) > 0;
 	uplink->expiry_us = expiry_us(session);
 	uplink_set_waiting(uplink, session->awaited_count > 0 || keepalives_are_awaited(session),
@@ -333,6 +339,7 @@ init(struct session *session, const struct session_options *options)
 	requests_init(session);
 	watches_init(session);
 	leases_init(&session->leases);
+	renewals_init(&session->renewals);
 	life_init(session);
 	trouble_init(session);
 }

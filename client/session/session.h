@@ -23,6 +23,7 @@
 #include "client/session/hooks.h"
 #include "client/session/leases.h"
 #include "client/session/loop.h"
+#include "client/session/renewals.h"
 #include "client/session/uplink.h"
 #include "client/session/watch.h"
 
@@ -132,6 +133,7 @@ struct session {
 
 	struct watches watches;
 	struct leases leases;
+	struct renewals renewals;
 
 	/* The session's life. */
 	enum session_life life;
