@@ -1,11 +1,13 @@
 /* The table of gateways, and the settings that each one takes. */
 #include "server/gateways.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "server/base/log.h"
 #include "server/config/config.h"
 #include "server/gateway/auth_bootstrap.h"
+#include "server/gateway/catalog/index.h"
 #include "server/gateway/consul/consul.h"
 #include "server/gateway/dns/dns.h"
 #include "server/gateway/http/server.h"
@@ -107,7 +109,7 @@ gateways_open(struct gateways *gateways, const struct config *config,
 {
 	struct gateway_options complete = *options;
 	size_t count = 0;
-	int error = SYNOD_OK;
+	int error;
 
 	*gateways = (struct gateways){0};
 	for (size_t i = 0; i < TABLE_SIZE; i++)
@@ -118,6 +120,12 @@ gateways_open(struct gateways *gateways, const struct config *config,
 	if (config->tls != CONFIG_TLS_OFF && naming_host_is_any(options->member) &&
 	    config->advertise[0] != '\0')
 		complete.member = config->advertise;
+	complete.dns = config->dns;
+	complete.datacenter = config->datacenter;
+	error = catalog_index_open(&complete, &gateways->catalog);
+	if (error != SYNOD_OK)
+		snprintf(why, size, "cannot start the catalog index: out of threads or descriptors");
+	complete.catalog = gateways->catalog;
 	for (size_t i = 0; i < TABLE_SIZE && error == SYNOD_OK; i++)
 		error = table[i].open(config, &complete, &gateways->running[i], why, size);
 	return error;
@@ -132,4 +140,5 @@ gateways_close(struct gateways *gateways)
 		table[i].close(gateways->running[i]);
 		log_debug("%s gateway stopped", table[i].name);
 	}
+	catalog_index_close(gateways->catalog);
 }

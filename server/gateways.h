@@ -7,6 +7,7 @@
 #define GATEWAYS_MAX 8
 
 struct gateways {
+	struct catalog_index *catalog;
 	void *running[GATEWAYS_MAX]; /* by row of the table; NULL: turned off */
 	const struct gateway_counters *counters[GATEWAYS_MAX * GATEWAY_COUNTERS_MAX + 1];
 };

@@ -53,12 +53,14 @@ declare -A may_include=(
 	[server/executor]="server/watch $network"
 	[server/member]="server/executor server/worker server/auth server/watch $network"
 	[server/gateway]=$gateway
-	[server/gateway/dns]=$gateway
+	[server/gateway/catalog]="server/gateway/http $gateway"
+	[server/gateway/health]="server/gateway/catalog $gateway"
+	[server/gateway/dns]="server/gateway/catalog $gateway"
 	[server/gateway/http]=$gateway
-	[server/gateway/rest]="server/gateway/http $gateway"
-	[server/gateway/consul]="server/gateway/http $gateway"
+	[server/gateway/rest]="server/gateway/http server/gateway/catalog server/gateway/health $gateway"
+	[server/gateway/consul]="server/gateway/http server/gateway/catalog server/gateway/health $gateway"
 	[server]="server/gateway/http server/gateway/rest server/gateway/consul server/gateway/dns server/gateway
-		server/config server/member server/auth server/base $shared"
+		server/gateway/catalog server/gateway/health server/config server/member server/auth server/base $shared"
 )
 
 # Set `layer` to the layer of the file $1.
@@ -74,6 +76,9 @@ check_layer() {
 	schema.sql.h | schema_*.sql.h) return ;; # generated
 	server/storage/backup/backup.h | server/storage/backup/restore.h)
 		[ "$file" != client/cli/transfer/backup.c ] || return # it makes and checks files only
+		;;
+	server/namespace/rule_set.h | server/gateway/consul/record_format.h)
+		[[ $file != server/gateway/catalog/* ]] || return # these depend on nothing else
 		;;
 	synod.h) [ "$file" != client/discovery.h ] || return ;; # beside it, where it is installed too
 	*/*) ;;
@@ -104,7 +109,7 @@ check_includes() {
 	while read -r file included; do
 		case $included in
 		'<nng'*) check_library "$file" "$included" 'server/network/*_nng*' ;;
-		'<curl/'*) check_library "$file" "$included" client/discovery/health/http_curl.c ;;
+		'<curl/'*) check_library "$file" "$included" client/discovery/health/libcurl.h ;;
 		'<msgpack'*) check_library "$file" "$included" shared/protocol/pack.c ;;
 		'<openssl/sha.h>') check_library "$file" "$included" 'shared/tls/*' shared/protocol/access.c ;;
 		'<openssl/'*) check_library "$file" "$included" 'shared/tls/*' ;;
@@ -112,7 +117,7 @@ check_includes() {
 		'<sodium'*) check_library "$file" "$included" 'server/*' 'client/cli/*' 'client/json/*' ;;
 		'<ldns/'*) check_library "$file" "$included" 'server/gateway/dns/*' ;;
 		'<confuse.h>') check_library "$file" "$included" server/config/file.c ;;
-		'<cjson'*) check_library "$file" "$included" 'client/cli/*' client/discovery/record.c 'server/gateway/*' ;;
+		'<cjson'*) check_library "$file" "$included" 'client/cli/*' 'client/discovery/*' 'server/gateway/*' ;;
 		'<synod/'*) check_library "$file" "$included" 'examples/*' ;;
 		'<'*) ;;
 		*) check_layer "$file" "$included" ;;

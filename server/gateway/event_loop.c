@@ -29,6 +29,7 @@ event_loop_init(struct event_loop *loop, bool has_sockets)
 	};
 	pthread_mutex_init(&loop->mutex, NULL);
 	TAILQ_INIT(&loop->scheduled);
+	TAILQ_INIT(&loop->tasks);
 	if (!watch_descriptor(loop, loop->wake_fd, &loop->wake_fd))
 		return SYNOD_NO_MEMORY;
 	if (!has_sockets)
@@ -110,14 +111,49 @@ event_loop_remove(struct event_loop *loop, struct member_client *client)
 	pthread_mutex_unlock(&loop->mutex);
 }
 
-/* Returns the new value: the loop does not wait while a client is scheduled. */
+void
+event_loop_post(struct event_loop *loop, struct loop_task *task)
+{
+	pthread_mutex_lock(&loop->mutex);
+	if (!task->is_posted) {
+		task->is_posted = true;
+		TAILQ_INSERT_TAIL(&loop->tasks, task, link);
+		loop->task_count++;
+	}
+	/* With the mutex held, because the task may end the loop as soon as it runs. */
+	if (loop->is_waiting)
+		event_loop_wake(loop);
+	loop->is_waiting = false;
+	pthread_mutex_unlock(&loop->mutex);
+}
+
+/* The mutex is held. */
+static void
+remove_task(struct event_loop *loop, struct loop_task *task)
+{
+	task->is_posted = false;
+	TAILQ_REMOVE(&loop->tasks, task, link);
+	loop->task_count--;
+}
+
+void
+event_loop_unpost(struct event_loop *loop, struct loop_task *task)
+{
+	pthread_mutex_lock(&loop->mutex);
+	if (task->is_posted)
+		remove_task(loop, task);
+	pthread_mutex_unlock(&loop->mutex);
+}
+
+/* Returns the new value: the loop does not wait while a client or a task is scheduled. */
 static bool
 set_waiting(struct event_loop *loop, bool wants_to_wait)
 {
 	bool is_waiting;
 
 	pthread_mutex_lock(&loop->mutex);
-	is_waiting = loop->is_waiting = wants_to_wait && loop->scheduled_count == 0;
+	is_waiting = loop->is_waiting =
+		wants_to_wait && loop->scheduled_count == 0 && loop->task_count == 0;
 	pthread_mutex_unlock(&loop->mutex);
 	return is_waiting;
 }
@@ -153,6 +189,22 @@ dispatch_clients(struct event_loop *loop)
 	pthread_mutex_unlock(&loop->mutex);
 }
 
+/* Tasks that are posted meanwhile run in the next turn. */
+static void
+run_tasks(struct event_loop *loop)
+{
+	pthread_mutex_lock(&loop->mutex);
+	for (size_t left = loop->task_count; left > 0 && loop->task_count > 0; left--) {
+		struct loop_task *task = TAILQ_FIRST(&loop->tasks);
+
+		remove_task(loop, task);
+		pthread_mutex_unlock(&loop->mutex);
+		task->run(task->context);
+		pthread_mutex_lock(&loop->mutex);
+	}
+	pthread_mutex_unlock(&loop->mutex);
+}
+
 void
 event_loop_turn(struct event_loop *loop, int timeout_ms)
 {
@@ -161,4 +213,5 @@ event_loop_turn(struct event_loop *loop, int timeout_ms)
 	if (loop->transport != NULL)
 		poller_turn(transport_poller(loop->transport));
 	dispatch_clients(loop);
+	run_tasks(loop);
 }

@@ -16,6 +16,14 @@
 
 struct member_client;
 
+/* Work that another thread hands to a loop.  Set `run` and `context`, and zero the rest. */
+struct loop_task {
+	void (*run)(void *context); /* may free the task, or post it again */
+	void *context;
+	TAILQ_ENTRY(loop_task) link;
+	bool is_posted;
+};
+
 struct event_loop {
 	struct transport *transport; /* NULL: the loop serves handles only */
 	uint64_t now_ms;             /* monotonic time at the start of this turn */
@@ -26,7 +34,9 @@ struct event_loop {
 	pthread_mutex_t mutex; /* for the fields below, and the clients' scheduling state */
 	TAILQ_HEAD(, member_client) scheduled; /* the clients whose handles have work */
 	size_t scheduled_count;
-	bool is_waiting; /* scheduling a client must wake the thread */
+	TAILQ_HEAD(, loop_task) tasks;
+	size_t task_count;
+	bool is_waiting; /* scheduling a client or a task must wake the thread */
 };
 
 /* Return SYNOD_OK or SYNOD_NO_MEMORY.  Call event_loop_fini() in either case, after closing all
@@ -44,6 +54,11 @@ void event_loop_wake(struct event_loop *loop);
 
 /* Wait for events for at most TIMEOUT_MS (-1: no limit), and handle them. */
 void event_loop_turn(struct event_loop *loop, int timeout_ms);
+
+/* Run TASK once in a later turn, unless it is posted already.  May be called from any thread. */
+void event_loop_post(struct event_loop *loop, struct loop_task *task);
+/* Do not run TASK, if it is posted.  For the loop's thread. */
+void event_loop_unpost(struct event_loop *loop, struct loop_task *task);
 
 /* For member_client.c, from any thread: dispatch the handle of CLIENT once, or never again. */
 void event_loop_schedule(struct event_loop *loop, struct member_client *client);

@@ -52,6 +52,7 @@ struct gateway_options {
 	struct tallies *tallies; /* the member's metrics */
 	/* The metrics of all gateways, ending with NULL. */
 	const struct gateway_counters *const *counters;
+	const atomic_uint *feature_level; /* that the member has applied; NULL: the newest */
 	const atomic_bool *has_access_control;
 	const atomic_bool *awaits_access_control; /* see auth_bootstrap.h */
 	unsigned slow_request_ms;                 /* slower requests are logged; 0: none are */

@@ -33,6 +33,7 @@ struct catalog_address {
 struct catalog_check {
 	const struct catalog_instance *owner;
 	const char *id, *name, *notes, *output;
+	const char *definition;   /* of a catalog registration: a JSON object, or "" */
 	const char *kind;         /* as in the record, or "maintenance" */
 	enum synod_health status; /* passing, warning or critical, as stored */
 	bool is_protected;        /* critical, but mass-expiry protection holds */
@@ -53,25 +54,28 @@ struct catalog_instance {
 	bool is_listed; /* Consul's API shows it: it is valid, or has a "consul" object */
 	bool is_node;   /* it describes a node and its checks, and is no instance of a service */
 
-	/* For a native instance the node is its address, and the ID is NAME. */
-	const char *node, *node_address, *consul_id;
-	const struct catalog_check *checks;
-	size_t check_count;
 	bool has_ip;
 	struct catalog_address ip;
 
-	/* For Consul's responses.  The JSON texts are NULL if absent. */
-	const char *consul_address; /* "" if the registration had none */
-	const char *node_id;
-	const char *tagged_addresses_json;
+	/* What Consul's API shows (consul/record_format.h).  For a native instance, the node is its
+	 * address and the ID is NAME. */
+	const char *node, *node_address, *node_id;
+	const char *consul_service, *consul_id;
+	const char *host;
+	const char *const *consul_tags;
+	size_t consul_tag_count;
+	const struct catalog_check *checks; /* by ID */
+	size_t check_count;
+	const char *tagged_addresses; /* a JSON object, or "" */
 	unsigned passing_weight, warning_weight;
-	bool enables_tag_override;
+	bool is_legacy; /* release 0.2.0 wrote the "consul" object */
+	bool is_from_catalog, is_address_omitted, enables_tag_override;
 	uint64_t definition_hash; /* of everything but the state and the checks */
 
-	struct record *record; /* private: holds the strings of `instance` */
+	struct record *record; /* private: holds the strings of a valid `instance` */
 };
 
-struct catalog_tree;
+struct treap;
 
 /* The node /services/NAME. */
 struct catalog_service {
@@ -80,10 +84,10 @@ struct catalog_service {
 	size_t listed, suspects, malformed;
 	size_t health[SYNOD_DRAINING + 1]; /* without suspects and malformed records */
 	unsigned brake_percent;
-	/* The revision of the last change of the service or an instance, deletions included.  It is
-	 * the same on every member. */
+	/* The revision of the last change of the service, an instance or its node, deletions
+	 * included.  It is the same on every member. */
 	uint64_t revision;
-	struct catalog_tree *tags; /* private: see catalog_each_tag() */
+	struct treap *tags; /* private: see catalog_each_tag() */
 	char name[];
 };
 
@@ -92,9 +96,15 @@ struct catalog_node {
 	struct catalog_item item;
 	const struct catalog_instance *record; /* or NULL */
 	size_t instances;
-	uint64_t changed; /* neither it nor its instances changed after this revision */
+	uint64_t revision; /* of the last change of its record; 0: none */
+	uint64_t changed;  /* private: see catalog_node_changed() */
 	char name[];
 };
+
+/* Parse the data of NODE, whose path is ignored, as the record /services/SERVICE/NAME.  The result
+ * has one reference. */
+const struct catalog_instance *catalog_instance_new(const char *service, const char *name,
+                                                    const struct synod_node *node);
 
 /* Return INSTANCE, with one more reference. */
 const struct catalog_instance *catalog_instance_retain(const struct catalog_instance *instance);

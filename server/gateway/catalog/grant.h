@@ -31,6 +31,15 @@ bool catalog_permits_some(const struct catalog_grant *grant, unsigned rights);
 /* Return true if the user has RIGHTS at SERVICE and at every instance that it could have. */
 bool catalog_permits_all(const struct catalog_grant *grant, unsigned rights, const char *service);
 
+/* Visit the services of VIEW at which the user has RIGHTS, in time proportional to their number and
+ * that of the user's rules. */
+void catalog_each_permitted_service(const struct catalog_view *view,
+                                    const struct catalog_grant *grant, unsigned rights,
+                                    catalog_service_visitor *visit, void *context);
+
+/* Return the revision of the last change of the rules or roles.  It is the same on every member. */
+uint64_t catalog_rules_revision(const struct catalog_view *view);
+
 /* Return a value that differs between grants that decide differently. */
 uint64_t catalog_grant_hash(const struct catalog_grant *grant);
 

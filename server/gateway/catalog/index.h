@@ -46,6 +46,9 @@ struct catalog_read *catalog_index_read(struct catalog_index *index, struct even
                                         catalog_read_done *done, void *context);
 void catalog_read_cancel(struct catalog_read *read); /* accepts NULL */
 
+/* Return the loop of a thread for long work on views (document.h), or NULL if it cannot start. */
+struct event_loop *catalog_index_worker(struct catalog_index *index);
+
 /* ---- subscriptions ---- */
 
 /* One write to an instance or to the record of a node. */
@@ -66,6 +69,7 @@ struct catalog_update {
 	 * behind. */
 	bool is_reset;
 	bool has_new_rules; /* grants may have changed, or credentials been revoked */
+	bool has_new_brake; /* the mass-expiry threshold of some service has changed */
 	const struct catalog_transition *transitions; /* whole revisions, in order */
 	size_t transition_count;
 };
@@ -76,8 +80,10 @@ struct catalog_subscription_options {
 	struct event_loop *loop;
 	/* Only the transitions of this service, in any letter case; NULL: all.  Copied. */
 	const char *service;
-	/* With `service`: also those of the records of nodes. */
+	/* With `service`: also those of the records of the nodes where it has instances. */
 	bool with_nodes;
+	/* Instead of `service`: only those of this node and its instances.  Copied. */
+	const char *node;
 	void (*on_update)(void *context, const struct catalog_update *update);
 	void *context;
 };

@@ -10,7 +10,8 @@
 struct catalog_access {
 	const struct catalog_view *view;
 	const struct catalog_grant *grant;
-	const char *user; /* for catalog_grant_of() with later views */
+	uint64_t revision; /* of the member: the view is at least as new */
+	const char *user;  /* for catalog_grant_of() with later views */
 };
 
 typedef void catalog_request_done(struct exchange *exchange, const struct catalog_access *access,
@@ -19,7 +20,8 @@ typedef void catalog_request_done(struct exchange *exchange, const struct catalo
 /*
  * Have the member verify the credentials of EXCHANGE, get a view with CONSISTENCY, and call DONE
  * once, on the event loop.  After an error, the exchange has been answered and ACCESS is NULL.
- * SYNOD_AT_LEAST refers to exchange->at_least.
+ * SYNOD_AT_LEAST refers to exchange->at_least. Until then, `work` and `on_gone` of the
+ * exchange are in use.
  */
 void catalog_request_start(struct exchange *exchange, enum synod_consistency consistency,
                            catalog_request_done *done, void *context);

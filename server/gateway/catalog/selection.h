@@ -16,6 +16,12 @@ void catalog_select(const struct catalog_view *view, const struct catalog_servic
                     const struct catalog_grant *grant, unsigned rights,
                     const struct synod_filter *filter, struct catalog_selection *selection);
 
+/* Return the service that NAME means to a user with GRANT, or NULL: the one with exactly this name,
+ * or else the first in another letter case.  Services at which GRANT lacks RIGHTS are skipped. */
+const struct catalog_service *catalog_resolve_service(const struct catalog_view *view,
+                                                      const struct catalog_grant *grant,
+                                                      unsigned rights, const char *name);
+
 /* Remove the suspects, unless there are no other instances or mass-expiry protection holds. */
 void catalog_keep_usable(const struct catalog_service *service,
                          struct catalog_selection *selection);

@@ -21,6 +21,23 @@ void catalog_view_release(const struct catalog_view *view); /* accepts NULL */
 /* Return the revision of the last change below /services.  It is the same on every member. */
 uint64_t catalog_view_revision(const struct catalog_view *view);
 
+/* Upper bounds for the revision of the last change of some kind.  They can differ between members.
+ */
+struct catalog_changes {
+	uint64_t definitions;  /* of a service, except for states and checks */
+	uint64_t nodes;        /* a node appeared, disappeared or got other attributes */
+	uint64_t node_removal; /* a node disappeared */
+	uint64_t revocation;   /* credentials changed; 0: not since the index was loaded */
+};
+
+const struct catalog_changes *catalog_view_changes(const struct catalog_view *view);
+
+/* Return the revision at which the last service was created or deleted, on every member. */
+uint64_t catalog_view_names_revision(const struct catalog_view *view);
+
+/* Return the revision of the last change of any record of a node, on every member. */
+uint64_t catalog_view_nodes_revision(const struct catalog_view *view);
+
 /* A visitor returns false to end the visit. */
 typedef bool catalog_service_visitor(void *context, const struct catalog_service *service);
 typedef bool catalog_instance_visitor(void *context, const struct catalog_instance *instance);
@@ -34,7 +51,8 @@ typedef bool catalog_tag_visitor(void *context, const char *tag);
 const struct catalog_service *catalog_get_service(const struct catalog_view *view,
                                                   const char *name);
 
-/* Visit the services that are called NAME in any letter case, in byte order; all if it is NULL. */
+/* Visit the services that are called NAME in any letter case, in byte order; all if it is NULL.
+ * The directory of the node records is no service. */
 void catalog_each_service(const struct catalog_view *view, const char *name,
                           catalog_service_visitor *visit, void *context);
 
@@ -63,6 +81,9 @@ void catalog_each_at_address(const struct catalog_view *view, const struct catal
 /* ---- nodes and checks; names of nodes match in any letter case ---- */
 
 const struct catalog_node *catalog_get_node(const struct catalog_view *view, const char *name);
+/* Return a revision after which neither the node NAME, which need not exist, nor its instances have
+ * changed. */
+uint64_t catalog_node_changed(const struct catalog_view *view, const char *name);
 void catalog_each_node(const struct catalog_view *view, catalog_node_visitor *visit, void *context);
 
 /* Visit the listed instances on NODE, by Consul service ID; only those with ID unless it is NULL.
@@ -70,8 +91,15 @@ void catalog_each_node(const struct catalog_view *view, catalog_node_visitor *vi
 void catalog_each_on_node(const struct catalog_view *view, const char *node, const char *id,
                           catalog_instance_visitor *visit, void *context);
 
-/* Visit the checks of NODE and of its instances, by check ID; only those with ID unless it is NULL.
- * If NODE is NULL, visit all checks, by node. */
+/* Visit the instances with a "consul" object whose service ID is ID, on any node. */
+void catalog_each_with_id(const struct catalog_view *view, const char *id,
+                          catalog_instance_visitor *visit, void *context);
+
+/* Visit the instances that the client at HOST registered through /v1/agent, by service ID. */
+void catalog_each_from_host(const struct catalog_view *view, const char *host,
+                            catalog_instance_visitor *visit, void *context);
+
+/* Visit the checks of NODE and of its instances (NULL: any node) that have ID (NULL: any). */
 void catalog_each_check(const struct catalog_view *view, const char *node, const char *id,
                         catalog_check_visitor *visit, void *context);
 

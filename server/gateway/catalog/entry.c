@@ -1,0 +1,520 @@
+/* Parses a record into an instance: first with the strings of its JSON, then into one block. */
+#include "server/gateway/catalog/entry.h"
+
+#include <arpa/inet.h>
+#include <cjson/cJSON.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/discovery/instance/check_result.h"
+#include "client/discovery/record.h"
+#include "server/gateway/catalog/treap.h"
+#include "server/gateway/consul/record_format.h"
+#include "shared/base/check.h"
+#include "shared/base/hash_map.h"
+
+#define CHECKS_MAX  (INSTANCE_CHECKS_MAX + 2) /* with a check of 0.2.0 and maintenance mode */
+#define STRINGS_MAX (16 + 4 * RECORD_LIST_MAX + 9 * CHECKS_MAX)
+
+#define DEFAULT_REASON(what)                                                                       \
+	"Maintenance mode is enabled for this " what                                               \
+	", but no reason was provided. This is a default message."
+
+/* An instance under construction. */
+struct draft {
+	struct catalog_instance entry;
+	const cJSON *json, *consul;
+	const char *tags[RECORD_LIST_MAX], *consul_tags[RECORD_LIST_MAX];
+	struct synod_pair metadata[RECORD_LIST_MAX];
+	struct catalog_check checks[CHECKS_MAX];
+	char check_id[300], check_name[300], maintenance_id[600];
+	char *printed[CHECKS_MAX + 1]; /* JSON texts, freed with the draft */
+	size_t printed_count;
+	struct synod_check_result results[INSTANCE_CHECKS_MAX];
+	size_t result_count;
+	const char **strings[STRINGS_MAX]; /* the pointers whose targets move into the block */
+	size_t string_count;
+};
+
+bool
+catalog_address_parse(const char *text, struct catalog_address *address)
+{
+	*address = (struct catalog_address){{[10] = 0xff, [11] = 0xff}};
+	return inet_pton(AF_INET, text, address->bytes + 12) == 1 ||
+	       inet_pton(AF_INET6, text, address->bytes) == 1;
+}
+
+/* ---- fields ---- */
+
+static const cJSON *
+field(const cJSON *json, const char *name)
+{
+	return cJSON_IsObject(json) ? cJSON_GetObjectItemCaseSensitive(json, name) : NULL;
+}
+
+/* Return OTHERWISE if the field is no string, or empty. */
+static const char *
+text_or(const cJSON *json, const char *name, const char *otherwise)
+{
+	const char *text = cJSON_GetStringValue(field(json, name));
+
+	return text != NULL && text[0] != '\0' ? text : otherwise;
+}
+
+static unsigned
+number_or(const cJSON *json, const char *name, unsigned otherwise)
+{
+	double number = cJSON_GetNumberValue(field(json, name));
+
+	return number >= 0 && number <= 65535 ? (unsigned)number : otherwise;
+}
+
+/* Return the text of OBJECT, or "" if it is no object or empty. */
+static const char *
+print_object(struct draft *draft, const cJSON *object)
+{
+	char *text;
+
+	if (!cJSON_IsObject(object) || object->child == NULL)
+		return "";
+	text = cJSON_PrintUnformatted(object);
+	CHECK(text != NULL);
+	draft->printed[draft->printed_count++] = text;
+	return text;
+}
+
+static size_t
+read_tags(const cJSON *array, const char *tags[RECORD_LIST_MAX])
+{
+	size_t count = 0;
+
+	for (const cJSON *tag = cJSON_IsArray(array) ? array->child : NULL;
+	     tag != NULL && count < RECORD_LIST_MAX; tag = tag->next)
+		if (cJSON_IsString(tag))
+			tags[count++] = tag->valuestring;
+	return count;
+}
+
+/* Take what can be used from a record that libsynod rejects, such as one without a port. */
+static void
+read_leniently(struct draft *draft, const char *name)
+{
+	const cJSON *json = draft->json, *metadata = field(json, "metadata");
+	struct synod_instance *instance = &draft->entry.instance;
+	int health = record_health_of(text_or(json, "state", "passing"));
+
+	*instance = (struct synod_instance){
+		.id = name,
+		.address = text_or(json, "address", ""),
+		.port = number_or(json, "port", 0),
+		.health = health >= 0 ? (enum synod_health)health : SYNOD_CRITICAL,
+		.weight = number_or(json, "weight", RECORD_WEIGHT),
+		.zone = text_or(json, "zone", ""),
+		.version = text_or(json, "version", ""),
+		.tags = draft->tags,
+		.tag_count = read_tags(field(json, "tags"), draft->tags),
+		.metadata = draft->metadata,
+		.check_count = draft->result_count,
+		.maintenance = text_or(json, "maintenance", NULL),
+	};
+	for (const cJSON *pair = cJSON_IsObject(metadata) ? metadata->child : NULL;
+	     pair != NULL && instance->metadata_count < RECORD_LIST_MAX; pair = pair->next)
+		if (cJSON_IsString(pair))
+			draft->metadata[instance->metadata_count++] =
+				(struct synod_pair){pair->string, pair->valuestring};
+}
+
+/* A record cannot claim the name of a service other than the one that it is stored in. */
+static const char *
+consul_service_of(const struct draft *draft)
+{
+	const char *service = draft->entry.service;
+	const char *claimed = text_or(draft->consul, "service", service);
+	char directory[CONSUL_NAME_SIZE];
+
+	if (strcmp(claimed, service) == 0)
+		return service;
+	consul_service_directory(claimed, directory);
+	return strcmp(directory, service) == 0 ? claimed : service;
+}
+
+/* Likewise, a node has one possible record. */
+static bool
+is_record_of_its_node(const struct catalog_instance *entry)
+{
+	char name[CONSUL_NAME_SIZE];
+
+	consul_node_record_name(entry->node, name);
+	return entry->is_consul && strcmp(name, entry->instance.id) == 0;
+}
+
+static void
+read_consul_fields(struct draft *draft)
+{
+	struct catalog_instance *entry = &draft->entry;
+	const struct synod_instance *instance = &entry->instance;
+	const cJSON *consul = draft->consul;
+
+	entry->node = text_or(consul, "node", instance->address);
+	entry->node_address = entry->is_node ? instance->address
+	                                     : text_or(consul, "node_address", instance->address);
+	entry->node_id = text_or(consul, "node_id", "");
+	entry->consul_service = consul_service_of(draft);
+	entry->consul_id = text_or(consul, "id", instance->id);
+	entry->host = text_or(consul, "host", "");
+	entry->consul_tags = draft->consul_tags;
+	entry->consul_tag_count = read_tags(field(consul, "tags"), draft->consul_tags);
+	entry->tagged_addresses = print_object(draft, field(consul, "tagged_addresses"));
+	entry->passing_weight =
+		entry->is_consul ? number_or(draft->json, "weight", 1) : instance->weight;
+	entry->warning_weight =
+		entry->is_consul ? number_or(consul, "weight_warning", 1) : instance->weight;
+	entry->is_legacy = entry->is_consul && field(consul, "format") == NULL;
+	entry->is_from_catalog = cJSON_IsTrue(field(consul, "catalog"));
+	entry->is_address_omitted = cJSON_IsTrue(field(consul, "address_omitted"));
+	entry->enables_tag_override = cJSON_IsTrue(field(consul, "enable_tag_override"));
+}
+
+/* ---- checks ---- */
+
+/* Keep the checks sorted by ID, and ignore a second one with the same ID. */
+static void
+add_check(struct draft *draft, struct catalog_check check)
+{
+	size_t count = draft->entry.check_count, at = 0;
+
+	while (at < count && strcmp(draft->checks[at].id, check.id) < 0)
+		at++;
+	if (at < count && strcmp(draft->checks[at].id, check.id) == 0)
+		return;
+	memmove(&draft->checks[at + 1], &draft->checks[at], (count - at) * sizeof check);
+	check.definition =
+		print_object(draft, field(field(draft->consul, "definitions"), check.id));
+	draft->checks[at] = check;
+	draft->entry.check_count++;
+}
+
+static enum synod_health
+status_of(int health)
+{
+	return health == SYNOD_PASSING   ? SYNOD_PASSING
+	       : health == SYNOD_WARNING ? SYNOD_WARNING
+	                                 : SYNOD_CRITICAL;
+}
+
+static void
+add_stored_checks(struct draft *draft)
+{
+	const struct synod_check_result *results = draft->results;
+
+	for (size_t i = 0; i < draft->result_count; i++)
+		add_check(draft, (struct catalog_check){
+					 .id = results[i].id,
+					 .name = results[i].name,
+					 .notes = results[i].notes,
+					 .output = results[i].output,
+					 .kind = synod_check_kind_name(results[i].kind),
+					 .status = status_of((int)results[i].status),
+					 .is_protected = results[i].is_protected,
+				 });
+}
+
+static void
+add_legacy_check(struct draft *draft)
+{
+	const cJSON *consul = draft->consul;
+	const char *status = text_or(consul, "status", NULL);
+
+	if (status == NULL || !draft->entry.is_legacy)
+		return;
+	add_check(draft, (struct catalog_check){
+				 .id = text_or(consul, "check_id", ""),
+				 .name = text_or(consul, "check_name", ""),
+				 .notes = text_or(consul, "notes", ""),
+				 .output = text_or(consul, "output", ""),
+				 .kind = field(consul, "ttl_ms") != NULL ? "ttl" : "external",
+				 .status = status_of(record_health_of(status)),
+				 .is_derived = true,
+			 });
+}
+
+/* A program that registers through libsynod reports its own state, as with a TTL check. */
+static void
+add_state_check(struct draft *draft)
+{
+	const struct synod_instance *instance = &draft->entry.instance;
+
+	snprintf(draft->check_id, sizeof draft->check_id, "service:%s", instance->id);
+	snprintf(draft->check_name, sizeof draft->check_name, "Service '%s' check",
+	         draft->entry.service);
+	add_check(draft, (struct catalog_check){
+				 .id = draft->check_id,
+				 .name = draft->check_name,
+				 .notes = "",
+				 .output = text_or(draft->json, "state", ""),
+				 .kind = "ttl",
+				 .status = status_of((int)instance->health),
+				 .is_derived = true,
+			 });
+}
+
+static void
+add_maintenance_check(struct draft *draft)
+{
+	const struct catalog_instance *entry = &draft->entry;
+	const char *reason =
+		text_or(draft->consul, "maintenance",
+	                entry->is_node ? DEFAULT_REASON("node") : DEFAULT_REASON("service"));
+
+	snprintf(draft->maintenance_id, sizeof draft->maintenance_id, "_service_maintenance:%s",
+	         entry->consul_id);
+	add_check(draft, (struct catalog_check){
+				 .id = entry->is_node ? "_node_maintenance" : draft->maintenance_id,
+				 .name = entry->is_node ? "Node Maintenance Mode"
+	                                                : "Service Maintenance Mode",
+				 .notes = text_or(draft->json, "maintenance", reason),
+				 .output = "",
+				 .kind = "maintenance",
+				 .status = SYNOD_CRITICAL,
+				 .is_derived = true,
+			 });
+}
+
+static void
+read_checks(struct draft *draft)
+{
+	const struct catalog_instance *entry = &draft->entry;
+
+	add_stored_checks(draft);
+	add_legacy_check(draft);
+	if (entry->instance.health == SYNOD_DRAINING)
+		add_maintenance_check(draft);
+	else if (!entry->is_consul && entry->check_count == 0)
+		add_state_check(draft);
+}
+
+/* ---- the block ---- */
+
+static void
+keep(struct draft *draft, const char **string)
+{
+	CHECK(draft->string_count < STRINGS_MAX);
+	if ((*string)[0] == '\0')
+		*string = "";
+	else
+		draft->strings[draft->string_count++] = string;
+}
+
+static void
+keep_lenient_strings(struct draft *draft)
+{
+	struct synod_instance *instance = &draft->entry.instance;
+
+	keep(draft, &instance->id);
+	keep(draft, &instance->address);
+	keep(draft, &instance->zone);
+	keep(draft, &instance->version);
+	if (instance->maintenance != NULL)
+		keep(draft, &instance->maintenance);
+	for (size_t i = 0; i < instance->check_count; i++) {
+		keep(draft, &draft->results[i].id);
+		keep(draft, &draft->results[i].name);
+		keep(draft, &draft->results[i].notes);
+		keep(draft, &draft->results[i].output);
+	}
+	for (size_t i = 0; i < instance->tag_count; i++)
+		keep(draft, &draft->tags[i]);
+	for (size_t i = 0; i < instance->metadata_count; i++) {
+		keep(draft, &draft->metadata[i].name);
+		keep(draft, &draft->metadata[i].value);
+	}
+}
+
+static void
+keep_strings(struct draft *draft)
+{
+	struct catalog_instance *entry = &draft->entry;
+	const char **const strings[] = {
+		&entry->service,        &entry->node,
+		&entry->node_address,   &entry->node_id,
+		&entry->consul_service, &entry->consul_id,
+		&entry->host,           &entry->tagged_addresses,
+	};
+
+	for (size_t i = 0; i < sizeof strings / sizeof strings[0]; i++)
+		keep(draft, strings[i]);
+	for (size_t i = 0; i < entry->consul_tag_count; i++)
+		keep(draft, &draft->consul_tags[i]);
+	for (size_t i = 0; i < entry->check_count; i++) {
+		keep(draft, &draft->checks[i].id);
+		keep(draft, &draft->checks[i].name);
+		keep(draft, &draft->checks[i].notes);
+		keep(draft, &draft->checks[i].output);
+		keep(draft, &draft->checks[i].definition);
+	}
+	if (!entry->is_valid)
+		keep_lenient_strings(draft);
+}
+
+/* Copy SIZE bytes to *END, which moves behind them. */
+static void *
+append(char **end, const void *bytes, size_t size)
+{
+	char *copy = *end;
+
+	if (size > 0)
+		memcpy(copy, bytes, size);
+	*end += size;
+	return copy;
+}
+
+static void
+instance_free(struct catalog_item *item)
+{
+	record_release(((struct catalog_instance *)item)->record);
+	free(item);
+}
+
+/* The block holds the entry, its arrays, the record's text and the strings. */
+static struct catalog_instance *
+pack(struct draft *draft, struct slice text)
+{
+	struct catalog_instance *entry = &draft->entry;
+	struct synod_instance *instance = &entry->instance;
+	size_t checks_size = entry->check_count * sizeof *draft->checks;
+	size_t consul_tags_size = entry->consul_tag_count * sizeof(char *);
+	size_t tags_size = entry->is_valid ? 0 : instance->tag_count * sizeof(char *);
+	size_t pairs_size =
+		entry->is_valid ? 0 : instance->metadata_count * sizeof *draft->metadata;
+	size_t results_size = entry->is_valid ? 0 : instance->check_count * sizeof *draft->results;
+	size_t head_size = sizeof *entry + results_size + checks_size + consul_tags_size +
+	                   tags_size + pairs_size;
+	size_t size = head_size + text.size + 1;
+	struct catalog_instance *block;
+	char *end;
+
+	keep_strings(draft);
+	for (size_t i = 0; i < draft->string_count; i++)
+		size += strlen(*draft->strings[i]) + 1;
+	block = check_malloc(size);
+	end = (char *)block + head_size;
+	entry->text = append(&end, text.bytes, text.size);
+	entry->size = text.size;
+	*end++ = '\0';
+	for (size_t i = 0; i < draft->string_count; i++)
+		*draft->strings[i] =
+			append(&end, *draft->strings[i], strlen(*draft->strings[i]) + 1);
+	for (size_t i = 0; i < entry->check_count; i++)
+		draft->checks[i].owner = block;
+	end = (char *)(block + 1);
+	entry->checks = append(&end, draft->checks, checks_size);
+	entry->consul_tags = append(&end, draft->consul_tags, consul_tags_size);
+	if (!entry->is_valid) {
+		instance->checks = append(&end, draft->results, results_size);
+		instance->tags = append(&end, draft->tags, tags_size);
+		instance->metadata = append(&end, draft->metadata, pairs_size);
+	}
+	if (entry->consul_tag_count == 0) {
+		entry->consul_tags = instance->tags;
+		entry->consul_tag_count = instance->tag_count;
+	}
+	return memcpy(block, entry, sizeof *entry);
+}
+
+static uint64_t
+hash_text(uint64_t hash, const char *text)
+{
+	return hash_integer(hash) ^ hash_bytes(slice_of(text));
+}
+
+static uint64_t
+hash_definition(const struct catalog_instance *entry)
+{
+	const struct synod_instance *instance = &entry->instance;
+	const char *const texts[] = {
+		instance->address,     instance->zone,      instance->version,
+		entry->node,           entry->node_address, entry->node_id,
+		entry->consul_service, entry->consul_id,    entry->tagged_addresses,
+	};
+	uint64_t hash = (uint64_t)instance->port << 40 | (uint64_t)entry->passing_weight << 24 |
+	                entry->warning_weight << 8 | (unsigned)entry->is_listed << 2 |
+	                (unsigned)entry->is_address_omitted << 1 | entry->enables_tag_override;
+
+	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+		hash = hash_text(hash, texts[i]);
+	for (size_t i = 0; i < entry->consul_tag_count; i++)
+		hash = hash_text(hash, entry->consul_tags[i]);
+	for (size_t i = 0; i < instance->metadata_count; i++)
+		hash = hash_text(hash_text(~hash, instance->metadata[i].name),
+		                 instance->metadata[i].value);
+	return hash;
+}
+
+/* ---- instances ---- */
+
+static void
+read_record(struct draft *draft, const char *name, const struct synod_node *node)
+{
+	struct catalog_instance *entry = &draft->entry;
+	int error = record_read(name, node->data, node->size, &entry->record, NULL);
+
+	CHECK(error != SYNOD_NO_MEMORY);
+	entry->is_valid = error == SYNOD_OK;
+	if (entry->is_valid) {
+		entry->instance = entry->record->instance;
+	} else {
+		entry->record = NULL;
+		read_leniently(draft, name);
+	}
+	entry->instance.is_suspect = node->stat.kind == SYNOD_SUSPECT;
+	entry->instance.owner = node->stat.owner;
+	entry->instance.created = node->stat.created;
+	entry->instance.modified = node->stat.modified;
+	entry->has_ip = catalog_address_parse(entry->instance.address, &entry->ip);
+}
+
+const struct catalog_instance *
+catalog_instance_new(const char *service, const char *name, const struct synod_node *node)
+{
+	/* Larger data is no record, and is not kept. */
+	struct slice text = {node->data, node->size <= 2 * RECORD_SIZE_MAX ? node->size : 0};
+	cJSON *json = text.size > 0 ? cJSON_ParseWithLength(node->data, text.size) : NULL;
+	struct draft *draft = check_malloc(sizeof *draft);
+	struct catalog_instance *entry = &draft->entry;
+
+	*entry = (struct catalog_instance){.item = {1, instance_free}, .service = service};
+	draft->json = json;
+	draft->consul = field(json, "consul");
+	draft->string_count = draft->printed_count = 0;
+	draft->result_count = check_results_read(field(json, "checks"), draft->results);
+	entry->is_node = strcmp(service, CONSUL_NODES_DIRECTORY) == 0;
+	entry->is_consul = cJSON_IsObject(draft->consul);
+	read_record(draft, name, node);
+	read_consul_fields(draft);
+	entry->is_listed =
+		entry->is_node ? is_record_of_its_node(entry) : entry->is_valid || entry->is_consul;
+	if (entry->is_listed)
+		read_checks(draft);
+	entry = pack(draft, text);
+	entry->definition_hash = hash_definition(entry);
+	while (draft->printed_count > 0)
+		cJSON_free(draft->printed[--draft->printed_count]);
+	cJSON_Delete(json);
+	free(draft);
+	return entry;
+}
+
+const struct catalog_instance *
+catalog_instance_retain(const struct catalog_instance *instance)
+{
+	catalog_item_retain(&instance->item);
+	return instance;
+}
+
+void
+catalog_instance_release(const struct catalog_instance *instance)
+{
+	if (instance != NULL)
+		catalog_item_release(&instance->item);
+}

@@ -1,0 +1,42 @@
+/*
+ * The members of the ensemble, which Consul's API shows as nodes.
+ *
+ * Membership and reachability have no revision.  The index asks its member for them every two
+ * seconds, and each view has the last response.
+ */
+#ifndef SERVER_GATEWAY_CATALOG_MEMBERS_H
+#define SERVER_GATEWAY_CATALOG_MEMBERS_H
+
+#include "server/gateway/catalog/view.h"
+#include "shared/base/buffer.h"
+#include "shared/net/address.h"
+
+#define MEMBERS_SERVICE "consul" /* has an instance on each member */
+
+struct catalog_member {
+	char name[64];
+	char host[ADDRESS_HOST_MAX + 1]; /* of its peer address, like the port */
+	unsigned port;
+	bool is_reachable; /* from this member */
+	/* Entries that are in no table: its instance of MEMBERS_SERVICE, and a node record with the
+	 * check serfHealth. */
+	const struct catalog_instance *service, *node;
+};
+
+struct catalog_members {
+	struct catalog_item item;
+	size_t count;
+	struct catalog_member rows[]; /* by name */
+};
+
+/* Decode the result of MEMBERS, without the members that have not joined.  Return NULL if it is
+ * malformed. */
+struct catalog_members *catalog_members_decode(struct slice result);
+bool catalog_members_equal(const struct catalog_members *a, const struct catalog_members *b);
+
+const struct catalog_members *catalog_view_members(const struct catalog_view *view);
+
+/* Return the member called NAME in any letter case, or NULL. */
+const struct catalog_member *catalog_get_member(const struct catalog_view *view, const char *name);
+
+#endif

@@ -1,0 +1,272 @@
+/* Maintains the secondary trees, and the counts of services and nodes.  Entries are never changed
+ * in place, because published views share them. */
+#include "server/gateway/catalog/table_update.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "shared/base/check.h"
+#include "shared/protocol/protocol.h"
+
+static void
+raise_to(uint64_t *revision, uint64_t minimum)
+{
+	if (*revision < minimum)
+		*revision = minimum;
+}
+
+static void
+put(struct catalog_view *view, enum table table, const void *item)
+{
+	treap_put(&table_types[table], &view->tables[table], item);
+}
+
+static void
+drop(struct catalog_view *view, enum table table, const void *item)
+{
+	treap_remove(&table_types[table], &view->tables[table], item);
+}
+
+void
+table_item_free(struct catalog_item *item)
+{
+	free(item);
+}
+
+/* ---- services ---- */
+
+static void
+service_free(struct catalog_item *item)
+{
+	treap_release(&table_tag_type, ((struct catalog_service *)item)->tags);
+	free(item);
+}
+
+/* Return a private copy of the service NAME, or a new one. */
+static struct catalog_service *
+copy_service(const struct catalog_view *view, const char *name)
+{
+	static const struct catalog_service empty = {.brake_percent = BRAKE_PERCENT};
+	const struct catalog_service *known = table_get_directory(view, name);
+	const struct catalog_service *from = known != NULL ? known : &empty;
+	size_t size = strlen(name) + 1;
+	struct catalog_service *service = check_malloc(sizeof *service + size);
+
+	*service = (struct catalog_service){
+		.item = {1, service_free},
+		.instances = from->instances,
+		.listed = from->listed,
+		.suspects = from->suspects,
+		.malformed = from->malformed,
+		.brake_percent = from->brake_percent,
+		.revision = from->revision,
+		.tags = treap_retain(from->tags),
+	};
+	memcpy(service->health, from->health, sizeof service->health);
+	memcpy(service->name, name, size);
+	return service;
+}
+
+static void
+store_service(struct catalog_view *view, struct catalog_service *service, uint64_t revision)
+{
+	raise_to(&service->revision, revision);
+	raise_to(&view->revision, revision);
+	put(view, TABLE_SERVICES, service);
+}
+
+void
+table_put_service(struct catalog_view *view, const char *name, uint64_t revision,
+                  unsigned brake_percent)
+{
+	struct catalog_service *service = copy_service(view, name);
+
+	if (brake_percent != 0)
+		service->brake_percent = brake_percent;
+	store_service(view, service, revision);
+}
+
+static bool
+take_service(void *first, const struct catalog_service *service)
+{
+	*(const struct catalog_service **)first = service;
+	return false;
+}
+
+void
+table_remove_service(struct catalog_view *view, const char *name, uint64_t revision)
+{
+	const struct catalog_service *service = table_get_directory(view, name), *namesake = NULL;
+
+	if (service == NULL)
+		return;
+	CHECK(service->instances == 0);
+	drop(view, TABLE_SERVICES, service);
+	/* Names that differ in case are one service to Consul's API, whose index must not fall. */
+	catalog_each_service(view, name, take_service, (void *)&namesake);
+	if (namesake != NULL)
+		table_put_service(view, namesake->name, revision, 0);
+}
+
+static void
+count_tag(struct catalog_service *service, const char *name, size_t step)
+{
+	const struct catalog_tag *known = table_get_tag(service, name);
+	size_t count = (known != NULL ? known->count : 0) + step, size = strlen(name) + 1;
+	struct catalog_tag *tag;
+
+	if (count == 0) {
+		treap_remove(&table_tag_type, &service->tags, known);
+		return;
+	}
+	tag = check_malloc(sizeof *tag + size);
+	*tag = (struct catalog_tag){.item = {1, table_item_free}, .count = count};
+	memcpy(tag->name, name, size);
+	treap_put(&table_tag_type, &service->tags, tag);
+}
+
+/* STEP is 1, or SIZE_MAX to subtract. */
+static void
+count_instance(struct catalog_service *service, const struct catalog_instance *entry, size_t step,
+               bool with_tags)
+{
+	service->instances += step;
+	service->listed += entry->is_listed ? step : 0;
+	service->suspects += entry->instance.is_suspect ? step : 0;
+	service->malformed += entry->is_valid ? 0 : step;
+	if (entry->is_valid && !entry->instance.is_suspect)
+		service->health[entry->instance.health] += step;
+	for (size_t i = 0; with_tags && entry->is_listed && i < entry->consul_tag_count; i++)
+		count_tag(service, entry->consul_tags[i], step);
+}
+
+/* ---- nodes ---- */
+
+/* Add ENTRY to its node, or remove it. */
+static void
+update_node(struct catalog_view *view, const struct catalog_instance *entry, bool is_added,
+            uint64_t revision)
+{
+	const struct catalog_node *known = catalog_get_node(view, entry->node);
+	const char *name =
+		known == NULL || (entry->is_node && is_added) ? entry->node : known->name;
+	size_t size = strlen(name) + 1;
+	struct catalog_node *node = check_malloc(sizeof *node + size);
+
+	*node = (struct catalog_node){.item = {1, table_item_free}, .changed = revision};
+	memcpy(node->name, name, size);
+	if (known != NULL) {
+		node->record = known->record;
+		node->instances = known->instances;
+		node->revision = known->revision;
+		raise_to(&node->changed, known->changed);
+	}
+	if (entry->is_node) {
+		node->record = is_added ? entry : NULL;
+		raise_to(&node->revision, revision);
+	} else {
+		node->instances += is_added ? 1 : SIZE_MAX;
+	}
+	if (node->record != NULL || node->instances > 0) {
+		put(view, TABLE_NODES, node);
+		return;
+	}
+	drop(view, TABLE_NODES, node);
+	free(node);
+	raise_to(&view->changes.node_removal, revision);
+}
+
+struct node_change {
+	struct catalog_view *view;
+	uint64_t revision;
+};
+
+/* Responses about a service include the nodes of its instances. */
+static bool
+touch_service(void *context, const struct catalog_instance *instance)
+{
+	const struct node_change *change = context;
+
+	if (table_get_directory(change->view, instance->service)->revision < change->revision)
+		table_put_service(change->view, instance->service, change->revision, 0);
+	return true;
+}
+
+/* Do the attributes of ENTRY's node depend on ENTRY? */
+static bool
+defines_node(const struct catalog_view *view, const struct catalog_instance *entry)
+{
+	const struct catalog_node *node;
+
+	if (entry == NULL || !entry->is_listed)
+		return false;
+	node = catalog_get_node(view, entry->node);
+	return entry->is_node || node == NULL || node->record == NULL;
+}
+
+/* ---- instances ---- */
+
+typedef void table_operation(struct catalog_view *view, enum table table, const void *item);
+
+static void
+update_secondary(struct catalog_view *view, const struct catalog_instance *entry,
+                 table_operation *operation)
+{
+	for (size_t i = 0; i < entry->check_count; i++) {
+		operation(view, TABLE_CHECKS, &entry->checks[i]);
+		operation(view, TABLE_BY_STATE, &entry->checks[i]);
+	}
+	if (entry->is_node || !entry->is_listed)
+		return;
+	operation(view, TABLE_BY_NODE, entry);
+	if (entry->is_consul)
+		operation(view, TABLE_BY_ID, entry);
+	if (entry->host[0] != '\0')
+		operation(view, TABLE_BY_HOST, entry);
+	if (entry->is_valid && entry->has_ip)
+		operation(view, TABLE_BY_ADDRESS, entry);
+}
+
+void
+table_replace_instance(struct catalog_view *view, const struct catalog_instance *before,
+                       const struct catalog_instance *after, uint64_t revision)
+{
+	const struct catalog_instance *either = before != NULL ? before : after;
+	bool is_redefined = before == NULL || after == NULL ||
+	                    before->definition_hash != after->definition_hash;
+	struct catalog_service *service;
+
+	CHECK(either != NULL);
+	service = copy_service(view, either->service);
+	if (is_redefined && !either->is_node)
+		raise_to(&view->changes.definitions, revision);
+	if (is_redefined && (defines_node(view, before) || defines_node(view, after)))
+		raise_to(&view->changes.nodes, revision);
+	if (before != NULL) {
+		update_secondary(view, before, drop);
+		count_instance(service, before, SIZE_MAX, is_redefined);
+	}
+	if (after != NULL) {
+		update_secondary(view, after, put);
+		count_instance(service, after, 1, is_redefined);
+	}
+	/* Adding first keeps a node alive that has only this instance. */
+	if (after != NULL && after->is_listed)
+		update_node(view, after, true, revision);
+	if (before != NULL && before->is_listed &&
+	    !(before->is_node && after != NULL && after->is_listed &&
+	      strcasecmp(before->node, after->node) == 0))
+		update_node(view, before, false, revision);
+	if (after != NULL && after->is_listed)
+		raise_to(&service->revision, catalog_get_node(view, after->node)->revision);
+	store_service(view, service, revision);
+	if (either->is_node)
+		catalog_each_on_node(view,
+		                     (after != NULL && after->is_listed ? after : either)->node,
+		                     NULL, touch_service, &(struct node_change){view, revision});
+	if (after != NULL)
+		put(view, TABLE_INSTANCES, after);
+	else
+		drop(view, TABLE_INSTANCES, before);
+}

@@ -1,0 +1,22 @@
+/* Updates of a view that has not been published yet.  Each keeps all its trees consistent. */
+#ifndef SERVER_GATEWAY_CATALOG_TABLE_UPDATE_H
+#define SERVER_GATEWAY_CATALOG_TABLE_UPDATE_H
+
+#include "server/gateway/catalog/tables.h"
+
+/* Replace BEFORE by AFTER, which has the same path and whose reference is taken over.  One of them
+ * may be NULL. */
+void table_replace_instance(struct catalog_view *view, const struct catalog_instance *before,
+                            const struct catalog_instance *after, uint64_t revision);
+
+/* Create or update the service NAME.  BRAKE_PERCENT 0 leaves its threshold as it is. */
+void table_put_service(struct catalog_view *view, const char *name, uint64_t revision,
+                       unsigned brake_percent);
+
+/* Remove the service NAME, if it exists.  It must have no instances. */
+void table_remove_service(struct catalog_view *view, const char *name, uint64_t revision);
+
+/* The `free` function of an item that is one block. */
+void table_item_free(struct catalog_item *item);
+
+#endif

@@ -1,0 +1,44 @@
+/*
+ * A persistent ordered set: a treap whose nodes are shared between versions.
+ *
+ * A tree is a pointer to its root; NULL is the empty tree.  Retaining it makes a snapshot in
+ * constant time.  An update copies the shared nodes on its path and changes the others in place, so
+ * snapshots never change, and any thread may read or release one without a lock.
+ */
+#ifndef SERVER_GATEWAY_CATALOG_TREAP_H
+#define SERVER_GATEWAY_CATALOG_TREAP_H
+
+#include <stdbool.h>
+
+struct catalog_item;
+struct treap;
+
+/* Return less than, equal to or greater than zero if KEY is before, at or after ITEM. */
+typedef int treap_compare(const void *key, const void *item);
+
+struct treap_type {
+	treap_compare *compare; /* of two items */
+	bool owns_items;        /* they are struct catalog_item, and each node holds a reference */
+};
+
+void catalog_item_retain(const struct catalog_item *item);
+void catalog_item_release(const struct catalog_item *item);
+
+struct treap *treap_retain(struct treap *tree);
+void treap_release(const struct treap_type *type, struct treap *tree);
+
+/* Add ITEM, or replace its equal.  The tree takes over the caller's reference to it. */
+void treap_put(const struct treap_type *type, struct treap **tree, const void *item);
+
+/* Remove the equal of ITEM, which must be there. */
+void treap_remove(const struct treap_type *type, struct treap **tree, const void *item);
+
+/* Return an item at KEY, or NULL. */
+const void *treap_find(const struct treap *tree, treap_compare *compare, const void *key);
+
+/* Visit the items at KEY in order, or all items if COMPARE is NULL.  COMPARE may be coarser than
+ * the tree's order.  Return false as soon as VISIT does. */
+bool treap_each(const struct treap *tree, treap_compare *compare, const void *key,
+                bool (*visit)(void *context, const void *item), void *context);
+
+#endif
