@@ -11,23 +11,23 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 int
 LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
-	cJSON *entry = cJSON_Parse(
-		"{\"Service\": {\"Port\": 80, \"Tags\": [\"a\"], \"Meta\": {\"a.b\": \"c\"}}}");
+	static const char entry[] =
+		"{\"Service\": {\"Port\": 80, \"Tags\": [\"a\"], \"Meta\": {\"a.b\": \"c\"}}, "
+		"\"Checks\": [{\"Output\": \"caf\xc3\xa9\\n1\"}]}";
+	struct consul_filter *filter;
 	char *text = check_malloc(size + 1);
 	char reason[FILTER_ERROR_SIZE];
 	uint64_t milliseconds;
 
 	memcpy(text, bytes, size);
 	text[size] = '\0';
-	if (consul_filter_matches(text, entry, reason)) {
-		CHECK(reason[0] == '\0');
-		consul_filter_matches(text, NULL,
-		                      reason); /* a filter that matches has valid syntax */
-		CHECK(reason[0] == '\0');
-	}
+	filter = consul_filter_new(text, FILTER_HEALTH, reason);
+	CHECK((filter != NULL) == (reason[0] == '\0'));
+	if (filter != NULL)
+		consul_filter_matches(filter, slice_of(entry));
+	consul_filter_free(filter);
 	consul_parse_duration(text, &milliseconds);
 	consul_session_lease(text);
 	free(text);
-	cJSON_Delete(entry);
 	return 0;
 }
