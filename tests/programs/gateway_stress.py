@@ -90,6 +90,7 @@ REQUESTS = {
     "consul_catalog_deregister": [("", {"Node": "far", "ServiceID": "far{n}"})],
     "consul_catalog_nodes": ["", "?" + WAIT],
     "consul_catalog_node": ["/a", "/far?" + WAIT],
+    "consul_catalog_node_services": ["/a", "/far?" + WAIT],
     "consul_catalog_services": ["", "?" + WAIT],
     "consul_catalog_service": ["/web", "/web?" + WAIT, "/wide?stale"],
     "consul_health_service": ["/web?passing", "/web?" + WAIT, "/web?index={index}", "/wide?" + WAIT],

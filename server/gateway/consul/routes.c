@@ -1,5 +1,6 @@
 /* Registers Consul's API with the HTTP server. */
 #include "server/gateway/consul/blocking_query.h"
+#include "server/gateway/consul/catalog_topic.h"
 #include "server/gateway/consul/errors.h"
 #include "server/gateway/consul/query_options.h"
 

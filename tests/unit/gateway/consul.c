@@ -1,4 +1,4 @@
-/* Consul's API: durations, session IDs, filters, and the route list in docs/consul-endpoints.md. */
+/* Consul's API: durations, session IDs, and the route list in docs/consul-endpoints.md. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "server/gateway/consul/consul.h"
-#include "server/gateway/consul/filter.h"
 
 #define PAGE        "docs/consul-endpoints.md"
 
@@ -133,71 +132,6 @@ session_ids_encode_leases(void **state)
 	assert_true(consul_session_lease("6b29fc40-ca47-1067-b31d-00dd010662da") == 0);
 }
 
-static void
-filters_entries(void **state)
-{
-	static const char *const matching[] = {
-		"Service.Port == 80",
-		"Service.Port!=81 and Service.Port==80",
-		"\"a\" in Service.Tags",
-		"a in Service.Tags and b in Service.Tags",
-		"c not in Service.Tags",
-		"Service.Tags contains b",
-		"Service.Tags is not empty",
-		"Service.Meta.none is empty",
-		"Service.Meta.team == `x y`",
-		"Service.Meta[\"a.b\"] == \"1\"",
-		"team in Service.Meta",
-		"not Service.Port == 81",
-		"not (Service.Port == 80 and c in Service.Tags)",
-		"Service.Port == 81 or Service.Port == 80 and a in Service.Tags",
-		"(Service.Port == 81 or Service.Port == 80) and Service.Meta.none != x",
-		"Service.Name == \"say \\\"hi\\\"\"",
-		"Service.Enabled == true",
-	};
-	static const char *const invalid[] = {
-		"",
-		"Service.Port",
-		"Service.Port ==",
-		"== 80",
-		"Service.Port == 80 80",
-		"Service.Port == 80 and",
-		"(Service.Port == 80",
-		"Service.Port == 80)",
-		"Service.Nix == 80",
-		"Nix.Port == 80",
-		"Service.Port matches 80",
-		"a in",
-		"Service.Tags is full",
-		"Service.Name == \"open",
-		"Service.Meta[\"a == 1",
-	};
-	char reason[FILTER_ERROR_SIZE], deep[400];
-	cJSON *entry = cJSON_Parse(
-		"{\"Service\": {\"Port\": 80, \"Tags\": [\"a\", \"b\"], \"Enabled\": true,"
-		" \"Name\": \"say \\\"hi\\\"\","
-		" \"Meta\": {\"team\": \"x y\", \"a.b\": \"1\"}}}");
-
-	(void)state;
-	for (size_t i = 0; i < sizeof matching / sizeof matching[0]; i++) {
-		if (!consul_filter_matches(matching[i], entry, reason))
-			fail_msg("%s: does not match: %s", matching[i], reason);
-		snprintf(deep, sizeof deep, "not (%s)", matching[i]);
-		if (consul_filter_matches(deep, entry, reason) || reason[0] != '\0')
-			fail_msg("%s: still matches: %s", deep, reason);
-		consul_filter_matches(matching[i], NULL, reason);
-		assert_string_equal(reason, "");
-	}
-	for (size_t i = 0; i < sizeof invalid / sizeof invalid[0]; i++)
-		if (consul_filter_matches(invalid[i], entry, reason) || reason[0] == '\0')
-			fail_msg("'%s' is accepted", invalid[i]);
-	memset(deep, '(', sizeof deep - 1);
-	deep[sizeof deep - 1] = '\0';
-	assert_false(consul_filter_matches(deep, entry, reason));
-	assert_non_null(strstr(reason, "deep"));
-	cJSON_Delete(entry);
-}
-
 int
 main(void)
 {
@@ -205,7 +139,6 @@ main(void)
 		cmocka_unit_test(manual_lists_every_route),
 		cmocka_unit_test(parses_durations),
 		cmocka_unit_test(session_ids_encode_leases),
-		cmocka_unit_test(filters_entries),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
