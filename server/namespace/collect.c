@@ -14,6 +14,7 @@
 #include "server/namespace/access/quotas.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/cut.h"
+#include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/session/brake.h"
@@ -23,6 +24,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/kv_key.h"
 #include "shared/protocol/path.h"
 
 /* Rows that are due, those which cuts hide included, looked at in one COLLECT. */
@@ -146,7 +148,10 @@ collect_one(struct namespace *namespace, struct brake *brake, struct slice path,
 	int error = nodes_trim(namespace);
 
 	if (error == SYNOD_OK)
-		error = node_find_with_parent(namespace, path, &node, &parent);
+		error = node_find(namespace, path, &node);
+	if (error != SYNOD_OK || (node == NULL && kv_path_is_internal(path)))
+		return error; /* metadata that went with its key */
+	error = node_find_with_parent(namespace, path, &node, &parent);
 	if (error != SYNOD_OK)
 		return error;
 	CHECK(goes_by_itself(&node->stat));
@@ -157,7 +162,8 @@ collect_one(struct namespace *namespace, struct brake *brake, struct slice path,
 	if (error != SYNOD_OK || stays)
 		return error;
 	++*count;
-	return node_delete(namespace, parent, node);
+	error = node_delete(namespace, parent, node);
+	return error == SYNOD_OK ? kv_on_deleted(namespace, path, false) : error;
 }
 
 static int

@@ -285,6 +285,7 @@ namespace_close(struct namespace *namespace)
 	access_fini(&namespace->access);
 	history_fini(namespace);
 	listings_fini(&namespace->listings);
+	kv_results_fini(&namespace->kv_results);
 	buffer_fini(&namespace->deleted_records);
 	buffer_fini(&namespace->items);
 	buffer_fini(&namespace->results);

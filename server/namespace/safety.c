@@ -12,6 +12,7 @@
 #include "shared/base/planted.h"
 #include "shared/protocol/access.h"
 #include "shared/protocol/check_nodes.h"
+#include "shared/protocol/kv_message.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/revocation.h"
 
@@ -234,6 +235,27 @@ screen_transaction(struct slice body)
 	                                                                        : SAFETY_ADMIT;
 }
 
+/* The verbs of KV_WRITE classify their own effects when they run. */
+static enum safety_screening
+screen_keys(const struct operation *write)
+{
+	struct kv_request request;
+	bool has_removal = false, has_value = false;
+
+	if (!kv_request_decode(write->key, &request))
+		return SAFETY_REFUSE;
+	for (uint32_t i = 0; i < request.count; i++) {
+		struct kv_operation operation;
+
+		kv_operation_next(&request.operations, &operation);
+		has_removal |= operation.verb >= KV_UNLOCK && operation.verb <= KV_DELETE_TREE;
+		has_value |= operation.verb <= KV_UNLOCK;
+	}
+	if (!has_removal)
+		return SAFETY_REFUSE;
+	return has_value ? SAFETY_JUDGE_MIXED : SAFETY_ADMIT;
+}
+
 enum safety_screening
 safety_screen(uint8_t op, struct slice body)
 {
@@ -246,6 +268,8 @@ safety_screen(uint8_t op, struct slice body)
 		return PLANTED(DELETES_NEED_SPACE) ? SAFETY_REFUSE : screen_transaction(body);
 	if (op_row(op)->word == NULL || operation_decode(op, body, &operation, NULL) != SYNOD_OK)
 		return SAFETY_REFUSE;
+	if (op == OP_KV_WRITE)
+		return screen_keys(&operation);
 	screen_operation(&screen, &operation);
 	return screen.has_candidate ? SAFETY_JUDGE : SAFETY_REFUSE;
 }

@@ -15,6 +15,7 @@
 #include "server/namespace/configuration.h"
 #include "server/namespace/counts.h"
 #include "server/namespace/cut.h"
+#include "server/namespace/kv/results.h"
 #include "server/namespace/listings.h"
 #include "server/namespace/namespace.h"
 #include "server/namespace/op/undo.h"
@@ -72,7 +73,8 @@ struct namespace
 	struct lock_table locks;
 	struct counts counts;
 	struct access access;
-	struct listings listings; /* not part of the state */
+	struct listings listings;     /* not part of the state */
+	struct kv_results kv_results; /* the same */
 
 	/* Scratch buffers, reused from one command to the next. */
 	struct buffer items;    /* of a page */

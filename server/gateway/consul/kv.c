@@ -1,280 +1,250 @@
-/* /v1/kv: get, put and delete of a single key. */
+/* /v1/kv: get, put and delete of a key, or of the keys that start with a prefix. */
+#include "server/gateway/consul/kv.h"
+
+#include <ctype.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/consul/kv_txn.h"
+#include "server/gateway/consul/blocking_query.h"
 #include "shared/base/check.h"
-#include "shared/base/error.h"
+#include "shared/protocol/protocol.h"
 
-/* Metadata nodes sort before the keys below them, so a short listing includes them all. */
-#define METADATA_NODES_MAX 16
-
-void
-kv_write_entry(struct json_writer *writer, const char *name, const struct kv_entry *entry)
+/* Return a call with one operation on the request's key.  If that is missing, respond and return
+ * NULL. */
+static struct kv_call *
+new_call(struct exchange *exchange, enum kv_verb verb, kv_call_done *done)
 {
-	char session[SESSION_ID_SIZE];
+	const char *key = consul_path_suffix(exchange);
+	struct kv_call *call;
 
-	json_open(writer, name, '{');
-	json_number(writer, "LockIndex", entry->lock_index);
-	json_string(writer, "Key", entry->key);
-	json_number(writer, "Flags", entry->flags);
-	json_string(writer, "Value",
-	            entry->value != NULL && entry->value[0] != '\0' ? entry->value : NULL);
-	if (entry->session != 0) {
-		consul_session_id(entry->session, session);
-		json_string(writer, "Session", session);
+	if (key[0] == '\0' && verb != KV_GET_TREE && verb != KV_DELETE_TREE) {
+		consul_respond_error(exchange, 400, "Missing key name");
+		return NULL;
 	}
-	json_number(writer, "CreateIndex", entry->created);
-	json_number(writer, "ModifyIndex", entry->modified);
-	json_close(writer, '}');
+	call = kv_call_new(exchange, 1, consul_kv_get, done);
+	call->operations[0] = (struct kv_operation){.verb = verb, .key = slice_of(key)};
+	return call;
+}
+
+static void
+respond_text(struct exchange *exchange, unsigned status, struct buffer *text)
+{
+	CHECK(!text->failed);
+	exchange_answer_text(exchange, status, "text/plain; charset=utf-8", text);
 }
 
 /* ---- reading ---- */
 
-/* A key and its metadata are read separately.  The response's index is the lowest revision of
- * those reads, so a blocking query that starts from it misses no change. */
-struct lookup {
-	struct exchange *exchange;
-	char metadata[CONSUL_PATH_SIZE];
-	struct kv_entry entry;
-	unsigned pending;
-	uint64_t revision;
-	struct failure failure;
-};
-
-static bool
-accept_result(struct lookup *lookup, const struct synod_result *result)
-{
-	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND)
-		failure_set(&lookup->failure, result->error, result->message);
-	if (lookup->revision == 0 || result->revision < lookup->revision)
-		lookup->revision = result->revision;
-	return result->error == SYNOD_OK;
-}
-
 static void
-finish_read(struct lookup *lookup)
+respond_entries(struct kv_call *call, struct kv_result *result, struct kv_entry *entry,
+                bool has_entry)
 {
-	struct exchange *exchange = lookup->exchange;
 	struct json_writer writer = {0};
 
-	if (--lookup->pending > 0)
+	json_open(&writer, NULL, '[');
+	for (; has_entry; has_entry = kv_entry_next(&result->entries, entry)) {
+		if (call->request.keys_only)
+			json_string_slice(&writer, NULL, entry->key);
+		else
+			kv_write_entry(&writer, NULL, entry);
+	}
+	json_close(&writer, ']');
+	consul_respond(call->exchange, result->index, &writer);
+}
+
+static void start_read(struct exchange *exchange, uint64_t known_index);
+
+static void
+on_read(struct kv_call *call, struct kv_result *result, uint64_t revision)
+{
+	struct exchange *exchange = call->exchange;
+	const struct kv_operation *operation = &call->operations[0];
+	struct kv_entry entry;
+	bool has_entry;
+
+	if (blocking_query_wait(exchange, result->index, revision))
 		return;
-	if (lookup->failure.error != SYNOD_OK) {
-		exchange_fail(exchange, lookup->failure.error, lookup->failure.why);
-	} else if (lookup->entry.value == NULL) {
-		consul_respond_not_found(exchange, lookup->revision);
+	/* The entries were omitted, but the request no longer waits. */
+	if (call->request.known_index > 0 && result->index <= call->request.known_index) {
+		start_read(exchange, 0);
+		return;
+	}
+	has_entry = kv_entry_next(&result->entries, &entry) && entry.failure == KV_SUCCEEDED;
+	if (!has_entry && (!call->request.keys_only || operation->key.size > 0)) {
+		consul_respond_not_found(exchange, result->index);
+	} else if (operation->verb == KV_GET && exchange_has(exchange, "raw")) {
+		consul_set_index(exchange, result->index);
+		exchange_answer(exchange, 200, "text/plain; charset=utf-8", entry.value);
 	} else {
-		json_open(&writer, NULL, '[');
-		kv_write_entry(&writer, NULL, &lookup->entry);
-		json_close(&writer, ']');
-		consul_respond(exchange, lookup->revision, &writer);
-	}
-	free(lookup->entry.value);
-	free(lookup);
-}
-
-typedef int read_function(struct synod *synod, const char *path,
-                          const struct synod_read_options *options, struct synod_result **result);
-
-static void
-start_read(struct lookup *lookup, read_function *read, const char *path, synod_done *done)
-{
-	struct synod_read_options options = consul_read_options(lookup->exchange, done, lookup);
-	int error;
-
-	options.with_stat = true;
-	options.with_data = read == synod_list;
-	options.limit = read == synod_list ? METADATA_NODES_MAX : 0;
-	error = read(lookup->exchange->user->client.synod, path, &options, NULL);
-	if (error == SYNOD_OK)
-		lookup->pending++;
-	else
-		failure_set(&lookup->failure, error, NULL);
-}
-
-static void
-on_holder(void *context, const struct synod_result *result)
-{
-	struct lookup *lookup = context;
-
-	accept_result(lookup, result);
-	if (result->child_count > 0)
-		lookup->entry.session = result->children[0].stat.owner;
-	finish_read(lookup);
-}
-
-/* Most keys have no metadata nodes. */
-static void
-on_metadata(void *context, const struct synod_result *result)
-{
-	struct lookup *lookup = context;
-	char path[CONSUL_PATH_SIZE + 8];
-
-	accept_result(lookup, result);
-	for (size_t i = 0; i < result->child_count; i++) {
-		const struct synod_node *child = &result->children[i];
-
-		if (strcmp(child->path, "!flags") == 0 && child->data != NULL)
-			lookup->entry.flags = strtoull(child->data, NULL, 10);
-		if (strcmp(child->path, "!lock") != 0)
-			continue;
-		lookup->entry.lock_index = child->stat.sequence;
-		snprintf(path, sizeof path, "%s/!lock", lookup->metadata);
-		if (child->stat.children > 0)
-			start_read(lookup, synod_list, path, on_holder);
-	}
-	finish_read(lookup);
-}
-
-static void
-on_node(void *context, const struct synod_result *result)
-{
-	struct lookup *lookup = context;
-	const struct synod_node *node = &result->node;
-
-	if (accept_result(lookup, result) && node->data != NULL) {
-		lookup->entry.value = consul_base64_encode(node->data, node->size);
-		lookup->entry.created = node->stat.created;
-		lookup->entry.modified = node->stat.modified;
-	}
-	finish_read(lookup);
-}
-
-static void
-on_raw(void *context, const struct synod_result *result)
-{
-	struct exchange *exchange = context;
-	struct slice data = {result->node.data, result->node.size};
-
-	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND) {
-		exchange_fail(exchange, result->error, result->message);
-	} else if (data.bytes == NULL) {
-		consul_respond_not_found(exchange, result->revision);
-	} else {
-		consul_set_index(exchange, result->revision);
-		exchange_answer(exchange, 200, "text/plain; charset=utf-8", data);
+		respond_entries(call, result, &entry, has_entry);
 	}
 }
 
 static void
-get_key(struct exchange *exchange, const char *node, const char *metadata)
+start_read(struct exchange *exchange, uint64_t known_index)
 {
-	struct lookup *lookup = check_calloc(1, sizeof *lookup);
+	bool keys_only = exchange_has(exchange, "keys");
+	bool is_prefix = keys_only || exchange_has(exchange, "recurse");
+	const char *separator = exchange_parameter(exchange, "separator");
+	struct kv_call *call = new_call(exchange, is_prefix ? KV_GET_TREE : KV_GET, on_read);
 
-	lookup->exchange = exchange;
-	lookup->entry.key = consul_path_suffix(exchange);
-	lookup->pending = 1; /* released at the end of this function */
-	snprintf(lookup->metadata, sizeof lookup->metadata, "%s", metadata);
-	start_read(lookup, synod_get, node, on_node);
-	start_read(lookup, synod_list, metadata, on_metadata);
-	finish_read(lookup);
+	if (call == NULL)
+		return;
+	if (separator == NULL)
+		separator = exchange_parameter(exchange, "seperator"); /* Consul's old spelling */
+	call->request.keys_only = keys_only;
+	call->request.separator = slice_of(separator != NULL ? separator : "");
+	call->request.known_index = known_index;
+	kv_call_start(call);
 }
 
 void
 consul_kv_get(struct exchange *exchange)
 {
-	struct synod *synod = exchange_synod(exchange);
-	const char *key = consul_path_suffix(exchange);
-	struct synod_read_options options = consul_read_options(exchange, on_raw, exchange);
-	char node[CONSUL_PATH_SIZE], metadata[CONSUL_PATH_SIZE];
-	int error = SYNOD_NO_MEMORY;
-
-	if (exchange_has(exchange, "recurse") || exchange_has(exchange, "keys")) {
-		kv_list_prefix(exchange);
-	} else if (key[0] == '\0') {
-		consul_respond_error(exchange, 400, "Missing key name");
-	} else if (!kv_key_paths(key, node, metadata) || kv_key_is_reserved(key) ||
-	           path_check(slice_of(node), NULL) != SYNOD_OK) {
-		consul_respond_not_found(exchange, 0); /* no such key can exist */
-	} else {
-		if (synod != NULL && exchange_has(exchange, "raw"))
-			error = synod_get(synod, node, &options, NULL);
-		else if (synod != NULL)
-			get_key(exchange, node, metadata), error = SYNOD_OK;
-		if (error != SYNOD_OK)
-			exchange_fail(exchange, error, NULL);
-	}
+	start_read(exchange, blocking_query_index(exchange));
 }
 
 /* ---- writing ---- */
 
-static void
-on_written(struct kv_txn *txn, uint64_t revision, bool is_committed)
+static const char *
+session_parameter(const struct exchange *exchange)
 {
-	const struct kv_op *op = &txn->ops[0];
+	const char *id = exchange_parameter(exchange, "acquire");
 
-	(void)revision;
-	if (op->is_invalid)
-		consul_respond_error(txn->exchange, 500, "%s", op->reason);
-	else
-		consul_respond_bool(txn->exchange, is_committed);
+	return id != NULL ? id : exchange_parameter(exchange, "release");
 }
 
-/* Parse the optional parameter NAME.  If it is invalid, respond and return false. */
+static void
+on_written(struct kv_call *call, struct kv_result *result, uint64_t revision)
+{
+	struct buffer text = BUFFER_EMPTY;
+	struct kv_entry entry;
+	bool has_failed = kv_entry_next(&result->entries, &entry) && entry.failure != KV_SUCCEEDED;
+
+	(void)revision;
+	if (!has_failed || entry.failure != KV_NO_SESSION) {
+		consul_respond_bool(call->exchange, !has_failed);
+		return;
+	}
+	kv_explain_failure(&text, &call->operations[0], session_parameter(call->exchange), &entry);
+	respond_text(call->exchange, 500, &text);
+}
+
+/* Parse the optional parameter NAME.  If it is invalid, respond as Consul does and return false. */
 static bool
 parse_number(struct exchange *exchange, const char *name, uint64_t *number)
 {
 	const char *text = exchange_parameter(exchange, name);
-	char *end;
+	struct buffer quoted = BUFFER_EMPTY;
+	bool is_number;
 
 	if (text == NULL)
 		return true;
-	*number = strtoull(text, &end, 10);
-	if (text[0] >= '0' && text[0] <= '9' && *end == '\0')
+	is_number = text[0] != '\0' && strspn(text, "0123456789") == strlen(text);
+	errno = 0;
+	*number = strtoull(text, NULL, 10);
+	if (is_number && errno == 0)
 		return true;
-	consul_respond_error(exchange, 400, "%s must be a non-negative integer", name);
+	kv_append_quoted(&quoted, slice_of(text));
+	CHECK(!quoted.failed);
+	consul_respond_error(exchange, 500, "strconv.ParseUint: parsing %.*s: %s", (int)quoted.size,
+	                     (const char *)quoted.bytes,
+	                     is_number ? "value out of range" : "invalid syntax");
+	buffer_fini(&quoted);
 	return false;
+}
+
+/* Append TEXT as it appears in a URL's query. */
+static void
+append_escaped(struct buffer *out, const char *text)
+{
+	for (; *text != '\0'; text++) {
+		unsigned char byte = (unsigned char)*text;
+		char escape[4] = {*text == ' ' ? '+' : *text};
+
+		if (byte >= 0x80 || (!isalnum(byte) && strchr("-_.~ ", byte) == NULL))
+			snprintf(escape, sizeof escape, "%%%02X", byte);
+		buffer_append(out, escape, strlen(escape));
+	}
+}
+
+/* If the request has more than one of the parameters NAMES, respond and return true. */
+static bool
+has_conflict(struct exchange *exchange, const char *const *names)
+{
+	static const char *const shown[] = {"acquire", "cas", "flags", "recurse", "release"};
+	struct buffer text = BUFFER_EMPTY;
+	unsigned count = 0;
+
+	for (; *names != NULL; names++)
+		count += exchange_has(exchange, *names);
+	if (count < 2)
+		return false;
+	for (size_t i = 0; i < sizeof shown / sizeof shown[0]; i++) {
+		const char *value = exchange_parameter(exchange, shown[i]);
+		const char *before = text.size == 0 ? "Conflicting flags: " : "&";
+
+		if (value == NULL)
+			continue;
+		buffer_append(&text, before, strlen(before));
+		append_escaped(&text, shown[i]);
+		buffer_append(&text, "=", 1);
+		append_escaped(&text, value);
+	}
+	respond_text(exchange, 400, &text);
+	return true;
 }
 
 static bool
-parse_session(struct exchange *exchange, const char *name, enum kv_verb verb, struct kv_op *op)
+is_too_large(struct exchange *exchange)
 {
-	const char *text = exchange_parameter(exchange, name);
-
-	if (text == NULL)
-		return true;
-	op->verb = verb;
-	op->session = consul_session_lease(text);
-	if (op->session != 0)
-		return true;
-	consul_respond_error(exchange, 500,
-	                     "invalid session \"%.60s\": create one with PUT /v1/session/create",
-	                     text);
-	return false;
-}
-
-static void
-write_key(struct exchange *exchange, enum kv_verb verb)
-{
-	struct kv_txn *txn = kv_txn_new(exchange, 1, on_written);
-	struct kv_op *op = &txn->ops[0];
-
-	op->verb = verb;
-	op->key = consul_path_suffix(exchange);
-	op->data = buffer_slice(&exchange->body);
-	op->has_index = exchange_has(exchange, "cas");
-	if (parse_number(exchange, "flags", &op->flags) &&
-	    parse_number(exchange, "cas", &op->index) &&
-	    parse_session(exchange, "acquire", KV_LOCK, op) &&
-	    parse_session(exchange, "release", KV_UNLOCK, op))
-		kv_txn_start(txn);
-	else
-		kv_txn_free(txn);
+	if (exchange->body.size <= DATA_SIZE_MAX)
+		return false;
+	consul_respond_error(exchange, 413, "Request body(%zu bytes) too large, max size: %u bytes",
+	                     exchange->body.size, DATA_SIZE_MAX);
+	return true;
 }
 
 void
 consul_kv_put(struct exchange *exchange)
 {
-	write_key(exchange, KV_SET);
+	static const char *const exclusive[] = {"cas", "acquire", "release", NULL};
+	const char *session = session_parameter(exchange);
+	struct kv_call *call = new_call(exchange, KV_SET, on_written);
+	struct kv_operation *operation;
+
+	if (call == NULL)
+		return;
+	operation = &call->operations[0];
+	operation->value = buffer_slice(&exchange->body);
+	operation->has_index = exchange_has(exchange, "cas");
+	if (session != NULL) {
+		operation->verb = exchange_has(exchange, "acquire") ? KV_LOCK : KV_UNLOCK;
+		operation->session = kv_session_of(session);
+	}
+	if (!has_conflict(exchange, exclusive) &&
+	    parse_number(exchange, "flags", &operation->flags) &&
+	    parse_number(exchange, "cas", &operation->index) && !is_too_large(exchange))
+		kv_call_start(call);
+	else
+		kv_call_free(call);
 }
 
 void
 consul_kv_delete(struct exchange *exchange)
 {
-	if (exchange_has(exchange, "recurse"))
-		kv_delete_prefix(exchange);
+	static const char *const exclusive[] = {"recurse", "cas", NULL};
+	enum kv_verb verb = exchange_has(exchange, "recurse") ? KV_DELETE_TREE : KV_DELETE;
+	struct kv_call *call =
+		has_conflict(exchange, exclusive) ? NULL : new_call(exchange, verb, on_written);
+
+	if (call == NULL)
+		return;
+	call->operations[0].has_index = exchange_has(exchange, "cas");
+	if (parse_number(exchange, "cas", &call->operations[0].index))
+		kv_call_start(call);
 	else
-		write_key(exchange, KV_DELETE);
+		kv_call_free(call);
 }

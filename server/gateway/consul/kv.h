@@ -1,54 +1,63 @@
 /*
- * The layout of Consul's KV store.
+ * Consul's KV store.
  *
- * The key "a/b" is the node /a/b.  What only Consul knows about it is stored in children of
- * KV_METADATA_PATH/a/b:
- *
- *     !flags    the key's Flags, unless they are 0
- *     !lock     exists from the first acquire on.  Its sequence counter is the LockIndex.  While
- *               the key is held, it has one child, which is attached to the session's lease
- *     !delay    blocks an acquire after the holder's session has expired.  It is attached to the
- *               session's lock-delay lease
- *     !folder   the key "a/b/", with metadata children of its own
+ * The namespace executes the verbs (server/namespace/kv), and shared/protocol/kv_key.h has the
+ * layout.  The handlers only translate requests and results.  Until the ensemble has feature level
+ * 2, writes are translated into native transactions instead (kv_legacy.h).
  */
 #ifndef SERVER_GATEWAY_CONSUL_KV_H
 #define SERVER_GATEWAY_CONSUL_KV_H
 
 #include "server/gateway/consul/consul.h"
+#include "shared/protocol/kv_message.h"
 
-/* A key as it appears in responses. */
-struct kv_entry {
-	const char *key;
-	char *value; /* in base64, or NULL */
-	uint64_t flags, lock_index, session, created, modified;
+/* The session of an operation whose session ID is not empty, but names no session. */
+#define KV_UNKNOWN_SESSION UINT64_MAX
+
+struct kv_call;
+
+/* Respond with RESULT, which is valid at REVISION.  The call is freed afterwards. */
+typedef void kv_call_done(struct kv_call *call, struct kv_result *result, uint64_t revision);
+
+/* KV operations that run as one transaction. */
+struct kv_call {
+	struct exchange *exchange;
+	exchange_handler *handler; /* starts the call again on a worker if the result is large */
+	kv_call_done *done;        /* not called if the request fails as a whole */
+	struct kv_request request;
+	uint8_t *values; /* owned, or NULL: what the operations' values point into */
+	cJSON *json;     /* the same for their keys */
+
+	struct buffer result; /* the pages so far */
+	size_t reserved_bytes;
+	uint64_t revision;
+	struct failure legacy_failure;
+	struct kv_operation operations[]; /* their keys end with a zero */
 };
 
+/* ---- calls (kv_call.c) ---- */
+
+/* Allocate a call with COUNT operations.  The caller fills them in, then starts or frees it. */
+struct kv_call *kv_call_new(struct exchange *exchange, uint32_t count, exchange_handler *handler,
+                            kv_call_done *done);
+void kv_call_start(struct kv_call *call);
+void kv_call_free(struct kv_call *call);
+bool kv_call_writes(const struct kv_call *call);
+
+/* End a call that ran below feature level 2: with the packed RESULT, or with an error. */
+void kv_call_finish(struct kv_call *call, struct slice result, uint64_t revision);
+void kv_call_fail_legacy(struct kv_call *call, int error, const char *why);
+
+/* ---- requests and responses (kv_json.c) ---- */
+
+/* Return the lease of the session ID, 0 if the ID is empty, or KV_UNKNOWN_SESSION. */
+uint64_t kv_session_of(const char *id);
 /* Write ENTRY as a JSON object.  NAME is NULL inside an array. */
 void kv_write_entry(struct json_writer *writer, const char *name, const struct kv_entry *entry);
-
-/* Handle a request for all keys that start with the path suffix. */
-void kv_list_prefix(struct exchange *exchange);
-void kv_delete_prefix(struct exchange *exchange);
-
-/* After the node at PATH was deleted at REVISION, remove its empty parents in the background. */
-void kv_prune_parents(struct user_context *user, const char *path, uint64_t revision);
-
-/* ---- paths (kv_path.c) ---- */
-
-/* Compute KEY's node and metadata paths.  Return false if KEY is empty or too long. */
-bool kv_key_paths(const char *key, char node[CONSUL_PATH_SIZE], char metadata[CONSUL_PATH_SIZE]);
-
-/* Return true if KEY is in a subtree that holds services or internal nodes. */
-bool kv_key_is_reserved(const char *key);
-
-/* Return true if KEY would collide with a metadata node of another key. */
-bool kv_key_names_metadata(const char *key);
-
-/* Return the offset of the last slash in PREFIX, or 0 if there is none. */
-size_t kv_parent_size(const char *prefix);
-
-/* Store in TEXT a name that sorts just before NAME, such as "apo~~~~" for "app", so that a listing
- * can start after it.  Return false if there is no such simple name. */
-bool kv_name_before(const char *name, char *text, size_t capacity);
+/* Append Consul's message for the failure ENTRY of OPERATION, whose session has the ID SESSION. */
+void kv_explain_failure(struct buffer *out, const struct kv_operation *operation,
+                        const char *session, const struct kv_entry *entry);
+/* Append TEXT in quotes and with escapes, as in Consul's messages. */
+void kv_append_quoted(struct buffer *out, struct slice text);
 
 #endif

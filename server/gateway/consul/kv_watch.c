@@ -1,60 +1,77 @@
-/* What a blocking query on keys watches. */
+/* What a blocking query on a key or a prefix watches. */
 #include <stdio.h>
 #include <string.h>
 
 #include "server/gateway/consul/blocking_query.h"
-#include "server/gateway/consul/kv.h"
+#include "shared/base/error.h"
+#include "shared/protocol/kv_key.h"
 
+static void
+set_watch(struct watch_spec *spec, size_t which, const struct kv_text *path, enum synod_scope scope)
+{
+	spec->path[which][0] = '\0';
+	spec->scope[which] = scope;
+	if (path_check(kv_slice(path), NULL) == SYNOD_OK)
+		memcpy(spec->path[which], path->bytes, path->size + 1);
+}
+
+/* Folder keys of 0.2.0 are metadata nodes.  And below feature level 2, only metadata changes when a
+ * session's end releases a key. */
+static void
+watch_subtrees(struct watch_spec *spec, const struct kv_text *top)
+{
+	struct kv_text metadata;
+
+	kv_metadata_of(kv_slice(top), &metadata);
+	set_watch(spec, 0, top, SYNOD_WATCH_SUBTREE);
+	set_watch(spec, 1, &metadata, SYNOD_WATCH_SUBTREE);
+}
+
+/* ---- prefixes ---- */
+
+/* Return true if PATH is the node of a key with the prefix, or one of its metadata nodes. */
 static bool
 is_relevant(const struct watch_spec *spec, const char *path)
 {
-	size_t size = sizeof KV_METADATA_PATH - 1;
+	const size_t size = sizeof KV_METADATA_PATH - 1;
+	struct slice node = slice_of(path);
+	struct kv_text key;
 
 	if (strncmp(path, KV_METADATA_PATH "/", size + 1) == 0)
-		path += size;
-	return !kv_key_is_reserved(path + 1) &&
-	       strncmp(path + 1, spec->subject, strlen(spec->subject)) == 0;
+		node = slice_of(path + size);
+	while (!kv_node_to_key(node, &key)) {
+		if (path_is_root(node))
+			return false;
+		node = path_parent(node);
+	}
+	return strncmp(key.bytes, spec->subject, strlen(spec->subject)) == 0;
 }
 
-static void
-watch_subtrees(struct watch_spec *spec, size_t size)
-{
-	snprintf(spec->path[0], CONSUL_PATH_SIZE, "/%.*s", (int)size, spec->subject);
-	snprintf(spec->path[1], CONSUL_PATH_SIZE, "%s%s%.*s", KV_METADATA_PATH, size > 0 ? "/" : "",
-	         (int)size, spec->subject);
-}
-
-/* If the user may not watch the parent, the prefix selects only the node with that exact name.
- * Return false if SPEC already watches that node. */
+/* If the user may not watch the parent, the prefix selects only the node with that exact name. */
 static bool
-narrow_watch(struct watch_spec *spec)
+narrow(struct watch_spec *spec)
 {
-	size_t size = strlen(spec->subject);
+	struct kv_range range;
+	struct kv_text child;
 
-	if (size == 0 || spec->subject[size - 1] == '/' ||
-	    strcmp(spec->path[0] + 1, spec->subject) == 0)
+	if (!kv_prefix_to_range(slice_of(spec->subject), &range) ||
+	    !kv_range_exact_child(&range, &child) || strcmp(spec->path[0], child.bytes) == 0)
 		return false;
-	watch_subtrees(spec, size);
+	watch_subtrees(spec, &child);
 	return true;
 }
 
-/* Watch the keys that start with PREFIX, and their metadata. */
 static bool
 watch_prefix(const char *prefix, struct watch_spec *spec)
 {
-	size_t size = strlen(prefix);
+	struct kv_range range;
 
-	while (size > 0 && prefix[size - 1] != '/')
-		size--;
-	while (size > 0 && prefix[size - 1] == '/')
-		size--;
-	if (strlen(prefix) > PATH_SIZE_MAX)
-		return false;
-	spec->is_relevant = is_relevant;
-	spec->narrow = narrow_watch;
+	if (!kv_prefix_to_range(slice_of(prefix), &range))
+		return true; /* no key can match: wait for the timeout */
 	snprintf(spec->subject, sizeof spec->subject, "%s", prefix);
-	spec->scope[0] = spec->scope[1] = SYNOD_WATCH_SUBTREE;
-	watch_subtrees(spec, size);
+	spec->is_relevant = is_relevant;
+	spec->narrow = narrow;
+	watch_subtrees(spec, &range.parent);
 	return true;
 }
 
@@ -62,15 +79,19 @@ bool
 watch_keys(struct exchange *exchange, struct watch_spec *spec)
 {
 	const char *key = consul_path_suffix(exchange);
-	size_t size;
+	struct kv_text node, metadata;
 
 	if (exchange_has(exchange, "recurse") || exchange_has(exchange, "keys"))
 		return watch_prefix(key, spec);
-	if (!kv_key_paths(key, spec->path[0], spec->path[1]))
-		return false;
-	size = strlen(spec->path[1]);
-	snprintf(spec->path[1] + size, CONSUL_PATH_SIZE - size, "/!lock");
-	spec->scope[0] = SYNOD_WATCH_NODE;
-	spec->scope[1] = SYNOD_WATCH_CHILDREN;
+	if (!kv_key_to_node(slice_of(key), &node))
+		return true;
+	set_watch(spec, 0, &node, SYNOD_WATCH_NODE);
+	if (kv_key_to_old_folder(slice_of(key), &metadata)) {
+		set_watch(spec, 1, &metadata, SYNOD_WATCH_SUBTREE);
+		return true;
+	}
+	kv_metadata_of(kv_slice(&node), &metadata);
+	kv_text_join(&metadata, slice_of(KV_LOCK_NODE));
+	set_watch(spec, 1, &metadata, SYNOD_WATCH_CHILDREN);
 	return true;
 }

@@ -1,186 +1,174 @@
-/* /v1/txn: KV transactions, such as [{"KV": {"Verb": "set", "Key": "a", "Value": "aGk="}}]. */
-#include <sodium.h>
-#include <stdio.h>
-#include <stdlib.h>
+/* /v1/txn: KV transactions.  One that only reads is not logged. */
 #include <string.h>
 
-#include "server/gateway/consul/kv_txn.h"
-#include "server/gateway/http/json.h"
+#include "server/gateway/consul/txn_request.h"
 #include "shared/base/check.h"
-
-static const struct {
-	const char *name;
-	enum kv_verb verb;
-	bool has_index;
-} verbs[] = {
-	{"set", KV_SET, false},
-	{"cas", KV_SET, true},
-	{"lock", KV_LOCK, false},
-	{"unlock", KV_UNLOCK, false},
-	{"delete", KV_DELETE, false},
-	{"delete-cas", KV_DELETE, true},
-	{"get", KV_GET, false},
-	{"get-or-empty", KV_GET_OR_EMPTY, false},
-	{"check-index", KV_CHECK_INDEX, true},
-	{"check-session", KV_CHECK_SESSION, false},
-	{"check-not-exists", KV_CHECK_NOT_EXISTS, false},
-};
+#include "shared/protocol/protocol.h"
 
 /* ---- responses ---- */
 
 static void
-add_result(struct json_writer *writer, const struct kv_op *op)
+write_error(struct json_writer *writer, uint32_t position, struct buffer *text)
 {
-	const struct key_state *state = &op->state;
-	struct kv_entry entry = {.key = op->key, .value = op->value};
-
-	if (op->verb == KV_DELETE || op->verb == KV_CHECK_NOT_EXISTS)
-		return;
-	entry.flags = op->verb <= KV_UNLOCK ? op->flags : state->flags;
-	entry.lock_index = state->lock_index + (op->verb == KV_LOCK && state->held_by == 0);
-	entry.session = op->verb == KV_LOCK     ? op->session
-	                : op->verb == KV_UNLOCK ? 0
-	                                        : state->held_by;
-	entry.created = state->created;
-	entry.modified = state->modified;
+	CHECK(!text->failed);
 	json_open(writer, NULL, '{');
-	kv_write_entry(writer, "KV", &entry);
+	json_number(writer, "OpIndex", position);
+	json_string_slice(writer, "What", buffer_slice(text));
 	json_close(writer, '}');
+	buffer_fini(text);
 }
 
 static void
-add_errors(struct json_writer *writer, const struct kv_txn *txn)
+write_item(struct json_writer *writer, const struct kv_call *call, const struct kv_entry *entry)
 {
-	for (size_t i = 0; i < txn->count; i++) {
-		if (txn->ops[i].reason[0] == '\0')
-			continue;
+	struct buffer text = BUFFER_EMPTY;
+
+	CHECK(entry->operation < call->request.count);
+
+	if (entry->failure == KV_SUCCEEDED) {
 		json_open(writer, NULL, '{');
-		json_number(writer, "OpIndex", i);
-		json_string(writer, "What", txn->ops[i].reason);
+		kv_write_entry(writer, "KV", entry);
 		json_close(writer, '}');
+		return;
 	}
+	kv_explain_failure(
+		&text, &call->operations[entry->operation],
+		txn_string(cJSON_GetArrayItem(call->json, (int)entry->operation), "Session"),
+		entry);
+	write_error(writer, entry->operation, &text);
+}
+
+/* Begin the list of results, or of errors. */
+static void
+begin_response(struct json_writer *writer, bool has_failed)
+{
+	json_open(writer, NULL, '{');
+	if (has_failed)
+		json_string(writer, "Results", NULL);
+	json_open(writer, has_failed ? "Errors" : "Results", '[');
 }
 
 static void
-on_done(struct kv_txn *txn, uint64_t revision, bool is_committed)
+end_response(struct kv_call *call, struct json_writer *writer, bool has_failed, uint64_t revision)
+{
+	json_close(writer, ']');
+	if (!has_failed)
+		json_string(writer, "Errors", NULL);
+	if (!kv_call_writes(call)) { /* Consul's metadata of a query */
+		json_number(writer, "Index", 0);
+		json_number(writer, "LastContact", 0);
+		json_bool(writer, "KnownLeader", true);
+		json_string(writer, "ConsistencyLevel", "");
+	}
+	json_close(writer, '}');
+	consul_set_index(call->exchange, revision);
+	exchange_answer_json(call->exchange, has_failed ? 409 : 200, writer);
+}
+
+static void
+on_done(struct kv_call *call, struct kv_result *result, uint64_t revision)
 {
 	struct json_writer writer = {0};
+	struct kv_entry entry;
+	bool has_entry = kv_entry_next(&result->entries, &entry);
+	bool has_failed = has_entry && entry.failure != KV_SUCCEEDED;
 
-	json_open(&writer, NULL, '{');
-	if (is_committed) {
-		json_open(&writer, "Results", '[');
-		for (size_t i = 0; i < txn->count; i++)
-			add_result(&writer, &txn->ops[i]);
-		json_close(&writer, ']');
-		json_string(&writer, "Errors", NULL);
-	} else {
-		json_string(&writer, "Results", NULL);
-		json_open(&writer, "Errors", '[');
-		add_errors(&writer, txn);
-		json_close(&writer, ']');
-	}
-	json_close(&writer, '}');
-	consul_set_index(txn->exchange, revision);
-	exchange_answer_json(txn->exchange, is_committed ? 200 : 409, &writer);
+	begin_response(&writer, has_failed);
+	for (; has_entry; has_entry = kv_entry_next(&result->entries, &entry))
+		write_item(&writer, call, &entry);
+	end_response(call, &writer, has_failed, revision);
 }
 
 /* ---- requests ---- */
 
-static bool
-decode_value(struct kv_txn *txn, struct kv_op *op, const char *text, size_t *used)
-{
-	size_t size;
-
-	if (sodium_base642bin(txn->data + *used, strlen(text) + 1, text, strlen(text), NULL, &size,
-	                      NULL, sodium_base64_VARIANT_ORIGINAL) != 0)
-		return false;
-	op->data = (struct slice){txn->data + *used, size};
-	*used += size;
-	return true;
-}
-
-static uint64_t
-number_field(const cJSON *json, const char *name)
-{
-	const cJSON *value = cJSON_GetObjectItem(json, name);
-
-	return cJSON_IsNumber(value) && value->valuedouble > 0 && value->valuedouble < 1.8e19
-	               ? (uint64_t)value->valuedouble
-	               : 0;
-}
-
-/* Return NULL on success, or an error message. */
-static const char *
-parse_op(struct kv_txn *txn, struct kv_op *op, const cJSON *json, size_t *used)
-{
-	const cJSON *operation = cJSON_GetObjectItem(json, "KV");
-	const char *verb = consul_json_string(operation, "Verb");
-	const char *session = consul_json_string(operation, "Session");
-
-	if (!cJSON_IsObject(operation))
-		return "only KV operations are supported: use {\"KV\": {...}}";
-	for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {
-		if (strcmp(verb, verbs[i].name) != 0)
-			continue;
-		op->verb = verbs[i].verb;
-		op->has_index = verbs[i].has_index;
-		op->key = consul_json_string(operation, "Key");
-		op->flags = number_field(operation, "Flags");
-		op->index = number_field(operation, "Index");
-		op->session = consul_session_lease(session);
-		if ((op->verb == KV_LOCK || op->verb == KV_UNLOCK) && op->session == 0)
-			return "invalid session: no such session exists";
-		if (!decode_value(txn, op, consul_json_string(operation, "Value"), used))
-			return "Value is not valid base64";
-		return NULL;
-	}
-	return "unknown KV verb: the supported verbs are set, cas, lock, unlock, delete, "
-	       "delete-cas, get, get-or-empty, check-index, check-session and check-not-exists";
-}
-
 static void
-reject_op(struct kv_txn *txn, size_t index, const char *reason)
+reject_operation(struct kv_call *call, uint32_t position, enum txn_problem problem)
 {
-	txn->ops[index].reason[0] = '\0';
-	snprintf(txn->ops[index].reason, sizeof txn->ops[index].reason, "%s", reason);
-	on_done(txn, 0, false);
-	kv_txn_free(txn);
+	const char *reason = problem == TXN_UNKNOWN_VERB
+	                             ? "unknown KV verb "
+	                             : "only KV operations are supported: register nodes, services "
+	                               "and checks with /v1/catalog/register";
+	struct json_writer writer = {0};
+	struct buffer text = BUFFER_EMPTY;
+
+	buffer_append(&text, reason, strlen(reason));
+	if (problem == TXN_UNKNOWN_VERB)
+		kv_append_quoted(&text,
+		                 slice_of(txn_string(cJSON_GetArrayItem(call->json, (int)position),
+		                                     "Verb")));
+	begin_response(&writer, true);
+	write_error(&writer, position, &text);
+	end_response(call, &writer, true, 0);
+}
+
+/* Fill in the operations of CALL.  If one is invalid, respond and return false. */
+static bool
+parse_operations(struct kv_call *call)
+{
+	enum txn_problem first_problem = TXN_VALID;
+	const cJSON *item = call->json->child;
+	uint8_t *values = call->values;
+	uint32_t first = 0;
+
+	for (uint32_t i = 0; i < call->request.count; i++, item = item->next) {
+		struct kv_operation *operation = &call->operations[i];
+		const char *field;
+		enum txn_problem problem = txn_parse_operation(item, operation, &values, &field);
+
+		if (problem == TXN_MALFORMED) {
+			consul_respond_error(call->exchange, 400,
+			                     "Failed to parse body: invalid %s in operation %u",
+			                     field, i);
+			return false;
+		}
+		if (operation->value.size > DATA_SIZE_MAX) {
+			consul_respond_error(call->exchange, 413,
+			                     "Value of operation %u is too large (%zu > %u bytes)",
+			                     i, operation->value.size, DATA_SIZE_MAX);
+			return false;
+		}
+		if (first_problem == TXN_VALID) {
+			first_problem = problem;
+			first = i;
+		}
+	}
+	if (first_problem != TXN_VALID)
+		reject_operation(call, first, first_problem);
+	return first_problem == TXN_VALID;
+}
+
+/* Parse the body.  If it is not a list of operations, respond and return NULL. */
+static cJSON *
+parse_body(struct exchange *exchange)
+{
+	char why[JSON_WHY_SIZE] = "a transaction must be a JSON array";
+	cJSON *json = txn_read_json(buffer_slice(&exchange->body), why);
+
+	if (!cJSON_IsArray(json) && !cJSON_IsNull(json))
+		consul_respond_error(exchange, 400, "Failed to parse body: %s", why);
+	else if (cJSON_GetArraySize(json) > KV_OPS_MAX)
+		consul_respond_error(exchange, 413,
+		                     "Transaction contains too many operations (%d > %d)",
+		                     cJSON_GetArraySize(json), KV_OPS_MAX);
+	else
+		return json;
+	cJSON_Delete(json);
+	return NULL;
 }
 
 void
 consul_txn(struct exchange *exchange)
 {
-	struct slice body = buffer_slice(&exchange->body);
-	char parse_error[JSON_WHY_SIZE];
-	cJSON *json = json_read(body, parse_error);
-	size_t count = (size_t)cJSON_GetArraySize(json), used = 0, i = 0;
-	struct kv_txn *txn;
-	const char *reason = NULL;
-	const cJSON *item;
+	cJSON *json = parse_body(exchange);
+	struct kv_call *call;
 
-	if (json == NULL) {
-		consul_respond_error(exchange, 400, "Request decode failed: %s", parse_error);
+	if (json == NULL)
 		return;
-	}
-	if (!cJSON_IsArray(json) || count > KV_OPS_MAX) {
-		cJSON_Delete(json);
-		consul_respond_error(exchange, count > KV_OPS_MAX ? 413 : 400,
-		                     "a transaction must be a JSON array of at most %d operations",
-		                     KV_OPS_MAX);
-		return;
-	}
-	txn = kv_txn_new(exchange, count, on_done);
-	txn->json = json;
-	txn->data = check_malloc(body.size + KV_OPS_MAX);
-	cJSON_ArrayForEach(item, json)
-	{
-		reason = parse_op(txn, &txn->ops[i], item, &used);
-		if (reason != NULL)
-			break;
-		i++;
-	}
-	if (reason != NULL)
-		reject_op(txn, i, reason);
+	call = kv_call_new(exchange, (uint32_t)cJSON_GetArraySize(json), consul_txn, on_done);
+	call->json = json;
+	call->values = check_malloc(exchange->body.size);
+	if (parse_operations(call))
+		kv_call_start(call);
 	else
-		kv_txn_start(txn);
+		kv_call_free(call);
 }

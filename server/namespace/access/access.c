@@ -24,6 +24,8 @@
 #include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 
+#define CONSUL_SESSION_SIZE_MAX (16U << 10)
+
 /* Who asks. */
 struct asker {
 	struct slice user;
@@ -150,16 +152,6 @@ may_do_all(const struct access *access, struct slice user)
 	                              slice_equal(user, slice_of(ACCESS_ENSEMBLE)));
 }
 
-/* Return true, and the path of a Consul key, if USER can have RIGHTS at PATH only through that. */
-static bool
-depends_on_key(const struct namespace *namespace, struct slice user, unsigned rights,
-               struct slice path, struct slice *key)
-{
-	return consul_key_of(namespace, path, key) && (rights & ~CONSUL_KEYS_INHERITED) == 0 &&
-	       !may_do_all(&namespace->access, user) &&
-	       (rights & ~rights_of(&namespace->access, user, path)) != 0;
-}
-
 bool
 namespace_permits(const struct namespace *namespace, struct slice user, unsigned rights,
                   struct slice path)
@@ -171,8 +163,8 @@ namespace_permits(const struct namespace *namespace, struct slice user, unsigned
 		return true;
 	if (path_is_reserved(path))
 		return (rights_of(access, user, slice_of("/")) & ACCESS_ADMIN) != 0;
-	if (depends_on_key(namespace, user, rights, path, &key))
-		path = key;
+	if (consul_key_of(namespace, path, &key))
+		return (consul_rights_needed(rights) & ~rights_of(access, user, key)) == 0;
 	return (rights & ~rights_of(access, user, path)) == 0;
 }
 
@@ -276,7 +268,7 @@ namespace_visibility(const struct namespace *namespace, struct slice user, unsig
 	struct asker asker;
 	struct slice key;
 
-	if (depends_on_key(namespace, user, rights, path, &key))
+	if (consul_key_of(namespace, path, &key))
 		return namespace_visibility(namespace, user, rights, key, depth);
 	if (depth == 0 || namespace_permits(namespace, user, ACCESS_ADMIN, slice_of("/")))
 		return 0;
@@ -290,23 +282,79 @@ namespace_visibility(const struct namespace *namespace, struct slice user, unsig
 }
 
 /* Rules below PATH may take RIGHTS away again. */
-bool
-access_permits_below(const struct namespace *namespace, unsigned rights, struct slice path)
+static bool
+rules_permit_below(const struct namespace *namespace, unsigned rights, struct slice path)
 {
 	const struct access *access = &namespace->access;
 	const struct access_place *place = rules_find(access, path);
 	unsigned given;
 	struct asker asker;
-	struct slice key;
 
-	if (depends_on_key(namespace, namespace->user, rights, path, &key))
-		return access_permits_below(namespace, rights, key);
 	if (place == NULL || may_do_all(access, namespace->user))
 		return true;
 	asker = asker_of(access, namespace->user);
 	given = rights_for(access, &asker, path);
 	return (rights & ~given) == 0 && !has_below(place, &asker, given, rights, false);
 }
+
+bool
+access_permits_below(const struct namespace *namespace, unsigned rights, struct slice path)
+{
+	struct slice key;
+
+	if (consul_key_of(namespace, path, &key))
+		return rules_permit_below(namespace, consul_rights_needed(rights), key);
+	if (namespace->level >= 2 && slice_equal(path, path_parent(slice_of(KV_METADATA_PATH))) &&
+	    !access_permits(namespace, rights, slice_of(KV_METADATA_PATH)))
+		return false;
+	return rules_permit_below(namespace, rights, path);
+}
+
+/* ---- keys of Consul's KV store ---- */
+
+static unsigned
+missing_on_key(const struct namespace *namespace, unsigned rights, struct slice node)
+{
+	const struct access *access = &namespace->access;
+
+	if (may_do_all(access, namespace->user))
+		return 0;
+	return rights & ~rights_of(access, namespace->user, kv_governing_path(node));
+}
+
+bool
+access_permits_key(const struct namespace *namespace, unsigned rights, struct slice node)
+{
+	return missing_on_key(namespace, rights, node) == 0;
+}
+
+bool
+access_require_key(struct namespace *namespace, unsigned rights, struct slice node,
+                   struct answer *answer)
+{
+	unsigned missing = missing_on_key(namespace, rights, node);
+
+	if (missing != 0)
+		answer_error(answer, SYNOD_DENIED,
+		             denial_of_key(namespace, missing, kv_governing_path(node), false));
+	return missing == 0;
+}
+
+bool
+access_require_keys_below(struct namespace *namespace, unsigned rights, struct slice node,
+                          struct answer *answer)
+{
+	struct slice path = kv_governing_path(node);
+
+	if (!access_require_key(namespace, rights, node, answer))
+		return false;
+	if (rules_permit_below(namespace, rights, path))
+		return true;
+	answer_error(answer, SYNOD_DENIED, denial_of_key(namespace, rights, path, true));
+	return false;
+}
+
+/* ---- children ---- */
 
 /* May somebody who can read PATH read all that could be its children?  This depends on the rules
  * alone, and not on what there is. */
@@ -319,7 +367,7 @@ sees_children(const struct namespace *namespace, struct slice user, struct slice
 	struct asker asker;
 	struct slice key;
 
-	if (depends_on_key(namespace, user, ACCESS_READ, path, &key))
+	if (consul_key_of(namespace, path, &key))
 		return sees_children(namespace, user, key);
 	if (place == NULL || may_do_all(access, user))
 		return true;
@@ -369,7 +417,7 @@ access_count_hidden(struct namespace *namespace, struct slice path, uint64_t *co
 	struct slice key;
 	int error = SYNOD_OK;
 
-	if (depends_on_key(namespace, namespace->user, ACCESS_READ, path, &key))
+	if (consul_key_of(namespace, path, &key))
 		place = rules_find(&namespace->access, key);
 	*count = path_is_root(path) && !access_permits(namespace, ACCESS_ADMIN, path); /* /synod */
 	for (child = place != NULL ? LIST_FIRST(&place->children) : NULL;
@@ -507,6 +555,29 @@ releases_own_contender(struct namespace *namespace, const struct operation *oper
 	return error;
 }
 
+/* Does OPERATION create the node of a Consul session, under the name of its own lease? */
+static bool
+creates_consul_session(const struct namespace *namespace, const struct operation *operation)
+{
+	struct kv_text path;
+
+	if (namespace->level < 2 || operation->op != OP_CREATE || operation->kind != NODE_LEASED ||
+	    operation->data.size > CONSUL_SESSION_SIZE_MAX)
+		return false;
+	kv_session_node(operation->lease, &path);
+	return slice_equal(kv_slice(&path), operation->path);
+}
+
+/* Any user who may write somewhere may have sessions. */
+static int
+check_consul_session(struct namespace *namespace, struct answer *answer)
+{
+	if (namespace_permits_some(namespace, namespace->user, ACCESS_WRITE, slice_of("/")) ||
+	    namespace_permits_some(namespace, namespace->user, ACCESS_CREATE, slice_of("/")))
+		return SYNOD_OK;
+	return deny(answer, denial_of_session(namespace));
+}
+
 static int
 check_path(struct namespace *namespace, const struct operation *operation, unsigned rights,
            struct answer *answer)
@@ -515,6 +586,8 @@ check_path(struct namespace *namespace, const struct operation *operation, unsig
 	bool is_permitted = access_permits(namespace, rights, operation->path);
 	int error = SYNOD_OK;
 
+	if (!is_permitted && creates_consul_session(namespace, operation))
+		return check_consul_session(namespace, answer);
 	if (!is_permitted && operation->op == OP_RELEASE && namespace->level >= 2)
 		error = releases_own_contender(namespace, operation, &is_permitted);
 	if (error != SYNOD_OK)

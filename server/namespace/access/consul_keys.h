@@ -1,34 +1,44 @@
 /*
- * Permissions on the metadata of Consul keys.
+ * Permissions on the keys and sessions of Consul's API.
  *
- * The gateway keeps the flags and the lock of the key at /a/b below /consul/keys/a/b, and touches
- * that path whenever the key is read, watched, written or deleted.  So a user who may read, watch
- * or delete at /a/b may do the same at /consul/keys/a/b, in addition to what rules grant there.
- * Creating and writing are not inherited, because they would bypass a quota on /a.
- *
- * This begins with feature level 2.
+ * KV_READ and KV_WRITE check the permissions of a key at the path that has its name, wherever its
+ * nodes are (shared/protocol/kv_key.h).  From feature level 2 on, that path also decides about
+ * native access to the nodes below /consul/keys and /consul/kv, and rules on those have no effect.
+ * Reading and watching need the same permission on the key.  Anything else needs `admin` on it,
+ * because it could free a lock or bypass a quota.
  */
 #ifndef SERVER_NAMESPACE_CONSUL_KEYS_H
 #define SERVER_NAMESPACE_CONSUL_KEYS_H
 
 #include "server/namespace/state.h"
 #include "shared/protocol/access.h"
-#include "shared/protocol/path.h"
+#include "shared/protocol/kv_key.h"
 
-#define CONSUL_KEYS_PATH      "/consul/keys"
-#define CONSUL_KEYS_INHERITED (ACCESS_READ | ACCESS_WATCH | ACCESS_DELETE)
+struct answer;
 
-/* Return true, and the key's path in *KEY, if PATH inherits permissions from a key. */
+/* Return true, and the path of the key in *KEY, if that decides about PATH. */
 static inline bool
 consul_key_of(const struct namespace *namespace, struct slice path, struct slice *key)
 {
-	const size_t size = sizeof CONSUL_KEYS_PATH - 1;
-
-	if (namespace->level < 2 || !path_is_within(path, slice_of(CONSUL_KEYS_PATH)))
+	if (namespace->level < 2 || !kv_path_is_internal(path))
 		return false;
-	*key = path.size > size ? (struct slice){path.bytes + size, path.size - size}
-	                        : slice_of("/");
-	return !path_is_reserved(*key);
+	*key = kv_governing_path(path);
+	return true;
 }
+
+/* Return the permissions on a key that RIGHTS on one of its internal nodes require. */
+static inline unsigned
+consul_rights_needed(unsigned rights)
+{
+	return (rights & ~(unsigned)(ACCESS_READ | ACCESS_WATCH)) != 0 ? ACCESS_ADMIN : rights;
+}
+
+/* Return true if namespace->user has RIGHTS on the key at NODE.  The second and the third set
+ * DENIED in ANSWER if not, and the third also covers all keys below NODE. */
+bool access_permits_key(const struct namespace *namespace, unsigned rights, struct slice node);
+bool access_require_key(struct namespace *namespace, unsigned rights, struct slice node,
+                        struct answer *answer);
+bool access_require_keys_below(struct namespace *namespace, unsigned rights, struct slice node,
+                               struct answer *answer);
 
 #endif

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "server/namespace/access/access.h"
+#include "server/namespace/access/consul_keys.h"
 #include "server/namespace/access/denial.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
@@ -69,8 +70,14 @@ void
 namespace_explain_denial(const struct namespace *namespace, struct slice user, unsigned rights,
                          struct slice path, struct buffer *out)
 {
+	struct slice key;
+
 	if (path_is_reserved(path))
 		append_lack(out, user, ACCESS_ADMIN, "on /, which is needed for ", path);
+	else if (consul_key_of(namespace, path, &key))
+		append_lack(out, user,
+		            missing_rights(namespace, user, consul_rights_needed(rights), path),
+		            "on ", key);
 	else
 		append_lack(out, user, missing_rights(namespace, user, rights, path), "on ", path);
 	append_advice(out, user);
@@ -111,6 +118,29 @@ denial_below(struct namespace *namespace, unsigned rights, struct slice path, co
 	if (out == NULL)
 		return old_text;
 	append_lack(out, namespace->user, rights, "on a path below ", path);
+	append_advice(out, namespace->user);
+	return finish(out);
+}
+
+const char *
+denial_of_key(struct namespace *namespace, unsigned missing, struct slice path, bool is_below)
+{
+	struct buffer *out = &namespace->access.denial;
+
+	buffer_clear(out); /* below feature level 2 only reads get here, which are not stored */
+	append_lack(out, namespace->user, missing, is_below ? "on a path below " : "on ", path);
+	append_advice(out, namespace->user);
+	return finish(out);
+}
+
+const char *
+denial_of_session(struct namespace *namespace)
+{
+	struct buffer *out = &namespace->access.denial;
+
+	buffer_clear(out);
+	append_lack(out, namespace->user, ACCESS_WRITE, "on ", slice_of("/"));
+	append(out, " or a path below it, which a session needs");
 	append_advice(out, namespace->user);
 	return finish(out);
 }

@@ -13,6 +13,10 @@ const char *denial_at(struct namespace *namespace, unsigned rights, struct slice
                       const char *old_text);
 const char *denial_below(struct namespace *namespace, unsigned rights, struct slice path,
                          const char *old_text);
+/* The same for a key of Consul's KV store, whose permissions are those at PATH or below it. */
+const char *denial_of_key(struct namespace *namespace, unsigned missing, struct slice path,
+                          bool is_below);
+const char *denial_of_session(struct namespace *namespace);
 /* The same for NO_LEASE: another user's lease looks like one that has ended. */
 const char *denial_of_lease(struct namespace *namespace, const char *old_text);
 const char *denial_of_grant(struct namespace *namespace);

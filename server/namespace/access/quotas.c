@@ -200,6 +200,8 @@ may_be_refused(struct namespace *namespace, const struct operation *operation)
 	if (operation->op == OP_DELETE || operation->op == OP_RELEASE ||
 	    op_class(operation->op) != OP_CLASS_WRITE)
 		return false;
+	if (operation->op == OP_KV_WRITE) /* it is a transaction, and judges itself */
+		return false;
 	if (path_is_reserved(operation->path) || namespace->safety.space != COMMAND_SPACE_AMPLE)
 		return true;
 	if (quotas->count == 0)

@@ -4,6 +4,7 @@
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/denial.h"
 #include "server/namespace/cache.h"
+#include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/safety.h"
@@ -39,7 +40,10 @@ operation_run(struct namespace *namespace, const struct operation *operation, st
 		error = safety_note(namespace, operation);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;
-	return functions[operation->op](namespace, operation, answer);
+	error = functions[operation->op](namespace, operation, answer);
+	if (error != SYNOD_OK || answer->error != SYNOD_OK)
+		return error;
+	return kv_on_operation(namespace, operation);
 }
 
 int

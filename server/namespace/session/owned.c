@@ -5,6 +5,7 @@
 #include "server/namespace/cache.h"
 #include "server/namespace/change.h"
 #include "server/namespace/cut.h"
+#include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/session/brake.h"
@@ -14,6 +15,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/kv_key.h"
 #include "shared/protocol/path.h"
 
 /* Nodes that are looked up before the first of them is deleted. */
@@ -83,14 +85,20 @@ delete_one(struct namespace *namespace, struct slice path, const struct session 
 	int error = nodes_trim(namespace);
 
 	if (error == SYNOD_OK)
-		error = node_find_with_parent(namespace, path, &node, &parent);
+		error = node_find(namespace, path, &node);
+	if (error != SYNOD_OK || (node == NULL && kv_path_is_internal(path)))
+		return error; /* metadata that went with its key */
+	error = node_find_with_parent(namespace, path, &node, &parent);
 	if (error != SYNOD_OK)
 		return error;
 	CHECK(node->stat.owner == owner->id);
-	if (brake_spares(namespace, parent, node))
+	if (brake_spares(namespace, parent, node)) {
 		brake_suspect(namespace, node, owner->timeout_ms);
-	else
-		error = node_delete(namespace, parent, node);
+		return history_relieve(namespace);
+	}
+	error = node_delete(namespace, parent, node);
+	if (error == SYNOD_OK)
+		error = kv_on_deleted(namespace, path, false);
 	return error == SYNOD_OK ? history_relieve(namespace) : error;
 }
 
@@ -132,12 +140,13 @@ int
 owned_delete(struct namespace *namespace, const struct session *owner, enum change_cause cause,
              uint64_t *count)
 {
-	int error = SYNOD_OK;
+	int error;
 
 	CHECK(!namespace->undo.is_active);
 
 	*count = 0;
-	if (!PLANTED(EPHEMERAL_LEFT))
+	error = kv_on_owner_end(namespace, owner, cause);
+	if (error == SYNOD_OK && !PLANTED(EPHEMERAL_LEFT))
 		error = nodes_write_back(namespace);
 	if (error != SYNOD_OK)
 		return error;

@@ -1,9 +1,9 @@
-/* DELETE /v1/kv with ?recurse: deletes the keys that start with a prefix. */
+/* DELETE /v1/kv with ?recurse below feature level 2: deletes the keys that start with a prefix. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/consul/kv.h"
+#include "server/gateway/consul/kv_legacy.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/protocol.h"
@@ -11,6 +11,7 @@
 /* The matching keys are deleted first, then their metadata, in batches of one transaction each. */
 struct deletion {
 	struct exchange *exchange;
+	struct kv_call *call;
 	bool in_metadata;   /* the keys are deleted, and their metadata is next */
 	bool is_last_batch; /* of the current tree */
 	uint64_t revision;  /* of the last delete in the current tree, or 0 */
@@ -18,6 +19,17 @@ struct deletion {
 
 static void list_batch(struct deletion *deletion);
 static void finish_tree(struct deletion *deletion);
+
+static void
+succeed(struct kv_call *call)
+{
+	struct buffer result = BUFFER_EMPTY;
+
+	kv_result_encode(&result, &(struct kv_result){0});
+	CHECK(!result.failed);
+	kv_call_finish(call, buffer_slice(&result), 0);
+	buffer_fini(&result);
+}
 
 static void
 on_deleted(void *context, const struct synod_result *result)
@@ -34,7 +46,7 @@ on_deleted(void *context, const struct synod_result *result)
 			list_batch(deletion);
 		return;
 	}
-	exchange_fail(deletion->exchange, result->error, result->message);
+	kv_call_fail_legacy(deletion->call, result->error, result->message);
 	free(deletion);
 }
 
@@ -80,7 +92,7 @@ finish_tree(struct deletion *deletion)
 		list_batch(deletion);
 		return;
 	}
-	consul_respond_bool(deletion->exchange, true);
+	succeed(deletion->call);
 	free(deletion);
 }
 
@@ -113,8 +125,8 @@ delete_children(struct deletion *deletion, const struct synod_result *result)
 		                  NULL);
 	free(paths);
 	if (error != SYNOD_OK) {
-		exchange_fail(deletion->exchange, error,
-		              error == result->error ? result->message : NULL);
+		kv_call_fail_legacy(deletion->call, error,
+		                    error == result->error ? result->message : NULL);
 		free(deletion);
 	} else if (count == 0) {
 		finish_tree(deletion);
@@ -159,23 +171,25 @@ list_batch(struct deletion *deletion)
 		error = synod_list(synod, path, &options, NULL);
 	if (error == SYNOD_OK)
 		return;
-	exchange_fail(deletion->exchange, error, NULL);
+	kv_call_fail_legacy(deletion->call, error, NULL);
 	free(deletion);
 }
 
 void
-kv_delete_prefix(struct exchange *exchange)
+kv_legacy_delete_tree(struct kv_call *call)
 {
+	struct exchange *exchange = call->exchange;
 	const char *prefix = consul_path_suffix(exchange);
 	struct deletion *deletion;
 
 	/* No key can match a prefix that is too long or reserved. */
 	if (strlen(prefix) > PATH_SIZE_MAX ||
 	    (strchr(prefix, '/') != NULL && kv_key_is_reserved(prefix))) {
-		consul_respond_bool(exchange, true);
+		succeed(call);
 		return;
 	}
 	deletion = check_calloc(1, sizeof *deletion);
 	deletion->exchange = exchange;
+	deletion->call = call;
 	list_batch(deletion);
 }

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/consul/kv.h"
+#include "server/gateway/consul/kv_legacy.h"
 #include "shared/base/check.h"
 
 struct prune {

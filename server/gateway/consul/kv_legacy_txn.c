@@ -1,11 +1,11 @@
 /* Reads the keys of a KV transaction, submits its plan, and retries on conflict. */
-#include "server/gateway/consul/kv_txn.h"
+#include "server/gateway/consul/kv_legacy_txn.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/consul/kv_plan.h"
+#include "server/gateway/consul/kv_legacy_plan.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -13,27 +13,12 @@
 
 /* ---- lifecycle ---- */
 
-struct kv_txn *
-kv_txn_new(struct exchange *exchange, size_t count,
-           void (*done)(struct kv_txn *txn, uint64_t revision, bool is_committed))
-{
-	struct kv_txn *txn = check_calloc(1, sizeof *txn);
-
-	txn->exchange = exchange;
-	txn->done = done;
-	txn->count = count;
-	txn->ops = check_calloc(count > 0 ? count : 1, sizeof *txn->ops);
-	return txn;
-}
-
-void
-kv_txn_free(struct kv_txn *txn)
+static void
+txn_free(struct kv_txn *txn)
 {
 	for (size_t i = 0; i < txn->count; i++)
-		free(txn->ops[i].value);
+		buffer_fini(&txn->ops[i].value);
 	free(txn->ops);
-	free(txn->data);
-	cJSON_Delete(txn->json);
 	free(txn);
 }
 
@@ -55,19 +40,49 @@ prune_deleted_keys(const struct kv_txn *txn)
 }
 
 static void
+add_entry(struct buffer *out, const struct kv_op *op, bool is_committed)
+{
+	const struct key_state *state = &op->state;
+	struct kv_entry entry = {
+		.operation = (uint32_t)(op - op->txn->ops),
+		.failure = op->failure,
+		.key = slice_of(op->key),
+		.value = buffer_slice(&op->value),
+		.flags = op->verb <= KV_UNLOCK ? op->flags : state->flags,
+		.lock_index = state->lock_index + (op->verb == KV_LOCK && state->held_by == 0),
+		.session = state->held_by,
+		.created = state->created,
+		.modified = state->modified,
+	};
+
+	if (op->verb == KV_LOCK || op->verb == KV_UNLOCK)
+		entry.session = op->verb == KV_LOCK ? op->session : 0;
+	if (is_committed ? op->verb != KV_DELETE && op->verb != KV_CHECK_NOT_EXISTS
+	                 : op->failure != KV_SUCCEEDED)
+		kv_entry_encode(out, &entry);
+}
+
+static void
 finish(struct kv_txn *txn, bool is_committed)
 {
+	struct buffer result = BUFFER_EMPTY;
+
 	if (is_committed)
 		prune_deleted_keys(txn);
-	txn->done(txn, txn->revision, is_committed);
-	kv_txn_free(txn);
+	kv_result_encode(&result, &(struct kv_result){0});
+	for (size_t i = 0; i < txn->count; i++)
+		add_entry(&result, &txn->ops[i], is_committed);
+	CHECK(!result.failed);
+	kv_call_finish(txn->call, buffer_slice(&result), txn->revision);
+	buffer_fini(&result);
+	txn_free(txn);
 }
 
 static void
 fail(struct kv_txn *txn, int error, const char *reason)
 {
-	exchange_fail(txn->exchange, error, reason);
-	kv_txn_free(txn);
+	kv_call_fail_legacy(txn->call, error, reason);
+	txn_free(txn);
 }
 
 /* ---- submitting ---- */
@@ -92,7 +107,8 @@ store_result(const struct kv_step *step, const struct synod_result *result)
 	op->state.created = result->node.stat.created;
 	op->state.modified = result->node.stat.modified;
 	if (op->verb >= KV_GET)
-		op->value = consul_base64_encode(result->node.data, result->node.size);
+		buffer_append(&op->value, result->node.data, result->node.size);
+	CHECK(!op->value.failed);
 }
 
 static void
@@ -125,7 +141,7 @@ submit(struct kv_txn *txn)
 	int error = SYNOD_NO_MEMORY;
 
 	for (size_t i = 0; i < txn->count; i++)
-		has_failed = has_failed || txn->ops[i].reason[0] != '\0';
+		has_failed = has_failed || txn->ops[i].failure != KV_SUCCEEDED;
 	if (has_failed || is_full || plan->count == 0) {
 		free(plan);
 		if (is_full)
@@ -245,7 +261,11 @@ start_read(struct kv_op *op, const char *path, synod_done *done,
            int (*call)(struct synod *synod, const char *path,
                        const struct synod_read_options *options, struct synod_result **result))
 {
-	struct synod *synod = exchange_synod(op->txn->exchange);
+	/* Users have no permission on the nodes of sessions.  The member checks who owns the lease.
+	 */
+	struct synod *synod = done == on_session
+	                              ? user_context_privileged_synod(op->txn->exchange->user)
+	                              : exchange_synod(op->txn->exchange);
 	struct synod_read_options options = {.call = {.done = done, .context = op},
 	                                     .with_stat = true};
 	int error = synod != NULL ? call(synod, path, &options, NULL) : SYNOD_NO_MEMORY;
@@ -266,7 +286,9 @@ read_keys(struct kv_txn *txn)
 	for (size_t i = 0; i < txn->count; i++) {
 		struct kv_op *op = &txn->ops[i];
 
-		op->state = (struct key_state){0};
+		op->state = (struct key_state){.is_predicted = op->is_unstorable};
+		if (op->is_unstorable)
+			continue;
 		start_read(op, op->node, on_node, synod_stat);
 		start_read(op, op->flags_node, on_flags, synod_get);
 		start_read(op, op->lock_node, on_lock, synod_list);
@@ -281,52 +303,59 @@ read_keys(struct kv_txn *txn)
 
 /* ---- starting ---- */
 
-/* Compute the operation's node paths.  If the key is invalid, respond and return false. */
-static bool
-resolve_paths(struct kv_op *op)
+static void
+init_op(struct kv_txn *txn, struct kv_op *op, const struct kv_operation *operation)
 {
-	struct exchange *exchange = op->txn->exchange;
-	struct slice node;
-	const char *reason = "too long";
+	op->txn = txn;
+	op->verb = operation->verb;
+	op->key = (const char *)operation->key.bytes;
+	op->data = operation->value;
+	op->flags = operation->flags;
+	op->has_index = operation->has_index;
+	op->index = operation->index;
+	op->session = operation->session;
+	op->is_unstorable = !kv_key_paths(op->key, op->node, op->metadata);
+	snprintf(op->flags_node, CONSUL_PATH_SIZE, "%.*s/!flags", CONSUL_PATH_SIZE - 10,
+	         op->metadata);
+	snprintf(op->delay_node, CONSUL_PATH_SIZE, "%.*s/!delay", CONSUL_PATH_SIZE - 10,
+	         op->metadata);
+	snprintf(op->lock_node, CONSUL_PATH_SIZE, "%.*s/!lock", CONSUL_PATH_SIZE - 10,
+	         op->metadata);
+}
 
-	if (kv_key_is_reserved(op->key) || kv_key_names_metadata(op->key)) {
-		consul_respond_error(exchange, 403,
-		                     "key \"%.200s\" is reserved for services, sessions and locks: "
-		                     "choose another name",
-		                     op->key);
-		return false;
-	}
-	if (kv_key_paths(op->key, op->node, op->metadata)) {
-		snprintf(op->flags_node, CONSUL_PATH_SIZE, "%.*s/!flags", CONSUL_PATH_SIZE - 10,
-		         op->metadata);
-		snprintf(op->delay_node, CONSUL_PATH_SIZE, "%.*s/!delay", CONSUL_PATH_SIZE - 10,
-		         op->metadata);
-		snprintf(op->lock_node, CONSUL_PATH_SIZE, "%.*s/!lock", CONSUL_PATH_SIZE - 10,
-		         op->metadata);
-		node = slice_of(op->node);
-		if (path_check(node, &reason) == SYNOD_OK)
-			return true;
-	}
-	consul_respond_error(exchange, 400, "key \"%.200s\" is not a valid node path: %s", op->key,
-	                     op->key[0] != '\0' ? reason : "the key is empty");
-	return false;
+/* Return why OP needs feature level 2, or NULL. */
+static const char *
+refusal_of(const struct kv_op *op)
+{
+	if (op->verb == KV_DELETE_TREE || op->verb == KV_GET_TREE)
+		return "a transaction that writes can have get-tree and delete-tree once every "
+		       "member "
+		       "runs synod 0.3.0";
+	if (op->is_unstorable && op->verb <= KV_LOCK)
+		return "until every member runs synod 0.3.0, a key must be a valid node path "
+		       "outside "
+		       "services/, consul/ and synod/";
+	return NULL;
 }
 
 void
-kv_txn_start(struct kv_txn *txn)
+kv_legacy_write(struct kv_call *call)
 {
-	const struct kv_op *first = &txn->ops[0];
+	struct kv_txn *txn = check_calloc(1, sizeof *txn);
+	const struct kv_op *first;
+	const char *refusal = NULL;
 
-	for (size_t i = 0; i < txn->count; i++) {
-		txn->ops[i].txn = txn;
-		if (!resolve_paths(&txn->ops[i])) {
-			kv_txn_free(txn);
-			return;
-		}
+	txn->exchange = call->exchange;
+	txn->call = call;
+	txn->count = call->request.count;
+	first = txn->ops = check_calloc(txn->count, sizeof *txn->ops);
+	for (size_t i = 0; i < txn->count && refusal == NULL; i++) {
+		init_op(txn, &txn->ops[i], &call->operations[i]);
+		refusal = refusal_of(&txn->ops[i]);
 	}
-	if (txn->count == 0)
-		finish(txn, true);
-	else if (txn->count == 1 && first->flags == 0 &&
+	if (refusal != NULL)
+		fail(txn, SYNOD_UNSUPPORTED, refusal);
+	else if (txn->count == 1 && first->flags == 0 && !first->is_unstorable &&
 	         (first->verb == KV_SET || first->verb == KV_DELETE))
 		submit(txn);
 	else

@@ -1,8 +1,8 @@
-/* Maps Consul's keys and prefixes to node paths. */
-#include <stdio.h>
+/* Maps Consul's keys and prefixes to node paths as release 0.2.0 does. */
 #include <string.h>
 
-#include "server/gateway/consul/kv.h"
+#include "server/gateway/consul/kv_legacy.h"
+#include "shared/protocol/kv_key.h"
 
 bool
 kv_key_is_reserved(const char *key)
@@ -17,34 +17,18 @@ kv_key_is_reserved(const char *key)
 }
 
 bool
-kv_key_names_metadata(const char *key)
-{
-	static const char *const names[] = {"flags", "lock", "delay", "folder"};
-
-	for (const char *part = strstr(key, "/!"); part != NULL; part = strstr(part + 1, "/!")) {
-		size_t size = strcspn(part + 2, "/");
-
-		for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-			if (strlen(names[i]) == size && memcmp(names[i], part + 2, size) == 0)
-				return true;
-	}
-	return false;
-}
-
-bool
 kv_key_paths(const char *key, char node[CONSUL_PATH_SIZE], char metadata[CONSUL_PATH_SIZE])
 {
-	size_t size = strlen(key);
+	struct kv_text path, below;
 
-	if (size == 0 || size > PATH_SIZE_MAX)
+	if (kv_key_to_old_folder(slice_of(key), &path))
+		below = path;
+	else if (kv_key_to_node(slice_of(key), &path) && strcmp(path.bytes + 1, key) == 0)
+		kv_metadata_of(kv_slice(&path), &below);
+	else
 		return false;
-	if (key[size - 1] == '/') {
-		snprintf(metadata, CONSUL_PATH_SIZE, "%s/%s!folder", KV_METADATA_PATH, key);
-		memcpy(node, metadata, strlen(metadata) + 1);
-	} else {
-		snprintf(metadata, CONSUL_PATH_SIZE, "%s/%s", KV_METADATA_PATH, key);
-		snprintf(node, CONSUL_PATH_SIZE, "/%s", key);
-	}
+	memcpy(node, path.bytes, path.size + 1);
+	memcpy(metadata, below.bytes, below.size + 1);
 	return true;
 }
 

@@ -1,28 +1,15 @@
 /*
- * KV transactions: one or more KV operations, run as a single Synod transaction.
+ * KV transactions below feature level 2: one or more KV operations, run as a single Synod
+ * transaction.
  *
  * The state of each key is read first, and the transaction commits only if that state is unchanged;
  * otherwise both steps are retried.  A single set or delete without flags skips the read: its
  * transaction asserts that the key has no metadata, which is the common case.
  */
-#ifndef SERVER_GATEWAY_CONSUL_KV_TXN_H
-#define SERVER_GATEWAY_CONSUL_KV_TXN_H
+#ifndef SERVER_GATEWAY_CONSUL_KV_LEGACY_TXN_H
+#define SERVER_GATEWAY_CONSUL_KV_LEGACY_TXN_H
 
-#include "server/gateway/consul/kv.h"
-
-#define KV_OPS_MAX 128
-
-enum kv_verb {
-	KV_SET,
-	KV_LOCK,
-	KV_UNLOCK,
-	KV_DELETE,
-	KV_GET, /* this verb and the following ones occur only in /v1/txn */
-	KV_GET_OR_EMPTY,
-	KV_CHECK_INDEX,
-	KV_CHECK_SESSION,
-	KV_CHECK_NOT_EXISTS,
-};
+#include "server/gateway/consul/kv_legacy.h"
 
 struct kv_txn;
 
@@ -56,18 +43,15 @@ struct kv_op {
 	bool session_deletes; /* the session's Behavior is "delete" */
 	uint64_t delay_lease; /* the session's lock-delay lease, or 0 */
 
-	char reason[400]; /* why the operation failed, in Consul's wording; empty on success */
-	bool is_invalid;  /* the request itself is invalid, so a retry cannot succeed */
-	char *value;      /* the result of a get, in base64 */
+	bool is_unstorable; /* below feature level 2, so the key is missing */
+
+	enum kv_failure failure;
+	struct buffer value; /* the result of a get */
 };
 
 struct kv_txn {
 	struct exchange *exchange;
-	/* Sends the response.  If the transaction did not commit, the failed operations have a
-	 * `reason`.  Called at most once; the transaction is freed afterwards. */
-	void (*done)(struct kv_txn *txn, uint64_t revision, bool is_committed);
-	uint8_t *data; /* the operations' values; owned */
-	cJSON *json;   /* the request body; owned */
+	struct kv_call *call;
 	size_t count;
 	struct kv_op *ops;
 
@@ -76,12 +60,5 @@ struct kv_txn {
 	uint64_t revision;
 	struct failure failure;
 };
-
-/* Allocate a transaction with COUNT operations.  The caller fills them in, then starts it. */
-struct kv_txn *kv_txn_new(struct exchange *exchange, size_t count,
-                          void (*done)(struct kv_txn *txn, uint64_t revision, bool is_committed));
-void kv_txn_start(struct kv_txn *txn);
-/* Free a transaction that was not started. */
-void kv_txn_free(struct kv_txn *txn);
 
 #endif

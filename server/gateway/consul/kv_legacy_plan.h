@@ -1,8 +1,8 @@
 /* Translates KV operations into the operations of one Synod transaction. */
-#ifndef SERVER_GATEWAY_CONSUL_KV_PLAN_H
-#define SERVER_GATEWAY_CONSUL_KV_PLAN_H
+#ifndef SERVER_GATEWAY_CONSUL_KV_LEGACY_PLAN_H
+#define SERVER_GATEWAY_CONSUL_KV_LEGACY_PLAN_H
 
-#include "server/gateway/consul/kv_txn.h"
+#include "server/gateway/consul/kv_legacy_txn.h"
 #include "shared/protocol/protocol.h"
 
 struct kv_step {
@@ -21,7 +21,7 @@ struct kv_plan {
 	struct kv_step steps[TXN_OPERATIONS_MAX + 1];
 };
 
-/* Plan TXN from the state of its keys.  Each operation that cannot succeed gets a `reason`.  The
+/* Plan TXN from the state of its keys.  Each operation that cannot succeed gets a `failure`.  The
  * caller frees the plan. */
 struct kv_plan *kv_plan_new(struct kv_txn *txn);
 

@@ -1,23 +1,12 @@
 /* Plans KV operations.  Each step carries conditions on the state that it was planned from. */
-#include "server/gateway/consul/kv_plan.h"
+#include "server/gateway/consul/kv_legacy_plan.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "shared/base/check.h"
-
-__attribute__((format(printf, 2, 3))) static void
-reject(struct kv_op *op, const char *format, ...)
-{
-	va_list arguments;
-
-	va_start(arguments, format);
-	vsnprintf(op->reason, sizeof op->reason, format, arguments);
-	va_end(arguments);
-}
 
 /* ---- steps ---- */
 
@@ -126,7 +115,7 @@ plan_set(struct kv_plan *plan, struct kv_op *op)
 	struct kv_step *step;
 
 	if (!index_matches(op)) {
-		reject(op, "failed to set key \"%.200s\", index is stale", op->key);
+		op->failure = KV_WRONG_INDEX;
 		return;
 	}
 	step = plan_value(plan, op, SYNOD_OP_PUT);
@@ -147,19 +136,15 @@ plan_lock(struct kv_plan *plan, struct kv_op *op)
 	struct kv_step *step;
 
 	if (!op->session_exists) {
-		reject(op, "invalid session");
-		op->is_invalid = true;
+		op->failure = KV_NO_SESSION;
 		return;
 	}
 	if (state->held_by != 0 && state->held_by != op->session) {
-		reject(op, "failed to lock key \"%.200s\", lock is already held", op->key);
+		op->failure = KV_WRONG_SESSION;
 		return;
 	}
 	if (state->held_by == 0 && state->has_delay) {
-		reject(op,
-		       "failed to lock key \"%.200s\" due to lock delay: the previous holder's "
-		       "session expired recently",
-		       op->key);
+		op->failure = KV_DELAYED;
 		return;
 	}
 	if (state->held_by == 0) {
@@ -195,10 +180,7 @@ plan_unlock(struct kv_plan *plan, struct kv_op *op)
 	char path[CONSUL_PATH_SIZE + PATH_COMPONENT_MAX + 2];
 
 	if (state->held_by == 0 || state->held_by != op->session || state->holder[0] == '\0') {
-		reject(op,
-		       "failed to unlock key \"%.200s\", lock isn't held, or is held by another "
-		       "session",
-		       op->key);
+		op->failure = KV_WRONG_SESSION;
 		return;
 	}
 	snprintf(path, sizeof path, "%s/%s", op->lock_node, state->holder);
@@ -224,7 +206,7 @@ plan_delete(struct kv_plan *plan, struct kv_op *op)
 	struct kv_step *step;
 
 	if (op->has_index && has_read_keys && state->has_data && state->modified != op->index) {
-		reject(op, "failed to delete key \"%.200s\", index is stale", op->key);
+		op->failure = KV_WRONG_INDEX;
 		return;
 	}
 	if (has_read_keys && !state->has_data)
@@ -251,33 +233,22 @@ plan_get(struct kv_plan *plan, struct kv_op *op)
 	if (op->state.has_data)
 		add_step(plan, SYNOD_OP_GET, op->node)->op = op;
 	else if (op->verb == KV_GET)
-		reject(op, "key \"%.200s\" doesn't exist", op->key);
+		op->failure = KV_MISSING;
 }
 
 static void
 plan_check(struct kv_plan *plan, struct kv_op *op)
 {
 	const struct key_state *state = &op->state;
-	char session[SESSION_ID_SIZE] = "", wanted[SESSION_ID_SIZE] = "";
 
-	if (state->held_by != 0)
-		consul_session_id(state->held_by, session);
-	if (op->session != 0)
-		consul_session_id(op->session, wanted);
 	if (op->verb == KV_CHECK_NOT_EXISTS && state->has_data)
-		reject(op, "key \"%.200s\" exists", op->key);
+		op->failure = KV_EXISTS;
 	else if (op->verb != KV_CHECK_NOT_EXISTS && !state->has_data)
-		reject(op, "failed %s check for key \"%.200s\", key doesn't exist",
-		       op->verb == KV_CHECK_INDEX ? "index" : "session", op->key);
+		op->failure = KV_MISSING;
 	else if (op->verb == KV_CHECK_INDEX && state->modified != op->index)
-		reject(op,
-		       "failed index check for key \"%.200s\", current modify index %" PRIu64
-		       " != %" PRIu64,
-		       op->key, state->modified, op->index);
+		op->failure = KV_WRONG_INDEX;
 	else if (op->verb == KV_CHECK_SESSION && state->held_by != op->session)
-		reject(op,
-		       "failed session check for key \"%.200s\", current session \"%s\" != \"%s\"",
-		       op->key, session, wanted);
+		op->failure = KV_WRONG_SESSION;
 	else if (!state->is_predicted) {
 		struct kv_step *step = add_step(plan, SYNOD_OP_CHECK, op->node);
 
@@ -325,7 +296,7 @@ propagate_state(struct kv_txn *txn, size_t index)
 {
 	struct kv_op *op = &txn->ops[index];
 
-	if (op->verb > KV_DELETE || op->reason[0] != '\0')
+	if (op->verb > KV_DELETE || op->failure != KV_SUCCEEDED)
 		return;
 	for (size_t i = index + 1; i < txn->count; i++)
 		if (strcmp(txn->ops[i].key, op->key) == 0)
@@ -350,7 +321,7 @@ kv_plan_new(struct kv_txn *txn)
 
 	plan->txn = txn;
 	for (size_t i = 0; i < txn->count; i++) {
-		txn->ops[i].reason[0] = '\0';
+		txn->ops[i].failure = KV_SUCCEEDED;
 		planners[txn->ops[i].verb](plan, &txn->ops[i]);
 		propagate_state(txn, i);
 	}

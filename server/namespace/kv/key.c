@@ -1,0 +1,215 @@
+/* Reads one key of Consul's KV store. */
+#include "server/namespace/kv/key.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "server/namespace/node.h"
+#include "server/namespace/state.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+
+bool
+kv_node_is_key(const struct node_stat *stat)
+{
+	return stat->has_data && (stat->kind != NODE_CONTENDER || PLANTED(KV_DELETE_TAKES_LOCKS));
+}
+
+static uint64_t
+number_of(struct slice text)
+{
+	uint64_t number = 0;
+
+	for (size_t i = 0; i < text.size && text.bytes[i] >= '0' && text.bytes[i] <= '9'; i++)
+		number = (number * 10) + (uint64_t)(text.bytes[i] - '0');
+	return number;
+}
+
+int
+kv_metadata_find(struct namespace *namespace, const struct kv_text *metadata, const char *name,
+                 struct kv_text *path, struct node **node)
+{
+	kv_text_set(path, kv_slice(metadata));
+	kv_text_join(path, slice_of(name));
+	return node_find(namespace, kv_slice(path), node);
+}
+
+void
+kv_holder_path(struct kv_text *lock, uint64_t number)
+{
+	char name[SEQUENCE_DIGITS_MAX + 2];
+
+	snprintf(name, sizeof name, "h%010" PRIu64, number);
+	kv_text_join(lock, slice_of(name));
+}
+
+static int
+load_lock(struct namespace *namespace, const struct kv_text *metadata, struct kv_entry *entry)
+{
+	struct kv_text path;
+	struct node *node;
+	int error = kv_metadata_find(namespace, metadata, KV_LOCK_NODE, &path, &node);
+
+	if (error != SYNOD_OK || node == NULL)
+		return error;
+	entry->lock_index = node->stat.has_data ? number_of(node_data(node)) : node->stat.sequence;
+	if (node->stat.children == 0)
+		return SYNOD_OK;
+	kv_holder_path(&path, node->stat.sequence - 1);
+	error = node_find(namespace, kv_slice(&path), &node);
+	if (error == SYNOD_OK && node != NULL)
+		entry->session = node->stat.owner;
+	return error;
+}
+
+static void
+read_flags(struct slice text, struct kv_entry *entry)
+{
+	const uint8_t *space = text.size > 0 ? memchr(text.bytes, ' ', text.size) : NULL;
+
+	entry->flags = number_of(text);
+	if (space != NULL)
+		entry->created = number_of(
+			(struct slice){space + 1, text.size - (size_t)(space + 1 - text.bytes)});
+}
+
+int
+kv_metadata_load(struct namespace *namespace, const struct kv_text *metadata,
+                 struct kv_entry *entry)
+{
+	struct kv_text path;
+	struct node *node;
+	int error = node_find(namespace, kv_slice(metadata), &node);
+
+	if (error != SYNOD_OK || node == NULL)
+		return error;
+	error = kv_metadata_find(namespace, metadata, KV_FLAGS, &path, &node);
+	if (error != SYNOD_OK)
+		return error;
+	if (node != NULL)
+		read_flags(node_data(node), entry);
+	return load_lock(namespace, metadata, entry);
+}
+
+/* Find the node of KEY, at its old place if it is still there. */
+static int
+locate(struct namespace *namespace, struct kv_key *key, struct node **node)
+{
+	*node = NULL;
+	if (kv_key_to_old_folder(key->entry.key, &key->metadata)) {
+		int error = node_find(namespace, kv_slice(&key->metadata), node);
+
+		if (error != SYNOD_OK)
+			return error;
+	}
+	key->is_old_folder = *node != NULL && kv_node_is_key(&(*node)->stat);
+	if (key->is_old_folder) {
+		kv_text_set(&key->node, kv_slice(&key->metadata));
+		return SYNOD_OK;
+	}
+	kv_metadata_of(kv_slice(&key->node), &key->metadata);
+	return node_find(namespace, kv_slice(&key->node), node);
+}
+
+int
+kv_key_load(struct namespace *namespace, struct slice name, struct kv_key *key)
+{
+	struct node *node = NULL;
+	int error = nodes_trim(namespace);
+
+	key->entry = (struct kv_entry){.key = name};
+	key->is_old_folder = false;
+	key->is_storable = kv_key_to_node(name, &key->node);
+	if (error == SYNOD_OK && key->is_storable)
+		error = locate(namespace, key, &node);
+	key->has_node = error == SYNOD_OK && node != NULL;
+	key->node_created = key->has_node ? node->stat.created : 0;
+	key->exists = key->has_node && kv_node_is_key(&node->stat);
+	if (!key->exists)
+		return error;
+	key->entry.created = node->stat.created;
+	key->entry.modified = node->stat.modified;
+	return kv_metadata_load(namespace, &key->metadata, &key->entry);
+}
+
+int
+kv_key_value(struct namespace *namespace, const struct kv_key *key, struct slice *value)
+{
+	struct node *node;
+	int error = node_find(namespace, kv_slice(&key->node), &node);
+
+	if (error != SYNOD_OK)
+		return error;
+	CHECK(node != NULL);
+	*value = node_data(node);
+	return SYNOD_OK;
+}
+
+/* ---- indexes ---- */
+
+/* There are no tombstones.  But a deletion changes the children of the nearest remaining ancestor,
+ * and an ancestor that was created later is newer still. */
+int
+kv_index_of_missing(struct namespace *namespace, struct slice path, uint64_t *index)
+{
+	struct node *node = NULL;
+	int error = SYNOD_OK;
+
+	while (error == SYNOD_OK && node == NULL) {
+		path = path_parent(path);
+		error = node_find(namespace, path, &node);
+	}
+	if (error == SYNOD_OK)
+		kv_raise(index, node->stat.children_modified);
+	return error;
+}
+
+static int
+raise_by_node(struct namespace *namespace, struct slice path, uint64_t *index)
+{
+	struct node *node;
+	int error = node_find(namespace, path, &node);
+
+	if (error != SYNOD_OK)
+		return error;
+	if (node == NULL)
+		return kv_index_of_missing(namespace, path, index);
+	kv_raise(index, node->stat.modified);
+	return SYNOD_OK;
+}
+
+/* Below feature level 2, the end of a session and the deletion of a folder key change only nodes
+ * below KV_METADATA_PATH. */
+static int
+raise_by_metadata(struct namespace *namespace, const struct kv_key *key, uint64_t *index)
+{
+	struct kv_text path;
+	struct node *lock;
+	int error;
+
+	if (!key->exists)
+		return kv_key_to_old_folder(key->entry.key, &path)
+		               ? raise_by_node(namespace, kv_slice(&path), index)
+		               : SYNOD_OK;
+	error = kv_metadata_find(namespace, &key->metadata, KV_LOCK_NODE, &path, &lock);
+	if (error == SYNOD_OK && lock != NULL)
+		kv_raise(index, lock->stat.children_modified);
+	return error;
+}
+
+int
+kv_key_index(struct namespace *namespace, const struct kv_key *key, uint64_t *index)
+{
+	int error = SYNOD_OK;
+
+	*index = key->entry.modified;
+	if (!key->is_storable)
+		return SYNOD_OK;
+	if (!key->exists)
+		error = raise_by_node(namespace, kv_slice(&key->node), index);
+	if (error == SYNOD_OK && namespace->level < 2)
+		error = raise_by_metadata(namespace, key, index);
+	return error;
+}

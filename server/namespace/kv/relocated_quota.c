@@ -1,0 +1,56 @@
+/*
+ * Applies a quota on a path such as /services/web to the keys services/web/..., which are stored
+ * below KV_RELOCATED_PATH.  Otherwise a user could exceed the quota with the permissions that it is
+ * meant to limit.  The quota's counters do not include these keys, so a write that grows one of
+ * them counts them again.
+ */
+#include "server/namespace/access/quota_table.h"
+#include "server/namespace/kv/verbs.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/state.h"
+#include "shared/base/error.h"
+
+static bool
+add_usage(void *context, const struct state_item *item)
+{
+	struct quota_use *use = context;
+
+	use->nodes++;
+	use->bytes += item->stat.data_size;
+	return true;
+}
+
+static int
+judge(struct namespace *namespace, const struct quota *quota, bool is_new, struct answer *answer)
+{
+	struct slice governed = quota->limits.path;
+	struct quota_use use = quota->use;
+	struct kv_text path;
+	int error;
+
+	kv_text_set(&path, slice_of(KV_RELOCATED_PATH));
+	kv_text_join(&path, (struct slice){governed.bytes + 1, governed.size - 1});
+	error = namespace_each_node(namespace, kv_slice(&path), WATCH_SUBTREE, add_usage, &use);
+	if (error == SYNOD_OK &&
+	    ((is_new && use.nodes > quota->limits.nodes) || use.bytes > quota->limits.bytes))
+		answer_error(answer, SYNOD_QUOTA,
+		             "the key would exceed a quota on the path that has its name");
+	return error;
+}
+
+int
+kv_judge_relocated(struct namespace *namespace, struct slice node, bool is_new,
+                   struct answer *answer)
+{
+	const struct quota_above *above;
+	int error = SYNOD_OK;
+
+	if (namespace->quotas.count == 0 || !path_is_within(node, slice_of(KV_RELOCATED_PATH)) ||
+	    path_is_reserved(kv_governing_path(node)))
+		return SYNOD_OK;
+	above = quotas_covering(&namespace->quotas, kv_governing_path(node));
+	for (unsigned i = 0; i < above->count && error == SYNOD_OK; i++)
+		if (!path_is_within(node, above->quotas[i]->limits.path))
+			error = judge(namespace, above->quotas[i], is_new, answer);
+	return error;
+}

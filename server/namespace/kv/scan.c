@@ -1,0 +1,333 @@
+/* Walks the subtrees that can hold the keys with a prefix, and computes the prefix's index. */
+#include "server/namespace/kv/scan.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/namespace/access/consul_keys.h"
+#include "server/namespace/node.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/state.h"
+#include "shared/base/array.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+
+#define ENTRY_OVERHEAD_BYTES 16 /* the least that an entry takes besides its name and value */
+
+struct walk {
+	struct namespace *namespace;
+	struct kv_scan *scan;
+	bool is_metadata; /* below KV_METADATA_PATH */
+	uint64_t index;
+};
+
+static bool
+starts_with(struct slice text, struct slice prefix)
+{
+	return text.size >= prefix.size &&
+	       slice_equal((struct slice){text.bytes, prefix.size}, prefix);
+}
+
+static bool
+is_done(const struct kv_scan *scan)
+{
+	return scan->is_truncated && !scan->needs_index;
+}
+
+/* ---- collecting ---- */
+
+static struct slice
+cut_at_separator(const struct kv_scan *scan, struct slice name)
+{
+	size_t size = scan->separator.size;
+
+	for (size_t at = scan->prefix.size; size > 0 && at + size <= name.size; at++)
+		if (memcmp(name.bytes + at, scan->separator.bytes, size) == 0)
+			return (struct slice){name.bytes, at + size};
+	return name;
+}
+
+static bool
+repeats_last(const struct kv_scan *scan, struct slice name)
+{
+	const struct kv_found *last;
+
+	if (scan->count == 0)
+		return false;
+	last = &scan->keys[scan->count - 1];
+	return slice_equal((struct slice){scan->bytes.bytes + last->offset, last->name.size}, name);
+}
+
+static void
+collect(struct walk *walk, struct slice name, const struct state_item *item)
+{
+	struct kv_scan *scan = walk->scan;
+	size_t value_size = scan->with_values ? item->data.size : 0;
+	size_t size = scan->bytes.size + (scan->count * ENTRY_OVERHEAD_BYTES);
+
+	name = cut_at_separator(scan, name);
+	if (scan->is_truncated || (scan->separator.size > 0 && repeats_last(scan, name)))
+		return;
+	scan->is_truncated =
+		scan->count == scan->count_max || size + name.size + value_size > scan->bytes_max;
+	if (scan->is_truncated)
+		return;
+	ARRAY_RESERVE(scan->keys, scan->capacity, scan->count + 1);
+	scan->keys[scan->count++] = (struct kv_found){
+		.offset = scan->bytes.size,
+		.name.size = name.size,
+		.value.size = value_size,
+		.created = item->stat.created,
+		.modified = item->stat.modified,
+		.is_old_folder = walk->is_metadata,
+	};
+	buffer_append(&scan->bytes, name.bytes, name.size);
+	buffer_append(&scan->bytes, item->data.bytes, value_size);
+	CHECK(!scan->bytes.failed);
+}
+
+static bool
+is_listed(const struct walk *walk, const struct state_item *item, struct kv_text *name)
+{
+	return kv_node_is_key(&item->stat) &&
+	       (walk->is_metadata ? kv_old_folder_to_key(item->path, name)
+	                          : kv_node_to_key(item->path, name)) &&
+	       starts_with(kv_slice(name), walk->scan->prefix) &&
+	       access_permits_key(walk->namespace, ACCESS_READ, item->path);
+}
+
+/* A deleted key has changed the children of a node that the walk visits, or of their parent. */
+static bool
+visit(void *context, const struct state_item *item)
+{
+	const struct node_stat *stat = &item->stat;
+	struct walk *walk = context;
+	struct kv_scan *scan = walk->scan;
+	struct kv_text name;
+	bool is_key = is_listed(walk, item, &name);
+
+	kv_raise(&walk->index, stat->modified);
+	kv_raise(&walk->index, stat->children_modified);
+	if (is_key) {
+		kv_raise(&scan->index, stat->modified);
+		collect(walk, kv_slice(&name), item);
+	}
+	if (walk->is_metadata) {
+		scan->has_metadata = true;
+		scan->has_other_nodes |=
+			is_key || slice_equal(path_name(item->path), slice_of(KV_DELAY));
+	} else if (stat->kind == NODE_LOCK) {
+		scan->has_other_nodes = true;
+	} else if (!is_key) {
+		scan->has_other_nodes |=
+			stat->has_data || stat->children == 0 || stat->kind != NODE_PERSISTENT;
+	}
+	return !is_done(scan);
+}
+
+/* ---- walking ---- */
+
+/* Services and internal nodes are not keys. */
+static bool
+is_excluded(struct slice path)
+{
+	return slice_equal(path, slice_of("/services")) || slice_equal(path, slice_of("/consul")) ||
+	       slice_equal(path, slice_of("/synod"));
+}
+
+static int
+visit_subtree(struct walk *walk, const struct state_item *top)
+{
+	int error;
+
+	if (is_excluded(top->path))
+		return SYNOD_OK;
+	if (!walk->is_metadata && !walk->scan->with_values && !walk->scan->is_truncated)
+		pack_string(&walk->scan->tops, top->path);
+	if (top->stat.children == 0) {
+		visit(walk, top);
+		return SYNOD_OK;
+	}
+	error = nodes_trim(walk->namespace);
+	return error == SYNOD_OK
+	               ? namespace_each_node(walk->namespace, top->path, WATCH_SUBTREE, visit, walk)
+	               : error;
+}
+
+static int
+visit_child(struct walk *walk, struct slice parent, struct slice name)
+{
+	struct kv_text path;
+	struct node *node = NULL;
+	int error = SYNOD_OK;
+
+	kv_text_set(&path, parent);
+	kv_text_join(&path, name);
+	if (path_check_component(name, NULL) == SYNOD_OK)
+		error = node_find(walk->namespace, kv_slice(&path), &node);
+	if (error != SYNOD_OK || node == NULL)
+		return error;
+	return visit_subtree(walk, &(struct state_item){.path = kv_slice(&path),
+	                                                .stat = node->stat,
+	                                                .data = node_data(node)});
+}
+
+/* Visit the children of PARENT whose names start with NAME and are longer. */
+static int
+visit_longer_names(struct walk *walk, struct slice parent, struct slice name)
+{
+	struct namespace *namespace = walk->namespace;
+	uint64_t horizon = cuts_horizon(namespace, parent);
+	enum statement which = horizon != 0 ? STATEMENT_CHILDREN_OF_ERA : STATEMENT_CHILDREN;
+	sqlite3_stmt *statement = statement_of(namespace, which);
+	int error = SYNOD_OK;
+
+	bind_text(statement, 1, parent);
+	bind_text(statement, 2, name);
+	if (horizon != 0)
+		bind_u64(statement, 3, horizon);
+	while (error == SYNOD_OK && !is_done(walk->scan)) {
+		struct state_item item;
+		struct kv_text path;
+		bool has_row;
+
+		error = statement_step(namespace, which, &has_row);
+		if (error != SYNOD_OK || !has_row || !starts_with(column_text(statement, 0), name))
+			break;
+		kv_text_set(&path, parent);
+		kv_text_join(&path, column_text(statement, 0));
+		item.path = kv_slice(&path);
+		node_of_row(statement, 1, &item.stat, &item.data);
+		error = visit_subtree(walk, &item);
+	}
+	statement_reset(namespace, which);
+	return error;
+}
+
+/* With a partial name, the parent cannot tell whether a deleted child had a matching one.  So its
+ * children count unless it has never lost any. */
+static void
+raise_by_parent(struct walk *walk, const struct node_stat *parent)
+{
+	bool has_lost_child = parent->children_version != parent->children;
+
+	kv_raise(&walk->index, has_lost_child ? parent->children_modified : parent->created);
+}
+
+static int
+visit_range(struct walk *walk, struct slice parent)
+{
+	struct slice name = walk->scan->range.name, folder = slice_of(KV_FOLDER);
+	struct node *node;
+	int error = node_find(walk->namespace, parent, &node);
+
+	if (error != SYNOD_OK)
+		return error;
+	if (node == NULL)
+		return kv_index_of_missing(walk->namespace, parent, &walk->index);
+	raise_by_parent(walk, &node->stat);
+	error = visit_child(walk, parent, name);
+	if (error != SYNOD_OK || walk->scan->is_narrow)
+		return error;
+	error = visit_longer_names(walk, parent, name);
+	if (error == SYNOD_OK && !starts_with(folder, name) && !path_is_root(parent))
+		error = visit_child(walk, parent, folder);
+	return error;
+}
+
+/* Visit the range below PARENT, and its metadata. */
+static int
+scan_below(struct namespace *namespace, struct kv_scan *scan, struct slice parent)
+{
+	struct walk keys = {.namespace = namespace, .scan = scan};
+	struct walk metadata = {.namespace = namespace, .scan = scan, .is_metadata = true};
+	struct kv_text path;
+	int error = visit_range(&keys, parent);
+
+	kv_metadata_of(parent, &path);
+	if (error == SYNOD_OK)
+		error = visit_range(&metadata, kv_slice(&path));
+	kv_raise(&scan->index, keys.index);
+	if (namespace->level < 2) /* see raise_by_metadata() in key.c */
+		kv_raise(&scan->index, metadata.index);
+	return error;
+}
+
+static int
+scan_all(struct namespace *namespace, struct kv_scan *scan)
+{
+	struct slice parent = kv_slice(&scan->range.parent);
+	struct node *relocated;
+	int error = nodes_write_back(namespace);
+
+	if (error == SYNOD_OK)
+		error = scan_below(namespace, scan, parent);
+	if (error != SYNOD_OK || !path_is_root(parent))
+		return error;
+	error = node_find(namespace, slice_of(KV_RELOCATED_PATH), &relocated);
+	if (error != SYNOD_OK || relocated == NULL)
+		return error;
+	return scan_below(namespace, scan, slice_of(KV_RELOCATED_PATH));
+}
+
+/* ---- the result ---- */
+
+/* Of two nodes for one folder key, the old one counts. */
+static int
+compare_found(const void *a, const void *b)
+{
+	const struct kv_found *left = a, *right = b;
+	int order = slice_compare(left->name, right->name);
+
+	return order != 0 ? order : (int)right->is_old_folder - (int)left->is_old_folder;
+}
+
+static void
+sort(struct kv_scan *scan)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < scan->count; i++) {
+		struct kv_found *found = &scan->keys[i];
+
+		found->name.bytes = scan->bytes.bytes + found->offset;
+		if (scan->with_values)
+			found->value.bytes = found->name.bytes + found->name.size;
+	}
+	if (scan->count > 1)
+		qsort(scan->keys, scan->count, sizeof *scan->keys, compare_found);
+	for (size_t i = 0; i < scan->count; i++)
+		if (kept == 0 || !slice_equal(scan->keys[kept - 1].name, scan->keys[i].name))
+			scan->keys[kept++] = scan->keys[i];
+	scan->count = kept;
+}
+
+int
+kv_scan_run(struct namespace *namespace, struct kv_scan *scan, struct answer *answer)
+{
+	struct slice parent;
+	struct kv_text child;
+	int error;
+
+	if (!kv_prefix_to_range(scan->prefix, &scan->range))
+		return SYNOD_OK;
+	parent = kv_slice(&scan->range.parent);
+	scan->is_narrow = !access_permits_key(namespace, ACCESS_READ, parent);
+	if (scan->is_narrow &&
+	    !access_require_key(
+		    namespace, ACCESS_READ,
+		    kv_range_exact_child(&scan->range, &child) ? kv_slice(&child) : parent, answer))
+		return SYNOD_OK;
+	error = scan_all(namespace, scan);
+	CHECK(!scan->tops.failed);
+	sort(scan);
+	return error;
+}
+
+void
+kv_scan_fini(struct kv_scan *scan)
+{
+	free(scan->keys);
+	buffer_fini(&scan->bytes);
+	buffer_fini(&scan->tops);
+}

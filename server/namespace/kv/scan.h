@@ -1,0 +1,40 @@
+/* Finds the keys of Consul's KV store that start with a prefix, as namespace->user may see them. */
+#ifndef SERVER_NAMESPACE_KV_SCAN_H
+#define SERVER_NAMESPACE_KV_SCAN_H
+
+#include "server/namespace/kv/key.h"
+
+struct answer;
+
+struct kv_found {
+	size_t offset;            /* of the name and then the value, in kv_scan.bytes */
+	struct slice name, value; /* their addresses are set when the scan is complete */
+	uint64_t created, modified;
+	bool is_old_folder;
+};
+
+/* Set the options and zero the rest. */
+struct kv_scan {
+	struct slice prefix;
+	bool with_values;
+	struct slice separator;      /* if not empty, cut each name after it */
+	size_t count_max, bytes_max; /* beyond these, stop collecting */
+	bool needs_index;            /* and scan on nevertheless */
+
+	struct kv_range range;
+	bool is_narrow; /* the user may not read the range's parent: only the exact child counts */
+	struct kv_found *keys; /* sorted by name, without duplicates */
+	size_t count, capacity;
+	struct buffer bytes;
+	bool is_truncated;
+	uint64_t index;       /* the prefix's X-Consul-Index, which never decreases */
+	bool has_metadata;    /* some of the keys may have flags or locks */
+	bool has_other_nodes; /* the scanned subtrees hold more than these keys and their parents */
+	struct buffer tops;   /* the packed paths of those subtrees */
+};
+
+/* Run SCAN, or set DENIED in ANSWER.  Call kv_scan_fini() in any case. */
+int kv_scan_run(struct namespace *namespace, struct kv_scan *scan, struct answer *answer);
+void kv_scan_fini(struct kv_scan *scan);
+
+#endif

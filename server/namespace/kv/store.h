@@ -1,0 +1,29 @@
+/* Changes one key of Consul's KV store.  The callers check permissions. */
+#ifndef SERVER_NAMESPACE_KV_STORE_H
+#define SERVER_NAMESPACE_KV_STORE_H
+
+#include "server/namespace/kv/key.h"
+
+struct answer;
+
+/* Set an error in ANSWER if KEY cannot become WANTED: see kv_store(). */
+int kv_store_check(struct namespace *namespace, const struct kv_key *key,
+                   const struct kv_entry *wanted, struct answer *answer);
+/* Give KEY the value, flags, lock index and session of WANTED, and a new ModifyIndex. */
+int kv_store(struct namespace *namespace, const struct kv_key *key, const struct kv_entry *wanted);
+/* Delete KEY, which exists, and the ancestors that it leaves empty.  Keys below it remain. */
+int kv_erase(struct namespace *namespace, const struct kv_key *key);
+
+/* Delete the node at PATH, if it exists, with everything below it. */
+int kv_remove_subtree(struct namespace *namespace, struct slice path);
+/* Delete the node at PATH and its ancestors while they have neither data nor children, and are
+ * internal or may be deleted by namespace->user.  PATH may be missing. */
+int kv_prune(struct namespace *namespace, struct slice path);
+/* Delete the flags and the lock below METADATA.  A lock delay that has begun remains. */
+int kv_metadata_remove(struct namespace *namespace, const struct kv_text *metadata);
+
+/* Block acquires of the key with METADATA for DELAY_MS. */
+int kv_delay_start(struct namespace *namespace, const struct kv_text *metadata, uint64_t delay_ms);
+int kv_delay_is_active(struct namespace *namespace, const struct kv_key *key, bool *is_active);
+
+#endif

@@ -1,0 +1,169 @@
+/* The verbs of Consul's KV transactions that concern all keys with a prefix. */
+#include "server/namespace/access/consul_keys.h"
+#include "server/namespace/kv/lifecycle.h"
+#include "server/namespace/kv/scan.h"
+#include "server/namespace/kv/store.h"
+#include "server/namespace/kv/verbs.h"
+#include "server/namespace/node.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/state.h"
+#include "shared/base/error.h"
+
+/* ---- get-tree ---- */
+
+static int
+add_found(struct kv_run *run, const struct kv_scan *scan, const struct kv_found *found)
+{
+	struct kv_entry entry = {.key = found->name};
+	struct kv_text node, metadata;
+	int error = SYNOD_OK;
+
+	if (scan->with_values) {
+		entry.value = found->value;
+		entry.created = found->created;
+		entry.modified = found->modified;
+	}
+	if (scan->with_values && scan->has_metadata && kv_key_to_node(found->name, &node)) {
+		kv_metadata_of(kv_slice(&node), &metadata);
+		error = nodes_trim(run->namespace);
+		if (error == SYNOD_OK)
+			error = kv_metadata_load(run->namespace, &metadata, &entry);
+	}
+	kv_run_add(run, entry);
+	return error;
+}
+
+int
+kv_get_tree(struct kv_run *run, struct slice prefix)
+{
+	const struct kv_request *request = run->request;
+	struct kv_scan scan = {
+		.prefix = prefix,
+		.with_values = !request->keys_only,
+		.separator = request->keys_only ? request->separator : slice_of(""),
+		.count_max = run->is_truncated ? 0 : run->count_max,
+		.bytes_max = run->bytes_max,
+		.needs_index = run->needs_index,
+	};
+	int error = kv_scan_run(run->namespace, &scan, run->answer);
+
+	run->index = scan.index;
+	run->is_truncated |= scan.is_truncated;
+	for (size_t i = 0; error == SYNOD_OK && i < scan.count && !run->is_truncated; i++)
+		error = add_found(run, &scan, &scan.keys[i]);
+	kv_scan_fini(&scan);
+	return error;
+}
+
+/* ---- delete-tree ---- */
+
+/* The user needs the permission on the whole subtree that the prefix names, whatever keys there are
+ * in it.  So a refusal does not reveal any. */
+static bool
+may_delete_prefix(struct kv_run *run, struct slice prefix)
+{
+	struct kv_range range;
+	struct kv_text child;
+
+	if (!kv_prefix_to_range(prefix, &range))
+		return true;
+	if (!kv_range_exact_child(&range, &child))
+		child = range.parent;
+	return access_require_keys_below(run->namespace, ACCESS_DELETE, kv_slice(&child),
+	                                 run->answer);
+}
+
+/* Keys such as "apple" match the prefix "app" without being below that node. */
+static bool
+may_delete_each(struct kv_run *run, const struct kv_scan *scan)
+{
+	struct kv_text node;
+
+	for (size_t i = 0; i < scan->count; i++)
+		if (kv_key_to_node(scan->keys[i].name, &node) &&
+		    !access_require_key(run->namespace, ACCESS_DELETE, kv_slice(&node),
+		                        run->answer))
+			return false;
+	return true;
+}
+
+/* Backwards, so that a key is deleted after the keys below it. */
+static int
+delete_each(struct namespace *namespace, const struct kv_scan *scan)
+{
+	int error = SYNOD_OK;
+
+	for (size_t i = scan->count; i > 0 && error == SYNOD_OK; i--) {
+		struct kv_key key;
+
+		error = kv_key_load(namespace, scan->keys[i - 1].name, &key);
+		if (error == SYNOD_OK && key.exists)
+			error = kv_erase(namespace, &key);
+	}
+	return error;
+}
+
+static int
+delete_subtree(struct namespace *namespace, struct slice path)
+{
+	int error = nodes_trim(namespace);
+
+	if (error == SYNOD_OK)
+		error = kv_remove_subtree(namespace, path);
+	if (error == SYNOD_OK)
+		error = kv_on_deleted(namespace, path, true);
+	return error == SYNOD_OK ? kv_prune(namespace, path) : error;
+}
+
+/* Does the prefix cover all children of a node that is nothing but their parent? */
+static int
+covers_parent(struct namespace *namespace, const struct kv_scan *scan, bool *result)
+{
+	struct slice path = kv_slice(&scan->range.parent);
+	struct kv_text metadata, delay_path;
+	struct node *parent, *delay = NULL;
+	int error = node_find(namespace, path, &parent);
+
+	kv_metadata_of(path, &metadata);
+	if (error == SYNOD_OK)
+		error = kv_metadata_find(namespace, &metadata, KV_DELAY, &delay_path, &delay);
+	*result = error == SYNOD_OK && scan->range.name.size == 0 && !path_is_root(path) &&
+	          parent != NULL && !parent->stat.has_data &&
+	          parent->stat.kind == NODE_PERSISTENT && delay == NULL;
+	return error;
+}
+
+/* Delete whole subtrees, which hold only the keys of SCAN.  A large one gets a tombstone. */
+static int
+delete_subtrees(struct namespace *namespace, const struct kv_scan *scan)
+{
+	struct cursor tops;
+	bool is_whole;
+	int error = covers_parent(namespace, scan, &is_whole);
+
+	if (is_whole)
+		return delete_subtree(namespace, kv_slice(&scan->range.parent));
+	cursor_init(&tops, buffer_slice(&scan->tops));
+	while (error == SYNOD_OK && tops.at < tops.end)
+		error = delete_subtree(namespace, cursor_string(&tops));
+	return error;
+}
+
+int
+kv_delete_tree(struct kv_run *run, struct slice prefix)
+{
+	struct namespace *namespace = run->namespace;
+	struct kv_scan scan = {.prefix = prefix, .count_max = SIZE_MAX, .bytes_max = SIZE_MAX};
+	int error = SYNOD_OK;
+
+	if (may_delete_prefix(run, prefix))
+		error = kv_scan_run(namespace, &scan, run->answer);
+	if (error == SYNOD_OK && run->answer->error == SYNOD_OK && may_delete_each(run, &scan)) {
+		namespace->safety.has_removal |= scan.count > 0;
+		error = scan.count >= cuts_least(namespace) && !scan.has_other_nodes
+		                ? delete_subtrees(namespace, &scan)
+		                : delete_each(namespace, &scan);
+	}
+	kv_scan_fini(&scan);
+	return error;
+}

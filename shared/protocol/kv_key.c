@@ -1,0 +1,301 @@
+/* Maps the keys of Consul's KV store to node paths and back; kv_key.h has the layout. */
+#include "shared/protocol/kv_key.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "shared/base/error.h"
+#include "shared/base/utf8.h"
+
+#define ENCODED_MARK '='
+
+static const char hex_digits[] = "0123456789ABCDEF";
+
+/* ---- texts ---- */
+
+static void
+append(struct kv_text *text, const void *bytes, size_t size)
+{
+	size_t room = sizeof text->bytes - 1 - text->size;
+
+	size = size < room ? size : room;
+	if (size > 0)
+		memmove(text->bytes + text->size, bytes, size);
+	text->size += size;
+	text->bytes[text->size] = '\0';
+}
+
+void
+kv_text_set(struct kv_text *text, struct slice bytes)
+{
+	text->size = 0;
+	append(text, bytes.bytes, bytes.size);
+}
+
+void
+kv_text_join(struct kv_text *path, struct slice name)
+{
+	if (!path_is_root(kv_slice(path)))
+		append(path, "/", 1);
+	append(path, name.bytes, name.size);
+}
+
+static struct slice
+skip(struct slice text, size_t size)
+{
+	return (struct slice){text.bytes + size, text.size - size};
+}
+
+/* Return TEXT up to its first slash. */
+static struct slice
+first_segment(struct slice text)
+{
+	const uint8_t *slash = text.size > 0 ? memchr(text.bytes, '/', text.size) : NULL;
+
+	return (struct slice){text.bytes, slash != NULL ? (size_t)(slash - text.bytes) : text.size};
+}
+
+/* ---- from keys to nodes ---- */
+
+static bool
+is_plain(struct slice segment, bool is_first)
+{
+	static const char *const names[] = {KV_FLAGS, KV_LOCK_NODE, KV_DELAY, KV_FOLDER};
+
+	if (path_check_component(segment, NULL) != SYNOD_OK)
+		return false;
+	for (size_t i = 0; !is_first && segment.bytes[0] == '!' && i < 4; i++)
+		if (slice_equal(segment, slice_of(names[i])))
+			return false;
+	return true;
+}
+
+static bool
+is_relocated(struct slice segment)
+{
+	return slice_equal(segment, slice_of("services")) ||
+	       slice_equal(segment, slice_of("consul")) || slice_equal(segment, slice_of("synod"));
+}
+
+/* Compute the node of the plain segments of KEY that a slash follows, and return the rest. */
+static struct slice
+take_parents(struct slice key, struct kv_text *node)
+{
+	kv_text_set(node, slice_of("/"));
+	for (bool is_first = true;; is_first = false) {
+		struct slice segment = first_segment(key);
+
+		if (segment.size == key.size || !is_plain(segment, is_first))
+			return key;
+		if (is_first && is_relocated(segment))
+			kv_text_set(node, slice_of(KV_RELOCATED_PATH));
+		kv_text_join(node, segment);
+		key = skip(key, segment.size + 1);
+	}
+}
+
+/* Encode the first character of *REST into UNIT, advance *REST, and return the size of UNIT. */
+static size_t
+encode_character(struct slice *rest, char unit[4])
+{
+	uint32_t code = 0;
+	size_t size = utf8_character(*rest, &code);
+	uint8_t byte = rest->bytes[0];
+
+	if (size == 0 || utf8_is_control(code) || byte == '|' || byte == '%') {
+		unit[0] = '%';
+		unit[1] = hex_digits[byte >> 4];
+		unit[2] = hex_digits[byte & 15];
+		*rest = skip(*rest, 1);
+		return 3;
+	}
+	memcpy(unit, byte == '/' ? (const uint8_t *)"|" : rest->bytes, size);
+	*rest = skip(*rest, size);
+	return size;
+}
+
+static void
+append_encoded(struct kv_text *node, struct slice rest)
+{
+	static const char start[] = {'/', ENCODED_MARK};
+	size_t used = PATH_COMPONENT_MAX;
+
+	kv_text_join(node, slice_of(KV_FOLDER));
+	while (rest.size > 0) {
+		char unit[4];
+		size_t size = encode_character(&rest, unit);
+
+		if (used + size > PATH_COMPONENT_MAX) {
+			append(node, start, sizeof start);
+			used = 1;
+		}
+		append(node, unit, size);
+		used += size;
+	}
+}
+
+bool
+kv_key_to_node(struct slice key, struct kv_text *node)
+{
+	struct slice rest;
+	bool is_first, is_last_plain;
+
+	if (key.size == 0 || key.size > PATH_SIZE_MAX)
+		return false;
+	rest = take_parents(key, node);
+	is_first = rest.size == key.size;
+	is_last_plain = is_plain(rest, is_first);
+	if (is_first && (!is_last_plain || is_relocated(rest)))
+		kv_text_set(node, slice_of(KV_RELOCATED_PATH));
+	if (is_last_plain)
+		kv_text_join(node, rest);
+	else
+		append_encoded(node, rest);
+	return node->size <= PATH_SIZE_MAX && path_depth(kv_slice(node)) <= PATH_DEPTH_MAX;
+}
+
+bool
+kv_key_to_old_folder(struct slice key, struct kv_text *node)
+{
+	struct kv_text parent;
+
+	if (key.size == 0 || key.bytes[key.size - 1] != '/' ||
+	    take_parents(key, &parent).size > 0 || kv_path_is_internal(kv_slice(&parent)))
+		return false;
+	kv_metadata_of(kv_slice(&parent), node);
+	kv_text_join(node, slice_of(KV_FOLDER));
+	return path_check(kv_slice(node), NULL) == SYNOD_OK;
+}
+
+void
+kv_metadata_of(struct slice node, struct kv_text *metadata)
+{
+	kv_text_set(metadata, slice_of(KV_METADATA_PATH));
+	if (!path_is_root(node))
+		append(metadata, node.bytes, node.size);
+}
+
+void
+kv_session_node(uint64_t lease, struct kv_text *node)
+{
+	node->size = (size_t)snprintf(node->bytes, sizeof node->bytes,
+	                              "/consul/sessions/73796e6f-6400-8000-%04x-%012" PRIx64,
+	                              (unsigned)(lease >> 48), lease & UINT64_C(0xffffffffffff));
+}
+
+/* ---- from nodes to keys ---- */
+
+static unsigned
+hex_value(uint8_t digit)
+{
+	return digit <= '9' ? digit - (unsigned)'0' : digit - (unsigned)'A' + 10;
+}
+
+/* Decode the components after KV_FOLDER.  The caller verifies the result by encoding it again. */
+static void
+append_decoded(struct kv_text *key, struct slice encoded)
+{
+	for (size_t at = 0; at < encoded.size; at++) {
+		uint8_t byte = encoded.bytes[at];
+
+		if (byte == '/') {
+			at++; /* ENCODED_MARK */
+			continue;
+		}
+		if (byte == '|') {
+			byte = '/';
+		} else if (byte == '%' && at + 2 < encoded.size) {
+			byte = (uint8_t)(hex_value(encoded.bytes[at + 1]) << 4 |
+			                 hex_value(encoded.bytes[at + 2]));
+			at += 2;
+		}
+		append(key, &byte, 1);
+	}
+}
+
+static struct slice
+strip(struct slice path, const char *ancestor)
+{
+	struct slice prefix = slice_of(ancestor);
+
+	if (!path_is_within(path, prefix))
+		return path;
+	return path.size > prefix.size ? skip(path, prefix.size) : slice_of("/");
+}
+
+bool
+kv_node_to_key(struct slice node, struct kv_text *key)
+{
+	struct slice path = strip(node, KV_RELOCATED_PATH), rest = skip(path, 1);
+	bool may_be_encoded = path.size != node.size;
+	struct kv_text again;
+
+	kv_text_set(key, slice_of(""));
+	for (;; may_be_encoded = true) {
+		struct slice segment = first_segment(rest);
+
+		if (may_be_encoded && slice_equal(segment, slice_of(KV_FOLDER))) {
+			append_decoded(key, skip(rest, segment.size));
+			break;
+		}
+		append(key, rest.bytes, segment.size + (segment.size < rest.size));
+		if (segment.size == rest.size)
+			break;
+		rest = skip(rest, segment.size + 1);
+	}
+	return kv_key_to_node(kv_slice(key), &again) && slice_equal(kv_slice(&again), node);
+}
+
+bool
+kv_old_folder_to_key(struct slice node, struct kv_text *key)
+{
+	struct slice path = strip(node, KV_METADATA_PATH);
+	struct kv_text again;
+
+	if (path.size == node.size || !slice_equal(path_name(node), slice_of(KV_FOLDER)))
+		return false;
+	kv_text_set(key, (struct slice){path.bytes + 1, path.size - sizeof KV_FOLDER});
+	return kv_key_to_old_folder(kv_slice(key), &again);
+}
+
+bool
+kv_path_is_internal(struct slice path)
+{
+	return path.size > 1 && path.bytes[1] == 'c' &&
+	       (path_is_within(path, slice_of(KV_METADATA_PATH)) ||
+	        path_is_within(path, slice_of(KV_RELOCATED_PATH)));
+}
+
+struct slice
+kv_governing_path(struct slice path)
+{
+	return strip(strip(path, KV_METADATA_PATH), KV_RELOCATED_PATH);
+}
+
+/* ---- prefixes ---- */
+
+bool
+kv_prefix_to_range(struct slice prefix, struct kv_range *range)
+{
+	if (prefix.size > PATH_SIZE_MAX)
+		return false;
+	range->name = prefix.size > 0 ? prefix : slice_of("");
+	range->name = take_parents(range->name, &range->parent);
+	if (first_segment(range->name).size < range->name.size) {
+		range->name = slice_of(KV_FOLDER);
+		if (path_is_root(kv_slice(&range->parent)))
+			kv_text_set(&range->parent, slice_of(KV_RELOCATED_PATH));
+	}
+	return path_check(kv_slice(&range->parent), NULL) == SYNOD_OK;
+}
+
+bool
+kv_range_exact_child(const struct kv_range *range, struct kv_text *child)
+{
+	kv_text_set(child, kv_slice(&range->parent));
+	if (path_is_root(kv_slice(child)) && is_relocated(range->name))
+		kv_text_set(child, slice_of(KV_RELOCATED_PATH));
+	kv_text_join(child, range->name);
+	return range->name.size > 0 && path_check(kv_slice(child), NULL) == SYNOD_OK;
+}
