@@ -12,12 +12,6 @@
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/path.h"
 
-/* Follows the path of a deleted node in namespace->deleted_records, which is read backwards. */
-struct deletion {
-	uint16_t path_size;
-	uint16_t cause; /* enum change_cause */
-};
-
 void
 check_tree_path(struct buffer *out, struct slice path)
 {
@@ -98,7 +92,6 @@ void
 check_tree_note_deletion(struct namespace *namespace, const struct node *node)
 {
 	struct slice path = node_path(node);
-	struct deletion deletion = {(uint16_t)path.size, (uint16_t) namespace->cause};
 
 	if (namespace->level < 2 || !path_is_within(path, slice_of(CHECK_RECORDS_PATH)))
 		return;
@@ -107,7 +100,8 @@ check_tree_note_deletion(struct namespace *namespace, const struct node *node)
 	if (PLANTED(CHECKS_OUTLIVE_RECORD) && namespace->cause != CAUSE_REQUEST)
 		return;
 	buffer_append(&namespace->deleted_records, path.bytes, path.size);
-	buffer_append(&namespace->deleted_records, &deletion, sizeof deletion);
+	buffer_append(&namespace->deleted_records, &path.size,
+	              sizeof path.size); /* read backwards */
 	CHECK(!namespace->deleted_records.failed);
 }
 
@@ -181,19 +175,16 @@ check_tree_settle(struct namespace *namespace)
 	int error = SYNOD_OK;
 
 	while (deleted->size > 0 && error == SYNOD_OK) {
-		struct deletion deletion;
 		struct slice path;
 
-		memcpy(&deletion, deleted->bytes + deleted->size - sizeof deletion,
-		       sizeof deletion);
-		deleted->size -= sizeof deletion + deletion.path_size;
-		path = (struct slice){deleted->bytes + deleted->size, deletion.path_size};
+		memcpy(&path.size, deleted->bytes + deleted->size - sizeof path.size,
+		       sizeof path.size);
+		deleted->size -= sizeof path.size + path.size;
+		path.bytes = deleted->bytes + deleted->size;
 		buffer_clear(&directory);
 		check_tree_path(&directory, path);
-		namespace->cause = deletion.cause;
 		error = settle_one(namespace, path, buffer_slice(&directory));
 	}
-	namespace->cause = CAUSE_REQUEST;
 	buffer_fini(&directory);
 	return error;
 }

@@ -3,7 +3,8 @@
  *
  * Lifetime.  node_delete() notes each deleted record, service and /services.  At the end of the
  * command, the matching subtree is deleted unless the deletion was undone.  A directory exists only
- * while its count is not 0.
+ * while its count is not 0.  These deletions have the cause REQUEST, because another cause would
+ * tell a watcher that the lease of a marker has ended.
  *
  * Accounting.  Two counters use stat.token, which otherwise only contenders have.  They are as of
  * the last REGISTER, so a marker that has expired counts until the next one.

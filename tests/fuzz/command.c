@@ -8,6 +8,7 @@
  */
 #include <string.h>
 
+#include "server/namespace/level.h"
 #include "server/namespace/namespace.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -100,6 +101,17 @@ apply_invented(struct world *world, struct slice bytes)
 }
 
 static void
+apply_newest_level(struct world *world)
+{
+	const struct command command = level_command(LEVEL_NEWEST);
+	struct buffer value = BUFFER_EMPTY;
+
+	command_encode(&value, &command);
+	apply(world, buffer_slice(&value));
+	buffer_fini(&value);
+}
+
+static void
 world_open(struct world *world)
 {
 	const struct namespace_options options = {.cache_nodes = 4};
@@ -137,6 +149,8 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 
 	world_open(&world);
 	apply_session(&world);
+	if (size % 2 == 1) /* the other inputs start at level 0 */
+		apply_newest_level(&world);
 	for (unsigned i = 0; i < VALUES_MAX && size >= 3; i++) {
 		size_t length = bytes[0] | (size_t)bytes[1] << 8;
 		bool is_invented = length == INVENTED;

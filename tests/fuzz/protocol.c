@@ -9,6 +9,7 @@
 
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/check_nodes.h"
 #include "shared/protocol/protocol.h"
 #include "tests/support/invent.h"
 
@@ -176,20 +177,27 @@ encode_decoded_transaction(struct buffer *out, const struct transaction *transac
 	encode_branch(out, transaction->else_operations, transaction->else_count);
 }
 
+static int
+decode_transaction(uint8_t op, struct slice body, struct transaction *transaction, const char **why)
+{
+	return op == OP_TXN ? transaction_decode(body, transaction, why)
+	                    : read_transaction_decode(body, transaction, why);
+}
+
 static void
-try_transaction(struct slice body)
+try_transaction(uint8_t op, struct slice body)
 {
 	struct buffer first = BUFFER_EMPTY;
 	struct buffer second = BUFFER_EMPTY;
 	struct transaction transaction;
 	const char *why = NULL;
-	int error = transaction_decode(body, &transaction, &why);
+	int error = decode_transaction(op, body, &transaction, &why);
 
 	CHECK((error == SYNOD_OK) == (why == NULL));
 	if (error != SYNOD_OK)
 		return;
 	encode_decoded_transaction(&first, &transaction);
-	CHECK(transaction_decode(buffer_slice(&first), &transaction, NULL) == SYNOD_OK);
+	CHECK(decode_transaction(op, buffer_slice(&first), &transaction, NULL) == SYNOD_OK);
 	encode_decoded_transaction(&second, &transaction);
 	expect_equal(&first, &second);
 }
@@ -209,13 +217,35 @@ try_plain(uint8_t op, struct slice body)
 	expect_equal(&first, &second);
 }
 
+/* The parsers of check nodes see every body, whatever its operation. */
+static void
+try_check_nodes(struct slice bytes)
+{
+	struct check_node_change changes[CHECK_CHANGES_MAX];
+	struct buffer first = BUFFER_EMPTY;
+	struct buffer second = BUFFER_EMPTY;
+	struct check_node node;
+	const char *why;
+	uint32_t count;
+
+	if (check_node_decode(bytes, &node))
+		CHECK(node.content.bytes + node.content.size == bytes.bytes + bytes.size);
+	if (check_changes_decode(bytes, changes, &count, &why) != SYNOD_OK)
+		return;
+	check_changes_encode(&first, changes, count);
+	CHECK(check_changes_decode(buffer_slice(&first), changes, &count, &why) == SYNOD_OK);
+	check_changes_encode(&second, changes, count);
+	expect_equal(&first, &second);
+}
+
 static void
 try_body(uint8_t op, struct slice body)
 {
 	const struct op_row *row = op_row(op);
 
-	if (op == OP_TXN)
-		try_transaction(body);
+	try_check_nodes(body);
+	if (op == OP_TXN || op == OP_READ_TXN)
+		try_transaction(op, body);
 	else if (row->word != NULL || row->class == OP_CLASS_NONE)
 		try_operation(op, body);
 	else if ((row->traits & OP_OWN_BODY) == 0)
@@ -251,8 +281,8 @@ try_invented(uint8_t op, struct slice bytes)
 	if (op_class(op) == OP_CLASS_NONE || op == OP_WATCH)
 		return;
 	invent_body(&choices, op, &body);
-	if (op == OP_TXN)
-		error = transaction_decode(buffer_slice(&body), &transaction, NULL);
+	if (op == OP_TXN || op == OP_READ_TXN)
+		error = decode_transaction(op, buffer_slice(&body), &transaction, NULL);
 	else if (op_row(op)->word == NULL)
 		error = request_body_decode(op, buffer_slice(&body), &operation, NULL);
 	else if ((op_row(op)->traits & OP_ALONE) != 0)
@@ -319,7 +349,10 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	case 's': try_stat(body); break;
 	case 'c': try_change(body); break;
 	case 'm': try_status(body); break;
-	case 't': try_transaction(body); break;
+	case 't':
+		try_transaction(OP_TXN, body);
+		try_transaction(OP_READ_TXN, body);
+		break;
 	case 'w': try_watch(body); break;
 	case 'e': try_event(body); break;
 	case 'i': try_invented(bytes[1], body); break;

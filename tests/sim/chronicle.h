@@ -39,7 +39,7 @@ struct commanded {
 	int error;
 	uint64_t session;            /* whose it is, or EXPIRE's */
 	uint64_t opened, timeout_ms; /* a session or lease that it opened */
-	/* CREATE, PUT, ACQUIRE: */
+	/* CREATE, PUT, ACQUIRE, REGISTER: */
 	char path[CHRONICLE_PATH];
 	bool is_prefix;
 	unsigned kind;

@@ -21,7 +21,8 @@ take_operation(struct commanded *to, const struct command *command)
 {
 	struct operation operation;
 
-	if ((command->op != OP_CREATE && command->op != OP_PUT && command->op != OP_ACQUIRE) ||
+	if ((command->op != OP_CREATE && command->op != OP_PUT && command->op != OP_ACQUIRE &&
+	     command->op != OP_REGISTER) ||
 	    operation_decode(command->op, command->body, &operation, NULL) != SYNOD_OK ||
 	    operation.path.size >= sizeof to->path)
 		return;

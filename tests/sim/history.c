@@ -8,6 +8,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/access.h"
+#include "shared/protocol/check_nodes.h"
 #include "shared/protocol/quota.h"
 #include "tests/sim/host.h"
 #include "tests/sim/workload/living.h"
@@ -193,6 +194,7 @@ is_living_path(const char *path)
 	return strncmp(path, LIVING_ROOT, strlen(LIVING_ROOT)) == 0 ||
 	       strncmp(path, SERVICES_ROOT, strlen(SERVICES_ROOT)) == 0 ||
 	       strncmp(path, "/idempotency", strlen("/idempotency")) == 0 ||
+	       strncmp(path, CHECK_NODES_PATH, strlen(CHECK_NODES_PATH)) == 0 ||
 	       strncmp(path, ACCESS_PATH, strlen(ACCESS_PATH)) == 0 ||
 	       strncmp(path, QUOTAS_PATH, strlen(QUOTAS_PATH)) == 0;
 }

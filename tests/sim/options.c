@@ -440,6 +440,18 @@ draw_listings(struct options *options, struct random *random)
 	options->l_once = random_below(random, 3);
 }
 
+/* Half of the seeds with stateful clients have read-only transactions, and a third check nodes. */
+static void
+draw_reads_and_checks(struct options *options, struct random *random)
+{
+	if (options->living == 0)
+		return;
+	if (random_below(random, 2) == 0)
+		options->l_read_txn = random_between(random, 1, 6);
+	if (random_below(random, 3) == 0)
+		options->l_checks = random_between(random, 2, 8);
+}
+
 /* In about every twentieth seed disks hang, for longer than it takes to notice; in half of those
  * nothing else goes wrong, so that the time to notice can be checked. */
 static void
@@ -474,6 +486,7 @@ void
 options_draw(struct options *options, uint64_t seed)
 {
 	struct random listing_random = random_for(seed, 'L');
+	struct random check_random = random_for(seed, 'C');
 	struct random hang_random = random_for(seed, 'H');
 	struct random backup_random = random_for(seed, 'A');
 	struct random row_random = random_for(seed, 'w');
@@ -517,6 +530,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_rows(options, &row_random);
 	draw_load(options, &load_random);
 	draw_listings(options, &listing_random);
+	draw_reads_and_checks(options, &check_random);
 	draw_hangs(options, &hang_random);
 	draw_backup(options, &backup_random);
 	leave_a_leader(options);

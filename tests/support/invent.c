@@ -2,6 +2,7 @@
 #include "tests/support/invent.h"
 
 #include "shared/base/check.h"
+#include "shared/protocol/check_nodes.h"
 
 unsigned
 choose(struct choices *choices, unsigned bound)
@@ -30,7 +31,9 @@ invent_op(struct choices *choices, enum op_class class)
 static struct slice
 invent_path(struct choices *choices)
 {
-	static const char *const paths[] = {"/a", "/a/b", "/a/b/c", "/b", "/b/c", "/lock", "/s"};
+	static const char *const paths[] = {"/a",          "/a/b",         "/a/b/c", "/b",
+	                                    "/b/c",        "/lock",        "/s",     "/services",
+	                                    "/services/a", "/services/a/a"};
 
 	return slice_of(paths[choose(choices, sizeof paths / sizeof paths[0])]);
 }
@@ -120,6 +123,29 @@ invent_condition(struct choices *choices, struct condition *condition)
 	};
 }
 
+/* Make OPERATION a valid REGISTER, with its changes packed in CHECKS. */
+static void
+invent_registration(struct choices *choices, struct operation *operation, struct buffer *checks)
+{
+	static const char *const paths[] = {"/services/a/a", "/services/a/b", "/services/b/a"};
+	static const char *const names[] = {"x", "y", "z"};
+	struct check_node_change changes[3] = {0};
+	uint32_t count = choose(choices, 4);
+
+	for (uint32_t i = 0; i < count; i++) {
+		changes[i].name = slice_of(names[i]);
+		changes[i].action = (uint8_t)(choose(choices, 5) % (CHECK_NODE_KEEP + 1));
+		if (changes[i].action != CHECK_NODE_SET)
+			continue;
+		changes[i].content = invent_bytes(choices);
+		changes[i].lease = choose(choices, 4) == 0 ? choose(choices, 16) : 0;
+	}
+	check_changes_encode(checks, changes, count);
+	operation->checks = buffer_slice(checks);
+	operation->path = slice_of(paths[choose(choices, 3)]);
+	operation->kind %= NODE_LEASED + 1;
+}
+
 /* ---- the whole ---- */
 
 static void
@@ -127,6 +153,7 @@ invent_operation(struct choices *choices, uint8_t op, struct buffer *out)
 {
 	const struct op_row *row = op_row(op);
 	struct operation operation = {.op = op, .path = invent_path(choices)};
+	struct buffer checks = BUFFER_EMPTY;
 	struct condition condition;
 
 	operation.flags = choose(choices, 256) & row->flags;
@@ -137,13 +164,20 @@ invent_operation(struct choices *choices, uint8_t op, struct buffer *out)
 		operation.condition_count = 1;
 	}
 	invent_arguments(choices, &operation);
+	if (op == OP_REGISTER)
+		invent_registration(choices, &operation, &checks);
 	reconcile(&operation);
 	operation_encode(out, &operation, &condition);
+	buffer_fini(&checks);
 }
 
 static uint8_t
-invent_op_inside(struct choices *choices)
+invent_op_inside(struct choices *choices, uint8_t transaction)
 {
+	static const uint8_t reads[] = {OP_GET, OP_STAT, OP_LIST, OP_CHECK, OP_ACCESS};
+
+	if (transaction == OP_READ_TXN)
+		return reads[choose(choices, sizeof reads)];
 	for (;;) {
 		uint8_t op =
 			invent_op(choices, choose(choices, 3) ? OP_CLASS_WRITE : OP_CLASS_READ);
@@ -156,7 +190,7 @@ invent_op_inside(struct choices *choices)
 }
 
 static void
-invent_transaction(struct choices *choices, struct buffer *out)
+invent_transaction(struct choices *choices, uint8_t transaction, struct buffer *out)
 {
 	struct condition condition;
 
@@ -169,7 +203,7 @@ invent_transaction(struct choices *choices, struct buffer *out)
 
 		pack_array(out, count);
 		for (unsigned i = 0; i < count; i++) {
-			uint8_t op = invent_op_inside(choices);
+			uint8_t op = invent_op_inside(choices, transaction);
 
 			pack_array(out, 2);
 			pack_u64(out, op);
@@ -183,8 +217,8 @@ invent_body(struct choices *choices, uint8_t op, struct buffer *out)
 {
 	struct operation operation = {.op = op};
 
-	if (op == OP_TXN) {
-		invent_transaction(choices, out);
+	if (op == OP_TXN || op == OP_READ_TXN) {
+		invent_transaction(choices, op, out);
 	} else if (op_row(op)->word != NULL) {
 		invent_operation(choices, op, out);
 	} else {

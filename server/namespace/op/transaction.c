@@ -126,11 +126,27 @@ transaction_run(struct namespace *namespace, struct slice body, struct answer *a
 
 /* ---- read-only transactions ---- */
 
+/* For a planted bug: replace the result at START of OUT if the last read had the same PATH. */
+static void
+reuse_last_result(struct slice path, struct buffer *out, size_t start)
+{
+	static struct buffer last_path, last_result;
+
+	if (!slice_equal(path, buffer_slice(&last_path))) {
+		last_path.size = last_result.size = 0;
+		buffer_append(&last_path, path.bytes, path.size);
+		buffer_append(&last_result, out->bytes + start, out->size - start);
+	}
+	out->size = start;
+	pack_raw(out, buffer_slice(&last_result));
+}
+
 /* Append [error, result] of the next operation to OUT. */
 static int
 read_one(struct namespace *namespace, struct branch *branch, struct buffer *out)
 {
 	struct answer each = {.result = &namespace->results};
+	size_t start = out->size;
 	struct operation operation;
 	int error;
 
@@ -143,6 +159,8 @@ read_one(struct namespace *namespace, struct branch *branch, struct buffer *out)
 	pack_array(out, 2);
 	pack_u64(out, (uint64_t)each.error);
 	pack_raw(out, buffer_slice(each.result));
+	if (PLANTED(READ_TXN_MIXES_REVISIONS))
+		reuse_last_result(operation.path, out, start);
 	return SYNOD_OK;
 }
 

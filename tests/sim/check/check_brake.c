@@ -302,7 +302,15 @@ set_kind(struct known *node, const struct commanded *command, uint64_t owner, bo
 			node->kind = owner != 0 ? SYNOD_CONTENDER
 			             : is_named ? SYNOD_LOCK
 			                        : SYNOD_PERSISTENT;
-	} else if (is_named && (command->op == OP_CREATE || command->op == OP_PUT)) {
+	} else if (command->op == OP_REGISTER && !is_named) {
+		bool is_service =
+			strncmp(node->path, CHRONICLE_SERVICES, strlen(CHRONICLE_SERVICES)) == 0;
+
+		node->kind = is_service   ? SYNOD_SERVICE
+		             : owner != 0 ? SYNOD_LEASED
+		                          : SYNOD_PERSISTENT;
+		node->percent = BRAKE_PERCENT;
+	} else if (is_named) {
 		if (!is_new && command->kind == SYNOD_PERSISTENT)
 			return;
 		node->kind = command->kind;

@@ -1,5 +1,7 @@
 /* Restore the seed's backup into a new ensemble, and check its nodes and fencing tokens. */
 #include "tests/sim/check/check_restore.h"
+#include "shared/protocol/check_nodes.h"
+#include "shared/protocol/path.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,8 +19,9 @@
 #include "tests/sim/workload/living.h"
 #include "tests/sim/workload/workload.h"
 
-#define HOUR_MS   INT64_C(3600000)
-#define LOCK_PATH "/lock-after-restore"
+#define HOUR_MS          INT64_C(3600000)
+#define CHECK_NODE_DEPTH 5
+#define LOCK_PATH        "/lock-after-restore"
 
 struct check_restore {
 	struct world *world;
@@ -37,11 +40,34 @@ struct check_restore {
 	size_t found_count;
 };
 
+/* Return the depth of PATH if it is within the tree of check nodes, else 0. */
+static unsigned
+depth_among_checks(const char *path)
+{
+	return path_is_within(slice_of(path), slice_of(CHECK_NODES_PATH))
+	               ? path_depth(slice_of(path))
+	               : 0;
+}
+
+/* The directories of check nodes are not compared: they depend on markers that have expired. */
+static bool
+is_compared(const char *path)
+{
+	unsigned depth = depth_among_checks(path);
+
+	return strcmp(path, "/") != 0 &&
+	       strcmp(path, "/synod") != 0 && /* no change creates these */
+	       (depth == 0 || depth == CHECK_NODE_DEPTH);
+}
+
 static bool
 is_kept(const struct check_restore *check, const struct replayed *node)
 {
 	const struct commanded *opening;
 
+	if (node->exists && depth_among_checks(node->path) == CHECK_NODE_DEPTH &&
+	    !is_kept(check, check_nodes_record(&check->expected, node->path)))
+		return false;
 	if (!node->exists || node->owner == 0)
 		return node->exists;
 	opening = chronicle_command(check->world->living->chronicle, node->owner);
@@ -61,7 +87,8 @@ check_restore_new(struct world *world)
 	for (size_t i = 0; i < end; i++)
 		replay_change(&check->expected, &chronicle->changes[i]);
 	for (size_t i = 0; i < check->expected.count; i++)
-		check->expected_count += is_kept(check, &check->expected.nodes[i]);
+		check->expected_count += is_kept(check, &check->expected.nodes[i]) &&
+		                         is_compared(check->expected.nodes[i].path);
 	return check;
 }
 
@@ -93,7 +120,7 @@ check_node(void *context, const struct state_item *item)
 	char path[CHRONICLE_PATH];
 
 	snprintf(path, sizeof path, "%.*s", (int)item->path.size, (const char *)item->path.bytes);
-	if (strcmp(path, "/") == 0 || strcmp(path, "/synod") == 0) /* never created by a change */
+	if (!is_compared(path))
 		return true;
 	check->found_count++;
 	node = replay_find(&check->expected, path);
@@ -106,7 +133,7 @@ check_node(void *context, const struct state_item *item)
 	          node->data_hash != chronicle_hash(item->data.bytes, item->data.size)))
 		world_fail(check->world, "restore", "%s has restored another version of %s",
 		           check->host->name, path);
-	else if (item->stat.token != node->token)
+	else if (item->stat.kind == NODE_CONTENDER && item->stat.token != node->token)
 		check_new_token(check, path, item->stat.token, node->token);
 	check->world->statistics.restore_grants += item->stat.token > check->highest_slot;
 	return true;

@@ -43,6 +43,7 @@ living_free(struct living *living)
 	guests_free(living);
 	claims_free(living);
 	free(living->listed);
+	free(living->read_txns);
 	free(living->endings);
 	check_brake_free(living->brake);
 	service_world_fini(&living->services);
@@ -94,6 +95,8 @@ on_done(void *context, const struct synod_result *result)
 	watch_on_answer(client, ask);
 	if (result->revision > client->seen_revision)
 		client->seen_revision = result->revision;
+	if (result->revision > client->living->acknowledged_revision)
+		client->living->acknowledged_revision = result->revision;
 	if (ask->then && !client->is_closing)
 		ask->then(ask, result);
 	free(ask);
@@ -178,6 +181,7 @@ act(struct living_client *client)
 		{o->l_rule, guest_act_rule},     {o->l_claim, claim_act},
 		{o->l_quota, quota_act},         {o->l_secret, login_act_secret},
 		{o->l_list, listing_act},        {o->l_once, once_act},
+		{o->l_read_txn, read_txn_act},   {o->l_checks, check_nodes_act},
 	};
 	uint64_t total = 0, drawn;
 
@@ -411,6 +415,8 @@ living_check(struct living *living)
 	check_guest(living);
 	check_login(living);
 	check_listings(living);
+	check_read_txns(living);
+	check_check_nodes(living);
 	check_watch(living);
 	check_lock(living);
 	check_owner(living);

@@ -163,7 +163,10 @@ struct living {
 	char once_paths[ONCE_KEYS][LIVING_PATH]; /* the first result of each idempotency key */
 	struct listed *listed;
 	size_t listed_count, listed_capacity;
-	struct ending *endings; /* sessions and leases whose end was asked for */
+	struct read_txn *read_txns;
+	size_t read_txn_count, read_txn_capacity;
+	uint64_t acknowledged_revision; /* the newest in any result */
+	struct ending *endings;         /* sessions and leases whose end was asked for */
 	size_t ending_count, ending_capacity;
 	/* Who might do what, when (living_guest.c), and what guests were answered. */
 	struct ruling *rulings;
@@ -323,6 +326,18 @@ uint64_t login_set_revision(const struct living *living, uint64_t revision);
 
 void listing_act(struct living_client *client);
 void check_listings(struct living *living);
+
+/* ---- read-only transactions: living_read_txn.c ---- */
+
+void read_txn_act(struct living_client *client);
+void check_read_txns(struct living *living);
+
+/* ---- check nodes: living_check_nodes.c ---- */
+
+void check_nodes_act(struct living_client *client);
+void check_check_nodes(struct living *living);
+/* Return the record of the check node at PATH, or NULL. */
+const struct replayed *check_nodes_record(const struct replay_state *state, const char *path);
 
 /* ---- idempotency keys: living_once.c ---- */
 

@@ -256,7 +256,7 @@ checks_go_in_the_revision_that_deletes_their_record(void **state)
 	assert_int_equal(run(fixture, &leased, RECORD, PASSING), SYNOD_OK);
 	assert_int_equal(total(fixture), 64);
 	assert_int_equal(revoke_id(fixture, lease, false), SYNOD_OK);
-	assert_int_equal(last_change(fixture, last_change_count(fixture) - 1).cause, CAUSE_REVOKED);
+	assert_int_equal(last_change(fixture, last_change_count(fixture) - 1).cause, CAUSE_REQUEST);
 	assert_false(exists(fixture, "/synod/checks/web"));
 	assert_int_equal(write_node(fixture, OP_DELETE, OP_RECURSIVE, "/services/small", NULL), 0);
 	assert_int_equal(total(fixture), 60);

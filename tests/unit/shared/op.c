@@ -49,7 +49,7 @@ print_arguments(FILE *out, unsigned op)
 {
 	const struct argument *argument = op_row(op)->arguments;
 
-	if (op == OP_TXN)
+	if (op == OP_TXN || op == OP_READ_TXN)
 		fputs("conditions, then, else", out);
 	if (op == OP_WATCH)
 		fputs("watch, path, scope, flags, from", out);
@@ -83,9 +83,10 @@ print_row(FILE *out, unsigned op)
 		fputs(" | ", out);
 		print_flags(out, row);
 		fprintf(out, " | %s",
-		        (row->traits & OP_INSIDE) == 0 ? "no"
-		        : is_alone                     ? "yes"
-		                                       : "only");
+		        (row->traits & OP_INSIDE_READ) != 0 ? "in READ_TXN"
+		        : (row->traits & OP_INSIDE) == 0    ? "no"
+		        : is_alone                          ? "yes"
+		                                            : "only");
 	}
 	fprintf(out, " | `%s` |\n", forms[row->result]);
 }
