@@ -11,8 +11,7 @@
 #include "shared/base/error.h"
 #include "shared/net/lookup.h"
 
-#define STATUS_TOO_MANY_REQUESTS 429
-#define REDIRECTIONS_MAX         5
+#define REDIRECTIONS_MAX 5
 
 static void
 on_resolved(void *context)
@@ -96,9 +95,7 @@ check_run_http(struct check_run *run)
 			return SYNOD_CRITICAL;
 	}
 	check_run_say(run, "HTTP %u %s", answer.status, answer.words);
-	if (answer.status >= 200 && answer.status <= 299)
-		return SYNOD_PASSING;
-	return answer.status == STATUS_TOO_MANY_REQUESTS ? SYNOD_WARNING : SYNOD_CRITICAL;
+	return http_status_health(answer.status);
 }
 
 /* A socket that is on its way to NUMBER, or -1 and errno. */

@@ -7,10 +7,12 @@
 
 #include "shared/base/error.h"
 
-#define PLAIN       "http://"
-#define SECURE      "https://"
-#define PLAIN_PORT  ":80"
-#define SECURE_PORT ":443"
+#define PLAIN                    "http://"
+#define SECURE                   "https://"
+#define PLAIN_PORT               ":80"
+#define SECURE_PORT              ":443"
+
+#define STATUS_TOO_MANY_REQUESTS 429
 
 static bool
 is_printable_ascii(const char *text)
@@ -88,4 +90,12 @@ http_url_parse(const char *text, struct http_url *url, const char **why)
 	length = strcspn(host, "/?#");
 	error = parse_host(host, length, url, why);
 	return error == SYNOD_OK ? parse_path(host + length, url, why) : error;
+}
+
+enum synod_health
+http_status_health(unsigned status)
+{
+	if (status >= 200 && status <= 299)
+		return SYNOD_PASSING;
+	return status == STATUS_TOO_MANY_REQUESTS ? SYNOD_WARNING : SYNOD_CRITICAL;
 }

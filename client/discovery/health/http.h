@@ -9,6 +9,7 @@
 #ifndef SHARED_HTTP_H
 #define SHARED_HTTP_H
 
+#include "client/discovery.h"
 #include "shared/net/address.h"
 
 #define HTTP_PATH_MAX    2047
@@ -34,6 +35,9 @@ struct http_answer {
 	char words[HTTP_WORDS_MAX + 1];  /* the server's own for the status, or what failed */
 	char location[HTTP_URL_MAX + 1]; /* of a redirection, a whole URL; else empty */
 };
+
+/* Return the health that an HTTP status means: 2xx passes, 429 warns, and the rest is critical. */
+enum synod_health http_status_health(unsigned status);
 
 struct http_client;
 
