@@ -91,6 +91,22 @@ groups:
           summary: "{{ $value }} instances of {{ $labels.service }} have stopped sending keepalives"
           next: "Run `synod service show`. Mass-expiry protection keeps the instances in case the cause is a network partition."
 
+      - alert: SynodChecksProtected
+        expr: max by (job) (synod_checks_protected) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} health checks failed together, and their instances stay in use"
+          next: "Run `synod service show`. Mass-expiry protection keeps the instances for an hour in case the cause is the network."
+
+      - alert: SynodChecksUnconfirmed
+        expr: synod_checks_unconfirmed > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} health checks fail on {{ $labels.instance }} but pass on another member"
+          next: "Check this member's routes, firewall rules and name resolution, and compare its check_networks and check_ca with those of the others."
+
       - alert: SynodProblem
         expr: synod_has_problem == 1
         for: 5m

@@ -34,6 +34,8 @@ tests:
       - {eval_time: 10m, alertname: SynodClockDiffers}
       - {eval_time: 10m, alertname: SynodSlowLink}
       - {eval_time: 10m, alertname: SynodInstancesSuspect}
+      - {eval_time: 10m, alertname: SynodChecksProtected}
+      - {eval_time: 10m, alertname: SynodChecksUnconfirmed}
       - {eval_time: 10m, alertname: SynodProblem}
 
   # Each failure, on member b or on the whole ensemble.
@@ -59,6 +61,10 @@ tests:
       - {series: 'synod_member_certificate_ends{job="synod", instance="b"}', values: '87000x40'}
       - {series: 'synod_member_clock_seconds{job="synod", instance="a"}', values: '0.9+15x40'}
       - {series: 'synod_member_clock_seconds{job="synod", instance="b"}', values: '90+15x40'}
+      - {series: 'synod_checks_protected{job="synod", instance="a"}', values: '4x40'}
+      - {series: 'synod_checks_protected{job="synod", instance="b"}', values: '4x40'}
+      - {series: 'synod_checks_unconfirmed{job="synod", instance="a"}', values: '0x40'}
+      - {series: 'synod_checks_unconfirmed{job="synod", instance="b"}', values: '2x40'}
       - {series: 'synod_has_problem{job="synod", instance="b"}', values: '1x40'}
     alert_rule_test:
       - eval_time: 10m
@@ -131,6 +137,20 @@ tests:
             exp_annotations:
               summary: 3 instances of /services/web have stopped sending keepalives
               next: "Run `synod service show`. Mass-expiry protection keeps the instances in case the cause is a network partition."
+      - eval_time: 10m
+        alertname: SynodChecksProtected
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod}
+            exp_annotations:
+              summary: 4 health checks failed together, and their instances stay in use
+              next: "Run `synod service show`. Mass-expiry protection keeps the instances for an hour in case the cause is the network."
+      - eval_time: 10m
+        alertname: SynodChecksUnconfirmed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod, instance: b}
+            exp_annotations:
+              summary: 2 health checks fail on b but pass on another member
+              next: "Check this member's routes, firewall rules and name resolution, and compare its check_networks and check_ca with those of the others."
       - eval_time: 10m
         alertname: SynodProblem
         exp_alerts:

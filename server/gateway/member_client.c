@@ -49,6 +49,7 @@ open_handle(const struct member_client *client, bool is_blocking, struct synod *
 	const struct synod_options options = {
 		.login = &login,
 		.endpoints = client->options.member,
+		.session_timeout_ms = client->session_timeout_ms,
 		.call_timeout_ms = CALL_TIMEOUT_MS,
 		.own_loop = !is_blocking,
 		.credentials = "", /* ignore the server's environment */

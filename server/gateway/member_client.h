@@ -28,7 +28,8 @@ identity_has_secret(const struct client_identity *identity)
 struct member_client {
 	struct gateway_options options;
 	struct client_identity identity;
-	struct event_loop *loop; /* NULL after member_client_detach() */
+	struct event_loop *loop;     /* NULL after member_client_detach() */
+	unsigned session_timeout_ms; /* 0: the default */
 	struct synod *synod;
 	struct event_loop *dispatcher; /* `loop` when the handle was opened; read by any thread */
 	TAILQ_ENTRY(member_client) scheduled_link;

@@ -36,8 +36,9 @@ struct lookup {
 	struct socket_addresses addresses;
 };
 
-static const unsigned threads_max[] = {[LOOKUP_FOR_DIAL] = 16, [LOOKUP_FOR_CHECK] = 32};
-static atomic_uint thread_counts[LOOKUP_FOR_CHECK + 1];
+static const unsigned threads_max[] = {
+	[LOOKUP_FOR_DIAL] = 16, [LOOKUP_FOR_CHECK] = 32, [LOOKUP_FOR_MEMBER_CHECK] = 256};
+static atomic_uint thread_counts[LOOKUP_FOR_MEMBER_CHECK + 1];
 
 /* ---- addresses ---- */
 

@@ -46,6 +46,7 @@ void lookup_blocking(const struct address *address, struct socket_addresses *add
 enum lookup_purpose {
 	LOOKUP_FOR_DIAL,
 	LOOKUP_FOR_CHECK,
+	LOOKUP_FOR_MEMBER_CHECK, /* the checks that a member runs for all services */
 };
 
 struct lookup;

@@ -4,11 +4,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "server/base/checker_metrics.h"
 #include "server/gateway/health/address_rules.h"
-#include "server/gateway/health/metrics.h"
 #include "server/gateway/health/target.h"
-
-struct checker_metrics checker_metrics;
 
 static struct {
 	const struct ip_networks *networks;

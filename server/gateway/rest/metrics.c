@@ -9,6 +9,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "server/base/checker_metrics.h"
 #include "server/gateway/http/worker_pool.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"

@@ -1,0 +1,261 @@
+/* Keeps the table of checks in step with the records of instances. */
+#include "server/gateway/health/check_table.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/gateway/health/assignment.h"
+#include "server/gateway/health/decision.h"
+#include "server/gateway/health/protection.h"
+#include "shared/base/check.h"
+#include "shared/protocol/protocol.h"
+
+static uint64_t
+hash_after(uint64_t hash, const char *text)
+{
+	return hash_integer(hash) ^ hash_bytes(slice_of(text));
+}
+
+/* ---- checks ---- */
+
+static bool
+is_relevant(const struct synod_check_result *check)
+{
+	return check->kind != SYNOD_CHECK_EXTERNAL || check->deregister_after_ms > 0;
+}
+
+bool
+check_table_is_relevant(const struct synod_check_result *checks, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (is_relevant(&checks[i]))
+			return true;
+	return false;
+}
+
+static void
+remove_check(struct check_table *table, struct tracked_check *check)
+{
+	check_table_drop_node(table, check);
+	table->cancel(check, true);
+	table->protected -= check->stored.is_protected;
+	timer_heap_set(&table->reviews, &check->review, TIMER_NEVER);
+	LIST_REMOVE(check, link);
+	free(check);
+}
+
+static void
+store(struct check_table *table, struct tracked_check *check,
+      const struct synod_check_result *result)
+{
+	table->protected -= check->stored.is_protected;
+	table->protected += result->is_protected;
+	check->stored = *result;
+	check->stored.id = check->id;
+	check->stored.name = check->stored.notes = check->stored.output = "";
+	if (result->ttl_ms > 0 && result->ttl_ms < table->shortest_period_ms)
+		table->shortest_period_ms = result->ttl_ms;
+}
+
+static void
+add_check(struct check_table *table, struct tracked_instance *instance,
+          const struct synod_check_result *result)
+{
+	size_t size = strlen(result->id) + 1;
+	struct tracked_check *check = check_calloc(1, sizeof *check + size);
+
+	memcpy(check->id, result->id, size);
+	check->instance = instance;
+	check->hash = hash_after(instance->by_name.hash, check->id);
+	check_node_name(check->id, check->node_name);
+	LIST_INSERT_HEAD(&instance->checks, check, link);
+	store(table, check, result);
+	protection_on_load(table, check);
+	check_table_invalidate(table, instance, instance->modified);
+	assignment_update(table, check);
+}
+
+static void
+update_check(struct check_table *table, struct tracked_check *check,
+             const struct synod_check_result *result)
+{
+	struct synod_check_result before = check->stored;
+
+	store(table, check, result);
+	if (before.lease != result->lease) {
+		check_table_drop_node(table, check);
+		check_table_invalidate(table, check->instance, check->instance->modified);
+	}
+	protection_on_change(table, check, &before);
+	if (before.status != result->status || before.source != result->source ||
+	    before.since_ms != result->since_ms) {
+		decision_on_status_change(check);
+		assignment_discard_probe(table, check);
+	}
+	check->retry_ms = 0;
+	assignment_update(table, check);
+}
+
+static void
+put_checks(struct check_table *table, struct tracked_instance *instance,
+           const struct synod_check_result *results, size_t count)
+{
+	bool is_known[INSTANCE_CHECKS_MAX] = {false};
+
+	CHECK(count <= INSTANCE_CHECKS_MAX);
+	for (struct tracked_check *check = LIST_FIRST(&instance->checks), *next; check != NULL;
+	     check = next) {
+		size_t i = 0;
+
+		next = LIST_NEXT(check, link);
+		while (i < count && (is_known[i] || results[i].kind != check->stored.kind ||
+		                     strcmp(results[i].id, check->id) != 0))
+			i++;
+		if (i == count) {
+			remove_check(table, check);
+			continue;
+		}
+		is_known[i] = true;
+		update_check(table, check, &results[i]);
+	}
+	for (size_t i = 0; i < count; i++)
+		if (!is_known[i])
+			add_check(table, instance, &results[i]);
+}
+
+/* ---- services and instances ---- */
+
+static struct tracked_service *
+find_service(const struct check_table *table, const char *name)
+{
+	HASH_MAP_EACH_MATCH (entry, &table->services, hash_after(0, name)) {
+		struct tracked_service *service = HASH_ITEM(entry, struct tracked_service, by_name);
+
+		if (strcmp(service->name, name) == 0)
+			return service;
+	}
+	return NULL;
+}
+
+struct tracked_instance *
+check_table_find(const struct check_table *table, const char *service, const char *name)
+{
+	HASH_MAP_EACH_MATCH (entry, &table->instances, hash_after(hash_after(0, service), name)) {
+		struct tracked_instance *found = HASH_ITEM(entry, struct tracked_instance, by_name);
+
+		if (strcmp(found->name, name) == 0 && strcmp(found->service->name, service) == 0)
+			return found;
+	}
+	return NULL;
+}
+
+static struct tracked_instance *
+add_instance(struct check_table *table, const char *service_name, const char *name)
+{
+	struct tracked_service *service = find_service(table, service_name);
+	struct tracked_instance *instance = check_calloc(1, sizeof *instance + strlen(name) + 1);
+
+	if (service == NULL) {
+		service = check_calloc(1, sizeof *service + strlen(service_name) + 1);
+		memcpy(service->name, service_name, strlen(service_name) + 1);
+		service->table = table;
+		hash_map_insert(&table->services, &service->by_name, hash_after(0, service_name));
+	}
+	memcpy(instance->name, name, strlen(name) + 1);
+	instance->service = service;
+	LIST_INSERT_HEAD(&service->instances, instance, link);
+	hash_map_insert(&table->instances, &instance->by_name,
+	                hash_after(service->by_name.hash, name));
+	return instance;
+}
+
+static void
+remove_instance(struct check_table *table, struct tracked_instance *instance)
+{
+	struct tracked_service *service = instance->service;
+
+	put_checks(table, instance, NULL, 0);
+	if (instance->is_queued)
+		TAILQ_REMOVE(&table->unread, instance, unread_link);
+	hash_map_remove(&table->instances, &instance->by_name);
+	LIST_REMOVE(instance, link);
+	free(instance);
+	if (!LIST_EMPTY(&service->instances))
+		return;
+	timer_heap_set(&table->evaluations, &service->evaluation, TIMER_NEVER);
+	hash_map_remove(&table->services, &service->by_name);
+	free(service);
+}
+
+void
+check_table_remove(struct check_table *table, const char *service, const char *name)
+{
+	struct tracked_instance *instance = check_table_find(table, service, name);
+
+	if (instance != NULL)
+		remove_instance(table, instance);
+}
+
+void
+check_table_put(struct check_table *table, const char *service, const struct synod_instance *record)
+{
+	struct tracked_instance *instance = check_table_find(table, service, record->id);
+	bool has_work = check_table_is_relevant(record->checks, record->check_count);
+
+	if (instance != NULL && (!has_work || instance->created != record->created)) {
+		remove_instance(table, instance);
+		instance = NULL;
+	}
+	if (!has_work)
+		return;
+	if (instance == NULL)
+		instance = add_instance(table, service, record->id);
+	instance->created = record->created;
+	instance->modified = record->modified;
+	instance->is_draining = record->health == SYNOD_DRAINING;
+	instance->is_seen = true;
+	put_checks(table, instance, record->checks, record->check_count);
+	protection_invalidate(table, instance->service);
+}
+
+void
+check_table_unmark(struct check_table *table)
+{
+	HASH_MAP_EACH (entry, &table->instances)
+		HASH_ITEM(entry, struct tracked_instance, by_name)->is_seen = false;
+}
+
+void
+check_table_sweep(struct check_table *table)
+{
+	HASH_MAP_EACH (entry, &table->instances) {
+		struct tracked_instance *instance =
+			HASH_ITEM(entry, struct tracked_instance, by_name);
+
+		if (!instance->is_seen)
+			remove_instance(table, instance);
+	}
+}
+
+void
+check_table_init(struct check_table *table)
+{
+	TAILQ_INIT(&table->unread);
+	table->uptime_ms = BRAKE_MS; /* leaves room for failures from before the start */
+	table->shortest_period_ms = table->limit_revision = UINT64_MAX;
+}
+
+void
+check_table_fini(struct check_table *table)
+{
+	check_table_unmark(table);
+	check_table_sweep(table);
+	hash_map_fini(&table->services);
+	hash_map_fini(&table->instances);
+	hash_map_fini(&table->definitions);
+	timer_heap_fini(&table->probes);
+	timer_heap_fini(&table->reviews);
+	timer_heap_fini(&table->evaluations);
+	roster_clear(&table->roster);
+	free(table->abandoned_votes);
+}

@@ -1,0 +1,218 @@
+/* Turns probe results, expiries and elapsed time into writes. */
+#include "server/gateway/health/decision.h"
+
+#include <limits.h>
+#include <stdlib.h>
+
+#include "server/gateway/health/protection.h"
+#include "shared/base/array.h"
+
+#define RETRY_MS        250
+#define RETRY_DOUBLINGS 6
+#define RECORD_DELAY_MS 1000 /* for a write to show in the table */
+
+/* ---- probe results ---- */
+
+struct thresholds {
+	unsigned passing, warning, critical;
+};
+
+static struct thresholds
+thresholds_of(const struct tracked_check *check)
+{
+	const struct synod_check_definition *definition = check->definition;
+
+	if (definition == NULL)
+		return (struct thresholds){1, 1, 1};
+	return (struct thresholds){definition->successes_before_passing,
+	                           definition->failures_before_warning,
+	                           definition->failures_before_critical};
+}
+
+static void
+drop_result(struct tracked_check *check)
+{
+	free(check->output);
+	check->output = NULL;
+}
+
+void
+decision_on_role_change(struct tracked_check *check)
+{
+	drop_result(check);
+	check->wants_vote = false;
+	check->successes = check->failures = 0;
+	/* The first member has counted up to the threshold already. */
+	if (check->role == CHECK_ROLE_CONFIRMER)
+		check->failures = thresholds_of(check).warning - 1;
+}
+
+void
+decision_on_status_change(struct tracked_check *check)
+{
+	drop_result(check);
+	check->failed_writes = 0;
+	if (tracked_check_has_failed(check))
+		check->wants_vote = false;
+}
+
+static enum synod_health
+next_status(const struct tracked_check *check, enum synod_health outcome)
+{
+	struct thresholds thresholds = thresholds_of(check);
+	enum synod_health status = check->stored.status;
+
+	if (tracked_check_is_initial(check))
+		return outcome;
+	if (outcome != SYNOD_CRITICAL)
+		return check->successes >= thresholds.passing ? outcome : status;
+	if (check->failures >= thresholds.critical)
+		return SYNOD_CRITICAL;
+	return check->failures >= thresholds.warning && status == SYNOD_PASSING ? SYNOD_WARNING
+	                                                                        : status;
+}
+
+void
+decision_on_outcome(struct check_table *table, struct tracked_check *check,
+                    enum synod_health outcome, const char *output)
+{
+	bool is_failure = outcome == SYNOD_CRITICAL;
+
+	check->successes = is_failure ? 0 : check->successes + (check->successes < UINT_MAX);
+	check->failures = is_failure ? check->failures + (check->failures < UINT_MAX) : 0;
+	check->wants_vote &= is_failure;
+	drop_result(check);
+	check->result = next_status(check, outcome);
+	check->is_result_failure = is_failure;
+	if (check->result != check->stored.status || tracked_check_is_initial(check)) {
+		check->output = check_strdup(output);
+		check->wants_vote = is_failure && check->role == CHECK_ROLE_RUNNER;
+		if (is_failure)
+			protection_suspect(table, check);
+	}
+	if (check->output != NULL || check->has_own_vote)
+		decision_review(table, check);
+}
+
+/* ---- writes ---- */
+
+/* Return whether the uptime has reached DUE_MS.  If not, lower *WAKE_MS to it. */
+static bool
+is_due(const struct check_table *table, uint64_t due_ms, uint64_t *wake_ms)
+{
+	if (table->uptime_ms < due_ms && due_ms < *wake_ms)
+		*wake_ms = due_ms;
+	return table->uptime_ms >= due_ms;
+}
+
+static enum check_action
+probe_action(const struct check_table *table, const struct tracked_check *check, uint64_t *wake_ms)
+{
+	bool lacks_member = !check->has_second || (check->is_pinned && !check->is_origin_local);
+
+	if (check->has_own_vote && !check->wants_vote)
+		return CHECK_ACTION_WITHDRAW_VOTE;
+	if (check->wants_vote && check->has_second)
+		return check->has_own_vote ? CHECK_ACTION_NONE : CHECK_ACTION_VOTE;
+	if (check->output == NULL)
+		return CHECK_ACTION_NONE;
+	if (check->is_result_failure && lacks_member &&
+	    !is_due(table, table->roster_changed_ms + DECISION_SETTLE_MS, wake_ms))
+		return CHECK_ACTION_NONE;
+	return CHECK_ACTION_WRITE_RESULT;
+}
+
+static enum check_action
+missing_node_action(const struct tracked_check *check)
+{
+	if (check->node != CHECK_NODE_MISSING)
+		return CHECK_ACTION_NONE;
+	if (check_kind_is_probe(check->stored.kind) && !tracked_check_has_failed(check))
+		return CHECK_ACTION_REPORT_UNDEFINED;
+	if (check->stored.kind == SYNOD_CHECK_TTL &&
+	    (check->stored.lease != 0 || check->stored.status != SYNOD_CRITICAL))
+		return CHECK_ACTION_EXPIRE;
+	return CHECK_ACTION_NONE;
+}
+
+static enum check_action
+critical_action(const struct check_table *table, const struct tracked_check *check,
+                uint64_t *wake_ms)
+{
+	uint64_t period_ms = check->stored.deregister_after_ms;
+
+	if (check->stored.is_protected)
+		return is_due(table, protection_end_ms(check), wake_ms) ? CHECK_ACTION_UNPROTECT
+		                                                        : CHECK_ACTION_NONE;
+	if (check->is_mass_failure && table->uptime_ms < protection_end_ms(check))
+		return CHECK_ACTION_PROTECT;
+	if (period_ms > 0 && is_due(table, check->critical_ms + period_ms, wake_ms))
+		return CHECK_ACTION_DEREGISTER;
+	return CHECK_ACTION_NONE;
+}
+
+static enum check_action
+action_of(const struct check_table *table, const struct tracked_check *check, uint64_t *wake_ms)
+{
+	enum check_action action = probe_action(table, check, wake_ms);
+
+	if (action == CHECK_ACTION_NONE && check->is_first)
+		action = missing_node_action(check);
+	if (action == CHECK_ACTION_NONE && check->is_first &&
+	    check->stored.status == SYNOD_CRITICAL)
+		action = critical_action(table, check, wake_ms);
+	return action;
+}
+
+void
+decision_review(struct check_table *table, struct tracked_check *check)
+{
+	if (check->write == NULL)
+		timer_heap_set(&table->reviews, &check->review,
+		               check->retry_ms > table->now_ms ? check->retry_ms : table->now_ms);
+}
+
+void
+decision_abandon_vote(struct check_table *table, uint64_t key)
+{
+	ARRAY_RESERVE(table->abandoned_votes, table->abandoned_capacity,
+	              table->abandoned_count + 1);
+	table->abandoned_votes[table->abandoned_count++] = key;
+}
+
+enum check_action
+decision_next(struct check_table *table, struct tracked_check **check)
+{
+	struct heap_timer *timer;
+
+	protection_evaluate(table);
+	while ((timer = timer_heap_take(&table->reviews, table->now_ms)) != NULL) {
+		uint64_t wake_ms = TIMER_NEVER;
+		enum check_action action;
+
+		*check = CONTAINER_OF(timer, struct tracked_check, review);
+		action = action_of(table, *check, &wake_ms);
+		if (action != CHECK_ACTION_NONE)
+			return action;
+		if (wake_ms != TIMER_NEVER)
+			timer_heap_set(&table->reviews, timer,
+			               table->now_ms + (wake_ms - table->uptime_ms));
+	}
+	return CHECK_ACTION_NONE;
+}
+
+void
+decision_on_written(struct check_table *table, struct tracked_check *check, bool is_ok,
+                    uint64_t revision)
+{
+	check->write = NULL;
+	if (is_ok) {
+		check->failed_writes = 0;
+		check->retry_ms =
+			revision > check->instance->modified ? table->now_ms + RECORD_DELAY_MS : 0;
+	} else {
+		check->retry_ms = table->now_ms + ((uint64_t)RETRY_MS << check->failed_writes);
+		check->failed_writes += check->failed_writes < RETRY_DOUBLINGS;
+	}
+	decision_review(table, check);
+}

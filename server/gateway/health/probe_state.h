@@ -1,0 +1,86 @@
+/* What probe.c, which connects, shares with probe_http.c, which drives libcurl. */
+#ifndef SERVER_GATEWAY_HEALTH_PROBE_STATE_H
+#define SERVER_GATEWAY_HEALTH_PROBE_STATE_H
+
+#include "client/discovery/health/http_transfer.h"
+#include "server/gateway/health/name_cache.h"
+#include "server/gateway/health/probe.h"
+#include "server/gateway/health/timer_heap.h"
+
+#define PROBE_OUTPUT_SIZE (2048 + 256)
+
+struct probe {
+	struct prober *prober;
+	const struct synod_check_definition *definition;
+	struct address_rules rules;
+	probe_done *done;
+	void *context;
+	TAILQ_ENTRY(probe) link;
+	uint64_t started_ms, deadline_ms;
+	struct heap_timer timer;
+
+	struct http_url url; /* changes with each redirect */
+	struct name_request lookup;
+	struct resolved_name target; /* the addresses that the rules allow */
+	unsigned tried;              /* of those */
+	int fd;                      /* -1: none, or it belongs to libcurl */
+
+	struct http_transfer transfer;
+	struct curl_slist *headers;
+	struct buffer body; /* the start of the response body */
+	unsigned redirects;
+	bool is_get; /* a redirect has replaced the method and dropped the body */
+	int grpc_code;
+
+	char *output; /* set when the probe has its outcome */
+	enum synod_health outcome;
+};
+
+struct prober {
+	struct event_loop *loop;
+	struct prober_options options;
+	int epoll_fd;
+	struct name_cache *names;
+	TAILQ_HEAD(, probe) probes; /* the oldest first */
+	size_t probe_count;
+	struct timer_heap timers;
+	struct probe **connecting; /* by descriptor; libcurl handles all other events */
+	size_t connecting_count, connecting_capacity;
+
+	CURLM *multi; /* NULL until a probe needs libcurl */
+	uint64_t curl_due_ms;
+	struct curl_slist *connect_to;
+	bool lacks_libcurl;
+};
+
+/* probe.c */
+
+/* Resolve probe->url and connect. */
+void probe_connect(struct probe *probe);
+/* Set the outcome.  The callback follows when the probe's timer is handled. */
+__attribute__((format(printf, 3, 4))) void
+probe_finish(struct probe *probe, enum synod_health outcome, const char *format, ...);
+/* Watch FD for the epoll EVENTS. */
+bool prober_watch(struct prober *prober, int fd, uint32_t events);
+
+/* probe_http.c */
+
+/* Load libcurl if necessary.  Returns false if it is not available. */
+bool prober_http_open(struct prober *prober);
+void prober_http_close(struct prober *prober);
+void prober_http_on_events(struct prober *prober, int fd, uint32_t events);
+/* Run libcurl's timers, and handle the transfers that have ended. */
+void prober_http_turn(struct prober *prober);
+
+/* Send the request, or only do the TLS handshake of a TCP check, over probe->fd. */
+void probe_http_start(struct probe *probe);
+void probe_http_stop(struct probe *probe);
+
+/* probe_request.c */
+
+/* Set the options of the probe's request.  Returns false if libcurl refuses one. */
+bool probe_request_prepare(struct probe *probe);
+/* Return the host name that the request's URL and the server's certificate must have. */
+const char *probe_request_host(const struct probe *probe);
+
+#endif

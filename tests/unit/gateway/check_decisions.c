@@ -1,0 +1,700 @@
+/* The decisions of three checkers, with simulated time, targets and replicated state. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "server/gateway/health/assignment.h"
+#include "server/gateway/health/decision.h"
+#include "server/gateway/health/protection.h"
+#include "shared/protocol/check_nodes.h"
+#include "shared/protocol/protocol.h"
+
+#define MEMBERS       3
+#define INSTANCES_MAX 300
+#define STEP_MS       100
+#define INTERVAL_MS   10000
+
+static const char *const names[MEMBERS] = {"a", "b", "c"};
+
+struct instance {
+	char name[16];
+	struct synod_check_definition definition;
+	struct synod_check_result check;
+	uint64_t created, modified, defined; /* defined 0: there is no check node */
+	enum synod_health health;            /* of the target */
+	unsigned probes[MEMBERS];
+	bool is_gone;
+};
+
+struct write {
+	unsigned member;
+	struct tracked_check *check;
+	enum check_action action;
+	bool is_protected;
+};
+
+static struct world {
+	struct check_table tables[MEMBERS];
+	bool is_alive[MEMBERS], is_cut_off[MEMBERS];
+	struct instance instances[INSTANCES_MAX];
+	unsigned count, brake_percent;
+	const char *origin_host, *origin_member;
+	uint64_t now_ms, revision;
+	unsigned writes, fewest_usable, most_probes_per_step;
+} world;
+
+#define EACH_TABLE(table)                                                                          \
+	for (struct check_table *table = world.tables; table < world.tables + MEMBERS; table++)
+
+static void
+cancel(struct tracked_check *check, bool is_removed)
+{
+	(void)check;
+	(void)is_removed;
+}
+
+static void
+describe_service(struct tracked_service *service)
+{
+	service->size = 0;
+	for (unsigned i = 0; i < world.count; i++)
+		service->size += !world.instances[i].is_gone;
+	service->brake_percent = world.brake_percent;
+}
+
+static struct instance *
+instance_of(const struct tracked_check *check)
+{
+	return &world.instances[check->instance->created - 1];
+}
+
+static void
+load_nodes(struct check_table *table, struct tracked_instance *tracked)
+{
+	const struct instance *instance = instance_of(LIST_FIRST(&tracked->checks));
+	struct buffer content = BUFFER_EMPTY, data = BUFFER_EMPTY;
+	char name[CHECK_NODE_NAME_SIZE];
+	struct synod_node node = {.path = name};
+
+	check_node_name("check", name);
+	check_definition_encode(&instance->definition, &content);
+	check_node_encode(&data, &(struct check_node){slice_of(world.origin_host),
+	                                              slice_of(world.origin_member),
+	                                              buffer_slice(&content)});
+	node.data = data.bytes;
+	node.size = data.size;
+	node.stat.created = node.stat.modified = instance->defined;
+	node.stat.owner = instance->check.lease;
+	check_table_put_nodes(table, tracked, world.revision, &node, instance->defined != 0);
+	buffer_fini(&content);
+	buffer_fini(&data);
+}
+
+static void
+publish(struct instance *instance)
+{
+	const struct synod_instance record = {.id = instance->name,
+	                                      .created = instance->created,
+	                                      .modified = instance->modified = ++world.revision,
+	                                      .checks = &instance->check,
+	                                      .check_count = !instance->is_gone};
+
+	EACH_TABLE(table)
+	{
+		check_table_put(table, "web", &record);
+		if (!instance->is_gone)
+			load_nodes(table, check_table_find(table, "web", instance->name));
+	}
+}
+
+static void
+set_member(unsigned member, const char *host)
+{
+	world.is_alive[member] = host != NULL;
+	EACH_TABLE(table)
+	{
+		if (host != NULL)
+			roster_put(&table->roster, names[member], host, member + 1);
+		else
+			roster_remove(&table->roster, names[member]);
+		assignment_on_members(table, (uint64_t)(table - world.tables) + 1);
+	}
+}
+
+static struct instance *
+add(unsigned count, struct synod_check_definition definition)
+{
+	definition.id = "check";
+	if (definition.kind == 0)
+		definition.kind = SYNOD_CHECK_TCP;
+	if (definition.kind == SYNOD_CHECK_TCP && definition.target == NULL)
+		definition.target = "10.1.1.1:80";
+	for (; count > 0; count--) {
+		struct instance *instance = &world.instances[world.count++];
+		bool is_ttl = definition.kind == SYNOD_CHECK_TTL;
+
+		*instance = (struct instance){
+			.definition = definition,
+			.check = {.id = "check",
+		                  .kind = definition.kind,
+		                  .status = is_ttl ? SYNOD_PASSING : SYNOD_CRITICAL,
+		                  .ttl_ms = definition.ttl_ms,
+		                  .lease = is_ttl ? world.count : 0,
+		                  .deregister_after_ms = definition.deregister_after_ms},
+			.created = world.count,
+			.defined = ++world.revision,
+			.health = SYNOD_PASSING,
+		};
+		snprintf(instance->name, sizeof instance->name, "web-%u", world.count);
+		publish(instance);
+	}
+	return &world.instances[world.count - 1];
+}
+
+static void
+set_status(struct instance *instance, enum synod_health status, enum synod_check_source source,
+           bool is_protected)
+{
+	if (instance->check.status != status)
+		instance->check.since_ms = world.now_ms;
+	instance->check.status = status;
+	instance->check.source = source;
+	instance->check.is_protected = is_protected && status == SYNOD_CRITICAL;
+}
+
+static void
+apply(const struct write *write)
+{
+	struct tracked_check *check = write->check;
+	struct instance *instance = instance_of(check);
+	enum check_action action = write->action;
+
+	world.writes++;
+	decision_on_written(&world.tables[write->member], check, true, 0);
+	if (action == CHECK_ACTION_VOTE || action == CHECK_ACTION_WITHDRAW_VOTE) {
+		EACH_TABLE(table)
+		assignment_on_vote(table, check->by_key.hash, write->member + 1,
+		                   action == CHECK_ACTION_VOTE);
+		return;
+	}
+	if (action == CHECK_ACTION_WRITE_RESULT && check->output != NULL)
+		set_status(instance, check->result, SYNOD_SOURCE_PROBE, write->is_protected);
+	if (action == CHECK_ACTION_REPORT_UNDEFINED)
+		set_status(instance, SYNOD_CRITICAL, SYNOD_SOURCE_PROBE, false);
+	if (action == CHECK_ACTION_EXPIRE) {
+		set_status(instance, SYNOD_CRITICAL, SYNOD_SOURCE_EXPIRY, write->is_protected);
+		instance->check.lease = 0;
+	}
+	if (action == CHECK_ACTION_PROTECT || action == CHECK_ACTION_UNPROTECT)
+		instance->check.is_protected = action == CHECK_ACTION_PROTECT;
+	instance->is_gone = action == CHECK_ACTION_DEREGISTER;
+	publish(instance);
+}
+
+static unsigned
+count_usable(void)
+{
+	unsigned count = 0;
+
+	for (const struct instance *at = world.instances; at < world.instances + world.count; at++)
+		count += !at->is_gone &&
+		         (at->check.status != SYNOD_CRITICAL || at->check.is_protected);
+	return count;
+}
+
+static unsigned
+run_probes(unsigned member)
+{
+	struct check_table *table = &world.tables[member];
+	struct heap_timer *timer;
+	unsigned count = 0;
+
+	for (; (timer = timer_heap_take(&table->probes, world.now_ms)) != NULL; count++) {
+		struct tracked_check *check = CONTAINER_OF(timer, struct tracked_check, next_probe);
+		bool fails = world.is_cut_off[member] || check_table_refusal(table, check) != NULL;
+
+		instance_of(check)->probes[member]++;
+		assignment_schedule(table, check, world.now_ms);
+		decision_on_outcome(table, check,
+		                    fails ? SYNOD_CRITICAL : instance_of(check)->health, "output");
+	}
+	return count;
+}
+
+/* All members decide before any write is applied, as if their writes were in flight together. */
+static void
+step(void)
+{
+	static struct write writes[MEMBERS * INSTANCES_MAX];
+	unsigned count = 0, probes = 0;
+
+	for (unsigned member = 0; member < MEMBERS; member++) {
+		struct check_table *table = &world.tables[member];
+		struct write write = {.member = member};
+
+		if (!world.is_alive[member])
+			continue;
+		probes += run_probes(member);
+		while ((write.action = decision_next(table, &write.check)) != CHECK_ACTION_NONE) {
+			write.is_protected = protection_covers(table, write.check);
+			writes[count++] = write;
+		}
+	}
+	for (unsigned i = 0; i < count; i++) {
+		apply(&writes[i]);
+		if (count_usable() < world.fewest_usable)
+			world.fewest_usable = count_usable();
+	}
+	if (probes > world.most_probes_per_step)
+		world.most_probes_per_step = probes;
+}
+
+static void
+advance(uint64_t elapsed_ms, bool has_quorum)
+{
+	world.now_ms += elapsed_ms;
+	EACH_TABLE(table)
+	{
+		table->now_ms = table->wall_ms = world.now_ms;
+		table->uptime_ms += has_quorum ? elapsed_ms : 0;
+	}
+}
+
+static void
+run(uint64_t duration_ms)
+{
+	for (uint64_t left = duration_ms / STEP_MS; left > 0; left--) {
+		advance(STEP_MS, true);
+		step();
+	}
+}
+
+/* Let new checks get their first results, and reset the counters. */
+static void
+settle(void)
+{
+	run(2 * INTERVAL_MS);
+	world.writes = world.most_probes_per_step = 0;
+	world.fewest_usable = count_usable();
+	for (unsigned i = 0; i < world.count; i++)
+		memset(world.instances[i].probes, 0, sizeof world.instances[i].probes);
+}
+
+static unsigned
+total_probes(const struct instance *instance)
+{
+	return instance->probes[0] + instance->probes[1] + instance->probes[2];
+}
+
+static void
+set_targets(unsigned from, unsigned to, enum synod_health health)
+{
+	for (unsigned i = from; i < to; i++)
+		world.instances[i].health = health;
+}
+
+static int
+set_up(void **state)
+{
+	(void)state;
+	world = (struct world){
+		.brake_percent = BRAKE_PERCENT, .origin_host = "10.1.1.1", .origin_member = ""};
+	for (unsigned i = 0; i < MEMBERS; i++) {
+		world.tables[i] = (struct check_table){.self = names[i],
+		                                       .checks_max = INSTANCES_MAX,
+		                                       .cancel = cancel,
+		                                       .describe_service = describe_service};
+		check_table_init(&world.tables[i]);
+	}
+	set_member(0, "10.0.0.1");
+	set_member(1, "10.0.0.2");
+	set_member(2, "10.0.0.3");
+	return 0;
+}
+
+static int
+tear_down(void **state)
+{
+	(void)state;
+	EACH_TABLE(table)
+	check_table_fini(table);
+	return 0;
+}
+
+#define DEFAULTS ((struct synod_check_definition){0})
+
+static void
+passing_checks_are_shared_spread_and_write_nothing(void **state)
+{
+	(void)state;
+	add(INSTANCES_MAX, DEFAULTS);
+	settle();
+	run(5 * INTERVAL_MS);
+	assert_int_equal(count_usable(), INSTANCES_MAX);
+	assert_int_equal(world.writes, 0);
+	assert_in_range(world.most_probes_per_step, 1, 12);
+	for (unsigned i = 0; i < world.count; i++)
+		assert_int_equal(total_probes(&world.instances[i]), 5);
+	EACH_TABLE(table)
+	assert_in_range(table->assigned, 70, 130);
+}
+
+static void
+only_the_checks_of_a_dead_member_move(void **state)
+{
+	(void)state;
+	add(60, DEFAULTS);
+	settle();
+	run(INTERVAL_MS);
+	set_member(0, NULL);
+	run(INTERVAL_MS / 4 + STEP_MS);
+	for (const struct instance *at = world.instances; at < world.instances + 60; at++) {
+		assert_true(at->probes[1] + at->probes[2] > 0);
+		assert_true(at->probes[1] == 0 || at->probes[2] == 0);
+	}
+	assert_int_equal(world.writes, 0);
+}
+
+static void
+a_failure_takes_two_members(void **state)
+{
+	struct instance *instance = add(1, DEFAULTS);
+
+	(void)state;
+	settle();
+	instance->health = SYNOD_CRITICAL;
+	run(INTERVAL_MS + 3 * STEP_MS);
+	assert_int_equal(count_usable(), 0);
+	assert_int_equal(!!instance->probes[0] + !!instance->probes[1] + !!instance->probes[2], 2);
+	run(5 * INTERVAL_MS);
+	assert_int_equal(world.writes, 3); /* the vote, the status, and the vote's removal */
+}
+
+static void
+one_bad_network_neither_removes_nor_holds_down_an_instance(void **state)
+{
+	(void)state;
+	world.brake_percent = 100;
+	add(30, DEFAULTS);
+	settle();
+	world.is_cut_off[0] = true;
+	run(10 * INTERVAL_MS);
+	assert_int_equal(world.fewest_usable, 30);
+	assert_in_range(world.writes, 1, 29);
+	assert_int_equal(world.writes, world.tables[0].own_votes);
+	set_targets(0, 30, SYNOD_CRITICAL);
+	run(2 * INTERVAL_MS);
+	assert_int_equal(count_usable(), 0);
+	set_targets(0, 30, SYNOD_PASSING);
+	settle();
+	run(10 * INTERVAL_MS);
+	assert_int_equal(world.fewest_usable, 30);
+	assert_int_equal(world.writes, 0);
+	world.is_cut_off[0] = false;
+	run(2 * INTERVAL_MS);
+	assert_int_equal(world.tables[0].own_votes, 0);
+}
+
+static void
+a_lone_member_waits_for_others_and_then_decides(void **state)
+{
+	(void)state;
+	set_member(1, NULL);
+	set_member(2, NULL);
+	add(1, DEFAULTS)->health = SYNOD_CRITICAL;
+	run(DECISION_SETTLE_MS - STEP_MS);
+	assert_int_equal(world.writes, 0);
+	run(2 * STEP_MS);
+	assert_int_equal(world.instances[0].check.source, SYNOD_SOURCE_PROBE);
+}
+
+static void
+run_until_status(const struct instance *instance, enum synod_health status)
+{
+	for (unsigned i = 0; i < 1000 && instance->check.status != status; i++)
+		run(STEP_MS);
+	assert_int_equal(instance->check.status, status);
+}
+
+static void
+thresholds_count_consecutive_results(void **state)
+{
+	struct instance *instance =
+		add(1, (struct synod_check_definition){.successes_before_passing = 3,
+	                                               .failures_before_warning = 2,
+	                                               .failures_before_critical = 4});
+	uint64_t began_ms;
+
+	(void)state;
+	run(1000); /* the first result counts at once */
+	assert_int_equal(instance->check.status, SYNOD_PASSING);
+	settle();
+	for (unsigned i = 0; i < 6; i++) {
+		instance->health = i % 2 == 0 ? SYNOD_CRITICAL : SYNOD_PASSING;
+		run(INTERVAL_MS);
+	}
+	assert_int_equal(world.writes, 0);
+	instance->health = SYNOD_CRITICAL;
+	began_ms = world.now_ms;
+	run_until_status(instance, SYNOD_WARNING);
+	assert_in_range(world.now_ms - began_ms, INTERVAL_MS, 2 * INTERVAL_MS + STEP_MS);
+	run_until_status(instance, SYNOD_CRITICAL);
+	assert_in_range(world.now_ms - began_ms, 5 * INTERVAL_MS / 2,
+	                9 * INTERVAL_MS / 2 + STEP_MS);
+	instance->health = SYNOD_PASSING;
+	began_ms = world.now_ms;
+	run_until_status(instance, SYNOD_PASSING);
+	assert_in_range(world.now_ms - began_ms, 2 * INTERVAL_MS, 3 * INTERVAL_MS);
+}
+
+static void
+a_new_definition_discards_results_and_votes(void **state)
+{
+	struct instance *instance = add(1, DEFAULTS);
+
+	(void)state;
+	settle();
+	instance->health = SYNOD_CRITICAL;
+	while (world.writes == 0)
+		run(STEP_MS);
+	instance->health = SYNOD_PASSING;
+	instance->defined = ++world.revision;
+	publish(instance);
+	run(2 * INTERVAL_MS);
+	assert_int_equal(world.writes, 1);
+	assert_int_equal(world.tables[0].abandoned_count + world.tables[1].abandoned_count +
+	                         world.tables[2].abandoned_count,
+	                 1);
+}
+
+static void
+loopback_targets_stay_on_their_host(void **state)
+{
+	(void)state;
+	world.origin_host = "10.0.0.2";
+	world.origin_member = "b";
+	add(20, (struct synod_check_definition){.target = "localhost:80"});
+	assert_int_equal(world.tables[1].assigned, 20);
+	set_member(1, NULL);
+	assert_int_equal(world.tables[0].assigned + world.tables[2].assigned, 20);
+	assert_false(LIST_FIRST(&check_table_find(world.tables, "web", "web-1")->checks)
+	                     ->is_origin_local);
+	set_member(2, "10.0.0.2");
+	assert_int_equal(world.tables[2].assigned, 20);
+}
+
+static void
+members_on_loopback_share_loopback_targets(void **state)
+{
+	(void)state;
+	world.origin_host = "127.0.0.1";
+	world.origin_member = "removed";
+	set_member(0, "127.0.0.1");
+	set_member(1, "127.0.0.2");
+	set_member(2, "localhost");
+	add(60, (struct synod_check_definition){.target = "127.0.0.1:80"});
+	EACH_TABLE(table)
+	{
+		assert_in_range(table->assigned, 10, 30);
+		assert_true(LIST_FIRST(&check_table_find(table, "web", "web-1")->checks)
+		                    ->is_origin_local);
+	}
+}
+
+static void
+instances_that_fail_together_stay_usable_for_an_hour(void **state)
+{
+	(void)state;
+	add(10, DEFAULTS);
+	settle();
+	set_targets(0, 10, SYNOD_CRITICAL);
+	run(2 * INTERVAL_MS);
+	assert_in_range(world.fewest_usable, 5, 10);
+	assert_int_equal(count_usable(), 10);
+	set_targets(0, 8, SYNOD_PASSING);
+	run(BRAKE_MS - 3 * INTERVAL_MS);
+	assert_int_equal(count_usable(), 10);
+	assert_int_equal(world.tables[0].protected, 2);
+	run(3 * INTERVAL_MS);
+	assert_int_equal(count_usable(), 8);
+}
+
+static void
+concurrent_failures_never_empty_a_service(void **state)
+{
+	(void)state;
+	add(3, DEFAULTS);
+	settle();
+	set_targets(0, 3, SYNOD_CRITICAL);
+	advance(INTERVAL_MS, true); /* all probes are due in the same step */
+	run(5 * INTERVAL_MS);
+	assert_int_equal(world.fewest_usable, 3);
+	assert_int_equal(world.tables[0].protected, 3);
+}
+
+static void
+few_or_spread_failures_are_not_protected(void **state)
+{
+	(void)state;
+	add(8, DEFAULTS);
+	settle();
+	set_targets(0, 4, SYNOD_CRITICAL); /* not more than half */
+	run(4 * INTERVAL_MS);
+	assert_int_equal(count_usable(), 4);
+	for (unsigned i = 4; i < 8; i++) {
+		world.instances[i].health = SYNOD_CRITICAL;
+		run(4 * INTERVAL_MS);
+	}
+	assert_int_equal(count_usable(), 0);
+}
+
+static void
+only_usable_instances_count_and_are_protected(void **state)
+{
+	(void)state;
+	add(10, DEFAULTS);
+	set_targets(0, 7, SYNOD_CRITICAL); /* these never pass */
+	settle();
+	assert_int_equal(count_usable(), 3);
+	set_targets(7, 10, SYNOD_CRITICAL);
+	run(5 * INTERVAL_MS);
+	assert_int_equal(count_usable(), 3);
+}
+
+static void
+protection_for_failures_that_are_never_confirmed_ends(void **state)
+{
+	(void)state;
+	world.brake_percent = 10;
+	add(30, DEFAULTS);
+	world.is_cut_off[0] = true;
+	settle();
+	world.instances[0].health = SYNOD_CRITICAL;
+	run_until_status(&world.instances[0], SYNOD_CRITICAL);
+	assert_int_equal(count_usable(), 30);
+	run(2 * INTERVAL_MS + STEP_MS);
+	assert_int_equal(count_usable(), 29);
+}
+
+static void
+expire(unsigned from, unsigned to)
+{
+	for (unsigned i = from; i < to; i++) {
+		world.instances[i].defined = 0;
+		publish(&world.instances[i]);
+	}
+	run(3 * STEP_MS);
+}
+
+static void
+expiries_are_protected_and_reports_are_not(void **state)
+{
+	(void)state;
+	add(6, (struct synod_check_definition){
+		       .kind = SYNOD_CHECK_TTL, .ttl_ms = 5000, .deregister_after_ms = 60000});
+	settle();
+	set_status(&world.instances[5], SYNOD_CRITICAL, SYNOD_SOURCE_REPORT, false);
+	publish(&world.instances[5]);
+	expire(0, 2);
+	assert_int_equal(world.instances[0].check.source, SYNOD_SOURCE_EXPIRY);
+	assert_int_equal(count_usable(), 3);
+	expire(2, 6);
+	assert_int_equal(count_usable(), 5);
+	run(BRAKE_MS + 50000);
+	for (unsigned i = 0; i < 6; i++)
+		assert_int_equal(world.instances[i].is_gone, i == 5);
+	run(11000);
+	assert_int_equal(world.tables[0].instances.count, 0);
+}
+
+static void
+an_outage_does_not_count_as_a_critical_period(void **state)
+{
+	struct instance *instance =
+		add(1, (struct synod_check_definition){.deregister_after_ms = 60000});
+
+	(void)state;
+	instance->health = SYNOD_CRITICAL;
+	run(30000);
+	advance(BRAKE_MS, false);
+	run(29000);
+	assert_false(instance->is_gone);
+	run(2000);
+	assert_true(instance->is_gone);
+}
+
+static void
+checks_that_cannot_run_turn_critical(void **state)
+{
+	(void)state;
+	add(5, DEFAULTS);
+	settle();
+	EACH_TABLE(table)
+	table->checks_max = 4;
+	run(2 * INTERVAL_MS);
+	assert_int_equal(world.instances[4].check.status, SYNOD_CRITICAL);
+	assert_int_equal(count_usable(), 4);
+	expire(0, 4); /* their definitions are missing, which is never protected */
+	for (unsigned i = 0; i < 4; i++)
+		assert_false(world.instances[i].check.status != SYNOD_CRITICAL ||
+		             world.instances[i].check.is_protected);
+	run(2 * INTERVAL_MS);
+	assert_int_equal(count_usable(), 1);
+}
+
+static void
+timers_fire_in_order(void **state)
+{
+	struct heap_timer timers[200] = {0}, *timer;
+	struct timer_heap heap = {0};
+	uint64_t last_ms = 0;
+	size_t count = 0;
+
+	(void)state;
+	for (uint64_t i = 0; i < 5000; i++)
+		timer_heap_set(&heap, &timers[hash_integer(i) % 200],
+		               i % 3 == 0 ? TIMER_NEVER : 1 + hash_integer(~i) % 1000);
+	for (size_t i = 0; i < 200; i++)
+		count += timers[i].position != 0;
+	assert_null(timer_heap_take(&heap, 0));
+	for (; (timer = timer_heap_take(&heap, 1000)) != NULL; count--) {
+		assert_true(timer->due_ms >= last_ms);
+		last_ms = timer->due_ms;
+	}
+	assert_int_equal(count, 0);
+	timer_heap_fini(&heap);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(passing_checks_are_shared_spread_and_write_nothing),
+		TEST(only_the_checks_of_a_dead_member_move),
+		TEST(a_failure_takes_two_members),
+		TEST(one_bad_network_neither_removes_nor_holds_down_an_instance),
+		TEST(a_lone_member_waits_for_others_and_then_decides),
+		TEST(thresholds_count_consecutive_results),
+		TEST(a_new_definition_discards_results_and_votes),
+		TEST(loopback_targets_stay_on_their_host),
+		TEST(members_on_loopback_share_loopback_targets),
+		TEST(instances_that_fail_together_stay_usable_for_an_hour),
+		TEST(concurrent_failures_never_empty_a_service),
+		TEST(few_or_spread_failures_are_not_protected),
+		TEST(only_usable_instances_count_and_are_protected),
+		TEST(protection_for_failures_that_are_never_confirmed_ends),
+		TEST(expiries_are_protected_and_reports_are_not),
+		TEST(an_outage_does_not_count_as_a_critical_period),
+		TEST(checks_that_cannot_run_turn_critical),
+		cmocka_unit_test(timers_fire_in_order),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
