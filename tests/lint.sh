@@ -78,7 +78,7 @@ check_layer() {
 		[ "$file" != client/cli/transfer/backup.c ] || return # it makes and checks files only
 		;;
 	server/namespace/rule_set.h | server/gateway/consul/record_format.h)
-		[[ $file != server/gateway/catalog/* ]] || return # these depend on nothing else
+		[[ $file != server/gateway/catalog/* && $file != server/gateway/rest/services.c ]] || return # these depend on nothing else
 		;;
 	synod.h) [ "$file" != client/discovery.h ] || return ;; # beside it, where it is installed too
 	*/*) ;;

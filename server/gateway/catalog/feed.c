@@ -281,7 +281,6 @@ catalog_feed_open(struct synod *synod)
 		.synod = synod,
 		.builder = catalog_builder_new(),
 		.references = 1,
-		.error = synod != NULL ? SYNOD_OK : SYNOD_NO_MEMORY,
 		.oldest = UINT64_MAX,
 	};
 	STAILQ_INIT(&feed->queue);

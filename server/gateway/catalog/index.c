@@ -209,7 +209,7 @@ advance(struct catalog_index *index)
 	if (index->feed == NULL && index->loop.now_ms < index->retry_ms)
 		return RETRY_MS;
 	if (index->feed == NULL)
-		index->feed = catalog_feed_open(member_client_synod(&index->client));
+		index->feed = catalog_feed_open(index->client.synod);
 	if (index->loop.now_ms >= index->members_ms + MEMBERS_MS) {
 		index->members_ms = index->loop.now_ms;
 		catalog_feed_ask_members(index->feed);
@@ -228,17 +228,16 @@ run(void *context)
 	struct catalog_index *index = context;
 
 	pthread_setname_np(pthread_self(), "catalog");
-	member_client_synod(&index->client); /* connect before clients can use up the connections */
 	while (!atomic_load(&index->loop.is_closing))
 		event_loop_turn(&index->loop, advance(index));
 	unload(index, SYNOD_CLOSED);
-	member_client_disconnect(&index->client);
 	return NULL;
 }
 
 static void
 index_free(struct catalog_index *index)
 {
+	member_client_disconnect(&index->client);
 	event_loop_fini(&index->loop);
 	catalog_subscribers_fini(&index->subscribers);
 	pthread_mutex_destroy(&index->mutex);
@@ -254,6 +253,9 @@ catalog_index_open(const struct gateway_options *options, struct catalog_index *
 	index->client = (struct member_client){.options = *options, .loop = &index->loop};
 	pthread_mutex_init(&index->mutex, NULL);
 	catalog_subscribers_init(&index->subscribers);
+	/* Connect now, before clients can use up the connections. */
+	if (error == SYNOD_OK && member_client_synod(&index->client) == NULL)
+		error = SYNOD_NO_MEMORY;
 	if (error == SYNOD_OK)
 		error = event_loop_start(&index->loop, run, index);
 	*result = error == SYNOD_OK ? index : NULL;
@@ -286,6 +288,12 @@ catalog_index_view(struct catalog_index *index)
 	if (view == NULL)
 		event_loop_wake(&index->loop);
 	return view;
+}
+
+bool
+catalog_index_is_stale(struct catalog_index *index)
+{
+	return synod_problem(index->client.synod, NULL, 0) != SYNOD_OK;
 }
 
 /* The tasks that are left have been cancelled, and run once more to free themselves. */

@@ -29,6 +29,9 @@ void catalog_index_close(struct catalog_index *index); /* accepts NULL */
  * SYNOD_LOCAL read, it can be out of date. */
 const struct catalog_view *catalog_index_view(struct catalog_index *index);
 
+/* Return true if the member has no quorum, so that its newest view may lack acknowledged writes. */
+bool catalog_index_is_stale(struct catalog_index *index);
+
 struct catalog_read;
 
 /* VIEW is valid during the call.  It is NULL with an ERROR such as SYNOD_NO_QUORUM. */

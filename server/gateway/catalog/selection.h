@@ -10,6 +10,13 @@ struct catalog_selection {
 	size_t count, capacity;
 };
 
+/* Return the entry of a row. */
+static inline const struct catalog_instance *
+catalog_entry_of(const struct synod_instance *row)
+{
+	return (const void *)((const char *)row - offsetof(struct catalog_instance, instance));
+}
+
 /* Select the valid instances of SERVICE at which GRANT gives RIGHTS, and that match FILTER (NULL:
  * all, in any state).  Suspects are included. */
 void catalog_select(const struct catalog_view *view, const struct catalog_service *service,

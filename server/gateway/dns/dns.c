@@ -8,7 +8,6 @@
 #include "server/gateway/dns/server.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
-#include "shared/protocol/login.h"
 
 #define TICK_MS            1000
 #define CONNECTION_IDLE_MS 10000
@@ -18,18 +17,12 @@
 static void
 run_once(struct dns *dns)
 {
-	bool is_idle = dns->connections == NULL && dns->request_count == 0;
+	bool is_idle = dns->connections == NULL;
 
-	event_loop_turn(&dns->loop, dns->is_readable || dns->is_indexing ? 0
-	                            : is_idle                            ? -1
-	                                                                 : TICK_MS);
-	/* Index first, so that new queries see the changes. */
-	dns->is_indexing = reverse_process(dns->reverse);
+	event_loop_turn(&dns->loop, dns->is_readable ? 0 : is_idle ? -1 : TICK_MS);
 	dns_udp_read(dns);
 	if (dns->loop.now_ms >= dns->ticked_ms + TICK_MS) {
 		dns->ticked_ms = dns->loop.now_ms;
-		service_cache_tick(dns->services, dns->loop.now_ms);
-		reverse_tick(dns->reverse, dns->loop.now_ms);
 		if (dns->loop.now_ms > CONNECTION_IDLE_MS)
 			dns_tcp_close_idle(dns, dns->loop.now_ms - CONNECTION_IDLE_MS);
 	}
@@ -42,16 +35,10 @@ run(void *context)
 	struct dns *dns = context;
 
 	pthread_setname_np(pthread_self(), "dns");
-	member_client_synod(&dns->client); /* connect before clients can use up the connections */
 	while (!atomic_load(&dns->loop.is_closing))
 		run_once(dns);
 	dns->loop.transport->ops->listener_close(dns->listener);
-	reverse_free(dns->reverse);
-	service_cache_free(dns->services);
-	dns->reverse = NULL;
-	dns->services = NULL;
-	member_client_disconnect(&dns->client);
-	member_client_disconnect(&dns->index_client);
+	dns_end_lookups(dns);
 	dns_tcp_close_idle(dns, UINT64_MAX);
 	while (dns->connections != NULL || !dns->is_listener_closed) {
 		event_loop_turn(&dns->loop, TICK_MS);
@@ -71,8 +58,6 @@ dns_free(struct dns *dns)
 		poller_turn(transport_poller(dns->loop.transport));
 	}
 	event_loop_fini(&dns->loop);
-	reverse_free(dns->reverse);
-	service_cache_free(dns->services);
 	buffer_fini(&dns->out);
 	free(dns);
 }
@@ -123,13 +108,9 @@ dns_open(const char *address, const char *domain, unsigned ttl_s,
 	struct dns *dns = check_calloc(1, sizeof *dns);
 	int error = event_loop_init(&dns->loop, true);
 
-	dns->client = (struct member_client){
-		.options = *options, .identity.user = LOGIN_USER_DNS, .loop = &dns->loop};
-	dns->index_client = (struct member_client){.options = *options, .loop = &dns->loop};
+	dns->options = *options;
 	*result = NULL;
 	dns->socket.descriptor = DESCRIPTOR_NONE;
-	dns->services = service_cache_new();
-	dns->reverse = reverse_new();
 	if (!set_domain(dns, domain)) {
 		snprintf(reason, size, "dns_domain \"%s\" is not a valid domain name", domain);
 		dns_free(dns);

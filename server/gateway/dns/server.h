@@ -5,10 +5,10 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
+#include "server/gateway/catalog/index.h"
 #include "server/gateway/dns/query.h"
-#include "server/gateway/dns/reverse.h"
-#include "server/gateway/member_client.h"
-#include "server/gateway/service_cache.h"
+#include "server/gateway/event_loop.h"
+#include "server/gateway/gateway.h"
 #include "shared/net/poller.h"
 
 struct dns_connection;
@@ -25,10 +25,7 @@ struct dns_peer {
 
 struct dns {
 	struct event_loop loop;
-	struct member_client client; /* acts as the user "dns" */
-	/* The reverse index reads all records as the member itself.  It only says which services to
-	 * look up, so permission on one service is enough for that service's addresses. */
-	struct member_client index_client;
+	struct gateway_options options;
 	struct dns_zone zone;
 	char domain[256];
 	char address[300];
@@ -39,9 +36,10 @@ struct dns {
 	size_t connection_count;
 	struct dns_connection *closed;
 	bool is_listener_closed;
-	struct service_cache *services;
-	bool is_indexing; /* the reverse index has queued records */
-	struct reverse *reverse;
+	/* From the first lookup on, it keeps the index loaded: loading a large one takes too long.
+	 */
+	struct catalog_subscription *subscription;
+	LIST_HEAD(, dns_request) requests; /* that wait for the index */
 	size_t request_count;
 	uint64_t ticked_ms;
 	uint64_t next_warning_ms;
@@ -52,6 +50,14 @@ struct dns {
 
 /* Respond to the query in MESSAGE, immediately or after a lookup. */
 void dns_handle_query(struct dns *dns, struct slice message, const struct dns_peer *peer);
+
+/* Fail the lookups that wait, and stop using the index. */
+void dns_end_lookups(struct dns *dns);
+
+/* ---- answer.c ---- */
+
+/* Append the response to QUERY, which needs a lookup, to dns->out. */
+void dns_answer(struct dns *dns, struct dns_query *query, const struct catalog_view *view);
 
 /* ---- metrics.c ---- */
 

@@ -4,191 +4,99 @@
 #include <string.h>
 
 #include "client/json/instance.h"
+#include "server/gateway/catalog/document.h"
+#include "server/gateway/catalog/request.h"
+#include "server/gateway/catalog/selection.h"
+#include "server/gateway/consul/record_format.h"
 #include "server/gateway/http/worker_pool.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/naming.h"
 
-/* RESOLVER is NULL if the service has never been registered, which is not an error. */
-typedef void service_responder(struct exchange *exchange, const char *name,
-                               struct synod_resolver *resolver);
+#define RIGHTS (ACCESS_READ | ACCESS_WATCH)
 
-struct service_query {
-	struct exchange *exchange;
-	struct service_lookup *lookup;
-	void (*handler)(struct exchange *exchange);
-	service_responder *respond;
+/* The instances of one service.  The strings are copies, because it may outlive its request. */
+struct service_listing {
+	struct catalog_document document;
+	const struct catalog_grant *grant;
+	const struct catalog_service *service; /* NULL: it has never been registered */
+	char name[64];
+	uint64_t revision;
+	bool is_stale, wants_all;
+	char *tags[PARAMETERS_MAX];
+	unsigned tag_count;
+	char *zone;
 };
 
 static void
-on_gone(struct exchange *exchange)
+collect_instances(struct catalog_document *document)
 {
-	struct service_query *query = exchange->work;
-
-	service_lookup_cancel(query->lookup);
-	free(query);
-	exchange_free(exchange);
-}
-
-static void
-on_resolved(void *context, int error, const char *why, const char *name,
-            struct synod_resolver *resolver)
-{
-	struct service_query *query = context;
-	struct exchange *exchange = query->exchange;
-
-	exchange->on_gone = NULL; /* from here on this function owns the query */
-	if (error == SYNOD_OK || error == SYNOD_NOT_FOUND)
-		query->respond(exchange, name, resolver);
-	else
-		exchange_fail(exchange, error, why);
-	free(query);
-}
-
-static const char *
-service_name(const struct exchange *exchange)
-{
-	return exchange->path[0] == '/' ? exchange->path + 1 : exchange->path;
-}
-
-static void
-resolve(struct service_query *query)
-{
-	struct exchange *exchange = query->exchange;
-	struct user_context *user = exchange->user;
-	struct service_lookup *lookup = service_cache_lookup(
-		user->service_cache, user_context_synod(user), service_name(exchange),
-		user_context_now_ms(user), on_resolved, query);
-
-	if (lookup == NULL) /* on_resolved() has already run */
-		return;
-	query->lookup = lookup;
-	exchange->work = query;
-	exchange->on_gone = on_gone;
-}
-
-/* Large services are cached by the worker instead of the event loop. */
-static void
-resolve_or_delegate(struct service_query *query, uint64_t size)
-{
-	struct exchange *exchange = query->exchange;
-
-	if (!worker_is_needed(exchange, size)) {
-		resolve(query);
-		return;
-	}
-	worker_submit(exchange, query->handler);
-	free(query);
-}
-
-static void
-on_size(void *context, const struct synod_result *result)
-{
-	struct service_query *query = context;
-
-	/* The cache cannot tell a service that a rule hides from one without instances. */
-	if (result->error == SYNOD_DENIED) {
-		exchange_fail(query->exchange, result->error, result->message);
-		free(query);
-		return;
-	}
-	resolve_or_delegate(query, result->error == SYNOD_OK ? result->node.stat.children : 0);
-}
-
-/* A local read finds the size of the service even without a quorum. */
-static int
-query_size(struct service_query *query)
-{
-	const struct synod_read_options options = {
-		.call = {.done = on_size, .context = query},
-		.consistency = SYNOD_LOCAL,
+	const struct service_listing *listing = (struct service_listing *)document;
+	const struct synod_filter filter = {
+		.health = listing->wants_all ? (1u << (SYNOD_DRAINING + 1)) - 1 : 0,
+		.tags = (const char *const *)listing->tags,
+		.tag_count = listing->tag_count,
+		.zone = listing->zone,
 	};
-	struct synod *synod = exchange_synod(query->exchange);
-	char path[300];
+	struct catalog_selection selection = {0};
 
-	snprintf(path, sizeof path, "/services/%s", service_name(query->exchange));
-	return synod != NULL ? synod_stat(synod, path, &options, NULL) : SYNOD_NO_MEMORY;
+	if (listing->service == NULL ||
+	    !catalog_document_afford(document, listing->service->instances))
+		return;
+	catalog_select(document->view, listing->service, listing->grant, RIGHTS, &filter,
+	               &selection);
+	if (!listing->wants_all)
+		catalog_keep_usable(listing->service, &selection);
+	for (size_t i = 0; i < selection.count; i++)
+		catalog_document_add(document, selection.rows[i]);
+	free((void *)selection.rows);
 }
 
 static void
-start_query(struct exchange *exchange, void (*handler)(struct exchange *exchange),
-            service_responder *respond)
+free_listing(struct catalog_document *document)
 {
-	struct service_query *query;
-	size_t size;
+	struct service_listing *listing = (struct service_listing *)document;
 
-	if (naming_check_name(service_name(exchange)) != NULL) {
-		exchange_fail(exchange, SYNOD_BAD_PATH, "invalid service name");
-		return;
-	}
-	query = check_calloc(1, sizeof *query);
-	*query = (struct service_query){exchange, NULL, handler, respond};
-	size = service_cache_size(exchange->user->service_cache, service_name(exchange));
-	if (exchange->job != NULL)
-		resolve(query);
-	else if (size != SIZE_MAX)
-		resolve_or_delegate(query, size);
-	else if (query_size(query) != SYNOD_OK)
-		resolve(query);
+	for (unsigned i = 0; i < listing->tag_count; i++)
+		free(listing->tags[i]);
+	free(listing->zone);
+	free(listing);
 }
 
-/* ---- responses ---- */
+/* ---- /v1/services/NAME ---- */
 
-/* Return false after responding with an error. */
-static bool
-select_instances(struct exchange *exchange, struct synod_resolver *resolver,
-                 struct synod_instances **instances, size_t *count)
+static void
+begin_instances(const struct catalog_document *document, struct json_writer *json)
 {
-	const char *tags[PARAMETERS_MAX];
-	bool wants_all = exchange_has(exchange, "all");
-	struct synod_filter filter = {
-		.health = wants_all ? (1u << (SYNOD_DRAINING + 1)) - 1 : 0,
-		.tags = tags,
-		.tag_count = exchange_tags(exchange, tags),
-		.zone = exchange_parameter(exchange, "zone"),
-	};
-	int error = SYNOD_OK;
+	const struct service_listing *listing = (const struct service_listing *)document;
+	const struct catalog_service *service = listing->service;
 
-	*instances = NULL;
-	*count = 0;
-	if (resolver != NULL)
-		error = instances_get_usable(resolver, &filter, instances, count);
-	if (error != SYNOD_OK)
-		exchange_fail(exchange, error, NULL);
-	else if (wants_all && *instances != NULL)
-		*count = (*instances)->count;
-	return error == SYNOD_OK;
+	json_open(json, NULL, '{');
+	json_string(json, "service", listing->name);
+	json_number(json, "revision", listing->revision);
+	json_bool(json, "stale", listing->is_stale);
+	json_bool(json, "brake_holds", service != NULL && catalog_brake_holds(service));
+	json_number(json, "malformed", service != NULL ? service->malformed : 0);
+	json_open(json, "instances", '[');
 }
 
 static void
-respond_with_instances(struct exchange *exchange, const char *name, struct synod_resolver *resolver)
+write_instance(const struct catalog_document *document, const void *row, struct json_writer *json)
 {
-	int problem = synod_problem(exchange->user->client.synod, NULL, 0);
-	struct synod_resolver_status status = {0};
-	struct synod_instances *instances;
-	struct json_writer json = {0};
-	size_t count;
-
-	if (!select_instances(exchange, resolver, &instances, &count))
-		return;
-	if (resolver != NULL)
-		synod_resolver_status(resolver, &status);
-	json_open(&json, NULL, '{');
-	json_string(&json, "service", name);
-	json_number(&json, "revision", status.revision);
-	json_bool(&json, "stale",
-	          status.is_stale || (problem != SYNOD_OK && problem != SYNOD_BUSY));
-	json_bool(&json, "brake_holds", status.brake_holds);
-	json_number(&json, "malformed", status.malformed);
-	json_open(&json, "instances", '[');
-	for (size_t i = 0; i < count; i++)
-		json_instance(&json, NULL, instances->instances[i]);
-	json_close(&json, ']');
-	json_close(&json, '}');
-	synod_instances_free(instances);
-	exchange_answer_json(exchange, 200, &json);
+	(void)document;
+	json_instance(json, NULL, row);
 }
+
+static void
+end_instances(const struct catalog_document *document, struct json_writer *json)
+{
+	(void)document;
+	json_close(json, ']');
+	json_close(json, '}');
+}
+
+/* ---- /v1/sd/NAME ---- */
 
 static void
 add_label(struct json_writer *json, const char *name, const char *value)
@@ -221,8 +129,9 @@ add_tags(struct json_writer *json, const struct synod_instance *instance)
 }
 
 static void
-add_target(struct json_writer *json, const char *service, const struct synod_instance *instance)
+write_target(const struct catalog_document *document, const void *row, struct json_writer *json)
 {
+	const struct synod_instance *instance = row;
 	char address[400];
 
 	snprintf(address, sizeof address, strchr(instance->address, ':') ? "[%s]:%u" : "%s:%u",
@@ -232,7 +141,7 @@ add_target(struct json_writer *json, const char *service, const struct synod_ins
 	json_string(json, NULL, address);
 	json_close(json, ']');
 	json_open(json, "labels", '{');
-	add_label(json, "service", service);
+	add_label(json, "service", ((const struct service_listing *)document)->name);
 	add_label(json, "id", instance->id);
 	add_label(json, "state", synod_health_name(instance->health));
 	add_label(json, "zone", instance->zone);
@@ -249,33 +158,102 @@ add_target(struct json_writer *json, const char *service, const struct synod_ins
 }
 
 static void
-respond_with_targets(struct exchange *exchange, const char *name, struct synod_resolver *resolver)
+begin_targets(const struct catalog_document *document, struct json_writer *json)
 {
-	struct synod_instances *instances;
-	struct json_writer json = {0};
-	size_t count;
+	(void)document;
+	json_open(json, NULL, '[');
+}
 
-	if (!select_instances(exchange, resolver, &instances, &count))
+static void
+end_targets(const struct catalog_document *document, struct json_writer *json)
+{
+	(void)document;
+	json_close(json, ']');
+}
+
+/* ---- requests ---- */
+
+static const char *
+service_name(const struct exchange *exchange)
+{
+	return exchange->path[0] == '/' ? exchange->path + 1 : exchange->path;
+}
+
+static void
+read_parameters(const struct exchange *exchange, struct service_listing *listing)
+{
+	const char *tags[PARAMETERS_MAX], *zone = exchange_parameter(exchange, "zone");
+
+	listing->wants_all = exchange_has(exchange, "all");
+	listing->zone = zone != NULL ? check_strdup(zone) : NULL;
+	listing->tag_count = exchange_tags(exchange, tags);
+	for (unsigned i = 0; i < listing->tag_count; i++)
+		listing->tags[i] = check_strdup(tags[i]);
+}
+
+static void
+on_access(struct exchange *exchange, const struct catalog_access *access, void *type)
+{
+	const char *name = service_name(exchange);
+	const struct catalog_service *service;
+	struct service_listing *listing;
+	char why[FAILURE_SIZE];
+	int problem;
+
+	if (access == NULL)
 		return;
-	json_open(&json, NULL, '[');
-	for (size_t i = 0; i < count; i++)
-		add_target(&json, name, instances->instances[i]);
-	json_close(&json, ']');
-	synod_instances_free(instances);
-	exchange_answer_json(exchange, 200, &json);
+	service = catalog_resolve_service(access->view, access->grant, RIGHTS, name);
+	if (service == NULL && !catalog_permits(access->grant, RIGHTS, name, NULL)) {
+		catalog_explain_denial(access->grant, RIGHTS, name, why, sizeof why);
+		exchange_fail(exchange, SYNOD_DENIED, why);
+		return;
+	}
+	problem = synod_problem(exchange->user->client.synod, NULL, 0);
+	listing = check_malloc(sizeof *listing);
+	*listing = (struct service_listing){
+		.document = {.type = type, .view = access->view},
+		.grant = access->grant,
+		.service = service,
+		.is_stale = problem != SYNOD_OK && problem != SYNOD_BUSY,
+	};
+	if (service != NULL)
+		listing->revision =
+			service->revision > access->revision ? service->revision : access->revision;
+	snprintf(listing->name, sizeof listing->name, "%s", service != NULL ? service->name : name);
+	read_parameters(exchange, listing);
+	catalog_document_send(exchange, &listing->document);
+}
+
+/* These reads are local, so they work without a quorum. */
+static void
+list_instances(struct exchange *exchange, const struct catalog_document_type *type)
+{
+	if (naming_check_name(service_name(exchange)) != NULL)
+		exchange_fail(exchange, SYNOD_BAD_PATH, "invalid service name");
+	else
+		catalog_request_start(exchange, SYNOD_LOCAL, on_access, (void *)type);
 }
 
 void
 service_get(struct exchange *exchange)
 {
-	start_query(exchange, service_get, respond_with_instances);
+	static const struct catalog_document_type type = {collect_instances, NULL,
+	                                                  begin_instances,   write_instance,
+	                                                  end_instances,     free_listing};
+
+	list_instances(exchange, &type);
 }
 
 void
 sd_get(struct exchange *exchange)
 {
-	start_query(exchange, sd_get, respond_with_targets);
+	static const struct catalog_document_type type = {
+		collect_instances, NULL, begin_targets, write_target, end_targets, free_listing};
+
+	list_instances(exchange, &type);
 }
+
+/* ---- /v1/services ---- */
 
 static void
 on_services(void *context, const struct synod_result *result)
@@ -295,6 +273,8 @@ on_services(void *context, const struct synod_result *result)
 	json_number(&json, "revision", result->revision);
 	json_open(&json, "services", '[');
 	for (size_t i = 0; i < result->child_count; i++) {
+		if (strcmp(result->children[i].path, CONSUL_NODES_DIRECTORY) == 0)
+			continue;
 		json_open(&json, NULL, '{');
 		json_string(&json, "name", result->children[i].path);
 		json_number(&json, "instances", result->children[i].stat.children);
