@@ -93,7 +93,6 @@ catalog_request_start(struct exchange *exchange, enum synod_consistency consiste
 	const struct synod_read_options options = {
 		.call = {.done = on_user, .context = request},
 		.consistency = consistency,
-		.at_least = consistency == SYNOD_AT_LEAST ? exchange->at_least : 0,
 	};
 	int error;
 
