@@ -10,6 +10,7 @@
 #include "server/gateway/catalog/index.h"
 #include "server/gateway/consul/consul.h"
 #include "server/gateway/dns/dns.h"
+#include "server/gateway/health/checker.h"
 #include "server/gateway/http/server.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/net/naming.h"
@@ -29,6 +30,32 @@ static void
 close_auth_bootstrap(void *gateway)
 {
 	auth_bootstrap_stop(gateway);
+}
+
+static int
+open_checker(const struct config *config, const struct gateway_options *options, void **gateway,
+             char *why, size_t size)
+{
+	const struct checker_settings settings = {
+		.networks = &config->check_networks,
+		.ca_file = config->check_ca[0] != '\0' ? config->check_ca : NULL,
+		.checks_max = config->checks_max,
+		.interval_min_ms = config->check_interval_min_ms,
+		.rate = config->check_rate,
+		.connections = config->check_connections,
+		.output_bytes = config->check_output_bytes,
+	};
+	struct checker *checker = NULL;
+	int error = checker_open(&settings, options, &checker, why, size);
+
+	*gateway = checker;
+	return error;
+}
+
+static void
+close_checker(void *gateway)
+{
+	checker_close(gateway);
 }
 
 /* Without the setting `http`, a member that serves clients on loopback tries the default address.
@@ -96,6 +123,7 @@ close_dns(void *gateway)
 /* Gateways are opened and closed in this order. */
 static const struct gateway_ops table[] = {
 	{"auth bootstrap", open_auth_bootstrap, close_auth_bootstrap, {NULL}},
+	{"health checker", open_checker, close_checker, {NULL}},
 	{"HTTP", open_http, close_http, {&rest_api.counters, &consul_api.counters}},
 	{"DNS", open_dns, close_dns, {&dns_counters}},
 };
