@@ -413,6 +413,7 @@ branch_read(struct verdict *verdict, const struct branch_rules *rules, struct cu
 {
 	struct operation operation;
 	uint32_t count = cursor_array(cursor);
+	uint64_t conditions = 0;
 
 	*first = *cursor;
 	if (count > rules->count_max) {
@@ -427,7 +428,11 @@ branch_read(struct verdict *verdict, const struct branch_rules *rules, struct cu
 			break;
 		rules->check(verdict, operation.op);
 		check_operation(verdict, &operation);
+		conditions += operation.condition_count;
 	}
+	/* Each condition may load a large node.  A valid TXN cannot exceed this. */
+	if (conditions > (uint64_t)TXN_OPERATIONS_MAX * CONDITIONS_MAX)
+		refuse(verdict, SYNOD_BAD_ARGUMENT, "more than 8192 conditions in a branch");
 	cursor_leave(cursor);
 	return count;
 }

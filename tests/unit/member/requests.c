@@ -10,8 +10,10 @@
 
 #include "server/base/log.h"
 #include "server/member/levels.h"
+#include "server/member/request/requests.h"
 #include "server/namespace/level.h"
 #include "shared/base/error.h"
+#include "shared/protocol/check_nodes.h"
 #include "tests/support/stage.h"
 
 #define PATIENCE_MS 10000
@@ -441,6 +443,34 @@ a_member_that_is_cut_off_says_for_how_long(void **state)
 	stage_free(stage);
 }
 
+/* Members of 0.2.0 would refuse the write when they apply it, and their state would differ. */
+static void
+checkers_may_write_only_from_level_2(void **state)
+{
+	const struct operation put = {.op = OP_PUT, .path = slice_of(CHECKERS_PATH "/a")};
+	static struct member member;
+	struct buffer body = BUFFER_EMPTY, txn = BUFFER_EMPTY;
+
+	(void)state;
+	operation_encode(&body, &put, NULL);
+	pack_array(&txn, 2);
+	pack_array(&txn, 0);
+	pack_array(&txn, 1);
+	pack_array(&txn, 2);
+	pack_u64(&txn, OP_PUT);
+	pack_raw(&txn, buffer_slice(&body));
+	for (member.level = 0; member.level <= 2; member.level++) {
+		const struct request alone = {.op = OP_PUT, .body = buffer_slice(&body)};
+		const struct request inside = {.op = OP_TXN, .body = buffer_slice(&txn)};
+		int expected = member.level < 2 ? SYNOD_RESERVED : SYNOD_OK;
+
+		assert_int_equal(requests_check_write(&member, &alone), expected);
+		assert_int_equal(requests_check_write(&member, &inside), expected);
+	}
+	buffer_fini(&body);
+	buffer_fini(&txn);
+}
+
 int
 main(void)
 {
@@ -458,6 +488,7 @@ main(void)
 		cmocka_unit_test(a_member_that_holds_too_much_is_busy),
 		cmocka_unit_test(a_leader_that_is_deposed_gives_its_writes_back),
 		cmocka_unit_test(a_member_that_is_cut_off_says_for_how_long),
+		cmocka_unit_test(checkers_may_write_only_from_level_2),
 	};
 
 	alarm(120);

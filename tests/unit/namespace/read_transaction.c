@@ -173,6 +173,25 @@ operations_and_response_are_limited(void **state)
 	assert_true(fixture->result.size < 100);
 }
 
+static void
+conditions_of_a_branch_are_limited(void **state)
+{
+	const struct operation check = {
+		.op = OP_CHECK, .path = slice_of("/"), .condition_count = CONDITIONS_MAX};
+	struct condition conditions[CONDITIONS_MAX];
+
+	for (unsigned i = 0; i < CONDITIONS_MAX; i++)
+		conditions[i] = exists_at("/");
+	for (unsigned count = 128; count <= 129; count++) {
+		struct batch batch = {0};
+
+		for (unsigned i = 0; i < count; i++)
+			batch_add_with(&batch, THEN, &check, conditions);
+		assert_int_equal(read_batch(*state, &batch)->error,
+		                 count == 128 ? SYNOD_OK : SYNOD_BAD_ARGUMENT);
+	}
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
 
 int
@@ -184,6 +203,7 @@ main(void)
 		TEST(each_read_needs_its_permission),
 		TEST(writes_are_refused_and_logged_transactions_are_unchanged),
 		TEST(operations_and_response_are_limited),
+		TEST(conditions_of_a_branch_are_limited),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
