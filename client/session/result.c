@@ -573,6 +573,8 @@ read_result(struct outcome *outcome, uint8_t op, struct slice body, struct curso
 	if (form == RESULT_BRANCH &&
 	    (result->error == SYNOD_OK || !(cursor_is_nil(cursor) || is_string(cursor))))
 		read_txn(outcome, op, body, cursor);
+	else if (form == RESULT_OPAQUE && !cursor_is_nil(cursor) && !is_string(cursor))
+		read_simple(&outcome->arena, op, cursor, result); /* also with CONFLICT */
 	else if (result->error != SYNOD_OK)
 		read_message(&outcome->arena, cursor, result);
 	else if (form == RESULT_CHILDREN)

@@ -7,6 +7,8 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/transport_local.h"
+#include "shared/protocol/kv_key.h"
+#include "shared/protocol/kv_message.h"
 #include "shared/protocol/path.h"
 
 /* Of names that nobody has checked. */
@@ -90,6 +92,43 @@ note_transaction(struct member *member, struct json_writer *note, struct slice b
 	note_branch(member, note, transaction.else_operations, transaction.else_count, IN_ELSE);
 }
 
+/* Note each key that KV_WRITE changes as a put or a delete of its node; a prefix, as it is given.
+ */
+static void
+note_keys(struct member *member, struct json_writer *note, const struct operation *write)
+{
+	struct kv_request request;
+
+	if (!member->options.audits_writes || !kv_request_decode(write->key, &request))
+		return;
+	for (uint32_t i = 0; i < request.count; i++) {
+		struct operation operation = {0};
+		struct kv_operation verb;
+		struct kv_text path;
+
+		kv_operation_next(&request.operations, &verb);
+		if (verb.verb >= KV_GET)
+			continue;
+		if (verb.verb == KV_DELETE_TREE || !kv_key_to_node(verb.key, &path)) {
+			kv_text_set(&path, slice_of("/"));
+			kv_text_join(&path, verb.key);
+		}
+		operation.op = verb.verb >= KV_DELETE ? OP_DELETE : OP_PUT;
+		operation.flags = verb.verb == KV_DELETE_TREE ? OP_RECURSIVE : 0;
+		operation.path = kv_slice(&path);
+		note_node(member, note, &operation, ALWAYS);
+	}
+}
+
+static void
+note_operation(struct member *member, struct json_writer *note, const struct operation *operation)
+{
+	if (operation->op == OP_KV_WRITE)
+		note_keys(member, note, operation);
+	else
+		note_node(member, note, operation, ALWAYS);
+}
+
 static bool
 is_noted(const struct member *member, const struct operation *operation)
 {
@@ -154,7 +193,7 @@ audit_begin(struct member *member, struct pending *pending, const struct request
 	else if (row->word == NULL)
 		note_other(member, &note, request);
 	else if (operation_decode(request->op, request->body, &operation, NULL) == SYNOD_OK)
-		note_node(member, &note, &operation, ALWAYS);
+		note_operation(member, &note, &operation);
 	pending->note = note.text;
 	if (member->requests.audit_bytes + pending->note.size > AUDIT_KEPT_MAX) {
 		member->options.audit(member->options.audit_context, NULL, 0);
