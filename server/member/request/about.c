@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "server/auth/access_setup.h"
+#include "server/base/checker_metrics.h"
 #include "server/executor/status.h"
 #include "server/member/changes.h"
 #include "server/member/feed.h"
@@ -111,6 +112,8 @@ describe_problem(const struct member *member, char *text, size_t size)
 		problem = readiness_text(READINESS_NO_ACCESS_CONTROL);
 	if (problem == NULL && state == READINESS_BEHIND)
 		problem = readiness_text(state);
+	if (problem == NULL)
+		problem = atomic_load(&checker_metrics.problem);
 	if (problem != NULL)
 		snprintf(text, size, "%s", problem);
 	return problem != NULL;
