@@ -69,7 +69,7 @@ take_page(struct kv_call *call, const struct synod_result *result, struct kv_pag
 {
 	if (result->error == SYNOD_NOT_FOUND) /* newer results have displaced this one */
 		fail(call, SYNOD_BUSY, result->message);
-	else if (result->error != SYNOD_OK)
+	else if (result->error != SYNOD_OK && result->node.data == NULL)
 		fail(call, result->error, result->message);
 	else if (!kv_page_decode((struct slice){result->node.data, result->node.size}, page))
 		fail(call, SYNOD_BAD_MESSAGE, NULL);

@@ -145,7 +145,8 @@ parse_body(struct exchange *exchange)
 	cJSON *json = txn_read_json(buffer_slice(&exchange->body), why);
 
 	if (!cJSON_IsArray(json) && !cJSON_IsNull(json))
-		consul_respond_error(exchange, 400, "Failed to parse body: %s", why);
+		consul_respond_error(exchange, 400, "Failed to parse body: %s",
+		                     exchange->body.size > 0 ? why : "EOF");
 	else if (cJSON_GetArraySize(json) > KV_OPS_MAX)
 		consul_respond_error(exchange, 413,
 		                     "Transaction contains too many operations (%d > %d)",

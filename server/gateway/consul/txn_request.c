@@ -173,6 +173,8 @@ txn_parse_operation(const cJSON *item, struct kv_operation *operation, uint8_t *
 			continue;
 		operation->verb = verbs[i].verb;
 		operation->has_index = verbs[i].has_index;
+		if (operation->verb == KV_GET_TREE && operation->key.size == 0)
+			operation->verb = KV_GET; /* Consul refuses both alike */
 		return TXN_VALID;
 	}
 	return TXN_UNKNOWN_VERB;

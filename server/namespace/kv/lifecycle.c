@@ -139,8 +139,7 @@ end_hold(struct namespace *namespace, struct slice name, uint64_t session,
 
 	if (error != SYNOD_OK || key.entry.session != session)
 		return error;
-	/* A modification with the cause EXPIRED would mean that the node became suspect. */
-	namespace->cause = terms->deletes ? cause : CAUSE_REQUEST;
+	namespace->cause = cause;
 	error = terms->deletes ? kv_erase(namespace, &key) : release(namespace, &key);
 	namespace->cause = CAUSE_REQUEST;
 	if (error == SYNOD_OK && terms->delay_ms > 0)

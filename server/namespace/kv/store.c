@@ -15,6 +15,19 @@
 static const struct node_life persistent;
 static const struct operation with_parents = {.flags = OP_PARENTS};
 
+/* A modification with the cause EXPIRED would mean that the node became suspect. */
+static int
+modify(struct namespace *namespace, struct node *node, struct slice data)
+{
+	enum change_cause cause = namespace->cause;
+	int error;
+
+	namespace->cause = CAUSE_REQUEST;
+	error = node_write(namespace, node, data);
+	namespace->cause = cause;
+	return error;
+}
+
 /* ---- removing nodes ---- */
 
 int
@@ -91,7 +104,7 @@ put_node(struct namespace *namespace, struct slice path, struct slice data,
 	if (error != SYNOD_OK)
 		return error;
 	if (node != NULL)
-		return node_write(namespace, node, data);
+		return modify(namespace, node, data);
 	error = parent_check(namespace, &with_parents, path, &answer);
 	if (error != SYNOD_OK || answer.error != SYNOD_OK || path_check(path, NULL) != SYNOD_OK)
 		return error;
@@ -354,6 +367,7 @@ record_deletion(struct namespace *namespace, const struct kv_key *key)
 
 	if (!kv_key_to_node(key->entry.key, &path))
 		return SYNOD_OK;
+	namespace->cause = CAUSE_REQUEST;
 	error = put_node(namespace, kv_slice(&path), (struct slice){NULL, 0}, &persistent);
 	return error == SYNOD_OK ? kv_prune(namespace, kv_slice(&path)) : error;
 }
@@ -371,7 +385,7 @@ kv_erase(struct namespace *namespace, const struct kv_key *key)
 		return error;
 	CHECK(node != NULL);
 	if (node->stat.children > 0 || node->stat.kind == NODE_LOCK)
-		error = node_write(namespace, node, (struct slice){NULL, 0});
+		error = modify(namespace, node, (struct slice){NULL, 0});
 	else
 		error = remove_leaf(namespace, path);
 	if (error == SYNOD_OK)
