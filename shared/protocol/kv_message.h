@@ -8,8 +8,9 @@
  *   result   the bytes of all pages: [index, is truncated, can write], then any number of entries
  *   entry    [operation, failure, key, value or nil, flags, lock index, session, created, modified]
  *
- * If an operation fails, nothing is changed, and the result has one entry for each failure.  A read
- * whose result exceeds a page is kept by the member, which sends the rest on request.
+ * If an operation fails, nothing is changed, and the result has one entry for each failure; a write
+ * then has the error CONFLICT too.  A read whose result exceeds a page is kept by the member, which
+ * sends the rest on request.
  */
 #ifndef SHARED_PROTOCOL_KV_MESSAGE_H
 #define SHARED_PROTOCOL_KV_MESSAGE_H

@@ -182,6 +182,8 @@ op_kv_write(struct namespace *namespace, const struct operation *operation, stru
 	error = write_atomically(&run);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK)
 		answer_result(&run, true);
+	if (answer->error == SYNOD_OK && run.failures.size > 0)
+		answer->error = SYNOD_CONFLICT;
 	run_fini(&run);
 	return error;
 }
