@@ -53,6 +53,7 @@ kv_send(struct fixture *fixture, uint8_t op, const struct kv_request *request,
 		fixture->acknowledged = fixture->seq;
 	error = op == OP_KV_WRITE ? write_operation(fixture, &operation, NULL)
 	                          : read_operation(fixture, &operation, NULL);
+	fixture->acknowledged = 0; /* the next write may be of another session */
 	buffer_fini(&bytes);
 	return error;
 }

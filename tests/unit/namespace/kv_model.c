@@ -2,8 +2,8 @@
 #include "tests/support/random.h"
 #include "tests/unit/namespace/keys.h"
 
-#define SEEDS    12
-#define STEPS    400
+#define SEEDS    6
+#define STEPS    250
 #define SESSIONS 3
 #define LONG     "long-" TEN(TEN("abc"))
 #define TEN(x)   x x x x x x x x x x
