@@ -22,7 +22,7 @@ responds() {
 	[ "$(member_curl a "$1" "$2" -o "$out/body" -w '%{http_code}')" = "$3" ] && has "$out/body" "$4"
 }
 
-# The service caches need more watches than a client may have, and use none of the clients'.
+# The catalog index needs more watches than a client may have, and uses none of the clients'.
 add_instance web/one 10.0.0.1
 add_instance Db/main 10.0.1.1
 for i in {1..4}; do
@@ -35,7 +35,7 @@ SYNOD_CREDENTIALS=$ENSEMBLE_PKI/shop/credentials spawn follow resolve web --watc
 follower=$pid
 until_true has "$out/follow" 10.0.0.1
 
-# A client's watches over HTTP still count, also after the cache has closed some of its own.
+# A client's watches over HTTP still count.
 pki=$ENSEMBLE_PKI/admin
 for i in 1 2; do
 	curl -sSN --cacert "$pki/members.crt" --cert "$pki/admin.crt" --key "$pki/admin.key" \

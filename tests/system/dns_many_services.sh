@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# DNS answers for more services than its cache holds, and than one connection may watch.
+# DNS answers for more services than one connection may watch.
 set -eu
 ENSEMBLE_SECURE=yes ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh
@@ -8,11 +8,8 @@ ENSEMBLE_SECURE=yes ENSEMBLE_GATEWAYS=yes
 . tests/support/cli.sh
 # shellcheck source=tests/support/dns.sh
 . tests/support/dns.sh
-# shellcheck source=tests/support/skip.sh
-. tests/support/skip.sh
 
 COUNT=10200
-ulimit -n 16384 2>/dev/null || skip "each cached service needs a file descriptor, and the limit is too low"
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
 
@@ -33,12 +30,11 @@ for first in range(0, int(count), 100):
 END
 dns_becomes a "s$((COUNT - 1)).service" "NOERROR 10.0.$(((COUNT - 1) / 256)).$(((COUNT - 1) % 256))"
 
-# The first services are evicted by the last ones, and are looked up again.
 python3 - "${MEMBER_DNS[a]##*:}" "$COUNT" <<'END'
 import socket, sys
 with socket.create_connection(("127.0.0.1", int(sys.argv[1])), timeout=60) as stream:
     responses = stream.makefile("rb")
-    for first in [*range(0, int(sys.argv[2]), 50), 0, 50]:
+    for first in range(0, int(sys.argv[2]), 50):
         for i in range(first, first + 50):
             label = b"s%d" % i
             query = i.to_bytes(2, "big") + b"\0\0\0\1\0\0\0\0\0\0" + bytes([len(label)]) + label

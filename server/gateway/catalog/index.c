@@ -293,7 +293,11 @@ catalog_index_view(struct catalog_index *index)
 bool
 catalog_index_is_stale(struct catalog_index *index)
 {
-	return synod_problem(index->client.synod, NULL, 0) != SYNOD_OK;
+	const struct readiness *readiness = index->client.options.readiness;
+	int problem = synod_problem(index->client.synod, NULL, 0);
+
+	return (readiness != NULL && atomic_load(&readiness->state) != READINESS_OK) ||
+	       (problem != SYNOD_OK && problem != SYNOD_BUSY);
 }
 
 /* The tasks that are left have been cancelled, and run once more to free themselves. */

@@ -29,7 +29,8 @@ void catalog_index_close(struct catalog_index *index); /* accepts NULL */
  * SYNOD_LOCAL read, it can be out of date. */
 const struct catalog_view *catalog_index_view(struct catalog_index *index);
 
-/* Return true if the member has no quorum, so that its newest view may lack acknowledged writes. */
+/* Return true if the member is not ready, as without a quorum, so that its newest view may lack
+ * acknowledged writes. */
 bool catalog_index_is_stale(struct catalog_index *index);
 
 struct catalog_read;

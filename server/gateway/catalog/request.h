@@ -19,8 +19,8 @@ typedef void catalog_request_done(struct exchange *exchange, const struct catalo
 
 /*
  * Have the member verify the credentials of EXCHANGE, get a view with CONSISTENCY, and call DONE
- * once, on the event loop.  After an error, the exchange has been answered and ACCESS is NULL. Until then, `work` and `on_gone` of the
- * exchange are in use.
+ * once, on the event loop.  After an error, the exchange has been answered and ACCESS is NULL.
+ * Until then, `work` and `on_gone` of the exchange are in use.
  */
 void catalog_request_start(struct exchange *exchange, enum synod_consistency consistency,
                            catalog_request_done *done, void *context);

@@ -116,7 +116,8 @@ dns_open(const char *address, const char *domain, unsigned ttl_s,
 		dns_free(dns);
 		return SYNOD_BAD_ARGUMENT;
 	}
-	dns->zone = (struct dns_zone){.domain = dns->domain, .ttl_s = ttl_s};
+	dns->zone = (struct dns_zone){
+		.domain = dns->domain, .ttl_s = ttl_s, .datacenter = options->datacenter};
 	if (error == SYNOD_OK)
 		error = listen_and_start(dns, address);
 	if (error == SYNOD_OK) {

@@ -6,8 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-#define LABELS_MAX 127   /* in a name of 255 bytes */
-#define DATACENTER "dc1" /* as in Consul's names: web.service.dc1.consul */
+#define LABELS_MAX 127 /* in a name of 255 bytes */
 
 struct labels {
 	char text[LABELS_MAX][DNS_LABEL_MAX + 1];
@@ -15,6 +14,13 @@ struct labels {
 };
 
 /* ---- names ---- */
+
+/* As in Consul's names: web.service.dc1.consul. */
+static bool
+is_datacenter(const struct dns_zone *zone, const char *label)
+{
+	return strcasecmp(label, zone->datacenter != NULL ? zone->datacenter : "dc1") == 0;
+}
 
 /* Split NAME into C strings.  Return false if a label contains a zero byte. */
 static bool
@@ -154,9 +160,9 @@ classify_name(struct dns_query *query)
 	kind = labels.text[--labels.count];
 	if (labels.count == 0 && strcasecmp(kind, "ns") == 0)
 		return DNS_NAME_SERVER;
-	if (labels.count == 0 && strcasecmp(kind, DATACENTER) == 0)
+	if (labels.count == 0 && is_datacenter(query->zone, kind))
 		return DNS_EMPTY_NON_TERMINAL;
-	if (strcasecmp(kind, DATACENTER) == 0)
+	if (is_datacenter(query->zone, kind))
 		kind = labels.text[--labels.count];
 	if (strcasecmp(kind, "service") == 0)
 		return labels.count > 0 ? parse_service_name(query, &labels)

@@ -33,6 +33,7 @@ struct dns_zone {
 	const char *domain;  /* without a final dot */
 	const char *address; /* the gateway's HOST:PORT, for ns.DOMAIN */
 	uint32_t ttl_s;
+	const char *datacenter; /* NULL: dc1 */
 };
 
 enum dns_name_kind {

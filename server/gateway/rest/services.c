@@ -198,7 +198,6 @@ on_access(struct exchange *exchange, const struct catalog_access *access, void *
 	const struct catalog_service *service;
 	struct service_listing *listing;
 	char why[FAILURE_SIZE];
-	int problem;
 
 	if (access == NULL)
 		return;
@@ -208,13 +207,12 @@ on_access(struct exchange *exchange, const struct catalog_access *access, void *
 		exchange_fail(exchange, SYNOD_DENIED, why);
 		return;
 	}
-	problem = synod_problem(exchange->user->client.synod, NULL, 0);
 	listing = check_malloc(sizeof *listing);
 	*listing = (struct service_listing){
 		.document = {.type = type, .view = access->view},
 		.grant = access->grant,
 		.service = service,
-		.is_stale = problem != SYNOD_OK && problem != SYNOD_BUSY,
+		.is_stale = catalog_index_is_stale(exchange->user->client.options.catalog),
 	};
 	if (service != NULL)
 		listing->revision =
