@@ -96,7 +96,7 @@ transaction_run(struct namespace *namespace, struct slice body, struct answer *a
 {
 	struct answer each = {.result = &namespace->results};
 	struct transaction transaction;
-	struct branch branch;
+	struct branch branch = {0};
 	const char *why = NULL;
 	uint32_t done = 0;
 	int error = transaction_decode(body, &transaction, &why);
@@ -126,19 +126,22 @@ transaction_run(struct namespace *namespace, struct slice body, struct answer *a
 
 /* ---- read-only transactions ---- */
 
-/* For a planted bug: replace the result at START of OUT if the last read had the same PATH. */
+/* For a planted bug: replace EACH by the last result if that was for the same PATH. */
 static void
-reuse_last_result(struct slice path, struct buffer *out, size_t start)
+reuse_last_result(struct slice path, struct answer *each)
 {
 	static struct buffer last_path, last_result;
+	static int last_error;
 
 	if (!slice_equal(path, buffer_slice(&last_path))) {
 		last_path.size = last_result.size = 0;
 		buffer_append(&last_path, path.bytes, path.size);
-		buffer_append(&last_result, out->bytes + start, out->size - start);
+		pack_raw(&last_result, buffer_slice(each->result));
+		last_error = each->error;
 	}
-	out->size = start;
-	pack_raw(out, buffer_slice(&last_result));
+	each->error = last_error;
+	buffer_clear(each->result);
+	pack_raw(each->result, buffer_slice(&last_result));
 }
 
 /* Append [error, result] of the next operation to OUT. */
@@ -146,7 +149,6 @@ static int
 read_one(struct namespace *namespace, struct branch *branch, struct buffer *out)
 {
 	struct answer each = {.result = &namespace->results};
-	size_t start = out->size;
 	struct operation operation;
 	int error;
 
@@ -156,11 +158,11 @@ read_one(struct namespace *namespace, struct branch *branch, struct buffer *out)
 	if (error != SYNOD_OK)
 		return error;
 	answer_finish(namespace, &each, 0);
+	if (PLANTED(READ_TXN_MIXES_REVISIONS))
+		reuse_last_result(operation.path, &each);
 	pack_array(out, 2);
 	pack_u64(out, (uint64_t)each.error);
 	pack_raw(out, buffer_slice(each.result));
-	if (PLANTED(READ_TXN_MIXES_REVISIONS))
-		reuse_last_result(operation.path, out, start);
 	return SYNOD_OK;
 }
 
