@@ -200,7 +200,9 @@ consul_write_service(struct json_writer *json, const char *key, const struct cat
 	json_string(json, "ID", instance->consul_id);
 	json_string(json, "Service", instance->consul_service);
 	write_tags(json, "Tags", instance);
-	json_string(json, "Address", address_of(view, instance));
+	/* Nomad registers again unless the agent returns the address that it sent. */
+	json_string(json, "Address",
+	            is_agent_form && instance->is_address_omitted ? "" : address_of(view, instance));
 	write_tagged_addresses(json, "TaggedAddresses", instance);
 	write_meta(json, "Meta", &instance->instance, is_agent_form ? "{}" : empty_map(instance));
 	json_number(json, "Port", instance->instance.port);
