@@ -9,6 +9,7 @@
 #include "server/gateway/auth_bootstrap.h"
 #include "server/gateway/catalog/index.h"
 #include "server/gateway/consul/consul.h"
+#include "server/gateway/consul/legacy.h"
 #include "server/gateway/dns/dns.h"
 #include "server/gateway/health/checker.h"
 #include "server/gateway/http/server.h"
@@ -56,6 +57,24 @@ static void
 close_checker(void *gateway)
 {
 	checker_close(gateway);
+}
+
+static int
+open_migration(const struct config *config, const struct gateway_options *options, void **gateway,
+               char *why, size_t size)
+{
+	(void)config;
+	*gateway = legacy_migration_start(options);
+	if (*gateway != NULL)
+		return SYNOD_OK;
+	snprintf(why, size, "cannot start the migration of Consul registrations: out of threads");
+	return SYNOD_NO_MEMORY;
+}
+
+static void
+close_migration(void *gateway)
+{
+	legacy_migration_stop(gateway);
 }
 
 /* Without the setting `http`, a member that serves clients on loopback tries the default address.
@@ -124,6 +143,7 @@ close_dns(void *gateway)
 static const struct gateway_ops table[] = {
 	{"auth bootstrap", open_auth_bootstrap, close_auth_bootstrap, {NULL}},
 	{"health checker", open_checker, close_checker, {NULL}},
+	{"Consul migration", open_migration, close_migration, {NULL}},
 	{"HTTP", open_http, close_http, {&rest_api.counters, &consul_api.counters}},
 	{"DNS", open_dns, close_dns, {&dns_counters}},
 };

@@ -42,6 +42,7 @@ static bool is_log_in_file;
 static struct trail *trail;    /* NULL: there is none */
 static struct tallies tallies; /* the member's metrics */
 static atomic_bool has_access_control;
+static atomic_uint feature_level;
 static struct readiness readiness;
 static atomic_bool awaits_access_control;
 
@@ -266,6 +267,7 @@ open_gateways(const struct config *config, const struct member *member, unsigned
 		.space_reserve_bytes = config->space_reserve_bytes,
 		.tallies = &tallies,
 		.has_access_control = &has_access_control,
+		.feature_level = &feature_level,
 		.awaits_access_control = &awaits_access_control,
 		.readiness = &readiness,
 		.slow_request_ms = (unsigned)config->slow_request_ms,
@@ -345,6 +347,7 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 	options.audits_writes = config->audit_writes;
 	options.tallies = &tallies;
 	options.is_closed = &has_access_control;
+	options.feature_level = &feature_level;
 	options.readiness = &readiness;
 	awaits_access_control = config->owner[0] != '\0';
 	options.awaits_access_control = &awaits_access_control;

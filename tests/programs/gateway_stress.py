@@ -79,6 +79,8 @@ REQUESTS = {
     "consul_service_deregister": ["/w{n}", "/other{n}"],
     "consul_service_maintenance": ["/fixed0?enable=false", "/w{n}?enable=true"],
     "consul_agent_service": ["/fixed0", "/w{n}"],
+    "consul_agent_health_by_id": ["/w{n}"], "consul_agent_health_by_name": ["/other{n}?format=text"],
+    "consul_node_maintenance": ["?enable=false"],
     "consul_check_register": [("", {"Name": "service:fixed0", "ServiceID": "fixed0", "TTL": "600s"}),
                               ("", {"Name": "c{n}", "ServiceID": "other{n}", "TTL": "5s"})],
     "consul_check_deregister": ["/c{n}", "/service:w{n}"],

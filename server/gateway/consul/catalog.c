@@ -1,7 +1,6 @@
 /* The read requests below /v1/catalog and /v1/health. */
 #include <string.h>
 
-#include "server/gateway/consul/catalog_query.h"
 #include "server/gateway/consul/catalog_topic.h"
 #include "shared/base/check.h"
 
@@ -96,88 +95,4 @@ consul_catalog_datacenters(struct exchange *exchange)
 	json_string(&json, NULL, consul_datacenter(exchange));
 	json_close(&json, ']');
 	exchange_answer_text(exchange, 200, "application/json", &json.text);
-}
-
-/* ---- /v1/agent ---- */
-
-static void
-add_filtered(const struct consul_filter *filter, cJSON *list, const char *name, cJSON *entry)
-{
-	char *text = cJSON_PrintUnformatted(entry);
-
-	CHECK(text != NULL);
-	if (filter == NULL || consul_filter_matches(filter, slice_of(text)))
-		cJSON_AddItemToObject(list, name, cJSON_CreateRaw(text));
-	cJSON_Delete(entry);
-	cJSON_free(text);
-}
-
-static void
-respond_agent_services(struct exchange *exchange, uint64_t revision,
-                       const struct service_instance **rows, size_t count)
-{
-	struct consul_filter *filter;
-	cJSON *services;
-
-	if (!consul_read_filter(exchange, FILTER_SERVICE, &filter))
-		return;
-	services = cJSON_CreateObject();
-	for (size_t i = 0; i < count; i++)
-		add_filtered(filter, services, instance_service_id(rows[i]),
-		             instance_service_json(rows[i]));
-	consul_filter_free(filter);
-	consul_respond_json(exchange, revision, services);
-}
-
-static void
-respond_agent_checks(struct exchange *exchange, uint64_t revision,
-                     const struct service_instance **rows, size_t count)
-{
-	struct consul_filter *filter;
-	cJSON *list;
-
-	if (!consul_read_filter(exchange, FILTER_CHECK, &filter))
-		return;
-	list = cJSON_CreateObject();
-	for (size_t i = 0; i < count; i++) {
-		cJSON *checks = instance_checks_json(rows[i]), *check;
-
-		while ((check = cJSON_DetachItemFromArray(checks, 0)) != NULL)
-			add_filtered(filter, list, consul_json_string(check, "CheckID"), check);
-		cJSON_Delete(checks);
-	}
-	consul_filter_free(filter);
-	consul_respond_json(exchange, revision, list);
-}
-
-static void
-respond_agent_service(struct exchange *exchange, uint64_t revision,
-                      const struct service_instance **rows, size_t count)
-{
-	const char *id = consul_path_suffix(exchange);
-
-	for (size_t i = 0; i < count; i++)
-		if (strcmp(instance_service_id(rows[i]), id) == 0) {
-			consul_respond_json(exchange, revision, instance_service_json(rows[i]));
-			return;
-		}
-	consul_respond_error(exchange, 404, "unknown service ID: %.200s", id);
-}
-
-void
-consul_agent_services(struct exchange *exchange)
-{
-	catalog_query_agent(exchange, consul_agent_services, respond_agent_services);
-}
-
-void
-consul_agent_checks(struct exchange *exchange)
-{
-	catalog_query_agent(exchange, consul_agent_checks, respond_agent_checks);
-}
-
-void
-consul_agent_service(struct exchange *exchange)
-{
-	catalog_query_agent(exchange, consul_agent_service, respond_agent_service);
 }

@@ -1,7 +1,7 @@
 /*
  * Consul's HTTP API.  consul.def lists the routes, and docs/consul.md the differences from Consul.
  *
- * Keys are nodes (kv.h), services are the records that libsynod uses (service_record.h), and
+ * Keys are nodes (kv.h), services are the records that libsynod uses (record_format.h), and
  * sessions are leases (session.c).  X-Consul-Index is a revision at which the response is valid;
  * a request with ?index= waits for a later change (blocking_query.h).
  *

@@ -20,7 +20,8 @@
  *     "tags": ["", "a"],            all tags, if the record's "tags" cannot hold them
  *     "tagged_addresses": {"grpc": {"Address": "grpc://10.0.0.9:9000", "Port": 9000}},
  *     "weight_warning": 3,          Weights.Warning; 1 by default
- *     "enable_tag_override": true}
+ *     "enable_tag_override": true,
+ *     "definitions": {"ID": {...}}} the Definition of each catalog check that has one
  *
  * Checks and maintenance mode are the record's own "checks" and "maintenance".  A record without
  * "format" has at most one check, in the fields "check_id", "check_name", "notes", "status",
@@ -32,8 +33,9 @@
  * API lists it as a service.  "address" is the node's address, and "metadata" its NodeMeta.
  *
  *   "consul": {"node": "db.example.com", "format": 2,
- *              "node_id": "UUID", "tagged_addresses": {"wan": "192.0.2.1"},      both optional
- *              "check_hosts": {"disk": "10.0.0.9"}}    "host" of each check from /v1/agent
+ *              "node_id": "UUID", "tagged_addresses": {"wan": "192.0.2.1"},   optional, like the
+ * rest "definitions": {...}, "check_hosts": {"disk": "10.0.0.9"}}    "host" of each check from
+ * /v1/agent
  */
 #ifndef SERVER_GATEWAY_CONSUL_RECORD_FORMAT_H
 #define SERVER_GATEWAY_CONSUL_RECORD_FORMAT_H

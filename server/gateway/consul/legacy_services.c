@@ -1,48 +1,12 @@
-/* Registers and deregisters services, through /v1/agent/service and /v1/catalog. */
+/* Registers and deregisters services as release 0.2.0 did (legacy.h). */
 #include <stdio.h>
 #include <string.h>
 
-#include "server/gateway/consul/service_update.h"
-#include "server/gateway/http/connection.h"
+#include "server/gateway/consul/agent_request.h"
+#include "server/gateway/consul/legacy_update.h"
 #include "shared/base/error.h"
 #include "shared/net/address.h"
 #include "shared/net/naming.h"
-
-/* ---- addresses ---- */
-
-/* Store the host of ADDRESS, or "" if it is a wildcard or loopback address. */
-static void
-host_of(const char *address, char host[ADDRESS_HOST_MAX + 1])
-{
-	struct address parts;
-
-	host[0] = '\0';
-	if (address_parse(address, &parts) == SYNOD_OK && !naming_host_is_any(address) &&
-	    !naming_host_is_loopback(address))
-		snprintf(host, ADDRESS_HOST_MAX + 1, "%s", parts.host);
-}
-
-static void
-member_address(const struct exchange *exchange, char host[ADDRESS_HOST_MAX + 1])
-{
-	host_of(exchange->user->client.options.member, host);
-	if (host[0] == '\0')
-		strcpy(host, "127.0.0.1");
-}
-
-/* Store the client's host.  A local client gets the member's host. */
-static void
-client_address(const struct exchange *exchange, char host[ADDRESS_HOST_MAX + 1])
-{
-	struct http_connection *connection = exchange->connection;
-	char address[300] = "";
-
-	if (connection != NULL)
-		connection->stream->ops->peer_address(connection->stream, address, sizeof address);
-	host_of(address, host);
-	if (host[0] == '\0')
-		member_address(exchange, host);
-}
 
 /* ---- services ---- */
 
@@ -53,10 +17,9 @@ register_service(struct service_update *update, const cJSON *service, const char
 {
 	char reason[400] = "";
 
-	update->record =
-		record_from_registration(service, update->node, node_address, address, reason);
+	update->record = legacy_record_new(service, update->node, node_address, address, reason);
 	if (update->record != NULL) {
-		service_update_load(update, record_field(update->record, "id"),
+		service_update_load(update, legacy_field(update->record, "id"),
 		                    service_update_register);
 		return;
 	}
@@ -65,19 +28,18 @@ register_service(struct service_update *update, const cJSON *service, const char
 }
 
 void
-consul_service_register(struct exchange *exchange)
+legacy_service_register(struct exchange *exchange)
 {
-	char address[ADDRESS_HOST_MAX + 1], node_address[ADDRESS_HOST_MAX + 1];
+	struct agent_client client;
 	cJSON *json = consul_parse_body(exchange);
 	struct service_update *update;
 
 	if (json == NULL)
 		return;
-	client_address(exchange, address);
-	member_address(exchange, node_address);
+	agent_client_init(&client, exchange);
 	update = service_update_new(exchange, NULL);
 	update->json = json;
-	register_service(update, json, node_address, address);
+	register_service(update, json, client.member_address, client.address);
 }
 
 static void
@@ -90,7 +52,7 @@ remove_registration(struct service_update *update)
 }
 
 void
-consul_service_deregister(struct exchange *exchange)
+legacy_service_deregister(struct exchange *exchange)
 {
 	service_update_load(service_update_new(exchange, NULL), consul_path_suffix(exchange),
 	                    remove_registration);
@@ -163,9 +125,9 @@ first_service_id(const cJSON *checks)
 static void
 update_catalog_check(struct service_update *update)
 {
-	const cJSON *worst = worst_check(update->json, record_field(update->old, "id")), *check;
+	const cJSON *worst = worst_check(update->json, legacy_field(update->old, "id")), *check;
 	bool replaces = severity(consul_json_string(worst, "Status")) >
-	                severity(record_field(update->old, "status"));
+	                severity(legacy_field(update->old, "status"));
 	char reason[400];
 
 	cJSON_ArrayForEach(check, update->json)
@@ -173,8 +135,8 @@ update_catalog_check(struct service_update *update)
 		const char *id = consul_json_string(check, "CheckID");
 
 		if (strcmp(consul_json_string(check, "ServiceID"),
-		           record_field(update->old, "id")) == 0 &&
-		    (id[0] == '\0' || strcmp(id, record_field(update->old, "check_id")) == 0))
+		           legacy_field(update->old, "id")) == 0 &&
+		    (id[0] == '\0' || strcmp(id, legacy_field(update->old, "check_id")) == 0))
 			replaces = true;
 	}
 	if (update->old == NULL || worst == NULL || !replaces) {
@@ -182,8 +144,8 @@ update_catalog_check(struct service_update *update)
 		return;
 	}
 	update->record = cJSON_Duplicate(update->old, true);
-	if (record_set_check(update->record, worst, reason)) {
-		record_update_state(update->record);
+	if (legacy_set_check(update->record, worst, reason)) {
+		legacy_update_state(update->record);
 		service_update_store(update);
 		return;
 	}
@@ -213,7 +175,7 @@ register_catalog_checks(struct service_update *update)
 }
 
 void
-consul_catalog_register(struct exchange *exchange)
+legacy_catalog_register(struct exchange *exchange)
 {
 	cJSON *json = consul_parse_body(exchange), *service;
 	const char *address;
@@ -247,7 +209,7 @@ consul_catalog_register(struct exchange *exchange)
 }
 
 void
-consul_catalog_deregister(struct exchange *exchange)
+legacy_catalog_deregister(struct exchange *exchange)
 {
 	cJSON *json = consul_parse_body(exchange);
 	struct service_update *update = json != NULL ? update_for_node(exchange, json) : NULL;
@@ -259,7 +221,6 @@ consul_catalog_deregister(struct exchange *exchange)
 		                    remove_registration);
 		return;
 	}
-	consul_respond_error(exchange, 400,
-	                     "ServiceID is required: a node is removed with its last service");
+	consul_respond_error(exchange, 400, "a request without ServiceID " LEGACY_UPGRADE_HINT);
 	service_update_free(update);
 }

@@ -1,14 +1,14 @@
-/* Builds and updates service records from Consul's registration requests. */
-#include "server/gateway/consul/service_record.h"
+/* Builds and updates service records in the format of release 0.2.0. */
+#include "server/gateway/consul/legacy_record.h"
 
 #include <inttypes.h>
-#include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "server/gateway/consul/record_format.h"
 #include "shared/base/error.h"
 #include "shared/base/utf8.h"
 #include "shared/net/address.h"
@@ -33,15 +33,22 @@ fail(char reason[400], const char *format, ...)
 }
 
 cJSON *
-record_consul_fields(const cJSON *record)
+legacy_consul_fields(const cJSON *record)
 {
 	return cJSON_GetObjectItemCaseSensitive(record, "consul");
 }
 
 const char *
-record_field(const cJSON *record, const char *field)
+legacy_field(const cJSON *record, const char *field)
 {
-	return consul_json_string(record_consul_fields(record), field);
+	return consul_json_string(legacy_consul_fields(record), field);
+}
+
+void
+legacy_record_path(const cJSON *record, char path[CONSUL_PATH_SIZE])
+{
+	snprintf(path, CONSUL_PATH_SIZE, "/services/%s/%s", legacy_field(record, "service"),
+	         legacy_field(record, "instance"));
 }
 
 static void
@@ -53,22 +60,22 @@ set(cJSON *json, const char *field, cJSON *value)
 }
 
 void
-record_set_field(cJSON *record, const char *field, const char *text)
+legacy_set_field(cJSON *record, const char *field, const char *text)
 {
-	set(record_consul_fields(record), field, text != NULL ? cJSON_CreateString(text) : NULL);
+	set(legacy_consul_fields(record), field, text != NULL ? cJSON_CreateString(text) : NULL);
 }
 
-bool
-consul_is_check_status(const char *text)
+static bool
+is_check_status(const char *text)
 {
 	return strcmp(text, "passing") == 0 || strcmp(text, "warning") == 0 ||
 	       strcmp(text, "critical") == 0;
 }
 
 void
-record_update_state(cJSON *record)
+legacy_update_state(cJSON *record)
 {
-	const cJSON *fields = record_consul_fields(record);
+	const cJSON *fields = legacy_consul_fields(record);
 	const char *status = consul_json_string(fields, "status");
 
 	set(record, "state",
@@ -77,7 +84,34 @@ record_update_state(cJSON *record)
 	                                                                  : "passing"));
 }
 
-/* Return the type of CHECK if an agent would have to run it, or NULL.  Members run no checks. */
+static bool
+is_record_name(const char *name)
+{
+	return naming_check_name(name) == NULL && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
+}
+
+bool
+legacy_is_entry(const cJSON *record)
+{
+	return is_record_name(legacy_field(record, "service")) &&
+	       is_record_name(legacy_field(record, "instance"));
+}
+
+bool
+legacy_has_ttl(const cJSON *record)
+{
+	return cJSON_HasObjectItem(legacy_consul_fields(record), "ttl_ms");
+}
+
+void
+legacy_set_expired(cJSON *record)
+{
+	legacy_set_field(record, "status", "critical");
+	legacy_set_field(record, "output", "TTL expired");
+	legacy_update_state(record);
+}
+
+/* Return the type of CHECK if a member would have to run it, or NULL. */
 static const char *
 active_check_type(const cJSON *check)
 {
@@ -96,9 +130,9 @@ active_check_type(const cJSON *check)
 }
 
 bool
-record_set_check(cJSON *record, const cJSON *json, char reason[400])
+legacy_set_check(cJSON *record, const cJSON *json, char reason[400])
 {
-	cJSON *fields = record_consul_fields(record);
+	cJSON *fields = legacy_consul_fields(record);
 	const char *active_type = active_check_type(json), *ttl = consul_json_string(json, "TTL");
 	const char *status = consul_json_string(json, "Status"),
 		   *id = consul_json_string(json, "CheckID");
@@ -109,28 +143,24 @@ record_set_check(cJSON *record, const cJSON *json, char reason[400])
 	if (id[0] == '\0')
 		id = consul_json_string(json, "ID");
 	if (active_type != NULL)
-		return fail(reason,
-		            "%s checks are not supported: use a TTL check, or run the check next "
-		            "to the service with 'synod run --service web --port 8080 --check "
-		            "http://127.0.0.1:8080/health -- ./web'",
-		            active_type);
+		return fail(reason, "a check with %s " LEGACY_UPGRADE_HINT, active_type);
 	if (ttl[0] == '\0' && status[0] == '\0')
 		return fail(reason, "a check needs a TTL, for example \"TTL\": \"10s\"");
 	if (ttl[0] != '\0' &&
 	    (!consul_parse_duration(ttl, &ttl_ms) || ttl_ms < TTL_MIN_MS || ttl_ms > TTL_MAX_MS))
 		return fail(reason, "invalid TTL '%.40s': must be between 1s and 168h", ttl);
-	if (status[0] != '\0' && !consul_is_check_status(status))
+	if (status[0] != '\0' && !is_check_status(status))
 		return fail(reason,
 		            "invalid check status '%.40s': must be passing, warning or critical",
 		            status);
 	snprintf(text, sizeof text, "service:%.255s", consul_json_string(fields, "id"));
-	record_set_field(record, "check_id", id[0] != '\0' ? id : text);
+	legacy_set_field(record, "check_id", id[0] != '\0' ? id : text);
 	snprintf(text, sizeof text, "Service '%.63s' check", consul_json_string(fields, "service"));
-	record_set_field(record, "check_name",
+	legacy_set_field(record, "check_name",
 	                 consul_json_string(json, "Name")[0] ? consul_json_string(json, "Name")
 	                                                     : text);
-	record_set_field(record, "notes", consul_json_string(json, "Notes"));
-	record_set_field(record, "status", status[0] != '\0' ? status : "critical");
+	legacy_set_field(record, "notes", consul_json_string(json, "Notes"));
+	legacy_set_field(record, "status", status[0] != '\0' ? status : "critical");
 	if (retention[0] != '\0' && !consul_parse_duration(retention, &retention_ms))
 		return fail(reason,
 		            "DeregisterCriticalServiceAfter must be a duration such as \"90m\"");
@@ -147,35 +177,10 @@ parse_checks(cJSON *record, const cJSON *json, char reason[400])
 	const cJSON *checks = cJSON_GetObjectItem(json, "Checks");
 
 	if (cJSON_GetArraySize(checks) + (cJSON_GetArraySize(check) > 0) > 1)
-		return fail(reason, "only one check per service is supported: combine the results "
-		                    "into one TTL check");
+		return fail(reason, "a second check " LEGACY_UPGRADE_HINT);
 	if (cJSON_GetArraySize(checks) == 1)
 		check = checks->child;
-	return cJSON_GetArraySize(check) == 0 || record_set_check(record, check, reason);
-}
-
-/* Derive an instance name from a service ID, which is arbitrary text and unique only per node: a
- * readable prefix, then a hash of the node and the ID. */
-static void
-make_instance_name(const char *node, const char *id, char name[SERVICE_NAME_MAX + 1])
-{
-	uint8_t hash[crypto_generichash_BYTES];
-	crypto_generichash_state state;
-	size_t size = 0;
-
-	crypto_generichash_init(&state, NULL, 0, sizeof hash);
-	crypto_generichash_update(&state, (const uint8_t *)node, strlen(node) + 1);
-	crypto_generichash_update(&state, (const uint8_t *)id, strlen(id));
-	crypto_generichash_final(&state, hash, sizeof hash);
-	for (const char *c = id; *c != '\0' && size < 45; c++) {
-		bool is_letter =
-			(*c >= '0' && *c <= '9') || ((*c | 0x20) >= 'a' && (*c | 0x20) <= 'z');
-
-		if (is_letter || size > 0)
-			name[size++] = is_letter || strchr("._-", *c) != NULL ? *c : '-';
-	}
-	snprintf(name + size, SERVICE_NAME_MAX + 1 - size, "%s%02x%02x%02x%02x%02x%02x",
-	         size > 0 ? "-" : "", hash[0], hash[1], hash[2], hash[3], hash[4], hash[5]);
+	return cJSON_GetArraySize(check) == 0 || legacy_set_check(record, check, reason);
 }
 
 /* The rule for tags and metadata keys (discovery.h). */
@@ -261,8 +266,8 @@ parse_port_and_weight(cJSON *record, const cJSON *json, char reason[400])
 }
 
 cJSON *
-record_from_registration(const cJSON *json, const char *node, const char *node_address,
-                         const char *address, char reason[400])
+legacy_record_new(const cJSON *json, const char *node, const char *node_address,
+                  const char *address, char reason[400])
 {
 	const char *name = consul_json_string(json, "Name"), *id = consul_json_string(json, "ID");
 	const char *service_address = consul_json_string(json, "Address");
@@ -273,14 +278,14 @@ record_from_registration(const cJSON *json, const char *node, const char *node_a
 		name = consul_json_string(json, "Service");
 	if (id[0] == '\0')
 		id = name;
-	make_instance_name(node, id, instance);
+	consul_instance_name(node, id, instance);
 	set(record, "address", cJSON_CreateString(service_address[0] ? service_address : address));
 	set(record, "consul", cJSON_CreateObject());
-	record_set_field(record, "node", node);
-	record_set_field(record, "node_address", node_address);
-	record_set_field(record, "id", id);
-	record_set_field(record, "service", name);
-	record_set_field(record, "instance", instance);
+	legacy_set_field(record, "node", node);
+	legacy_set_field(record, "node_address", node_address);
+	legacy_set_field(record, "id", id);
+	legacy_set_field(record, "service", name);
+	legacy_set_field(record, "instance", instance);
 	if (name[0] == '\0')
 		fail(reason, "Missing service name");
 	else if (naming_check_name(name) != NULL || strlen(name) > SERVICE_NAME_MAX)
@@ -297,7 +302,7 @@ record_from_registration(const cJSON *json, const char *node, const char *node_a
 	else if (parse_tags_and_meta(record, json, reason) &&
 	         parse_port_and_weight(record, json, reason) &&
 	         parse_checks(record, json, reason)) {
-		record_update_state(record);
+		legacy_update_state(record);
 		return record;
 	}
 	cJSON_Delete(record);

@@ -1,5 +1,5 @@
 /*
- * Service updates: the asynchronous steps that register, change or deregister a service.
+ * The asynchronous steps that register, change or deregister a service as release 0.2.0 did.
  *
  * An update loads the agent entry (the copy below AGENTS_PATH), and the caller builds the new
  * record from it.  The record and the agent entry are then written in one transaction.  A record
@@ -9,10 +9,10 @@
  * and writes the entry as itself, in a separate step.  It uses what it has read only if the user
  * may read the service's record, and changes the entry only after the user has changed the record.
  */
-#ifndef SERVER_GATEWAY_CONSUL_SERVICE_UPDATE_H
-#define SERVER_GATEWAY_CONSUL_SERVICE_UPDATE_H
+#ifndef SERVER_GATEWAY_CONSUL_LEGACY_UPDATE_H
+#define SERVER_GATEWAY_CONSUL_LEGACY_UPDATE_H
 
-#include "server/gateway/consul/service_record.h"
+#include "server/gateway/consul/legacy_record.h"
 
 struct service_update {
 	struct exchange *exchange;
@@ -48,7 +48,7 @@ void service_update_load_check(struct service_update *update, const char *check,
 
 /* Return how long an agent entry is kept after its last write.  Check updates rewrite it in
  * time. */
-uint64_t record_retention_ms(const cJSON *record);
+uint64_t legacy_retention_ms(const cJSON *record);
 
 /* Write update->record, respond, and free the update. */
 void service_update_store(struct service_update *update);

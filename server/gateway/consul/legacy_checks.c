@@ -1,9 +1,10 @@
-/* /v1/agent/check and maintenance mode: changes the health of a registered service. */
+/* Checks and maintenance mode, as release 0.2.0 served them (legacy.h). */
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
-#include "server/gateway/consul/service_update.h"
+#include "server/gateway/consul/agent_steps.h"
+#include "server/gateway/consul/legacy_update.h"
 #include "server/gateway/http/lease_renewal.h"
 #include "shared/base/error.h"
 
@@ -30,15 +31,15 @@ set_note(cJSON *record, const char *field, const char *text)
 	while (size > 0 && ((uint8_t)text[size] & 0xc0) == 0x80)
 		size--;
 	snprintf(note, sizeof note, "%.*s", (int)size, text != NULL ? text : "");
-	record_set_field(record, field, text != NULL ? note : NULL);
+	legacy_set_field(record, field, text != NULL ? note : NULL);
 }
 
 static bool
 needs_write(const struct service_update *update)
 {
-	return strcmp(record_field(update->old, "status"), update->status) != 0 ||
+	return strcmp(legacy_field(update->old, "status"), update->status) != 0 ||
 	       (uint64_t)time(NULL) * 1000 >
-	               update->modified_ms + record_retention_ms(update->old) / 2;
+	               update->modified_ms + legacy_retention_ms(update->old) / 2;
 }
 
 /* Renewing the lease is enough, unless the status changed or the agent entry expires soon. */
@@ -55,9 +56,9 @@ on_renewed(void *context, int error, uint64_t lease, unsigned remaining_ms)
 		exchange_fail(update->exchange, error, NULL);
 		service_update_free(update);
 	} else if (error == SYNOD_NO_LEASE || needs_write(update)) {
-		record_set_field(update->record, "status", update->status);
+		legacy_set_field(update->record, "status", update->status);
 		set_note(update->record, "output", update->output);
-		record_update_state(update->record);
+		legacy_update_state(update->record);
 		service_update_store(update);
 	} else {
 		service_update_respond(update);
@@ -67,7 +68,7 @@ on_renewed(void *context, int error, uint64_t lease, unsigned remaining_ms)
 static void
 apply_check_status(struct service_update *update)
 {
-	const cJSON *fields = record_consul_fields(update->old);
+	const cJSON *fields = legacy_consul_fields(update->old);
 	const cJSON *ttl = cJSON_GetObjectItemCaseSensitive(fields, "ttl_ms");
 	int error;
 
@@ -97,25 +98,25 @@ update_check(struct exchange *exchange, const char *status)
 }
 
 void
-consul_check_pass(struct exchange *exchange)
+legacy_check_pass(struct exchange *exchange)
 {
 	update_check(exchange, "passing");
 }
 
 void
-consul_check_warn(struct exchange *exchange)
+legacy_check_warn(struct exchange *exchange)
 {
 	update_check(exchange, "warning");
 }
 
 void
-consul_check_fail(struct exchange *exchange)
+legacy_check_fail(struct exchange *exchange)
 {
 	update_check(exchange, "critical");
 }
 
 void
-consul_check_update(struct exchange *exchange)
+legacy_check_update(struct exchange *exchange)
 {
 	static const char *const states[] = {"passing", "warning", "critical"};
 	cJSON *json = consul_parse_body(exchange);
@@ -144,21 +145,20 @@ static void
 add_check(struct service_update *update)
 {
 	const char *id = consul_json_string(update->json, "CheckID"),
-		   *existing_id = record_field(update->old, "check_id");
+		   *existing_id = legacy_field(update->old, "check_id");
 	char reason[400];
 
 	if (update->old == NULL) {
 		consul_respond_error(update->exchange, 500, "ServiceID \"%.200s\" does not exist",
 		                     consul_json_string(update->json, "ServiceID"));
 	} else if (existing_id[0] != '\0' && strcmp(existing_id, id) != 0) {
-		consul_respond_error(
-			update->exchange, 400,
-			"the service already has the check \"%.200s\", and only one check per "
-			"service is supported: combine the results into that check",
-			existing_id);
+		consul_respond_error(update->exchange, 400,
+		                     "the service already has the check \"%.200s\", and a second "
+		                     "one " LEGACY_UPGRADE_HINT,
+		                     existing_id);
 	} else {
 		update->record = cJSON_Duplicate(update->old, true);
-		if (record_set_check(update->record, update->json, reason)) {
+		if (legacy_set_check(update->record, update->json, reason)) {
 			service_update_register(update);
 			return;
 		}
@@ -168,7 +168,7 @@ add_check(struct service_update *update)
 }
 
 void
-consul_check_register(struct exchange *exchange)
+legacy_check_register(struct exchange *exchange)
 {
 	cJSON *json = consul_parse_body(exchange);
 	const char *id;
@@ -182,8 +182,7 @@ consul_check_register(struct exchange *exchange)
 		id = consul_json_string(json, "Name");
 	if (consul_json_string(json, "ServiceID")[0] == '\0' || id[0] == '\0') {
 		consul_respond_error(exchange, 400,
-		                     "a check needs a Name and the ServiceID of a service "
-		                     "registered on this member: node checks are not supported");
+		                     "a check without a ServiceID " LEGACY_UPGRADE_HINT);
 		cJSON_Delete(json);
 		return;
 	}
@@ -206,13 +205,13 @@ remove_check(struct service_update *update)
 	}
 	update->record = cJSON_Duplicate(update->old, true);
 	for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
-		record_set_field(update->record, fields[i], NULL);
-	record_update_state(update->record);
+		legacy_set_field(update->record, fields[i], NULL);
+	legacy_update_state(update->record);
 	service_update_store(update);
 }
 
 void
-consul_check_deregister(struct exchange *exchange)
+legacy_check_deregister(struct exchange *exchange)
 {
 	service_update_load_check(service_update_new(exchange, NULL), consul_path_suffix(exchange),
 	                          remove_check);
@@ -222,32 +221,28 @@ static void
 set_maintenance(struct service_update *update)
 {
 	const char *reason = exchange_parameter(update->exchange, "reason");
-	bool is_enabled = strcmp(exchange_parameter(update->exchange, "enable"), "true") == 0;
+	bool is_enabled = false;
 
 	if (update->old == NULL) {
-		consul_respond_error(update->exchange, 404, "Unknown service \"%.200s\"",
+		consul_respond_error(update->exchange, 404,
+		                     "No service registered with ID \"%.200s\"",
 		                     consul_path_suffix(update->exchange));
 		service_update_free(update);
 		return;
 	}
+	agent_parse_flag(update->exchange, "enable", &is_enabled);
 	update->record = cJSON_Duplicate(update->old, true);
 	set_note(update->record, "maintenance",
 	         !is_enabled                           ? NULL
 	         : reason != NULL && reason[0] != '\0' ? reason
 	                                               : "Maintenance mode is enabled");
-	record_update_state(update->record);
+	legacy_update_state(update->record);
 	service_update_store(update);
 }
 
 void
-consul_service_maintenance(struct exchange *exchange)
+legacy_service_maintenance(struct exchange *exchange)
 {
-	const char *enable = exchange_parameter(exchange, "enable");
-
-	if (enable != NULL && (strcmp(enable, "true") == 0 || strcmp(enable, "false") == 0))
-		service_update_load(service_update_new(exchange, NULL),
-		                    consul_path_suffix(exchange), set_maintenance);
-	else
-		consul_respond_error(exchange, 400,
-		                     "Missing value for enable: must be true or false");
+	service_update_load(service_update_new(exchange, NULL), consul_path_suffix(exchange),
+	                    set_maintenance);
 }

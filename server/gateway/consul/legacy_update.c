@@ -1,5 +1,5 @@
 /* Loads, stores and removes service records and their agent entries. */
-#include "server/gateway/consul/service_update.h"
+#include "server/gateway/consul/legacy_update.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -52,7 +52,7 @@ fail(struct service_update *update, int error, const char *reason)
 static uint64_t
 number_of(const cJSON *record, const char *field)
 {
-	const cJSON *number = cJSON_GetObjectItemCaseSensitive(record_consul_fields(record), field);
+	const cJSON *number = cJSON_GetObjectItemCaseSensitive(legacy_consul_fields(record), field);
 
 	return cJSON_IsNumber(number) ? (uint64_t)number->valuedouble : 0;
 }
@@ -64,18 +64,11 @@ ttl_of(const cJSON *record)
 }
 
 uint64_t
-record_retention_ms(const cJSON *record)
+legacy_retention_ms(const cJSON *record)
 {
 	uint64_t forget_ms = number_of(record, "forget_ms");
 
 	return forget_ms > 0 ? forget_ms : NODE_TTL_MAX_MS;
-}
-
-static void
-record_path(const cJSON *record, char path[CONSUL_PATH_SIZE])
-{
-	snprintf(path, CONSUL_PATH_SIZE, "/services/%s/%s", record_field(record, "service"),
-	         record_field(record, "instance"));
 }
 
 /* ---- permissions ---- */
@@ -120,7 +113,7 @@ authorize(struct service_update *update)
 	char path[CONSUL_PATH_SIZE];
 	int error;
 
-	record_path(update->old, path);
+	legacy_record_path(update->old, path);
 	error = synod_stat(update->exchange->user->client.synod, path, &options, NULL);
 	if (error != SYNOD_OK)
 		fail(update, error, NULL);
@@ -148,7 +141,7 @@ on_loaded(void *context, const struct synod_result *result)
 		update->old = cJSON_ParseWithLength(result->node.data, result->node.size);
 	update->modified_ms = result->node.stat.modified_ms;
 	if (update->old != NULL)
-		update->lease = strtoull(record_field(update->old, "lease"), NULL, 10);
+		update->lease = strtoull(legacy_field(update->old, "lease"), NULL, 10);
 	if (update->old != NULL && update->is_delegated)
 		authorize(update);
 	else
@@ -169,8 +162,8 @@ read_entry(struct service_update *update)
 }
 
 /* Build the agent entry's path, percent-encoding '/', '%' and control characters in ID. */
-static bool
-set_agent_path(struct service_update *update, const char *id)
+bool
+legacy_entry_path(const char *node, const char *id, char path[CONSUL_PATH_SIZE])
 {
 	char name[PATH_COMPONENT_MAX + 4];
 	size_t size = 0;
@@ -182,9 +175,8 @@ set_agent_path(struct service_update *update, const char *id)
 			name[size++] = *c;
 	}
 	name[size] = '\0';
-	snprintf(update->agent_path, sizeof update->agent_path, "%s/%s/id:%s", AGENTS_PATH,
-	         update->node, name);
-	return path_check(slice_of(update->agent_path), NULL) == SYNOD_OK;
+	snprintf(path, CONSUL_PATH_SIZE, "%s/%.300s/id:%s", AGENTS_PATH, node, name);
+	return path_check(slice_of(path), NULL) == SYNOD_OK;
 }
 
 void
@@ -192,7 +184,7 @@ service_update_load(struct service_update *update, const char *id,
                     void (*next)(struct service_update *update))
 {
 	update->next = next;
-	if (!set_agent_path(update, id)) {
+	if (!legacy_entry_path(update->node, id, update->agent_path)) {
 		consul_respond_error(update->exchange, 400,
 		                     "invalid ID '%.100s': too long, or not valid UTF-8", id);
 		service_update_free(update);
@@ -218,10 +210,10 @@ on_listed(void *context, const struct synod_result *result)
 		const struct synod_node *child = &result->children[i];
 		cJSON *record = cJSON_ParseWithLength(child->data, child->size);
 
-		if (strcmp(record_field(record, "check_id"), update->check) == 0) {
+		if (strcmp(legacy_field(record, "check_id"), update->check) == 0) {
 			char id[PATH_COMPONENT_MAX + 1];
 
-			snprintf(id, sizeof id, "%s", record_field(record, "id"));
+			snprintf(id, sizeof id, "%s", legacy_field(record, "id"));
 			cJSON_Delete(record);
 			service_update_load(update, id, update->next);
 			return;
@@ -253,7 +245,7 @@ on_default_check_loaded(struct service_update *update)
 {
 	update->next = update->next_after_check;
 	if (update->old != NULL &&
-	    strcmp(record_field(update->old, "check_id"), update->check) == 0) {
+	    strcmp(legacy_field(update->old, "check_id"), update->check) == 0) {
 		update->next(update);
 		return;
 	}
@@ -315,7 +307,7 @@ entry_options(const struct service_update *update)
 {
 	return (struct synod_write_options){.make_parents = true,
 	                                    .kind = SYNOD_TTL,
-	                                    .ttl_ms = record_retention_ms(update->record)};
+	                                    .ttl_ms = legacy_retention_ms(update->record)};
 }
 
 static void write_entry(struct service_update *update);
@@ -337,7 +329,7 @@ roll_back(struct service_update *update, const struct synod_result *cause)
 	char path[CONSUL_PATH_SIZE];
 
 	failure_set(&update->failure, cause->error, cause->message);
-	record_path(update->record, path);
+	legacy_record_path(update->record, path);
 	if (synod_delete(update->exchange->user->client.synod, path, &options, NULL) != SYNOD_OK)
 		on_rolled_back(update, cause);
 }
@@ -381,8 +373,8 @@ is_withdrawal(const struct service_update *update)
 {
 	const char *state = consul_json_string(update->record, "state");
 
-	return strcmp(record_field(update->old, "service"),
-	              record_field(update->record, "service")) == 0 &&
+	return strcmp(legacy_field(update->old, "service"),
+	              legacy_field(update->record, "service")) == 0 &&
 	       (strcmp(state, "critical") == 0 || strcmp(state, "draining") == 0);
 }
 
@@ -405,7 +397,7 @@ withdraw(struct service_update *update)
 	char *text = cJSON_PrintUnformatted(update->record);
 	int error = SYNOD_NO_MEMORY;
 
-	record_path(update->record, path);
+	legacy_record_path(update->record, path);
 	if (text != NULL)
 		error = synod_set(update->exchange->user->client.synod, path, text, strlen(text),
 		                  &options, NULL);
@@ -459,7 +451,7 @@ write_record(struct service_update *update)
 	int error;
 
 	snprintf(lease, sizeof lease, "%" PRIu64, update->lease);
-	record_set_field(update->record, "lease", ttl_ms > 0 ? lease : NULL);
+	legacy_set_field(update->record, "lease", ttl_ms > 0 ? lease : NULL);
 	text = cJSON_PrintUnformatted(update->record);
 	CHECK(text != NULL);
 	if (strlen(text) > RECORD_SIZE_MAX) {
@@ -468,8 +460,8 @@ write_record(struct service_update *update)
 		     "the service definition, including its tags and Meta, is larger than 64 KiB");
 		return;
 	}
-	record_path(update->record, path);
-	snprintf(service, sizeof service, "/services/%s", record_field(update->record, "service"));
+	legacy_record_path(update->record, path);
+	snprintf(service, sizeof service, "/services/%s", legacy_field(update->record, "service"));
 	operations[0] = (struct synod_operation){
 		.op = SYNOD_OP_CREATE, .path = service, .write = &service_options};
 	operations[1] = (struct synod_operation){.op = SYNOD_OP_PUT,
@@ -519,9 +511,9 @@ service_update_store(struct service_update *update)
 	char path[CONSUL_PATH_SIZE], old[CONSUL_PATH_SIZE] = "";
 	int error;
 
-	record_path(update->record, path);
+	legacy_record_path(update->record, path);
 	if (update->old != NULL)
-		record_path(update->old, old);
+		legacy_record_path(update->old, old);
 	if (ttl_ms != old_ttl_ms)
 		update->lease = 0;
 	if (old[0] == '\0' || (strcmp(path, old) == 0 && (old_ttl_ms == 0 || ttl_ms > 0))) {
@@ -537,17 +529,17 @@ service_update_store(struct service_update *update)
 static void
 keep_status(struct service_update *update)
 {
-	const cJSON *fields = record_consul_fields(update->record);
-	const cJSON *old = record_consul_fields(update->old);
+	const cJSON *fields = legacy_consul_fields(update->record);
+	const cJSON *old = legacy_consul_fields(update->old);
 	const char *status = consul_json_string(old, "status");
 
 	if (!cJSON_HasObjectItem(fields, "ttl_ms") || !cJSON_HasObjectItem(old, "ttl_ms") ||
 	    strcmp(consul_json_string(fields, "check_id"), consul_json_string(old, "check_id")) !=
 	            0)
 		return;
-	record_set_field(update->record, "status", status);
-	record_set_field(update->record, "output", consul_json_string(old, "output"));
-	record_update_state(update->record);
+	legacy_set_field(update->record, "status", status);
+	legacy_set_field(update->record, "output", consul_json_string(old, "output"));
+	legacy_update_state(update->record);
 }
 
 void
@@ -605,7 +597,7 @@ service_update_remove(struct service_update *update)
 	char path[CONSUL_PATH_SIZE];
 	int error;
 
-	record_path(update->old, path);
+	legacy_record_path(update->old, path);
 	error = synod_delete(update->exchange->user->client.synod, path, &options, NULL);
 	if (error != SYNOD_OK)
 		fail(update, error, NULL);
