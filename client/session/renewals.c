@@ -116,6 +116,18 @@ renewals_pump(struct session *session)
 
 /* ---- outcomes ---- */
 
+static void
+succeed(struct session *session, struct call *call, uint64_t ttl_ms)
+{
+	TAILQ_REMOVE(&session->renewals.sent, call, link);
+	if (outcomes_scratch(session) != NULL) {
+		outcome_fail(session->scratch, SYNOD_OK, NULL);
+		session->scratch->result.ttl_ms = ttl_ms;
+	}
+	outcomes_tell(session, call, &session->scratch);
+	call_free(session->options.pool, call);
+}
+
 bool
 renewals_on_alive(struct session *session, uint64_t number, struct cursor *ttls)
 {
@@ -128,10 +140,13 @@ renewals_on_alive(struct session *session, uint64_t number, struct cursor *ttls)
 		return true;
 	while (!TAILQ_EMPTY(&renewals->sent)) {
 		uint64_t ttl_ms = cursor_u64(ttls);
-		int error = ttl_ms > 0 ? SYNOD_OK : SYNOD_NO_LEASE;
+		struct call *call = TAILQ_FIRST(&renewals->sent);
 
-		finish(session, &renewals->sent, TAILQ_FIRST(&renewals->sent),
-		       ttls->failed ? SYNOD_BAD_MESSAGE : error, NULL);
+		if (ttls->failed || ttl_ms == 0)
+			finish(session, &renewals->sent, call,
+			       ttls->failed ? SYNOD_BAD_MESSAGE : SYNOD_NO_LEASE, NULL);
+		else
+			succeed(session, call, ttl_ms);
 	}
 	return true;
 }
