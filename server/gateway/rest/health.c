@@ -1,6 +1,7 @@
 /* /livez and /readyz: liveness and readiness probes. */
 #include <stdio.h>
 
+#include "server/base/checker_metrics.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
 
@@ -26,11 +27,15 @@ static void
 on_committed(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
-	char text[600];
+	const char *problem = atomic_load(&checker_metrics.problem);
+	char text[800], checks[200] = "";
 
+	/* The member still serves clients, so a load balancer must keep it. */
+	if (problem != NULL)
+		snprintf(checks, sizeof checks, "[!] health checks: %s\n", problem);
 	rest_state(exchange->user)->readiness_probes[exchange_has(exchange, "verbose")] = NULL;
 	if (exchange_has(exchange, "verbose") || result->error != SYNOD_OK)
-		snprintf(text, sizeof text, "[+] process\n[%c] write: %s%s%s\n%s\n",
+		snprintf(text, sizeof text, "[+] process\n%s[%c] write: %s%s%s\n%s\n", checks,
 		         result->error ? '-' : '+', error_text(result->error),
 		         result->error ? "; " : "", result->error ? error_hint(result->error) : "",
 		         result->error ? "not ready" : "ok");
