@@ -10,6 +10,7 @@ import urllib.parse
 
 EVERYWHERE = {"content-type", "content-length", "x-content-type-options", "cache-control", "connection",
               "x-accel-buffering", "date"}
+STREAMS = ("/v1/watch", "/v1/resolve")
 TYPES = {"object": dict, "array": list, "string": str, "boolean": bool, "integer": int, "number": (int, float)}
 
 
@@ -34,7 +35,7 @@ class Description:
         found = None
         for pattern, known, operation in self.operations():
             expression = re.escape(pattern).replace(r"\{path\}", ".*").replace(r"\{id\}", "[^/]*").replace(
-                r"\{name\}", "[^/]*")
+                r"\{name\}", "[^/]*").replace(r"\{instance\}", "[^/]*")
             if known == ("GET" if method == "HEAD" else method) and re.fullmatch(expression, path):
                 found = operation if found is None or "{" not in pattern else found
         return found
@@ -92,7 +93,7 @@ class Trial:
         door = http.client.HTTPConnection(self.address, timeout=120)
         door.request(method, path, body=body, headers=headers or {})
         answer = door.getresponse()
-        return answer.status, answer.headers, b"" if "/v1/watch" in path else answer.read()
+        return answer.status, answer.headers, b"" if path.startswith(STREAMS) else answer.read()
 
     def carry_out(self, path, method, operation):
         query, headers = {}, {}
@@ -114,7 +115,7 @@ class Trial:
         where = "%s: %d %s" % (operation["operationId"], status, data)
         assert status < 300, where
         self.description.check(method, path, status, headers, data)
-        if method == "GET" and operation["operationId"] != "watch":
+        if method == "GET" and not path.startswith(STREAMS):
             assert self.send("HEAD", path + ("?" + urllib.parse.urlencode(query) if query else ""))[::2] == (
                 status, b""), where
         content = operation["responses"][str(status)].get("content", {})
@@ -127,7 +128,8 @@ class Trial:
 
 ORDER = """grantLease keepLease takeLock getLock listLocks getOwned listSessions releaseLock endLease
     grantLease endSession putNode putNode getNode getLog watch runTransaction createNode deleteNode
-    listServices getService getTargets getStatus getMembers getAccess getOpenapi getMetrics isAlive isReady""".split()
+    registerInstance reportCheck listServices getService getTargets resolveService drainInstance undrainInstance
+    deregisterInstance getStatus getMembers getAccess getOpenapi getMetrics isAlive isReady""".split()
 
 
 def main():

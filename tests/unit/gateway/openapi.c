@@ -187,7 +187,7 @@ compare(const char *where, const cJSON *operation, const struct route *route)
 
 /* The page's word for what ROUTE leads to. */
 static const cJSON *
-find_path(const struct route *route)
+find_path(const struct route *route, const char *method)
 {
 	size_t size = strlen(route->path);
 	const cJSON *path;
@@ -197,10 +197,11 @@ find_path(const struct route *route)
 		const char *rest = path->string + size;
 
 		if (strncmp(path->string, route->path, size) == 0 &&
-		    (route->is_below ? strncmp(rest, "/{", 2) == 0 : *rest == '\0'))
+		    (route->is_below ? strncmp(rest, "/{", 2) == 0 : *rest == '\0') &&
+		    get(path, method) != NULL)
 			return path;
 	}
-	fail_msg("%s lacks the path %s%s", PAGE, route->path, route->is_below ? "/{...}" : "");
+	fail_msg("%s lacks %s %s%s", PAGE, method, route->path, route->is_below ? "/{...}" : "");
 	return NULL;
 }
 
@@ -211,14 +212,13 @@ has_every_route(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++) {
-		const cJSON *path = is_for_programs(&routes[i]) ? find_path(&routes[i]) : NULL;
+		for (size_t j = 0; is_for_programs(&routes[i]) && j < 4; j++) {
+			const cJSON *path;
 
-		for (size_t j = 0; path != NULL && j < 4; j++) {
 			if ((routes[i].methods & methods[j].method) == 0)
 				continue;
+			path = find_path(&routes[i], methods[j].name);
 			snprintf(where, sizeof where, "%s %s", methods[j].name, path->string);
-			if (get(path, methods[j].name) == NULL)
-				fail_msg("%s lacks %s", PAGE, where);
 			compare(where, get(path, methods[j].name), &routes[i]);
 		}
 	}

@@ -1,0 +1,291 @@
+/* Changes to service instances: registration, deregistration, check reports and drains. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/discovery/instance/instance_update.h"
+#include "client/discovery/record.h"
+#include "server/gateway/health/admission.h"
+#include "server/gateway/http/json.h"
+#include "server/gateway/http/parameters.h"
+#include "server/gateway/rest/rest.h"
+#include "shared/base/check.h"
+
+#define INSTANCE_FIELDS "address port state weight zone version tags metadata checks"
+
+/* The parts of a request that the library copies, so they live only as long as the handler. */
+struct instance_request {
+	struct exchange *exchange;
+	struct synod *synod;
+	char service[RECORD_NAME_MAX + 1], id[RECORD_NAME_MAX + 1];
+	cJSON *body;
+	struct synod_update_options options;
+	char why[INSTANCE_WHY_SIZE + 32];
+};
+
+typedef int instance_action(struct instance_request *request);
+
+static int
+invalid(struct instance_request *request, const char *field, const char *problem)
+{
+	snprintf(request->why, sizeof request->why, "%.100s: %s", field, problem);
+	return SYNOD_BAD_ARGUMENT;
+}
+
+static bool
+copy_name(char name[RECORD_NAME_MAX + 1], const char *text, size_t size)
+{
+	if (size > RECORD_NAME_MAX)
+		return false;
+	memcpy(name, text, size);
+	name[size] = '\0';
+	return record_name_is_valid(name);
+}
+
+static int
+read_path(struct instance_request *request)
+{
+	const char *service = request->exchange->path + (request->exchange->path[0] == '/');
+	const char *slash = strchr(service, '/');
+
+	if (slash != NULL && copy_name(request->service, service, (size_t)(slash - service)) &&
+	    copy_name(request->id, slash + 1, strlen(slash + 1)))
+		return SYNOD_OK;
+	snprintf(request->why, sizeof request->why,
+	         "the path must end with SERVICE/ID; each has 1 to 63 letters, digits, '.', '_' or "
+	         "'-', and begins with a letter or a digit");
+	return SYNOD_BAD_PATH;
+}
+
+/* Parse the body, an object with some of the space-separated FIELDS.  An empty body is {}. */
+static int
+read_body(struct instance_request *request, const char *fields)
+{
+	struct slice text = buffer_slice(&request->exchange->body);
+	char why[JSON_WHY_SIZE];
+
+	request->body = json_read(text.size > 0 ? text : slice_of("{}"), why);
+	if (request->body == NULL)
+		return invalid(request, "the body", why);
+	if (!cJSON_IsObject(request->body))
+		return invalid(request, "the body", "not a JSON object");
+	for (const cJSON *field = request->body->child; field != NULL; field = field->next) {
+		if (!is_listed(fields, field->string))
+			return invalid(request, field->string, "unknown field");
+		if (cJSON_GetObjectItemCaseSensitive(request->body, field->string) != field)
+			return invalid(request, field->string, "repeated field");
+	}
+	return SYNOD_OK;
+}
+
+/* Leave *TEXT unchanged if the body has no FIELD. */
+static int
+read_string(struct instance_request *request, const char *field, const char **text)
+{
+	const cJSON *value = cJSON_GetObjectItemCaseSensitive(request->body, field);
+
+	if (value == NULL)
+		return SYNOD_OK;
+	*text = cJSON_GetStringValue(value);
+	return *text != NULL ? SYNOD_OK : invalid(request, field, "not a string");
+}
+
+static void
+on_updated(void *context, const struct synod_result *result)
+{
+	struct exchange *exchange = context;
+	struct json_writer json = {0};
+
+	if (result->error != SYNOD_OK) {
+		exchange_fail(exchange, result->error, result->message);
+		return;
+	}
+	json_open(&json, NULL, '{');
+	json_number(&json, "revision", result->revision);
+	json_close(&json, '}');
+	exchange_answer_json(exchange, 200, &json);
+}
+
+static void
+handle(struct exchange *exchange, const char *fields, instance_action *action)
+{
+	struct instance_request request = {.exchange = exchange, .synod = exchange_synod(exchange)};
+	int error = read_path(&request);
+
+	request.options = (struct synod_update_options){
+		.call = {.done = on_updated, .context = exchange},
+		.message = request.why,
+		.message_size = sizeof request.why,
+	};
+	if (error == SYNOD_OK)
+		error = read_body(&request, fields);
+	if (error == SYNOD_OK)
+		error = request.synod != NULL ? action(&request) : SYNOD_NO_MEMORY;
+	if (error != SYNOD_OK)
+		exchange_fail(exchange, error, request.why[0] != '\0' ? request.why : NULL);
+	cJSON_Delete(request.body);
+}
+
+/* ---- registration ---- */
+
+struct check_list {
+	struct synod_check_definition *blocks[INSTANCE_CHECKS_MAX]; /* own the strings */
+	struct synod_check_definition definitions[INSTANCE_CHECKS_MAX];
+	size_t count;
+};
+
+static int
+read_checks(struct instance_request *request, const cJSON *array, const char *origin,
+            struct check_list *checks)
+{
+	char why[INSTANCE_WHY_SIZE];
+
+	if (array != NULL && !cJSON_IsArray(array))
+		return invalid(request, "checks", "not an array");
+	for (const cJSON *item = array != NULL ? array->child : NULL; item; item = item->next) {
+		size_t index = checks->count;
+		int error;
+
+		if (index == INSTANCE_CHECKS_MAX)
+			return invalid(request, "checks", "an instance can have at most 32");
+		error = check_definition_from_json(item, &checks->blocks[index], why);
+		if (error == SYNOD_OK) {
+			checks->definitions[checks->count++] = *checks->blocks[index];
+			error = admission_check_target(checks->blocks[index], origin, why);
+		}
+		if (error != SYNOD_OK) {
+			snprintf(request->why, sizeof request->why, "checks[%zu]: %s", index, why);
+			return error;
+		}
+	}
+	return SYNOD_OK;
+}
+
+/* Validate the body, without its checks, as resolvers validate a record. */
+static int
+read_record(struct instance_request *request, const char *origin, struct record **record)
+{
+	char *text;
+	int error;
+
+	if (cJSON_GetObjectItemCaseSensitive(request->body, "address") == NULL)
+		cJSON_AddStringToObject(request->body, "address", origin);
+	text = cJSON_PrintUnformatted(request->body);
+	CHECK(text != NULL);
+	error = record_read(request->id, text, strlen(text), record, request->why);
+	cJSON_free(text);
+	return error == SYNOD_BAD_MESSAGE ? SYNOD_BAD_ARGUMENT : error;
+}
+
+static int
+register_instance(struct instance_request *request)
+{
+	cJSON *array = cJSON_DetachItemFromObjectCaseSensitive(request->body, "checks");
+	const char *lease = exchange_parameter(request->exchange, "lease");
+	struct check_list checks = {0};
+	struct record *record = NULL;
+	char origin[CLIENT_IP_SIZE];
+	int error;
+
+	exchange_client_ip(request->exchange, origin);
+	error = read_checks(request, array, origin, &checks);
+	if (error == SYNOD_OK)
+		error = read_record(request, origin, &record);
+	if (error == SYNOD_OK) {
+		const struct synod_registration registration = {
+			.instance = record->instance,
+			.checks = checks.definitions,
+			.check_count = checks.count,
+			.lease = lease != NULL ? strtoull(lease, NULL, 10) : 0,
+		};
+
+		/* Lease 0 would silently make the instance persistent. */
+		error = lease != NULL && registration.lease == 0
+		                ? SYNOD_NO_LEASE
+		                : instance_register_from(request->synod, request->service,
+		                                         &registration, origin,
+		                                         admission_check_count, &request->options);
+	}
+	for (size_t i = 0; i < checks.count; i++)
+		free(checks.blocks[i]);
+	record_release(record);
+	cJSON_Delete(array);
+	return error;
+}
+
+void
+instance_put(struct exchange *exchange)
+{
+	handle(exchange, INSTANCE_FIELDS, register_instance);
+}
+
+static int
+deregister_instance(struct instance_request *request)
+{
+	return synod_instance_deregister(request->synod, request->service, request->id,
+	                                 &request->options);
+}
+
+void
+instance_delete(struct exchange *exchange)
+{
+	handle(exchange, "", deregister_instance);
+}
+
+/* ---- reports and drains ---- */
+
+static int
+report_check(struct instance_request *request)
+{
+	const char *status = "passing", *output = NULL;
+	int error = read_string(request, "status", &status);
+	int health;
+
+	if (error == SYNOD_OK)
+		error = read_string(request, "output", &output);
+	if (error != SYNOD_OK)
+		return error;
+	health = record_health_of(status);
+	if (health != SYNOD_PASSING && health != SYNOD_WARNING && health != SYNOD_CRITICAL)
+		return invalid(request, "status", "must be passing, warning or critical");
+	return synod_instance_report(request->synod, request->service, request->id,
+	                             exchange_parameter(request->exchange, "check"),
+	                             (enum synod_health)health, output, &request->options);
+}
+
+void
+report_put(struct exchange *exchange)
+{
+	handle(exchange, "status output", report_check);
+}
+
+static int
+drain_instance(struct instance_request *request)
+{
+	const char *reason = NULL;
+	int error = read_string(request, "reason", &reason);
+
+	if (error != SYNOD_OK)
+		return error;
+	return synod_instance_drain(request->synod, request->service, request->id, reason,
+	                            &request->options);
+}
+
+void
+drain_put(struct exchange *exchange)
+{
+	handle(exchange, "reason", drain_instance);
+}
+
+static int
+undrain_instance(struct instance_request *request)
+{
+	return synod_instance_undrain(request->synod, request->service, request->id,
+	                              &request->options);
+}
+
+void
+drain_delete(struct exchange *exchange)
+{
+	handle(exchange, "", undrain_instance);
+}

@@ -1,0 +1,310 @@
+/*
+ * /v1/resolve: streams the usable instances of a service as server-sent events.
+ *
+ * The stream begins with a `state` event and continues with `changes`, whose cost is that of the
+ * changed instances.  It sends the state again when the changes are unknown, or when the rule that
+ * selects instances changes: the user's permissions, or whether suspects are in use.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/discovery/record.h"
+#include "client/json/instance.h"
+#include "server/gateway/catalog/request.h"
+#include "server/gateway/catalog/selection.h"
+#include "server/gateway/rest/rest.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+
+#define RIGHTS          (ACCESS_READ | ACCESS_WATCH)
+#define EVENT_ITEMS_MAX 500
+#define UNREAD_MAX      (32u << 20) /* a client with more unread bytes is disconnected */
+
+struct instance_stream {
+	struct exchange *exchange;
+	const char *service;
+	char *user;
+	const char *tags[PARAMETERS_MAX];
+	struct synod_filter filter;
+	struct catalog_subscription *subscription;
+	/* The member ends this watch when the user's credentials or permissions are revoked. */
+	struct synod_watch *guard;
+	uint64_t grant_hash;
+	size_t regular_count; /* matching instances that are not suspect */
+	bool has_suspects;    /* the service had some at the last update */
+	bool shows_suspects;
+	bool is_broken; /* a write to the client failed */
+};
+
+static void
+stream_free(struct instance_stream *stream)
+{
+	catalog_unsubscribe(stream->subscription);
+	synod_watch_close(stream->guard);
+	free(stream->user);
+	free(stream);
+}
+
+static void
+on_gone(struct exchange *exchange)
+{
+	stream_free(exchange->work);
+	exchange_free(exchange);
+}
+
+/* ---- events ---- */
+
+static void
+begin_event(struct json_writer *json, const char *name)
+{
+	char text[32];
+
+	snprintf(text, sizeof text, "event: %s\ndata: ", name);
+	*json = (struct json_writer){0};
+	buffer_append(&json->text, text, strlen(text));
+	json_open(json, NULL, '{');
+}
+
+static void
+send_event(struct instance_stream *stream, struct json_writer *json)
+{
+	json_close(json, '}');
+	buffer_append(&json->text, "\n\n", 2);
+	if (!stream->is_broken)
+		stream->is_broken = !exchange_write(stream->exchange, json_slice(json), UNREAD_MAX);
+	json_fini(json);
+}
+
+static void
+end_stream(struct instance_stream *stream, int error, const char *message)
+{
+	struct json_writer json;
+
+	begin_event(&json, "end");
+	json_string(&json, "error", error_name(error));
+	json_string(&json, "message", message != NULL ? message : error_text(error));
+	send_event(stream, &json);
+	exchange_end(stream->exchange);
+	stream_free(stream);
+}
+
+/* ---- the selection ---- */
+
+static bool
+needs_suspects(const struct instance_stream *stream, const struct catalog_service *service)
+{
+	return stream->regular_count == 0 || (service != NULL && catalog_brake_holds(service));
+}
+
+static bool
+matches(const struct instance_stream *stream, const struct catalog_grant *grant,
+        const struct catalog_instance *instance)
+{
+	return instance != NULL && instance->is_valid &&
+	       strcmp(instance->service, stream->service) == 0 &&
+	       catalog_permits_instance(grant, RIGHTS, instance) &&
+	       record_matches(instance->record, &stream->filter);
+}
+
+static bool
+is_regular(const struct instance_stream *stream, const struct catalog_grant *grant,
+           const struct catalog_instance *instance)
+{
+	return matches(stream, grant, instance) && !instance->instance.is_suspect;
+}
+
+static bool
+is_shown(const struct instance_stream *stream, const struct catalog_grant *grant,
+         const struct catalog_instance *instance)
+{
+	return matches(stream, grant, instance) &&
+	       (stream->shows_suspects || !instance->instance.is_suspect);
+}
+
+static void
+send_state(struct instance_stream *stream, const struct catalog_view *view,
+           const struct catalog_grant *grant)
+{
+	const struct catalog_service *service = catalog_get_service(view, stream->service);
+	struct catalog_selection selection = {0};
+	size_t sent = 0;
+
+	if (service != NULL) {
+		catalog_select(view, service, grant, RIGHTS, &stream->filter, &selection);
+		catalog_keep_usable(service, &selection);
+	}
+	stream->regular_count = 0;
+	for (size_t i = 0; i < selection.count; i++)
+		stream->regular_count += !selection.rows[i]->is_suspect;
+	do {
+		struct json_writer json;
+
+		begin_event(&json, "state");
+		json_number(&json, "revision", catalog_view_revision(view));
+		json_open(&json, "instances", '[');
+		for (size_t i = 0; i < EVENT_ITEMS_MAX && sent < selection.count; i++)
+			json_instance(&json, NULL, selection.rows[sent++]);
+		json_close(&json, ']');
+		json_bool(&json, "more", sent < selection.count);
+		send_event(stream, &json);
+	} while (sent < selection.count && !stream->is_broken);
+	free((void *)selection.rows);
+}
+
+/* Send one event for all transitions that the client can see, if there are any. */
+static void
+send_changes(struct instance_stream *stream, const struct catalog_update *update,
+             const struct catalog_grant *grant)
+{
+	struct json_writer json;
+	size_t count = 0;
+
+	begin_event(&json, "changes");
+	json_number(&json, "revision", catalog_view_revision(update->view));
+	json_open(&json, "changes", '[');
+	for (size_t i = 0; i < update->transition_count; i++) {
+		const struct catalog_transition *transition = &update->transitions[i];
+		bool stays = is_shown(stream, grant, transition->after);
+
+		if (!stays && !is_shown(stream, grant, transition->before))
+			continue;
+		count++;
+		json_open(&json, NULL, '{');
+		json_string(&json, "id",
+		            (stays ? transition->after : transition->before)->instance.id);
+		json_string(&json, "kind", stays ? "put" : "remove");
+		if (stays)
+			json_instance(&json, "instance", &transition->after->instance);
+		json_close(&json, '}');
+	}
+	json_close(&json, ']');
+	if (count > 0)
+		send_event(stream, &json);
+	else
+		json_fini(&json);
+}
+
+static void
+follow(struct instance_stream *stream, const struct catalog_update *update,
+       const struct catalog_grant *grant)
+{
+	const struct catalog_service *service = catalog_get_service(update->view, stream->service);
+	bool has_suspects = service != NULL && service->suspects > 0;
+	bool needs_state = update->is_reset || catalog_grant_hash(grant) != stream->grant_hash;
+
+	for (size_t i = 0; !needs_state && i < update->transition_count; i++) {
+		stream->regular_count += is_regular(stream, grant, update->transitions[i].after);
+		stream->regular_count -= is_regular(stream, grant, update->transitions[i].before);
+	}
+	if (needs_state || (needs_suspects(stream, service) != stream->shows_suspects &&
+	                    (has_suspects || stream->has_suspects)))
+		send_state(stream, update->view, grant);
+	else
+		send_changes(stream, update, grant);
+	stream->shows_suspects = needs_suspects(stream, service);
+	stream->has_suspects = has_suspects;
+	stream->grant_hash = catalog_grant_hash(grant);
+}
+
+static void
+on_update(void *context, const struct catalog_update *update)
+{
+	struct instance_stream *stream = context;
+	const struct catalog_grant *grant;
+	char why[FAILURE_SIZE];
+
+	if (update->view == NULL) {
+		end_stream(stream, update->error, NULL);
+		return;
+	}
+	grant = catalog_grant_of(update->view, stream->user);
+	if (!catalog_permits(grant, RIGHTS, stream->service, NULL)) {
+		catalog_explain_denial(grant, RIGHTS, stream->service, why, sizeof why);
+		end_stream(stream, SYNOD_DENIED, why);
+		return;
+	}
+	follow(stream, update, grant);
+	if (stream->is_broken) {
+		exchange_end(stream->exchange);
+		stream_free(stream);
+	}
+}
+
+/* ---- opening ---- */
+
+static void
+on_guard_event(void *context, struct synod_watch *watch, const struct synod_event *event)
+{
+	(void)watch;
+	if (event->kind == SYNOD_EVENT_END)
+		end_stream(context, event->error, event->message);
+}
+
+static int
+open_stream(struct instance_stream *stream)
+{
+	struct exchange *exchange = stream->exchange;
+	struct member_client *client = &exchange->user->client;
+	const struct synod_watch_options guard = {.on_event = on_guard_event, .context = stream};
+	const struct catalog_subscription_options subscription = {
+		.loop = client->loop,
+		.service = stream->service,
+		.on_update = on_update,
+		.context = stream,
+	};
+	struct synod *synod = exchange_synod(exchange);
+	char path[SERVICE_PATH_SIZE];
+	int error;
+
+	record_path(path, stream->service, NULL);
+	error = synod != NULL ? synod_watch_open(synod, path, &guard, &stream->guard)
+	                      : SYNOD_NO_MEMORY;
+	if (error != SYNOD_OK)
+		return error;
+	stream->subscription = catalog_subscribe(client->options.catalog, &subscription);
+	exchange->work = stream;
+	exchange->on_gone = on_gone;
+	exchange_begin(exchange, "text/event-stream");
+	return SYNOD_OK;
+}
+
+static void
+on_access(struct exchange *exchange, const struct catalog_access *access, void *context)
+{
+	const char *service = exchange->path + 1;
+	struct instance_stream *stream;
+	char why[FAILURE_SIZE];
+	int error;
+
+	(void)context;
+	if (access == NULL)
+		return;
+	if (!catalog_permits(access->grant, RIGHTS, service, NULL)) {
+		catalog_explain_denial(access->grant, RIGHTS, service, why, sizeof why);
+		exchange_fail(exchange, SYNOD_DENIED, why);
+		return;
+	}
+	stream = check_calloc(1, sizeof *stream);
+	stream->exchange = exchange;
+	stream->service = service;
+	stream->user = strdup(access->user);
+	CHECK(stream->user != NULL);
+	stream->filter = (struct synod_filter){.tags = stream->tags,
+	                                       .tag_count = exchange_tags(exchange, stream->tags),
+	                                       .zone = exchange_parameter(exchange, "zone")};
+	error = open_stream(stream);
+	if (error != SYNOD_OK) {
+		stream_free(stream);
+		exchange_fail(exchange, error, NULL);
+	}
+}
+
+void
+resolve_get(struct exchange *exchange)
+{
+	if (exchange->path[0] != '/' || !record_name_is_valid(exchange->path + 1))
+		exchange_fail(exchange, SYNOD_BAD_PATH, "invalid service name");
+	else
+		catalog_request_start(exchange, SYNOD_LINEARIZABLE, on_access, NULL);
+}
