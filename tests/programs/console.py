@@ -204,6 +204,13 @@ try:
     synod("put", "/services/web/broken", "{")
     browser.show("#/services/web", "Malformed records (not listed): 1")
     browser.show("#/services", "1 of 2 not passing, 1 malformed")
+    for path, body in (("services/api/api-1", {"port": 8080, "checks": [{"kind": "ttl", "name": "Worker", "ttl_ms": 600000}]}),
+                       ("services/api/api-2", {"port": 8081, "checks": [{"kind": "external", "status": "passing"}]}),
+                       ("reports/api/api-1", {"status": "critical", "output": "<b>disk full</b>"}),
+                       ("drains/api/api-2", {"reason": "kernel upgrade"})):
+        urllib.request.urlopen(urllib.request.Request(f"{ADDRESS}/v1/{path}", json.dumps(body).encode(), method="PUT")).close()
+    browser.show("#/services/api", "<b>disk full</b>")
+    browser.wait("document.querySelector('main').innerText.includes('kernel upgrade')")
     unnamed = "[...document.querySelectorAll('input, textarea, button')].filter((e) => !e.ariaLabel && !e.innerText).length"
     browser.show("#/nodes/shop/colour", "persistent")
     assert browser.value(unnamed) == 0

@@ -299,6 +299,21 @@ async function node(path) {
 
 const isWell = (instance) => instance.state === "passing" && !instance.suspect;
 
+const isProtected = (service) => service.instances.some((instance) => instance.checks.some((check) => check.protected));
+
+// The checks of all instances, with those that do not pass first.
+function checks(instances, view) {
+  const rows = instances.flatMap((instance) => instance.checks.map((check) => ({ instance: instance.id, ...check })));
+  const rank = (check) => ["critical", "warning", "passing"].indexOf(check.status);
+  const status = (check) => check.protected ? "critical (protected)"
+    : check.status === "critical" && check.source === "initial" ? "no result yet" : check.status;
+  return rows.length === 0 ? [] : [long("Health checks", [
+    ["Instance", (check) => check.instance], ["Check", (check) => check.name || check.id], ["Kind", (check) => check.kind],
+    ["Status", (check) => make("span", { class: check.status === "passing" ? "good" : "bad" }, status(check))],
+    ["Since", (check) => time(check.since_ms)], ["Reason", (check) => check.output],
+  ], rows.sort((a, b) => rank(a) - rank(b)), view)];
+}
+
 async function services(name) {
   if (!name) {
     const { services: rows } = await askJson("/v1/services"), health = new Map();
@@ -314,21 +329,23 @@ async function services(name) {
         const malformed = found?.malformed ?? 0, bad = (found?.instances.filter((i) => !isWell(i)).length ?? 0) + malformed;
         place.className = bad || found?.brake_holds ? "bad" : "good";
         place.textContent = !found ? "" : (bad ? `${bad} of ${found.instances.length + malformed} not passing` : "all passing") +
-          (malformed ? `, ${malformed} malformed` : "") + (found.brake_holds ? ", mass-expiry protection active" : "");
+          (malformed ? `, ${malformed} malformed` : "") + (found.brake_holds || isProtected(found) ? ", mass-expiry protection active" : "");
       }
     } };
   }
-  const place = make("div"), view = {};
+  const place = make("div"), view = {}, checksView = {};
   const show = async () => {
     const service = await askJson(`/v1/services/${encodeURIComponent(name)}?all`);
     renew(place,
       ...(service.brake_holds ? [make("p", { class: "bad" }, "Mass-expiry protection is active: too many instances expired at once, so they are being kept.")] : []),
+      ...(isProtected(service) ? [make("p", { class: "bad" }, "Mass-expiry protection is active: too many instances failed their checks at once, so they stay in service.")] : []),
       ...(service.malformed ? [make("p", { class: "bad" }, `Malformed records (not listed): ${service.malformed}. Run \`synod service show\` for details.`)] : []),
       ...(service.stale ? [make("p", { class: "bad" }, "The ensemble is unavailable. This list may be out of date.")] : []),
       long("Instances", [["ID", (i) => i.id], ["Address", (i) => `${i.address.includes(":") ? `[${i.address}]` : i.address}:${i.port}`],
         ["State", (i) => make("span", { class: isWell(i) ? "good" : "bad" }, i.suspect ? "suspect" : i.state)],
         ["Weight", (i) => i.weight, true], ["Zone", (i) => i.zone], ["Version", (i) => i.version], ["Tags", (i) => i.tags.join(", ")],
-      ], service.instances, view));
+        ...(service.instances.some((i) => i.maintenance) ? [["Drain reason", (i) => i.maintenance]] : []),
+      ], service.instances, view), ...checks(service.instances, checksView));
   };
   await show();
   return { content: [heading(make("a", { href: "#/services" }, "Services"), " / ", words(name)), place], begin: () => every(REFRESH, show) };
