@@ -54,6 +54,14 @@ REQUESTS = {
                  ("", "{")],
     "services_get": [""],
     "service_get": ["/web", "/wide?all", "/missing", "/web?tag=blue"],
+    "instance_put": [("/rest/fixed", {"port": 80, "checks": [{"kind": "ttl", "ttl_ms": 600000}]}),
+                     ("/rest/r{n}?lease={spare_lease}", {"port": 80, "checks": [{"kind": "ttl", "ttl_ms": 1000}]}),
+                     ("/web/r{n}", {"port": 80}), ("/rest/r{n}", "{")],
+    "instance_delete": ["/rest/fixed", "/rest/r{n}", "/web/r{n}"],
+    "report_put": ["/rest/fixed", ("/rest/r{n}", {"status": "warning"})],
+    "drain_put": ["/rest/fixed", ("/web/r{n}", {"reason": "x"})],
+    "drain_delete": ["/web/fixed0", "/rest/fixed", "/web/r{n}"],
+    "resolve_get": ["/web", "/wide", "/rest?tag=blue", "/missing"],
     "sd_get": ["/web", "/wide"],
     "leases_post": ["?ttl=2"],
     "leases_put": ["/{lease}?ttl=600", "/99999999?ttl=1"],
@@ -287,7 +295,7 @@ class Stress:
         generator, client = random.Random(self.seed), self.clients[0]
         for route in sorted(self.routes, key=lambda route: route[0] == "DELETE"):
             method, target, body = self.fixture.request(route, REQUESTS[route[2]][0], generator)
-            if route[2] == "watch_get":
+            if route[2] in ("watch_get", "resolve_get"):
                 with client.connect() as connection:
                     connection.send(web.format_request(method, target))
                     connection.receive_until(b"event: state")
