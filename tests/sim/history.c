@@ -193,6 +193,7 @@ is_living_path(const char *path)
 {
 	return strncmp(path, LIVING_ROOT, strlen(LIVING_ROOT)) == 0 ||
 	       strncmp(path, SERVICES_ROOT, strlen(SERVICES_ROOT)) == 0 ||
+	       strncmp(path, "/consul", strlen("/consul")) == 0 ||
 	       strncmp(path, "/idempotency", strlen("/idempotency")) == 0 ||
 	       strncmp(path, CHECK_NODES_PATH, strlen(CHECK_NODES_PATH)) == 0 ||
 	       strncmp(path, ACCESS_PATH, strlen(ACCESS_PATH)) == 0 ||

@@ -450,6 +450,8 @@ draw_reads_and_checks(struct options *options, struct random *random)
 		options->l_read_txn = random_between(random, 1, 6);
 	if (random_below(random, 3) == 0)
 		options->l_checks = random_between(random, 2, 8);
+	if (random_below(random, 3) == 0)
+		options->l_kv = random_between(random, 4, 12);
 }
 
 /* In about every twentieth seed disks hang, for longer than it takes to notice; in half of those

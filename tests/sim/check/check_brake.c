@@ -16,6 +16,7 @@
 #include "server/namespace/command.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/kv_key.h"
 #include "tests/sim/workload/living.h"
 
 /* A node, as the commands and the changes make it. */
@@ -315,8 +316,11 @@ set_kind(struct known *node, const struct commanded *command, uint64_t owner, bo
 			return;
 		node->kind = command->kind;
 		node->percent = command->brake_percent ? command->brake_percent : BRAKE_PERCENT;
-	} else if (strncmp(node->path, "/idempotency/", strlen("/idempotency/")) == 0) {
+	} else if (strncmp(node->path, "/idempotency/", strlen("/idempotency/")) == 0 ||
+	           strstr(node->path, "/" KV_DELAY) != NULL) {
 		node->kind = SYNOD_TTL;
+	} else if (owner != 0 && command->op == OP_KV_WRITE) {
+		node->kind = SYNOD_LEASED;
 	} else if (owner != 0 && node->owner == 0) {
 		node->kind = SYNOD_EPHEMERAL; /* in a transaction */
 	}

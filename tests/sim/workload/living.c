@@ -44,6 +44,7 @@ living_free(struct living *living)
 	claims_free(living);
 	free(living->listed);
 	free(living->read_txns);
+	free(living->key_listings);
 	free(living->endings);
 	check_brake_free(living->brake);
 	service_world_fini(&living->services);
@@ -172,16 +173,27 @@ act(struct living_client *client)
 		uint64_t weight;
 		void (*act)(struct living_client *client);
 	} acts[] = {
-		{o->l_node, owner_act},          {o->l_lease, owner_act_lease},
-		{o->l_end, owner_act_end},       {o->l_watch, watch_act},
-		{o->l_lock, lock_act},           {o->l_register, lock_act_register},
-		{o->l_elect, lock_act_election}, {o->l_read, act_read},
-		{o->l_close, act_close},         {o->l_instance, instance_act},
-		{o->l_service, service_act},     {o->l_resolve, resolver_act},
-		{o->l_rule, guest_act_rule},     {o->l_claim, claim_act},
-		{o->l_quota, quota_act},         {o->l_secret, login_act_secret},
-		{o->l_list, listing_act},        {o->l_once, once_act},
-		{o->l_read_txn, read_txn_act},   {o->l_checks, check_nodes_act},
+		{o->l_node, owner_act},
+		{o->l_lease, owner_act_lease},
+		{o->l_end, owner_act_end},
+		{o->l_watch, watch_act},
+		{o->l_lock, lock_act},
+		{o->l_register, lock_act_register},
+		{o->l_elect, lock_act_election},
+		{o->l_read, act_read},
+		{o->l_close, act_close},
+		{o->l_instance, instance_act},
+		{o->l_service, service_act},
+		{o->l_resolve, resolver_act},
+		{o->l_rule, guest_act_rule},
+		{o->l_claim, claim_act},
+		{o->l_quota, quota_act},
+		{o->l_secret, login_act_secret},
+		{o->l_list, listing_act},
+		{o->l_once, once_act},
+		{o->l_read_txn, read_txn_act},
+		{o->l_checks, check_nodes_act},
+		{o->l_kv, kv_act},
 	};
 	uint64_t total = 0, drawn;
 
@@ -416,6 +428,7 @@ living_check(struct living *living)
 	check_login(living);
 	check_listings(living);
 	check_read_txns(living);
+	check_kv(living);
 	check_check_nodes(living);
 	check_watch(living);
 	check_lock(living);

@@ -163,6 +163,8 @@ struct living {
 	char once_paths[ONCE_KEYS][LIVING_PATH]; /* the first result of each idempotency key */
 	struct listed *listed;
 	size_t listed_count, listed_capacity;
+	struct key_listing *key_listings;
+	size_t key_listing_count, key_listing_capacity;
 	struct read_txn *read_txns;
 	size_t read_txn_count, read_txn_capacity;
 	uint64_t acknowledged_revision; /* the newest in any result */
@@ -326,6 +328,11 @@ uint64_t login_set_revision(const struct living *living, uint64_t revision);
 
 void listing_act(struct living_client *client);
 void check_listings(struct living *living);
+
+/* ---- keys of Consul's KV store: living_kv.c ---- */
+
+void kv_act(struct living_client *client);
+void check_kv(struct living *living);
 
 /* ---- read-only transactions: living_read_txn.c ---- */
 
