@@ -8,12 +8,12 @@ import os
 import sys
 
 import steps
+from check_targets import Targets
 from generate_keys import Keys, Sessions, Transactions
 from generate_services import Agent, Catalog, Checks
 from rules import RULES, documentation_errors
 from runner import Runner
 from server import Server
-from targets import Targets
 
 AREAS = {"kv": Keys, "txn": Transactions, "session": Sessions, "agent": Agent, "catalog": Catalog, "checks": Checks}
 SEQUENCES_PER_CHECKS = 20  # the area "checks" waits for several seconds in each sequence

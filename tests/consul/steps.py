@@ -8,7 +8,7 @@ Each server replaces the placeholders by its own values:
     ${modify:KEY}      the last ModifyIndex seen for KEY, which is percent-encoded
     ${index:TARGET}    the last X-Consul-Index seen for TARGET
     ${bytes:N}         N bytes of text
-    ${port:NAME}       a port of targets.py
+    ${port:NAME}       a port of tests/support/check_targets.py
     ${run}             a number that is new for each sequence
 """
 

@@ -69,6 +69,8 @@ class Checker:
     def run(self, name, member):
         if name.endswith(("_http", "_consul", "_dns")) and not (member.http and self.model.keys):
             return  # the first release has no gateways
+        if name.startswith("health_") and not self.model.checks:
+            return  # below feature level 2
         if name.startswith("access_") and not self.ensemble.pki:
             return
         try:
@@ -250,14 +252,24 @@ class Checker:
             for number in (1, 2, 4):
                 self._expect_records(member, f"web-800{number}.web.instance.synod", "A", [f"10.1.0.{number}"])
 
+    def health_cli(self, member):
+        self.fixture.health.compare_cli(member)
+
+    def health_consul(self, member):
+        self.fixture.health.compare_consul(member)
+
     # Consul keys and sessions.
 
     def keys_consul(self, member):
         entries = self.ensemble.http_json(member, "GET", "/v1/kv/kv/?recurse")
+        for key in self.model.keys:
+            if not key.startswith("kv/"):
+                entries += self.ensemble.http_json(member, "GET", "/v1/kv/" + key)
         expect("Consul keys", {entry["Key"]: pick(entry, "Value", "Flags", "Session", "LockIndex")
                                for entry in entries}, self.model.keys)
         for entry in entries:
-            self.model.pin(f"indexes of {entry['Key']}", pick(entry, "CreateIndex", "ModifyIndex"))
+            self.model.pin(f"indexes of {entry['Key']} with session {entry.get('Session')}",
+                           pick(entry, "CreateIndex", "ModifyIndex"))
         expect("the node of a Consul key", self.fixture.ann.get("/kv/dir/flagged").data, b"with flags")
 
     def sessions_consul(self, member):
@@ -360,11 +372,18 @@ class Checker:
             if agent.name == self.fixture.agent:
                 consul("agent/check/pass/service:db1", member=agent)
 
+    def health_changes(self, member):
+        self.fixture.health.check_results_change(member)
+
+    def health_session(self, member):
+        self.fixture.health.check_session_ends(member)
+
 
 READS = ("nodes_cli", "nodes_library", "nodes_http", "nodes_watch", "history_cli", "idempotency_http", "quotas_cli",
          "locks_cli", "locks_library", "locks_http", "leases_cli", "leases_http",
          "services_cli", "services_library", "services_http", "services_consul", "services_dns",
-         "keys_consul", "sessions_consul",
+         "health_cli", "health_consul", "keys_consul", "sessions_consul",
          "access_rules", "access_cli", "access_library", "access_http", "access_consul")
 LOCAL_READS = ("nodes_library", "services_http", "services_dns", "keys_consul", "access_http")
-WRITES = ("counters", "quota_enforced", "fencing_sessions", "fencing_http", "renewal_http", "renewal_consul")
+WRITES = ("counters", "quota_enforced", "fencing_sessions", "fencing_http", "renewal_http", "renewal_consul",
+          "health_changes", "health_session")

@@ -6,7 +6,7 @@
     /kv         Consul keys, one of them locked by a Consul session
     /services   three services, registered through the library and through Consul's API
 
-The user ann (a certificate) owns most of it, and bob (a token) has a second session.
+health.py adds checks that the ensemble runs.  The user ann (a certificate) owns most of it, and bob (a token) has a second session.
 """
 
 import base64
@@ -16,6 +16,7 @@ import subprocess
 import threading
 
 import synod
+from health import Health
 from interfaces import ADMIN, ANN, PATIENCE_S, Login, Mismatch, expect
 from model import Model, contender, instance
 
@@ -35,6 +36,7 @@ class Fixture:
         self.held = {}  # the library's locks by name
         self.lost = threading.Event()
         self.waiter = None
+        self.health = Health(self)
         self.mirror = {}  # /app as the watch has reported it
         self.mirror_revision = 0
         self._state = {}
@@ -60,7 +62,11 @@ class Fixture:
         self._add_consul_objects()
         self.resolvers["db"] = self.bob.resolver("db")
 
-    def add_idempotent_write(self):
+    def build_level_2_state(self):
+        self._add_idempotent_write()
+        self.health.build()
+
+    def _add_idempotent_write(self):
         key = f"job-{len(self.model.idempotent)}"
         created = self.post_once(self.ensemble.gateways[0], key)
         self.model.write(created["path"], b"once", created["revision"])
@@ -178,8 +184,10 @@ class Fixture:
 
     def _add_consul_objects(self):
         self.agent = self.ensemble.gateways[0].name
-        self.model.services["db"] = {"10.3.0.1": instance(5001, tags=["primary"], metadata={"engine": "sql"}),
-                                     "10.3.0.2": instance(5002), "10.3.0.3": instance(5003)}
+        weight = 1 if self.ensemble.gateways[0].version == "current" else 100
+        self.model.services["db"] = {
+            "10.3.0.1": instance(5001, weight=weight, tags=["primary"], metadata={"engine": "sql"}),
+            "10.3.0.2": instance(5002, weight=weight), "10.3.0.3": instance(5003, weight=weight)}
         self.consul("agent/service/register", dict(
             Name="db", ID="db1", Address="10.3.0.1", Port=5001, Tags=["primary"], Meta={"engine": "sql"},
             Check=dict(TTL="1h", Status="passing")))

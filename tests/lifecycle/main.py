@@ -35,8 +35,8 @@ class Commands:
     def build_gateway_state(self):
         self.fixture.build_gateway_state()
 
-    def add_idempotent_write(self):
-        self.fixture.add_idempotent_write()
+    def build_level_2_state(self):
+        self.fixture.build_level_2_state()
 
     def delete_subtree(self):
         self.fixture.delete_subtree()
@@ -102,6 +102,8 @@ class Commands:
             self.checker.run(check, ensemble.members[-1])
         for guard in stale:
             raises(f"write with the old token of {guard[0]}", synod.Fenced, fixture.ann.put, "/app/probe", guard=guard)
+        if model.checks:
+            fixture.health.restored()
         ensemble.eventually(self.checker.services_cli, ensemble.members[0])
         self._expect_renewal(fixture.kept_lease)
 
@@ -129,6 +131,7 @@ class Commands:
         for name in ("library", "transaction", "http"):
             self.fixture.put(f"/scratch/{name}", b"to be deleted")
         self.fixture.put_key("kv/doomed", b"to be deleted", flags=1)
+        self.fixture.health.set_first_target(200)
 
     def growth_is_refused(self):
         def refused():
@@ -161,6 +164,7 @@ class Commands:
         model.services["api"]["10.2.0.2"]["state"] = "draining"
         fixture.consul("agent/check/fail/service:db1", member=agent)
         model.services["db"]["10.3.0.1"]["state"] = "critical"
+        fixture.health.set_first_target(500)
 
     def growth_resumes(self):
         def write():

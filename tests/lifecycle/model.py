@@ -15,6 +15,7 @@ class Model:
         self.locks = {}  # path: contenders in queue order
         self.leases = {}  # id: time to live in seconds
         self.services = {}  # name: {address: INSTANCE_FIELDS}
+        self.checks = {}  # address: {check id: status}, for the instances of health.py
         self.quotas = {}  # path: maximum number of nodes
         self.rules = {}  # (subject, path): permissions
         self.keys = {}  # Consul key: Value, Flags, Session, LockIndex

@@ -180,7 +180,7 @@ level_is_current() {
 
 state_start() {
 	coproc STATE {
-		SYNOD_LIBRARY=$CURRENT/libsynod.so.1 PYTHONPATH=client/python PYTHONDONTWRITEBYTECODE=1 \
+		SYNOD_LIBRARY=$CURRENT/libsynod.so.1 PYTHONPATH=client/python:tests/support PYTHONDONTWRITEBYTECODE=1 \
 			exec "${SYNOD_PYTHON[@]}" tests/lifecycle/main.py "$CURRENT" "$ENSEMBLE_PKI"
 	}
 	STATE_PROCESS=$!
@@ -198,7 +198,7 @@ lifecycle_start() {
 	agree
 	state build_core
 	state build_gateway_state
-	state add_idempotent_write
+	state build_level_2_state
 	check
 }
 

@@ -46,7 +46,7 @@ consul_start() {
 }
 
 compare() {
-	PYTHONDONTWRITEBYTECODE=1 python3 tests/consul/main.py --consul "$reference" "$@" "${options[@]}"
+	PYTHONPATH=tests/support PYTHONDONTWRITEBYTECODE=1 python3 tests/consul/main.py --consul "$reference" "$@" "${options[@]}"
 }
 
 # One member without TLS and access control, as a developer runs it.

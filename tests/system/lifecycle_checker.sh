@@ -41,6 +41,10 @@ session=$(member_curl a ann /v1/kv/kv/locked -f | grep -o '"Session":"[^"]*' | c
 member_curl a ann "/v1/session/destroy/$session" -f -X PUT
 state detects session sessions_consul renewal_consul
 
+member_curl a ann /v1/agent/check/fail/second@10.5.0.1 -f -X PUT
+state detects second@10.5.0.1 health_cli health_consul health_changes
+state detects session health_session
+
 synod -q delete -r /idempotency
 state detects Idempotency-Key idempotency_http
 

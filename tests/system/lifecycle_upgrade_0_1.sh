@@ -30,7 +30,7 @@ until_true level_is_current
 add_member l learner
 agree
 state build_gateway_state
-state add_idempotent_write
+state build_level_2_state
 check
 
 event "the restart that rewrites the databases with checksums"

@@ -29,7 +29,7 @@ check a
 event "the upgrade of all members"
 upgrade l c
 until_true level_is_current
-state add_idempotent_write
+state build_level_2_state
 check
 
 event "a restore of the backup by 0.2.0"
