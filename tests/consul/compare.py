@@ -12,6 +12,7 @@ from steps import Step
 
 ABSENT = "(absent)"
 INDEX_FIELDS = ("CreateIndex", "ModifyIndex")
+STALE_INDEX = re.compile(r"(.*current modify index) (\d+) != (\d+)")
 
 
 class Difference(NamedTuple):
@@ -21,6 +22,11 @@ class Difference(NamedTuple):
     synod: Any
     consul_response: Response
     synod_response: Response
+    previous: Any  # Consul's last response for the same target, or None
+
+    def pair(self, field):
+        """Return both values if this is a difference in FIELD."""
+        return (self.consul, self.synod) if self.field == field else None
 
     @property
     def signature(self):
@@ -68,12 +74,16 @@ class Comparison:
 
     def __init__(self):
         self._pairs = {}  # scope: {(Consul's index, Synod's index): where it was first seen}
-        self._headers = {}  # target: the last pair of X-Consul-Index
+        self._responses = {}  # target: the last pair of responses with an X-Consul-Index
         self._number = 0
 
     def differences(self, step, consul, synod):
         self._number += 1
-        return [Difference(step, *found, consul, synod) for found in self._compare(step, consul, synod)]
+        previous = self._responses.get(step.target, [None])[0]
+        differences = [Difference(step, *found, consul, synod, previous) for found in self._compare(step, consul, synod)]
+        if consul.index and synod.index:
+            self._responses[step.target] = consul, synod
+        return differences
 
     def _compare(self, step, consul, synod):
         if consul.status != synod.status:
@@ -89,10 +99,8 @@ class Comparison:
             yield from self._header_index(step, consul, synod)
 
     def _header_index(self, step, consul, synod):
-        previous = self._headers.get(step.target)
-        self._headers[step.target] = consul.index, synod.index
-        if previous:
-            changes = relation(consul.index, previous[0]), relation(synod.index, previous[1])
+        if previous := self._responses.get(step.target):
+            changes = relation(consul.index, previous[0].index), relation(synod.index, previous[1].index)
             if changes[0] != changes[1]:
                 yield "index/change", *(change + " the last" for change in changes)
         newest = [max((entry.get("ModifyIndex", 0) for entry in objects(side.body)), default=0)
@@ -107,8 +115,16 @@ class Comparison:
             yield from self._objects(step, path, consul, synod)
         elif isinstance(consul, list) and isinstance(synod, list):
             yield from self._lists(step, path, consul, synod)
+        elif path.endswith("/What") and all(STALE_INDEX.fullmatch(str(text)) for text in (consul, synod)):
+            yield from self._stale_index(path, STALE_INDEX.fullmatch(consul), STALE_INDEX.fullmatch(synod))
         elif consul != synod or type(consul) is not type(synod):
             yield path, consul, synod
+
+    def _stale_index(self, path, consul, synod):
+        if consul[1] != synod[1]:
+            yield path, consul[0], synod[0]
+        for group in (2, 3):
+            yield from self._index("keys", path, (int(consul[group]), int(synod[group])))
 
     def _objects(self, step, path, consul, synod):
         for name in {**consul, **synod}:

@@ -120,19 +120,20 @@ class Transactions(Keys):
         operations = [self.operation() for _ in range(self.choice([1, 1, 2, 2, 3, 5]))]
         # Consul 1.7.3 can crash after a transaction in which delete-tree follows another write.
         operations[1:] = [other for other in operations[1:] if other["KV"]["Verb"] != "delete-tree"]
+        yield get("kv/", "recurse", member=self.any_member())
         yield from self.write(put("txn", body=operations), self.key())
-        if self.chance(0.4):
-            yield get("kv/", "recurse", member=self.any_member())
 
     def bad_transaction(self):
         def one(**fields):
             return [{"KV": {"Verb": "set", "Key": self.key(), **fields}}]
 
         many = [{"KV": {"Verb": "set", "Key": f"many/{number}", "Flags": 7}} for number in range(64)]
+        yield get("kv/", "recurse")
         yield put("txn", body=self.choice([
             "", "[", "{}", "null", [], [{}], one(Verb="append"), one(Verb=""), one(Key=""), one(Value="not base64"),
             one(Value=5), one(Flags=-1), one(Flags="1"), one(Verb="lock"), one(Verb="lock", Session="nonsense"),
-            one(Value=None), [{"kv": {"verb": "set", "key": self.key()}}], many]))
+            one(Value=None), one(Verb="get-or-empty"), [{"Node": {"Verb": "get", "Node": {"Node": "a"}}}],
+            [{"kv": {"verb": "set", "key": self.key()}}], many]))
 
     ACTIONS = ((30, transact), (3, bad_transaction), (4, Keys.set_key), (2, Keys.lock_key), (4, Keys.list_keys),
                (1, Keys.replace_session))

@@ -7,6 +7,8 @@ import argparse
 import os
 import sys
 
+import rules_keys  # noqa: F401 (adds to RULES)
+import rules_services  # noqa: F401
 import steps
 from check_targets import Targets
 from generate_keys import Keys, Sessions, Transactions

@@ -18,9 +18,10 @@ class Rule(NamedTuple):
 RULES: list = []
 
 
-def rule(example):
+def rule(*example):
+    """Add a predicate on a compare.Difference.  Its name, with hyphens, is the name of its row."""
     def add(function):
-        RULES.append(Rule(function.__name__.replace("_", "-"), example, function))
+        RULES.append(Rule(function.__name__.replace("_", "-"), "\n".join(example), function))
         return function
 
     return add

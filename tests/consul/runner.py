@@ -68,13 +68,25 @@ class Runner:
             while start < len(steps) - 1 and attempts < SHRINK_ATTEMPTS:
                 shorter = steps[:start] + steps[min(start + size, len(steps) - 1):]
                 attempts += 10 if any(step.until for step in shorter) else 1
-                again = [found for count, found in self.run(shorter)
-                         if count == len(shorter) and found.signature == difference.signature]
-                if again:
-                    steps, difference = shorter, again[0]
+                if again := self._repeats(shorter, difference):
+                    steps, difference = shorter, again
                 else:
                     start += size
             size = min(size // 2, len(steps) - 1) if size > 1 else 0
+        return self._shrink_transactions(steps, difference)
+
+    def _repeats(self, steps, difference):
+        return next((found for count, found in self.run(steps)
+                     if count == len(steps) and found.signature == difference.signature), None)
+
+    def _shrink_transactions(self, steps, difference):
+        for position, step in enumerate(steps):
+            is_short_list = isinstance(step.body, list) and len(step.body) < 10 and len(steps) < 10
+            for operation in reversed(range(len(step.body)) if is_short_list else ()):
+                body = steps[position].body[:operation] + steps[position].body[operation + 1:]
+                shorter = [*steps[:position], step._replace(body=body), *steps[position + 1:]]
+                if again := self._repeats(shorter, difference):
+                    steps, difference = shorter, again
         return steps, difference
 
 

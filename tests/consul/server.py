@@ -166,6 +166,8 @@ class Server:
     def _write_under_watch(self, step):
         member = step.member + 1
         before = self.request("GET", step.watch, member=member)
+        if not before.index:
+            return self.request(step.method, step.target, step.body, step.member, step.save)._replace(blocking="refused")
         query = self._start_query(step.watch, member, before.index, "5m")
         response = self.request(step.method, step.target, step.body, step.member, step.save)
         after = self.request("GET", step.watch, member=member)
@@ -204,7 +206,7 @@ class Server:
     def remember(self, step, response):
         if response.index:
             self._values["index", unquote(self._expand(step.target))] = response.index
-        for entry in objects(response.body):
+        for entry in objects(response.body) if step.route == "kv" else ():  # see the rule txn-unchanged-index
             if "Key" in entry and "ModifyIndex" in entry:
                 self._values["modify", entry["Key"]] = entry["ModifyIndex"]
 

@@ -55,6 +55,7 @@ setup_open() {
 	ensemble_start a
 	[ ${#options[@]} != 0 ] || options=(--examples)
 	compare --synod "http://${MEMBER_HTTP[a]}"
+	member_stop a
 }
 
 # Three members with TLS and access control; the requests are spread over them.
@@ -65,6 +66,9 @@ setup_secured() {
 	export SYNOD_TOKEN
 	compare --synod "https://${MEMBER_HTTP[a]},https://${MEMBER_HTTP[b]},https://${MEMBER_HTTP[c]}" \
 		--authority "$ENSEMBLE_PKI/admin/members.crt" --seed 1001 --sequences 5
+	for name in a b c; do
+		member_stop "$name"
+	done
 }
 
 # A control: a second Consul needs no rule.

@@ -1,0 +1,106 @@
+"""The tolerated differences of requests in general, keys, transactions and sessions."""
+
+import re
+from urllib.parse import unquote
+
+from compare import ABSENT
+from rules import rule
+
+CONTROL_CHARACTER = re.compile(r"[\x00-\x1f\x7f]")
+QUERY_HEADERS = ("header/X-Consul-Index", "header/X-Consul-KnownLeader", "header/X-Consul-LastContact")
+
+
+def is_listing(step):
+    return step.route == "kv" and ("recurse" in step.query or "keys" in step.query)
+
+
+def operations(step):
+    return [operation.get("KV", {}) for operation in step.body] if isinstance(step.body, list) else []
+
+
+def index_is_higher(d):
+    """Synod's X-Consul-Index has moved on where Consul's has not."""
+    return d.field.startswith("index/") and d.synod.startswith("above") or \
+        d.pair("blocking") == ("waits", "returns at once")
+
+
+@rule('PUT /v1/txn {"body": "["}')
+def decode_error(d):
+    prefixes = [str(text).partition(": ")[0] for text in (d.consul, d.synod)]
+    return d.field == "body" and prefixes[0] == prefixes[1] in ("Request decode failed", "Failed to parse body")
+
+
+@rule('PUT /v1/txn {"body": [{"KV": {"Verb": "set", "Key": "a"}}]}')
+def extra_headers(d):
+    return d.field in QUERY_HEADERS and d.consul in (ABSENT, None) and d.step.route == "txn"
+
+
+@rule('GET /v1/kv/a {"block": "99999999999"}')
+def future_index(d):
+    return d.step.block == "99999999999" and d.pair("blocking") == ("waits", "returns early")
+
+
+@rule("PUT /v1/kv/a%01")
+def control_characters(d):
+    if d.field == "blocking":
+        return d.consul == "refused" and CONTROL_CHARACTER.search(unquote(d.step.watch))
+    if d.field.endswith("/What"):
+        return str(d.consul).replace("\\u007f", "\\x7f") == d.synod
+    return d.consul_response.status == 400 and d.consul_response.body == "" and CONTROL_CHARACTER.search(d.step.path)
+
+
+@rule('PUT /v1/kv/a {"body": "\\u0000"}', "GET /v1/kv/a?raw")
+def raw_content_type(d):
+    return "raw" in d.step.query and d.field == "header/Content-Type" and d.synod == "text/plain"
+
+
+@rule("PUT /v1/kv/a/b", "GET /v1/kv/a/missing", 'PUT /v1/kv/a/b {"body": "new"}', "GET /v1/kv/a/missing")
+def missing_key_index(d):
+    was_missing = d.step.route == "kv" and d.previous and d.previous.status == d.consul_response.status == 404
+    return was_missing and (d.field == "index/change" and d.synod != "below the last" or
+                            d.field == "blocking" and {d.consul, d.synod} == {"waits", "returns at once"})
+
+
+@rule("PUT /v1/kv/app", "PUT /v1/kv/b", "DELETE /v1/kv/b", "GET /v1/kv/ap?recurse")
+def partial_prefix_index(d):
+    return is_listing(d.step) and not d.step.path.endswith("/") and index_is_higher(d)
+
+
+@rule("PUT /v1/kv/a", "GET /v1/kv/a", 'PUT /v1/txn {"body": [{"KV": {"Verb": "set", "Key": "a"}}]}')
+def txn_unchanged_index(d):
+    return d.step.route == "txn" and d.field.endswith("/KV/ModifyIndex") and str(d.consul).startswith("above") and \
+        any(operation.get("Verb", "set") in ("set", "cas", "lock") for operation in operations(d.step))
+
+
+@rule('PUT /v1/txn {"body": [{"KV": {"Verb": "get-tree", "Key": ""}}]}')
+def txn_whole_tree(d):
+    return {"Verb": "get-tree", "Key": ""} in operations(d.step) and "Must provide key" in str(d.consul_response.body)
+
+
+@rule('PUT /v1/txn {"body": [{"KV": {"Verb": "get-or-empty", "Key": "a"}}]}')
+def txn_get_or_empty(d):
+    return [operation.get("Verb") for operation in operations(d.step)] == ["get-or-empty"] and \
+        d.pair("status") == (409, 200)
+
+
+@rule('PUT /v1/txn {"body": [{"Node": {"Verb": "get", "Node": {"Node": "a"}}}]}')
+def txn_catalog(d):
+    return d.pair("status") == (200, 409) and "only KV operations are supported" in str(d.synod_response.body)
+
+
+@rule("PUT /v1/kv/app/a", 'DELETE /v1/kv/ap?recurse {"watch": "/v1/kv/app/?keys"}')
+def missed_change(d):
+    """Consul's own result has changed, but its index has not risen."""
+    has_changed = d.previous and d.previous.body != d.consul_response.body
+    return d.pair("blocking") == ("misses a change", "wakes") or has_changed and d.field != "index/body" and \
+        index_is_higher(d) or d.field == "index/change" and d.consul == "below the last"
+
+
+@rule("GET /v1/kv/a//b")
+def redirect_body(d):
+    return d.consul_response.status == 301 and d.field in ("header/Content-Type", "body") and d.synod in (ABSENT, "")
+
+
+@rule("PUT /v1/kv/a?acquire=nonsense")
+def malformed_session(d):
+    return "UUID must be 36 characters" in str(d.consul_response.body)

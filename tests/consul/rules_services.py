@@ -1,0 +1,1 @@
+"""The tolerated differences of the agent, the catalog and health checks."""
