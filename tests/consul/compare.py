@@ -22,7 +22,7 @@ class Difference(NamedTuple):
     synod: Any
     consul_response: Response
     synod_response: Response
-    previous: Any  # Consul's last response for the same target, or None
+    previous: Any  # Consul's and Synod's last responses for the same target, or None
 
     def pair(self, field):
         """Return both values if this is a difference in FIELD."""
@@ -79,7 +79,7 @@ class Comparison:
 
     def differences(self, step, consul, synod):
         self._number += 1
-        previous = self._responses.get(step.target, [None])[0]
+        previous = self._responses.get(step.target)
         differences = [Difference(step, *found, consul, synod, previous) for found in self._compare(step, consul, synod)]
         if consul.index and synod.index:
             self._responses[step.target] = consul, synod

@@ -35,7 +35,7 @@ class Services(Generator):
         return self.choice(self.ids)
 
     def name(self, service_id=None):
-        return self.name_of[service_id] if service_id and self.chance(0.9) else self.choice(self.names)
+        return self.name_of[service_id] if service_id else self.choice(self.names)
 
     def check_id(self):
         return self.choice(self.checks[-4:])
@@ -89,7 +89,16 @@ class Agent(Services):
             self.checks += [f"service:{service_id}:1", body["Checks"][1].get("CheckID", f"service:{service_id}:2")]
         if self.chance(0.1):
             body = {field.lower(): value for field, value in body.items()}
-        yield from self.write(put("agent/service/register", self.maybe(0.15, "replace-existing-checks=true"), body=body))
+        replace = self.maybe(0.15, "replace-existing-checks=true")
+        if replace:  # see the rule maintenance-stays
+            yield put("agent/service/maintenance/" + service_id, "enable=false")
+        yield from self.write(put("agent/service/register", replace, body=body))
+
+    def rename(self):
+        """Consul's checks keep the old name of their service, so this service has none."""
+        for name in self.sample(self.names, 2):
+            yield from self.write(put("agent/service/register", body={"ID": "renamed", "Name": name, "Port": 80}))
+        yield get("catalog/services")
 
     def register_oddly(self):
         body = {"ID": "odd", "Name": "web", "Port": 80}
@@ -133,7 +142,7 @@ class Agent(Services):
                            get("agent/health/service/" + self.choice(["id/" + self.id(), "name/" + self.name()]),
                                self.maybe(0.3, "format=text"))])
 
-    ACTIONS = ((12, register), (2, register_oddly), (4, register_check), (12, report), (4, maintain), (4, deregister),
+    ACTIONS = ((12, register), (1, rename), (2, register_oddly), (4, register_check), (12, report), (4, maintain), (4, deregister),
                (14, read_agent), (8, Services.read_catalog))
 
 
@@ -167,7 +176,8 @@ class Catalog(Agent):
 
     def bad_external(self):
         body = {**self.node(), "Service": {"Service": "web"}}
-        yield put("catalog/" + self.mostly(["register"], ["deregister"], 0.2), body=self.choice([
+        yield put("catalog/deregister", body=self.choice(["", "{", {}, {"Node": "ext1", "Datacenter": "dc2"}]))
+        yield put("catalog/register", body=self.choice([
             "", "{", {}, {**body, "Node": ""}, {**body, "Address": ""}, {**body, "Service": {"ID": "nameless"}},
             {**body, "Datacenter": "dc2"}]))
 

@@ -27,12 +27,18 @@ def index_is_higher(d):
 @rule('PUT /v1/txn {"body": "["}')
 def decode_error(d):
     prefixes = [str(text).partition(": ")[0] for text in (d.consul, d.synod)]
-    return d.field == "body" and prefixes[0] == prefixes[1] in ("Request decode failed", "Failed to parse body")
+    return d.field == "body" and prefixes[0] == prefixes[1] in (
+        "Request decode failed", "Failed to parse body", "Failed to create boolean expression evaluator")
 
 
 @rule('PUT /v1/txn {"body": [{"KV": {"Verb": "set", "Key": "a"}}]}')
 def extra_headers(d):
     return d.field in QUERY_HEADERS and d.consul in (ABSENT, None) and d.step.route == "txn"
+
+
+@rule("GET /v1/health/service/web?dc=dc2")
+def error_headers(d):
+    return d.field in QUERY_HEADERS and d.synod in (ABSENT, None) and d.consul_response.status == 500
 
 
 @rule('GET /v1/kv/a {"block": "99999999999"}')
@@ -56,7 +62,7 @@ def raw_content_type(d):
 
 @rule("PUT /v1/kv/a/b", "GET /v1/kv/a/missing", 'PUT /v1/kv/a/b {"body": "new"}', "GET /v1/kv/a/missing")
 def missing_key_index(d):
-    was_missing = d.step.route == "kv" and d.previous and d.previous.status == d.consul_response.status == 404
+    was_missing = d.step.route == "kv" and d.previous and d.previous[0].status == d.consul_response.status == 404
     return was_missing and (d.field == "index/change" and d.synod != "below the last" or
                             d.field == "blocking" and {d.consul, d.synod} == {"waits", "returns at once"})
 
@@ -91,7 +97,7 @@ def txn_catalog(d):
 @rule("PUT /v1/kv/app/a", 'DELETE /v1/kv/ap?recurse {"watch": "/v1/kv/app/?keys"}')
 def missed_change(d):
     """Consul's own result has changed, but its index has not risen."""
-    has_changed = d.previous and d.previous.body != d.consul_response.body
+    has_changed = d.previous and d.previous[0].body != d.consul_response.body
     return d.pair("blocking") == ("misses a change", "wakes") or has_changed and d.field != "index/body" and \
         index_is_higher(d) or d.field == "index/change" and d.consul == "below the last"
 

@@ -1,1 +1,74 @@
 """The tolerated differences of the agent, the catalog and health checks."""
+
+import re
+
+from compare import ABSENT, INDEX_FIELDS
+from rules import rule
+from server import objects
+
+REGISTER = 'PUT /v1/agent/service/register {"body": {"Name": "web", "Port": 80, "Check": {"TTL": "1h"}%s}}'
+WEB = REGISTER % ""
+
+
+def reads_catalog(target):
+    return target.startswith(("/v1/catalog/", "/v1/health/"))
+
+
+def content(value):
+    """Return VALUE without its indexes."""
+    if isinstance(value, dict):
+        return {name: content(part) for name, part in value.items() if name not in INDEX_FIELDS}
+    return list(map(content, value)) if isinstance(value, list) else value
+
+
+def is_unchanged(d):
+    """Synod has returned the same as for the last request."""
+    return d.previous and content(d.previous[1].body) == content(d.synod_response.body)
+
+
+@rule(WEB, "GET /v1/catalog/service/web", "PUT /v1/agent/check/pass/service:web", "GET /v1/catalog/service/web")
+def record_indexes(d):
+    if d.step.watch:
+        return reads_catalog(d.step.watch) and d.pair("blocking") == ("no change", "wakes")
+    is_order = d.field.endswith(INDEX_FIELDS) and isinstance(d.synod, str) and d.synod != ABSENT
+    return reads_catalog(d.step.target) and (d.field == "index/body" and not d.synod.startswith("below") or is_order)
+
+
+@rule(WEB, "GET /v1/health/checks/web", 'PUT /v1/agent/service/register {"body": {"Name": "db", "Check": {"TTL": "1h"}}}',
+      "GET /v1/health/checks/web")
+def catalog_index(d):
+    """Synod's index never falls, and stays only if the result does."""
+    if not reads_catalog(d.step.target):
+        return False
+    if d.field == "index/change":
+        return d.synod == "above the last" or d.synod == "equal to the last" and is_unchanged(d)
+    return d.pair("blocking") == ("waits", "returns at once") and d.previous or \
+        d.pair("blocking") == ("returns at once", "waits") and is_unchanged(d)
+
+
+@rule(WEB, REGISTER % ', "Tags": ["new"]', "GET /v1/agent/checks")
+def check_tags(d):
+    services = [entry for entry in objects(d.synod_response.body) if "Tags" in entry]
+    return d.field.endswith("/ServiceTags") and isinstance(d.synod, list) and \
+        (not services or any(service["Tags"] == d.synod for service in services))
+
+
+@rule(WEB, "GET /v1/agent/service/web")
+def content_hash(d):
+    return d.field == "body/ContentHash" and re.fullmatch("[0-9a-f]{1,16}", d.synod)
+
+
+@rule("GET /v1/catalog/node/a")
+def server_metadata(d):
+    return "[consul]/Meta" in d.field
+
+
+@rule(WEB, "PUT /v1/agent/service/maintenance/web?enable=true",
+      WEB.replace("register", "register?replace-existing-checks=true"), "GET /v1/agent/checks?after-replacement")
+def maintenance_stays(d):
+    return "after-replacement" in d.step.query and d.field == "body[_service_maintenance:web]" and d.consul == ABSENT
+
+
+@rule('PUT /v1/agent/service/register {"body": {"Name": "web", "Check": {"Args": ["true"], "Interval": "10s"}}}')
+def script_checks(d):
+    return d.pair("status") == (500, 400) and d.consul_response.body.startswith("Scripts are disabled")

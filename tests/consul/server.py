@@ -62,7 +62,8 @@ class Server:
         agent = self.request("GET", "/v1/agent/self").body
         self._identity[agent["Config"].get("NodeID") or "(none)"] = "${node}"
         port = (agent["Member"].get("Tags") or {}).get("port")
-        self._identity.update({f'Port":{space}{port},': 'Port":"${server-port}",' for space in ("", " ")})
+        self._identity.update({f'Port":{space}{port}{end}': 'Port":"${server-port}"' + end
+                               for space in ("", " ") for end in ",}"})
 
     def _connect(self, member):
         address = self.urls[member % len(self.urls)].netloc

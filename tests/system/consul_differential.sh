@@ -35,7 +35,7 @@ consul_start() {
 	consul agent -dev -node a -bind 127.0.0.1 -log-level warn -http-port "$port" -dns-port -1 -grpc-port -1 \
 		-server-port "$(free_port)" -serf-lan-port "$(free_port)" -serf-wan-port -1 \
 		-hcl 'disable_update_check = true disable_coordinates = true connect { enabled = false }' \
-		-hcl 'limits { http_max_conns_per_client = 10000 }' >"$log" 2>&1 &
+		-hcl 'check_update_interval = "0s" limits { http_max_conns_per_client = 10000 }' >"$log" 2>&1 &
 	agents+=($!)
 	for _ in {1..600}; do # until the agent has written its node to the catalog
 		! curl -s "$AGENT/v1/catalog/node/a" | grep -q lan_ipv4 || return 0
