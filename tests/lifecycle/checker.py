@@ -215,7 +215,7 @@ class Checker:
 
         expect("Consul catalog",
                {name: sorted(tags) for name, tags in
-                self.ensemble.http_json(member, "GET", "/v1/catalog/services").items()},
+                self.ensemble.http_json(member, "GET", "/v1/catalog/services").items() if name != "consul"},
                {name: sorted({tag for fields in instances.values() for tag in fields["tags"]})
                 for name, instances in self.model.services.items()})
         for service, instances in self.model.services.items():

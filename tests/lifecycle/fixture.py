@@ -184,10 +184,8 @@ class Fixture:
 
     def _add_consul_objects(self):
         self.agent = self.ensemble.gateways[0].name
-        weight = 1 if self.ensemble.gateways[0].version == "current" else 100
-        self.model.services["db"] = {
-            "10.3.0.1": instance(5001, weight=weight, tags=["primary"], metadata={"engine": "sql"}),
-            "10.3.0.2": instance(5002, weight=weight), "10.3.0.3": instance(5003, weight=weight)}
+        self.model.services["db"] = {"10.3.0.1": instance(5001, tags=["primary"], metadata={"engine": "sql"}),
+                                     "10.3.0.2": instance(5002), "10.3.0.3": instance(5003)}
         self.consul("agent/service/register", dict(
             Name="db", ID="db1", Address="10.3.0.1", Port=5001, Tags=["primary"], Meta={"engine": "sql"},
             Check=dict(TTL="1h", Status="passing")))

@@ -36,7 +36,7 @@ class Health:
         self.fixture.consul("agent/service/register", dict(
             Name=service, ID=address, Address=address, Port=80,
             Checks=[dict(check, CheckID=f"{name}@{address}", Status="passing") for name, check in checks.items()]))
-        self.model.services.setdefault(service, {})[address] = instance(80, state, weight=1)
+        self.model.services.setdefault(service, {})[address] = instance(80, state)
         self.model.checks[address] = {f"{name}@{address}": "passing" for name in checks}
 
     def build(self):
