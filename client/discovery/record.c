@@ -281,7 +281,9 @@ print(const struct synod_instance *instance)
 	    cJSON_AddNumberToObject(object, "weight", instance->weight) != NULL &&
 	    add_text(object, "zone", instance->zone) &&
 	    add_text(object, "version", instance->version) && add_tags(object, instance) &&
-	    add_metadata(object, instance))
+	    add_metadata(object, instance) &&
+	    add_text(object, "maintenance",
+	             instance->maintenance != NULL ? instance->maintenance : ""))
 		text = cJSON_PrintUnformatted(object);
 	cJSON_Delete(object);
 	return text;

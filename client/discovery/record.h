@@ -51,8 +51,8 @@ int record_new(const struct synod_instance *instance, struct record **record, ch
 int record_new_with_results(const struct synod_instance *instance, struct record **record,
                             char *why);
 
-/* Append the JSON text, in one line with a final newline, fields in the order of discovery.h, empty
- * ones left out.  buffer->failed tells of a lack of memory. */
+/* Append the JSON text, in one line with a final newline, fields in the order of discovery.h,
+ * without empty ones and check results.  buffer->failed tells of a lack of memory. */
 void record_write(const struct record *record, struct buffer *text);
 
 /* TEXT with another health, whatever else it holds.  SYNOD_OK, BAD_MESSAGE, NO_MEMORY. */

@@ -95,8 +95,12 @@ load(struct update *update, const struct synod_result *found)
 	                               NULL);
 	if (error != SYNOD_OK)
 		return error == SYNOD_BAD_MESSAGE ? SYNOD_OK : error;
-	for (size_t i = 0; i < record->check_count; i++)
-		attempt->had_check_nodes |= record->checks[i].kind != SYNOD_CHECK_EXTERNAL;
+	for (size_t i = 0; i < record->check_count; i++) {
+		const struct synod_check_result *check = &record->checks[i];
+
+		attempt->had_check_nodes |= check->kind != SYNOD_CHECK_EXTERNAL;
+		attempt->old_leases[i] = (struct old_lease){update, check->id, check->lease, false};
+	}
 	error = instance_record_encode(record, &attempt->before, NULL);
 	return error == SYNOD_TOO_LARGE ? SYNOD_OK : error;
 }

@@ -4,8 +4,7 @@
  * An update reads /services/SERVICE/ID, lets the caller edit the record, renews or grants the
  * leases of TTL checks, and writes the record if its revision is unchanged.  After a conflict it
  * starts again.  An unchanged record is not written, but the write permission is still checked.
- * A lease whose check is removed expires by itself: its id is text that any writer of the record
- * can forge, so revoking it could end an unrelated lease of the caller.
+ * The lease of a check that is removed is revoked if the caller may; otherwise it expires.
  *
  * Records without TTL checks and probes are written with operations that every release supports.
  */

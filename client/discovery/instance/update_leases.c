@@ -5,9 +5,14 @@
  * lease changes the record, so a checker that saw the old one end fails its revision condition, or
  * its result is overwritten by the next attempt.
  */
+#include <stdio.h>
+#include <string.h>
+
 #include "client/discovery/instance/instance_error.h"
 #include "client/discovery/instance/update_state.h"
 #include "client/lease_renew.h"
+#include "shared/protocol/check_nodes.h"
+#include "shared/protocol/path.h"
 
 static struct synod_check_result *
 check_of(const struct lease_step *step)
@@ -33,16 +38,33 @@ on_revoked(void *context, const struct synod_result *result)
 	(void)result; /* a lease that stays expires after its TTL */
 }
 
+/* The revocation is sent even if the update was cancelled. */
+static void
+revoke_lease(struct update *update, uint64_t lease)
+{
+	const struct synod_call call = {.done = on_revoked};
+	struct cancel *cancel = cancel_use(NULL);
+
+	synod_lease_revoke(update->synod, lease, &call, NULL);
+	cancel_use(cancel);
+}
+
+void
+update_revoke_unused(struct update *update)
+{
+	for (size_t i = 0; i < INSTANCE_CHECKS_MAX; i++)
+		if (update->attempt.old_leases[i].is_revocable)
+			revoke_lease(update, update->attempt.old_leases[i].id);
+}
+
 void
 update_revoke_grants(struct update *update)
 {
-	const struct synod_call call = {.done = on_revoked};
-
 	for (size_t i = 0; i < INSTANCE_CHECKS_MAX; i++) {
 		struct lease_step *step = &update->attempt.leases[i];
 
 		if (step->granted != 0)
-			synod_lease_revoke(update->synod, step->granted, &call, NULL);
+			revoke_lease(update, step->granted);
 		step->granted = 0;
 	}
 }
@@ -140,6 +162,39 @@ renew(struct lease_step *step)
 		end_step(step->update, error, NULL);
 }
 
+/* Any writer of the record can forge a lease id in it, so the ensemble must confirm that the lease
+ * is the marker's before the caller revokes it. */
+static void
+on_owned(void *context, const struct synod_result *result)
+{
+	struct old_lease *lease = context;
+	char name[CHECK_NODE_NAME_SIZE], path[PATH_SIZE_MAX + 1];
+
+	update_enter(lease->update);
+	check_node_name(lease->check_id, name);
+	snprintf(path, sizeof path, CHECK_NODES_PATH "%s/%s",
+	         lease->update->path + strlen(SERVICES_PATH), name);
+	lease->is_revocable = result->error == SYNOD_OK && result->child_count == 1 &&
+	                      strcmp(result->children[0].path, path) == 0;
+	end_step(lease->update, SYNOD_OK, NULL);
+}
+
+static void
+inspect_if_unused(struct old_lease *lease)
+{
+	struct update *update = lease->update;
+	const struct instance_record *record = update->attempt.record;
+	const struct synod_check_result *check = instance_record_check(record, lease->check_id);
+	const struct synod_read_options options = {.call = update_call(update, on_owned, lease),
+	                                           .limit = 2};
+
+	if (record->exists && check != NULL &&
+	    (check->lease == lease->id || !record->has_new_checks))
+		return;
+	if (synod_owned(update->synod, lease->id, &options, NULL) == SYNOD_OK)
+		update->attempt.pending++;
+}
+
 void
 update_renew_leases(struct update *update)
 {
@@ -150,6 +205,9 @@ update_renew_leases(struct update *update)
 	size_t count = record->exists && !is_denied ? record->check_count : 0;
 
 	attempt->pending = 1;
+	for (size_t i = 0; i < INSTANCE_CHECKS_MAX; i++)
+		if (attempt->old_leases[i].id != 0)
+			inspect_if_unused(&attempt->old_leases[i]);
 	for (size_t i = 0; i < count; i++) {
 		if (!record->details[i].needs_lease)
 			continue;

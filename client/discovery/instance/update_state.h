@@ -14,6 +14,14 @@ struct lease_step {
 	uint64_t granted; /* by this attempt; 0: none */
 };
 
+/* The lease that a check had when the record was read. */
+struct old_lease {
+	struct update *update;
+	const char *check_id;
+	uint64_t id;
+	bool is_revocable; /* it is no longer used, and it owns only the check's marker */
+};
+
 /* One read, edit and write. */
 struct update_attempt {
 	struct instance_record *record;
@@ -24,6 +32,7 @@ struct update_attempt {
 	struct buffer before; /* the record as it was encoded before the edit */
 	struct buffer after;
 	struct lease_step leases[INSTANCE_CHECKS_MAX];
+	struct old_lease old_leases[INSTANCE_CHECKS_MAX];
 	unsigned pending; /* lease calls in flight */
 	int lease_error;
 };
@@ -68,6 +77,9 @@ void update_renew_leases(struct update *update);
 
 bool update_has_grants(const struct update *update);
 void update_revoke_grants(struct update *update);
+
+/* After a successful write, revoke the leases that the record no longer uses. */
+void update_revoke_unused(struct update *update);
 
 /* Return true if the update should be repeated without new leases after ERROR. */
 bool update_can_skip_grants(const struct update *update, int error);

@@ -249,8 +249,10 @@ on_written(void *context, const struct synod_result *result)
 	if (error == SYNOD_UNSUPPORTED)
 		message = "the ensemble runs checks only once every member has version 0.3.0: "
 			  "upgrade the remaining members";
-	if (error == SYNOD_OK)
+	if (error == SYNOD_OK) {
 		update->revision = result->revision;
+		update_revoke_unused(update);
+	}
 	update_finish(update, error, message);
 }
 

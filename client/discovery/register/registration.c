@@ -94,6 +94,7 @@ service_free(struct synod_service *service)
 		free(verdict);
 	}
 	record_release(service->wish);
+	free(service->drain_reason);
 	monitor_fini(&service->monitor);
 	free(service);
 }

@@ -112,6 +112,7 @@ struct synod_service {
 	struct record *wish; /* with the program's own health */
 	bool is_dirty;       /* there is something to write */
 	bool is_drained;     /* by somebody else */
+	char *drain_reason;  /* that client's, or NULL */
 	bool is_draining;    /* synod_service_deregister() */
 	enum synod_health written_health;
 	/* Hashes of the last texts of ours that said draining: of several it may not be known which
@@ -214,6 +215,9 @@ int registration_watch(struct synod_service *service);
 
 /* Held.  The record, which is ours or without an owner, says DATA: has somebody drained it? */
 void registration_read(struct synod_service *service, const void *data, size_t size);
+
+/* Held.  Return true if a persistent instance, which has no owner, has replaced our record. */
+bool registration_is_replaced(const struct synod_service *service, const struct synod_stat *stat);
 
 /* ---- registration_health.c ---- */
 

@@ -70,7 +70,13 @@ registration_write(struct synod_service *service, struct buffer *text)
 	struct record record = {.instance = service->wish->instance};
 
 	record.instance.health = registration_health(service);
+	record.instance.maintenance = service->drain_reason;
 	record_write(&record, text);
+	if (text->size > RECORD_SIZE_MAX && service->drain_reason != NULL) {
+		record.instance.maintenance = NULL;
+		buffer_clear(text);
+		record_write(&record, text);
+	}
 	if (record.instance.health == SYNOD_DRAINING)
 		remember_draining(service, text);
 	service->written_health = record.instance.health;

@@ -283,7 +283,8 @@ on_looked(struct synod_service *service, const struct answer *answer)
 		enter(service, PHASE_LOOK);
 		return;
 	}
-	is_free = node->stat.owner == 0 || registration_is_ours(service, node->stat.owner);
+	is_free = node->stat.owner == 0 ? !registration_is_replaced(service, &node->stat)
+	                                : registration_is_ours(service, node->stat.owner);
 	if (!is_free && service->was_ours && !PLANTED(REGISTRATION_TAKES_BACK)) {
 		registration_finish(service, SYNOD_SERVICE_TAKEN_OVER, SYNOD_OK);
 		return;

@@ -1,5 +1,6 @@
 /* What happens to a registration's record: told by a watch, judged here. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/discovery/register/registration.h"
@@ -14,19 +15,30 @@ registration_read(struct synod_service *service, const void *data, size_t size)
 {
 	struct record *record;
 
-	if (service->is_drained || !service->was_ours)
+	if (!service->was_ours)
 		return;
 	if (registration_is_own_draining(service, data, size))
 		return;
 	if (record_read(service->id, data, size, &record, NULL) != SYNOD_OK)
 		return;
-	if (record->instance.health == SYNOD_DRAINING) {
+	if (record->instance.maintenance != NULL) {
+		free(service->drain_reason);
+		service->drain_reason = strdup(record->instance.maintenance);
+		service->is_dirty = true; /* a write in flight may lack it */
+	}
+	if (record->instance.health == SYNOD_DRAINING && !service->is_drained) {
 		service->is_drained = true;
 		service->is_dirty = true; /* our next write would undo it */
 		if (service->status == SYNOD_SERVICE_REGISTERED)
 			service->status = SYNOD_SERVICE_DRAINED;
 	}
 	record_release(record);
+}
+
+bool
+registration_is_replaced(const struct synod_service *service, const struct synod_stat *stat)
+{
+	return service->was_ours && stat->kind == SYNOD_PERSISTENT && stat->owner == 0;
 }
 
 static void
@@ -78,6 +90,8 @@ see_changes(struct synod_service *service, const struct synod_event *event, uint
 			continue;
 		if (change->kind == SYNOD_DELETED)
 			see_deleted(service, change, session);
+		else if (change->cause == SYNOD_CAUSE_SUPERSEDED && change->owner == 0)
+			registration_see(service, SYNOD_SERVICE_TAKEN_OVER, change->revision);
 		else
 			see(service, change->revision, change->owner, change->data, change->size);
 	}
@@ -92,7 +106,11 @@ see_state(struct synod_service *service, const struct synod_event *event)
 		const struct synod_node *node = &event->nodes[i];
 
 		service->has_node = true;
-		if (!is_old(service, event->revision))
+		if (is_old(service, event->revision))
+			continue;
+		if (registration_is_replaced(service, &node->stat))
+			registration_see(service, SYNOD_SERVICE_TAKEN_OVER, node->stat.modified);
+		else
 			see(service, node->stat.modified, node->stat.owner, node->data, node->size);
 	}
 	if (!is_whole)

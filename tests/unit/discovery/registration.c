@@ -307,6 +307,7 @@ looked(unsigned index, uint64_t owner, const char *data)
 	result.node.data = data;
 	result.node.size = strlen(data);
 	result.node.stat.owner = owner;
+	result.node.stat.kind = owner != 0 ? SYNOD_EPHEMERAL : SYNOD_SUSPECT;
 	fake_finish(index, &result);
 }
 
@@ -758,6 +759,32 @@ another_owner_ends_it(void **state)
 	assert_int_equal(synod_service_set_weight(service, 5), SYNOD_OK);
 	end();
 	assert_int_equal(fake.call_count, 1);
+}
+
+static void
+a_persistent_registration_takes_it_over(void **state)
+{
+	(void)state;
+	hold();
+	fake_change((struct synod_change){.revision = 150,
+	                                  .path = PATH,
+	                                  .kind = SYNOD_MODIFIED,
+	                                  .cause = SYNOD_CAUSE_SUPERSEDED});
+	assert_told(SYNOD_SERVICE_TAKEN_OVER, SYNOD_OK);
+	end();
+	assert_int_equal(fake.call_count, 1);
+}
+
+static void
+a_persistent_registration_is_not_taken_back(void **state)
+{
+	(void)state;
+	hold();
+	fake_state(SYNOD_EXPIRED, 0, 0);
+	fake_finish(1, &(struct synod_result){.revision = 200, .node.stat.kind = SYNOD_PERSISTENT});
+	assert_told(SYNOD_SERVICE_TAKEN_OVER, SYNOD_OK);
+	end();
+	assert_int_equal(fake.call_count, 2);
 }
 
 static void
@@ -1471,6 +1498,8 @@ main(void)
 		TEST(an_update_that_finds_another_looks_first),
 		TEST(the_answer_to_a_phase_that_was_left_is_ignored),
 		TEST(another_owner_ends_it),
+		TEST(a_persistent_registration_takes_it_over),
+		TEST(a_persistent_registration_is_not_taken_back),
 		TEST(what_was_there_before_means_nothing),
 		TEST(a_deletion_by_hand_ends_it),
 		TEST(a_deletion_that_overtakes_the_answer_ends_it_too),
