@@ -33,6 +33,12 @@ static const struct option_row rows[OPTION_COUNT] = {
 #undef OPTION
 };
 
+const char *
+option_word(enum option_name option)
+{
+	return rows[option].word;
+}
+
 /* Long options without a letter get these values from getopt_long. */
 #define LONG_ONLY_BASE 256
 

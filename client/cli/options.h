@@ -60,6 +60,9 @@ int options_parse(struct options *options, int argc, char **argv, option_set all
 /* The texts of a LIST (room for OPTION_REPEAT_MAX); returns how many there are. */
 size_t options_list(const struct options *options, enum option_name option, const char **texts);
 
+/* Return the long name of OPTION, without the dashes. */
+const char *option_word(enum option_name option);
+
 /* Print one line of help for each option of the set. */
 void options_print_help(FILE *out, option_set allowed);
 

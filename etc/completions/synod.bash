@@ -171,6 +171,7 @@ _synod_value()
 	--color) _synod_words auto always never ;;
 	--consistency) _synod_words linearizable local ;;
 	--health) _synod_words passing warning starting critical draining any ;;
+	--initial-status) _synod_words passing warning critical ;;
 	--pick) _synod_words two-choices round-robin random weighted least hash: ;;
 	--service) _synod_offer "${synod[@]}" ls /services ;;
 	--guard | --prefix) _synod_paths ;;
@@ -178,6 +179,8 @@ _synod_value()
 	--check)
 		if [[ $command == bench ]]; then
 			_synod_files
+		elif [[ $command == service ]]; then
+			_synod_words http:// tcp: grpc: ttl: external
 		else
 			_synod_words http:// tcp: cmd:
 		fi
@@ -211,11 +214,13 @@ _synod_argument()
 	"session 0") _synod_words ls show end ;;
 	"bench 0") _synod_words write read mixed gap watch sessions lock ephemeral list discovery pause ;;
 	"quota 0") if [[ $typed == /* ]]; then _synod_paths; else _synod_words set remove; fi ;;
-	"service 0") _synod_words show drain remove brake ;;
+	"service 0") _synod_words show add report drain undrain remove brake ;;
 	"resolve 0" | "register 0" | "service 1") _synod_offer "${synod[@]}" ls /services ;;
 	"service 2")
-		[[ ${arguments[0]} == brake ]] || _synod_offer "${synod[@]}" ls -- "/services/${arguments[1]}"
+		[[ ${arguments[0]} == add || ${arguments[0]} == brake ]] ||
+			_synod_offer "${synod[@]}" ls -- "/services/${arguments[1]}"
 		;;
+	"service 3") [[ ${arguments[0]} != report ]] || _synod_words passing warning critical ;;
 	"txn 0" | "backup 0" | "import 0" | "export 1") _synod_files ;;
 	"import 1" | "export 0" | "quota 1") _synod_paths ;;
 	"status 0" | "top 0" | "doctor 0" | "version 0" | "services 0" | "run 0") ;;

@@ -49,6 +49,8 @@ function __synod_value # __synod_value OPTION COMMAND TYPED SYNOD...
             __synod_words linearizable local
         case --health
             __synod_words passing warning starting critical draining any
+        case --initial-status
+            __synod_words passing warning critical
         case --pick
             __synod_words two-choices round-robin random weighted least hash:
         case --service
@@ -60,6 +62,8 @@ function __synod_value # __synod_value OPTION COMMAND TYPED SYNOD...
         case --check
             if test "$argv[2]" = bench
                 __fish_complete_path $argv[3]
+            else if test "$argv[2]" = service
+                __synod_words http:// tcp: grpc: ttl: external
             else
                 __synod_words http:// tcp: cmd:
             end
@@ -94,11 +98,13 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
         case 'quota 0'
             string match -q -- '/*' "$argv[5]"; and __synod_paths $argv[5..-1]; or __synod_words set remove
         case 'service 0'
-            __synod_words show drain remove brake
+            __synod_words show add report drain undrain remove brake
         case 'resolve 0' 'register 0' 'service 1'
             __synod_services $synod
         case 'service 2'
-            test "$argv[3]" = brake; or $synod ls -- "/services/$argv[4]" 2>/dev/null
+            contains -- "$argv[3]" add brake; or $synod ls -- "/services/$argv[4]" 2>/dev/null
+        case 'service 3'
+            test "$argv[3]" != report; or __synod_words passing warning critical
         case 'init 0' 'cert 1' 'txn 0' 'backup 0' 'import 0' 'export 1'
             __fish_complete_path $argv[5]
         case 'import 1' 'export 0' 'quota 1'

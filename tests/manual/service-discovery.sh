@@ -7,6 +7,12 @@ start_single_member --dns 127.0.0.1:8600
 run 'Registering an instance'
 run 'Registering an instance'
 expect '10.0.0.7:5432' synod resolve db --wait 60
+eventually synod resolve web
+run 'Checks run by the ensemble'
+run 'Checks run by the ensemble'
+printed '^jobs-1 +ttl +ttl +warning .* disk 91% full$'
+expect '127.0.0.1:8080' synod resolve site --wait 60
+
 run 'Finding instances'
 printed '^127.0.0.1:8080$'
 run 'Finding instances'
@@ -16,6 +22,8 @@ printed ' 8080 .*synod'
 run 'Draining and removing an instance'
 exits 3 synod resolve web
 expect web-1 synod resolve web --health draining
+run 'Draining and removing an instance'
+expect jobs-1 synod resolve jobs
 run 'Draining and removing an instance'
 exits 143 wait "$web"
 wait "$db"
@@ -27,6 +35,10 @@ expect '^brake_percent: *75' synod stat /services/web
 build 'Service discovery in C' 'pause();'
 ./program &
 expect '10.0.0.7:8080' synod resolve web --wait 60
+rm program
+build 'Service discovery in C'
+./program
+expect 'passing .* queue is empty$' synod service show mail
 rm program
 build 'Service discovery in C'
 expect '^called 10.0.0.7:8080$' ./program

@@ -36,6 +36,7 @@ static const struct bound {
 	{OPTION_BRAKE, 1, 100, "--brake must be between 1 and 100 percent"},
 	{OPTION_RISE, 1, 1000, "--rise must be between 1 and 1000"},
 	{OPTION_FALL, 1, 1000, "--fall must be between 1 and 1000"},
+	{OPTION_FALL_WARNING, 1, 1000, "--fall-warning must be between 1 and 1000"},
 	{OPTION_CHECK_INTERVAL, 100, 86400000,
          "--check-interval must be between 0.1 and 86400 seconds"},
 	{OPTION_CHECK_TIMEOUT, 100, 86400000,
@@ -199,8 +200,8 @@ read_instance(const struct cli *cli, struct offer *offer)
 	return code ? code : check_record(cli, instance);
 }
 
-int
-offer_read(const struct cli *cli, const char *service, struct offer *offer)
+static int
+begin_offer(const struct cli *cli, const char *service, struct offer *offer)
 {
 	int code;
 
@@ -211,10 +212,24 @@ offer_read(const struct cli *cli, const char *service, struct offer *offer)
 	code = check_discovery_name(cli, "a service", service);
 	if (code == 0 && !cli->options.given[OPTION_PORT])
 		code = cli_usage(cli, "--port PORT is required");
-	if (code == 0)
-		code = check_bounds(cli);
+	return code ? code : check_bounds(cli);
+}
+
+int
+offer_read(const struct cli *cli, const char *service, struct offer *offer)
+{
+	int code = begin_offer(cli, service, offer);
+
 	if (code == 0)
 		code = read_checks(cli, offer);
+	return code ? code : read_instance(cli, offer);
+}
+
+int
+offer_read_instance(const struct cli *cli, const char *service, struct offer *offer)
+{
+	int code = begin_offer(cli, service, offer);
+
 	return code ? code : read_instance(cli, offer);
 }
 

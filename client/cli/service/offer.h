@@ -26,6 +26,8 @@ struct offer {
  * case.
  */
 int offer_read(const struct cli *cli, const char *service, struct offer *offer);
+/* The same without the checks. */
+int offer_read_instance(const struct cli *cli, const char *service, struct offer *offer);
 void offer_fini(struct offer *offer);
 
 /* Report that NAME is not the name of a service or an instance (WHAT), or return 0. */

@@ -7,7 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/service/check_table.h"
 #include "client/cli/service/discovery_words.h"
+#include "client/cli/service/instance_commands.h"
 #include "client/cli/service/instances.h"
 #include "client/cli/service/offer.h"
 #include "client/cli/util/denied.h"
@@ -286,6 +288,23 @@ add_sight(struct table *table, const struct sight *sight)
 }
 
 static void
+print_checks(const struct cli *cli, const struct view *view)
+{
+	struct table table;
+
+	check_table_init(&table);
+	for (size_t i = 0; i < view->list->child_count; i++)
+		if (view->sights[i].record)
+			check_table_add(&table, &view->sights[i].record->instance);
+	if (table.cell_count > 0) {
+		putchar('\n');
+		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
+		putchar('\n');
+	}
+	table_fini(&table);
+}
+
+static void
 print_view(const struct cli *cli, const struct view *view)
 {
 	size_t count = view->list->child_count;
@@ -297,6 +316,7 @@ print_view(const struct cli *cli, const struct view *view)
 	if (count > 0)
 		table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
 	table_fini(&table);
+	print_checks(cli, view);
 	printf("%zu %s, %zu suspect; ", count, count == 1 ? "instance" : "instances",
 	       view->suspects);
 	if (view->brake_holds)
@@ -402,8 +422,14 @@ static int
 drain(struct cli *cli, const char *service)
 {
 	const char *id = cli->words[2];
-	int error = synod_services_drain(cli->synod, service, id);
+	int error, code;
 
+	if (cli->options.given[OPTION_REASON])
+		return instance_command_drain(cli, service);
+	code = cli_open(cli);
+	if (code)
+		return code;
+	error = synod_services_drain(cli->synod, service, id);
 	if (error)
 		return fail_change(cli, service, id, error, ACCESS_READ | ACCESS_WRITE);
 	if (!cli->quiet)
@@ -466,60 +492,78 @@ brake(struct cli *cli, const char *service)
 	return 0;
 }
 
-static const struct deed {
+#define ADD_OPTIONS (~OPTION_BIT(REASON))
+
+static const struct subcommand {
+	option_set options; /* besides the global ones */
 	const char *name;
 	int (*run)(struct cli *cli, const char *service);
 	const char *more; /* what follows the service; NULL: nothing */
-} deeds[] = {
-	{"show", show, NULL},
-	{"drain", drain, "ID"},
-	{"remove", remove_instance, "ID"},
-	{"brake", brake, "PERCENT"},
+	int words_max;
+	bool connects; /* it calls cli_open() itself, after it has checked its arguments */
+} subcommands[] = {
+	{0, "show", show, NULL, 2, false},
+	{ADD_OPTIONS, "add", instance_command_add, NULL, 2, true},
+	{OPTION_BIT(REASON), "report", instance_command_report, "ID", 5, true},
+	{OPTION_BIT(REASON), "drain", drain, "ID", 3, true},
+	{0, "undrain", instance_command_undrain, "ID", 3, true},
+	{0, "remove", remove_instance, "ID", 3, false},
+	{0, "brake", brake, "PERCENT", 3, false},
 };
 
-#define DEED_COUNT (sizeof deeds / sizeof deeds[0])
+#define SUBCOMMAND_COUNT (sizeof subcommands / sizeof subcommands[0])
+#define SUBCOMMAND_NAMES "show, add, report, drain, undrain, remove or brake"
 
 static int
-refuse_deed(const struct cli *cli, const char *name)
+refuse_subcommand(const struct cli *cli, const char *name)
 {
-	const char *names[DEED_COUNT + 1] = {NULL};
+	const char *names[SUBCOMMAND_COUNT + 1] = {NULL};
 	const char *near;
 
-	for (size_t i = 0; i < DEED_COUNT; i++)
-		names[i] = deeds[i].name;
+	for (size_t i = 0; i < SUBCOMMAND_COUNT; i++)
+		names[i] = subcommands[i].name;
 	near = suggest(name, names);
 	if (near)
 		return cli_usage(cli,
-		                 "unknown subcommand '%s'; expected show, drain, remove or brake; "
-		                 "did you mean '%s'?",
+		                 "unknown subcommand '%s'; expected " SUBCOMMAND_NAMES
+		                 "; did you mean '%s'?",
 		                 name, near);
-	return cli_usage(cli, "unknown subcommand '%s'; expected show, drain, remove or brake",
-	                 name);
+	return cli_usage(cli, "unknown subcommand '%s'; expected " SUBCOMMAND_NAMES, name);
 }
 
 static int
-check_words(const struct cli *cli, const struct deed *deed)
+check_words(const struct cli *cli, const struct subcommand *subcommand)
 {
 	unsigned percent;
 	int code;
 
 	if (cli->word_count < 2)
-		return cli_usage(cli, "%s needs the service NAME", deed->name);
+		return cli_usage(cli, "%s needs the service NAME", subcommand->name);
 	code = check_discovery_name(cli, "a service", cli->words[1]);
 	if (code)
 		return code;
-	if (deed->more == NULL)
-		return cli->word_count == 2
-		               ? 0
-		               : cli_usage(cli, "unexpected argument '%s'", cli->words[2]);
-	if (cli->word_count < 3 && deed->run == remove_instance)
+	if (cli->word_count > subcommand->words_max)
+		return cli_usage(cli, "unexpected argument '%s'",
+		                 cli->words[subcommand->words_max]);
+	if (subcommand->more == NULL || (cli->word_count < 3 && subcommand->run == remove_instance))
 		return 0;
 	if (cli->word_count < 3)
-		return cli_usage(cli, "%s also needs the %s", deed->name, deed->more);
-	if (strcmp(deed->more, "ID") == 0)
+		return cli_usage(cli, "%s also needs the %s", subcommand->name, subcommand->more);
+	if (strcmp(subcommand->more, "ID") == 0)
 		return check_discovery_name(cli, "an instance", cli->words[2]);
 	if (!parse_percent(cli->words[2], &percent))
 		return cli_usage(cli, "'%s' is not a percentage between 1 and 100", cli->words[2]);
+	return 0;
+}
+
+static int
+check_option_set(const struct cli *cli, const struct subcommand *subcommand)
+{
+	for (int option = 0; option < OPTION_COUNT; option++)
+		if (cli->options.given[option] &&
+		    !((subcommand->options | OPTIONS_GLOBAL) >> option & 1))
+			return cli_usage(cli, "--%s does not apply to %s", option_word(option),
+			                 subcommand->name);
 	return 0;
 }
 
@@ -529,14 +573,18 @@ command_service(struct cli *cli)
 	int code;
 
 	if (cli->word_count == 0)
-		return cli_usage(cli, "the subcommand is missing: show, drain, remove or brake");
-	for (size_t i = 0; i < DEED_COUNT; i++) {
-		if (strcmp(deeds[i].name, cli->words[0]) != 0)
+		return cli_usage(cli, "the subcommand is missing: " SUBCOMMAND_NAMES);
+	for (size_t i = 0; i < SUBCOMMAND_COUNT; i++) {
+		const struct subcommand *subcommand = &subcommands[i];
+
+		if (strcmp(subcommand->name, cli->words[0]) != 0)
 			continue;
-		code = check_words(cli, &deeds[i]);
+		code = check_words(cli, subcommand);
 		if (code == 0)
+			code = check_option_set(cli, subcommand);
+		if (code == 0 && !subcommand->connects)
 			code = cli_open(cli);
-		return code ? code : deeds[i].run(cli, cli->words[1]);
+		return code ? code : subcommand->run(cli, cli->words[1]);
 	}
-	return refuse_deed(cli, cli->words[0]);
+	return refuse_subcommand(cli, cli->words[0]);
 }

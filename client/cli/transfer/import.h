@@ -28,8 +28,9 @@ struct import {
 	atomic_uint_fast64_t bad_paths; /* too deep or too long */
 	atomic_uint_fast64_t refused;   /* for another reason */
 	atomic_uint_fast64_t differences;
-	atomic_uint_fast64_t revision; /* the last one seen */
-	atomic_int stop_error;         /* no further call would end better */
+	atomic_uint_fast64_t without_definitions; /* instances with checks that members run */
+	atomic_uint_fast64_t revision;            /* the last one seen */
+	atomic_int stop_error;                    /* no further call would end better */
 
 	/* Counted by the walk. */
 	uint64_t links;

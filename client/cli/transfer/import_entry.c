@@ -6,7 +6,9 @@
 #include "client/cli/transfer/node_file.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
+#include "client/discovery/instance/instance_record.h"
 #include "shared/base/error.h"
+#include "shared/protocol/check_nodes.h"
 
 #define PROBLEMS_NAMED 20 /* of each kind; the rest are only counted */
 
@@ -91,6 +93,25 @@ note_difference(struct import *import, const char *path, const char *text)
 
 /* ---- storing ---- */
 
+/* Definitions can hold credentials, so `synod export` cannot read them. */
+static void
+warn_of_missing_definitions(struct import *import, const struct import_entry *entry)
+{
+	struct instance_record *record;
+	bool has_probes = false;
+
+	if (!check_is_record_path(slice_of(entry->path)))
+		return;
+	record = must(instance_record_new(0));
+	instance_record_decode(record, (struct slice){entry->bytes, entry->size}, NULL);
+	for (size_t i = 0; i < record->check_count; i++)
+		has_probes |= check_kind_is_probe(record->checks[i].kind);
+	instance_record_free(record);
+	if (has_probes && ++import->without_definitions <= PROBLEMS_NAMED)
+		cli_warn(entry->path, "an export has no definitions of HTTP, TCP and gRPC checks: "
+		                      "register the instance again");
+}
+
 static void
 store_done(void *context, const struct synod_result *result)
 {
@@ -100,6 +121,7 @@ store_done(void *context, const struct synod_result *result)
 	if (result->error) {
 		note_error(import, &call->entry, result);
 	} else {
+		warn_of_missing_definitions(import, &call->entry);
 		import->nodes++;
 		import->bytes += call->entry.size;
 		note_revision(import, result->revision);

@@ -1,0 +1,57 @@
+/* Formats check results for terminals. */
+#include "client/cli/service/check_table.h"
+
+#include <stdlib.h>
+
+#include "client/cli/util/escape.h"
+#include "client/cli/util/units.h"
+
+static const struct table_column columns[] = {
+	{"INSTANCE", false}, {"CHECK", false}, {"KIND", false},
+	{"STATUS", false},   {"SINCE", false}, {"REASON", false},
+};
+
+void
+check_table_init(struct table *table)
+{
+	table_init(table, columns, sizeof columns / sizeof columns[0]);
+}
+
+static void
+add_escaped(struct table *table, const char *text)
+{
+	char *line = escape_line(text);
+
+	table_add(table, "%s", line[0] != '\0' ? line : "-");
+	free(line);
+}
+
+static void
+add_check(struct table *table, const char *instance, const struct synod_check_result *check)
+{
+	bool is_pending = check->source == SYNOD_SOURCE_INITIAL && check->output[0] == '\0';
+	char time[UNIT_TEXT_SIZE];
+
+	table_add(table, "%s", instance);
+	add_escaped(table, check->id);
+	table_add(table, "%s", synod_check_kind_name(check->kind));
+	table_add(table, "%s%s", synod_health_name(check->status),
+	          check->is_protected ? ",protected" : "");
+	table_add(table, "%s", check->since_ms != 0 ? format_time(time, check->since_ms) : "-");
+	add_escaped(table, is_pending ? "no result yet" : check->output);
+}
+
+void
+check_table_add(struct table *table, const struct synod_instance *instance)
+{
+	if (instance->maintenance != NULL) {
+		table_add(table, "%s", instance->id);
+		table_add(table, "-");
+		table_add(table, "-");
+		table_add(table, "draining");
+		table_add(table, "-");
+		add_escaped(table, instance->maintenance);
+	}
+	for (size_t i = 0; i < instance->check_count; i++)
+		add_check(table, instance->id, &instance->checks[i]);
+}

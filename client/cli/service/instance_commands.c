@@ -1,0 +1,164 @@
+/* synod service add, report, drain --reason and undrain. */
+#include "client/cli/service/instance_commands.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/service/check_options.h"
+#include "client/cli/service/offer.h"
+#include "client/cli/service/services.h"
+#include "client/cli/util/json.h"
+#include "client/cli/util/memory.h"
+
+/* One call of the library, and its outcome. */
+struct instance_call {
+	const char *service, *id;
+	struct synod_update_options options;
+	char message[INSTANCE_WHY_SIZE];
+};
+
+static int
+begin_call(struct cli *cli, struct instance_call *call, const char *service, const char *id)
+{
+	*call = (struct instance_call){.service = service, .id = id};
+	call->options.call.timeout_ms = cli_timeout_ms(cli);
+	call->options.message = call->message;
+	call->options.message_size = sizeof call->message;
+	return cli_open(cli);
+}
+
+static bool
+is_registered(struct cli *cli, const struct instance_call *call)
+{
+	char path[SERVICE_PATH_SIZE];
+
+	record_path(path, call->service, call->id);
+	return synod_stat(cli->synod, path, NULL, NULL) != SYNOD_NOT_FOUND;
+}
+
+static int
+fail_call(struct cli *cli, const struct instance_call *call, int error)
+{
+	const struct synod_result result = {.error = error, .message = call->message};
+	char *subject, *hint;
+	int code;
+
+	if (error == SYNOD_NOT_FOUND && !is_registered(cli, call))
+		return fail_missing(cli, call->service, call->id);
+	subject = must_format("%s/%s", call->service, call->id);
+	hint = must_format("`synod service show %s` lists the checks", call->service);
+	code = error == SYNOD_NOT_FOUND ? cli_refuse(subject, error, call->message, hint)
+	                                : cli_fail(cli, subject, error, &result);
+	free(hint);
+	free(subject);
+	return code;
+}
+
+/* Report ERROR, or confirm the call with VERB. */
+static int
+end_call(struct cli *cli, const struct instance_call *call, int error, const char *verb)
+{
+	if (error != SYNOD_OK)
+		return fail_call(cli, call, error);
+	if (cli->json) {
+		struct json_writer json = json_begin('{');
+
+		json_string(&json, "service", call->service);
+		json_string(&json, "id", call->id);
+		json_end(&json, '}');
+	} else if (!cli->quiet) {
+		printf("%s %s/%s\n", verb, call->service, call->id);
+	}
+	return 0;
+}
+
+static int
+register_instance(struct cli *cli, const struct offer *offer, const struct check_options *checks)
+{
+	struct synod_registration registration = {
+		.instance = offer->options.instance,
+		.checks = checks->checks,
+		.check_count = checks->count,
+		.lease = cli->options.number[OPTION_LEASE],
+		.brake_percent = offer->options.brake_percent,
+		.keep_other_checks = cli->options.given[OPTION_KEEP_CHECKS],
+	};
+	struct synod_instance *instance = &registration.instance;
+	struct instance_call call;
+	char id[INSTANCE_ID_SIZE];
+	int code, error;
+
+	if (cli->options.given[OPTION_LEASE] && registration.lease == 0)
+		return cli_usage(cli, "--lease must be the id that `synod lease grant` printed");
+	if (instance->id == NULL) {
+		instance_default_id(instance->address, instance->port, id);
+		instance->id = id;
+	}
+	code = begin_call(cli, &call, offer->service, instance->id);
+	if (code != 0)
+		return code;
+	error = synod_instance_register(cli->synod, offer->service, &registration, &call.options);
+	return end_call(cli, &call, error, "registered");
+}
+
+int
+instance_command_add(struct cli *cli, const char *service)
+{
+	struct check_options checks;
+	struct offer offer;
+	int code = check_options_read(cli, &checks);
+
+	if (code == 0) {
+		code = offer_read_instance(cli, service, &offer);
+		if (code == 0)
+			code = register_instance(cli, &offer, &checks);
+		offer_fini(&offer);
+	}
+	check_options_fini(&checks);
+	return code;
+}
+
+int
+instance_command_report(struct cli *cli, const char *service)
+{
+	const char *check = cli->word_count > 4 ? cli->words[4] : NULL;
+	enum synod_health status = SYNOD_CRITICAL;
+	struct instance_call call;
+	int code, error;
+
+	if (cli->word_count < 4)
+		return cli_usage(cli, "report also needs the status: passing, warning or critical");
+	code = parse_check_status(cli, cli->words[3], &status);
+	if (code == 0)
+		code = begin_call(cli, &call, service, cli->words[2]);
+	if (code != 0)
+		return code;
+	error = synod_instance_report(cli->synod, service, call.id, check, status,
+	                              cli->options.text[OPTION_REASON], &call.options);
+	return end_call(cli, &call, error, "reported");
+}
+
+int
+instance_command_drain(struct cli *cli, const char *service)
+{
+	struct instance_call call;
+	int code = begin_call(cli, &call, service, cli->words[2]), error;
+
+	if (code != 0)
+		return code;
+	error = synod_instance_drain(cli->synod, service, call.id, cli->options.text[OPTION_REASON],
+	                             &call.options);
+	return end_call(cli, &call, error, "draining");
+}
+
+int
+instance_command_undrain(struct cli *cli, const char *service)
+{
+	struct instance_call call;
+	int code = begin_call(cli, &call, service, cli->words[2]), error;
+
+	if (code != 0)
+		return code;
+	error = synod_instance_undrain(cli->synod, service, call.id, &call.options);
+	return end_call(cli, &call, error, "undrained");
+}
