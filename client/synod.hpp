@@ -26,6 +26,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "discovery.h"
@@ -330,9 +331,9 @@ public:
 	{
 		reason why(options, options.on_status != nullptr);
 		synod_service *made = nullptr;
+		int code = synod_service_register(owner.native(), service.c_str(), &options, &made);
 
-		check(synod_service_register(owner.native(), service.c_str(), &options, &made),
-		      service + why.text());
+		check(code, service + why.text());
 		made_.reset(made);
 	}
 	synod_service *native() const noexcept { return made_.get(); }
@@ -343,6 +344,71 @@ private:
 		void operator()(synod_service *made) const noexcept { synod_service_deregister(made, 0); }
 	};
 	std::unique_ptr<synod_service, remover> made_;
+};
+
+/* Refers to an instance whose checks the ensemble runs.  The instance outlives this object and the
+ * program; the client must outlive this object. */
+class instance {
+public:
+	instance(const client &owner, std::string service, std::string id)
+		: owner_(owner.native()), service_(std::move(service)), id_(std::move(id))
+	{
+	}
+	const std::string &id() const noexcept { return id_; }
+
+	/* Register it, or register it again.  The id in REGISTRATION is ignored. */
+	void add(synod_registration registration) const
+	{
+		registration.instance.id = id_.c_str();
+		update([&](const synod_update_options *options) {
+			return synod_instance_register(owner_, service_.c_str(), &registration, options);
+		});
+	}
+
+	/* An empty CHECK selects the only TTL or external check. */
+	void report(synod_health status, const std::string &output = {}, const std::string &check = {}) const
+	{
+		update([&](const synod_update_options *options) {
+			return synod_instance_report(owner_, service_.c_str(), id_.c_str(),
+			                             check.empty() ? nullptr : check.c_str(), status,
+			                             output.c_str(), options);
+		});
+	}
+
+	void drain(const std::string &why = {}) const
+	{
+		update([&](const synod_update_options *options) {
+			return synod_instance_drain(owner_, service_.c_str(), id_.c_str(),
+			                            why.empty() ? nullptr : why.c_str(), options);
+		});
+	}
+
+	void undrain() const
+	{
+		update([&](const synod_update_options *options) {
+			return synod_instance_undrain(owner_, service_.c_str(), id_.c_str(), options);
+		});
+	}
+
+	void remove() const
+	{
+		update([&](const synod_update_options *options) {
+			return synod_instance_deregister(owner_, service_.c_str(), id_.c_str(), options);
+		});
+	}
+
+private:
+	synod *owner_;
+	std::string service_, id_;
+
+	template <typename Call> void update(Call &&call) const
+	{
+		synod_update_options options = {};
+		reason why(options, false);
+		int code = call(&options);
+
+		check(code, service_ + "/" + id_ + why.text());
+	}
 };
 
 /* One call to an instance.  Unless it is said to have succeeded it counts as failed. */

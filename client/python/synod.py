@@ -114,7 +114,7 @@ _Result._fields_ = [
     ("changes", POINTER(_Change)), ("change_count", c_size_t), ("oldest_revision", c_uint64), ("more", c_bool),
     ("deleted", c_uint64), ("id", c_uint64), ("ttl_ms", c_uint64), ("token", c_uint64), ("ahead", c_uint64),
     ("then_taken", c_bool), ("failed_index", c_int), ("results", POINTER(_Result)), ("result_count", c_size_t),
-    ("quotas", c_void_p), ("quota_count", c_size_t), _reserved(6)]
+    ("quotas", c_void_p), ("quota_count", c_size_t), ("permissions", c_uint64), _reserved(5)]
 
 
 class _Condition(ctypes.Structure):
@@ -191,13 +191,44 @@ class _Pair(ctypes.Structure):
     _fields_ = [("name", c_char_p), ("value", c_char_p)]
 
 
+class _CheckResult(ctypes.Structure):
+    c_name = "synod_check_result"
+    _fields_ = [("id", c_char_p), ("name", c_char_p), ("notes", c_char_p), ("output", c_char_p), ("kind", c_uint),
+                ("status", c_uint), ("source", c_uint), ("is_protected", c_bool), ("since_ms", c_uint64),
+                ("ttl_ms", c_uint64), ("deregister_after_ms", c_uint64), ("lease", c_uint64), _reserved(4)]
+
+
 class _Instance(ctypes.Structure):
     c_name = "synod_instance"
     _fields_ = [("id", c_char_p), ("address", c_char_p), ("port", c_uint), ("health", c_uint),
                 ("weight", c_uint), ("zone", c_char_p), ("version", c_char_p), ("tags", POINTER(c_char_p)),
                 ("tag_count", c_size_t), ("metadata", POINTER(_Pair)), ("metadata_count", c_size_t),
                 ("is_suspect", c_bool), ("owner", c_uint64), ("created", c_uint64), ("modified", c_uint64),
-                _reserved(4)]
+                ("checks", POINTER(_CheckResult)), ("maintenance", c_char_p), ("check_count", c_uint64),
+                _reserved(3 - 2 * ctypes.sizeof(c_void_p) // 8)]
+
+
+class _CheckDefinition(ctypes.Structure):
+    c_name = "synod_check_definition"
+    _fields_ = [("kind", c_uint), ("id", c_char_p), ("name", c_char_p), ("notes", c_char_p), ("target", c_char_p),
+                ("interval_ms", c_uint64), ("timeout_ms", c_uint64), ("ttl_ms", c_uint64),
+                ("deregister_after_ms", c_uint64), ("successes_before_passing", c_uint),
+                ("failures_before_warning", c_uint), ("failures_before_critical", c_uint), ("method", c_char_p),
+                ("headers", POINTER(_Pair)), ("header_count", c_size_t), ("body", c_char_p),
+                ("disable_redirects", c_bool), ("use_tls", c_bool), ("tls_skip_verify", c_bool),
+                ("tls_server_name", c_char_p), ("has_status", c_bool), ("status", c_uint), ("output", c_char_p),
+                _reserved(6)]
+
+
+class _UpdateOptions(ctypes.Structure):
+    c_name = "synod_update_options"
+    _fields_ = [("call", _Call), ("message", c_void_p), ("message_size", c_size_t), _reserved(4)]
+
+
+class _Registration(ctypes.Structure):
+    c_name = "synod_registration"
+    _fields_ = [("instance", _Instance), ("checks", POINTER(_CheckDefinition)), ("check_count", c_size_t),
+                ("lease", c_uint64), ("brake_percent", c_uint), ("keep_other_checks", c_bool), _reserved(6)]
 
 
 class _ServiceOptions(ctypes.Structure):
@@ -235,6 +266,7 @@ def _load():
         "session_id": (c_uint64, c_void_p), "result_free": (None, POINTER(_Result)),
         "delete": (c_int, c_void_p, text, POINTER(_WriteOptions), POINTER(POINTER(_Result))),
         "txn": (c_int, c_void_p, POINTER(_Transaction), POINTER(_WriteOptions), POINTER(POINTER(_Result))),
+        "read_txn": (c_int, c_void_p, POINTER(_Transaction), POINTER(_ReadOptions), POINTER(POINTER(_Result))),
         "watch_open": (c_int, c_void_p, text, POINTER(_WatchOptions), POINTER(c_void_p)),
         "watch_next": (c_int, c_void_p, c_uint, POINTER(POINTER(_Event))), "watch_close": (None, c_void_p),
         "lease_grant": (c_int, c_void_p, c_uint64, POINTER(_Call), POINTER(POINTER(_Result))),
@@ -252,6 +284,11 @@ def _load():
         "service_register": (c_int, c_void_p, text, POINTER(_ServiceOptions), POINTER(c_void_p)),
         "service_deregister": (c_int, c_void_p, c_uint), "service_id": (text, c_void_p),
         "service_set_health": (c_int, c_void_p, c_uint),
+        "instance_register": (c_int, c_void_p, text, POINTER(_Registration), POINTER(_UpdateOptions)),
+        "instance_deregister": (c_int, c_void_p, text, text, POINTER(_UpdateOptions)),
+        "instance_report": (c_int, c_void_p, text, text, text, c_uint, text, POINTER(_UpdateOptions)),
+        "instance_drain": (c_int, c_void_p, text, text, text, POINTER(_UpdateOptions)),
+        "instance_undrain": (c_int, c_void_p, text, text, POINTER(_UpdateOptions)),
         "resolver_open": (c_int, c_void_p, text, c_void_p, POINTER(c_void_p)), "resolver_close": (None, c_void_p),
         "resolver_problem": (c_int, c_void_p, c_char_p, c_size_t),
         "resolver_wait": (c_int, c_void_p, c_size_t, c_uint),
@@ -281,7 +318,8 @@ def _load():
 
 _WAITING = {"get", "stat", "list", "log", "create", "set", "put", "delete", "txn", "lease_grant", "lease_revoke",
             "lock_release", "election_resign", "election_proclaim", "election_leader", "service_register",
-            "service_deregister", "resolver_wait"}
+            "service_deregister", "resolver_wait", "read_txn", "instance_register", "instance_deregister",
+            "instance_report", "instance_drain", "instance_undrain"}
 
 
 class _Job:
@@ -549,7 +587,47 @@ class State(NamedTuple):
     why: str
 
 
-class Instance(NamedTuple):
+class Check(NamedTuple):
+    """A check that the ensemble runs, as in struct synod_check_definition.
+
+    Check("http", "http://10.0.0.7:8080/health", interval=5), Check("tcp", "10.0.0.7:5432"), Check("ttl", ttl=30)"""
+    kind: str  # "http", "tcp", "grpc", "ttl" or "external"
+    target: Optional[str] = None
+    id: Optional[str] = None
+    name: Optional[str] = None
+    notes: Optional[str] = None
+    interval: Optional[float] = None
+    timeout: Optional[float] = None
+    ttl: Optional[float] = None
+    deregister_after: Optional[float] = None
+    successes_before_passing: int = 0
+    failures_before_warning: int = 0
+    failures_before_critical: int = 0
+    method: Optional[str] = None
+    headers: Optional[dict] = None  # each value is a string or a list of strings
+    body: Optional[str] = None
+    disable_redirects: bool = False
+    use_tls: bool = False
+    tls_skip_verify: bool = False
+    tls_server_name: Optional[str] = None
+    status: Optional[str] = None  # until the first result; None: critical
+    output: Optional[str] = None
+
+
+class CheckResult(NamedTuple):
+    """The latest result of a check that the ensemble runs."""
+    id: str
+    name: str
+    notes: str
+    kind: str
+    status: str  # "passing", "warning" or "critical"
+    output: str
+    source: str  # "initial", "report", "probe" or "expiry"
+    since: float  # Unix time of the last status change
+    is_protected: bool
+
+
+class _InstanceFields(NamedTuple):
     id: str
     address: str
     port: int
@@ -560,6 +638,12 @@ class Instance(NamedTuple):
     tags: list
     metadata: dict
     is_suspect: bool
+
+
+class Instance(_InstanceFields):
+    """An instance of a service.  `checks` and `maintenance` are not part of the tuple, whose length is fixed."""
+    checks = ()  # of CheckResult
+    maintenance = None  # the reason for a drain
 
 
 class Outcome(NamedTuple):
@@ -575,6 +659,8 @@ _CHANGES = ("", "created", "modified", "deleted", "granted")
 _EVENTS = ("", "changes", "state", "mark", "end")
 _SCOPES = ("node", "children", "subtree")
 _HEALTH = ("passing", "warning", "starting", "critical", "draining")
+_CHECK_KINDS = ("", "http", "tcp", "", "", "grpc", "ttl", "external")
+_CHECK_SOURCES = ("initial", "report", "probe", "expiry")
 _CONSISTENCY = ("linearizable", "at-least", "local")
 _CONDITIONS = ("", "exists", "version", "created", "modified", "owner", "data", "children_version", "children",
                "token")
@@ -992,13 +1078,47 @@ class Resolver(_Part):
     _on_client_close = close
 
 
+def _check_result(check):
+    return CheckResult(_text(check.id), _text(check.name), _text(check.notes), _word(_CHECK_KINDS, check.kind),
+                       _word(_HEALTH, check.status), _text(check.output), _word(_CHECK_SOURCES, check.source),
+                       check.since_ms / 1000, check.is_protected)
+
+
 def _instance(instance):
-    return Instance(_text(instance.id), _text(instance.address), instance.port, _word(_HEALTH, instance.health),
-                    instance.weight, _text(instance.zone), _text(instance.version),
-                    [_text(instance.tags[i]) for i in range(instance.tag_count)],
-                    {_text(pair.name): _text(pair.value)
-                     for pair in (instance.metadata[i] for i in range(instance.metadata_count))},
-                    instance.is_suspect)
+    copied = Instance(_text(instance.id), _text(instance.address), instance.port, _word(_HEALTH, instance.health),
+                      instance.weight, _text(instance.zone), _text(instance.version),
+                      [_text(instance.tags[i]) for i in range(instance.tag_count)],
+                      {_text(pair.name): _text(pair.value)
+                       for pair in (instance.metadata[i] for i in range(instance.metadata_count))},
+                      instance.is_suspect)
+    copied.checks = tuple(_check_result(instance.checks[i]) for i in range(instance.check_count))
+    copied.maintenance = _text(instance.maintenance)
+    return copied
+
+
+def _instance_structure(id, address, port, health, weight, zone, version, tags, metadata):
+    pairs = [_Pair(_name(name), _name(value)) for name, value in (metadata or {}).items()]
+    return _Instance(
+        id=_name(id), address=_name(address), port=port, health=_number(_HEALTH, health), weight=weight,
+        zone=_name(zone), version=_name(version), tags=(c_char_p * len(tags))(*map(_name, tags)),
+        tag_count=len(tags), metadata=(_Pair * len(pairs))(*pairs), metadata_count=len(pairs))
+
+
+def _check_definition(check):
+    headers = [_Pair(_name(name), _name(value)) for name, values in (check.headers or {}).items()
+               for value in ([values] if isinstance(values, (str, bytes)) else values)]
+    definition = _CheckDefinition(
+        kind=_number(_CHECK_KINDS, check.kind), headers=(_Pair * len(headers))(*headers), header_count=len(headers),
+        has_status=check.status is not None, status=_number(_HEALTH, check.status or "critical"))
+    for field in ("id", "name", "notes", "target", "method", "body", "tls_server_name", "output"):
+        setattr(definition, field, _name(getattr(check, field)))
+    for field in ("interval", "timeout", "ttl", "deregister_after"):
+        seconds = getattr(check, field)
+        setattr(definition, field + "_ms", max(1, round(seconds * 1000)) if seconds else 0)
+    for field in ("successes_before_passing", "failures_before_warning", "failures_before_critical",
+                  "disable_redirects", "use_tls", "tls_skip_verify"):
+        setattr(definition, field, getattr(check, field))
+    return definition
 
 
 # ---- clients ----
@@ -1094,6 +1214,23 @@ class Client:
                           lambda result: [_node(result.children[i], result.revision)
                                           for i in range(result.child_count)])
 
+    def get_many(self, paths, consistency="linearizable", timeout=None):
+        """Return the nodes at up to 1,024 PATHS, all of one revision.  A missing node is None."""
+        paths = list(paths)
+        operations = (_Operation * len(paths))(*(_Operation(_OPERATIONS["get"], _name(path)) for path in paths))
+        options = _ReadOptions(consistency=_number(_CONSISTENCY, consistency))
+        options.call.timeout_ms = _ms(timeout)
+
+        def node_of(path, result):
+            if result.error == NotFound.code:
+                return None
+            _check(result.error, path, _text(result.message) or "")
+            return _node(result.node, result.revision)
+
+        return self._call("read_txn", "transaction",
+                          byref(_Transaction(then_operations=operations, then_count=len(paths))), byref(options),
+                          read=lambda result: [node_of(path, result.results[i]) for i, path in enumerate(paths)])
+
     def _read(self, name, path, consistency, timeout, read):
         options = _ReadOptions(consistency=_number(_CONSISTENCY, consistency), with_stat=True, with_data=True)
         options.call.timeout_ms = _ms(timeout)
@@ -1180,16 +1317,49 @@ class Client:
     def register(self, service, address, port, id=None, health="passing", weight=0, zone=None, version=None,
                  tags=(), metadata=None):
         """Register an instance of a service for as long as this client lives."""
-        pairs = [_Pair(_name(name), _name(value)) for name, value in (metadata or {}).items()]
-        options = _ServiceOptions(instance=_Instance(
-            id=_name(id), address=_name(address), port=port, health=_number(_HEALTH, health), weight=weight,
-            zone=_name(zone), version=_name(version), tags=(c_char_p * len(tags))(*map(_name, tags)),
-            tag_count=len(tags), metadata=(_Pair * len(pairs))(*pairs), metadata_count=len(pairs)))
-        return Registration(self, service, options)
+        instance = _instance_structure(id, address, port, health, weight, zone, version, tags, metadata)
+        return Registration(self, service, _ServiceOptions(instance=instance))
 
     def resolver(self, service):
         """Return a resolver that tracks the instances of a service."""
         return Resolver(self, service)
+
+    # Instances that outlive the client, with checks that the ensemble runs.
+
+    def add_instance(self, service, id, address, port, checks=(), lease=None, keep_checks=False, health="passing",
+                     weight=0, zone=None, version=None, tags=(), metadata=None, timeout=None):
+        """Register an instance with a list of Check, until remove_instance() or the end of LEASE.
+
+        Adding it again keeps a drain and the status of each check; keep_checks also keeps the other checks."""
+        definitions = [_check_definition(check) for check in checks]
+        registration = _Registration(
+            instance=_instance_structure(id, address, port, health, weight, zone, version, tags, metadata),
+            checks=(_CheckDefinition * len(definitions))(*definitions), check_count=len(definitions),
+            lease=getattr(lease, "id", lease) or 0, keep_other_checks=keep_checks)
+        self._update("register", service, id, timeout, byref(registration))
+
+    def remove_instance(self, service, id, timeout=None):
+        """Remove an instance and its checks.  Raises NotFound."""
+        self._update("deregister", service, id, timeout, _name(id))
+
+    def report(self, service, id, status="passing", output=None, check=None, timeout=None):
+        """Set the status of a TTL or external check.  CHECK is needed if the instance has several."""
+        self._update("report", service, id, timeout, _name(id), _name(check), _number(_HEALTH, status), _name(output))
+
+    def drain(self, service, id, reason=None, timeout=None):
+        """Set an instance to draining until undrain()."""
+        self._update("drain", service, id, timeout, _name(id), _name(reason))
+
+    def undrain(self, service, id, timeout=None):
+        """End a drain."""
+        self._update("undrain", service, id, timeout, _name(id))
+
+    def _update(self, name, service, id, timeout, *arguments):
+        message = ctypes.create_string_buffer(512)
+        options = _UpdateOptions(message=ctypes.addressof(message), message_size=len(message))
+        options.call.timeout_ms = _ms(timeout)
+        error = getattr(_c, "synod_instance_" + name)(self._use(), _name(service), *arguments, byref(options))
+        _check(error, "%s/%s" % (service, id), _text(message.value))
 
 
 # Callbacks must not come into an interpreter that is on its way out.
