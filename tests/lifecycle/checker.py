@@ -220,8 +220,8 @@ class Checker:
                 for name, instances in self.model.services.items()})
         for service, instances in self.model.services.items():
             expect(f"Consul health of {service}",
-                   sorted((entry["Service"]["Address"], entry["Service"]["Port"], entry["Service"]["Tags"],
-                           status(entry))
+                   sorted((entry["Service"]["Address"] or entry["Node"]["Address"], entry["Service"]["Port"],
+                           entry["Service"]["Tags"], status(entry))
                           for entry in self.ensemble.http_json(member, "GET", f"/v1/health/service/{service}")),
                    sorted((address, fields["port"], fields["tags"], CONSUL_STATUS[fields["state"]])
                           for address, fields in instances.items()))

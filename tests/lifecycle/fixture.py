@@ -65,6 +65,7 @@ class Fixture:
     def build_level_2_state(self):
         self._add_idempotent_write()
         self.health.build()
+        self.resolvers.update({name: self.bob.resolver(name) for name in ("probed", "reported")})
 
     def _add_idempotent_write(self):
         key = f"job-{len(self.model.idempotent)}"
