@@ -22,7 +22,6 @@
 	FUNCTION(curl_easy_setopt)                                                                 \
 	FUNCTION(curl_easy_getinfo)                                                                \
 	FUNCTION(curl_easy_strerror)                                                               \
-	FUNCTION(curl_easy_reset)                                                                  \
 	FUNCTION(curl_easy_cleanup)                                                                \
 	FUNCTION(curl_multi_init)                                                                  \
 	FUNCTION(curl_multi_add_handle)                                                            \

@@ -2,6 +2,7 @@
 #include "server/gateway/health/checker.h"
 
 #include <errno.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +20,7 @@
 #include "shared/base/clock.h"
 
 #define WAIT_MAX_MS      250
-#define BATCH_MS         25    /* probes start together at multiples of this */
+#define BATCH_MS         50    /* probes start together at multiples of this */
 #define BATCH_MAX        128   /* probes started in one turn */
 #define PAUSE_MS         2000  /* a longer gap between turns means that the process was stopped */
 #define LINGER_MS        30000 /* after the last check is gone */
@@ -226,6 +227,8 @@ run(void *context)
 	struct checker *checker = context;
 
 	pthread_setname_np(pthread_self(), "checker");
+	/* Do not preempt the threads that serve requests.  The share of CPU time stays the same. */
+	pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
 	while (!atomic_load(&checker->loop.is_closing)) {
 		if (member_client_synod(&checker->reader) != NULL)
 			turn(checker);

@@ -18,7 +18,7 @@
 #include "shared/base/array.h"
 
 #define POLL_MS      250
-#define PASS_MS      5000
+#define PASS_MS      2000
 #define PASS_SPACING 100 /* the pause after a pass, as a multiple of its duration */
 #define PAGE_SIZE    500
 

@@ -71,6 +71,8 @@ prober_http_close(struct prober *prober)
 {
 	if (prober->multi == NULL)
 		return;
+	while (prober->spare_count > 0)
+		libcurl.curl_easy_cleanup(prober->spare_handles[--prober->spare_count]);
 	libcurl.curl_multi_cleanup(prober->multi);
 	libcurl.curl_slist_free_all(prober->connect_to);
 }
@@ -132,25 +134,53 @@ on_content(struct http_transfer *transfer, const char *bytes, size_t size)
 		buffer_append(&probe->body, bytes, size < room ? size : room);
 }
 
-void
-probe_http_start(struct probe *probe)
+/* A plain GET sets no option that the next one does not set again, so its handle can be reused. */
+static bool
+is_plain_get(const struct probe *probe)
 {
-	probe->grpc_code = -1;
-	probe->transfer = (struct http_transfer){
-		.easy = libcurl.curl_easy_init(),
-		.on_header = probe->definition->kind == SYNOD_CHECK_GRPC ? on_grpc_header : NULL,
-		.on_content = on_content,
-	};
+	const struct synod_check_definition *definition = probe->definition;
+
+	return definition->kind == SYNOD_CHECK_HTTP && !probe->url.is_secure &&
+	       strcmp(definition->method, "GET") == 0 &&
+	       (definition->body == NULL || definition->body[0] == '\0');
+}
+
+static void
+new_handle(struct probe *probe)
+{
+	probe->transfer.easy = libcurl.curl_easy_init();
 	CHECK(probe->transfer.easy != NULL);
 	http_transfer_prepare(&probe->transfer);
-	set(CURLOPT_PRIVATE, probe);
 	set(CURLOPT_CONNECT_TO, probe->prober->connect_to);
 	set(CURLOPT_OPENSOCKETFUNCTION, on_open_socket);
-	set(CURLOPT_OPENSOCKETDATA, probe);
 	set(CURLOPT_SOCKOPTFUNCTION, on_socket_options);
 	set(CURLOPT_FRESH_CONNECT, 1L);
 	set(CURLOPT_FORBID_REUSE, 1L);
 	set(CURLOPT_SSL_SESSIONID_CACHE, 0L);
+	set(CURLOPT_PATH_AS_IS, 1L);
+	/* A single request needs no TCP_NODELAY, but a TLS or HTTP/2 handshake does. */
+	set(CURLOPT_TCP_NODELAY, (long)!probe->has_reusable_handle);
+}
+
+void
+probe_http_start(struct probe *probe)
+{
+	struct prober *prober = probe->prober;
+
+	probe->grpc_code = -1;
+	probe->has_reusable_handle = is_plain_get(probe);
+	probe->transfer = (struct http_transfer){
+		.on_header = probe->definition->kind == SYNOD_CHECK_GRPC ? on_grpc_header : NULL,
+		.on_content = on_content,
+	};
+	if (probe->has_reusable_handle && prober->spare_count > 0)
+		probe->transfer.easy = prober->spare_handles[--prober->spare_count];
+	else
+		new_handle(probe);
+	set(CURLOPT_PRIVATE, probe);
+	set(CURLOPT_OPENSOCKETDATA, probe);
+	set(CURLOPT_HEADERDATA, &probe->transfer);
+	set(CURLOPT_WRITEDATA, &probe->transfer);
 	if (!probe_request_prepare(probe) ||
 	    libcurl.curl_multi_add_handle(probe->prober->multi, probe->transfer.easy) != CURLM_OK)
 		probe_finish(probe, SYNOD_CRITICAL,
@@ -161,10 +191,15 @@ probe_http_start(struct probe *probe)
 void
 probe_http_stop(struct probe *probe)
 {
+	struct prober *prober = probe->prober;
+
 	if (probe->transfer.easy == NULL)
 		return;
-	libcurl.curl_multi_remove_handle(probe->prober->multi, probe->transfer.easy);
-	libcurl.curl_easy_cleanup(probe->transfer.easy);
+	libcurl.curl_multi_remove_handle(prober->multi, probe->transfer.easy);
+	if (probe->has_reusable_handle && prober->spare_count < PROBER_SPARE_HANDLES)
+		prober->spare_handles[prober->spare_count++] = probe->transfer.easy;
+	else
+		libcurl.curl_easy_cleanup(probe->transfer.easy);
 	libcurl.curl_slist_free_all(probe->headers);
 	buffer_fini(&probe->body);
 	probe->transfer.easy = NULL;

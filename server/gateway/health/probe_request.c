@@ -159,7 +159,7 @@ set_url(struct probe *probe)
 	snprintf(text, sizeof text, "http%s://%s%s%s:%s%s", probe->url.is_secure ? "s" : "",
 	         is_ipv6 ? "[" : "", host, is_ipv6 ? "]" : "", probe->url.address.port,
 	         probe->url.path);
-	return set(CURLOPT_URL, text) && set(CURLOPT_PATH_AS_IS, 1L);
+	return set(CURLOPT_URL, text);
 }
 
 bool

@@ -7,7 +7,8 @@
 #include "server/gateway/health/probe.h"
 #include "server/gateway/health/timer_heap.h"
 
-#define PROBE_OUTPUT_SIZE (2048 + 256)
+#define PROBE_OUTPUT_SIZE    (2048 + 256)
+#define PROBER_SPARE_HANDLES 128
 
 struct probe {
 	struct prober *prober;
@@ -26,6 +27,7 @@ struct probe {
 	int fd;                      /* -1: none, or it belongs to libcurl */
 
 	struct http_transfer transfer;
+	bool has_reusable_handle;
 	struct curl_slist *headers;
 	struct buffer body; /* the start of the response body */
 	unsigned redirects;
@@ -50,6 +52,8 @@ struct prober {
 	CURLM *multi; /* NULL until a probe needs libcurl */
 	uint64_t curl_due_ms;
 	struct curl_slist *connect_to;
+	CURL *spare_handles[PROBER_SPARE_HANDLES];
+	size_t spare_count;
 	bool lacks_libcurl;
 };
 
