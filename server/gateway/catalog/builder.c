@@ -412,8 +412,10 @@ catalog_builder_publish(struct catalog_builder *builder, struct catalog_batch **
 		rebuild_rules(builder);
 	if (!builder->has_published) { /* listings do not show what was deleted */
 		next->loaded = next->revision;
-		next->changes =
-			(struct catalog_changes){next->loaded, next->loaded, next->loaded, 0};
+		next->changes = (struct catalog_changes){.definitions = next->loaded,
+		                                         .nodes = next->loaded,
+		                                         .node_removal = next->loaded};
+		table_touch_checks(next, next->loaded);
 	}
 	view = memcpy(check_malloc(sizeof *view), next, sizeof *view);
 	for (size_t i = 0; i < TABLE_COUNT; i++)

@@ -18,9 +18,10 @@
 #define SLICE_US        2000
 #define WHOLE_SIZE_MAX  (8u << 20)
 #define HELD_SIZE_MAX   (64u << 20) /* of all jobs; beyond it they send chunks at once */
+#define ROWS_MAX        (32u << 20) /* of all large documents: 256 MiB */
 #define JOBS_MAX        2000
 
-static atomic_size_t held_size, job_count;
+static atomic_size_t held_size, job_count, row_count;
 
 /* A document on its way to one client. */
 struct writing {
@@ -37,7 +38,7 @@ struct writing {
 	struct json_writer json;
 	size_t next_row;
 	size_t held_size;
-	bool is_begun, is_complete;
+	bool is_begun, is_complete, is_refused;
 	bool is_streamed, is_chunked;
 };
 
@@ -76,6 +77,18 @@ collect(struct catalog_document *document, size_t budget)
 		      document->type->compare);
 }
 
+/* Return false if all large documents together have too many rows. */
+static bool
+collect_all(struct catalog_document *document)
+{
+	if (atomic_load(&row_count) > ROWS_MAX)
+		return false;
+	collect(document, SIZE_MAX);
+	document->counted = document->capacity;
+	atomic_fetch_add(&row_count, document->counted);
+	return true;
+}
+
 static void
 document_release(struct catalog_document *document)
 {
@@ -83,6 +96,7 @@ document_release(struct catalog_document *document)
 
 	if (atomic_fetch_sub(&document->references, 1) > 1)
 		return;
+	atomic_fetch_sub(&row_count, document->counted);
 	free((void *)document->rows);
 	document->type->free(document);
 	catalog_view_release(view);
@@ -164,11 +178,12 @@ work(void *context)
 		return;
 	}
 	if (job->document->is_over_budget)
-		collect(job->document, SIZE_MAX);
+		job->is_refused = !collect_all(job->document);
 	size_max =
 		job->is_streamed || account(job) > HELD_SIZE_MAX ? BODY_CHUNK_SIZE : WHOLE_SIZE_MAX;
-	write_rows(job, size_max, clock_now_us(clock_real()) + SLICE_US);
-	is_ready = job->is_complete || job->json.text.size >= size_max;
+	if (!job->is_refused)
+		write_rows(job, size_max, clock_now_us(clock_real()) + SLICE_US);
+	is_ready = job->is_refused || job->is_complete || job->json.text.size >= size_max;
 	pthread_mutex_lock(&job->mutex);
 	job->is_on_worker = !is_ready || job->home == NULL;
 	job->task.run = job->is_on_worker ? work : send_text;
@@ -202,8 +217,10 @@ end_job(struct writing *job)
 static void
 on_gone(struct exchange *exchange)
 {
-	if (exchange->followers != NULL && !user_context_is_closing(exchange->user))
+	if (exchange->followers != NULL && !user_context_is_closing(exchange->user)) {
+		exchange->on_gone = on_gone; /* to be called again if the server stops */
 		return;
+	}
 	end_job(exchange->work);
 	if (exchange->followers != NULL)
 		exchange_fail(exchange, SYNOD_CLOSED, NULL);
@@ -300,12 +317,25 @@ send_whole(struct writing *job)
 }
 
 static void
+refuse(struct writing *job)
+{
+	struct exchange *exchange = job->exchange;
+
+	end_job(job);
+	exchange_fail(exchange, SYNOD_BUSY, "too many large responses are in progress");
+}
+
+static void
 send_text(void *context)
 {
 	struct writing *job = context;
 	struct exchange *exchange = job->exchange;
 	struct buffer chunk;
 
+	if (job->is_refused) {
+		refuse(job);
+		return;
+	}
 	if (job->is_complete && exchange->resume == NULL) {
 		send_whole(job);
 		return;
@@ -336,10 +366,8 @@ catalog_document_send(struct exchange *exchange, struct catalog_document *docume
 		return;
 	}
 	job->worker = catalog_index_worker(exchange->user->client.options.catalog);
-	if (job->worker != NULL && atomic_load(&job_count) <= JOBS_MAX) {
+	if (job->worker != NULL && atomic_load(&job_count) <= JOBS_MAX)
 		submit(job);
-		return;
-	}
-	end_job(job);
-	exchange_fail(exchange, SYNOD_BUSY, "too many large responses are in progress");
+	else
+		refuse(job);
 }

@@ -38,6 +38,7 @@ struct catalog_document {
 	size_t count, capacity;
 	size_t budget; /* of entries that may still be examined */
 	bool is_over_budget;
+	size_t counted; /* rows that count against the limit of all documents */
 	atomic_uint references;
 };
 

@@ -171,6 +171,7 @@ read_consul_fields(struct draft *draft)
 	entry->warning_weight =
 		entry->is_consul ? number_or(consul, "weight_warning", 1) : instance->weight;
 	entry->is_legacy = entry->is_consul && field(consul, "format") == NULL;
+	entry->has_metadata = field(draft->json, "metadata") != NULL;
 	entry->is_from_catalog = cJSON_IsTrue(field(consul, "catalog"));
 	entry->is_address_omitted = cJSON_IsTrue(field(consul, "address_omitted"));
 	entry->enables_tag_override = cJSON_IsTrue(field(consul, "enable_tag_override"));

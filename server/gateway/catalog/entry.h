@@ -69,7 +69,7 @@ struct catalog_instance {
 	const char *tagged_addresses; /* a JSON object, or "" */
 	unsigned passing_weight, warning_weight;
 	bool is_legacy; /* release 0.2.0 wrote the "consul" object */
-	bool is_from_catalog, is_address_omitted, enables_tag_override;
+	bool has_metadata, is_from_catalog, is_address_omitted, enables_tag_override;
 	uint64_t definition_hash; /* of everything but the state and the checks */
 
 	struct record *record; /* private: holds the strings of a valid `instance` */

@@ -79,14 +79,14 @@ on_synced(void *context, const struct synod_result *result)
 /* On one handle, events precede the results that reflect them.  So any read is a barrier, wherever
  * the last writes were.  A local read is exempt from that order while the handle reconnects. */
 void
-catalog_feed_sync(struct catalog_feed *feed, enum synod_consistency consistency, uint64_t at_least,
+catalog_feed_sync(struct catalog_feed *feed, uint64_t at_least,
                   void (*done)(void *context, int error, uint64_t revision), void *context)
 {
 	struct sync *sync = check_malloc(sizeof *sync);
 	const struct synod_read_options options = {
 		.call = {.done = on_synced, .context = sync},
-		.consistency = consistency == SYNOD_LOCAL ? SYNOD_AT_LEAST : consistency,
-		.at_least = consistency == SYNOD_AT_LEAST ? at_least : 0,
+		.consistency = SYNOD_AT_LEAST,
+		.at_least = at_least,
 	};
 	int error;
 
@@ -149,7 +149,7 @@ start_watches(struct catalog_feed *feed)
 	for (size_t i = 0; i < WATCH_COUNT; i++)
 		fail(feed,
 		     synod_watch_open(feed->synod, watched_paths[i], &options, &feed->watches[i]));
-	catalog_feed_sync(feed, SYNOD_AT_LEAST, feed->newest, on_caught_up, feed);
+	catalog_feed_sync(feed, feed->newest, on_caught_up, feed);
 }
 
 /* ---- listings ---- */

@@ -27,10 +27,10 @@ struct catalog_builder *catalog_feed_builder(struct catalog_feed *feed);
 /* Refresh the list of members. */
 void catalog_feed_ask_members(struct catalog_feed *feed);
 
-/* Have DONE called when a loaded feed has everything that a read with CONSISTENCY and AT_LEAST
- * sees, with the revision of that state.  It is called once, even if the feed is closed before. */
-void catalog_feed_sync(struct catalog_feed *feed, enum synod_consistency consistency,
-                       uint64_t at_least, void (*done)(void *context, int error, uint64_t revision),
-                       void *context);
+/* Have DONE called when a loaded feed has everything that the member has applied, and at least
+ * revision AT_LEAST, with the revision of that state.  It is called once, even if the feed is
+ * closed before. */
+void catalog_feed_sync(struct catalog_feed *feed, uint64_t at_least,
+                       void (*done)(void *context, int error, uint64_t revision), void *context);
 
 #endif

@@ -55,6 +55,9 @@ struct catalog_index {
 	/* These belong to the thread. */
 	struct event_loop loop;
 	struct member_client client;
+	/* For linearizable reads.  Without a quorum they would hold up the others of their handle.
+	 */
+	struct member_client confirmer;
 	struct catalog_feed *feed; /* NULL: not loaded */
 	uint64_t received;         /* the feed has everything up to this revision */
 	uint64_t used_ms, retry_ms, members_ms, next_warning_ms;
@@ -91,6 +94,21 @@ complete_reads(struct read_list *reads, int error)
 		complete_read(LIST_FIRST(reads), error);
 }
 
+/* Return true if READ must wait for the thread. */
+static bool
+start_read(struct catalog_read *read)
+{
+	struct catalog_index *index = read->index;
+	bool must_wait = read->consistency != SYNOD_AT_LEAST || index->complete == 0 ||
+	                 index->complete < read->at_least;
+
+	if (must_wait)
+		move_read(read, &index->unsent[read->consistency]);
+	else
+		complete_read(read, SYNOD_OK);
+	return must_wait;
+}
+
 /* ---- the thread ---- */
 
 /* If the feed has missed changes, the reads wait for the next one. */
@@ -114,6 +132,38 @@ on_synced(void *context, int error, uint64_t revision)
 	free(barrier);
 }
 
+/* The reads now know the revision that they need. */
+static void
+on_confirmed(void *context, const struct synod_result *result)
+{
+	struct barrier *barrier = context;
+	struct catalog_index *index = barrier->index;
+
+	pthread_mutex_lock(&index->mutex);
+	while (result->error == SYNOD_OK && !LIST_EMPTY(&barrier->reads)) {
+		struct catalog_read *read = LIST_FIRST(&barrier->reads);
+
+		read->consistency = SYNOD_AT_LEAST;
+		read->at_least = result->revision;
+		start_read(read);
+	}
+	complete_reads(&barrier->reads, result->error);
+	pthread_mutex_unlock(&index->mutex);
+	free(barrier);
+}
+
+static void
+confirm(struct barrier *barrier)
+{
+	const struct synod_read_options options = {
+		.call = {.done = on_confirmed, .context = barrier}};
+	struct synod *synod = member_client_synod(&barrier->index->confirmer);
+	int error = synod != NULL ? synod_stat(synod, "/", &options, NULL) : SYNOD_NO_MEMORY;
+
+	if (error != SYNOD_OK)
+		on_confirmed(barrier, &(struct synod_result){.error = error});
+}
+
 static void
 send_barrier(struct catalog_index *index, enum synod_consistency consistency)
 {
@@ -131,8 +181,10 @@ send_barrier(struct catalog_index *index, enum synod_consistency consistency)
 		move_read(read, &barrier->reads);
 	}
 	pthread_mutex_unlock(&index->mutex);
-	if (barrier != NULL)
-		catalog_feed_sync(index->feed, consistency, at_least, on_synced, barrier);
+	if (barrier != NULL && consistency == SYNOD_LINEARIZABLE)
+		confirm(barrier);
+	else if (barrier != NULL)
+		catalog_feed_sync(index->feed, at_least, on_synced, barrier);
 }
 
 static void
@@ -237,6 +289,7 @@ run(void *context)
 static void
 index_free(struct catalog_index *index)
 {
+	member_client_disconnect(&index->confirmer);
 	member_client_disconnect(&index->client);
 	event_loop_fini(&index->loop);
 	catalog_subscribers_fini(&index->subscribers);
@@ -251,6 +304,7 @@ catalog_index_open(const struct gateway_options *options, struct catalog_index *
 	int error = event_loop_init(&index->loop, false);
 
 	index->client = (struct member_client){.options = *options, .loop = &index->loop};
+	index->confirmer = index->client;
 	pthread_mutex_init(&index->mutex, NULL);
 	catalog_subscribers_init(&index->subscribers);
 	/* Connect now, before clients can use up the connections. */
@@ -348,27 +402,22 @@ catalog_index_read(struct catalog_index *index, struct event_loop *loop,
                    void *context)
 {
 	struct catalog_read *read = check_malloc(sizeof *read);
-	bool is_ready;
+	bool must_wait;
 
 	*read = (struct catalog_read){
 		.index = index,
 		.loop = loop,
 		.task = {.run = finish_read, .context = read},
 		.consistency = consistency,
-		.at_least = at_least,
+		.at_least = consistency == SYNOD_AT_LEAST ? at_least : 0,
 		.done = done,
 		.context = context,
 	};
 	atomic_store(&index->is_used, true);
 	pthread_mutex_lock(&index->mutex);
-	is_ready =
-		consistency == SYNOD_AT_LEAST && index->complete > 0 && index->complete >= at_least;
-	if (is_ready)
-		complete_read(read, SYNOD_OK);
-	else
-		move_read(read, &index->unsent[consistency]);
+	must_wait = start_read(read);
 	pthread_mutex_unlock(&index->mutex);
-	if (!is_ready)
+	if (must_wait)
 		event_loop_wake(&index->loop);
 	return read;
 }

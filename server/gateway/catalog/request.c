@@ -54,8 +54,10 @@ on_gone(struct exchange *exchange)
 {
 	struct request *request = exchange->work;
 
-	if (exchange->followers != NULL && !user_context_is_closing(exchange->user))
+	if (exchange->followers != NULL && !user_context_is_closing(exchange->user)) {
+		exchange->on_gone = on_gone; /* to be called again if the server stops */
 		return;
+	}
 	catalog_read_cancel(request->read);
 	on_view(request, SYNOD_CLOSED, NULL);
 }
@@ -71,7 +73,7 @@ on_user(void *context, const struct synod_result *result)
 		fail(request, result->error, result->message);
 		return;
 	}
-	if (client->is_disconnected) {
+	if (client->is_disconnected || client->loop == NULL) {
 		fail(request, SYNOD_CLOSED, NULL);
 		return;
 	}

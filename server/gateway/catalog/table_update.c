@@ -34,6 +34,22 @@ table_item_free(struct catalog_item *item)
 	free(item);
 }
 
+void
+table_touch_checks(struct catalog_view *view, uint64_t revision)
+{
+	for (size_t status = 0; status <= SYNOD_CRITICAL; status++)
+		raise_to(&view->changes.checks[status], revision);
+}
+
+static void
+touch_checks_of(struct catalog_view *view, const struct catalog_instance *entry, uint64_t revision)
+{
+	if (entry->instance.is_suspect)
+		table_touch_checks(view, revision);
+	for (size_t i = 0; i < entry->check_count && !entry->instance.is_suspect; i++)
+		raise_to(&view->changes.checks[table_state_of(&entry->checks[i])], revision);
+}
+
 /* ---- services ---- */
 
 static void
@@ -73,6 +89,8 @@ store_service(struct catalog_view *view, struct catalog_service *service, uint64
 {
 	raise_to(&service->revision, revision);
 	raise_to(&view->revision, revision);
+	if (service->suspects > 0) /* their status depends on the rest of the service */
+		table_touch_checks(view, service->revision);
 	put(view, TABLE_SERVICES, service);
 }
 
@@ -244,10 +262,12 @@ table_replace_instance(struct catalog_view *view, const struct catalog_instance 
 	if (is_redefined && (defines_node(view, before) || defines_node(view, after)))
 		raise_to(&view->changes.nodes, revision);
 	if (before != NULL) {
+		touch_checks_of(view, before, revision);
 		update_secondary(view, before, drop);
 		count_instance(service, before, SIZE_MAX, is_redefined);
 	}
 	if (after != NULL) {
+		touch_checks_of(view, after, revision);
 		update_secondary(view, after, put);
 		count_instance(service, after, 1, is_redefined);
 	}

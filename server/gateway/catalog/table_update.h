@@ -16,6 +16,9 @@ void table_put_service(struct catalog_view *view, const char *name, uint64_t rev
 /* Remove the service NAME, if it exists.  It must have no instances. */
 void table_remove_service(struct catalog_view *view, const char *name, uint64_t revision);
 
+/* Note that any check may have changed at REVISION. */
+void table_touch_checks(struct catalog_view *view, uint64_t revision);
+
 /* The `free` function of an item that is one block. */
 void table_item_free(struct catalog_item *item);
 

@@ -27,7 +27,8 @@ struct catalog_changes {
 	uint64_t definitions;  /* of a service, except for states and checks */
 	uint64_t nodes;        /* a node appeared, disappeared or got other attributes */
 	uint64_t node_removal; /* a node disappeared */
-	uint64_t revocation;   /* credentials changed; 0: not since the index was loaded */
+	uint64_t checks[SYNOD_CRITICAL + 1]; /* by the status before or after the change */
+	uint64_t revocation; /* credentials changed; 0: not since the index was loaded */
 };
 
 const struct catalog_changes *catalog_view_changes(const struct catalog_view *view);

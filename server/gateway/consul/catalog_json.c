@@ -125,7 +125,8 @@ consul_write_node(struct json_writer *json, const char *key, const struct consul
 {
 	json_open(json, key, '{');
 	write_node_fields(json, node, datacenter, "Meta");
-	write_indexes(json, node->source);
+	write_indexes(json, node->record == NULL && node->member != NULL ? node->member->node
+	                                                                 : node->source);
 	json_close(json, '}');
 }
 
@@ -202,9 +203,11 @@ consul_write_service(struct json_writer *json, const char *key, const struct cat
 	write_tags(json, "Tags", instance);
 	/* Nomad registers again unless the agent returns the address that it sent. */
 	json_string(json, "Address",
-	            is_agent_form && instance->is_address_omitted ? "" : address_of(view, instance));
+	            is_agent_form && instance->is_address_omitted ? ""
+	                                                          : address_of(view, instance));
 	write_tagged_addresses(json, "TaggedAddresses", instance);
-	write_meta(json, "Meta", &instance->instance, is_agent_form ? "{}" : empty_map(instance));
+	write_meta(json, "Meta", &instance->instance,
+	           is_agent_form || instance->has_metadata ? "{}" : empty_map(instance));
 	json_number(json, "Port", instance->instance.port);
 	write_weights(json, "Weights", instance);
 	json_bool(json, "EnableTagOverride", instance->enables_tag_override);

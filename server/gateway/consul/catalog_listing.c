@@ -26,6 +26,8 @@ compare_places(const struct catalog_instance *a, const char *a_id, const struct 
 	int order = strcasecmp(a->node, b->node);
 
 	if (order == 0)
+		order = strcasecmp(a_id, b_id);
+	if (order == 0)
 		order = strcmp(a_id, b_id);
 	if (order == 0)
 		order = strcmp(a->service, b->service);

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 
 #include "server/gateway/catalog/members.h"
@@ -17,6 +18,7 @@ enum topic_kind {
 	TOPIC_NODE,
 	TOPIC_DEFINITIONS, /* all services, without their health */
 	TOPIC_NODES,       /* all nodes, without their checks */
+	TOPIC_CHECKS,
 	TOPIC_ALL,
 };
 
@@ -24,6 +26,7 @@ struct topic {
 	enum topic_kind kind;
 	const char *node;
 	char directory[CONSUL_NAME_SIZE];
+	unsigned statuses; /* of the checks: a bit for each */
 };
 
 /* A parked query, and the state that it has read. */
@@ -41,10 +44,21 @@ later(uint64_t a, uint64_t b)
 	return a > b ? a : b;
 }
 
+static unsigned
+statuses_of(const char *state)
+{
+	unsigned statuses = 0;
+
+	for (unsigned status = 0; status <= SYNOD_CRITICAL; status++)
+		if (strcmp(state, "any") == 0 || strcmp(state, synod_health_name(status)) == 0)
+			statuses |= 1u << status;
+	return statuses;
+}
+
 static struct topic
 topic_of(const struct consul_listing *listing)
 {
-	struct topic topic = {TOPIC_ALL, NULL, ""};
+	struct topic topic = {.kind = TOPIC_ALL};
 
 	switch (listing->kind) {
 	case LISTING_SERVICE:
@@ -55,11 +69,18 @@ topic_of(const struct consul_listing *listing)
 		break;
 	case LISTING_NODE:
 	case LISTING_NODE_SERVICES:
-	case LISTING_NODE_CHECKS: topic = (struct topic){TOPIC_NODE, listing->name, ""}; break;
+	case LISTING_NODE_CHECKS:
+		topic = (struct topic){.kind = TOPIC_NODE, .node = listing->name};
+		break;
 	case LISTING_NODES: topic.kind = TOPIC_NODES; break;
 	case LISTING_SERVICES:
 		if (listing->filter == NULL && listing->node_meta_count == 0)
 			topic.kind = TOPIC_DEFINITIONS;
+		break;
+	case LISTING_STATE:
+		if (listing->node_meta_count == 0)
+			topic = (struct topic){.kind = TOPIC_CHECKS,
+			                       .statuses = statuses_of(listing->name)};
 		break;
 	default: break;
 	}
@@ -117,15 +138,20 @@ changed_of(const struct topic *topic, const struct catalog_view *view,
            const struct catalog_grant *grant)
 {
 	const struct catalog_changes *changes = catalog_view_changes(view);
+	/* A user who may not read its record sees a node through its instances. */
+	uint64_t changed = catalog_permits_all(grant, ACCESS_READ, CONSUL_NODES_DIRECTORY)
+	                           ? 0
+	                           : changes->definitions;
 
 	switch (topic->kind) {
 	case TOPIC_NODE: return catalog_node_changed(view, topic->node);
 	case TOPIC_DEFINITIONS: return changes->definitions;
-	case TOPIC_NODES:
-		/* A user who may not read its record sees a node through its instances. */
-		return catalog_permits_all(grant, ACCESS_READ, CONSUL_NODES_DIRECTORY)
-		               ? changes->nodes
-		               : later(changes->nodes, changes->definitions);
+	case TOPIC_NODES: return later(changed, changes->nodes);
+	case TOPIC_CHECKS:
+		for (unsigned status = 0; status <= SYNOD_CRITICAL; status++)
+			if ((topic->statuses & 1u << status) != 0)
+				changed = later(changed, changes->checks[status]);
+		return changed;
 	default: return index_of(topic, view, grant);
 	}
 }
@@ -219,6 +245,8 @@ park(struct exchange *exchange, const struct topic *topic, const struct catalog_
 	};
 
 	snprintf(parking.user, sizeof parking.user, "%s", access->user);
+	if (parking.revocation > access->revision) /* after the credentials were verified */
+		parking.revocation = 0;
 	exchange->work = &parking;
 	if (blocking_query_wait(exchange,
 	                        later(parking.changed, catalog_rules_revision(access->view)),
