@@ -462,6 +462,9 @@ bench: programs ## measure three members on loopback (BENCH_SECONDS, BENCH_RUNS)
 .PHONY: bench-gateways
 bench-gateways: programs ## measure HTTP and DNS of a member (BENCH_SECONDS, BENCH_RUNS, BENCH_PARTS)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/gateways.sh
+.PHONY: bench-catalog
+bench-catalog: programs ## measure catalog and DNS requests with 100,000 instances (BENCH_INSTANCES)
+	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/catalog.sh
 .PHONY: bench-security
 bench-security: programs ## measure the cost of TLS, access rules and quotas (BENCH_SECONDS, BENCH_RUNS)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/security.sh
