@@ -10,6 +10,7 @@
 #include "server/gateway/catalog/index.h"
 #include "server/gateway/consul/consul.h"
 #include "server/gateway/consul/legacy.h"
+#include "server/gateway/consul/session_monitor.h"
 #include "server/gateway/dns/dns.h"
 #include "server/gateway/health/checker.h"
 #include "server/gateway/http/server.h"
@@ -139,6 +140,27 @@ close_dns(void *gateway)
 	dns_close(gateway);
 }
 
+/* The monitor runs without `http` too: the member that created a session may be down. */
+static int
+open_session_monitor(const struct config *config, const struct gateway_options *options,
+                     void **gateway, char *why, size_t size)
+{
+	struct session_monitor *monitor;
+	int error = session_monitor_open(options, &monitor);
+
+	(void)config;
+	if (error != SYNOD_OK)
+		snprintf(why, size, "cannot start the session monitor: out of threads or descriptors");
+	*gateway = monitor;
+	return error;
+}
+
+static void
+close_session_monitor(void *gateway)
+{
+	session_monitor_close(gateway);
+}
+
 /* Gateways are opened and closed in this order. */
 static const struct gateway_ops table[] = {
 	{"auth bootstrap", open_auth_bootstrap, close_auth_bootstrap, {NULL}},
@@ -146,6 +168,7 @@ static const struct gateway_ops table[] = {
 	{"Consul migration", open_migration, close_migration, {NULL}},
 	{"HTTP", open_http, close_http, {&rest_api.counters, &consul_api.counters}},
 	{"DNS", open_dns, close_dns, {&dns_counters}},
+	{"session monitor", open_session_monitor, close_session_monitor, {NULL}},
 };
 
 #define TABLE_SIZE (sizeof table / sizeof table[0])

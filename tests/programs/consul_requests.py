@@ -2,6 +2,7 @@
 
     python3 consul_requests.py HTTP_ADDRESS DNS_ADDRESS PART
 """
+import concurrent.futures
 import json
 import os
 import sys
@@ -118,8 +119,10 @@ def without_quorum():
         return status == 200 and headers["X-Consul-KnownLeader"] == "false" and headers["X-Consul-LastContact"] != "0"
 
     web.wait_until(stale_read_is_marked, "a stale read reports that there is no leader")
-    assert ADMIN.status("GET", "/v1/operator/autopilot/health") in (429, 500)
-    assert_error(ADMIN, ("GET", "/v1/kv/a?stale&max_stale=1ms"), 500, "No cluster leader")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        health = pool.submit(ADMIN.status, "GET", "/v1/operator/autopilot/health")
+        assert_error(ADMIN, ("GET", "/v1/kv/a?stale&max_stale=1ms"), 500, "No cluster leader")
+    assert health.result() in (429, 500)
 
 
 {"with_quorum": with_quorum, "without_quorum": without_quorum}[sys.argv[3]]()

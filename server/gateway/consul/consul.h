@@ -2,7 +2,7 @@
  * Consul's HTTP API.  consul.def lists the routes, and docs/consul.md the differences from Consul.
  *
  * Keys are nodes (kv.h), services are the records that libsynod uses (record_format.h), and
- * sessions are leases (session.c).  X-Consul-Index is a revision at which the response is valid;
+ * sessions are leases (session.h).  X-Consul-Index is the revision of the last relevant change;
  * a request with ?index= waits for a later change (blocking_query.h).
  *
  * This header declares what all handlers use.
@@ -73,6 +73,7 @@ void consul_respond_error(struct exchange *exchange, unsigned status, const char
 
 /* Parse a Go duration such as "10s", "1m30s" or "1.5h". */
 bool consul_parse_duration(const char *text, uint64_t *milliseconds);
+bool consul_parse_duration_ns(const char *text, uint64_t *nanoseconds);
 
 /* Convert between a lease and its session ID.  An invalid ID yields lease 0. */
 void consul_session_id(uint64_t lease, char id[SESSION_ID_SIZE]);

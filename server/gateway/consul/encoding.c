@@ -14,9 +14,9 @@
 
 static const struct {
 	const char *id;
-	double milliseconds;
-} units[] = {{"ns", 1e-6}, {"us", 1e-3}, {"\u00b5s", 1e-3}, {"\u03bcs", 1e-3},
-             {"ms", 1},    {"s", 1000},  {"m", 60000},      {"h", 3600000}};
+	double nanoseconds;
+} units[] = {{"ns", 1},   {"us", 1e3}, {"\u00b5s", 1e3}, {"\u03bcs", 1e3},
+             {"ms", 1e6}, {"s", 1e9},  {"m", 60e9},      {"h", 3600e9}};
 
 static double
 parse_unit(const char **text)
@@ -26,18 +26,18 @@ parse_unit(const char **text)
 	for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
 		if (strlen(units[i].id) == size && memcmp(units[i].id, *text, size) == 0) {
 			*text += size;
-			return units[i].milliseconds;
+			return units[i].nanoseconds;
 		}
 	return 0;
 }
 
 bool
-consul_parse_duration(const char *text, uint64_t *milliseconds)
+consul_parse_duration_ns(const char *text, uint64_t *nanoseconds)
 {
 	double sum = 0;
 
 	if (strcmp(text, "0") == 0) {
-		*milliseconds = 0;
+		*nanoseconds = 0;
 		return true;
 	}
 	do {
@@ -57,7 +57,18 @@ consul_parse_duration(const char *text, uint64_t *milliseconds)
 			return false;
 		sum += number * unit;
 	} while (*text != '\0');
-	*milliseconds = sum < 1e15 ? (uint64_t)sum : UINT64_C(1000000000000000);
+	*nanoseconds = sum < 1e19 ? (uint64_t)(sum + 0.5) : UINT64_MAX;
+	return true;
+}
+
+bool
+consul_parse_duration(const char *text, uint64_t *milliseconds)
+{
+	uint64_t nanoseconds;
+
+	if (!consul_parse_duration_ns(text, &nanoseconds))
+		return false;
+	*milliseconds = nanoseconds / 1000000;
 	return true;
 }
 

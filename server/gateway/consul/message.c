@@ -48,10 +48,7 @@ consul_read_options(const struct exchange *exchange, synod_done *done, void *con
 {
 	return (struct synod_read_options){
 		.call = {.done = done, .context = context},
-		.consistency = exchange->at_least != 0           ? SYNOD_AT_LEAST
-	                       : exchange_has(exchange, "stale") ? SYNOD_LOCAL
-	                                                         : SYNOD_LINEARIZABLE,
-		.at_least = exchange->at_least,
+		.consistency = exchange_has(exchange, "stale") ? SYNOD_LOCAL : SYNOD_LINEARIZABLE,
 	};
 }
 
@@ -104,9 +101,7 @@ set_leader_contact(struct exchange *exchange)
 void
 consul_set_index(struct exchange *exchange, uint64_t revision)
 {
-	uint64_t index = exchange->index != 0 ? exchange->index : revision;
-
-	exchange_field_number(exchange, "X-Consul-Index", index > 0 ? index : 1);
+	exchange_field_number(exchange, "X-Consul-Index", revision > 0 ? revision : 1);
 	set_leader_contact(exchange);
 }
 

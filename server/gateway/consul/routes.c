@@ -3,6 +3,7 @@
 #include "server/gateway/consul/catalog_topic.h"
 #include "server/gateway/consul/errors.h"
 #include "server/gateway/consul/query_options.h"
+#include "server/gateway/consul/session.h"
 
 static const struct http_route routes[] = {
 #define CONSUL(methods, path, has_suffix, handler, ...)                                            \

@@ -82,9 +82,6 @@ struct exchange {
 	void *work; /* the handler's own state */
 	/* A list of identical requests, which get the same response. */
 	struct exchange *followers;
-	/* After a blocking query: the revision that a member needs to answer it, and the index to
-	 * report if nothing has changed.  0: none. */
-	uint64_t at_least, index;
 	/* Of a blocking query (consul/blocking_query.h); zero for other requests. */
 	struct {
 		const struct http_route *route;

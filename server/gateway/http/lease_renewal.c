@@ -159,6 +159,15 @@ lease_renewals_turn(struct user_context *user)
 }
 
 void
+lease_renewals_stop(struct user_context *user)
+{
+	for (const struct lease_renewal *at = user->renewals; at != NULL; at = at->next)
+		synod_lease_let_go(user->client.synod, at->lease);
+	for (const struct pinned_lease *at = user->pinned_leases; at != NULL; at = at->next)
+		synod_lease_let_go(user->client.synod, at->lease);
+}
+
+void
 lease_renewals_fail(struct user_context *user)
 {
 	while (user->renewals != NULL) {

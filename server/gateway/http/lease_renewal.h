@@ -24,6 +24,8 @@ void lease_unpin(struct user_context *user, uint64_t lease);
 
 /* Complete the renewals that have an outcome.  Called once per turn while there are any. */
 void lease_renewals_turn(struct user_context *user);
+/* Stop renewing, before the handle is closed: that would revoke the leases that it has granted. */
+void lease_renewals_stop(struct user_context *user);
 /* Fail all renewals with SYNOD_CLOSED, after the handle has been closed. */
 void lease_renewals_fail(struct user_context *user);
 

@@ -32,7 +32,6 @@ user_context_init(struct user_context *user, struct http_server *server, struct 
 		.server = server,
 		.client = {.options = server->gateway, .loop = loop},
 		.privileged = &server->own.client,
-		.service_cache = service_cache_new(),
 	};
 	user->client.identity = (struct client_identity){
 		.user = copy_text(identity->user),
@@ -50,8 +49,7 @@ void
 user_context_disconnect(struct user_context *user)
 {
 	worker_pool_fini(&user->workers);
-	service_cache_free(user->service_cache);
-	user->service_cache = service_cache_new(); /* for the last callbacks */
+	lease_renewals_stop(user);
 	member_client_disconnect(&user->client);
 	lease_renewals_fail(user);
 	worker_pool_fini(&user->workers); /* the last callbacks may have started a worker */
@@ -65,7 +63,6 @@ user_context_fini(struct user_context *user)
 			user->server->apis[i]->close(user);
 		free(user->api_states[i]);
 	}
-	service_cache_free(user->service_cache);
 	erase_text(user->client.identity.user);
 	erase_text(user->client.identity.password);
 	erase_text(user->client.identity.token);
@@ -84,7 +81,6 @@ tick_apis(struct user_context *user)
 void
 user_context_tick(struct user_context *user)
 {
-	service_cache_tick(user->service_cache, user_context_now_ms(user));
 	tick_apis(user);
 	worker_pool_tick(&user->workers, user_context_now_ms(user));
 }

@@ -12,7 +12,6 @@
 
 #include "server/gateway/http/worker_pool.h"
 #include "server/gateway/member_client.h"
-#include "server/gateway/service_cache.h"
 #include "shared/base/hash_map.h"
 
 #define HTTP_APIS_MAX 4
@@ -23,7 +22,6 @@ struct user_context {
 	struct http_server *server;
 	struct member_client client;
 	struct member_client *privileged; /* see user_context_privileged_synod() */
-	struct service_cache *service_cache;
 	struct lease_renewal *renewals;
 	struct pinned_lease *pinned_leases;
 	struct worker_pool workers;

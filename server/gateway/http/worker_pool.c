@@ -44,7 +44,6 @@ struct worker {
 	struct event_loop loop;
 	struct user_context user;
 	struct member_client privileged;
-	uint64_t ticked_ms;
 	atomic_bool has_ended;
 
 	pthread_mutex_t mutex; /* protects the queues */
@@ -103,16 +102,6 @@ job_fail(struct job *job, int error, const char *why)
 	job->is_done = true;
 }
 
-static void
-turn(struct worker *worker)
-{
-	event_loop_turn(&worker->loop, TICK_MS);
-	if (worker->loop.now_ms < worker->ticked_ms + TICK_MS)
-		return;
-	worker->ticked_ms = worker->loop.now_ms;
-	service_cache_tick(worker->user.service_cache, worker->loop.now_ms);
-}
-
 /* A handler that may wait for longer than one call sets on_gone, so that it can be cancelled. */
 static void
 run_job(struct worker *worker, struct job *job)
@@ -127,7 +116,7 @@ run_job(struct worker *worker, struct job *job)
 	job->handler(exchange);
 	synod_trace_use(NULL);
 	while (!job->is_done) {
-		turn(worker);
+		event_loop_turn(&worker->loop, TICK_MS);
 		if (!job->is_done && exchange->on_gone != NULL &&
 		    (atomic_load(&job->is_cancelled) || atomic_load(&worker->loop.is_closing)))
 			exchange->on_gone(exchange);
@@ -149,7 +138,7 @@ run(void *context)
 		struct job *job = pop(worker, &worker->waiting);
 
 		if (job == NULL) {
-			turn(worker);
+			event_loop_turn(&worker->loop, TICK_MS);
 			continue;
 		}
 		run_job(worker, job);

@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# Consul sessions: their lifetime, their checks and their permissions, also across a member's death and a restart.
+set -eu
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/cli.sh
+. tests/support/cli.sh
+
+ENSEMBLE_GATEWAYS=yes
+ensemble_start a b c
+export SYNOD_ENDPOINTS=$ENDPOINTS ENSEMBLE_PKI
+until_true synod quota set /unused --nodes 1 # needs the current feature level
+use=read,write,create,delete
+ensemble_user team $use /team $use /services/web
+ensemble_user other $use /other
+ensemble_user reader read /team
+ensemble_user granted read,write,create /consul/sessions
+ensemble_user limited $use /limited
+synod -q put -p /synod/access/limits/limited sessions=3
+
+run() {
+	python3 -B tests/programs/consul_sessions.py "$ENSEMBLE_DIR" "${MEMBER_HTTP[a]}" "${MEMBER_HTTP[b]}" "$1"
+}
+
+run running
+member_kill a
+run without_creator
+member_kill b
+member_kill c
+member_start b
+member_start c
+run restarted
+member_stop b
+member_stop c
