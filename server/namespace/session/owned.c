@@ -15,6 +15,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/check_nodes.h"
 #include "shared/protocol/kv_key.h"
 #include "shared/protocol/path.h"
 
@@ -180,6 +181,14 @@ owned_contenders(struct namespace *namespace, const struct session *owner, uint6
 	return error;
 }
 
+/* The owner of a lease may see the paths of its TTL markers, though not their data. */
+static bool
+is_listed(struct namespace *namespace, struct slice path)
+{
+	return path_is_within(path, slice_of(CHECK_NODES_PATH)) ||
+	       access_permits(namespace, ACCESS_READ, path);
+}
+
 /* The next node of STATEMENT_OWNED that who asks may know of: its path is in namespace->name. */
 static int
 next_owned(struct namespace *namespace, sqlite3_stmt *statement, bool *has_node)
@@ -194,8 +203,7 @@ next_owned(struct namespace *namespace, sqlite3_stmt *statement, bool *has_node)
 		buffer_clear(path);
 		path_of_row(path, statement);
 		CHECK(!path->failed);
-	} while (!is_there(namespace, statement) ||
-	         !access_permits(namespace, ACCESS_READ, buffer_slice(path)));
+	} while (!is_there(namespace, statement) || !is_listed(namespace, buffer_slice(path)));
 	return SYNOD_OK;
 }
 
