@@ -7,7 +7,7 @@ set -eu
 
 ENSEMBLE_GATEWAYS=yes
 ensemble_start a b c
-ensemble_user app read,write,create,delete,lock,watch /concurrent read,write,create,delete /consul/sessions
+ensemble_user app read,write,create,delete,lock,watch /concurrent
 
 # find_member leader|follower
 find_member() {
