@@ -1,4 +1,4 @@
-/* Records as JSON: read from what anybody may have written, and written again. */
+/* Parses and writes the JSON records of instances. */
 #include "client/discovery/record.h"
 
 #include <stdio.h>

@@ -39,13 +39,13 @@ json_instance(struct json_writer *json, const char *key, const struct synod_inst
 	for (size_t i = 0; i < instance->metadata_count; i++)
 		json_string(json, instance->metadata[i].name, instance->metadata[i].value);
 	json_close(json, '}');
+	json_number(json, "owner", instance->owner);
+	json_number(json, "created", instance->created);
+	json_number(json, "modified", instance->modified);
 	json_open(json, "checks", '[');
 	for (size_t i = 0; i < instance->check_count; i++)
 		write_check(json, &instance->checks[i]);
 	json_close(json, ']');
 	json_string(json, "maintenance", instance->maintenance);
-	json_number(json, "owner", instance->owner);
-	json_number(json, "created", instance->created);
-	json_number(json, "modified", instance->modified);
 	json_close(json, '}');
 }

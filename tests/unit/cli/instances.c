@@ -91,7 +91,8 @@ shows_an_instance_as_json(void **state)
 		text, "{\"id\":\"b\",\"address\":\"10.0.0.1\",\"port\":80,\"state\":\"passing\","
 		      "\"suspect\":false,\"weight\":100,\"zone\":\"\",\"version\":\"\","
 		      "\"tags\":[\"blue\"],\"metadata\":{\"team\":\"x\"},"
-		      "\"owner\":18446744073709551615,\"created\":0,\"modified\":0}");
+		      "\"owner\":18446744073709551615,\"created\":0,\"modified\":0,"
+		      "\"checks\":[],\"maintenance\":null}");
 	json_fini(&json);
 }
 

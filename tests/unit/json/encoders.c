@@ -94,7 +94,8 @@ an_instance_has_null_for_missing_fields(void **state)
 	json_instance(&json, "instance", &instance);
 	expect(&json, "'instance':{'id':'i','address':'::1','port':80,'state':'passing',"
 	              "'suspect':false,'weight':0,'zone':null,'version':null,'tags':['blue'],"
-	              "'metadata':{},'owner':0,'created':0,'modified':0}");
+	              "'metadata':{},'owner':0,'created':0,'modified':0,"
+	              "'checks':[],'maintenance':null}");
 }
 
 static void
