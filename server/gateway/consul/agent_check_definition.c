@@ -12,6 +12,7 @@
 
 #define DEREGISTER_MIN_MS  60000 /* Consul raises shorter periods to this */
 #define REQUEST_CHECKS_MAX 1024
+#define NO_TTL_TEXT        "Invalid check: TTL must be > 0 for TTL checks"
 
 bool
 consul_parse_status(const char *text, enum synod_health *status)
@@ -263,7 +264,7 @@ parse_kind(const cJSON *json, struct consul_check *check, struct definition_erro
 		definition->kind = SYNOD_CHECK_EXTERNAL;
 		definition->deregister_after_ms = 0;
 	} else {
-		definition_fail(error, 400, "Invalid check: TTL must be > 0 for TTL checks");
+		definition_fail(error, 400, NO_TTL_TEXT);
 	}
 	if (definition_integer(json, "OutputMaxSize", error) < 0)
 		definition_fail(error, 400, "Invalid check: MaxOutputMaxSize must be positive");
@@ -396,6 +397,8 @@ consul_parse_check(const cJSON *json, struct consul_checks *checks, struct defin
 		return definition_fail(error, 400, "Missing check name");
 	parse_common(json, "Bad check status", check, error);
 	parse_kind(json, check, error);
+	if (check->definition.kind == SYNOD_CHECK_EXTERNAL && check->service_id[0] == '\0')
+		definition_fail(error, 400, NO_TTL_TEXT);
 	if (check->definition.id == NULL)
 		check->definition.id = check->definition.name;
 	return validate(check, error);

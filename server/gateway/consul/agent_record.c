@@ -160,6 +160,60 @@ agent_record_remove_check(struct instance_record *record, const char *id, char *
 	return instance_record_remove_check(record, id, why);
 }
 
+static bool
+has_id(const struct consul_checks *checks, const char *id)
+{
+	for (size_t i = 0; i < checks->count; i++)
+		if (strcmp(checks->items[i]->definition.id, id) == 0)
+			return true;
+	return false;
+}
+
+/* A probe's definition belongs to the old record and its origin, so only its status can move. */
+static int
+move_check(struct instance_record *record, const struct synod_check_result *old, bool is_redefined,
+           char *why)
+{
+	bool is_ttl = old->kind == SYNOD_CHECK_TTL;
+	const struct synod_check_definition check = {
+		.kind = is_ttl ? SYNOD_CHECK_TTL : SYNOD_CHECK_EXTERNAL,
+		.id = old->id,
+		.name = old->name,
+		.notes = old->notes,
+		.ttl_ms = old->ttl_ms,
+		.deregister_after_ms = is_ttl ? old->deregister_after_ms : 0,
+		.has_status = check_result_health(old) != SYNOD_STARTING,
+		.status = check_result_health(old) != SYNOD_STARTING ? old->status : SYNOD_PASSING,
+		.output = old->output,
+	};
+
+	if (is_redefined || !check_kind_is_probe(old->kind))
+		return instance_record_put_check(record, &check, why);
+	snprintf(why, INSTANCE_WHY_SIZE,
+	         "the service has the check \"%.200s\" under its old name: send that check again, "
+	         "use ?replace-existing-checks, or deregister the service first",
+	         old->id);
+	return SYNOD_BAD_ARGUMENT;
+}
+
+static int
+move_previous(struct instance_record *record, const struct consul_checks *checks,
+              const struct service_placement *placement, char *why)
+{
+	const struct instance_record *previous = placement->previous;
+	int error = SYNOD_OK;
+
+	for (size_t i = 0; i < previous->check_count && error == SYNOD_OK; i++) {
+		bool is_redefined = has_id(checks, previous->checks[i].id);
+
+		if (is_redefined || !placement->replaces_checks)
+			error = move_check(record, &previous->checks[i], is_redefined, why);
+	}
+	if (error == SYNOD_OK && previous->is_draining)
+		error = instance_record_drain(record, previous->maintenance, why);
+	return error;
+}
+
 static int
 remove_other_checks(struct instance_record *record, const struct consul_checks *checks, char *why)
 {
@@ -167,11 +221,8 @@ remove_other_checks(struct instance_record *record, const struct consul_checks *
 
 	for (size_t i = record->check_count; i > 0 && error == SYNOD_OK; i--) {
 		const char *id = record->checks[i - 1].id;
-		bool is_kept = false;
 
-		for (size_t k = 0; k < checks->count; k++)
-			is_kept = is_kept || strcmp(checks->items[k]->definition.id, id) == 0;
-		if (!is_kept)
+		if (!has_id(checks, id))
 			error = agent_record_remove_check(record, id, why);
 	}
 	return error;
@@ -322,11 +373,14 @@ agent_record_register(struct instance_record *record, const struct consul_servic
                       char *why)
 {
 	struct instance_registration registration = {.keep_other_checks = true};
-	cJSON *old = read_field(record, "consul");
+	bool moves = !record->exists && placement->previous != NULL;
+	cJSON *old = read_field(moves ? placement->previous : record, "consul");
 	int error = register_fields(record, service_fields(service, placement, old), &registration,
 	                            why);
 
 	cJSON_Delete(old);
+	if (error == SYNOD_OK && moves)
+		error = move_previous(record, checks, placement, why);
 	if (error == SYNOD_OK && placement->replaces_checks)
 		error = remove_other_checks(record, checks, why);
 	return error != SYNOD_OK ? error

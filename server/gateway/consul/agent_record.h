@@ -15,6 +15,8 @@ struct service_placement {
 	const char *default_address; /* for a definition without Address */
 	const char *host;            /* of the client; NULL for a catalog registration */
 	bool replaces_checks;
+	/* The record under the service's old name, whose checks and drain move; or NULL. */
+	const struct instance_record *previous;
 };
 
 /* Register SERVICE with those of CHECKS that belong to it. */

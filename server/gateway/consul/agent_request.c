@@ -134,9 +134,14 @@ agent_edit_fail(struct agent_request *request, unsigned status, const char *form
 struct agent_request *
 agent_request_new(struct exchange *exchange, bool has_body, exchange_handler *legacy)
 {
-	cJSON *body = has_body ? consul_parse_body(exchange) : NULL;
 	struct agent_request *request;
+	cJSON *body;
 
+	if (has_body && exchange->body.size == 0) {
+		consul_respond_error(exchange, 400, "Request decode failed: EOF");
+		return NULL;
+	}
+	body = has_body ? consul_parse_body(exchange) : NULL;
 	if (has_body && body == NULL)
 		return NULL;
 	request = check_calloc(1, sizeof *request);

@@ -44,12 +44,20 @@ register_service(struct agent_request *request, const struct agent_step *step,
                  struct instance_record *record, char *why)
 {
 	const struct catalog_instance *old = request->replaced;
-	int error = agent_record_register(record, &request->service, &request->checks,
-	                                  &request->placement, why);
+	struct instance_record *previous = instance_record_new(record->now_ms);
+	struct service_placement placement = request->placement;
+	int error = previous != NULL ? SYNOD_OK : SYNOD_NO_MEMORY;
 
 	(void)step;
-	if (error == SYNOD_OK && old != NULL && old->instance.health == SYNOD_DRAINING)
-		error = instance_record_drain(record, old->instance.maintenance, why);
+	if (error == SYNOD_OK && old != NULL &&
+	    instance_record_decode(previous, slice_of(old->text), why) == SYNOD_OK) {
+		placement.previous = previous;
+		error = agent_record_upgrade(previous, false, why);
+	}
+	if (error == SYNOD_OK)
+		error = agent_record_register(record, &request->service, &request->checks,
+		                              &placement, why);
+	instance_record_free(previous);
 	return error;
 }
 

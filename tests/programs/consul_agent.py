@@ -1,0 +1,360 @@
+"""Registrations through Consul's API: consul_agent.py PHASE SYNOD PKI HTTP_A HTTP_B HTTP_C
+
+Loopback source addresses stand for different hosts.  Checks aim only at a server of this program.
+"""
+import functools
+import http.client
+import http.server
+import json
+import ssl
+import subprocess
+import sys
+import threading
+import time
+import traceback
+import urllib.parse
+from concurrent.futures import ThreadPoolExecutor
+
+PHASE, SYNOD, PKI = sys.argv[1:4]
+MEMBERS = dict(zip("abc", sys.argv[4:]))
+
+
+@functools.lru_cache(None)
+def tls_of(user):
+    tls = ssl.create_default_context(cafile=f"{PKI}/{user}/members.crt")
+    tls.load_cert_chain(f"{PKI}/{user}/{user}.crt", f"{PKI}/{user}/{user}.key")
+    return tls
+
+
+class Client:
+    def __init__(self, member, host="127.0.0.1", user="admin"):
+        self.address, self.host, self.tls = MEMBERS[member], host, tls_of(user)
+
+    def ask(self, method, path, body=None):
+        connection = http.client.HTTPSConnection(self.address, context=self.tls, timeout=120,
+                                                 source_address=(self.host, 0))
+        connection.request(method, "/v1/" + path, None if body is None else json.dumps(body))
+        response = connection.getresponse()
+        result = response.status, response.read().decode()
+        connection.close()
+        return result
+
+    def put(self, path, body=None, status=200, text=""):
+        result = self.ask("PUT", path, body)
+        assert result[0] == status and text in result[1], (path, body, result)
+
+    def get(self, path, status=200):
+        result = self.ask("GET", path)
+        assert result[0] == status, (path, result)
+        return json.loads(result[1])
+
+    def register(self, name, query="", **fields):
+        self.put("agent/service/register" + query, {"Name": name, "Port": 80, **fields})
+
+    def health(self, name, query=""):
+        return self.get(f"health/service/{urllib.parse.quote(name)}{query}")
+
+    def passing(self, name):
+        return sorted(entry["Service"]["Address"] for entry in self.health(name, "?passing"))
+
+    def checks(self, name):
+        return {check["CheckID"]: check["Status"] for check in self.get("health/checks/" + name)}
+
+    def records(self, name):
+        children = self.get(f"tree/services/{name}?list&stat&data")["children"]
+        return [dict(json.loads(child["data"]), stat=child["stat"]) for child in children]
+
+
+A, B, C = (Client(name) for name in "abc")
+TTL = {"TTL": "1h", "Status": "passing"}
+
+
+def until(condition):
+    deadline = time.monotonic() + 120
+    while not condition():
+        assert time.monotonic() < deadline, "timed out"
+        time.sleep(0.1)
+
+
+def synod(*arguments):
+    return subprocess.run([SYNOD, *arguments], check=True, capture_output=True, text=True).stdout
+
+
+# ---- a healthy ensemble ----
+
+def definitions_come_back_as_registered():
+    """Nomad registers again if any of these fields differs."""
+    wanted = {"ID": "x" * 300, "Tags": ["", "b", "a"], "Meta": {"k": "v"}, "Port": 81, "Address": "",
+              "TaggedAddresses": {"grpc": {"Address": "grpc://h:1", "Port": 1}}, "EnableTagOverride": True,
+              "Weights": {"Passing": 3, "Warning": 0}}
+    for name in ("a:b c", "n" * 200):
+        A.register(name, **wanted)
+        got = B.get("agent/services")[wanted["ID"]]
+        assert got == {**got, **wanted, "Service": name}, got
+        assert C.health(name)[0]["Service"]["TaggedAddresses"] == wanted["TaggedAddresses"]
+    assert A.health("a:b c") == [], "the service has a new name"
+    A.register("plain", Tags=["", "t"])
+    assert B.get("agent/service/plain")["Weights"] == {"Passing": 1, "Warning": 1}
+    assert "127.0.0.1:80" in synod("service", "show", "plain")
+    assert list(C.get("agent/services?filter=Service%3D%3Dplain")) == ["plain"]
+
+
+def the_ensemble_runs_probes():
+    class Handler(http.server.BaseHTTPRequestHandler):
+        status = 200
+
+        def do_GET(self):
+            self.send_response(self.status if self.headers["Authorization"] == "Basic dTpzZWNyZXQ=" else 401)
+            self.end_headers()
+
+        def log_message(self, *_):
+            pass
+
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    target = f"127.0.0.1:{server.server_port}"
+    A.register("probed", Check={"http": f"http://u:secret@{target}/", "interval": "1s", "Header": {}},
+               Checks=[{"TCP": target, "Interval": "1s"}, {"TTL": "1h"}])
+    until(lambda: list(B.checks("probed").values()) == ["passing", "passing", "critical"])
+    B.put("agent/check/pass/service:probed:1", status=500, text="does not have associated TTL")
+    B.put("agent/check/pass/service:probed:3")
+    assert C.passing("probed") and "secret" not in json.dumps(C.records("probed"))
+    Handler.status = 429
+    until(lambda: C.ask("GET", "agent/health/service/id/probed?format=text") == (429, "warning"))
+    C.put("agent/service/register", {"Name": "renamed", "ID": "probed"}, 400, "under its old name")
+    C.put("agent/service/deregister/probed")
+    assert A.get("agent/health/service/name/probed", 404) == []
+
+
+def an_expired_check_stays_until_the_next_report():
+    A.register("expiring", Check={"TTL": "1s", "Status": "passing"})
+    until(lambda: B.checks("expiring") == {"service:expiring": "critical"})
+    assert B.get("agent/checks")["service:expiring"]["Output"] == "TTL expired"
+    B.register("expiring", Check=TTL)
+    assert not A.passing("expiring")
+    C.put("agent/check/update/service:expiring", {"Status": "passing", "Output": "up"})
+    assert A.get("agent/checks")["service:expiring"]["Output"] == "up"
+
+
+def repeated_requests_write_nothing():
+    A.register("same", Meta={"a": "1", "b": "2"}, Check=TTL)
+    A.put("agent/check/pass/service:same")
+    before = A.records("same")
+    for client in (A, B, C):
+        client.register("same", Meta={"b": "2", "a": "1"}, Check=TTL)
+        client.put("agent/check/pass/service:same")
+    assert A.records("same") == before
+
+
+def maintenance_and_checks_outlast_a_registration():
+    A.register("kept", Check=TTL)
+    B.put("agent/check/register", {"Name": "extra", "ServiceID": "kept", "TTL": "1h"})
+    C.put("agent/service/maintenance/kept?enable=true&reason=disk")
+    A.register("kept", Tags=["new"], Check={"TTL": "1h"})
+    expected = {"service:kept": "passing", "extra": "critical", "_service_maintenance:kept": "critical"}
+    assert B.checks("kept") == expected
+    B.register("kept", "?replace-existing-checks=true", Check=TTL)
+    del expected["extra"]
+    assert C.checks("kept") == expected
+    assert C.get("agent/health/service/id/kept", 503)["AggregatedStatus"] == "maintenance"
+    A.put("agent/service/maintenance/kept?enable=false")
+    assert B.passing("kept")
+    synod("service", "drain", "kept", A.records("kept")[0]["consul"]["instance"])
+    for report in ("warn", "pass"):
+        B.put(f"agent/check/{report}/service:kept")
+    A.register("kept-renamed", ID="kept")
+    assert A.records("kept-renamed")[0]["state"] == "draining"
+    B.put("agent/check/deregister/_service_maintenance:kept")
+    assert C.checks("kept-renamed") == {"service:kept": "passing"}
+
+
+def equal_ids_of_two_hosts_stay_apart():
+    one, two, other = "127.0.0.11", "127.0.0.12", "127.0.0.13"
+    first = {"ID": "twin1", "Address": "10.0.0.1", "Check": TTL}
+    second = {**first, "Address": "10.0.0.2"}
+    Client("a", one).register("twin", **first)
+    for member in "bac":
+        Client(member, two).register("twin", **second)
+    assert A.passing("twin") == ["10.0.0.1", "10.0.0.2"]
+    Client("a", two).put("agent/check/fail/service:twin1")
+    assert A.passing("twin") == ["10.0.0.1"]
+    assert Client("a", two).get("agent/services")["twin1"]["Address"] == "10.0.0.2"
+    Client("c", other).put("agent/service/deregister/twin1", status=409, text="ambiguous")
+    for member in "bbca":
+        Client(member, two).put("agent/service/deregister/twin1")
+        Client(member, two).put("agent/check/fail/service:twin1", status=500)
+    assert len(A.health("twin")) == 1 and A.passing("twin") == ["10.0.0.1"]
+    Client("a", two).register("twin", **second)
+    assert A.passing("twin") == ["10.0.0.1", "10.0.0.2"]
+    Client("c", two).put("agent/service/deregister/twin1")
+    Client("c", other).put("agent/service/deregister/twin1")
+    assert A.health("twin") == []
+
+
+def hosts_behind_one_proxy_stay_apart():
+    proxy = "127.0.0.14"
+    Client("a", proxy).register("proxied", Address="10.0.0.1")
+    Client("b", proxy).register("proxied", Address="10.0.0.2")
+    Client("c", "127.0.0.15").register("proxied", Address="10.0.0.2", Tags=["again"])
+    Client("a", proxy).register("proxied", Address="10.0.0.2")
+    assert A.passing("proxied") == ["10.0.0.1", "10.0.0.2"]
+    for _ in range(2):
+        Client("b", proxy).put("agent/service/deregister/proxied")
+    assert A.passing("proxied") == ["10.0.0.1"]
+
+
+def nomad_sees_only_the_services_of_its_host():
+    """It deregisters every service with its prefix that it does not know."""
+    Client("a", "127.0.0.21").register("job", ID="_nomad-task-1", Check=TTL)
+    assert "_nomad-task-1" in Client("b", "127.0.0.21").get("agent/services")
+    assert "_nomad-task-1" not in Client("a", "127.0.0.22").get("agent/services")
+    assert "service:_nomad-task-1" not in Client("a", "127.0.0.22").get("agent/checks")
+
+
+def a_read_with_a_hash_waits_for_a_change():
+    A.register("hashed")
+    path = "agent/service/hashed?hash=" + B.get("agent/service/hashed")["ContentHash"]
+    begun = time.monotonic()
+    assert B.get(path + "&wait=1s")["Tags"] == [] and time.monotonic() - begun > 0.9
+    with ThreadPoolExecutor() as pool:
+        waiting = pool.submit(B.get, path)
+        A.put("agent/check/register", {"Name": "no change", "ServiceID": "hashed", "TTL": "1h"})
+        A.register("hashed", Tags=["new"])
+        assert waiting.result()["Tags"] == ["new"]
+
+
+def the_catalog_has_nodes_with_checks():
+    node = {"Node": "db.example.com", "Address": "10.1.0.1", "NodeMeta": {"rack": "7"},
+            "TaggedAddresses": {"wan": "192.0.2.1"}}
+    A.put("catalog/register", node)
+    assert B.get("catalog/node/db.example.com")["Node"]["Meta"] == {"rack": "7"}
+    B.put("catalog/register", {"Node": "DB.example.com", "SkipNodeUpdate": True,
+                               "Service": {"Service": "db", "Port": 5432},
+                               "Checks": [{"CheckID": "ping"}, {"CheckID": "sql", "ServiceID": "db"}]})
+    (entry,) = C.health("db", "?node-meta=rack:7")
+    assert entry["Node"]["TaggedAddresses"] == {"wan": "192.0.2.1"} and len(entry["Checks"]) == 2
+    A.put("catalog/register", {**node, "Address": "10.1.0.2",
+                               "Check": {"CheckID": "sql", "ServiceID": "db", "Status": "passing"}})
+    assert not B.passing("db") and "10.1.0.2:5432" in synod("service", "show", "db")
+    A.put("catalog/register", {**node, "Check": {"CheckID": "x", "ServiceID": "none"}}, 500, "Missing service")
+    A.put("agent/service/deregister/db")
+    B.put("catalog/deregister", {"Node": node["Node"], "CheckID": "ping"})
+    assert C.passing("db") and "@nodes" not in synod("services")
+    C.put("catalog/deregister", {"Node": node["Node"]})
+    assert A.health("db") == [] and A.get("catalog/node/db.example.com") is None
+
+
+def permission_on_the_service_is_enough():
+    team, reader = Client("b", user="team"), Client("b", user="reader")
+    A.register("hidden", Check=TTL)
+    A.register("team", Check=TTL)
+    team.register("team", Checks=[TTL, {"TTL": "1h"}])
+    for check in ("service:team", "service:team:2"):
+        team.put("agent/check/pass/" + check)
+    assert A.passing("team") and list(team.get("agent/services")) == ["team"]
+    for path in ("check/fail/service:{}", "service/maintenance/{}?enable=1", "service/deregister/{}"):
+        hidden, absent = (team.ask("PUT", "agent/" + path.format(name)) for name in ("hidden", "absent"))
+        assert hidden == (absent[0], absent[1].replace("absent", "hidden")), hidden
+        reader.put("agent/" + path.format("hidden"), status=403)
+    team.put("agent/service/register", {"Name": "hidden"}, 403)
+    team.put("agent/maintenance?enable=true", status=403)
+    assert A.passing("hidden")
+    external = {"Node": "box", "Address": "10.2.0.1", "Service": {"Service": "team", "ID": "t2"}}
+    team.put("catalog/register", {**external, "NodeMeta": {"a": "b"}}, 403)
+    team.put("catalog/register", {**external, "Check": {"CheckID": "down"}})
+    assert A.checks("team")["down"] == "critical"
+    team.put("catalog/deregister", {"Node": "box"})
+    team.put("agent/service/deregister/team")
+    assert A.health("team") == []
+
+
+def node_checks_apply_to_the_services_of_the_member():
+    C.register("on-c")
+    C.put("agent/check/register", {"Name": "memory", "TTL": "1h"})
+    A.put("agent/check/register", {"Name": "memory", "TTL": "1h"})
+    assert not B.passing("on-c") and A.passing("plain")
+    B.put("agent/check/pass/memory")
+    assert B.passing("on-c")
+    C.put("agent/maintenance?enable=true")
+    A.put("agent/check/deregister/memory")
+    assert not B.passing("on-c") and "_node_maintenance" in C.get("agent/checks")
+    C.put("agent/maintenance?enable=false")
+    assert B.passing("on-c")
+
+
+def healthy():
+    tests = [definitions_come_back_as_registered, the_ensemble_runs_probes, repeated_requests_write_nothing,
+             an_expired_check_stays_until_the_next_report, maintenance_and_checks_outlast_a_registration,
+             equal_ids_of_two_hosts_stay_apart, hosts_behind_one_proxy_stay_apart,
+             nomad_sees_only_the_services_of_its_host, a_read_with_a_hash_waits_for_a_change,
+             the_catalog_has_nodes_with_checks, permission_on_the_service_is_enough]
+    until(lambda: all(member["level"] >= 2 for member in A.get("status")["members"]))
+    with ThreadPoolExecutor(len(tests)) as pool:
+        errors = [result.exception() for result in [pool.submit(test) for test in tests]]
+    for error in filter(None, errors):
+        traceback.print_exception(type(error), error, error.__traceback__, limit=-3)
+    assert not any(errors)
+    node_checks_apply_to_the_services_of_the_member()
+    A.register("survivor", Check=TTL)
+
+
+def without_a():
+    until(lambda: all(client.ask("PUT", "agent/check/fail/service:survivor")[0] == 200 for client in (B, C)))
+    assert not C.passing("survivor")
+    C.put("agent/check/pass/service:survivor")
+    C.register("survivor", Port=81, Check=TTL)
+    assert [entry["Service"]["Port"] for entry in B.health("survivor", "?passing")] == [81]
+    B.put("agent/service/deregister/survivor")
+    assert C.health("survivor") == []
+
+
+# ---- an upgrade from 0.2.0 ----
+
+def before_upgrade():
+    Client("a", user="team").register("team", Address="10.0.0.1", Weights={"Passing": 7}, Check=TTL)
+    for name in ("revived", "expired", "gone"):
+        A.register(name, Check={"TTL": "1s", "Status": "passing", "CheckID": name + "-check"})
+    for client, address in ((A, "10.0.0.1"), (B, "10.0.0.2")):
+        client.register("twin", Address=address, Check=TTL)
+    B.register("_maintained")
+    B.put("agent/service/maintenance/_maintained?enable=true&reason=disk")
+    B.put("catalog/register", {"Node": "box", "Address": "10.1.0.1", "Service": {"Service": "db", "Port": 1},
+                               "Check": {"CheckID": "sql", "ServiceID": "db", "Status": "warning"}})
+    until(lambda: not any(A.health(name) for name in ("revived", "expired", "gone")))
+
+
+def during_upgrade():
+    """Member a is new, and b is old."""
+    until(lambda: A.ask("PUT", "agent/check/warn/service:team")[0] == 200)
+    assert A.checks("team") == B.checks("team") == {"service:team": "warning"}
+    assert "team" in A.get("agent/services")
+    assert A.get("agent/checks")["revived-check"]["Status"] == "critical"
+    A.put("agent/check/pass/revived-check")
+    A.put("agent/service/deregister/gone")
+    A.register("mixed", Check=TTL)
+    assert B.checks("mixed") == {"service:mixed": "passing"}
+    A.put("agent/service/register", {"Name": "x", "Checks": [TTL, TTL]}, 400, "finish the upgrade")
+    A.put("agent/maintenance?enable=true", status=400, text="finish the upgrade")
+
+
+def after_upgrade():
+    until(lambda: C.ask("GET", "tree/consul/agents")[0] == 404)
+    assert C.checks("team") == {"service:team": "warning"} and C.health("gone") == []
+    Client("c", user="team").put("agent/check/pass/service:team")
+    assert B.health("team", "?passing")[0]["Service"]["Weights"] == {"Passing": 7, "Warning": 7}
+    assert B.checks("expired") == {"expired-check": "critical"}
+    C.put("agent/check/warn/expired-check")
+    until(lambda: B.checks("expired") == {"expired-check": "critical"})
+    C.register("mixed", Checks=[TTL, TTL])
+    (mixed,) = B.records("mixed")
+    assert len(mixed["checks"]) == 3 and mixed["stat"]["kind"] == "persistent", mixed
+    B.put("agent/check/fail/service:twin")
+    assert C.passing("twin") == ["10.0.0.1"]
+    assert A.get("health/checks/_maintained")[0]["Notes"] == "disk"
+    A.put("agent/service/maintenance/_maintained?enable=false")
+    assert C.passing("_maintained")
+    A.put("agent/service/deregister/db")
+    assert A.checks("db") == {"sql": "warning"}
+
+
+globals()[PHASE]()
