@@ -35,15 +35,6 @@ watch_service(struct exchange *exchange, struct watch_spec *spec)
 	return true;
 }
 
-bool
-watch_sessions(struct exchange *exchange, struct watch_spec *spec)
-{
-	(void)exchange;
-	strcpy(spec->path[0], SESSIONS_PATH);
-	spec->scope[0] = SYNOD_WATCH_CHILDREN;
-	return true;
-}
-
 /* ---- query groups ---- */
 
 struct waiter {
