@@ -180,7 +180,7 @@ void
 kv_session_node(uint64_t lease, struct kv_text *node)
 {
 	node->size = (size_t)snprintf(node->bytes, sizeof node->bytes,
-	                              "/consul/sessions/73796e6f-6400-8000-%04x-%012" PRIx64,
+	                              KV_SESSIONS_PATH "/73796e6f-6400-8000-%04x-%012" PRIx64,
 	                              (unsigned)(lease >> 48), lease & UINT64_C(0xffffffffffff));
 }
 

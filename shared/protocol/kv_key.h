@@ -32,6 +32,7 @@
 
 #define KV_METADATA_PATH  "/consul/keys"
 #define KV_RELOCATED_PATH "/consul/kv"
+#define KV_SESSIONS_PATH  "/consul/sessions"
 #define KV_FOLDER         "!folder"
 #define KV_FLAGS          "!flags"
 #define KV_LOCK_NODE      "!lock"

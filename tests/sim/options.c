@@ -440,7 +440,8 @@ draw_listings(struct options *options, struct random *random)
 	options->l_once = random_below(random, 3);
 }
 
-/* Half of the seeds with stateful clients have read-only transactions, and a third check nodes. */
+/* Half of the seeds with stateful clients have read-only transactions, a third check nodes, and a
+ * third Consul keys. */
 static void
 draw_reads_and_checks(struct options *options, struct random *random)
 {
@@ -450,8 +451,10 @@ draw_reads_and_checks(struct options *options, struct random *random)
 		options->l_read_txn = random_between(random, 1, 6);
 	if (random_below(random, 3) == 0)
 		options->l_checks = random_between(random, 2, 8);
-	if (random_below(random, 3) == 0)
-		options->l_kv = random_between(random, 4, 12);
+	if (random_below(random, 3) == 0) {
+		options->l_kv = random_between(random, 8, 24);
+		options->l_lease += options->l_kv / 3; /* sessions are leases */
+	}
 }
 
 /* In about every twentieth seed disks hang, for longer than it takes to notice; in half of those

@@ -16,25 +16,6 @@
 #define JITTER_FRACTION 16
 #define TIMER_MS        1000 /* the interval of blocking_queries_tick() */
 
-/* ---- what to watch ---- */
-
-bool
-watch_all_services(struct exchange *exchange, struct watch_spec *spec)
-{
-	(void)exchange;
-	strcpy(spec->path[0], "/services");
-	spec->scope[0] = SYNOD_WATCH_SUBTREE;
-	return true;
-}
-
-bool
-watch_service(struct exchange *exchange, struct watch_spec *spec)
-{
-	snprintf(spec->path[0], sizeof spec->path[0], "/services/%s", consul_path_suffix(exchange));
-	spec->scope[0] = SYNOD_WATCH_CHILDREN;
-	return true;
-}
-
 /* ---- query groups ---- */
 
 struct waiter {
@@ -211,7 +192,8 @@ append_field(struct buffer *text, const char *field)
 {
 	char length[24];
 
-	buffer_append(text, length, (size_t)snprintf(length, sizeof length, " %zu:", strlen(field)));
+	buffer_append(text, length,
+	              (size_t)snprintf(length, sizeof length, " %zu:", strlen(field)));
 	buffer_append(text, field, strlen(field));
 }
 
@@ -286,8 +268,9 @@ with_jitter(uint64_t wait_ms)
 {
 	uint64_t jitter_ms = wait_ms / JITTER_FRACTION;
 
-	return jitter_ms > TIMER_MS ? wait_ms + randombytes_uniform((uint32_t)(jitter_ms - TIMER_MS))
-	                            : wait_ms;
+	return jitter_ms > TIMER_MS
+	               ? wait_ms + randombytes_uniform((uint32_t)(jitter_ms - TIMER_MS))
+	               : wait_ms;
 }
 
 bool

@@ -165,6 +165,8 @@ namespace_permits(const struct namespace *namespace, struct slice user, unsigned
 		return (rights_of(access, user, slice_of("/")) & ACCESS_ADMIN) != 0;
 	if (consul_key_of(namespace, path, &key))
 		return (consul_rights_needed(rights) & ~rights_of(access, user, key)) == 0;
+	if (consul_is_session_path(namespace, path))
+		rights = consul_rights_needed(rights);
 	return (rights & ~rights_of(access, user, path)) == 0;
 }
 

@@ -6,6 +6,9 @@
  * native access to the nodes below /consul/keys and /consul/kv, and rules on those have no effect.
  * Reading and watching need the same permission on the key.  Anything else needs `admin` on it,
  * because it could free a lock or bypass a quota.
+ *
+ * The node of a session says what happens to its keys when it ends.  So from that level on, a user
+ * without `admin` on it can only create the node of its own lease, and needs no grant for that.
  */
 #ifndef SERVER_NAMESPACE_CONSUL_KEYS_H
 #define SERVER_NAMESPACE_CONSUL_KEYS_H
@@ -26,7 +29,13 @@ consul_key_of(const struct namespace *namespace, struct slice path, struct slice
 	return true;
 }
 
-/* Return the permissions on a key that RIGHTS on one of its internal nodes require. */
+static inline bool
+consul_is_session_path(const struct namespace *namespace, struct slice path)
+{
+	return namespace->level >= 2 && path_is_within(path, slice_of(KV_SESSIONS_PATH));
+}
+
+/* Return the permissions that RIGHTS on an internal node of a key or a session require. */
 static inline unsigned
 consul_rights_needed(unsigned rights)
 {

@@ -79,7 +79,13 @@ namespace_explain_denial(const struct namespace *namespace, struct slice user, u
 		            missing_rights(namespace, user, consul_rights_needed(rights), path),
 		            "on ", key);
 	else
-		append_lack(out, user, missing_rights(namespace, user, rights, path), "on ", path);
+		append_lack(out, user,
+		            missing_rights(namespace, user,
+		                           consul_is_session_path(namespace, path)
+		                                   ? consul_rights_needed(rights)
+		                                   : rights,
+		                           path),
+		            "on ", path);
 	append_advice(out, user);
 }
 

@@ -154,8 +154,10 @@ end_holds(struct namespace *namespace, struct slice names, const struct session 
 	struct slice user = namespace->user;
 	struct kv_session_terms terms;
 	struct cursor cursor;
-	int error = kv_session_terms(namespace, owner->id, &terms);
+	int error = access_refresh(namespace);
 
+	if (error == SYNOD_OK)
+		error = kv_session_terms(namespace, owner->id, &terms);
 	namespace->user = session_user(owner); /* whose permissions decide what is pruned */
 	cursor_init(&cursor, names);
 	while (error == SYNOD_OK && cursor.at < cursor.end)

@@ -144,7 +144,9 @@ write_atomically(struct kv_run *run)
 	struct answer *answer = run->answer;
 	int error;
 
-	namespace->safety.has_other = false; /* the verbs classify their own effects */
+	/* The verbs classify their own effects. */
+	namespace->safety.has_other = false;
+	namespace->safety.added_bytes = 0;
 	undo_begin(namespace);
 	error = execute(run);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK && run->failures.size == 0) {

@@ -106,6 +106,7 @@ visit(void *context, const struct state_item *item)
 	struct kv_text name;
 	bool is_key = is_listed(walk, item, &name);
 
+	scan->visited++;
 	kv_raise(&walk->index, stat->modified);
 	kv_raise(&walk->index, stat->children_modified);
 	if (is_key) {
@@ -115,7 +116,8 @@ visit(void *context, const struct state_item *item)
 	if (walk->is_metadata) {
 		scan->has_metadata = true;
 		scan->has_other_nodes |=
-			is_key || slice_equal(path_name(item->path), slice_of(KV_DELAY));
+			slice_equal(path_name(item->path), slice_of(KV_DELAY)) ||
+			(stat->has_data && slice_equal(path_name(item->path), slice_of(KV_FOLDER)));
 	} else if (stat->kind == NODE_LOCK) {
 		scan->has_other_nodes = true;
 	} else if (!is_key) {

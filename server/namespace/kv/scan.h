@@ -27,6 +27,7 @@ struct kv_scan {
 	size_t count, capacity;
 	struct buffer bytes;
 	bool is_truncated;
+	uint64_t visited;     /* nodes */
 	uint64_t index;       /* the prefix's X-Consul-Index, which never decreases */
 	bool has_metadata;    /* some of the keys may have flags or locks */
 	bool has_other_nodes; /* the scanned subtrees hold more than these keys and their parents */

@@ -9,6 +9,24 @@
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
 
+/* One prefix may be of any size, but a transaction cannot repeat such a scan 128 times. */
+#define VISITED_MAX 1000000
+
+static int
+run_scan(struct kv_run *run, struct kv_scan *scan)
+{
+	int error;
+
+	if (run->visited > VISITED_MAX)
+		return answer_error(
+			run->answer, SYNOD_TOO_LARGE,
+			"the prefixes of the transaction cover more than a million nodes: "
+			"split it");
+	error = kv_scan_run(run->namespace, scan, run->answer);
+	run->visited += scan->visited;
+	return error;
+}
+
 /* ---- get-tree ---- */
 
 static int
@@ -45,7 +63,7 @@ kv_get_tree(struct kv_run *run, struct slice prefix)
 		.bytes_max = run->bytes_max,
 		.needs_index = run->needs_index,
 	};
-	int error = kv_scan_run(run->namespace, &scan, run->answer);
+	int error = run_scan(run, &scan);
 
 	run->index = scan.index;
 	run->is_truncated |= scan.is_truncated;
@@ -157,7 +175,7 @@ kv_delete_tree(struct kv_run *run, struct slice prefix)
 	int error = SYNOD_OK;
 
 	if (may_delete_prefix(run, prefix))
-		error = kv_scan_run(namespace, &scan, run->answer);
+		error = run_scan(run, &scan);
 	if (error == SYNOD_OK && run->answer->error == SYNOD_OK && may_delete_each(run, &scan)) {
 		namespace->safety.has_removal |= scan.count > 0;
 		error = scan.count >= cuts_least(namespace) && !scan.has_other_nodes

@@ -20,6 +20,7 @@ struct kv_run {
 	size_t count;
 	bool is_truncated; /* the entries exceed a limit */
 	uint64_t index;
+	uint64_t visited; /* nodes, by the verbs on prefixes */
 };
 
 /* Record the failures that Consul reports before it executes any operation. */

@@ -190,6 +190,7 @@ permissions_follow_from_the_key(void **state)
 {
 	struct fixture *fixture = *state;
 	struct person ann = {.name = "ann"}, web = {.name = "web"};
+	struct kv_text path;
 	uint64_t foreign, own;
 
 	close_ensemble(fixture, &ann);
@@ -228,6 +229,9 @@ permissions_follow_from_the_key(void **state)
 	                 SYNOD_DENIED);
 	assert_int_equal(put(fixture, "/consul/keys/web/big", "x"), SYNOD_DENIED);
 	assert_int_equal(put(fixture, "/consul/kv/services/web/big", "x"), SYNOD_DENIED);
+	kv_session_node(foreign, &path);
+	assert_int_equal(put(fixture, path.bytes, "{\"Behavior\":\"delete\"}"), SYNOD_DENIED);
+	assert_int_equal(delete_node(fixture, path.bytes), SYNOD_DENIED);
 	become(fixture, &web, &ann);
 	assert_true(exists(fixture, "/web/secret/x"));
 	assert_false(exists(fixture, "/services"));
