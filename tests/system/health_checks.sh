@@ -95,9 +95,10 @@ ip -n a rule del to "$TARGET" ipproto tcp dport 8080 prohibit
 step rejoined a
 
 ensemble_agrees 60
-ip link set to-c down
+# Member c loses its peers, but can still reach their client ports.
+ip -n c rule add ipproto tcp dport 7401 prohibit && ip -n c rule add ipproto tcp sport 7401 prohibit
 step taken_over c
-ip link set to-c up
+ip -n c rule del ipproto tcp dport 7401 prohibit && ip -n c rule del ipproto tcp sport 7401 prohibit
 ensemble_agrees 60
 step rejoined c
 
@@ -105,6 +106,7 @@ member_kill a
 step taken_over a
 
 # Probes and lookups that hang do not keep a member from stopping.
+"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" quota set /services/pool --bytes 1
 step before_restart
 member_stop b
 member_stop c

@@ -120,6 +120,7 @@ struct check_table {
 	struct roster roster;
 	uint64_t session; /* this member's, if it is in the roster; otherwise 0 */
 	uint64_t roster_changed_ms;
+	uint64_t settle_ms; /* after that, others get this long to join before one decides alone */
 
 	struct hash_map services, instances, definitions;
 	TAILQ_HEAD(, tracked_instance) unread; /* instances whose check nodes must be read */

@@ -24,8 +24,10 @@
 #define BATCH_MAX        128   /* probes started in one turn */
 #define PAUSE_MS         2000  /* a longer gap between turns means that the process was stopped */
 #define LINGER_MS        30000 /* after the last check is gone */
+#define LEAVE_MS         1000  /* without a quorum; longer than an election */
 #define PROBLEM_AFTER_MS 10000
 #define PROBE_COST       1000 /* in `credit` */
+#define FEATURE_LEVEL    2
 #define FILES_RESERVED   512
 
 /* ---- probes ---- */
@@ -117,6 +119,8 @@ advance_time(struct checker *checker)
 		table->uptime_ms += elapsed_ms;
 	else
 		checker->working_since_ms = now_ms;
+	if (has_quorum(checker))
+		checker->quorum_ms = now_ms;
 	if (is_working || table->instances.count == 0 || !has_quorum(checker))
 		checker->idle_since_ms = now_ms;
 	checker->is_working = is_working;
@@ -198,6 +202,24 @@ wait_ms(const struct checker *checker)
 	return next_ms > now_ms ? (int)(next_ms - now_ms) : 0;
 }
 
+/* The handle can fail over to another member and keep its session there.  A checker whose own
+ * member has no quorum must therefore leave, or nobody would run its checks. */
+static bool
+may_take_part(const struct checker *checker)
+{
+	uint64_t limit_ms = checker->presence.client.synod != NULL ? LEAVE_MS : 0;
+
+	return inputs_are_current(checker) && checker->loop.now_ms - checker->quorum_ms <= limit_ms;
+}
+
+static bool
+has_feature_level(const struct checker *checker)
+{
+	const atomic_uint *level = checker->reader.options.feature_level;
+
+	return level == NULL || atomic_load(level) >= FEATURE_LEVEL;
+}
+
 static void
 turn(struct checker *checker)
 {
@@ -211,7 +233,7 @@ turn(struct checker *checker)
 		inputs_turn(checker);
 	else
 		inputs_stop(checker);
-	presence_turn(checker, is_needed && inputs_are_current(checker));
+	presence_turn(checker, may_take_part(checker));
 	checker->is_working &= checker->table.session != 0;
 	if (checker->is_working)
 		start_probes(checker);
@@ -230,7 +252,7 @@ run(void *context)
 	/* Do not preempt the threads that serve requests.  The share of CPU time stays the same. */
 	pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
 	while (!atomic_load(&checker->loop.is_closing)) {
-		if (member_client_synod(&checker->reader) != NULL)
+		if (has_feature_level(checker) && member_client_synod(&checker->reader) != NULL)
 			turn(checker);
 		event_loop_turn(&checker->loop, wait_ms(checker));
 	}

@@ -117,7 +117,7 @@ probe_action(const struct check_table *table, const struct tracked_check *check,
 	if (check->output == NULL)
 		return CHECK_ACTION_NONE;
 	if (check->is_result_failure && lacks_member &&
-	    !is_due(table, table->roster_changed_ms + DECISION_SETTLE_MS, wake_ms))
+	    !is_due(table, table->roster_changed_ms + table->settle_ms, wake_ms))
 		return CHECK_ACTION_NONE;
 	return CHECK_ACTION_WRITE_RESULT;
 }

@@ -11,10 +11,6 @@
 
 #include "server/gateway/health/check_table.h"
 
-/* After a change of the roster, missing members get this long to join before a member decides
- * without them. */
-#define DECISION_SETTLE_MS 2000
-
 enum check_action {
 	CHECK_ACTION_NONE,
 	CHECK_ACTION_VOTE,

@@ -230,6 +230,7 @@ inputs_stop(struct checker *checker)
 	catalog_view_release(checker->inputs.view);
 	checker->inputs.view = NULL;
 	stop_watch(&checker->inputs);
+	checker->table.shortest_period_ms = UINT64_MAX;
 }
 
 void

@@ -17,9 +17,11 @@
 #include "server/gateway/health/assignment.h"
 #include "server/gateway/health/checker_state.h"
 
-#define MEMBER_PREFIX   CHECKERS_PATH "/member."
-#define VOTE_PREFIX     CHECKERS_PATH "/vote."
-#define RETRY_DOUBLINGS 4
+#define MEMBER_PREFIX       CHECKERS_PATH "/member."
+#define VOTE_PREFIX         CHECKERS_PATH "/vote."
+#define RETRY_DOUBLINGS     4
+#define SETTLE_MS           2000
+#define SETTLE_REACHABLE_MS 30000 /* a member that has just started loads its table first */
 
 void
 presence_member_path(const char *name, char path[CHECKER_PATH_SIZE])
@@ -201,12 +203,26 @@ presence_leave(struct checker *checker)
 	checker->table.abandoned_count = 0;
 }
 
+static uint64_t
+settle_ms(const struct checker *checker)
+{
+	const struct catalog_members *members = catalog_view_members(checker->inputs.view);
+
+	for (size_t i = 0; i < members->count; i++)
+		if (members->rows[i].is_reachable &&
+		    roster_find(&checker->table.roster, members->rows[i].name) == NULL)
+			return SETTLE_REACHABLE_MS;
+	return members->count > 1 ? SETTLE_MS : 0;
+}
+
 void
 presence_turn(struct checker *checker, bool is_wanted)
 {
 	struct presence *presence = &checker->presence;
 	struct synod *synod = presence->client.synod;
 
+	if (is_wanted)
+		checker->table.settle_ms = settle_ms(checker);
 	if (presence->session != 0 && synod_session_id(synod) != presence->session)
 		presence->is_broken = true;
 	if (presence->is_broken) {

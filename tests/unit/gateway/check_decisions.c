@@ -16,6 +16,7 @@
 
 #define MEMBERS       3
 #define INSTANCES_MAX 300
+#define SETTLE_MS     2000
 #define STEP_MS       100
 #define INTERVAL_MS   10000
 
@@ -307,6 +308,7 @@ set_up(void **state)
 	for (unsigned i = 0; i < MEMBERS; i++) {
 		world.tables[i] = (struct check_table){.self = names[i],
 		                                       .checks_max = INSTANCES_MAX,
+		                                       .settle_ms = SETTLE_MS,
 		                                       .cancel = cancel,
 		                                       .describe_service = describe_service};
 		check_table_init(&world.tables[i]);
@@ -407,7 +409,7 @@ a_lone_member_waits_for_others_and_then_decides(void **state)
 	set_member(1, NULL);
 	set_member(2, NULL);
 	add(1, DEFAULTS)->health = SYNOD_CRITICAL;
-	run(DECISION_SETTLE_MS - STEP_MS);
+	run(SETTLE_MS - STEP_MS);
 	assert_int_equal(world.writes, 0);
 	run(2 * STEP_MS);
 	assert_int_equal(world.instances[0].check.source, SYNOD_SOURCE_PROBE);
