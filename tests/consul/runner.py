@@ -4,7 +4,7 @@ import collections
 import itertools
 import time
 
-from compare import Comparison
+from compare import ABSENT, Comparison
 
 SHRINK_ATTEMPTS = 60
 PATIENCE_AFTER_FAILURE_S = 3
@@ -26,7 +26,8 @@ class Runner:
             return expected, self.synod.execute(step)
 
         def has_settled(response):
-            return all(map(self._rule_for, Comparison().differences(step, expected, response)))
+            return not any(ABSENT in (difference.consul, difference.synod) and difference.field.endswith("]")
+                           for difference in Comparison().differences(step, expected, response))
 
         return expected, self.synod.poll(step, has_settled)
 

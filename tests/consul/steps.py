@@ -26,7 +26,7 @@ class Step(NamedTuple):
     block: str = ""  # make this read a blocking query with this index
     watch: str = ""  # a blocking query on this target is pending during the write
     until: Any = None  # repeat the request until the body contains this pattern
-    settle: bool = False  # repeat the request until the body is the same as Consul's
+    settle: bool = False  # repeat the request until it lists the same objects as Consul
 
     @property
     def path(self):
