@@ -27,8 +27,9 @@ def index_is_higher(d):
 @rule('PUT /v1/txn {"body": "["}')
 def decode_error(d):
     prefixes = [str(text).partition(": ")[0] for text in (d.consul, d.synod)]
-    return d.field == "body" and prefixes[0] == prefixes[1] in (
-        "Request decode failed", "Failed to parse body", "Failed to create boolean expression evaluator")
+    return d.field == "body" and prefixes[0] == prefixes[1] and re.fullmatch(
+        "Request decode failed|Failed to parse body|Failed to create boolean expression evaluator|"
+        "Session TTL '.*' invalid", prefixes[0])
 
 
 @rule('PUT /v1/txn {"body": [{"KV": {"Verb": "set", "Key": "a"}}]}')

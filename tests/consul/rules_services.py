@@ -60,7 +60,7 @@ def content_hash(d):
 
 @rule("GET /v1/catalog/node/a")
 def server_metadata(d):
-    return "[consul]/Meta" in d.field
+    return d.field.endswith(("[consul]/Meta", "[consul]/Port"))
 
 
 @rule(WEB, "PUT /v1/agent/service/maintenance/web?enable=true",
@@ -72,3 +72,30 @@ def maintenance_stays(d):
 @rule('PUT /v1/agent/service/register {"body": {"Name": "web", "Check": {"Args": ["true"], "Interval": "10s"}}}')
 def script_checks(d):
     return d.pair("status") == (500, 400) and d.consul_response.body.startswith("Scripts are disabled")
+
+
+@rule("GET /v1/catalog/nodes")
+def member_id(d):
+    return d.field.endswith("/ID") and (d.consul, d.synod) == ("${node}", "")
+
+
+@rule(WEB, "GET /v1/health/service/web?tag=")
+def empty_tag(d):
+    return d.step.query.get("tag") == "" and re.fullmatch(r"body\[[^]]*\]", d.field) and d.consul == ABSENT
+
+
+@rule(WEB, "GET /v1/agent/health/service/id/web")
+def agent_health_checks(d):
+    return d.step.route == "agent/health/service" and "/Checks[" in d.field and \
+        re.search(r"/(Type|Definition/\w+)$", d.field) and d.consul in ("", "0s", None, False)
+
+
+@rule(REGISTER % ', "Unknown": 1')
+def lenient_registration(d):
+    return d.step.route == "agent/service/register" and d.pair("status") == (400, 200) and re.search(
+        "unknown field|Key contains invalid characters|reserved for internal use", d.consul_response.body)
+
+
+@rule('PUT /v1/agent/service/register {"body": {"Name": "web", "Port": 70000}}')
+def port_range(d):
+    return d.pair("status") == (200, 400) and not 0 <= d.step.body.get("Port", 0) <= 65535

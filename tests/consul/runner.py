@@ -62,13 +62,16 @@ class Runner:
 
     def shrink(self, steps, difference):
         """Remove steps, in ever smaller groups, while the last one shows the same kind of difference."""
+        if any(step.method == "TARGET" for step in steps):
+            return steps, difference  # each attempt would wait for the checks
+        self.consul.patience_s = PATIENCE_AFTER_FAILURE_S
         attempts = 0
         size = len(steps) - 1
         while size >= 1 and attempts < SHRINK_ATTEMPTS:
             start = 0
             while start < len(steps) - 1 and attempts < SHRINK_ATTEMPTS:
                 shorter = steps[:start] + steps[min(start + size, len(steps) - 1):]
-                attempts += 10 if any(step.until for step in shorter) else 1
+                attempts += 1
                 if again := self._repeats(shorter, difference):
                     steps, difference = shorter, again
                 else:
