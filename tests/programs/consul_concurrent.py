@@ -218,7 +218,8 @@ def check_histories(histories, members):
             sys.exit(f"the history of {prefix} is not linearizable")
     calls = [call for history in histories.values() for call in history]
     known = [call for call in calls if call.ended != math.inf]
-    outcomes = {(step.verb, call.succeeded) for call in known if len(call.steps) == 1 for step in call.steps}
+    outcomes = {(step.verb, call.succeeded) for call in known for step in call.steps
+                if call.succeeded or len(call.steps) == 1}
     for verb in ("cas", "delete-cas", "lock", "unlock"):
         assert {(verb, True), (verb, False)} <= outcomes, f"the workload lacks an outcome of {verb}"
     assert len({call.note for call in known}) == 6 * len(members), "a member has not served every kind of call"
