@@ -58,7 +58,6 @@ def use_workspace():
 
 
 def test(server):
-    os.environ.pop("TF_CLI_CONFIG_FILE", None)
     os.environ.update(TF_IN_AUTOMATION="1", TF_INPUT="0", TF_CLI_ARGS="-no-color", CONSUL_HTTP_TOKEN=server.token,
                       CONSUL_HTTP_ADDR=f"{server.scheme}://{server.addresses[0]}", CONSUL_CACERT=server.ca)
     write("main.tf", CONFIGURATION)

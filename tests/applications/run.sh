@@ -18,7 +18,7 @@ if [ -z "${APPLICATION_IS_ISOLATED:-}" ]; then
 	APPLICATION_IS_ISOLATED=yes exec "${isolate[@]}" bash "$0" "$@"
 fi
 ip link set lo up
-unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
+unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY TF_CLI_CONFIG_FILE
 
 case $program in
 patroni) need_tool patroni "patroni postgresql" ;;
@@ -40,7 +40,7 @@ else
 	ensemble_start a b c
 	export SYNOD_ENDPOINTS=$ENDPOINTS PATH=$SYNOD_BIN:$PATH
 	arguments=(--members "${MEMBER_HTTP[a]}" "${MEMBER_HTTP[b]}" "${MEMBER_HTTP[c]}")
-	[ "$server" = open ] || arguments+=(--ca "$ENSEMBLE_PKI/members.crt")
+	[ "$server" = open ] || arguments+=(--ca "$ENSEMBLE_PKI/admin/members.crt")
 fi
 # Debian's Python has the PostgreSQL driver.
 /usr/bin/python3 -B "tests/applications/check_$program.py" "${arguments[@]}"
