@@ -141,7 +141,7 @@ is_library    := $(if $(MAKECMDGOALS),$(if $(filter-out libraries install-librar
 NEEDS_build   := $(NEEDS_library) $(if $(is_library),,$(LIBRARIES_server))
 NEEDS_test    := cmocka libuv g++=g++ iproute2=ip zsh=zsh abigail-tools=abidiff python3=python3 valgrind=valgrind \
                  ldnsutils=drill curl=curl python3-consul=python:consul \
-                 bind9-dnsutils=dig jq=jq sqlite3=sqlite3
+                 python3-grpcio=python:grpc bind9-dnsutils=dig jq=jq sqlite3=sqlite3
 NEEDS_fuzz    := clang=clang libclang-rt-dev=clang:libclang_rt.fuzzer
 NEEDS_patroni := patroni=patroni postgresql=pg_createcluster python3-psycopg2=python:psycopg2
 NEEDS_pc      := pkg-config=pkg-config
@@ -465,6 +465,9 @@ bench-gateways: programs ## measure HTTP and DNS of a member (BENCH_SECONDS, BEN
 .PHONY: bench-catalog
 bench-catalog: programs ## measure catalog and DNS requests with 100,000 instances (BENCH_INSTANCES)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/catalog.sh
+.PHONY: bench-checks
+bench-checks: programs ## measure the cost of 10,000 health checks (BENCH_CHECKS, BENCH_SECONDS, BENCH_RUNS)
+	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/checks.sh
 .PHONY: bench-security
 bench-security: programs ## measure the cost of TLS, access rules and quotas (BENCH_SECONDS, BENCH_RUNS)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/security.sh

@@ -92,7 +92,7 @@ rm -f /usr/lib/python3/dist-packages/__pycache__/synod.*.pyc
 END
 chmod 755 "$work/python3-synod/DEBIAN/prerm"
 
-package synod-server net "" "server of Synod, one member of an ensemble" \
+package synod-server net "$curl, ca-certificates" "server of Synod, one member of an ensemble" \
 	usr/sbin/synodd usr/share/man/man5 usr/share/man/man8 lib/systemd/system/synodd.service etc/synod.conf
 echo /etc/synod.conf >"$work/synod-server/DEBIAN/conffiles"
 cat >"$work/synod-server/DEBIAN/postinst" <<'END'
