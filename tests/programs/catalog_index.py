@@ -92,6 +92,8 @@ def check_shapes(admin: Client) -> None:
     assert ids(admin.get("catalog/service/api?tag=a&tag=B")) == ["kept"]
     assert ids(admin.get(filtered("health/service/api", "Service.ID matches `^(?i)D.w`"))) == ["down"]
     assert admin.get(filtered("catalog/services", "ServiceID == down")) == {"api": ["a"]}
+    assert admin.get(filtered("catalog/services", "ServiceID != old")) == {
+        "Api": [], "api": ["A", "a", "b"], "consul": []}
     assert admin.ask(filtered("health/service/none", "Nix == 1")).status == 500
     assert [service["ID"] for service in admin.get("catalog/node-services/OLD")["Services"]] == ["api:1"]
     assert [entry["Node"] for entry in admin.get("catalog/service/consul")] == ["a", "b", "c"]

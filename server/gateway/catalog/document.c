@@ -77,6 +77,27 @@ collect(struct catalog_document *document, size_t budget)
 		      document->type->compare);
 }
 
+/* Test rows until DEADLINE_US.  Return true once all have been tested. */
+static bool
+sift(struct catalog_document *document, uint64_t deadline_us)
+{
+	if (document->is_final || document->type->accepts == NULL)
+		return true;
+	while (document->tested < document->count) {
+		const void *row = document->rows[document->tested++];
+
+		if (document->type->accepts(document, row))
+			document->rows[document->accepted++] = row;
+		if (document->tested < document->count && clock_now_us(clock_real()) >= deadline_us)
+			return false;
+	}
+	document->count = document->accepted;
+	if (document->type->regroup != NULL)
+		document->type->regroup(document);
+	document->is_final = true;
+	return true;
+}
+
 /* Return false if all large documents together have too many rows. */
 static bool
 collect_all(struct catalog_document *document)
@@ -146,6 +167,8 @@ write_rows(struct writing *job, size_t size, uint64_t deadline_us)
 {
 	const struct catalog_document *document = job->document;
 
+	if (!sift(job->document, deadline_us))
+		return;
 	if (!job->is_begun)
 		document->type->begin(document, &job->json);
 	job->is_begun = true;

@@ -26,6 +26,10 @@ struct catalog_document_type {
 	              struct json_writer *json);
 	void (*end)(const struct catalog_document *document, struct json_writer *json);
 	void (*free)(struct catalog_document *document);
+	/* Optional, for a test that can be slow: drop the rows that fail it, a few at a time.  Then
+	 * `regroup` may replace the rows that are left. */
+	bool (*accepts)(const struct catalog_document *document, const void *row);
+	void (*regroup)(struct catalog_document *document);
 };
 
 /* The first member of a route's own structure.  Set the first three fields, and zero the rest. */
@@ -36,6 +40,8 @@ struct catalog_document {
 
 	const void **rows;
 	size_t count, capacity;
+	size_t tested, accepted;
+	bool is_final; /* the rows no longer change */
 	size_t budget; /* of entries that may still be examined */
 	bool is_over_budget;
 	size_t counted; /* rows that count against the limit of all documents */

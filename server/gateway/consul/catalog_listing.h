@@ -36,7 +36,7 @@ struct consul_listing {
 		node_meta[PARAMETERS_MAX]; /* each in one block that begins with the name */
 	unsigned node_meta_count;
 	const struct catalog_instance *node; /* of the node NAME: see consul_node_of(); or NULL */
-	const void **given;                  /* the rows of an agent's listing */
+	const void **given;                  /* an agent's rows, or the instances behind services */
 	size_t given_count;
 };
 
@@ -58,10 +58,19 @@ void consul_listing_send_rows(struct exchange *exchange, enum listing_kind kind,
                               const struct catalog_access *access, const void *const *rows,
                               size_t count);
 
+/* Store a copy of ROWS in `given`, followed by NULL. */
+void consul_listing_give(struct consul_listing *listing, const void *const *rows, size_t count);
+
+/* ---- catalog_writers.c ---- */
+
+enum filter_subject consul_listing_subject(enum listing_kind kind);
+const struct catalog_document_type *consul_listing_type(enum listing_kind kind, bool has_filter);
+
 /* ---- catalog_rows.c: the `collect` functions, and what they share with the writers ---- */
 
 void consul_collect_services(struct catalog_document *document);
 void consul_collect_instances(struct catalog_document *document);
+void consul_collect_all_instances(struct catalog_document *document);
 void consul_collect_nodes(struct catalog_document *document);
 void consul_collect_node_instances(struct catalog_document *document);
 void consul_collect_node_checks(struct catalog_document *document);

@@ -70,7 +70,7 @@ consul_listing_selects(const struct consul_listing *listing,
 bool
 consul_listing_needs_instances(const struct consul_listing *listing, const char *service)
 {
-	return listing->filter != NULL || listing->node_meta_count > 0 ||
+	return listing->node_meta_count > 0 ||
 	       !catalog_permits_all(listing->grant, ACCESS_READ, service);
 }
 
@@ -149,6 +149,17 @@ consul_collect_instances(struct catalog_document *document)
 	consul_service_directory(listing_of(document)->name, directory);
 	catalog_each_service(document->view, directory, add_instances_of, document);
 	for (size_t i = 0; strcasecmp(directory, MEMBERS_SERVICE) == 0 && i < members->count; i++)
+		add_instance(document, members->rows[i].service);
+}
+
+void
+consul_collect_all_instances(struct catalog_document *document)
+{
+	const struct catalog_members *members = catalog_view_members(document->view);
+
+	catalog_each_permitted_service(document->view, listing_of(document)->grant, ACCESS_READ,
+	                               add_instances_of, document);
+	for (size_t i = 0; i < members->count; i++)
 		add_instance(document, members->rows[i].service);
 }
 

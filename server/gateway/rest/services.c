@@ -235,9 +235,13 @@ list_instances(struct exchange *exchange, const struct catalog_document_type *ty
 void
 service_get(struct exchange *exchange)
 {
-	static const struct catalog_document_type type = {collect_instances, NULL,
-	                                                  begin_instances,   write_instance,
-	                                                  end_instances,     free_listing};
+	static const struct catalog_document_type type = {
+		.collect = collect_instances,
+		.begin = begin_instances,
+		.write = write_instance,
+		.end = end_instances,
+		.free = free_listing,
+	};
 
 	list_instances(exchange, &type);
 }
@@ -246,7 +250,12 @@ void
 sd_get(struct exchange *exchange)
 {
 	static const struct catalog_document_type type = {
-		collect_instances, NULL, begin_targets, write_target, end_targets, free_listing};
+		.collect = collect_instances,
+		.begin = begin_targets,
+		.write = write_target,
+		.end = end_targets,
+		.free = free_listing,
+	};
 
 	list_instances(exchange, &type);
 }
