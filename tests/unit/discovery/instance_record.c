@@ -339,7 +339,7 @@ outputs_are_valid_utf8_of_bounded_size(void **state)
 
 	(void)state;
 	memset(output + 1, 'x', CHECK_OUTPUT_MAX - 4);
-	memcpy(output + CHECK_OUTPUT_MAX - 3, "\xc3\xa9", 2);
+	memcpy(output + CHECK_OUTPUT_MAX - 3, "\xc3\xa9", 3);
 	assert_ok(instance_record_report(record, NULL, SYNOD_PASSING, output, why));
 	store();
 	assert_memory_equal(record->checks[0].output, "\xef\xbf\xbdx", 4);
