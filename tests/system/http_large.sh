@@ -89,19 +89,12 @@ seen = overtake("/?recurse", ["/new"])  # it is seen to be large only once it ha
 assert len(seen) > 20000, len(seen)
 END_OF_WATCH
 
-# Where no key begins so, none is read.
+# A prefix selects its keys among many siblings, whether the event loop or a worker builds the response.
 python3 - "$http" <<'END_OF_KEYS'
-import http.client, re, sys
-door = http.client.HTTPConnection(sys.argv[1], timeout=60)
-def ask(path):
-    door.request("GET", path)
-    answer = door.getresponse()
-    return answer.status, answer.read().decode()
-def watches():
-    count = re.search(r'duration_seconds_count\{door="native",operation="WATCH"\} (\d+)', ask("/metrics")[1])
-    return int(count[1]) if count else 0
-for path, status, count in (("far/many/d1", 200, 2), ("far/many/x", 404, 1), ("far/many/a", 404, 1), ("nothing", 404, 1)):
-    before = watches()
-    assert ask(f"/v1/kv/{path}?keys")[0] == status, path
-    assert watches() == before + count, (path, watches() - before)
+import http.client, json, sys
+client = http.client.HTTPConnection(sys.argv[1], timeout=60)
+for prefix, count in (("far/many/d777", 11), ("far/many/d2", 1112), ("far/many/x", 0), ("far/many/a", 0), ("nothing", 0)):
+    client.request("GET", f"/v1/kv/{prefix}?keys")
+    response = client.getresponse()
+    assert len(json.loads(response.read() or "[]")) == count and response.status == (200 if count else 404), prefix
 END_OF_KEYS

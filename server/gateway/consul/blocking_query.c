@@ -14,7 +14,47 @@
 #define WAIT_DEFAULT_MS 300000
 #define WAIT_MAX_MS     600000
 #define JITTER_FRACTION 16
-#define TIMER_MS        1000 /* the interval of blocking_queries_tick() */
+#define TIMER_STEP_MS   50 /* timeouts within one step share one pass over the waiters */
+
+/* ---- the timer ---- */
+
+static void
+on_time(void *context)
+{
+	struct blocking_queries *queries = http_user_state(context, &consul_api);
+
+	queries->timer_due_ms = 0;
+	blocking_queries_tick(context);
+}
+
+static void
+on_timer_gone(void *context)
+{
+	struct blocking_queries *queries = http_user_state(context, &consul_api);
+
+	queries->timer = NULL;
+}
+
+/* Clients allow only a little more than their wait time, so the server's tick is too coarse.  It
+ * remains as the fallback if there is no timer. */
+static void
+set_timer(const struct exchange *exchange)
+{
+	struct user_context *user = exchange->user;
+	struct blocking_queries *queries = http_user_state(user, &consul_api);
+	const struct synod_hook_options options = {
+		.on_time = on_time, .on_gone = on_timer_gone, .context = user};
+	uint64_t due_ms = ((exchange->blocking.deadline_ms / TIMER_STEP_MS) + 1) * TIMER_STEP_MS;
+	uint64_t now_ms = user_context_now_ms(user);
+
+	if (queries->timer_due_ms != 0 && queries->timer_due_ms <= due_ms)
+		return;
+	if (queries->timer == NULL &&
+	    synod_hook_add(user_context_synod(user), &options, &queries->timer) != SYNOD_OK)
+		return;
+	queries->timer_due_ms = due_ms;
+	synod_hook_after(queries->timer, due_ms > now_ms ? (unsigned)(due_ms - now_ms) : 0);
+}
 
 /* ---- query groups ---- */
 
@@ -88,6 +128,8 @@ take_due_waiters(struct query_group *group, uint64_t now_ms)
 
 			exchange->followers = first;
 			first = exchange;
+		} else {
+			set_timer(waiter->exchange);
 		}
 		waiter = next;
 	}
@@ -115,6 +157,7 @@ add_waiter(struct query_group *group, struct exchange *exchange)
 	exchange->work = waiter;
 	exchange->on_gone = on_gone;
 	LIST_INSERT_HEAD(&group->waiters, waiter, link);
+	set_timer(exchange);
 }
 
 /* Run the handler once for all waiters that are due at NOW_MS. */
@@ -261,16 +304,11 @@ add_group(struct exchange *exchange, const char *key, uint64_t revision)
 
 /* ---- requests ---- */
 
-/* As in Consul, the wait grows by up to a sixteenth, so that clients do not return together.  The
- * timer's resolution is part of that. */
+/* As in Consul, the wait grows by up to a sixteenth, so that clients do not return together. */
 static uint64_t
 with_jitter(uint64_t wait_ms)
 {
-	uint64_t jitter_ms = wait_ms / JITTER_FRACTION;
-
-	return jitter_ms > TIMER_MS
-	               ? wait_ms + randombytes_uniform((uint32_t)(jitter_ms - TIMER_MS))
-	               : wait_ms;
+	return wait_ms + randombytes_uniform((uint32_t)(wait_ms / JITTER_FRACTION) + 1);
 }
 
 bool

@@ -22,6 +22,8 @@ struct query_group;
 struct blocking_queries {
 	LIST_HEAD(, query_group) groups;
 	struct hash_map by_key;
+	struct synod_hook *timer; /* NULL until a query waits */
+	uint64_t timer_due_ms;    /* 0: not set */
 };
 
 /* What a response depends on: nodes, which are watched as the user, or another source. */
