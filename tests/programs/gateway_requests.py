@@ -244,7 +244,7 @@ def consul_sessions():
         session = ADMIN.ok("PUT", "/v1/session/create", {"LockDelay": delay})["ID"]
         equal(ADMIN.ok("GET", "/v1/session/info/" + session)[0]["LockDelay"], 2000000000)
         ADMIN.ok("PUT", "/v1/session/destroy/" + session)
-    consul_error("PUT", "/v1/kv/leader?acquire=" + session, "x", "invalid session", 500)
+    consul_error("PUT", "/v1/kv/leader?acquire=" + session, "x", f'invalid session "{session}"', 500)
 
     # A released key outlives a session whose behavior is "delete".
     session = ADMIN.ok("PUT", "/v1/session/create", {"Behavior": "delete", "TTL": "1h"})["ID"]
@@ -262,16 +262,17 @@ def consul_transactions(session, held, free):
     write = {"KV": {"Verb": "set", "Key": "guarded", "Value": "eA=="}}
     for operation, message in (
             ({"Verb": "get", "Key": "none"}, 'key "none" doesn\'t exist'),
-            ({"Verb": "set", "Key": "none", "Value": "?"}, "Value is not valid base64"),
             ({"Verb": "check-index", "Key": "none", "Index": 1},
-             'failed index check for key "none", key doesn\'t exist'),
+             'failed to check index, key "none" doesn\'t exist'),
             ({"Verb": "check-index", "Key": held, "Index": 1},
              f'failed index check for key "{held}", current modify index {index} != 1'),
             ({"Verb": "check-session", "Key": free, "Session": session},
              f'failed session check for key "{free}", current session "" != "{session}"')):
         status, _, data = ADMIN.request("PUT", "/v1/txn", [write, {"KV": operation}])
         equal((status, json.loads(data)), (409, {"Results": None, "Errors": [{"OpIndex": 1, "What": message}]}))
-    consul_error("PUT", "/v1/txn", [write] * 129, "a transaction must be a JSON array of at most 128 operations", 413)
+    consul_error("PUT", "/v1/txn", [write] * 129, "Transaction contains too many operations (129 > 128)", 413)
+    consul_error("PUT", "/v1/txn", [write, {"KV": {"Verb": "set", "Key": "none", "Value": "?"}}],
+                 "Failed to parse body: invalid Value in operation 1")
     equal(ADMIN.status("GET", "/v1/kv/guarded?raw"), 404)
     ADMIN.ok("PUT", "/v1/txn", [{"KV": {"Verb": "check-index", "Key": held, "Index": index}},
                                 {"KV": {"Verb": "check-session", "Key": held, "Session": session}}, write])
