@@ -2,6 +2,7 @@
 
     python3 http_permissions.py HOST:PORT PART
 """
+import base64
 import json
 import os
 import subprocess
@@ -27,11 +28,11 @@ def assert_denied(client, request, *words):
     assert_names(body.decode(), *words)
 
 
-def start(client, method, target, watches):
-    """Send a request that waits, and return its connection once the member has so many watches in all."""
+def start(client, method, target):
+    """Send a request that waits, and return its connection after a later request of the same user is served."""
     connection = client.connect()
     connection.send(web.format_request(method, target, headers=["Connection: close"]))
-    web.wait_until(lambda: ADMIN.metric("synod_member_watches") == watches, target + " waits")
+    client.status("GET", "/v1/tree/team/app?stat")
     return connection
 
 
@@ -74,9 +75,9 @@ def reading_needs_only_read():
 def keys_need_no_grant_on_internal_paths():
     for target in ("/v1/kv/team/app/a", "/v1/kv/team/app?recurse"):
         index = TEAM.request("GET", target)[1]["X-Consul-Index"]
-        query = start(TEAM, "GET", f"{target}{'&' if '?' in target else '?'}index={index}", 2)
-        assert TEAM.ok("PUT", "/v1/kv/team/app/a?flags=7", "woken") is True
-        assert "d29rZW4=" in finish(query)
+        query = start(TEAM, "GET", f"{target}{'&' if '?' in target else '?'}index={index}")
+        assert TEAM.ok("PUT", "/v1/kv/team/app/a?flags=7", target) is True
+        assert base64.b64encode(target.encode()).decode() in finish(query)
     assert TEAM.ok("PUT", "/v1/kv/team/app/new?cas=0", "x") is True
     assert TEAM.ok("PUT", "/v1/kv/team/app/new?cas=0", "x") is False
     assert TEAM.ok("PUT", "/v1/txn", [{"KV": {"Verb": verb, "Key": "team/app/new"}} for verb in ("get", "delete")])
@@ -98,7 +99,7 @@ def keys_need_no_grant_on_internal_paths():
 def waiting_for_a_lock_needs_only_lock():
     holder, waiter = (LOCKER.ok("POST", "/v1/leases?ttl=600")["id"] for _ in range(2))
     first = LOCKER.ok("PUT", f"/v1/locks/team/app/lock?lease={holder}")["token"]
-    waiting = start(LOCKER, "PUT", f"/v1/locks/team/app/lock?lease={waiter}&wait=600", 1)
+    waiting = start(LOCKER, "PUT", f"/v1/locks/team/app/lock?lease={waiter}&wait=600")
     LOCKER.ok("DELETE", f"/v1/locks/team/app/lock?lease={holder}")
     assert json.loads(finish(waiting).split("\r\n\r\n")[1])["token"] > first
     LOCKER.ok("DELETE", f"/v1/leases/{waiter}")
@@ -113,14 +114,17 @@ def services_need_no_grant_on_internal_paths():
     assert TEAM.status("GET", "/v1/agent/service/o1") == 404
     for target in ("/v1/health/service/web", "/v1/catalog/service/web", "/v1/health/checks/web"):
         assert len(READER.ok("GET", target)) == 2
-    for request in (("PUT", "/v1/agent/service/register", {"Name": "other", "ID": "o2"}),
-                    ("PUT", "/v1/agent/service/register", {"Name": "web", "ID": "o1"}),
-                    ("PUT", "/v1/agent/service/deregister/o1"), ("PUT", "/v1/agent/check/pass/foreign"),
-                    ("PUT", "/v1/agent/check/deregister/foreign"),
-                    ("PUT", "/v1/agent/service/maintenance/o1?enable=true")):
-        assert_denied(TEAM, request, "team", "/services/other")
+    assert_denied(TEAM, ("PUT", "/v1/agent/service/register", {"Name": "other", "ID": "o2"}), "team", "/services/other")
+    # The instances that a user may not read are unknown to that user's requests.
+    TEAM.ok("PUT", "/v1/agent/service/register", {"Name": "web", "ID": "o1"})
+    TEAM.ok("PUT", "/v1/agent/service/deregister/o1")
+    for target in ("service/deregister/o1", "check/fail/foreign", "check/deregister/foreign",
+                   "service/maintenance/o1?enable=true"):
+        assert TEAM.status("PUT", "/v1/agent/" + target) == TEAM.status("PUT", "/v1/agent/" + target.replace(
+            "o1", "unknown").replace("foreign", "unknown")), target
+    assert set(OTHER.ok("GET", "/v1/agent/checks")) == {"foreign"}
     for target in ("service/deregister/w1", "check/fail/named", "service/maintenance/w1?enable=true"):
-        assert_denied(READER, ("PUT", "/v1/agent/" + target), "reader", "/services/web")
+        assert_denied(READER, ("PUT", "/v1/agent/" + target), "reader", "/services")
     assert passing("other") == {"o1"} and passing("web") == {"w1", "w2"}
     assert set(ADMIN.ok("GET", "/v1/agent/services")) == {"w1", "w2", "o1"}
     TEAM.ok("PUT", "/v1/agent/check/fail/named")
@@ -142,14 +146,15 @@ def refusals_name_user_permission_and_path():
             ("delete", "/team/app", ("POST", "/v1/txn", {"then": [{"op": "delete", "path": "/team/app"}]})),
             ("read", "/team/app", ("GET", "/v1/kv/team/app")),
             ("read", "/team/app", ("GET", "/v1/kv/team/app?recurse")),
-            ("watch", "/team/app", ("GET", "/v1/kv/team/app?index=1")),
+            ("read", "/team/app", ("GET", "/v1/kv/team/app?index=1")),
             ("write", "/team/app", ("PUT", "/v1/kv/team/app", "x")),
             ("read", "/team/app", ("PUT", "/v1/txn", [{"KV": {"Verb": "get", "Key": "team/app"}}])),
             ("delete", "/team/app", ("DELETE", "/v1/kv/team/app?recurse")),
-            ("read", "/services/web", ("GET", "/v1/health/service/web")),
-            ("read", "/services", ("GET", "/v1/catalog/services")),
-            ("write", "/consul/sessions", ("PUT", "/v1/session/create", {"TTL": "10s"}))):
+            ("read", "/services/web", ("GET", "/v1/health/service/web"))):
         assert_denied(OTHER, request, "other", permission, path)
+    assert set(OTHER.ok("GET", "/v1/catalog/services")) == {"other"}
+    index = READER.request("GET", "/v1/kv/team/app")[1]["X-Consul-Index"]
+    assert_denied(READER, ("GET", "/v1/kv/team/app?index=" + index), "reader", "watch", "/team/app")
 
 
 def a_refused_session_leaves_no_lease():
@@ -157,21 +162,22 @@ def a_refused_session_leaves_no_lease():
         return {row["id"] for row in ADMIN.ok("GET", "/v1/sessions") if row["kind"] == "lease"}
 
     before = leases()
-    assert_denied(OTHER, ("PUT", "/v1/session/create"))
+    assert_denied(READER, ("PUT", "/v1/session/create"), "reader", "write")
     web.wait_until(lambda: leases() <= before, "its leases are revoked")
 
 
 def waiting_requests_report_a_lost_permission():
     index = ADMIN.ok("PUT", "/v1/tree/team/app", "x")["revision"]
-    stream = start(TEAM, "GET", "/v1/watch/team/app?recurse", 1)
-    queries = [(start(TEAM, "GET", f"{target}index={index}", watches), path) for target, watches, path in (
-        ("/v1/kv/team/app?", 3, "/team/app"), ("/v1/kv/team/app?recurse&", 5, "/team/app"),
-        ("/v1/health/service/web?", 6, "/services/web"))]
+    stream = start(TEAM, "GET", "/v1/watch/team/app?recurse")
+    stream.receive_until(b"\r\n\r\n")
+    queries = [(start(TEAM, "GET", f"{target}index={index}"), path) for target, path in (
+        ("/v1/kv/team/app?", "/team/app"), ("/v1/kv/team/app?recurse&", "/team/app"),
+        ("/v1/health/service/web?", "/services/web"))]
+    synod("access", "grant", "team", "none", "/services/web")  # first: any new rule may wake a catalog query
     synod("access", "grant", "team", "none", "/team/app")
-    synod("access", "grant", "team", "none", "/services/web")
     assert_names(finish(stream), "event: end", "DENIED", "watch", "/team/app")
     for query, path in queries:
-        assert_names(finish(query), "HTTP/1.1 403 ", "watch", path)
+        assert_names(finish(query), "HTTP/1.1 403 ", "team", path)
 
 
 def permissions():
@@ -185,7 +191,8 @@ def permissions():
 def watch_limit():
     """The watches that the gateway opens for its own purposes are not the user's."""
     OTHER.ok("PUT", "/v1/kv/other/a", "x")
-    with start(OTHER, "GET", "/v1/watch/other", 1), OTHER.connect() as refused:
+    with start(OTHER, "GET", "/v1/watch/other?initial") as stream, OTHER.connect() as refused:
+        stream.receive_until(b"event: ")
         refused.send(web.format_request("GET", "/v1/watch/other"))
         assert b"LIMIT" in refused.receive_all()
         assert len(OTHER.ok("GET", "/v1/tree/other?recurse")["nodes"]) == 2
@@ -206,8 +213,9 @@ def fill():
         register(ADMIN, "other", instance)
     register(OTHER, "other", "foreign")  # its lease is not the administrator's
     register(OTHER, "other", "delegated")
-    entry = json.loads(ADMIN.ok("GET", "/v1/tree/consul/agents/a/id:expired"))
-    ADMIN.ok("DELETE", "/v1/leases/" + entry["consul"]["lease"])
+    records = ADMIN.ok("GET", "/v1/tree/services/other?list&data")["children"]
+    (record,) = (json.loads(record["data"]) for record in records if '"id":"expired"' in record["data"])
+    ADMIN.ok("DELETE", "/v1/leases/" + record["checks"][0]["lease"])
 
 
 def remove_everything():

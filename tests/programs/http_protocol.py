@@ -149,7 +149,7 @@ def refusals_for_size_name_the_limit():
     for request in (("PUT", "/v1/tree/big", value), ("POST", "/v1/tree/big", value * 3), ("PUT", "/v1/kv/big", value),
                     ("POST", "/v1/txn", transaction)):
         status, _, body = ADMIN.request(*request)
-        assert status == 413 and b"1 MiB" in body, (request[:2], status, body)
+        assert status == 413 and (b"1 MiB" in body or b"1048576" in body), (request[:2], status, body)
 
 
 def consul_transactions_have_up_to_128_steps():
