@@ -18,7 +18,6 @@
 #define KV_METADATA_PATH "/consul/keys"
 #define SESSIONS_PATH    "/consul/sessions"
 #define AGENTS_PATH      "/consul/agents"
-#define DATACENTER       "dc1"
 #define CONSUL_PATH_SIZE (PATH_SIZE_MAX + 64)
 #define SESSION_ID_SIZE  37 /* including the terminating zero */
 
@@ -45,8 +44,7 @@ const char *consul_datacenter(const struct exchange *exchange);
  * NULL. */
 cJSON *consul_parse_body(struct exchange *exchange);
 
-/* Return the read options for the request's consistency mode.  After a blocking query wakes up,
- * any member that has the revision of the change can serve the read. */
+/* Return the read options for the request's consistency mode. */
 struct synod_read_options consul_read_options(const struct exchange *exchange, synod_done *done,
                                               void *context);
 
@@ -55,7 +53,7 @@ struct synod_read_options consul_read_options(const struct exchange *exchange, s
 bool consul_reserve_memory(struct user_context *user, size_t *reserved, size_t size);
 void consul_release_memory(struct user_context *user, size_t reserved);
 
-/* Set the X-Consul-* headers.  The index is REVISION, or the client's if its query timed out. */
+/* Set the X-Consul-* headers, with REVISION as the index. */
 void consul_set_index(struct exchange *exchange, uint64_t revision);
 
 /* Send the response.  WRITER and JSON are freed. */

@@ -22,7 +22,7 @@ consul_datacenter(const struct exchange *exchange)
 {
 	const char *name = exchange->user->client.options.datacenter;
 
-	return name != NULL ? name : DATACENTER;
+	return name != NULL ? name : "dc1";
 }
 
 cJSON *

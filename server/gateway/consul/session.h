@@ -3,18 +3,16 @@
  *
  * A session is a lease, and a node below SESSIONS_PATH that is attached to it.  It ends in one way
  * only: its lease ends.  The namespace then releases or deletes its keys, and starts the lock
- * delay. The lease lasts twice the session's TTL, as a session does in Consul; Patroni relies on
- * that.
+ * delay.  As in Consul, a session lasts twice its TTL; Patroni relies on that.
  *
  * The node holds the session as /v1/session/info shows it, and these fields:
  *
  *   "User": "ann"           its creator, who sees it in listings without a grant on SESSIONS_PATH
- *   "Bindings": [["web", "web-1", "service:web"], ["@nodes", "db", null]]
- *                           the records /services/SERVICE/NAME that it depends on, each with the ID
- *                           of a check, or null if the record only has to exist
+ *   "Bindings": [["web", "web-1", "service:web", 1700000000000], ["@nodes", "db", null, 0]]
+ *                           the records /services/SERVICE/NAME that it depends on, each with the
+ *                           ID and "since_ms" of a check, or null if the record only has to exist
  *   "BoundAt": 17           a revision at which all bindings held
- *   "Shadow": "23"          below feature level 2, a second lease that lasts longer by the lock
- * delay
+ *   "Shadow": "23"          below feature level 2, a lease that outlasts it by the lock delay
  *
  * Users can write the nodes of their own sessions.  So nothing in one is trusted, and only the
  * lease that owns the node is ever renewed or revoked with the gateway's privileges.

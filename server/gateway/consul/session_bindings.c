@@ -9,15 +9,31 @@
 #include "shared/base/check.h"
 #include "shared/protocol/protocol.h"
 
-/* A revision below this is exact as a JSON number. */
-#define REVISION_MAX 1e15
+/* An integer below this is exact as a JSON number. */
+#define INTEGER_MAX 1e15
+
+static uint64_t
+integer_of(const cJSON *json)
+{
+	double number = cJSON_GetNumberValue(json);
+
+	return number >= 0 && number < INTEGER_MAX ? (uint64_t)number : 0;
+}
 
 static uint64_t
 bound_at(const cJSON *session)
 {
-	double revision = cJSON_GetNumberValue(cJSON_GetObjectItem(session, SESSION_BOUND_AT));
+	return integer_of(cJSON_GetObjectItem(session, SESSION_BOUND_AT));
+}
 
-	return revision >= 0 && revision < REVISION_MAX ? (uint64_t)revision : 0;
+/* Return 0 for a check that is not among the record's own, such as that of release 0.2.0. */
+static uint64_t
+status_since_ms(const struct catalog_instance *record, const char *check_id)
+{
+	for (size_t i = 0; check_id != NULL && i < record->instance.check_count; i++)
+		if (strcmp(record->instance.checks[i].id, check_id) == 0)
+			return record->instance.checks[i].since_ms;
+	return 0;
 }
 
 void
@@ -31,6 +47,8 @@ session_bind(cJSON *session, const struct catalog_instance *instance, const char
 		bindings = cJSON_AddArrayToObject(session, SESSION_BINDINGS);
 	cJSON_AddItemToArray(binding,
 	                     check_id != NULL ? cJSON_CreateString(check_id) : cJSON_CreateNull());
+	cJSON_AddItemToArray(binding,
+	                     cJSON_CreateNumber((double)status_since_ms(instance, check_id)));
 	cJSON_AddItemToArray(bindings, binding);
 	if (instance->instance.modified > bound_at(session)) {
 		cJSON_DeleteItemFromObject(session, SESSION_BOUND_AT);
@@ -97,6 +115,7 @@ session_bindings_add(struct hash_map *table, const cJSON *session, const struct 
 			.name = copy_element(json, 1),
 			.check = copy_element(json, 2),
 			.revision = bound_at(session),
+			.since_ms = integer_of(cJSON_GetArrayItem(json, 3)),
 			.lease = stat->owner,
 		};
 		hash_map_insert(table, &binding->by_record,
@@ -167,6 +186,20 @@ session_bindings_apply(const struct hash_map *table, const struct catalog_transi
 				on_broken(context, binding);
 		}
 	}
+}
+
+bool
+session_binding_is_unchanged(const struct session_binding *binding,
+                             const struct catalog_instance *record)
+{
+	if (record->instance.modified <= binding->revision)
+		return true;
+	/* A record with an owner may have been a suspect in between. */
+	if (record->instance.created > binding->revision || record->instance.owner != 0)
+		return false;
+	return binding->check == NULL ||
+	       (binding->since_ms != 0 &&
+	        binding->since_ms == status_since_ms(record, binding->check));
 }
 
 static bool

@@ -15,6 +15,7 @@ struct session_binding {
 	char *service, *name; /* of the record */
 	char *check;          /* NULL: the record only has to exist */
 	uint64_t revision;    /* the binding held at this revision */
+	uint64_t since_ms;    /* of the check's status then; 0: unknown */
 	uint64_t lease;       /* of the session */
 };
 
@@ -36,6 +37,10 @@ void session_bindings_apply(const struct hash_map *table,
                             const struct catalog_transition *transitions, size_t count,
                             void (*on_broken)(void *context, const struct session_binding *binding),
                             void *context);
+
+/* Return true if RECORD alone shows that nothing has happened to BINDING since it was made. */
+bool session_binding_is_unchanged(const struct session_binding *binding,
+                                  const struct catalog_instance *record);
 
 /* Return true if BINDING held throughout CHANGES, the history of its record. */
 bool session_binding_survives(const struct session_binding *binding,

@@ -106,8 +106,10 @@ check_ttl(const char *text, struct session_refusal *refusal)
 	uint64_t ttl_ns = 0;
 
 	if (text[0] != '\0' && !consul_parse_duration_ns(text + is_negative, &ttl_ns))
-		return refuse(refusal, 500, "Session TTL '%.40s' invalid: time: %s duration %.40s", text,
-		              text[strspn(text, "0123456789")] == '\0' ? "missing unit in" : "invalid", text);
+		return refuse(
+			refusal, 500, "Session TTL '%.40s' invalid: time: %s duration %.40s", text,
+			text[strspn(text, "0123456789")] == '\0' ? "missing unit in" : "invalid",
+			text);
 	if (ttl_ns != 0 && (is_negative || ttl_ns < TTL_MIN_NS || ttl_ns > TTL_MAX_NS))
 		return refuse(refusal, 500,
 		              "Invalid Session TTL '%s%" PRIu64 "', must be between [10s=24h0m0s]",

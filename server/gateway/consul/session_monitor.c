@@ -53,8 +53,8 @@ struct session_monitor {
 	unsigned in_flight, renewing;
 	uint64_t generation; /* changes when the verification of all sessions starts again */
 	uint64_t paused_until_ms, warned_ms;
-	uint64_t renewal_ms,
-		scanned_ms; /* the earliest planned renewal, and the last search for one */
+	uint64_t renewal_ms; /* the earliest planned renewal */
+	uint64_t scanned_ms; /* the last search for renewals that are due */
 };
 
 /* A call about one session, which may be gone when the result arrives. */
@@ -305,7 +305,7 @@ verify(struct session_monitor *monitor, struct tracked *session)
 			on_broken(monitor, binding);
 			return;
 		}
-		if (record->instance.modified > binding->revision) {
+		if (!session_binding_is_unchanged(binding, record)) {
 			read_history(call_start(monitor, session), binding);
 			return;
 		}

@@ -213,6 +213,37 @@ transitions_and_history_break_a_binding_alike(void **state)
 	cJSON_Delete(session);
 }
 
+static void
+history_is_needed_only_after_a_change_of_status(void **state)
+{
+	static const struct {
+		const char *data;
+		bool is_unchanged;
+	} cases[] = {{RECORD("passing", ",\"since_ms\":5,\"notes\":\"new\""), true},
+	             {RECORD("passing", ",\"since_ms\":6"), false}};
+	const struct catalog_instance *record =
+		record_of("one", (struct write){BOUND_AT, RECORD("passing", ",\"since_ms\":5")});
+	const struct synod_stat stat = {.owner = LEASE, .modified = BOUND_AT + 1};
+	cJSON *session = cJSON_CreateObject();
+	struct session_binding *binding;
+	struct hash_map table = {0};
+	size_t count;
+
+	(void)state;
+	session_bind(session, record, "c");
+	catalog_instance_release(record);
+	binding = session_bindings_add(&table, session, &stat, &count);
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		record = record_of("one", (struct write){BOUND_AT + 2, cases[i].data});
+		assert_int_equal(session_binding_is_unchanged(binding, record),
+		                 cases[i].is_unchanged);
+		catalog_instance_release(record);
+	}
+	session_bindings_remove(&table, binding, count);
+	hash_map_fini(&table);
+	cJSON_Delete(session);
+}
+
 int
 main(void)
 {
@@ -221,6 +252,7 @@ main(void)
 		cmocka_unit_test(invalid_requests_name_the_cause),
 		cmocka_unit_test(only_the_node_of_its_own_lease_is_a_session),
 		cmocka_unit_test(transitions_and_history_break_a_binding_alike),
+		cmocka_unit_test(history_is_needed_only_after_a_change_of_status),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
