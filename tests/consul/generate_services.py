@@ -191,38 +191,35 @@ class Checks(Generator):
 
     STATUS = {200: "passing", 204: "passing", 429: "warning", 404: "critical", 500: "critical", 503: "critical"}
 
-    def definitions(self):
-        """Yield (check ID, definition, the path of its target or its fixed status)."""
+    def checks(self):
+        """Yield (check ID, definition, the status that it must reach)."""
         address = "127.0.0.1:${port:open}"
-        for number in range(4):
-            yield f"http{number}", {"HTTP": f"http://{address}/{number}", **self.fields(
-                0.25, SuccessBeforePassing=[2], FailuresBeforeCritical=[2], Method=["GET", "POST"])}, f"/{number}"
+        for number, code in enumerate(self.codes):
+            thresholds = self.fields(0.25, SuccessBeforePassing=[2], FailuresBeforeCritical=[2], Method=["GET", "POST"])
+            yield f"http{number}", {"HTTP": f"http://{address}/{number}", **thresholds}, self.STATUS[code]
         yield "strict", {"HTTP": f"http://{address}/strict", "Method": "POST", "Header": {"X-Probe": ["yes"]}}, "passing"
         yield "unmet", {"HTTP": f"http://{address}/strict"}, "critical"
         yield "refused", {"HTTP": "http://127.0.0.1:${port:closed}/"}, "critical"
         yield "open", {"TCP": address}, "passing"
         yield "closed", {"TCP": "127.0.0.1:${port:closed}"}, "critical"
+        yield "ttl", {"TTL": "1s"}, "critical"
 
-    def round(self, checks):
-        expected = [{"CheckID": "ttl", "Status": "critical"}]
-        for name, _, source in checks:
-            if source.startswith("/"):
-                code = self.choice(list(self.STATUS))
-                yield Step("TARGET", source, code)
-            expected.append({"CheckID": name, "Status": self.STATUS[code] if source.startswith("/") else source})
-        yield get("health/state/any", until=expected, member=self.any_member())
-        for name, _, _ in self.sample(checks, 3):
-            yield get("health/service/" + name, self.maybe(0.5, "passing"), member=self.any_member())
+    def register(self, name, definition, status):
+        """The check begins with another status than it must reach."""
+        timing = {} if "TTL" in definition else {"Interval": "1s", "Timeout": "30s"}
+        initial = {} if status == "passing" else {"Status": "passing"}
+        return put("agent/service/register", body={"Name": name, "Address": "127.0.0.1", "Port": 80,
+                                                   "Check": {"CheckID": name, **definition, **timing, **initial}})
 
     def sequence(self, length):
-        checks = list(self.definitions())
-        steps = [put("agent/service/register", body={"Name": name, "Address": "127.0.0.1", "Port": 80, "Check": {
-            "CheckID": name, "Interval": "1s", "Timeout": "30s", **definition}}) for name, definition, _ in checks]
-        steps += [put("agent/service/register", body={"Name": "ttl", "Address": "127.0.0.1", "Port": 80, "Check": {
-            "CheckID": "ttl", "TTL": "1s", "Status": "passing"}})]
-        steps += [*self.round(checks), Step("TARGET", "/0", 200)]
-        return steps + [
-            get("health/checks/http0", until=[{"Status": "passing"}]),
+        self.codes = [200] + self.sample(list(self.STATUS), 4)
+        checks = list(self.checks())
+        return [
+            *(Step("TARGET", f"/{number}", code) for number, code in enumerate(self.codes)),
+            *(self.register(*check) for check in checks),
+            get("health/state/any", until=[{"CheckID": name, "Status": status} for name, _, status in checks]),
+            *(get("health/service/" + name, self.maybe(0.5, "passing"), member=self.any_member())
+              for name, _, _ in checks),
             put("session/create", save="s1", body={"Checks": ["http0"], "LockDelay": "0s"}),
             put("kv/leader", "acquire=" + session("s1")), Step("TARGET", "/0", 500),
             get("health/checks/http0", until=[{"Status": "critical"}]), get("session/list", settle=True),

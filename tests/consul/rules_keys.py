@@ -58,7 +58,8 @@ def control_characters(d):
 
 @rule('PUT /v1/kv/a {"body": "\\u0000"}', "GET /v1/kv/a?raw")
 def raw_content_type(d):
-    return "raw" in d.step.query and d.field == "header/Content-Type" and d.synod == "text/plain"
+    is_text = "raw" in d.step.query or d.step.query.get("format") == "text"
+    return is_text and d.field == "header/Content-Type" and d.synod == "text/plain"
 
 
 @rule("PUT /v1/kv/a/b", "GET /v1/kv/a/missing", 'PUT /v1/kv/a/b {"body": "new"}', "GET /v1/kv/a/missing")

@@ -92,10 +92,24 @@ def agent_health_checks(d):
 
 @rule(REGISTER % ', "Unknown": 1')
 def lenient_registration(d):
-    return d.step.route == "agent/service/register" and d.pair("status") == (400, 200) and re.search(
-        "unknown field|Key contains invalid characters|reserved for internal use", d.consul_response.body)
+    is_accepted = d.synod == 200 or re.fullmatch('ServiceID ".*" does not exist', str(d.synod_response.body))
+    return d.step.route.endswith("/register") and d.field == "status" and d.consul == 400 and is_accepted and re.search(
+        "unknown field|Key contains invalid characters|reserved for internal use|Missing check name|TTL must be > 0",
+        d.consul_response.body)
 
 
 @rule('PUT /v1/agent/service/register {"body": {"Name": "web", "Port": 70000}}')
 def port_range(d):
     return d.pair("status") == (200, 400) and not 0 <= d.step.body.get("Port", 0) <= 65535
+
+
+@rule(REGISTER % ', "Meta": {}', "GET /v1/health/service/web")
+def empty_meta(d):
+    return d.field.endswith("Meta") and (d.consul, d.synod) == ({}, None)
+
+
+@rule('PUT /v1/agent/service/register {"body": {"Name": "web", "Check": {"TCP": "127.0.0.1:${port:open}", '
+      '"Interval": "1s"}}}', 'GET /v1/health/checks/web {"until": [{"Status": "passing"}]}')
+def probe_output(d):
+    return d.field.endswith("/Output") and d.synod and \
+        re.match('HTTP (GET|POST) |TCP connect |dial tcp |Get "?http|TTL expired', d.consul)
