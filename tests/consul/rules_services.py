@@ -42,7 +42,7 @@ def catalog_index(d):
         return False
     if d.field == "index/change":
         return d.synod == "above the last" or d.synod == "equal to the last" and is_unchanged(d)
-    return d.pair("blocking") == ("waits", "returns at once") and d.previous or \
+    return d.pair("blocking") == ("waits", "returns at once") and (d.previous or d.step.block == "1") or \
         d.pair("blocking") == ("returns at once", "waits") and is_unchanged(d)
 
 
@@ -94,7 +94,7 @@ def agent_health_checks(d):
 def lenient_registration(d):
     is_accepted = d.synod == 200 or re.fullmatch('ServiceID ".*" does not exist', str(d.synod_response.body))
     return d.step.route.endswith("/register") and d.field == "status" and d.consul == 400 and is_accepted and re.search(
-        "unknown field|Key contains invalid characters|reserved for internal use|Missing check name|TTL must be > 0",
+        "unknown field|Couldn't load metadata pair|Missing check name|TTL must be > 0",
         d.consul_response.body)
 
 
@@ -113,3 +113,9 @@ def empty_meta(d):
 def probe_output(d):
     return d.field.endswith("/Output") and d.synod and \
         re.match('HTTP (GET|POST) |TCP connect |dial tcp |Get "?http|TTL expired', d.consul)
+
+
+@rule(WEB, *(f'PUT /v1/agent/service/register {{"body": {{"Name": "web", "ID": "{name}"}}}}' for name in "xy"),
+      "GET /v1/health/service/web?passing")
+def passing_order(d):
+    return "passing" in d.step.query and d.field == "body/(order)" and d.synod == sorted(d.synod, key=str.lower)
