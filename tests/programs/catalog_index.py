@@ -1,4 +1,4 @@
-"""Requests for tests/system/catalog_index.sh: catalog_index.py reads|churn PKI ADDRESS ADDRESS ADDRESS"""
+"""Requests for tests/system/catalog_index.sh: catalog_index.py reads|large PKI ADDRESS ADDRESS ADDRESS"""
 import http.client
 import json
 import ssl
@@ -205,11 +205,12 @@ def check_large(admin: Client) -> None:
 
 def main() -> None:
     admin = Client()
-    if sys.argv[1] == "churn":
+    if sys.argv[1] == "large":
+        check_large(admin)
         for first in range(0, 1500, 100):
             admin.put({"churn/i%d" % number: record() for number in range(first, first + 100)})
         return
-    for check in check_shapes, check_permissions, check_consistency, check_waits, check_revocation, check_large:
+    for check in check_shapes, check_permissions, check_consistency, check_waits, check_revocation:
         check(admin)
         print(check.__name__, "ok", flush=True)
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Consul's catalog and health reads from the catalog index, with TLS and access control: see
-# tests/programs/catalog_index.py.  Then a member misses changes, restarts and loses its quorum.
+# tests/programs/catalog_index.py.  Then a member gets a snapshot, restarts and loses its quorum.
 set -eu
 ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh
@@ -10,7 +10,7 @@ ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/dns.sh
 . tests/support/dns.sh
 
-MEMBER_OPTIONS=(--history-changes 1000)
+MEMBER_OPTIONS=(--history-changes 1000 --segment-bytes 1M --journal-keep 1M)
 ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS PATH=$SYNOD_BIN:$PATH
 out=$ENSEMBLE_DIR
@@ -35,16 +35,29 @@ has_state() {
 	[ "$(state_of "$1")" = "$(state_of a)" ]
 }
 
+# Both journals have lost the segments in $needed.  Further writes make them trim.
+is_trimmed() {
+	local segment
+	head -c 500000 /dev/zero | synod -q -e "${MEMBER_CLIENTS[a]}" put /filler --file /dev/stdin
+	for segment in $needed; do
+		[ ! -e "$segment" ] || return
+	done
+}
+
 run reads
 dns_becomes b web.service "NOERROR 10.0.0.2 10.0.0.3" # not the instance whose node is critical
-dns_becomes b 10.9.0.1 "NOERROR one.beside.instance.synod."
 
-# Member c is away for more changes than the history keeps.
+# Member c is away for more changes than the journal and the history keep, and gets a snapshot.
+needed=$(find "$out"/[ab]/journal -name '*.seg')
 kill_own STOP "${MEMBER_PID[c]}"
-SYNOD_ENDPOINTS=${MEMBER_CLIENTS[a]} run churn
+until_true synod -q -e "${MEMBER_CLIENTS[a]}" put /away 1
+run large
+dns_becomes b 10.9.0.1 "NOERROR one.beside.instance.synod."
+until_true is_trimmed
 kill_own CONT "${MEMBER_PID[c]}"
 until_true member_curl c admin /v1/catalog/service/churn -f -o "$out/churn"
 [ "$(jq length "$out/churn")" = 1500 ] || fail "member c has missed changes"
+has "$out/c.log" "the catalog index is out of date"
 until_true has_state c
 
 # A new index has the same revisions as one that has seen the deletions.
