@@ -37,7 +37,7 @@ struct gateway_options {
 	struct transport *transport; /* on which the member accepts in-process connections */
 	const char *member;          /* HOST:PORT where the member listens for clients */
 	const char *name;            /* the member's name */
-	const char *advertise; /* the address that clients are given; "": the same as `member` */
+	const char *advertise;  /* the address that clients are given; "": the same as `member` */
 	const char *peers;      /* HOST:PORT where the member listens for other members */
 	const char *dns;        /* the setting of that name */
 	const char *datacenter; /* the name that Consul's API reports */

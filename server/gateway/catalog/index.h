@@ -20,7 +20,7 @@ struct event_loop;
 struct gateway_options;
 
 /* Return SYNOD_OK or SYNOD_NO_MEMORY.  OPTIONS is copied. */
-int catalog_index_open(const struct gateway_options *options, struct catalog_index **index);
+int catalog_index_open(const struct gateway_options *options, struct catalog_index **result);
 void catalog_index_close(struct catalog_index *index); /* accepts NULL */
 
 /* ---- reads ---- */

@@ -173,7 +173,7 @@ has_visible_change(const struct catalog_update *update, const struct catalog_gra
 	return update->is_reset || update->has_new_brake;
 }
 
-/* The handler runs again, so the member verifies the credentials anew. */
+/* The handler runs again, and has the member verify the credentials. */
 static void
 on_update(void *context, const struct catalog_update *update)
 {

@@ -18,7 +18,7 @@
 static const char entry[] =
 	"{\"Node\": {\"Meta\": null}, \"Service\": {\"Service\": \"say \\\"hi\\\"\", \"Port\": 80, "
 	"\"Tags\": [\"a\", \"b\"], \"EnableTagOverride\": true, \"Meta\": {\"team\": \"x y\", "
-        "\"a.b\": \"1\"}, "
+	"\"a.b\": \"1\"}, "
 	"\"TaggedAddresses\": {\"lan\": {\"Port\": 2}}}, "
 	"\"Checks\": [{\"Status\": \"passing\", \"ServiceTags\": []}, "
 	"{\"Status\": \"warning\", \"ServiceTags\": [\"a\"]}]}";
