@@ -140,9 +140,9 @@ void check_table_fini(struct check_table *table);
 /* Return whether a member ever has to act on one of these checks. */
 bool check_table_is_relevant(const struct synod_check_result *checks, size_t count);
 
-/* Take the record of INSTANCE.  One without relevant checks is removed. */
+/* Take the RECORD of an instance.  One without relevant checks is removed. */
 void check_table_put(struct check_table *table, const char *service,
-                     const struct synod_instance *instance);
+                     const struct synod_instance *record);
 void check_table_remove(struct check_table *table, const char *service, const char *name);
 /* Remove the instances that were not put since check_table_unmark(). */
 void check_table_sweep(struct check_table *table);

@@ -21,7 +21,7 @@
 
 #define WAIT_MAX_MS      250
 #define BATCH_MS         50    /* probes start together at multiples of this */
-#define BATCH_MAX        128   /* probes started in one turn */
+#define BATCH_MAX        64    /* probes started in one turn */
 #define PAUSE_MS         2000  /* a longer gap between turns means that the process was stopped */
 #define LINGER_MS        30000 /* after the last check is gone */
 #define LEAVE_MS         1000  /* without a quorum; longer than an election */

@@ -28,7 +28,7 @@ struct checker;
 
 /* Start the checker's thread.  On failure, write the reason to WHY. */
 int checker_open(const struct checker_settings *settings, const struct gateway_options *options,
-                 struct checker **checker, char *why, size_t size);
+                 struct checker **result, char *why, size_t size);
 
 /* Hand this member's checks to the others, and stop without waiting for probes. */
 void checker_close(struct checker *checker);

@@ -39,6 +39,7 @@ struct presence {
 	bool is_in_state;            /* the watch is delivering its initial state */
 	uint64_t state_revision;
 	uint64_t retry_ms;
+	unsigned losses;   /* of the session, recently */
 	unsigned failures; /* in a row */
 };
 
@@ -77,7 +78,7 @@ void inputs_stop(struct checker *checker);
 /* Return whether the table follows all changes, and whether it has no backlog of nodes to read. */
 bool inputs_are_current(const struct checker *checker);
 bool inputs_are_loaded(const struct checker *checker);
-void inputs_describe_service(struct tracked_service *service);
+void inputs_describe_service(struct tracked_service *tracked);
 
 /* Join if IS_WANTED, and otherwise leave. */
 void presence_turn(struct checker *checker, bool is_wanted);

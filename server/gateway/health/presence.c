@@ -20,6 +20,8 @@
 #define MEMBER_PREFIX       CHECKERS_PATH "/member."
 #define VOTE_PREFIX         CHECKERS_PATH "/vote."
 #define RETRY_DOUBLINGS     4
+#define LOSS_DOUBLINGS      3
+#define LOSS_MEMORY_MS      120000
 #define SETTLE_MS           2000
 #define SETTLE_REACHABLE_MS 30000 /* a member that has just started loads its table first */
 
@@ -158,13 +160,15 @@ announce(struct checker *checker, struct synod *synod, const char *host)
 }
 
 /* A dead member's checks wait for its session to expire, so the timeout follows the shortest
- * interval.  It has few steps, because changing it takes a new session. */
+ * interval.  It has few steps, because changing it takes a new session.  On an overloaded machine
+ * it grows with each lost session, so that the checker still gets work done. */
 static unsigned
-session_timeout_ms(const struct check_table *table)
+session_timeout_ms(const struct checker *checker)
 {
-	return table->shortest_period_ms < 5000    ? 1000
-	       : table->shortest_period_ms < 10000 ? 2500
-	                                           : 5000;
+	uint64_t period_ms = checker->table.shortest_period_ms;
+	unsigned timeout_ms = period_ms < 5000 ? 1000 : period_ms < 10000 ? 2500 : 5000;
+
+	return timeout_ms << checker->presence.losses;
 }
 
 static void
@@ -181,7 +185,7 @@ join(struct checker *checker)
 	presence->client = (struct member_client){
 		.options = checker->reader.options,
 		.loop = &checker->loop,
-		.session_timeout_ms = session_timeout_ms(&checker->table),
+		.session_timeout_ms = session_timeout_ms(checker),
 	};
 	synod = member_client_synod(&presence->client);
 	error = synod != NULL ? announce(checker, synod, self->host) : SYNOD_NO_MEMORY;
@@ -196,11 +200,27 @@ presence_leave(struct checker *checker)
 
 	if (presence->client.synod != NULL)
 		member_client_disconnect(&presence->client);
-	*presence =
-		(struct presence){.retry_ms = presence->retry_ms, .failures = presence->failures};
+	presence->session = 0;
+	presence->has_joined = presence->is_broken = presence->is_in_state = false;
 	roster_clear(&checker->table.roster);
 	assignment_on_members(&checker->table, 0);
 	checker->table.abandoned_count = 0;
+}
+
+static void
+rejoin_later(struct checker *checker)
+{
+	struct presence *presence = &checker->presence;
+
+	if (presence->session != 0) {
+		log_warning("the health checker lost its session: timeout_ms=%u",
+		            presence->client.session_timeout_ms);
+		presence->losses += presence->losses < LOSS_DOUBLINGS;
+	}
+	presence_leave(checker);
+	presence->retry_ms =
+		checker->loop.now_ms + ((uint64_t)CHECKER_RETRY_MS << presence->failures);
+	presence->failures += presence->failures < RETRY_DOUBLINGS;
 }
 
 static uint64_t
@@ -225,14 +245,12 @@ presence_turn(struct checker *checker, bool is_wanted)
 		checker->table.settle_ms = settle_ms(checker);
 	if (presence->session != 0 && synod_session_id(synod) != presence->session)
 		presence->is_broken = true;
+	if (checker->loop.now_ms > presence->retry_ms + LOSS_MEMORY_MS)
+		presence->losses = 0;
 	if (presence->is_broken) {
-		presence_leave(checker);
-		presence->retry_ms =
-			checker->loop.now_ms + ((uint64_t)CHECKER_RETRY_MS << presence->failures);
-		presence->failures += presence->failures < RETRY_DOUBLINGS;
+		rejoin_later(checker);
 	} else if (synod != NULL) {
-		if (!is_wanted ||
-		    session_timeout_ms(&checker->table) < presence->client.session_timeout_ms)
+		if (!is_wanted || session_timeout_ms(checker) < presence->client.session_timeout_ms)
 			presence_leave(checker);
 	} else if (is_wanted && checker->loop.now_ms >= presence->retry_ms &&
 	           checker->table.instances.count > 0 && inputs_are_loaded(checker)) {

@@ -14,7 +14,7 @@
 #include "server/gateway/health/target.h"
 #include "shared/base/array.h"
 
-#define EVENTS_MAX   256
+#define EVENTS_MAX   64
 #define EVICTABLE_MS 2000
 
 /* ---- results ---- */

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -170,7 +171,7 @@ malformed_network_lists_are_refused(void **state)
 	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
 		assert_non_null(ip_networks_parse(texts[i], &networks));
 	for (size_t i = 0; i <= IP_NETWORKS_MAX; i++)
-		memcpy(many + 4 * i, i < IP_NETWORKS_MAX ? "::1," : "::1", 4);
+		snprintf(many + 4 * i, sizeof many - 4 * i, "::1,");
 	assert_non_null(ip_networks_parse(many, &networks));
 	assert_null(ip_networks_parse(many + 4, &networks));
 }
