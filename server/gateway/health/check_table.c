@@ -238,7 +238,7 @@ check_table_sweep(struct check_table *table)
 }
 
 void
-check_table_init(struct check_table *table)
+check_table_setup(struct check_table *table)
 {
 	TAILQ_INIT(&table->unread);
 	table->uptime_ms = BRAKE_MS; /* leaves room for failures from before the start */

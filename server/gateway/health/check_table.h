@@ -104,7 +104,7 @@ struct tracked_service {
 	char name[];
 };
 
-/* Set the fields up to `describe_service`, and call check_table_init(). */
+/* Set the fields up to `describe_service`, and call check_table_setup(). */
 struct check_table {
 	const char *self; /* this member's name */
 	uint64_t interval_min_ms;
@@ -133,7 +133,7 @@ struct check_table {
 	size_t abandoned_count, abandoned_capacity;
 };
 
-void check_table_init(struct check_table *table);
+void check_table_setup(struct check_table *table);
 /* Remove all instances, and free the memory. */
 void check_table_fini(struct check_table *table);
 

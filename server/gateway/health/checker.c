@@ -76,7 +76,7 @@ start_probe(struct checker *checker, struct tracked_check *check)
 		on_outcome(check, SYNOD_CRITICAL, refusal);
 	else
 		check->probe =
-			probe_start(checker->prober, check->definition, &rules, on_outcome, check);
+			prober_start(checker->prober, check->definition, &rules, on_outcome, check);
 }
 
 static void
@@ -301,7 +301,7 @@ checker_new(const struct checker_settings *settings, const struct gateway_option
 	                                      .checks_max = settings->checks_max,
 	                                      .cancel = cancel_check,
 	                                      .describe_service = inputs_describe_service};
-	check_table_init(&checker->table);
+	check_table_setup(&checker->table);
 	if (event_loop_init(&checker->loop, false) == SYNOD_OK)
 		checker->prober = prober_new(&checker->loop, &probing);
 	checker->turn_ms = checker->loop.now_ms;

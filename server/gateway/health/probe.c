@@ -205,8 +205,8 @@ probe_connect(struct probe *probe)
 }
 
 struct probe *
-probe_start(struct prober *prober, const struct synod_check_definition *definition,
-            const struct address_rules *rules, probe_done *done, void *context)
+prober_start(struct prober *prober, const struct synod_check_definition *definition,
+             const struct address_rules *rules, probe_done *done, void *context)
 {
 	struct probe *probe = check_malloc(sizeof *probe);
 	const char *why;

@@ -41,8 +41,8 @@ const char *prober_problem(const struct prober *prober);
 
 /* Start a probe.  DEFINITION and the pointers in RULES must stay valid until it ends.  DONE is
  * called once, in a later prober_turn() or prober_make_room(), unless the probe is cancelled. */
-struct probe *probe_start(struct prober *prober, const struct synod_check_definition *definition,
-                          const struct address_rules *rules, probe_done *done, void *context);
+struct probe *prober_start(struct prober *prober, const struct synod_check_definition *definition,
+                           const struct address_rules *rules, probe_done *done, void *context);
 void probe_cancel(struct probe *probe); /* accepts NULL */
 
 #endif

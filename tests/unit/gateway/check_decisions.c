@@ -311,7 +311,7 @@ set_up(void **state)
 		                                       .settle_ms = SETTLE_MS,
 		                                       .cancel = cancel,
 		                                       .describe_service = describe_service};
-		check_table_init(&world.tables[i]);
+		check_table_setup(&world.tables[i]);
 	}
 	set_member(0, "10.0.0.1");
 	set_member(1, "10.0.0.2");
