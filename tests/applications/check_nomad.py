@@ -51,7 +51,7 @@ job "web" {
 
 
 def start_agent(server):
-    consul = {"address": server.addresses[0], "ssl": bool(server.ca), "ca_file": server.ca, "token": server.token}
+    consul = {"address": server.addresses[0], "ssl": bool(server.ca), "ca_file": server.ca}
     # The agent must not probe cloud metadata services or Docker, nor look for updates.
     options = {"fingerprint.allowlist": "arch,consul,cpu,host,memory,network,nomad,signal,storage",
                "fingerprint.denylist": "env_aws,env_gce,env_azure,env_digitalocean", "driver.allowlist": "raw_exec"}
@@ -60,8 +60,9 @@ def start_agent(server):
     home = os.path.abspath("agent")
     os.mkdir(home)
     shutil.chown(home, "nobody")
+    # Templates do not use a token from the configuration file, but they use this one.
     start("nomad", "nomad", "agent", "-dev", "-bind", "127.0.0.1", "-config", "agent.json",
-          env={"HOME": home, "TMPDIR": home}, user="nobody")
+          env={"HOME": home, "TMPDIR": home, "CONSUL_HTTP_TOKEN": server.token}, user="nobody")
 
 
 def nomad(path):
