@@ -104,12 +104,24 @@ new_commands_guess_nothing(void **state)
 	                 -1);
 }
 
+static void
+service_keeps_the_abbreviation_of_access_key(void **state)
+{
+	const struct command *command = commands;
+
+	(void)state;
+	while (strcmp(command->name, "service") != 0)
+		command++;
+	assert_means(command, (char *)"--a", OPTION_ACCESS_KEY);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(abbreviations_keep_their_meaning),
 		cmocka_unit_test(new_commands_guess_nothing),
+		cmocka_unit_test(service_keeps_the_abbreviation_of_access_key),
 	};
 
 	alarm(120);
