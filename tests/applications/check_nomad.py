@@ -55,7 +55,7 @@ def start_agent(server):
     # The agent must not probe cloud metadata services or Docker, nor look for updates.
     options = {"fingerprint.allowlist": "arch,consul,cpu,host,memory,network,nomad,signal,storage",
                "fingerprint.denylist": "env_aws,env_gce,env_azure,env_digitalocean", "driver.allowlist": "raw_exec"}
-    write("agent.json", json.dumps({"disable_update_check": True, "log_level": "DEBUG", "consul": consul,
+    write("agent.json", json.dumps({"disable_update_check": True, "log_level": "TRACE", "consul": consul,
                                     "client": {"cpu_total_compute": 2000, "options": options}}))
     home = os.path.abspath("agent")
     os.mkdir(home)
