@@ -150,7 +150,8 @@ open_session_monitor(const struct config *config, const struct gateway_options *
 
 	(void)config;
 	if (error != SYNOD_OK)
-		snprintf(why, size, "cannot start the session monitor: out of threads or descriptors");
+		snprintf(why, size,
+		         "cannot start the session monitor: out of threads or descriptors");
 	*gateway = monitor;
 	return error;
 }
@@ -195,7 +196,8 @@ gateways_open(struct gateways *gateways, const struct config *config,
 	complete.datacenter = config->datacenter;
 	error = catalog_index_open(&complete, &gateways->catalog);
 	if (error != SYNOD_OK)
-		snprintf(why, size, "cannot start the catalog index: out of threads or descriptors");
+		snprintf(why, size,
+		         "cannot start the catalog index: out of threads or descriptors");
 	complete.catalog = gateways->catalog;
 	for (size_t i = 0; i < TABLE_SIZE && error == SYNOD_OK; i++)
 		error = table[i].open(config, &complete, &gateways->running[i], why, size);

@@ -136,10 +136,11 @@ class Client:
         return self.request(*arguments)[0]
 
     def ok(self, method, target, body=None, headers=None):
-        """Return the body, parsed if it is JSON, of a request that must succeed. Retry while it gets 503."""
+        """Return the body, parsed if it is JSON, of a request that must succeed. Retry while it is unavailable."""
         def attempt():
             result = self.request(method, target, body, headers)
-            return result if result[0] != 503 else None
+            is_unavailable = result[0] == 503 or (result[0] == 500 and result[2].startswith(b"No cluster leader"))
+            return None if is_unavailable else result
         status, fields, data = wait_until(attempt, f"{method} {target} is served")
         assert 200 <= status < 300, (method, target, status, data)
         return json.loads(data) if fields["Content-Type"] == "application/json" else data

@@ -93,7 +93,7 @@ hang() {
 	until_true has_ended "$stream"
 	expect /readyz 503 "$3"
 	expect /v1/tree/k 503 "$3"
-	expect /v1/kv/k 503 .
+	expect /v1/kv/k 500 'No cluster leader'
 	expect /livez 200 .
 	dns_is c web.service SERVFAIL
 	[ "$(synod -e "${MEMBER_CLIENTS[c]}" --timeout 60 get /k)" = new ] || fail "a new client stays with c"

@@ -150,7 +150,9 @@ parse_lock_delay(const cJSON *value, double *delay_ns, struct session_refusal *r
 static bool
 is_only_serf(const cJSON *list)
 {
-	return cJSON_GetArraySize(list) == 1 && strcmp(list->child->valuestring, SERF_CHECK) == 0;
+	const cJSON *first = list->child;
+
+	return first != NULL && first->next == NULL && strcmp(first->valuestring, SERF_CHECK) == 0;
 }
 
 /* Checks is the older name of NodeChecks, and both default to SERF_CHECK.  As in Consul, an empty

@@ -7,7 +7,7 @@
 struct session_monitor;
 
 /* Start the monitor's thread.  Return SYNOD_OK or SYNOD_NO_MEMORY. */
-int session_monitor_open(const struct gateway_options *options, struct session_monitor **monitor);
+int session_monitor_open(const struct gateway_options *options, struct session_monitor **result);
 void session_monitor_close(struct session_monitor *monitor);
 
 #endif
