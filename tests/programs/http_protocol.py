@@ -153,11 +153,11 @@ def refusals_for_size_name_the_limit():
 
 
 def consul_transactions_have_up_to_128_steps():
-    def sets(flags):
-        return [{"KV": {"Verb": "set", "Key": f"txn/{i}", "Flags": flags, "Value": "eA=="}} for i in range(128)]
+    def sets(count):
+        return [{"KV": {"Verb": "set", "Key": f"txn/{i}", "Flags": 1, "Value": "eA=="}} for i in range(count)]
 
-    assert ADMIN.status("PUT", "/v1/txn", sets(1)) == 413
-    assert len(ADMIN.ok("PUT", "/v1/txn", sets(0))["Results"]) == 128
+    assert ADMIN.status("PUT", "/v1/txn", sets(129)) == 413
+    assert len(ADMIN.ok("PUT", "/v1/txn", sets(128))["Results"]) == 128
 
 
 def a_stopping_member_sends_close_notify():
