@@ -45,7 +45,7 @@
 #include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 
-/* Cuts that one command can leave, and more: each of its operations leaves one at most. */
+/* Cuts that one command can leave.  It deletes further subtrees node by node. */
 #define CUTS_PER_SLOT 256
 
 /* Everybody who looks for a node passes through all cuts.  With each so many of them a subtree must
@@ -271,9 +271,13 @@ cuts_make_way(struct namespace *namespace, struct slice path)
 uint64_t
 cuts_least(const struct namespace *namespace)
 {
+	const struct cut_table *cuts = &namespace->cuts;
 	uint64_t least = namespace->options.cut_nodes;
 
-	return least + least * (namespace->cuts.count / CUTS_STEP);
+	if (cuts->count > 0 &&
+	    (cuts->cuts[cuts->count - 1].id + 1) / CUTS_PER_SLOT > namespace->slot)
+		return UINT64_MAX;
+	return least + least * (cuts->count / CUTS_STEP);
 }
 
 int
