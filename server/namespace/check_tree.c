@@ -112,7 +112,6 @@ add_path(void *context, const struct state_item *item)
 	return true;
 }
 
-/* Never with a tombstone: one command can delete more records than it can leave tombstones. */
 static int
 delete_instance(struct namespace *namespace, struct slice directory)
 {
@@ -145,6 +144,23 @@ delete_subtree(struct namespace *namespace, struct slice directory, uint64_t cou
 	return add_count(namespace, path_parent(directory), 0 - count);
 }
 
+/* Delete the check nodes of the record at PATH.  After the last record of a service, delete those
+ * of all its records at once, so that a large service gets a tombstone. */
+static int
+delete_for_record(struct namespace *namespace, struct slice path, struct slice directory)
+{
+	struct node *service;
+	uint64_t count;
+	int error = node_find(namespace, path_parent(path), &service);
+
+	if (error != SYNOD_OK)
+		return error;
+	if (service != NULL && service->stat.children > 0)
+		return delete_instance(namespace, directory);
+	error = check_tree_count(namespace, path_parent(directory), &count);
+	return error == SYNOD_OK ? delete_subtree(namespace, path_parent(directory), count) : error;
+}
+
 /* DIRECTORY is the counterpart of PATH, which the command has deleted at least once. */
 static int
 settle_one(struct namespace *namespace, struct slice path, struct slice directory)
@@ -161,7 +177,7 @@ settle_one(struct namespace *namespace, struct slice path, struct slice director
 	error = check_tree_count(namespace, directory, &count);
 	if (error != SYNOD_OK || count == 0)
 		return error;
-	error = check_is_record_path(path) ? delete_instance(namespace, directory)
+	error = check_is_record_path(path) ? delete_for_record(namespace, path, directory)
 	                                   : delete_subtree(namespace, directory, count);
 	return error == SYNOD_OK ? history_relieve(namespace) : error;
 }

@@ -1,8 +1,6 @@
 /* Recognizes the writes that a full disk or a quota must not block; safety.h has the rules. */
 #include "server/namespace/safety.h"
 
-#include <string.h>
-
 #include "server/namespace/access/access.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/node.h"
@@ -22,6 +20,7 @@
 
 #define RECORD_SIZE_MAX        (64U << 10) /* resolvers ignore larger records */
 #define ACCESS_DATA_SIZE_MAX   PATH_SIZE_MAX
+#define CHECK_FIELD_LEVEL      3 /* in an object in the array "checks" */
 #define CHECKERS_DATA_SIZE_MAX 1024
 #define NODE_OVERHEAD_BYTES    256 /* roughly what a row and its index entries take */
 
@@ -39,30 +38,57 @@ scan_string(struct slice text, size_t *at)
 	return (struct slice){text.bytes + begin, *at - begin};
 }
 
-/* The first string called NAME at nesting level LEVEL of the JSON in TEXT; empty if there is none.
- * The result decides what commands do, so it must not depend on the version of a JSON library. */
+struct scanner {
+	struct slice text;
+	size_t at;
+	int depth;
+};
+
+/* Return the next string called NAME at nesting level LEVEL of the JSON text; absent if there is
+ * none.  The result decides what commands do, so it must not depend on a JSON library. */
 static struct slice
-field_of(struct slice text, int level, const char *name)
+next_field(struct scanner *scanner, int level, const char *name)
 {
 	bool is_value = false, is_wanted = false;
-	int depth = 0;
 
-	for (size_t at = 0; at < text.size; at++) {
-		uint8_t letter = text.bytes[at];
+	for (; scanner->at < scanner->text.size; scanner->at++) {
+		uint8_t letter = scanner->text.bytes[scanner->at];
 		struct slice string;
 
-		depth += (letter == '{' || letter == '[') - (letter == '}' || letter == ']');
+		scanner->depth +=
+			(letter == '{' || letter == '[') - (letter == '}' || letter == ']');
 		if (letter == ':' || letter == ',' || letter == '{' || letter == '[')
 			is_value = letter == ':';
 		if (letter != '"')
 			continue;
-		string = scan_string(text, &at);
-		if (!is_value)
-			is_wanted = depth == level && slice_equal(string, slice_of(name));
-		else if (is_wanted)
+		string = scan_string(scanner->text, &scanner->at);
+		if (!is_value) {
+			is_wanted = scanner->depth == level && slice_equal(string, slice_of(name));
+		} else if (is_wanted) {
+			scanner->at++;
 			return string;
+		}
 	}
-	return slice_of("");
+	return (struct slice){NULL, 0};
+}
+
+static struct slice
+field_of(struct slice text, int level, const char *name)
+{
+	return next_field(&(struct scanner){.text = text}, level, name);
+}
+
+/* Count the checks in RECORD whose string field NAME has VALUE, or any value if that is NULL. */
+static size_t
+count_checks(struct slice record, const char *name, const char *value)
+{
+	struct scanner scanner = {.text = record};
+	struct slice found;
+	size_t count = 0;
+
+	while ((found = next_field(&scanner, CHECK_FIELD_LEVEL, name)).bytes != NULL)
+		count += value == NULL || slice_equal(found, slice_of(value));
+	return count;
 }
 
 /* How far the instance with this RECORD is out of service.  The Consul gateway keeps the status of
@@ -86,6 +112,18 @@ withdrawal_of(struct slice record)
 	return slice_equal(field_of(record, 2, "status"), slice_of("critical"))
 	               ? DRAINING_AND_CRITICAL
 	               : DRAINING;
+}
+
+/* The failure of another existing check counts too: it keeps the instance out of service when the
+ * drain or the first failure ends. */
+static bool
+is_further_withdrawn(struct slice record, struct slice old)
+{
+	if (withdrawal_of(record) != withdrawal_of(old))
+		return withdrawal_of(record) > withdrawal_of(old);
+	return count_checks(record, "status", "critical") >
+	               count_checks(old, "status", "critical") &&
+	       count_checks(record, "status", NULL) <= count_checks(old, "status", NULL);
 }
 
 static bool
@@ -116,18 +154,12 @@ writes_withdrawn_record(const struct operation *operation)
 	return writes_record(operation) && withdrawal_of(operation->data) != IN_SERVICE;
 }
 
-static bool
-contains(struct slice text, const char *part)
-{
-	return text.size > 0 && memmem(text.bytes, text.size, part, strlen(part)) != NULL;
-}
-
 /* Does OPERATION write a record with a status that a member has determined? */
 static bool
 writes_checked_record(const struct operation *operation)
 {
-	return writes_record(operation) && (contains(operation->data, "\"source\":\"probe\"") ||
-	                                    contains(operation->data, "\"source\":\"expiry\""));
+	return writes_record(operation) && (count_checks(operation->data, "source", "probe") > 0 ||
+	                                    count_checks(operation->data, "source", "expiry") > 0);
 }
 
 /* operation_run() refuses these for every user but the ensemble. */
@@ -287,7 +319,7 @@ note_record(struct safety *safety, const struct operation *operation, const stru
 		safety->has_other = true;
 	else if (is_check_result)
 		safety->has_check_result = true;
-	else if (withdrawal_of(operation->data) > withdrawal_of(node_data(node)))
+	else if (is_further_withdrawn(operation->data, node_data(node)))
 		safety->has_withdrawal = true;
 	else
 		safety->has_rewrite = true;

@@ -8,7 +8,7 @@
  *   a read or a condition;
  *   a removal       DELETE, RELEASE, or a SET that removes the data of a node;
  *   a withdrawal    the record of an existing instance goes from in service to critical or
- *                   draining, or from one of these to both;
+ *                   draining, or from one of these to both, or another of its checks fails;
  *   an access write a rule, an existing password, the switch for access control, or a certificate
  *                   revocation, with a small value;
  *   a check result  the ensemble itself writes a record that has the result of a health check, or a

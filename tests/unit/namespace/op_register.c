@@ -12,7 +12,10 @@
 #define ORIGIN   "10.0.0.7\n"
 #define PASSING  "{\"state\":\"passing\"}"
 #define CRITICAL "{\"state\":\"critical\"}"
-#define PROBED   "{\"state\":\"passing\",\"checks\":[{\"source\":\"probe\"}]}"
+#define PROBED   "{\"checks\": [{\"source\": \"report\"}, {\"source\" : \"probe\"}]}"
+#define DRAINING(status)                                                                           \
+	"{\"state\":\"draining\",\"checks\":[{\"status\":\"passing\"},{\"status\":\"" status "\"}" \
+	"]}"
 
 struct registration {
 	struct operation operation; /* zero fields get defaults */
@@ -276,6 +279,28 @@ checks_go_in_the_revision_that_deletes_their_record(void **state)
 }
 
 static void
+revoking_the_lease_of_a_whole_service_leaves_one_tombstone(void **state)
+{
+	struct fixture *fixture = *state;
+	uint64_t lease = grant_lease(fixture);
+
+	register_many(fixture, "shared", 2);
+	for (unsigned i = 0; i < 60; i++) {
+		struct registration leased = {.operation = {.kind = NODE_LEASED, .lease = lease}};
+		char path[64];
+
+		snprintf(path, sizeof path, "/services/%s/x%u", i % 2 ? "shared" : "whole", i);
+		change(&leased, CHECK_NODE_SET, "http", "GET /", 0);
+		assert_int_equal(run(fixture, &leased, path, PASSING), SYNOD_OK);
+	}
+	assert_int_equal(revoke_id(fixture, lease, false), SYNOD_OK);
+	assert_int_equal(fixture->namespace->cuts.count, 1);
+	assert_false(exists(fixture, "/synod/checks/whole"));
+	assert_int_equal(stat_of(fixture, "/synod/checks/shared").children, 2);
+	assert_int_equal(total(fixture), 2);
+}
+
+static void
 transaction_deletes_checks_only_if_it_commits(void **state)
 {
 	struct fixture *fixture = *state;
@@ -455,6 +480,23 @@ withdrawals_and_check_results_pass_a_full_disk(void **state)
 }
 
 static void
+draining_instance_can_fail_on_a_full_disk(void **state)
+{
+	const struct registration full = {.space = COMMAND_SPACE_NO_RESERVE};
+	struct registration registration = {0};
+
+	assert_int_equal(run(*state, &registration, RECORD, DRAINING("passing")), SYNOD_OK);
+	registration = full;
+	assert_int_equal(run(*state, &registration, RECORD, DRAINING("warning")), SYNOD_NO_SPACE);
+	registration = full;
+	assert_int_equal(run(*state, &registration, RECORD, DRAINING("critical")), SYNOD_OK);
+	registration = full; /* a third check is new data */
+	assert_int_equal(
+		run(*state, &registration, RECORD, DRAINING("critical\"},{\"status\":\"critical")),
+		SYNOD_NO_SPACE);
+}
+
+static void
 register_needs_feature_level_2(void **state)
 {
 	close_ensemble(*state, &admin);
@@ -472,6 +514,7 @@ main(void)
 		TEST(only_what_differs_is_written),
 		TEST(refused_registration_changes_nothing),
 		TEST(checks_go_in_the_revision_that_deletes_their_record),
+		TEST(revoking_the_lease_of_a_whole_service_leaves_one_tombstone),
 		TEST(transaction_deletes_checks_only_if_it_commits),
 		TEST(suspect_keeps_its_checks_until_it_is_deleted),
 		TEST(permission_on_the_record_is_enough_and_reveals_no_definition),
@@ -479,6 +522,7 @@ main(void)
 		TEST(definitions_count_against_the_quota_of_their_record),
 		TEST(withdrawals_and_check_results_pass_a_full_quota),
 		TEST(withdrawals_and_check_results_pass_a_full_disk),
+		TEST(draining_instance_can_fail_on_a_full_disk),
 		cmocka_unit_test_setup_teardown(register_needs_feature_level_2, fixture_set_up,
 	                                        fixture_tear_down),
 	};
