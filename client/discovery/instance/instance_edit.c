@@ -8,9 +8,9 @@
 #include "shared/base/utf8.h"
 #include "shared/protocol/check_nodes.h"
 
-/* Copy at most CHECK_OUTPUT_MAX bytes of TEXT, which may be NULL, as valid UTF-8. */
+/* Copy at most MAX bytes of TEXT, which may be NULL, as valid UTF-8. */
 static const char *
-copy_text(struct instance_record *record, const char *text)
+copy_prefix(struct instance_record *record, const char *text, size_t max)
 {
 	struct slice rest = slice_of(text != NULL ? text : "");
 	uint8_t clean[CHECK_OUTPUT_MAX];
@@ -23,7 +23,7 @@ copy_text(struct instance_record *record, const char *text)
 		struct slice next = size > 0 ? (struct slice){rest.bytes, size}
 		                             : slice_of("\xef\xbf\xbd"); /* U+FFFD */
 
-		if (used + next.size > sizeof clean)
+		if (used + next.size > max)
 			break;
 		memcpy(clean + used, next.bytes, next.size);
 		used += next.size;
@@ -32,6 +32,29 @@ copy_text(struct instance_record *record, const char *text)
 	}
 	copy = arena_copy(record->arena, (struct slice){clean, used});
 	return copy != NULL ? copy : "";
+}
+
+static const char *
+copy_text(struct instance_record *record, const char *text)
+{
+	return copy_prefix(record, text, CHECK_OUTPUT_MAX);
+}
+
+/* Copy an output or a reason, so that it takes at most CHECK_OUTPUT_MAX bytes as JSON.  A full disk
+ * or quota admits a record that turns critical or drains only if it grows by little. */
+static const char *
+copy_output(struct instance_record *record, const char *text)
+{
+	size_t max = CHECK_OUTPUT_MAX;
+
+	for (size_t i = 0; text != NULL && text[i] != '\0' && i < max; i++) {
+		size_t extra = strchr("\"\\\n\r\t", text[i]) != NULL       ? 1
+		               : (uint8_t)text[i] < ' ' || text[i] == 0x7f ? 5
+		                                                           : 0;
+
+		max = max - i > extra ? max - extra : i;
+	}
+	return copy_prefix(record, text, max);
 }
 
 static int
@@ -84,7 +107,7 @@ set_status(struct instance_record *record, size_t index, enum synod_health statu
 		check->since_ms = record->now_ms;
 	check->status = status;
 	check->source = source;
-	check->output = copy_text(record, output);
+	check->output = copy_output(record, output);
 	check->is_protected = false;
 }
 
@@ -167,10 +190,11 @@ instance_record_expire(struct instance_record *record, const char *id, uint64_t 
 	struct synod_check_result *check = &record->checks[index];
 	bool was_usable;
 
-	if (error != SYNOD_OK || check->kind != SYNOD_CHECK_TTL || check->lease != lease ||
-	    check->source == SYNOD_SOURCE_EXPIRY)
+	if (error != SYNOD_OK || check->kind != SYNOD_CHECK_TTL || check->lease != lease)
 		return error;
 	was_usable = check->status != SYNOD_CRITICAL;
+	if (check->source == SYNOD_SOURCE_EXPIRY && !was_usable && lease == 0)
+		return SYNOD_OK;
 	if (check->output[0] != '\0')
 		snprintf(output, sizeof output,
 		         "TTL expired (last output before timeout follows): %s", check->output);
@@ -249,7 +273,7 @@ append_check(struct instance_record *record, const struct synod_check_definition
 	record->details[index] = (struct instance_check){0};
 	record->checks[index] = (struct synod_check_result){
 		.id = copy_text(record, definition->id),
-		.output = copy_text(record, definition->output),
+		.output = copy_output(record, definition->output),
 		.kind = definition->kind,
 		.status = definition->has_status ? definition->status : SYNOD_CRITICAL,
 		.since_ms = record->now_ms,
@@ -320,7 +344,7 @@ instance_record_drain(struct instance_record *record, const char *reason, char *
 		return require_record(record, why);
 	record->is_draining = true;
 	if (reason != NULL)
-		record->maintenance = copy_text(record, reason);
+		record->maintenance = copy_output(record, reason);
 	return SYNOD_OK;
 }
 
