@@ -2,6 +2,7 @@
 import http.client
 import json
 import multiprocessing
+import os
 import socket
 import statistics
 import sys
@@ -50,8 +51,14 @@ def memory(field: str) -> str:
         return "%d MiB" % (int(status.read().split(field + ":")[1].split()[0]) // 1024)
 
 
+def cpu_ms() -> float:
+    with open("/proc/%s/stat" % PROCESS) as stat:
+        return sum(map(int, stat.read().split()[13:15])) * 1000 / os.sysconf("SC_CLK_TCK")
+
+
 def measure(title: str, request: Callable[[], int], seconds: float = 1) -> None:
     times: List[float] = []
+    before = cpu_ms()
     try:
         while sum(times) <= seconds * 1000:
             start = time.monotonic()
@@ -60,8 +67,9 @@ def measure(title: str, request: Callable[[], int], seconds: float = 1) -> None:
     except RuntimeError as error:
         print("%-50s fails: %s" % (title, error))
         return
-    print("%-50s median %9.2f ms  p99 %9.2f ms  %9d bytes" %
-          (title, statistics.median(times), sorted(times)[len(times) * 99 // 100], size), flush=True)
+    print("%-50s median %9.2f ms  p99 %9.2f ms  member's CPU %8.2f ms  %9d bytes" %
+          (title, statistics.median(times), sorted(times)[len(times) * 99 // 100], (cpu_ms() - before) / len(times),
+           size), flush=True)
 
 
 def measure_path(path: str, title: str = "", seconds: float = 1) -> None:
