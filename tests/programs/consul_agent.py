@@ -203,6 +203,23 @@ def hosts_behind_one_proxy_stay_apart():
     assert A.passing("proxied") == ["10.0.0.1"]
 
 
+def an_operator_deregisters_at_each_member():
+    for number, member in enumerate("abc"):
+        Client(member, f"127.0.1.{number + 1}").register("fleet", ID="f", Address=f"10.0.0.{number}")
+    for member in "aabb":
+        Client(member, "127.0.0.16").put("agent/service/deregister/f")
+    assert A.passing("fleet") == ["10.0.0.2"]
+
+
+def another_services_id_does_not_disturb_a_client():
+    user = Client("a", user="neighbour")
+    user.register("neighbour", ID="n1", Check=TTL)
+    forged = {key: value for key, value in A.records("neighbour")[0].items() if key != "stat"}
+    synod("put", "-p", "/services/forger/n1", json.dumps(forged))
+    user.put("agent/check/fail/service:n1")
+    assert not A.passing("neighbour")
+
+
 def nomad_sees_only_the_services_of_its_host():
     """It deregisters every service with its prefix that it does not know."""
     Client("a", "127.0.0.21").register("job", ID="_nomad-task-1", Check=TTL)
@@ -286,6 +303,7 @@ def healthy():
     tests = [definitions_come_back_as_registered, the_ensemble_runs_probes, repeated_requests_write_nothing,
              an_expired_check_stays_until_the_next_report, maintenance_and_checks_outlast_a_registration,
              equal_ids_of_two_hosts_stay_apart, hosts_behind_one_proxy_stay_apart,
+             an_operator_deregisters_at_each_member, another_services_id_does_not_disturb_a_client,
              nomad_sees_only_the_services_of_its_host, a_read_with_a_hash_waits_for_a_change,
              the_catalog_has_nodes_with_checks, permission_on_the_service_is_enough]
     until(lambda: all(member["level"] >= 2 for member in A.get("status")["members"]))

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Watches and resolvers report revoked certificates and tokens; the administrator of a subtree changes its rules;
-# voters with certificates from elsewhere cannot be revoked one right after the other; a quota on /consul/agents
-# holds for delegated registrations.
+# voters with certificates from elsewhere cannot be revoked one right after the other; a quota on a service
+# holds for Consul registrations.
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -45,13 +45,13 @@ synod access grant tom read,watch /services/web
 PYTHONPATH=client/python PYTHONDONTWRITEBYTECODE=1 SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 \
 	"${SYNOD_PYTHON[@]}" tests/programs/lost_credentials.py "$ENSEMBLE_PKI" "$(synod user token tom)"
 
-# A quota bounds the copies that the gateway writes for a user, and a refused registration leaves no instance.
+# A registration that exceeds a quota leaves no instance.
 ensemble_user shop read,write,create,delete /services/shop
-synod quota set /consul/agents --bytes 1
+synod quota set /services/shop --bytes 1
 [ "$(member_curl a shop /v1/agent/service/register -X PUT -d '{"Name": "shop", "Port": 80}' \
 	-o "$out/body" -w '%{http_code}')" = 507 ]
-has "$out/body" /consul/agents
-[ -z "$(synod ls /services/shop)" ]
+has "$out/body" /services/shop
+[ -z "$(synod ls /services/shop 2>/dev/null)" ]
 
 # Without --dir the command cannot find the certificates of the other voters.
 all_reachable() { ! synod --json member list | grep -q '"reachable":false'; }

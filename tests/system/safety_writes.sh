@@ -92,13 +92,11 @@ synod access grant readers read /
 synod user token web >/dev/null
 echo 'correct horse' | synod user add ann
 
-# Both quotas are already exceeded.
+# The quota is already exceeded.
 synod quota set /services --bytes 1
-synod quota set /consul/agents --bytes 1
 refuses 1 QUOTA put /services/quota-drained/two '{"state":"critical"}'
 withdraw quota
 synod quota remove /services
-synod quota remove /consul/agents
 
 # A leader hands over to a member with room, so all three must have noticed.
 touch "$out/low"

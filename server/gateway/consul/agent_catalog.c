@@ -63,6 +63,12 @@ may_at_node(const struct agent_request *request, unsigned rights)
 
 /* ---- registration ---- */
 
+static bool
+has_attributes(const struct node_definition *node)
+{
+	return cJSON_GetArraySize(node->meta) > 0 || cJSON_GetArraySize(node->tagged_addresses) > 0;
+}
+
 static int
 edit_node(struct agent_request *request, const struct agent_step *step,
           struct instance_record *record, char *why)
@@ -115,7 +121,7 @@ does_without_node_record(struct agent_request *request)
 
 	if (request->service.name == NULL ||
 	    may_at_node(request, ACCESS_READ | ACCESS_WRITE | ACCESS_CREATE) ||
-	    (!node->skips_update && (node->meta != NULL || node->tagged_addresses != NULL)))
+	    (!node->skips_update && has_attributes(node)))
 		return false;
 	for (size_t i = 0; i < request->checks.count; i++)
 		if (request->checks.items[i]->service_id[0] == '\0')
@@ -173,12 +179,11 @@ plan_node(struct agent_request *request, const char *address)
 {
 	const struct node_definition *node = &request->node;
 	bool has_checks = has_checks_of(&request->checks, request->checks.count, "");
-	bool has_attributes = node->meta != NULL || node->tagged_addresses != NULL;
 
 	if (!has_checks && node->skips_update && address != NULL)
 		return;
 	agent_add_step(request, CONSUL_NODES_DIRECTORY, request->node_record, edit_node, NULL)
-		->is_optional = !has_checks && !has_attributes && request->checks.count > 0;
+		->is_optional = !has_checks && !has_attributes(node) && request->checks.count > 0;
 	if (address != NULL && strcmp(address, node->address) != 0 &&
 	    may_at_node(request, ACCESS_WRITE))
 		catalog_each_on_node(request->view, node->name, NULL, follow_node, request);

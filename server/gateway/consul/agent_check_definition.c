@@ -139,7 +139,7 @@ move_credentials(struct consul_check *check, struct definition_error *error)
 	if (at == NULL)
 		return;
 	check->url = check_strdup(url);
-	memcpy(check->url + (authority - url), at + 1, strlen(at));
+	snprintf(check->url + (authority - url), strlen(at), "%s", at + 1);
 	check->definition.target = check->url;
 	for (size_t i = 0; i < check->definition.header_count; i++)
 		if (strcasecmp(check->headers[i].name, "Authorization") == 0)

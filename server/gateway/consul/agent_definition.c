@@ -55,7 +55,7 @@ check_name(const char *what, const char *name, struct definition_error *error)
 	                       what, CONSUL_SERVICE_NAME_MAX);
 }
 
-/* Return LIST, an array or object of at most 64 strings, or NULL if it is empty. */
+/* Return LIST, an array or object of at most 64 strings, or NULL after an error. */
 static const cJSON *
 check_strings(const cJSON *list, const char *name, struct definition_error *error)
 {
@@ -73,7 +73,7 @@ check_strings(const cJSON *list, const char *name, struct definition_error *erro
 			                "Request decode failed: %s must contain only strings",
 			                name);
 	}
-	return list != NULL && list->child != NULL && error->status == 0 ? list : NULL;
+	return error->status == 0 ? list : NULL;
 }
 
 /* Read an object of strings.  STATUS is that of the response to an invalid key. */

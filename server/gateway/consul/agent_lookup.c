@@ -13,6 +13,7 @@
 
 /* With more instances that have one ID, the caller's host is searched first. */
 #define CANDIDATES_FEW   64
+#define OPERATOR_CLAIM   "*"
 #define CLAIM_HASH_BYTES 16
 #define CLAIM_PATH_SIZE  (sizeof CLAIMS_PATH + 1 + 2 * (size_t)CLAIM_HASH_BYTES)
 
@@ -118,7 +119,24 @@ agent_candidates_find(struct agent_candidates *candidates, const struct catalog_
 	search_by_id(&search, view, SIZE_MAX);
 }
 
-/* Do the same, but leave out other hosts' instances if there are many and the caller has one. */
+/* If the user may change some candidates, drop the others.  Their owners could otherwise disturb
+ * the user's requests by choosing the same ID. */
+static void
+prefer_writable(struct agent_candidates *candidates, const struct catalog_grant *grant)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; grant != NULL && i < candidates->count; i++) {
+		const struct catalog_instance *instance = candidates->items[i].instance;
+
+		if (catalog_permits(grant, ACCESS_WRITE, instance->service, instance->instance.id))
+			candidates->items[kept++] = candidates->items[i];
+	}
+	if (kept > 0)
+		candidates->count = kept;
+}
+
+/* Find the candidates, without other hosts' instances if there are many and the caller has one. */
 static void
 find_nearest(struct agent_candidates *candidates, const struct catalog_view *view,
              const struct catalog_grant *grant, const struct agent_client *client,
@@ -127,13 +145,14 @@ find_nearest(struct agent_candidates *candidates, const struct catalog_view *vie
 	struct search search = {candidates, grant, client, kind, id, 0};
 
 	search_by_id(&search, view, CANDIDATES_FEW);
-	if (search.visits_left > 0)
-		return;
-	candidates->count = 0;
-	search.visits_left = SIZE_MAX;
-	catalog_each_from_host(view, client->host, add_if_it_has_id, &search);
-	if (candidates->count == 0)
-		search_by_id(&search, view, SIZE_MAX);
+	if (search.visits_left == 0) {
+		candidates->count = 0;
+		search.visits_left = SIZE_MAX;
+		catalog_each_from_host(view, client->host, add_if_it_has_id, &search);
+		if (candidates->count == 0)
+			search_by_id(&search, view, SIZE_MAX);
+	}
+	prefer_writable(candidates, grant);
 }
 
 void
@@ -189,7 +208,7 @@ claim_path(enum agent_id_kind kind, const char *host, const char *id, char path[
 	crypto_generichash_update(&state, (const uint8_t *)host, strlen(host) + 1);
 	crypto_generichash_update(&state, (const uint8_t *)id, strlen(id));
 	crypto_generichash_final(&state, hash, sizeof hash);
-	strcpy(path, CLAIMS_PATH "/");
+	snprintf(path, CLAIM_PATH_SIZE, CLAIMS_PATH "/");
 	sodium_bin2hex(path + sizeof CLAIMS_PATH, 2 * sizeof hash + 1, hash, sizeof hash);
 }
 
@@ -199,7 +218,9 @@ agent_claim(struct agent_request *request, enum agent_id_kind kind, const char *
 {
 	struct agent_candidates candidates = {0};
 	struct search search = {&candidates, request->grant, &request->client, kind, id, 0};
+	struct agent_caller caller = caller_of(&request->client);
 	const struct agent_candidate *other = NULL;
+	const char *data = is_deregistration ? request->client.member : "";
 	char path[CLAIM_PATH_SIZE];
 	size_t others = 0;
 
@@ -208,10 +229,13 @@ agent_claim(struct agent_request *request, enum agent_id_kind kind, const char *
 		if (candidates.items[i].instance != own) {
 			other = &candidates.items[i];
 			others++;
+		} else if (is_deregistration &&
+		           !agent_is_from_caller(&caller, &candidates.items[i])) {
+			data = OPERATOR_CLAIM;
 		}
 	if (others > 0) {
 		claim_path(kind, request->client.host, id, path);
-		agent_add_note(request, path, is_deregistration ? request->client.member : "");
+		agent_add_note(request, path, data);
 	}
 	/* The first host had no reason to claim the ID. */
 	if (others == 1 && !is_deregistration && other->host[0] != '\0' &&
@@ -259,11 +283,15 @@ finish(const struct lookup *lookup)
 }
 
 static bool
-names_this_member(const struct lookup *lookup, const struct synod_node *claim)
+claim_excludes(const struct lookup *lookup, const struct synod_node *claim)
 {
 	const char *member = lookup->request->client.member;
+	struct slice data = {(const uint8_t *)claim->data, claim->size};
 
-	return claim->size == strlen(member) && memcmp(claim->data, member, claim->size) == 0;
+	if (lookup->match == AGENT_MATCH_HOST)
+		return slice_equal(data, slice_of(member));
+	return !slice_equal(data, slice_of(OPERATOR_CLAIM)) || lookup->instance == NULL ||
+	       strcasecmp(lookup->instance->node, member) != 0;
 }
 
 static void
@@ -276,8 +304,7 @@ on_claim(void *context, const struct synod_result *result)
 		agent_request_fail(lookup.request, result->error, result->message);
 		return;
 	}
-	if (result->error == SYNOD_OK &&
-	    (lookup.match != AGENT_MATCH_HOST || names_this_member(&lookup, &result->node))) {
+	if (result->error == SYNOD_OK && claim_excludes(&lookup, &result->node)) {
 		lookup.match = AGENT_MATCH_NONE;
 		lookup.instance = NULL;
 	}

@@ -7,7 +7,9 @@
  * with the same ID.  So when an ID is in use more than once, each registration and deregistration
  * leaves a claim: the node CLAIMS_PATH/HASH(kind, host, ID), which lasts 30 days.  A host with a
  * claim reaches only its own instance.  Hosts behind one proxy cannot be told apart, so the claim
- * of a deregistration names the member, where a repeated deregistration then has no effect.
+ * of a deregistration names the member, where a repeated deregistration then has no effect.  A host
+ * that deregisters another host's instance is an operator: its claim is "*", and it still reaches
+ * the instance of each member through that member.
  */
 #ifndef SERVER_GATEWAY_CONSUL_AGENT_LOOKUP_H
 #define SERVER_GATEWAY_CONSUL_AGENT_LOOKUP_H

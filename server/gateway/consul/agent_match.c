@@ -51,9 +51,11 @@ rank(const struct agent_caller *caller, const struct agent_candidate *candidate)
 bool
 agent_is_duplicate(const struct agent_candidate *a, const struct agent_candidate *b)
 {
-	return a != b && a->host[0] != '\0' && strcmp(a->host, b->host) == 0 &&
-	       strcasecmp(a->node, b->node) != 0 && strcmp(a->address, b->address) == 0 &&
-	       a->port == b->port;
+	bool is_same_host = b->host[0] != '\0' ? strcmp(a->host, b->host) == 0
+	                                       : !address_rules_means_origin(b->address);
+
+	return a != b && a->host[0] != '\0' && is_same_host && strcasecmp(a->node, b->node) != 0 &&
+	       strcmp(a->address, b->address) == 0 && a->port == b->port;
 }
 
 struct agent_match

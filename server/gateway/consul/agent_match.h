@@ -60,7 +60,8 @@ struct agent_match agent_match_registration(const struct agent_caller *caller, c
                                             size_t count);
 
 /* Return true if A and B are two records of one instance.  That happens when two members take a
- * client's first registration at the same time. */
+ * client's first registration at the same time, or when it registered with several members of
+ * release 0.2.0. */
 bool agent_is_duplicate(const struct agent_candidate *a, const struct agent_candidate *b);
 
 #endif

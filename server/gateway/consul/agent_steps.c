@@ -72,9 +72,10 @@ agent_plan_registration(struct agent_request *request, const struct catalog_inst
 	if (old != NULL && (strcmp(old->service, request->directory) != 0 ||
 	                    strcmp(old->instance.id, request->instance) != 0))
 		request->replaced = old;
+	old = request->replaced;
 	/* A service that changes its name moves.  A refusal must come before either change. */
-	is_removable = request->replaced != NULL && agent_may(request, ACCESS_DELETE, old);
-	if (request->replaced != NULL && !is_removable)
+	is_removable = old != NULL && agent_may(request, ACCESS_DELETE, old);
+	if (old != NULL && !is_removable)
 		agent_plan_removal(request, old);
 	agent_add_step(request, request->directory, request->instance, register_service, NULL);
 	if (is_removable)

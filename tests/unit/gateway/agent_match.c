@@ -114,6 +114,9 @@ duplicates_of_one_instance_are_not_ambiguous(void **state)
 	(void)state;
 	twice[1].node = "b";
 	assert_finds(twice, COUNT(twice), "c", "10.0.0.1", AGENT_MATCH_HOST, 0);
+	twice[1].host = "";
+	assert_true(agent_is_duplicate(&twice[0], &twice[1]));
+	twice[1].host = twice[0].host;
 	twice[1].port = 81;
 	assert_finds(twice, COUNT(twice), "c", "10.0.0.1", AGENT_MATCH_AMBIGUOUS, NOTHING);
 }
