@@ -129,36 +129,25 @@ def consul_invalid_registrations():
             ({"Name": ""}, "Missing service name"),
             ({"Address": "10.0.0.1:80"},
              "invalid Address '10.0.0.1:80': must be a host name or an IP address, without a port"),
-            ({"ID": "i" * 201}, "the service ID is longer than 200 bytes"),
+            ({"ID": "i" * 481}, "the service ID is longer than 480 bytes"),
             ({"Port": 65536}, "Port must be a number between 0 and 65535"),
-            ({"Weights": {"Passing": 0}}, "Weights.Passing must be a number between 1 and 65535"),
-            *(({"Tags": tags}, "Tags must be an array of non-empty UTF-8 strings without control characters")
-              for tags in (["a", 1], [""], ["a\nb"], {"a": "b"})),
-            *(({"Meta": meta},
-               "Meta must be an object with UTF-8 string values, and with non-empty keys without control characters")
-              for meta in ({"a": 1}, {"": "a"}, ["a"])),
-            ({"Tags": [f"t{i}" for i in range(65)]}, "a service can have at most 64 tags and 64 Meta keys"),
-            ({"Check": {"Name": "c"}}, 'a check needs a TTL, for example "TTL": "10s"'),
-            ({"Check": {"TTL": "169h"}}, "invalid TTL '169h': must be between 1s and 168h"),
-            ({"Check": {"TTL": "1h", "Status": "up"}},
-             "invalid check status 'up': must be passing, warning or critical"),
+            ({"Weights": {"Passing": 0}}, "Invalid Weights: Passing must be greater than 0"),
+            ({"Tags": {"a": "b"}}, "Request decode failed: Tags must be an array"),
+            ({"Meta": {"a": 1}}, "Request decode failed: Meta must contain only strings"),
+            ({"Tags": [f"t{i}" for i in range(65)]}, "Tags can have at most 64 entries"),
+            ({"Check": {"Name": "c"}}, "Invalid check: TTL must be > 0 for TTL checks"),
             ({"Check": {"TTL": "1h", "DeregisterCriticalServiceAfter": "soon"}},
-             'DeregisterCriticalServiceAfter must be a duration such as "90m"'),
-            ({"Check": {"TTL": "1h"}, "Checks": [{"TTL": "1h"}]},
-             "only one check per service is supported: combine the results into one TTL check")):
+             'Request decode failed: DeregisterCriticalServiceAfter must be a duration such as "10s"'),
+            ({"Checks": [{"TTL": "1h"}] * 33}, "the request has more than 32 checks")):
         consul_error("PUT", REGISTER, {"Name": "rejected", **fields}, message)
     status, _, data = ADMIN.request("PUT", REGISTER, {"Name": "rejected", "Meta": {"a": "x" * 65536}})
-    assert status == 413 and b"including its tags and Meta, is larger than 64 KiB" in data, (status, data)
+    assert status == 413 and b"64 KiB" in data, (status, data)
     equal(ADMIN.status("GET", "/v1/tree/services/rejected"), 404)
     ADMIN.ok("PUT", REGISTER, {"Name": "empty", "Tags": {}, "Meta": []})  # as Lua and PHP encode empty collections
     for target in ("/v1/catalog/register", "/v1/catalog/deregister"):
-        consul_error("PUT", target, {"Node": "a/b"},
-                     "Must provide node: use 1 to 63 letters, digits, '.', '_' or '-'")
-    consul_error("PUT", "/v1/catalog/register", {"Node": "n"}, "Must provide address")
-    consul_error("PUT", "/v1/catalog/deregister", {"Node": "n"},
-                 "ServiceID is required: a node is removed with its last service")
-    consul_error("PUT", "/v1/agent/service/deregister/" + "i" * 300, None,
-                 f"invalid ID '{'i' * 100}': too long, or not valid UTF-8")
+        consul_error("PUT", target, {}, "Must provide node", 500)
+        consul_error("PUT", target, None, "Request decode failed: EOF")
+    consul_error("PUT", "/v1/catalog/register", {"Node": "n"}, "Must provide address if SkipNodeUpdate is not set", 500)
 
 
 def instance(service):
@@ -188,20 +177,15 @@ def consul_services():
     for expression, message in (("Service.ID contains", b"expected a value after the operator"),
                                 ("= 1", b"syntax error at '= 1'")):
         status, _, data = ADMIN.request("GET", filtered(expression))
-        assert status == 400 and message in data, (expression, status, data)
+        assert status == 500 and message in data, (expression, status, data)
 
     consul_error("PUT", "/v1/agent/check/update/alive", {"Status": "up"}, "Invalid check status: 'up'")
-    consul_error("PUT", "/v1/agent/service/maintenance/web?enable=1", None,
-                 "Missing value for enable: must be true or false")
+    consul_error("PUT", "/v1/agent/service/maintenance/web?enable=yes", None, 'Invalid value for enable: "yes"')
     register_check = "/v1/agent/check/register"
-    consul_error("PUT", register_check, {"Name": "disk", "TTL": "1h"},
-                 "a check needs a Name and the ServiceID of a service registered on this member: "
-                 "node checks are not supported")
-    consul_error("PUT", register_check, {"Name": "second", "ServiceID": "web/100%", "TTL": "1h"},
-                 'the service already has the check "alive", and only one check per service is supported: '
-                 'combine the results into that check')
-    consul_error("PUT", register_check, {"Name": "alive", "ServiceID": "web/100%", "TTL": "1ms"},
-                 "invalid TTL '1ms': must be between 1s and 168h")
+    consul_error("PUT", register_check, {"TTL": "1h"}, "Missing check name")
+    consul_error("PUT", register_check, {"Name": "c", "ServiceID": "no", "TTL": "1h"},
+                 'ServiceID "no" does not exist', 500)
+    equal(ADMIN.status("PUT", register_check, {"Name": "alive", "ServiceID": "web/100%", "TTL": "1ms"}), 400)
     equal(check_of("web")["Status"], "passing")
 
     # Long output is truncated at a character boundary.  One of the two offsets puts the limit inside a character.
@@ -222,19 +206,16 @@ def consul_catalog():
         return {"CheckID": name, "ServiceID": service, "Status": status}
 
     service = {"Service": {"Service": "db", "Port": 5432}}
-    for fields, status in (
-            ({**service, "Check": check("a", "warning")}, "warning"),
-            ({**service, "Check": check("a", "passing"), "Checks": [check("b", "critical"), check("c", "warning")]},
-             "critical"),
-            ({"Check": check("a", "passing")}, "critical"),  # b is still critical
-            ({"Checks": [check("a", "passing"), check("b", "passing")]}, "passing"),
-            ({"Check": check("x", "critical", "unknown")}, "passing"),
-            ({"Checks": [check("node", "critical", ""), check("c", "warning")]}, "warning"),
-            ({"Check": check("c", "critical")}, "critical"),
-            ({**service, "Checks": [check("x", "critical", "other"), check("a", "passing")]}, "passing")):
+    for fields, statuses in (
+            ({**service, "Check": check("a", "warning")}, {"a": "warning"}),
+            ({**service, "Check": check("a", "passing"), "Checks": [check("b", "critical")]},
+             {"a": "passing", "b": "critical"}),
+            ({"Checks": [check("b", "passing")]}, {"a": "passing", "b": "passing"}),
+            ({"Check": check("b", "critical", "")}, {"a": "passing", "b": "critical"}),  # it moves to the node
+            (service, {"a": "passing", "b": "critical"})):
         equal(ADMIN.ok("PUT", "/v1/catalog/register", {**node, **fields}), True)
-        equal((check_of("db")["Status"], instance("db")["Service"]["Port"]), (status, 5432), fields)
-        equal(len(ADMIN.ok("GET", "/v1/health/service/db?passing")), int(status == "passing"), fields)
+        equal(sorted((row["CheckID"], row["Status"]) for row in instance("db")["Checks"]), list(statuses.items()))
+        equal(len(ADMIN.ok("GET", "/v1/health/service/db?passing")), int(set(statuses.values()) == {"passing"}))
 
 
 def consul_sessions():

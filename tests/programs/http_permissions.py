@@ -206,7 +206,7 @@ def fill():
     """Create what remove_everything() removes."""
     for key in ("plain", "cas", "flags?flags=1", "txn", "parent", "parent/child", "tree/a", "tree/b/c?flags=1"):
         ADMIN.ok("PUT", "/v1/kv/full/" + key, "x")
-    session = ADMIN.ok("PUT", "/v1/session/create", {"TTL": "600s"})["ID"]
+    session = ADMIN.ok("PUT", "/v1/session/create", {"TTL": "600s", "LockDelay": "0s"})["ID"]
     for key in ("released", "held"):
         assert ADMIN.ok("PUT", f"/v1/kv/full/{key}?acquire={session}", "x") is True
     for instance in ("failing", "updated", "drained", "removed", "expired"):
@@ -227,6 +227,9 @@ def remove_everything():
     ADMIN.ok("PUT", "/v1/agent/check/fail/service:expired")
     ADMIN.ok("PUT", "/v1/agent/service/maintenance/drained?enable=true&reason=" + "x" * 9000)
     ADMIN.ok("PUT", "/v1/agent/service/maintenance/foreign?enable=true")
+    ADMIN.ok("PUT", "/v1/agent/check/fail/service:foreign?note=" + "x" * 500)
+    assert ADMIN.ok("GET", "/v1/agent/checks")["service:foreign"]["Status"] == "critical"
+    ADMIN.ok("PUT", "/v1/agent/check/pass/foreign?note=" + "x" * 500)  # a heartbeat of o1
     OTHER.ok("PUT", "/v1/agent/check/fail/service:delegated")
     ADMIN.ok("PUT", "/v1/agent/service/deregister/removed")
     assert passing("other") == {"o1"}

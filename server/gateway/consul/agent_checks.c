@@ -21,6 +21,9 @@ edit_report(struct agent_request *request, const struct agent_step *step,
 
 	if (check == NULL || check->kind != SYNOD_CHECK_TTL)
 		return agent_edit_fail(request, 500, NO_TTL_FORMAT, step->id);
+	/* A heartbeat must not fail because its new output does not fit. */
+	if (request->lacks_space && check->status == request->status)
+		return instance_record_report(record, step->id, check->status, check->output, why);
 	return instance_record_report(record, step->id, request->status, request->text, why);
 }
 
@@ -31,6 +34,7 @@ report(struct agent_request *request, const struct catalog_instance *instance)
 		agent_request_refuse(request, 500, NO_TTL_FORMAT, request->id);
 		return;
 	}
+	request->is_report = true;
 	agent_add_step_on(request, instance, edit_report, request->id);
 	agent_request_run(request);
 }

@@ -300,8 +300,15 @@ static void
 on_step_done(void *context, const struct synod_result *result)
 {
 	struct agent_request *request = context;
-	bool is_optional = request->steps[request->steps_done++].is_optional;
+	bool is_optional = request->steps[request->steps_done].is_optional;
 
+	if ((result->error == SYNOD_QUOTA || result->error == SYNOD_NO_SPACE) &&
+	    request->is_report && !request->lacks_space) {
+		request->lacks_space = true;
+		agent_request_run(request);
+		return;
+	}
+	request->steps_done++;
 	if (result->error == SYNOD_OK || (result->error == SYNOD_DENIED && is_optional))
 		agent_request_run(request);
 	else if (request->error.status != 0)

@@ -62,6 +62,8 @@ struct agent_request {
 	struct consul_checks checks;
 	enum synod_health status;
 	const char *text; /* the output of a check, or the reason for maintenance */
+	bool is_report;
+	bool lacks_space; /* a full disk or quota has refused the report once */
 	bool is_enabled;  /* ?enable, or ?replace-existing-checks */
 
 	/* For the plan. */
