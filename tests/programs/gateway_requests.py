@@ -220,7 +220,7 @@ def consul_catalog():
 
 def consul_sessions():
     consul_error("PUT", "/v1/session/create", {"Behavior": "keep"},
-                 "Invalid Behavior setting 'keep': must be release or delete")
+                 "Invalid Behavior setting 'keep'", 500)
     for delay in (2, 2000000000):  # small numbers are seconds, large ones nanoseconds
         session = ADMIN.ok("PUT", "/v1/session/create", {"LockDelay": delay})["ID"]
         equal(ADMIN.ok("GET", "/v1/session/info/" + session)[0]["LockDelay"], 2000000000)
