@@ -126,15 +126,17 @@ class Agent(Services):
         yield from self.write(self.choice([
             put(f"agent/check/{self.choice(['pass', 'warn', 'fail'])}/{check}", self.maybe(0.4, "note=disk%20full")),
             put("agent/check/update/" + check, body={"Status": self.mostly(STATUSES, ["fine", ""]),
-                                                     **self.fields(0.5, Output=["ok", "größe\n<b>"])})]))
+                                                     **self.fields(0.5, Output=["ok", "größe\n<b>"])})
+        ])._replace(member=self.any_member()))
 
     def maintain(self):
         enable = self.mostly(["enable=true", "enable=false"], ["", "enable=maybe", "enable=1"])
-        yield from self.write(put("agent/service/maintenance/" + self.id(), enable, self.maybe(0.5, "reason=upgrade")))
+        yield from self.write(put("agent/service/maintenance/" + self.id(), enable, self.maybe(0.5, "reason=upgrade"),
+                                  member=self.any_member()))
 
     def deregister(self):
-        yield from self.write(self.choice([put("agent/service/deregister/" + self.id()),
-                                           put("agent/check/deregister/" + self.check_id())]))
+        path = self.choice(["service/deregister/" + self.id(), "check/deregister/" + self.check_id()])
+        yield from self.write(put("agent/" + path, member=self.any_member()))
 
     def read_agent(self):
         yield self.choice([get("agent/services", self.filter(SERVICE_FILTERS)), get("agent/service/" + self.id()),

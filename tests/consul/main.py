@@ -87,7 +87,7 @@ def main():
     members = options.synod.split(",")
     runner = Runner(Server([options.consul], targets.ports),
                     Server(members, targets.ports, options.authority, os.environ.get("SYNOD_TOKEN")),
-                    targets, [] if options.no_rules else RULES, members=("a", "b", "c"))
+                    targets, [] if options.no_rules else RULES)
     report = Report(runner, options.shrink)
     errors = documentation_errors()
     if options.examples:

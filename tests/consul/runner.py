@@ -11,8 +11,8 @@ PATIENCE_AFTER_FAILURE_S = 3
 
 
 class Runner:
-    def __init__(self, consul, synod, targets, rules, members):
-        self.consul, self.synod, self.targets, self.rules, self.members = consul, synod, targets, rules, members
+    def __init__(self, consul, synod, targets, rules):
+        self.consul, self.synod, self.targets, self.rules = consul, synod, targets, rules
         self.tolerated = collections.Counter()  # by rule name
         self.statuses = collections.Counter()  # of Consul's responses
         self._runs = itertools.count(time.time_ns() // 1000000)
@@ -35,7 +35,7 @@ class Runner:
         """Return (number of steps, difference) for each difference that no rule tolerates."""
         run = next(self._runs)
         for server in (self.consul, self.synod):
-            server.reset(run, self.members)
+            server.reset(run)
         self.targets.statuses.clear()
         comparison, failures = Comparison(), []
         for count, step in enumerate(steps, 1):

@@ -11,6 +11,7 @@ from urllib.parse import unquote, urlsplit
 
 from steps import url
 
+AGENT, OTHER_MEMBERS = "a", ("b", "c")  # the names of the nodes
 UNKNOWN_SESSION = "00000000-1111-2222-3333-444444444444"
 SHORT_WAIT_S = 0.03
 RESPONSE_TIMEOUT_S = 60
@@ -23,7 +24,7 @@ class Response(NamedTuple):
     status: int
     headers: dict
     index: Any  # X-Consul-Index, or None
-    body: Any  # parsed if it is JSON, else Latin-1 text
+    body: Any  # parsed if it is JSON, else text
     blocking: str = ""  # what the step's blocking query did
 
 
@@ -42,6 +43,15 @@ def objects(value):
     if isinstance(value, (dict, list)):
         for part in value.values() if isinstance(value, dict) else value:
             yield from objects(part)
+
+
+def comparable(target, body):
+    """Remove what no two clusters share: Consul's random order of tags, and the members that one agent lacks."""
+    if target.startswith("/v1/catalog/services") and isinstance(body, dict):
+        return {name: sorted(tags) for name, tags in body.items()}
+    if target.startswith(("/v1/catalog/nodes", "/v1/health/state/")) and isinstance(body, list):
+        return [entry for entry in body if entry["Node"] not in OTHER_MEMBERS or entry.get("ServiceID")]
+    return body
 
 
 def with_parameters(target, parameters):
@@ -113,11 +123,9 @@ class Server:
         if headers.get("Content-Type") == "application/json" and data:
             body = json.loads(self._abstract(data.decode()))
         else:
-            body = self._abstract(data.decode("latin-1"))
-        if target.startswith("/v1/catalog/services") and isinstance(body, dict):  # Consul's order of tags is random
-            body = {name: sorted(tags) for name, tags in body.items()}
+            body = self._abstract(data.decode(errors="surrogateescape"))
         index = response.headers["X-Consul-Index"]
-        return Response(response.status, headers, index and int(index), body)
+        return Response(response.status, headers, index and int(index), comparable(target, body))
 
     def request(self, method, target, body=None, member=0, save=""):
         member %= len(self.urls)
@@ -215,8 +223,8 @@ class Server:
         response = self.request("GET", url(path))
         return response.body or [] if response.status == 200 else []
 
-    def reset(self, run, agent):
-        """Remove what the last sequence has left.  AGENT is the name of the agent's own node."""
+    def reset(self, run):
+        """Remove what the last sequence has left."""
         self._values = {}
         self._run = run
         for entry in self._read("session/list"):
@@ -227,7 +235,7 @@ class Server:
         for name in self._read("agent/checks"):
             self.request("PUT", url("agent/check/deregister/" + name))
         for node in self._read("catalog/nodes"):
-            if node["Node"] not in agent:
+            if node["Node"] != AGENT:
                 self._remove_node(node["Node"])
 
     def _remove_node(self, name):

@@ -60,11 +60,11 @@ setup_open() {
 
 # Three members with TLS and access control; the requests are spread over them.
 setup_secured() {
+	MEMBER_OPTIONS=(--tls-passwords on)
 	ensemble_start a b c
+	token=$("$SYNOD_BIN/synod" -e "$ENDPOINTS" user token ann differential)
 	ensemble_user ann read,write,create,delete,lock,watch /
-	SYNOD_TOKEN=$("$SYNOD_BIN/synod" -e "$ENDPOINTS" user token ann differential)
-	export SYNOD_TOKEN
-	compare --synod "https://${MEMBER_HTTP[a]},https://${MEMBER_HTTP[b]},https://${MEMBER_HTTP[c]}" \
+	SYNOD_TOKEN=$token compare --synod "https://${MEMBER_HTTP[a]},https://${MEMBER_HTTP[b]},https://${MEMBER_HTTP[c]}" \
 		--authority "$ENSEMBLE_PKI/admin/members.crt" --seed 1001 --sequences 5
 	for name in a b c; do
 		member_stop "$name"
