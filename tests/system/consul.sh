@@ -74,12 +74,13 @@ def begin(path):
     door = http.client.HTTPConnection(sys.argv[1], timeout=60)
     door.request("GET", path)
     return door
-index = begin("/v1/kv/x").getresponse().headers["X-Consul-Index"]
-waiting = [begin(f"/v1/{path}index={index}&wait=5m") for path in ("kv/x?", "kv/x?recurse&", "catalog/services?")]
+indexes = {path: begin("/v1/" + path).getresponse().headers["X-Consul-Index"]
+           for path in ("kv/x?", "kv/x?recurse&", "catalog/services?")}
+waiting = {begin(f"/v1/{path}index={index}&wait=5m"): index for path, index in indexes.items()}
 for _ in range(2):  # whoever asked before is waiting then
     assert begin("/livez").getresponse().status == 200
 os.kill(int(sys.argv[2]), signal.SIGTERM)
-for door in waiting:
+for door, index in waiting.items():
     answer = door.getresponse()
     assert answer.headers["X-Consul-Index"] == index, (answer.status, answer.read())
 END
