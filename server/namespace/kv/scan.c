@@ -115,13 +115,13 @@ visit(void *context, const struct state_item *item)
 	}
 	if (walk->is_metadata) {
 		scan->has_metadata = true;
-		scan->has_other_nodes |=
+		scan->has_lasting_metadata |=
 			slice_equal(path_name(item->path), slice_of(KV_DELAY)) ||
 			(stat->has_data && slice_equal(path_name(item->path), slice_of(KV_FOLDER)));
 	} else if (stat->kind == NODE_LOCK) {
-		scan->has_other_nodes = true;
+		scan->other_nodes++;
 	} else if (!is_key) {
-		scan->has_other_nodes |=
+		scan->other_nodes +=
 			stat->has_data || stat->children == 0 || stat->kind != NODE_PERSISTENT;
 	}
 	return !is_done(scan);
@@ -140,20 +140,23 @@ is_excluded(struct slice path)
 static int
 visit_subtree(struct walk *walk, const struct state_item *top)
 {
+	struct kv_scan *scan = walk->scan;
+	uint64_t visited = scan->visited, other_nodes = scan->other_nodes;
 	int error;
 
 	if (is_excluded(top->path))
 		return SYNOD_OK;
-	if (!walk->is_metadata && !walk->scan->with_values && !walk->scan->is_truncated)
-		pack_string(&walk->scan->tops, top->path);
 	if (top->stat.children == 0) {
 		visit(walk, top);
 		return SYNOD_OK;
 	}
 	error = nodes_trim(walk->namespace);
-	return error == SYNOD_OK
-	               ? namespace_each_node(walk->namespace, top->path, WATCH_SUBTREE, visit, walk)
-	               : error;
+	if (error == SYNOD_OK)
+		error = namespace_each_node(walk->namespace, top->path, WATCH_SUBTREE, visit, walk);
+	if (!walk->is_metadata && scan->other_nodes == other_nodes &&
+	    scan->visited - visited > cuts_least(walk->namespace))
+		pack_string(&scan->subtrees, top->path);
+	return error;
 }
 
 static int
@@ -321,7 +324,7 @@ kv_scan_run(struct namespace *namespace, struct kv_scan *scan, struct answer *an
 		    kv_range_exact_child(&scan->range, &child) ? kv_slice(&child) : parent, answer))
 		return SYNOD_OK;
 	error = scan_all(namespace, scan);
-	CHECK(!scan->tops.failed);
+	CHECK(!scan->subtrees.failed);
 	sort(scan);
 	return error;
 }
@@ -331,5 +334,5 @@ kv_scan_fini(struct kv_scan *scan)
 {
 	free(scan->keys);
 	buffer_fini(&scan->bytes);
-	buffer_fini(&scan->tops);
+	buffer_fini(&scan->subtrees);
 }

@@ -27,11 +27,14 @@ struct kv_scan {
 	size_t count, capacity;
 	struct buffer bytes;
 	bool is_truncated;
-	uint64_t visited;     /* nodes */
-	uint64_t index;       /* the prefix's X-Consul-Index, which never decreases */
-	bool has_metadata;    /* some of the keys may have flags or locks */
-	bool has_other_nodes; /* the scanned subtrees hold more than these keys and their parents */
-	struct buffer tops;   /* the packed paths of those subtrees */
+	uint64_t visited;  /* nodes */
+	uint64_t index;    /* the prefix's X-Consul-Index, which never decreases */
+	bool has_metadata; /* some of the keys may have flags or locks */
+
+	/* What decides whether subtrees can be deleted as a whole. */
+	uint64_t other_nodes;      /* visited nodes that are neither these keys nor their parents */
+	bool has_lasting_metadata; /* a lock delay, or a folder key of 0.2.0 */
+	struct buffer subtrees;    /* the packed paths of large subtrees without other nodes */
 };
 
 /* Run SCAN, or set DENIED in ANSWER.  Call kv_scan_fini() in any case. */

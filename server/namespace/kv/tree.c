@@ -151,20 +151,24 @@ covers_parent(struct namespace *namespace, const struct kv_scan *scan, bool *res
 	return error;
 }
 
-/* Delete whole subtrees, which hold only the keys of SCAN.  A large one gets a tombstone. */
+/* Large subtrees that hold only keys of SCAN get a tombstone.  Other keys go one by one. */
 static int
-delete_subtrees(struct namespace *namespace, const struct kv_scan *scan)
+delete_found(struct namespace *namespace, const struct kv_scan *scan)
 {
-	struct cursor tops;
-	bool is_whole;
-	int error = covers_parent(namespace, scan, &is_whole);
+	struct cursor subtrees;
+	bool is_whole = false;
+	int error = SYNOD_OK;
 
+	if (scan->count < cuts_least(namespace) || scan->has_lasting_metadata)
+		return delete_each(namespace, scan);
+	if (scan->other_nodes == 0)
+		error = covers_parent(namespace, scan, &is_whole);
 	if (is_whole)
 		return delete_subtree(namespace, kv_slice(&scan->range.parent));
-	cursor_init(&tops, buffer_slice(&scan->tops));
-	while (error == SYNOD_OK && tops.at < tops.end)
-		error = delete_subtree(namespace, cursor_string(&tops));
-	return error;
+	cursor_init(&subtrees, buffer_slice(&scan->subtrees));
+	while (error == SYNOD_OK && subtrees.at < subtrees.end)
+		error = delete_subtree(namespace, cursor_string(&subtrees));
+	return error == SYNOD_OK ? delete_each(namespace, scan) : error;
 }
 
 int
@@ -178,9 +182,7 @@ kv_delete_tree(struct kv_run *run, struct slice prefix)
 		error = run_scan(run, &scan);
 	if (error == SYNOD_OK && run->answer->error == SYNOD_OK && may_delete_each(run, &scan)) {
 		namespace->safety.has_removal |= scan.count > 0;
-		error = scan.count >= cuts_least(namespace) && !scan.has_other_nodes
-		                ? delete_subtrees(namespace, &scan)
-		                : delete_each(namespace, &scan);
+		error = delete_found(namespace, &scan);
 	}
 	kv_scan_fini(&scan);
 	return error;

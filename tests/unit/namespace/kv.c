@@ -408,10 +408,12 @@ large_tree_is_deleted_with_a_tombstone(void **state)
 		snprintf(key, sizeof key, "tree/%u", i);
 		kv_do(fixture, KV_SET, key, 0);
 	}
-	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "tree/", 0), SYNOD_OK);
+	create(fixture, "/trellis"); /* not a key, so it stays */
+	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "tre", 0), SYNOD_OK);
 	assert_int_equal(fixture->namespace->cuts.count, 1);
 	assert_int_equal(index_of(fixture, KV_GET_TREE, "tree/"), fixture->slot);
 	assert_null(kv_first(fixture).key.bytes);
+	assert_true(exists(fixture, "/trellis"));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
