@@ -225,6 +225,36 @@ only_the_current_lease_expires_a_check(void **state)
 	assert_true(record->details[0].needs_lease);
 }
 
+/* Otherwise the checker would ask for the same expiry for ever. */
+static void
+edited_check_expires_although_its_source_is_expiry(void **state)
+{
+	(void)state;
+	load("{\"checks\":[{\"id\":\"a\",\"kind\":\"ttl\",\"status\":\"passing\",\"source\":"
+	     "\"expiry\"}]}");
+	assert_ok(instance_record_expire(record, "a", 0, false, why));
+	assert_state(SYNOD_CRITICAL);
+	record->checks[0].lease = 7;
+	assert_ok(instance_record_expire(record, "a", 7, false, why));
+	assert_int_equal(record->checks[0].lease, 0);
+}
+
+static void
+output_is_limited_by_its_size_as_json(void **state)
+{
+	char output[CHECK_OUTPUT_MAX + 1] = "";
+	size_t before = strlen(text);
+
+	(void)state;
+	for (const char *byte = "x\"\n\1"; *byte != '\0'; byte++) {
+		memset(output, *byte, CHECK_OUTPUT_MAX);
+		assert_ok(instance_record_report(record, NULL, SYNOD_CRITICAL, output, why));
+		store();
+		assert_in_range(strlen(text) - before, CHECK_OUTPUT_MAX - 32,
+		                CHECK_OUTPUT_MAX + 32);
+	}
+}
+
 static void
 protection_never_covers_a_report(void **state)
 {
@@ -405,6 +435,8 @@ main(void)
 		TEST(a_drain_outlasts_results_and_registrations),
 		TEST(a_drain_by_an_older_program_is_kept),
 		TEST(only_the_current_lease_expires_a_check),
+		TEST(edited_check_expires_although_its_source_is_expiry),
+		TEST(output_is_limited_by_its_size_as_json),
 		TEST(protection_never_covers_a_report),
 		TEST(unknown_fields_survive_byte_for_byte),
 		TEST(fields_of_older_programs_with_our_names_stay_valid),
