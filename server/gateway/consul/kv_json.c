@@ -60,7 +60,7 @@ kv_append_quoted(struct buffer *out, struct slice text)
 
 		if (found != NULL)
 			snprintf(escape, sizeof escape, "\\%c", letters[found - special]);
-		else if (size == 0 || (size == 1 && utf8_is_control(code)))
+		else if (size == 0 || code < 0x20)
 			snprintf(escape, sizeof escape, "\\x%02x", text.bytes[0]);
 		else if (utf8_is_control(code))
 			snprintf(escape, sizeof escape, "\\u%04" PRIx32, code);
