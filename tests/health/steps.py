@@ -229,6 +229,7 @@ def after_restart():
     for name in POOL[:6]:
         expect("pool", "critical", "^HTTP 500 Internal Server Error: priv$|libcurl", name=name)
     assert any(record("pool", name)["checks"][0]["output"].endswith(": priv") for name in POOL[:6])
+    assert metric("a", "check_probes_total") <= 2 + 4 * metric("a", "member_uptime_seconds"), "check_rate"
 
 
 globals()[sys.argv[2]](*sys.argv[3:])

@@ -112,7 +112,7 @@ member_stop b
 member_stop c
 mkdir "$ENSEMBLE_DIR/lib" && touch "$ENSEMBLE_DIR"/lib/libcurl{,-gnutls}.so.4
 MEMBER_OPTIONS=(--space-reserve-bytes 1024G --check-output-bytes 4 --check-connections 1)
-member_start a
+member_start a --check-rate 4
 member_start b
 LD_LIBRARY_PATH=$ENSEMBLE_DIR/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH} member_start c
 await_ports "${HOST[a]}:7480" "${HOST[b]}:7480" "${HOST[c]}:7480"

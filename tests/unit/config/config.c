@@ -762,6 +762,18 @@ the_page_shows_every_setting_with_its_default_and_bounds(void **state)
 	free(page);
 }
 
+static void
+networks_and_datacenter_are_validated(void **state)
+{
+	(void)state;
+	assert_int_equal(parse("--check-networks", "10.0.0.0/8,::1", "--datacenter", "eu-1"),
+	                 SYNOD_OK);
+	assert_int_equal(parse("--check-networks", "10.0.0.0/33"), SYNOD_BAD_CONFIG);
+	assert_says("must be any, or networks");
+	assert_int_equal(parse("--datacenter", "EU"), SYNOD_BAD_CONFIG);
+	assert_says("lower-case");
+}
+
 /* A variable that is not set, or half of what was printed, must not found an ensemble. */
 static void
 joins_only_with_the_whole_command(void **state)
@@ -857,6 +869,7 @@ main(void)
 		cmocka_unit_test(the_command_line_overrides_the_file),
 		cmocka_unit_test(understands_its_flags),
 		cmocka_unit_test(refuses_a_wrong_command_line),
+		cmocka_unit_test(networks_and_datacenter_are_validated),
 		cmocka_unit_test(joins_only_with_the_whole_command),
 		cmocka_unit_test(help_shows_every_setting),
 		cmocka_unit_test(the_file_shows_every_setting_with_its_default_and_bounds),

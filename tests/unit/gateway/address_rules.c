@@ -8,7 +8,9 @@
 
 #include <cmocka.h>
 
+#include "server/base/checker_metrics.h"
 #include "server/gateway/health/address_rules.h"
+#include "server/gateway/health/admission.h"
 
 static const struct address_rules remote = {.origin = "10.1.2.3"};
 static const struct address_rules local = {.origin = "10.9.9.9", .is_origin_local = true};
@@ -176,6 +178,38 @@ malformed_network_lists_are_refused(void **state)
 	assert_null(ip_networks_parse(many + 4, &networks));
 }
 
+static int
+admit(enum synod_check_kind kind, const char *target, const char *caller)
+{
+	char why[INSTANCE_WHY_SIZE];
+
+	return admission_check_target(
+		&(struct synod_check_definition){.kind = kind, .target = target}, caller, why);
+}
+
+static void
+registrations_are_refused_early(void **state)
+{
+	static struct ip_networks networks;
+	char why[INSTANCE_WHY_SIZE];
+
+	(void)state;
+	assert_null(ip_networks_parse("10.0.0.0/8,fe80::/10", &networks));
+	admission_configure(&networks, 3);
+	assert_int_equal(admit(SYNOD_CHECK_TTL, NULL, NULL), SYNOD_OK);
+	assert_int_equal(admit(SYNOD_CHECK_HTTP, "http://localhost/", "10.0.0.7"), SYNOD_OK);
+	assert_int_equal(admit(SYNOD_CHECK_GRPC, "10.0.0.7:1/a/b", NULL), SYNOD_OK);
+	assert_int_equal(admit(SYNOD_CHECK_HTTP, "http://localhost/", "11.0.0.7"),
+	                 SYNOD_BAD_ARGUMENT);
+	assert_int_equal(admit(SYNOD_CHECK_TCP, "127.0.0.1:1", "::1"), SYNOD_BAD_ARGUMENT);
+	assert_int_equal(admit(SYNOD_CHECK_GRPC, "[fe80::1]:1/a", NULL), SYNOD_BAD_ARGUMENT);
+	checker_metrics.defined = 2;
+	assert_int_equal(admission_check_count(1, why), SYNOD_OK);
+	assert_int_equal(admission_check_count(2, why), SYNOD_LIMIT);
+	checker_metrics.defined = 4;
+	assert_int_equal(admission_check_count(0, why), SYNOD_OK);
+}
+
 int
 main(void)
 {
@@ -185,6 +219,7 @@ main(void)
 		cmocka_unit_test(loopback_means_the_host_that_registered),
 		cmocka_unit_test(the_origin_is_subject_to_the_rules),
 		cmocka_unit_test(allowed_networks_only_restrict),
+		cmocka_unit_test(registrations_are_refused_early),
 		cmocka_unit_test(malformed_network_lists_are_refused),
 	};
 
