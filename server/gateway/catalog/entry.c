@@ -11,8 +11,10 @@
 #include "client/discovery/record.h"
 #include "server/gateway/catalog/treap.h"
 #include "server/gateway/consul/record_format.h"
+#include "server/gateway/consul/typed_objects.h"
 #include "shared/base/check.h"
 #include "shared/base/hash_map.h"
+#include "shared/base/utf8.h"
 
 #define CHECKS_MAX  (INSTANCE_CHECKS_MAX + 2) /* with a check of 0.2.0 and maintenance mode */
 #define STRINGS_MAX (16 + 4 * RECORD_LIST_MAX + 9 * CHECKS_MAX)
@@ -70,18 +72,22 @@ number_or(const cJSON *json, const char *name, unsigned otherwise)
 	return number >= 0 && number <= 65535 ? (unsigned)number : otherwise;
 }
 
-/* Return the text of OBJECT, or "" if it is no object or empty. */
+/* Free OBJECT and return its text, or "" if it is empty or not valid UTF-8. */
 static const char *
-print_object(struct draft *draft, const cJSON *object)
+print_object(struct draft *draft, cJSON *object)
 {
 	char *text;
 
-	if (!cJSON_IsObject(object) || object->child == NULL)
+	CHECK(object != NULL);
+	if (object->child == NULL) {
+		cJSON_Delete(object);
 		return "";
+	}
 	text = cJSON_PrintUnformatted(object);
 	CHECK(text != NULL);
+	cJSON_Delete(object);
 	draft->printed[draft->printed_count++] = text;
-	return text;
+	return utf8_is_valid(slice_of(text)) ? text : "";
 }
 
 static size_t
@@ -165,7 +171,8 @@ read_consul_fields(struct draft *draft)
 	entry->host = text_or(consul, "host", "");
 	entry->consul_tags = draft->consul_tags;
 	entry->consul_tag_count = read_tags(field(consul, "tags"), draft->consul_tags);
-	entry->tagged_addresses = print_object(draft, field(consul, "tagged_addresses"));
+	entry->tagged_addresses = print_object(
+		draft, consul_typed_addresses(field(consul, "tagged_addresses"), entry->is_node));
 	entry->passing_weight =
 		entry->is_consul ? number_or(draft->json, "weight", 1) : instance->weight;
 	entry->warning_weight =
@@ -190,8 +197,9 @@ add_check(struct draft *draft, struct catalog_check check)
 	if (at < count && strcmp(draft->checks[at].id, check.id) == 0)
 		return;
 	memmove(&draft->checks[at + 1], &draft->checks[at], (count - at) * sizeof check);
-	check.definition =
-		print_object(draft, field(field(draft->consul, "definitions"), check.id));
+	check.definition = print_object(
+		draft, consul_typed_definition(field(field(draft->consul, "definitions"), check.id),
+	                                       NULL));
 	draft->checks[at] = check;
 	draft->entry.check_count++;
 }

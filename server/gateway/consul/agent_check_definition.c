@@ -7,6 +7,7 @@
 
 #include "server/gateway/consul/agent_fields.h"
 #include "server/gateway/consul/consul.h"
+#include "server/gateway/consul/typed_objects.h"
 #include "shared/base/array.h"
 #include "shared/base/error.h"
 
@@ -406,6 +407,20 @@ consul_parse_check(const cJSON *json, struct consul_checks *checks, struct defin
 
 /* ---- checks of the catalog ---- */
 
+/* Return the field Definition of JSON, or NULL if it is empty. */
+static const cJSON *
+parse_catalog_definition(const cJSON *json, struct definition_error *error)
+{
+	const cJSON *definition = definition_object(json, "Definition", error);
+	const char *invalid;
+
+	cJSON_Delete(consul_typed_definition(definition, &invalid));
+	if (invalid != NULL)
+		definition_fail(error, 400, "Request decode failed: invalid %s in Definition",
+		                invalid);
+	return is_empty(definition) ? NULL : definition;
+}
+
 static void
 parse_catalog_check(const cJSON *json, const struct node_definition *node,
                     const struct consul_service *service, struct consul_check *check,
@@ -432,8 +447,7 @@ parse_catalog_check(const cJSON *json, const struct node_definition *node,
 		definition->status = SYNOD_CRITICAL;
 	definition->has_status = true;
 	definition->output = optional_string(json, "Output", error);
-	if (!is_empty(definition_object(json, "Definition", error)))
-		check->catalog_definition = definition_field(json, "Definition");
+	check->catalog_definition = parse_catalog_definition(json, error);
 	parse_kind(json, check, error);
 	validate(check, error);
 }
