@@ -185,13 +185,14 @@ agent_resolve(const struct catalog_view *view, const struct catalog_grant *grant
 }
 
 const struct catalog_check *
-agent_find_check(const struct exchange *exchange, const struct catalog_view *view, const char *id)
+agent_find_check(const struct exchange *exchange, const struct catalog_view *view,
+                 const struct catalog_grant *grant, const char *id)
 {
 	const struct catalog_instance *instance;
 	struct agent_client client;
 
 	agent_client_init(&client, exchange);
-	agent_resolve(view, NULL, &client, AGENT_CHECK_ID, id, &instance);
+	agent_resolve(view, grant, &client, AGENT_CHECK_ID, id, &instance);
 	return instance != NULL ? agent_check_of(instance, id) : NULL;
 }
 
@@ -288,8 +289,10 @@ claim_excludes(const struct lookup *lookup, const struct synod_node *claim)
 	const char *member = lookup->request->client.member;
 	struct slice data = {(const uint8_t *)claim->data, claim->size};
 
+	/* An instance that is newer than the claim has not been deregistered yet. */
 	if (lookup->match == AGENT_MATCH_HOST)
-		return slice_equal(data, slice_of(member));
+		return slice_equal(data, slice_of(member)) &&
+		       claim->stat.modified > lookup->instance->instance.created;
 	return !slice_equal(data, slice_of(OPERATOR_CLAIM)) || lookup->instance == NULL ||
 	       strcasecmp(lookup->instance->node, member) != 0;
 }

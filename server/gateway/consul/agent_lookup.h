@@ -53,10 +53,11 @@ enum agent_match_kind agent_resolve(const struct catalog_view *view,
                                     const struct agent_client *client, enum agent_id_kind kind,
                                     const char *id, const struct catalog_instance **instance);
 
-/* Return the check that a request of EXCHANGE to /v1/agent would mean by ID, whatever the user may
- * read; or NULL if there is none, or if ID is ambiguous. */
+/* Return the check that a request of EXCHANGE to /v1/agent would mean by ID, or NULL if there is
+ * none, or if ID is ambiguous.  Without a GRANT, all checks count. */
 const struct catalog_check *agent_find_check(const struct exchange *exchange,
-                                             const struct catalog_view *view, const char *id);
+                                             const struct catalog_view *view,
+                                             const struct catalog_grant *grant, const char *id);
 
 /* INSTANCE is NULL if the client has none. */
 typedef void agent_found(struct agent_request *request, const struct catalog_instance *instance);

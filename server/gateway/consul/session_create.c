@@ -192,38 +192,53 @@ is_on_this_member(const struct creation *creation)
 	                  creation->exchange->user->client.options.name) == 0;
 }
 
+struct check_search {
+	const struct catalog_grant *grant; /* NULL: all checks count */
+	const struct catalog_check *found;
+};
+
 static bool
-take_first(void *context, const struct catalog_check *check)
+take_readable(void *context, const struct catalog_check *check)
 {
-	*(const struct catalog_check **)context = check;
-	return false;
+	struct check_search *search = context;
+
+	if (search->grant == NULL ||
+	    catalog_permits_instance(search->grant, ACCESS_READ, check->owner))
+		search->found = check;
+	return search->found == NULL;
 }
 
 /* Without a Node, an ID means the check that the client could update through this member, wherever
  * it was registered. */
 static const struct catalog_check *
-find_check(const struct creation *creation, const struct catalog_view *view, const char *id)
+find_check(const struct creation *creation, const struct catalog_view *view,
+           const struct catalog_grant *grant, const char *id)
 {
-	const struct catalog_check *check = NULL;
+	struct check_search search = {.grant = grant};
 
 	if (!creation->has_node)
-		check = agent_find_check(creation->exchange, view, id);
-	if (check == NULL)
+		search.found = agent_find_check(creation->exchange, view, grant, id);
+	if (search.found == NULL)
 		catalog_each_check(view, consul_json_string(creation->session, "Node"), id,
-		                   take_first, &check);
-	return check;
+		                   take_readable, &search);
+	return search.found;
 }
 
 /* These functions return false if they have responded with an error. */
 static bool
-bind_checks(struct creation *creation, const struct catalog_view *view)
+bind_checks(struct creation *creation, const struct catalog_view *view,
+            const struct catalog_grant *grant)
 {
 	const char *ids[SESSION_CHECKS_MAX];
 	size_t count = session_check_ids(creation->session, ids);
 
 	for (size_t i = 0; i < count; i++) {
-		const struct catalog_check *check = find_check(creation, view, ids[i]);
+		const struct catalog_check *check = find_check(creation, view, grant, ids[i]);
 
+		/* As in Consul, naming a check needs no permission.  But several users can have
+		 * the same ID on one node, so the user's own check comes first. */
+		if (check == NULL)
+			check = find_check(creation, view, NULL, ids[i]);
 		if (check == NULL) {
 			consul_respond_error(creation->exchange, 500,
 			                     "Missing check '%.512s' registration", ids[i]);
@@ -261,7 +276,7 @@ on_catalog(struct exchange *exchange, const struct catalog_access *access, void 
 
 	(void)exchange;
 	if (access != NULL && bind_node(creation, access->view) &&
-	    bind_checks(creation, access->view))
+	    bind_checks(creation, access->view, access->grant))
 		store(creation, access->user);
 	else
 		creation_free(creation);
