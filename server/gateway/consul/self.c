@@ -133,7 +133,8 @@ respond_with_self(struct exchange *exchange)
 void
 consul_agent_self(struct exchange *exchange)
 {
-	if (authentication_has_token(exchange))
+	if (exchange->user->had_access_control &&
+	    identity_has_secret(&exchange->user->client.identity))
 		authentication_verify(exchange, respond_with_self);
 	else
 		respond_with_self(exchange);
