@@ -60,7 +60,7 @@ REQUESTS = {
     "instance_delete": ["/rest/fixed", "/rest/r{n}", "/web/r{n}"],
     "report_put": ["/rest/fixed", ("/rest/r{n}", {"status": "warning"})],
     "drain_put": ["/rest/fixed", ("/web/r{n}", {"reason": "x"})],
-    "drain_delete": ["/web/fixed0", "/rest/fixed", "/web/r{n}"],
+    "drain_delete": ["/wide/i0", "/rest/fixed", "/web/r{n}"],
     "resolve_get": ["/web", "/wide", "/rest?tag=blue", "/missing"],
     "sd_get": ["/web", "/wide"],
     "leases_post": ["?ttl=2"],
