@@ -62,6 +62,42 @@ struct entry {
 	bool is_from_catalog;
 };
 
+/* NAMES ends with NULL. */
+static cJSON *
+copy_fields(const cJSON *json, const char *const *names)
+{
+	cJSON *copy = cJSON_CreateObject();
+
+	for (; *names != NULL; names++)
+		if (cJSON_HasObjectItem(json, *names))
+			cJSON_AddItemToObject(
+				copy, *names,
+				cJSON_Duplicate(cJSON_GetObjectItem(json, *names), true));
+	return copy;
+}
+
+/* The writer of ENTRY may have no permission on its service.  So only known fields are copied, and
+ * none of them can make the instance healthy. */
+static char *
+print_expired(const cJSON *entry)
+{
+	static const char *const fields[] = {"address", "port", "weight",   "zone",
+	                                     "version", "tags", "metadata", NULL};
+	static const char *const consul_fields[] = {
+		"node",      "node_address", "id",         "service", "instance",    "ttl_ms",
+		"forget_ms", "check_id",     "check_name", "notes",   "maintenance", NULL};
+	cJSON *record = copy_fields(entry, fields);
+	char *text;
+
+	cJSON_AddItemToObject(record, "consul",
+	                      copy_fields(legacy_consul_fields(entry), consul_fields));
+	legacy_set_expired(record);
+	text = cJSON_PrintUnformatted(record);
+	CHECK(text != NULL);
+	cJSON_Delete(record);
+	return text;
+}
+
 /* Create the record of an expired service as critical, unless a client has deregistered it. */
 static int
 restore_record(struct synod *synod, struct entry *entry)
@@ -86,9 +122,7 @@ restore_record(struct synod *synod, struct entry *entry)
 	error = synod_create(synod, service, NULL, 0, &service_options, NULL);
 	if (error != SYNOD_OK && error != SYNOD_EXISTS)
 		return error;
-	legacy_set_expired(entry->record);
-	text = cJSON_PrintUnformatted(entry->record);
-	CHECK(text != NULL);
+	text = print_expired(entry->record);
 	error = synod_create(synod, path, text, strlen(text), &options, NULL);
 	cJSON_free(text);
 	return error == SYNOD_CONFLICT || error == SYNOD_EXISTS ? SYNOD_OK : error;

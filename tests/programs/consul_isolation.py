@@ -1,0 +1,111 @@
+"""Consul clients that must not affect each other: consul_isolation.py PHASE SYNOD PKI HTTP_A HTTP_B"""
+import http.client
+import json
+import ssl
+import subprocess
+import sys
+import time
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+
+PHASE, SYNOD, PKI = sys.argv[1:4]
+MEMBERS = dict(zip("ab", sys.argv[4:]))
+
+
+def ask(method, path, body=None, status=200, member="a", host="127.0.0.1", user="admin"):
+    tls = ssl.create_default_context(cafile=f"{PKI}/{user}/members.crt")
+    tls.load_cert_chain(f"{PKI}/{user}/{user}.crt", f"{PKI}/{user}/{user}.key")
+    connection = http.client.HTTPSConnection(MEMBERS[member], context=tls, timeout=120, source_address=(host, 0))
+    connection.request(method, "/v1/" + path, None if body is None else json.dumps(body))
+    response = connection.getresponse()
+    text = response.read().decode()
+    connection.close()
+    assert status in (None, response.status), (path, body, response.status, text)
+    return json.loads(text) if text and response.status == 200 else response.status
+
+
+def put_node(path, text):
+    subprocess.run([SYNOD, "put", "--parents", path, text], check=True, capture_output=True)
+
+
+def until(condition):
+    deadline = time.monotonic() + 60
+    while not condition():
+        assert time.monotonic() < deadline, "timed out"
+        time.sleep(0.1)
+
+
+def a_deregistration_does_not_outlast_its_instance():
+    one, two = {"host": "127.0.0.11"}, {"host": "127.0.0.12"}
+    service = {"Name": "shared", "ID": "shared1", "Port": 80}
+    ask("PUT", "agent/service/register", {**service, "Address": "10.0.0.1"}, **one)
+    ask("PUT", "agent/service/register", {**service, "Address": "10.0.0.2"}, member="b", **two)
+    ask("PUT", "agent/service/deregister/shared1", **one)
+    ask("PUT", "agent/service/deregister/shared1", member="b", **two)
+    ask("PUT", "agent/service/register", {**service, "Address": "10.0.0.1"}, member="b", **one)
+    ask("PUT", "agent/service/deregister/shared1", **one)
+    assert ask("GET", "health/service/shared") == []
+
+
+def a_session_uses_the_check_of_its_user():
+    for user in ("blue", "red"):
+        check = {"CheckID": "alive", "TTL": "1h", "Status": "passing"}
+        ask("PUT", "agent/service/register", {"Name": user, "Port": 80, "Check": check}, user=user)
+    checks = {"ServiceChecks": [{"ID": "alive"}]}
+    blue = ask("PUT", "session/create", checks, user="blue")["ID"]
+    reds = [ask("PUT", "session/create", body, user="red")["ID"] for body in (checks, {**checks, "Node": "a"})]
+    ask("PUT", "agent/check/fail/alive", user="red")
+    until(lambda: not any(ask("GET", "session/info/" + red) for red in reds))
+    assert ask("GET", "session/info/" + blue)
+
+
+def definitions_have_the_types_of_consul():
+    def register(definition, status):
+        ask("PUT", "catalog/register",
+            {"Node": "db", "Address": "10.1.0.1", "Check": {"CheckID": "c", "Definition": definition}}, status)
+
+    for definition in ({"Interval": "soon"}, {"HTTP": 5}, {"Header": {"a": "b"}}, {"Timeout": 0.5}):
+        register(definition, 400)
+    register({"http": "x", "Interval": 5000000000, "Timeout": "1.5s", "Header": {"a": ["b"]}, "Other": 1}, 200)
+    assert ask("GET", "health/node/db")[0]["Definition"] == {
+        "HTTP": "x", "Interval": "5s", "Timeout": "1.5s", "Header": {"a": ["b"]}}
+
+
+def native_records_have_the_types_of_consul():
+    good = {"lan": {"Address": "h", "Port": 1}}
+    put_node("/services/typed/one", json.dumps({
+        "address": "10.2.0.1", "port": 80, "state": "draining",
+        "consul": {"tagged_addresses": {**good, "a": 1, "b": {"Address": "h", "Port": "1"}},
+                   "definitions": {"_service_maintenance:one": {"Interval": "soon", "TCP": "h:1"}}}}))
+    (entry,) = ask("GET", "health/service/typed")
+    assert entry["Service"]["TaggedAddresses"] == good and entry["Checks"][0]["Definition"] == {"TCP": "h:1"}, entry
+
+
+def a_token_in_the_query_is_verified():
+    ask("GET", "agent/self?token=unknown", status=403)
+
+
+def before_restart():
+    tests = (a_deregistration_does_not_outlast_its_instance, a_session_uses_the_check_of_its_user,
+             definitions_have_the_types_of_consul, native_records_have_the_types_of_consul,
+             a_token_in_the_query_is_verified)
+    with ThreadPoolExecutor(len(tests)) as pool:
+        errors = [error for error in [future.exception() for future in map(pool.submit, tests)] if error]
+    for error in errors:
+        traceback.print_exception(error)
+    # The migration, which runs at a member's start, has more permissions than the writers of these entries.
+    for name, field in (("repeated", '"status": "passing", "status": "passing"'), ("converted", '"format": 2')):
+        put_node("/consul/agents/a/id:" + name,
+                 '{"address": "10.3.0.1", "port": 80, "state": "passing", "state": "passing", "consul": {'
+                 f'"node": "a", "id": "{name}", "service": "restored", "instance": "{name}", '
+                 f'"check_id": "{name}", "check_name": "c", "ttl_ms": 3600000, {field}}}}}')
+    sys.exit(len(errors))
+
+
+def after_restart():
+    until(lambda: ask("GET", "tree/consul/agents", status=None) == 404)
+    assert [check["Status"] for check in ask("GET", "health/checks/restored")] == ["critical"] * 2
+    assert ask("GET", "health/service/restored?passing") == []
+
+
+globals()[PHASE]()
