@@ -110,6 +110,8 @@ HTTP_CASES = {
     "see-other": (url(f"{WEB}/redirect/303?/status/see-other", method="POST", body="x"), "passing", "200"),
     "temporary": (url(f"{WEB}/redirect/307?/status/temporary", method="PUT", body="x"), "passing", "200"),
     "to-tls": (url("http://target.test:8080/redirect/301?https://target.test:8443/status/to-tls"), "passing", "200"),
+    "from-tls": (url("https://target.test:8443/redirect/302?http://target.test:8080/status/elsewhere"),
+                 "critical", "without TLS"),
     "elsewhere": (url(f"{WEB}/redirect/302?http://target.test:8080/status/elsewhere"), "critical", "another host"),
     "circle": (url(f"{WEB}/redirect/302"), "critical", "more than 10"),
     "unfollowed": (url(f"{WEB}/redirect/302?/status/x", disable_redirects=True), "critical", "^HTTP 302 Found$"),
@@ -230,6 +232,8 @@ def after_restart():
         expect("pool", "critical", "^HTTP 500 Internal Server Error: priv$|libcurl", name=name)
     assert any(record("pool", name)["checks"][0]["output"].endswith(": priv") for name in POOL[:6])
     assert metric("a", "check_probes_total") <= 2 + 4 * metric("a", "member_uptime_seconds"), "check_rate"
+    set_pool(POOL[:1], 200)
+    expect("pool", "passing", name=POOL[0])
 
 
 globals()[sys.argv[2]](*sys.argv[3:])

@@ -239,6 +239,8 @@ follow_redirect(struct probe *probe, const struct http_answer *answer)
 		return why;
 	if (!is_same_host(probe, url.address.host))
 		return "it leads to another host";
+	if (probe->url.is_secure && !url.is_secure)
+		return "it would send the request's headers without TLS";
 	if (++probe->redirects > REDIRECTS_MAX)
 		return "there are more than 10";
 	memcpy(url.address.host, probe->url.address.host, sizeof url.address.host);
