@@ -65,6 +65,13 @@ def has_random_order(step, path):
     return step.route in ("session/list", "session/node") and path == "body" or step.route == "agent/health/service"
 
 
+def content(value):
+    """Return VALUE without its indexes."""
+    if isinstance(value, dict):
+        return {name: content(part) for name, part in value.items() if name not in INDEX_FIELDS}
+    return list(map(content, value)) if isinstance(value, list) else value
+
+
 def relation(left, right):
     return "below" if left < right else "above" if left > right else "equal to"
 
@@ -75,12 +82,13 @@ class Comparison:
     def __init__(self):
         self._pairs = {}  # scope: {(Consul's index, Synod's index): where it was first seen}
         self._responses = {}  # target: the last pair of responses with an X-Consul-Index
+        self._objects_seen = {}  # (request path, path in the body): the last pair of objects
         self._number = 0
 
     def differences(self, step, consul, synod):
         self._number += 1
-        previous = self._responses.get(step.target)
-        differences = [Difference(step, *found, consul, synod, previous) for found in self._compare(step, consul, synod)]
+        context = consul, synod, self._responses.get(step.target)
+        differences = [Difference(step, *found, *context) for found in self._compare(step, consul, synod)]
         if consul.index and synod.index:
             self._responses[step.target] = consul, synod
         return differences
@@ -126,7 +134,17 @@ class Comparison:
         for group in (2, 3):
             yield from self._index("keys", path, (int(consul[group]), int(synod[group])))
 
+    def _unmarked_change(self, scope, path, consul, synod):
+        """If an object has changed and Consul's ModifyIndex says so, Synod's must too."""
+        before = self._objects_seen.get(scope)
+        self._objects_seen[scope] = consul, synod
+        if before and content(synod) != content(before[1]) and consul["ModifyIndex"] > before[0]["ModifyIndex"] and \
+                synod["ModifyIndex"] <= before[1]["ModifyIndex"]:
+            yield path + "/(change)", "a higher ModifyIndex", "no higher ModifyIndex"
+
     def _objects(self, step, path, consul, synod):
+        if "ModifyIndex" in consul and "ModifyIndex" in synod and step.method == "GET":
+            yield from self._unmarked_change((step.path, path), path, consul, synod)
         for name in {**consul, **synod}:
             values = consul.get(name, ABSENT), synod.get(name, ABSENT)
             is_map = step.route in ("agent/services", "agent/checks", "catalog/services") and path == "body" or \

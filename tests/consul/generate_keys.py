@@ -106,6 +106,8 @@ class Transactions(Keys):
     def operation(self):
         verb = self.choice(self.VERBS)
         key = self.prefix() if verb.endswith("-tree") else self.mostly(self.keys, UNCLEAN_KEYS)
+        if verb == "get-tree" and not key and self.chance(0.8):  # Consul would refuse the whole transaction
+            key = "a"
         fields = {"Verb": verb, "Key": key}
         if verb in ("set", "cas", "lock", "unlock"):
             value = self.choice(VALUES[:-1]).encode("latin-1")
@@ -184,7 +186,8 @@ class Sessions(Keys):
 
     def use(self):
         name = self.mostly([self.session()], ["", "nonsense"])
-        yield self.watched(put(f"session/{self.choice(['renew', 'renew', 'destroy'])}/{name}", member=self.any_member()),
+        verb = self.choice(["renew", "renew", "destroy"])
+        yield self.watched(put(f"session/{verb}/{name}", member=self.any_member()),
                            ("session/list",), ("session/info/" + self.session(),), ("kv/" + self.key(),))
 
     def read(self):

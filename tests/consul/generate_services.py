@@ -10,12 +10,13 @@ ODD_NAMES = ("my_service.v2", "a b", "a:b", "größe", "n" * 70)
 IDS = ("web", "web-1", "db:5432", "Two")
 ODD_IDS = ("a/b", "a b", "größe", "100%", "..x", "i" * 150)
 NODES = ("ext1", "ext2")
+ADDRESSES = ("10.0.0.1", "10.0.0.2", "fd00::1", "db.test")
 STATUSES = ("passing", "warning", "critical")
 TAGS = (None, [], ["blue"], ["blue", "v1"], ["v1", "Green"], ["a=b", "a b"], ["blue", "blue"], [""])
 META = (None, {}, {"version": "1"}, {"version": "2", "rack": ""})
 SERVICE_FILTERS = ('%sPort == 80', '"blue" in %sTags', '%sMeta.version == "1"', '%sTags is empty', '%sID matches "^w"',
                    'not (%sPort == 80)', '"version" in %sMeta', '%sNonsense == 1', '%sPort ==')
-CHECK_FILTERS = ('Status == "passing"', 'ServiceName != "web" and Status != "critical"', '"blue" in ServiceTags')
+CHECK_FILTERS = ('Status == "passing"', 'ServiceName != "web" and Status != "critical"', 'ServiceID is not empty')
 
 
 class Services(Generator):
@@ -41,10 +42,11 @@ class Services(Generator):
         return self.choice(self.checks[-4:])
 
     def service_fields(self):
-        return {**self.fields(0.8, Port=[80, 80, 8080, 65535, 0], Address=["10.0.0.1", "10.0.0.2", "fd00::1", "db.test"]),
+        return {**self.fields(0.8, Port=[80, 80, 8080, 65535, 0], Address=ADDRESSES),
                 **self.fields(0.5, Tags=TAGS, Meta=META),
                 **self.fields(0.12, Weights=[{"Passing": 10, "Warning": 1}, {"Passing": 3, "Warning": 0}],
-                              EnableTagOverride=[False], TaggedAddresses=[{"grpc": {"Address": "10.9.9.9", "Port": 9}}])}
+                              EnableTagOverride=[False],
+                              TaggedAddresses=[{"grpc": {"Address": "10.9.9.9", "Port": 9}}])}
 
     def write(self, step):
         yield self.watched(step, ("health/service/" + self.name(),), ("health/service/" + self.name(), "passing"),
@@ -131,8 +133,14 @@ class Agent(Services):
 
     def maintain(self):
         enable = self.mostly(["enable=true", "enable=false"], ["", "enable=maybe", "enable=1"])
-        yield from self.write(put("agent/service/maintenance/" + self.id(), enable, self.maybe(0.5, "reason=upgrade"),
-                                  member=self.any_member()))
+        path = "agent/service/maintenance/" + self.id()
+        yield from self.write(put(path, enable, self.maybe(0.5, "reason=upgrade"), member=self.any_member()))
+
+    def change_node(self):
+        yield from self.write(self.choice([
+            put("agent/check/register", body={"Name": "disk", "TTL": "1h", "Status": self.choice(STATUSES)}),
+            put(f"agent/check/{self.choice(['pass', 'fail', 'deregister'])}/disk"),
+            put("agent/maintenance", self.choice(["enable=true", "enable=true&reason=reboot", "enable=false", ""]))]))
 
     def deregister(self):
         path = self.choice(["service/deregister/" + self.id(), "check/deregister/" + self.check_id()])
@@ -144,8 +152,8 @@ class Agent(Services):
                            get("agent/health/service/" + self.choice(["id/" + self.id(), "name/" + self.name()]),
                                self.maybe(0.3, "format=text"))])
 
-    ACTIONS = ((12, register), (1, rename), (2, register_oddly), (4, register_check), (12, report), (4, maintain), (4, deregister),
-               (14, read_agent), (8, Services.read_catalog))
+    ACTIONS = ((12, register), (1, rename), (2, register_oddly), (4, register_check), (12, report), (4, maintain),
+               (4, deregister), (3, change_node), (14, read_agent), (8, Services.read_catalog))
 
 
 class Catalog(Agent):
@@ -199,8 +207,9 @@ class Checks(Generator):
         for number, code in enumerate(self.codes):
             thresholds = self.fields(0.25, SuccessBeforePassing=[2], FailuresBeforeCritical=[2], Method=["GET", "POST"])
             yield f"http{number}", {"HTTP": f"http://{address}/{number}", **thresholds}, self.STATUS[code]
-        yield "strict", {"HTTP": f"http://{address}/strict", "Method": "POST", "Header": {"X-Probe": ["yes"]}}, "passing"
-        yield "unmet", {"HTTP": f"http://{address}/strict"}, "critical"
+        strict = {"HTTP": f"http://{address}/strict"}
+        yield "strict", {**strict, "Method": "POST", "Header": {"X-Probe": ["yes"]}}, "passing"
+        yield "unmet", strict, "critical"
         yield "refused", {"HTTP": "http://127.0.0.1:${port:closed}/"}, "critical"
         yield "open", {"TCP": address}, "passing"
         yield "closed", {"TCP": "127.0.0.1:${port:closed}"}, "critical"

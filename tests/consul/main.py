@@ -15,7 +15,7 @@ from generate_keys import Keys, Sessions, Transactions
 from generate_services import Agent, Catalog, Checks
 from rules import RULES, documentation_errors
 from runner import Runner
-from server import Server
+from server import SHORT_WAIT_S, Server
 
 AREAS = {"kv": Keys, "txn": Transactions, "session": Sessions, "agent": Agent, "catalog": Catalog, "checks": Checks}
 SEQUENCES_PER_CHECKS = 20  # the area "checks" waits for several seconds in each sequence
@@ -74,11 +74,13 @@ class Report:
 
 
 def check_examples(runner, report):
+    runner.synod.short_wait_s = 60  # no example makes Synod wait, and a slow response must not count as waiting
     for rule in runner.rules:
         before = runner.tolerated[rule.name]
         report.run(f"the example of {rule.name}", steps.parse(rule.example))
         if runner.tolerated[rule.name] == before:
             yield f"the example of the rule {rule.name} no longer shows its difference"
+    runner.synod.short_wait_s = SHORT_WAIT_S
 
 
 def main():

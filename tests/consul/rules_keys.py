@@ -51,8 +51,6 @@ def future_index(d):
 def control_characters(d):
     if d.field == "blocking":
         return d.consul == "refused" and CONTROL_CHARACTER.search(unquote(d.step.watch))
-    if d.field.endswith("/What"):
-        return str(d.consul).replace("\\u007f", "\\x7f") == d.synod
     return d.consul_response.status == 400 and d.consul_response.body == "" and CONTROL_CHARACTER.search(d.step.path)
 
 
@@ -80,7 +78,7 @@ def txn_unchanged_index(d):
         any(operation.get("Verb", "set") in ("set", "cas", "lock") for operation in operations(d.step))
 
 
-@rule('PUT /v1/txn {"body": [{"KV": {"Verb": "get-tree", "Key": ""}}]}')
+@rule('PUT /v1/txn {"body": [{"KV": {"Verb": "set", "Key": "a"}}, {"KV": {"Verb": "get-tree", "Key": ""}}]}')
 def txn_whole_tree(d):
     return {"Verb": "get-tree", "Key": ""} in operations(d.step) and "Must provide key" in str(d.consul_response.body)
 
@@ -96,7 +94,8 @@ def txn_catalog(d):
     return d.pair("status") == (200, 409) and "only KV operations are supported" in str(d.synod_response.body)
 
 
-@rule("PUT /v1/kv/app/a", 'DELETE /v1/kv/ap?recurse {"watch": "/v1/kv/app/?keys"}')
+@rule("PUT /v1/kv/app/old", "DELETE /v1/kv/app/old", "PUT /v1/kv/app/a",
+      'DELETE /v1/kv/ap?recurse {"watch": "/v1/kv/app/?keys"}')
 def missed_change(d):
     """Consul's own result has changed, but its index has not risen."""
     has_changed = d.previous and d.previous[0].body != d.consul_response.body

@@ -2,7 +2,7 @@
 
 import re
 
-from compare import ABSENT, INDEX_FIELDS
+from compare import ABSENT, INDEX_FIELDS, content
 from rules import rule
 from server import objects
 
@@ -12,13 +12,6 @@ WEB = REGISTER % ""
 
 def reads_catalog(target):
     return target.startswith(("/v1/catalog/", "/v1/health/"))
-
-
-def content(value):
-    """Return VALUE without its indexes."""
-    if isinstance(value, dict):
-        return {name: content(part) for name, part in value.items() if name not in INDEX_FIELDS}
-    return list(map(content, value)) if isinstance(value, list) else value
 
 
 def is_unchanged(d):
@@ -34,8 +27,7 @@ def record_indexes(d):
     return reads_catalog(d.step.target) and (d.field == "index/body" and not d.synod.startswith("below") or is_order)
 
 
-@rule(WEB, "GET /v1/health/checks/web", 'PUT /v1/agent/service/register {"body": {"Name": "db", "Check": {"TTL": "1h"}}}',
-      "GET /v1/health/checks/web")
+@rule(WEB, "GET /v1/health/checks/web", WEB.replace("web", "db"), "GET /v1/health/checks/web")
 def catalog_index(d):
     """Synod's index never falls, and stays only if the result does."""
     if not reads_catalog(d.step.target):
@@ -46,7 +38,7 @@ def catalog_index(d):
         d.pair("blocking") == ("returns at once", "waits") and is_unchanged(d)
 
 
-@rule(WEB, REGISTER % ', "Tags": ["new"]', "GET /v1/agent/checks")
+@rule(WEB, 'PUT /v1/agent/service/register {"body": {"Name": "web", "Tags": ["new"]}}', "GET /v1/agent/checks")
 def check_tags(d):
     services = [entry for entry in objects(d.synod_response.body) if "Tags" in entry]
     return d.field.endswith("/ServiceTags") and isinstance(d.synod, list) and \
@@ -87,7 +79,7 @@ def empty_tag(d):
 @rule(WEB, "GET /v1/agent/health/service/id/web")
 def agent_health_checks(d):
     return d.step.route == "agent/health/service" and "/Checks[" in d.field and \
-        re.search(r"/(Type|Definition/\w+)$", d.field) and d.consul in ("", "0s", None, False)
+        re.search(r"/(Type|ServiceTags|Definition/\w+)$", d.field) and d.consul in ("", "0s", None, False)
 
 
 @rule(REGISTER % ', "Unknown": 1')

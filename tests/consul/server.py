@@ -63,6 +63,7 @@ class Server:
         self.urls = [urlsplit(address) for address in urls]
         self.ports = ports
         self.patience_s = PATIENCE_S
+        self.short_wait_s = SHORT_WAIT_S
         self._context = ssl.create_default_context(cafile=authority) if authority else None
         self._headers = {"X-Consul-Token": token} if token else {}
         self._connections = {}
@@ -142,6 +143,9 @@ class Server:
             connection.close()
             return Response(0, {}, None, "the connection was closed")
 
+    def _send(self, step):
+        return self.request(step.method, step.target, step.body, step.member, step.save)
+
     def _start_query(self, target, member, index, wait):
         connection = self._connect(member)
         connection.request("GET", self._expand(with_parameters(target, f"index={index}&wait={wait}")),
@@ -164,21 +168,22 @@ class Server:
         index = int(self._expand(step.block))
         is_due = index == 0 or (current.index or index + 1) > index
         start = time.monotonic()
-        query = self._start_query(step.target, step.member, index, "5m" if is_due else f"{SHORT_WAIT_S}s")
+        query = self._start_query(step.target, step.member, index, "5m" if is_due else f"{self.short_wait_s}s")
         response = self._finish_query(query, step.target)
         if response is None:
             return current._replace(blocking="hangs")
         if is_due:
             return response._replace(blocking="returns at once")
-        return response._replace(blocking="waits" if time.monotonic() - start >= SHORT_WAIT_S else "returns early")
+        has_waited = time.monotonic() - start >= self.short_wait_s
+        return response._replace(blocking="waits" if has_waited else "returns early")
 
     def _write_under_watch(self, step):
         member = step.member + 1
         before = self.request("GET", step.watch, member=member)
         if not before.index:
-            return self.request(step.method, step.target, step.body, step.member, step.save)._replace(blocking="refused")
+            return self._send(step)._replace(blocking="refused")
         query = self._start_query(step.watch, member, before.index, "5m")
-        response = self.request(step.method, step.target, step.body, step.member, step.save)
+        response = self._send(step)
         after = self.request("GET", step.watch, member=member)
         if after.body == before.body:
             # A query may return without a change, but only with a new index.  With TLS, a session ticket makes the
@@ -198,7 +203,7 @@ class Server:
     def poll(self, step, is_done):
         deadline = time.monotonic() + self.patience_s
         while True:
-            response = self.request(step.method, step.target, step.body, step.member)
+            response = self._send(step)
             if is_done(response) or time.monotonic() >= deadline:
                 return response
             time.sleep(0.05)
@@ -210,7 +215,7 @@ class Server:
             return self._write_under_watch(step)
         if step.until is not None:
             return self.poll(step, lambda response: contains(response.body, step.until))
-        return self.request(step.method, step.target, step.body, step.member, step.save)
+        return self._send(step)
 
     def remember(self, step, response):
         if response.index:
@@ -230,6 +235,7 @@ class Server:
         for entry in self._read("session/list"):
             self.request("PUT", url("session/destroy/" + entry["ID"]))
         self.request("DELETE", "/v1/kv/?recurse")
+        self.request("PUT", "/v1/agent/maintenance?enable=false")
         for name in self._read("agent/services"):
             self.request("PUT", url("agent/service/deregister/" + name))
         for name in self._read("agent/checks"):

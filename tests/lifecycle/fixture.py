@@ -6,7 +6,7 @@
     /kv         Consul keys, one of them locked by a Consul session
     /services   three services, registered through the library and through Consul's API
 
-health.py adds checks that the ensemble runs.  The user ann (a certificate) owns most of it, and bob (a token) has a second session.
+The user ann (a certificate) owns most of it, and bob (a token) has a second session.  health.py adds the rest.
 """
 
 import base64

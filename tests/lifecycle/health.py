@@ -1,4 +1,4 @@
-"""The state that needs feature level 2: checks that the ensemble runs, and Consul's sessions and keys that go with them.
+"""The state that needs feature level 2: checks that the ensemble runs, sessions with checks, and escaped keys.
 
     probed      instances with HTTP and TCP checks of local servers, whose status changes after every event
     reported    instances with TTL checks: one in maintenance, one that expires, and one that a session depends on
@@ -65,9 +65,9 @@ class Health:
 
     def _hold_key(self, member):
         self.sessions_created += 1
-        session = self.model.consul_sessions["checked"] = self.ensemble.http_json(
-            member, "PUT", "/v1/session/create",
-            dict(Name="checked", Node=self.fixture.agent, Checks=["second@10.5.0.1"], LockDelay=f"{LOCK_DELAY_S}s"))["ID"]
+        body = dict(Name="checked", Node=self.fixture.agent, Checks=["second@10.5.0.1"], LockDelay=f"{LOCK_DELAY_S}s")
+        session = self.ensemble.http_json(member, "PUT", "/v1/session/create", body)["ID"]
+        self.model.consul_sessions["checked"] = session
         self.fixture.put_key(f"kv/guarded/{self.sessions_created}", b"guarded", session=session)
 
     def _results(self, member):
@@ -130,12 +130,15 @@ class Health:
         self._expect_lock_delay(member)
         session = self.model.consul_sessions["checked"]
         key = next(key for key, entry in self.model.keys.items() if entry["Session"] == session)
-        expect("the session with a check exists",
-               len(self.ensemble.http_json(member, "GET", "/v1/session/info/" + session)), 1)
+
+        def expect_sessions(count):
+            expect("sessions that depend on the check",
+                   len(self.ensemble.http_json(member, "GET", "/v1/session/info/" + session)), count)
+
+        expect_sessions(1)
         self.delayed = key, time.monotonic()
         self.fixture.consul("agent/check/fail/second@10.5.0.1", member=member)
-        self.ensemble.eventually(lambda: expect(
-            "the session of a critical check", self.ensemble.http_json(member, "GET", "/v1/session/info/" + session), []))
+        self.ensemble.eventually(expect_sessions, 0)
         self.model.keys[key]["Session"] = None
         self._expect_lock_delay(member)
         self.fixture.consul("agent/check/pass/second@10.5.0.1", member=member)

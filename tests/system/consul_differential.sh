@@ -91,7 +91,9 @@ setup_released() {
 
 consul_start
 reference=$AGENT
-for setup in ${DIFFERENTIAL_SETUPS:-open secured consul released}; do
+controls="consul released"
+! is_sanitized || controls= # they do not run this build
+for setup in ${DIFFERENTIAL_SETUPS:-open secured $controls}; do
 	echo "[$SECONDS s] $setup"
 	("setup_$setup")
 done
