@@ -16,7 +16,8 @@ TAGS = (None, [], ["blue"], ["blue", "v1"], ["v1", "Green"], ["a=b", "a b"], ["b
 META = (None, {}, {"version": "1"}, {"version": "2", "rack": ""})
 SERVICE_FILTERS = ('%sPort == 80', '"blue" in %sTags', '%sMeta.version == "1"', '%sTags is empty', '%sID matches "^w"',
                    'not (%sPort == 80)', '"version" in %sMeta', '%sNonsense == 1', '%sPort ==')
-CHECK_FILTERS = ('Status == "passing"', 'ServiceName != "web" and Status != "critical"', 'ServiceID is not empty')
+CHECK_FILTERS = ('Status == "passing"', 'ServiceName != "web" and Status != "critical"', '"web" in ServiceID',
+                 'ServiceID is not empty')
 
 
 class Services(Generator):

@@ -78,11 +78,6 @@ def txn_unchanged_index(d):
         any(operation.get("Verb", "set") in ("set", "cas", "lock") for operation in operations(d.step))
 
 
-@rule('PUT /v1/txn {"body": [{"KV": {"Verb": "set", "Key": "a"}}, {"KV": {"Verb": "get-tree", "Key": ""}}]}')
-def txn_whole_tree(d):
-    return {"Verb": "get-tree", "Key": ""} in operations(d.step) and "Must provide key" in str(d.consul_response.body)
-
-
 @rule('PUT /v1/txn {"body": [{"KV": {"Verb": "get-or-empty", "Key": "a"}}]}')
 def txn_get_or_empty(d):
     return [operation.get("Verb") for operation in operations(d.step)] == ["get-or-empty"] and \

@@ -95,11 +95,6 @@ def port_range(d):
     return d.pair("status") == (200, 400) and not 0 <= d.step.body.get("Port", 0) <= 65535
 
 
-@rule(REGISTER % ', "Meta": {}', "GET /v1/health/service/web")
-def empty_meta(d):
-    return d.field.endswith("Meta") and (d.consul, d.synod) == ({}, None)
-
-
 @rule('PUT /v1/agent/service/register {"body": {"Name": "web", "Check": {"TCP": "127.0.0.1:${port:open}", '
       '"Interval": "1s"}}}', 'GET /v1/health/checks/web {"until": [{"Status": "passing"}]}')
 def probe_output(d):
@@ -111,3 +106,13 @@ def probe_output(d):
       "GET /v1/health/service/web?passing")
 def passing_order(d):
     return "passing" in d.step.query and d.field == "body/(order)" and d.synod == sorted(d.synod, key=str.lower)
+
+
+@rule("GET /v1/health/state/any?filter=ServiceID%20is%20empty")
+def filter_empty_string(d):
+    return d.pair("status") == (500, 200) and re.search('match operator "Is (Not )?Empty', d.consul_response.body)
+
+
+@rule(WEB, "GET /v1/catalog/services?filter=ServicePort%20==%2081")
+def filter_services(d):
+    return d.step.route == "catalog/services" and "filter" in d.step.query and d.synod == ABSENT and "[" in d.field
