@@ -16,6 +16,16 @@ metric() {
 	done | awk -v name="synod_$1" '$1 == name { sum += $2 } END { printf "%.6f\n", sum }'
 }
 
+# Prints the time, and the members' total CPU seconds, probes, revisions and resident bytes.
+sample() {
+	local name
+	for name in a b c; do
+		member_curl "$name" admin /metrics
+	done | awk '{ sum[$1] += $2 } END { printf "%f %f %f %f %f\n", sum["synod_member_uptime_seconds"] / 3,
+		sum["synod_process_cpu_seconds_total"], sum["synod_check_probes_total"], sum["synod_member_revision"],
+		sum["synod_process_resident_bytes"] }'
+}
+
 # register COUNT PORT: services of 100 instances each.
 register() {
 	local i body
@@ -30,18 +40,15 @@ register() {
 
 # measure COUNT PORT
 measure() {
-	local cpu probes revision began
+	local before
 	ENSEMBLE_SECURE=no # `make bench-security` measures TLS
 	ENSEMBLE_GATEWAYS=yes
 	ensemble_start a b c >&2
 	[ "$1" = 0 ] || register "$1" "$2"
-	probes=$(metric check_probes_total) revision=$(metric member_revision)
-	cpu=$(metric process_cpu_seconds_total) began=$EPOCHREALTIME
+	before=$(sample)
 	sleep "$BENCH_SECONDS"
-	awk "BEGIN { seconds = $EPOCHREALTIME - $began
-		printf \"%7d %7.1f %9.0f %7d %7.0f\", $1, 100 * ($(metric process_cpu_seconds_total) - $cpu) / seconds,
-			($(metric check_probes_total) - $probes) / seconds, ($(metric member_revision) - $revision) / 3,
-			$(metric process_resident_bytes) / 3 / 1048576 }"
+	echo "$before $(sample)" | awk -v checks="$1" '{ seconds = $6 - $1
+		printf "%7d %7.1f %9.0f %7d %7.0f", checks, 100 * ($7 - $2) / seconds, ($8 - $3) / seconds, ($9 - $4) / 3, $10 / 3 / 1048576 }'
 	"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" bench write --outstanding 1 --connections 1 --seconds "$BENCH_SECONDS" --json |
 		jq -r '[.ops_per_second, .p50_us, .p99_us] | @tsv' | xargs printf ' %9.0f %7.0f %7.0f\n'
 }
