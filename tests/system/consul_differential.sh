@@ -71,7 +71,7 @@ setup_secured() {
 	done
 }
 
-# A control: a second Consul needs no rule.
+# A control: a second Consul needs no rule.  It runs first, because some indexes depend on earlier requests.
 setup_consul() {
 	trap agents_stop EXIT
 	consul_start
@@ -93,7 +93,7 @@ consul_start
 reference=$AGENT
 controls="consul released"
 ! is_sanitized || controls= # they do not run this build
-for setup in ${DIFFERENTIAL_SETUPS:-open secured $controls}; do
+for setup in ${DIFFERENTIAL_SETUPS:-$controls open secured}; do
 	echo "[$SECONDS s] $setup"
 	("setup_$setup")
 done
