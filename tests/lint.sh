@@ -77,8 +77,8 @@ check_layer() {
 	server/storage/backup/backup.h | server/storage/backup/restore.h)
 		[ "$file" != client/cli/transfer/backup.c ] || return # it makes and checks files only
 		;;
-	server/namespace/rule_set.h | server/gateway/consul/record_format.h)
-		[[ $file != server/gateway/catalog/* && $file != server/gateway/rest/services.c ]] || return # these depend on nothing else
+	server/namespace/rule_set.h | server/gateway/consul/record_format.h | server/gateway/consul/typed_objects.h)
+		[[ $file != server/gateway/catalog/* && $file != server/gateway/rest/services.c ]] || return # rules and formats only
 		;;
 	synod.h) [ "$file" != client/discovery.h ] || return ;; # beside it, where it is installed too
 	*/*) ;;

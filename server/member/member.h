@@ -62,7 +62,7 @@ struct member_options {
 
 	/* Set while access control is enabled, before any client learns of that.  May be NULL. */
 	atomic_bool *is_closed;
-	atomic_uint *feature_level; /* of the applied commands; may be NULL */
+	atomic_uint *feature_level;  /* of the applied commands; may be NULL */
 	struct readiness *readiness; /* kept current for the gateways; may be NULL */
 	/* Clients are not served while this is set; the member clears it (access_setup.h).  May be
 	 * NULL. */
