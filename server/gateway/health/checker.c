@@ -147,7 +147,7 @@ find_problem(const struct checker *checker)
 	const struct check_table *table = &checker->table;
 
 	if (checker->loop.now_ms - checker->idle_since_ms > PROBLEM_AFTER_MS)
-		return "this member cannot take part in health checks: see its log";
+		return "this member cannot run health checks: see its log";
 	if (delay_ms(checker) > PROBLEM_AFTER_MS / 2)
 		return "health checks run late: raise check_rate or check_connections, or lengthen "
 		       "the intervals";

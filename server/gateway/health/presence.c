@@ -84,7 +84,7 @@ static void
 fail(struct checker *checker, int error, const char *message)
 {
 	if (error != SYNOD_CLOSED && checker->presence.failures == 1)
-		log_warning("cannot take part in health checks: %s",
+		log_warning("cannot run health checks: %s",
 		            message != NULL ? message : synod_error_text(error));
 	checker->presence.is_broken = true;
 }
