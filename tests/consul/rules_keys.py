@@ -106,3 +106,8 @@ def redirect_body(d):
 @rule("PUT /v1/kv/a?acquire=nonsense")
 def malformed_session(d):
     return "UUID must be 36 characters" in str(d.consul_response.body)
+
+
+@rule('PUT /v1/session/create {"body": {"LockDelay": "-1s"}, "save": "s"}', "GET /v1/session/list")
+def negative_lock_delay(d):
+    return d.field.endswith("/LockDelay") and d.synod == 0 and isinstance(d.consul, int) and d.consul < 0

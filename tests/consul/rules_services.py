@@ -116,3 +116,8 @@ def filter_empty_string(d):
 @rule(WEB, "GET /v1/catalog/services?filter=ServicePort%20==%2081")
 def filter_services(d):
     return d.step.route == "catalog/services" and "filter" in d.step.query and d.synod == ABSENT and "[" in d.field
+
+
+@rule("GET /v1/catalog/datacenters?stale&consistent")
+def datacenters_options(d):
+    return d.step.route == "catalog/datacenters" and d.step.query and d.pair("status") == (400, 200)
