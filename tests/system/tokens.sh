@@ -78,8 +78,9 @@ else:
         assert status == 503 and "too many distinct users and tokens" in text, text
     assert 16 <= len(waiting) < 100, len(waiting)
     token = tokens[0][1]  # who is there is served
-    status, text, _ = answer(ask(token, "/v1/kv/web/config", "PUT", b"yellow"))
-    assert status == 200, text
+    for colour in b"amber", b"yellow":  # a write of the current value wakes no query
+        status, text, _ = answer(ask(token, "/v1/kv/web/config", "PUT", colour))
+        assert status == 200, text
     for door in waiting:
         assert answer(door)[0] == 200
     user, token = tokens[-1]
