@@ -188,6 +188,21 @@ kv_on_owner_end(struct namespace *namespace, const struct session *owner, enum c
 
 /* ---- native deletions ---- */
 
+/* Is PATH at or below a native node such as /a/!lock?  No key is stored there, and its place below
+ * KV_METADATA_PATH belongs to the key "a". */
+static bool
+shadows_metadata(struct slice path)
+{
+	for (; path_depth(path) > 1; path = path_parent(path)) {
+		struct slice name = path_name(path);
+
+		if (slice_equal(name, slice_of(KV_LOCK_NODE)) ||
+		    slice_equal(name, slice_of(KV_DELAY)) || slice_equal(name, slice_of(KV_FLAGS)))
+			return true;
+	}
+	return false;
+}
+
 int
 kv_on_deleted(struct namespace *namespace, struct slice path, bool is_recursive)
 {
@@ -201,7 +216,7 @@ kv_on_deleted(struct namespace *namespace, struct slice path, bool is_recursive)
 		return kv_prune(namespace, path);
 	kv_metadata_of(path, &metadata);
 	error = node_find(namespace, kv_slice(&metadata), &node);
-	if (error != SYNOD_OK || node == NULL)
+	if (error != SYNOD_OK || node == NULL || shadows_metadata(path))
 		return error;
 	if (!is_recursive)
 		return kv_metadata_remove(namespace, &metadata);
