@@ -10,6 +10,7 @@
 #include "server/namespace/collect.h"
 #include "server/namespace/counts.h"
 #include "server/namespace/cut.h"
+#include "server/namespace/kv/budget.h"
 #include "server/namespace/listings.h"
 #include "server/namespace/member.h"
 #include "server/namespace/node.h"
@@ -54,6 +55,7 @@ static const struct namespace_options defaults = {
 	.cut_nodes = NAMESPACE_CUT_NODES,
 	.purge_nodes = NAMESPACE_PURGE_NODES,
 	.count_nodes = NAMESPACE_COUNT_NODES,
+	.kv_work_max = KV_WORK_MAX,
 };
 
 #define OR_DEFAULT(options, field)                                                                 \
@@ -78,6 +80,7 @@ set_options(struct namespace_options *options, const struct namespace_options *g
 	OR_DEFAULT(options, cut_nodes);
 	OR_DEFAULT(options, purge_nodes);
 	OR_DEFAULT(options, count_nodes);
+	OR_DEFAULT(options, kv_work_max);
 }
 
 /* Everybody waits for a commit, and it takes longer the more there is to write. */

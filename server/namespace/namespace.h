@@ -60,6 +60,7 @@ struct namespace_options {
 	uint64_t cut_nodes;   /* a subtree with so many nodes below its top goes in slices, */
 	uint64_t purge_nodes; /* of so many; */
 	uint64_t count_nodes; /* quotas count so many at a time */
+	uint64_t kv_work_max; /* the budget of one KV request (kv/budget.h) */
 	size_t page_bytes;    /* of a listing; default LIST_PAGE_SIZE_MAX */
 };
 

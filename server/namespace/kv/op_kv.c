@@ -29,6 +29,11 @@ each_operation(struct kv_run *run, verb_step *step)
 
 		kv_operation_next(&operations, &operation);
 		error = step(run, &operation);
+		if (run->budget.is_exceeded && run->answer->error == SYNOD_OK)
+			answer_error(run->answer, SYNOD_TOO_LARGE,
+			             "the request covers too many keys, and nothing was changed: "
+			             "use longer prefixes in separate requests, or delete a whole "
+			             "subtree with synod delete -r");
 	}
 	return error;
 }
@@ -37,8 +42,10 @@ each_operation(struct kv_run *run, verb_step *step)
 static int
 execute(struct kv_run *run)
 {
-	int error = each_operation(run, kv_verb_precheck);
+	int error;
 
+	run->budget.left = run->namespace->options.kv_work_max;
+	error = each_operation(run, kv_verb_precheck);
 	return error == SYNOD_OK && run->failures.size == 0 ? each_operation(run, kv_verb_run)
 	                                                    : error;
 }

@@ -10,38 +10,44 @@
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
 
+struct recount {
+	struct quota_use use;
+	struct kv_budget *budget;
+};
+
 static bool
 add_usage(void *context, const struct state_item *item)
 {
-	struct quota_use *use = context;
+	struct recount *recount = context;
 
-	use->nodes++;
-	use->bytes += item->stat.data_size;
-	return true;
+	recount->use.nodes++;
+	recount->use.bytes += item->stat.data_size;
+	return kv_spend_on_visit(recount->budget, &item->stat);
 }
 
 static int
-judge(struct namespace *namespace, const struct quota *quota, bool is_new, struct answer *answer)
+judge(struct kv_run *run, const struct quota *quota, bool is_new)
 {
 	struct slice governed = quota->limits.path;
-	struct quota_use use = quota->use;
+	struct recount recount = {.use = quota->use, .budget = &run->budget};
 	struct kv_text path;
 	int error;
 
 	kv_text_set(&path, slice_of(KV_RELOCATED_PATH));
 	kv_text_join(&path, (struct slice){governed.bytes + 1, governed.size - 1});
-	error = namespace_each_node(namespace, kv_slice(&path), WATCH_SUBTREE, add_usage, &use);
-	if (error == SYNOD_OK &&
-	    ((is_new && use.nodes > quota->limits.nodes) || use.bytes > quota->limits.bytes))
-		answer_error(answer, SYNOD_QUOTA,
+	error = namespace_each_node(run->namespace, kv_slice(&path), WATCH_SUBTREE, add_usage,
+	                            &recount);
+	if (error == SYNOD_OK && ((is_new && recount.use.nodes > quota->limits.nodes) ||
+	                          recount.use.bytes > quota->limits.bytes))
+		answer_error(run->answer, SYNOD_QUOTA,
 		             "the key would exceed a quota on the path that has its name");
 	return error;
 }
 
 int
-kv_judge_relocated(struct namespace *namespace, struct slice node, bool is_new,
-                   struct answer *answer)
+kv_judge_relocated(struct kv_run *run, struct slice node, bool is_new)
 {
+	struct namespace *namespace = run->namespace;
 	const struct quota_above *above;
 	int error = SYNOD_OK;
 
@@ -51,6 +57,6 @@ kv_judge_relocated(struct namespace *namespace, struct slice node, bool is_new,
 	above = quotas_covering(&namespace->quotas, kv_governing_path(node));
 	for (unsigned i = 0; i < above->count && error == SYNOD_OK; i++)
 		if (!path_is_within(node, above->quotas[i]->limits.path))
-			error = judge(namespace, above->quotas[i], is_new, answer);
+			error = judge(run, above->quotas[i], is_new);
 	return error;
 }

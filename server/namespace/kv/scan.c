@@ -31,7 +31,7 @@ starts_with(struct slice text, struct slice prefix)
 static bool
 is_done(const struct kv_scan *scan)
 {
-	return scan->is_truncated && !scan->needs_index;
+	return scan->budget->is_exceeded || (scan->is_truncated && !scan->needs_index);
 }
 
 /* ---- collecting ---- */
@@ -107,6 +107,7 @@ visit(void *context, const struct state_item *item)
 	bool is_key = is_listed(walk, item, &name);
 
 	scan->visited++;
+	kv_spend_on_visit(scan->budget, stat);
 	kv_raise(&walk->index, stat->modified);
 	kv_raise(&walk->index, stat->children_modified);
 	if (is_key) {
@@ -142,6 +143,7 @@ visit_subtree(struct walk *walk, const struct state_item *top)
 {
 	struct kv_scan *scan = walk->scan;
 	uint64_t visited = scan->visited, other_nodes = scan->other_nodes;
+	size_t first = scan->count;
 	int error;
 
 	if (is_excluded(top->path))
@@ -150,12 +152,16 @@ visit_subtree(struct walk *walk, const struct state_item *top)
 		visit(walk, top);
 		return SYNOD_OK;
 	}
+	kv_spend(scan->budget, KV_COST_SUBTREE);
 	error = nodes_trim(walk->namespace);
 	if (error == SYNOD_OK)
 		error = namespace_each_node(walk->namespace, top->path, WATCH_SUBTREE, visit, walk);
 	if (!walk->is_metadata && scan->other_nodes == other_nodes &&
-	    scan->visited - visited > cuts_least(walk->namespace))
+	    scan->visited - visited > cuts_least(walk->namespace)) {
 		pack_string(&scan->subtrees, top->path);
+		for (size_t i = first; i < scan->count; i++)
+			scan->keys[i].is_in_subtree = true;
+	}
 	return error;
 }
 
@@ -325,6 +331,8 @@ kv_scan_run(struct namespace *namespace, struct kv_scan *scan, struct answer *an
 		return SYNOD_OK;
 	error = scan_all(namespace, scan);
 	CHECK(!scan->subtrees.failed);
+	if (scan->budget->is_exceeded)
+		scan->count = 0;
 	sort(scan);
 	return error;
 }

@@ -2,6 +2,7 @@
 #ifndef SERVER_NAMESPACE_KV_SCAN_H
 #define SERVER_NAMESPACE_KV_SCAN_H
 
+#include "server/namespace/kv/budget.h"
 #include "server/namespace/kv/key.h"
 
 struct answer;
@@ -11,6 +12,7 @@ struct kv_found {
 	struct slice name, value; /* their addresses are set when the scan is complete */
 	uint64_t created, modified;
 	bool is_old_folder;
+	bool is_in_subtree; /* one of kv_scan.subtrees */
 };
 
 /* Set the options and zero the rest. */
@@ -20,6 +22,7 @@ struct kv_scan {
 	struct slice separator;      /* if not empty, cut each name after it */
 	size_t count_max, bytes_max; /* beyond these, stop collecting */
 	bool needs_index;            /* and scan on nevertheless */
+	struct kv_budget *budget;    /* if it is exceeded, the scan stops and finds no keys */
 
 	struct kv_range range;
 	bool is_narrow; /* the user may not read the range's parent: only the exact child counts */

@@ -9,24 +9,6 @@
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
 
-/* One prefix may be of any size, but a transaction cannot repeat such a scan 128 times. */
-#define VISITED_MAX 1000000
-
-static int
-run_scan(struct kv_run *run, struct kv_scan *scan)
-{
-	int error;
-
-	if (run->visited > VISITED_MAX)
-		return answer_error(
-			run->answer, SYNOD_TOO_LARGE,
-			"the prefixes of the transaction cover more than a million nodes: "
-			"split it");
-	error = kv_scan_run(run->namespace, scan, run->answer);
-	run->visited += scan->visited;
-	return error;
-}
-
 /* ---- get-tree ---- */
 
 static int
@@ -62,9 +44,13 @@ kv_get_tree(struct kv_run *run, struct slice prefix)
 		.count_max = run->is_truncated ? 0 : run->count_max,
 		.bytes_max = run->bytes_max,
 		.needs_index = run->needs_index,
+		.budget = &run->budget,
 	};
-	int error = run_scan(run, &scan);
+	int error = kv_scan_run(run->namespace, &scan, run->answer);
 
+	if (scan.with_values && scan.has_metadata &&
+	    !kv_spend(&run->budget, scan.count * KV_COST_METADATA))
+		scan.count = 0;
 	run->index = scan.index;
 	run->is_truncated |= scan.is_truncated;
 	for (size_t i = 0; error == SYNOD_OK && i < scan.count && !run->is_truncated; i++)
@@ -105,15 +91,29 @@ may_delete_each(struct kv_run *run, const struct kv_scan *scan)
 	return true;
 }
 
+/* A prefix delete in progress. */
+struct deletion {
+	struct namespace *namespace;
+	const struct kv_scan *scan;
+	uint64_t nodes_left; /* at most so many keys, parents and metadata nodes remain to go */
+	bool has_deleted_subtrees;
+};
+
 /* Backwards, so that a key is deleted after the keys below it. */
 static int
-delete_each(struct namespace *namespace, const struct kv_scan *scan)
+delete_each(const struct deletion *deletion)
 {
+	struct namespace *namespace = deletion->namespace;
+	const struct kv_scan *scan = deletion->scan;
 	int error = SYNOD_OK;
 
+	if (scan->count == 0 || !kv_spend(scan->budget, deletion->nodes_left * KV_COST_DELETE))
+		return SYNOD_OK;
 	for (size_t i = scan->count; i > 0 && error == SYNOD_OK; i--) {
 		struct kv_key key;
 
+		if (deletion->has_deleted_subtrees && scan->keys[i - 1].is_in_subtree)
+			continue;
 		error = kv_key_load(namespace, scan->keys[i - 1].name, &key);
 		if (error == SYNOD_OK && key.exists)
 			error = kv_erase(namespace, &key);
@@ -121,15 +121,45 @@ delete_each(struct namespace *namespace, const struct kv_scan *scan)
 	return error;
 }
 
+/* Account for the deletion of PATH.  Whether it gets a tombstone depends on how many there are. */
 static int
-delete_subtree(struct namespace *namespace, struct slice path)
+spend_on_subtree(struct deletion *deletion, struct slice path)
 {
+	struct namespace *namespace = deletion->namespace;
+	uint64_t below = 0, bytes = 0;
+	struct node *node = NULL;
+	int error = nodes_write_back(namespace);
+
+	if (error == SYNOD_OK)
+		error = node_find(namespace, path, &node);
+	if (error != SYNOD_OK || node == NULL)
+		return error;
+	error = cut_count(namespace, node, &below, &bytes);
+	if (below < cuts_least(namespace))
+		kv_spend(deletion->scan->budget, below * KV_COST_DELETE);
+	deletion->nodes_left -= below < deletion->nodes_left ? below + 1 : deletion->nodes_left;
+	return error;
+}
+
+static int
+delete_subtree(struct deletion *deletion, struct slice path)
+{
+	struct namespace *namespace = deletion->namespace;
+	const struct kv_budget *budget = deletion->scan->budget;
+	struct kv_text metadata;
 	int error = nodes_trim(namespace);
 
 	if (error == SYNOD_OK)
-		error = kv_remove_subtree(namespace, path);
+		error = spend_on_subtree(deletion, path);
+	if (error != SYNOD_OK || budget->is_exceeded)
+		return error;
+	error = kv_remove_subtree(namespace, path);
+	kv_metadata_of(path, &metadata);
 	if (error == SYNOD_OK)
-		error = kv_on_deleted(namespace, path, true);
+		error = spend_on_subtree(deletion, kv_slice(&metadata));
+	if (error != SYNOD_OK || budget->is_exceeded)
+		return error;
+	error = kv_on_deleted(namespace, path, true);
 	return error == SYNOD_OK ? kv_prune(namespace, path) : error;
 }
 
@@ -155,31 +185,38 @@ covers_parent(struct namespace *namespace, const struct kv_scan *scan, bool *res
 static int
 delete_found(struct namespace *namespace, const struct kv_scan *scan)
 {
+	struct deletion deletion = {.namespace = namespace,
+	                            .scan = scan,
+	                            .nodes_left = scan->visited - scan->other_nodes};
 	struct cursor subtrees;
 	bool is_whole = false;
 	int error = SYNOD_OK;
 
 	if (scan->count < cuts_least(namespace) || scan->has_lasting_metadata)
-		return delete_each(namespace, scan);
+		return delete_each(&deletion);
 	if (scan->other_nodes == 0)
 		error = covers_parent(namespace, scan, &is_whole);
 	if (is_whole)
-		return delete_subtree(namespace, kv_slice(&scan->range.parent));
+		return delete_subtree(&deletion, kv_slice(&scan->range.parent));
 	cursor_init(&subtrees, buffer_slice(&scan->subtrees));
-	while (error == SYNOD_OK && subtrees.at < subtrees.end)
-		error = delete_subtree(namespace, cursor_string(&subtrees));
-	return error == SYNOD_OK ? delete_each(namespace, scan) : error;
+	while (error == SYNOD_OK && subtrees.at < subtrees.end && !scan->budget->is_exceeded)
+		error = delete_subtree(&deletion, cursor_string(&subtrees));
+	deletion.has_deleted_subtrees = true;
+	return error == SYNOD_OK ? delete_each(&deletion) : error;
 }
 
 int
 kv_delete_tree(struct kv_run *run, struct slice prefix)
 {
 	struct namespace *namespace = run->namespace;
-	struct kv_scan scan = {.prefix = prefix, .count_max = SIZE_MAX, .bytes_max = SIZE_MAX};
+	struct kv_scan scan = {.prefix = prefix,
+	                       .count_max = SIZE_MAX,
+	                       .bytes_max = SIZE_MAX,
+	                       .budget = &run->budget};
 	int error = SYNOD_OK;
 
 	if (may_delete_prefix(run, prefix))
-		error = run_scan(run, &scan);
+		error = kv_scan_run(namespace, &scan, run->answer);
 	if (error == SYNOD_OK && run->answer->error == SYNOD_OK && may_delete_each(run, &scan)) {
 		namespace->safety.has_removal |= scan.count > 0;
 		error = delete_found(namespace, &scan);

@@ -78,8 +78,7 @@ change(struct kv_run *run, const struct kv_key *key, const struct kv_entry *want
 	note_write(namespace, key, wanted, old_size);
 	error = kv_store(namespace, key, wanted);
 	if (error == SYNOD_OK && (!key->has_node || wanted->value.size > old_size))
-		error = kv_judge_relocated(namespace, kv_slice(&key->node), !key->has_node,
-		                           run->answer);
+		error = kv_judge_relocated(run, kv_slice(&key->node), !key->has_node);
 	return error;
 }
 

@@ -2,6 +2,7 @@
 #ifndef SERVER_NAMESPACE_KV_VERBS_H
 #define SERVER_NAMESPACE_KV_VERBS_H
 
+#include "server/namespace/kv/budget.h"
 #include "server/namespace/kv/key.h"
 
 struct answer;
@@ -20,7 +21,7 @@ struct kv_run {
 	size_t count;
 	bool is_truncated; /* the entries exceed a limit */
 	uint64_t index;
-	uint64_t visited; /* nodes, by the verbs on prefixes */
+	struct kv_budget budget; /* a verb that exceeds it stops, and the request is refused */
 };
 
 /* Record the failures that Consul reports before it executes any operation. */
@@ -32,9 +33,8 @@ void kv_run_add(struct kv_run *run, struct kv_entry entry);
 /* The verbs on prefixes (tree.c). */
 int kv_get_tree(struct kv_run *run, struct slice prefix);
 int kv_delete_tree(struct kv_run *run, struct slice prefix);
-/* Set QUOTA in ANSWER if the key at NODE, which has grown, exceeds a quota on the path that its
+/* Set QUOTA in the answer if the key at NODE, which has grown, exceeds a quota on the path that its
  * name stands for (relocated_quota.c). */
-int kv_judge_relocated(struct namespace *namespace, struct slice node, bool is_new,
-                       struct answer *answer);
+int kv_judge_relocated(struct kv_run *run, struct slice node, bool is_new);
 
 #endif

@@ -87,6 +87,40 @@ key_that_goes_natively_takes_its_lock_and_flags_along(void **state)
 }
 
 static void
+native_node_with_the_name_of_metadata_does_not_affect_its_parent_key(void **state)
+{
+	static const char *const paths[] = {"/a/!lock", "/a/!delay", "/a/!flags"};
+	struct fixture *fixture = *state;
+	uint64_t holder, other;
+
+	set_level(fixture, 2);
+	holder = kv_session(fixture, false, 10);
+	other = kv_session(fixture, false, 0);
+	assert_int_equal(kv_do(fixture, KV_LOCK, "a", holder), SYNOD_OK);
+	for (size_t i = 0; i < 3; i++) {
+		assert_int_equal(create(fixture, paths[i]), SYNOD_OK);
+		assert_int_equal(write_node(fixture, OP_DELETE, OP_RECURSIVE, paths[i], NULL),
+		                 SYNOD_OK);
+	}
+	assert_int_equal(kv_get(fixture, "a").session, holder);
+	assert_int_equal(kv_get(fixture, "a").flags, 7);
+	revoke_id(fixture, holder, false);
+	for (size_t i = 0; i < 6; i++) {
+		assert_int_equal(create(fixture, paths[i / 2]), SYNOD_OK);
+		assert_int_equal(write_node(fixture, OP_DELETE, i % 2 ? OP_RECURSIVE : 0,
+		                            paths[i / 2], NULL),
+		                 SYNOD_OK);
+	}
+	assert_int_equal(kv_get(fixture, "a").lock_index, 1);
+	assert_refused(fixture, KV_LOCK, "a", other, KV_DELAYED);
+
+	/* As the first segment, these names are ordinary keys. */
+	assert_int_equal(kv_do(fixture, KV_LOCK, "!lock", other), SYNOD_OK);
+	assert_int_equal(write_node(fixture, OP_DELETE, OP_RECURSIVE, "/!lock", NULL), SYNOD_OK);
+	assert_false(exists(fixture, KV_METADATA_PATH "/!lock"));
+}
+
+static void
 unchanged_value_and_other_keys_leave_the_index_alone(void **state)
 {
 	struct fixture *fixture = *state;
@@ -416,6 +450,107 @@ large_tree_is_deleted_with_a_tombstone(void **state)
 	assert_true(exists(fixture, "/trellis"));
 }
 
+/* ---- the work of one request ---- */
+
+#define BUDGET 1000
+
+static void
+set_budget(struct fixture *fixture)
+{
+	set_level(fixture, 2);
+	fixture->namespace->options.kv_work_max = BUDGET;
+}
+
+static void
+set_keys(struct fixture *fixture, const char *prefix, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++) {
+		char key[64];
+
+		snprintf(key, sizeof key, "%s%u", prefix, i);
+		assert_int_equal(kv_do(fixture, KV_SET, key, 0), SYNOD_OK);
+	}
+}
+
+static void
+assert_delete_too_large(struct fixture *fixture, const char *prefix)
+{
+	uint64_t nodes = fixture->namespace->nodes;
+	size_t cuts = fixture->namespace->cuts.count;
+
+	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, prefix, 0), SYNOD_TOO_LARGE);
+	assert_int_equal(fixture->namespace->nodes, nodes);
+	assert_int_equal(fixture->namespace->cuts.count, cuts);
+	assert_hash_is_true(fixture);
+}
+
+static void
+prefix_delete_beyond_the_budget_changes_nothing(void **state)
+{
+	struct fixture *fixture = *state;
+
+	set_budget(fixture);
+	set_keys(fixture, "tree/", NAMESPACE_CUT_NODES + 10);
+	set_keys(fixture, "trunk", 250);
+	assert_delete_too_large(fixture, "trunk"); /* key by key */
+	assert_delete_too_large(fixture, "tr");    /* after the tombstone of /tree */
+	assert_int_equal(kv_get(fixture, "tree/7").value.size, 1);
+	set_keys(fixture, "trek", 80);
+	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "tre", 0), SYNOD_OK);
+	assert_false(exists(fixture, "/tree"));
+	assert_false(exists(fixture, "/trek7"));
+	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "trunk1", 0), SYNOD_OK);
+	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "trunk", 0), SYNOD_OK);
+
+	set_keys(fixture, "whole/", BUDGET + 1);
+	assert_delete_too_large(fixture, "whole/");
+	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "whole/1", 0), SYNOD_OK);
+	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "whole/", 0), SYNOD_OK);
+	assert_false(exists(fixture, "/whole"));
+}
+
+static void
+listing_is_limited_by_what_it_visits(void **state)
+{
+	const struct kv_operation list = {.verb = KV_GET_TREE, .key = slice_of("")};
+	const struct kv_operation twice[] = {list, list};
+	struct kv_request request = {.count = 1, .keys_only = true, .separator = slice_of("/")};
+	struct fixture *fixture = *state;
+	char path[32];
+
+	set_budget(fixture);
+	set_keys(fixture, "a/", BUDGET * 2 / 3);
+	assert_int_equal(kv_send(fixture, OP_KV_READ, &request, twice), SYNOD_OK);
+	request.count = 2;
+	assert_int_equal(kv_send(fixture, OP_KV_READ, &request, twice), SYNOD_TOO_LARGE);
+	create(fixture, "/b");
+	for (unsigned i = 0; i < BUDGET / 2; i++) { /* no keys */
+		snprintf(path, sizeof path, "/b/%u", i);
+		create(fixture, path);
+	}
+	request.count = 1;
+	assert_int_equal(kv_send(fixture, OP_KV_READ, &request, twice), SYNOD_TOO_LARGE);
+	assert_int_equal(kv_do(fixture, KV_GET_TREE, "a/", 0), SYNOD_OK);
+}
+
+static void
+recounts_for_a_quota_share_the_budget(void **state)
+{
+	struct fixture *fixture = *state;
+	const struct kv_operation sets[] = {
+		{.verb = KV_SET, .key = slice_of("services/web/a"), .value = slice_of("v")},
+		{.verb = KV_SET, .key = slice_of("services/web/b"), .value = slice_of("v")},
+	};
+
+	set_budget(fixture);
+	set_keys(fixture, "services/web/", BUDGET * 2 / 3);
+	limit_nodes(fixture, "/services/web", BUDGET);
+	assert_int_equal(kv_send(fixture, OP_KV_WRITE, &(struct kv_request){.count = 2}, sets),
+	                 SYNOD_TOO_LARGE);
+	assert_int_equal(kv_get(fixture, "services/web/a").failure, KV_MISSING);
+	assert_int_equal(kv_one(fixture, sets[0]), SYNOD_OK);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
 
 int
@@ -424,6 +559,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(deleting_keys_spares_native_locks_and_nodes_without_data),
 		TEST(key_that_goes_natively_takes_its_lock_and_flags_along),
+		TEST(native_node_with_the_name_of_metadata_does_not_affect_its_parent_key),
 		TEST(unchanged_value_and_other_keys_leave_the_index_alone),
 		TEST(key_that_cannot_be_stored_is_missing),
 		TEST(locks_of_the_previous_release_survive_the_upgrade),
@@ -434,6 +570,9 @@ main(void)
 		TEST(full_disk_admits_only_deletes_and_releases),
 		TEST(pages_of_a_result_show_its_first_revision_to_its_user_only),
 		TEST(large_tree_is_deleted_with_a_tombstone),
+		TEST(prefix_delete_beyond_the_budget_changes_nothing),
+		TEST(listing_is_limited_by_what_it_visits),
+		TEST(recounts_for_a_quota_share_the_budget),
 	};
 
 	alarm(120);
