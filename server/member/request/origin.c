@@ -10,6 +10,7 @@
 #include "shared/base/error.h"
 #include "shared/net/address.h"
 #include "shared/net/transport_local.h"
+#include "shared/protocol/check_nodes.h"
 
 struct host {
 	char text[ADDRESS_HOST_MAX + 1]; /* empty: unknown */
@@ -119,17 +120,43 @@ is_own_host(const struct member *member, const struct host *host)
 	        (strcmp(host->text, peers.text) == 0 || strcmp(host->text, clients.text) == 0));
 }
 
+/* Does OPERATION set a check node other than the marker of a TTL check? */
+static bool
+defines_probe(const struct operation *operation)
+{
+	struct check_node_change changes[CHECK_CHANGES_MAX];
+	const char *why = NULL;
+	uint32_t count = 0;
+
+	if (check_changes_decode(operation->checks, changes, &count, &why) != SYNOD_OK)
+		return true;
+	for (uint32_t i = 0; i < count; i++)
+		if (changes[i].action == CHECK_NODE_SET && changes[i].lease == 0)
+			return true;
+	return false;
+}
+
+/* The origin decides what a probe may reach, so a gateway must name its caller.  The member's own
+ * tasks have none, and set only markers. */
+static bool
+lacks_caller(const struct client *client, const struct operation *operation)
+{
+	return stream_is_in_process(client->connection->stream) && operation->address.size == 0 &&
+	       defines_probe(operation);
+}
+
 void
 origin_stamp(struct member *member, const struct client *client, struct request *request)
 {
 	struct condition conditions[CONDITIONS_MAX];
 	struct operation operation;
-	struct host host;
-	bool is_direct;
+	struct host host = {0};
+	bool is_direct = false;
 
 	if (operation_decode(OP_REGISTER, request->body, &operation, NULL) != SYNOD_OK)
 		return; /* the leader refuses it */
-	host = host_of(member, client, operation.address, &is_direct);
+	if (!lacks_caller(client, &operation))
+		host = host_of(member, client, operation.address, &is_direct);
 	operation.member = (struct slice){NULL, 0};
 	if (is_direct && is_own_host(member, &host)) {
 		strip_port(own_address(member), host.text);

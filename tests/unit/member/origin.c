@@ -12,6 +12,7 @@
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/check_nodes.h"
 
 #define OWN     "10.0.0.1 m1"
 #define REFUSED ""
@@ -20,7 +21,8 @@ enum kind {
 	REMOTE,
 	REMOTE_WITHOUT_ACCESS_CONTROL,
 	REMOTE_GATEWAY,
-	IN_PROCESS
+	IN_PROCESS,
+	IN_PROCESS_WITH_MARKER /* the others define a probe */
 };
 
 static const struct example {
@@ -44,7 +46,9 @@ static const struct example {
 	{REMOTE_GATEWAY, "10.0.0.2:4000", "10.0.0.8", "10.0.0.8"},
 	{REMOTE_GATEWAY, "10.0.0.2:4000", "::1", "10.0.0.2"},
 	{REMOTE_GATEWAY, "10.0.0.2:4000", "10.0.0.1", "10.0.0.1"},
-	{IN_PROCESS, "in-process", NULL, OWN},
+	{IN_PROCESS, "in-process", NULL, REFUSED},
+	{IN_PROCESS, "127.0.0.1:4000", NULL, REFUSED},
+	{IN_PROCESS_WITH_MARKER, "in-process", NULL, OWN},
 	{IN_PROCESS, "10.0.0.7:4000", "10.0.0.8:5000", "10.0.0.8"},
 	{IN_PROCESS, "10.0.0.7:4000", "2001:db8::8", "2001:db8::8"},
 	{IN_PROCESS, "10.0.0.7:4000", "127.0.0.1", OWN},
@@ -67,7 +71,11 @@ assert_origin(struct member *member, const struct example *example)
 	const struct condition sent = {
 		.kind = CONDITION_MODIFIED, .relation = RELATION_EQUAL, .number = 7};
 	const struct transport_ops ops = {.peer_address = peer_address,
-	                                  .is_in_process = example->kind == IN_PROCESS};
+	                                  .is_in_process = example->kind >= IN_PROCESS};
+	const struct check_node_change change = {
+		.name = slice_of("check"),
+		.content = slice_of("{}"),
+		.lease = example->kind == IN_PROCESS_WITH_MARKER ? 5 : 0};
 	struct stream stream = {.ops = &ops};
 	struct connection connection = {.stream = &stream};
 	struct client client = {.connection = &connection,
@@ -77,7 +85,7 @@ assert_origin(struct member *member, const struct example *example)
 	                              .condition_count = 1,
 	                              .member = slice_of("forged")};
 	struct request request = {.op = OP_REGISTER};
-	struct buffer body = BUFFER_EMPTY;
+	struct buffer body = BUFFER_EMPTY, checks = BUFFER_EMPTY;
 	struct condition kept;
 	char origin[128];
 
@@ -85,6 +93,8 @@ assert_origin(struct member *member, const struct example *example)
 	member->access.is_enabled = example->kind != REMOTE_WITHOUT_ACCESS_CONTROL;
 	if (example->supplied != NULL)
 		operation.address = slice_of(example->supplied);
+	check_changes_encode(&checks, &change, 1);
+	operation.checks = buffer_slice(&checks);
 	operation_encode(&body, &operation, &sent);
 	request.body = buffer_slice(&body);
 	origin_stamp(member, &client, &request);
@@ -97,6 +107,7 @@ assert_origin(struct member *member, const struct example *example)
 	condition_next(&operation.conditions, &kept);
 	assert_int_equal(kept.number, sent.number);
 	buffer_fini(&body);
+	buffer_fini(&checks);
 }
 
 static void
