@@ -408,6 +408,37 @@ a_member_that_cannot_start_says_why_and_leaves_nothing_behind(void **state)
 	stage_free(stage);
 }
 
+static void
+busy_member_expires_sessions_although_its_timer_is_late(void **state)
+{
+	struct stage *stage = stage_new(1);
+	struct member *member = stage->members[0].member;
+	struct caller silent, busy, returning;
+	uint64_t armed_ms;
+
+	(void)state;
+	caller_open(&silent, stage, 0);
+	caller_open_session(&silent, 2000);
+	caller_open(&busy, stage, 0);
+	caller_open_session(&busy, TIMEOUT_MS);
+	armed_ms = member->ticks.armed_ms;
+	transport_timer_set(member->ticks.timer, 600000);
+	for (unsigned i = 0; i < 500; i++) {
+		caller_ping(&busy);
+		fake_world_run_for(stage->world, 20); /* stage_run() would go on to the timer */
+	}
+	caller_open(&returning, stage, 0);
+	assert_int_equal(
+		caller_result(&returning, caller_attach(&returning, silent.session, silent.secret)),
+		SYNOD_SESSION_ENDED);
+	assert_int_equal(member->ticks.armed_ms, armed_ms); /* it has not fired */
+	transport_timer_set(member->ticks.timer, 1);
+	caller_close(&silent);
+	caller_close(&busy);
+	caller_close(&returning);
+	stage_free(stage);
+}
+
 int
 main(void)
 {
@@ -425,6 +456,7 @@ main(void)
 		cmocka_unit_test(a_full_disk_stops_writes_and_no_reads),
 		cmocka_unit_test(a_follower_whose_disk_is_full_gives_reads_back_at_once),
 		cmocka_unit_test(a_leader_whose_disk_is_full_says_so),
+		cmocka_unit_test(busy_member_expires_sessions_although_its_timer_is_late),
 		cmocka_unit_test(a_disk_that_fails_is_fatal),
 		cmocka_unit_test(a_member_that_cannot_start_says_why_and_leaves_nothing_behind),
 	};

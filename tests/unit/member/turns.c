@@ -22,6 +22,7 @@
 #define LARGE_COUNT 12
 #define FLOOD_COUNT 1000
 #define CROWD       40
+#define RIVALS      (TURNS_UNDER_WAY_MAX / LARGE_SIZE + 4)
 
 static char large[LARGE_SIZE + 1];
 
@@ -230,6 +231,68 @@ many_who_ask_for_little_do_not_keep_others_waiting(void **state)
 	end(&scene);
 }
 
+/* With the journal stuck, each of CALLERS sends COUNT large writes.  Return the first xid, which is
+ * the same for all.  There are so many sessions that one large write exceeds a session's share. */
+static uint64_t
+write_beyond_shares(struct scene *scene, struct caller callers[RIVALS], unsigned count)
+{
+	uint64_t first = 0;
+
+	for (unsigned i = 0; i < RIVALS; i++) {
+		caller_open(&callers[i], scene->stage, 0);
+		caller_open_session(&callers[i], TIMEOUT_MS);
+	}
+	scene->stage->members[0].is_recorder_stuck = true;
+	for (unsigned i = 0; i < RIVALS; i++) {
+		first = write_large(&callers[i], count);
+		stage_run(scene->stage, 20);
+	}
+	return first;
+}
+
+static void
+small_write_waits_behind_a_queued_write_of_its_session(void **state)
+{
+	static struct caller callers[RIVALS];
+	struct scene scene;
+	uint64_t own, small;
+	size_t before;
+
+	(void)state;
+	begin(&scene, 1, 0);
+	write_beyond_shares(&scene, callers, 2);
+	before = turns_under_way(scene.stage->members[0].member);
+	own = write_large(&scene.other, 1);
+	small = caller_write(&scene.other, OP_PUT, "/small", "x");
+	stage_run(scene.stage, 20);
+	assert_int_equal(turns_under_way(scene.stage->members[0].member), before);
+	scene.stage->members[0].is_recorder_stuck = false;
+	assert_true(revision_of(&scene.other, small) > revision_of(&scene.other, own));
+	for (unsigned i = 0; i < RIVALS; i++)
+		caller_close(&callers[i]);
+	end(&scene);
+}
+
+static void
+sessions_beyond_their_shares_are_served_in_rotation(void **state)
+{
+	static struct caller callers[RIVALS];
+	struct scene scene;
+	uint64_t first, latest_first;
+
+	(void)state;
+	begin(&scene, 1, 0);
+	first = write_beyond_shares(&scene, callers, 3);
+	scene.stage->members[0].is_recorder_stuck = false;
+	latest_first = revision_of(&callers[RIVALS - 1], first);
+	/* The first two sessions had a head start. */
+	for (unsigned i = 2; i < RIVALS; i++)
+		assert_true(latest_first < revision_of(&callers[i], first + 2));
+	for (unsigned i = 0; i < RIVALS; i++)
+		caller_close(&callers[i]);
+	end(&scene);
+}
+
 static void
 who_lets_too_much_wait_is_told_so(void **state)
 {
@@ -287,6 +350,8 @@ main(void)
 		cmocka_unit_test(who_has_little_under_way_waits_for_nobody),
 		cmocka_unit_test(who_asks_for_little_does_not_wait_for_a_flood),
 		cmocka_unit_test(many_who_ask_for_little_do_not_keep_others_waiting),
+		cmocka_unit_test(small_write_waits_behind_a_queued_write_of_its_session),
+		cmocka_unit_test(sessions_beyond_their_shares_are_served_in_rotation),
 		cmocka_unit_test(who_lets_too_much_wait_is_told_so),
 		cmocka_unit_test(what_waits_goes_with_its_connection),
 	};

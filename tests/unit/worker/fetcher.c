@@ -17,7 +17,10 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/namespace/command.h"
+#include "server/namespace/namespace.h"
 #include "server/network/greeting.h"
+#include "server/storage/database/database.h"
 #include "server/worker/fetcher.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -26,6 +29,7 @@
 #define ADDRESS    "127.0.0.1:7402"
 #define COPY_ID    77
 #define FILE_BYTES 8192
+#define PAGE_BYTES 4096
 
 enum behaviour {
 	SENDS_PIECES,   /* two of a page each, which are no database */
@@ -35,6 +39,7 @@ enum behaviour {
 	SAYS_NOTHING,   /* after its greeting */
 	SENDS_TOO_MUCH, /* the file would be larger than any disk */
 	IS_BUSY,        /* an error with a text */
+	SENDS_DATABASE, /* the pages of `image` */
 };
 
 static char directory[64];
@@ -50,6 +55,7 @@ static enum behaviour behaviour;
 static bool is_unheard, has_hung_up;
 static unsigned questions;
 static struct operation asked; /* last */
+static struct buffer image;
 
 /* The member that waits. */
 static struct actor *waiting;
@@ -60,7 +66,8 @@ static struct fetched_item *fetched;
 static void
 pack_piece(struct buffer *out, uint64_t size, uint64_t next, uint64_t offset)
 {
-	static const uint8_t page[4096] = "no database";
+	static const uint8_t junk[PAGE_BYTES] = "no database";
+	const uint8_t *page = behaviour == SENDS_DATABASE ? image.bytes + offset : junk;
 
 	pack_array(out, 5);
 	pack_u64(out, COPY_ID);
@@ -70,7 +77,7 @@ pack_piece(struct buffer *out, uint64_t size, uint64_t next, uint64_t offset)
 	pack_array(out, 1);
 	pack_array(out, 2);
 	pack_u64(out, offset);
-	pack_binary(out, (struct slice){page, sizeof page});
+	pack_binary(out, (struct slice){page, PAGE_BYTES});
 }
 
 static void
@@ -84,11 +91,17 @@ answer(uint64_t xid)
 	case SENDS_GARBAGE: pack_string(&result, slice_of("no piece")); break;
 	case STANDS_STILL: pack_piece(&result, FILE_BYTES, 1, 0); break;
 	case SENDS_TOO_MUCH: pack_piece(&result, 1ull << 60, 1, 0); break;
+	case SENDS_DATABASE:
+		pack_piece(&result, image.size, (position + 1) % (image.size / PAGE_BYTES),
+		           position * PAGE_BYTES);
+		break;
 	case IS_BUSY:
 		error = SYNOD_BUSY;
 		pack_string(&result, slice_of("too many copies"));
 		break;
-	default: pack_piece(&result, FILE_BYTES, position == 0 ? 1 : 0, position * 4096); break;
+	default:
+		pack_piece(&result, FILE_BYTES, position == 0 ? 1 : 0, position * PAGE_BYTES);
+		break;
 	}
 	size_t begin = frame_begin(&frame, FRAME_RESPONSE);
 	response_encode_head(&frame, xid, error, 5, 0);
@@ -291,6 +304,68 @@ a_file_that_is_no_database_is_thrown_away(void **state)
 	assert_int_not_equal(access(path, F_OK), 0);
 }
 
+/* Fill `image` with an intact database that records DISK_ID for member 2. */
+static void
+make_image(const uint8_t disk_id[DISK_ID_SIZE])
+{
+	const struct command command = {
+		.type = COMMAND_MEMBER,
+		.member = 2,
+		.name = slice_of("b"),
+		.peer_address = slice_of("b:1"),
+		.client_address = slice_of("b:2"),
+		.disk_id = {disk_id, DISK_ID_SIZE},
+	};
+	struct buffer value = BUFFER_EMPTY, result = BUFFER_EMPTY;
+	struct namespace *namespace;
+	struct database *database;
+	struct applied applied;
+	char path[128], why[512], page[PAGE_BYTES];
+	FILE *file;
+
+	snprintf(path, sizeof path, "%s/source.db", directory);
+	assert_int_equal(database_open(path, NULL, &database, why), SYNOD_OK);
+	assert_int_equal(namespace_open(&namespace, database_handle(database), NULL, why),
+	                 SYNOD_OK);
+	command_encode(&value, &command);
+	assert_int_equal(namespace_apply(namespace, 1, buffer_slice(&value), &applied, &result),
+	                 SYNOD_OK);
+	assert_int_equal(namespace_write_back(namespace), SYNOD_OK);
+	assert_int_equal(database_commit(database), SYNOD_OK);
+	namespace_close(namespace);
+	assert_int_equal(sqlite3_exec(database_handle(database),
+	                              "COMMIT; PRAGMA journal_mode=DELETE", NULL, NULL, NULL),
+	                 SQLITE_OK);
+	database_close(database);
+	file = fopen(path, "rb");
+	assert_non_null(file);
+	buffer_clear(&image);
+	while (fread(page, sizeof page, 1, file) == 1)
+		buffer_append(&image, page, sizeof page);
+	fclose(file);
+	unlink(path);
+	buffer_fini(&value);
+	buffer_fini(&result);
+}
+
+static void
+intact_database_of_another_ensemble_is_discarded(void **state)
+{
+	static const uint8_t foreign_disk[DISK_ID_SIZE] = "another disk";
+	char path[128];
+
+	(void)state;
+	behaviour = SENDS_DATABASE;
+	make_image(foreign_disk);
+	assert_int_equal(fetch(), SYNOD_WRONG_CLUSTER);
+	assert_string_equal(fetched->why, "the database belongs to another ensemble");
+	snprintf(path, sizeof path, "%s/snapshot.part", directory);
+	assert_int_not_equal(access(path, F_OK), 0);
+	make_image(its.disk_id);
+	assert_int_equal(fetch(), SYNOD_OK);
+	buffer_fini(&image);
+}
+
 static void
 a_broken_connection_costs_nothing_that_has_come(void **state)
 {
@@ -404,6 +479,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_file_that_is_no_database_is_thrown_away),
+		TEST(intact_database_of_another_ensemble_is_discarded),
 		TEST(a_broken_connection_costs_nothing_that_has_come),
 		TEST(another_member_or_disk_at_its_address_is_refused),
 		TEST(another_ensemble_is_refused),
