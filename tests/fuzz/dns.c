@@ -18,7 +18,7 @@ static const struct synod_instance other = {
 int
 LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
-	static const struct dns_zone zone = {"synod", "[::1]:53", 0};
+	static const struct dns_zone zone = {"synod", "[::1]:53", 0, NULL};
 	const struct synod_instance *const instances[] = {&one, &other};
 	struct buffer out = BUFFER_EMPTY;
 	struct dns_query query;

@@ -10,7 +10,7 @@
 
 #include "server/gateway/dns/query.h"
 
-static const struct dns_zone zone = {"synod.example", "127.0.0.1:8600", 5};
+static const struct dns_zone zone = {"synod.example", "127.0.0.1:8600", 5, NULL};
 
 static struct synod_instance instances[400];
 static const struct synod_instance *rows[400];
