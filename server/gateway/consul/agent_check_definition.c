@@ -32,7 +32,7 @@ void
 consul_checks_fini(struct consul_checks *checks)
 {
 	for (size_t i = 0; i < checks->count; i++) {
-		free(checks->items[i]->url);
+		free(checks->items[i]->target);
 		free(checks->items[i]->authorization);
 		free(checks->items[i]);
 	}
@@ -131,7 +131,8 @@ basic_credentials(const char *text, size_t size)
 static void
 move_credentials(struct consul_check *check, struct definition_error *error)
 {
-	const char *url = check->definition.target, *authority = strstr(url, "://"), *at;
+	char *authority = strstr(check->target, "://"), *at;
+	bool has_header = false;
 
 	if (authority == NULL)
 		return;
@@ -139,14 +140,43 @@ move_credentials(struct consul_check *check, struct definition_error *error)
 	at = memrchr(authority, '@', strcspn(authority, "/?#"));
 	if (at == NULL)
 		return;
-	check->url = check_strdup(url);
-	snprintf(check->url + (authority - url), strlen(at), "%s", at + 1);
-	check->definition.target = check->url;
 	for (size_t i = 0; i < check->definition.header_count; i++)
-		if (strcasecmp(check->headers[i].name, "Authorization") == 0)
-			return;
-	check->authorization = basic_credentials(authority, (size_t)(at - authority));
-	add_header(check, "Authorization", check->authorization, error);
+		has_header |= strcasecmp(check->headers[i].name, "Authorization") == 0;
+	if (!has_header) {
+		check->authorization = basic_credentials(authority, (size_t)(at - authority));
+		add_header(check, "Authorization", check->authorization, error);
+	}
+	memmove(authority, at + 1, strlen(at + 1) + 1);
+}
+
+/*
+ * Return a copy of the target without two forms that only Go's libraries accept: an empty host
+ * becomes localhost, and spaces and non-ASCII bytes after a URL's host are percent-encoded.
+ */
+static char *
+normalize_target(const struct synod_check_definition *definition)
+{
+	const char *text = definition->target, *host = text, *rest = text + strlen(text);
+	const char *separator = strstr(text, "://");
+	char *target = check_malloc(3 * strlen(text) + sizeof "localhost"), *end = target;
+
+	if (definition->kind == SYNOD_CHECK_HTTP && separator != NULL) {
+		host = separator + 3;
+		rest = host + strcspn(host, "/?#");
+		for (const char *c = host; c < rest; c++)
+			if (*c == '@')
+				host = c + 1;
+	}
+	for (; *text != '\0'; text++) {
+		if (text == host && *text == ':')
+			end = stpcpy(end, "localhost");
+		if (text >= rest && (*text == ' ' || (uint8_t)*text >= 0x80))
+			end += sprintf(end, "%%%02X", (uint8_t)*text);
+		else
+			*end++ = *text;
+	}
+	*end = '\0';
+	return target;
 }
 
 static void
@@ -188,6 +218,8 @@ parse_probe(const cJSON *json, uint64_t interval_ms, struct consul_check *check,
 {
 	struct synod_check_definition *definition = &check->definition;
 
+	check->target = normalize_target(definition);
+	definition->target = check->target;
 	definition->interval_ms =
 		interval_ms > CHECK_INTERVAL_MIN_MS ? interval_ms : CHECK_INTERVAL_MIN_MS;
 	definition->timeout_ms = definition_duration_ms(json, "Timeout", error);

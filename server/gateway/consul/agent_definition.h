@@ -30,7 +30,8 @@ struct consul_check {
 	const char *service_id;                   /* "": a check of the node */
 	const cJSON *catalog_definition; /* stored for external monitors, never run; or NULL */
 	struct synod_pair headers[CHECK_HEADERS_MAX];
-	char *url, *authorization; /* if the URL had a user name: without it, and the header */
+	char *target;        /* of a probe; owns definition.target */
+	char *authorization; /* the header's value, if the URL had a user name */
 	char default_id[CHECK_ID_MAX + 1];
 	char default_name[CHECK_ID_MAX + 1];
 };

@@ -111,6 +111,29 @@ credentials_in_a_url_become_a_header(void **state)
 }
 
 static void
+targets_in_the_forms_of_go_are_accepted(void **state)
+{
+	static const char *const cases[][3] = {
+		{"TCP", ":80", "localhost:80"},
+		{"TCP", "[::1]:80", "[::1]:80"},
+		{"GRPC", ":80/a b", "localhost:80/a b"},
+		{"HTTP", "http://:80/", "http://localhost:80/"},
+		{"HTTP", "https://:secret@:80", "https://localhost:80"},
+		{"HTTP", "http://h/a b%20?c=\xc3\xa9@:", "http://h/a%20b%20?c=%C3%A9@:"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		char text[200];
+
+		snprintf(text, sizeof text, "{'Name':'web','Check':{'%s':'%s','Interval':'1s'}}",
+		         cases[i][0], cases[i][1]);
+		parse(text);
+		assert_string_equal(check(0)->target, cases[i][2]);
+	}
+}
+
+static void
 zero_values_of_unsupported_fields_are_accepted(void **state)
 {
 	(void)state;
@@ -190,6 +213,7 @@ main(void)
 		cmocka_unit_test(checks_are_numbered_only_if_there_are_several),
 		cmocka_unit_test(every_option_of_a_probe_is_passed_on),
 		cmocka_unit_test(credentials_in_a_url_become_a_header),
+		cmocka_unit_test(targets_in_the_forms_of_go_are_accepted),
 		cmocka_unit_test(zero_values_of_unsupported_fields_are_accepted),
 		cmocka_unit_test(what_cannot_be_honoured_is_refused_by_name),
 		cmocka_unit_test(catalog_checks_are_external_and_critical_by_default),
