@@ -21,9 +21,11 @@ edit_report(struct agent_request *request, const struct agent_step *step,
 
 	if (check == NULL || check->kind != SYNOD_CHECK_TTL)
 		return agent_edit_fail(request, 500, NO_TTL_FORMAT, step->id);
-	/* A heartbeat must not fail because its new output does not fit. */
-	if (request->lacks_space && check->status == request->status)
-		return instance_record_report(record, step->id, check->status, check->output, why);
+	/* A heartbeat must not fail for lack of space, so it then only restarts the TTL. */
+	if (request->lacks_space && check->status == request->status) {
+		record->details[check - record->checks].needs_lease = true;
+		return SYNOD_OK;
+	}
 	return instance_record_report(record, step->id, request->status, request->text, why);
 }
 
