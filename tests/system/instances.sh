@@ -64,6 +64,15 @@ life_cycle() {
 	until_true has_no_lease "$before"
 }
 
+# The record is written directly, because the checkers' protection is tested elsewhere.
+protection_is_shown() {
+	add guarded --check external --initial-status passing
+	synod service show guarded | grep 'brake (50%) is not active$'
+	synod set /services/guarded/a "$(synod get /services/guarded/a |
+		jq -c '.state = "warning" | .checks[0] += {status: "critical", source: "probe", protected: true}')"
+	synod service show guarded | grep 'brake (50%) is active: 1 critical check counts as warning'
+}
+
 # Removing a check revokes its lease, but not another lease whose id was written into the record.
 leases_are_revoked() {
 	local lease other
@@ -201,7 +210,7 @@ python_library() {
 }
 
 parts_start life_cycle reports_renew_the_lease definitions_stay_private permissions full_quota owners usage \
-	leases_are_revoked c_library cplusplus_library python_library
+	leases_are_revoked protection_is_shown c_library cplusplus_library python_library
 parts_wait
 
 # Another member accepts reports after the leader is lost, and renews the same lease.

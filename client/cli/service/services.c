@@ -304,10 +304,24 @@ print_checks(const struct cli *cli, const struct view *view)
 	table_fini(&table);
 }
 
+static size_t
+count_protected_checks(const struct view *view)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < view->list->child_count; i++) {
+		const struct record *record = view->sights[i].record;
+
+		for (size_t j = 0; record != NULL && j < record->instance.check_count; j++)
+			count += record->instance.checks[j].is_protected;
+	}
+	return count;
+}
+
 static void
 print_view(const struct cli *cli, const struct view *view)
 {
-	size_t count = view->list->child_count;
+	size_t count = view->list->child_count, protected = count_protected_checks(view);
 	struct table table;
 
 	table_init(&table, sight_columns, SIGHT_COLUMN_COUNT);
@@ -323,6 +337,11 @@ print_view(const struct cli *cli, const struct view *view)
 		printf("%smass-expiry brake (%u%%) is active%s: suspects are kept until "
 		       "they reconnect, are removed, or an hour has passed\n",
 		       cli_red(cli), view->brake_percent, cli_plain(cli));
+	else if (protected > 0)
+		printf("%smass-expiry brake (%u%%) is active%s: %zu critical %s as warning until "
+		       "recovery, or for an hour\n",
+		       cli_red(cli), view->brake_percent, cli_plain(cli), protected,
+		       protected == 1 ? "check counts" : "checks count");
 	else if (view->has_brake)
 		printf("mass-expiry brake (%u%%) is not active\n", view->brake_percent);
 	else
