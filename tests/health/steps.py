@@ -116,7 +116,7 @@ HTTP_CASES = {
     "circle": (url(f"{WEB}/redirect/302"), "critical", "more than 10"),
     "unfollowed": (url(f"{WEB}/redirect/302?/status/x", disable_redirects=True), "critical", "^HTTP 302 Found$"),
     "tls": (url("https://target.test:8443/status/tls"), "passing", "200"),
-    "wrong-name": (url(f"https://{TARGET}:8443/status/x"), "critical", "certificate"),
+    "wrong-name": (url(f"https://{TARGET}:8443/status/x"), "critical", "certificate .* another name"),
     "server-name": (url(f"https://{TARGET}:8443/status/sni", tls_server_name="target.test"), "passing", "200"),
     "unverified": (url(f"https://{TARGET}:8443/status/x", tls_skip_verify=True), "passing", "200"),
     "member-read": (url(f"https://{MEMBERS['a']}:7480/livez"), "passing", "200"),
@@ -132,6 +132,7 @@ GRPC_CASES = {
     "grpc": ({"kind": "grpc", "target": f"{TARGET}:9090"}, "passing", " SERVING"),
     "grpc-down": ({"kind": "grpc", "target": f"{TARGET}:9090/down"}, "critical", "NOT_SERVING"),
     "grpc-unknown": ({"kind": "grpc", "target": f"{TARGET}:9090/other"}, "critical", "NOT_FOUND"),
+    "grpc-no-tls": ({"kind": "grpc", "target": f"{TARGET}:9443"}, "critical", "^no gRPC response without TLS"),
     "grpc-tls": ({"kind": "grpc", "target": "target.test:9443/up", "use_tls": True}, "passing", " SERVING"),
     "grpc-at-http": ({"kind": "grpc", "target": f"{TARGET}:8080"}, "critical", ""),
 }

@@ -74,9 +74,10 @@ http_transfer_prepare(struct http_transfer *transfer)
 
 /* ---- outcomes ---- */
 
-#define MALFORMED "malformed HTTP response"
-#define CUT_SHORT "truncated HTTP response"
-#define TOO_LONG  "the response headers are too long"
+#define MALFORMED  "malformed HTTP response"
+#define CUT_SHORT  "truncated HTTP response"
+#define UNVERIFIED "the certificate is not trusted, has expired, or is for another name"
+#define TOO_LONG   "the response headers are too long"
 
 static int
 fail(struct http_answer *answer, int error, const char *words)
@@ -114,7 +115,7 @@ judge(struct http_transfer *transfer, int result, struct http_answer *answer)
 			return fail(answer, SYNOD_BAD_MESSAGE, TOO_LONG);
 		return fail(answer, SYNOD_NO_MEMORY, "out of memory");
 	case CURLE_COULDNT_CONNECT: return fail_to_connect(transfer, answer);
-	case CURLE_PEER_FAILED_VERIFICATION:
+	case CURLE_PEER_FAILED_VERIFICATION: return fail(answer, SYNOD_IO, UNVERIFIED);
 	case CURLE_SSL_CONNECT_ERROR:
 	case CURLE_SSL_CACERT_BADFILE:
 	case CURLE_NOT_BUILT_IN:

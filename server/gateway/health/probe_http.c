@@ -295,6 +295,17 @@ finish_grpc(struct probe *probe, const struct http_answer *answer)
 		probe_finish(probe, is_serving ? SYNOD_PASSING : SYNOD_CRITICAL, "%s", why);
 }
 
+/* A gRPC server that expects TLS only closes the connection, so the reason mentions TLS. */
+static void
+finish_failed(struct probe *probe, const struct http_answer *answer)
+{
+	bool is_plain_grpc =
+		probe->definition->kind == SYNOD_CHECK_GRPC && !probe->definition->use_tls;
+
+	probe_finish(probe, SYNOD_CRITICAL, "%s%s",
+	             is_plain_grpc ? "no gRPC response without TLS: " : "", answer->words);
+}
+
 static void
 on_transfer_end(struct probe *probe, CURLcode result)
 {
@@ -306,7 +317,7 @@ on_transfer_end(struct probe *probe, CURLcode result)
 	if (kind == SYNOD_CHECK_TCP && result == CURLE_OK)
 		probe_finish(probe, SYNOD_PASSING, "TLS connection accepted");
 	else if (http_transfer_result(&probe->transfer, (int)result, &answer) != SYNOD_OK)
-		probe_finish(probe, SYNOD_CRITICAL, "%s", answer.words);
+		finish_failed(probe, &answer);
 	else if (kind == SYNOD_CHECK_GRPC)
 		finish_grpc(probe, &answer);
 	else
