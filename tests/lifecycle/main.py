@@ -162,6 +162,7 @@ class Commands:
         ensemble.http(agent, "GET", "/v1/tree/app/colour", login=Login(token=fixture.tokens["revoked"]), status=401)
         ensemble.cli("service", "drain", "api", "api-9002")
         model.services["api"]["10.2.0.2"]["state"] = "draining"
+        fixture.consul("agent/check/pass/ttl@10.5.0.1?note=new", member=agent)  # its first heartbeat
         fixture.consul("agent/check/fail/service:db1", member=agent)
         model.services["db"]["10.3.0.1"]["state"] = "critical"
         fixture.health.set_first_target(500)
