@@ -38,8 +38,21 @@ config_init(struct config *config)
 #define JOIN          996
 #define TOKEN         995
 
+/* Abbreviations that earlier releases accepted, and that later settings made ambiguous. */
+static const struct option abbreviations[] = {
+	{"a", required_argument, NULL, FIRST_SETTING + SETTING_advertise},
+	{"d", required_argument, NULL, FIRST_SETTING + SETTING_data},
+	{"da", required_argument, NULL, FIRST_SETTING + SETTING_data},
+	{"dat", required_argument, NULL, FIRST_SETTING + SETTING_data},
+	{"ch", no_argument, NULL, 'n'},
+	{"che", no_argument, NULL, 'n'},
+	{"chec", no_argument, NULL, 'n'},
+};
+#define ABBREVIATION_COUNT (sizeof abbreviations / sizeof abbreviations[0])
+
 struct command_line {
-	struct option options[SETTING_COUNT + 13]; /* twelve of our own, and the end */
+	/* The settings, the abbreviations, ten other options, and the end. */
+	struct option options[SETTING_COUNT + ABBREVIATION_COUNT + 11];
 	char names[SETTING_COUNT][32];
 };
 
@@ -68,11 +81,8 @@ command_line_init(struct command_line *line)
 	line->options[count++] = (struct option){"token", required_argument, NULL, TOKEN};
 	line->options[count++] = (struct option){"help", no_argument, NULL, 'h'};
 	line->options[count++] = (struct option){"version", no_argument, NULL, 'V'};
-	/* Short for advertise and data in 0.1.0, when nothing else began so. */
-	line->options[count++] =
-		(struct option){"a", required_argument, NULL, FIRST_SETTING + SETTING_advertise};
-	line->options[count++] =
-		(struct option){"d", required_argument, NULL, FIRST_SETTING + SETTING_data};
+	for (size_t i = 0; i < ABBREVIATION_COUNT; i++)
+		line->options[count++] = abbreviations[i];
 	line->options[count] = (struct option){0};
 }
 
