@@ -50,6 +50,14 @@ def content_hash(d):
     return d.field == "body/ContentHash" and re.fullmatch("[0-9a-f]{1,16}", d.synod)
 
 
+@rule(WEB, "GET /v1/catalog/service/web")
+def default_address(d):
+    """Synod returns the address that a client of Consul would take from the node."""
+    addresses = {entry.get("Address") for entry in objects(d.consul_response.body)}
+    return reads_catalog(d.step.target) and d.field.endswith(("/Address", "/ServiceAddress")) and d.consul == "" and \
+        d.synod in addresses
+
+
 @rule("GET /v1/catalog/node/a")
 def server_metadata(d):
     return d.field.endswith(("[consul]/Meta", "[consul]/Port"))

@@ -203,7 +203,7 @@ def check_services():
     assert agent.check.ttl_pass("service:web:1", notes="fine")
     (row,) = health.service("web", passing=True)[1]
     assert (row["Service"]["ID"], row["Service"]["Port"], row["Service"]["Tags"]) == ("web:1", 8080, ["blue"])
-    assert row["Service"]["Address"] in ("", row["Node"]["Address"]) and row["Node"]["Address"]
+    assert row["Service"]["Address"] == row["Node"]["Address"] and row["Node"]["Address"]
     assert "web:1" in agent.services() and agent.checks()["service:web:1"]["Status"] == "passing"
     assert synod("resolve", "--pick", "random", "web").strip().endswith(b":8080")
 
@@ -291,7 +291,7 @@ def check_templates():
     (entry,) = until(service.fetch)
     writer.join()
     assert {check["Status"] for check in entry["Checks"]} <= {"passing"}
-    assert (entry["Service"]["Address"] or entry["Node"]["Address"], entry["Service"]["Port"]) == ("10.0.0.9", 80)
+    assert (entry["Service"]["Address"], entry["Service"]["Port"]) == ("10.0.0.9", 80)
     assert sorted(entry["Service"]["Tags"]) == ["a", "b"] and entry["Node"]["Node"]
     assert "shop" in until(services.fetch)
     # Several tags have to be there all, as Prometheus asks for them.

@@ -235,7 +235,7 @@ send_service(struct exchange *exchange, const struct catalog_access *access, voi
 		                     consul_path_suffix(exchange));
 		return;
 	}
-	consul_write_service(&json, NULL, access->view, instance, true);
+	consul_write_service(&json, NULL, instance, true);
 	content_hash(instance, json_slice(&json), hash);
 	if (awaited != NULL && strcmp(awaited, hash) == 0 && agent_wait(exchange, instance)) {
 		json_fini(&json);
@@ -284,7 +284,7 @@ write_health(struct json_writer *json, const struct catalog_view *view,
 	size_t worst = 0;
 
 	json_open(json, NULL, '{');
-	consul_write_service(json, "Service", view, instance, true);
+	consul_write_service(json, "Service", instance, true);
 	json_open(json, "Checks", '[');
 	for (size_t i = 0; i < 2 && owners[i] != NULL; i++)
 		for (size_t k = 0; k < owners[i]->check_count; k++) {

@@ -179,22 +179,8 @@ write_tagged_addresses(struct json_writer *json, const char *key,
 		write_raw(json, key, "{}");
 }
 
-/* An empty address means the node's.  A service that was registered from another host has that
- * host's address, although it gave none. */
-static const char *
-address_of(const struct catalog_view *view, const struct catalog_instance *instance)
-{
-	const char *address = instance->instance.address;
-
-	if (instance->is_address_omitted &&
-	    (instance->is_from_catalog ||
-	     strcmp(address, consul_node_of(view, instance).address) == 0))
-		return "";
-	return address;
-}
-
 void
-consul_write_service(struct json_writer *json, const char *key, const struct catalog_view *view,
+consul_write_service(struct json_writer *json, const char *key,
                      const struct catalog_instance *instance, bool is_agent_form)
 {
 	json_open(json, key, '{');
@@ -204,7 +190,7 @@ consul_write_service(struct json_writer *json, const char *key, const struct cat
 	/* Nomad registers again unless the agent returns the address that it sent. */
 	json_string(json, "Address",
 	            is_agent_form && instance->is_address_omitted ? ""
-	                                                          : address_of(view, instance));
+	                                                          : instance->instance.address);
 	write_tagged_addresses(json, "TaggedAddresses", instance);
 	write_meta(json, "Meta", &instance->instance,
 	           is_agent_form || instance->has_metadata ? "{}" : empty_map(instance));
@@ -231,7 +217,7 @@ consul_write_catalog_entry(struct json_writer *json, const struct catalog_view *
 	json_string(json, "ServiceID", instance->consul_id);
 	json_string(json, "ServiceName", instance->consul_service);
 	write_tags(json, "ServiceTags", instance);
-	json_string(json, "ServiceAddress", address_of(view, instance));
+	json_string(json, "ServiceAddress", instance->instance.address);
 	write_tagged_addresses(json, "ServiceTaggedAddresses", instance);
 	write_weights(json, "ServiceWeights", instance);
 	write_meta(json, "ServiceMeta", &instance->instance, "{}");
@@ -319,7 +305,7 @@ consul_write_health_entry(struct json_writer *json, const struct catalog_view *v
 
 	json_open(json, NULL, '{');
 	consul_write_node(json, "Node", &node, datacenter);
-	consul_write_service(json, "Service", view, instance, false);
+	consul_write_service(json, "Service", instance, false);
 	json_open(json, "Checks", '[');
 	write_checks_of(json, view, node.record);
 	write_checks_of(json, view, serf_health_of(&node, instance));

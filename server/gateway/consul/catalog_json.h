@@ -24,8 +24,7 @@ const char *consul_node_meta(const struct consul_node *node, const char *key);
 void consul_write_node(struct json_writer *json, const char *key, const struct consul_node *node,
                        const char *datacenter);
 void consul_write_service(struct json_writer *json, const char *key,
-                          const struct catalog_view *view, const struct catalog_instance *instance,
-                          bool is_agent_form);
+                          const struct catalog_instance *instance, bool is_agent_form);
 void consul_write_check(struct json_writer *json, const char *key, const struct catalog_view *view,
                         const struct catalog_check *check, bool is_agent_form);
 

@@ -69,8 +69,8 @@ write_object(const struct consul_listing *listing, const void *row, const char *
 		consul_write_node(json, key, &node, listing->datacenter);
 		break;
 	case LISTING_NODE:
-	case LISTING_NODE_SERVICES: consul_write_service(json, key, view, row, false); break;
-	case LISTING_AGENT_SERVICES: consul_write_service(json, key, view, row, true); break;
+	case LISTING_NODE_SERVICES: consul_write_service(json, key, row, false); break;
+	case LISTING_AGENT_SERVICES: consul_write_service(json, key, row, true); break;
 	case LISTING_SERVICE_CHECKS:
 	case LISTING_NODE_CHECKS:
 	case LISTING_STATE: consul_write_check(json, key, view, row, false); break;

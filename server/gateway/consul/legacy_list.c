@@ -33,7 +33,7 @@ add_instance(struct listing *listing, const struct catalog_instance *instance)
 	if (!listing->wants_checks) {
 		struct json_writer entry = {0};
 
-		consul_write_service(&entry, NULL, listing->view, instance, true);
+		consul_write_service(&entry, NULL, instance, true);
 		add(listing, instance->consul_id, &entry);
 		return;
 	}
