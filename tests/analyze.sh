@@ -30,6 +30,8 @@ check_exemptions() {
 tidy() {
 	local flags output
 	read -ra flags <<<"$ANALYZE_FLAGS"
+	# The default of 225,000 states per function takes three times as long.
+	flags+=(-Xclang -analyzer-config -Xclang max-nodes=40000)
 	# This header tells the analyzer that a failed cmocka assertion does not return.
 	[[ $1 != tests/*.c ]] || ! grep -q 'assert_' "$1" || flags+=(-include tests/support/analyzer.h)
 	output=$(clang-tidy --quiet "$1" -- -x c "${flags[@]}" 2>&1) && return
