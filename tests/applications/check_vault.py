@@ -34,7 +34,8 @@ class Vault:
         return json.loads(text) if text else {}
 
     def secret(self, path):
-        return run("vault", "kv", "get", "-field=word", path, env={"VAULT_ADDR": self.url, "VAULT_TOKEN": Vault.root_token})
+        return run("vault", "kv", "get", "-field=word", path,
+                   env={"VAULT_ADDR": self.url, "VAULT_TOKEN": Vault.root_token})
 
 
 def store_secrets(active, standby):

@@ -170,7 +170,8 @@ def main(test, version_command, permissions):
             test(Server(arguments.members, arguments.ca, permissions))
         except BaseException:
             for log in sorted(pathlib.Path().glob("*.log")):
-                print(f"--- the end of {log}", *(line[:400] for line in read(log).splitlines()[-25:]), sep="\n", flush=True)
+                lines = [line[:400] for line in read(log).splitlines()[-25:]]
+                print(f"--- the end of {log}", *lines, sep="\n", flush=True)
             raise
         finally:
             stop_processes()

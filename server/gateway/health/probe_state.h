@@ -6,6 +6,7 @@
 #include "server/gateway/health/name_cache.h"
 #include "server/gateway/health/probe.h"
 #include "server/gateway/health/timer_heap.h"
+#include "shared/base/buffer.h"
 
 #define PROBE_OUTPUT_SIZE    (2048 + 256)
 #define PROBER_SPARE_HANDLES 128
