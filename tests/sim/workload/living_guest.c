@@ -14,7 +14,8 @@
 #include "shared/protocol/access.h"
 #include "tests/sim/workload/living.h"
 
-#define GUEST_ROOT LIVING_ROOT "/guest"
+#define KEY_METADATA "/consul/keys"
+#define GUEST_ROOT   LIVING_ROOT "/guest"
 
 static const char *const ruled[] = {
 	"/", LIVING_ROOT, LIVING_ROOT "/d0", LIVING_ROOT "/d1", GUEST_ROOT, GUEST_ROOT "/a"};
@@ -132,6 +133,11 @@ guest_permits(const struct living *living, const struct host *host, unsigned rig
 	/* The system's own nodes are for who administers it. */
 	if (strncmp(path, "/synod", 6) == 0)
 		return false;
+	/* The metadata of a Consul key has the permissions of the key. */
+	if (strncmp(path, KEY_METADATA, strlen(KEY_METADATA)) == 0) {
+		path = size > strlen(KEY_METADATA) ? path + strlen(KEY_METADATA) : "/";
+		size = strlen(path);
+	}
 	for (;;) {
 		const struct ruling *own = ruling_at(living, path, size, user, revision);
 		const struct ruling *all = ruling_at(living, path, size, ACCESS_EVERYONE, revision);
