@@ -92,6 +92,7 @@ answer(uint64_t xid)
 	case STANDS_STILL: pack_piece(&result, FILE_BYTES, 1, 0); break;
 	case SENDS_TOO_MUCH: pack_piece(&result, 1ull << 60, 1, 0); break;
 	case SENDS_DATABASE:
+		position %= image.size / PAGE_BYTES; /* the request that ends the copy has none */
 		pack_piece(&result, image.size, (position + 1) % (image.size / PAGE_BYTES),
 		           position * PAGE_BYTES);
 		break;
