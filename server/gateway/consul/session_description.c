@@ -264,7 +264,7 @@ session_lock_delay_ms(const cJSON *session)
 {
 	uint64_t delay_ms = lock_delay_ns(session) / NS_PER_MS;
 
-	return delay_ms < APPLIED_DELAY_MAX_MS ? delay_ms : LOCK_DELAY_MAX_MS;
+	return delay_ms < APPLIED_DELAY_MAX_MS ? delay_ms : APPLIED_DELAY_MAX_MS;
 }
 
 static const char *
