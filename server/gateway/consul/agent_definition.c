@@ -20,8 +20,8 @@ consul_is_printable(const char *text)
 	return text[0] != '\0';
 }
 
-static bool
-is_host(const char *text)
+bool
+consul_is_host(const char *text)
 {
 	static const char letters[] =
 		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
@@ -39,7 +39,7 @@ is_host(const char *text)
 static bool
 check_address(const char *address, struct definition_error *error)
 {
-	return is_host(address) ||
+	return consul_is_host(address) ||
 	       definition_fail(error, 400,
 	                       "invalid Address '%.100s': must be a host name or an IP address, "
 	                       "without a port",

@@ -82,4 +82,7 @@ bool consul_parse_status(const char *text, enum synod_health *status);
 /* Return true if TEXT is not empty and has no control characters. */
 bool consul_is_printable(const char *text);
 
+/* Return true if TEXT is empty, a host name or an IP address. */
+bool consul_is_host(const char *text);
+
 #endif

@@ -8,10 +8,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/gateway/consul/agent_definition.h"
 #include "server/gateway/consul/record_format.h"
 #include "shared/base/error.h"
 #include "shared/base/utf8.h"
-#include "shared/net/address.h"
 #include "shared/net/naming.h"
 
 #define TTL_MIN_MS 1000
@@ -196,17 +196,7 @@ is_printable(const char *text)
 static bool
 is_address(const char *text)
 {
-	static const char letters[] =
-		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
-	struct address address;
-	char whole[ADDRESS_HOST_MAX + 8];
-
-	if (text[0] == '\0' || strlen(text) > 253)
-		return false;
-	if (strspn(text, letters) == strlen(text))
-		return true;
-	snprintf(whole, sizeof whole, "[%s]:1", text);
-	return address_parse(whole, &address) == SYNOD_OK && address.is_number;
+	return text[0] != '\0' && consul_is_host(text);
 }
 
 static bool
