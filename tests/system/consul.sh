@@ -80,8 +80,8 @@ waiting = {begin(f"/v1/{path}index={index}&wait=5m"): index for path, index in i
 for _ in range(2):  # whoever asked before is waiting then
     assert begin("/livez").getresponse().status == 200
 os.kill(int(sys.argv[2]), signal.SIGTERM)
-for door, index in waiting.items():
-    answer = door.getresponse()
+for connection, index in waiting.items():
+    answer = connection.getresponse()
     assert answer.headers["X-Consul-Index"] == index, (answer.status, answer.read())
 END
 wait "${MEMBER_PID[a]}"
