@@ -33,6 +33,15 @@ def wait_for_end(session):
     web.wait_until(lambda: not ids(ADMIN, "/v1/session/info/" + session), session + " has ended")
 
 
+def block_until_end(session):
+    """The index is that of all sessions, so a blocking query may also return when another one starts or ends."""
+    index, found = 0, True
+    while found:
+        status, headers, body = TEAM.request("GET", f"/v1/session/info/{session}?index={index}")
+        assert status == 200 and int(headers["X-Consul-Index"]) > index, (status, index, dict(headers), body)
+        index, found = int(headers["X-Consul-Index"]), json.loads(body)
+
+
 def leases():
     return {int(row["id"]): row for row in ADMIN.ok("GET", "/v1/sessions") if row["kind"] == "lease"}
 
@@ -71,8 +80,7 @@ def a_session_lasts_twice_its_ttl_after_a_renewal():
     web.wait_until(lambda: leases()[lease_of(session)]["remaining_ms"] < 19000, "a part of the TTL has passed")
     renewed = time.monotonic()
     assert TEAM_AT_A.ok("PUT", "/v1/session/renew/" + session)[0]["TTL"] == "10s"
-    index = TEAM.request("GET", "/v1/session/info/" + session)[1]["X-Consul-Index"]
-    assert TEAM.ok("GET", f"/v1/session/info/{session}?index={index}") == []
+    block_until_end(session)
     assert time.monotonic() - renewed >= 20
     assert TEAM.status("GET", "/v1/kv/team/leader") == 404
     assert_refused(TEAM, ("PUT", "/v1/session/renew/" + session), 404, "not found")
