@@ -3,6 +3,7 @@
     python3 consul_sessions.py DIRECTORY ADDRESS_OF_A ADDRESS_OF_B PART
 """
 import concurrent.futures
+import contextlib
 import json
 import pathlib
 import sys
@@ -157,6 +158,33 @@ def a_session_ends_with_its_node():
     wait_for_end(session)
 
 
+def an_index_identifies_one_state():
+    """Read while sessions start and end: responses with the same index must show the same sessions."""
+    latest = [create(TEAM)]
+
+    def churn():
+        with contextlib.closing(TEAM.keep_alive()) as connection:
+            for _ in range(100):
+                latest.append(json.loads(web.exchange(connection, "PUT", "/v1/session/create")[2])["ID"])
+                web.exchange(connection, "PUT", "/v1/session/destroy/" + latest[-1])
+
+    def read(client, writers):
+        seen = {}
+        with contextlib.closing(client.keep_alive()) as connection:
+            while not all(writer.done() for writer in writers):
+                for target in ("/v1/session/list", *["/v1/session/info/" + latest[-1]] * 3):
+                    status, headers, body = web.exchange(connection, "GET", target)
+                    assert status == 200, (target, status, body)
+                    index = int(headers["X-Consul-Index"])
+                    assert all(session["CreateIndex"] <= index for session in json.loads(body)), (target, index, body)
+                    assert seen.setdefault((target, index), body) == body, (target, index, body, seen[target, index])
+
+    with concurrent.futures.ThreadPoolExecutor(3) as pool:
+        writers = [pool.submit(churn)]
+        for future in writers + [pool.submit(read, client, writers) for client in (ADMIN, TEAM)]:
+            future.result()
+
+
 def running():
     a_failed_creation_leaves_no_lease()
     with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -166,6 +194,7 @@ def running():
         a_check_must_exist_and_not_be_critical()
         a_session_ends_with_its_check()
         a_session_ends_with_its_node()
+        an_index_identifies_one_state()
         for future in slow:
             future.result()
     SAVED.write_text(json.dumps({name: create(TEAM_AT_A, Checks=[register(name)]) for name in ("one", "two")}))

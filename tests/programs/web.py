@@ -1,4 +1,5 @@
 """An HTTPS client for tests of an ensemble that was started with ENSEMBLE_SECURE=yes."""
+import contextlib
 import http.client
 import json
 import os
@@ -36,6 +37,13 @@ def format_request(method, target, body=b"", headers=()):
     if body:
         lines.append(f"Content-Length: {len(body)}")
     return "\r\n".join(lines + ["", ""]).encode() + body
+
+
+def exchange(connection, method, target, body=None, headers=None):
+    """Return status, headers and body. A `body` that is a list or dictionary is sent as JSON."""
+    connection.request(method, target, json.dumps(body) if isinstance(body, (list, dict)) else body, headers or {})
+    response = connection.getresponse()
+    return response.status, response.headers, response.read()
 
 
 class Connection:
@@ -120,17 +128,14 @@ class Client:
     def connect(self):
         return Connection(self.address, self.context, self.timeout)
 
+    def keep_alive(self):
+        """Return a connection for several calls of exchange()."""
+        return http.client.HTTPSConnection(*split_address(self.address), timeout=self.timeout, context=self.context)
+
     def request(self, method, target, body=None, headers=None):
-        """Return status, headers and body. A `body` that is a list or dictionary is sent as JSON."""
-        connection = http.client.HTTPSConnection(*split_address(self.address), timeout=self.timeout,
-                                                 context=self.context)
-        try:
-            connection.request(method, target, json.dumps(body) if isinstance(body, (list, dict)) else body,
-                               headers or {})
-            response = connection.getresponse()
-            return response.status, response.headers, response.read()
-        finally:
-            connection.close()
+        """Make one exchange() on a new connection."""
+        with contextlib.closing(self.keep_alive()) as connection:
+            return exchange(connection, method, target, body, headers)
 
     def status(self, *arguments):
         return self.request(*arguments)[0]

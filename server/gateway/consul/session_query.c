@@ -23,6 +23,7 @@ struct query {
 	const char *node;             /* only the sessions of this node; NULL: all */
 	char user[ACCESS_NAME_MAX + 1];
 	bool is_privileged;
+	bool lacks_read_txn; /* the member that serves the reads is older than 0.3.0 */
 	uint64_t index, revision;
 };
 
@@ -73,6 +74,14 @@ write_if_selected(struct json_writer *writer, const struct query *query,
 	cJSON_Delete(session);
 }
 
+/* PARENT is a result for SESSIONS_PATH.  If the user may not see it, the earlier index remains. */
+static void
+update_index(struct query *query, const struct synod_result *parent)
+{
+	if (parent->error == SYNOD_OK && parent->node.stat.children_modified > query->index)
+		query->index = parent->node.stat.children_modified;
+}
+
 static void read_sessions(struct query *query);
 
 static void
@@ -106,7 +115,26 @@ on_sessions(void *context, const struct synod_result *result)
 		worker_submit(query->exchange, query->handler);
 		free(query);
 	} else {
+		if (query->path[0] == '\0')
+			update_index(query, result);
 		respond(query, result);
+	}
+}
+
+/* The results are those of the session and of its parent. */
+static void
+on_session_and_index(void *context, const struct synod_result *result)
+{
+	struct query *query = context;
+
+	if (result->error == SYNOD_UNSUPPORTED) {
+		query->lacks_read_txn = true;
+		read_sessions(query);
+	} else if (result->error != SYNOD_OK) {
+		fail(query, result->error, result->message);
+	} else {
+		update_index(query, &result->results[1]);
+		on_sessions(query, &result->results[0]);
 	}
 }
 
@@ -119,7 +147,15 @@ read_sessions(struct query *query)
 
 	if (synod == NULL)
 		return;
-	if (query->path[0] != '\0') {
+	if (query->path[0] != '\0' && !query->lacks_read_txn) {
+		const struct synod_operation reads[] = {
+			{.op = SYNOD_OP_GET, .path = query->path},
+			{.op = SYNOD_OP_STAT, .path = SESSIONS_PATH}};
+		const struct synod_transaction both = {.then_operations = reads, .then_count = 2};
+
+		options.call.done = on_session_and_index;
+		error = synod_read_txn(synod, &both, &options, NULL);
+	} else if (query->path[0] != '\0') {
 		error = synod_get(synod, query->path, &options, NULL);
 	} else {
 		options.with_stat = options.with_data = true;
@@ -130,7 +166,7 @@ read_sessions(struct query *query)
 		fail(query, error, NULL);
 }
 
-/* The sessions are read after the index, so a client may see a change twice, but misses none. */
+/* This index decides whether to wait.  The response has the one that is read with the sessions. */
 static void
 on_index(void *context, const struct synod_result *result)
 {
@@ -141,8 +177,8 @@ on_index(void *context, const struct synod_result *result)
 		return;
 	}
 	query->revision = result->revision;
-	query->index =
-		result->node.stat.children_modified > 0 ? result->node.stat.children_modified : 1;
+	query->index = 1;
+	update_index(query, result);
 	if (blocking_query_wait(query->exchange, query->index, query->revision))
 		free(query);
 	else
