@@ -27,12 +27,18 @@ count() {
 		awk '{ sum += $1 } END { print sum + 0 }'
 }
 
+# The CPU time of all processes that this shell has waited for.
+children_cpu_seconds() {
+	awk -v hz="$(getconf CLK_TCK)" '{ printf "%d", ($16 + $17) / hz }' "/proc/$$/stat"
+}
+
 run_one() {
-	local name=$1 log result reports status group seconds start passed failed skipped verdict
+	local name=$1 log result reports status group seconds cpu_seconds start passed failed skipped verdict
 	log=$B/log/${name//\//-}.log
 	result=$B/log/${name//\//-}.result
 	mapfile -t command < <(command_of "$name")
 	start=$(date +%s%N)
+	cpu_seconds=$(children_cpu_seconds)
 	# A script may discard the output and the exit status of a process, so ASan reports go to files.
 	reports=$(realpath -m "${log%.log}.sanitizer")
 	rm -f "$reports".*
@@ -45,6 +51,7 @@ run_one() {
 	kill -KILL -- "-$group" 2>/dev/null
 	! grep -sah -m 1 -A 70 'ERROR: [A-Za-z]*Sanitizer' "$reports".* >>"$log" || status=1
 	seconds=$(awk -v ns=$(($(date +%s%N) - start)) 'BEGIN { printf "%.1f", ns / 1e9 }')
+	cpu_seconds=$(($(children_cpu_seconds) - cpu_seconds))
 
 	passed=$(count "$log" PASSED)
 	failed=$(count "$log" FAILED)
@@ -74,7 +81,7 @@ run_one() {
 		printf '%-4s %-36s %4d passed' "$verdict" "$name" "$passed"
 		[ "$failed" = 0 ] || printf ', %d failed' "$failed"
 		[ "$skipped" = 0 ] || printf ', %d skipped' "$skipped"
-		printf '  %s s\n' "$seconds"
+		printf '  %s s (CPU %s s)\n' "$seconds" "$cpu_seconds"
 		sed -n 's/^\(skipped\( part\)\{0,1\}: \|\[  SKIPPED \] 1 test(s): \)/     skipped: /p' "$log"
 		if [ "$verdict" = FAIL ]; then
 			[ "$status" != 124 ] || echo "     stopped after $timeout_s s"
@@ -95,6 +102,11 @@ case ${1:-} in
 	exit 0
 	;;
 esac
+
+# A version manager's python3 is a script that takes ten times as long to start as the interpreter.
+if [ "$(head -c 2 "$(command -v python3)" 2>/dev/null)" = '#!' ]; then
+	PATH=$(python3 -c 'import os, sys; print(os.path.dirname(sys.executable))'):$PATH
+fi
 
 mkdir -p "$B/log"
 rm -f "$B"/log/*.result "$B"/log/*.result.text

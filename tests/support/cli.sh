@@ -50,11 +50,13 @@ parts_wait() {
 	return "$failed"
 }
 
-# until_true COMMAND...: until it succeeds, for as long as that may take.
+# until_true COMMAND...: retries for three minutes.  The pauses grow, or a long wait would keep a processor busy.
 until_true() {
-	for _ in {1..1500}; do
+	local retry_until=$((SECONDS + 180)) retry_pause_ms=20
+	while [ "$SECONDS" -lt "$retry_until" ]; do
 		"$@" >/dev/null 2>&1 && return
-		sleep 0.02
+		sleep "${retry_pause_ms}e-3"
+		retry_pause_ms=$((retry_pause_ms < 250 ? retry_pause_ms * 5 / 4 : retry_pause_ms))
 	done
 	fail "never true: $*"
 }

@@ -97,6 +97,11 @@ ensemble_ports() {
 # Does anybody listen on PORT?  The system is asked, not whoever it may be.
 port_is_taken() {
 	local hex
+	# /proc/net/tcp is much slower: the kernel walks the connection table of the whole machine.
+	if command -v ss >/dev/null; then
+		[ -n "$(ss -Hltn "sport = :$1")" ]
+		return
+	fi
 	hex=$(printf ':%04X' "$1")
 	awk -v port="$hex" '$4 == "0A" && substr($2, length($2) - 4) == port { taken = 1 } END { exit !taken }' \
 		/proc/net/tcp*
@@ -175,7 +180,7 @@ members_listen() {
 		for port in ${PROCESS_PORTS[${MEMBER_PID[$name]:-none}]:-}; do
 			while member_runs "$name" && ! port_is_taken "$port"; do
 				[ "$SECONDS" -le "$deadline" ] || return 1
-				sleep 0.02
+				sleep 0.05
 			done
 		done
 	done
