@@ -13,10 +13,20 @@
 #define DISCOVERY_TRIES    4
 #define DISCOVERY_DELAY_US 50000
 
-int
-status_check_access(struct synod_status *status)
+/* The TLS handshake has already verified a certificate. */
+bool
+status_needs_login(const struct exchange *exchange)
 {
-	int error = SYNOD_OK;
+	const struct member_client *client = &exchange->user->client;
+
+	return atomic_load(client->options.has_access_control) &&
+	       client->identity.certificate == NULL;
+}
+
+int
+status_check_access(const struct exchange *exchange, struct synod_status *status)
+{
+	int error = status_needs_login(exchange) ? SYNOD_BUSY : SYNOD_OK;
 
 	for (size_t i = 0; i < status->member_count; i++) {
 		if (status->members[i].error == SYNOD_OK)
@@ -113,7 +123,7 @@ write_status(const struct exchange *exchange, struct json_writer *json)
 	int error = query_all_members(synod, &status);
 
 	if (error == SYNOD_OK)
-		error = status_check_access(status);
+		error = status_check_access(exchange, status);
 	if (error != SYNOD_OK)
 		return error;
 	write_merged_status(exchange, json, status);

@@ -16,6 +16,7 @@
 #include "shared/protocol/op.h"
 
 #define STATUS_TIMEOUT_MS 250
+#define LOGIN_TIMEOUT_MS  3000 /* the response is an error without the member's status */
 
 /* ---- metrics without labels ---- */
 
@@ -298,10 +299,11 @@ write_metrics(const struct exchange *exchange, struct json_writer *json)
 	struct buffer *text = &json->text;
 	const struct synod_member_status *own;
 	struct synod_status *status;
-	int error = synod_status_of(synod, options->member, STATUS_TIMEOUT_MS, &status);
+	unsigned timeout_ms = status_needs_login(exchange) ? LOGIN_TIMEOUT_MS : STATUS_TIMEOUT_MS;
+	int error = synod_status_of(synod, options->member, timeout_ms, &status);
 
 	if (error == SYNOD_OK)
-		error = status_check_access(status);
+		error = status_check_access(exchange, status);
 	if (error != SYNOD_OK)
 		return error;
 	own = status->members[0].error == SYNOD_OK ? &status->members[0] : NULL;

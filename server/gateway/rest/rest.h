@@ -47,8 +47,11 @@ void changes_write(struct json_writer *json, const struct synod_change *changes,
 /* Respond to the lock requests of USER whose wait is over. */
 void locks_tick(struct user_context *user);
 
-/* If no member responded and one denied access, free STATUS and return that error. */
-int status_check_access(struct synod_status *status);
+/* Does only a member's response show that the client of EXCHANGE may see a status? */
+bool status_needs_login(const struct exchange *exchange);
+/* If no member responded, and one denied access or a login is needed, free STATUS and return the
+ * error. */
+int status_check_access(const struct exchange *exchange, struct synod_status *status);
 
 /* Append one sample of the metric NAME, with LABEL set to LABEL_VALUE. */
 void metrics_add_labelled(struct buffer *text, const char *name, const char *label,
