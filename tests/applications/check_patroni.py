@@ -130,6 +130,9 @@ def test(server):
 
     partition(server, second, first)
     expect_roles(server, first, second)
+    assert first.execute("insert into orders values (3)") is not None
+    until("the old primary replicates again",
+          lambda: second.execute("select * from orders order by 1 desc limit 1") == [(3,)])
 
     first.crash()
     until("the replica takes over after a crash", lambda: second.has_role("primary"))
