@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Consul's catalog and health reads from the catalog index, with TLS and access control: see
-# tests/programs/catalog_index.py.  Then a member gets a snapshot, restarts and loses its quorum.
+# tests/programs/catalog_index.py.  Then members restart, get a snapshot and lose their quorum.
 set -eu
 ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh
@@ -32,7 +32,7 @@ state_of() {
 }
 
 has_state() {
-	[ "$(state_of "$1")" = "$(state_of a)" ]
+	[ "$(state_of "$1")" = "$state" ]
 }
 
 # Both journals have lost the segments in $needed.  Further writes make them trim.
@@ -54,17 +54,21 @@ until_true synod -q -e "${MEMBER_CLIENTS[a]}" put /away 1
 run large
 dns_becomes b 10.9.0.1 "NOERROR one.beside.instance.synod."
 until_true is_trimmed
+
+# A new index has the same revisions as one that has seen the deletions.  The restart also empties the cache of log
+# entries, from which a leader would send c what the journals have lost.
+state=$(state_of a)
+for name in a b; do member_stop "$name" || fail "member $name has not stopped cleanly"; done
+for name in a b; do member_start "$name"; done
+for name in a b; do until_true has_state "$name"; done
+
 kill_own CONT "${MEMBER_PID[c]}"
 until_true member_curl c admin /v1/catalog/service/churn -f -o "$out/churn"
 [ "$(jq length "$out/churn")" = 1500 ] || fail "member c has missed changes"
-has "$out/c.log" "the catalog index is out of date"
+until_true has "$out/c.log" "fetching a snapshot"
+until_true has "$out/c.log" "the catalog index is out of date"
 until_true has_state c
-
-# A new index has the same revisions as one that has seen the deletions.
-member_stop b
-member_start b
-ensemble_agrees 60
-until_true has_state b
+ensemble_agrees 60 || fail "the members do not agree after the snapshot"
 
 # Without a quorum, only a stale read is answered.
 member_kill b
