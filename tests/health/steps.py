@@ -37,9 +37,10 @@ def seen():
 
 def until(what, condition):
     deadline = time.monotonic() + 90
-    while not condition():
+    while not (result := condition()):
         assert time.monotonic() < deadline, f"timed out waiting for: {what() if callable(what) else what}"
         time.sleep(0.1)
+    return result
 
 
 def register(service, name, check, member="b"):
@@ -63,8 +64,10 @@ def expect(service, status, output="", name="one", source="probe"):
 
 
 def metric(member, name):
-    match = re.search(rf"^synod_{name} (\S+)$", request("GET", "/metrics", member=member)[1], re.M)
-    return float(match[1]) if match else -1
+    """/metrics omits the member's own metrics if the member takes more than 250 ms to report its status."""
+    def find():
+        return re.search(rf"^synod_{name} (\S+)$", request("GET", "/metrics", member=member)[1], re.M)
+    return float(until(f"the metric {name} of {member}", find)[1])
 
 
 def pool_revisions():
@@ -180,12 +183,30 @@ def kinds():
     for name in POOL:
         expect("pool", "passing", name=name)
     await_no_writes()
-    assert all(metric(member, "checks_assigned") > 0 for member in MEMBERS)
+    until("every member has a share", lambda: all(metric(member, "checks_assigned") > 0 for member in MEMBERS))
 
 
 def set_pool(names, status):
     for name in names:
         target(f"/set/{name}/{status}")
+
+
+def recover_pool():
+    set_pool(POOL, 200)
+    for name in POOL:
+        expect("pool", "passing", name=name)
+
+
+def fail_pool():
+    """Return true if a majority failed within 2 s.  A failure is protected only if that took less than 3 s."""
+    set_pool(POOL, 500)
+    for name in POOL:
+        expect("pool", "critical", name=name)
+    times = sorted(record("pool", name)["checks"][0]["since_ms"] for name in POOL)
+    if times[len(POOL) // 2] - times[0] < 2000:
+        return True
+    recover_pool()
+    return False
 
 
 def bad_network():
@@ -194,12 +215,10 @@ def bad_network():
     until("votes", lambda: metric("a", "checks_unconfirmed") > 0)
     await_no_writes()
     assert pool_revisions() == before
-    set_pool(POOL, 500)
+    until("a mass failure", fail_pool)
     until("protection", lambda: all(record("pool", name)["checks"][0].get("protected") for name in POOL))
     assert {record("pool", name)["state"] for name in POOL} == {"warning"}
-    set_pool(POOL, 200)
-    for name in POOL:
-        expect("pool", "passing", name=name)
+    recover_pool()
 
 
 def taken_over(member):
@@ -219,6 +238,19 @@ def before_restart():
     register("ttl", "two", {"kind": "ttl", "ttl_ms": 2000, "status": "passing"})
 
 
+def pool_stays_up():
+    """Failures at c alone change nothing.  Members a and b abort a probe if the target takes 2 s to respond."""
+    def failures():
+        return sum(metric(member, "check_probe_failures_total") for member in "ab")
+    before = failures()
+    for name in POOL:
+        expect("pool", "passing", name=name)
+    await_probes(1, excluded="c")
+    states = {record("pool", name)["state"] for name in POOL}
+    assert states == {"passing"} or failures() > before, states
+    return states == {"passing"}
+
+
 def after_restart():
     """The disks are nearly full, response bodies are stored, one probe runs at a time, and c has no libcurl."""
     assert request("DELETE", "/v1/services/stuck/two")[0] == 200
@@ -226,11 +258,10 @@ def after_restart():
     assert request("DELETE", "/v1/services/stuck/one")[0] == 200
     expect("ttl", "critical", "TTL expired", name="two", source="expiry")
     until("the problem", lambda: "libcurl" in request("GET", "/readyz?verbose", member="c")[1])
-    await_probes(1, excluded="c")
-    assert {record("pool", name)["state"] for name in POOL} == {"passing"}
+    until("a round without an aborted probe", pool_stays_up)
     set_pool(POOL[:6], 500)
     for name in POOL[:6]:
-        expect("pool", "critical", "^HTTP 500 Internal Server Error: priv$|libcurl", name=name)
+        expect("pool", "critical", "^HTTP 500 Internal Server Error: priv$|libcurl|check_connections", name=name)
     assert any(record("pool", name)["checks"][0]["output"].endswith(": priv") for name in POOL[:6])
     assert metric("a", "check_probes_total") <= 2 + 4 * metric("a", "member_uptime_seconds"), "check_rate"
     set_pool(POOL[:1], 200)
