@@ -113,7 +113,7 @@ struct uplink {
 	uint64_t expiry_us;        /* set by the owner: when a session or lease expires; 0: never */
 	uint64_t pinged_us;        /* 0: no PING is unanswered */
 	uint64_t ping_number;
-	uint64_t next_ping_us;    /* while listening, even if other frames arrive */
+	uint64_t next_ping_us;    /* see pings_regularly() */
 	uint64_t away_ms;         /* time without a leader, from the last PONG */
 	unsigned away_count;      /* members left for that reason since one had a leader */
 	uint64_t members_version; /* from the last PONG; 0: none yet */

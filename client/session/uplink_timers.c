@@ -105,11 +105,19 @@ ping_after_us(const struct uplink *uplink)
 	return (uplink->is_listening ? UPLINK_LISTEN_MS : UPLINK_IDLE_MS) * UINT64_C(1000);
 }
 
+/* Only a PONG says whether the member has a leader.  Watches depend on that, and so does the end of
+ * a problem that an earlier PONG has reported. */
+static bool
+pings_regularly(const struct uplink *uplink)
+{
+	return uplink->is_listening || uplink->away_ms != 0;
+}
+
 static bool
 is_ping_due(const struct uplink *uplink, uint64_t now_us)
 {
 	return now_us - quiet_since_us(uplink) >= ping_after_us(uplink) ||
-	       (uplink->is_listening && now_us >= uplink->next_ping_us);
+	       (pings_regularly(uplink) && now_us >= uplink->next_ping_us);
 }
 
 static void
@@ -199,8 +207,8 @@ next_silence_check_us(const struct uplink *uplink)
 
 	if (uplink->pinged_us != 0)
 		return quiet_since_us(uplink) + uplink_silence_us(uplink);
-	return uplink->is_listening && uplink->next_ping_us < next_us ? uplink->next_ping_us
-	                                                              : next_us;
+	return pings_regularly(uplink) && uplink->next_ping_us < next_us ? uplink->next_ping_us
+	                                                                 : next_us;
 }
 
 uint64_t

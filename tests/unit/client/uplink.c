@@ -162,6 +162,25 @@ says_that_a_member_answers_without_a_quorum(void **state)
 	assert_string_equal(text, "");
 }
 
+/* Responses keep the connection from being idle, and only a PONG reports the leader. */
+static void
+clears_the_problem_of_a_busy_connection_when_the_leader_returns(void **state)
+{
+	struct reply reply;
+
+	(void)state;
+	fake_member_set_away(setting->members[0], 30000);
+	setting_open(setting, 1, 0);
+	fake_world_run_for(setting->world, UPLINK_IDLE_MS + 1000);
+	assert_int_equal(synod_problem(setting->synod, NULL, 0), SYNOD_NO_QUORUM);
+	fake_member_set_away(setting->members[0], 0);
+	for (unsigned waited_ms = 0; waited_ms <= UPLINK_LISTEN_MS; waited_ms += 100) {
+		assert_int_equal(get(100, &reply), SYNOD_OK);
+		fake_world_run_for(setting->world, 100);
+	}
+	assert_int_equal(synod_problem(setting->synod, NULL, 0), SYNOD_OK);
+}
+
 static void
 says_at_once_when_no_member_speaks_its_protocol(void **state)
 {
@@ -675,6 +694,7 @@ main(void)
 		TEST(waits_longer_once_everybody_was_too_slow),
 		TEST(says_within_two_seconds_whom_it_cannot_reach),
 		TEST(says_that_a_member_answers_without_a_quorum),
+		TEST(clears_the_problem_of_a_busy_connection_when_the_leader_returns),
 		TEST(says_at_once_when_no_member_speaks_its_protocol),
 		TEST(checks_the_version_that_a_member_offers),
 		TEST(uses_the_member_that_does_speak_its_protocol),
