@@ -117,11 +117,12 @@ def leases_and_suspects():
     assert stream.events.count("state") == 1
 
     # A suspect is used only while no other instance matches.
+    A.ok("PUT", "/v1/services/web/dying", {"port": 80, "tags": ["blue"]})
+    stream.expect("dying", "plain")
+    blue.expect("dying")
     web.wait_until(lambda: A.status("PUT", "/v1/services/web/dying?lease=%d" % A.ok("POST", "/v1/leases?ttl=2")["id"],
                                     {"port": 80, "tags": ["blue"]}) == 200, "it is registered before its lease expires")
-    stream.expect("dying", "plain")
     stream.expect("plain")
-    blue.expect("dying")
     blue.expect()
     B.ok("DELETE", "/v1/services/web/plain")
     stream.expect()
