@@ -5,6 +5,7 @@ import itertools
 import time
 
 from compare import ABSENT, Comparison
+from server import AGENT
 
 SHRINK_ATTEMPTS = 60
 PATIENCE_AFTER_FAILURE_S = 3
@@ -20,16 +21,25 @@ class Runner:
     def _rule_for(self, difference):
         return next((rule for rule in self.rules if rule.applies(difference)), None)
 
+    def _shows_lost_contact(self, difference):
+        """After a member has been silent for a second or two, it or its leader counts as unreachable for a while."""
+        return len(self.synod.urls) > 1 and f"[{AGENT} serfHealth]" in difference.field or \
+            difference.pair("header/X-Consul-KnownLeader") == ("true", "false")
+
     def _execute(self, step):
         expected = self.consul.execute(step)
-        if not step.settle:
+        if step.method != "GET":
             return expected, self.synod.execute(step)
 
-        def has_settled(response):
-            return not any(ABSENT in (difference.consul, difference.synod) and difference.field.endswith("]")
-                           for difference in Comparison().differences(step, expected, response))
+        def is_temporary(difference):
+            if step.settle:
+                return ABSENT in (difference.consul, difference.synod) and difference.field.endswith("]")
+            return self._shows_lost_contact(difference) and not self._rule_for(difference)
 
-        return expected, self.synod.poll(step, has_settled)
+        def has_settled(response):
+            return not any(map(is_temporary, Comparison().differences(step, expected, response)))
+
+        return expected, self.synod.poll(lambda: self.synod.execute(step), has_settled)
 
     def run(self, steps):
         """Return (number of steps, difference) for each difference that no rule tolerates."""

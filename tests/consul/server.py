@@ -54,6 +54,15 @@ def comparable(target, body):
     return body
 
 
+def without_serf_health(value):
+    """A member's serfHealth changes without a write, and so without a new index."""
+    if isinstance(value, dict):
+        return {name: without_serf_health(part) for name, part in value.items()}
+    if isinstance(value, list):
+        return [without_serf_health(item) for item in value if not contains(item, {"CheckID": "serfHealth"})]
+    return value
+
+
 def with_parameters(target, parameters):
     return target + ("&" if "?" in target else "?") + parameters
 
@@ -185,7 +194,7 @@ class Server:
         query = self._start_query(step.watch, member, before.index, "5m")
         response = self._send(step)
         after = self.request("GET", step.watch, member=member)
-        if after.body == before.body:
+        if without_serf_health(after.body) == without_serf_health(before.body):
             # A query may return without a change, but only with a new index.  With TLS, a session ticket makes the
             # socket readable too.
             is_answered = not self._context and select.select([query.sock], [], [], 0)[0]
@@ -200,10 +209,10 @@ class Server:
             outcome = "hangs"
         return response._replace(blocking=outcome)
 
-    def poll(self, step, is_done):
+    def poll(self, send, is_done):
         deadline = time.monotonic() + self.patience_s
         while True:
-            response = self._send(step)
+            response = send()
             if is_done(response) or time.monotonic() >= deadline:
                 return response
             time.sleep(0.05)
@@ -214,7 +223,7 @@ class Server:
         if step.watch:
             return self._write_under_watch(step)
         if step.until is not None:
-            return self.poll(step, lambda response: contains(response.body, step.until))
+            return self.poll(lambda: self._send(step), lambda response: contains(response.body, step.until))
         return self._send(step)
 
     def remember(self, step, response):
