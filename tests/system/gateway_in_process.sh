@@ -85,18 +85,19 @@ says WRONG_LOGIN synod --credentials "$pki/ann/credentials" --access-key "$out/k
 
 # Wrong passwords are throttled by the HTTP client's address.
 guess() { says BUSY http 60 /v1/tree/app/colour -u "bob:wrong$((guesses += 1))" --max-time 3 || has "$out/said" 'timed out'; }
-guesses=0
+are_guesses_audited() { [ "$(grep -c '"from":"127.0.0.60:.*WRONG_LOGIN' "$out/audit")" -ge 10 ]; }
+for guesses in {1..10}; do says WRONG_LOGIN http 60 /v1/tree/app/colour -u "bob:wrong$guesses"; done
 until_true guess
-[ "$(grep -c '"from":"127.0.0.60:.*WRONG_LOGIN' "$out/audit")" -ge 10 ]
+until_true are_guesses_audited
 has "$out/audit" '"for":"127.0.0.60:.*WRONG_LOGIN' # the field that 0.2.0 has for this address
 [ "$(http 61 /v1/tree/app/colour -f -u 'bob:correct horse')" = blue ]
 
 # A user's limits count over all addresses.
 synod put -pq /synod/access/limits/eve 'sessions=2'
-lease_from_new_host() { says limit_sessions as eve $((host += 1)) '/v1/leases?ttl=600' -X POST; }
-host=70
-until_true lease_from_new_host
-[ "$host" -le 80 ]
+refuses_lease_from() { says limit_sessions as eve "$1" '/v1/leases?ttl=600' -X POST; }
+until_true refuses_lease_from 70 # the member reads the limits once a second
+refuses_lease_from 71
+host=71
 synod put -pq /synod/access/limits/eve 'connections=2'
 connect_from_new_host() {
 	as eve $((host += 1)) /v1/tree/app/colour --max-time 2 -o /dev/null || true
