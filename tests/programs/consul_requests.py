@@ -12,10 +12,16 @@ import web
 ADMIN, TEAM = (web.Client(sys.argv[1], user) for user in ("admin", "team"))
 TOKEN = {"X-Consul-Token": os.environ["TOKEN"]}
 BAD_TOKEN = {"X-Consul-Token": "6b29fc40-ca47-1067-b31d-00dd010662da"}
+NO_LEADER = "No cluster leader"
 
 
 def assert_error(client, request, status, start, *words):
-    found, headers, body = client.request(*request)
+    def attempt():
+        """Some routes wait only two seconds for a leader."""
+        response = client.request(*request)
+        return (start == NO_LEADER or not response[2].startswith(NO_LEADER.encode())) and response
+
+    found, headers, body = web.wait_until(attempt, f"{request[:2]} is served")
     text = body.decode()
     assert found == status and headers["Content-Type"].startswith("text/plain"), (request[:2], found, text)
     assert text.startswith(start) and all(word in text for word in words), (request[:2], text)
@@ -41,10 +47,15 @@ def parameters_are_honoured_or_refused():
 
 
 def pretty_changes_only_white_space():
+    def is_indented(target):
+        (status, _, plain), (_, _, pretty) = (ADMIN.request("GET", target + query) for query in ("", "&pretty"))
+        return status == 200 and pretty.decode() == json.dumps(json.loads(plain), indent=4) + "\n"
+
     ADMIN.ok("PUT", '/v1/kv/odd%22,%7B%5C?flags=18446744073709551615', "{}")
-    for target in ("/v1/kv/odd?recurse", "/v1/agent/self?", "/v1/agent/members?"):
-        plain, pretty = (ADMIN.request("GET", target + query)[2].decode() for query in ("", "&pretty"))
-        assert pretty == json.dumps(json.loads(plain), indent=4) + "\n", pretty
+    for target in ("/v1/kv/odd?recurse", "/v1/agent/self?"):
+        assert is_indented(target), ADMIN.request("GET", target + "&pretty")[2]
+    # A member's Status can change between the two requests.
+    web.wait_until(lambda: is_indented("/v1/agent/members?"), "?pretty indents the list of members")
     ADMIN.ok("PUT", "/v1/kv/json", '{"a":1}')
     assert ADMIN.ok("GET", "/v1/kv/json?raw&pretty") == b'{"a":1}'
 
@@ -88,6 +99,11 @@ def host_names_rule_out_rebinding():
     assert status("consul.example.com", "/readyz", **BAD_TOKEN) == 421
 
 
+def report_if_healthy():
+    status, _, body = ADMIN.request("GET", "/v1/operator/autopilot/health")
+    return status == 200 and json.loads(body)
+
+
 def members_describe_themselves():
     own = TEAM.ok("GET", "/v1/agent/self", None, TOKEN)
     assert [own["Config"][name] for name in ("Datacenter", "NodeName", "Version")] == ["north", "a", "1.8.0"]
@@ -99,8 +115,7 @@ def members_describe_themselves():
     assert [member["Name"] for member in ADMIN.ok("GET", "/v1/agent/members?wan=1")] == ["a.north", "b.north"]
     assert ADMIN.ok("GET", "/v1/acl/token/self", None, TOKEN)["AccessorID"] == "team"
     assert TEAM.ok("GET", "/v1/coordinate/nodes") == []
-    web.wait_until(lambda: ADMIN.status("GET", "/v1/operator/autopilot/health") == 200, "all members are healthy")
-    health = ADMIN.ok("GET", "/v1/operator/autopilot/health")
+    health = web.wait_until(report_if_healthy, "all members are healthy")
     assert health["FailureTolerance"] == 0 and sorted(row["Leader"] for row in health["Servers"]) == [False, True]
 
 
@@ -121,7 +136,7 @@ def without_quorum():
     web.wait_until(stale_read_is_marked, "a stale read reports that there is no leader")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         health = pool.submit(ADMIN.status, "GET", "/v1/operator/autopilot/health")
-        assert_error(ADMIN, ("GET", "/v1/kv/a?stale&max_stale=1ms"), 500, "No cluster leader")
+        assert_error(ADMIN, ("GET", "/v1/kv/a?stale&max_stale=1ms"), 500, NO_LEADER)
     assert health.result() in (429, 500)
 
 
