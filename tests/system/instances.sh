@@ -93,13 +93,14 @@ has_no_lease() {
 
 # A report restarts the TTL of the same lease, and replaces a lease that has ended.
 reports_renew_the_lease() {
-	local lease start
+	local lease start remaining
 	add renewed --check ttl:10m --initial-status passing
 	lease=$(lease_of renewed)
 	until_true is_older_than "$lease" 2000
 	start=$(milliseconds)
 	synod service report renewed a passing
-	[ $((600000 - $(remaining "$lease"))) -le $(($(milliseconds) - start + 1000)) ]
+	until_true read_remaining "$lease"
+	[ $((600000 - remaining)) -le $(($(milliseconds) - start + 1000)) ]
 	[ "$(lease_of renewed)" = "$lease" ]
 	synod lease revoke "$lease"
 	synod service report renewed a passing
@@ -107,12 +108,13 @@ reports_renew_the_lease() {
 	shows renewed '.state == "passing"'
 }
 
-remaining() {
-	synod lease ls --json | jq -e ".[] | select(.id == $1) | .remaining_ms"
+# Sets $remaining.  Fails during an election, because only a leader knows the time.
+read_remaining() {
+	remaining=$(synod lease ls --json | jq -e ".[] | select(.id == $1) | .remaining_ms")
 }
 
 is_older_than() {
-	[ "$(remaining "$1")" -lt $((600000 - $2)) ]
+	read_remaining "$1" && [ "$remaining" -lt $((600000 - $2)) ]
 }
 
 # The target is a member's own client port.

@@ -10,19 +10,27 @@ ENSEMBLE_GATEWAYS=yes
 
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
+response=$ENSEMBLE_DIR/response
 synod -q put /elected 1
+
+# fetch PATH: the gateway gives the member one second to answer, and then reports it as unreachable.
+fetch() {
+	member_curl a "" "$1" -f -o "$response" && jq -e 'all(.. | .reachable?; . != false)' "$response"
+}
 
 # same_fields FILTER PATH COMMAND...
 same_fields() {
 	local filter=$1 path=$2 cli http
 	shift 2
 	cli=$(synod --json "$@" | jq -ce "$filter | keys")
-	http=$(member_curl a "" "$path" -f | jq -ce "$filter | keys")
+	until_true fetch "$path"
+	http=$(jq -ce "$filter | keys" "$response")
 	[ "$cli" = "$http" ] || fail "synod $* has $cli, but $path has $http"
 }
 
 same_fields . /v1/status status
 same_fields '.members[0]' /v1/status status
 same_fields '.[0]' /v1/members member list
-member_curl a "" /v1/status -f | jq -e '.has_quorum and .leader == "a" and .members[0].access == 1'
+until_true fetch /v1/status
+jq -e '.has_quorum and .leader == "a" and .members[0].access == 1' "$response"
 synod --json status | jq -e '.has_quorum and .leader == "a" and .members[0].access == "open"'
