@@ -162,29 +162,29 @@ def check_sessions():
 
 
 def begin_delay():
-    """A session whose time runs out while other things are checked."""
+    """A session whose time runs out while other things are checked.  Return its key's index and its earliest end."""
+    earliest_end = time.monotonic() + 20  # twice the TTL
     lost = client.session.create("lost", ttl=10, lock_delay=2)
     until(lambda: client.kv.put("delayed", "a", acquire=lost))  # an earlier attempt's lock delay may still apply
-    return client.kv.get("delayed")[0]
+    return client.kv.get("delayed")[0], earliest_end
 
 
-def check_delay(index):
+def check_delay(index, earliest_end):
     # Nobody else can have the key for two seconds after its holder was lost.  On a slow machine that is long ago, or
     # over before anybody has asked: then once more.
     session = client.session.create("next", ttl=600)
     while True:
         if "Session" not in client.kv.get("delayed")[1]:
             client.kv.delete("delayed")
-            index = begin_delay()
+            index, earliest_end = begin_delay()
         while "Session" in (answer := client.kv.get("delayed", index=index, wait="30s"))[1]:
             index = answer[0]
-        begin = time.monotonic()
         if not client.kv.put("delayed", "b", acquire=session):
             break
-        assert time.monotonic() - begin > 1, "LockDelay was not kept"
+        assert time.monotonic() - earliest_end > 1.5, "LockDelay was not kept"
         client.kv.put("delayed", "b", release=session)
     until(lambda: client.kv.put("delayed", "b", acquire=session))
-    assert time.monotonic() - begin > 1, "LockDelay was not kept"
+    assert time.monotonic() - earliest_end > 1.5, "LockDelay was not kept"
     # A release frees the key at once; the end of the session does not.
     other = client.session.create("other", ttl=60, lock_delay=60)
     assert client.kv.put("delayed", "b", release=session) and client.kv.put("delayed", "c", acquire=other)
@@ -315,7 +315,8 @@ def check_catalog():
     (row,) = catalog.service("db")[1]
     assert (row["Node"], row["Address"], row["ServicePort"]) == ("outside", "10.9.9.9", 5432)
     assert "outside" in [node["Node"] for node in catalog.nodes()[1]]
-    assert client.health.node("outside")[1] == [] and client.health.state("critical")[1] == []
+    assert client.health.node("outside")[1] == []
+    until(lambda: client.health.state("critical")[1] == [])  # serfHealth is critical while a member is silent
     assert catalog.deregister("outside", service_id="db") and catalog.service("db")[1] == []
     assert catalog.datacenters() == ["dc1"]
     until(lambda: client.status.leader() in client.status.peers())
@@ -378,4 +379,4 @@ check_templates()
 check_catalog()
 check_transactions()
 check_mistakes()
-check_delay(delay)
+check_delay(*delay)

@@ -67,7 +67,9 @@ END
 # A stopping member allows one second for responses, which a slow machine needs for so many instances.
 "$SYNOD_BIN/synod" -q delete -r /services/many
 
-# A member that stops answers those who wait for a change.
+# A member that stops answers those who wait for a change.  The index of the whole catalog would not be stable: it
+# rises when a service is removed, a minute after its last instance.
+curl -fsS -X PUT -d '{"Name": "stays", "Port": 80}' "http://$http/v1/agent/service/register"
 python3 - "$http" "${MEMBER_PID[a]}" <<'END'
 import http.client, os, signal, sys
 def begin(path):
@@ -75,7 +77,7 @@ def begin(path):
     door.request("GET", path)
     return door
 indexes = {path: begin("/v1/" + path).getresponse().headers["X-Consul-Index"]
-           for path in ("kv/x?", "kv/x?recurse&", "catalog/services?")}
+           for path in ("kv/x?", "kv/x?recurse&", "catalog/service/stays?")}
 waiting = {begin(f"/v1/{path}index={index}&wait=5m"): index for path, index in indexes.items()}
 for _ in range(2):  # whoever asked before is waiting then
     assert begin("/livez").getresponse().status == 200
