@@ -37,9 +37,10 @@ is_at_level_2() {
 	member_curl a "" /v1/status -f | jq -e '[.members[].level] | min == 2'
 }
 
-# Without the lease of the check.
-lease_ttls() {
-	member_curl a "" /v1/sessions -f | jq -c '[.[] | select(.kind == "lease") | .timeout_ms / 1000] - [9000] | sort'
+# has_leases SECONDS: the sorted TTLs, without that of the check.
+has_leases() {
+	[ "$(member_curl a "" /v1/sessions -f |
+		jq -c '[.[] | select(.kind == "lease") | .timeout_ms / 1000] - [9000] | sort')" = "$1" ]
 }
 
 has_ended() {
@@ -49,7 +50,7 @@ has_ended() {
 old=$(create b '{"TTL": "600s"}')
 upgrade a
 mixed=$(create a '{"TTL": "600s"}')
-[ "$(lease_ttls)" = '[600,615,1200,1215]' ] # each has a second lease for its lock delay
+until_true has_leases '[600,615,1200,1215]' # each has a second lease for its lock delay
 for member in a b; do
 	put "$member" "session/renew/$old"
 	put "$member" "session/renew/$mixed"
@@ -70,5 +71,4 @@ for session in "$old" "$mixed"; do
 	has_ended "$session"
 done
 create b '{"TTL": "600s"}'
-has_one_lease() { [ "$(lease_ttls)" = '[1200]' ]; }
-until_true has_one_lease
+until_true has_leases '[1200]'
