@@ -5,7 +5,7 @@
 #
 # Counts come from cmocka's summary, or that of the stories; a program without one counts as one test.
 # Exit status 77 means skipped; tests/support/skip.sh has the functions for scripts.
-# Unit tests, stories and fuzz replays run side by side.  So do tests of real processes where each can
+# Unit tests, stories, fuzz replays and lint run side by side.  So do tests of real processes where each can
 # have a network of its own (as root), or their ports could meet; else one by one, as all the rest.
 # The last line is "N passed, M failed"; the exit status says the same.
 set -u
@@ -115,6 +115,7 @@ apart=()
 alone=()
 for name in "$@"; do
 	case $name in
+	tests/lint.sh) together=("$name" "${together[@]}") ;; # first, because it takes longest
 	unit/* | scenario | fuzz/* | synod-exhaustive) together+=("$name") ;;
 	system/* | tests/system/*) apart+=("$name") ;;
 	*) alone+=("$name") ;;

@@ -7,8 +7,8 @@
 #     released_directory 0.2.0  prints the directory of a release
 #
 # released_build returns false if the history does not contain the release.  Each release is built once, without
-# sanitizers, and all build flavours share it.  SYNOD_RELEASES may name another directory for these builds, and
-# SYNOD_RELEASED an existing build of 0.1.0.
+# sanitizers and with little optimization, and all build flavours share it.  SYNOD_RELEASES may name another directory
+# for these builds, and SYNOD_RELEASED an existing build of 0.1.0.
 
 : "${B:?names the build directory}"
 
@@ -45,7 +45,7 @@ released_build() {
 		mkdir "$tree"
 		git archive "$commit" | tar -x -C "$tree"
 		env -u B -u BUILD -u FLAVOUR -u MAKEFLAGS -u MAKELEVEL -u CFLAGS -u LDFLAGS -u VERSION -u WERROR \
-			make -C "$tree" -j2 all >"$tree.log" 2>&1 && touch "$tree/built"
+			make -C "$tree" -j2 CFLAGS='-Og -g0' all >"$tree.log" 2>&1 && touch "$tree/built"
 	) 8>"$tree.lock" || {
 		tail -n 20 "$tree.log"
 		exit 1
