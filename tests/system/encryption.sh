@@ -31,6 +31,13 @@ log_has() {
 	grep -q "$2" "$base/$1.log"
 }
 
+# copy_without_data DIRECTORY: the running members create and delete files in their data directories.
+copy_without_data() {
+	mkdir "$1"
+	tar -C "$place" --exclude=data -cf "$1.tar" .
+	tar -C "$1" -xf "$1.tar"
+}
+
 set -x
 members=
 for name in a b c; do members+=,$name=127.0.0.1:$(free_port); done
@@ -133,7 +140,7 @@ synod --timeout 30 status | grep "a: this member's certificate expires in"
 [ "$(synod cert renew --dir "$place")" = "$place/a/a.crt" ]
 
 # A member that moves needs one for its new address; a client has none.
-cp -r "$place" "$out/moving"
+copy_without_data "$out/moving"
 synod cert renew --member a=moved.example:7400 --dir "$out/moving" >/dev/null
 synod cert show "$out/moving/a/a.crt" 2>/dev/null | grep -q ' moved.example$'
 cmp "$place/a/a.key" "$out/moving/a/a.key"
@@ -155,7 +162,7 @@ member_up d
 synod status --wait 30
 
 # New credentials do not name a member that is in the directory, but not in the ensemble.
-cp -r "$place" "$out/changed"
+copy_without_data "$out/changed"
 synod cert issue --member e=127.0.0.1:9 --dir "$out/changed"
 sed -i 's/^endpoints = .*/&,127.0.0.1:9/' "$out/changed/admin/credentials"
 synod --timeout 30 cert issue eve --dir "$out/changed"
@@ -196,14 +203,16 @@ synod access grant crowd all /
 token=$(synod user token crowd)
 "${CC:-cc}" -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -pthread "${SANITIZER_FLAGS[@]}" \
 	-I"$SYNOD_BIN/include" -o "$out/crowd" tests/programs/crowd.c "$SYNOD_BIN/libsynod.so" -Wl,-rpath,"$SYNOD_BIN"
-SYNOD_TOKEN=$token "$out/crowd" >"$out/crowd.log" 2>&1 &
-crowd=$!
-until_true synod stat /crowd-is-there
+mkfifo "$out/crowd.in" "$out/crowd.out"
+SYNOD_TOKEN=$token "$out/crowd" <"$out/crowd.in" >"$out/crowd.out" 2>"$out/crowd.log" &
+MEMBER_PID[crowd]=$!
+exec {crowd_input}>"$out/crowd.in"
+read -r <"$out/crowd.out" || fail "$(cat "$out/crowd.log")"
 there_is_a_leader() { synod status | awk '$2 == "leader" { print $1; exit }' >"$out/leader" && [ -s "$out/leader" ]; }
 until_true there_is_a_leader
 leader=$(<"$out/leader")
 kill -KILL "${MEMBER_PID[$leader]}"
 wait "${MEMBER_PID[$leader]}" || true
 unset "MEMBER_PID[$leader]"
-synod put /over ''
-wait "$crowd" || fail "$(cat "$out/crowd.log")"
+exec {crowd_input}>&-
+wait "${MEMBER_PID[crowd]}" || fail "$(cat "$out/crowd.log")"
