@@ -5,6 +5,7 @@
 run 'Starting a member'
 run 'Writing and reading a node'
 printed '^blue'
+eventually port_is_taken 7480 # a member opens its HTTP port after its client port
 run 'Writing and reading a node'
 printed '^blue'
 

@@ -6,6 +6,7 @@
 #
 #     run HEADING [SED]            run the next block of the section in this shell, edited by the script SED
 #     again HEADING N [SED]        run the section's Nth block once more
+#     try HEADING N [SED]          run the Nth block in a new shell and return its status, for use with `eventually`
 #     run_on "a b c" HEADING       run the next block on each of these machines
 #     on a COMMAND...              run one of these functions on a machine
 #     foreground HEADING N [SED]   start the Nth block, which runs a member in the foreground; `interrupt` stops it
@@ -142,6 +143,13 @@ run() {
 again() {
 	select_block "$1" "$2"
 	execute "${3:-}"
+}
+
+# A new shell is needed because `set -e` has no effect in a condition.
+try() {
+	select_block "$1" "$2"
+	load_block "${3:-}"
+	bash -eu -o pipefail -c "$BLOCK" >>"$OUTPUT" 2>&1
 }
 
 on() {

@@ -5,7 +5,7 @@ deploy
 synod -q put /kept value
 synod status --wait 60 >/dev/null
 
-run 'First steps'
+eventually try 'First steps' 1 # `synod status` fails during an election
 printed '^kept'
 on a run 'A member does not start'
 

@@ -9,8 +9,11 @@ run 'Before you upgrade'
 synod -q backup --verify before-upgrade.db
 run_on 'a b c' 'Before you upgrade'
 run_on 'a b c' 'Rolling upgrade'
-run 'Rolling upgrade'
-printed '^c synod [0-9.]+ level [0-9]+$'
+# `synod status` fails during an election, and shows no version for a member that is silent for 2 s.
+shows_version() {
+	try 'Rolling upgrade' 2 && grep -E '^c synod [0-9.]+ level [0-9]+$' "$OUTPUT"
+}
+eventually shows_version
 expect '^value$' synod get /kept
 
 # The table of feature levels ends with the current one.
