@@ -117,8 +117,14 @@ def a_failed_creation_leaves_no_lease():
     assert_refused(TEAM, ("PUT", "/v1/session/create", {"Name": "x" * 20000}), 413, "16 KiB")
     assert_refused(TEAM, ("PUT", "/v1/session/create", {"Node": "nowhere"}), 500, "Missing node registration")
     assert leases().keys() <= before
-    statuses = [LIMITED.status("PUT", "/v1/session/create", "null") for _ in range(4)]
-    assert statuses[0] == 200 and statuses[-1] == 429, statuses
+    create(LIMITED)
+
+    def is_limited():
+        status = LIMITED.status("PUT", "/v1/session/create", "null")
+        assert status in (200, 429), status
+        return status == 429
+
+    web.wait_until(is_limited, "the members have read the limit")
 
 
 def a_check_must_exist_and_not_be_critical():
