@@ -117,14 +117,8 @@ def a_failed_creation_leaves_no_lease():
     assert_refused(TEAM, ("PUT", "/v1/session/create", {"Name": "x" * 20000}), 413, "16 KiB")
     assert_refused(TEAM, ("PUT", "/v1/session/create", {"Node": "nowhere"}), 500, "Missing node registration")
     assert leases().keys() <= before
-    create(LIMITED)
-
-    def is_limited():
-        status = LIMITED.status("PUT", "/v1/session/create", "null")
-        assert status in (200, 429), status
-        return status == 429
-
-    web.wait_until(is_limited, "the members have read the limit")
+    statuses = [LIMITED.status("PUT", "/v1/session/create", "null") for _ in range(4)]
+    assert statuses[0] == 200 and statuses[-1] == 429, statuses
 
 
 def a_check_must_exist_and_not_be_critical():
@@ -174,10 +168,10 @@ def an_index_identifies_one_state():
                 latest.append(json.loads(web.exchange(connection, "PUT", "/v1/session/create")[2])["ID"])
                 web.exchange(connection, "PUT", "/v1/session/destroy/" + latest[-1])
 
-    def read(client, writers):
+    def read(client, writer):
         seen = {}
         with contextlib.closing(client.keep_alive()) as connection:
-            while not all(writer.done() for writer in writers):
+            while not writer.done():
                 for target in ("/v1/session/list", *["/v1/session/info/" + latest[-1]] * 3):
                     status, headers, body = web.exchange(connection, "GET", target)
                     assert status == 200, (target, status, body)
@@ -186,8 +180,8 @@ def an_index_identifies_one_state():
                     assert seen.setdefault((target, index), body) == body, (target, index, body, seen[target, index])
 
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
-        writers = [pool.submit(churn)]
-        for future in writers + [pool.submit(read, client, writers) for client in (ADMIN, TEAM)]:
+        writer = pool.submit(churn)
+        for future in (writer, pool.submit(read, ADMIN, writer), pool.submit(read, TEAM, writer)):
             future.result()
 
 

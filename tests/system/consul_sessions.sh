@@ -18,6 +18,14 @@ ensemble_user granted read,write,create /consul/sessions
 ensemble_user limited $use /limited
 synod -q put -p /synod/access/limits/limited sessions=3
 
+# Members read the limits once a second.  When a later limit applies, the one above does too.
+ensemble_user later $use /later
+synod -q put /synod/access/limits/later sessions=3
+is_limited() {
+	[ "$(member_curl b later /v1/session/create -X PUT -o /dev/null -w '%{http_code}')" = 429 ]
+}
+until_true is_limited
+
 run() {
 	python3 -B tests/programs/consul_sessions.py "$ENSEMBLE_DIR" "${MEMBER_HTTP[a]}" "${MEMBER_HTTP[b]}" "$1"
 }
