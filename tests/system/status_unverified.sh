@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # /metrics and /v1/status reveal nothing to a client whose password the member has not verified in time.
+# They still serve a valid password or token without a quorum.
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -14,6 +15,8 @@ export SYNOD_ENDPOINTS=$ENDPOINTS
 echo 'correct horse' >"$out/password"
 until_true synod user add ann --file "$out/password"
 "${CC:-cc}" -D_GNU_SOURCE -shared -fPIC -o "$out/slow_password.so" tests/preload/slow_password.c -ldl
+token=$(synod user token ann)
+member_join l "$(synod -q member add l "127.0.0.1:$(free_port)" --learner)"
 member_stop a
 LD_PRELOAD=$out/slow_password.so SLOW_PASSWORD_FILE=$out/slow member_start a
 ensemble_agrees 60
@@ -35,4 +38,16 @@ until_true responds 200 'correct horse' /metrics
 has "$out/body" '^synod_up 1$' || fail "the metrics are incomplete"
 until_true responds 200 'correct horse' /v1/status
 until_true responds 401 wrong /metrics
+
+# reports_no_quorum OPTION...: the learner, for a client with these options of curl.
+reports_no_quorum() {
+	local get=(curl -fsS --cacert "$ENSEMBLE_PKI/admin/members.crt" "$@")
+	"${get[@]}" "https://${MEMBER_HTTP[l]}/metrics" | grep '^synod_up 1$' &&
+		"${get[@]}" "https://${MEMBER_HTTP[l]}/v1/status" | jq -e '.has_quorum == false'
+}
+
+until_true synod -e "${MEMBER_CLIENTS[l]}" stat /synod/access/users/ann
 member_stop a
+until_true reports_no_quorum -u 'ann:correct horse'
+until_true reports_no_quorum -H "Authorization: Bearer $token"
+member_stop l
