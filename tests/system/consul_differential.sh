@@ -27,8 +27,18 @@ agents_stop() {
 	grep -hs -m 1 -A 12 ^panic "$work"/*.log || true
 }
 
-# consul_start: starts an agent with the name of Synod's first member, and sets AGENT to its URL.
-consul_start() {
+# Prints which part of Consul has created the node, once both its leader and its agent have registered it.
+node_creator() {
+	curl -s "$AGENT/v1/catalog/node/a" | python3 -c '
+import json, sys
+entry = json.load(sys.stdin)
+node, service = entry["Node"], entry["Services"]["consul"]
+if "lan_ipv4" in node["TaggedAddresses"]:
+    print("leader" if node["CreateIndex"] == service["CreateIndex"] else "agent")' 2>/dev/null | grep .
+}
+
+# Starts an agent with the name of Synod's first member, and sets AGENT to its URL.
+agent_start() {
 	local port log=$work/consul-${#agents[@]}.log
 	port=$(free_port)
 	AGENT=http://127.0.0.1:$port
@@ -37,11 +47,23 @@ consul_start() {
 		-hcl 'disable_update_check = true disable_coordinates = true connect { enabled = false }' \
 		-hcl 'check_update_interval = "0s" limits { http_max_conns_per_client = 10000 }' >"$log" 2>&1 &
 	agents+=($!)
-	for _ in {1..600}; do # until the agent has written its node to the catalog
-		! curl -s "$AGENT/v1/catalog/node/a" | grep -q lan_ipv4 || return 0
+	for _ in {1..600}; do
+		! node_creator >/dev/null || return 0
 		sleep 0.1
 	done
 	cat "$log"
+	return 1
+}
+
+# Consul's leader and agent register the node concurrently, and the order decides how its indexes compare.
+# The leader is nearly always first; any other start is discarded.
+consul_start() {
+	for _ in {1..10}; do
+		agent_start
+		[ "$(node_creator)" != leader ] || return 0
+		echo "Consul's agent has registered the node before its leader; starting another"
+		kill_own TERM "${agents[-1]}"
+	done
 	return 1
 }
 
