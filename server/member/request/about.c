@@ -21,11 +21,23 @@
 #include "shared/base/error.h"
 #include "shared/net/naming.h"
 
+/* NULL if there is none.  A voter forgets a silent leader when it starts an election.  Other
+ * members start none, so their view names the old leader until there is a new one. */
+static const struct member_identity *
+current_leader(const struct member *member)
+{
+	bool is_outdated =
+		!member->view.is_voter && paxos_away_ms(member->paxos, member->now_ms) > 0;
+
+	return is_outdated ? NULL : member_find(member, member->view.leader);
+}
+
 static void
 fill_members(struct member *member, struct status_half *half)
 {
 	struct paxos_voter voters[PAXOS_MEMBERS_MAX];
 	unsigned voter_count = paxos_voters(member->paxos, voters);
+	const struct member_identity *leader = current_leader(member);
 
 	half->member_count = member->identity.member_count;
 	for (unsigned i = 0; i < half->member_count; i++) {
@@ -41,7 +53,7 @@ fill_members(struct member *member, struct status_half *half)
 		row->role = ROLE_FOLLOWER;
 		if (is_self)
 			row->role = (uint8_t)member->view.role;
-		else if (known->id == member->view.leader)
+		else if (known == leader)
 			row->role = ROLE_LEADER;
 		row->is_reachable = is_self || links_is_up(member->links, known->id);
 		row->round_trip_us = is_self ? 0 : links_round_trip_us(member->links, known->id);
@@ -103,7 +115,7 @@ describe_problem(const struct member *member, char *text, size_t size)
 		problem = "disk nearly full: rejecting writes that add data";
 	else if (snapshots_describe(member, text, size) || bootstrap_describe(member, text, size))
 		return true;
-	else if (!member_find(member, member->view.leader))
+	else if (!current_leader(member))
 		problem = "no leader is known";
 	else if (member->leadership.unchosen_ms != 0 &&
 	         member->now_ms >= member->leadership.unchosen_ms + WATCHDOG_LIMIT_MS)
@@ -123,7 +135,7 @@ static struct status_half *
 status_half_of(struct member *member)
 {
 	struct status_half *half = check_calloc(1, sizeof *half);
-	const struct member_identity *leader = member_find(member, member->view.leader);
+	const struct member_identity *leader = current_leader(member);
 	const char *outside = about_outside(member);
 	unsigned reachable = 0, quorum = changes_voters(member) / 2 + 1;
 	char complaint[sizeof half->problem] = "";

@@ -123,6 +123,71 @@ members_lists_everybodys_addresses_and_who_can_be_reached(void **state)
 	stage_free(stage);
 }
 
+static unsigned
+listed_leaders(struct caller *caller)
+{
+	static const uint8_t nothing[] = {0x90};
+	struct request request = {.op = OP_MEMBERS, .body = {nothing, sizeof nothing}};
+	const struct told *response = caller_await(caller, caller_ask(caller, request), 1000);
+	unsigned leaders = 0;
+	struct cursor cursor;
+
+	assert_non_null(response);
+	cursor_init(&cursor, buffer_slice(&response->result));
+	for (uint32_t count = cursor_array(&cursor); count > 0; count--) {
+		uint32_t fields = cursor_array(&cursor);
+
+		cursor_skip(&cursor, 4);
+		leaders += cursor_u64(&cursor) == ROLE_LEADER;
+		cursor_skip(&cursor, fields - 5);
+		cursor_leave(&cursor);
+	}
+	assert_false(cursor.failed);
+	return leaders;
+}
+
+static void
+a_learner_reports_a_leader_only_while_there_is_one(void **state)
+{
+	const struct operation demote = {
+		.op = OP_MEMBER_CHANGE, .member = slice_of("c"), .aim = STANDING_LEARNER};
+	struct stage *stage = stage_new(3);
+	struct member_status status;
+	const struct told *response;
+	struct caller caller;
+
+	(void)state;
+	stage_run(stage, 3000);
+	caller_open(&caller, stage, 0);
+	caller_open_session(&caller, 60000);
+	assert_int_equal(caller_result(&caller, caller_request(&caller, &demote)), SYNOD_OK);
+	caller_close(&caller);
+	stage_run(stage, 3000);
+	caller_open(&caller, stage, 2);
+	status = status_of(&caller, &response);
+	assert_int_equal(status.role, ROLE_LEARNER);
+	assert_true(slice_equal(status.leader, slice_of("a")));
+	assert_int_equal(listed_leaders(&caller), 1);
+
+	stage_stop(stage, 0);
+	stage_run(stage, 3000);
+	status = status_of(&caller, &response);
+	assert_int_equal(status.leader.size, 0);
+	assert_true(slice_equal(status.problem, slice_of("no leader is known")));
+	assert_int_equal(listed_leaders(&caller), 0);
+	caller_close(&caller);
+
+	assert_int_equal(stage_start(stage, 0), SYNOD_OK);
+	stage_run(stage, 5000);
+	caller_open(&caller, stage, 2);
+	status = status_of(&caller, &response);
+	assert_int_equal(status.leader.size, 1);
+	assert_int_equal(status.problem.size, 0);
+	assert_int_equal(listed_leaders(&caller), 1);
+	caller_close(&caller);
+	stage_free(stage);
+}
+
 /* ---- SESSIONS ---- */
 
 struct listed {
@@ -290,6 +355,7 @@ main(void)
 		cmocka_unit_test(transfer_hands_leadership_to_the_member_that_is_named),
 		cmocka_unit_test(status_tells_who_leads_and_what_the_ensemble_can_bear),
 		cmocka_unit_test(members_lists_everybodys_addresses_and_who_can_be_reached),
+		cmocka_unit_test(a_learner_reports_a_leader_only_while_there_is_one),
 		cmocka_unit_test(sessions_are_listed_by_the_leader_with_the_time_that_remains),
 		cmocka_unit_test(sessions_are_listed_in_pages),
 		cmocka_unit_test(a_list_of_sessions_must_be_asked_for_properly),
