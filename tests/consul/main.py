@@ -33,6 +33,7 @@ def parse_arguments():
     parser.add_argument("--replay", metavar="FILE", help="run the steps in FILE and nothing else")
     parser.add_argument("--shrink", type=int, default=12, metavar="N", help="shorten the first N failing sequences")
     parser.add_argument("--no-rules", action="store_true", help="tolerate no difference")
+    parser.add_argument("--repeatable", action="store_true", help="report only what a second run shows again")
     parser.add_argument("--examples", action="store_true", help="also check that each rule's example needs the rule")
     return parser.parse_args()
 
@@ -53,13 +54,22 @@ def sequences(options):
 class Report:
     """Prints each kind of difference once."""
 
-    def __init__(self, runner, shrink):
-        self.runner, self.shrink = runner, shrink
+    def __init__(self, runner, shrink, repeatable):
+        self.runner, self.shrink, self.repeatable = runner, shrink, repeatable
         self.signatures = set()
+
+    def _differences(self, origin, sequence):
+        found = self.runner.run(sequence)
+        if not found or not self.repeatable:
+            return found
+        again = {(count, difference.signature) for count, difference in self.runner.run(sequence)}
+        repeated = [(count, difference) for count, difference in found if (count, difference.signature) in again]
+        print(f"{len(repeated)} of {len(found)} differences repeat with {origin}")
+        return repeated
 
     def run(self, origin, sequence):
         by_step = {}
-        for count, difference in self.runner.run(sequence):
+        for count, difference in self._differences(origin, sequence):
             if difference.signature not in self.signatures:
                 self.signatures.add(difference.signature)
                 by_step.setdefault(count, []).append(difference)
@@ -90,7 +100,7 @@ def main():
     runner = Runner(Server([options.consul], targets.ports),
                     Server(members, targets.ports, options.authority, os.environ.get("SYNOD_TOKEN")),
                     targets, [] if options.no_rules else RULES)
-    report = Report(runner, options.shrink)
+    report = Report(runner, options.shrink, options.repeatable)
     errors = documentation_errors()
     if options.examples:
         errors += check_examples(runner, report)

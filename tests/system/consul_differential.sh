@@ -94,10 +94,11 @@ setup_secured() {
 }
 
 # A control: a second Consul needs no rule.  It runs first, because some indexes depend on earlier requests.
+# Each Consul's anti-entropy sync updates the tags of checks at a random time, so a difference counts only if it repeats.
 setup_consul() {
 	trap agents_stop EXIT
 	consul_start
-	compare --synod "$AGENT" --no-rules --sequences 3
+	compare --synod "$AGENT" --no-rules --repeatable --sequences 3
 }
 
 # A control: release 0.2.0 differs in every area.
@@ -106,7 +107,8 @@ setup_released() {
 	SYNOD_BIN=$RELEASED_0_2 ENSEMBLE_SECURE=no
 	ensemble_start a
 	for area in kv txn session agent catalog; do
-		compare --synod "http://${MEMBER_HTTP[a]}" --area "$area" --sequences 1 --shrink 0 >"$work/released" || true
+		compare --synod "http://${MEMBER_HTTP[a]}" --area "$area" --sequences 1 --shrink 0 --repeatable \
+			>"$work/released" || true
 		grep '^[1-9][0-9]* kinds of difference' "$work/released" || { cat "$work/released"; return 1; }
 	done
 }
