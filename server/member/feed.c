@@ -27,6 +27,8 @@
 struct feed {
 	uint64_t fed;          /* the last slot that the executor has been given */
 	uint64_t wanted;       /* the last one that somebody here waits for, or has asked about */
+	uint64_t wanted_revision; /* the same for requests that name a revision */
+	uint64_t revision_offset; /* the highest that the executor has reported */
 	uint64_t housekept_ms; /* member->ticks.housekeeping_ms when it was last fed */
 	uint64_t generation;
 	bool is_loading;
@@ -70,7 +72,9 @@ may_gather(const struct member *member, uint64_t last)
 	const struct feed *feed = member->feed;
 
 	return member->view.role == ROLE_FOLLOWER && member->requests.watcher_count == 0 &&
-	       feed->wanted <= feed->fed && feed->housekept_ms == member->ticks.housekeeping_ms &&
+	       feed->wanted <= feed->fed &&
+	       feed->wanted_revision <= feed->fed + feed->revision_offset &&
+	       feed->housekept_ms == member->ticks.housekeeping_ms &&
 	       last - feed->fed < FEED_GATHERED_MAX;
 }
 
@@ -154,6 +158,12 @@ feed_executor(struct member *member)
 	}
 }
 
+uint64_t
+feed_chosen_revision(const struct member *member)
+{
+	return member->view.chosen + member->feed->revision_offset;
+}
+
 void
 feed_read(struct member *member, struct pending *pending)
 {
@@ -162,8 +172,8 @@ feed_read(struct member *member, struct pending *pending)
 	pending->chosen_us = member->now_us;
 	if (feed->wanted < member->view.chosen)
 		feed->wanted = member->view.chosen;
-	if (feed->wanted < pending->index)
-		feed->wanted = pending->index;
+	if (feed->wanted_revision < pending->index)
+		feed->wanted_revision = pending->index;
 	/* What was gathered goes first.  A leader gathers nothing, and the requests of what it has
 	 * just proposed, or lost, are not in their places yet. */
 	if (member->view.role == ROLE_FOLLOWER && !member->leadership.was_leader)

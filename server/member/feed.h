@@ -21,6 +21,10 @@ void feed_begin(struct member *member, uint64_t generation);
  */
 void feed_executor(struct member *member);
 
+/* Return the revision of the last slot that is known to be chosen, or less while a REVISION_RAISE
+ * has not been applied here. */
+uint64_t feed_chosen_revision(const struct member *member);
+
 /* Pass a read to the executor, after the chosen entries that its index requires. */
 void feed_read(struct member *member, struct pending *pending);
 

@@ -11,6 +11,7 @@
 #include "server/namespace/change.h"
 #include "server/namespace/cut.h"
 #include "server/namespace/history_limit.h"
+#include "server/namespace/revision.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
 #include "shared/base/array.h"
@@ -40,7 +41,7 @@ history_append(struct namespace *namespace, enum change_kind kind, struct slice 
 	struct history *history = &namespace->history;
 	size_t before = history->changes.size;
 	struct change change = {
-		.revision = namespace->slot,
+		.revision = revision_of_command(namespace),
 		.ordinal = history->ordinal++,
 		.path = path,
 		.kind = (uint8_t)kind,
@@ -53,13 +54,13 @@ history_append(struct namespace *namespace, enum change_kind kind, struct slice 
 
 	change_encode(&history->changes, &change);
 	CHECK(!history->changes.failed);
-	history->open.last_revision = namespace->slot;
+	history->open.last_revision = revision_of_command(namespace);
 	history->open.uptime_ms = namespace->uptime_ms;
 	history->open.count++;
 	history->count++;
 	history->bytes += history->changes.size - before;
 	history->is_dirty = true;
-	namespace->revision = namespace->slot;
+	namespace->revision = revision_of_command(namespace);
 }
 
 static int
@@ -304,10 +305,10 @@ history_leave_room(struct namespace *namespace, uint64_t count, uint64_t *chunk,
 	*ordinal = history->ordinal;
 	history->open.id += count; /* a slice has one change at least */
 	history->ordinal += count;
-	history->closed_revision = namespace->slot;
+	history->closed_revision = revision_of_command(namespace);
 	history->is_relieved = true;
 	history->start = 0;
-	namespace->revision = namespace->slot;
+	namespace->revision = revision_of_command(namespace);
 	return history->oldest.id == 0 ? describe(namespace, *chunk, &history->oldest) : SYNOD_OK;
 }
 

@@ -5,6 +5,7 @@
 
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
+#include "server/namespace/revision.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -171,8 +172,8 @@ settle_one(struct namespace *namespace, struct slice path, struct slice director
 
 	if (error != SYNOD_OK)
 		return error;
-	if (node != NULL &&
-	    (node->stat.created != namespace->slot || PLANTED(CHECKS_OF_EARLIER_RECORD)))
+	if (node != NULL && (node->stat.created != revision_of_command(namespace) ||
+	                     PLANTED(CHECKS_OF_EARLIER_RECORD)))
 		return SYNOD_OK; /* the deletion was undone */
 	error = check_tree_count(namespace, directory, &count);
 	if (error != SYNOD_OK || count == 0)

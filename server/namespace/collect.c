@@ -17,6 +17,7 @@
 #include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
+#include "server/namespace/revision.h"
 #include "server/namespace/session/brake.h"
 #include "server/namespace/session/lock_grant.h"
 #include "server/namespace/sql/statement.h"
@@ -60,7 +61,7 @@ set_ttl(const struct namespace *namespace, struct node_stat *stat)
 {
 	if (PLANTED(TTL_NOT_RENEWED) && stat->expires_ms != 0)
 		return;
-	if (stat->modified == namespace->slot)
+	if (stat->modified == revision_of_command(namespace))
 		stat->expires_ms = due_after(namespace->uptime_ms, stat->ttl_ms);
 }
 

@@ -36,6 +36,7 @@
 #include "server/namespace/cut.h"
 #include "server/namespace/hash.h"
 #include "server/namespace/node.h"
+#include "server/namespace/revision.h"
 #include "server/namespace/session/lock.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
@@ -340,7 +341,7 @@ cut_off(struct namespace *namespace, struct slice path, uint64_t count, uint64_t
 	access_note_below(namespace, path);
 	cut = table_add(cuts, path);
 	cut->id = id;
-	cut->revision = namespace->slot;
+	cut->revision = revision_of_command(namespace);
 	cut->left = count;
 	cut->uptime_ms = namespace->uptime_ms;
 	error = history_leave_room(namespace, count, &cut->chunk, &cut->ordinal);

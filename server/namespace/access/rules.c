@@ -13,6 +13,7 @@
 #include "server/namespace/access/access.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/node.h"
+#include "server/namespace/revision.h"
 #include "server/namespace/state.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
@@ -439,9 +440,9 @@ read_changed(struct namespace *namespace)
 			found.version = node->stat.version;
 		}
 		if (error == SYNOD_OK)
-			record_change(access, &found, namespace->slot);
+			record_change(access, &found, revision_of_command(namespace));
 		if (error == SYNOD_OK && take(access, &found))
-			access->since = namespace->slot;
+			access->since = revision_of_command(namespace);
 	}
 	CHECK(!cursor.failed);
 	buffer_clear(&access->changed);

@@ -7,6 +7,7 @@
 #include "server/namespace/access/access.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
+#include "server/namespace/revision.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -338,7 +339,7 @@ kv_store(struct namespace *namespace, const struct kv_key *key, const struct kv_
 {
 	bool has_new_lock = wanted->session != key->entry.session ||
 	                    wanted->lock_index != key->entry.lock_index;
-	uint64_t created = key->exists ? key->entry.created : namespace->slot;
+	uint64_t created = key->exists ? key->entry.created : revision_of_command(namespace);
 	bool has_older_node = key->has_node && key->node_created != created;
 	bool has_new_flags = wanted->flags != key->entry.flags || (has_older_node && !key->exists);
 	int error = SYNOD_OK;

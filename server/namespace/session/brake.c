@@ -13,6 +13,7 @@
 #include "server/namespace/collect.h"
 #include "server/namespace/cut.h"
 #include "server/namespace/node.h"
+#include "server/namespace/revision.h"
 #include "server/namespace/session/brake.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
@@ -54,7 +55,7 @@ brake_suspect(struct namespace *namespace, struct node *node, uint64_t timeout_m
 	node->stat.owner = PLANTED(SUSPECT_KEEPS_OWNER) ? previous_owner : 0;
 	node->stat.suspect_ms = timeout_ms < SUSPECT_MAX_MS ? timeout_ms : SUSPECT_MAX_MS;
 	node->stat.expires_ms = due_after(namespace->uptime_ms, node->stat.suspect_ms);
-	node->stat.modified = namespace->slot;
+	node->stat.modified = revision_of_command(namespace);
 	node->stat.modified_ms = namespace->wall_ms;
 	node_set_due(namespace, node);
 	node_end_change(namespace, node);

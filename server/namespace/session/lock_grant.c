@@ -11,6 +11,7 @@
 #include "server/namespace/change.h"
 #include "server/namespace/collect.h"
 #include "server/namespace/node.h"
+#include "server/namespace/revision.h"
 #include "server/namespace/session/lock.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
@@ -102,10 +103,11 @@ grant(struct namespace *namespace, struct lock *lock, struct contender *contende
 		return error;
 	CHECK(node != NULL);
 	CHECK(node->stat.token == 0);
-	contender->token = PLANTED(TOKEN_REUSED) ? namespace->slot | 15 : namespace->slot;
+	contender->token = PLANTED(TOKEN_REUSED) ? revision_of_command(namespace) | 15
+	                                         : revision_of_command(namespace);
 	node_begin_change(namespace, node);
 	node->stat.token = contender->token;
-	node->stat.modified = namespace->slot;
+	node->stat.modified = revision_of_command(namespace);
 	node->stat.modified_ms = namespace->wall_ms;
 	node_end_change(namespace, node);
 	namespace->cause = CAUSE_REQUEST; /* whatever made room for it */
