@@ -1,4 +1,5 @@
 /* Catching up: watches that are behind read the history together, a slice at a time. */
+#include "server/namespace/revision.h"
 #include "server/watch/table.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -185,7 +186,7 @@ watches_catch_up(struct watches *watches, struct namespace *namespace)
 	struct watch *first = watches->queue;
 	int failure = SYNOD_OK;
 
-	CHECK(namespace_applied(namespace) == watches->told);
+	CHECK(namespace_applied_revision(namespace) == watches->told);
 	while (first && subscriber_is_slow(watches, first->subscriber)) {
 		queue_park(watches, first);
 		first = watches->queue;

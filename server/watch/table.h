@@ -210,7 +210,7 @@ struct watches {
 	struct run run;
 	struct state state;
 	struct watch *begun; /* by watches_start(); its first events are still to be told */
-	uint64_t told;       /* the last slot published */
+	uint64_t told;       /* the last revision published */
 	uint64_t ruled;      /* namespace_ruled() then */
 	struct watch *queue, **queue_end;
 	struct subscriber *slow;

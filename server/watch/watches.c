@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "server/namespace/revision.h"
 #include "server/watch/table.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -99,7 +100,7 @@ complaint(const struct watches *watches, const struct namespace *namespace,
 	*error = SYNOD_BAD_ARGUMENT;
 	if (watch_table_find(&watches->table, pending->connection->id, request->watch))
 		return "this connection already has a watch with that number";
-	if (request->from > namespace_applied(namespace) + 1)
+	if (request->from > namespace_applied_revision(namespace) + 1)
 		return "the watch's start revision is in the future";
 	*error = SYNOD_LIMIT;
 	if (subscriber && subscriber->count >= WATCHES_PER_CLIENT_MAX + WATCHES_ENDING_MAX)
@@ -150,7 +151,7 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
               int *error, uint64_t *revision, struct buffer *result)
 {
 	struct slice body = {pending->body, pending->body_size};
-	uint64_t applied = namespace_applied(namespace);
+	uint64_t applied = namespace_applied_revision(namespace);
 	struct watch_request request;
 	const char *why = NULL;
 	struct watch *watch;
@@ -290,7 +291,7 @@ hit_if_live(void *context, struct watch *watch)
 
 static void
 add_changes(struct watches *watches, const struct namespace *namespace, struct slice packed,
-            uint64_t slot)
+            uint64_t revision)
 {
 	struct publication publication = {.watches = watches, .namespace = namespace};
 	struct cursor cursor;
@@ -301,7 +302,7 @@ add_changes(struct watches *watches, const struct namespace *namespace, struct s
 
 		change_decode(&cursor, change);
 		CHECK(!cursor.failed);
-		CHECK(change->revision == slot);
+		CHECK(change->revision == revision);
 		publication.change_told = change;
 		watch_table_match(&watches->table, change, hit_if_live, &publication);
 		publication.change++;
@@ -310,7 +311,7 @@ add_changes(struct watches *watches, const struct namespace *namespace, struct s
 
 /* Watches of slow connections read it in the history, later. */
 static void
-tell_live(struct watches *watches, struct watch *watch, uint64_t slot)
+tell_live(struct watches *watches, struct watch *watch, uint64_t revision)
 {
 	if (!subscriber_is_slow(watches, watch->subscriber)) {
 		run_tell(watches, watch);
@@ -319,7 +320,7 @@ tell_live(struct watches *watches, struct watch *watch, uint64_t slot)
 	run_forget(watch);
 	if (PLANTED(EVENT_DROPPED))
 		return;
-	queue_add(watches, watch, (struct position){slot - PLANTED(EVENT_REPEATED), 0});
+	queue_add(watches, watch, (struct position){revision - PLANTED(EVENT_REPEATED), 0});
 }
 
 /* More changes than are kept in memory: whoever is told of any reads them in the history. */
@@ -334,19 +335,19 @@ mark_if_live(void *context, const struct change *change)
 }
 
 static void
-all_fall_behind(struct watches *watches, uint64_t slot)
+all_fall_behind(struct watches *watches, uint64_t revision)
 {
 	for (struct subscriber *at = watches->table.first; at; at = at->next) {
 		for (struct watch *watch = at->watches; watch; watch = watch->next_of) {
 			if (watch->queue == QUEUE_NONE)
-				queue_add(watches, watch, (struct position){slot, 0});
+				queue_add(watches, watch, (struct position){revision, 0});
 		}
 	}
 }
 
 /* Those for whom there is something of a large subtree that was deleted. */
 static int
-fall_behind_cuts(struct watches *watches, struct namespace *namespace, uint64_t slot)
+fall_behind_cuts(struct watches *watches, struct namespace *namespace, uint64_t revision)
 {
 	int failure = SYNOD_OK;
 
@@ -358,31 +359,32 @@ fall_behind_cuts(struct watches *watches, struct namespace *namespace, uint64_t 
 
 			if (watch->queue != QUEUE_NONE)
 				continue;
-			failure = namespace_cut_concerns(namespace, slot, path, watch->scope, owner,
-			                                 &is_concerned);
+			failure = namespace_cut_concerns(namespace, revision, path, watch->scope,
+			                                 owner, &is_concerned);
 			if (is_concerned)
-				queue_add(watches, watch, (struct position){slot, 0});
+				queue_add(watches, watch, (struct position){revision, 0});
 		}
 	}
 	return failure;
 }
 
 static int
-publish_large(struct watches *watches, struct namespace *namespace, uint64_t slot)
+publish_large(struct watches *watches, struct namespace *namespace, uint64_t revision)
 {
 	struct publication publication = {.watches = watches, .namespace = namespace};
-	int failure = namespace_each_written_change(namespace, slot, mark_if_live, &publication);
+	int failure =
+		namespace_each_written_change(namespace, revision, mark_if_live, &publication);
 
 	for (uint32_t i = 0; i < watches->run.touched_count; i++) {
 		struct watch *watch = watches->run.touched[i];
 
 		run_forget(watch);
-		queue_add(watches, watch, (struct position){slot, 0});
+		queue_add(watches, watch, (struct position){revision, 0});
 	}
 	if (failure == SYNOD_OK)
-		failure = fall_behind_cuts(watches, namespace, slot);
+		failure = fall_behind_cuts(watches, namespace, revision);
 	if (failure != SYNOD_OK)
-		all_fall_behind(watches, slot);
+		all_fall_behind(watches, revision);
 	return failure;
 }
 
@@ -426,43 +428,43 @@ apply_changed_rules(struct watches *watches, const struct namespace *namespace)
 }
 
 static int
-publish(struct watches *watches, struct namespace *namespace, uint64_t slot)
+publish(struct watches *watches, struct namespace *namespace, uint64_t revision)
 {
 	bool is_whole = true;
 	struct slice packed = namespace_last_changes(namespace, &is_whole);
 
 	run_clear(&watches->run);
 	if (!is_whole)
-		return publish_large(watches, namespace, slot);
-	add_changes(watches, namespace, packed, slot);
+		return publish_large(watches, namespace, revision);
+	add_changes(watches, namespace, packed, revision);
 	for (uint32_t i = 0; i < watches->run.touched_count; i++)
-		tell_live(watches, watches->run.touched[i], slot);
+		tell_live(watches, watches->run.touched[i], revision);
 	return SYNOD_OK;
 }
 
 int
-watches_publish(struct watches *watches, struct namespace *namespace, uint64_t slot,
+watches_publish(struct watches *watches, struct namespace *namespace, uint64_t revision,
                 bool has_changes)
 {
 	int failure;
 
-	if (slot <= watches->told)
+	if (revision <= watches->told)
 		return SYNOD_OK;
-	watches->told = slot;
+	watches->told = revision;
 	if (!has_changes || watches->table.watches.count == 0)
 		return SYNOD_OK;
-	failure = publish(watches, namespace, slot);
+	failure = publish(watches, namespace, revision);
 	apply_changed_rules(watches, namespace);
 	return failure;
 }
 
 void
-watches_skip(struct watches *watches, uint64_t slot)
+watches_skip(struct watches *watches, uint64_t revision)
 {
-	if (slot <= watches->told || PLANTED(EVENTS_LOST_IN_SNAPSHOT))
+	if (revision <= watches->told || PLANTED(EVENTS_LOST_IN_SNAPSHOT))
 		return;
 	all_fall_behind(watches, watches->told + 1);
-	watches->told = slot;
+	watches->told = revision;
 }
 
 /* ---- marks ---- */

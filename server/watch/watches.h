@@ -76,14 +76,14 @@ int watches_end(struct watches *watches, const struct pending *pending, struct b
 /* May a watch of this connection be started, or is there too much unsent? */
 bool watches_may_start(const struct watches *watches, const struct pending *pending);
 
-/* SLOT has been applied; HAS_CHANGES: it was a command.  Tell what it changed, unless that was
+/* REVISION has been applied; HAS_CHANGES: it was a command.  Tell what it changed, unless that was
  * told before the namespace went back. */
-int watches_publish(struct watches *watches, struct namespace *namespace, uint64_t slot,
+int watches_publish(struct watches *watches, struct namespace *namespace, uint64_t revision,
                     bool has_changes);
 
-/* The namespace has gone on to SLOT without publishing what was between: watches read it in the
+/* The namespace has gone on to REVISION without publishing what was between: watches read it in the
  * history. */
-void watches_skip(struct watches *watches, uint64_t slot);
+void watches_skip(struct watches *watches, uint64_t revision);
 
 /* Must PENDING's answer of REVISION wait for events of its connection? */
 bool watches_must_hold(const struct watches *watches, const struct pending *pending,
