@@ -49,11 +49,13 @@ enum command_type {
  *                    It is never a command: server/storage/backup/restore.c writes it
  *   RECORD_CONFIGURATION  disk_id: who belongs to the ensemble, see configuration.h.  As a
  *                    command the first one only, from feature level 1 on
+ *   RECORD_REVISION_OFFSET  see revision.h.  It is never a command
  */
 #define RECORD_LEVEL         (UINT64_C(1) << 32)
 #define RECORD_ENSEMBLE      (RECORD_LEVEL + 1)
 #define RECORD_RESTORED      (RECORD_LEVEL + 2)
 #define RECORD_CONFIGURATION (RECORD_LEVEL + 3)
+#define RECORD_REVISION_OFFSET (RECORD_LEVEL + 8)
 
 /* A ballot, without depending on server/paxos. */
 struct command_ballot {

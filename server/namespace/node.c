@@ -14,6 +14,7 @@
 #include "server/namespace/listings.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/undo.h"
+#include "server/namespace/revision.h"
 #include "server/namespace/session/lock.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/sql/statement.h"
@@ -388,7 +389,7 @@ gain_child(struct namespace *namespace, struct node *node)
 	node->stat.children++;
 	node->stat.sequence++;
 	node->stat.children_version++;
-	node->stat.children_modified = namespace->slot;
+	node->stat.children_modified = revision_of_command(namespace);
 	node_set_due(namespace, node);
 	node_end_change(namespace, node);
 }
@@ -411,7 +412,7 @@ node_lose_child(struct namespace *namespace, struct node *node)
 	node_begin_change(namespace, node);
 	node->stat.children--;
 	node->stat.children_version++;
-	node->stat.children_modified = namespace->slot;
+	node->stat.children_modified = revision_of_command(namespace);
 	node_set_due(namespace, node);
 	node_end_change(namespace, node);
 }
@@ -427,9 +428,9 @@ appear(struct namespace *namespace, struct node *node, struct slice data,
 
 	node_begin_change(namespace, node);
 	node->stat = (struct node_stat){
-		.created = namespace->slot,
-		.modified = namespace->slot,
-		.children_modified = namespace->slot,
+		.created = revision_of_command(namespace),
+		.modified = revision_of_command(namespace),
+		.children_modified = revision_of_command(namespace),
 		.created_ms = namespace->wall_ms,
 		.modified_ms = namespace->wall_ms,
 		.owner = life->owner,
@@ -507,7 +508,7 @@ write_data(struct namespace *namespace, struct node *node, struct slice data)
 {
 	cache_set_data(&namespace->cache, node, data);
 	node->stat.version++;
-	node->stat.modified = namespace->slot;
+	node->stat.modified = revision_of_command(namespace);
 	node->stat.modified_ms = namespace->wall_ms;
 	node_set_due(namespace, node);
 }

@@ -38,6 +38,7 @@ struct namespace
 	uint64_t written; /* the applied slot last written back */
 	uint64_t committed;
 	uint64_t revision;
+	uint64_t revision_offset; /* see revision.h */
 	uint64_t uptime_ms;
 	uint64_t nodes;
 	unsigned level;    /* the feature level: see level.h */
@@ -54,7 +55,7 @@ struct namespace
 	uint64_t next_due_ms; /* no node is due earlier; not part of the state */
 
 	/* The command that is being applied. */
-	uint64_t slot;
+	uint64_t slot; /* not its revision: see revision_of_command() */
 	uint64_t wall_ms;
 	uint64_t session;  /* its session, or 0 */
 	struct slice user; /* its user, or the reader: see shared/protocol/access.h */
