@@ -92,11 +92,13 @@ say = $(if $(Q),@echo "  $(1)")
 # The files of folders and of their subfolders: $(call tree,FOLDERS,PATTERN).
 tree = $(wildcard $(foreach folder,$(1),$(folder)/$(2) $(folder)/*/$(2)))
 
-SRC_shared    := $(call tree,shared,*.c)
+SRC_jute      := $(call tree,shared/zookeeper,*.c)
+SRC_shared    := $(filter-out $(SRC_jute),$(call tree,shared,*.c))
 SRC_base      := $(call tree,server/base,*.c)
 SRC_paxos     := $(call tree,server/paxos,*.c)
 SRC_namespace := $(call tree,server/namespace,*.c)
 SRC_storage   := $(call tree,server/storage,*.c)
+SRC_zookeeper := $(call tree,server/zookeeper,*.c)
 SRC_network   := $(call tree,server/network,*.c)
 SRC_watch     := $(call tree,server/watch,*.c)
 SRC_auth      := $(call tree,server/auth,*.c)
@@ -113,14 +115,14 @@ SRC_cli       := $(filter-out client/cli/main.c,$(call tree,client/cli,*.c))
 SRC_fakes     := $(wildcard tests/support/fake_*.c)
 SRC_support   := $(filter-out $(SRC_fakes),$(wildcard tests/support/*.c))
 
-LAYERS  := shared base paxos namespace storage network watch auth worker executor member config gateway server \
-           client discovery json cli fakes support
+LAYERS  := shared jute base paxos namespace storage zookeeper network watch auth worker executor member config \
+           gateway server client discovery json cli fakes support
 objects  = $(patsubst %.c,$(B)/obj/%.o,$(1))
 archive  = $(B)/lib/$(1).a
 archives = $(foreach layer,$(1),$(call archive,$(layer)))
 group    = -Wl,--start-group $(1) -Wl,--end-group
 
-SERVER_LAYERS := server config member executor worker auth watch network storage namespace paxos base shared
+SERVER_LAYERS := server config member executor worker auth watch network zookeeper storage namespace paxos base jute shared
 
 .PHONY: all
 all: programs libraries ## build synodd, synod and libsynod into build/release
@@ -212,7 +214,7 @@ $(B)/obj/libsynod-server.o: $(B)/libsynod.a Makefile
 	$(Q)objcopy --wildcard $(SERVER_VISIBLE:%='--globalize-symbol=%') $(B)/obj/libsynod.o $@
 
 # Backups are checked by what members check their databases with.
-$(B)/synod: $(B)/obj/client/cli/main.o $(call archives,cli json discovery client storage namespace paxos base shared)
+$(B)/synod: $(B)/obj/client/cli/main.o $(call archives,cli json discovery client storage namespace paxos base jute shared)
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_client) $(LIBS_cli) $(LIBS_shared)
 
@@ -283,23 +285,24 @@ examples: $(EXAMPLES) $(CXX_EXAMPLES) ## build the example programs
 # tests/unit/LAYER/NAME.c is one program, linked with LAYER and what LAYER may include, and with
 # tests/support; its fake_*.c are a world of their own, for the client and for whole members.
 
-ARCHIVES_FOR_shared    := shared network base fakes # the transport suite and the fake members use nng
+ARCHIVES_FOR_shared    := shared network zookeeper jute base fakes # the transport suite and the fake members use nng
 ARCHIVES_FOR_base      := base shared
 ARCHIVES_FOR_paxos     := paxos shared
 ARCHIVES_FOR_storage   := storage namespace paxos base shared
 ARCHIVES_FOR_namespace := $(ARCHIVES_FOR_storage)
-ARCHIVES_FOR_network   := network $(ARCHIVES_FOR_storage)
+ARCHIVES_FOR_network   := network zookeeper jute $(ARCHIVES_FOR_storage)
 ARCHIVES_FOR_watch     := watch $(ARCHIVES_FOR_network) fakes
 ARCHIVES_FOR_member    := member executor worker auth $(ARCHIVES_FOR_watch)
+ARCHIVES_FOR_zookeeper := $(ARCHIVES_FOR_member)
 ARCHIVES_FOR_auth      := $(ARCHIVES_FOR_member) # tests/support runs whole members
 ARCHIVES_FOR_worker    := $(ARCHIVES_FOR_member)
 ARCHIVES_FOR_executor  := $(ARCHIVES_FOR_member)
-ARCHIVES_FOR_config    := config $(ARCHIVES_FOR_storage)
+ARCHIVES_FOR_config    := config jute $(ARCHIVES_FOR_storage)
 ARCHIVES_FOR_gateway   := gateway json discovery client $(ARCHIVES_FOR_storage)
 ARCHIVES_FOR_client    := client $(ARCHIVES_FOR_shared)
 ARCHIVES_FOR_discovery := discovery $(ARCHIVES_FOR_client)
 ARCHIVES_FOR_json      := json discovery client shared
-ARCHIVES_FOR_cli       := cli json discovery client $(ARCHIVES_FOR_storage)
+ARCHIVES_FOR_cli       := cli json discovery client jute $(ARCHIVES_FOR_storage)
 
 LIBS_test = $(call flags,test,libs cmocka) $(LIBS_client) $(LIBS_server) $(LIBS_shared)
 

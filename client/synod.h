@@ -97,6 +97,7 @@ enum synod_error {
 	SYNOD_NOT_A_LOCK = 13,
 	SYNOD_LIMIT = 14, /* too many of something */
 	SYNOD_QUOTA = 15, /* the message names the quota */
+	SYNOD_SESSION_MOVED = 16,
 	SYNOD_BAD_PATH = 20,
 	SYNOD_RESERVED = 21,
 	SYNOD_TOO_LARGE = 22,
@@ -104,6 +105,7 @@ enum synod_error {
 	SYNOD_BAD_MESSAGE = 24,
 	SYNOD_UNSUPPORTED = 25,
 	SYNOD_BAD_CONFIG = 26,
+	SYNOD_BAD_ACL = 27,
 	SYNOD_WRONG_PROTOCOL = 30,
 	SYNOD_WRONG_CLUSTER = 31,
 	SYNOD_WRONG_MEMBER = 32,

@@ -25,7 +25,7 @@ includes() {
 shared='shared/base shared/protocol shared/net shared/tls'
 library="client client/base $shared" # "client" itself: the public headers
 storage="server/storage server/paxos server/namespace server/base $shared"
-network="server/network $storage"
+network="server/network server/zookeeper shared/zookeeper $storage"
 gateway="server/gateway server/base client/json client/discovery client $shared"
 declare -A may_include=(
 	[examples]=''
@@ -33,6 +33,7 @@ declare -A may_include=(
 	[shared/protocol]=shared/base
 	[shared/net]='shared/base shared/protocol'
 	[shared/tls]='shared/base shared/protocol shared/net'
+	[shared/zookeeper]='shared/base shared/protocol'
 	[client]=''
 	[client/base]=$shared
 	[client/json]="client $shared"
@@ -40,8 +41,9 @@ declare -A may_include=(
 	[client/api]="client/session $library"
 	[client/recipes]=$library
 	[client/discovery]="client/recipes $library"
-	[client/cli]="client/json client/discovery client/recipes $library"
+	[client/cli]="client/json client/discovery client/recipes shared/zookeeper $library"
 	[server/base]=$shared
+	[server/zookeeper]="shared/zookeeper $network"
 	[server/paxos]='shared/base shared/protocol'
 	[server/namespace]='shared/base shared/protocol shared/net' # only net/naming.h, which does no I/O
 	[server/storage]=$storage
@@ -60,7 +62,7 @@ declare -A may_include=(
 	[server/gateway/rest]="server/gateway/http server/gateway/catalog server/gateway/health $gateway"
 	[server/gateway/consul]="server/gateway/http server/gateway/catalog server/gateway/health $gateway"
 	[server]="server/gateway/http server/gateway/rest server/gateway/consul server/gateway/dns server/gateway
-		server/gateway/catalog server/gateway/health server/config server/member server/auth server/base $shared"
+		server/gateway/catalog server/gateway/health server/config server/member server/auth server/zookeeper server/base $shared"
 )
 
 # Set `layer` to the layer of the file $1.

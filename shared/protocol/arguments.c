@@ -26,6 +26,8 @@ arguments_count(const struct op_row *row)
 static bool
 is_left_out(const struct operation *operation, const struct argument *argument)
 {
+	if (argument->kind == ARGUMENT_LATER_BYTES)
+		return ((const struct slice *)field_of(operation, argument))->bytes == NULL;
 	return argument->kind == ARGUMENT_LATER &&
 	       *(const uint64_t *)field_of(operation, argument) == 0;
 }
@@ -53,6 +55,7 @@ encode_one(struct buffer *out, enum argument_kind kind, const void *field)
 	case ARGUMENT_PATH:
 	case ARGUMENT_TEXT:
 	case ARGUMENT_ADDED: pack_optional_string(out, *(const struct slice *)field); return;
+	case ARGUMENT_LATER_BYTES:
 	case ARGUMENT_BYTES: pack_binary(out, *(const struct slice *)field); return;
 	}
 }
@@ -81,6 +84,20 @@ read_skipped(struct fields *fields)
 	return element.failed ? 0 : number;
 }
 
+/* Absent if the field holds no bytes: released members skip it whatever it holds. */
+static struct slice
+read_skipped_bytes(struct fields *fields)
+{
+	struct cursor element;
+	struct slice bytes;
+
+	if (!fields_next(fields))
+		return (struct slice){NULL, 0};
+	cursor_init(&element, cursor_raw(fields->cursor));
+	bytes = cursor_binary(&element);
+	return element.failed ? (struct slice){NULL, 0} : bytes;
+}
+
 static void
 read_one(struct fields *fields, enum argument_kind kind, void *field)
 {
@@ -99,6 +116,7 @@ read_one(struct fields *fields, enum argument_kind kind, void *field)
 	case ARGUMENT_TEXT:
 	case ARGUMENT_ADDED: *(struct slice *)field = field_optional_string(fields); return;
 	case ARGUMENT_BYTES: *(struct slice *)field = field_binary(fields); return;
+	case ARGUMENT_LATER_BYTES: *(struct slice *)field = read_skipped_bytes(fields); return;
 	}
 }
 

@@ -11,6 +11,7 @@
 #define OPTIONAL(field, least, most, wrong) FIELD(field, OPTIONAL, least, most, wrong)
 #define SKIPPED(field)                      FIELD(field, SKIPPED, 0, UINT64_MAX, NULL)
 #define LATER(field)                        FIELD(field, LATER, 0, UINT64_MAX, NULL)
+#define LATER_BYTES(field)                  FIELD(field, LATER_BYTES, 0, 0, NULL)
 #define KIND(field)                         FIELD(field, KIND, 0, UINT8_MAX, NULL)
 #define FLAG(field)                         FIELD(field, FLAG, 0, 1, NULL)
 #define NAME(field)                         FIELD(field, NAME, 0, 0, NULL)
@@ -52,5 +53,6 @@ op_name(unsigned op)
 bool
 op_is_logged(unsigned op)
 {
-	return op_class(op) == OP_CLASS_WRITE || op == OP_SESSION_OPEN || op == OP_JOIN;
+	return op_class(op) == OP_CLASS_WRITE || op == OP_SESSION_OPEN || op == OP_JOIN ||
+	       op == OP_SESSION_RESUME;
 }

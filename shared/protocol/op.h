@@ -56,7 +56,10 @@ enum op_flags {
 	OP_WITH_DATA = 1 << 5,  /* data too */
 	OP_SHARED = 1 << 6,     /* together with other shared contenders */
 	OP_TRY = 1 << 7,        /* at once or not at all */
-	OP_FLAGS_KNOWN = (1 << 8) - 1,
+	OP_WITH_WATCH = 1 << 8, /* the read leaves a one-shot path watch */
+	OP_WITH_ACL = 1 << 9,   /* the new node gets the operation's ACL */
+	OP_NO_BRAKE = 1 << 10,  /* the new node never becomes a suspect */
+	OP_FLAGS_KNOWN = (1 << 11) - 1,
 };
 
 /* The form of the answer. */
@@ -79,6 +82,7 @@ enum argument_kind {
 	ARGUMENT_TEXT,
 	ARGUMENT_BYTES,
 	ARGUMENT_ADDED, /* a text that older senders do not know */
+	ARGUMENT_LATER_BYTES,
 };
 
 struct argument {

@@ -100,6 +100,7 @@ request_encode(struct buffer *out, const struct request *request)
 	enum op_class class = op_class(request->op);
 	uint64_t a = 0;
 	uint64_t b = 0;
+	bool is_ordered = class == OP_CLASS_READ && request->consistency == CONSISTENCY_ORDERED;
 
 	if (class == OP_CLASS_WRITE) {
 		a = request->seq;
@@ -111,7 +112,7 @@ request_encode(struct buffer *out, const struct request *request)
 		a = request->consistency == CONSISTENCY_LOCAL ? CONSISTENCY_LOCAL : 0;
 		b = request->at_least;
 	}
-	pack_array(out, request->trace.size > 0 ? 6 : 5);
+	pack_array(out, is_ordered ? 7 : request->trace.size > 0 ? 6 : 5);
 	pack_u64(out, request->xid);
 	pack_u64(out, request->op);
 	pack_u64(out, a);
@@ -119,6 +120,10 @@ request_encode(struct buffer *out, const struct request *request)
 	pack_raw(out, request->body);
 	if (request->trace.size > 0)
 		pack_string(out, request->trace);
+	else if (is_ordered)
+		pack_nil(out);
+	if (is_ordered)
+		pack_u64(out, request->after_seq);
 }
 
 /* What A and B mean for this class of operation. */
@@ -134,7 +139,7 @@ request_set(struct request *request, uint64_t op, uint64_t a, uint64_t b)
 		request->seq = a;
 		request->acknowledged = b;
 	} else if (class == OP_CLASS_READ) {
-		if (a > CONSISTENCY_LOCAL)
+		if (a > CONSISTENCY_ORDERED)
 			return SYNOD_UNSUPPORTED;
 		request->consistency = (uint8_t)a;
 		request->at_least = b;
@@ -164,6 +169,8 @@ request_decode(struct slice body, struct request *request)
 	fields_next(&fields);
 	request->body = cursor_raw(&cursor);
 	request->trace = field_optional_string(&fields);
+	if (a == CONSISTENCY_ORDERED && op <= UINT8_MAX && op_class((unsigned)op) == OP_CLASS_READ)
+		request->after_seq = field_u64(&fields);
 	fields_leave(&fields);
 	if (cursor_finish(&cursor) != SYNOD_OK)
 		return SYNOD_BAD_MESSAGE;

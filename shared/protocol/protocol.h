@@ -19,7 +19,8 @@
  *   REFUSED   [error, text]
  *   REQUEST   [xid, op, a, b, body], and perhaps a traceparent (shared/protocol/trace.h)
  *             WRITE, SESSION_CLOSE: a = seq, b = acknowledged
- *             READ:                 a = consistency, b = at_least
+ *             READ:                 a = consistency, b = at_least; an ordered read has
+ *                                   after_seq behind the traceparent, which may be nil
  *             WATCH:                a = 0 or CONSISTENCY_LOCAL, b = at_least
  *             else 0, 0.  BODY is the operation's own array, below.
  *   RESPONSE  [xid, error, revision, stale_ms, result]
@@ -101,14 +102,15 @@
 #include "shared/protocol/op.h"
 #include "shared/protocol/pack.h"
 
-#define PROTOCOL_VERSION_MIN    1
-#define PROTOCOL_VERSION_MAX    1
+#define PROTOCOL_VERSION_MIN      1
+#define PROTOCOL_VERSION_MAX      1
 
-#define DATA_SIZE_MAX           (1u << 20) /* of one node, bytes */
-#define TXN_OPERATIONS_MAX      128        /* in each branch */
-#define READ_TXN_OPERATIONS_MAX 1024
-#define CONDITIONS_MAX          64 /* of one operation or transaction */
-#define SEQUENCE_DIGITS_MAX     20 /* of the counter in a sequential node's name */
+#define DATA_SIZE_MAX             (1u << 20) /* of one node, bytes */
+#define TXN_OPERATIONS_MAX        10000      /* in each branch */
+#define TXN_OPERATIONS_LEGACY_MAX 128        /* below feature level 2 */
+#define READ_TXN_OPERATIONS_MAX   10000
+#define CONDITIONS_MAX            64 /* of one operation or transaction */
+#define SEQUENCE_DIGITS_MAX       20 /* of the counter in a sequential node's name */
 /* A larger sequence_min counts as this one, which leaves room to count on.  Members of 0.1.0 skip
  * the field whatever it holds, and apply the same log: so nothing in it is an error. */
 #define SEQUENCE_MIN_MAX   UINT64_C(1000000000000000000)
@@ -126,8 +128,8 @@
 #define SESSION_WINDOW             1024 /* writes of one session in flight */
 #define LEASE_TTL_MIN_MS           1000
 #define LEASE_TTL_MAX_MS           (7u * 24 * 3600 * 1000)
-#define NODE_TTL_MIN_MS            1000
-#define NODE_TTL_MAX_MS            (UINT64_C(10) * 366 * 24 * 3600 * 1000)
+#define NODE_TTL_MIN_MS            1
+#define NODE_TTL_MAX_MS            ((UINT64_C(1) << 40) - 1)
 #define LOCK_LIMIT_MAX             10000  /* holders of one semaphore */
 #define LOCK_DELAY_MAX_MS          600000 /* 10 min */
 #define CONTENDERS_PER_LOCK_MAX    10000
@@ -144,6 +146,8 @@ enum consistency {
 	CONSISTENCY_LINEARIZABLE = 0,
 	CONSISTENCY_AT_LEAST = 1, /* any member that has applied the given revision */
 	CONSISTENCY_LOCAL = 2,    /* whatever this member has; the answer says how stale */
+	/* AT_LEAST, and between the write `after_seq` of the connection's session and the next. */
+	CONSISTENCY_ORDERED = 3,
 };
 
 enum condition_kind {
@@ -157,6 +161,9 @@ enum condition_kind {
 	CONDITION_CHILDREN = 8, /* how many */
 	CONDITION_TOKEN =
 		9, /* relation EQUAL: a present holder of the lock has it.  FENCED if not */
+	/* From feature level 2.  These two compare the low 32 bits, as ZooKeeper's clients need. */
+	CONDITION_VERSION_32 = 10,
+	CONDITION_ACL_VERSION = 11,
 };
 
 enum relation {
@@ -196,6 +203,10 @@ struct operation {
 	uint64_t ttl_ms;        /* of a ttl node, or of a lease */
 	uint64_t brake_percent; /* of a service; 0: BRAKE_PERCENT */
 	uint64_t sequence_min;  /* stat.sequence is at least this afterwards */
+
+	/* Node ACLs: shared/protocol/acl.h. */
+	struct slice acl;    /* a packed list */
+	struct slice scheme; /* of the identity that SECRET proves */
 
 	/* Registration. */
 	struct slice checks;  /* packed changes of check nodes: check_changes_decode() */
@@ -248,6 +259,7 @@ struct request {
 	uint64_t acknowledged; /* WRITE: every seq up to this one has been answered */
 	uint8_t consistency;   /* READ, WATCH */
 	uint64_t at_least;     /* READ, WATCH: what the client has seen of elsewhere */
+	uint64_t after_seq;    /* CONSISTENCY_ORDERED: the write that the read follows */
 	struct slice body;     /* one packed element */
 	struct slice trace;    /* a traceparent, or empty */
 };
@@ -408,6 +420,7 @@ enum event_kind {
 	EVENT_STATE = 2,
 	EVENT_MARK = 3,
 	EVENT_END = 4,
+	EVENT_NOTIFY = 5, /* of path watches: shared/protocol/path_watch.h */
 };
 
 struct watch_request {
@@ -546,7 +559,13 @@ int request_body_decode(uint8_t op, struct slice body, struct operation *operati
 /* As operation_decode() for a TXN: every operation of both branches is checked. */
 int transaction_decode(struct slice body, struct transaction *transaction, const char **why);
 
-/* The same for a READ_TXN. */
+/* The same two, refusing as the release of feature level LEVEL does. */
+int operation_decode_at(unsigned level, uint8_t op, struct slice body, struct operation *operation,
+                        const char **why);
+int transaction_decode_at(unsigned level, struct slice body, struct transaction *transaction,
+                          const char **why);
+
+/* As transaction_decode() for a READ_TXN. */
 int read_transaction_decode(struct slice body, struct transaction *transaction, const char **why);
 
 /* The next of operation->conditions; only after a successful decode.  Cannot fail. */

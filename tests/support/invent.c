@@ -79,6 +79,7 @@ invent_argument(struct choices *choices, struct operation *operation,
 	case ARGUMENT_ADDED: *(struct slice *)field = slice_of("b"); return;
 	case ARGUMENT_PATH: *(struct slice *)field = invent_path(choices); return;
 	case ARGUMENT_BYTES: *(struct slice *)field = invent_bytes(choices); return;
+	case ARGUMENT_LATER_BYTES: return;
 	}
 }
 

@@ -27,7 +27,8 @@ static const char *const forms[] = {
 };
 
 static const char *const flags[] = {"SEQUENTIAL", "PARENTS",   "RECURSIVE", "PREVIOUS",
-                                    "WITH_STAT",  "WITH_DATA", "SHARED",    "TRY"};
+                                    "WITH_STAT",  "WITH_DATA", "SHARED",    "TRY",
+                                    "WITH_WATCH", "WITH_ACL",  "NO_BRAKE"};
 
 /* "limit 1-10000 or 0" */
 static void
@@ -53,6 +54,8 @@ print_arguments(FILE *out, unsigned op)
 		fputs("conditions, then, else", out);
 	if (op == OP_WATCH)
 		fputs("watch, path, scope, flags, from", out);
+	if (op == OP_PATH_WATCH)
+		fputs("action, since, watches", out);
 	for (; argument->name != NULL; argument++)
 		print_argument(out, argument);
 }
