@@ -4,6 +4,7 @@
 #include "server/base/log.h"
 #include "server/executor/internal.h"
 #include "server/executor/lease_guard.h"
+#include "server/namespace/revision.h"
 #include "server/paxos/codec.h"
 #include "shared/base/array.h"
 #include "shared/base/error.h"
@@ -45,9 +46,11 @@ apply_entry(struct executor *executor, uint64_t slot, const struct entry *entry,
 
 /* Only the database can fail here.  The watches then catch up from the history. */
 static void
-publish(struct executor *executor, uint64_t slot, bool has_changes)
+publish(struct executor *executor, bool has_changes)
 {
-	int error = watches_publish(executor->watches, executor->namespace, slot, has_changes);
+	struct namespace *namespace = executor->namespace;
+	int error = watches_publish(executor->watches, namespace,
+	                            namespace_applied_revision(namespace), has_changes);
 
 	if (error)
 		recover_from_error(executor, error, "cannot read the change history");
@@ -139,12 +142,12 @@ apply_row(struct executor *executor, uint64_t slot, struct apply_row *row)
 	}
 	apply_check_logins(executor);
 	if (!PLANTED(EVENT_AFTER_ANSWER))
-		publish(executor, slot, is_command);
+		publish(executor, is_command);
 	if (row->pending)
 		respond_result(executor, row->pending, applied.error, applied.revision, 0,
 		               buffer_slice(&executor->result));
 	if (PLANTED(EVENT_AFTER_ANSWER))
-		publish(executor, slot, is_command);
+		publish(executor, is_command);
 }
 
 /*

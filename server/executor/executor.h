@@ -48,6 +48,7 @@ struct session_event {
 struct progress_item {
 	struct actor_item item;
 	uint64_t applied;
+	uint64_t revision_offset; /* see server/namespace/revision.h */
 	uint64_t highest_applied; /* all session events up to this slot have been reported */
 	uint64_t uptime_ms;
 	uint64_t next_due_ms; /* namespace_next_due_ms() */
@@ -168,7 +169,7 @@ void executor_apply(struct executor *executor, struct apply_item *item);
 /* Any thread: the size of the entries that have been fed but not yet applied. */
 size_t executor_fed_bytes(const struct executor *executor);
 
-/* A read, WATCH, UNWATCH, SESSION_ATTACH, STATUS or MEMBERS: answered once applied >= index.
+/* A read, WATCH, UNWATCH, SESSION_ATTACH, STATUS or MEMBERS: answered once `index` is applied.
  * STATUS and MEMBERS carry the member's half of the answer in pending->body, see status.h. */
 void executor_read(struct executor *executor, struct pending *pending);
 

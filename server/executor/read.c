@@ -2,6 +2,7 @@
 #include "server/executor/internal.h"
 #include "server/executor/login_lookup.h"
 #include "server/executor/status.h"
+#include "server/namespace/revision.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -210,7 +211,8 @@ is_readable(struct executor *executor, const struct pending *pending)
 	applied = namespace_applied(executor->namespace);
 	if (pending->op == OP_WATCH && !watches_may_start(executor->watches, pending))
 		return false;
-	return applied >= pending->index && applied >= executor->floor &&
+	return applied >= pending->read_slot && applied >= executor->floor &&
+	       namespace_applied_revision(executor->namespace) >= pending->index &&
 	       !is_client_behind(executor, pending);
 }
 
@@ -408,7 +410,8 @@ read_catch_up_watches(struct executor *executor)
 
 	executor->is_catch_up_posted = false;
 	if (executor->is_down || executor->has_failed ||
-	    !watches_want_to_catch_up(executor->watches, namespace_applied(executor->namespace)))
+	    !watches_want_to_catch_up(executor->watches,
+	                              namespace_applied_revision(executor->namespace)))
 		return;
 	error = watches_catch_up(executor->watches, executor->namespace);
 	if (error)
@@ -420,7 +423,8 @@ void
 read_schedule_catch_up(struct executor *executor)
 {
 	if (executor->is_catch_up_posted || executor->is_down ||
-	    !watches_want_to_catch_up(executor->watches, namespace_applied(executor->namespace)))
+	    !watches_want_to_catch_up(executor->watches,
+	                              namespace_applied_revision(executor->namespace)))
 		return;
 	executor->is_catch_up_posted = true;
 	executor->catch_up_item.kind = ITEM_CATCH_UP;

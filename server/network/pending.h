@@ -51,7 +51,8 @@ struct pending {
 	bool is_under_way, is_in_turn;
 	uint64_t tag;      /* forwarded to the leader under this number */
 	uint64_t target;   /* ... which is this member */
-	uint64_t index;    /* apply this far first */
+	uint64_t index;    /* apply up to this revision first, */
+	uint64_t read_slot; /* and up to this slot: a confirmed read index */
 	uint64_t slot;     /* a write that was proposed: its own */
 	uint64_t stale_ms; /* a local read */
 	/* The response as one packed element, where it is not written at once: SESSION_OPEN and

@@ -265,7 +265,7 @@ note_watcher(struct member *member, struct client *client)
 static bool
 begins_in_the_past(const struct member *member, const struct watch_request *watch)
 {
-	return watch->from != 0 && watch->from <= member->view.chosen + 1 &&
+	return watch->from != 0 && watch->from <= feed_chosen_revision(member) + 1 &&
 	       (watch->flags & WATCH_INITIAL) == 0;
 }
 
