@@ -143,7 +143,8 @@ is_library    := $(if $(MAKECMDGOALS),$(if $(filter-out libraries install-librar
 NEEDS_build   := $(NEEDS_library) $(if $(is_library),,$(LIBRARIES_server))
 NEEDS_test    := cmocka libuv g++=g++ iproute2=ip zsh=zsh abigail-tools=abidiff python3=python3 valgrind=valgrind \
                  ldnsutils=drill curl=curl python3-consul=python:consul \
-                 python3-grpcio=python:grpc bind9-dnsutils=dig jq=jq sqlite3=sqlite3
+                 python3-grpcio=python:grpc bind9-dnsutils=dig jq=jq sqlite3=sqlite3 \
+                 zookeeper=/usr/share/zookeeper/bin/zkServer.sh python3-kazoo=python:kazoo
 NEEDS_fuzz    := clang=clang libclang-rt-dev=clang:libclang_rt.fuzzer
 NEEDS_patroni := patroni=patroni postgresql=pg_createcluster python3-psycopg2=python:psycopg2
 NEEDS_pc      := pkg-config=pkg-config
