@@ -17,6 +17,8 @@ struct synod_read_options;
 struct synod_result;
 struct transport;
 
+#define LOCAL_ACL_CHANGED 5
+
 struct local_options {
 	/* The filter on which the member listens for clients (shared/net/transport_local.h).  Other
 	 * members are reached over the network, as the handle's options say. */
@@ -27,6 +29,8 @@ struct local_options {
 	 * Without a user, the handle has every permission.  Other members accept this only together
 	 * with a member's certificate. */
 	bool vouches;
+	/* Watches also deliver a change of the kind LOCAL_ACL_CHANGED when a node's ACL is set. */
+	bool wants_acl_changes;
 	/* Required with own_loop, where it replaces synod_fd(): call synod_dispatch() soon.  It is
 	 * called on any thread, until synod_close() returns, and must not block. */
 	void (*wake)(void *context);

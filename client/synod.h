@@ -197,6 +197,13 @@ struct synod_login {
 	uint64_t reserved[3];
 };
 
+/* Identifies a session and proves the right to use it.  Keep it secret. */
+struct synod_session_key {
+	uint64_t id;
+	uint8_t secret[64];
+	size_t secret_size; /* 16 to 64 */
+};
+
 struct synod_options {
 	/* "HOST:PORT,HOST:PORT,...": one or more members, with IPv6 addresses in brackets.  The
 	 * default port is 7400.  NULL: $SYNOD_ENDPOINTS, or else "127.0.0.1:7400".  The library
@@ -230,7 +237,9 @@ struct synod_options {
 	const struct synod_tls *tls;
 	/* NULL: use the credentials file, or $SYNOD_TOKEN, or $SYNOD_USER and $SYNOD_PASSWORD. */
 	const struct synod_login *login;
-	uint64_t reserved[2];
+	/* Take over this session instead of opening one: see synod_session_export(). */
+	const struct synod_session_key *resume;
+	uint64_t reserved[1];
 };
 
 /*
@@ -377,6 +386,17 @@ SYNOD_API unsigned synod_session_remaining_ms(struct synod *synod);
 /* Return the session's id, or 0 if none is open. */
 SYNOD_API uint64_t synod_session_id(struct synod *synod);
 
+/*
+ * Write the key of the open session to KEY, or return SYNOD_SESSION_ENDED if none is open.
+ *
+ * A handle of the same user that is opened with the key in options->resume takes the session over,
+ * with its ephemeral nodes and contenders.  No write of the earlier handle is applied after that:
+ * it reports SYNOD_EXPIRED, and closing it leaves the session alone.  The new handle reports
+ * SYNOD_CONNECTED once it has the session, or SYNOD_EXPIRED if the session has ended, the key is
+ * wrong or a member is older than 0.3.0.
+ */
+SYNOD_API int synod_session_export(struct synod *synod, struct synod_session_key *key);
+
 /* ---- results ---- */
 
 enum synod_node_kind {
@@ -391,14 +411,41 @@ enum synod_node_kind {
 	SYNOD_SUSPECT = 8,   /* such a child: see <synod/discovery.h> */
 };
 
+/* The permissions of a node's ACL, with ZooKeeper's values. */
+enum synod_acl_permission {
+	SYNOD_ACL_READ = 1,   /* its data, the names of its children, and its ACL */
+	SYNOD_ACL_WRITE = 2,  /* its data */
+	SYNOD_ACL_CREATE = 4, /* children */
+	SYNOD_ACL_DELETE = 8, /* children */
+	SYNOD_ACL_ADMIN = 16, /* read and replace its ACL */
+	SYNOD_ACL_ALL = 31,
+};
+
+struct synod_acl_entry {
+	unsigned permissions;
+	/* "world" with the id "anyone"; "digest" with "USER:HASH"; "ip" with "ADDRESS[/BITS]"; or,
+	 * in a write, "auth", which stands for the digest identities of the handle. */
+	const char *scheme;
+	const char *id; /* NULL: "" */
+};
+
+struct synod_acl {
+	const struct synod_acl_entry *entries;
+	size_t count;
+};
+
+/* Set in an ACL summary unless the ACL is the default, world:anyone with all permissions.  The
+ * lower bits are then the permissions that world:anyone lacks. */
+#define SYNOD_ACL_CUSTOM 32
+
 struct synod_stat {
 	uint64_t created; /* revisions */
 	uint64_t modified;
 	uint64_t children_modified;
 	uint64_t version;          /* data writes since creation, from 0 */
 	uint64_t children_version; /* creations and deletions of children */
-	uint64_t access_version;
-	uint64_t created_ms; /* Unix time, informational */
+	uint64_t access_version;   /* changes of the ACL */
+	uint64_t created_ms;       /* Unix time, informational */
 	uint64_t modified_ms;
 	uint64_t owner; /* session or lease; 0: none */
 	uint64_t data_size;
@@ -413,7 +460,8 @@ struct synod_stat {
 	/* Contender: 1 exclusive, 2 shared.  Lock: the maximum number of holders.  Service: the
 	 * percentage of suspects above which they are kept. */
 	uint64_t mode;
-	uint64_t reserved[4];
+	uint64_t acl_summary; /* see SYNOD_ACL_CUSTOM */
+	uint64_t reserved[3];
 };
 
 struct synod_node {
@@ -455,7 +503,8 @@ struct synod_change {
 	uint64_t previous_owner; /* set if the node was taken over or became suspect */
 	const void *data;
 	size_t size;
-	uint64_t reserved[4];
+	uint64_t acl_summary; /* see SYNOD_ACL_CUSTOM */
+	uint64_t reserved[3];
 };
 
 #define SYNOD_UNLIMITED UINT64_MAX
@@ -506,8 +555,10 @@ struct synod_result {
 	size_t result_count;
 	struct synod_quota *quotas; /* quotas: by path */
 	size_t quota_count;
-	uint64_t permissions; /* SYNOD_OP_ACCESS: a set of SYNOD_MAY_READ and so on */
-	uint64_t reserved[5];
+	uint64_t permissions;        /* SYNOD_OP_ACCESS: a set of SYNOD_MAY_READ and so on */
+	const struct synod_acl *acl; /* get_acl */
+	uint64_t descendants;        /* count */
+	uint64_t reserved[3];
 };
 
 SYNOD_API void synod_result_free(struct synod_result *result); /* accepts NULL */
@@ -535,6 +586,7 @@ enum synod_condition_kind {
 	/* A guard: a current holder of the lock at PATH has the token NUMBER; otherwise the call or
 	 * the whole transaction fails with SYNOD_FENCED. */
 	SYNOD_IF_TOKEN = 9,
+	SYNOD_IF_ACL_VERSION = 11, /* stat.access_version, modulo 2^32 */
 };
 
 enum synod_relation {
@@ -588,7 +640,10 @@ struct synod_write_options {
 	 * path and, with want_stat, its revision in stat.created.  SYNOD_UNSUPPORTED until every
 	 * member has version 0.3.0; SYNOD_EXISTS if the key was used over HTTP before that. */
 	const char *idempotency_key;
-	uint64_t reserved[6];
+	/* create, and SYNOD_OP_SET_ACL: the node's ACL.  NULL: the default.  Parents that
+	 * make_parents creates get the default.  Not with an idempotency key. */
+	const struct synod_acl *acl;
+	uint64_t reserved[5];
 };
 
 /*
@@ -621,6 +676,9 @@ enum synod_consistency {
 	SYNOD_LINEARIZABLE = 0, /* includes every write completed before the read */
 	SYNOD_AT_LEAST = 1,     /* from any member, at least as new as a revision */
 	SYNOD_LOCAL = 2,        /* the member's state; see result->stale_ms */
+	/* Includes every write made earlier on this handle and none made later, without waiting for
+	 * their results or for a quorum.  SYNOD_RETRY if a reconnection made that impossible. */
+	SYNOD_ORDERED = 3,
 };
 
 struct synod_read_options {
@@ -668,6 +726,38 @@ SYNOD_API int synod_log(struct synod *synod, const char *path,
 SYNOD_API int synod_quotas(struct synod *synod, const char *path,
                            const struct synod_read_options *options, struct synod_result **result);
 
+/* Count the descendants of a node in result->descendants.  Returns SYNOD_UNSUPPORTED if the member
+ * is older than 0.3.0. */
+SYNOD_API int synod_count(struct synod *synod, const char *path,
+                          const struct synod_read_options *options, struct synod_result **result);
+
+/* ---- node ACLs ---- */
+
+/*
+ * Prove the digest identity USER to the ensemble in all later calls of this handle.  Returns at
+ * once with SYNOD_OK, BAD_ARGUMENT (USER contains ':'), TOO_LARGE (4 KiB), NO_MEMORY, or LIMIT
+ * beyond 16 identities.  A wrong password is no error here: it matches no ACL.
+ *
+ * synod_open() does the same with USER:PASSWORD from $SYNOD_DIGEST or the credentials file.
+ */
+SYNOD_API int synod_add_digest(struct synod *synod, const char *user, const char *password);
+
+/* Read a node's ACL into result->acl, and its stat.  Needs SYNOD_ACL_READ or SYNOD_ACL_ADMIN;
+ * without the latter, the hash of each digest is shown as "x". */
+SYNOD_API int synod_get_acl(struct synod *synod, const char *path,
+                            const struct synod_read_options *options, struct synod_result **result);
+
+/*
+ * Replace a node's ACL, which applies to that node only.  result->node.stat is its new stat.  Only
+ * call, conditions and guard of OPTIONS apply.
+ *
+ * Errors include SYNOD_NOT_FOUND, SYNOD_DENIED, SYNOD_BAD_ACL, and SYNOD_UNSUPPORTED until every
+ * member has version 0.3.0.
+ */
+SYNOD_API int synod_set_acl(struct synod *synod, const char *path, const struct synod_acl *acl,
+                            const struct synod_write_options *options,
+                            struct synod_result **result);
+
 /* ---- transactions ---- */
 
 enum synod_op {
@@ -680,6 +770,8 @@ enum synod_op {
 	SYNOD_OP_SET = 11,
 	SYNOD_OP_PUT = 12,
 	SYNOD_OP_DELETE = 13,
+	SYNOD_OP_GET_ACL = 42,
+	SYNOD_OP_SET_ACL = 43, /* to write->acl */
 };
 
 struct synod_operation {
@@ -720,9 +812,10 @@ SYNOD_API int synod_txn(struct synod *synod, const struct synod_transaction *tra
  * at result->revision.  It is served like any other read, so it is not logged and needs no session.
  * Only call, consistency and at_least of OPTIONS apply.
  *
- * A branch has up to 1,024 operations: GET, STAT, LIST (one page: see `more`), CHECK, and ACCESS,
- * which returns the caller's permissions at a path.  Each has an entry in result->results with its
- * own error, such as SYNOD_NOT_FOUND, SYNOD_DENIED or SYNOD_CONFLICT; the others still run.
+ * A branch has up to 1,024 operations: GET, STAT, LIST (one page: see `more`), CHECK, GET_ACL, and
+ * ACCESS, which returns the caller's permissions at a path.  Each has an entry in result->results
+ * with its own error, such as SYNOD_NOT_FOUND, SYNOD_DENIED or SYNOD_CONFLICT; the others still
+ * run.
  *
  * Returns SYNOD_OK if a branch was executed; result->then_taken says which.  The whole call fails
  * with SYNOD_DENIED or SYNOD_FENCED for one of the transaction's own conditions, SYNOD_TOO_LARGE if
@@ -1294,6 +1387,14 @@ SYNOD_API int synod_member_add(struct synod *synod, const char *name, const char
 SYNOD_API int synod_member_change(struct synod *synod, const char *name,
                                   const struct synod_member_options *options,
                                   struct synod_result **result);
+
+/*
+ * Make all later revisions greater than AT_LEAST, for clients that have seen the revisions of
+ * another system.  It cannot be undone, and needs the admin permission on "/".  Returns
+ * SYNOD_UNSUPPORTED until every member has version 0.3.0.
+ */
+SYNOD_API int synod_revision_raise(struct synod *synod, uint64_t at_least,
+                                   const struct synod_call *call, struct synod_result **result);
 
 struct synod_copy_options {
 	uint64_t at_least;   /* any member that has this revision; 0: linearizable */

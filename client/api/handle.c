@@ -89,8 +89,10 @@ wake(void *context)
 }
 
 static int
-open_session(struct synod *synod, const struct synod_options *options)
+open_session(struct synod *synod, const struct synod_options *options,
+             const struct credentials *credentials)
 {
+	const struct synod_session_key *key = options->resume;
 	const struct session_options session_options = {
 		.transport = synod->transport,
 		.clock = synod->clock,
@@ -101,6 +103,9 @@ open_session(struct synod *synod, const struct synod_options *options)
 		/* A key is valid at one member.  The gateways' own loops, which show a member's
 	         * certificate too, must still be connected to it when it has no quorum. */
 		.stays = synod->login_has_key && (synod->trust == NULL || options->own_loop),
+		.wants_acl_changes = synod->wants_acl_changes,
+		.digest = slice_of(credentials->digest),
+		.resume = key,
 		.pool = &synod->pool,
 		.session_timeout_ms = options->session_timeout_ms != 0 ? options->session_timeout_ms
 	                                                               : SESSION_TIMEOUT_DEFAULT_MS,
@@ -121,6 +126,9 @@ open_session(struct synod *synod, const struct synod_options *options)
 
 	if (session_options.session_timeout_ms < SESSION_TIMEOUT_MIN_MS ||
 	    session_options.session_timeout_ms > SESSION_TIMEOUT_MAX_MS)
+		return SYNOD_BAD_ARGUMENT;
+	if (key != NULL && (key->id == 0 || key->secret_size < SESSION_SECRET_MIN ||
+	                    key->secret_size > SESSION_SECRET_MAX))
 		return SYNOD_BAD_ARGUMENT;
 	synod->hooks.wake = wake;
 	synod->hooks.wake_context = synod;
@@ -161,7 +169,7 @@ open_parts(struct synod *synod, const struct synod_options *options,
 	waiter_init(&synod->stopped, false);
 	waiter_init(&synod->empty, false);
 	hooks_init(&synod->hooks, synod->clock);
-	error = open_session(synod, options);
+	error = open_session(synod, options, credentials);
 	if (error != SYNOD_OK)
 		free_parts(synod);
 	return error;
@@ -224,6 +232,7 @@ add_local_filter(struct synod *synod, const struct local_options *local, struct 
 
 	if (filter == NULL)
 		return SYNOD_NO_MEMORY;
+	synod->wants_acl_changes = local->wants_acl_changes;
 	synod->network = synod->transport;
 	synod->transport = filter;
 	return SYNOD_OK;
@@ -470,6 +479,14 @@ uint64_t
 synod_session_id(struct synod *synod)
 {
 	return synod != NULL ? session_id(synod->session) : 0;
+}
+
+int
+synod_session_export(struct synod *synod, struct synod_session_key *key)
+{
+	if (synod == NULL || key == NULL)
+		return SYNOD_BAD_ARGUMENT;
+	return handle_check(synod) == SYNOD_OK ? session_export(synod->session, key) : SYNOD_FORKED;
 }
 
 /* ---- hooks ---- */

@@ -13,6 +13,7 @@ struct synod {
 		*network;    /* below `transport` if that is an in-process filter; else NULL */
 	struct buffer login; /* the frame that says who this is; empty: nobody in particular */
 	bool login_has_key;
+	bool wants_acl_changes;
 	bool uses_shared_transport;
 	struct clock *clock;
 	enum actor_mode mode;

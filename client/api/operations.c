@@ -57,6 +57,33 @@ synod_delete(struct synod *synod, const char *path, const struct synod_write_opt
 }
 
 int
+synod_set_acl(struct synod *synod, const char *path, const struct synod_acl *acl,
+              const struct synod_write_options *options, struct synod_result **result)
+{
+	struct synod_write_options with_acl = {0};
+
+	if (options != NULL)
+		with_acl = *options;
+	with_acl.acl = acl;
+	return write_node(synod, OP_SET_ACL, path, request_data(NULL, 0), &with_acl, result);
+}
+
+int
+synod_revision_raise(struct synod *synod, uint64_t at_least, const struct synod_call *call,
+                     struct synod_result **result)
+{
+	const struct synod_call *how = call != NULL ? call : &blocking;
+	const char *why = NULL;
+	struct call *raise;
+	int error = submit_begin(synod, how, OP_REVISION_RAISE, result, &raise);
+
+	if (error != SYNOD_OK)
+		return error;
+	error = request_revision_raise(&raise->body, at_least, &why);
+	return submit(synod, raise, how, error, why, result);
+}
+
+int
 synod_txn(struct synod *synod, const struct synod_transaction *transaction,
           const struct synod_write_options *options, struct synod_result **result)
 {
@@ -220,6 +247,20 @@ synod_quotas(struct synod *synod, const char *path, const struct synod_read_opti
              struct synod_result **result)
 {
 	return read_node(synod, OP_QUOTA, path, options, result);
+}
+
+int
+synod_count(struct synod *synod, const char *path, const struct synod_read_options *options,
+            struct synod_result **result)
+{
+	return read_node(synod, OP_COUNT, path, options, result);
+}
+
+int
+synod_get_acl(struct synod *synod, const char *path, const struct synod_read_options *options,
+              struct synod_result **result)
+{
+	return read_node(synod, OP_GET_ACL, path, options, result);
 }
 
 int

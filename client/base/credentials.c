@@ -123,7 +123,7 @@ take_value(const struct row *row, struct slice value, const char *directory,
 	if (field[0] != '\0')
 		return "duplicate setting";
 	wrong = store_value(row, value, directory, field);
-	if (wrong != NULL || field == credentials->password ||
+	if (wrong != NULL || field == credentials->password || field == credentials->digest ||
 	    (row->is_path && access(field, F_OK) == 0))
 		return wrong;
 	if (text_has_inner_cr(value))
@@ -155,7 +155,7 @@ take_line(struct slice line, const char *directory, struct credentials *credenti
 		return NO_BREAK_SPACE;
 	if (row == NULL)
 		return "unknown setting; expected endpoints, authority, certificate, key, user, "
-		       "password, token or access_key";
+		       "password, token, access_key or digest";
 	return take_value(
 		row,
 		strip((struct slice){equals + 1, line.size - (size_t)(equals + 1 - line.bytes)}),
@@ -195,7 +195,8 @@ is_for_others(const char *file, const struct credentials *credentials)
 {
 	struct stat status;
 
-	return (credentials->password[0] != '\0' || credentials->token[0] != '\0') &&
+	return (credentials->password[0] != '\0' || credentials->token[0] != '\0' ||
+	        credentials->digest[0] != '\0') &&
 	       stat(file, &status) == 0 && S_ISREG(status.st_mode) && (status.st_mode & 07) != 0;
 }
 
@@ -325,6 +326,7 @@ credentials_find(const char *given, struct credentials *credentials, char *why)
 	prefer(credentials->authority, "SYNOD_AUTHORITY");
 	prefer(credentials->certificate, "SYNOD_CERTIFICATE");
 	prefer(credentials->key, "SYNOD_KEY");
+	prefer(credentials->digest, "SYNOD_DIGEST");
 	prefer_login(credentials);
 	return SYNOD_OK;
 }
@@ -386,6 +388,8 @@ check_parts(const struct credentials *credentials, char *why)
 	else if (credentials->user[0] != '\0' && credentials->password[0] == '\0' &&
 	         credentials->token[0] == '\0' && !has_key)
 		wrong = "a user is set without a password";
+	else if (credentials->digest[0] != '\0' && strchr(credentials->digest, ':') == NULL)
+		wrong = "the digest (SYNOD_DIGEST) must have the form USER:PASSWORD";
 	if (wrong == NULL)
 		return SYNOD_OK;
 	snprintf(why, CREDENTIALS_WHY_SIZE, "%s", wrong);

@@ -11,6 +11,7 @@
  *     password = ...
  *     token = ...                 in the place of both
  *     access_key = /var/lib/synod/access.key
+ *     digest = USER:PASSWORD      an identity for node ACLs; taken literally, like a password
  *
  * Each line may stand once or be left out.  Paths begin where the file is, so that the
  * directory can be copied as a whole.  A file with a password or a token is refused if others
@@ -48,7 +49,7 @@ int credentials_read(const char *file, struct credentials *credentials, char *wh
 /*
  * All that a client goes by: the file GIVEN, else $SYNOD_CREDENTIALS, and over it
  * $SYNOD_AUTHORITY, $SYNOD_CERTIFICATE and $SYNOD_KEY, and $SYNOD_USER, $SYNOD_PASSWORD,
- * $SYNOD_TOKEN and $SYNOD_ACCESS_KEY.  GIVEN may be "": none at all.
+ * $SYNOD_TOKEN, $SYNOD_ACCESS_KEY and $SYNOD_DIGEST.  GIVEN may be "": none at all.
  */
 int credentials_find(const char *given, struct credentials *credentials, char *why);
 

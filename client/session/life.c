@@ -31,9 +31,21 @@ life_margin_ms(uint64_t timeout_ms)
 	return margin < MARGIN_MAX_MS ? (unsigned)margin : MARGIN_MAX_MS;
 }
 
+static void
+prepare_resume(struct session *session, const struct synod_session_key *key)
+{
+	memcpy(session->secret, key->secret, key->secret_size);
+	session->secret_size = key->secret_size;
+	session->resumed_id = key->id;
+	session->life = LIFE_OPENING;
+}
+
 void
 life_init(struct session *session)
 {
+	pthread_mutex_init(&session->key_lock, NULL);
+	if (session->options.resume != NULL)
+		prepare_resume(session, session->options.resume);
 	session->state = SYNOD_SUSPENDED;
 	session->attach_call.op = OP_SESSION_OPEN;
 	session->learn_call.op = OP_MEMBERS;
@@ -48,6 +60,7 @@ life_init(struct session *session)
 void
 life_fini(struct session *session)
 {
+	pthread_mutex_destroy(&session->key_lock);
 	buffer_fini(&session->attach_call.body);
 	buffer_fini(&session->learn_call.body);
 	buffer_fini(&session->probe_call.body);
@@ -76,6 +89,19 @@ session_id(struct session *session)
 	return atomic_load(&session->public_id);
 }
 
+int
+session_export(struct session *session, struct synod_session_key *key)
+{
+	pthread_mutex_lock(&session->key_lock);
+	*key = (struct synod_session_key){.id = session_id(session)};
+	if (key->id != 0) {
+		key->secret_size = session->secret_size;
+		memcpy(key->secret, session->secret, key->secret_size);
+	}
+	pthread_mutex_unlock(&session->key_lock);
+	return key->id != 0 ? SYNOD_OK : SYNOD_SESSION_ENDED;
+}
+
 unsigned
 session_remaining_ms(struct session *session)
 {
@@ -93,7 +119,7 @@ present_state(struct session *session)
 {
 	if (session->has_expired)
 		return SYNOD_EXPIRED;
-	if (session->uplink.state != UPLINK_UP)
+	if (session->uplink.state != UPLINK_UP || session->resumed_id != 0)
 		return SYNOD_SUSPENDED;
 	if (session->life == LIFE_OPEN && (!session->is_attached || is_overdue(session)))
 		return SYNOD_SUSPENDED;
@@ -152,13 +178,17 @@ life_begin_to_end(struct session *session)
 static void
 write_open(struct session *session)
 {
-	const struct operation operation = {
+	struct operation operation = {
 		.op = session->life == LIFE_OPEN ? OP_SESSION_ATTACH : OP_SESSION_OPEN,
 		.owner = session->id,
 		.timeout_ms = session->options.session_timeout_ms,
-		.secret = {session->secret, SECRET_SIZE},
+		.secret = {session->secret, session->secret_size},
 	};
 
+	if (session->resumed_id != 0) {
+		operation.op = OP_SESSION_RESUME;
+		operation.owner = session->resumed_id;
+	}
 	session->attach_call.op = operation.op;
 	buffer_clear(&session->attach_call.body);
 	request_body_encode(&session->attach_call.body, &operation);
@@ -181,9 +211,14 @@ life_pump(struct session *session)
 	    !requests_can_send(session))
 		return;
 	if (session->life == LIFE_NONE) {
+		pthread_mutex_lock(&session->key_lock);
 		session->options.clock->ops->random(session->options.clock, session->secret,
 		                                    SECRET_SIZE);
+		session->secret_size = SECRET_SIZE;
+		pthread_mutex_unlock(&session->key_lock);
 		session->life = LIFE_OPENING;
+		session->opening_us = session->now_us;
+	} else if (session->resumed_id != 0) { /* each copy of the request renews the session */
 		session->opening_us = session->now_us;
 	}
 	write_open(session);
@@ -196,6 +231,7 @@ forget(struct session *session)
 	session->life = LIFE_NONE;
 	session->is_attached = false;
 	session->id = 0;
+	session->resumed_id = 0;
 	session->last_seq = 0;
 	session->keepalive_next_us = UINT64_MAX;
 	session->keepalive_unanswered_us = 0;
@@ -205,17 +241,34 @@ forget(struct session *session)
 	atomic_store(&session->public_deadline_us, 0);
 }
 
+static void
+abandon(struct session *session)
+{
+	requests_unawait(session, &session->attach_call);
+	forget(session);
+	session->has_expired = true;
+	requests_fail_writes(session, true, SYNOD_UNKNOWN, NULL);
+	life_report(session);
+}
+
 void
 life_end(struct session *session)
 {
 	session_log(session, SYNOD_LOG_WARNING,
 	            "session %" PRIu64 " has ended, and the nodes that it owned are deleted",
 	            session->id);
-	requests_unawait(session, &session->attach_call);
-	forget(session);
-	session->has_expired = true;
-	requests_fail_writes(session, true, SYNOD_UNKNOWN, NULL);
-	life_report(session);
+	abandon(session);
+}
+
+/* The connection is still bound to the session, and its keepalives would renew it. */
+void
+life_lose(struct session *session)
+{
+	session_log(session, SYNOD_LOG_WARNING,
+	            "session %" PRIu64 " was taken over by another client", session->id);
+	abandon(session);
+	uplink_switch(&session->uplink, SYNOD_RETRY, error_text(SYNOD_SESSION_MOVED),
+	              session->now_us);
 }
 
 static void
@@ -240,8 +293,13 @@ on_attached(struct session *session, const struct response *response)
 		              "invalid session response from the member", session->now_us);
 		return;
 	}
+	if (session->life == LIFE_OPEN && last_seq > session->last_seq) {
+		life_lose(session);
+		return;
+	}
 	if (session->life == LIFE_OPENING)
 		session->last_seq = last_seq;
+	session->resumed_id = 0;
 	has_opened = session->life == LIFE_OPENING;
 	session->life = LIFE_OPEN;
 	session->is_attached = true;
@@ -280,8 +338,14 @@ on_not_attached(struct session *session, int error, const struct response *respo
 		requests_on_refusal(session, &session->backlogs[BACKLOG_WRITES], error);
 		return;
 	}
+	if (session->resumed_id != 0) {
+		session_log(session, SYNOD_LOG_WARNING, "cannot take over session %" PRIu64 ": %s",
+		            session->resumed_id, error_text(error));
+		abandon(session);
+		return;
+	}
 	if (session->life == LIFE_OPEN) {
-		life_end(session);
+		(error == SYNOD_SESSION_MOVED ? life_lose : life_end)(session);
 		return;
 	}
 	cursor_init(&cursor, response->result);

@@ -2,6 +2,7 @@
 #include "client/session/request.h"
 
 #include "client/base/lock_path.h"
+#include "client/session/acl_codec.h"
 #include "shared/base/error.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/frame.h"
@@ -264,12 +265,29 @@ set_idempotency_key(struct operation *operation, const struct synod_write_option
 	return SYNOD_OK;
 }
 
+/* PACKED receives the bytes that operation->acl refers to. */
+static int
+set_acl(struct operation *operation, const struct synod_acl *acl, struct buffer *packed,
+        const char **why)
+{
+	int error;
+
+	if (operation->op != OP_CREATE && operation->op != OP_SET_ACL)
+		return refuse(why, SYNOD_BAD_ARGUMENT,
+		              "only a create without an idempotency key can give a node its ACL");
+	error = acl_codec_encode(packed, acl, why);
+	operation->acl = buffer_slice(packed);
+	operation->flags |= operation->op == OP_CREATE ? OP_WITH_ACL : 0;
+	return error;
+}
+
 static int
 append_write(struct buffer *out, uint8_t op, const char *path, struct slice data,
              const struct synod_write_options *options, const char **why)
 {
 	static const struct synod_write_options none;
 	struct operation operation = {.op = op, .data = data};
+	struct buffer acl = BUFFER_EMPTY;
 	int error = check_operation(path, data, why);
 
 	if (error != SYNOD_OK)
@@ -282,9 +300,14 @@ append_write(struct buffer *out, uint8_t op, const char *path, struct slice data
 	if (error != SYNOD_OK)
 		return error;
 	operation.path = slice_of(path);
-	operation.flags = write_flags(options);
-	return append_operation(out, &operation, options->conditions, options->condition_count,
-	                        &options->guard, why);
+	operation.flags = op != OP_SET_ACL ? write_flags(options) : 0;
+	if (options->acl != NULL || op == OP_SET_ACL)
+		error = set_acl(&operation, options->acl, &acl, why);
+	if (error == SYNOD_OK)
+		error = append_operation(out, &operation, options->conditions,
+		                         options->condition_count, &options->guard, why);
+	buffer_fini(&acl);
+	return error;
 }
 
 int
@@ -515,6 +538,16 @@ request_revoke(struct buffer *out, uint64_t id, bool is_session, const char **wh
 		return refuse(why, SYNOD_BAD_ARGUMENT, "0 is not a valid lease or session id");
 	request_body_encode(out, &revoke);
 	return check_encoded(out, begin, OP_REVOKE, why);
+}
+
+int
+request_revision_raise(struct buffer *out, uint64_t at_least, const char **why)
+{
+	const struct operation raise = {.op = OP_REVISION_RAISE, .at_least = at_least};
+	size_t begin = out->size;
+
+	request_body_encode(out, &raise);
+	return check_encoded(out, begin, OP_REVISION_RAISE, why);
 }
 
 /* ---- members ---- */

@@ -25,6 +25,7 @@ int request_withdraw(struct buffer *out, const char *path, uint64_t lease, uint6
                      const char **why);
 int request_lease_grant(struct buffer *out, uint64_t ttl_ms, const char **why);
 int request_revoke(struct buffer *out, uint64_t id, bool is_session, const char **why);
+int request_revision_raise(struct buffer *out, uint64_t at_least, const char **why);
 int request_member_add(struct buffer *out, const char *name, const char *address,
                        const struct synod_member_options *options, const char **why);
 int request_member_change(struct buffer *out, const char *name,

@@ -28,7 +28,8 @@ static bool
 is_our_own(const struct session *session, const struct call *call)
 {
 	return call == &session->attach_call || call == &session->learn_call ||
-	       call == &session->probe_call || call == &session->close_call || call->op == OP_WATCH;
+	       call == &session->probe_call || call == &session->close_call ||
+	       call->op == OP_WATCH || call->op == OP_AUTH_ADD;
 }
 
 /* ---- what is awaited ---- */
@@ -77,6 +78,7 @@ static void
 go_back_all(struct session *session)
 {
 	requests_unawait(session, &session->attach_call);
+	requests_unawait(session, &session->identities.call);
 	for (unsigned i = 0; i < BACKLOG_COUNT; i++)
 		go_back(session, &session->backlogs[i]);
 }
@@ -212,6 +214,8 @@ requests_pump(struct session *session)
 	bool has_sent;
 
 	life_pump(session);
+	if (!identities_pump(session))
+		return;
 	do {
 		has_sent = false;
 		for (unsigned i = 0; i < BACKLOG_COUNT; i++) {
@@ -477,6 +481,10 @@ on_answer(struct session *session, struct call *call, const struct response *res
 		life_end(session);
 		return;
 	}
+	if (is_write(call) && error == SYNOD_SESSION_MOVED) {
+		life_lose(session);
+		return;
+	}
 	if (backlog->trouble_since_us != 0)
 		session_log(session, SYNOD_LOG_INFO, "%s are accepted again after %" PRIu64 " ms",
 		            name_of(session, backlog),
@@ -517,6 +525,8 @@ requests_on_response(struct session *session, const struct frame *frame)
 	if (call == &session->attach_call || call == &session->learn_call ||
 	    call == &session->probe_call)
 		life_on_response(session, call, &response);
+	else if (call == &session->identities.call)
+		identities_on_response(session, &response);
 	else
 		on_answer(session, call, &response);
 	return SYNOD_OK;
@@ -731,6 +741,7 @@ requests_on_down(struct session *session)
 {
 	requests_unawait(session, &session->learn_call);
 	requests_unawait(session, &session->probe_call);
+	session->identities.accepted = 0;
 	go_back_all(session);
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/session/acl_codec.h"
 #include "shared/base/array.h"
 #include "shared/protocol/fields.h"
 
@@ -429,6 +430,19 @@ read_permissions(struct arena *arena, struct cursor *cursor, struct synod_result
 	fields_leave(&fields);
 }
 
+static void
+read_acl(struct arena *arena, struct cursor *cursor, struct synod_result *result)
+{
+	struct fields fields = fields_enter(cursor, 2);
+
+	fields_next(&fields);
+	read_stat(cursor, &result->node);
+	result->acl = acl_codec_decode(arena, field_binary(&fields));
+	if (result->acl == NULL)
+		cursor_fail(cursor);
+	fields_leave(&fields);
+}
+
 /* The result of one operation: everything but what comes in pages, and TXN. */
 static void
 read_simple(struct arena *arena, uint8_t op, struct cursor *cursor, struct synod_result *result)
@@ -450,6 +464,8 @@ read_simple(struct arena *arena, uint8_t op, struct cursor *cursor, struct synod
 	case RESULT_TOKEN: read_numbers(cursor, &result->token, NULL); break;
 	case RESULT_LEASE: read_numbers(cursor, &result->id, &result->ttl_ms); break;
 	case RESULT_COUNT: read_numbers(cursor, &result->deleted, NULL); break;
+	case RESULT_NUMBER: read_numbers(cursor, &result->descendants, NULL); break;
+	case RESULT_ACL: read_acl(arena, cursor, result); break;
 	case RESULT_QUOTAS: read_quotas(arena, cursor, result); break;
 	case RESULT_OPAQUE: read_opaque(arena, cursor, &result->node); break;
 	case RESULT_RIGHTS: read_permissions(arena, cursor, result); break;
@@ -607,7 +623,7 @@ outcome_decode(struct outcome *outcome, uint8_t op, struct slice body,
 		outcome_fail(outcome, SYNOD_BAD_MESSAGE,
 		             "the member's response has the wrong format for this operation");
 	else if (result->error == SYNOD_UNSUPPORTED && result->message == NULL &&
-	         (op == OP_READ_TXN || op == OP_KV_READ ||
+	         (op == OP_READ_TXN || op == OP_KV_READ || op == OP_COUNT ||
 	          (op_row(op)->traits & OP_OF_LEVEL_2) != 0))
 		result->message =
 			"the member is too old for this operation: upgrade it to synod 0.3.0";

@@ -21,6 +21,7 @@
 
 #include "client/session/backlog.h"
 #include "client/session/hooks.h"
+#include "client/session/identities.h"
 #include "client/session/leases.h"
 #include "client/session/loop.h"
 #include "client/session/renewals.h"
@@ -71,6 +72,9 @@ struct session_options {
 	struct slice login; /* see uplink.h */
 	bool login_has_key;
 	bool stays; /* with the endpoints that were given: others would not believe its key */
+	bool wants_acl_changes; /* see struct local_options */
+	struct slice digest;    /* USER:PASSWORD, or empty; read by session_new() only */
+	const struct synod_session_key *resume; /* or NULL; likewise */
 	struct call_pool *pool;
 	unsigned session_timeout_ms;
 	unsigned call_timeout_ms;
@@ -134,11 +138,15 @@ struct session {
 	struct watches watches;
 	struct leases leases;
 	struct renewals renewals;
+	struct identities identities;
 
 	/* The session's life. */
 	enum session_life life;
 	bool is_attached; /* the present connection is bound to the session */
-	uint8_t secret[SECRET_SIZE];
+	uint8_t secret[SESSION_SECRET_MAX];
+	size_t secret_size;
+	uint64_t resumed_id;      /* LIFE_OPENING: the session to take over; 0: open a new one */
+	pthread_mutex_t key_lock; /* held to write `secret`, and to read it outside the actor */
 	uint64_t id;
 	uint64_t last_seq;
 	unsigned timeout_ms; /* granted */
@@ -148,7 +156,7 @@ struct session {
 	uint64_t keepalive_next_us;
 	uint64_t keepalive_unanswered_us; /* the first unanswered one was sent then; 0: none */
 	uint64_t ending_us;               /* the ensemble has ended it, said then; 0: it lives */
-	struct call attach_call;          /* SESSION_OPEN or SESSION_ATTACH */
+	struct call attach_call;          /* SESSION_OPEN, SESSION_ATTACH or SESSION_RESUME */
 	uint64_t opening_us;              /* when SESSION_OPEN was first sent with this secret */
 	struct call learn_call;           /* MEMBERS */
 	uint64_t learn_us;                /* when to ask that again; UINT64_MAX: not */
@@ -198,6 +206,7 @@ void session_free(struct session *session);
 
 /* Any thread. */
 uint64_t session_id(struct session *session);
+int session_export(struct session *session, struct synod_session_key *key);
 unsigned session_remaining_ms(struct session *session);
 int session_trouble(struct session *session, char *text, size_t size);
 /* Tell that as the trouble, until the actor has looked again. */
@@ -283,7 +292,10 @@ void life_on_time(struct session *session);
 uint64_t life_next_us(struct session *session);
 void life_pump(struct session *session); /* open or attach if needed and possible */
 void life_end(struct session *session);  /* the ensemble says that the session has ended */
-/* The same, but answers to its last writes are awaited: count on nothing, and life_end() soon. */
+/* Another handle has taken the session over. */
+void life_lose(struct session *session);
+/* The same as life_end(), but answers to its last writes are awaited: count on nothing, and
+ * life_end() soon. */
 void life_begin_to_end(struct session *session);
 /* Everything that is known of revisions, sessions, leases and watches belongs to the past. */
 void life_in_other_ensemble(struct session *session);
