@@ -13,10 +13,16 @@
 static void
 record_session_event(struct executor *executor, uint64_t session, uint64_t timeout_ms)
 {
+	struct session_event event = {
+		.session = session,
+		.timeout_ms = timeout_ms,
+		.is_lease = namespace_is_lease(executor->namespace, session),
+	};
+
+	namespace_session_position(executor->namespace, session, &event.position);
 	ARRAY_RESERVE(executor->session_events, executor->session_capacity,
 	              executor->session_count + 1);
-	executor->session_events[executor->session_count++] = (struct session_event){
-		session, timeout_ms, namespace_is_lease(executor->namespace, session)};
+	executor->session_events[executor->session_count++] = event;
 }
 
 static int
@@ -170,6 +176,13 @@ warn_of_quota(void *context, struct slice path, struct slice use)
 	            (const char *)path.bytes, (int)use.size, (const char *)use.bytes);
 }
 
+/* A database error interrupts the feed, even in the middle of ITEM. */
+static bool
+is_current(const struct executor *executor, const struct apply_item *item)
+{
+	return !executor->has_failed && item->generation == executor->generation;
+}
+
 void
 apply_batch(struct executor *executor, struct apply_item *item)
 {
@@ -177,10 +190,12 @@ apply_batch(struct executor *executor, struct apply_item *item)
 	stall_begin(&executor->meter);
 	for (uint32_t i = 0; i < item->count; i++) {
 		atomic_fetch_sub(&executor->fed_bytes, item->rows[i].entry->size);
-		if (executor->has_failed || item->generation != executor->generation)
-			skip_row(executor, &item->rows[i]);
-		else
+		if (is_current(executor, item))
+			ordered_before_apply(executor, item->rows[i].entry);
+		if (is_current(executor, item))
 			apply_row(executor, item->first + i, &item->rows[i]);
+		else
+			skip_row(executor, &item->rows[i]);
 		stall_end(&executor->meter, STALL_COMMAND);
 	}
 	free(item);

@@ -41,8 +41,8 @@ on_tick(struct executor *executor)
 	watches_tick(executor->watches, clock_now_ms(executor->options.clock));
 	stall_end(&executor->meter, STALL_UPKEEP);
 	respond_released(executor);
-	if (executor->waiting)
-		read_serve_waiting(executor);
+	read_serve_waiting(executor);
+	ordered_expire(executor, clock_now_ms(executor->options.clock));
 }
 
 static void
@@ -54,8 +54,7 @@ on_item(void *owner, struct actor_item *item)
 	switch (item->kind) {
 	case ITEM_APPLY:
 		apply_batch(executor, (struct apply_item *)item);
-		if (executor->waiting)
-			read_serve_waiting(executor);
+		read_serve_waiting(executor);
 		read_serve_queue(executor);
 		commit_if_large(executor);
 		report_progress(executor);
@@ -129,6 +128,7 @@ executor_new(const struct executor_options *options)
 	executor->reported = namespace_applied(options->namespace);
 	executor->scrub.interval_ms = options->scrub_interval_ms;
 	executor->waiting_end = &executor->waiting;
+	ordered_init(&executor->ordered);
 	executor->watches = watches_new(&executor->flusher, options->watch_output_max);
 	watches_tick(executor->watches, clock_now_ms(options->clock));
 	stall_meter_init(&executor->meter, options->stalls, options->mode == ACTOR_THREAD);
@@ -330,6 +330,7 @@ executor_free(struct executor *executor)
 	stall_meter_fini(&executor->meter);
 	flusher_flush(&executor->flusher);
 	recover_close_database(executor);
+	ordered_fini(&executor->ordered);
 	watches_free(executor->watches);
 	admissions_fini(&executor->admissions);
 	lease_guard_free(executor->lease_guard);

@@ -1,9 +1,9 @@
 /*
  * The executor: the actor that owns the namespace and its database.
  *
- * It applies chosen commands in order (apply.c), serves reads at its applied slot (read.c), sends
- * all responses in one order (respond.c), commits (commit.c), recovers from database errors
- * (recover.c), and reports its progress to the member (report.c).
+ * It applies chosen commands in order (apply.c), serves reads at its applied slot (read.c,
+ * ordered.c), sends all responses in one order (respond.c), commits (commit.c), recovers from
+ * database errors (recover.c), and reports its progress to the member (report.c).
  */
 #ifndef SERVER_EXECUTOR_EXECUTOR_H
 #define SERVER_EXECUTOR_EXECUTOR_H
@@ -11,6 +11,7 @@
 #include <stdatomic.h>
 
 #include "server/namespace/namespace.h"
+#include "server/namespace/session/resume.h"
 #include "server/network/pending.h"
 #include "server/storage/backup/snapshot.h"
 #include "server/storage/database/database.h"
@@ -42,6 +43,7 @@ struct session_event {
 	uint64_t session;
 	uint64_t timeout_ms; /* 0: it ended */
 	bool is_lease;
+	struct session_position position; /* unless it ended */
 };
 
 /* The executor's report after a batch of work.  The member frees it with progress_free(). */

@@ -5,6 +5,7 @@
 #include "server/executor/backups.h"
 #include "server/executor/copying.h"
 #include "server/executor/executor.h"
+#include "server/executor/ordered.h"
 #include "server/executor/readers.h"
 #include "server/network/flusher.h"
 #include "server/storage/database/scrub.h"
@@ -54,6 +55,7 @@ struct executor {
 	/* Reading. */
 	struct pending *waiting, **waiting_end; /* for their slot, in order of arrival */
 	struct readers readers;                 /* a fair queue of client reads */
+	struct ordered_reads ordered;
 	uint64_t relayed; /* the highest slot that a relayed response has waited for */
 	struct actor_item next_reads_item;
 	bool is_next_reads_posted;
@@ -121,6 +123,12 @@ void apply_update_lease_guard(struct executor *executor, uint64_t opened, uint64
 
 /* Serve PENDING now, or queue it. */
 void read_take(struct executor *executor, struct pending *pending);
+/* Execute PENDING at the applied slot, and respond. */
+void read_serve(struct executor *executor, struct pending *pending);
+/* Return true if PENDING must wait until its client has received earlier responses. */
+bool read_is_client_behind(struct executor *executor, const struct pending *pending);
+/* Return how long PENDING may wait for its slot. */
+unsigned read_wait_max_ms(const struct executor *executor, const struct pending *pending);
 /* Serve the waiting reads whose slot is applied, or move them to the fair queue. */
 void read_serve_waiting(struct executor *executor);
 /* Serve the fair queue for one time slice. */

@@ -149,8 +149,8 @@ read_one(struct executor *executor, struct pending *pending, int *error, uint64_
 	}
 }
 
-static void
-serve(struct executor *executor, struct pending *pending)
+void
+read_serve(struct executor *executor, struct pending *pending)
 {
 	bool is_watch = pending->op == OP_WATCH || pending->op == OP_UNWATCH;
 	bool is_long = pending->op != OP_GET;
@@ -185,8 +185,8 @@ serve(struct executor *executor, struct pending *pending)
 /* ---- waiting ---- */
 
 /* Apply backpressure: further responses for this client would only fill memory and delay others. */
-static bool
-is_client_behind(struct executor *executor, const struct pending *pending)
+bool
+read_is_client_behind(struct executor *executor, const struct pending *pending)
 {
 	if (executor->reads_to_check == 0 || !pending->client ||
 	    op_class(pending->op) != OP_CLASS_READ)
@@ -213,7 +213,7 @@ is_readable(struct executor *executor, const struct pending *pending)
 		return false;
 	return applied >= pending->read_slot && applied >= executor->floor &&
 	       namespace_applied_revision(executor->namespace) >= pending->index &&
-	       !is_client_behind(executor, pending);
+	       !read_is_client_behind(executor, pending);
 }
 
 static void
@@ -264,8 +264,19 @@ read_serve_waiting(struct executor *executor)
 		if (uses_fair_queue(pending))
 			readers_add(&executor->readers, pending);
 		else
-			serve(executor, pending);
+			read_serve(executor, pending);
 	}
+	ordered_wake(executor);
+}
+
+static void
+post_next_reads(struct executor *executor)
+{
+	if (executor->is_next_reads_posted)
+		return;
+	executor->is_next_reads_posted = true;
+	executor->next_reads_item.kind = ITEM_NEXT_READS;
+	actor_post(executor->actor, &executor->next_reads_item);
 }
 
 /* Posts an item instead of serving them now, so that other work runs first. */
@@ -274,6 +285,8 @@ read_resume_if_drained(struct executor *executor)
 {
 	if (!atomic_exchange(&executor->awaits_client, false))
 		return;
+	if (ordered_wake(executor))
+		post_next_reads(executor);
 	for (struct pending *pending = executor->waiting; pending; pending = pending->next) {
 		if (is_readable(executor, pending)) {
 			executor->awaits_client = true;
@@ -291,8 +304,8 @@ reports_full_disk(const struct executor *executor, const struct pending *pending
 	       (pending->op == OP_STATUS || pending->op == OP_MEMBERS);
 }
 
-static unsigned
-wait_max_ms(const struct executor *executor, const struct pending *pending)
+unsigned
+read_wait_max_ms(const struct executor *executor, const struct pending *pending)
 {
 	bool is_closed = executor->is_down && executor->lacks_room;
 
@@ -311,7 +324,7 @@ read_expire_waiting(struct executor *executor, uint64_t now_ms)
 		struct pending *pending = *link;
 		bool is_full = reports_full_disk(executor, pending);
 
-		if (now_ms - pending->started_ms < wait_max_ms(executor, pending)) {
+		if (now_ms - pending->started_ms < read_wait_max_ms(executor, pending)) {
 			link = &pending->next;
 			continue;
 		}
@@ -328,13 +341,14 @@ read_fail_all(struct executor *executor)
 	while ((pending = readers_next(&executor->readers)) != NULL)
 		wait_for_slot(executor, pending);
 	read_expire_waiting(executor, UINT64_MAX);
+	ordered_expire(executor, UINT64_MAX);
 }
 
 static void
 serve_or_wait(struct executor *executor, struct pending *pending)
 {
 	if (is_readable(executor, pending))
-		serve(executor, pending);
+		read_serve(executor, pending);
 	else
 		wait_for_slot(executor, pending);
 }
@@ -346,6 +360,8 @@ read_serve_queue(struct executor *executor)
 	uint64_t before_us, now_us, end_us;
 	struct pending *pending;
 
+	if (ordered_serve(executor, READING_US))
+		post_next_reads(executor);
 	if (!readers_are_waiting(&executor->readers))
 		return;
 	now_us = clock_now_us(clock);
@@ -358,11 +374,8 @@ read_serve_queue(struct executor *executor)
 		now_us = clock_now_us(clock);
 		readers_charge(client, now_us - before_us + 1);
 	}
-	if (!readers_are_waiting(&executor->readers) || executor->is_next_reads_posted)
-		return;
-	executor->is_next_reads_posted = true;
-	executor->next_reads_item.kind = ITEM_NEXT_READS;
-	actor_post(executor->actor, &executor->next_reads_item);
+	if (readers_are_waiting(&executor->readers))
+		post_next_reads(executor);
 }
 
 void
@@ -375,7 +388,9 @@ read_take(struct executor *executor, struct pending *pending)
 		executor->relayed = pending->index;
 	else if (is_relayed)
 		pending->index = executor->relayed;
-	if (uses_fair_queue(pending))
+	if (pending->is_ordered)
+		ordered_take(executor, pending);
+	else if (uses_fair_queue(pending))
 		readers_add(&executor->readers, pending);
 	else
 		serve_or_wait(executor, pending);

@@ -5,8 +5,8 @@ static bool
 is_answered_by_member(const struct pending *pending)
 {
 	return pending->op == OP_SESSION_OPEN || pending->op == OP_SESSION_ATTACH ||
-	       pending->op == OP_SESSION_CLOSE || pending->op == OP_SESSIONS ||
-	       pending->op == OP_LOGIN || pending->op == OP_TRANSFER;
+	       pending->op == OP_SESSION_RESUME || pending->op == OP_SESSION_CLOSE ||
+	       pending->op == OP_SESSIONS || pending->op == OP_LOGIN || pending->op == OP_TRANSFER;
 }
 
 /* Send the packed response, unless the member does, and add the request to the next report. */

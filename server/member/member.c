@@ -17,6 +17,7 @@
 #include "server/member/request/forward.h"
 #include "server/member/request/logins.h"
 #include "server/member/request/reads.h"
+#include "server/member/request/requests.h"
 #include "server/member/request/slow.h"
 #include "server/member/request/turns.h"
 #include "server/member/session/expiry.h"
@@ -366,6 +367,7 @@ housekeep(struct member *member)
 	scale_timeouts(member);
 	links_tick(member->links, member->now_ms);
 	clients_tick(member->clients, member->now_ms);
+	requests_tick(member);
 	forward_tick(member);
 	keepalives_tick(member);
 	expiry_tick(member);

@@ -7,6 +7,7 @@
 #include "server/executor/executor.h"
 #include "server/member/member.h"
 #include "server/member/request/slow.h"
+#include "server/member/session/bindings.h"
 #include "server/member/session/endings.h"
 #include "server/member/session/sessions.h"
 #include "server/member/startup/bootstrap.h"
@@ -89,9 +90,11 @@ struct member_membership {
 struct member_requests {
 	uint64_t pending_count;
 	uint64_t pending_bytes;
-	uint64_t audit_bytes;   /* of the audit records of pending requests */
-	unsigned watcher_count; /* clients that have requested a watch */
-	struct pending *pool;   /* freed requests, for reuse */
+	uint64_t audit_bytes; /* of the audit records of pending requests */
+	unsigned
+		watcher_count; /* clients that have requested a watch, plus one for ordered reads */
+	uint64_t ordered_until_ms; /* ordered reads count as a watcher until then; 0: they do not */
+	struct pending *pool;      /* freed requests, for reuse */
 	unsigned pool_count;
 	struct slow slow;
 };
@@ -181,6 +184,7 @@ struct member {
 	struct pledges *pledges;
 	struct levels *levels;
 	struct checkpoints *checkpoints;
+	struct bindings bindings;
 	struct watchdog watchdog;
 	struct bootstrap bootstrap;
 	struct restoring restoring;

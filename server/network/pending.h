@@ -36,6 +36,8 @@ struct pending {
 	char subject[120]; /* the path that it is about, perhaps cut; "": none */
 	struct trace trace;
 	uint8_t consistency;
+	bool is_ordered; /* a read between two writes of its session: server/executor/ordered.h */
+	uint64_t after_seq; /* the first of these writes */
 	uint64_t session;
 	uint64_t started_ms;
 	/* When it came, was proposed, was chosen (a read: could be answered), was applied, and was
@@ -49,12 +51,12 @@ struct pending {
 	size_t cost;
 	uint64_t begun_us;
 	bool is_under_way, is_in_turn;
-	uint64_t tag;      /* forwarded to the leader under this number */
-	uint64_t target;   /* ... which is this member */
-	uint64_t index;    /* apply up to this revision first, */
+	uint64_t tag;       /* forwarded to the leader under this number */
+	uint64_t target;    /* ... which is this member */
+	uint64_t index;     /* apply up to this revision first, */
 	uint64_t read_slot; /* and up to this slot: a confirmed read index */
-	uint64_t slot;     /* a write that was proposed: its own */
-	uint64_t stale_ms; /* a local read */
+	uint64_t slot;      /* a write that was proposed: its own */
+	uint64_t stale_ms;  /* a local read */
 	/* The response as one packed element, where it is not written at once: SESSION_OPEN and
 	 * SESSION_ATTACH are answered through the member, which binds the connection first; others
 	 * wait for the events that they reflect. */

@@ -110,29 +110,25 @@ pending_set_trace(struct pending *pending, struct request *request)
 	request->trace = slice_of(pending->trace.text);
 }
 
-/* The session that a successful SESSION_OPEN or SESSION_ATTACH names in its result. */
-static uint64_t
-session_of_response(const struct response *response)
+/* Bind CLIENT to the session in RESULT: [session, timeout_ms, last seq applied].  Its keepalives
+ * will say how long the session lives. */
+static void
+bind_session(struct member *member, struct client *client, struct slice result)
 {
 	struct cursor cursor;
-	uint64_t session;
+	uint64_t session, seq;
 
-	if (response->error != SYNOD_OK)
-		return 0;
-	cursor_init(&cursor, response->result);
-	if (cursor_array(&cursor) < 1)
-		return 0;
+	cursor_init(&cursor, result);
+	cursor_array(&cursor);
 	session = cursor_u64(&cursor);
-	return cursor.failed ? 0 : session;
-}
-
-/* Its keepalives will say how long it lives. */
-static void
-bind_session(struct member *member, struct client *client, uint64_t session)
-{
+	cursor_skip(&cursor, 1);
+	seq = cursor_u64(&cursor);
+	if (cursor.failed || session == 0)
+		return;
 	client->session = session;
 	endings_note(member->endings, session, client->connection->id,
 	             member->now_ms + SESSION_TIMEOUT_MAX_MS, member->now_ms);
+	bindings_bind(&member->bindings, client, session, seq);
 }
 
 /* Write a response that is already packed, binding or unbinding the session first. */
@@ -141,14 +137,13 @@ pending_answer_packed(struct member *member, struct pending *pending, struct sli
 {
 	struct response response;
 
-	if (pending->client && response_decode(packed, &response) == SYNOD_OK) {
-		uint64_t session = session_of_response(&response);
-
-		if (pending->op == OP_SESSION_CLOSE && response.error == SYNOD_OK)
+	if (pending->client && response_decode(packed, &response) == SYNOD_OK &&
+	    response.error == SYNOD_OK) {
+		if (pending->op == OP_SESSION_CLOSE)
 			pending->client->session = 0;
-		else if (session &&
-		         (pending->op == OP_SESSION_OPEN || pending->op == OP_SESSION_ATTACH))
-			bind_session(member, pending->client, session);
+		else if (pending->op == OP_SESSION_OPEN || pending->op == OP_SESSION_ATTACH ||
+		         pending->op == OP_SESSION_RESUME)
+			bind_session(member, pending->client, response.result);
 	}
 	pending_write(pending, packed, &member->scratch);
 	flusher_touch(&member->flusher, pending->connection);

@@ -25,6 +25,11 @@
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/path.h"
 
+/* A follower applies chosen values without delay for this long after an ordered read. */
+#define ORDERED_READS_MS 1000
+
+#define NO_SESSION       "this connection has no session: open or attach one"
+
 /* The body with the hash of the secret in place of the secret, which is nowhere written down, and
  * the user that the client has proven to be in place of whom it names. */
 static int
@@ -39,7 +44,8 @@ hash_secret(struct slice secret, uint8_t hash[32])
 static bool
 has_secret(uint8_t op)
 {
-	return op == OP_SESSION_OPEN || op == OP_MEMBER_ADD || op == OP_JOIN;
+	return op == OP_SESSION_OPEN || op == OP_SESSION_RESUME || op == OP_MEMBER_ADD ||
+	       op == OP_JOIN;
 }
 
 static int
@@ -56,7 +62,10 @@ hide_secret(struct member *member, const struct pending *pending, struct request
 		return error;
 	operation.secret = (struct slice){hash, sizeof hash};
 	operation.user = (struct slice){NULL, 0};
-	if (request->op == OP_SESSION_OPEN && pending_user(pending).size > 0)
+	if (request->op == OP_SESSION_RESUME)
+		bindings_expect(&member->bindings, pending->client, operation.owner);
+	if ((request->op == OP_SESSION_OPEN || request->op == OP_SESSION_RESUME) &&
+	    pending_user(pending).size > 0)
 		operation.user = logins_for_session(member, pending, login);
 	buffer_clear(&member->body);
 	request_body_encode(&member->body, &operation);
@@ -183,8 +192,12 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 		return;
 	}
 	if (op_class(request->op) == OP_CLASS_WRITE && pending->session == 0) {
-		pending_fail(member, pending, SYNOD_SESSION_ENDED,
-		             "this connection has no session: open or attach one");
+		pending_fail(member, pending, SYNOD_SESSION_ENDED, NO_SESSION);
+		return;
+	}
+	if (request->op == OP_SESSION_RESUME && pending->client->session != 0) {
+		pending_fail(member, pending, SYNOD_BAD_ARGUMENT,
+		             "this connection already has a session: resume on a new connection");
 		return;
 	}
 	error = has_secret(request->op) ? hide_secret(member, pending, request) : SYNOD_OK;
@@ -202,6 +215,61 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 		                    requests_check_write(member, request));
 	else
 		forward_write(member, pending, request);
+}
+
+/* Events reach the clients of a follower as soon as it knows what is chosen: the leader is asked to
+ * tell that at once, as long as there are any who wait for them. */
+static void
+set_watchers(struct member *member, unsigned count)
+{
+	struct paxos_event event = {.type = EVENT_WATCHED, .watched = count > 0};
+	bool was_watched = member->requests.watcher_count > 0;
+
+	member->requests.watcher_count = count;
+	if (event.watched != was_watched)
+		member_step(member, &event);
+}
+
+/*
+ * An ordered read may wait for a write whose slot this member does not know, so it needs chosen
+ * values as promptly as a watch does.  The request for a read index tells the leader at once.
+ */
+static void
+expect_ordered_reads(struct member *member)
+{
+	bool is_first = member->requests.ordered_until_ms == 0;
+
+	member->requests.ordered_until_ms = member->now_ms + ORDERED_READS_MS;
+	if (!is_first)
+		return;
+	set_watchers(member, member->requests.watcher_count + 1);
+	if (member->view.role == ROLE_FOLLOWER)
+		reads_ask_for(member, NULL);
+}
+
+void
+requests_tick(struct member *member)
+{
+	if (member->requests.ordered_until_ms == 0 ||
+	    member->now_ms < member->requests.ordered_until_ms)
+		return;
+	member->requests.ordered_until_ms = 0;
+	set_watchers(member, member->requests.watcher_count - 1);
+}
+
+/* Without a session there are no writes to follow, and the read only waits for its revision. */
+static void
+take_ordered(struct member *member, struct pending *pending, const struct request *request)
+{
+	if (pending->session == 0 && request->after_seq != 0) {
+		pending_fail(member, pending, SYNOD_SESSION_ENDED, NO_SESSION);
+		return;
+	}
+	pending->index = request->at_least;
+	pending->after_seq = request->after_seq;
+	pending->is_ordered = pending->session != 0;
+	expect_ordered_reads(member);
+	feed_read(member, pending);
 }
 
 static void
@@ -226,6 +294,7 @@ take_read(struct member *member, struct pending *pending, const struct request *
 		reads_add(member, pending);
 		return;
 	case CONSISTENCY_AT_LEAST: pending->index = request->at_least; break;
+	case CONSISTENCY_ORDERED: take_ordered(member, pending, request); return;
 	case CONSISTENCY_LOCAL:
 		pending->stale_ms = paxos_stale_ms(member->paxos, member->now_ms);
 		if (pending->stale_ms > STALE_UNKNOWN_MS)
@@ -236,19 +305,6 @@ take_read(struct member *member, struct pending *pending, const struct request *
 		return;
 	}
 	feed_read(member, pending);
-}
-
-/* Events reach the clients of a follower as soon as it knows what is chosen: the leader is asked to
- * tell that at once, as long as there are any who wait for them. */
-static void
-set_watchers(struct member *member, unsigned count)
-{
-	struct paxos_event event = {.type = EVENT_WATCHED, .watched = count > 0};
-	bool was_watched = member->requests.watcher_count > 0;
-
-	member->requests.watcher_count = count;
-	if (event.watched != was_watched)
-		member_step(member, &event);
 }
 
 static void
@@ -458,6 +514,7 @@ on_gone(void *owner, struct client *client)
 
 	for (; client->watch_count > 0; client->watch_count--)
 		payers_give(&client->payers, LIMIT_WATCHES);
+	bindings_forget(&member->bindings, client);
 	/* Its requests go on; their answers are dropped with the connection. */
 	if (!client->is_watching)
 		return;

@@ -21,4 +21,6 @@ int requests_check_write(const struct member *member, const struct request *requ
  */
 void requests_settle(struct member *member, struct pending *pending);
 
+void requests_tick(struct member *member);
+
 #endif

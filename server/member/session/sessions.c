@@ -176,7 +176,8 @@ sessions_add(struct sessions *sessions, uint64_t session, bool is_lease, uint64_
 
 	CHECK(session != 0);
 	CHECK(timeout_ms <= UINT32_MAX);
-	if (known && known->is_expiring && !PLANTED(EXPIRY_RECALLED))
+	if (known && known->is_expiring && generation <= known->generation &&
+	    !PLANTED(EXPIRY_RECALLED))
 		return; /* its EXPIRE is on its way all the same */
 	if (known) {
 		row.by_id = known->by_id;

@@ -22,7 +22,7 @@ void sessions_clear(struct sessions *sessions);
 uint64_t sessions_count(const struct sessions *sessions);
 
 /* A session exists, with a full timeout from NOW_MS.  Replaces what was known of it, unless its
- * expiry is already proposed. */
+ * expiry is already proposed for this GENERATION. */
 void sessions_add(struct sessions *sessions, uint64_t session, bool is_lease, uint64_t generation,
                   uint64_t timeout_ms, uint64_t now_ms);
 void sessions_remove(struct sessions *sessions, uint64_t session);

@@ -9,8 +9,8 @@
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 
-static uint64_t
-clamp_timeout(uint64_t timeout_ms)
+uint64_t
+session_clamp_timeout(uint64_t timeout_ms)
 {
 	if (timeout_ms == 0)
 		return SESSION_TIMEOUT_DEFAULT_MS;
@@ -21,8 +21,8 @@ clamp_timeout(uint64_t timeout_ms)
 	return timeout_ms;
 }
 
-static void
-answer_session(struct buffer *out, const struct session *session)
+void
+session_describe(struct buffer *out, const struct session *session)
 {
 	pack_array(out, 3);
 	pack_u64(out, session->id);
@@ -52,11 +52,12 @@ session_command_open(struct namespace *namespace, const struct command *command,
 	if (session == NULL && namespace->sessions.by_id.count >= LEASES_MAX)
 		return answer_error(answer, SYNOD_LIMIT, "too many sessions and leases");
 	if (session == NULL)
-		session = session_open(namespace, namespace->slot, clamp_timeout(open.timeout_ms),
-		                       open.secret, open.user);
+		session = session_open(namespace, namespace->slot,
+		                       session_clamp_timeout(open.timeout_ms), open.secret,
+		                       open.user);
 	applied->session_opened = session->id;
 	applied->timeout_ms = session->timeout_ms;
-	answer_session(answer->result, session);
+	session_describe(answer->result, session);
 	return SYNOD_OK;
 }
 
@@ -134,7 +135,7 @@ namespace_attach(struct namespace *namespace, uint64_t id, struct slice secret_h
 	         !PLANTED(SESSION_OF_ANYBODY))
 		answer_error(&answer, SYNOD_DENIED, "the session belongs to another user");
 	else
-		answer_session(result, session);
+		session_describe(result, session);
 	answer_finish(namespace, &answer, start);
 	*error = answer.error;
 	return SYNOD_OK;

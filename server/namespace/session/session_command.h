@@ -7,6 +7,11 @@
 struct answer;
 struct session;
 
+/* Return the timeout that a session gets for a request of TIMEOUT_MS. */
+uint64_t session_clamp_timeout(uint64_t timeout_ms);
+/* Append [session, timeout_ms, last seq applied]. */
+void session_describe(struct buffer *out, const struct session *session);
+
 int session_command_open(struct namespace *namespace, const struct command *command,
                          struct answer *answer, struct applied *applied);
 /* End SESSION, which may be a lease, and delete its nodes.  *COUNT receives their number. */

@@ -1,0 +1,298 @@
+/* Queues ordered reads by connection, and serves each in its place among the session's writes. */
+#include "server/executor/ordered.h"
+
+#include <stdlib.h>
+
+#include "server/executor/internal.h"
+#include "server/namespace/revision.h"
+#include "server/namespace/session/resume.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+
+/* How long a queue may wait for its client to receive earlier responses. */
+#define SLOW_CLIENT_WAIT_MAX_MS 30000
+
+struct ordered_queue {
+	struct hash_entry by_session;
+	TAILQ_ENTRY(ordered_queue) link;
+	struct ordered_list *list; /* ready or blocked */
+	const struct client *client;
+	uint64_t session;
+	struct pending *first, *last;
+	uint64_t blocked_ms; /* when it was last blocked */
+	bool awaits_client;
+};
+
+enum placement {
+	PLACE_NOT_YET,
+	PLACE_NOW,
+	PLACE_PASSED,
+	PLACE_FENCED,
+	PLACE_SESSION_ENDED,
+};
+
+void
+ordered_init(struct ordered_reads *ordered)
+{
+	TAILQ_INIT(&ordered->ready);
+	TAILQ_INIT(&ordered->blocked);
+}
+
+void
+ordered_fini(struct ordered_reads *ordered)
+{
+	CHECK(ordered->by_session.count == 0);
+	hash_map_fini(&ordered->by_session);
+}
+
+/* ---- queues ---- */
+
+static void
+move_to(struct ordered_queue *queue, struct ordered_list *list)
+{
+	TAILQ_REMOVE(queue->list, queue, link);
+	TAILQ_INSERT_TAIL(list, queue, link);
+	queue->list = list;
+}
+
+static struct ordered_queue *
+queue_of(struct ordered_reads *ordered, const struct pending *pending)
+{
+	struct ordered_queue *queue;
+
+	HASH_MAP_EACH_MATCH (entry, &ordered->by_session, hash_integer(pending->session)) {
+		queue = HASH_ITEM(entry, struct ordered_queue, by_session);
+		if (queue->client == pending->client)
+			return queue;
+	}
+	queue = check_malloc(sizeof *queue);
+	*queue = (struct ordered_queue){
+		.list = &ordered->ready, .client = pending->client, .session = pending->session};
+	hash_map_insert(&ordered->by_session, &queue->by_session, hash_integer(queue->session));
+	TAILQ_INSERT_TAIL(queue->list, queue, link);
+	return queue;
+}
+
+static void
+queue_free(struct ordered_reads *ordered, struct ordered_queue *queue)
+{
+	hash_map_remove(&ordered->by_session, &queue->by_session);
+	TAILQ_REMOVE(queue->list, queue, link);
+	free(queue);
+}
+
+static struct pending *
+take_first(struct ordered_queue *queue)
+{
+	struct pending *pending = queue->first;
+
+	queue->first = pending->next;
+	return pending;
+}
+
+void
+ordered_take(struct executor *executor, struct pending *pending)
+{
+	struct ordered_queue *queue = queue_of(&executor->ordered, pending);
+
+	pending->next = NULL;
+	if (queue->first == NULL)
+		queue->first = pending;
+	else
+		queue->last->next = pending;
+	queue->last = pending;
+}
+
+/* ---- one read ---- */
+
+static enum placement
+place(struct executor *executor, const struct pending *pending)
+{
+	struct session_position position;
+	uint64_t applied;
+
+	if (executor->is_down || executor->has_failed)
+		return PLACE_NOT_YET;
+	applied = namespace_applied(executor->namespace);
+	if (applied < executor->floor)
+		return PLACE_NOT_YET;
+	/* A session's id is the slot that opened it, which a follower may not have applied yet. */
+	if (!namespace_session_position(executor->namespace, pending->session, &position))
+		return applied < pending->session ? PLACE_NOT_YET : PLACE_SESSION_ENDED;
+	if (session_position_fences(position, pending->after_seq))
+		return PLACE_FENCED;
+	if (position.seq > pending->after_seq && !PLANTED(ORDERED_READ_LATE))
+		return PLACE_PASSED;
+	if (position.seq < pending->after_seq && !PLANTED(ORDERED_READ_EARLY))
+		return PLACE_NOT_YET;
+	if (namespace_applied_revision(executor->namespace) < pending->index &&
+	    !PLANTED(ORDERED_READ_STALE))
+		return PLACE_NOT_YET;
+	return PLACE_NOW;
+}
+
+static void
+refuse(struct executor *executor, struct pending *pending, int error, const char *why)
+{
+	buffer_clear(&executor->result);
+	if (why != NULL)
+		pack_string(&executor->result, slice_of(why));
+	respond_result(executor, pending, error, namespace_revision(executor->namespace), 0,
+	               buffer_slice(&executor->result));
+}
+
+static void
+finish(struct executor *executor, struct pending *pending, enum placement placement)
+{
+	switch (placement) {
+	case PLACE_NOW: read_serve(executor, pending); return;
+	case PLACE_PASSED:
+		refuse(executor, pending, SYNOD_RETRY,
+		       "a later write of the session was applied before this ordered read");
+		return;
+	case PLACE_FENCED: refuse(executor, pending, SYNOD_SESSION_MOVED, NULL); return;
+	case PLACE_SESSION_ENDED: refuse(executor, pending, SYNOD_SESSION_ENDED, NULL); return;
+	case PLACE_NOT_YET: CHECK(!"a read that can be answered");
+	}
+}
+
+/* ---- before a write ---- */
+
+static void
+serve_before(struct executor *executor, struct ordered_queue *queue, uint64_t seq)
+{
+	while (queue->first != NULL && queue->first->after_seq < seq) {
+		enum placement placement = place(executor, queue->first);
+
+		if (placement == PLACE_NOT_YET)
+			return;
+		if (placement == PLACE_NOW &&
+		    connection_unsent(queue->first->connection) >= ORDERED_UNSENT_MAX)
+			refuse(executor, take_first(queue), SYNOD_RETRY,
+			       "too many responses are unsent to run this ordered read before the "
+			       "session's next write");
+		else
+			finish(executor, take_first(queue), placement);
+	}
+}
+
+void
+ordered_before_apply(struct executor *executor, const struct entry *entry)
+{
+	struct ordered_reads *ordered = &executor->ordered;
+	struct hash_entry *found;
+	struct command command;
+
+	if (ordered->by_session.count == 0 || entry->kind != ENTRY_COMMAND ||
+	    command_decode((struct slice){entry->bytes, entry->size}, &command) != SYNOD_OK ||
+	    command.type != COMMAND_CLIENT || PLANTED(ORDERED_READ_LATE))
+		return;
+	found = hash_map_find(&ordered->by_session, hash_integer(command.session));
+	while (found != NULL) {
+		struct ordered_queue *queue = HASH_ITEM(found, struct ordered_queue, by_session);
+		const struct pending *first = queue->first;
+
+		found = hash_map_find_next(found);
+		serve_before(executor, queue, command.seq);
+		if (queue->first == NULL)
+			queue_free(ordered, queue);
+		else if (queue->first != first)
+			move_to(queue, &ordered->ready);
+	}
+}
+
+/* ---- taking turns ---- */
+
+/* Return the placement of the first read, which also waits while its client is behind. */
+static enum placement
+place_first(struct executor *executor, struct ordered_queue *queue)
+{
+	enum placement placement = place(executor, queue->first);
+
+	queue->awaits_client =
+		placement == PLACE_NOW && read_is_client_behind(executor, queue->first);
+	return queue->awaits_client ? PLACE_NOT_YET : placement;
+}
+
+bool
+ordered_wake(struct executor *executor)
+{
+	struct ordered_queue *next;
+
+	for (struct ordered_queue *queue = TAILQ_FIRST(&executor->ordered.blocked); queue != NULL;
+	     queue = next) {
+		next = TAILQ_NEXT(queue, link);
+		if (place_first(executor, queue) != PLACE_NOT_YET)
+			move_to(queue, &executor->ordered.ready);
+	}
+	return !TAILQ_EMPTY(&executor->ordered.ready);
+}
+
+/* Serve QUEUE for one quantum from NOW_US, and return the time after that.  Each read counts as at
+ * least a microsecond, so that a turn also ends under a coarse clock. */
+static uint64_t
+take_turn(struct executor *executor, struct ordered_queue *queue, uint64_t now_us)
+{
+	uint64_t end_us = now_us + READERS_QUANTUM_US;
+
+	for (uint64_t count = 0; queue->first != NULL && now_us + count < end_us; count++) {
+		enum placement placement = place_first(executor, queue);
+
+		if (placement == PLACE_NOT_YET) {
+			queue->blocked_ms = now_us / 1000;
+			move_to(queue, &executor->ordered.blocked);
+			return now_us;
+		}
+		finish(executor, take_first(queue), placement);
+		now_us = clock_now_us(executor->options.clock);
+	}
+	if (queue->first == NULL)
+		queue_free(&executor->ordered, queue);
+	else
+		move_to(queue, &executor->ordered.ready);
+	return now_us;
+}
+
+bool
+ordered_serve(struct executor *executor, unsigned slice_us)
+{
+	struct ordered_list *ready = &executor->ordered.ready;
+	uint64_t now_us, end_us;
+
+	if (TAILQ_EMPTY(ready))
+		return false;
+	now_us = clock_now_us(executor->options.clock);
+	end_us = now_us + slice_us;
+	while (now_us < end_us && !TAILQ_EMPTY(ready))
+		now_us = take_turn(executor, TAILQ_FIRST(ready), now_us);
+	return !TAILQ_EMPTY(ready);
+}
+
+/* ---- timeouts ---- */
+
+static void
+expire_list(struct executor *executor, struct ordered_list *list, uint64_t now_ms)
+{
+	struct ordered_queue *next;
+
+	for (struct ordered_queue *queue = TAILQ_FIRST(list); queue != NULL; queue = next) {
+		unsigned wait_ms = queue->awaits_client ? SLOW_CLIENT_WAIT_MAX_MS
+		                                        : read_wait_max_ms(executor, queue->first);
+
+		next = TAILQ_NEXT(queue, link);
+		if (now_ms < queue->blocked_ms + wait_ms)
+			continue;
+		while (queue->first != NULL)
+			respond_error(executor, take_first(queue), SYNOD_RETRY);
+		queue_free(&executor->ordered, queue);
+	}
+}
+
+void
+ordered_expire(struct executor *executor, uint64_t now_ms)
+{
+	expire_list(executor, &executor->ordered.blocked, now_ms);
+	if (now_ms == UINT64_MAX)
+		expire_list(executor, &executor->ordered.ready, now_ms);
+}
