@@ -104,6 +104,7 @@ struct executor {
 	/* The last progress report. */
 	uint64_t reported;
 	uint64_t reported_version; /* of the configuration */
+	uint64_t reported_offset;  /* the highest revision offset */
 	bool reported_lacks_room;
 };
 

@@ -4,6 +4,7 @@
 #include "server/base/log.h"
 #include "server/executor/internal.h"
 #include "server/executor/lease_guard.h"
+#include "server/namespace/revision.h"
 #include "server/storage/database/damage.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -201,7 +202,7 @@ recover_reopen(struct executor *executor)
 	apply_publish_access_mode(executor);
 	lease_guard_invalidate(executor->lease_guard);
 	apply_update_lease_guard(executor, 0, 0);
-	watches_skip(executor->watches, executor->reported);
+	watches_skip(executor->watches, namespace_applied_revision(executor->namespace));
 	report_rewound(executor);
 	if (executor->is_installing)
 		report_installed(executor, SYNOD_OK);
