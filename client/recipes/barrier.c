@@ -16,10 +16,12 @@
 
 #include "client/recipes/children.h"
 #include "client/synod.h"
+#include "shared/protocol/path.h"
 
-#define BARRIER_PATH_SIZE 1100 /* longer ones are refused by the calls that they are given to */
-#define READY             "ready"
-#define PARTICIPANT       "in-"
+#define BARRIER_PATH_SIZE                                                                          \
+	(PATH_SIZE_MAX + 64) /* longer ones are refused by the calls that they are given to */
+#define READY       "ready"
+#define PARTICIPANT "in-"
 
 struct barrier {
 	struct children children;

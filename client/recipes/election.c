@@ -11,10 +11,11 @@
 #include <string.h>
 
 #include "client/synod.h"
+#include "shared/protocol/path.h"
 
 /* A leader that goes between the two looks at it is looked for again, so often. */
 #define LEADER_TRIES  100
-#define CONTENDER_MAX 1100 /* bytes of a path, and more */
+#define CONTENDER_MAX (PATH_SIZE_MAX + 64) /* bytes of a path, and more */
 
 struct synod_election {
 	struct synod *synod;

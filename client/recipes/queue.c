@@ -7,9 +7,11 @@
 
 #include "client/recipes/children.h"
 #include "client/synod.h"
+#include "shared/protocol/path.h"
 
-#define ITEM           "item-"
-#define ITEM_PATH_SIZE 1100 /* longer ones are refused by the calls that they are given to */
+#define ITEM "item-"
+#define ITEM_PATH_SIZE                                                                             \
+	(PATH_SIZE_MAX + 64) /* longer ones are refused by the calls that they are given to */
 
 /* Items looked at in one listing: more than one, because several may be taking at a time. */
 #define GLANCE 16

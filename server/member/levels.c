@@ -252,6 +252,20 @@ is_refused_at_level_0(const struct member *member, const struct request *request
 	return error == SYNOD_RESERVED || error == SYNOD_UNSUPPORTED;
 }
 
+/* Is REQUEST a write that is valid only from level 2 on, by its size, flags or arguments? */
+static bool
+is_valid_only_at_level_2(const struct request *request)
+{
+	struct transaction transaction;
+	struct operation operation;
+
+	if (request->op == OP_TXN)
+		return transaction_decode_at(1, request->body, &transaction, NULL) != SYNOD_OK &&
+		       transaction_decode(request->body, &transaction, NULL) == SYNOD_OK;
+	return operation_decode_at(1, request->op, request->body, &operation, NULL) != SYNOD_OK &&
+	       operation_decode(request->op, request->body, &operation, NULL) == SYNOD_OK;
+}
+
 /*
  * A member that is gone for good would keep the ensemble at its level for ever, where nobody can
  * replace it.  So who replaces or removes it raises the level first, with those that are there.
@@ -263,6 +277,10 @@ levels_check(struct member *member, const struct request *request)
 
 	if ((op_row(request->op)->traits & OP_OF_LEVEL_2) != 0 && member->level < 2)
 		return check_below_level_2(member);
+	/* A new ensemble is about to reach level 2: do not refuse what it will accept then. */
+	if (member->level < 2 && member_leads(member) &&
+	    check_below_level_2(member) == SYNOD_RETRY && is_valid_only_at_level_2(request))
+		return SYNOD_RETRY;
 	if (member->level > 0)
 		return needs_level && member_leads(member) && !changes_are_recorded(member)
 		               ? SYNOD_RETRY

@@ -19,7 +19,7 @@
 #define CONSUL_AGENTS_PATH     "/consul/agents"
 
 #define RECORD_SIZE_MAX        (64U << 10) /* resolvers ignore larger records */
-#define ACCESS_DATA_SIZE_MAX   PATH_SIZE_MAX
+#define ACCESS_DATA_SIZE_MAX   SHORT_PATH_SIZE_MAX
 #define CHECK_FIELD_LEVEL      3 /* in an object in the array "checks" */
 #define CHECKERS_DATA_SIZE_MAX 1024
 #define NODE_OVERHEAD_BYTES    256 /* roughly what a row and its index entries take */

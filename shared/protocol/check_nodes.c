@@ -90,7 +90,7 @@ validate_change(const struct check_node_change *changes, uint32_t index, const c
 	for (uint32_t i = 0; i < index; i++)
 		if (slice_equal(changes[i].name, change->name))
 			return refuse(why, SYNOD_BAD_ARGUMENT, "two checks have the same name");
-	return path_check_component(change->name, why);
+	return path_check_short_component(change->name, why);
 }
 
 int

@@ -63,7 +63,7 @@ is_plain(struct slice segment, bool is_first)
 {
 	static const char *const names[] = {KV_FLAGS, KV_LOCK_NODE, KV_DELAY, KV_FOLDER};
 
-	if (path_check_component(segment, NULL) != SYNOD_OK)
+	if (path_check_short_component(segment, NULL) != SYNOD_OK)
 		return false;
 	for (size_t i = 0; !is_first && segment.bytes[0] == '!' && i < 4; i++)
 		if (slice_equal(segment, slice_of(names[i])))
@@ -119,14 +119,14 @@ static void
 append_encoded(struct kv_text *node, struct slice rest)
 {
 	static const char start[] = {'/', ENCODED_MARK};
-	size_t used = PATH_COMPONENT_MAX;
+	size_t used = SHORT_PATH_COMPONENT_MAX;
 
 	kv_text_join(node, slice_of(KV_FOLDER));
 	while (rest.size > 0) {
 		char unit[4];
 		size_t size = encode_character(&rest, unit);
 
-		if (used + size > PATH_COMPONENT_MAX) {
+		if (used + size > SHORT_PATH_COMPONENT_MAX) {
 			append(node, start, sizeof start);
 			used = 1;
 		}
@@ -141,7 +141,7 @@ kv_key_to_node(struct slice key, struct kv_text *node)
 	struct slice rest;
 	bool is_first, is_last_plain;
 
-	if (key.size == 0 || key.size > PATH_SIZE_MAX)
+	if (key.size == 0 || key.size > SHORT_PATH_SIZE_MAX)
 		return false;
 	rest = take_parents(key, node);
 	is_first = rest.size == key.size;
@@ -152,7 +152,8 @@ kv_key_to_node(struct slice key, struct kv_text *node)
 		kv_text_join(node, rest);
 	else
 		append_encoded(node, rest);
-	return node->size <= PATH_SIZE_MAX && path_depth(kv_slice(node)) <= PATH_DEPTH_MAX;
+	return node->size <= SHORT_PATH_SIZE_MAX &&
+	       path_depth(kv_slice(node)) <= SHORT_PATH_DEPTH_MAX;
 }
 
 bool
@@ -165,7 +166,7 @@ kv_key_to_old_folder(struct slice key, struct kv_text *node)
 		return false;
 	kv_metadata_of(kv_slice(&parent), node);
 	kv_text_join(node, slice_of(KV_FOLDER));
-	return path_check(kv_slice(node), NULL) == SYNOD_OK;
+	return path_check_short(kv_slice(node), NULL) == SYNOD_OK;
 }
 
 void
@@ -278,7 +279,7 @@ kv_governing_path(struct slice path)
 bool
 kv_prefix_to_range(struct slice prefix, struct kv_range *range)
 {
-	if (prefix.size > PATH_SIZE_MAX)
+	if (prefix.size > SHORT_PATH_SIZE_MAX)
 		return false;
 	range->name = prefix.size > 0 ? prefix : slice_of("");
 	range->name = take_parents(range->name, &range->parent);
@@ -287,7 +288,7 @@ kv_prefix_to_range(struct slice prefix, struct kv_range *range)
 		if (path_is_root(kv_slice(&range->parent)))
 			kv_text_set(&range->parent, slice_of(KV_RELOCATED_PATH));
 	}
-	return path_check(kv_slice(&range->parent), NULL) == SYNOD_OK;
+	return path_check_short(kv_slice(&range->parent), NULL) == SYNOD_OK;
 }
 
 bool
@@ -297,5 +298,5 @@ kv_range_exact_child(const struct kv_range *range, struct kv_text *child)
 	if (path_is_root(kv_slice(child)) && is_relocated(range->name))
 		kv_text_set(child, slice_of(KV_RELOCATED_PATH));
 	kv_text_join(child, range->name);
-	return range->name.size > 0 && path_check(kv_slice(child), NULL) == SYNOD_OK;
+	return range->name.size > 0 && path_check_short(kv_slice(child), NULL) == SYNOD_OK;
 }

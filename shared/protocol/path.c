@@ -12,6 +12,30 @@
 /* The error texts in this file are stored in responses that feed the state hash.  Members of all
  * versions must produce the same bytes, so rewording one needs a new feature level. */
 
+struct path_limits {
+	size_t size, component_size;
+	unsigned depth;
+	const char *too_long, *component_too_long, *too_deep;
+};
+
+static const struct path_limits long_limits = {
+	.size = PATH_SIZE_MAX,
+	.component_size = PATH_COMPONENT_MAX,
+	.depth = PATH_DEPTH_MAX,
+	.too_long = "longer than 4096 bytes",
+	.component_too_long = "a component is longer than 4096 bytes",
+	.too_deep = "more than 256 components",
+};
+
+static const struct path_limits short_limits = {
+	.size = SHORT_PATH_SIZE_MAX,
+	.component_size = SHORT_PATH_COMPONENT_MAX,
+	.depth = SHORT_PATH_DEPTH_MAX,
+	.too_long = "longer than 1024 bytes",
+	.component_too_long = "a component is longer than 255 bytes",
+	.too_deep = "more than 32 components",
+};
+
 static bool
 has_control(struct slice text)
 {
@@ -36,12 +60,12 @@ is_dots(struct slice name)
 }
 
 static const char *
-component_problem(struct slice name)
+component_problem(const struct path_limits *limits, struct slice name)
 {
 	if (name.size == 0)
 		return "empty component";
-	if (name.size > PATH_COMPONENT_MAX)
-		return "a component is longer than 255 bytes";
+	if (name.size > limits->component_size)
+		return limits->component_too_long;
 	if (is_dots(name))
 		return "a component is \".\" or \"..\"";
 	return NULL;
@@ -61,7 +85,7 @@ text_problem(struct slice text)
 
 /* The components one after the other; TEXT is valid and starts with '/'. */
 static const char *
-components_problem(struct slice path)
+components_problem(const struct path_limits *limits, struct slice path)
 {
 	const uint8_t *at = path.bytes;
 	const uint8_t *end = path.bytes + path.size;
@@ -75,30 +99,30 @@ components_problem(struct slice path)
 		at = slash != NULL ? slash : end;
 		if (at == start && at == end)
 			return "trailing \"/\"";
-		problem = component_problem((struct slice){start, (size_t)(at - start)});
+		problem = component_problem(limits, (struct slice){start, (size_t)(at - start)});
 		if (problem != NULL)
 			return problem;
-		if (++depth > PATH_DEPTH_MAX)
-			return "more than 32 components";
+		if (++depth > limits->depth)
+			return limits->too_deep;
 	}
 	return NULL;
 }
 
 static const char *
-path_problem(struct slice path)
+path_problem(const struct path_limits *limits, struct slice path)
 {
 	const char *problem;
 
 	if (path.size == 0)
 		return "empty path";
-	if (path.size > PATH_SIZE_MAX)
-		return "longer than 1024 bytes";
+	if (path.size > limits->size)
+		return limits->too_long;
 	if (path.bytes[0] != '/')
 		return "not absolute: does not start with \"/\"";
 	if (path.size == 1)
 		return NULL;
 	problem = text_problem(path);
-	return problem != NULL ? problem : components_problem(path);
+	return problem != NULL ? problem : components_problem(limits, path);
 }
 
 static int
@@ -114,19 +138,37 @@ verdict(const char *problem, const char **why)
 int
 path_check(struct slice path, const char **why)
 {
-	return verdict(path_problem(path), why);
+	return verdict(path_problem(&long_limits, path), why);
 }
 
 int
-path_check_component(struct slice name, const char **why)
+path_check_short(struct slice path, const char **why)
 {
-	const char *problem = component_problem(name);
+	return verdict(path_problem(&short_limits, path), why);
+}
+
+static const char *
+name_problem(const struct path_limits *limits, struct slice name)
+{
+	const char *problem = component_problem(limits, name);
 
 	if (problem == NULL && memchr(name.bytes, '/', name.size) != NULL)
 		problem = "\"/\" inside a name";
 	if (problem == NULL)
 		problem = text_problem(name);
-	return verdict(problem, why);
+	return problem;
+}
+
+int
+path_check_component(struct slice name, const char **why)
+{
+	return verdict(name_problem(&long_limits, name), why);
+}
+
+int
+path_check_short_component(struct slice name, const char **why)
+{
+	return verdict(name_problem(&short_limits, name), why);
 }
 
 /* Where the last component's '/' stands. */

@@ -15,9 +15,15 @@
 
 #include "shared/base/buffer.h"
 
-#define PATH_SIZE_MAX      1024
-#define PATH_DEPTH_MAX     32
-#define PATH_COMPONENT_MAX 255
+#define PATH_SIZE_MAX      4096
+#define PATH_DEPTH_MAX     256
+#define PATH_COMPONENT_MAX 4096
+
+/* Short paths: all that an ensemble below feature level 2 can write.  At every level they are also
+ * the limit for rules, quotas and the nodes of Consul's keys, whose layout depends on them. */
+#define SHORT_PATH_SIZE_MAX      1024
+#define SHORT_PATH_DEPTH_MAX     32
+#define SHORT_PATH_COMPONENT_MAX 255
 
 /* SYNOD_OK or SYNOD_BAD_PATH.  WHY, if not NULL, receives a static text such as "empty component".
  */
@@ -25,6 +31,10 @@ int path_check(struct slice path, const char **why);
 
 /* The same for one component, which must not contain '/'. */
 int path_check_component(struct slice name, const char **why);
+
+/* The same two with the limits of short paths. */
+int path_check_short(struct slice path, const char **why);
+int path_check_short_component(struct slice name, const char **why);
 
 /* The path before the last '/'; "/" for a child of the root.  The root has no parent: CHECKed. */
 struct slice path_parent(struct slice path);

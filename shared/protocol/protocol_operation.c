@@ -6,11 +6,70 @@
 #include "shared/base/error.h"
 #include "shared/protocol/arguments.h"
 #include "shared/protocol/check_nodes.h"
+#include "shared/protocol/ensemble_settings.h"
+#include "shared/protocol/legacy_limits.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/protocol.h"
 
 /* The error texts in this file are stored in responses that feed the state hash.  Members of all
  * versions must produce the same bytes, so rewording one needs a new feature level. */
+
+/* What a message may contain.  Below feature level 2 that is what release 0.2.0 accepts. */
+struct dialect {
+	bool is_legacy;
+	uint32_t flags;
+	uint8_t last_condition;
+	int (*check_path)(struct slice path, const char **why);
+	size_t path_size_max;
+	const char *ttl_missing;
+	/* Of one branch.  Each condition may load a large node. */
+	uint32_t operations_max, conditions_max;
+	const char *too_many_operations, *too_many_conditions;
+};
+
+static const struct dialect newest = {
+	.flags = OP_FLAGS_KNOWN,
+	.last_condition = CONDITION_ACL_VERSION,
+	.check_path = path_check,
+	.path_size_max = PATH_SIZE_MAX,
+	.ttl_missing = "a node of kind ttl needs a ttl of at least 1 ms",
+	.operations_max = TXN_OPERATIONS_MAX,
+	.conditions_max = 2 * TXN_OPERATIONS_MAX,
+	.too_many_operations = "more than 10000 operations in a branch",
+	.too_many_conditions = "more than 20000 conditions in a branch",
+};
+
+_Static_assert(READ_TXN_OPERATIONS_MAX == TXN_OPERATIONS_MAX, "one limit for both transactions");
+
+static const struct dialect legacy = {
+	.is_legacy = true,
+	.flags = OP_TRY | (OP_TRY - 1),
+	.last_condition = CONDITION_TOKEN,
+	.check_path = path_check_short,
+	.path_size_max = SHORT_PATH_SIZE_MAX,
+	.ttl_missing = "a node of kind ttl needs a ttl: 1 second to 10 years",
+	.operations_max = TXN_OPERATIONS_LEGACY_MAX,
+	.conditions_max = TXN_OPERATIONS_LEGACY_MAX * CONDITIONS_MAX,
+	.too_many_operations = "more than 128 operations in a branch",
+	.too_many_conditions = "more than 8192 conditions in a branch",
+};
+
+static const struct dialect *
+dialect_of(unsigned level)
+{
+	return level >= 2 ? &newest : &legacy;
+}
+
+/* Return OP, or 0 (an unknown operation) if DIALECT does not have it. */
+static uint8_t
+known_op(const struct dialect *dialect, uint8_t op)
+{
+	bool is_released = op <= OP_QUOTA || (op >= OP_CREATE && op <= OP_RELEASE) ||
+	                   (op >= OP_SESSION_OPEN && op <= OP_LOGIN) ||
+	                   (op >= OP_STATUS && op <= OP_JOIN) || op == OP_WATCH || op == OP_UNWATCH;
+
+	return is_released || !dialect->is_legacy ? op : 0;
+}
 
 /* ---- encoding ---- */
 
@@ -46,7 +105,7 @@ operation_encode(struct buffer *out, const struct operation *operation,
 /* ---- reading the shape ---- */
 
 static void
-condition_read(struct cursor *cursor, struct condition *condition)
+condition_read(const struct dialect *dialect, struct cursor *cursor, struct condition *condition)
 {
 	struct fields fields = fields_enter(cursor, 4);
 
@@ -56,7 +115,7 @@ condition_read(struct cursor *cursor, struct condition *condition)
 	condition->path = field_optional_string(&fields);
 	if (condition->kind == CONDITION_DATA)
 		condition->data = field_binary(&fields);
-	else if (condition->kind <= CONDITION_TOKEN)
+	else if (condition->kind <= dialect->last_condition)
 		condition->number = field_u64(&fields);
 	fields_leave(&fields);
 }
@@ -91,15 +150,15 @@ operation_read(struct cursor *cursor, uint8_t op, struct operation *operation)
 void
 condition_next(struct cursor *conditions, struct condition *condition)
 {
-	condition_read(conditions, condition);
+	condition_read(&newest, conditions, condition);
 	CHECK(!conditions->failed);
 }
 
 static void
-pair_read(struct cursor *cursor, struct operation *operation)
+pair_read(const struct dialect *dialect, struct cursor *cursor, struct operation *operation)
 {
 	struct fields fields = fields_enter(cursor, 2);
-	uint8_t op = (uint8_t)field_number(&fields, UINT8_MAX);
+	uint8_t op = known_op(dialect, (uint8_t)field_number(&fields, UINT8_MAX));
 
 	fields_next(&fields);
 	operation_read(cursor, op, operation);
@@ -109,7 +168,7 @@ pair_read(struct cursor *cursor, struct operation *operation)
 void
 operation_next(struct cursor *operations, struct operation *operation)
 {
-	pair_read(operations, operation);
+	pair_read(&newest, operations, operation);
 	CHECK(!operations->failed);
 }
 
@@ -117,21 +176,29 @@ operation_next(struct cursor *operations, struct operation *operation)
 
 /* The first thing found wrong. */
 struct verdict {
+	const struct dialect *dialect;
 	int error;
 	const char *why;
 };
 
 static void
+overrule(struct verdict *verdict, int error, const char *why)
+{
+	verdict->error = error;
+	verdict->why = why;
+}
+
+static void
 refuse(struct verdict *verdict, int error, const char *why)
 {
 	if (verdict->error == SYNOD_OK)
-		*verdict = (struct verdict){.error = error, .why = why};
+		overrule(verdict, error, why);
 }
 
 static void
 check_flags(struct verdict *verdict, const struct operation *operation, const struct op_row *row)
 {
-	if ((operation->flags & ~(uint32_t)OP_FLAGS_KNOWN) != 0)
+	if ((operation->flags & ~verdict->dialect->flags) != 0)
 		refuse(verdict, SYNOD_UNSUPPORTED, "unknown flag");
 	if ((operation->flags & ~row->flags) != 0)
 		refuse(verdict, SYNOD_BAD_ARGUMENT, "a flag is not valid for this operation");
@@ -141,7 +208,7 @@ static void
 check_path(struct verdict *verdict, struct slice path)
 {
 	const char *why = NULL;
-	int error = path_check(path, &why);
+	int error = verdict->dialect->check_path(path, &why);
 
 	if (error != SYNOD_OK)
 		refuse(verdict, error, why);
@@ -152,7 +219,8 @@ check_written_path(struct verdict *verdict, struct slice path)
 {
 	check_path(verdict, path);
 	if (verdict->error == SYNOD_OK && path_is_reserved(path) && !path_is_administered(path) &&
-	    !check_is_checkers_path(path))
+	    !check_is_checkers_path(path) &&
+	    (verdict->dialect->is_legacy || !path_is_setting(path)))
 		refuse(verdict, SYNOD_RESERVED,
 		       "/synod is reserved: only the ensemble can write there");
 }
@@ -163,7 +231,7 @@ check_prefix(struct verdict *verdict, struct slice prefix)
 {
 	uint8_t path[PATH_SIZE_MAX + SEQUENCE_DIGITS_MAX];
 
-	if (prefix.size == 0 || prefix.size > PATH_SIZE_MAX) {
+	if (prefix.size == 0 || prefix.size > verdict->dialect->path_size_max) {
 		check_path(verdict, prefix);
 		return;
 	}
@@ -224,8 +292,7 @@ check_life(struct verdict *verdict, const struct operation *operation)
 	if (operation->kind != NODE_TTL && operation->ttl_ms != 0)
 		refuse(verdict, SYNOD_BAD_ARGUMENT, "only a node of kind ttl can have a ttl");
 	if (operation->kind == NODE_TTL && operation->ttl_ms == 0)
-		refuse(verdict, SYNOD_BAD_ARGUMENT,
-		       "a node of kind ttl needs a ttl: 1 second to 10 years");
+		refuse(verdict, SYNOD_BAD_ARGUMENT, verdict->dialect->ttl_missing);
 	if (operation->kind != NODE_SERVICE && operation->brake_percent != 0 &&
 	    operation->op != OP_REGISTER)
 		refuse(verdict, SYNOD_BAD_ARGUMENT, "only a service node can have a brake");
@@ -281,7 +348,8 @@ check_relation(struct verdict *verdict, const struct condition *condition)
 static void
 check_condition(struct verdict *verdict, const struct condition *condition, bool has_own_path)
 {
-	if (condition->kind < CONDITION_EXISTS || condition->kind > CONDITION_TOKEN)
+	if (condition->kind < CONDITION_EXISTS ||
+	    condition->kind > verdict->dialect->last_condition)
 		refuse(verdict, SYNOD_UNSUPPORTED, "unknown kind of condition");
 	check_relation(verdict, condition);
 	if (condition->path.bytes != NULL)
@@ -306,12 +374,47 @@ check_conditions(struct verdict *verdict, struct cursor first, uint32_t count, b
 		return;
 	}
 	for (uint32_t i = 0; i < count && !first.failed; i++) {
-		condition_read(&first, &condition);
+		condition_read(verdict->dialect, &first, &condition);
 		check_condition(verdict, &condition, has_own_path);
 	}
 	if (first.failed)
-		*verdict =
-			(struct verdict){.error = SYNOD_BAD_MESSAGE, .why = "malformed condition"};
+		overrule(verdict, SYNOD_BAD_MESSAGE, "malformed condition");
+}
+
+/* The former limits of arguments.  In each row, these are the first arguments that have any. */
+static void
+check_legacy_arguments(struct verdict *verdict, const struct operation *operation)
+{
+	const char *why = NULL;
+
+	if (operation->ttl_ms != 0 && (operation->ttl_ms < NODE_TTL_LEGACY_MIN_MS ||
+	                               operation->ttl_ms > NODE_TTL_LEGACY_MAX_MS))
+		refuse(verdict, SYNOD_BAD_ARGUMENT,
+		       "the ttl of a node is 1 second to 10 years (1000 to 315360000000 ms)");
+	if (operation->op == OP_LIST && operation->after.bytes != NULL &&
+	    path_check_short_component(operation->after, &why) != SYNOD_OK)
+		refuse(verdict, SYNOD_BAD_PATH, why);
+}
+
+/* A write at or below SETTINGS_PATH. */
+static void
+check_setting(struct verdict *verdict, const struct operation *operation)
+{
+	const struct ensemble_setting *setting = ensemble_setting_find(path_name(operation->path));
+	uint8_t op = operation->op;
+	uint64_t value;
+
+	if (op == OP_DELETE)
+		return;
+	if ((op != OP_CREATE && op != OP_PUT && op != OP_SET) || is_sequential(operation) ||
+	    operation->kind != NODE_PERSISTENT)
+		refuse(verdict, SYNOD_BAD_ARGUMENT, "a setting must be a persistent node");
+	if (slice_equal(operation->path, slice_of(SETTINGS_PATH)))
+		return;
+	if (setting == NULL || !slice_equal(operation->path, slice_of(setting->path)))
+		refuse(verdict, SYNOD_BAD_ARGUMENT, "unknown setting: `synod settings` lists them");
+	else if (!ensemble_setting_parse(setting, operation->data, &value))
+		refuse(verdict, SYNOD_BAD_ARGUMENT, setting->invalid);
 }
 
 static void
@@ -331,6 +434,11 @@ check_operation(struct verdict *verdict, const struct operation *operation)
 	if ((operation->flags & OP_SHARED) != 0 && operation->holders > 1)
 		refuse(verdict, SYNOD_BAD_ARGUMENT,
 		       "a lock is either shared or limited to a number of holders");
+	if (verdict->dialect->is_legacy)
+		check_legacy_arguments(verdict, operation);
+	else if (verdict->error == SYNOD_OK && row->class == OP_CLASS_WRITE &&
+	         path_is_setting(operation->path))
+		check_setting(verdict, operation);
 	error = arguments_check(row, operation, &why);
 	if (error != SYNOD_OK)
 		refuse(verdict, error, why);
@@ -343,17 +451,18 @@ static int
 conclude(struct verdict *verdict, const struct cursor *cursor, const char **why)
 {
 	if (cursor_finish(cursor) != SYNOD_OK)
-		*verdict = (struct verdict){.error = SYNOD_BAD_MESSAGE, .why = "malformed message"};
+		overrule(verdict, SYNOD_BAD_MESSAGE, "malformed message");
 	if (verdict->error != SYNOD_OK && why != NULL)
 		*why = verdict->why;
 	return verdict->error;
 }
 
-int
-operation_decode(uint8_t op, struct slice body, struct operation *operation, const char **why)
+static int
+decode_operation(const struct dialect *dialect, uint8_t op, struct slice body,
+                 struct operation *operation, const char **why)
 {
-	const struct op_row *row = op_row(op);
-	struct verdict verdict = {0};
+	const struct op_row *row = op_row(known_op(dialect, op));
+	struct verdict verdict = {.dialect = dialect};
 	struct cursor cursor;
 
 	if (row->word == NULL) {
@@ -369,6 +478,19 @@ operation_decode(uint8_t op, struct slice body, struct operation *operation, con
 	if (!cursor.failed)
 		check_operation(&verdict, operation);
 	return conclude(&verdict, &cursor, why);
+}
+
+int
+operation_decode(uint8_t op, struct slice body, struct operation *operation, const char **why)
+{
+	return decode_operation(&newest, op, body, operation, why);
+}
+
+int
+operation_decode_at(unsigned level, uint8_t op, struct slice body, struct operation *operation,
+                    const char **why)
+{
+	return decode_operation(dialect_of(level), op, body, operation, why);
 }
 
 /* ---- transactions ---- */
@@ -399,49 +521,48 @@ check_inside_read(struct verdict *verdict, uint8_t op)
 		check_inside(verdict, op);
 }
 
-/* What the branches of a kind of transaction may contain. */
-struct branch_rules {
-	uint32_t count_max;
-	const char *too_many;
-	void (*check)(struct verdict *verdict, uint8_t op);
-};
+/* Checks that a kind of transaction may contain OP. */
+typedef void inside_check(struct verdict *verdict, uint8_t op);
 
 /* As conditions_read(), checking each operation on the way. */
 static uint32_t
-branch_read(struct verdict *verdict, const struct branch_rules *rules, struct cursor *cursor,
+branch_read(struct verdict *verdict, inside_check *check, struct cursor *cursor,
             struct cursor *first)
 {
+	const struct dialect *dialect = verdict->dialect;
 	struct operation operation;
 	uint32_t count = cursor_array(cursor);
 	uint64_t conditions = 0;
 
 	*first = *cursor;
-	if (count > rules->count_max) {
-		refuse(verdict, SYNOD_BAD_ARGUMENT, rules->too_many);
+	if (count > dialect->operations_max) {
+		refuse(verdict, SYNOD_BAD_ARGUMENT, dialect->too_many_operations);
 		cursor_skip(cursor, count);
 		cursor_leave(cursor);
 		return 0;
 	}
 	for (uint32_t i = 0; i < count && !cursor->failed; i++) {
-		pair_read(cursor, &operation);
+		pair_read(dialect, cursor, &operation);
 		if (cursor->failed)
 			break;
-		rules->check(verdict, operation.op);
+		check(verdict, operation.op);
 		check_operation(verdict, &operation);
+		if ((operation.flags & OP_WITH_WATCH) != 0)
+			refuse(verdict, SYNOD_BAD_ARGUMENT,
+			       "a read inside a transaction cannot leave a watch");
 		conditions += operation.condition_count;
 	}
-	/* Each condition may load a large node.  A valid TXN cannot exceed this. */
-	if (conditions > (uint64_t)TXN_OPERATIONS_MAX * CONDITIONS_MAX)
-		refuse(verdict, SYNOD_BAD_ARGUMENT, "more than 8192 conditions in a branch");
+	if (conditions > dialect->conditions_max)
+		refuse(verdict, SYNOD_BAD_ARGUMENT, dialect->too_many_conditions);
 	cursor_leave(cursor);
 	return count;
 }
 
 static int
-decode_transaction(const struct branch_rules *rules, struct slice body,
+decode_transaction(const struct dialect *dialect, inside_check *check, struct slice body,
                    struct transaction *transaction, const char **why)
 {
-	struct verdict verdict = {0};
+	struct verdict verdict = {.dialect = dialect};
 	struct cursor cursor;
 	struct fields fields;
 
@@ -452,10 +573,10 @@ decode_transaction(const struct branch_rules *rules, struct slice body,
 		transaction->condition_count = conditions_read(&cursor, &transaction->conditions);
 	if (fields_next(&fields))
 		transaction->then_count =
-			branch_read(&verdict, rules, &cursor, &transaction->then_operations);
+			branch_read(&verdict, check, &cursor, &transaction->then_operations);
 	if (fields_next(&fields))
 		transaction->else_count =
-			branch_read(&verdict, rules, &cursor, &transaction->else_operations);
+			branch_read(&verdict, check, &cursor, &transaction->else_operations);
 	fields_leave(&fields);
 	if (!cursor.failed)
 		check_conditions(&verdict, transaction->conditions, transaction->condition_count,
@@ -466,18 +587,18 @@ decode_transaction(const struct branch_rules *rules, struct slice body,
 int
 transaction_decode(struct slice body, struct transaction *transaction, const char **why)
 {
-	static const struct branch_rules rules = {
-		TXN_OPERATIONS_MAX, "more than 128 operations in a branch", check_inside};
+	return decode_transaction(&newest, check_inside, body, transaction, why);
+}
 
-	return decode_transaction(&rules, body, transaction, why);
+int
+transaction_decode_at(unsigned level, struct slice body, struct transaction *transaction,
+                      const char **why)
+{
+	return decode_transaction(dialect_of(level), check_inside, body, transaction, why);
 }
 
 int
 read_transaction_decode(struct slice body, struct transaction *transaction, const char **why)
 {
-	static const struct branch_rules rules = {READ_TXN_OPERATIONS_MAX,
-	                                          "more than 1024 operations in a branch",
-	                                          check_inside_read};
-
-	return decode_transaction(&rules, body, transaction, why);
+	return decode_transaction(&newest, check_inside_read, body, transaction, why);
 }

@@ -49,7 +49,7 @@ read_limit(struct slice line, const char *word, uint64_t *number)
 static const char *
 problem_of(const struct quota_limits *limits)
 {
-	if (path_check(limits->path, NULL) != 0)
+	if (path_check_short(limits->path, NULL) != 0)
 		return "the first line of a quota must be a path";
 	if (path_is_reserved(limits->path))
 		return "quotas do not apply below /synod";

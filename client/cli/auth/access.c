@@ -111,7 +111,7 @@ check_path(const char *path, const char *hint)
 	char *what;
 	int code;
 
-	if (path_check(slice_of(path), &why) == SYNOD_OK)
+	if (path_check_short(slice_of(path), &why) == SYNOD_OK)
 		return 0;
 	what = must_format("invalid path: %s", why);
 	code = cli_refuse(path, SYNOD_BAD_PATH, what, hint);

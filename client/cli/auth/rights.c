@@ -15,7 +15,7 @@
 #define PAUSE_MS 50 /* while no member answers */
 
 /* One place is for /synod/access itself. */
-#define CHANGES_MAX (TXN_OPERATIONS_MAX - 1)
+#define CHANGES_MAX (TXN_OPERATIONS_LEGACY_MAX - 1)
 
 /* ---- reading ---- */
 
@@ -484,7 +484,7 @@ write_changes(struct cli *cli, struct rights *rights, bool *is_late)
 		.number = rights->is_new ? 0 : rights->version,
 	};
 	static const struct synod_write_options parents = {.make_parents = true};
-	struct synod_operation operations[TXN_OPERATIONS_MAX] = {
+	struct synod_operation operations[TXN_OPERATIONS_LEGACY_MAX] = {
 		{.op = SYNOD_OP_PUT, .path = ACCESS_PATH, .write = &parents}};
 	const struct synod_transaction transaction = {
 		.conditions = &condition,

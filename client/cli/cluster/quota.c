@@ -270,7 +270,7 @@ check_change(const struct cli *cli, bool is_set)
 
 	if (cli->word_count < 2)
 		return cli_usage(cli, "PATH is missing");
-	if (path_check(slice_of(cli->words[1]), &why) != SYNOD_OK)
+	if (path_check_short(slice_of(cli->words[1]), &why) != SYNOD_OK)
 		return cli_usage(cli, "invalid path '%s': %s", cli->words[1], why);
 	if (path_is_reserved(slice_of(cli->words[1])))
 		return cli_usage(cli, "quotas do not apply to /synod");

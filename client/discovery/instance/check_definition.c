@@ -12,10 +12,11 @@
 #include "client/discovery/instance/instance_error.h"
 #include "shared/base/utf8.h"
 #include "shared/net/address.h"
+#include "shared/protocol/legacy_limits.h"
 #include "shared/protocol/protocol.h"
 
 #define METHOD_MAX        32
-#define DEREGISTER_MAX_MS NODE_TTL_MAX_MS
+#define DEREGISTER_MAX_MS NODE_TTL_LEGACY_MAX_MS
 
 #define ALPHANUMERIC      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 

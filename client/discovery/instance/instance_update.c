@@ -223,7 +223,7 @@ check_name(const char *what, const char *name, char *why)
 {
 	const char *problem = "missing";
 
-	if (name != NULL && path_check_component(slice_of(name), &problem) == SYNOD_OK)
+	if (name != NULL && path_check_short_component(slice_of(name), &problem) == SYNOD_OK)
 		return SYNOD_OK;
 	return instance_error(why, SYNOD_BAD_PATH, "invalid %s name: %s", what, problem);
 }

@@ -18,7 +18,7 @@
 #define KV_METADATA_PATH "/consul/keys"
 #define SESSIONS_PATH    "/consul/sessions"
 #define AGENTS_PATH      "/consul/agents"
-#define CONSUL_PATH_SIZE (PATH_SIZE_MAX + 64)
+#define CONSUL_PATH_SIZE (SHORT_PATH_SIZE_MAX + 64)
 #define SESSION_ID_SIZE  37 /* including the terminating zero */
 
 /* The field of a session's node that holds its lock-delay lease.  Responses omit it. */

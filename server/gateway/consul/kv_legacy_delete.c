@@ -101,16 +101,16 @@ delete_children(struct deletion *deletion, const struct synod_result *result)
 {
 	struct synod_write_options recursive = {.recursive = true};
 	struct synod_write_options options = {.call = {.done = on_deleted, .context = deletion}};
-	struct synod_operation operations[TXN_OPERATIONS_MAX];
+	struct synod_operation operations[TXN_OPERATIONS_LEGACY_MAX];
 	struct synod_transaction transaction = {.then_operations = operations};
-	char(*paths)[CONSUL_PATH_SIZE + PATH_COMPONENT_MAX] =
-		check_malloc(sizeof *paths * TXN_OPERATIONS_MAX);
+	char(*paths)[CONSUL_PATH_SIZE + SHORT_PATH_COMPONENT_MAX] =
+		check_malloc(sizeof *paths * TXN_OPERATIONS_LEGACY_MAX);
 	char parent_size[CONSUL_PATH_SIZE];
 	size_t count = 0;
 	int error = result->error == SYNOD_NOT_FOUND ? SYNOD_OK : result->error;
 
 	parent_path(deletion, parent_size);
-	for (size_t i = 0; i < result->child_count && count < TXN_OPERATIONS_MAX; i++) {
+	for (size_t i = 0; i < result->child_count && count < TXN_OPERATIONS_LEGACY_MAX; i++) {
 		if (!should_delete(deletion, result->children[i].path))
 			continue;
 		snprintf(paths[count], sizeof *paths, "%s/%s",
@@ -158,15 +158,15 @@ list_batch(struct deletion *deletion)
 	const char *prefix = consul_path_suffix(deletion->exchange);
 	size_t parent_size = kv_parent_size(prefix);
 	const char *begin = prefix + parent_size + (parent_size > 0);
-	char path[CONSUL_PATH_SIZE], before[PATH_COMPONENT_MAX + 8];
+	char path[CONSUL_PATH_SIZE], before[SHORT_PATH_COMPONENT_MAX + 8];
 	int error = SYNOD_NO_MEMORY;
 
 	parent_path(deletion, path);
 	/* The matching names come first, apart from a few metadata nodes. */
-	if (kv_name_before(begin, before, PATH_COMPONENT_MAX))
+	if (kv_name_before(begin, before, SHORT_PATH_COMPONENT_MAX))
 		options.after = before;
 	if (options.after != NULL || begin[0] == '\0')
-		options.limit = TXN_OPERATIONS_MAX + 10;
+		options.limit = TXN_OPERATIONS_LEGACY_MAX + 10;
 	if (synod != NULL)
 		error = synod_list(synod, path, &options, NULL);
 	if (error == SYNOD_OK)
@@ -183,7 +183,7 @@ kv_legacy_delete_tree(struct kv_call *call)
 	struct deletion *deletion;
 
 	/* No key can match a prefix that is too long or reserved. */
-	if (strlen(prefix) > PATH_SIZE_MAX ||
+	if (strlen(prefix) > SHORT_PATH_SIZE_MAX ||
 	    (strchr(prefix, '/') != NULL && kv_key_is_reserved(prefix))) {
 		succeed(call);
 		return;

@@ -16,7 +16,7 @@ add_step(struct kv_plan *plan, enum synod_op type, const char *path)
 	struct synod_operation *operation = &plan->operations[plan->count];
 	struct kv_step *step = &plan->steps[plan->count];
 
-	if (plan->count == TXN_OPERATIONS_MAX)
+	if (plan->count == TXN_OPERATIONS_LEGACY_MAX)
 		plan->is_full = true;
 	else
 		plan->count++;
@@ -177,7 +177,7 @@ static void
 plan_unlock(struct kv_plan *plan, struct kv_op *op)
 {
 	const struct key_state *state = &op->state;
-	char path[CONSUL_PATH_SIZE + PATH_COMPONENT_MAX + 2];
+	char path[CONSUL_PATH_SIZE + SHORT_PATH_COMPONENT_MAX + 2];
 
 	if (state->held_by == 0 || state->held_by != op->session || state->holder[0] == '\0') {
 		op->failure = KV_WRONG_SESSION;

@@ -15,10 +15,10 @@ struct kv_step {
 struct kv_plan {
 	struct kv_txn *txn;
 	size_t count;
-	bool is_full; /* the plan exceeds TXN_OPERATIONS_MAX */
+	bool is_full; /* the plan exceeds TXN_OPERATIONS_LEGACY_MAX */
 	/* The extra element absorbs the steps that do not fit. */
-	struct synod_operation operations[TXN_OPERATIONS_MAX + 1];
-	struct kv_step steps[TXN_OPERATIONS_MAX + 1];
+	struct synod_operation operations[TXN_OPERATIONS_LEGACY_MAX + 1];
+	struct kv_step steps[TXN_OPERATIONS_LEGACY_MAX + 1];
 };
 
 /* Plan TXN from the state of its keys.  Each operation that cannot succeed gets a `failure`.  The

@@ -21,7 +21,7 @@ struct key_state {
 	bool has_lock;  /* the key has been locked at some time */
 	uint64_t lock_version, lock_index;
 	bool has_delay; /* the !delay node exists */
-	char holder[PATH_COMPONENT_MAX + 1];
+	char holder[SHORT_PATH_COMPONENT_MAX + 1];
 	uint64_t held_by;
 	bool is_predicted; /* the result of earlier operations, so it needs no conditions */
 };

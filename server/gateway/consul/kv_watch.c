@@ -11,7 +11,7 @@ set_watch(struct watch_spec *spec, size_t which, const struct kv_text *path, enu
 {
 	spec->path[which][0] = '\0';
 	spec->scope[which] = scope;
-	if (path_check(kv_slice(path), NULL) == SYNOD_OK)
+	if (path_check_short(kv_slice(path), NULL) == SYNOD_OK)
 		memcpy(spec->path[which], path->bytes, path->size + 1);
 }
 

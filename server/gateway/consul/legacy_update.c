@@ -8,6 +8,7 @@
 
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/legacy_limits.h"
 #include "shared/protocol/protocol.h"
 
 #define RECORD_SIZE_MAX (64u << 10) /* resolvers ignore larger records (discovery.h) */
@@ -68,7 +69,7 @@ legacy_retention_ms(const cJSON *record)
 {
 	uint64_t forget_ms = number_of(record, "forget_ms");
 
-	return forget_ms > 0 ? forget_ms : NODE_TTL_MAX_MS;
+	return forget_ms > 0 ? forget_ms : NODE_TTL_LEGACY_MAX_MS;
 }
 
 /* ---- permissions ---- */
@@ -165,10 +166,10 @@ read_entry(struct service_update *update)
 bool
 legacy_entry_path(const char *node, const char *id, char path[CONSUL_PATH_SIZE])
 {
-	char name[PATH_COMPONENT_MAX + 4];
+	char name[SHORT_PATH_COMPONENT_MAX + 4];
 	size_t size = 0;
 
-	for (const char *c = id; *c != '\0' && size < PATH_COMPONENT_MAX; c++) {
+	for (const char *c = id; *c != '\0' && size < SHORT_PATH_COMPONENT_MAX; c++) {
 		if (*c == '/' || *c == '%' || (uint8_t)*c < ' ' || *c == 0x7f)
 			size += (size_t)snprintf(name + size, 4, "%%%02x", (uint8_t)*c);
 		else
@@ -176,7 +177,7 @@ legacy_entry_path(const char *node, const char *id, char path[CONSUL_PATH_SIZE])
 	}
 	name[size] = '\0';
 	snprintf(path, CONSUL_PATH_SIZE, "%s/%.300s/id:%s", AGENTS_PATH, node, name);
-	return path_check(slice_of(path), NULL) == SYNOD_OK;
+	return path_check_short(slice_of(path), NULL) == SYNOD_OK;
 }
 
 void
@@ -211,7 +212,7 @@ on_listed(void *context, const struct synod_result *result)
 		cJSON *record = cJSON_ParseWithLength(child->data, child->size);
 
 		if (strcmp(legacy_field(record, "check_id"), update->check) == 0) {
-			char id[PATH_COMPONENT_MAX + 1];
+			char id[SHORT_PATH_COMPONENT_MAX + 1];
 
 			snprintf(id, sizeof id, "%s", legacy_field(record, "id"));
 			cJSON_Delete(record);

@@ -35,7 +35,9 @@ static uint64_t
 number_of(const struct node_stat *stat, uint8_t kind)
 {
 	switch (kind) {
-	case CONDITION_VERSION: return stat->version;
+	case CONDITION_VERSION:
+	case CONDITION_VERSION_32: return stat->version;
+	case CONDITION_ACL_VERSION: return stat->access_version;
 	case CONDITION_CREATED: return stat->created;
 	case CONDITION_MODIFIED: return stat->modified;
 	case CONDITION_OWNER: return stat->owner;
@@ -58,6 +60,9 @@ condition_holds(const struct condition *condition, const struct node *node)
 		       (condition->relation == RELATION_EQUAL);
 	if (PLANTED(CONDITION_IGNORED) && condition->kind == CONDITION_VERSION)
 		return true;
+	if (condition->kind == CONDITION_VERSION_32 || condition->kind == CONDITION_ACL_VERSION)
+		return compare((uint32_t)number_of(&node->stat, condition->kind),
+		               condition->relation, (uint32_t)condition->number);
 	return compare(number_of(&node->stat, condition->kind), condition->relation,
 	               condition->number);
 }

@@ -29,11 +29,13 @@ static int
 check_place(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
 	struct operation with_parents = *operation;
+	size_t size_max = namespace->level >= 2 ? PATH_SIZE_MAX : SHORT_PATH_SIZE_MAX;
+	unsigned depth_max = namespace->level >= 2 ? PATH_DEPTH_MAX : SHORT_PATH_DEPTH_MAX;
 	struct node *node;
 	int error;
 
-	if (operation->path.size + 1 + SEQUENCE_DIGITS_MAX > PATH_SIZE_MAX ||
-	    path_depth(operation->path) >= PATH_DEPTH_MAX)
+	if (operation->path.size + 1 + SEQUENCE_DIGITS_MAX > size_max ||
+	    path_depth(operation->path) >= depth_max)
 		return answer_error(
 			answer, SYNOD_BAD_PATH,
 			"the lock's path is too long or too deep to have contender nodes below it");

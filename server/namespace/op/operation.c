@@ -8,6 +8,7 @@
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/safety.h"
+#include "server/namespace/session/brake.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
@@ -142,6 +143,8 @@ operation_life(struct namespace *namespace, const struct operation *operation,
 			operation->brake_percent > 0 ? operation->brake_percent : BRAKE_PERCENT;
 	if (operation->kind == NODE_EPHEMERAL)
 		life->owner = namespace->session;
+	if (operation->kind == NODE_EPHEMERAL && (operation->flags & OP_NO_BRAKE) != 0)
+		life->mode = BRAKE_EXEMPT;
 	if (operation->kind != NODE_LEASED)
 		return SYNOD_OK;
 	life->owner = operation->lease;

@@ -32,6 +32,8 @@ is_instance(const struct node *parent, const struct node *node)
 
 	if (PLANTED(BRAKE_ON_LOCKS) && kind == NODE_CONTENDER)
 		return true;
+	if (kind == NODE_EPHEMERAL && node->stat.mode == BRAKE_EXEMPT)
+		return false;
 	return parent->stat.kind == NODE_SERVICE && (kind == NODE_EPHEMERAL || kind == NODE_LEASED);
 }
 

@@ -6,6 +6,9 @@
 
 struct node;
 
+/* The stat.mode of an ephemeral node that was created with OP_NO_BRAKE. */
+#define BRAKE_EXEMPT 1
+
 /*
  * Return true if NODE becomes suspect, instead of being deleted, when its owner ends with
  * namespace->cause.

@@ -1,0 +1,20 @@
+/* The in-memory copy of the ensemble's settings: see shared/protocol/ensemble_settings.h. */
+#ifndef SERVER_NAMESPACE_SETTINGS_H
+#define SERVER_NAMESPACE_SETTINGS_H
+
+#include "server/namespace/namespace.h"
+#include "shared/protocol/ensemble_settings.h"
+
+struct settings_cache {
+	bool is_stale; /* the present command may have changed a setting */
+	uint64_t values[ENSEMBLE_SETTING_COUNT];
+};
+
+/* Read the settings when the database is opened.  Returns SYNOD_OK, or a fault. */
+int settings_load(struct namespace *namespace);
+/* Note that OPERATION is about to run. */
+void settings_note(struct namespace *namespace, const struct operation *operation);
+/* Call this at the end of every command: a change applies from the next command on. */
+int settings_settle(struct namespace *namespace);
+
+#endif

@@ -1,0 +1,41 @@
+/*
+ * Settings of the whole ensemble, from feature level 2.  They change what commands do, so they are
+ * replicated: each is a persistent node below SETTINGS_PATH that holds a decimal number.  A setting
+ * without a node has its default.
+ */
+#ifndef SHARED_PROTOCOL_ENSEMBLE_SETTINGS_H
+#define SHARED_PROTOCOL_ENSEMBLE_SETTINGS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "shared/base/buffer.h"
+
+#define SETTINGS_PATH       "/synod/settings"
+#define CONTAINER_LINGER_MS 60000
+
+enum ensemble_setting_id {
+	SETTING_CONTAINER_LINGER,
+	ENSEMBLE_SETTING_COUNT,
+};
+
+struct ensemble_setting {
+	const char *name, *path;
+	uint64_t default_value, least, most;
+	const char *invalid; /* the error text for any other value */
+	const char *help;
+};
+
+extern const struct ensemble_setting ensemble_settings[ENSEMBLE_SETTING_COUNT];
+
+/* Return the setting called NAME, or NULL. */
+const struct ensemble_setting *ensemble_setting_find(struct slice name);
+
+/* Return false, and leave *VALUE unchanged, unless TEXT is a valid value of SETTING. */
+bool ensemble_setting_parse(const struct ensemble_setting *setting, struct slice text,
+                            uint64_t *value);
+
+/* Return true if PATH is SETTINGS_PATH or below it. */
+bool path_is_setting(struct slice path);
+
+#endif
