@@ -99,7 +99,7 @@ static int
 check_transaction(const struct member *member, struct slice body)
 {
 	struct transaction transaction;
-	int error = transaction_decode(body, &transaction, NULL);
+	int error = transaction_decode_at(member->level, body, &transaction, NULL);
 
 	if (error == SYNOD_OK && member->level < 2 &&
 	    (writes_reserved(member, transaction.then_operations, transaction.then_count) ||
@@ -118,7 +118,7 @@ requests_check_write(const struct member *member, const struct request *request)
 		return check_transaction(member, request->body);
 	if (op_row(request->op)->word == NULL) /* the namespace looks at what they say itself */
 		return changes_check(member, request);
-	error = operation_decode(request->op, request->body, &operation, NULL);
+	error = operation_decode_at(member->level, request->op, request->body, &operation, NULL);
 	/* They would have the session of the request contend. */
 	if (error == SYNOD_OK && member->level == 0 && operation.lease != 0 &&
 	    (request->op == OP_ACQUIRE || request->op == OP_RELEASE))
