@@ -1227,6 +1227,9 @@ struct synod_member_details {
 	/* How long the member has been unable to make progress; `problem` has the reason.  0: it is
 	 * not blocked. */
 	uint64_t blocked_ms;
+	uint64_t zookeeper_port;    /* 0: the member does not listen for ZooKeeper clients */
+	uint64_t zookeeper_clients; /* how many of `clients` are connected to that port */
+	uint64_t acl_nodes;         /* nodes whose ACL restricts access */
 };
 
 struct synod_member_status {
