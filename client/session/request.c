@@ -358,9 +358,9 @@ append_branch(struct buffer *out, uint8_t op, const struct synod_operation *oper
               size_t count, const char **why)
 {
 	if (op == OP_READ_TXN && count > READ_TXN_OPERATIONS_MAX)
-		return refuse(why, SYNOD_BAD_ARGUMENT, "more than 1024 operations in a branch");
+		return refuse(why, SYNOD_BAD_ARGUMENT, "more than 10000 operations in a branch");
 	if (op == OP_TXN && count > TXN_OPERATIONS_MAX)
-		return refuse(why, SYNOD_BAD_ARGUMENT, "more than 128 operations in a branch");
+		return refuse(why, SYNOD_BAD_ARGUMENT, "more than 10000 operations in a branch");
 	if (count > 0 && operations == NULL)
 		return refuse(why, SYNOD_BAD_ARGUMENT,
 		              "the operation count is not 0, but the operations are NULL");
