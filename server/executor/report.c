@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/executor/internal.h"
+#include "server/namespace/revision.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -30,6 +31,7 @@ void
 report_progress(struct executor *executor)
 {
 	uint64_t applied = executor->is_down ? 0 : namespace_applied(executor->namespace);
+	uint64_t offset = executor->is_down ? 0 : namespace_revision_offset(executor->namespace);
 	size_t events_size = executor->session_count * sizeof *executor->session_events;
 	struct buffer ended_watches = watches_take_ended(executor->watches);
 	struct progress_item *item;
@@ -37,12 +39,16 @@ report_progress(struct executor *executor)
 	if (applied > executor->floor)
 		executor->floor = applied;
 	if (applied == executor->reported && !executor->done && ended_watches.size == 0 &&
-	    executor->reported_lacks_room == executor->lacks_room)
+	    executor->reported_lacks_room == executor->lacks_room &&
+	    offset <= executor->reported_offset)
 		return;
 	item = check_calloc(1, sizeof *item + events_size);
 	item->item.kind = EXECUTOR_ITEM_PROGRESS;
 	item->applied = applied;
 	item->highest_applied = executor->floor;
+	if (offset > executor->reported_offset)
+		executor->reported_offset = offset;
+	item->revision_offset = executor->reported_offset;
 	item->lacks_room = executor->reported_lacks_room = executor->lacks_room;
 	item->uptime_ms = executor->is_down ? 0 : namespace_uptime_ms(executor->namespace);
 	item->next_due_ms =

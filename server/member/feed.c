@@ -25,11 +25,11 @@
 #define FEED_GATHERED_MAX 128
 
 struct feed {
-	uint64_t fed;          /* the last slot that the executor has been given */
-	uint64_t wanted;       /* the last one that somebody here waits for, or has asked about */
+	uint64_t fed;    /* the last slot that the executor has been given */
+	uint64_t wanted; /* the last one that somebody here waits for, or has asked about */
 	uint64_t wanted_revision; /* the same for requests that name a revision */
 	uint64_t revision_offset; /* the highest that the executor has reported */
-	uint64_t housekept_ms; /* member->ticks.housekeeping_ms when it was last fed */
+	uint64_t housekept_ms;    /* member->ticks.housekeeping_ms when it was last fed */
 	uint64_t generation;
 	bool is_loading;
 	uint64_t progress_ms; /* member->applied last moved, or feeding began */
@@ -46,6 +46,7 @@ feed_begin(struct member *member, uint64_t generation)
 {
 	*member->feed = (struct feed){
 		.fed = member->applied,
+		.revision_offset = member->feed->revision_offset,
 		.generation = generation,
 		.progress_ms = member->now_ms,
 	};
@@ -172,6 +173,8 @@ feed_read(struct member *member, struct pending *pending)
 	pending->chosen_us = member->now_us;
 	if (feed->wanted < member->view.chosen)
 		feed->wanted = member->view.chosen;
+	if (feed->wanted < pending->read_slot)
+		feed->wanted = pending->read_slot;
 	if (feed->wanted_revision < pending->index)
 		feed->wanted_revision = pending->index;
 	/* What was gathered goes first.  A leader gathers nothing, and the requests of what it has
@@ -264,6 +267,7 @@ feed_on_progress(struct member *member, struct progress_item *item)
 {
 	struct pending *pending = item->done;
 
+	member->feed->revision_offset = item->revision_offset;
 	for (uint32_t i = 0; i < item->session_count; i++) {
 		if (item->sessions[i].timeout_ms == 0)
 			limits_end_session(clients_limits(member->clients),

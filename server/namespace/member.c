@@ -6,6 +6,7 @@
 #include "server/namespace/level.h"
 #include "server/namespace/member.h"
 #include "server/namespace/op/operation.h"
+#include "server/namespace/revision.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
@@ -71,6 +72,8 @@ take(struct namespace *namespace, const struct command *record)
 {
 	if (record->member == RECORD_LEVEL)
 		return level_take(namespace, record);
+	if (record->member == RECORD_REVISION_OFFSET && namespace->level >= 2)
+		return revision_take_offset(namespace, record);
 	if (record->member == RECORD_CONFIGURATION && namespace->level > 0)
 		return configuration_take(namespace, record);
 	namespace->has_members |= record->member < RECORD_LEVEL;

@@ -1,23 +1,92 @@
 /* The offset between slots and revisions. */
 #include "server/namespace/revision.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "server/namespace/member.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+
+#define OFFSET_DIGITS_MAX 16
 
 uint64_t
 namespace_revision_offset(const struct namespace *namespace)
 {
-	(void)namespace;
-	return 0;
+	return namespace->revision_offset;
 }
 
 uint64_t
 namespace_applied_revision(const struct namespace *namespace)
 {
-	return namespace->applied + namespace_revision_offset(namespace);
+	return namespace->applied + namespace->revision_offset;
 }
 
 uint64_t
 revision_of_command(const struct namespace *namespace)
 {
-	return namespace->slot + namespace_revision_offset(namespace);
+	return namespace->slot + namespace->revision_offset;
+}
+
+int
+revision_take_offset(struct namespace *namespace, const struct command *record)
+{
+	struct slice text = record->name;
+	bool is_number = text.size <= OFFSET_DIGITS_MAX;
+	uint64_t offset = 0;
+
+	for (size_t i = 0; i < text.size && is_number; i++) {
+		is_number = text.bytes[i] >= '0' && text.bytes[i] <= '9';
+		offset = offset * 10 + (text.bytes[i] & 0xf);
+	}
+	if (!is_number || offset == 0 || offset > REVISION_RAISE_MAX)
+		return fault_corrupt(namespace, "the record of the revision offset is invalid");
+	namespace->revision_offset = offset;
+	return SYNOD_OK;
+}
+
+static int
+write_offset(struct namespace *namespace, uint64_t offset)
+{
+	char text[OFFSET_DIGITS_MAX + 8];
+	struct command record = {
+		.type = COMMAND_MEMBER,
+		.member = RECORD_REVISION_OFFSET,
+		.peer_address = slice_of(""),
+		.client_address = slice_of(""),
+		.disk_id = slice_of(""),
+	};
+
+	if (PLANTED(RAISE_NOT_STORED)) {
+		namespace->revision_offset = offset;
+		return SYNOD_OK;
+	}
+	snprintf(text, sizeof text, "%" PRIu64, offset);
+	record.name = slice_of(text);
+	return records_write(namespace, &record);
+}
+
+int
+revision_raise(struct namespace *namespace, const struct command *command, struct answer *answer)
+{
+	struct operation raise;
+	const char *why = NULL;
+	int error = request_body_decode(OP_REVISION_RAISE, command->body, &raise, &why);
+
+	if (namespace->level < 2)
+		return answer_error(answer, SYNOD_UNSUPPORTED, NULL);
+	if (error != SYNOD_OK)
+		return answer_error(answer, error, why);
+	if (raise.at_least > REVISION_RAISE_MAX)
+		return answer_error(answer, SYNOD_BAD_ARGUMENT,
+		                    "the revision cannot be raised above 2^52");
+	if (revision_of_command(namespace) <= raise.at_least)
+		error = write_offset(namespace, raise.at_least + 1 - namespace->slot);
+	if (namespace->revision <= raise.at_least)
+	namespace->revision = revision_of_command(namespace);
+	pack_array(answer->result, 0);
+	return error;
 }

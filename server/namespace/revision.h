@@ -16,6 +16,12 @@
 
 #include "server/namespace/namespace.h"
 
+/* The highest argument of REVISION_RAISE.  A double (JSON) holds 2^53 exactly, which leaves as many
+ * revisions again for the slots, even after a restore. */
+#define REVISION_RAISE_MAX (UINT64_C(1) << 52)
+
+struct answer;
+
 uint64_t namespace_revision_offset(const struct namespace *namespace);
 
 /* Return the revision of the last applied slot.  It is at least namespace_revision(). */
@@ -23,5 +29,12 @@ uint64_t namespace_applied_revision(const struct namespace *namespace);
 
 /* Return the revision of the command that is being applied. */
 uint64_t revision_of_command(const struct namespace *namespace);
+
+/* Apply REVISION_RAISE: the revision of its response, and all later ones, exceed its argument. */
+int revision_raise(struct namespace *namespace, const struct command *command,
+                   struct answer *answer);
+
+/* Adopt a RECORD_REVISION_OFFSET that was just written or loaded. */
+int revision_take_offset(struct namespace *namespace, const struct command *record);
 
 #endif

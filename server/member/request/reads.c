@@ -204,7 +204,8 @@ finish_batch(struct member *member, struct read_batch *batch, int error, uint64_
 			pending_fail(member, pending, failure, NULL);
 			continue;
 		}
-		pending->index = index;
+		pending->index = 0; /* a confirmed index covers whatever the client has seen */
+		pending->read_slot = index;
 		feed_read(member, pending);
 	}
 	if (batch->keepalives)

@@ -188,7 +188,8 @@ finish(struct member *member, const char *path, char *why)
 		log_warning(
 			"the clock is not set, or is behind the backup: fencing tokens may repeat "
 			"those of an earlier restore of this backup");
-	log_info("the restore is finished: revisions continue above %" PRIu64, slot);
+	log_info("the restore is finished: revisions continue above %" PRIu64,
+	         slot + member->restoring.origin.revision_offset);
 	return SYNOD_OK;
 }
 

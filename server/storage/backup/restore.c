@@ -7,6 +7,7 @@
 
 #include "server/namespace/configuration.h"
 #include "server/namespace/namespace.h"
+#include "server/namespace/revision.h"
 #include "server/namespace/session/sessions_end.h"
 #include "server/storage/backup/backup_open.h"
 #include "server/storage/database/database.h"
@@ -56,8 +57,10 @@ restore_first_slot(uint64_t applied, uint64_t wall_ms)
 int
 restore_read_origin(sqlite3 *db, struct restore_origin *origin)
 {
-	static const char sql[] = "SELECT name = 'restoring', CAST(peer_address AS INTEGER),"
-				  " applied, client_address FROM member, meta WHERE id = ?";
+	static const char sql[] =
+		"SELECT name = 'restoring', CAST(peer_address AS INTEGER),"
+		" applied, client_address, (SELECT CAST(name AS INTEGER) FROM member"
+		" WHERE id = ?2) FROM member, meta WHERE id = ?1";
 	sqlite3_stmt *row = NULL;
 	size_t size = 0;
 	int result = sqlite3_prepare_v2(db, sql, -1, &row, NULL);
@@ -66,6 +69,8 @@ restore_read_origin(sqlite3 *db, struct restore_origin *origin)
 	if (result == SQLITE_OK)
 		result = sqlite3_bind_int64(row, 1, (int64_t)RECORD_RESTORED);
 	if (result == SQLITE_OK)
+		result = sqlite3_bind_int64(row, 2, (int64_t)RECORD_REVISION_OFFSET);
+	if (result == SQLITE_OK)
 		result = sqlite3_step(row);
 	if (result == SQLITE_ROW) {
 		const char *hex = (const char *)sqlite3_column_text(row, 3);
@@ -73,6 +78,7 @@ restore_read_origin(sqlite3 *db, struct restore_origin *origin)
 		origin->is_pending = sqlite3_column_int(row, 0) != 0;
 		origin->wall_ms = (uint64_t)sqlite3_column_int64(row, 1);
 		origin->applied = (uint64_t)sqlite3_column_int64(row, 2);
+		origin->revision_offset = (uint64_t)sqlite3_column_int64(row, 4);
 		origin->has_lineage = hex != NULL &&
 		                      sodium_hex2bin(origin->lineage, LINEAGE_SIZE, hex,
 		                                     strlen(hex), NULL, &size, NULL) == 0 &&
@@ -101,7 +107,7 @@ close_namespace(struct namespace *namespace, int error, char *why)
 
 /* Set the last slot, and begin an empty history after it. */
 static int
-move_to(sqlite3 *db, uint64_t slot)
+move_to(sqlite3 *db, uint64_t slot, uint64_t revision_offset)
 {
 	char sql[512];
 
@@ -110,7 +116,7 @@ move_to(sqlite3 *db, uint64_t slot)
 	         "UPDATE meta SET applied=%" PRIu64 ", revision=%" PRIu64 ", ballot_epoch=0,"
 	         " ballot_round=0, ballot_member=0, change_next=1, change_from=%" PRIu64 ","
 	         " change_count=0, change_bytes=0",
-	         slot, slot, slot + 1);
+	         slot, slot + revision_offset, slot + revision_offset + 1);
 	return run_sql(db, sql);
 }
 
@@ -165,16 +171,19 @@ remove_old_ensemble(sqlite3 *db, const struct backup_facts *facts, char *why)
 	if (error)
 		return error;
 	uint64_t applied = namespace_applied(namespace);
+	uint64_t revision_offset = namespace_revision_offset(namespace);
 	format_lineage(namespace, &origin, lineage);
 	namespace_close(namespace);
 	snprintf(sql, sizeof sql,
 	         "DROP VIEW nodes; DROP VIEW owners; DROP VIEW members; DROP TABLE backup;"
-	         "PRAGMA application_id=0; DELETE FROM member WHERE id != %" PRIu64 ";"
+	         "PRAGMA application_id=0; "
+	         "DELETE FROM member WHERE id NOT IN (%" PRIu64 ", %" PRIu64 ");"
 	         "INSERT INTO member VALUES (%" PRIu64 ", 'restoring', '', '%s', x'%s')",
-	         RECORD_LEVEL, RECORD_RESTORED, lineage, facts->state_hash);
+	         RECORD_LEVEL, PLANTED(RESTORE_DROPS_RAISE) ? RECORD_LEVEL : RECORD_REVISION_OFFSET,
+	         RECORD_RESTORED, lineage, facts->state_hash);
 	error = run_sql(db, sql);
 	if (!error)
-		error = move_to(db, applied);
+		error = move_to(db, applied, revision_offset);
 	return error ? error : update_state_hash(db, why);
 }
 
@@ -202,11 +211,11 @@ begin_new_ensemble(sqlite3 *db, uint64_t wall_ms, char *why)
 	uint64_t slot = restore_first_slot(origin.applied, wall_ms);
 
 	if (!error && !PLANTED(RESTORE_GRANTS_OLD_TOKEN))
-		error = move_to(db, slot - 1);
+		error = move_to(db, slot - 1, origin.revision_offset);
 	if (!error)
 		error = end_sessions(db, wall_ms, why);
 	if (!error)
-		error = move_to(db, slot);
+		error = move_to(db, slot, origin.revision_offset);
 	snprintf(sql, sizeof sql,
 	         "UPDATE member SET name='restored', peer_address='%" PRIu64 "' WHERE id=%" PRIu64,
 	         wall_ms, RECORD_RESTORED);

@@ -9,6 +9,9 @@
  *   restore_prepare()  copies the backup and removes the old ensemble's members, id and history
  *   restore_finish()   moves to the first slot, and ends the sessions in that slot
  *
+ * The offset between slots and revisions (server/namespace/revision.h) is kept, so revisions also
+ * continue above those that REVISION_RAISE has led to.
+ *
  * The same backup and time give the same rows on every member.  The row RECORD_RESTORED of the
  * table member records the progress: its name is "restoring" or "restored", its peer address the
  * time in decimal, its client address the lineage in hex, its disk id the backup's state hash.
@@ -32,6 +35,7 @@ struct restore_origin {
 	bool is_pending;  /* prepared, not finished */
 	uint64_t wall_ms; /* of the restore; 0: pending, never restored, or restored by 0.2.0 */
 	uint64_t applied; /* the database's last slot */
+	uint64_t revision_offset;
 	bool has_lineage;
 	uint8_t lineage[LINEAGE_SIZE];
 };
