@@ -276,8 +276,12 @@ feed_on_progress(struct member *member, struct progress_item *item)
 			sessions_remove(member->sessions, item->sessions[i].session);
 		else if (member->view.role == ROLE_LEADER)
 			sessions_add(member->sessions, item->sessions[i].session,
-			             item->sessions[i].is_lease, 1, item->sessions[i].timeout_ms,
-			             member->now_ms);
+			             item->sessions[i].is_lease,
+			             item->sessions[i].position.generation,
+			             item->sessions[i].timeout_ms, member->now_ms);
+		if (item->sessions[i].position.generation > 1)
+			bindings_fence(&member->bindings, item->sessions[i].session,
+			               item->sessions[i].position);
 	}
 	item->done = NULL;
 	while (pending) {
