@@ -62,8 +62,10 @@ struct pending {
 	 * wait for the events that they reflect. */
 	struct buffer response;
 	struct pending_outcome outcome;
-	bool is_paid_for;   /* a session or a watch was taken for it, see network/limits.h */
-	struct buffer note; /* what the audit trail is to say: server/member/request/audit.h */
+	bool is_paid_for;      /* a session or a watch was taken for it, see network/limits.h */
+	bool sets_watch;       /* it may set path watches: server/member/request/watch_shares.h */
+	unsigned watch_shares; /* taken for them, and not yet used */
+	struct buffer note;    /* what the audit trail is to say: server/member/request/audit.h */
 	struct admission *admission; /* a LOGIN: what it would be let in by */
 	bool is_starting;            /* a WATCH that is counted in client->starting */
 	uint64_t order;              /* of a WATCH or UNWATCH among its client's */
