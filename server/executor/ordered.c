@@ -91,11 +91,23 @@ take_first(struct ordered_queue *queue)
 	return pending;
 }
 
+static void
+fail_all(struct executor *executor, struct ordered_queue *queue)
+{
+	while (queue->first != NULL)
+		respond_error(executor, take_first(queue), SYNOD_RETRY);
+}
+
 void
 ordered_take(struct executor *executor, struct pending *pending)
 {
 	struct ordered_queue *queue = queue_of(&executor->ordered, pending);
 
+	/* The client is resending after a refusal.  Its earlier copies would block the new ones. */
+	if (queue->first != NULL && pending->after_seq < queue->last->after_seq) {
+		fail_all(executor, queue);
+		move_to(queue, &executor->ordered.ready);
+	}
 	pending->next = NULL;
 	if (queue->first == NULL)
 		queue->first = pending;
@@ -283,8 +295,7 @@ expire_list(struct executor *executor, struct ordered_list *list, uint64_t now_m
 		next = TAILQ_NEXT(queue, link);
 		if (now_ms < queue->blocked_ms + wait_ms)
 			continue;
-		while (queue->first != NULL)
-			respond_error(executor, take_first(queue), SYNOD_RETRY);
+		fail_all(executor, queue);
 		queue_free(&executor->ordered, queue);
 	}
 }
