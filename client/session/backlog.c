@@ -64,7 +64,7 @@ backlog_insert_by_seq(struct backlog *backlog, struct call *call)
 {
 	struct call *later = TAILQ_FIRST(&backlog->queue);
 
-	while (later != NULL && later->seq != 0 && later->seq < call->seq)
+	while (later != NULL && later->seq != 0 && later->seq <= call->seq)
 		later = TAILQ_NEXT(later, link);
 	if (later != NULL)
 		TAILQ_INSERT_BEFORE(later, call, link);

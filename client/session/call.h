@@ -51,7 +51,7 @@ struct call {
 	uint64_t deadline_us;
 	uint64_t at_least;  /* SYNOD_AT_LEAST; 0: what the handle has seen */
 	uint64_t xid;       /* while an answer is awaited, else 0 */
-	uint64_t seq;       /* writes: from the first time it is sent */
+	uint64_t seq;       /* once sent: of a write, or of the write after an ordered read */
 	struct buffer body; /* one packed element */
 	struct trace trace;
 	size_t admitted_bytes;
@@ -65,6 +65,13 @@ struct call {
 };
 
 TAILQ_HEAD(call_list, call);
+
+/* An ordered read travels in the backlog of writes, in its place among them. */
+static inline bool
+call_is_ordered(const struct call *call)
+{
+	return call->consistency == SYNOD_ORDERED;
+}
 
 /* The calls of one handle. */
 struct call_pool {

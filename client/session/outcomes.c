@@ -61,7 +61,7 @@ has_unanswered(const struct call_list *list, uint64_t seq)
 	{
 		if (call->seq == 0 || call->seq >= seq)
 			return false;
-		if (!call->is_abandoned && call->waiter == NULL)
+		if (!call->is_abandoned && call->waiter == NULL && !call_is_ordered(call))
 			return true;
 	}
 	return false;
