@@ -12,6 +12,7 @@
 #include "server/namespace/session/answers.h"
 #include "server/namespace/session/lease.h"
 #include "server/namespace/session/lock.h"
+#include "server/namespace/session/resume.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/session/session_command.h"
 #include "server/namespace/state.h"
@@ -163,6 +164,8 @@ apply_write(struct namespace *namespace, const struct command *command, struct a
 		session = session_oldest(&namespace->sessions);
 	if (command->seq == 0 || command->acknowledged >= command->seq)
 		return answer_error(answer, SYNOD_BAD_ARGUMENT, "seq must be above acknowledged");
+	if (session_fences(session, command->seq))
+		return answer_error(answer, SYNOD_SESSION_MOVED, NULL);
 	if (PLANTED(REPEATED_WRITE_EXECUTED))
 		return execute_write(namespace, session, command, answer, applied);
 	if (command->seq <= session->seq) {
@@ -182,6 +185,8 @@ apply_client(struct namespace *namespace, const struct command *command, struct 
 {
 	if (command->op == OP_SESSION_OPEN)
 		return session_command_open(namespace, command, answer, applied);
+	if (command->op == OP_SESSION_RESUME && namespace_level(namespace) >= 2)
+		return session_command_resume(namespace, command, answer, applied);
 	if (command->op == OP_JOIN)
 		return configuration_run(namespace, command, answer);
 	if (op_class(command->op) != OP_CLASS_WRITE && command->op != OP_REFUSED)
