@@ -44,7 +44,8 @@ run_operation(struct namespace *namespace, const struct command *command, struct
 {
 	struct operation operation;
 	const char *why = NULL;
-	int error = operation_decode(command->op, command->body, &operation, &why);
+	int error =
+		operation_decode_at(namespace->level, command->op, command->body, &operation, &why);
 
 	if (error != SYNOD_OK)
 		return answer_error(answer, error, why);
@@ -239,6 +240,8 @@ end(struct namespace *namespace)
 		error = check_tree_settle(namespace);
 	if (error == SYNOD_OK)
 		error = quotas_settle(namespace);
+	if (error == SYNOD_OK)
+		error = settings_settle(namespace);
 	if (error == SYNOD_OK)
 		error = access_refresh(namespace);
 	if (error == SYNOD_OK)

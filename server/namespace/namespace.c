@@ -209,6 +209,8 @@ load(struct namespace *namespace)
 	if (error == SYNOD_OK)
 		error = collect_load(namespace);
 	if (error == SYNOD_OK)
+		error = settings_load(namespace);
+	if (error == SYNOD_OK)
 		error = records_load(namespace);
 	namespace->access.logins_changed = namespace->applied;
 	if (error == SYNOD_OK)

@@ -22,6 +22,7 @@
 #include "server/namespace/safety.h"
 #include "server/namespace/session/lock.h"
 #include "server/namespace/session/session.h"
+#include "server/namespace/settings.h"
 #include "server/namespace/sql/statement.h"
 
 #define WHY_SIZE 256
@@ -67,6 +68,7 @@ struct namespace
 	struct node_cache cache;
 	struct cut_table cuts;
 	struct quota_table quotas;
+	struct settings_cache settings;
 	struct session_table sessions;
 	struct history history;
 	struct history_rows history_rows;

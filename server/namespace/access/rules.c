@@ -279,7 +279,7 @@ rules_is_key(struct slice key, struct slice path)
 	struct buffer expected = BUFFER_EMPTY;
 	bool result;
 
-	if (path.bytes == NULL || path_check(path, NULL) != SYNOD_OK)
+	if (path.bytes == NULL || path_check_short(path, NULL) != SYNOD_OK)
 		return false;
 	access_rules_path(&expected, path);
 	CHECK(!expected.failed);

@@ -107,7 +107,8 @@ put_node(struct namespace *namespace, struct slice path, struct slice data,
 	if (node != NULL)
 		return modify(namespace, node, data);
 	error = parent_check(namespace, &with_parents, path, &answer);
-	if (error != SYNOD_OK || answer.error != SYNOD_OK || path_check(path, NULL) != SYNOD_OK)
+	if (error != SYNOD_OK || answer.error != SYNOD_OK ||
+	    path_check_short(path, NULL) != SYNOD_OK)
 		return error;
 	return create_with_parents(namespace, path, data, life, &node);
 }
@@ -299,7 +300,7 @@ check_metadata(struct namespace *namespace, const struct kv_key *key, bool is_he
 	kv_text_join(&path, slice_of(is_held ? KV_LOCK_NODE : KV_FLAGS));
 	if (is_held)
 		kv_holder_path(&path, 0);
-	if (path_check(kv_slice(&path), NULL) != SYNOD_OK)
+	if (path_check_short(kv_slice(&path), NULL) != SYNOD_OK)
 		return answer_error(
 			answer, SYNOD_BAD_PATH,
 			"the key is too long, or has too many segments, to have flags or "
