@@ -205,6 +205,7 @@ struct state {
 
 struct watches {
 	struct watch_table table;
+	struct path_watches *paths;
 	struct flusher *flusher;
 	size_t output_max; /* beyond it a connection is slow */
 	struct run run;

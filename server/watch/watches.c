@@ -20,6 +20,7 @@ watches_new(struct flusher *flusher, size_t output_max)
 	struct watches *watches = check_calloc(1, sizeof *watches);
 
 	watches->flusher = flusher;
+	watches->paths = path_watches_new(flusher, &watches->ended);
 	watches->output_max = output_max > 0 ? output_max : WATCH_OUTPUT_MAX;
 	watches->queue_end = &watches->queue;
 	watches->released_end = &watches->released;
@@ -33,6 +34,7 @@ watches_free(struct watches *watches)
 		return;
 	watches_end_all(watches);
 	CHECK(!watches->released);
+	path_watches_free(watches->paths);
 	watch_table_fini(&watches->table);
 	run_fini(&watches->run);
 	buffer_fini(&watches->state.items);
@@ -44,7 +46,21 @@ watches_free(struct watches *watches)
 uint64_t
 watches_count(const struct watches *watches)
 {
-	return watches->table.watches.count;
+	return watches->table.watches.count + watches_path_counts(watches).watches;
+}
+
+struct path_watch_counts
+watches_path_counts(const struct watches *watches)
+{
+	return path_watches_counts(watches->paths);
+}
+
+struct path_watches *
+watches_paths(struct watches *watches, const struct namespace *namespace)
+{
+	if (watches->told < namespace_applied_revision(namespace))
+		watches->told = namespace_applied_revision(namespace);
+	return watches->paths;
 }
 
 struct buffer
@@ -451,9 +467,15 @@ watches_publish(struct watches *watches, struct namespace *namespace, uint64_t r
 	if (revision <= watches->told)
 		return SYNOD_OK;
 	watches->told = revision;
-	if (!has_changes || watches->table.watches.count == 0)
+	if (!has_changes)
 		return SYNOD_OK;
-	failure = publish(watches, namespace, revision);
+	failure = path_watches_publish(watches->paths, namespace, revision);
+	if (watches->table.watches.count == 0)
+		return failure;
+	if (failure == SYNOD_OK)
+		failure = publish(watches, namespace, revision);
+	else
+		all_fall_behind(watches, revision);
 	apply_changed_rules(watches, namespace);
 	return failure;
 }
@@ -463,6 +485,7 @@ watches_skip(struct watches *watches, uint64_t revision)
 {
 	if (revision <= watches->told || PLANTED(EVENTS_LOST_IN_SNAPSHOT))
 		return;
+	path_watches_close_all(watches->paths, "the member has installed a snapshot");
 	all_fall_behind(watches, watches->told + 1);
 	watches->told = revision;
 }
@@ -506,6 +529,7 @@ void
 watches_tick(struct watches *watches, uint64_t now_ms)
 {
 	watches->now_ms = now_ms;
+	path_watches_tick(watches->paths);
 	slow_look(watches);
 	holding_release(watches);
 	send_marks(watches);
@@ -530,6 +554,7 @@ watches_forget(struct watches *watches, uint64_t connection)
 {
 	struct subscriber *subscriber = watch_table_subscriber(&watches->table, connection);
 
+	path_watches_forget(watches->paths, connection);
 	if (subscriber)
 		forget(watches, subscriber);
 }
@@ -537,6 +562,7 @@ watches_forget(struct watches *watches, uint64_t connection)
 void
 watches_end_all(struct watches *watches)
 {
+	path_watches_drop_all(watches->paths);
 	while (watches->table.first)
 		forget(watches, watches->table.first);
 }

@@ -38,6 +38,7 @@
 #include "server/namespace/namespace.h"
 #include "server/network/flusher.h"
 #include "server/network/pending.h"
+#include "server/watch/path_watches.h"
 
 /* A connection with more output than this unsent is slow, unless another bound was set. */
 #define WATCH_OUTPUT_MAX (1u << 20)
@@ -73,6 +74,10 @@ void watches_begin(struct watches *watches);
  * that number. */
 int watches_end(struct watches *watches, const struct pending *pending, struct buffer *result);
 
+/* Return the path watches, for a request that uses them in the present state of NAMESPACE. */
+struct path_watches *watches_paths(struct watches *watches, const struct namespace *namespace);
+struct path_watch_counts watches_path_counts(const struct watches *watches);
+
 /* May a watch of this connection be started, or is there too much unsent? */
 bool watches_may_start(const struct watches *watches, const struct pending *pending);
 
@@ -107,6 +112,7 @@ void watches_forget(struct watches *watches, uint64_t connection);
 /* Everything ends: all answers that are held are released. */
 void watches_end_all(struct watches *watches);
 
+/* Path watches are included. */
 uint64_t watches_count(const struct watches *watches);
 /* The packed connection id of each watch that counted against a limit and that the member has ended
  * since the last call; its client sends no UNWATCH.  The caller frees the buffer. */

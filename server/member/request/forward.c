@@ -124,6 +124,7 @@ answer(struct member *member, struct pending *pending, struct slice packed)
 	struct response response;
 
 	if (!pending->client || !pending->client->is_watching ||
+	    (PLANTED(PATH_EVENT_LATE) && pending->client->watch_requests == 0) ||
 	    response_decode(packed, &response) != SYNOD_OK) {
 		pending_answer_packed(member, pending, packed);
 		return;

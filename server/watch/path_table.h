@@ -1,0 +1,109 @@
+/* The table of path watches, and what the files of path watches share. */
+#ifndef SERVER_WATCH_PATH_TABLE_H
+#define SERVER_WATCH_PATH_TABLE_H
+
+#include <sys/queue.h>
+
+#include "server/watch/path_watches.h"
+#include "shared/base/hash_map.h"
+#include "shared/protocol/path_watch.h"
+
+/* A connection has at most one watch of each side on a path. */
+enum watch_side {
+	SIDE_DATA,
+	SIDE_CHILDREN,
+	SIDE_COUNT,
+};
+
+LIST_HEAD(path_watch_list, path_watch);
+
+struct watched_path {
+	struct hash_entry by_path;
+	/* The recursive watches are apart, so that a change below the path visits no others. */
+	struct path_watch_list exact[SIDE_COUNT];
+	struct path_watch_list recursive;
+	uint32_t size;
+	uint8_t bytes[];
+};
+
+struct path_watch {
+	struct hash_entry by_key; /* watcher, path and side */
+	LIST_ENTRY(path_watch) of_path;
+	LIST_ENTRY(path_watch) of_watcher;
+	struct path_watcher *watcher;
+	struct watched_path *path;
+	uint8_t side;
+	uint8_t kinds; /* one PATH_WATCH_BIT(), or those of DATA and EXISTS */
+};
+
+/* A connection that has, or had, path watches. */
+struct path_watcher {
+	struct hash_entry by_connection;
+	LIST_ENTRY(path_watcher) link;
+	struct connection *connection; /* one reference; NULL once it is dropped */
+	uint64_t id;
+	char user[ACCESS_NAME_MAX + 1];
+	struct admission *admission; /* one reference */
+	struct path_watch_list watches;
+	uint64_t count;
+	uint64_t bytes;
+	bool is_closed; /* it gets no more notifications */
+
+	/* The kinds that the current notification has fired. */
+	uint8_t fired;
+	struct path_watcher *next_fired;
+
+	/* Notifications of the current revision that are not written yet. */
+	struct buffer items;
+	uint32_t item_count;
+	bool has_output;
+	struct path_watcher *next_output;
+};
+
+LIST_HEAD(path_watcher_list, path_watcher);
+
+struct path_watches {
+	struct flusher *flusher;
+	struct buffer *ended;
+	struct hash_map paths, watches, watchers;
+	struct path_watcher_list connected, dropped;
+	uint64_t count; /* without those of dropped watchers */
+	uint64_t recursive_count;
+	uint64_t bytes;
+	struct path_watcher *output; /* the watchers with has_output */
+	struct buffer frame;
+};
+
+static inline struct slice
+watched_path_slice(const struct watched_path *path)
+{
+	return (struct slice){path->bytes, path->size};
+}
+
+/* path_table.c */
+
+struct path_watcher *path_table_watcher(const struct path_watches *watches, uint64_t connection);
+/* Find or add the watcher of PENDING's connection, and note its current login. */
+struct path_watcher *path_table_add_watcher(struct path_watches *watches,
+                                            const struct pending *pending);
+struct watched_path *path_table_path(const struct path_watches *watches, struct slice path);
+struct path_watch *path_table_find(const struct path_watches *watches,
+                                   const struct path_watcher *watcher, struct slice path,
+                                   enum watch_side side);
+/* Add the watch, or change the kind of an existing one.  Returns true if it is new. */
+bool path_table_set(struct path_watches *watches, struct path_watcher *watcher, struct slice path,
+                    enum watch_side side, uint8_t kind);
+/* Free WATCH, and its path if no other watch is left there. */
+void path_table_remove(struct path_watches *watches, struct path_watch *watch);
+
+/* path_output.c */
+
+/* Queue NOTIFICATION of REVISION for WATCHER.  path_output_finish() must follow in this step. */
+void path_output_add(struct path_watches *watches, struct path_watcher *watcher, uint64_t revision,
+                     const struct notification *notification);
+/* Write all queued notifications. */
+void path_output_finish(struct path_watches *watches, uint64_t revision);
+/* Close the connection of WATCHER, which would miss a notification, and log WHY. */
+void path_output_close(struct path_watcher *watcher, const char *why);
+
+#endif
