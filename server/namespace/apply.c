@@ -2,6 +2,7 @@
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/denial.h"
 #include "server/namespace/access/quotas.h"
+#include "server/namespace/acl/table.h"
 #include "server/namespace/change.h"
 #include "server/namespace/check_tree.h"
 #include "server/namespace/collect.h"
@@ -161,6 +162,7 @@ apply_write(struct namespace *namespace, const struct command *command, struct a
 		return answer_error(answer, SYNOD_SESSION_ENDED,
 		                    "the credentials that opened this session are no longer valid");
 	namespace->user = session_user(session);
+	namespace->identities = command->identities;
 	if (PLANTED(DEDUPE_BY_SEQ_ALONE))
 		session = session_oldest(&namespace->sessions);
 	if (command->seq == 0 || command->acknowledged >= command->seq)
@@ -226,6 +228,7 @@ begin(struct namespace *namespace, uint64_t slot)
 	namespace->slot = slot;
 	namespace->session = 0;
 	namespace->user = (struct slice){NULL, 0};
+	namespace->identities = (struct slice){NULL, 0};
 	namespace->cause = CAUSE_REQUEST;
 	namespace->operations++;
 	history_begin_command(namespace);
@@ -246,6 +249,8 @@ end(struct namespace *namespace)
 		error = access_refresh(namespace);
 	if (error == SYNOD_OK)
 		error = history_end_command(namespace);
+	if (error == SYNOD_OK)
+		error = acls_settle(namespace);
 	if (error == SYNOD_OK) {
 		namespace->applied = namespace->slot;
 	}

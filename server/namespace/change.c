@@ -50,6 +50,7 @@ history_append(struct namespace *namespace, enum change_kind kind, struct slice 
 		.cause = (uint8_t) namespace->cause,
 		.data = data,
 		.previous_owner = namespace->previous_owner,
+		.acl_summary = stat->acl_summary,
 	};
 
 	change_encode(&history->changes, &change);

@@ -22,7 +22,11 @@ clocks_encode(struct buffer *out, const struct command *command)
 static void
 client_encode(struct buffer *out, const struct command *command)
 {
-	pack_array(out, command->space != COMMAND_SPACE_AMPLE ? 9 : 8);
+	uint32_t count = command->identities.size > 0            ? 10
+	                 : command->space != COMMAND_SPACE_AMPLE ? 9
+	                                                         : 8;
+
+	pack_array(out, count);
 	pack_u64(out, COMMAND_CLIENT);
 	clocks_encode(out, command);
 	pack_u64(out, command->session);
@@ -30,8 +34,10 @@ client_encode(struct buffer *out, const struct command *command)
 	pack_u64(out, command->acknowledged);
 	pack_u64(out, command->op);
 	pack_raw(out, command->body);
-	if (command->space != COMMAND_SPACE_AMPLE)
+	if (count > 8)
 		pack_u64(out, command->space);
+	if (count > 9)
+		pack_binary(out, command->identities);
 }
 
 static void
@@ -169,6 +175,15 @@ space_decode(struct cursor *cursor)
 	                                                          : COMMAND_SPACE_AMPLE;
 }
 
+static struct slice
+identities_decode(struct cursor *cursor)
+{
+	struct cursor field;
+
+	cursor_init(&field, cursor_raw(cursor));
+	return cursor_binary(&field);
+}
+
 int
 command_decode(struct slice bytes, struct command *command)
 {
@@ -189,6 +204,10 @@ command_decode(struct slice bytes, struct command *command)
 		cursor_fail(&cursor);
 	if (!cursor.failed && command->type == COMMAND_CLIENT && count > known) {
 		command->space = space_decode(&cursor);
+		known++;
+	}
+	if (!cursor.failed && command->type == COMMAND_CLIENT && count > known) {
+		command->identities = identities_decode(&cursor);
 		known++;
 	}
 	if (!cursor.failed)

@@ -1,12 +1,15 @@
 /*
  * Commands: what the bytes of a chosen value mean.
  *
- *   CLIENT   [1, uptime_ms, wall_ms, session, seq, acknowledged, op, body, space]
+ *   CLIENT   [1, uptime_ms, wall_ms, session, seq, acknowledged, op, body, space,
+ *            identities]
  *            op and body as the client sent them (shared/protocol/protocol.h); session,
  *            seq and acknowledged 0 for SESSION_OPEN; op REFUSED with an error
  *            number as its body: a write that the leader refused, which uses up its
  *            seq and has the refusal as its answer.  SPACE (enum command_space) is left out
- *            when it is 0, and counts from feature level 2 on
+ *            when it is 0, and counts from feature level 2 on.  So do IDENTITIES, those of
+ *            the client's connection as bytes (shared/protocol/acl.h); they are left out if
+ *            there are none
  *   EXPIRE   [2, uptime_ms, wall_ms, session, generation, [epoch, round, member]]
  *   MEMBER   [3, uptime_ms, wall_ms, member_id, name, peer address, client address, disk_id]
  *            a member's facts, recorded at the first contact and when they change.
@@ -51,10 +54,10 @@ enum command_type {
  *                    command the first one only, from feature level 1 on
  *   RECORD_REVISION_OFFSET  see revision.h.  It is never a command
  */
-#define RECORD_LEVEL         (UINT64_C(1) << 32)
-#define RECORD_ENSEMBLE      (RECORD_LEVEL + 1)
-#define RECORD_RESTORED      (RECORD_LEVEL + 2)
-#define RECORD_CONFIGURATION (RECORD_LEVEL + 3)
+#define RECORD_LEVEL           (UINT64_C(1) << 32)
+#define RECORD_ENSEMBLE        (RECORD_LEVEL + 1)
+#define RECORD_RESTORED        (RECORD_LEVEL + 2)
+#define RECORD_CONFIGURATION   (RECORD_LEVEL + 3)
 #define RECORD_REVISION_OFFSET (RECORD_LEVEL + 8)
 
 /* A ballot, without depending on server/paxos. */
@@ -81,6 +84,7 @@ struct command {
 	uint8_t op;
 	struct slice body;
 	uint8_t space;                /* CLIENT: enum command_space */
+	struct slice identities;      /* CLIENT */
 	uint64_t generation;          /* EXPIRE */
 	struct command_ballot ballot; /* EXPIRE, START */
 	uint64_t member;              /* MEMBER */

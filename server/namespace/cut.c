@@ -31,6 +31,7 @@
 
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/quotas.h"
+#include "server/namespace/acl/table.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/change.h"
 #include "server/namespace/cut.h"
@@ -203,6 +204,17 @@ cuts_hide(const struct namespace *namespace, struct slice parent, uint64_t era)
 		return false;
 	horizon = cuts_horizon(namespace, parent);
 	return horizon != 0 && era != horizon;
+}
+
+uint64_t
+cuts_deletion(const struct namespace *namespace, struct slice parent, uint64_t era)
+{
+	const struct cut_table *cuts = &namespace->cuts;
+
+	for (size_t i = 0; i < cuts->count; i++)
+		if (era < cuts->cuts[i].id && path_is_within(parent, cut_path(&cuts->cuts[i])))
+			return cuts->cuts[i].revision;
+	return 0;
 }
 
 static void
@@ -456,6 +468,7 @@ cut_change_of_row(const struct cut *cut, sqlite3_stmt *row, uint64_t ordinal, st
 		.version = column_u64(row, 2 + NODE_VERSION),
 		.owner = column_u64(row, 2 + NODE_OWNER),
 		.cause = CAUSE_REQUEST,
+		.acl_summary = acl_summary_of(column_u64(row, 2 + NODE_ACL)),
 	};
 }
 

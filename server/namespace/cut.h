@@ -40,6 +40,8 @@ void cuts_hash(const struct namespace *namespace, struct state_hash *sum);
 uint64_t cuts_horizon(const struct namespace *namespace, struct slice parent);
 /* Return true if a cut hides the rows with this parent and era. */
 bool cuts_hide(const struct namespace *namespace, struct slice parent, uint64_t era);
+/* Return the revision of the cut that hides them, or 0. */
+uint64_t cuts_deletion(const struct namespace *namespace, struct slice parent, uint64_t era);
 /*
  * Return whether the parents from AT on are below a cut.  The result holds up to *NEXT, which is at
  * most END.

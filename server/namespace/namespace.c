@@ -5,6 +5,7 @@
 
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/quotas.h"
+#include "server/namespace/acl/table.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/change.h"
 #include "server/namespace/collect.h"
@@ -40,6 +41,10 @@ static const char schema_users[] =
 
 static const char schema_large[] =
 #include "schema_large.sql.h"
+	;
+
+static const char schema_acls[] =
+#include "schema_acls.sql.h"
 	;
 
 static const struct namespace_options defaults = {
@@ -207,6 +212,8 @@ load(struct namespace *namespace)
 	if (error == SYNOD_OK)
 		error = history_load(namespace);
 	if (error == SYNOD_OK)
+		error = acls_load(namespace);
+	if (error == SYNOD_OK)
 		error = collect_load(namespace);
 	if (error == SYNOD_OK)
 		error = settings_load(namespace);
@@ -222,7 +229,7 @@ static int
 open_database(struct namespace *namespace)
 {
 	bool is_old;
-	bool has_cuts = false, has_large = false;
+	bool has_cuts = false, has_large = false, has_acls = false;
 	int error = has_table(namespace, "meta", &is_old); /* else it is empty */
 
 	if (error == SYNOD_OK && !is_old)
@@ -237,6 +244,10 @@ open_database(struct namespace *namespace)
 		error = has_table(namespace, "large", &has_large);
 	if (error == SYNOD_OK && !has_large)
 		error = run_sql(namespace, "extending the schema", schema_large);
+	if (error == SYNOD_OK)
+		error = has_table(namespace, "acl", &has_acls);
+	if (error == SYNOD_OK && !has_acls)
+		error = run_sql(namespace, "extending the schema", schema_acls);
 	if (error != SYNOD_OK)
 		return error;
 	if (is_old)
@@ -260,6 +271,7 @@ namespace_open(struct namespace **result, sqlite3 *db, const struct namespace_op
 	CHECK(!sqlite3_get_autocommit(db));
 
 	namespace->db = db;
+	namespace->acls = acls_new(namespace);
 	set_options(&namespace->options, options);
 	cache_init(&namespace->cache, namespace->options.cache_nodes,
 	           namespace->options.cache_bytes);
@@ -288,6 +300,7 @@ namespace_close(struct namespace *namespace)
 	quotas_fini(&namespace->quotas);
 	undo_fini(&namespace->undo);
 	access_fini(&namespace->access);
+	acls_free(namespace->acls);
 	history_fini(namespace);
 	listings_fini(&namespace->listings);
 	kv_results_fini(&namespace->kv_results);
@@ -312,6 +325,8 @@ namespace_write_back(struct namespace *namespace)
 		error = history_write_back(namespace);
 	if (error == SYNOD_OK)
 		error = quotas_write_back(namespace);
+	if (error == SYNOD_OK)
+		error = acls_write_back(namespace);
 	if (error == SYNOD_OK)
 		error = meta_write(namespace);
 	if (error == SYNOD_OK) {

@@ -4,6 +4,7 @@
 
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/quotas.h"
+#include "server/namespace/acl/table.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/change.h"
 #include "server/namespace/check_tree.h"
@@ -79,7 +80,9 @@ node_of_row(sqlite3_stmt *statement, int first, struct node_stat *stat, struct s
 		.expires_ms = column_u64(statement, first + 15),
 		.has_data = data->bytes != NULL,
 		.data_size = data->size,
+		.acl = column_u64(statement, first + NODE_ACL),
 	};
+	stat->acl_summary = acl_summary_of(stat->acl);
 }
 
 static void
@@ -107,6 +110,7 @@ bind_node(sqlite3_stmt *statement, const struct node *node)
 	bind_u64(statement, 20, node->era);
 	bind_u64(statement, 21, node->child_bytes);
 	bind_u64(statement, 22, node->large);
+	bind_u64(statement, 23, stat->acl);
 }
 
 /* Have the data where it belongs, before the row says so.  With the row it goes by a trigger. */
@@ -267,6 +271,8 @@ node_hash_of(struct slice path, const struct node_stat *stat, struct state_hash 
 		row_number(&row, stat->mode);
 		row_number(&row, stat->expires_ms);
 	}
+	if (stat->acl != 0)
+		row_number(&row, stat->acl);
 	return hash_of_row(&row);
 }
 
@@ -437,6 +443,8 @@ appear(struct namespace *namespace, struct node *node, struct slice data,
 		.kind = life->kind,
 		.ttl_ms = life->ttl_ms,
 		.mode = life->mode,
+		.acl = life->acl,
+		.acl_summary = acl_summary_of(life->acl),
 	};
 	cache_set_data(&namespace->cache, node, data);
 	node->era = 0;
@@ -581,6 +589,7 @@ node_delete(struct namespace *namespace, struct node *parent, struct node *node)
 	if (error != SYNOD_OK)
 		return error;
 	check_tree_note_deletion(namespace, node);
+	acls_release(namespace, node_path(node), &node->stat, revision_of_command(namespace));
 	history_append(namespace, CHANGE_DELETED, node_path(node), &node->stat,
 	               (struct slice){NULL, 0});
 	session_count_owned(namespace, &node->stat, -1);

@@ -30,6 +30,7 @@ struct node_life {
 		uint64_t holders;
 		uint64_t brake_percent;
 	};
+	uint64_t acl; /* of a new node; the caller has retained it: acl/table.h */
 };
 
 /*
@@ -61,7 +62,8 @@ enum {
 	NODE_DATA = 16,
 	NODE_ERA = 17,
 	NODE_CHILD_BYTES = 18,
-	NODE_LARGE = 19, /* of STATEMENT_NODE_READ only */
+	NODE_ACL = 19,
+	NODE_LARGE = 20, /* of STATEMENT_NODE_READ only */
 };
 
 /* Decode a row that has NODE_COLUMNS from column FIRST on.  DATA is valid until the next step. */

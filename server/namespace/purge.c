@@ -1,4 +1,5 @@
 /* Purging: the rows of the first cut go, a slice with each COLLECT (cut.c says why). */
+#include "server/namespace/acl/table.h"
 #include "server/namespace/change.h"
 #include "server/namespace/counts.h"
 #include "server/namespace/cut.h"
@@ -39,6 +40,7 @@ forget_row(void *context, const struct cut *cut, sqlite3_stmt *row, uint64_t ord
 	node_of_row(row, 2, &stat, &data);
 	hash_subtract(&namespace->hash, node_hash_of(change.path, &stat, hash_of(data)));
 	counts_add(namespace, change.path, &stat, -1);
+	acls_release(namespace, change.path, &stat, cut->revision);
 	if (stat.owner != 0 && session_find(namespace, stat.owner) != NULL)
 		session_count_owned(namespace, &stat, -1);
 	if (cut->chunk != 0 && !(PLANTED(PURGE_UNTOLD) && purge->count == 0))

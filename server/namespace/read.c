@@ -27,11 +27,21 @@ int
 namespace_read(struct namespace *namespace, struct slice user, uint8_t op, struct slice body,
                int *error, uint64_t *revision, struct buffer *result)
 {
+	return namespace_read_as(namespace, &(struct caller){.user = user}, op, body, error,
+	                         revision, result);
+}
+
+int
+namespace_read_as(struct namespace *namespace, const struct caller *caller, uint8_t op,
+                  struct slice body, int *error, uint64_t *revision, struct buffer *result)
+{
 	struct answer answer = {.result = result};
 	size_t start = result->size;
 	int fault;
 
-	namespace->user = user;
+	namespace->user = caller->user;
+	namespace->identities = caller->identities;
+	namespace->session = caller->session;
 	*revision = namespace->revision;
 	fault = run_read(namespace, op, body, &answer);
 	if (fault != SYNOD_OK)

@@ -58,8 +58,9 @@ struct namespace
 	/* The command that is being applied. */
 	uint64_t slot; /* not its revision: see revision_of_command() */
 	uint64_t wall_ms;
-	uint64_t session;  /* its session, or 0 */
-	struct slice user; /* its user, or the reader: see shared/protocol/access.h */
+	uint64_t session;        /* its session, or 0 */
+	struct slice user;       /* its user, or the reader: see shared/protocol/access.h */
+	struct slice identities; /* the same for node ACLs: see shared/protocol/acl.h */
 	enum change_cause cause;
 	uint64_t previous_owner; /* of the node that is being taken over, or becomes suspect */
 	struct safety safety;
@@ -76,6 +77,7 @@ struct namespace
 	struct lock_table locks;
 	struct counts counts;
 	struct access access;
+	struct acl_table *acls;
 	struct listings listings;     /* not part of the state */
 	struct kv_results kv_results; /* the same */
 

@@ -211,7 +211,7 @@ response_decode(struct slice body, struct response *response)
 void
 stat_encode(struct buffer *out, const struct node_stat *stat)
 {
-	pack_array(out, 16);
+	pack_array(out, stat->acl_summary != 0 ? 17 : 16);
 	pack_u64(out, stat->created);
 	pack_u64(out, stat->modified);
 	pack_u64(out, stat->children_modified);
@@ -231,6 +231,8 @@ stat_encode(struct buffer *out, const struct node_stat *stat)
 	pack_u64(out, stat->ttl_ms);
 	pack_u64(out, stat->token);
 	pack_u64(out, stat->mode);
+	if (stat->acl_summary != 0)
+		pack_u64(out, stat->acl_summary);
 }
 
 void
@@ -256,14 +258,18 @@ stat_decode(struct cursor *cursor, struct node_stat *stat)
 	stat->ttl_ms = field_u64(&fields);
 	stat->token = field_u64(&fields);
 	stat->mode = field_u64(&fields);
+	stat->acl_summary = (uint8_t)field_number(&fields, UINT8_MAX);
 	stat->expires_ms = 0;
+	stat->acl = 0;
 	fields_leave(&fields);
 }
 
 void
 change_encode(struct buffer *out, const struct change *change)
 {
-	pack_array(out, change->previous_owner != 0 ? 9 : 8);
+	uint32_t count = change->acl_summary != 0 ? 10 : change->previous_owner != 0 ? 9 : 8;
+
+	pack_array(out, count);
 	pack_u64(out, change->revision);
 	pack_u64(out, change->ordinal);
 	pack_string(out, change->path);
@@ -272,8 +278,10 @@ change_encode(struct buffer *out, const struct change *change)
 	pack_u64(out, change->owner);
 	pack_u64(out, change->cause);
 	pack_binary(out, change->data);
-	if (change->previous_owner != 0)
+	if (count > 8)
 		pack_u64(out, change->previous_owner);
+	if (count > 9)
+		pack_u64(out, change->acl_summary);
 }
 
 void
@@ -290,6 +298,7 @@ change_decode(struct cursor *cursor, struct change *change)
 	change->cause = (uint8_t)field_number(&fields, UINT8_MAX);
 	change->data = field_binary(&fields);
 	change->previous_owner = field_u64(&fields);
+	change->acl_summary = (uint8_t)field_number(&fields, UINT8_MAX);
 	fields_leave(&fields);
 }
 

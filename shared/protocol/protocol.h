@@ -44,9 +44,10 @@
  *
  *   stat       [created, modified, children_modified, version, children_version,
  *               access_version, created_ms, modified_ms, owner, data_size or nil,
- *               children, sequence, kind, ttl_ms, token, mode]
+ *               children, sequence, kind, ttl_ms, token, mode, ACL summary]
  *   change     [revision, ordinal, path, change kind, version, owner, cause, data or nil,
- *               previous owner]
+ *               previous owner, ACL summary]
+ *              The ACL summary (shared/protocol/acl.h) is left out when it is 0.
  *
  * Kinds of nodes.  Ephemeral ones belong to the session of the request, leased
  * ones to LEASE: they go with it, and have no children.  A container goes some
@@ -372,6 +373,8 @@ struct node_stat {
 	};
 	uint64_t expires_ms; /* not on the wire: the cluster's uptime at which the node, or a
 	                      * lock's delay, is due; 0: never */
+	uint64_t acl;        /* not on the wire: the number of its ACL; 0: the open one */
+	uint8_t acl_summary; /* see shared/protocol/acl.h */
 };
 
 enum change_kind {
@@ -379,6 +382,7 @@ enum change_kind {
 	CHANGE_MODIFIED = 2,
 	CHANGE_DELETED = 3,
 	CHANGE_GRANTED = 4, /* a contender holds its lock: the revision is the token */
+	CHANGE_ACL = 5,     /* the ACL was replaced; sent only with WATCH_WITH_ACL_CHANGES */
 };
 
 enum change_cause {
@@ -399,6 +403,7 @@ struct change {
 	uint8_t cause;
 	struct slice data;       /* absent for deletions, when not asked for, and when absent */
 	uint64_t previous_owner; /* SUPERSEDED, and of what became suspect: whose it was */
+	uint8_t acl_summary;     /* of the node after the change, or before its deletion */
 };
 
 /* What a watch is about. */
@@ -412,7 +417,8 @@ enum watch_scope {
 enum watch_flags {
 	WATCH_INITIAL = 1 << 0,
 	WATCH_WITH_DATA = 1 << 1,
-	WATCH_FLAGS_KNOWN = (1 << 2) - 1,
+	WATCH_WITH_ACL_CHANGES = 1 << 2,
+	WATCH_FLAGS_KNOWN = (1 << 3) - 1,
 };
 
 enum event_kind {

@@ -20,6 +20,7 @@
 
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/quotas.h"
+#include "server/namespace/acl/table.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/change.h"
 #include "server/namespace/counts.h"
@@ -54,6 +55,7 @@ undo_begin(struct namespace *namespace)
 	undo->revision = namespace->revision;
 	undo->history = namespace->history;
 	undo->access_notes = namespace->access.notes;
+	acls_undo_begin(namespace->acls);
 }
 
 static struct image *
@@ -244,6 +246,7 @@ undo_rollback(struct namespace *namespace)
 	roll_back_history(namespace);
 	roll_back_contenders(namespace);
 	quotas_roll_back(namespace);
+	acls_roll_back(namespace);
 	locks_forget(namespace);
 	namespace->hash = undo->hash;
 	namespace->nodes = undo->nodes;

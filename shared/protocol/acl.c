@@ -1,0 +1,456 @@
+/* Encodes, validates and matches node ACLs and the identities of clients. */
+#include "shared/protocol/acl.h"
+
+#include <openssl/sha.h>
+#include <string.h>
+
+#include "shared/base/error.h"
+#include "shared/protocol/fields.h"
+
+static bool
+is_text(struct slice slice, const char *text)
+{
+	return slice_equal(slice, slice_of(text));
+}
+
+/* Return TEXT up to the first SEPARATOR, or all of it. */
+static struct slice
+before(struct slice text, char separator)
+{
+	const uint8_t *at = text.size > 0 ? memchr(text.bytes, separator, text.size) : NULL;
+
+	return at != NULL ? (struct slice){text.bytes, (size_t)(at - text.bytes)} : text;
+}
+
+/* ---- encoding ---- */
+
+void
+acl_entry_encode(struct buffer *out, const struct acl_entry *entry)
+{
+	pack_array(out, 3);
+	pack_u64(out, entry->permissions);
+	pack_string(out, entry->scheme);
+	pack_string(out, entry->id);
+}
+
+struct slice
+acl_open(void)
+{
+	return slice_of("\x91\x93\x1f\xa5" ACL_WORLD "\xa6" ACL_ANYONE);
+}
+
+uint32_t
+acl_begin(struct acl_reader *reader, struct slice acl)
+{
+	cursor_init(&reader->cursor, acl);
+	reader->left = cursor_array(&reader->cursor);
+	return reader->left;
+}
+
+bool
+acl_next(struct acl_reader *reader, struct acl_entry *entry)
+{
+	struct fields fields;
+
+	if (reader->left == 0 || reader->cursor.failed)
+		return false;
+	reader->left--;
+	fields = fields_enter(&reader->cursor, 3);
+	entry->permissions = (uint32_t)field_number(&fields, UINT32_MAX);
+	entry->scheme = field_string(&fields);
+	entry->id = field_string(&fields);
+	fields_leave(&fields);
+	return !reader->cursor.failed;
+}
+
+/* ---- the scheme ip ---- */
+
+struct network {
+	uint8_t bytes[16];
+	unsigned size; /* 4 or 16 */
+	unsigned bits;
+};
+
+static bool
+parse_number(struct slice text, unsigned max, unsigned *number)
+{
+	*number = 0;
+	for (size_t i = 0; i < text.size; i++) {
+		if (text.bytes[i] < '0' || text.bytes[i] > '9' || *number > max)
+			return false;
+		*number = (*number * 10) + (unsigned)(text.bytes[i] - '0');
+	}
+	return text.size > 0 && *number <= max;
+}
+
+/* As in ZooKeeper, a number with leading zeros is decimal. */
+static bool
+parse_ipv4(struct slice text, uint8_t bytes[4])
+{
+	for (unsigned i = 0; i < 4; i++) {
+		struct slice part = i < 3 ? before(text, '.') : text;
+		unsigned number;
+
+		if (!parse_number(part, UINT8_MAX, &number) || (i < 3 && part.size == text.size))
+			return false;
+		bytes[i] = (uint8_t)number;
+		if (i < 3)
+			text = (struct slice){text.bytes + part.size + 1,
+			                      text.size - part.size - 1};
+	}
+	return true;
+}
+
+/* Parse groups such as "2001:db8" into BYTES, which has room for *SIZE; *SIZE becomes the size. */
+static bool
+parse_groups(struct slice text, uint8_t *bytes, size_t *size)
+{
+	static const char digits[] = "0123456789abcdefABCDEF";
+	size_t room = *size, length = 0;
+	unsigned group = 0;
+
+	*size = 0;
+	for (size_t i = 0; text.size > 0 && i <= text.size; i++) {
+		const char *digit =
+			i < text.size ? memchr(digits, text.bytes[i], sizeof digits - 1) : NULL;
+
+		if (digit != NULL && ++length <= 4) {
+			unsigned value = (unsigned)(digit - digits);
+
+			group = (group * 16) + (value < 16 ? value : value - 6);
+			continue;
+		}
+		if ((i < text.size && text.bytes[i] != ':') || length == 0 || *size + 2 > room)
+			return false;
+		bytes[(*size)++] = (uint8_t)(group >> 8);
+		bytes[(*size)++] = (uint8_t)group;
+		group = 0;
+		length = 0;
+	}
+	return true;
+}
+
+/* Not inet_pton(): the result is replicated state, so it must not depend on the C library. */
+static bool
+parse_ipv6(struct slice text, uint8_t bytes[16])
+{
+	const uint8_t *gap = memmem(text.bytes, text.size, "::", 2);
+	size_t head_size = 16, tail_size, at;
+	uint8_t tail[16];
+
+	memset(bytes, 0, 16);
+	if (gap == NULL)
+		return parse_groups(text, bytes, &head_size) && head_size == 16;
+	at = (size_t)(gap - text.bytes);
+	head_size = 14;
+	if (!parse_groups((struct slice){text.bytes, at}, bytes, &head_size))
+		return false;
+	tail_size = 14 - head_size;
+	if (!parse_groups((struct slice){gap + 2, text.size - at - 2}, tail, &tail_size))
+		return false;
+	memcpy(bytes + 16 - tail_size, tail, tail_size);
+	return true;
+}
+
+static bool
+parse_network(struct slice text, struct network *network)
+{
+	struct slice address = before(text, '/');
+	bool is_ipv6 = before(address, ':').size < address.size;
+
+	network->size = is_ipv6 ? 16 : 4;
+	network->bits = 8 * network->size;
+	if (!(is_ipv6 ? parse_ipv6(address, network->bytes) : parse_ipv4(address, network->bytes)))
+		return false;
+	return address.size == text.size ||
+	       parse_number(
+		       (struct slice){text.bytes + address.size + 1, text.size - address.size - 1},
+		       network->bits, &network->bits);
+}
+
+static bool
+network_contains(struct slice network_text, struct slice address_text)
+{
+	struct network network, address;
+	unsigned whole, rest;
+
+	if (!parse_network(network_text, &network) || !parse_network(address_text, &address) ||
+	    network.size != address.size)
+		return false;
+	whole = network.bits / 8;
+	rest = network.bits % 8;
+	return memcmp(network.bytes, address.bytes, whole) == 0 &&
+	       (rest == 0 || (network.bytes[whole] ^ address.bytes[whole]) >> (8 - rest) == 0);
+}
+
+/* ---- validation ---- */
+
+/* ZooKeeper accepts exactly one colon, not counting those at the end. */
+static bool
+is_digest_id(struct slice id)
+{
+	size_t colons = 0;
+
+	while (id.size > 0 && id.bytes[id.size - 1] == ':')
+		id.size--;
+	for (size_t i = 0; i < id.size; i++)
+		colons += id.bytes[i] == ':';
+	return colons == 1;
+}
+
+const char *
+acl_entry_problem(const struct acl_entry *entry)
+{
+	struct network network;
+
+	if (is_text(entry->scheme, ACL_WORLD))
+		return is_text(entry->id, ACL_ANYONE) ? NULL
+		                                      : "the only id of the scheme world is anyone";
+	if (is_text(entry->scheme, ACL_DIGEST))
+		return is_digest_id(entry->id) ? NULL
+		                               : "an id of the scheme digest must be USER:HASH";
+	if (is_text(entry->scheme, ACL_IP))
+		return parse_network(entry->id, &network)
+		               ? NULL
+		               : "an id of the scheme ip must be a numeric ADDRESS or ADDRESS/BITS";
+	return is_text(entry->scheme, ACL_AUTH)
+	               ? NULL
+	               : "the scheme of an ACL entry must be world, auth, digest or ip";
+}
+
+static bool
+is_among(const struct acl_entry *entry, const struct acl_entry *others, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++)
+		if (others[i].permissions == entry->permissions &&
+		    slice_equal(others[i].id, entry->id) &&
+		    slice_equal(others[i].scheme, entry->scheme))
+			return true;
+	return false;
+}
+
+#define TOO_LONG "an ACL can have at most 256 entries and 16384 bytes"
+
+static const char *
+read_distinct(struct slice acl, struct acl_entry entries[ACL_ENTRIES_MAX], uint32_t *count)
+{
+	struct acl_reader reader;
+	struct acl_entry entry;
+
+	*count = 0;
+	if (acl.size == 0)
+		return "an ACL must have at least one entry";
+	if (acl_begin(&reader, acl) > ACL_ENTRIES_MAX || acl.size > ACL_SIZE_MAX)
+		return TOO_LONG;
+	while (acl_next(&reader, &entry)) {
+		const char *problem = acl_entry_problem(&entry);
+
+		if (problem != NULL)
+			return problem;
+		if (!is_among(&entry, entries, *count))
+			entries[(*count)++] = entry;
+	}
+	cursor_leave(&reader.cursor);
+	if (cursor_finish(&reader.cursor) != SYNOD_OK)
+		return "the ACL is malformed";
+	return *count > 0 ? NULL : "an ACL must have at least one entry";
+}
+
+/* Return the number of entries that ENTRY stands for, and append them unless OUT is NULL. */
+static uint32_t
+expand(struct buffer *out, const struct acl_entry *entry, struct slice identities)
+{
+	struct acl_identity identity;
+	struct cursor cursor;
+	uint32_t count = 0;
+
+	if (!is_text(entry->scheme, ACL_AUTH)) {
+		if (out != NULL)
+			acl_entry_encode(out, entry);
+		return 1;
+	}
+	for (cursor_init(&cursor, identities); acl_identity_next(&cursor, &identity);) {
+		if (!is_text(identity.scheme, ACL_DIGEST))
+			continue;
+		if (out != NULL)
+			acl_entry_encode(out, &(struct acl_entry){entry->permissions,
+			                                          identity.scheme, identity.id});
+		count++;
+	}
+	return count;
+}
+
+int
+acl_resolve(struct buffer *out, struct slice acl, struct slice identities, const char **why)
+{
+	struct acl_entry entries[ACL_ENTRIES_MAX];
+	size_t start = out->size;
+	uint32_t count, total = 0;
+
+	*why = read_distinct(acl, entries, &count);
+	for (uint32_t i = 0; i < count && *why == NULL; i++) {
+		uint32_t expanded = expand(NULL, &entries[i], identities);
+
+		total += expanded;
+		if (expanded == 0)
+			*why = "the scheme auth needs a digest identity: authenticate first";
+		else if (total > ACL_ENTRIES_MAX)
+			*why = TOO_LONG;
+	}
+	if (*why != NULL)
+		return SYNOD_BAD_ACL;
+	pack_array(out, total);
+	for (uint32_t i = 0; i < count && out->size - start <= ACL_SIZE_MAX; i++)
+		expand(out, &entries[i], identities);
+	if (out->size - start <= ACL_SIZE_MAX)
+		return SYNOD_OK;
+	out->size = start;
+	*why = TOO_LONG;
+	return SYNOD_BAD_ACL;
+}
+
+/* ---- matching ---- */
+
+/* Read IDENTITIES into an array, and return their number. */
+static unsigned
+read_identities(struct slice identities, struct acl_identity all[ACL_IDENTITIES_MAX])
+{
+	struct cursor cursor;
+	unsigned count = 0;
+
+	cursor_init(&cursor, identities);
+	while (count < ACL_IDENTITIES_MAX && acl_identity_next(&cursor, &all[count]))
+		count++;
+	return count;
+}
+
+static bool
+matches(const struct acl_entry *entry, const struct acl_identity *identities, unsigned count)
+{
+	bool is_ip = is_text(entry->scheme, ACL_IP);
+
+	for (unsigned i = 0; i < count; i++)
+		if (slice_equal(identities[i].scheme, entry->scheme) &&
+		    (is_ip ? network_contains(entry->id, identities[i].id)
+		           : slice_equal(entry->id, identities[i].id)))
+			return true;
+	return is_text(entry->scheme, ACL_WORLD);
+}
+
+unsigned
+acl_permissions(struct slice acl, struct slice identities)
+{
+	struct acl_identity all[ACL_IDENTITIES_MAX];
+	unsigned count = read_identities(identities, all), permissions = 0;
+	struct acl_reader reader;
+	struct acl_entry entry;
+
+	for (unsigned i = 0; i < count; i++)
+		if (is_text(all[i].scheme, ACL_SUPER))
+			return ACL_ALL;
+	for (acl_begin(&reader, acl); acl_next(&reader, &entry);)
+		if ((entry.permissions & ACL_ALL & ~permissions) != 0 &&
+		    matches(&entry, all, count))
+			permissions |= entry.permissions & ACL_ALL;
+	return permissions;
+}
+
+uint8_t
+acl_summary(struct slice acl)
+{
+	if (slice_equal(acl, acl_open()))
+		return 0;
+	return (uint8_t)(ACL_SUMMARY_SET | (ACL_ALL & ~acl_permissions(acl, slice_of(""))));
+}
+
+void
+acl_mask(struct buffer *out, struct slice acl)
+{
+	struct buffer id = BUFFER_EMPTY;
+	struct acl_reader reader;
+	struct acl_entry entry;
+
+	pack_array(out, acl_begin(&reader, acl));
+	while (acl_next(&reader, &entry)) {
+		if (is_text(entry.scheme, ACL_DIGEST)) {
+			buffer_clear(&id);
+			buffer_append(&id, entry.id.bytes, before(entry.id, ':').size);
+			buffer_append(&id, ":x", 2);
+			entry.id = buffer_slice(&id);
+		}
+		acl_entry_encode(out, &entry);
+	}
+	out->failed |= id.failed;
+	buffer_fini(&id);
+}
+
+/* ---- identities ---- */
+
+void
+acl_identity_encode(struct buffer *out, const struct acl_identity *identity)
+{
+	pack_array(out, 2);
+	pack_string(out, identity->scheme);
+	pack_string(out, identity->id);
+}
+
+bool
+acl_identity_next(struct cursor *cursor, struct acl_identity *identity)
+{
+	struct fields fields;
+
+	if (cursor->failed || cursor->at == cursor->end)
+		return false;
+	fields = fields_enter(cursor, 2);
+	identity->scheme = field_string(&fields);
+	identity->id = field_string(&fields);
+	fields_leave(&fields);
+	return !cursor->failed;
+}
+
+bool
+acl_identities_are_valid(struct slice identities)
+{
+	struct acl_identity identity;
+	struct cursor cursor;
+	unsigned count = 0;
+
+	if (identities.size > ACL_IDENTITIES_SIZE_MAX)
+		return false;
+	for (cursor_init(&cursor, identities); acl_identity_next(&cursor, &identity);)
+		count++;
+	return !cursor.failed && count <= ACL_IDENTITIES_MAX;
+}
+
+bool
+acl_identities_have_super(struct slice identities)
+{
+	struct acl_identity identity;
+	struct cursor cursor;
+
+	for (cursor_init(&cursor, identities); acl_identity_next(&cursor, &identity);)
+		if (is_text(identity.scheme, ACL_SUPER))
+			return true;
+	return false;
+}
+
+void
+acl_digest_id(struct buffer *out, struct slice secret)
+{
+	static const char letters[] =
+		"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+	uint8_t hash[SHA_DIGEST_LENGTH + 1] = {0}; /* padded to whole groups of three bytes */
+
+	if (SHA1(secret.bytes, secret.size, hash) == NULL) {
+		out->failed = 1; /* otherwise every password would have the same hash */
+		return;
+	}
+	buffer_append(out, secret.bytes, before(secret, ':').size);
+	buffer_append(out, ":", 1);
+	for (size_t bit = 0; bit < 8 * (size_t)SHA_DIGEST_LENGTH; bit += 6) {
+		unsigned pair = (unsigned)hash[bit / 8] << 8 | hash[(bit / 8) + 1];
+
+		buffer_append(out, &letters[pair >> (10 - (bit % 8)) & 63], 1);
+	}
+	buffer_append(out, "=", 1);
+}

@@ -1,0 +1,108 @@
+/* The text form of node ACLs, which is that of ZooKeeper's command line. */
+#include <string.h>
+
+#include "shared/base/utf8.h"
+#include "shared/protocol/acl.h"
+
+static const char letters[] = "cdrwa";
+static const uint8_t bits[] = {ACL_CREATE, ACL_DELETE, ACL_READ, ACL_WRITE, ACL_ADMIN};
+
+const char *
+acl_permissions_format(uint32_t permissions, char text[ACL_PERMISSIONS_TEXT_SIZE])
+{
+	size_t size = 0;
+
+	for (size_t i = 0; i < sizeof bits; i++)
+		if ((permissions & bits[i]) != 0)
+			text[size++] = letters[i];
+	text[size] = '\0';
+	return text;
+}
+
+bool
+acl_permissions_parse(struct slice text, uint32_t *permissions)
+{
+	*permissions = 0;
+	for (size_t i = 0; i < text.size; i++) {
+		const char *letter = memchr(letters, text.bytes[i], sizeof bits);
+
+		if (letter == NULL)
+			return false;
+		*permissions |= bits[letter - letters];
+	}
+	return true;
+}
+
+const char *
+acl_entry_parse(struct slice text, struct acl_entry *entry)
+{
+	const uint8_t *first = text.size > 0 ? memchr(text.bytes, ':', text.size) : NULL;
+	const uint8_t *last = first != NULL ? memrchr(text.bytes, ':', text.size) : NULL;
+
+	if (first == last)
+		return "an ACL entry must be SCHEME:ID:PERMISSIONS, such as world:anyone:r";
+	if (!utf8_is_valid(text))
+		return "an ACL entry must be valid UTF-8";
+	entry->scheme = (struct slice){text.bytes, (size_t)(first - text.bytes)};
+	entry->id = (struct slice){first + 1, (size_t)(last - first - 1)};
+	if (!acl_permissions_parse(
+		    (struct slice){last + 1, (size_t)(text.bytes + text.size - last - 1)},
+		    &entry->permissions))
+		return "the permissions of an ACL entry must be letters of cdrwa";
+	return acl_entry_problem(entry);
+}
+
+const char *
+acl_parse(struct buffer *out, struct slice text)
+{
+	size_t start = out->size, count = 1, begin = 0;
+
+	if (text.size == 0)
+		return "an ACL must have at least one entry";
+	for (size_t i = 0; i < text.size; i++)
+		count += text.bytes[i] == ',';
+	if (count > ACL_ENTRIES_MAX)
+		return "an ACL can have at most 256 entries";
+	pack_array(out, (uint32_t)count);
+	for (size_t i = 0; i <= text.size; i++) {
+		struct acl_entry entry;
+		const char *problem;
+
+		if (i < text.size && text.bytes[i] != ',')
+			continue;
+		problem = acl_entry_parse((struct slice){text.bytes + begin, i - begin}, &entry);
+		if (problem != NULL) {
+			out->size = start;
+			return problem;
+		}
+		acl_entry_encode(out, &entry);
+		begin = i + 1;
+	}
+	return NULL;
+}
+
+void
+acl_entry_format(struct buffer *out, const struct acl_entry *entry)
+{
+	char permissions[ACL_PERMISSIONS_TEXT_SIZE];
+
+	acl_permissions_format(entry->permissions, permissions);
+	buffer_append(out, entry->scheme.bytes, entry->scheme.size);
+	buffer_append(out, ":", 1);
+	buffer_append(out, entry->id.bytes, entry->id.size);
+	buffer_append(out, ":", 1);
+	buffer_append(out, permissions, strlen(permissions));
+}
+
+void
+acl_format(struct buffer *out, struct slice acl)
+{
+	struct acl_reader reader;
+	struct acl_entry entry;
+
+	for (acl_begin(&reader, acl); acl_next(&reader, &entry);) {
+		acl_entry_format(out, &entry);
+		if (reader.left > 0)
+			buffer_append(out, ",", 1);
+	}
+}
