@@ -9,6 +9,7 @@
 #include "server/namespace/configure.h"
 #include "server/namespace/member.h"
 #include "server/namespace/op/operation.h"
+#include "server/namespace/revision.h"
 #include "server/namespace/safety.h"
 #include "server/namespace/session/answers.h"
 #include "server/namespace/session/lease.h"
@@ -83,6 +84,7 @@ run_write(struct namespace *namespace, const struct command *command, struct ans
 	case OP_TXN: return transaction_run(namespace, command->body, answer);
 	case OP_LEASE_GRANT: return lease_command_grant(namespace, command, answer, applied);
 	case OP_REVOKE: return lease_command_revoke(namespace, command, answer, applied);
+	case OP_REVISION_RAISE: return revision_raise(namespace, command, answer);
 	case OP_MEMBER_ADD:
 	case OP_MEMBER_CHANGE: return configuration_run(namespace, command, answer);
 	default: return run_operation(namespace, command, answer);
