@@ -143,6 +143,9 @@ read_one(struct executor *executor, struct pending *pending, int *error, uint64_
 	case OP_UNWATCH:
 		*error = watches_end(executor->watches, pending, &executor->result);
 		return SYNOD_OK;
+	case OP_PATH_WATCH:
+		return path_watches_request(watches_paths(executor->watches, namespace), namespace,
+		                            pending, error, &executor->result);
 	default:
 		return namespace_read(namespace, pending_user(pending), pending->op, body, error,
 		                      revision, &executor->result);
@@ -165,6 +168,9 @@ read_serve(struct executor *executor, struct pending *pending)
 	if (is_long)
 		stall_begin(&executor->meter);
 	failure = read_one(executor, pending, &error, &revision);
+	if (pending->sets_watch && pending->op != OP_PATH_WATCH && !failure)
+		path_watches_after_read(watches_paths(executor->watches, executor->namespace),
+		                        executor->namespace, pending, &error, &executor->result);
 	if (executor->result.size > LARGE_ANSWER)
 		executor->reads_to_check = READS_CHECKED;
 	if (is_long)

@@ -17,6 +17,7 @@
 #include "server/member/request/reads.h"
 #include "server/member/request/slow.h"
 #include "server/member/request/turns.h"
+#include "server/member/request/watch_shares.h"
 #include "server/member/session/keepalives.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
@@ -273,19 +274,60 @@ take_ordered(struct member *member, struct pending *pending, const struct reques
 }
 
 static void
-take_read(struct member *member, struct pending *pending, const struct request *request)
+note_watcher(struct member *member, struct client *client)
+{
+	if (client->is_watching)
+		return;
+	client->is_watching = true;
+	set_watchers(member, member->requests.watcher_count + 1);
+}
+
+/* Check the body of a read.  *WATCHES: the path watches that it might set. */
+static int
+check_read(const struct request *request, unsigned *watches, const char **why)
 {
 	struct transaction transaction;
 	struct operation operation;
+	int error;
+
+	*watches = 0;
+	if (request->op == OP_PATH_WATCH)
+		return watch_shares_decode(request->body, watches, why);
+	if (request->op == OP_READ_TXN)
+		return read_transaction_decode(request->body, &transaction, why);
+	error = operation_decode(request->op, request->body, &operation, why);
+	if (error == SYNOD_OK && (operation.flags & OP_WITH_WATCH) != 0)
+		*watches = 1;
+	return error;
+}
+
+/* Returns false if PENDING has failed.  As in expect_ordered_reads(), tell the leader at once. */
+static bool
+expect_path_watches(struct member *member, struct pending *pending, unsigned count)
+{
+	bool is_first = member->requests.watcher_count == 0;
+
+	if (!watch_shares_take(member, pending, count))
+		return false;
+	note_watcher(member, pending->client);
+	if (is_first && member->view.role == ROLE_FOLLOWER)
+		reads_ask_for(member, NULL);
+	return true;
+}
+
+static void
+take_read(struct member *member, struct pending *pending, const struct request *request)
+{
 	const char *why = NULL;
-	int error = request->op == OP_READ_TXN
-	                    ? read_transaction_decode(request->body, &transaction, &why)
-	                    : operation_decode(request->op, request->body, &operation, &why);
+	unsigned watches;
+	int error = check_read(request, &watches, &why);
 
 	if (error) {
 		pending_fail(member, pending, error, why);
 		return;
 	}
+	if (watches > 0 && !expect_path_watches(member, pending, watches))
+		return;
 	pending_set_body(member, pending, request->body.bytes, request->body.size);
 	switch (request->consistency) {
 	case CONSISTENCY_LINEARIZABLE:
@@ -305,15 +347,6 @@ take_read(struct member *member, struct pending *pending, const struct request *
 		return;
 	}
 	feed_read(member, pending);
-}
-
-static void
-note_watcher(struct member *member, struct client *client)
-{
-	if (client->is_watching)
-		return;
-	client->is_watching = true;
-	set_watchers(member, member->requests.watcher_count + 1);
 }
 
 /* Does WATCH begin with a revision of which this member knows that it is not in the future, and
@@ -426,6 +459,7 @@ requests_settle(struct member *member, struct pending *pending)
 		client->watch_count--;
 		payers_give(&client->payers, LIMIT_WATCHES);
 	}
+	watch_shares_settle(member, pending);
 	if (!pending->is_paid_for)
 		return;
 	if (pending->op == OP_WATCH && is_done && !client->is_gone)
