@@ -167,6 +167,7 @@ struct member {
 	struct stalls *stalls;
 	struct links *links;
 	struct clients *clients;
+	struct zookeeper_listener *zookeeper; /* NULL: there is none */
 	struct flusher flusher;
 
 	/* Modules with state of their own, each in the file of that name. */
