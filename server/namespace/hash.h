@@ -3,6 +3,7 @@
 #define SERVER_NAMESPACE_HASH_H
 
 #include "server/namespace/namespace.h"
+#include "shared/protocol/path.h"
 
 void hash_add(struct state_hash *sum, struct state_hash row);
 void hash_subtract(struct state_hash *sum, struct state_hash row);
@@ -14,7 +15,7 @@ struct state_hash hash_of(struct slice bytes);
  */
 struct row {
 	size_t size;
-	uint8_t bytes[2048];
+	uint8_t bytes[PATH_SIZE_MAX + 1024];
 };
 
 void row_number(struct row *row, uint64_t number);
