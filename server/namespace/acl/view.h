@@ -25,6 +25,11 @@ enum acl_view {
 /* The value of SINCE for the present state. */
 #define ACL_PRESENT UINT64_MAX
 
+/* Why a request that would get around the ACLs is denied while access control is disabled. */
+#define ACL_NEEDS_BYPASS                                                                           \
+	"nodes have ACLs and access control is disabled: this request needs a member's access "    \
+	"key or the super digest"
+
 /* Return true for super, for ACCESS_ENSEMBLE, and for administrators of / under access control. */
 bool namespace_acl_is_bypassed(const struct namespace *namespace, const struct caller *caller);
 
