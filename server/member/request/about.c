@@ -281,7 +281,10 @@ take_backup(struct member *member, struct pending *pending, const struct request
 		reads_add(member, pending);
 		return;
 	}
-	pending->index = backup.copy == 0 ? backup.at_least : 0;
+	if (backup.copy == 0 && pending->client)
+		pending->index = backup.at_least;
+	else if (backup.copy == 0) /* a member asks for a snapshot by its slot */
+		pending->read_slot = backup.at_least;
 	feed_read(member, pending);
 }
 
