@@ -406,6 +406,29 @@ check_datacenter(const struct config *config, char *why)
 	return SYNOD_BAD_CONFIG;
 }
 
+static int
+check_zookeeper(struct config *config, char *why)
+{
+	if (strcmp(config->zookeeper, "off") == 0)
+		config->zookeeper[0] = '\0';
+	if (strcmp(config->zookeeper, config->clients) == 0 &&
+	    !naming_port_is_free(config->clients)) {
+		snprintf(why, CONFIG_WHY_SIZE,
+		         "zookeeper and clients cannot share the address %s: choose another port "
+		         "for zookeeper, such as 2181",
+		         config->clients);
+		return SYNOD_BAD_CONFIG;
+	}
+	if (config->zookeeper_timeout_min_ms > config->zookeeper_timeout_max_ms) {
+		snprintf(why, CONFIG_WHY_SIZE,
+		         "zookeeper_timeout_min_ms %" PRIu64
+		         " must not exceed zookeeper_timeout_max_ms %" PRIu64,
+		         config->zookeeper_timeout_min_ms, config->zookeeper_timeout_max_ms);
+		return SYNOD_BAD_CONFIG;
+	}
+	return SYNOD_OK;
+}
+
 int
 config_finish(struct config *config, char *why)
 {
@@ -423,6 +446,8 @@ config_finish(struct config *config, char *why)
 		error = check_tls(config, why);
 	if (error == SYNOD_OK)
 		error = check_datacenter(config, why);
+	if (error == SYNOD_OK)
+		error = check_zookeeper(config, why);
 	if (error == SYNOD_OK)
 		error = finish_data(config, why);
 	if (config->is_foreground)

@@ -15,10 +15,12 @@
 #include "server/base/log.h"
 #include "server/paxos/paxos.h"
 #include "server/storage/identity.h"
+#include "shared/protocol/access.h"
 
 #define CONFIG_WHY_SIZE      512
 #define CONFIG_PATH_MAX      4095
 #define CONFIG_PEERS_MAX     4095
+#define CONFIG_DIGEST_MAX    255
 #define CONFIG_FILE_SIZE_MAX (1u << 20)
 #define CONFIG_WARNINGS_MAX  4
 
@@ -62,6 +64,8 @@ struct config {
 #define FIELD_PEERS(key)    char key[CONFIG_PEERS_MAX + 1];
 #define FIELD_ADDRESS(key)  char key[MEMBER_ADDRESS_MAX + 1];
 #define FIELD_DOOR(key)     char key[MEMBER_ADDRESS_MAX + 1];
+#define FIELD_USER(key)     char key[ACCESS_NAME_MAX + 1];
+#define FIELD_DIGEST(key)   char key[CONFIG_DIGEST_MAX + 1];
 #define FIELD_LEVEL(key)    enum log_level key;
 #define FIELD_COUNT(key)    uint64_t key;
 #define FIELD_SIZE(key)     uint64_t key;

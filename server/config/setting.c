@@ -144,6 +144,21 @@ set_networks(struct ip_networks *field, const char *value, const char *where, ch
 	return SYNOD_BAD_CONFIG;
 }
 
+/* The message does not quote the value: it may be a password that was not hashed. */
+static int
+set_digest(char *field, const char *value, const char *where, char *why)
+{
+	if (strlen(value) <= CONFIG_DIGEST_MAX && value_is_digest(value)) {
+		snprintf(field, CONFIG_DIGEST_MAX + 1, "%s", value);
+		return SYNOD_OK;
+	}
+	snprintf(why, CONFIG_WHY_SIZE,
+	         "%s: must be NAME:HASH of at most %d bytes, where HASH is the output of: printf "
+	         "%%s NAME:PASSWORD | openssl sha1 -binary | base64",
+	         where, CONFIG_DIGEST_MAX);
+	return SYNOD_BAD_CONFIG;
+}
+
 int
 setting_set(struct config *config, const struct setting *setting, const char *value,
             const char *where, char *why)
@@ -162,6 +177,8 @@ setting_set(struct config *config, const struct setting *setting, const char *va
 		                why);
 	case KIND_DOOR:
 		return set_text(field, MEMBER_ADDRESS_MAX + 1, value, value_door, where, why);
+	case KIND_USER: return set_text(field, ACCESS_NAME_MAX + 1, value, value_user, where, why);
+	case KIND_DIGEST: return set_digest(field, value, where, why);
 	case KIND_PEERS: return set_peers(config, value, where, why);
 	case KIND_NETWORKS: return set_networks(field, value, where, why);
 	case KIND_LEVEL:

@@ -7,6 +7,7 @@
 
 #include "shared/base/error.h"
 #include "shared/net/naming.h"
+#include "shared/protocol/access.h"
 
 const char *
 value_path(const char *text)
@@ -18,6 +19,26 @@ const char *
 value_door(const char *text)
 {
 	return strcmp(text, "off") == 0 ? NULL : naming_check_address(text);
+}
+
+const char *
+value_user(const char *text)
+{
+	const char *wrong = NULL;
+
+	return access_name_is_good(slice_of(text), &wrong) ? NULL : wrong;
+}
+
+bool
+value_is_digest(const char *text)
+{
+	static const char base64[] =
+		"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+	const size_t letters = 27; /* 20 bytes, without the padding */
+	const char *colon = strchr(text, ':');
+
+	return colon != NULL && colon != text && strspn(colon + 1, base64) == letters &&
+	       strcmp(colon + 1 + letters, "=") == 0;
 }
 
 int

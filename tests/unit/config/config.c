@@ -774,6 +774,45 @@ networks_and_datacenter_are_validated(void **state)
 	assert_says("lower-case");
 }
 
+static void
+zookeeper_settings_are_validated(void **state)
+{
+	(void)state;
+	assert_int_equal(parse("--zookeeper", "127.0.0.1:2181", "--zookeeper-user", "apps",
+	                       "--zookeeper-super-digest", "super:D/InIHSb7yEEbrWz8b9l71RjZJU="),
+	                 SYNOD_OK);
+	assert_string_equal(config.zookeeper, "127.0.0.1:2181");
+	assert_int_equal(parse("--zookeeper", "off"), SYNOD_OK);
+	assert_string_equal(config.zookeeper, "");
+	assert_int_equal(parse("--zookeeper", "127.0.0.1:7400"), SYNOD_BAD_CONFIG);
+	assert_says("zookeeper and clients cannot share");
+	assert_int_equal(parse("--zookeeper-timeout-min-ms", "40000"), SYNOD_OK);
+	assert_int_equal(parse("--zookeeper-timeout-min-ms", "40001"), SYNOD_BAD_CONFIG);
+	assert_says("must not exceed zookeeper_timeout_max_ms 40000");
+	assert_int_equal(parse("--zookeeper-user", "*"), SYNOD_BAD_CONFIG);
+	assert_int_equal(parse("--zookeeper-user", "everyone"), SYNOD_BAD_CONFIG);
+}
+
+static void
+invalid_super_digest_is_refused_without_being_shown(void **state)
+{
+	static const char *const values[] = {
+		"super:hunter2",
+		"hunter2",
+		":hunter2b7yEEbrWz8b9l71RjZJU=",
+		"super:hunter2b7yEEbrWz8b9l71RjZJU",
+		"super:hunter2b7yEEbrWz8b9l71RjZJU==",
+		"su:per:hunter2b7yEEbrWz8b9l71RjZJU=",
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
+		assert_int_equal(parse("--zookeeper-super-digest", values[i]), SYNOD_BAD_CONFIG);
+		assert_says("must be NAME:HASH");
+		assert_null(strstr(why, "hunter2"));
+	}
+}
+
 /* A variable that is not set, or half of what was printed, must not found an ensemble. */
 static void
 joins_only_with_the_whole_command(void **state)
@@ -870,6 +909,8 @@ main(void)
 		cmocka_unit_test(understands_its_flags),
 		cmocka_unit_test(refuses_a_wrong_command_line),
 		cmocka_unit_test(networks_and_datacenter_are_validated),
+		cmocka_unit_test(zookeeper_settings_are_validated),
+		cmocka_unit_test(invalid_super_digest_is_refused_without_being_shown),
 		cmocka_unit_test(joins_only_with_the_whole_command),
 		cmocka_unit_test(help_shows_every_setting),
 		cmocka_unit_test(the_file_shows_every_setting_with_its_default_and_bounds),
