@@ -65,6 +65,13 @@ make_filters(struct encryption *encryption, const struct config *config, struct 
 		.refusal = "this port requires TLS: set SYNOD_CREDENTIALS to a credentials file "
 			   "(client 0.2.0 or later)",
 	};
+	const struct transport_tls_options for_zookeeper = {
+		.inner = ports,
+		.tls = encryption->clients,
+		.allows_plain = config->tls == CONFIG_TLS_OPTIONAL,
+		.allows_nameless = config->tls_passwords || config->zookeeper_user[0] != '\0',
+		.answer = "", /* a ZooKeeper client would misread any bytes as a packet */
+	};
 	const struct transport_tls_options to_join = {
 		.inner = ports,
 		.tls = encryption->members,
@@ -75,8 +82,9 @@ make_filters(struct encryption *encryption, const struct config *config, struct 
 	encryption->links = transport_tls_new(&between);
 	encryption->ports = transport_tls_new(&for_clients);
 	encryption->joining = transport_tls_new(&to_join);
+	encryption->zookeeper = transport_tls_new(&for_zookeeper);
 	return encryption->links != NULL && encryption->ports != NULL &&
-	       encryption->joining != NULL;
+	       encryption->joining != NULL && encryption->zookeeper != NULL;
 }
 
 int
@@ -86,7 +94,8 @@ encryption_open(struct encryption *encryption, const struct config *config, stru
 	char reason[TLS_WHY_SIZE];
 	int error;
 
-	*encryption = (struct encryption){.links = links, .ports = ports, .joining = ports};
+	*encryption = (struct encryption){
+		.links = links, .ports = ports, .joining = ports, .zookeeper = ports};
 	if (config->tls == CONFIG_TLS_OFF)
 		return SYNOD_OK;
 	error = read_certificates(encryption, config, reason);
@@ -249,6 +258,7 @@ encryption_revoke(void *context, const struct revocation *revocations, size_t co
 	          tls_revoke(encryption->clients, revocations, count);
 	CHECK(is_done);
 	transport_tls_review(encryption->ports);
+	transport_tls_review(encryption->zookeeper);
 }
 
 static void
@@ -267,6 +277,7 @@ encryption_close(struct encryption *encryption)
 	free_filter(&encryption->links, is_ours);
 	free_filter(&encryption->ports, is_ours);
 	free_filter(&encryption->joining, is_ours);
+	free_filter(&encryption->zookeeper, is_ours);
 	tls_release(encryption->members);
 	tls_release(encryption->clients);
 	encryption->members = encryption->clients = NULL;

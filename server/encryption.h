@@ -20,6 +20,7 @@ struct encryption {
 	struct tls *members, *clients; /* NULL: plain text */
 	/* What the member is given; and for the question to others that begins a membership. */
 	struct transport *links, *ports, *joining;
+	struct transport *zookeeper; /* for the ZooKeeper port */
 	int64_t warned_s;            /* when the end of the certificate was last spoken of */
 	_Atomic uint64_t revoked_ms; /* when the revocations last changed */
 };

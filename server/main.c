@@ -95,6 +95,18 @@ on_restart(void *context)
 	kill(getpid(), SIGHUP);
 }
 
+static struct member_zookeeper_options
+zookeeper_options_of(const struct config *config)
+{
+	return (struct member_zookeeper_options){
+		.address = config->zookeeper[0] ? config->zookeeper : NULL,
+		.user = config->zookeeper_user[0] ? config->zookeeper_user : NULL,
+		.verifies_certificates = config->tls != CONFIG_TLS_OFF && config->tls_clients[0],
+		.timeout_min_ms = (unsigned)config->zookeeper_timeout_min_ms,
+		.timeout_max_ms = (unsigned)config->zookeeper_timeout_max_ms,
+	};
+}
+
 static void
 fill_options(const struct config *config, struct member_options *options)
 {
@@ -116,6 +128,9 @@ fill_options(const struct config *config, struct member_options *options)
 		.advertise = config->advertise[0] ? config->advertise : NULL,
 		.http = config->http[0] && strcmp(config->http, "off") != 0 ? config->http : NULL,
 		.software = SOFTWARE,
+		.zookeeper = zookeeper_options_of(config),
+		.super_digest =
+			config->zookeeper_super_digest[0] ? config->zookeeper_super_digest : NULL,
 		.heartbeat_ms = (unsigned)config->heartbeat_ms,
 		.election_timeout_min_ms = (unsigned)config->election_timeout_min_ms,
 		.election_timeout_max_ms = (unsigned)config->election_timeout_max_ms,
@@ -303,6 +318,7 @@ open_network(struct network *network, const struct config *config, struct member
 	}
 	options->transport = network->encryption.links;
 	options->clients_transport = network->clients;
+	options->zookeeper.transport = network->encryption.zookeeper;
 	if (network->encryption.members != NULL) {
 		options->revoke = encryption_revoke;
 		options->certificate = encryption_certificate;
@@ -321,6 +337,21 @@ close_network(struct network *network)
 		network->ports->ops->free(network->ports);
 	if (network->links)
 		network->links->ops->free(network->links);
+}
+
+static void
+log_start(const struct config *config, const struct member *member)
+{
+	const char *zookeeper = member_zookeeper_address(member);
+
+	log_info("%s started: name=%s clients=%s peers=%s%s%s data=%s", SOFTWARE, config->name,
+	         member_clients_address(member), member_peers_address(member),
+	         zookeeper != NULL ? " zookeeper=" : "", zookeeper != NULL ? zookeeper : "",
+	         config->data);
+	hint_at_loopback(member_peers_address(member), "listen");
+	hint_at_loopback(member_clients_address(member), "clients");
+	if (zookeeper != NULL)
+		hint_at_loopback(zookeeper, "zookeeper");
 }
 
 static int
@@ -377,10 +408,7 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 		close_network(&network);
 		return fail_to_start(error, why, hint_for_start(error, why, config));
 	}
-	log_info("%s started: name=%s clients=%s peers=%s data=%s", SOFTWARE, config->name,
-	         member_clients_address(member), member_peers_address(member), config->data);
-	hint_at_loopback(member_peers_address(member), "listen");
-	hint_at_loopback(member_clients_address(member), "clients");
+	log_start(config, member);
 	if (key_keep(config->data, key, why, sizeof why))
 		log_warning("%s: without the access key, administrators who are locked out cannot "
 		            "regain access",

@@ -23,6 +23,8 @@ struct readiness {
 	atomic_int state; /* enum readiness_state */
 	/* The member is blocked and other members may do better, so clients are sent away. */
 	atomic_bool is_shedding;
+	/* Why only the ZooKeeper port serves no clients, as a static text; or NULL. */
+	_Atomic(const char *) zookeeper_problem;
 };
 
 /* Describe STATE for logs and error messages. */

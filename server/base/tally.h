@@ -29,6 +29,7 @@ extern const uint64_t tally_bounds_us[TALLY_BUCKETS];
 /* The member's metrics.  Each gateway has its own: struct gateway_counters. */
 struct tallies {
 	struct tally native[TALLY_OPS];
+	struct tally zookeeper[TALLY_OPS];    /* the native requests of ZooKeeper clients */
 	struct tally syncs;                   /* of the journal */
 	struct tally checkpoints;             /* of the database */
 	atomic_uint_fast64_t stale_responses; /* from a gateway's cache, without a quorum */

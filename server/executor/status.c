@@ -124,6 +124,8 @@ status_encode(struct buffer *out, const struct status_half *half, struct namespa
 		.leader_changes = half->leader_changes,
 		.watches = watches,
 		.blocked_ms = half->blocked_ms,
+		.zookeeper_port = half->zookeeper_port,
+		.zookeeper_clients = half->zookeeper_clients,
 	};
 
 	namespace_cache_use(namespace, &status.cache_lookups, &status.cache_hits);

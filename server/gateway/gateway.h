@@ -13,6 +13,7 @@
 
 #include "server/base/readiness.h"
 #include "server/base/tally.h"
+#include "shared/base/buffer.h"
 
 struct catalog_index;
 struct config;
@@ -52,6 +53,9 @@ struct gateway_options {
 	struct tallies *tallies; /* the member's metrics */
 	/* The metrics of all gateways, ending with NULL. */
 	const struct gateway_counters *const *counters;
+	/* Append the metrics of the member's other ports to TEXT; may be NULL. */
+	void (*add_metrics)(const void *context, struct buffer *text);
+	const void *metrics_context;
 	const atomic_uint *feature_level; /* that the member has applied; NULL: the newest */
 	const atomic_bool *has_access_control;
 	const atomic_bool *awaits_access_control; /* see auth_bootstrap.h */

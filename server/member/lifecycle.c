@@ -489,6 +489,12 @@ member_clients_address(const struct member *member)
 }
 
 const char *
+member_zookeeper_address(const struct member *member)
+{
+	return clients_zookeeper_address(member->clients);
+}
+
+const char *
 member_peers_address(const struct member *member)
 {
 	return links_address(member->links);

@@ -31,6 +31,15 @@
 
 struct member;
 
+/* The listener for ZooKeeper clients. */
+struct member_zookeeper_options {
+	const char *address;         /* NULL: there is none */
+	struct transport *transport; /* NULL: that of the other clients */
+	const char *user;            /* of connections without a certificate; may be NULL */
+	bool verifies_certificates;  /* TRANSPORT accepts those of clients */
+	unsigned timeout_min_ms, timeout_max_ms; /* of sessions; zero selects the default */
+};
+
 struct member_options {
 	/* The environment. */
 	struct disk *disk;
@@ -106,6 +115,9 @@ struct member_options {
 	const char *advertise; /* the address given to clients; NULL: the listening address */
 	const char *http;      /* its HTTP gateway; NULL: none, or only on loopback */
 	const char *software;
+	struct member_zookeeper_options zookeeper;
+	/* The digest identity that bypasses node ACLs, as "NAME:HASH"; may be NULL. */
+	const char *super_digest;
 
 	/* Zero selects the default. */
 	unsigned heartbeat_ms;
@@ -159,6 +171,10 @@ bool member_run(struct member *member);
 /* The listening addresses, with the ports that the system chose. */
 const char *member_clients_address(const struct member *member);
 const char *member_peers_address(const struct member *member);
+const char *member_zookeeper_address(const struct member *member); /* NULL: there is none */
+
+/* Append the counters of the ZooKeeper port to TEXT in OpenMetrics format.  Any thread. */
+void member_zookeeper_metrics(const struct member *member, struct buffer *text);
 
 /* ---- for the files of this folder ---- */
 

@@ -32,10 +32,19 @@ struct entry {
 	bool is_logged; /* its refusal */
 };
 
+struct zookeeper_port {
+	struct clients_zookeeper_options options;
+	struct connection_listener listener;
+	char address[MEMBER_ADDRESS_MAX + 1]; /* empty: there is no such port */
+	unsigned count;                       /* its part of clients->count */
+	bool is_listening;
+};
+
 struct clients {
 	struct clients_options options;
 	struct connection_listener listener;
 	char address[MEMBER_ADDRESS_MAX + 1];
+	struct zookeeper_port zookeeper;
 	struct client *first;  /* all, those that are gone included */
 	struct hash_map by_id; /* of the connection */
 	unsigned count;        /* connected and counted */
@@ -110,6 +119,18 @@ clients_count(const struct clients *clients)
 	return clients->count;
 }
 
+unsigned
+clients_zookeeper_count(const struct clients *clients)
+{
+	return clients->zookeeper.count;
+}
+
+struct client *
+clients_first(const struct clients *clients)
+{
+	return clients->first;
+}
+
 /* ---- those that have not greeted ---- */
 
 static void
@@ -148,12 +169,18 @@ enter_silence(struct entry *entry)
 
 /* ---- frames ---- */
 
+static const char *
+refusal_subject(const struct client *client)
+{
+	return client->is_zookeeper ? "refused a ZooKeeper client" : "refused a client";
+}
+
 static void
 refuse(struct entry *entry, int error, const char *why)
 {
 	struct clients *clients = entry->clients;
 
-	refusal_log(&clients->refusals, clients->now_ms, "refused a client",
+	refusal_log(&clients->refusals, clients->now_ms, refusal_subject(&entry->client),
 	            entry->client.connection, error, why);
 	entry->is_logged = true;
 	connection_refuse(entry->client.connection, error, why);
@@ -200,6 +227,9 @@ take_user(struct clients *clients, struct client *client)
 	struct proof proof;
 
 	connection_proof(client->connection, &proof);
+	if (client->is_zookeeper && proof.name[0] == '\0' && !proof.is_member &&
+	    clients->zookeeper.options.user != NULL)
+		return clients_become(clients, client, clients->zookeeper.options.user, NULL);
 	if (proof.is_member)
 		snprintf(proof.name, sizeof proof.name, "%s", ACCESS_ENSEMBLE);
 	else if (!access_name_is_good(slice_of(proof.name), NULL))
@@ -304,6 +334,22 @@ charge_anonymous_gateway(struct entry *entry, uint8_t op)
 	return false;
 }
 
+/* ZooKeeper's protocol has no login, so an anonymous client could never become a user. */
+static bool
+refuse_anonymous_zookeeper(struct entry *entry)
+{
+	static const char why[] = "access control is enabled, but this ZooKeeper client has no "
+				  "certificate that names a user: issue one, or set zookeeper_user";
+	const struct clients_zookeeper_options *options = &entry->clients->zookeeper.options;
+
+	if (!entry->client.is_zookeeper || entry->client.user[0] != '\0' ||
+	    !options->requires_user(options->owner))
+		return false;
+	tell_login(entry, SYNOD_DENIED, why);
+	refuse(entry, SYNOD_DENIED, why);
+	return true;
+}
+
 static int
 on_request(struct entry *entry, const struct frame *frame)
 {
@@ -394,7 +440,7 @@ on_frame(struct connection *connection, const struct frame *frame)
 		on_hello(entry, frame);
 		return SYNOD_OK;
 	}
-	if (admission_end(entry->client.admission) != NULL)
+	if (admission_end(entry->client.admission) != NULL || refuse_anonymous_zookeeper(entry))
 		return SYNOD_OK;
 	switch (frame->type) {
 	case FRAME_REQUEST: return on_request(entry, frame);
@@ -418,10 +464,12 @@ on_closed(struct connection *connection, int error)
 		tell_login(entry, error, why);
 	if ((connection->refuse_error != SYNOD_OK && !entry->is_logged) ||
 	    (error == SYNOD_UNTRUSTED && !connection->is_up))
-		refusal_log(&clients->refusals, clients->now_ms, "refused a client", connection,
-		            error, why);
+		refusal_log(&clients->refusals, clients->now_ms, refusal_subject(client),
+		            connection, error, why);
 	leave_silence(entry);
 	payers_give(&client->payers, LIMIT_CONNECTIONS);
+	if (entry->is_counted && client->is_zookeeper)
+		clients->zookeeper.count--;
 	if (entry->is_counted)
 		clients->count--;
 	else
@@ -461,9 +509,8 @@ entry_new(struct clients *clients, struct stream *stream, uint64_t now_ms)
 }
 
 static void
-on_stream(void *owner, struct stream *stream, uint64_t now_ms)
+accept_stream(struct clients *clients, struct stream *stream, bool is_zookeeper, uint64_t now_ms)
 {
-	struct clients *clients = owner;
 	char why[LIMITS_WHY_SIZE] =
 		"this member has reached its connection limit (connections_max)";
 	bool has_place = clients->count < clients->options.connections_max;
@@ -480,15 +527,34 @@ on_stream(void *owner, struct stream *stream, uint64_t now_ms)
 	}
 	entry = entry_new(clients, stream, now_ms);
 	entry->client.payers = payers;
+	entry->client.is_zookeeper = is_zookeeper;
 	entry->is_counted = has_place;
 	link_entry(clients, entry);
 	if (has_place) {
 		clients->count++;
+		clients->zookeeper.count += is_zookeeper;
 		enter_silence(entry);
 	} else {
 		clients->turned_away_count++;
 		refuse(entry, SYNOD_BUSY, why);
 	}
+}
+
+static void
+on_stream(void *owner, struct stream *stream, uint64_t now_ms)
+{
+	accept_stream(owner, stream, false, now_ms);
+}
+
+static void
+on_zookeeper_stream(void *owner, struct stream *stream, uint64_t now_ms)
+{
+	struct clients *clients = owner;
+	const struct clients_zookeeper_options *options = &clients->zookeeper.options;
+	struct stream *filtered = options->wrap(options->owner, stream);
+
+	if (filtered != NULL)
+		accept_stream(clients, filtered, true, now_ms);
 }
 
 /* ---- answers ---- */
@@ -655,6 +721,49 @@ clients_new(const struct clients_options *options, uint64_t now_ms, struct clien
 	return SYNOD_OK;
 }
 
+static void
+on_zookeeper_closed(void *owner)
+{
+	struct clients *clients = owner;
+
+	clients->zookeeper.is_listening = false;
+}
+
+int
+clients_listen_zookeeper(struct clients *clients, const struct clients_zookeeper_options *options,
+                         char *why)
+{
+	struct zookeeper_port *port = &clients->zookeeper;
+	int error;
+
+	port->options = *options;
+	port->listener.actor = clients->options.actor;
+	port->listener.on_stream = on_zookeeper_stream;
+	port->listener.on_closed = on_zookeeper_closed;
+	port->listener.on_no_room = on_no_room;
+	port->listener.owner = clients;
+	port->listener.is_foreign = true;
+	error = connection_listen(&port->listener, options->transport, options->listen_address);
+	if (error != SYNOD_OK) {
+		char reason[GREETING_WHY_MAX / 2];
+
+		listening_explain(options->listen_address, error, reason, sizeof reason);
+		snprintf(why, GREETING_WHY_MAX, "cannot listen for ZooKeeper clients at %.80s: %s",
+		         options->listen_address, reason);
+		return error;
+	}
+	port->is_listening = true;
+	snprintf(port->address, sizeof port->address, "%s",
+	         connection_listener_address(&port->listener));
+	return SYNOD_OK;
+}
+
+const char *
+clients_zookeeper_address(const struct clients *clients)
+{
+	return clients->zookeeper.address[0] != '\0' ? clients->zookeeper.address : NULL;
+}
+
 void
 clients_close(struct clients *clients)
 {
@@ -662,6 +771,8 @@ clients_close(struct clients *clients)
 		return;
 	clients->is_closing = true;
 	connection_unlisten(&clients->listener);
+	if (clients->zookeeper.is_listening)
+		connection_unlisten(&clients->zookeeper.listener);
 	for (struct client *client = clients->first; client != NULL; client = client->next)
 		if (!client->is_gone)
 			connection_close(client->connection);
@@ -670,7 +781,8 @@ clients_close(struct clients *clients)
 bool
 clients_is_closed(const struct clients *clients)
 {
-	return clients->is_unheard && clients->count == 0 && clients->turned_away_count == 0;
+	return clients->is_unheard && !clients->zookeeper.is_listening && clients->count == 0 &&
+	       clients->turned_away_count == 0;
 }
 
 void

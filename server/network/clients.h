@@ -47,6 +47,7 @@ struct client {
 	struct payers payers; /* who has to answer for what it takes */
 	unsigned watch_count; /* that they have taken; the member's */
 	bool is_gateway;      /* it has logged in with this member's key */
+	bool is_zookeeper;    /* it came to the ZooKeeper port */
 	bool is_logging_in;   /* and nothing else is taken; the member's */
 	/* Its watches that were asked for and have not begun: answers of later writes wait for
 	 * them. */
@@ -84,6 +85,10 @@ struct clients_handler {
 #define SLOW_REQUEST_MS         1000 /* those that take longer are logged */
 #define CLIENTS_IDLE_MS         300000
 
+/* The default bounds of a ZooKeeper client's session timeout. */
+#define ZOOKEEPER_TIMEOUT_MIN_MS 4000
+#define ZOOKEEPER_TIMEOUT_MAX_MS 40000
+
 struct clients_options {
 	struct transport *transport;
 	struct actor *actor;
@@ -99,6 +104,29 @@ struct clients_options {
 
 int clients_new(const struct clients_options *options, uint64_t now_ms, struct clients **clients,
                 char *why);
+
+/* A second listener.  Its connections share all limits with those of the first. */
+struct clients_zookeeper_options {
+	struct transport *transport;
+	const char *listen_address;
+	const char *user; /* of connections without a certificate; NULL: they are anonymous */
+	/* Take over an accepted STREAM, and return one that carries frames; or NULL. */
+	struct stream *(*wrap)(void *owner, struct stream *stream);
+	/* Return true while anonymous connections must be refused. */
+	bool (*requires_user)(void *owner);
+	void *owner;
+};
+
+/* On failure, WHY has GREETING_WHY_MAX bytes, and the first listener stays open. */
+int clients_listen_zookeeper(struct clients *clients,
+                             const struct clients_zookeeper_options *options, char *why);
+/* NULL without that listener. */
+const char *clients_zookeeper_address(const struct clients *clients);
+unsigned clients_zookeeper_count(const struct clients *clients);
+
+/* The newest client.  The others follow by `next`, including those that are gone. */
+struct client *clients_first(const struct clients *clients);
+
 void clients_close(struct clients *clients);
 bool clients_is_closed(const struct clients *clients);
 void clients_free(struct clients *clients);

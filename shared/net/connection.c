@@ -474,8 +474,9 @@ connection_listen(struct connection_listener *listener, struct transport *transp
 
 	listener->close_item.kind = CONNECTION_ITEM_UNHEARD;
 	listener->no_room_item.kind = CONNECTION_ITEM_NO_ROOM;
-	connection_write_refusal(&listener->no_room_frame, SYNOD_BUSY,
-	                         "this member is out of file descriptors");
+	if (!listener->is_foreign)
+		connection_write_refusal(&listener->no_room_frame, SYNOD_BUSY,
+		                         "this member is out of file descriptors");
 	if (listener->no_room_frame.failed)
 		return SYNOD_NO_MEMORY;
 	error = transport->ops->listen(transport, address, &handler, listener, &listener->listener);

@@ -124,6 +124,7 @@ struct connection_listener {
 	 */
 	void (*on_no_room)(void *owner, unsigned count, uint64_t now_ms);
 	void *owner;
+	bool is_foreign; /* its peers do not understand frames, and are refused without one */
 
 	struct listener *listener;
 	struct actor_item close_item;

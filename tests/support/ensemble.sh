@@ -14,6 +14,8 @@
 #
 #     ENSEMBLE_SECURE=no        no TLS and no access control; give the reason beside it
 #     ENSEMBLE_GATEWAYS=yes     every member serves HTTP at MEMBER_HTTP[name] and DNS at MEMBER_DNS[name]
+#     ENSEMBLE_ZOOKEEPER=yes    every member serves ZooKeeper clients at MEMBER_ZOOKEEPER[name]; `ensemble_zookeeper`
+#                               prints the connect string
 #     MEMBER_EXTRA[name]="..."  more options for one member
 #
 # By default all members, also those that join later, use TLS and access control.  SYNOD_CREDENTIALS is exported and
@@ -36,10 +38,10 @@ unset SYNOD_ENDPOINTS SYNOD_CREDENTIALS SYNOD_AUTHORITY SYNOD_CERTIFICATE SYNOD_
 unset SYNOD_USER SYNOD_PASSWORD SYNOD_TOKEN SYNOD_ACCESS_KEY
 unset "${!CONSUL_@}"
 
-declare -A MEMBER_PID=() MEMBER_CLIENTS=() MEMBER_JOIN=() MEMBER_HTTP=() MEMBER_DNS=() MEMBER_EXTRA=()
+declare -A MEMBER_PID=() MEMBER_CLIENTS=() MEMBER_JOIN=() MEMBER_HTTP=() MEMBER_DNS=() MEMBER_ZOOKEEPER=() MEMBER_EXTRA=()
 declare -A PROCESS_PORTS=() # by process id: the ports on which a member will serve clients
 MEMBER_OPTIONS=()
-: "${ENSEMBLE_SECURE:=yes}" "${ENSEMBLE_GATEWAYS:=no}"
+: "${ENSEMBLE_SECURE:=yes}" "${ENSEMBLE_GATEWAYS:=no}" "${ENSEMBLE_ZOOKEEPER:=no}"
 ENSEMBLE_SYNOD=$SYNOD_BIN/synod # makes the certificates, also while SYNOD_BIN names an older release
 ENSEMBLE_PKI=
 ENSEMBLE_DIR=
@@ -148,6 +150,10 @@ member_command() {
 		: "${MEMBER_HTTP[$name]:=127.0.0.1:$(free_port)}" "${MEMBER_DNS[$name]:=127.0.0.1:$(free_port)}"
 		MEMBER_COMMAND+=(--http "${MEMBER_HTTP[$name]}" --dns "${MEMBER_DNS[$name]}")
 	fi
+	if [ "$ENSEMBLE_ZOOKEEPER" = yes ]; then
+		: "${MEMBER_ZOOKEEPER[$name]:=127.0.0.1:$(free_port)}"
+		MEMBER_COMMAND+=(--zookeeper "${MEMBER_ZOOKEEPER[$name]}")
+	fi
 	read -ra extra <<<"${MEMBER_EXTRA[$name]:-}"
 	MEMBER_COMMAND+=("${MEMBER_OPTIONS[@]}" "${extra[@]}")
 }
@@ -162,11 +168,11 @@ member_start() {
 	PROCESS_PORTS[$!]=$(serving_ports "${MEMBER_COMMAND[@]}" "${@:2}")
 }
 
-# serving_ports ARGUMENT...: prints the client, HTTP and DNS ports of a member's command line.
+# serving_ports ARGUMENT...: prints the client, HTTP, DNS and ZooKeeper ports of a member's command line.
 serving_ports() {
 	local -A ports=()
 	while [ $# -gt 1 ]; do
-		case $1 in --clients | --http | --dns) ports[$1]=${2##*:} ;; esac
+		case $1 in --clients | --http | --dns | --zookeeper) ports[$1]=${2##*:} ;; esac
 		shift
 	done
 	printf '%s\n' "${ports[@]}" | grep -x '[1-9][0-9]*' || true
@@ -209,6 +215,14 @@ member_stop() {
 	MEMBER_PID[$1]=
 	kill -TERM "$pid"
 	wait "$pid"
+}
+
+# Prints the ZooKeeper addresses of all members, sorted by name and separated by commas.
+ensemble_zookeeper() {
+	local name
+	for name in $(printf '%s\n' "${!MEMBER_ZOOKEEPER[@]}" | sort); do
+		echo "${MEMBER_ZOOKEEPER[$name]}"
+	done | paste -sd ,
 }
 
 ensemble_status() {
@@ -258,6 +272,17 @@ ensemble_secured() {
 	return 1
 }
 
+# Waits until every member has reached the feature level that ZooKeeper clients need.
+ensemble_serves_zookeeper() {
+	[ "$ENSEMBLE_ZOOKEEPER" = yes ] || return 0
+	for _ in {1..600}; do
+		ensemble_agrees 60 || return
+		[[ $(ensemble_status --json) =~ \"level\":\ ?[01][^0-9] ]] || return 0
+		sleep 0.1
+	done
+	return 1
+}
+
 # ensemble_user NAME [PERMISSIONS PATH]...
 ensemble_user() {
 	local name=$1
@@ -297,13 +322,13 @@ ensemble_start() {
 		for name in "$@"; do
 			member_start "$name"
 		done
-		ensemble_serves "$@" && ensemble_secured && return
+		ensemble_serves "$@" && ensemble_secured && ensemble_serves_zookeeper && return
 		for name in "$@"; do
 			member_runs "$name" && member_kill "$name"
 		done
 		grep -qs 'in use' "$ENSEMBLE_DIR"/*.log || break
 		rm -rf "${ENSEMBLE_DIR:?}"/*
-		MEMBER_HTTP=() MEMBER_DNS=()
+		MEMBER_HTTP=() MEMBER_DNS=() MEMBER_ZOOKEEPER=()
 	done
 	echo "the members did not start; the ends of their logs:" >&2
 	tail -n 5 "$ENSEMBLE_DIR"/*.log >&2

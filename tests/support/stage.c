@@ -145,6 +145,9 @@ stage_start(struct stage *stage, unsigned index)
 		.peer_count = stage->count,
 		.clients = row->clients,
 		.http = row->http,
+		.zookeeper = {.address = stage->zookeeper != NULL ? row->zookeeper : NULL,
+	                      .user = stage->zookeeper != NULL ? stage->zookeeper->user : NULL},
+		.super_digest = stage->zookeeper != NULL ? stage->zookeeper->super_digest : NULL,
 		.software = "synod test",
 		.heartbeat_ms = 20,
 		.election_timeout_min_ms = index == 0 ? 100 : 400,
@@ -299,6 +302,7 @@ prepare(struct stage *stage, unsigned index)
 	row->name[0] = (char)('a' + index);
 	snprintf(row->peers, sizeof row->peers, "127.0.0.1:%u", 7401 + index);
 	snprintf(row->clients, sizeof row->clients, "127.0.0.1:%u", 7501 + index);
+	snprintf(row->zookeeper, sizeof row->zookeeper, "127.0.0.1:%u", 2181 + index);
 	row->disk = stage->is_on_files ? disk_real() : new_disk(index + 1);
 	CHECK(mkdir(row->name, 0700) == 0);
 }
@@ -373,13 +377,14 @@ stage_restore(struct stage *stage, const char *backup)
 }
 
 static struct stage *
-make_stage(unsigned count, bool is_on_files)
+make_stage(unsigned count, bool is_on_files, const struct stage_zookeeper *zookeeper)
 {
 	struct stage *stage = check_calloc(1, sizeof *stage);
 
 	CHECK(count <= STAGE_MEMBERS_MAX);
 	stage->count = count;
 	stage->is_on_files = is_on_files;
+	stage->zookeeper = zookeeper;
 	stage->world = fake_world_new(1);
 	snprintf(stage->directory, sizeof stage->directory, "/tmp/synod-stage-XXXXXX");
 	CHECK(mkdtemp(stage->directory) != NULL);
@@ -395,13 +400,19 @@ make_stage(unsigned count, bool is_on_files)
 struct stage *
 stage_new(unsigned count)
 {
-	return make_stage(count, false);
+	return make_stage(count, false, NULL);
 }
 
 struct stage *
 stage_new_on_files(unsigned count)
 {
-	return make_stage(count, true);
+	return make_stage(count, true, NULL);
+}
+
+struct stage *
+stage_new_with_zookeeper(unsigned count, const struct stage_zookeeper *zookeeper)
+{
+	return make_stage(count, zookeeper->is_on_files, zookeeper);
 }
 
 void

@@ -30,10 +30,16 @@ struct stage_member {
 	struct stage *stage;
 	char peers[32]; /* addresses */
 	char clients[32];
+	char zookeeper[32];
 	const char *http; /* somebody speaks HTTP for it there */
 	unsigned fatal_count;
 	int fatal_error;
 	char why[MEMBER_WHY_SIZE];
+};
+
+struct stage_zookeeper {
+	const char *user, *super_digest; /* may be NULL */
+	bool is_on_files;
 };
 
 struct stage {
@@ -43,6 +49,7 @@ struct stage {
 	/* Of the core, for members started from now on; 0: as usual. */
 	unsigned cache_entries, window_entries;
 	uint64_t snapshot_lag, journal_keep;
+	const struct stage_zookeeper *zookeeper; /* NULL: members have no such port */
 	bool is_on_files;
 	const char *restore;                            /* a backup that new members begin with */
 	struct stage_member members[STAGE_MEMBERS_MAX]; /* ids 1, 2, 3 */
@@ -52,6 +59,9 @@ struct stage {
 struct stage *stage_new(unsigned count);
 /* The same, with everything in the temporary directory: databases can be exchanged. */
 struct stage *stage_new_on_files(unsigned count);
+/* The same with a ZooKeeper port at each member's `zookeeper`.  ZOOKEEPER must outlive the stage.
+ */
+struct stage *stage_new_with_zookeeper(unsigned count, const struct stage_zookeeper *zookeeper);
 void stage_free(struct stage *stage);
 /* On files: begin anew with BACKUP, so that no journal has what came with it. */
 void stage_restore(struct stage *stage, const char *backup);

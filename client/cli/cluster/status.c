@@ -164,6 +164,27 @@ print_openness(const struct cli *cli, const struct synod_status *status)
 }
 
 static void
+print_zookeeper_ports(const struct synod_status *status)
+{
+	bool has_any = false;
+
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct synod_member_status *member = &status->members[i];
+
+		if (member->error || member->details == NULL ||
+		    member->details->zookeeper_port == 0)
+			continue;
+		fputs(has_any ? ", " : "ZooKeeper clients: ", stdout);
+		printf("%" PRIu64 " at ", member->details->zookeeper_clients);
+		cli_print_name(table_or_dash(member->name));
+		printf(" (port %" PRIu64 ")", member->details->zookeeper_port);
+		has_any = true;
+	}
+	if (has_any)
+		putchar('\n');
+}
+
+static void
 print_status(const struct cli *cli, const struct synod_status *status,
              const struct verdict *verdict)
 {
@@ -182,6 +203,7 @@ print_status(const struct cli *cli, const struct synod_status *status,
 	}
 	table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
 	table_fini(&table);
+	print_zookeeper_ports(status);
 	print_problems(cli, status, verdict);
 	print_openness(cli, status);
 	if (verdict->reachable == 0)

@@ -1,5 +1,6 @@
 /* /livez and /readyz: liveness and readiness probes. */
 #include <stdio.h>
+#include <string.h>
 
 #include "server/base/checker_metrics.h"
 #include "server/gateway/rest/rest.h"
@@ -23,16 +24,31 @@ livez_get(struct exchange *exchange)
 	                slice_of(exchange_has(exchange, "verbose") ? "[+] process\nok\n" : "ok\n"));
 }
 
+/* With these problems the member still serves other clients, so a load balancer must keep it, and
+ * a rolling upgrade must go on. */
+static void
+describe_warnings(const struct user_context *user, char *text, size_t size)
+{
+	const struct readiness *readiness = user->client.options.readiness;
+	const char *checks = atomic_load(&checker_metrics.problem);
+	const char *zookeeper =
+		readiness != NULL ? atomic_load(&readiness->zookeeper_problem) : NULL;
+
+	text[0] = '\0';
+	if (checks != NULL)
+		snprintf(text, size, "[!] health checks: %s\n", checks);
+	if (zookeeper != NULL)
+		snprintf(text + strlen(text), size - strlen(text), "[!] zookeeper: %s\n",
+		         zookeeper);
+}
+
 static void
 on_committed(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
-	const char *problem = atomic_load(&checker_metrics.problem);
-	char text[800], checks[200] = "";
+	char text[1000], checks[400];
 
-	/* The member still serves clients, so a load balancer must keep it. */
-	if (problem != NULL)
-		snprintf(checks, sizeof checks, "[!] health checks: %s\n", problem);
+	describe_warnings(exchange->user, checks, sizeof checks);
 	rest_state(exchange->user)->readiness_probes[exchange_has(exchange, "verbose")] = NULL;
 	if (exchange_has(exchange, "verbose") || result->error != SYNOD_OK)
 		snprintf(text, sizeof text, "[+] process\n%s[%c] write: %s%s%s\n%s\n", checks,

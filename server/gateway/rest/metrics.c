@@ -1,6 +1,5 @@
 /* /metrics: this member's metrics in OpenMetrics format. */
 #include <ctype.h>
-#include <dirent.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
@@ -10,6 +9,7 @@
 #include <unistd.h>
 
 #include "server/base/checker_metrics.h"
+#include "server/base/resources.h"
 #include "server/gateway/http/worker_pool.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
@@ -71,23 +71,17 @@ resident_bytes(void)
 static double
 open_descriptors(void)
 {
-	DIR *directory = opendir("/proc/self/fd");
-	unsigned count = 0;
+	uint64_t count;
 
-	if (directory == NULL)
-		return NAN;
-	while (readdir(directory) != NULL)
-		count++;
-	closedir(directory);
-	return count - 3; /* without ".", ".." and the directory */
+	return resources_open_descriptors(&count) ? (double)count : NAN;
 }
 
 static double
 max_descriptors(void)
 {
-	struct rlimit limit;
+	uint64_t count;
 
-	return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? (double)limit.rlim_cur : NAN;
+	return resources_max_descriptors(&count) ? (double)count : NAN;
 }
 
 static double
@@ -213,9 +207,13 @@ add_family(struct buffer *text, const struct gateway_options *options, const cha
 		.operation = native_operation_label,
 		.error = native_error_label,
 	};
+	struct gateway_counters zookeeper = native;
 
+	zookeeper.name = "zookeeper";
+	zookeeper.tallies = options->tallies->zookeeper;
 	add_metadata(text, name, kind, help);
 	add_protocol(text, &native, add);
+	add_protocol(text, &zookeeper, add);
 	for (size_t i = 0; options->counters[i] != NULL; i++)
 		add_protocol(text, options->counters[i], add);
 }
@@ -327,6 +325,8 @@ write_metrics(const struct exchange *exchange, struct json_writer *json)
 #define TALLY(name, help, tally)      add_tally(text, #name, help, &options->tallies->tally);
 #define FAMILY(name, kind, help, add) add_family(text, options, #name, #kind, help, add);
 #include "server/gateway/rest/metrics.def"
+	if (options->add_metrics != NULL)
+		options->add_metrics(options->metrics_context, text);
 	metrics_add_quotas(synod, text);
 	buffer_append(text, "# EOF\n", 6);
 	synod_status_free(status);

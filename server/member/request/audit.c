@@ -214,6 +214,8 @@ begin_line(struct member *member, struct json_writer *line, const struct client 
 	stream->ops->peer_address(stream, address, sizeof address);
 	append_text(line, "user", slice_of(client->user[0] ? client->user : ACCESS_ANONYMOUS));
 	append_text(line, "from", slice_of(address));
+	if (client->is_zookeeper)
+		json_string(line, "protocol", "zookeeper");
 }
 
 static void

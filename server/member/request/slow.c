@@ -84,6 +84,14 @@ write_stages(const struct member *member, const struct pending *pending, uint64_
 	append_stage(text, size, "answer", pending->applied_us, end_us);
 }
 
+static const char *
+protocol_note(const struct client *client)
+{
+	if (client == NULL)
+		return " (a member)";
+	return client->is_zookeeper ? " protocol=zookeeper" : "";
+}
+
 void
 slow_end(struct member *member, const struct pending *pending)
 {
@@ -110,8 +118,7 @@ slow_end(struct member *member, const struct pending *pending)
 	            op_name(pending->op), pending->subject[0] ? " " : "", pending->subject,
 	            (end_us - pending->started_us) / 1000, error_name(pending->outcome.error),
 	            pending->session, client != NULL && client->user[0] ? client->user : "-", from,
-	            client == NULL ? " (a member)" : "", stages,
-	            pending->target != 0 ? " forwarded=yes" : "",
+	            protocol_note(client), stages, pending->target != 0 ? " forwarded=yes" : "",
 	            pending->trace.text[0] ? " traceparent=" : "", pending->trace.text, more);
 	slow->logged_us = member->now_us;
 	slow->left_out = 0;
