@@ -100,6 +100,7 @@ free_entry(struct entry *entry)
 		clients->first = client->next;
 	payers_release(&client->payers);
 	admission_release(client->admission);
+	identities_release(client->identities);
 	connection_release(client->connection);
 	free(entry);
 }

@@ -14,6 +14,7 @@
 #define SERVER_NETWORK_CLIENTS_H
 
 #include "server/network/admissions.h"
+#include "server/network/identities.h"
 #include "server/network/limits.h"
 #include "server/storage/identity.h"
 #include "shared/net/connection.h"
@@ -44,11 +45,12 @@ struct client {
 	/* What has made him that, if it was a secret: once it has ended, nothing more is taken, and
 	 * the connection goes when what is in progress has been answered, or soon. */
 	struct admission *admission;
-	struct payers payers; /* who has to answer for what it takes */
-	unsigned watch_count; /* that they have taken; the member's */
-	bool is_gateway;      /* it has logged in with this member's key */
-	bool is_zookeeper;    /* it came to the ZooKeeper port */
-	bool is_logging_in;   /* and nothing else is taken; the member's */
+	struct identities *identities; /* for node ACLs; NULL before the first request */
+	struct payers payers;          /* who has to answer for what it takes */
+	unsigned watch_count;          /* that they have taken; the member's */
+	bool is_gateway;               /* it has logged in with this member's key */
+	bool is_zookeeper;             /* it came to the ZooKeeper port */
+	bool is_logging_in;            /* and nothing else is taken; the member's */
 	/* Its watches that were asked for and have not begun: answers of later writes wait for
 	 * them. */
 	atomic_uint starting;
