@@ -125,7 +125,7 @@ static const struct synod_read_options read_defaults;
 static int
 set_consistency(struct call *call, const struct synod_read_options *options, const char **why)
 {
-	if ((unsigned)options->consistency > SYNOD_LOCAL) {
+	if ((unsigned)options->consistency > SYNOD_ORDERED) {
 		*why = "unknown consistency";
 		return SYNOD_BAD_ARGUMENT;
 	}

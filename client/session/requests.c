@@ -12,7 +12,7 @@ backlog_of(struct session *session, const struct call *call)
 {
 	if (call->op == OP_WATCH)
 		return &session->backlogs[BACKLOG_WATCHES];
-	if (op_class(call->op) == OP_CLASS_WRITE)
+	if (op_class(call->op) == OP_CLASS_WRITE || call_is_ordered(call))
 		return &session->backlogs[BACKLOG_WRITES];
 	return &session->backlogs[call->consistency == SYNOD_LOCAL ? BACKLOG_LOCAL_READS
 	                                                           : BACKLOG_READS];
@@ -128,7 +128,10 @@ requests_fail_writes(struct session *session, bool was_sent, int error, const ch
 		if ((call->attempts > 0) != was_sent)
 			continue;
 		backlog_remove(backlog, call, false);
-		finish_with_error(session, call, error, message);
+		if (error == SYNOD_UNKNOWN && call_is_ordered(call))
+			finish_with_error(session, call, SYNOD_SESSION_ENDED, NULL);
+		else
+			finish_with_error(session, call, error, message);
 		outcomes_tell_kept(session);
 	}
 	backlog_on_answer(backlog);
@@ -161,6 +164,8 @@ requests_send(struct session *session, struct call *call)
 
 	if (is_write(call) && (call->seq == 0 || PLANTED(CLIENT_RENUMBERS)))
 		call->seq = ++session->last_seq;
+	if (call_is_ordered(call) && call->seq == 0)
+		call->seq = session->last_seq + 1;
 	await(session, call);
 	call->sent_us = session->now_us;
 	if (call->attempts++ > 0 && !is_our_own(session, call))
@@ -172,6 +177,10 @@ requests_send(struct session *session, struct call *call)
 	request.at_least = call->at_least;
 	if (call->op == OP_WATCH || (call->consistency == SYNOD_AT_LEAST && call->at_least == 0))
 		request.at_least = session->seen_revision;
+	if (call_is_ordered(call)) {
+		request.after_seq = call->seq - 1;
+		request.at_least = session->seen_revision;
+	}
 	request.body = buffer_slice(&call->body);
 	if (session->uplink.level >= TRACE_LEVEL)
 		request.trace = slice_of(call->trace.text);
@@ -452,6 +461,13 @@ ask_again(struct session *session, struct backlog *backlog, struct call *call, i
 		uplink_switch(&session->uplink, error, error_text(error), session->now_us);
 }
 
+/* Return true if an ordered read can never run in its place, so that repeating it is useless. */
+static bool
+has_lost_its_place(const struct call *call, const struct response *response)
+{
+	return call_is_ordered(call) && response->error == SYNOD_RETRY && response->revision != 0;
+}
+
 static void
 on_answer(struct session *session, struct call *call, const struct response *response)
 {
@@ -470,7 +486,7 @@ on_answer(struct session *session, struct call *call, const struct response *res
 	}
 	/* A second attempt that is refused says nothing of the first; and what keeps a number in
 	 * use must be taken in the end. */
-	if (requests_is_transient(error) ||
+	if ((requests_is_transient(error) && !has_lost_its_place(call, response)) ||
 	    (is_write(call) && (call->attempts > 1 || call->is_abandoned) &&
 	     is_refusal(response))) {
 		requests_on_refusal(session, backlog, error);
