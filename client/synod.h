@@ -681,6 +681,42 @@ enum synod_consistency {
 	SYNOD_ORDERED = 3,
 };
 
+enum synod_notification_type {
+	SYNOD_NODE_CREATED = 1,
+	SYNOD_NODE_DELETED = 2,
+	SYNOD_NODE_CHANGED = 3,     /* its data */
+	SYNOD_CHILDREN_CHANGED = 4, /* a child was created or deleted */
+};
+
+/* The end of a one-shot watch.  It is valid during the callback. */
+struct synod_notification {
+	int error;           /* SYNOD_OK if the node has changed, else why the watch has ended */
+	const char *message; /* details of the error, or NULL */
+	enum synod_notification_type type; /* with SYNOD_OK */
+	const char *path;
+	uint64_t revision; /* with SYNOD_OK: a read at this revision includes the change */
+	uint64_t reserved[4];
+};
+
+/*
+ * One-shot watches.  With `watch` in its options, a get, stat or list also sets a watch at the
+ * revision that it reads.  That happens if the read succeeds, or if a stat returns SYNOD_NOT_FOUND;
+ * the callback is then called exactly once.  The watch of a get or stat reports the node's next
+ * creation, change or deletion.  That of a list reports the next creation or deletion of a child,
+ * or the deletion of the node.
+ *
+ * The callback runs after the read's own callback, but possibly before a blocking read has
+ * returned.  It precedes the results of later calls that reflect the change, except SYNOD_LOCAL
+ * reads just after a reconnection.  The watch needs no session and survives reconnections, but a
+ * node that is created and deleted again while the handle is disconnected goes unnoticed.
+ *
+ * To remove the watch, cancel the token that the read carried (synod_cancel_use()).  Its errors:
+ * SYNOD_CANCELLED, SYNOD_CLOSED, SYNOD_DENIED (the node may no longer be read), SYNOD_COMPACTED
+ * (the ensemble was recreated), and after a reconnection SYNOD_LIMIT, SYNOD_UNSUPPORTED or a failed
+ * login.  On a member before 0.3.0 the read fails with SYNOD_UNSUPPORTED.
+ */
+typedef void synod_on_notification(void *context, const struct synod_notification *notification);
+
 struct synod_read_options {
 	struct synod_call call;
 	enum synod_consistency consistency;
@@ -691,7 +727,9 @@ struct synod_read_options {
 	const char *after; /* list: only names greater than this */
 	uint64_t from;     /* log: first revision */
 	uint64_t limit;    /* list, log; 0: everything (fetched in pages of one revision) */
-	uint64_t reserved[6];
+	synod_on_notification *watch; /* get, stat, list: leave a one-shot watch; NULL: none */
+	void *watch_context;
+	uint64_t reserved[4];
 };
 
 /* Read a node's data and stat.  Errors include SYNOD_NOT_FOUND and SYNOD_BAD_PATH. */
