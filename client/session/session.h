@@ -62,6 +62,7 @@ enum session_item {
 	SESSION_ITEM_WATCH_OPEN,
 	SESSION_ITEM_WATCH_CLOSE,
 	SESSION_ITEM_WATCH_RESUME,
+	SESSION_ITEM_ONE_SHOT_CANCEL,
 };
 
 struct session_options {
