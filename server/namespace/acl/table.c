@@ -74,6 +74,7 @@ drop(struct acl_table *table, struct acl_list *list)
 static void
 gain_use(struct acl_table *table, struct acl_list *list)
 {
+	table->uses++;
 	if (list->uses++ > 0)
 		return;
 	TAILQ_REMOVE(&table->released, list, link);
@@ -87,6 +88,7 @@ lose_use(struct acl_table *table, struct acl_list *list)
 {
 	CHECK(list->uses > 0);
 
+	table->uses--;
 	if (--list->uses > 0)
 		return;
 	list->released = revision_of_command(table->namespace);

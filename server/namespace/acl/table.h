@@ -58,6 +58,7 @@ struct acl_table {
 	struct hash_map lists;
 	TAILQ_HEAD(, acl_list) released; /* the oldest first */
 	uint64_t used_count, used_bytes, released_bytes;
+	uint64_t uses;         /* of all lists */
 	uint64_t hiding_count; /* of the lists in memory that withhold READ from world:anyone */
 	uint64_t *dirty;       /* the numbers whose rows must be written or deleted */
 	size_t dirty_count, dirty_capacity;

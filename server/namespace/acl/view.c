@@ -27,6 +27,12 @@ namespace_acl_count(const struct namespace *namespace)
 	return namespace->acls->used_count;
 }
 
+uint64_t
+namespace_acl_nodes(const struct namespace *namespace)
+{
+	return namespace->acls->uses;
+}
+
 int
 namespace_acl_fault(const struct namespace *namespace)
 {

@@ -49,6 +49,8 @@ bool namespace_acl_hides(const struct namespace *namespace);
 
 /* Return the number of distinct ACLs that nodes have, besides the open one. */
 uint64_t namespace_acl_count(const struct namespace *namespace);
+/* Return the number of those nodes, including deleted ones that have not been purged yet. */
+uint64_t namespace_acl_nodes(const struct namespace *namespace);
 
 /* Return and clear the fault that has made a function above deny, or return SYNOD_OK. */
 int namespace_acl_fault(const struct namespace *namespace);

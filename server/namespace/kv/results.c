@@ -12,6 +12,7 @@ struct kv_kept_result {
 	uint64_t id;
 	uint64_t expires_ms; /* 0: no read has followed its last page yet */
 	struct buffer bytes;
+	struct buffer identities;
 	size_t user_size;
 	uint8_t user[];
 };
@@ -23,6 +24,7 @@ drop(struct kv_kept_result **link)
 
 	*link = kept->next;
 	buffer_fini(&kept->bytes);
+	buffer_fini(&kept->identities);
 	free(kept);
 }
 
@@ -73,6 +75,8 @@ keep(struct namespace *namespace, struct buffer *result)
 	                                .user_size = user.size};
 	if (user.size > 0)
 		memcpy(kept->user, user.bytes, user.size);
+	buffer_append(&kept->identities, namespace->identities.bytes, namespace->identities.size);
+	CHECK(!kept->identities.failed);
 	results->first = kept;
 	*result = BUFFER_EMPTY;
 	return kept->id;
@@ -96,7 +100,8 @@ kv_results_next_page(struct namespace *namespace, const struct kv_request *reque
 		struct kv_kept_result *kept = *link;
 
 		if (kept->id != request->result_id || request->offset >= kept->bytes.size ||
-		    !slice_equal((struct slice){kept->user, kept->user_size}, namespace->user))
+		    !slice_equal((struct slice){kept->user, kept->user_size}, namespace->user) ||
+		    !slice_equal(buffer_slice(&kept->identities), namespace->identities))
 			continue;
 		kept->expires_ms = 0;
 		if (append_page(out, kept->id, buffer_slice(&kept->bytes), request->offset))

@@ -23,7 +23,7 @@ struct kv_results {
 
 /* Append the first page of RESULT to OUT.  If more pages follow, take over RESULT's memory. */
 void kv_results_first_page(struct namespace *namespace, struct buffer *result, struct buffer *out);
-/* Append the page that REQUEST asks for.  Return false if namespace->user has no such result. */
+/* Append the page that REQUEST asks for.  Return false if the caller has no such result. */
 bool kv_results_next_page(struct namespace *namespace, const struct kv_request *request,
                           struct buffer *out);
 void kv_results_fini(struct kv_results *results);

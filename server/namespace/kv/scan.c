@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/namespace/access/consul_keys.h"
+#include "server/namespace/acl/check.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
@@ -18,6 +19,7 @@ struct walk {
 	struct namespace *namespace;
 	struct kv_scan *scan;
 	bool is_metadata; /* below KV_METADATA_PATH */
+	struct slice top; /* of the subtree that is being visited */
 	uint64_t index;
 };
 
@@ -80,10 +82,24 @@ collect(struct walk *walk, struct slice name, const struct state_item *item)
 		.created = item->stat.created,
 		.modified = item->stat.modified,
 		.is_old_folder = walk->is_metadata,
+		.has_children = item->stat.children > 0 || item->stat.kind == NODE_LOCK,
 	};
 	buffer_append(&scan->bytes, name.bytes, name.size);
 	buffer_append(&scan->bytes, item->data.bytes, value_size);
 	CHECK(!scan->bytes.failed);
+}
+
+static bool
+acls_show(const struct walk *walk, const struct state_item *item)
+{
+	const struct caller caller = acl_caller(walk->namespace);
+	bool is_shown = acl_permits(walk->namespace, item->stat.acl, ACL_READ) &&
+	                (item->path.size == walk->top.size ||
+	                 namespace_acl_view(walk->namespace, &caller, walk->top,
+	                                    path_parent(item->path), ACL_PRESENT) == ACL_VIEW_ALL);
+
+	walk->scan->has_hidden_keys |= !is_shown;
+	return is_shown;
 }
 
 static bool
@@ -93,7 +109,8 @@ is_listed(const struct walk *walk, const struct state_item *item, struct kv_text
 	       (walk->is_metadata ? kv_old_folder_to_key(item->path, name)
 	                          : kv_node_to_key(item->path, name)) &&
 	       starts_with(kv_slice(name), walk->scan->prefix) &&
-	       access_permits_key(walk->namespace, ACCESS_READ, item->path);
+	       access_permits_key(walk->namespace, ACCESS_READ, item->path) &&
+	       acls_show(walk, item);
 }
 
 /* A deleted key has changed the children of a node that the walk visits, or of their parent. */
@@ -119,7 +136,7 @@ visit(void *context, const struct state_item *item)
 		scan->has_lasting_metadata |=
 			slice_equal(path_name(item->path), slice_of(KV_DELAY)) ||
 			(stat->has_data && slice_equal(path_name(item->path), slice_of(KV_FOLDER)));
-	} else if (stat->kind == NODE_LOCK) {
+	} else if (stat->kind == NODE_LOCK || (!is_key && stat->acl != 0)) {
 		scan->other_nodes++;
 	} else if (!is_key) {
 		scan->other_nodes +=
@@ -148,6 +165,7 @@ visit_subtree(struct walk *walk, const struct state_item *top)
 
 	if (is_excluded(top->path))
 		return SYNOD_OK;
+	walk->top = top->path;
 	if (top->stat.children == 0) {
 		visit(walk, top);
 		return SYNOD_OK;
@@ -313,6 +331,23 @@ sort(struct kv_scan *scan)
 	scan->count = kept;
 }
 
+/* If the ACL of the range's parent hides its children, only an exact name counts. */
+static int
+narrow_by_acl(struct namespace *namespace, struct kv_scan *scan, struct answer *answer)
+{
+	struct answer listing = {0};
+	struct kv_text child;
+	int error = acl_require(namespace, kv_slice(&scan->range.parent), ACL_READ, &listing);
+
+	if (listing.error == SYNOD_OK)
+		return error;
+	scan->is_narrow = true;
+	scan->has_hidden_keys = true;
+	if (!kv_range_exact_child(&scan->range, &child))
+		answer_error(answer, listing.error, listing.why);
+	return error;
+}
+
 int
 kv_scan_run(struct namespace *namespace, struct kv_scan *scan, struct answer *answer)
 {
@@ -329,6 +364,9 @@ kv_scan_run(struct namespace *namespace, struct kv_scan *scan, struct answer *an
 		    namespace, ACCESS_READ,
 		    kv_range_exact_child(&scan->range, &child) ? kv_slice(&child) : parent, answer))
 		return SYNOD_OK;
+	error = narrow_by_acl(namespace, scan, answer);
+	if (error != SYNOD_OK || answer->error != SYNOD_OK)
+		return error;
 	error = scan_all(namespace, scan);
 	CHECK(!scan->subtrees.failed);
 	if (scan->budget->is_exceeded)

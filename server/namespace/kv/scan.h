@@ -12,6 +12,7 @@ struct kv_found {
 	struct slice name, value; /* their addresses are set when the scan is complete */
 	uint64_t created, modified;
 	bool is_old_folder;
+	bool has_children;  /* or is a lock: deleting the key alone only clears the node's data */
 	bool is_in_subtree; /* one of kv_scan.subtrees */
 };
 
@@ -36,6 +37,7 @@ struct kv_scan {
 
 	/* What decides whether subtrees can be deleted as a whole. */
 	uint64_t other_nodes;      /* visited nodes that are neither these keys nor their parents */
+	bool has_hidden_keys;      /* node ACLs have hidden keys with the prefix */
 	bool has_lasting_metadata; /* a lock delay, or a folder key of 0.2.0 */
 	struct buffer subtrees;    /* the packed paths of large subtrees without other nodes */
 };

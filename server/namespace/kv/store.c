@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "server/namespace/access/access.h"
+#include "server/namespace/acl/check.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/revision.h"
@@ -63,7 +64,8 @@ is_prunable(const struct namespace *namespace, const struct node *node)
 {
 	struct slice path = node_path(node);
 
-	if (node->stat.has_data || node->stat.children > 0 || node->stat.kind != NODE_PERSISTENT)
+	if (node->stat.has_data || node->stat.children > 0 || node->stat.kind != NODE_PERSISTENT ||
+	    node->stat.acl != 0)
 		return false;
 	return kv_path_is_internal(path) || access_permits(namespace, ACCESS_DELETE, path);
 }
@@ -78,12 +80,16 @@ kv_prune(struct namespace *namespace, struct slice path)
 	       !slice_equal(path, slice_of(KV_METADATA_PATH)) &&
 	       !slice_equal(path, slice_of(KV_RELOCATED_PATH));
 	     path = path_parent(path)) {
+		struct answer denial = {0};
 		struct node *node;
 
 		error = node_find(namespace, path, &node);
 		if (error != SYNOD_OK || node == NULL)
 			continue;
 		if (!is_prunable(namespace, node))
+			break;
+		error = acl_require(namespace, path_parent(path), ACL_DELETE, &denial);
+		if (error != SYNOD_OK || denial.error != SYNOD_OK)
 			break;
 		error = remove_leaf(namespace, path);
 	}

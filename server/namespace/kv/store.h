@@ -16,8 +16,8 @@ int kv_erase(struct namespace *namespace, const struct kv_key *key);
 
 /* Delete the node at PATH, if it exists, with everything below it. */
 int kv_remove_subtree(struct namespace *namespace, struct slice path);
-/* Delete the node at PATH and its ancestors while they have neither data nor children, and are
- * internal or may be deleted by namespace->user.  PATH may be missing. */
+/* Delete the node at PATH and its ancestors while they have neither data, children nor an
+ * ACL, and are internal or may be deleted by namespace->user.  PATH may be missing. */
 int kv_prune(struct namespace *namespace, struct slice path);
 /* Delete the flags and the lock below METADATA.  A lock delay that has begun remains. */
 int kv_metadata_remove(struct namespace *namespace, const struct kv_text *metadata);

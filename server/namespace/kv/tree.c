@@ -1,5 +1,6 @@
 /* The verbs of Consul's KV transactions that concern all keys with a prefix. */
 #include "server/namespace/access/consul_keys.h"
+#include "server/namespace/acl/check.h"
 #include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/kv/scan.h"
 #include "server/namespace/kv/store.h"
@@ -91,6 +92,36 @@ may_delete_each(struct kv_run *run, const struct kv_scan *scan)
 	return true;
 }
 
+/* A key that an ACL hides or keeps makes the whole delete fail, so that none remains unnoticed. */
+static int
+require_acls(struct kv_run *run, const struct kv_scan *scan)
+{
+	struct namespace *namespace = run->namespace;
+	int error = SYNOD_OK;
+
+	if (!acl_binds_caller(namespace))
+		return SYNOD_OK;
+	if (scan->has_hidden_keys)
+		return answer_error(run->answer, SYNOD_DENIED,
+		                    acl_denial(namespace, ACL_READ, "of a node at or below ",
+		                               kv_slice(&scan->range.parent)));
+	for (size_t i = 0; i < scan->count && error == SYNOD_OK && run->answer->error == SYNOD_OK;
+	     i++) {
+		struct kv_text node;
+
+		if (!kv_key_to_node(scan->keys[i].name, &node))
+			continue;
+		error = nodes_trim(namespace);
+		if (error == SYNOD_OK)
+			error = acl_require(namespace, path_parent(kv_slice(&node)), ACL_DELETE,
+			                    run->answer);
+		if (error == SYNOD_OK && scan->keys[i].has_children)
+			error = acl_require(namespace, kv_slice(&node), ACL_WRITE | ACL_DELETE,
+			                    run->answer);
+	}
+	return error;
+}
+
 /* A prefix delete in progress. */
 struct deletion {
 	struct namespace *namespace;
@@ -176,7 +207,7 @@ covers_parent(struct namespace *namespace, const struct kv_scan *scan, bool *res
 	if (error == SYNOD_OK)
 		error = kv_metadata_find(namespace, &metadata, KV_DELAY, &delay_path, &delay);
 	*result = error == SYNOD_OK && scan->range.name.size == 0 && !path_is_root(path) &&
-	          parent != NULL && !parent->stat.has_data &&
+	          parent != NULL && !parent->stat.has_data && parent->stat.acl == 0 &&
 	          parent->stat.kind == NODE_PERSISTENT && delay == NULL;
 	return error;
 }
@@ -190,13 +221,20 @@ delete_found(struct namespace *namespace, const struct kv_scan *scan)
 	                            .nodes_left = scan->visited - scan->other_nodes};
 	struct cursor subtrees;
 	bool is_whole = false;
-	int error = SYNOD_OK;
+	struct slice parent = kv_slice(&scan->range.parent);
+	struct answer denial = {0};
+	int error = acl_require(namespace, parent, ACL_DELETE, &denial);
 
-	if (scan->count < cuts_least(namespace) || scan->has_lasting_metadata)
+	if (error != SYNOD_OK)
+		return error;
+	if (scan->count < cuts_least(namespace) || scan->has_lasting_metadata ||
+	    denial.error != SYNOD_OK)
 		return delete_each(&deletion);
 	if (scan->other_nodes == 0)
 		error = covers_parent(namespace, scan, &is_whole);
 	if (is_whole)
+		error = acl_require(namespace, path_parent(parent), ACL_DELETE, &denial);
+	if (error == SYNOD_OK && is_whole && denial.error == SYNOD_OK)
 		return delete_subtree(&deletion, kv_slice(&scan->range.parent));
 	cursor_init(&subtrees, buffer_slice(&scan->subtrees));
 	while (error == SYNOD_OK && subtrees.at < subtrees.end && !scan->budget->is_exceeded)
@@ -217,7 +255,9 @@ kv_delete_tree(struct kv_run *run, struct slice prefix)
 
 	if (may_delete_prefix(run, prefix))
 		error = kv_scan_run(namespace, &scan, run->answer);
-	if (error == SYNOD_OK && run->answer->error == SYNOD_OK && may_delete_each(run, &scan)) {
+	if (error == SYNOD_OK && run->answer->error == SYNOD_OK && may_delete_each(run, &scan))
+		error = require_acls(run, &scan);
+	if (error == SYNOD_OK && run->answer->error == SYNOD_OK) {
 		namespace->safety.has_removal |= scan.count > 0;
 		error = delete_found(namespace, &scan);
 	}

@@ -2,12 +2,15 @@
 #include "server/namespace/kv/verbs.h"
 
 #include "server/namespace/access/consul_keys.h"
+#include "server/namespace/acl/check.h"
 #include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/kv/store.h"
+#include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 void
 kv_run_add(struct kv_run *run, struct kv_entry entry)
@@ -50,6 +53,50 @@ rights_of(const struct kv_operation *operation, const struct kv_key *key)
 		return ACCESS_DELETE;
 	return key->has_node || operation->verb == KV_UNLOCK ? ACCESS_WRITE
 	                                                     : ACCESS_WRITE | ACCESS_CREATE;
+}
+
+/* The node of a key with children stays, and only loses its data: see kv_erase(). */
+static int
+require_erasing(struct kv_run *run, const struct kv_key *key)
+{
+	struct slice path = kv_slice(&key->node);
+	struct node *node;
+	int error = node_find(run->namespace, path, &node);
+
+	if (error != SYNOD_OK)
+		return error;
+	if (node != NULL && (node->stat.children > 0 || node->stat.kind == NODE_LOCK))
+		return acl_require(run->namespace, path, ACL_WRITE, run->answer);
+	return acl_require(run->namespace, path_parent(path), ACL_DELETE, run->answer);
+}
+
+/* The end of a session with the Behavior "delete" deletes the keys that it holds. */
+static int
+require_locking(struct kv_run *run, const struct kv_operation *operation, const struct kv_key *key)
+{
+	struct kv_session_terms terms;
+	int error = kv_session_terms(run->namespace, operation->session, &terms);
+
+	return error == SYNOD_OK && terms.deletes ? require_erasing(run, key) : error;
+}
+
+/* Check the node ACLs as the native operation with the same effect would. */
+static int
+require_acls(struct kv_run *run, const struct kv_operation *operation, const struct kv_key *key)
+{
+	int error = SYNOD_OK;
+
+	if (!key->is_storable || !acl_binds_caller(run->namespace))
+		return SYNOD_OK;
+	if (operation->verb >= KV_GET)
+		return acl_require(run->namespace, kv_slice(&key->node), ACL_READ, run->answer);
+	if (operation->verb == KV_DELETE)
+		return require_erasing(run, key);
+	if (operation->verb == KV_LOCK)
+		error = require_locking(run, operation, key);
+	return error == SYNOD_OK
+	               ? acl_require_put(run->namespace, kv_slice(&key->node), run->answer)
+	               : error;
 }
 
 /* ---- writing ---- */
@@ -225,6 +272,9 @@ kv_verb_run(struct kv_run *run, const struct kv_operation *operation)
 		return kv_delete_tree(run, operation->key);
 	error = kv_key_load(run->namespace, operation->key, &key);
 	if (error != SYNOD_OK || !is_permitted(run, &key, rights_of(operation, &key)))
+		return error;
+	error = require_acls(run, operation, &key);
+	if (error != SYNOD_OK || run->answer->error != SYNOD_OK)
 		return error;
 	switch (operation->verb) {
 	case KV_SET: return run_set(run, operation, &key);

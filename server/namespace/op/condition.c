@@ -1,6 +1,7 @@
 /* Conditions of operations and transactions. */
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/denial.h"
+#include "server/namespace/acl/check.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
@@ -104,6 +105,7 @@ conditions_check(struct namespace *namespace, struct slice own, uint32_t count,
 {
 	*verdict = SYNOD_OK;
 	for (uint32_t i = 0; i < count && *verdict != SYNOD_FENCED; i++) {
+		struct answer denial = {0};
 		struct condition condition;
 		struct slice path;
 		bool result;
@@ -120,6 +122,13 @@ conditions_check(struct namespace *namespace, struct slice own, uint32_t count,
 			explain_denial(namespace, &condition, path);
 			*verdict = SYNOD_DENIED;
 			return SYNOD_OK;
+		}
+		/* All else that conditions compare is in the stat, which ACLs do not protect. */
+		if (error == SYNOD_OK && condition.kind == CONDITION_DATA)
+			error = acl_require(namespace, path, ACL_READ, &denial);
+		if (denial.error != SYNOD_OK) {
+			*verdict = SYNOD_DENIED;
+			return error;
 		}
 		if (error == SYNOD_OK)
 			error = holds(namespace, &condition, path, &result);

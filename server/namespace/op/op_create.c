@@ -4,6 +4,7 @@
 
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/denial.h"
+#include "server/namespace/acl/check.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/cut.h"
 #include "server/namespace/node.h"
@@ -177,6 +178,8 @@ op_create(struct namespace *namespace, const struct operation *operation, struct
 		error = check_absent(namespace, operation, path, answer);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK)
 		error = operation_life(namespace, operation, answer, &life);
+	if (error == SYNOD_OK && answer->error == SYNOD_OK && (operation->flags & OP_WITH_ACL) != 0)
+		life.acl = acl_retain_resolved(namespace, answer);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;
 	if (number > 0)

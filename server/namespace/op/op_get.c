@@ -7,8 +7,8 @@
 
 /* Append the stat of NODE.  From feature level 2 on it counts the children that the user may read,
  * also where rules hide others. */
-static int
-show_stat(struct namespace *namespace, struct buffer *out, const struct node *node)
+int
+operation_show_stat(struct namespace *namespace, struct buffer *out, const struct node *node)
 {
 	struct node_stat shown = node->stat;
 	uint64_t hidden = 0;
@@ -32,7 +32,7 @@ op_get(struct namespace *namespace, const struct operation *operation, struct an
 	if (node == NULL)
 		return error;
 	pack_array(answer->result, 2);
-	error = show_stat(namespace, answer->result, node);
+	error = operation_show_stat(namespace, answer->result, node);
 	pack_binary(answer->result, access_show_data(node_path(node), node_data(node)));
 	return error;
 }
@@ -45,7 +45,7 @@ op_stat(struct namespace *namespace, const struct operation *operation, struct a
 
 	if (node != NULL) {
 		pack_array(answer->result, 1);
-		error = show_stat(namespace, answer->result, node);
+		error = operation_show_stat(namespace, answer->result, node);
 	}
 	return error;
 }

@@ -1,5 +1,6 @@
 /* LIST: the children of a node in the order of their names, in pages of one revision. */
 #include "server/namespace/access/access.h"
+#include "server/namespace/acl/check.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/change.h"
 #include "server/namespace/cut.h"
@@ -146,11 +147,22 @@ next_child(struct namespace *namespace, const struct operation *operation, struc
 	return SYNOD_OK;
 }
 
+/* A child that a snapshot has saved may have got another ACL since. */
+static bool
+may_read_data(const struct namespace *namespace, const struct scan *scan)
+{
+	const struct caller caller = acl_caller(namespace);
+
+	return acl_permits(namespace, scan->stat.acl, ACL_READ) &&
+	       (scan->snapshot == NULL || namespace_acl_may_read(namespace, &caller, scan->path,
+	                                                         scan->snapshot->revision + 1));
+}
+
 static void
 pack_child(struct namespace *namespace, const struct operation *operation, const struct scan *scan)
 {
 	struct buffer *out = &namespace->items;
-	bool with_data = (operation->flags & OP_WITH_DATA) != 0;
+	bool with_data = (operation->flags & OP_WITH_DATA) != 0 && may_read_data(namespace, scan);
 
 	pack_array(out, 3);
 	pack_string(out, scan->name);
@@ -278,7 +290,8 @@ op_list(struct namespace *namespace, const struct operation *operation, struct a
 		error = has_moved_on(namespace, operation, &parent, &has_changed);
 	if (error != SYNOD_OK)
 		return error;
-	if (has_changed || have_permissions_changed(namespace, operation))
+	if (has_changed || have_permissions_changed(namespace, operation) ||
+	    !acl_permits(namespace, parent.acl, ACL_READ))
 		return answer_error(answer, SYNOD_CONFLICT,
 		                    "the listing has changed since its first page");
 	error = nodes_write_back(namespace);

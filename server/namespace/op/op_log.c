@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "server/namespace/access/access.h"
+#include "server/namespace/acl/check.h"
 #include "server/namespace/change.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
@@ -28,24 +29,30 @@ struct page {
 	bool is_too_large;
 };
 
-static bool
-is_asked_for(const struct page *page, struct slice path)
+/* Released clients do not know CHANGE_ACL, so a log has none. */
+static enum acl_view
+view_of(const struct page *page, const struct change *change)
 {
 	const struct operation *operation = page->operation;
+	const struct caller caller = acl_caller(page->namespace);
+	bool is_asked_for = (operation->flags & OP_RECURSIVE) != 0
+	                            ? path_is_within(change->path, operation->path)
+	                            : slice_equal(change->path, operation->path);
 
-	if (!access_permits(page->namespace, ACCESS_READ, path))
-		return false;
-	if ((operation->flags & OP_RECURSIVE) != 0)
-		return path_is_within(path, operation->path);
-	return slice_equal(path, operation->path);
+	if (!is_asked_for || change->kind == CHANGE_ACL ||
+	    !access_permits(page->namespace, ACCESS_READ, change->path))
+		return ACL_VIEW_NOTHING;
+	return namespace_acl_view(page->namespace, &caller, operation->path, change->path,
+	                          change->revision);
 }
 
 static void
-pack_change(struct page *page, const struct change *change)
+pack_change(struct page *page, const struct change *change, enum acl_view view)
 {
 	struct change shown = *change;
 
-	if ((page->operation->flags & OP_WITH_DATA) == 0 || access_hides_data(change->path))
+	if ((page->operation->flags & OP_WITH_DATA) == 0 || access_hides_data(change->path) ||
+	    view != ACL_VIEW_ALL)
 		shown.data = (struct slice){NULL, 0};
 	change_encode(page->items, &shown);
 	page->count++;
@@ -70,15 +77,16 @@ static bool
 take(void *context, const struct change *change)
 {
 	struct page *page = context;
+	enum acl_view view = view_of(page, change);
 
-	if (!is_asked_for(page, change->path))
+	if (view == ACL_VIEW_NOTHING)
 		return true;
 	if (change->revision != page->revision) {
 		page->whole_count = page->count;
 		page->whole_size = page->items->size;
 		page->revision = change->revision;
 	}
-	pack_change(page, change);
+	pack_change(page, change, view);
 	if (page->count > page->limit || page->items->size > LIST_PAGE_SIZE_MAX)
 		return cut(page);
 	return true;
@@ -97,7 +105,7 @@ look_for_withheld(void *context, const struct change *change)
 
 	if (change->revision >= search->before)
 		return false;
-	search->has_found = is_asked_for(search->page, change->path);
+	search->has_found = view_of(search->page, change) != ACL_VIEW_NOTHING;
 	return !search->has_found;
 }
 

@@ -3,6 +3,7 @@
 
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/denial.h"
+#include "server/namespace/acl/check.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/node.h"
@@ -38,10 +39,14 @@ operation_run(struct namespace *namespace, const struct operation *operation, st
 	if (error == SYNOD_OK)
 		error = access_check(namespace, operation, answer);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK)
+		error = acl_check(namespace, operation, answer);
+	if (error == SYNOD_OK && answer->error == SYNOD_OK)
 		error = safety_note(namespace, operation);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;
 	error = functions[operation->op](namespace, operation, answer);
+	if (error == SYNOD_OK)
+		error = namespace_acl_fault(namespace);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;
 	return kv_on_operation(namespace, operation);

@@ -71,6 +71,8 @@ void operation_count(struct namespace *namespace, const struct operation *operat
 int create_with_parents(struct namespace *namespace, struct slice path, struct slice data,
                         const struct node_life *life, struct node **node);
 
+/* Append the stat of NODE as GET and STAT show it.  Returns SYNOD_OK, or a fault. */
+int operation_show_stat(struct namespace *namespace, struct buffer *out, const struct node *node);
 /* "[stat, data]": the result of GET, and `previous`. */
 void answer_node(const struct namespace *namespace, struct buffer *out, const struct node *node);
 /* Save the current state of NODE in namespace->previous if OPERATION asks for it. */

@@ -1,6 +1,7 @@
 /* Granting and revoking leases, and ending anybody's session. */
 #include "server/namespace/session/lease.h"
 #include "server/namespace/access/denial.h"
+#include "server/namespace/acl/check.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/session/session_command.h"
@@ -94,8 +95,9 @@ lease_command_revoke(struct namespace *namespace, const struct command *command,
 		return answer_error(answer, SYNOD_BAD_MESSAGE, NULL);
 	session = session_find(namespace, revoke.owner);
 	check_revocable(namespace, command, &revoke, session, answer);
-	if (answer->error != SYNOD_OK)
-		return SYNOD_OK;
+	error = acl_require_revoking(namespace, revoke.owner, answer);
+	if (error != SYNOD_OK || answer->error != SYNOD_OK)
+		return error;
 	error = session_command_end(namespace, session, CAUSE_REVOKED, applied, &count);
 	pack_array(answer->result, 1);
 	pack_u64(answer->result, count);

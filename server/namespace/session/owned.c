@@ -2,6 +2,7 @@
 #include "server/namespace/session/owned.h"
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/denial.h"
+#include "server/namespace/acl/check.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/change.h"
 #include "server/namespace/cut.h"
@@ -181,12 +182,19 @@ owned_contenders(struct namespace *namespace, const struct session *owner, uint6
 	return error;
 }
 
-/* The owner of a lease may see the paths of its TTL markers, though not their data. */
+/* The owner of a lease may see the paths of its TTL markers, though not their data.  ACLs hide
+ * nothing that the caller's own session owns. */
 static bool
-is_listed(struct namespace *namespace, struct slice path)
+is_listed(struct namespace *namespace, struct slice path, uint64_t owner)
 {
-	return path_is_within(path, slice_of(CHECK_NODES_PATH)) ||
-	       access_permits(namespace, ACCESS_READ, path);
+	const struct caller caller = acl_caller(namespace);
+
+	if (path_is_within(path, slice_of(CHECK_NODES_PATH)))
+		return true;
+	return access_permits(namespace, ACCESS_READ, path) &&
+	       (owner == caller.session ||
+	        namespace_acl_view(namespace, &caller, slice_of("/"), path, ACL_PRESENT) !=
+	                ACL_VIEW_NOTHING);
 }
 
 /* The next node of STATEMENT_OWNED that who asks may know of: its path is in namespace->name. */
@@ -203,7 +211,8 @@ next_owned(struct namespace *namespace, sqlite3_stmt *statement, bool *has_node)
 		buffer_clear(path);
 		path_of_row(path, statement);
 		CHECK(!path->failed);
-	} while (!is_there(namespace, statement) || !is_listed(namespace, buffer_slice(path)));
+	} while (!is_there(namespace, statement) ||
+	         !is_listed(namespace, buffer_slice(path), column_u64(statement, 2 + NODE_OWNER)));
 	return SYNOD_OK;
 }
 

@@ -1,0 +1,365 @@
+/* Decides which ACL permissions each operation needs. */
+#include "server/namespace/acl/check.h"
+
+#include <string.h>
+
+#include "server/namespace/acl/table.h"
+#include "server/namespace/node.h"
+#include "server/namespace/op/operation.h"
+#include "server/namespace/state.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "shared/base/planted.h"
+#include "shared/protocol/path.h"
+
+/* ---- permissions ---- */
+
+struct caller
+acl_caller(const struct namespace *namespace)
+{
+	return (struct caller){namespace->user, namespace->identities, namespace->session};
+}
+
+static bool
+caller_bypasses(const struct namespace *namespace)
+{
+	const struct caller caller = acl_caller(namespace);
+
+	return namespace_acl_is_bypassed(namespace, &caller);
+}
+
+bool
+acl_binds_caller(const struct namespace *namespace)
+{
+	return namespace->acls->used_count > 0 && !caller_bypasses(namespace);
+}
+
+static unsigned
+missing_in(const struct namespace *namespace, uint64_t id, unsigned permissions)
+{
+	if (acl_gives_world(id, permissions))
+		return 0;
+	permissions &= ~acls_permissions(namespace->acls, id, namespace->identities);
+	return permissions != 0 && caller_bypasses(namespace) ? 0 : permissions;
+}
+
+bool
+acl_permits(const struct namespace *namespace, uint64_t id, unsigned permissions)
+{
+	return missing_in(namespace, id, permissions) == 0;
+}
+
+static void
+append_text(struct buffer *out, const char *text)
+{
+	buffer_append(out, text, strlen(text));
+}
+
+const char *
+acl_denial(struct namespace *namespace, unsigned permissions, const char *relation,
+           struct slice path)
+{
+	static const char *const names[] = {"read", "write", "create", "delete", "admin"};
+	struct buffer *out = &namespace->access.denial;
+	size_t first = 0;
+
+	CHECK((permissions & ACL_ALL) != 0);
+
+	while ((permissions & 1U << first) == 0)
+		first++;
+	buffer_clear(out);
+	append_text(out, "the ACL ");
+	append_text(out, relation);
+	buffer_append(out, path.bytes, path.size);
+	append_text(out, " does not give this client the ");
+	append_text(out, names[first]);
+	buffer_append(out, " permission", sizeof " permission");
+	CHECK(!out->failed);
+	return (const char *)out->bytes;
+}
+
+static void
+require_in(struct namespace *namespace, uint64_t id, unsigned permissions, const char *relation,
+           struct slice path, struct answer *answer)
+{
+	unsigned missing = answer->error == SYNOD_OK ? missing_in(namespace, id, permissions) : 0;
+
+	if (missing != 0)
+		answer_error(answer, SYNOD_DENIED, acl_denial(namespace, missing, relation, path));
+}
+
+int
+acl_require(struct namespace *namespace, struct slice path, unsigned permissions,
+            struct answer *answer)
+{
+	struct node *node = NULL;
+	int error = namespace->acls->used_count > 0 ? node_find(namespace, path, &node) : SYNOD_OK;
+
+	if (error == SYNOD_OK && node != NULL)
+		require_in(namespace, node->stat.acl, permissions, "of ", path, answer);
+	return error;
+}
+
+/* Require PERMISSIONS on the node at PATH if it exists, otherwise CREATE on its nearest ancestor.
+ */
+static int
+require_or_create(struct namespace *namespace, struct slice path, unsigned permissions,
+                  struct answer *answer)
+{
+	for (; namespace->acls->used_count > 0;
+	     path = path_parent(path), permissions = ACL_CREATE) {
+		struct node *node;
+		int error = node_find(namespace, path, &node);
+
+		if (error != SYNOD_OK)
+			return error;
+		if (node != NULL)
+			return acl_require(namespace, path, permissions, answer);
+	}
+	return SYNOD_OK;
+}
+
+int
+acl_require_put(struct namespace *namespace, struct slice path, struct answer *answer)
+{
+	return require_or_create(namespace, path, ACL_WRITE, answer);
+}
+
+void
+acl_guard_administration(const struct namespace *namespace, struct answer *answer)
+{
+	if (!namespace->access.is_closed && acl_binds_caller(namespace))
+		answer_error(answer, SYNOD_DENIED, ACL_NEEDS_BYPASS);
+}
+
+/* ---- many nodes ---- */
+
+/* Check the nodes with ACLs whose parents are from PATH and FIRST up to PATH and LAST, exclusive.
+ */
+static int
+require_in_range(struct namespace *namespace, struct slice path, const char *first,
+                 const char *last, struct answer *answer)
+{
+	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_ACL_BELOW);
+	size_t size = path_is_root(path) && first[0] != '\0' ? 0 : path.size;
+	struct buffer begin = BUFFER_EMPTY, end = BUFFER_EMPTY;
+	bool has_row = true;
+	int error = SYNOD_OK;
+
+	buffer_append(&begin, path.bytes, size);
+	append_text(&begin, first);
+	buffer_append(&end, path.bytes, size);
+	append_text(&end, last);
+	CHECK(!begin.failed && !end.failed);
+	bind_text(statement, 1, buffer_slice(&begin));
+	bind_text(statement, 2, buffer_slice(&end));
+	while (error == SYNOD_OK && has_row && answer->error == SYNOD_OK) {
+		error = statement_step(namespace, STATEMENT_ACL_BELOW, &has_row);
+		if (has_row &&
+		    !cuts_hide(namespace, column_text(statement, 1), column_u64(statement, 2)))
+			require_in(namespace, column_u64(statement, 0),
+			           column_u64(statement, 3) > 0 ? ACL_READ | ACL_DELETE : ACL_READ,
+			           "of a node below ", path, answer);
+	}
+	statement_reset(namespace, STATEMENT_ACL_BELOW);
+	buffer_fini(&begin);
+	buffer_fini(&end);
+	return error;
+}
+
+/* An index has only the nodes with ACLs, so a subtree without any costs two lookups. */
+int
+acl_require_clearing(struct namespace *namespace, struct slice path, struct answer *answer)
+{
+	int error;
+
+	if (answer->error != SYNOD_OK || !acl_binds_caller(namespace))
+		return SYNOD_OK;
+	error = acl_require(namespace, path, ACL_READ | ACL_DELETE, answer);
+	if (error == SYNOD_OK)
+		error = nodes_write_back(namespace);
+	if (error == SYNOD_OK)
+		error = require_in_range(namespace, path, "", "\1", answer);
+	return error == SYNOD_OK ? require_in_range(namespace, path, "/", "0", answer) : error;
+}
+
+struct revocation_check {
+	struct namespace *namespace;
+	struct answer *answer;
+	int error;
+};
+
+/* The refusal names no path, because the caller may not be allowed to know it. */
+static bool
+check_owned_node(void *context, const struct state_item *item)
+{
+	struct revocation_check *check = context;
+	struct namespace *namespace = check->namespace;
+	struct node *parent = NULL;
+
+	check->error = nodes_trim(namespace); /* nothing is dirty, so this writes no row */
+	if (check->error == SYNOD_OK)
+		check->error = node_find(namespace, path_parent(item->path), &parent);
+	if (check->error != SYNOD_OK)
+		return false;
+	CHECK(parent != NULL);
+	require_in(namespace, item->stat.acl, ACL_DELETE, "of a node that it owns", slice_of(""),
+	           check->answer);
+	require_in(namespace, parent->stat.acl, ACL_DELETE, "of the parent of a node that it owns",
+	           slice_of(""), check->answer);
+	return check->answer->error == SYNOD_OK;
+}
+
+int
+acl_require_revoking(struct namespace *namespace, uint64_t owner, struct answer *answer)
+{
+	struct revocation_check check = {.namespace = namespace, .answer = answer};
+	int error = SYNOD_OK;
+
+	if (answer->error == SYNOD_OK && acl_binds_caller(namespace))
+		error = namespace_each_owned(namespace, owner, check_owned_node, &check);
+	return error == SYNOD_OK ? check.error : error;
+}
+
+/* ---- operations ---- */
+
+static int
+check_create(struct namespace *namespace, const struct operation *operation, struct answer *answer)
+{
+	/* The prefix of a sequential name may end in a slash, and be the root. */
+	struct slice parent =
+		path_is_root(operation->path) ? operation->path : path_parent(operation->path);
+
+	return (operation->flags & OP_PARENTS) != 0
+	               ? require_or_create(namespace, parent, ACL_CREATE, answer)
+	               : acl_require(namespace, parent, ACL_CREATE, answer);
+}
+
+static bool
+changes_lifetime(const struct namespace *namespace, const struct operation *operation,
+                 const struct node_stat *stat)
+{
+	uint64_t owner = operation->kind == NODE_EPHEMERAL ? namespace->session
+	                 : operation->kind == NODE_LEASED  ? operation->lease
+	                                                   : 0;
+
+	if (operation->kind == NODE_PERSISTENT && !operation->sets_kind)
+		return false;
+	return stat->kind != operation->kind || stat->owner != owner ||
+	       (stat->kind == NODE_TTL && stat->ttl_ms != operation->ttl_ms);
+}
+
+/* A new kind or owner decides when the node is deleted, so it needs what revoking needs. */
+static int
+check_put(struct namespace *namespace, const struct operation *operation, struct answer *answer)
+{
+	struct slice path = operation->path;
+	struct node *node;
+	int error = node_find(namespace, path, &node);
+
+	if (error != SYNOD_OK)
+		return error;
+	if (node == NULL)
+		return operation->op == OP_REGISTER ? acl_require_put(namespace, path, answer)
+		                                    : check_create(namespace, operation, answer);
+	if (!changes_lifetime(namespace, operation, &node->stat))
+		return acl_require(namespace, path, ACL_WRITE, answer);
+	require_in(namespace, node->stat.acl, ACL_WRITE | ACL_DELETE, "of ", path, answer);
+	return acl_require(namespace, path_parent(path), ACL_DELETE, answer);
+}
+
+static int
+check_delete(struct namespace *namespace, const struct operation *operation, struct answer *answer)
+{
+	struct node *node = NULL;
+	int error = acl_require(namespace, path_parent(operation->path), ACL_DELETE, answer);
+
+	if (error == SYNOD_OK && (operation->flags & OP_RECURSIVE) != 0)
+		error = node_find(namespace, operation->path, &node);
+	if (error != SYNOD_OK || node == NULL || node->stat.children == 0)
+		return error;
+	return acl_require_clearing(namespace, operation->path, answer);
+}
+
+/* GET_ACL decides by itself, and the verbs of KV_READ and KV_WRITE do. */
+static int
+check_permissions(struct namespace *namespace, const struct operation *operation,
+                  struct answer *answer)
+{
+	struct slice path = operation->path;
+
+	switch (operation->op) {
+	case OP_GET:
+		return PLANTED(ACL_READ_UNCHECKED) ? SYNOD_OK
+		                                   : acl_require(namespace, path, ACL_READ, answer);
+	case OP_LIST:
+	case OP_LOG:
+	case OP_COUNT: return acl_require(namespace, path, ACL_READ, answer);
+	case OP_STAT: /* with conditions it is ZooKeeper's `check` */
+		return acl_require(namespace, path, operation->condition_count > 0 ? ACL_READ : 0,
+		                   answer);
+	case OP_SET: return acl_require(namespace, path, ACL_WRITE, answer);
+	case OP_SET_ACL: return acl_require(namespace, path, ACL_ADMIN, answer);
+	case OP_CREATE:
+	case OP_CREATE_ONCE: return check_create(namespace, operation, answer);
+	case OP_PUT:
+	case OP_REGISTER: return check_put(namespace, operation, answer);
+	case OP_DELETE: return check_delete(namespace, operation, answer);
+	case OP_ACQUIRE: return require_or_create(namespace, path, ACL_CREATE, answer);
+	case OP_RELEASE: /* a session may always leave, but any client can name a lease */
+		return acl_require(namespace, path, operation->lease != 0 ? ACL_DELETE : 0, answer);
+	default: return SYNOD_OK;
+	}
+}
+
+static void
+resolve(struct namespace *namespace, const struct operation *operation, struct answer *answer)
+{
+	struct buffer *resolved = &namespace->acls->resolved;
+	const char *why = NULL;
+
+	buffer_clear(resolved);
+	if (slice_equal(operation->acl, acl_open()))
+		buffer_append(resolved, operation->acl.bytes, operation->acl.size);
+	else if (acl_resolve(resolved, operation->acl, namespace->identities, &why) != SYNOD_OK)
+		answer_error(answer, SYNOD_BAD_ACL, why);
+	else if (path_is_reserved(operation->path))
+		answer_error(answer, SYNOD_RESERVED, "nodes below /synod cannot have ACLs");
+	CHECK(!resolved->failed);
+}
+
+int
+acl_check(struct namespace *namespace, const struct operation *operation, struct answer *answer)
+{
+	int error;
+
+	if (operation->op == OP_SET_ACL || (operation->flags & OP_WITH_ACL) != 0)
+		resolve(namespace, operation, answer);
+	if (answer->error != SYNOD_OK || namespace->acls->used_count == 0)
+		return SYNOD_OK;
+	if (op_class(operation->op) == OP_CLASS_WRITE &&
+	    path_is_within(operation->path, slice_of(ACCESS_PATH)))
+		acl_guard_administration(namespace, answer);
+	error = check_permissions(namespace, operation, answer);
+	if (error == SYNOD_OK && (operation->flags & OP_PREVIOUS) != 0 &&
+	    operation->op != OP_CREATE)
+		error = acl_require(namespace, operation->path, ACL_READ, answer);
+	return error;
+}
+
+uint64_t
+acl_retain_resolved(struct namespace *namespace, struct answer *answer)
+{
+	struct slice acl = buffer_slice(&namespace->acls->resolved);
+	uint64_t id = acls_number(acl);
+
+	if (!acls_have_room(namespace->acls, id, acl)) {
+		answer_error(
+			answer, SYNOD_LIMIT,
+			"the distinct ACLs of all nodes have reached their limit of 64 MiB: use "
+			"an ACL that another node has, or delete nodes");
+		return 0;
+	}
+	acls_retain(namespace, id, acl);
+	return id;
+}

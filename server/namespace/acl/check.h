@@ -1,0 +1,47 @@
+/*
+ * Checks of operations against node ACLs, for namespace->user with namespace->identities.
+ *
+ * Functions with an ANSWER set SYNOD_DENIED in it, leave an earlier error as it is, and return
+ * SYNOD_OK or a fault.  A missing node denies nothing: the operation reports it.
+ */
+#ifndef SERVER_NAMESPACE_ACL_CHECK_H
+#define SERVER_NAMESPACE_ACL_CHECK_H
+
+#include "server/namespace/acl/view.h"
+
+struct answer;
+
+struct caller acl_caller(const struct namespace *namespace);
+/* Return true if nodes have ACLs, and the caller does not bypass them. */
+bool acl_binds_caller(const struct namespace *namespace);
+/* Return true if the ACL with the number ID gives the caller all of PERMISSIONS. */
+bool acl_permits(const struct namespace *namespace, uint64_t id, unsigned permissions);
+/* Return the text of a refusal, as denial_at() does.  RELATION stands before PATH: "of ". */
+const char *acl_denial(struct namespace *namespace, unsigned permissions, const char *relation,
+                       struct slice path);
+
+/* Require all of PERMISSIONS on the node at PATH. */
+int acl_require(struct namespace *namespace, struct slice path, unsigned permissions,
+                struct answer *answer);
+/* Require what writing the node at PATH needs, or else creating it with its missing ancestors. */
+int acl_require_put(struct namespace *namespace, struct slice path, struct answer *answer);
+/* Require what listing and deleting all nodes below PATH, one by one, would need. */
+int acl_require_clearing(struct namespace *namespace, struct slice path, struct answer *answer);
+/* Require what taking all its nodes from OWNER needs. */
+int acl_require_revoking(struct namespace *namespace, uint64_t owner, struct answer *answer);
+/* While access control is disabled, refuse a request with which any client could get around ACLs.
+ */
+void acl_guard_administration(const struct namespace *namespace, struct answer *answer);
+
+/*
+ * Check OPERATION before it runs, in ZooKeeper's order: the ACL that it brings (SYNOD_BAD_ACL), the
+ * existence of the node whose ACL counts, and the permission.  The ACL that it brings is left in
+ * namespace->acls->resolved.
+ */
+int acl_check(struct namespace *namespace, const struct operation *operation,
+              struct answer *answer);
+
+/* Count a use of the ACL that acl_check() has left, and return its number; or set SYNOD_LIMIT. */
+uint64_t acl_retain_resolved(struct namespace *namespace, struct answer *answer);
+
+#endif
