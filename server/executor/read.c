@@ -2,6 +2,7 @@
 #include "server/executor/internal.h"
 #include "server/executor/login_lookup.h"
 #include "server/executor/status.h"
+#include "server/namespace/acl/view.h"
 #include "server/namespace/revision.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -107,6 +108,7 @@ read_one(struct executor *executor, struct pending *pending, int *error, uint64_
 {
 	struct namespace *namespace = executor->namespace;
 	struct slice body = {pending->body, pending->body_size};
+	struct caller caller = pending_caller(pending);
 
 	*error = SYNOD_OK;
 	*revision = namespace_revision(namespace);
@@ -117,6 +119,12 @@ read_one(struct executor *executor, struct pending *pending, int *error, uint64_
 	if (!is_authorized(namespace, pending)) {
 		*error = SYNOD_DENIED;
 		explain_denial(executor, pending);
+		return SYNOD_OK;
+	}
+	if (pending->op == OP_BACKUP && pending->client && namespace_acl_hides(namespace) &&
+	    !namespace_acl_is_bypassed(namespace, &caller)) {
+		*error = SYNOD_DENIED;
+		pack_string(&executor->result, slice_of(ACL_NEEDS_BYPASS));
 		return SYNOD_OK;
 	}
 	switch (pending->op) {
@@ -147,8 +155,8 @@ read_one(struct executor *executor, struct pending *pending, int *error, uint64_
 		return path_watches_request(watches_paths(executor->watches, namespace), namespace,
 		                            pending, error, &executor->result);
 	default:
-		return namespace_read(namespace, pending_user(pending), pending->op, body, error,
-		                      revision, &executor->result);
+		return namespace_read_as(namespace, &caller, pending->op, body, error, revision,
+		                         &executor->result);
 	}
 }
 

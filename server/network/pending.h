@@ -8,6 +8,7 @@
 #ifndef SERVER_NETWORK_PENDING_H
 #define SERVER_NETWORK_PENDING_H
 
+#include "server/namespace/namespace.h"
 #include "server/network/clients.h"
 #include "server/paxos/entry.h"
 #include "shared/protocol/trace.h"
@@ -39,6 +40,9 @@ struct pending {
 	bool is_ordered; /* a read between two writes of its session: server/executor/ordered.h */
 	uint64_t after_seq; /* the first of these writes */
 	uint64_t session;
+	/* For node ACLs, as of its arrival.  They point into client->identities, or the buffer. */
+	struct slice identities;
+	struct buffer forwarded_identities;
 	uint64_t started_ms;
 	/* When it came, was proposed, was chosen (a read: could be answered), was applied, and was
 	 * answered; 0: that did not happen here. */
@@ -86,6 +90,12 @@ pending_login(const struct pending *pending)
 		pending->client != NULL ? pending->client->admission : NULL;
 
 	return admission != NULL ? admission_login(admission) : pending_user(pending);
+}
+
+static inline struct caller
+pending_caller(const struct pending *pending)
+{
+	return (struct caller){pending_user(pending), pending->identities, pending->session};
 }
 
 /* A WATCH has begun, or never will. */

@@ -64,6 +64,7 @@ pending_free(struct member *member, struct pending *pending)
 	member->requests.pending_bytes -= pending->body_size;
 	free(pending->body);
 	buffer_fini(&pending->response);
+	buffer_fini(&pending->forwarded_identities);
 	admission_release(pending->admission);
 	member->requests.pending_count--;
 	if (member->requests.pool_count == POOL_MAX) {
