@@ -40,11 +40,14 @@ static void
 count(struct member *member, const struct pending *pending)
 {
 	uint64_t end_us = pending->answered_us != 0 ? pending->answered_us : member->now_us;
+	struct tally *tallies;
 
 	if (pending->client == NULL || !pending->outcome.is_known ||
 	    member->options.tallies == NULL || pending->op >= TALLY_OPS)
 		return;
-	tally_add(&member->options.tallies->native[pending->op], (unsigned)pending->outcome.error,
+	tallies = pending->client->is_zookeeper ? member->options.tallies->zookeeper
+	                                        : member->options.tallies->native;
+	tally_add(&tallies[pending->op], (unsigned)pending->outcome.error,
 	          end_us > pending->started_us ? end_us - pending->started_us : 0);
 }
 
