@@ -36,6 +36,7 @@ bool waiter_is_done(struct waiter *waiter);
 /* OUTCOME (may be NULL) becomes the waiter's; WAITER may be gone when this returns. */
 void waiter_finish(struct waiter *waiter, int error, struct outcome *outcome);
 
+struct one_shot;
 struct pages;
 
 struct call {
@@ -58,6 +59,7 @@ struct call {
 	size_t sent_bytes;         /* among those of its backlog */
 	struct cancel_link cancel; /* until its outcome is delivered */
 	struct pages *pages;       /* a LIST or LOG; else NULL */
+	struct one_shot *one_shot; /* the watch that a read leaves; else NULL */
 	struct outcome *outcome;   /* while it is kept: outcomes_keep() */
 	synod_done *done;          /* the outcome goes to a callback, */
 	void *context;
