@@ -24,6 +24,7 @@ enum {
 	ITEM_ANNOUNCE,
 	ITEM_COPIED,
 	ITEM_NEXT_READS,
+	ITEM_SUMMARY,
 };
 
 /* Bounds on the number of changed nodes that triggers a commit. */
