@@ -7,6 +7,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/transport_local.h"
+#include "shared/protocol/ensemble_settings.h"
 #include "shared/protocol/kv_key.h"
 #include "shared/protocol/kv_message.h"
 #include "shared/protocol/path.h"
@@ -20,7 +21,7 @@
 #define ALWAYS  ' '
 
 /* Whoever writes there changes what others may do. */
-static const char *const places[] = {ACCESS_PATH, "/synod/quotas", REVOCATIONS_PATH};
+static const char *const places[] = {ACCESS_PATH, "/synod/quotas", REVOCATIONS_PATH, SETTINGS_PATH};
 
 static void
 append_text(struct json_writer *out, const char *key, struct slice text)
