@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/namespace/acl/view.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -126,6 +127,7 @@ status_encode(struct buffer *out, const struct status_half *half, struct namespa
 		.blocked_ms = half->blocked_ms,
 		.zookeeper_port = half->zookeeper_port,
 		.zookeeper_clients = half->zookeeper_clients,
+		.acl_nodes = namespace_acl_nodes(namespace),
 	};
 
 	namespace_cache_use(namespace, &status.cache_lookups, &status.cache_hits);

@@ -112,6 +112,19 @@ judge_versions(struct diagnosis *diagnosis, const struct synod_status *status)
 		add(diagnosis, "ensemble", "versions", NULL, "all members run %s", first->software);
 }
 
+/* This is how ZooKeeper is usually run, and so not a failure; but scheduled backups may stop. */
+static void
+judge_acls(struct diagnosis *diagnosis, const struct synod_member_status *member)
+{
+	uint64_t count = member != NULL && member->details != NULL ? member->details->acl_nodes : 0;
+
+	if (count > 0 && member->access == 1)
+		add(diagnosis, "ensemble", "acls", NULL,
+		    "%" PRIu64 " node%s an ACL; while access control is disabled, backups and new "
+		    "members may need --access-key or the super digest",
+		    count, count == 1 ? " has" : "s have");
+}
+
 void
 diagnose_ensemble(struct diagnosis *diagnosis, const struct synod_status *status,
                   const struct verdict *verdict)
@@ -123,6 +136,7 @@ diagnose_ensemble(struct diagnosis *diagnosis, const struct synod_status *status
 		    "endpoints; `synod status --json` shows each member's cluster_id",
 		    "the endpoints belong to different ensembles: clients may see different data");
 	judge_versions(diagnosis, status);
+	judge_acls(diagnosis, verdict->reference);
 	if (verdict->hashes == HASHES_DIFFER)
 		add(diagnosis, "ensemble", "state",
 		    "back up each member (`synod -e HOST:PORT backup`), then replace the member "
