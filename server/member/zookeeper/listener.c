@@ -1,0 +1,142 @@
+/* The member's port for ZooKeeper clients. */
+#include "server/member/zookeeper/listener.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/auth/access_setup.h"
+#include "server/member/feed.h"
+#include "server/member/state.h"
+#include "server/member/zookeeper/commands.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+
+#define REQUIRED_LEVEL 2
+
+static const char level_too_low[] =
+	"ZooKeeper clients are refused until every member runs synod 0.3.0 or later";
+
+const char *
+zookeeper_listener_refusal(const struct member *member)
+{
+	if (member->watchdog.is_shedding)
+		return readiness_text(member->watchdog.state);
+	if (member->view.leader == 0 || paxos_away_ms(member->paxos, member->now_ms) > 0)
+		return readiness_text(READINESS_NO_LEADER);
+	if (access_setup_is_pending(member->options.awaits_access_control))
+		return readiness_text(READINESS_NO_ACCESS_CONTROL);
+	return member->level < REQUIRED_LEVEL ? level_too_low : NULL;
+}
+
+const char *
+zookeeper_listener_problem(const struct member *member)
+{
+	const struct member_zookeeper_options *options = &member->options.zookeeper;
+
+	if (member->zookeeper == NULL)
+		return NULL;
+	if (member->level < REQUIRED_LEVEL)
+		return level_too_low;
+	if (member->access.is_enabled && options->user == NULL && !options->verifies_certificates)
+		return "access control refuses all ZooKeeper clients: set zookeeper_user, or tls "
+		       "and tls_clients";
+	return NULL;
+}
+
+void
+zookeeper_listener_tick(struct member *member)
+{
+	if (member->options.readiness != NULL)
+		atomic_store(&member->options.readiness->zookeeper_problem,
+		             zookeeper_listener_problem(member));
+}
+
+unsigned
+zookeeper_listener_port(const struct member *member)
+{
+	const char *address = clients_zookeeper_address(member->clients);
+	const char *colon = address != NULL ? strrchr(address, ':') : NULL;
+
+	return colon != NULL ? (unsigned)strtoul(colon + 1, NULL, 10) : 0;
+}
+
+static const char *
+admit(void *owner, uint64_t *revision)
+{
+	*revision = feed_chosen_revision(owner);
+	return zookeeper_listener_refusal(owner);
+}
+
+static void
+on_command(void *owner, struct stream *stream, const char *word)
+{
+	zookeeper_command_start(owner, stream, word);
+}
+
+static struct stream *
+wrap(void *owner, struct stream *stream)
+{
+	const struct member *member = owner;
+
+	return zookeeper_stream_new(member->zookeeper->filter, stream);
+}
+
+static bool
+requires_user(void *owner)
+{
+	const struct member *member = owner;
+
+	return member->access.is_enabled;
+}
+
+static struct zookeeper_listener *
+listener_new(struct member *member, struct transport *transport)
+{
+	const struct member_zookeeper_options *options = &member->options.zookeeper;
+	struct zookeeper_listener *listener = check_calloc(1, sizeof *listener);
+
+	listener->timeout_min_ms =
+		options->timeout_min_ms != 0 ? options->timeout_min_ms : ZOOKEEPER_TIMEOUT_MIN_MS;
+	listener->timeout_max_ms =
+		options->timeout_max_ms != 0 ? options->timeout_max_ms : ZOOKEEPER_TIMEOUT_MAX_MS;
+	listener->filter = zookeeper_filter_new(&(struct zookeeper_filter_options){
+		.transport = transport,
+		.clock = member->options.clock,
+		.timeout_min_ms = listener->timeout_min_ms,
+		.timeout_max_ms = listener->timeout_max_ms,
+		.admit = admit,
+		.on_command = on_command,
+		.owner = member,
+	});
+	CHECK(listener->filter != NULL);
+	return listener;
+}
+
+int
+zookeeper_listener_open(struct member *member, char *why)
+{
+	const struct member_zookeeper_options *options = &member->options.zookeeper;
+	const struct clients_zookeeper_options port = {
+		.transport = options->transport != NULL ? options->transport
+	                                                : member->options.clients_transport,
+		.listen_address = options->address,
+		.user = options->user,
+		.wrap = wrap,
+		.requires_user = requires_user,
+		.owner = member,
+	};
+
+	if (options->address == NULL)
+		return SYNOD_OK;
+	member->zookeeper = listener_new(member, port.transport);
+	return clients_listen_zookeeper(member->clients, &port, why);
+}
+
+void
+zookeeper_listener_free(struct zookeeper_listener *listener)
+{
+	if (listener == NULL)
+		return;
+	zookeeper_filter_free(listener->filter);
+	free(listener);
+}
