@@ -42,36 +42,14 @@ fi
 
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+# shellcheck source=tests/bench/reference.sh
+. tests/bench/reference.sh
 ENSEMBLE_SECURE=no # the published results are those of an open ensemble
-
-ports() {
-	local list=
-	for _ in 1 2 3; do list+=,$(free_port); done
-	echo "${list#,}"
-}
-
-start_zookeeper() {
-	local clients members elections name
-	IFS=, read -ra clients <"$PEERS_DIR/zookeeper.ports"
-	IFS=, read -ra members <<<"$(ports)"
-	IFS=, read -ra elections <<<"$(ports)"
-	for i in 0 1 2; do
-		name=$PEERS_DIR/zookeeper-$i
-		mkdir -p "$name/data"
-		echo $((i + 1)) >"$name/data/myid"
-		printf '%s\n' tickTime=2000 initLimit=10 syncLimit=5 "dataDir=$name/data" "clientPort=${clients[i]}" \
-			clientPortAddress=127.0.0.1 admin.enableServer=false >"$name/zoo.cfg"
-		for j in 0 1 2; do echo "server.$((j + 1))=127.0.0.1:${members[j]}:${elections[j]}" >>"$name/zoo.cfg"; done
-		ZOO_LOG_DIR=$name ZOOCFGDIR=$name /usr/share/zookeeper/bin/zkServer.sh start-foreground "$name/zoo.cfg" \
-			</dev/null >"$name/log" 2>&1 &
-		MEMBER_PID[zookeeper-$i]=$!
-	done
-}
 
 start_etcd() {
 	local clients members all='' name
 	IFS=, read -ra clients <"$PEERS_DIR/etcd.ports"
-	IFS=, read -ra members <<<"$(ports)"
+	IFS=, read -ra members <<<"$(three_ports)"
 	for i in 0 1 2; do all+=,e$i=http://127.0.0.1:${members[i]}; done
 	for i in 0 1 2; do
 		name=$PEERS_DIR/etcd-$i
@@ -87,9 +65,9 @@ start_etcd() {
 ensemble_start a b c || exit 1
 export PEERS_DIR=$ENSEMBLE_DIR BENCH_SECONDS BENCH_RUNS SYNOD_BIN SYNOD_ENDPOINTS=$ENDPOINTS
 "${CC:-cc}" -O2 -std=c11 -D_GNU_SOURCE -o "$PEERS_DIR/load" tests/bench/peers.c -lnghttp2 || exit 1
-ports >"$PEERS_DIR/zookeeper.ports"
-ports >"$PEERS_DIR/etcd.ports"
-start_zookeeper
+three_ports >"$PEERS_DIR/zookeeper.ports"
+three_ports >"$PEERS_DIR/etcd.ports"
+start_zookeeper "$PEERS_DIR" "$(cat "$PEERS_DIR/zookeeper.ports")"
 start_etcd
 
 # The first seconds are not measured: Java compiles what it runs often.
