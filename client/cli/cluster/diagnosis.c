@@ -112,16 +112,18 @@ judge_versions(struct diagnosis *diagnosis, const struct synod_status *status)
 		add(diagnosis, "ensemble", "versions", NULL, "all members run %s", first->software);
 }
 
-/* This is how ZooKeeper is usually run, and so not a failure; but scheduled backups may stop. */
 static void
 judge_acls(struct diagnosis *diagnosis, const struct synod_member_status *member)
 {
 	uint64_t count = member != NULL && member->details != NULL ? member->details->acl_nodes : 0;
 
 	if (count > 0 && member->access == 1)
-		add(diagnosis, "ensemble", "acls", NULL,
-		    "%" PRIu64 " node%s an ACL; while access control is disabled, backups and new "
-		    "members may need --access-key or the super digest",
+		add(diagnosis, "ensemble", "acls",
+		    "run `synod user add NAME`, `synod access grant NAME admin /` and `synod "
+		    "access "
+		    "enable`; ZooKeeper clients then need certificates or zookeeper_user",
+		    "%" PRIu64 " node%s an ACL, but access control is disabled: any client of the "
+		    "native port can read all data by taking a backup",
 		    count, count == 1 ? " has" : "s have");
 }
 
