@@ -1,0 +1,204 @@
+/* Path rules, the virtual nodes, and the translation of a node's stat. */
+#include "server/zookeeper/nodes.h"
+
+#include "server/zookeeper/queue.h"
+#include "shared/base/error.h"
+#include "shared/base/utf8.h"
+#include "shared/protocol/acl.h"
+#include "shared/protocol/fields.h"
+#include "shared/protocol/path.h"
+#include "shared/protocol/path_watch.h"
+
+/* The first is the parent of the others. */
+static const struct {
+	const char *path;
+	struct zk_stat stat; /* as in a new ZooKeeper ensemble */
+} virtual_nodes[ZK_VIRTUAL_NODES] = {
+	{ZK_VIRTUAL_PATH, {.cversion = -2, .num_children = ZK_VIRTUAL_NODES - 1}},
+	{ZK_VIRTUAL_PATH "/config", {.aversion = -1}},
+	{ZK_VIRTUAL_PATH "/quota", {0}},
+};
+
+/* ---- paths ---- */
+
+enum zk_place
+zk_place_of(struct slice path)
+{
+	if (path_check(path, NULL) != SYNOD_OK || path_is_reserved(path))
+		return ZK_PLACE_NONE;
+	if (!path_is_within(path, slice_of(ZK_VIRTUAL_PATH)))
+		return ZK_PLACE_STORED;
+	return zk_virtual_index(path) >= 0 ? ZK_PLACE_VIRTUAL : ZK_PLACE_NONE;
+}
+
+struct slice
+zk_read_path(struct jute_reader *reader)
+{
+	struct slice path = jute_read_bytes(reader);
+
+	if (path.bytes != NULL)
+		return path;
+	reader->failed = true;
+	return slice_of("");
+}
+
+struct slice
+zk_read_path_or_root(struct jute_reader *reader)
+{
+	struct slice path = zk_read_path(reader);
+
+	return path.size > 0 ? path : slice_of("/");
+}
+
+/* ZooKeeper checks UTF-16 units, so it also refuses every character that needs surrogates. */
+bool
+zk_path_is_valid(struct slice path)
+{
+	if (path_check(path, NULL) != SYNOD_OK)
+		return false;
+	for (size_t at = 0; at < path.size;) {
+		uint32_t code = path.bytes[at];
+
+		at += code < 0x80 ? 1
+		                  : utf8_character((struct slice){path.bytes + at, path.size - at},
+		                                   &code);
+		if ((code >= 0xd800 && code <= 0xf8ff) || code >= 0xfff0)
+			return false;
+	}
+	return true;
+}
+
+/* ---- virtual nodes ---- */
+
+int
+zk_virtual_index(struct slice path)
+{
+	for (int i = 0; i < ZK_VIRTUAL_NODES; i++)
+		if (slice_equal(path, slice_of(virtual_nodes[i].path)))
+			return i;
+	return -1;
+}
+
+struct zk_stat
+zk_virtual_stat(struct slice path)
+{
+	return virtual_nodes[zk_virtual_index(path)].stat;
+}
+
+void
+zk_virtual_write(struct buffer *out, int32_t opcode, struct slice path)
+{
+	struct zk_stat stat = zk_virtual_stat(path);
+
+	switch (opcode) {
+	case ZK_OP_GET_DATA: jute_write_bytes(out, slice_of("")); break;
+	case ZK_OP_GET_ACL:
+		jute_write_int(out, 1);
+		jute_write_acl(out, &(struct zk_acl){ZK_PERMIT_READ, slice_of(ACL_WORLD),
+		                                     slice_of(ACL_ANYONE)});
+		break;
+	case ZK_OP_GET_ALL_CHILDREN_NUMBER: jute_write_int(out, stat.num_children); return;
+	case ZK_OP_GET_CHILDREN:
+	case ZK_OP_GET_CHILDREN2:
+		jute_write_int(out, stat.num_children);
+		for (int i = 1; i <= stat.num_children && i < ZK_VIRTUAL_NODES; i++)
+			jute_write_bytes(out, path_name(slice_of(virtual_nodes[i].path)));
+		break;
+	default: break;
+	}
+	if (opcode != ZK_OP_GET_CHILDREN)
+		jute_write_stat(out, &stat);
+}
+
+bool
+zk_answer_locally(struct zk_stream *stream, struct zk_call *call, struct slice path, uint8_t watch)
+{
+	enum zk_place place = zk_place_of(path);
+
+	if (place == ZK_PLACE_NONE) {
+		zk_respond(stream, call, ZK_NO_NODE);
+	} else if (place == ZK_PLACE_VIRTUAL) {
+		if (watch != 0)
+			zk_virtual_watch(stream, path, watch);
+		zk_virtual_write(zk_response_begin(stream, call), call->opcode, path);
+		zk_response_end(stream, call);
+	}
+	return place != ZK_PLACE_STORED;
+}
+
+void
+zk_virtual_watch(struct zk_stream *stream, struct slice path, uint8_t kind)
+{
+	int index = zk_virtual_index(path);
+
+	if (index >= 0)
+		stream->virtual_watches[index] |= (uint8_t)PATH_WATCH_BIT(kind);
+}
+
+/* ---- stored nodes ---- */
+
+void
+zk_root_take_census(struct zk_stream *stream)
+{
+	struct buffer *body = zk_native_body(stream);
+
+	zk_native_transaction(body, 2);
+	zk_native_step(body, &(struct operation){.op = OP_STAT, .path = slice_of(ZK_HIDDEN_PATH)},
+	               NULL);
+	zk_native_step(body, &(struct operation){.op = OP_STAT, .path = slice_of(ZK_VIRTUAL_PATH)},
+	               NULL);
+	zk_native_ordered(stream, NULL, OP_READ_TXN, NULL);
+}
+
+/* The member does not count a child that the user may not read. */
+void
+zk_root_on_census(struct zk_stream *stream, const struct response *response)
+{
+	struct cursor cursor = zk_native_result(response);
+
+	stream->root_children_extra = 1;
+	cursor_skip(&cursor, 2);
+	for (uint32_t left = cursor_array(&cursor); left > 0; left--) {
+		struct fields entry = fields_enter(&cursor, 2);
+
+		stream->root_children_extra -= field_u64(&entry) == SYNOD_OK;
+		fields_leave(&entry);
+	}
+}
+
+/* A leased node shows its lease as the owner: like an ephemeral node, it ends with its owner and
+ * cannot have children. */
+struct zk_stat
+zk_stat_read(const struct zk_stream *stream, struct cursor *cursor, bool is_root)
+{
+	struct node_stat stat;
+
+	stat_decode(cursor, &stat);
+	return (struct zk_stat){
+		.czxid = (int64_t)stat.created,
+		.mzxid = (int64_t)stat.modified,
+		.ctime = (int64_t)stat.created_ms,
+		.mtime = (int64_t)stat.modified_ms,
+		.version = (int32_t)stat.version,
+		.cversion = (int32_t)stat.children_version,
+		.aversion = (int32_t)stat.access_version,
+		.ephemeral_owner = (int64_t)stat.owner,
+		.data_length = (int32_t)stat.data_size,
+		.num_children = (int32_t)((int64_t)stat.children +
+	                                  (is_root ? stream->root_children_extra : 0)),
+		.pzxid = (int64_t)stat.children_modified,
+	};
+}
+
+/* ZooKeeper's root starts with empty data, and Synod's without any. */
+void
+zk_write_data(const struct zk_stream *stream, struct buffer *out, struct cursor *cursor,
+              bool is_root)
+{
+	struct zk_stat stat = zk_stat_read(stream, cursor, is_root);
+	struct slice data = cursor_binary(cursor);
+
+	jute_write_bytes(out,
+	                 is_root && stat.version == 0 && data.bytes == NULL ? slice_of("") : data);
+	jute_write_stat(out, &stat);
+}

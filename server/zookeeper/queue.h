@@ -1,0 +1,55 @@
+/*
+ * The order of a connection's output.
+ *
+ * Responses leave in the order of their requests, and their zxid never decreases.  An event leaves
+ * after the responses that the member sent before it, and before any response that shows a state
+ * as new as the event.
+ */
+#ifndef SERVER_ZOOKEEPER_QUEUE_H
+#define SERVER_ZOOKEEPER_QUEUE_H
+
+#include "server/zookeeper/stream.h"
+
+void zk_queue_init(struct zk_queue *queue);
+
+/* Drop all calls and free the memory.  The queue can be used again. */
+void zk_queue_clear(struct zk_stream *stream);
+
+static inline uint32_t
+zk_queue_count(const struct zk_queue *queue)
+{
+	return (uint32_t)(queue->next - queue->first);
+}
+
+/* Return true if another call stays within the member's limits for one connection. */
+bool zk_queue_has_room(const struct zk_stream *stream);
+
+/* Add a call for a request of SIZE bytes.  Pointers to other calls become invalid. */
+struct zk_call *zk_call_new(struct zk_stream *stream, int32_t xid, int32_t opcode, size_t size);
+
+/* Return NULL unless ID is a call that still needs its response. */
+struct zk_call *zk_call_find(struct zk_stream *stream, uint64_t id);
+
+void zk_call_set_barrier(struct zk_stream *stream, struct zk_call *call);
+
+/* The member has responded to CALL with SIZE bytes that are true at REVISION. */
+void zk_call_note_response(struct zk_stream *stream, struct zk_call *call, uint64_t revision,
+                           size_t size);
+
+/* Start the response to CALL, and return the buffer to which its record is appended. */
+struct buffer *zk_response_begin(struct zk_stream *stream, struct zk_call *call);
+void zk_response_end(struct zk_stream *stream, struct zk_call *call);
+
+/* Respond without a record. */
+void zk_respond(struct zk_stream *stream, struct zk_call *call, int error);
+
+/* The same, and close afterwards.  Further requests are discarded, and WHY is logged. */
+void zk_respond_and_close(struct zk_stream *stream, struct zk_call *call, int error,
+                          enum zookeeper_close_cause cause, const char *why);
+
+/* End the first call, whose response the caller has put into the output. */
+void zk_call_end_first(struct zk_stream *stream);
+
+void zk_event_send(struct zk_stream *stream, uint64_t revision, int32_t type, struct slice path);
+
+#endif
