@@ -19,9 +19,11 @@ import wire
 JAR = "/usr/share/java/zookeeper.jar"
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmx1g"]
 START_TIMEOUT_S = 120
+# Containers and TTL nodes are not removed, unless a test asks for it.
+PROPERTIES = {"znode.container.checkIntervalMs": 86400000}
 SETTINGS = {"tickTime": 2000, "clientPortAddress": "127.0.0.1", "maxClientCnxns": 0, "forceSync": "no",
             "preAllocSize": 1024, "admin.enableServer": "false", "4lw.commands.whitelist": "*",
-            "extendedTypesEnabled": "true", "jmx.log4j.disable": "true"}
+            "extendedTypesEnabled": "true"}
 
 
 def free_port():
@@ -36,7 +38,7 @@ class ZooKeeper:
     def __init__(self, settings=None, properties=None):
         self._directory = tempfile.TemporaryDirectory(prefix="zookeeper-")
         self._settings = {**SETTINGS, **(settings or {}), "dataDir": self._directory.name}
-        self._properties = [f"-D{name}={value}" for name, value in (properties or {}).items()]
+        self._properties = [f"-D{name}={value}" for name, value in {**PROPERTIES, **(properties or {})}.items()]
         self._process = None
         self.address = None
 

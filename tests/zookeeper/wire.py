@@ -373,7 +373,8 @@ class Client:
             pass
         xid, zxid, error, reader = message
         request = self._take_request(xid)
-        body = request.read(reader) if error == OK else None
+        has_body = error == OK or (request.opcode in (MULTI, MULTI_READ) and reader.offset < len(reader.data))
+        body = request.read(reader) if has_body else None
         reader.finish()
         self.zxid = max(self.zxid, zxid)
         return Response(error, zxid, body, self.take_events())
