@@ -478,6 +478,9 @@ bench-security: programs ## measure the cost of TLS, access rules and quotas (BE
 .PHONY: bench-peers
 bench-peers: programs ## compare Synod with ZooKeeper and etcd (BENCH_SECONDS, BENCH_RUNS)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/peers.sh
+.PHONY: bench-zookeeper
+bench-zookeeper: programs ## compare the ZooKeeper port with ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
+	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/zookeeper.sh
 .PHONY: bench-compare
 bench-compare: programs ## compare this build with the programs in BASELINE=DIR (BENCH_SECONDS, BENCH_RUNS)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/compare.sh "$(BASELINE)"
