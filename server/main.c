@@ -265,6 +265,12 @@ struct network {
 	struct transport *clients; /* the encrypted `ports`, and the gateways in process */
 };
 
+static void
+add_zookeeper_metrics(const void *member, struct buffer *text)
+{
+	member_zookeeper_metrics(member, text);
+}
+
 static int
 open_gateways(const struct config *config, const struct member *member, unsigned connections_max,
               const struct network *network, struct gateways *gateways, char *why)
@@ -281,6 +287,8 @@ open_gateways(const struct config *config, const struct member *member, unsigned
 		.data = config->data,
 		.space_reserve_bytes = config->space_reserve_bytes,
 		.tallies = &tallies,
+		.add_metrics = add_zookeeper_metrics,
+		.metrics_context = member,
 		.has_access_control = &has_access_control,
 		.feature_level = &feature_level,
 		.awaits_access_control = &awaits_access_control,

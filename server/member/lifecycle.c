@@ -27,6 +27,7 @@
 #include "server/member/startup/database.h"
 #include "server/member/startup/startup.h"
 #include "server/member/state.h"
+#include "server/member/zookeeper/listener.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -82,6 +83,8 @@ start_network(struct member *member, char *why)
 	if (error)
 		return error;
 	error = clients_new(&clients, member->now_ms, &member->clients, why);
+	if (!error)
+		error = zookeeper_listener_open(member, why);
 	if (!error) {
 		unsigned self = member_index(member, member->identity.self);
 
@@ -102,10 +105,11 @@ void
 lifecycle_on_start(struct member *member)
 {
 	member->startup.error = start_network(member, member->startup.why);
-	if (!member->startup.error)
-		member->startup.is_done = true;
-	else if (member->links)
+	member->startup.is_done = member->startup.error == SYNOD_OK;
+	if (member->startup.error && member->links)
 		links_close(member->links);
+	if (member->startup.error && member->clients)
+		clients_close(member->clients);
 }
 
 static struct paxos *
@@ -315,6 +319,7 @@ release_parts(struct member *member)
 	verifier_free(member->verifier);
 	actor_free(member->actor);
 	flusher_flush(&member->flusher);
+	zookeeper_listener_free(member->zookeeper);
 	if (member->lock)
 		member->lock->ops->close(member->lock);
 	if (member->leadership.scan)

@@ -17,6 +17,7 @@
 #include "server/member/request/reads.h"
 #include "server/member/snapshots.h"
 #include "server/member/state.h"
+#include "server/member/zookeeper/listener.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/naming.h"
@@ -93,9 +94,12 @@ const char *
 about_outside(const struct member *member)
 {
 	const char *http = member->options.http;
+	const char *zookeeper = clients_zookeeper_address(member->clients);
 
 	if (!naming_host_is_loopback(clients_address(member->clients)))
 		return clients_address(member->clients);
+	if (zookeeper != NULL && !naming_host_is_loopback(zookeeper))
+		return zookeeper;
 	return http != NULL && !naming_host_is_loopback(http) ? http : NULL;
 }
 
@@ -125,6 +129,8 @@ describe_problem(const struct member *member, char *text, size_t size)
 	if (problem == NULL && state == READINESS_BEHIND)
 		problem = readiness_text(state);
 	if (problem == NULL)
+		problem = zookeeper_listener_problem(member);
+	if (problem == NULL)
 		problem = atomic_load(&checker_metrics.problem);
 	if (problem != NULL)
 		snprintf(text, size, "%s", problem);
@@ -151,6 +157,8 @@ status_half_of(struct member *member)
 	half->epoch = member->identity.epoch;
 	memcpy(half->cluster_id, member->identity.ensemble_id, CLUSTER_ID_SIZE);
 	half->clients = clients_count(member->clients);
+	half->zookeeper_port = zookeeper_listener_port(member);
+	half->zookeeper_clients = clients_zookeeper_count(member->clients);
 	half->pending = member->requests.pending_count;
 	half->journal_bytes = recorder_journal_bytes(member->recorder);
 	half->sync_p99_us = recorder_sync_p99_us(member->recorder);

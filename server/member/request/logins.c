@@ -18,6 +18,7 @@
 #include "server/member/request/pending.h"
 #include "server/member/request/reads.h"
 #include "server/member/state.h"
+#include "server/zookeeper/filter.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/tls/transport_tls.h"
@@ -314,11 +315,14 @@ logins_on_verified(struct member *member, struct verification *verification)
 static void
 certificate_of(const struct client *client, char text[CERTIFICATE_ID_SIZE])
 {
+	struct stream *stream = client->connection->stream;
+
 	text[0] = '\0';
 	if (client->admission != NULL)
 		memcpy(text, client->admission->certificate, CERTIFICATE_ID_SIZE);
 	else if (client->user[0] != '\0')
-		transport_tls_certificate(client->connection->stream, text);
+		transport_tls_certificate(
+			client->is_zookeeper ? zookeeper_stream_inner(stream) : stream, text);
 }
 
 struct slice
