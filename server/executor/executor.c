@@ -5,6 +5,7 @@
 
 #include "server/executor/internal.h"
 #include "server/executor/lease_guard.h"
+#include "server/executor/summary.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -61,6 +62,7 @@ on_item(void *owner, struct actor_item *item)
 		return;
 	case ITEM_READ: read_take(executor, (struct pending *)item); return;
 	case ITEM_SCAN: report_scan(executor, (struct scan_item *)item); return;
+	case ITEM_SUMMARY: summary_fill(executor, (struct summary_item *)item); return;
 	case ITEM_TICK: on_tick(executor); return;
 	case ITEM_RESUME_READS:
 		executor->is_resume_reads_posted = false;
