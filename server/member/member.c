@@ -25,6 +25,8 @@
 #include "server/member/snapshots.h"
 #include "server/member/state.h"
 #include "server/member/trimming.h"
+#include "server/member/zookeeper/commands.h"
+#include "server/member/zookeeper/listener.h"
 #include "shared/base/check.h"
 #include "shared/base/planted.h"
 
@@ -288,6 +290,9 @@ on_item(void *owner, struct actor_item *item)
 		snapshots_on_installed(member, (struct installed_item *)item);
 		return;
 	case EXECUTOR_ITEM_SCAN: leadership_on_scan(member, (struct scan_item *)item); return;
+	case EXECUTOR_ITEM_SUMMARY:
+		zookeeper_command_finish(member, (struct summary_item *)item);
+		return;
 	case VERIFIER_ITEM_DONE: logins_on_verified(member, (struct verification *)item); return;
 	case FETCHER_ITEM_FETCHED:
 		snapshots_on_fetched(member, (struct fetched_item *)item);
@@ -379,6 +384,7 @@ housekeep(struct member *member)
 	snapshots_tick(member);
 	report_stalls(member);
 	watchdog_tick(member);
+	zookeeper_listener_tick(member);
 	links_set_eager(member->links, bootstrap_is_founding(member));
 	leadership_log_contact(member);
 	executor_resume_reads(member->executor);
@@ -442,7 +448,9 @@ on_idle(void *owner)
 	struct member *member = owner;
 
 	if (!member->startup.is_done) {
-		member->shutdown.is_closed = !member->links || links_is_closed(member->links);
+		member->shutdown.is_closed =
+			(!member->links || links_is_closed(member->links)) &&
+			(!member->clients || clients_is_closed(member->clients));
 		return;
 	}
 	/* The journal writer and the executor may have stopped, and would leak new items. */
