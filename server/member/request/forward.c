@@ -67,10 +67,12 @@ forward_request(struct member *member, struct pending *pending, struct slice req
 		return;
 	}
 	buffer_clear(&member->scratch);
-	pack_array(&member->scratch, 3);
+	pack_array(&member->scratch, pending->identities.size > 0 ? 4 : 3);
 	pack_u64(&member->scratch, forwards->next_tag);
 	pack_u64(&member->scratch, pending->session);
 	pack_raw(&member->scratch, request);
+	if (pending->identities.size > 0) /* released members ignore them */
+		pack_binary(&member->scratch, pending->identities);
 	if (leader == 0 || leader == member->identity.self ||
 	    !links_send(member->links, leader, FRAME_FORWARD, buffer_slice(&member->scratch))) {
 		pending_fail(member, pending, SYNOD_RETRY, "no leader is known at the moment");
@@ -88,19 +90,27 @@ forward_on_request(struct member *member, uint64_t from, struct slice body)
 	struct request request;
 	struct cursor cursor;
 	uint64_t tag, session;
-	struct slice packed;
+	struct slice packed, identities = {NULL, 0};
+	uint32_t count;
 
 	cursor_init(&cursor, body);
-	if (cursor_array(&cursor) < 3)
+	count = cursor_array(&cursor);
+	if (count < 3)
 		return SYNOD_BAD_MESSAGE;
 	tag = cursor_u64(&cursor);
 	session = cursor_u64(&cursor);
 	packed = cursor_raw(&cursor);
-	if (cursor.failed || request_decode(packed, &request))
+	if (count > 3)
+		identities = cursor_binary(&cursor);
+	if (cursor.failed || request_decode(packed, &request) ||
+	    !acl_identities_are_valid(identities))
 		return SYNOD_BAD_MESSAGE;
 	pending = pending_new(member, request.xid, request.op);
 	pending->origin = from;
 	pending->origin_tag = tag;
+	buffer_append(&pending->forwarded_identities, identities.bytes, identities.size);
+	CHECK(!pending->forwarded_identities.failed);
+	pending->identities = buffer_slice(&pending->forwarded_identities);
 	pending_set_trace(pending, &request);
 	slow_begin(pending, &request);
 	pending->session = session;
