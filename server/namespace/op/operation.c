@@ -35,6 +35,7 @@ operation_run(struct namespace *namespace, const struct operation *operation, st
 	    !slice_equal(namespace->user, slice_of(ACCESS_ENSEMBLE)))
 		return answer_error(answer, SYNOD_RESERVED,
 		                    "/synod is reserved: only the ensemble can write there");
+	settings_note(namespace, operation);
 	error = nodes_trim(namespace);
 	if (error == SYNOD_OK)
 		error = access_check(namespace, operation, answer);
