@@ -108,7 +108,7 @@ read_one(struct executor *executor, struct pending *pending, int *error, uint64_
 {
 	struct namespace *namespace = executor->namespace;
 	struct slice body = {pending->body, pending->body_size};
-	struct caller caller = pending_caller(pending);
+	struct requester caller = pending_caller(pending);
 
 	*error = SYNOD_OK;
 	*revision = namespace_revision(namespace);

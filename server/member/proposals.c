@@ -171,6 +171,9 @@ proposals_add_write(struct member *member, struct pending *pending, const struct
 		.body = request->body,
 	};
 
+	/* The level of the journal: a new leader may not have applied the record yet. */
+	if (member->identity.level >= 2 && op_class(request->op) == OP_CLASS_WRITE)
+		command.identities = pending->identities;
 	/* While somebody else is to lead who has room, what this disk held back will do. */
 	if (!member->disk.is_low)
 		member->proposals->reserve_used = 0;

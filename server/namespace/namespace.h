@@ -124,14 +124,14 @@ int namespace_read(struct namespace *namespace, struct slice user, uint8_t op, s
                    int *error, uint64_t *revision, struct buffer *result);
 
 /* The client on whose behalf the namespace is read. */
-struct caller {
+struct requester {
 	struct slice user;       /* for access rules: shared/protocol/access.h */
 	struct slice identities; /* for node ACLs: shared/protocol/acl.h */
 	uint64_t session;        /* of its connection, or 0 */
 };
 
 /* Like namespace_read(), which reads with no identities and no session. */
-int namespace_read_as(struct namespace *namespace, const struct caller *caller, uint8_t op,
+int namespace_read_as(struct namespace *namespace, const struct requester *caller, uint8_t op,
                       struct slice body, int *error, uint64_t *revision, struct buffer *result);
 
 /* SESSION_ATTACH: SYNOD_OK with the session's facts in RESULT, SYNOD_SESSION_ENDED (no such

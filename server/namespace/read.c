@@ -27,12 +27,12 @@ int
 namespace_read(struct namespace *namespace, struct slice user, uint8_t op, struct slice body,
                int *error, uint64_t *revision, struct buffer *result)
 {
-	return namespace_read_as(namespace, &(struct caller){.user = user}, op, body, error,
+	return namespace_read_as(namespace, &(struct requester){.user = user}, op, body, error,
 	                         revision, result);
 }
 
 int
-namespace_read_as(struct namespace *namespace, const struct caller *caller, uint8_t op,
+namespace_read_as(struct namespace *namespace, const struct requester *caller, uint8_t op,
                   struct slice body, int *error, uint64_t *revision, struct buffer *result)
 {
 	struct answer answer = {.result = result};

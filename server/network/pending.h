@@ -92,10 +92,10 @@ pending_login(const struct pending *pending)
 	return admission != NULL ? admission_login(admission) : pending_user(pending);
 }
 
-static inline struct caller
+static inline struct requester
 pending_caller(const struct pending *pending)
 {
-	return (struct caller){pending_user(pending), pending->identities, pending->session};
+	return (struct requester){pending_user(pending), pending->identities, pending->session};
 }
 
 /* A WATCH has begun, or never will. */

@@ -98,6 +98,18 @@ host_of(const struct member *member, const struct client *client, struct slice s
 	return numeric_host(peer);
 }
 
+void
+origin_peer_host(const struct client *client, char text[ADDRESS_HOST_MAX + 1])
+{
+	struct stream *stream = client->connection->stream;
+	char peer[MEMBER_ADDRESS_MAX + 1];
+	struct host host;
+
+	stream->ops->peer_address(stream, peer, sizeof peer);
+	host = numeric_host(peer);
+	memcpy(text, host.text, sizeof host.text);
+}
+
 /* Return this member's address for peers.  A member that was removed has none. */
 static const char *
 own_address(const struct member *member)

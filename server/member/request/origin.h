@@ -2,6 +2,7 @@
 #ifndef SERVER_MEMBER_ORIGIN_H
 #define SERVER_MEMBER_ORIGIN_H
 
+#include "shared/net/address.h"
 #include "shared/protocol/protocol.h"
 
 struct client;
@@ -15,5 +16,8 @@ struct member;
  * left out, and the operation fails when it is applied.
  */
 void origin_stamp(struct member *member, const struct client *client, struct request *request);
+
+/* Write the numeric host of CLIENT's connection in canonical form; empty if it has none. */
+void origin_peer_host(const struct client *client, char text[ADDRESS_HOST_MAX + 1]);
 
 #endif

@@ -12,6 +12,7 @@
 #include "server/member/request/audit.h"
 #include "server/member/request/forward.h"
 #include "server/member/request/logins.h"
+#include "server/member/request/node_auth.h"
 #include "server/member/request/origin.h"
 #include "server/member/request/pending.h"
 #include "server/member/request/reads.h"
@@ -518,6 +519,7 @@ on_request(void *owner, struct client *client, const struct request *arrived)
 	pending->connection = connection_retain(client->connection);
 	pending->session = client->session;
 	pending->consistency = request.consistency;
+	node_auth_stamp(pending, &request);
 	pending_set_trace(pending, &request);
 	audit_begin(member, pending, &request);
 	slow_begin(pending, &request);
@@ -525,6 +527,8 @@ on_request(void *owner, struct client *client, const struct request *arrived)
 		return;
 	if (request.op == OP_SESSION_ATTACH)
 		take_attach(member, pending, &request);
+	else if (request.op == OP_AUTH_ADD)
+		node_auth_add(member, pending, &request);
 	else if (op_is_logged(request.op))
 		turns_take(member, pending, &request);
 	else if (class == OP_CLASS_READ)

@@ -14,16 +14,16 @@
 
 /* ---- permissions ---- */
 
-struct caller
+struct requester
 acl_caller(const struct namespace *namespace)
 {
-	return (struct caller){namespace->user, namespace->identities, namespace->session};
+	return (struct requester){namespace->user, namespace->identities, namespace->session};
 }
 
 static bool
 caller_bypasses(const struct namespace *namespace)
 {
-	const struct caller caller = acl_caller(namespace);
+	const struct requester caller = acl_caller(namespace);
 
 	return namespace_acl_is_bypassed(namespace, &caller);
 }

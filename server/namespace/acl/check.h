@@ -11,7 +11,7 @@
 
 struct answer;
 
-struct caller acl_caller(const struct namespace *namespace);
+struct requester acl_caller(const struct namespace *namespace);
 /* Return true if nodes have ACLs, and the caller does not bypass them. */
 bool acl_binds_caller(const struct namespace *namespace);
 /* Return true if the ACL with the number ID gives the caller all of PERMISSIONS. */

@@ -11,6 +11,14 @@
 /* A change that is older than so many ACLs of its node is withheld, which bounds the search. */
 #define SEARCH_ROWS_MAX 64
 
+/* Watches get the changes of the last command from memory, even if the history has dropped them. */
+uint64_t
+past_acls_from(const struct namespace *namespace)
+{
+	return namespace->history.from < namespace->revision ? namespace->history.from
+	                                                     : namespace->revision;
+}
+
 void
 past_acls_add(struct acl_past *past, struct slice path, const struct node_stat *stat,
               uint64_t revision)
@@ -65,12 +73,12 @@ trim(struct namespace *namespace, uint64_t count)
 	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_PAST_ACL_TRIM);
 	int error;
 
-	bind_u64(statement, 1, namespace->history.from);
+	bind_u64(statement, 1, past_acls_from(namespace));
 	bind_u64(statement, 2, count);
 	error = statement_run(namespace, STATEMENT_PAST_ACL_TRIM);
 	if (error != SYNOD_OK || (uint64_t)sqlite3_changes(namespace->db) == count)
 		return error;
-	past->trimmed = namespace->history.from;
+	past->trimmed = past_acls_from(namespace);
 	if (past->newest < past->trimmed)
 		past->newest = 0;
 	return SYNOD_OK;
@@ -83,7 +91,7 @@ past_acls_settle(struct namespace *namespace)
 	uint64_t count = TRIM_ROWS;
 	int error = past->rows.size > 0 ? write_rows(namespace, &count) : SYNOD_OK;
 
-	if (error != SYNOD_OK || past->newest == 0 || past->trimmed == namespace->history.from)
+	if (error != SYNOD_OK || past->newest == 0 || past->trimmed == past_acls_from(namespace))
 		return error;
 	return trim(namespace, count);
 }

@@ -9,6 +9,9 @@
 
 #include "server/namespace/acl/table.h"
 
+/* Return the first revision whose changes a client can still receive. */
+uint64_t past_acls_from(const struct namespace *namespace);
+
 /* Note that the node at PATH with STAT had its ACL until REVISION. */
 void past_acls_add(struct acl_past *past, struct slice path, const struct node_stat *stat,
                    uint64_t revision);

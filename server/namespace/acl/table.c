@@ -167,7 +167,7 @@ acls_release(struct namespace *namespace, struct slice path, const struct node_s
 	if (stat->acl == 0)
 		return;
 	change_uses(namespace->acls, stat->acl, -1);
-	if (!acl_gives_world(stat->acl, ACL_READ) && revision >= namespace->history.from)
+	if (!acl_gives_world(stat->acl, ACL_READ) && revision >= past_acls_from(namespace))
 		past_acls_add(&namespace->acls->past, path, stat, revision);
 }
 
@@ -239,7 +239,7 @@ acls_settle(struct namespace *namespace)
 	struct acl_list *next;
 
 	for (struct acl_list *list = TAILQ_FIRST(&table->released); list != NULL; list = next) {
-		if (list->released >= namespace->history.from &&
+		if (list->released >= past_acls_from(namespace) &&
 		    !acl_gives_world(list->id, ACL_READ) &&
 		    table->released_bytes <= ACL_RELEASED_BYTES_MAX)
 			break;

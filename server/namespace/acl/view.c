@@ -7,7 +7,7 @@
 #include "shared/protocol/path.h"
 
 bool
-namespace_acl_is_bypassed(const struct namespace *namespace, const struct caller *caller)
+namespace_acl_is_bypassed(const struct namespace *namespace, const struct requester *caller)
 {
 	return slice_equal(caller->user, slice_of(ACCESS_ENSEMBLE)) ||
 	       (namespace->access.is_closed &&
@@ -98,7 +98,7 @@ may_read(struct acl_table *table, struct slice identities, struct slice path, ui
 }
 
 bool
-namespace_acl_may_read(const struct namespace *namespace, const struct caller *caller,
+namespace_acl_may_read(const struct namespace *namespace, const struct requester *caller,
                        struct slice path, uint64_t since)
 {
 	return !namespace_acl_hides(namespace) ||
@@ -107,8 +107,8 @@ namespace_acl_may_read(const struct namespace *namespace, const struct caller *c
 }
 
 enum acl_view
-namespace_acl_view(const struct namespace *namespace, const struct caller *caller, struct slice top,
-                   struct slice path, uint64_t since)
+namespace_acl_view(const struct namespace *namespace, const struct requester *caller,
+                   struct slice top, struct slice path, uint64_t since)
 {
 	if (!namespace_acl_hides(namespace) || namespace_acl_is_bypassed(namespace, caller))
 		return ACL_VIEW_ALL;

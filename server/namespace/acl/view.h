@@ -31,17 +31,17 @@ enum acl_view {
 	"key or the super digest"
 
 /* Return true for super, for ACCESS_ENSEMBLE, and for administrators of / under access control. */
-bool namespace_acl_is_bypassed(const struct namespace *namespace, const struct caller *caller);
+bool namespace_acl_is_bypassed(const struct namespace *namespace, const struct requester *caller);
 
 /*
  * Return true if CALLER has READ in all ACLs that the node at PATH has had from revision SINCE on.
  * That is the node which existed at SINCE; a missing node has the open ACL.
  */
-bool namespace_acl_may_read(const struct namespace *namespace, const struct caller *caller,
+bool namespace_acl_may_read(const struct namespace *namespace, const struct requester *caller,
                             struct slice path, uint64_t since);
 
 /* Return what CALLER may see of PATH, which is TOP or below it, as it was at revision SINCE. */
-enum acl_view namespace_acl_view(const struct namespace *namespace, const struct caller *caller,
+enum acl_view namespace_acl_view(const struct namespace *namespace, const struct requester *caller,
                                  struct slice top, struct slice path, uint64_t since);
 
 /* Return true if an ACL of the present state or of the history withholds READ from world:anyone. */

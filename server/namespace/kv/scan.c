@@ -92,7 +92,7 @@ collect(struct walk *walk, struct slice name, const struct state_item *item)
 static bool
 acls_show(const struct walk *walk, const struct state_item *item)
 {
-	const struct caller caller = acl_caller(walk->namespace);
+	const struct requester caller = acl_caller(walk->namespace);
 	bool is_shown = acl_permits(walk->namespace, item->stat.acl, ACL_READ) &&
 	                (item->path.size == walk->top.size ||
 	                 namespace_acl_view(walk->namespace, &caller, walk->top,

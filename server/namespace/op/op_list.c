@@ -151,7 +151,7 @@ next_child(struct namespace *namespace, const struct operation *operation, struc
 static bool
 may_read_data(const struct namespace *namespace, const struct scan *scan)
 {
-	const struct caller caller = acl_caller(namespace);
+	const struct requester caller = acl_caller(namespace);
 
 	return acl_permits(namespace, scan->stat.acl, ACL_READ) &&
 	       (scan->snapshot == NULL || namespace_acl_may_read(namespace, &caller, scan->path,

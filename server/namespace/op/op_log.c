@@ -34,7 +34,7 @@ static enum acl_view
 view_of(const struct page *page, const struct change *change)
 {
 	const struct operation *operation = page->operation;
-	const struct caller caller = acl_caller(page->namespace);
+	const struct requester caller = acl_caller(page->namespace);
 	bool is_asked_for = (operation->flags & OP_RECURSIVE) != 0
 	                            ? path_is_within(change->path, operation->path)
 	                            : slice_equal(change->path, operation->path);

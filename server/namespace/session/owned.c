@@ -187,7 +187,7 @@ owned_contenders(struct namespace *namespace, const struct session *owner, uint6
 static bool
 is_listed(struct namespace *namespace, struct slice path, uint64_t owner)
 {
-	const struct caller caller = acl_caller(namespace);
+	const struct requester caller = acl_caller(namespace);
 
 	if (path_is_within(path, slice_of(CHECK_NODES_PATH)))
 		return true;

@@ -33,9 +33,10 @@ struct fixture {
 	uint64_t acknowledged;
 	uint64_t uptime_ms;
 	uint64_t wall_ms;
-	const char *user;       /* who reads; NULL: nobody has logged in */
-	struct applied applied; /* of the last command, */
-	struct buffer result;   /* and its result */
+	const char *user;        /* who reads; NULL: nobody has logged in */
+	struct slice identities; /* of reads and writes, for node ACLs */
+	struct applied applied;  /* of the last command, */
+	struct buffer result;    /* and its result */
 };
 
 static inline struct slice
@@ -199,6 +200,7 @@ write_body(struct fixture *fixture, uint8_t op, struct slice body)
 	command.session = fixture->session;
 	command.seq = ++fixture->seq;
 	command.acknowledged = fixture->acknowledged;
+	command.identities = fixture->identities;
 	return apply(fixture, &command);
 }
 
@@ -297,16 +299,17 @@ static inline int
 read_operation(struct fixture *fixture, const struct operation *operation,
                const struct condition *conditions)
 {
+	const struct requester caller = {slice_of(fixture->user != NULL ? fixture->user : ""),
+	                                 fixture->identities, fixture->session};
 	struct buffer body = BUFFER_EMPTY;
 	uint64_t revision;
 	int error;
 
 	operation_encode(&body, operation, conditions);
 	buffer_clear(&fixture->result);
-	assert_int_equal(namespace_read(fixture->namespace,
-	                                slice_of(fixture->user != NULL ? fixture->user : ""),
-	                                operation->op, buffer_slice(&body), &error, &revision,
-	                                &fixture->result),
+	assert_int_equal(namespace_read_as(fixture->namespace, &caller, operation->op,
+	                                   buffer_slice(&body), &error, &revision,
+	                                   &fixture->result),
 	                 SYNOD_OK);
 	assert_true(revision == namespace_revision(fixture->namespace));
 	buffer_fini(&body);
