@@ -2,7 +2,6 @@
 #include "server/executor/internal.h"
 #include "server/executor/login_lookup.h"
 #include "server/executor/status.h"
-#include "server/namespace/acl/view.h"
 #include "server/namespace/revision.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -119,12 +118,6 @@ read_one(struct executor *executor, struct pending *pending, int *error, uint64_
 	if (!is_authorized(namespace, pending)) {
 		*error = SYNOD_DENIED;
 		explain_denial(executor, pending);
-		return SYNOD_OK;
-	}
-	if (pending->op == OP_BACKUP && pending->client && namespace_acl_hides(namespace) &&
-	    !namespace_acl_is_bypassed(namespace, &caller)) {
-		*error = SYNOD_DENIED;
-		pack_string(&executor->result, slice_of(ACL_NEEDS_BYPASS));
 		return SYNOD_OK;
 	}
 	switch (pending->op) {
