@@ -13,6 +13,7 @@
 
 #include "server/base/log.h"
 #include "server/executor/executor.h"
+#include "server/executor/ordered.h"
 #include "server/executor/status.h"
 #include "server/namespace/level.h"
 #include "server/paxos/ballot.h"
@@ -737,6 +738,125 @@ reads_and_status_are_answered_while_a_full_disk_keeps_the_database_closed(void *
 	tick_after(fixture, 1);
 	assert_int_equal(answered(fixture, 7).error, SYNOD_RETRY); /* of another member */
 	assert_int_equal(answered(fixture, 8).error, SYNOD_NO_SPACE);
+	fixture_free(fixture);
+}
+
+/* ---- ordered reads ---- */
+
+static void
+read_ordered(struct fixture *fixture, struct client *client, uint64_t xid, uint64_t after_seq)
+{
+	struct operation operation = {.op = OP_GET, .path = slice_of("/a")};
+	struct pending *pending = ask(fixture, &fixture->sink, OP_GET, xid);
+	struct buffer body = BUFFER_EMPTY;
+
+	operation_encode(&body, &operation, NULL);
+	pending->body = body.bytes;
+	pending->body_size = body.size;
+	pending->client = client;
+	pending->is_ordered = true;
+	pending->after_seq = after_seq;
+	executor_read(fixture->executor, pending);
+}
+
+static void
+ordered_reads_run_between_the_writes_of_one_batch(void **state)
+{
+	static const char *const values[] = {"0", "1", "2", "3"};
+	struct fixture *fixture = fixture_new();
+	struct client client = {0};
+	struct apply_item *item;
+
+	(void)state;
+	for (unsigned i = 0; i < 4; i++)
+		read_ordered(fixture, &client, 10 + i, i + 1);
+	run(fixture); /* the session does not exist here yet */
+	feed_open(fixture, NULL);
+	item = apply_item_new(fixture->slot + 1, 4, 0);
+	for (unsigned i = 0; i < 4; i++)
+		item->rows[item->count++] =
+			(struct apply_row){put_of(fixture, "/a", slice_of(values[i])), NULL};
+	executor_apply(fixture->executor, item);
+	run(fixture);
+	for (unsigned i = 0; i < 4; i++)
+		assert_data(answered(fixture, 10 + i), values[i]);
+	fixture_free(fixture);
+}
+
+static void
+an_ordered_read_waits_while_a_rollback_is_replayed(void **state)
+{
+	struct fixture *fixture = fixture_new();
+	struct client client = {0};
+
+	(void)state;
+	fill_up(fixture);
+	tick_after(fixture, 100);
+	tick_after(fixture, 100);
+	assert_int_equal(fixture->rewound_to, 2);
+	read_ordered(fixture, &client, 7, 1); /* the replayed state matches, but is not current */
+	read_ordered(fixture, &client, 8, 3);
+	run(fixture);
+	assert_nothing_answered(fixture);
+	fixture->seq = 1;
+	feed_put(fixture, "/a", "applied", NULL);
+	feed_put(fixture, "/large", "", NULL);
+	feed_put(fixture, "/a", "later", NULL);
+	run(fixture);
+	assert_int_equal(answered(fixture, 7).error, SYNOD_RETRY);
+	assert_data(answered(fixture, 8), "applied");
+	fixture_free(fixture);
+}
+
+static void
+ordered_reads_of_a_slow_client_take_bounded_memory(void **state)
+{
+	static uint8_t large[DATA_SIZE_MAX];
+	struct fixture *fixture = fixture_new();
+	struct client client = {0};
+	unsigned served = 0;
+
+	(void)state;
+	fixture->sink.is_stuck = true;
+	feed_open(fixture, NULL);
+	feed_entry(fixture, put_of(fixture, "/a", (struct slice){large, sizeof large}), NULL);
+	for (unsigned i = 0; i < 40; i++)
+		read_ordered(fixture, &client, 10 + i, 1);
+	run(fixture);
+	tick_after(fixture, 10000);
+	assert_int_equal(fixture->done_count, ANSWERS_UNSENT_MAX / sizeof large);
+	feed_put(fixture, "/a", "next", NULL);
+	run(fixture);
+	assert_int_equal(fixture->applied, 3);
+	for (unsigned i = 0; i < 40; i++) {
+		struct response response = answered(fixture, 10 + i);
+
+		assert_int_equal(response.revision, 2);
+		assert_true(response.error == SYNOD_OK || response.error == SYNOD_RETRY);
+		served += response.error == SYNOD_OK;
+	}
+	assert_int_equal(served, ORDERED_UNSENT_MAX / sizeof large);
+	fixture_free(fixture);
+}
+
+static void
+ordered_reads_continue_when_their_client_has_caught_up(void **state)
+{
+	static uint8_t large[DATA_SIZE_MAX];
+	struct fixture *fixture = fixture_new();
+	struct client client = {0};
+
+	(void)state;
+	fixture->sink.is_stuck = true;
+	feed_open(fixture, NULL);
+	feed_entry(fixture, put_of(fixture, "/a", (struct slice){large, sizeof large}), NULL);
+	for (unsigned i = 0; i < 10; i++)
+		read_ordered(fixture, &client, 10 + i, 1);
+	for (unsigned i = 0; i < 10; i++) {
+		executor_resume_reads(fixture->executor);
+		run(fixture);
+		assert_int_equal(answered(fixture, 10 + i).error, SYNOD_OK);
+	}
 	fixture_free(fixture);
 }
 
@@ -1494,6 +1614,10 @@ main(void)
 		cmocka_unit_test(a_write_that_finds_the_disk_full_is_given_back),
 		cmocka_unit_test(no_read_goes_back_behind_the_answers_of_a_run_that_broke_off),
 		cmocka_unit_test(a_database_that_cannot_be_opened_again_is_fatal),
+		cmocka_unit_test(ordered_reads_run_between_the_writes_of_one_batch),
+		cmocka_unit_test(an_ordered_read_waits_while_a_rollback_is_replayed),
+		cmocka_unit_test(ordered_reads_of_a_slow_client_take_bounded_memory),
+		cmocka_unit_test(ordered_reads_continue_when_their_client_has_caught_up),
 		cmocka_unit_test(an_event_comes_before_the_answer_that_reflects_it),
 		cmocka_unit_test(while_a_watch_catches_up_answers_wait_for_its_events),
 		cmocka_unit_test(an_answer_from_the_leader_waits_until_its_event_was_told_here),
