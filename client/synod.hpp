@@ -77,6 +77,14 @@ struct node {
 	}
 };
 
+/* An entry of a node's ACL, as in struct synod_acl_entry. */
+struct acl_entry {
+	unsigned permissions;
+	std::string scheme;
+	std::string id;
+};
+using acl = std::vector<acl_entry>;
+
 class client {
 public:
 	/* OPTIONS as of synod_open(); its endpoints may be given first. */
@@ -135,6 +143,67 @@ public:
 		       })->node.path;
 	}
 
+	/* Create a node with an ACL. */
+	std::string create_with_acl(const std::string &path, std::string_view data, const acl &list,
+	                            synod_write_options options = {}) const
+	{
+		const std::vector<synod_acl_entry> entries = entries_of(list);
+		const synod_acl given = {entries.data(), entries.size()};
+
+		options.acl = &given;
+		return create(path, data, options);
+	}
+
+	acl get_acl(const std::string &path, const synod_read_options &options = {}) const
+	{
+		acl list;
+		result got = call(path, SYNOD_OK, [&](synod_result **to) {
+			return synod_get_acl(native(), path.c_str(), &options, to);
+		});
+
+		for (std::size_t i = 0; i < got->acl->count; i++) {
+			const synod_acl_entry &entry = got->acl->entries[i];
+
+			list.push_back({entry.permissions, entry.scheme, entry.id});
+		}
+		return list;
+	}
+
+	/* Replace the node's ACL, and return its new access_version. */
+	std::uint64_t set_acl(const std::string &path, const acl &list,
+	                      const synod_write_options &options = {}) const
+	{
+		const std::vector<synod_acl_entry> entries = entries_of(list);
+		const synod_acl given = {entries.data(), entries.size()};
+
+		return call(path, SYNOD_OK, [&](synod_result **to) {
+			       return synod_set_acl(native(), path.c_str(), &given, &options, to);
+		       })->node.stat.access_version;
+	}
+
+	/* Prove a digest identity for node ACLs in all later calls. */
+	void add_digest(const std::string &user, const std::string &password) const
+	{
+		check(synod_add_digest(native(), user.c_str(), password.c_str()), "digest");
+	}
+
+	/* Return the number of the node's descendants. */
+	std::uint64_t count(const std::string &path, const synod_read_options &options = {}) const
+	{
+		return call(path, SYNOD_OK, [&](synod_result **to) {
+			       return synod_count(native(), path.c_str(), &options, to);
+		       })->descendants;
+	}
+
+	/* Return the key with which another client can take the session over: see options.resume. */
+	synod_session_key session_key() const
+	{
+		synod_session_key key = {};
+
+		check(synod_session_export(native(), &key), "session");
+		return key;
+	}
+
 	/* Delete a node; false if there was none. */
 	bool remove(const std::string &path, const synod_write_options &options = {}) const
 	{
@@ -156,6 +225,15 @@ private:
 		void operator()(synod *handle) const noexcept { synod_close(handle); }
 	};
 	std::unique_ptr<synod, closer> handle_;
+
+	static std::vector<synod_acl_entry> entries_of(const acl &list)
+	{
+		std::vector<synod_acl_entry> entries;
+
+		for (const acl_entry &entry : list)
+			entries.push_back({entry.permissions, entry.scheme.c_str(), entry.id.c_str()});
+		return entries;
+	}
 
 	/* The result of CALL if it is SYNOD_OK or EXPECTED. */
 	template <typename Call>
