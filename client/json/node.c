@@ -96,6 +96,8 @@ json_stat(struct json_writer *json, const struct synod_node *node)
 	json_number(json, "children", stat->children);
 	json_number(json, "sequence", stat->sequence);
 	write_kind(json, stat);
+	if (stat->acl_summary != 0)
+		json_bool(json, "has_acl", true);
 	json_close(json, '}');
 }
 

@@ -94,6 +94,7 @@ add_change(struct delivery *delivery, const struct change *change)
 		.owner = change->owner,
 		.cause = change->cause,
 		.previous_owner = change->previous_owner,
+		.acl_summary = change->acl_summary,
 		.data = arena_copy(&delivery->arena, change->data),
 		.size = change->data.size,
 	};

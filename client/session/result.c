@@ -75,6 +75,7 @@ result_stat(const struct node_stat *stat)
 		.ttl_ms = stat->ttl_ms,
 		.token = stat->token,
 		.mode = stat->mode,
+		.acl_summary = stat->acl_summary,
 	};
 }
 
@@ -277,6 +278,7 @@ read_change(struct outcome *outcome, struct cursor *cursor)
 		.owner = change.owner,
 		.cause = change.cause,
 		.previous_owner = change.previous_owner,
+		.acl_summary = change.acl_summary,
 	};
 	set_data(&outcome->arena, change.data, &to->data, &to->size);
 	result->change_count++;

@@ -124,6 +124,7 @@ watches_prepare(struct session *session, struct call *call)
 	send_unwatch(session, watch); /* an earlier request of this connection */
 	request.flags |= watch->initial ? WATCH_INITIAL : 0;
 	request.flags |= watch->with_data ? WATCH_WITH_DATA : 0;
+	request.flags |= session->options.wants_acl_changes ? WATCH_WITH_ACL_CHANGES : 0;
 	if (watch->is_anew) {
 		request.from = 0;
 		request.flags |= WATCH_INITIAL;

@@ -37,6 +37,7 @@ open_handle(const struct member_client *client, bool is_blocking, struct synod *
 		.alias = client->options.advertise,
 		.caller = identity->source,
 		.vouches = !is_blocking || tls.authority != NULL,
+		.wants_acl_changes = client->wants_acl_changes,
 		.wake = on_work,
 		.context = (void *)client,
 	};

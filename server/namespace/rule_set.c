@@ -6,6 +6,7 @@
 #include "server/namespace/access/rules.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
+#include "shared/protocol/path.h"
 
 struct rule_set {
 	struct namespace namespace;
@@ -38,6 +39,24 @@ rule_set_each_difference(const struct rule_set *rules, struct slice user, struct
                          void *context)
 {
 	rules_each_difference(&rules->namespace.access, user, path, visit, context);
+}
+
+static void
+note_administrator(void *is_administrator, struct slice path, unsigned rights)
+{
+	if (path_is_root(path))
+		*(bool *)is_administrator = (rights & ACCESS_ADMIN) != 0;
+}
+
+bool
+rule_set_bypasses_acls(const struct rule_set *rules, struct slice user)
+{
+	bool is_administrator = false;
+
+	if (rules->namespace.access.is_closed)
+		rule_set_each_difference(rules, user, slice_of("/"), note_administrator,
+		                         &is_administrator);
+	return is_administrator || slice_equal(user, slice_of(ACCESS_ENSEMBLE));
 }
 
 void

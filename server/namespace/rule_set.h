@@ -6,6 +6,8 @@
 #ifndef SERVER_NAMESPACE_RULE_SET_H
 #define SERVER_NAMESPACE_RULE_SET_H
 
+#include <stdbool.h>
+
 #include "shared/base/buffer.h"
 
 struct rule_set;
@@ -21,6 +23,9 @@ void rule_set_add(struct rule_set *rules, struct slice path, struct slice data);
 void rule_set_each_difference(const struct rule_set *rules, struct slice user, struct slice path,
                               void (*visit)(void *context, struct slice path, unsigned rights),
                               void *context);
+
+/* Return true if node ACLs do not bind USER. */
+bool rule_set_bypasses_acls(const struct rule_set *rules, struct slice user);
 
 /* Append the text with which a member refuses RIGHTS at PATH to USER. */
 void rule_set_explain_denial(struct rule_set *rules, struct slice user, unsigned rights,

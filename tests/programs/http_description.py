@@ -127,7 +127,7 @@ class Trial:
 
 
 ORDER = """grantLease keepLease takeLock getLock listLocks getOwned listSessions releaseLock endLease
-    grantLease endSession putNode putNode getNode getLog watch runTransaction createNode deleteNode
+    grantLease endSession putNode putNode getNode putAcl getAcl getLog watch runTransaction createNode deleteNode
     registerInstance reportCheck listServices getService getTargets resolveService drainInstance undrainInstance
     deregisterInstance getStatus getMembers getAccess getOpenapi getMetrics isAlive isReady""".split()
 

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/local.h"
+#include "server/gateway/catalog/restrictions.h"
 #include "server/gateway/catalog/rules.h"
 #include "server/gateway/catalog/table_update.h"
 #include "server/namespace/rule_set.h"
@@ -18,6 +20,8 @@
 struct catalog_builder {
 	struct catalog_view *next;
 	struct treap *rule_nodes;
+	struct treap *restrictions;
+	uint64_t acl_revision; /* of the last change in what ACLs hide */
 	struct catalog_batch *batch;
 	bool has_root; /* the node /services exists */
 	bool is_changed, are_rules_changed;
@@ -189,9 +193,52 @@ rebuild_rules(struct catalog_builder *builder)
 
 	treap_each(builder->rule_nodes, NULL, NULL, add_rule, set);
 	catalog_rules_release(builder->next->rules);
-	builder->next->rules = catalog_rules_new(set);
+	builder->next->rules = catalog_rules_new(set, builder->restrictions, builder->acl_revision);
 	builder->are_rules_changed = false;
 	builder->batch->has_new_rules = true;
+}
+
+/* ---- node ACLs ---- */
+
+/* Subscribers treat this like new rules: they compare the whole state, and skip the transitions,
+ * which may concern what was hidden at the time. */
+static void
+note_visibility_change(struct catalog_builder *builder, uint64_t revision)
+{
+	raise_to(&builder->acl_revision, revision);
+	raise_to(&builder->next->rules_revision, revision);
+	builder->is_changed = builder->are_rules_changed = true;
+}
+
+static void
+set_directory_acl(struct catalog_builder *builder, const struct place *place, uint64_t summary,
+                  uint64_t revision)
+{
+	if (restrictions_update(&builder->restrictions, place->depth == 1 ? "" : place->service,
+	                        (summary & SYNOD_ACL_READ) != 0))
+		note_visibility_change(builder, revision);
+}
+
+static void
+set_instance_acl(struct catalog_builder *builder, const struct place *place,
+                 const struct synod_change *change)
+{
+	const struct catalog_instance *before =
+		catalog_get_instance(builder->next, place->service, place->name);
+	struct synod_node node = {.stat.acl_summary = change->acl_summary};
+
+	if (before == NULL ||
+	    before->is_restricted == ((change->acl_summary & SYNOD_ACL_READ) != 0))
+		return;
+	node.data = before->text;
+	node.size = before->size;
+	node.stat.kind = before->instance.is_suspect ? SYNOD_SUSPECT : SYNOD_PERSISTENT;
+	node.stat.owner = before->instance.owner;
+	node.stat.created = before->instance.created;
+	node.stat.modified = before->instance.modified;
+	replace(builder, before, catalog_instance_new(place->service, place->name, &node),
+	        change->revision);
+	note_visibility_change(builder, change->revision);
 }
 
 /* ---- listings ---- */
@@ -231,6 +278,8 @@ catalog_builder_add_stat(struct catalog_builder *builder, const char *path,
 	struct place place;
 
 	locate(path, &place);
+	if (place.depth == 1 || place.depth == 2)
+		set_directory_acl(builder, &place, stat->acl_summary, 0);
 	if (strcmp(path, "/") == 0 && !builder->has_root) {
 		/* Nothing else records when /services was deleted. */
 		note_names_change(builder, stat->children_modified);
@@ -280,6 +329,7 @@ apply_instance_change(struct catalog_builder *builder, const struct place *place
 		.stat.created =
 			is_modified && before != NULL ? before->instance.created : change->revision,
 		.stat.modified = change->revision,
+		.stat.acl_summary = change->acl_summary,
 	};
 
 	if (change->kind != SYNOD_DELETED)
@@ -330,8 +380,17 @@ catalog_builder_apply(struct catalog_builder *builder, const struct synod_change
 
 	if (change->kind == SYNOD_GRANTED)
 		return false;
-	builder->is_changed = true;
 	locate(change->path, &place);
+	if (place.depth == 1 || place.depth == 2)
+		set_directory_acl(builder, &place,
+		                  change->kind != SYNOD_DELETED ? change->acl_summary : 0,
+		                  change->revision);
+	if ((unsigned)change->kind == LOCAL_ACL_CHANGED) {
+		if (place.depth == 3)
+			set_instance_acl(builder, &place, change);
+		return false;
+	}
+	builder->is_changed = true;
 	if (place.depth == 1) {
 		builder->has_root = change->kind != SYNOD_DELETED;
 		note_names_change(builder, change->revision);
@@ -396,6 +455,7 @@ catalog_builder_free(struct catalog_builder *builder)
 		return;
 	catalog_view_release(builder->next);
 	treap_release(&rule_node_type, builder->rule_nodes);
+	restrictions_release(builder->restrictions);
 	catalog_item_release(&builder->batch->item);
 	free(builder);
 }

@@ -499,6 +499,7 @@ catalog_instance_new(const char *service, const char *name, const struct synod_n
 	draft->result_count = check_results_read(field(json, "checks"), draft->results);
 	entry->is_node = strcmp(service, CONSUL_NODES_DIRECTORY) == 0;
 	entry->is_consul = cJSON_IsObject(draft->consul);
+	entry->is_restricted = (node->stat.acl_summary & SYNOD_ACL_READ) != 0;
 	read_record(draft, name, node);
 	read_consul_fields(draft);
 	entry->is_listed =

@@ -53,6 +53,7 @@ struct catalog_instance {
 	bool is_consul; /* the record has a "consul" object */
 	bool is_listed; /* Consul's API shows it: it is valid, or has a "consul" object */
 	bool is_node;   /* it describes a node and its checks, and is no instance of a service */
+	bool is_restricted; /* its ACL does not let everyone read it */
 
 	bool has_ip;
 	struct catalog_address ip;
@@ -81,7 +82,7 @@ struct treap;
 struct catalog_service {
 	struct catalog_item item;
 	size_t instances; /* all children */
-	size_t listed, suspects, malformed;
+	size_t listed, suspects, malformed, restricted;
 	size_t health[SYNOD_DRAINING + 1]; /* without suspects and malformed records */
 	unsigned brake_percent;
 	/* The revision of the last change of the service, an instance or its node, deletions

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/gateway/catalog/restrictions.h"
 #include "server/gateway/catalog/rules.h"
 #include "server/gateway/catalog/tables.h"
 #include "server/namespace/rule_set.h"
@@ -13,6 +14,8 @@
 #include "shared/base/check.h"
 #include "shared/base/hash_map.h"
 #include "shared/protocol/path.h"
+
+#define READING (ACCESS_READ | ACCESS_WATCH)
 
 /* A service or an instance whose permissions differ from those of its parent. */
 struct exception {
@@ -28,6 +31,7 @@ struct catalog_grant {
 	struct exception *exceptions;
 	size_t count, capacity;
 	uint64_t hash;
+	bool bypasses_acls;
 	char user[];
 };
 
@@ -35,19 +39,23 @@ struct catalog_rules {
 	atomic_uint references;
 	pthread_mutex_t mutex; /* for `grants`, and for explaining a denial */
 	struct rule_set *set;
+	struct treap *restrictions;
+	uint64_t acl_revision;
 	struct hash_map grants;
 };
 
 /* ---- rules ---- */
 
 struct catalog_rules *
-catalog_rules_new(struct rule_set *set)
+catalog_rules_new(struct rule_set *set, struct treap *restrictions, uint64_t acl_revision)
 {
 	struct catalog_rules *rules = check_calloc(1, sizeof *rules);
 
 	atomic_init(&rules->references, 1);
 	pthread_mutex_init(&rules->mutex, NULL);
 	rules->set = set;
+	rules->restrictions = treap_retain(restrictions);
+	rules->acl_revision = acl_revision;
 	return rules;
 }
 
@@ -76,6 +84,7 @@ catalog_rules_release(struct catalog_rules *rules)
 		grant_free(HASH_ITEM(entry, struct catalog_grant, by_user));
 	hash_map_fini(&rules->grants);
 	rule_set_free(rules->set);
+	restrictions_release(rules->restrictions);
 	pthread_mutex_destroy(&rules->mutex);
 	free(rules);
 }
@@ -139,6 +148,9 @@ grant_new(struct catalog_rules *rules, const char *user)
 	memcpy(grant->user, user, size);
 	rule_set_each_difference(rules->set, slice_of(user), slice_of(CATALOG_PATH), add_difference,
 	                         grant);
+	grant->bypasses_acls = rule_set_bypasses_acls(rules->set, slice_of(user));
+	if (!grant->bypasses_acls)
+		grant->hash += hash_integer(rules->acl_revision + 1);
 	if (grant->count > 1)
 		qsort(grant->exceptions, grant->count, sizeof *grant->exceptions,
 		      compare_exceptions);
@@ -207,6 +219,21 @@ includes(unsigned given, unsigned rights)
 	return (rights & ~given) == 0;
 }
 
+/* Return true if the ACL of /services or of SERVICE, which may be NULL, refuses RIGHTS. */
+static bool
+acl_refuses(const struct catalog_grant *grant, unsigned rights, const char *service)
+{
+	return (rights & READING) != 0 && !grant->bypasses_acls &&
+	       restrictions_cover(grant->rules->restrictions, service);
+}
+
+bool
+catalog_acl_hides(const struct catalog_grant *grant, const struct catalog_instance *instance)
+{
+	return (instance->is_restricted && !grant->bypasses_acls) ||
+	       acl_refuses(grant, READING, instance->service);
+}
+
 bool
 catalog_permits(const struct catalog_grant *grant, unsigned rights, const char *service,
                 const char *name)
@@ -217,7 +244,15 @@ catalog_permits(const struct catalog_grant *grant, unsigned rights, const char *
 		given = rights_at(grant, service, "", given);
 	if (service != NULL && name != NULL)
 		given = rights_at(grant, service, name, given);
-	return includes(given, rights);
+	return includes(given, rights) && !acl_refuses(grant, rights, service);
+}
+
+bool
+catalog_permits_record(const struct catalog_grant *grant, unsigned rights,
+                       const struct catalog_instance *instance)
+{
+	return catalog_permits(grant, rights, instance->service, instance->instance.id) &&
+	       ((rights & READING) == 0 || !catalog_acl_hides(grant, instance));
 }
 
 bool
@@ -227,7 +262,9 @@ catalog_permits_instance(const struct catalog_grant *grant, unsigned rights,
 	unsigned given = rights_at(grant, instance->service, "", grant->rights);
 
 	return includes(given, rights) &&
-	       includes(rights_at(grant, instance->service, instance->instance.id, given), rights);
+	       includes(rights_at(grant, instance->service, instance->instance.id, given),
+	                rights) &&
+	       ((rights & READING) == 0 || !catalog_acl_hides(grant, instance));
 }
 
 static bool
@@ -243,7 +280,7 @@ catalog_permits_some(const struct catalog_grant *grant, unsigned rights)
 
 	for (size_t i = 0; i < grant->count && !permits; i++)
 		permits = grants_service(&grant->exceptions[i], rights);
-	return permits;
+	return permits && !acl_refuses(grant, rights, NULL);
 }
 
 bool
@@ -288,7 +325,8 @@ catalog_each_permitted_service(const struct catalog_view *view, const struct cat
 				? catalog_get_service(view, grant->exceptions[i].service)
 				: NULL;
 
-		if (service != NULL && !visit(context, service))
+		if (service != NULL && !acl_refuses(grant, rights, service->name) &&
+		    !visit(context, service))
 			return;
 	}
 }
@@ -306,8 +344,15 @@ catalog_explain_denial(const struct catalog_grant *grant, unsigned rights, const
 	char path[sizeof CATALOG_PATH + PATH_COMPONENT_MAX + 1];
 	struct buffer why = BUFFER_EMPTY;
 
+	if (acl_refuses(grant, rights, NULL))
+		service = NULL;
 	snprintf(path, sizeof path, CATALOG_PATH "%s%s", service != NULL ? "/" : "",
 	         service != NULL ? service : "");
+	if (acl_refuses(grant, rights, service)) {
+		snprintf(text, size, "the ACL of %s does not give world:anyone the read permission",
+		         path);
+		return;
+	}
 	pthread_mutex_lock(&grant->rules->mutex);
 	rule_set_explain_denial(grant->rules->set, slice_of(grant->user), rights, slice_of(path),
 	                        &why);

@@ -3,6 +3,10 @@
  *
  * The decisions are made by the namespace's own code (server/namespace/access).  A grant is
  * immutable, and any thread may use it.
+ *
+ * Node ACLs take reading and watching away from all but administrators: that of a record for the
+ * record, and that of a service or of /services for everything below it.  Writes are left to the
+ * member.
  */
 #ifndef SERVER_GATEWAY_CATALOG_GRANT_H
 #define SERVER_GATEWAY_CATALOG_GRANT_H
@@ -21,6 +25,13 @@ const struct catalog_grant *catalog_grant_of(const struct catalog_view *view, co
 bool catalog_permits(const struct catalog_grant *grant, unsigned rights, const char *service,
                      const char *name);
 
+/* Return true if an ACL hides INSTANCE from the user.  The next two functions include this. */
+bool catalog_acl_hides(const struct catalog_grant *grant, const struct catalog_instance *instance);
+
+/* Return true if the user has RIGHTS at INSTANCE itself. */
+bool catalog_permits_record(const struct catalog_grant *grant, unsigned rights,
+                            const struct catalog_instance *instance);
+
 /* Return true if the user has RIGHTS at both INSTANCE and its service, as a listing requires. */
 bool catalog_permits_instance(const struct catalog_grant *grant, unsigned rights,
                               const struct catalog_instance *instance);
@@ -28,7 +39,8 @@ bool catalog_permits_instance(const struct catalog_grant *grant, unsigned rights
 /* Return true if the user has RIGHTS at /services or at any service, existing or not. */
 bool catalog_permits_some(const struct catalog_grant *grant, unsigned rights);
 
-/* Return true if the user has RIGHTS at SERVICE and at every instance that it could have. */
+/* Return true if the user has RIGHTS at SERVICE and at every instance that it could have,
+ * apart from the instances' own ACLs. */
 bool catalog_permits_all(const struct catalog_grant *grant, unsigned rights, const char *service);
 
 /* Visit the services of VIEW at which the user has RIGHTS, in time proportional to their number and

@@ -305,6 +305,7 @@ catalog_index_open(const struct gateway_options *options, struct catalog_index *
 
 	index->client = (struct member_client){.options = *options, .loop = &index->loop};
 	index->confirmer = index->client;
+	index->client.wants_acl_changes = true;
 	pthread_mutex_init(&index->mutex, NULL);
 	catalog_subscribers_init(&index->subscribers);
 	/* Connect now, before clients can use up the connections. */

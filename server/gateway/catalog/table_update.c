@@ -75,6 +75,7 @@ copy_service(const struct catalog_view *view, const char *name)
 		.listed = from->listed,
 		.suspects = from->suspects,
 		.malformed = from->malformed,
+		.restricted = from->restricted,
 		.brake_percent = from->brake_percent,
 		.revision = from->revision,
 		.tags = treap_retain(from->tags),
@@ -152,6 +153,7 @@ count_instance(struct catalog_service *service, const struct catalog_instance *e
 	service->instances += step;
 	service->listed += entry->is_listed ? step : 0;
 	service->suspects += entry->instance.is_suspect ? step : 0;
+	service->restricted += entry->is_restricted ? step : 0;
 	service->malformed += entry->is_valid ? 0 : step;
 	if (entry->is_valid && !entry->instance.is_suspect)
 		service->health[entry->instance.health] += step;
@@ -252,7 +254,8 @@ table_replace_instance(struct catalog_view *view, const struct catalog_instance 
 {
 	const struct catalog_instance *either = before != NULL ? before : after;
 	bool is_redefined = before == NULL || after == NULL ||
-	                    before->definition_hash != after->definition_hash;
+	                    before->definition_hash != after->definition_hash ||
+	                    before->is_restricted != after->is_restricted;
 	struct catalog_service *service;
 
 	CHECK(either != NULL);

@@ -55,9 +55,8 @@ add_candidate(void *context, const struct catalog_instance *instance)
 	if (search->visits_left == 0)
 		return false;
 	search->visits_left--;
-	if (!instance->is_consul ||
-	    (search->grant != NULL && !catalog_permits(search->grant, ACCESS_READ,
-	                                               instance->service, instance->instance.id)))
+	if (!instance->is_consul || (search->grant != NULL &&
+	                             !catalog_permits_record(search->grant, ACCESS_READ, instance)))
 		return true;
 	candidate.host = instance->is_node ? host_of_node_check(search, instance) : instance->host;
 	candidate.address = instance->is_node ? "" : instance->instance.address;

@@ -48,8 +48,8 @@ is_on_member(const struct agent_view *agent, const struct catalog_instance *inst
 static bool
 is_shown(const struct agent_view *agent, const struct catalog_instance *instance)
 {
-	if (!instance->is_consul || !catalog_permits(agent->access->grant, ACCESS_READ,
-	                                             instance->service, instance->instance.id))
+	if (!instance->is_consul ||
+	    !catalog_permits_record(agent->access->grant, ACCESS_READ, instance))
 		return false;
 	return is_own(agent, instance) ||
 	       (is_on_member(agent, instance) &&
@@ -107,11 +107,12 @@ take_entries(struct agent_view *agent)
 }
 
 static const struct catalog_instance *
-node_record(const struct catalog_view *view, const char *name)
+node_record(const struct catalog_access *access, const char *name)
 {
-	const struct catalog_node *node = catalog_get_node(view, name);
+	const struct catalog_node *node = catalog_get_node(access->view, name);
+	const struct catalog_instance *record = node != NULL ? node->record : NULL;
 
-	return node != NULL ? node->record : NULL;
+	return record != NULL && !catalog_acl_hides(access->grant, record) ? record : NULL;
 }
 
 /* Return true if the request goes on.  A user who may read no service is refused. */
@@ -147,7 +148,7 @@ list(struct exchange *exchange, const struct catalog_access *access, bool wants_
 	}
 	catalog_each_from_host(access->view, agent.client.host, add_instance, &agent);
 	catalog_each_on_node(access->view, agent.client.member, NULL, add_instance, &agent);
-	node = node_record(access->view, agent.client.member);
+	node = node_record(access, agent.client.member);
 	if (wants_checks && node != NULL)
 		add_instance(&agent, node);
 	entries = take_entries(&agent);
@@ -277,10 +278,11 @@ aggregate_of(const struct catalog_view *view, const struct catalog_check *check)
 
 /* Write INSTANCE with its checks and its node's, and return the index of its status. */
 static size_t
-write_health(struct json_writer *json, const struct catalog_view *view,
+write_health(struct json_writer *json, const struct catalog_access *access,
              const struct catalog_instance *instance)
 {
-	const struct catalog_instance *owners[] = {instance, node_record(view, instance->node)};
+	const struct catalog_view *view = access->view;
+	const struct catalog_instance *owners[] = {instance, node_record(access, instance->node)};
 	size_t worst = 0;
 
 	json_open(json, NULL, '{');
@@ -346,7 +348,7 @@ send_health_by_id(struct exchange *exchange, const struct catalog_access *access
 		send_health(exchange, 404, reason, &json);
 		return;
 	}
-	worst = write_health(&json, access->view, instance);
+	worst = write_health(&json, access, instance);
 	send_health(exchange, aggregates[worst].http_status, aggregates[worst].name, &json);
 }
 
@@ -367,7 +369,7 @@ send_health_by_name(struct exchange *exchange, const struct catalog_access *acce
 	instances = take_entries(&agent);
 	json_open(&json, NULL, '[');
 	for (size_t i = 0; i < agent.count; i++) {
-		size_t aggregate = write_health(&json, access->view, instances[i]);
+		size_t aggregate = write_health(&json, access, instances[i]);
 
 		worst = aggregate > worst ? aggregate : worst;
 	}

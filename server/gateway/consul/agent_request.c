@@ -234,7 +234,7 @@ bool
 agent_may(const struct agent_request *request, unsigned rights,
           const struct catalog_instance *instance)
 {
-	return catalog_permits(request->grant, rights, instance->service, instance->instance.id);
+	return catalog_permits_record(request->grant, rights, instance);
 }
 
 /* ---- running ---- */

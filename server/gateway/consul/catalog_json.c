@@ -48,12 +48,16 @@ write_pairs(struct json_writer *json, const struct synod_instance *instance)
 /* ---- nodes ---- */
 
 struct consul_node
-consul_node_of(const struct catalog_view *view, const struct catalog_instance *instance)
+consul_node_of(const struct catalog_view *view, const struct catalog_grant *grant,
+               const struct catalog_instance *instance)
 {
 	const struct catalog_node *found = catalog_get_node(view, instance->node);
 	const struct catalog_instance *record = found != NULL ? found->record : NULL;
-	const struct catalog_instance *source = record != NULL ? record : instance;
+	const struct catalog_instance *source;
 
+	if (record != NULL && grant != NULL && catalog_acl_hides(grant, record))
+		record = NULL;
+	source = record != NULL ? record : instance;
 	return (struct consul_node){source->node, source->node_address, source, record,
 	                            catalog_get_member(view, instance->node)};
 }
@@ -207,9 +211,10 @@ consul_write_service(struct json_writer *json, const char *key,
 
 void
 consul_write_catalog_entry(struct json_writer *json, const struct catalog_view *view,
+                           const struct catalog_grant *grant,
                            const struct catalog_instance *instance, const char *datacenter)
 {
-	const struct consul_node node = consul_node_of(view, instance);
+	const struct consul_node node = consul_node_of(view, grant, instance);
 
 	json_open(json, NULL, '{');
 	write_node_fields(json, &node, datacenter, "NodeMeta");
@@ -299,9 +304,10 @@ write_checks_of(struct json_writer *json, const struct catalog_view *view,
 
 void
 consul_write_health_entry(struct json_writer *json, const struct catalog_view *view,
+                          const struct catalog_grant *grant,
                           const struct catalog_instance *instance, const char *datacenter)
 {
-	const struct consul_node node = consul_node_of(view, instance);
+	const struct consul_node node = consul_node_of(view, grant, instance);
 
 	json_open(json, NULL, '{');
 	consul_write_node(json, "Node", &node, datacenter);
@@ -328,7 +334,7 @@ are_checks_passing(const struct catalog_view *view, const struct catalog_instanc
 bool
 consul_is_passing(const struct catalog_view *view, const struct catalog_instance *instance)
 {
-	const struct consul_node node = consul_node_of(view, instance);
+	const struct consul_node node = consul_node_of(view, NULL, instance);
 
 	return are_checks_passing(view, instance) && are_checks_passing(view, node.record) &&
 	       are_checks_passing(view, serf_health_of(&node, instance));

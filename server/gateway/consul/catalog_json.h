@@ -2,6 +2,7 @@
 #ifndef SERVER_GATEWAY_CONSUL_CATALOG_JSON_H
 #define SERVER_GATEWAY_CONSUL_CATALOG_JSON_H
 
+#include "server/gateway/catalog/grant.h"
 #include "server/gateway/catalog/members.h"
 #include "shared/base/json_writer.h"
 
@@ -13,7 +14,9 @@ struct consul_node {
 	const struct catalog_member *member;   /* or NULL */
 };
 
+/* A record that an ACL hides from GRANT counts as absent.  GRANT may be NULL. */
 struct consul_node consul_node_of(const struct catalog_view *view,
+                                  const struct catalog_grant *grant,
                                   const struct catalog_instance *instance);
 
 /* Return the value of KEY in the metadata of NODE, or NULL. */
@@ -30,8 +33,10 @@ void consul_write_check(struct json_writer *json, const char *key, const struct 
 
 /* Write an element of /v1/catalog/service, or of /v1/health/service. */
 void consul_write_catalog_entry(struct json_writer *json, const struct catalog_view *view,
+                                const struct catalog_grant *grant,
                                 const struct catalog_instance *instance, const char *datacenter);
 void consul_write_health_entry(struct json_writer *json, const struct catalog_view *view,
+                               const struct catalog_grant *grant,
                                const struct catalog_instance *instance, const char *datacenter);
 
 /* Return true if ?passing selects INSTANCE: its checks and its node's pass, or are protected. */

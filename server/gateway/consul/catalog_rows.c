@@ -43,7 +43,7 @@ has_node_meta(const struct consul_listing *listing, const struct catalog_instanc
 
 	if (listing->node_meta_count == 0)
 		return true;
-	node = consul_node_of(listing->document.view, instance);
+	node = consul_node_of(listing->document.view, listing->grant, instance);
 	for (unsigned i = 0; i < listing->node_meta_count; i++) {
 		const char *value = consul_node_meta(&node, listing->node_meta[i].name);
 
@@ -70,7 +70,9 @@ consul_listing_selects(const struct consul_listing *listing,
 bool
 consul_listing_needs_instances(const struct consul_listing *listing, const char *service)
 {
-	return listing->node_meta_count > 0 ||
+	const struct catalog_service *found = catalog_get_service(listing->document.view, service);
+
+	return listing->node_meta_count > 0 || (found != NULL && found->restricted > 0) ||
 	       !catalog_permits_all(listing->grant, ACCESS_READ, service);
 }
 
@@ -291,7 +293,8 @@ consul_collect_node_checks(struct catalog_document *document)
 	consul_collect_node_instances(document);
 	if (listing_of(document)->node == NULL)
 		return;
-	node = consul_node_of(document->view, listing_of(document)->node);
+	node = consul_node_of(document->view, listing_of(document)->grant,
+	                      listing_of(document)->node);
 	if (node.record != NULL)
 		add_checks_of(document, node.record);
 	if (node.member != NULL)
@@ -321,6 +324,8 @@ add_visible_check(void *context, const struct catalog_check *check)
 {
 	const struct catalog_instance *owner = check->owner;
 
+	if (catalog_acl_hides(listing_of(context)->grant, owner))
+		return catalog_document_add(context, NULL);
 	if (owner->is_node ? witness_of(context, owner->node) != NULL : may_read(context, owner))
 		return add_if_in_state(context, check);
 	return catalog_document_add(context, NULL);
@@ -357,7 +362,9 @@ collect_state_by_service(struct consul_listing *listing)
 	document->rows = NULL;
 	document->count = document->capacity = 0;
 	for (size_t i = 0; i < count; i++)
-		add_all_in_state(listing, consul_node_of(document->view, witnesses[i]).record);
+		add_all_in_state(
+			listing,
+			consul_node_of(document->view, listing->grant, witnesses[i]).record);
 	free((void *)witnesses);
 	catalog_each_permitted_service(document->view, listing->grant, ACCESS_READ,
 	                               add_service_in_state, document);

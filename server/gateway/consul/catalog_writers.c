@@ -61,11 +61,13 @@ write_object(const struct consul_listing *listing, const void *row, const char *
 	switch (listing->kind) {
 	case LISTING_SERVICES:
 	case LISTING_SERVICE:
-		consul_write_catalog_entry(json, view, row, listing->datacenter);
+		consul_write_catalog_entry(json, view, listing->grant, row, listing->datacenter);
 		break;
-	case LISTING_HEALTH: consul_write_health_entry(json, view, row, listing->datacenter); break;
+	case LISTING_HEALTH:
+		consul_write_health_entry(json, view, listing->grant, row, listing->datacenter);
+		break;
 	case LISTING_NODES:
-		node = consul_node_of(view, row);
+		node = consul_node_of(view, listing->grant, row);
 		consul_write_node(json, key, &node, listing->datacenter);
 		break;
 	case LISTING_NODE:
@@ -255,7 +257,7 @@ begin_node(const struct catalog_document *document, struct json_writer *json)
 		         slice_of(is_map ? "null" : "{\"Node\":null,\"Services\":null}"));
 		return;
 	}
-	node = consul_node_of(document->view, listing->node);
+	node = consul_node_of(document->view, listing->grant, listing->node);
 	json_open(json, NULL, '{');
 	consul_write_node(json, "Node", &node, listing->datacenter);
 	if (is_map || document->count > 0)

@@ -75,6 +75,12 @@ on_node(void *context, const struct synod_result *result)
 		change->on_loaded(change, result->error, result->message);
 		return;
 	}
+	if (change->is_privileged && (result->node.stat.acl_summary & SYNOD_ACL_READ) != 0) {
+		change->on_loaded(change, SYNOD_DENIED,
+		                  "the ACL of the session's node does not give world:anyone the "
+		                  "read permission");
+		return;
+	}
 	cJSON_Delete(change->session);
 	change->session = result->error == SYNOD_OK ? session_from_node(&result->node) : NULL;
 	change->stat = result->node.stat;

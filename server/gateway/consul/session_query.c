@@ -2,8 +2,8 @@
  * /v1/session/info, /v1/session/list and /v1/session/node.
  *
  * A user who may read SESSIONS_PATH sees all sessions.  For any other the gateway reads them
- * itself, and shows those that the user has created.  As in Consul, the index is that of the last
- * creation or end of any session.
+ * itself, and shows those that the user has created, unless an ACL protects them.  As in Consul,
+ * the index is that of the last creation or end of any session.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,9 +65,10 @@ write_if_selected(struct json_writer *writer, const struct query *query,
 {
 	cJSON *session = session_from_node(node);
 	const char *user = cJSON_GetStringValue(cJSON_GetObjectItem(session, SESSION_USER));
+	bool is_own = user != NULL && strcmp(user, query->user) == 0 &&
+	              (node->stat.acl_summary & SYNOD_ACL_READ) == 0;
 
-	if (session != NULL &&
-	    (!query->is_privileged || (user != NULL && strcmp(user, query->user) == 0)) &&
+	if (session != NULL && (!query->is_privileged || is_own) &&
 	    (query->node == NULL ||
 	     strcasecmp(consul_json_string(session, "Node"), query->node) == 0))
 		session_write(writer, session, &node->stat);

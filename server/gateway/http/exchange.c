@@ -364,6 +364,7 @@ status_of(int error)
 	case SYNOD_WRONG_LOGIN: return 401;
 	case SYNOD_BAD_PATH:
 	case SYNOD_BAD_ARGUMENT:
+	case SYNOD_BAD_ACL:
 	case SYNOD_BAD_MESSAGE: return 400;
 	case SYNOD_UNSUPPORTED: return 501;
 	case SYNOD_NO_SPACE:
