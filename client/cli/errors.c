@@ -120,6 +120,17 @@ fail_argument(const struct cli *cli, const char *subject, const char *why)
 	return code;
 }
 
+/* The generic hint for SYNOD_DENIED concerns access rules. */
+static const char *
+hint_for(int error, const char *why)
+{
+	if (error == SYNOD_DENIED && strstr(why, "ACL") != NULL)
+		return "set SYNOD_DIGEST to USER:PASSWORD of a digest that the node's ACL names, "
+		       "or "
+		       "use an administrator's credentials or --access-key; see `synod acl --help`";
+	return error_hint(error);
+}
+
 /* Prints an empty subject as ''. */
 static void
 print_subject(FILE *out, const char *subject)
@@ -151,7 +162,7 @@ cli_fail(const struct cli *cli, const char *subject, int error, const struct syn
 		fputs(": ", stderr);
 		escape_print(stderr, why, strlen(why), ESCAPE_LINE);
 	}
-	fprintf(stderr, " (%s)\n  %s", error_name(error), error_hint(error));
+	fprintf(stderr, " (%s)\n  %s", error_name(error), hint_for(error, why));
 	if (error == SYNOD_WRONG_LOGIN && credentials_password_has_markup(cli_credentials(cli)))
 		fputs("; the password was sent with its quotes or # comment, because it is always "
 		      "taken literally",

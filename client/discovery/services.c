@@ -23,6 +23,8 @@ count_instance(struct synod_service_summary *summary, const struct synod_node *c
 	struct record *record;
 
 	summary->instances++;
+	if (child->stat.kind != SYNOD_SUSPECT && child->stat.has_data && child->data == NULL)
+		return; /* its ACL withholds the record */
 	if (child->stat.kind == SYNOD_SUSPECT) {
 		summary->suspects++;
 	} else if (record_read(child->path, child->data, child->size, &record, NULL) == SYNOD_OK) {
@@ -98,6 +100,8 @@ add_service(struct services_block *block, const struct asking *asking,
 		block->services.count++;
 	}
 	synod_result_free(instances);
+	if (error == SYNOD_DENIED && (service->stat.acl_summary & SYNOD_ACL_READ) != 0)
+		return SYNOD_OK; /* like a service that access rules hide */
 	return error == SYNOD_NOT_FOUND ? SYNOD_OK : error; /* it has gone meanwhile */
 }
 

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/util/acl_list.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
@@ -128,6 +129,7 @@ command_stat(struct cli *cli)
 struct write {
 	struct synod_write_options options;
 	struct synod_condition conditions[CONDITIONS_MAX];
+	struct synod_acl acl;
 	char *lock; /* of --guard; owned */
 };
 
@@ -179,6 +181,19 @@ read_kind(struct write *write, const struct cli *cli)
 	return 0;
 }
 
+/* --acl.  Returns 0 or EXIT_USAGE. */
+static int
+read_acl(struct write *write, const struct cli *cli)
+{
+	const char *problem;
+
+	if (!cli->options.given[OPTION_ACL])
+		return 0;
+	problem = acl_list_parse(&write->acl, cli->options.text[OPTION_ACL]);
+	write->options.acl = &write->acl;
+	return problem ? cli_usage(cli, "--acl: %s", problem) : 0;
+}
+
 /* Translate the options of the command line.  Returns 0 or EXIT_USAGE; write_fini() in any case. */
 static int
 write_init(struct write *write, const struct cli *cli)
@@ -208,12 +223,15 @@ write_init(struct write *write, const struct cli *cli)
 		write->conditions[write->options.condition_count - 1].size = strlen(text);
 	}
 	code = read_guard(write, cli);
+	if (code == 0)
+		code = read_acl(write, cli);
 	return code ? code : read_kind(write, cli);
 }
 
 static void
 write_fini(struct write *write)
 {
+	acl_list_fini(&write->acl);
 	free(write->lock);
 }
 

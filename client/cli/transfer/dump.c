@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/cli/cli.h"
-#include "client/cli/transfer/snapshot.h"
+#include "client/cli/transfer/snapshot_acl.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
 
@@ -69,6 +69,8 @@ command_dump(struct cli *cli)
 		else
 			print_line(node);
 	}
+	if (code == 0)
+		code = snapshot_report_withheld(&snapshot, true);
 	if (code == 0 && snapshot.is_mixed)
 		code = snapshot_say_mixed(snapshot.nodes[0].path);
 	snapshot_fini(&snapshot);

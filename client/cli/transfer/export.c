@@ -10,7 +10,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/transfer/node_file.h"
-#include "client/cli/transfer/snapshot.h"
+#include "client/cli/transfer/snapshot_acl.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
@@ -80,13 +80,22 @@ write_all(int fd, const char *bytes, size_t size)
 	return 0;
 }
 
-/* Write BYTES, which belong to the node at PATH, to the file NAME in DIRECTORY.  Never through a
+/* What an ACL withholds from other clients is also kept from other users of this machine. */
+static mode_t
+mode_for(const struct snapshot_node *node, mode_t mode)
+{
+	return (node->stat.acl_summary & SYNOD_ACL_READ) != 0 ? mode & 0700 : mode;
+}
+
+/* Write BYTES, which belong to NODE, to the file NAME in DIRECTORY.  Never through a
  * symbolic link: it could lead out of the directory that was given. */
 static int
-write_file(const char *path, int directory, const char *name, const void *bytes, size_t size)
+write_file(const struct snapshot_node *node, int directory, const char *name, const void *bytes,
+           size_t size)
 {
+	const char *path = node->path;
 	int fd = openat(directory, name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC,
-	                0666);
+	                mode_for(node, 0666));
 	int failed;
 
 	if (fd < 0)
@@ -106,13 +115,13 @@ export_data(struct export *export, int directory, const char *name,
             const struct snapshot_node *node)
 {
 	export->bytes += node->size;
-	return write_file(node->path, directory, name, node->data, node->size);
+	return write_file(node, directory, name, node->data, node->size);
 }
 
 static int
-open_directory(int parent, const char *name)
+open_directory(int parent, const char *name, mode_t mode)
 {
-	if (mkdirat(parent, name, 0777) != 0 && errno != EEXIST)
+	if (mkdirat(parent, name, mode) != 0 && errno != EEXIST)
 		return -1;
 	return openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 }
@@ -130,7 +139,7 @@ fill_directory(struct export *export, size_t index, int directory, const char *a
 	int code = 0;
 
 	if (about)
-		code = write_file(node->path, directory, FILES_NODE_NAME, about, strlen(about));
+		code = write_file(node, directory, FILES_NODE_NAME, about, strlen(about));
 	if (code == 0 && node->data)
 		code = export_data(export, directory, FILES_DATA_NAME, node);
 	for (size_t i = index + 1; i < plan->end && code == 0; i = export->plans[i].end) {
@@ -144,7 +153,8 @@ static int
 export_directory(struct export *export, size_t index, int parent, const char *name,
                  const char *about)
 {
-	int directory = open_directory(parent, name);
+	int directory =
+		open_directory(parent, name, mode_for(&export->snapshot.nodes[index], 0777));
 	int code;
 
 	if (directory < 0)
@@ -160,7 +170,7 @@ export_node(struct export *export, size_t index, int parent)
 	const struct snapshot_node *node = &export->snapshot.nodes[index];
 	const struct plan *plan = &export->plans[index];
 	char *name = files_name_of_node(snapshot_name(node));
-	char *about = node_file_format(&node->stat, plan->children);
+	char *about = node_file_format(&node->stat, plan->children, node->acl);
 	int code;
 
 	export->nodes++;
@@ -227,7 +237,7 @@ export_top(struct export *export, const char *name)
 	export->plans = must_calloc(export->snapshot.count, sizeof *export->plans);
 	make_plan(export, 0);
 	export->nodes++;
-	about = node_file_format(stat, export->plans[0].children);
+	about = node_file_format(stat, export->plans[0].children, export->snapshot.nodes[0].acl);
 	code = fill_directory(export, 0, directory, about);
 	free(about);
 	free(export->plans);
@@ -273,6 +283,10 @@ command_export(struct cli *cli)
 		return code;
 	progress_start(&export.progress, cli);
 	code = snapshot_take(cli, cli->words[0], &read, &export.snapshot);
+	if (code == 0)
+		code = snapshot_report_withheld(&export.snapshot, false);
+	if (code == 0)
+		code = snapshot_read_acls(cli, &export.snapshot);
 	if (code == 0)
 		code = export_top(&export, cli->words[1]);
 	progress_end(&export.progress);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "client/cli/transfer/node_file.h"
+#include "client/cli/util/acl_list.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
@@ -81,17 +82,21 @@ read_directory_data(struct import *import, const char *directory, struct import_
 	free(file);
 }
 
-/* So is what else there is to say of it. */
-static void
+/* So is what else there is to say of it.  Return false if the node may need an ACL that could not
+ * be read. */
+static bool
 read_directory_node(struct import *import, const char *directory, struct import_entry *entry)
 {
 	char *file = files_join(directory, FILES_NODE_NAME);
 	const char *problem = NULL;
 	uint8_t *bytes = NULL;
 	size_t size = 0;
+	bool lacks_acl;
 
 	switch (files_read(file, import->follows, &bytes, &size)) {
-	case FILES_READ: problem = node_file_parse((const char *)bytes, size, &entry->about); break;
+	case FILES_READ:
+		problem = node_file_parse((const char *)bytes, size, &entry->about, &entry->acl);
+		break;
 	case FILES_MISSING: break;
 	case FILES_TOO_LARGE:
 	case FILES_NOT_REGULAR: problem = "not in the format that `synod export` writes"; break;
@@ -100,9 +105,12 @@ read_directory_node(struct import *import, const char *directory, struct import_
 	if (problem) {
 		stays_out(import, file, problem, &import->unreadable);
 		entry->about = (struct synod_stat){0};
+		acl_list_fini(&entry->acl);
 	}
+	lacks_acl = problem && (!bytes || memmem(bytes, size, "acl:", 4) != NULL);
 	free(bytes);
 	free(file);
+	return !lacks_acl;
 }
 
 /* Every child that is stored counts as one more: have the node begin so much lower. */
@@ -118,6 +126,33 @@ count_from(FTS *fts, struct import_entry *entry)
 	}
 }
 
+/* The ACL of a node may forbid creating its children, and its data must not be readable without the
+ * ACL.  So both are stored when the walk leaves the directory, and ENTRY becomes a placeholder. */
+static void
+defer(struct import *import, struct import_entry *entry, const char *path, bool is_always_there)
+{
+	struct import_entry *later;
+
+	import->deferred = must_resize(import->deferred, import->deferred_count + 1, sizeof *entry);
+	later = &import->deferred[import->deferred_count++];
+	*later = *entry;
+	later->path = must_copy(path);
+	later->keeps_data = is_always_there && !entry->bytes;
+	entry->bytes = NULL;
+	entry->size = 0;
+	entry->acl = (struct synod_acl){0};
+	entry->is_placeholder = true;
+}
+
+/* Store the last deferred entry if it is that of PATH, or if PATH is NULL. */
+static void
+store_deferred(struct import *import, const char *path)
+{
+	if (import->deferred_count > 0 &&
+	    (!path || strcmp(import->deferred[import->deferred_count - 1].path, path) == 0))
+		import_entry_take(import, &import->deferred[--import->deferred_count]);
+}
+
 static void
 import_directory(struct import *import, FTS *fts, FTSENT *found, const char *path)
 {
@@ -127,12 +162,17 @@ import_directory(struct import *import, FTS *fts, FTSENT *found, const char *pat
 	};
 	bool is_always_there = strcmp(path, "/") == 0 || strcmp(path, "/synod") == 0;
 
+	if (!read_directory_node(import, found->fts_accpath, &entry)) {
+		fts_set(fts, found, FTS_SKIP);
+		return;
+	}
 	read_directory_data(import, found->fts_accpath, &entry);
-	read_directory_node(import, found->fts_accpath, &entry);
 	if (entry.about.sequence > 0 && !import->compares) {
 		import_remember_counter(import, path, entry.about.sequence);
 		count_from(fts, &entry);
 	}
+	if (entry.acl.count > 0 && !import->compares)
+		defer(import, &entry, path, is_always_there);
 	if (is_always_there && !entry.bytes && !import->compares)
 		return; /* the root's data is left as it is */
 	entry.path = must_copy(path);
@@ -199,9 +239,12 @@ visit(struct import *import, FTS *fts, FTSENT *found, const char *top)
 	case FTS_F: visit_named(import, fts, found, top); break;
 	case FTS_DNR: /* comes after FTS_D, in place of FTS_DP */
 		stays_out(import, found->fts_path, strerror(found->fts_errno), &import->unreadable);
+		/* fall through */
+	case FTS_DP:
+		if (found->fts_pointer)
+			store_deferred(import, found->fts_pointer);
 		free(found->fts_pointer);
 		break;
-	case FTS_DP: free(found->fts_pointer); break;
 	case FTS_SL:
 	case FTS_SLNONE: import->links++; break;
 	case FTS_DC:
@@ -247,6 +290,9 @@ walk(struct import *import, char *directory, const char *top)
 		if (found->fts_info == FTS_D)
 			free(found->fts_pointer);
 	}
+	while (import->deferred_count > 0)
+		store_deferred(import, NULL);
+	free(import->deferred);
 	fts_close(fts);
 	return code;
 }

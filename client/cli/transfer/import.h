@@ -41,6 +41,8 @@ struct import {
 	uint64_t named; /* problems printed */
 	struct import_counter *counters;
 	size_t counter_count;
+	struct import_entry *deferred; /* a stack of the open directories that have an ACL */
+	size_t deferred_count;
 };
 
 /* A directory entry on its way; the functions below take it over. */
@@ -49,10 +51,13 @@ struct import_entry {
 	uint8_t *bytes; /* NULL: no data */
 	size_t size;
 	struct synod_stat about; /* of a directory: its kind, and what belongs to that */
+	struct synod_acl acl;    /* of a directory; without entries: it has none */
 	char **names; /* of a directory: the nodes for everything in it, sorted; to compare */
 	size_t name_count;
 	bool is_directory;
-	bool is_top; /* its parents may be missing */
+	bool is_top;         /* its parents may be missing */
+	bool is_placeholder; /* only create the node if it is missing; its data and ACL follow */
+	bool keeps_data;     /* only set the ACL */
 };
 
 /* The order of `names`. */

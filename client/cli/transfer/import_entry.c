@@ -4,6 +4,7 @@
 
 #include "client/cli/transfer/import.h"
 #include "client/cli/transfer/node_file.h"
+#include "client/cli/util/acl_list.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
 #include "client/discovery/instance/instance_record.h"
@@ -39,6 +40,7 @@ call_end(struct import_call *call)
 	for (size_t i = 0; i < call->entry.name_count; i++)
 		free(call->entry.names[i]);
 	free(call->entry.names);
+	acl_list_fini(&call->entry.acl);
 	free(call);
 	pipeline_leave(&import->pipeline, size);
 }
@@ -118,7 +120,10 @@ store_done(void *context, const struct synod_result *result)
 	struct import_call *call = context;
 	struct import *import = call->import;
 
-	if (result->error) {
+	if (call->entry.is_placeholder) {
+		if (result->error && result->error != SYNOD_CONFLICT)
+			note_error(import, &call->entry, result);
+	} else if (result->error) {
 		note_error(import, &call->entry, result);
 	} else {
 		warn_of_missing_definitions(import, &call->entry);
@@ -129,20 +134,44 @@ store_done(void *context, const struct synod_result *result)
 	call_end(call);
 }
 
+static int
+put_with_acl(struct synod *synod, const struct import_entry *entry,
+             const struct synod_write_options *put)
+{
+	const struct synod_write_options set_acl = {.acl = &entry->acl};
+	const struct synod_operation operations[] = {
+		{.op = SYNOD_OP_PUT,
+	         .path = entry->path,
+	         .data = entry->bytes,
+	         .size = entry->size,
+	         .write = put},
+		{.op = SYNOD_OP_SET_ACL, .path = entry->path, .write = &set_acl},
+	};
+	size_t first = entry->keeps_data ? 1 : 0;
+	const struct synod_transaction both = {.then_operations = operations + first,
+	                                       .then_count = 2 - first};
+
+	return synod_txn(synod, &both, put, NULL);
+}
+
 void
 import_store(struct import *import, struct import_entry *entry)
 {
+	static const struct synod_condition is_missing = {.kind = SYNOD_IF_EXISTS};
 	struct import_call *call = call_start(import, entry);
 	struct synod_write_options options = {
 		.call = {.done = store_done, .context = call},
+		.conditions = &is_missing,
+		.condition_count = entry->is_placeholder ? 1 : 0,
 		.make_parents = entry->is_top,
 		.kind = entry->about.kind,
 		.ttl_ms = entry->about.ttl_ms,
 		.brake_percent = (unsigned)entry->about.mode,
 		.sequence_min = entry->about.sequence,
 	};
-	int error = synod_put(import->cli->synod, entry->path, entry->bytes, entry->size, &options,
-	                      NULL);
+	int error = entry->acl.count > 0 ? put_with_acl(import->cli->synod, entry, &options)
+	                                 : synod_put(import->cli->synod, entry->path, entry->bytes,
+	                                             entry->size, &options, NULL);
 
 	if (error)
 		store_done(call, &(struct synod_result){.error = error});
@@ -212,6 +241,40 @@ compare_listing(struct import *import, const struct import_entry *entry)
 }
 
 static void
+acl_done(void *context, const struct synod_result *result)
+{
+	struct import_call *call = context;
+
+	if (result->error == SYNOD_OK) {
+		char *stored = acl_list_format(result->acl, "\n");
+		char *saved = acl_list_format(&call->entry.acl, "\n");
+
+		if (strcmp(stored, saved) != 0)
+			note_difference(call->import, call->entry.path,
+			                "the node and the file differ in their ACL");
+		free(stored);
+		free(saved);
+	} else if (result->error != SYNOD_NOT_FOUND && !concerns_one_node(result->error)) {
+		note_error(call->import, &call->entry, result);
+	}
+	call_end(call);
+}
+
+static void
+compare_acl(struct import *import, const struct import_entry *entry)
+{
+	const struct import_entry saved = {.path = must_copy(entry->path), .acl = entry->acl};
+	struct import_call *call = call_start(import, &saved);
+	struct synod_read_options options = import->read;
+	int error;
+
+	options.call = (struct synod_call){.done = acl_done, .context = call};
+	error = synod_get_acl(import->cli->synod, saved.path, &options, NULL);
+	if (error)
+		acl_done(call, &(struct synod_result){.error = error});
+}
+
+static void
 compare_data(struct import *import, const struct import_entry *entry, const struct synod_node *node)
 {
 	if (!node->data && entry->bytes)
@@ -223,6 +286,8 @@ compare_data(struct import *import, const struct import_entry *entry, const stru
 		note_difference(import, entry->path, "the node and the file differ in size");
 	else if (node->size > 0 && memcmp(node->data, entry->bytes, node->size) != 0)
 		note_difference(import, entry->path, "the node and the file differ");
+	else if (node->stat.acl_summary != 0 && entry->about.acl_summary == 0)
+		note_difference(import, entry->path, "the node has an ACL, but the file has none");
 }
 
 static void
@@ -255,6 +320,11 @@ import_compare(struct import *import, struct import_entry *entry)
 		compare_listing(import, entry);
 		entry->names = NULL;
 		entry->name_count = 0;
+	}
+	if (entry->acl.count > 0) {
+		compare_acl(import, entry);
+		entry->acl = (struct synod_acl){0};
+		entry->about.acl_summary = SYNOD_ACL_CUSTOM;
 	}
 	call = call_start(import, entry);
 	options.call = (struct synod_call){.done = compare_done, .context = call};

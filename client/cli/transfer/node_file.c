@@ -5,12 +5,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/util/acl_list.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/show.h"
 #include "client/cli/util/units.h"
 
 #define LINE_SIZE_MAX         80
 #define BRAKE_PERCENT_DEFAULT 50
+#define FORMAT_LINE           "format 2"
 
 static const enum synod_node_kind kinds[] = {
 	SYNOD_PERSISTENT,
@@ -37,13 +39,13 @@ node_file_is_living(const struct synod_stat *stat)
 }
 
 char *
-node_file_format(const struct synod_stat *stat, uint64_t children)
+node_file_format(const struct synod_stat *stat, uint64_t children, const char *acl)
 {
 	char *text = NULL;
 	size_t size = 0;
 	FILE *out;
 
-	if (stat->kind == SYNOD_PERSISTENT && stat->sequence <= children)
+	if (stat->kind == SYNOD_PERSISTENT && stat->sequence <= children && acl == NULL)
 		return NULL;
 	out = must(open_memstream(&text, &size));
 	fprintf(out, "kind: %s\n", node_kind_name(stat->kind));
@@ -53,6 +55,8 @@ node_file_format(const struct synod_stat *stat, uint64_t children)
 		fprintf(out, "brake_percent: %" PRIu64 "\n", stat->mode);
 	if (stat->sequence > children)
 		fprintf(out, "sequence: %" PRIu64 "\n", stat->sequence);
+	if (acl != NULL)
+		fprintf(out, FORMAT_LINE "\n" NODE_FILE_ACL_KEY "%s\n", acl);
 	fclose(out);
 	return must(text);
 }
@@ -76,7 +80,9 @@ take_line(char *line, struct synod_stat *stat)
 	uint64_t *number = NULL;
 
 	if (!value)
-		return line[0] ? "a line is not of the form 'key: value'" : NULL;
+		return line[0] && strcmp(line, FORMAT_LINE) != 0
+		               ? "a line is not of the form 'key: value'"
+		               : NULL;
 	*value++ = '\0';
 	value += strspn(value, " ");
 	if (strcmp(line, "kind") == 0)
@@ -90,8 +96,27 @@ take_line(char *line, struct synod_stat *stat)
 	return number && !parse_count(value, number) ? "invalid number" : NULL;
 }
 
+static const char *
+take_text(const char *text, size_t size, struct synod_stat *stat, struct synod_acl *acl)
+{
+	char line[LINE_SIZE_MAX];
+	size_t start = sizeof "acl:" - 1;
+
+	if (size >= start && memcmp(text, "acl:", start) == 0) {
+		while (start < size && text[start] == ' ')
+			start++;
+		return acl_list_add(acl,
+		                    (struct slice){(const uint8_t *)text + start, size - start});
+	}
+	if (size >= sizeof line)
+		return "a line is too long";
+	memcpy(line, text, size);
+	line[size] = '\0';
+	return take_line(line, stat);
+}
+
 const char *
-node_file_parse(const char *text, size_t size, struct synod_stat *stat)
+node_file_parse(const char *text, size_t size, struct synod_stat *stat, struct synod_acl *acl)
 {
 	const char *problem = NULL;
 
@@ -100,15 +125,10 @@ node_file_parse(const char *text, size_t size, struct synod_stat *stat)
 		const char *end = memchr(text, '\n', size);
 		size_t length = end ? (size_t)(end - text) : size;
 		size_t kept = length;
-		char line[LINE_SIZE_MAX];
 
 		while (kept > 0 && (text[kept - 1] == '\r' || text[kept - 1] == ' '))
 			kept--;
-		if (kept >= sizeof line)
-			return "a line is too long";
-		memcpy(line, text, kept);
-		line[kept] = '\0';
-		problem = take_line(line, stat);
+		problem = take_text(text, kept, stat, acl);
 		length += end != NULL;
 		text += length;
 		size -= length;

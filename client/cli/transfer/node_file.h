@@ -7,8 +7,11 @@
  *     ttl_ms: 60000
  *     sequence: 17
  *     brake_percent: 30
+ *     format 2
+ *     acl: digest:ann:HASH:cdrwa        one line for each entry
  *
- * Lines that are missing mean an ordinary node; those that are not known are passed over.
+ * Lines that are missing mean an ordinary node; those that are not known are passed over.  Earlier
+ * releases report "format 2" as an error, so they do not drop an ACL silently.
  */
 #ifndef CLIENT_CLI_NODE_FILE_H
 #define CLIENT_CLI_NODE_FILE_H
@@ -19,15 +22,18 @@
 
 #include "client/synod.h"
 
+#define NODE_FILE_ACL_KEY "acl: "
+
 /* Whether the node lives as long as its owner, or is a lock, which whoever acquires it makes:
  * brought back from a file it would belong to nobody, and stay for ever. */
 bool node_file_is_living(const struct synod_stat *stat);
 
 /* The text for a node of which CHILDREN children are kept, to be freed; NULL when its files show
- * all that there is. */
-char *node_file_format(const struct synod_stat *stat, uint64_t children);
+ * all that there is.  ACL is NULL, or the lines of its ACL without the first key. */
+char *node_file_format(const struct synod_stat *stat, uint64_t children, const char *acl);
 
-/* Read TEXT into STAT.  Returns NULL, or what is wrong: a static text. */
-const char *node_file_parse(const char *text, size_t size, struct synod_stat *stat);
+/* Read TEXT into STAT and ACL (acl_list.h).  Returns NULL, or what is wrong: a static text. */
+const char *node_file_parse(const char *text, size_t size, struct synod_stat *stat,
+                            struct synod_acl *acl);
 
 #endif

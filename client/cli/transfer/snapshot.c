@@ -26,6 +26,7 @@ snapshot_clear(struct snapshot *snapshot)
 	for (size_t i = 0; i < snapshot->count; i++) {
 		free(snapshot->nodes[i].path);
 		free(snapshot->nodes[i].data);
+		free(snapshot->nodes[i].acl);
 	}
 	snapshot->count = 0;
 }

@@ -9,6 +9,7 @@ struct snapshot_node {
 	void *data; /* NULL: absent */
 	size_t size;
 	struct synod_stat stat;
+	char *acl; /* for node_file_format(), after snapshot_read_acls(); or NULL */
 };
 
 struct snapshot {

@@ -103,7 +103,7 @@ count_letters(const char *text)
 }
 
 static int
-check(const char *subject, const char *password)
+check(const char *subject, const char *password, bool allows_short)
 {
 	char *what;
 	int code;
@@ -115,7 +115,7 @@ check(const char *subject, const char *password)
 		return cli_refuse(
 			subject, SYNOD_TOO_LARGE, "a password must be at most 1024 bytes long",
 			"choose a shorter one, or use a token instead: `synod user token`");
-	if (count_letters(password) >= PASSWORD_LETTERS_MIN)
+	if (allows_short || count_letters(password) >= PASSWORD_LETTERS_MIN)
 		return 0;
 	what = must_format("a password must be at least %d characters long", PASSWORD_LETTERS_MIN);
 	code = cli_refuse(subject, SYNOD_BAD_ARGUMENT, what,
@@ -125,7 +125,7 @@ check(const char *subject, const char *password)
 }
 
 static int
-choose_on_terminal(const struct cli *cli, const char *user, char **password)
+choose_on_terminal(const struct cli *cli, const char *user, bool allows_short, char **password)
 {
 	int fd = open_terminal(), code;
 	char *prompt, *again = NULL;
@@ -138,7 +138,7 @@ choose_on_terminal(const struct cli *cli, const char *user, char **password)
 	prompt = must_format("new password for %s: ", user);
 	*password = read_hidden(fd, prompt);
 	free(prompt);
-	code = *password ? check(user, *password)
+	code = *password ? check(user, *password, allows_short)
 	                 : cli_refuse(user, SYNOD_CANCELLED, "no password was given",
 	                              "nothing was changed");
 	if (code == 0)
@@ -153,7 +153,7 @@ choose_on_terminal(const struct cli *cli, const char *user, char **password)
 
 /* Its first line; others are a sign that it is another file than was meant. */
 static int
-choose_from_file(const char *name, char **password)
+choose_from_file(const char *name, bool allows_short, char **password)
 {
 	bool is_input = !name || strcmp(name, "-") == 0;
 	FILE *file = is_input ? stdin : fopen(name, "rbe");
@@ -184,7 +184,7 @@ choose_from_file(const char *name, char **password)
 			                  "a password file must contain only the password");
 		start[size] = '\0';
 		if (code == 0)
-			code = check(subject, start);
+			code = check(subject, start, allows_short);
 		if (code == 0)
 			*password = must_copy(start);
 	}
@@ -197,20 +197,32 @@ choose_from_file(const char *name, char **password)
 	return code;
 }
 
-int
-secret_choose(const struct cli *cli, const char *user, char **password)
+static int
+choose(const struct cli *cli, const char *user, bool allows_short, char **password)
 {
 	const char *file = cli->options.text[OPTION_FILE];
 	int code;
 
 	*password = NULL;
-	code = !file && isatty(STDIN_FILENO) ? choose_on_terminal(cli, user, password)
-	                                     : choose_from_file(file, password);
+	code = !file && isatty(STDIN_FILENO) ? choose_on_terminal(cli, user, allows_short, password)
+	                                     : choose_from_file(file, allows_short, password);
 	if (code == 0)
 		return 0;
 	secret_free(*password);
 	*password = NULL;
 	return code;
+}
+
+int
+secret_choose(const struct cli *cli, const char *user, char **password)
+{
+	return choose(cli, user, false, password);
+}
+
+int
+secret_choose_any_length(const struct cli *cli, const char *user, char **password)
+{
+	return choose(cli, user, true, password);
 }
 
 /* ---- what is stored, and tokens ---- */

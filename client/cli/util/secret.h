@@ -15,6 +15,9 @@
  * terminal.  *PASSWORD is for secret_free().  0, or an exit code after a message. */
 int secret_choose(const struct cli *cli, const char *user, char **password);
 
+/* The same without a minimum length, for a password that other systems may already use. */
+int secret_choose_any_length(const struct cli *cli, const char *user, char **password);
+
 /* The password that USER has, asked for on the terminal.  NULL: there is none, or nothing came. */
 char *secret_ask(const char *user);
 

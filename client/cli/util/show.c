@@ -45,6 +45,8 @@ show_stat(const char *path, const struct synod_node *node)
 	show_number("children_modified", stat->children_modified);
 	show_number("children_version", stat->children_version);
 	show_number("access_version", stat->access_version);
+	if (stat->acl_summary != 0)
+		puts("has_acl: yes");
 	show_number("sequence", stat->sequence);
 	printf("kind: %s\n", node_kind_name(stat->kind));
 	if (stat->kind == SYNOD_TTL || stat->kind == SYNOD_SUSPECT)

@@ -1,0 +1,182 @@
+/* The command acl: shows and sets the ACLs of nodes, and computes digests. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/cli.h"
+#include "client/cli/util/acl_list.h"
+#include "client/cli/util/files.h"
+#include "client/cli/util/json.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/util/secret.h"
+#include "client/json/acl.h"
+#include "shared/protocol/acl.h"
+#include "shared/protocol/path.h"
+
+/* Nodes that fail are reported, and the walk goes on. */
+struct walk {
+	struct cli *cli;
+	struct synod_read_options read;
+	struct synod_acl acl; /* to set; without entries: show */
+	int code;             /* of the first failure */
+	bool is_stopped;      /* later calls would fail too */
+};
+
+static void
+note_error(struct walk *walk, const char *path, int error, const struct synod_result *result)
+{
+	int code;
+
+	/* A node below the top may have been deleted since its parent was listed. */
+	if (error == SYNOD_NOT_FOUND && strcmp(path, walk->cli->words[1]) != 0)
+		return;
+	code = cli_fail(walk->cli, path, error, result);
+	walk->code = walk->code != 0 ? walk->code : code;
+	walk->is_stopped = error != SYNOD_DENIED;
+}
+
+static void
+print_result(const struct cli *cli, const char *path, const struct synod_result *result)
+{
+	char *text;
+
+	if (cli->json) {
+		struct json_writer json = json_begin('{');
+
+		json_acl_result(&json, path, result);
+		json_end(&json, '}');
+		return;
+	}
+	if (result->acl == NULL && cli->quiet)
+		return;
+	if (cli->options.given[OPTION_RECURSIVE]) {
+		cli_print_name(path);
+		putchar(' ');
+	}
+	text = result->acl != NULL
+	               ? acl_list_format(result->acl, ",")
+	               : must_format("revision %" PRIu64 " access_version %" PRIu64,
+	                             result->revision, result->node.stat.access_version);
+	cli_print_name(text);
+	putchar('\n');
+	free(text);
+}
+
+static void
+get_or_set(struct walk *walk, const char *path)
+{
+	const struct cli *cli = walk->cli;
+	const struct synod_condition condition = {.kind = SYNOD_IF_ACL_VERSION,
+	                                          .number = cli->options.number[OPTION_IF_VERSION]};
+	const struct synod_write_options write = {
+		.conditions = &condition,
+		.condition_count = cli->options.given[OPTION_IF_VERSION] ? 1 : 0,
+	};
+	struct synod_result *result = NULL;
+	int error = walk->acl.count > 0
+	                    ? synod_set_acl(cli->synod, path, &walk->acl, &write, &result)
+	                    : synod_get_acl(cli->synod, path, &walk->read, &result);
+
+	if (error != SYNOD_OK)
+		note_error(walk, path, error, result);
+	else
+		print_result(cli, path, result);
+	synod_result_free(result);
+}
+
+/* A node is listed before its ACL is set, because the new ACL may forbid that. */
+static void
+visit(struct walk *walk, const char *path, bool descends)
+{
+	struct synod_result *listing = NULL;
+	int error = descends ? synod_list(walk->cli->synod, path, &walk->read, &listing) : SYNOD_OK;
+	size_t count = descends && error == SYNOD_OK ? listing->child_count : 0;
+
+	if (error != SYNOD_OK)
+		note_error(walk, path, error, listing);
+	if (!walk->is_stopped)
+		get_or_set(walk, path);
+	for (size_t i = 0; i < count && !walk->is_stopped; i++) {
+		char *child = files_join(path, listing->children[i].path);
+
+		if (!path_is_reserved(slice_of(child)))
+			visit(walk, child, true);
+		free(child);
+	}
+	synod_result_free(listing);
+}
+
+/* TEXT is the ACL to set, or NULL. */
+static int
+run_walk(struct cli *cli, const char *text)
+{
+	struct walk walk = {.cli = cli};
+	const char *problem = text != NULL ? acl_list_parse(&walk.acl, text) : NULL;
+	bool is_recursive = cli->options.given[OPTION_RECURSIVE];
+
+	if (problem != NULL)
+		walk.code = cli_usage(cli, "invalid ACL: %s", problem);
+	else if (cli->options.given[OPTION_IF_VERSION] && (text == NULL || is_recursive))
+		walk.code = cli_usage(cli, "--if-version applies only to set without --recursive");
+	if (walk.code == 0)
+		walk.code = cli_read_options(cli, &walk.read);
+	if (walk.code == 0)
+		walk.code = cli_open(cli);
+	if (walk.code == 0)
+		visit(&walk, cli->words[1], is_recursive);
+	acl_list_fini(&walk.acl);
+	return walk.code;
+}
+
+static void
+print_digest(const struct cli *cli, const char *user, const char *password)
+{
+	char *secret = must_format("%s:%s", user, password);
+	struct buffer id = BUFFER_EMPTY;
+
+	acl_digest_id(&id, slice_of(secret));
+	buffer_append(&id, "", 1);
+	must(id.failed ? NULL : id.bytes);
+	if (cli->json) {
+		struct json_writer json = json_begin('{');
+
+		json_string(&json, "scheme", ACL_DIGEST);
+		json_string(&json, "id", (const char *)id.bytes);
+		json_end(&json, '}');
+	} else {
+		cli_print_name((const char *)id.bytes);
+		putchar('\n');
+	}
+	buffer_fini(&id);
+	secret_free(secret);
+}
+
+static int
+run_digest(const struct cli *cli, const char *user)
+{
+	char *password = NULL;
+	int code;
+
+	if (strchr(user, ':') != NULL)
+		return cli_usage(cli, "USER must not contain ':'; the password is read from the "
+		                      "terminal, standard input or --file");
+	code = secret_choose_any_length(cli, user, &password);
+	if (code == 0)
+		print_digest(cli, user, password);
+	secret_free(password);
+	return code;
+}
+
+int
+command_acl(struct cli *cli)
+{
+	const char *word = cli->words[0];
+
+	if (strcmp(word, "get") == 0 && cli->word_count == 2)
+		return run_walk(cli, NULL);
+	if (strcmp(word, "set") == 0 && cli->word_count == 3)
+		return run_walk(cli, cli->words[2]);
+	if (strcmp(word, "digest") == 0 && cli->word_count == 2)
+		return run_digest(cli, cli->words[1]);
+	return cli_usage(cli, "expected get PATH, set PATH ACL or digest USER");
+}

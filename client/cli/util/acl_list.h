@@ -1,0 +1,20 @@
+/* An ACL that the command line or a file gives as text, SCHEME:ID:PERMISSIONS. */
+#ifndef CLIENT_CLI_ACL_LIST_H
+#define CLIENT_CLI_ACL_LIST_H
+
+#include "client/synod.h"
+#include "shared/base/buffer.h"
+
+/* Append the entry in TEXT to ACL, which starts zeroed and is freed with acl_list_fini().  Returns
+ * NULL, or a static text that says what is wrong. */
+const char *acl_list_add(struct synod_acl *acl, struct slice text);
+
+/* The same for entries that are separated by commas. */
+const char *acl_list_parse(struct synod_acl *acl, const char *text);
+
+void acl_list_fini(struct synod_acl *acl);
+
+/* Return the entries of ACL as text, with SEPARATOR between them.  The caller frees it. */
+char *acl_list_format(const struct synod_acl *acl, const char *separator);
+
+#endif
