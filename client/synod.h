@@ -628,7 +628,7 @@ struct synod_write_options {
 	 * previous owner. */
 	enum synod_node_kind kind;
 	uint64_t lease;           /* SYNOD_LEASED */
-	uint64_t ttl_ms;          /* SYNOD_TTL: 1,000 to ten years */
+	uint64_t ttl_ms;          /* SYNOD_TTL: 1 to 2^40 - 1 */
 	unsigned brake_percent;   /* SYNOD_SERVICE: 1 to 100; 0: 50 */
 	struct synod_guard guard; /* counts as one of the at most 64 conditions */
 	/* create, put: raise the node's counter for sequential children to at least this, so that a
@@ -839,7 +839,7 @@ struct synod_transaction {
  *
  * Returns SYNOD_OK if a whole branch was executed; result->then_taken says which.  Otherwise
  * nothing was changed: it returns the error of the failed operation, whose index is
- * result->failed_index.  More than 64 conditions, or 128 operations in a branch, give
+ * result->failed_index.  More than 64 conditions, or 10,000 operations in a branch, give
  * SYNOD_BAD_ARGUMENT; a request of 2 MiB or more gives SYNOD_TOO_LARGE.
  */
 SYNOD_API int synod_txn(struct synod *synod, const struct synod_transaction *transaction,
@@ -850,7 +850,7 @@ SYNOD_API int synod_txn(struct synod *synod, const struct synod_transaction *tra
  * at result->revision.  It is served like any other read, so it is not logged and needs no session.
  * Only call, consistency and at_least of OPTIONS apply.
  *
- * A branch has up to 1,024 operations: GET, STAT, LIST (one page: see `more`), CHECK, GET_ACL, and
+ * A branch has up to 10,000 operations: GET, STAT, LIST (one page: see `more`), CHECK, GET_ACL, and
  * ACCESS, which returns the caller's permissions at a path.  Each has an entry in result->results
  * with its own error, such as SYNOD_NOT_FOUND, SYNOD_DENIED or SYNOD_CONFLICT; the others still
  * run.

@@ -1,0 +1,124 @@
+/* `synod settings`: show and change the replicated settings of the ensemble. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/cli/util/json.h"
+#include "client/cli/util/show.h"
+#include "shared/protocol/ensemble_settings.h"
+
+static const struct table_column columns[] = {
+	{"SETTING", false},
+	{"VALUE", true},
+	{"DEFAULT", true},
+	{"MEANING", false},
+};
+
+static int
+fail_settings(const struct cli *cli, const char *name, int error, const struct synod_result *result)
+{
+	if (error == SYNOD_UNSUPPORTED || error == SYNOD_RESERVED)
+		return cli_refuse(name, error, "settings need synod 0.3.0 on every member",
+		                  "upgrade the older members; `synod doctor` shows their versions");
+	return cli_fail(cli, name, error, result);
+}
+
+/* Read SETTING into *VALUE.  Returns 0 or an exit code. */
+static int
+read_value(struct cli *cli, const struct ensemble_setting *setting, uint64_t *value)
+{
+	struct synod_result *result = NULL;
+	int error = synod_get(cli->synod, setting->path, NULL, &result);
+	int code = 0;
+
+	*value = setting->default_value;
+	if (error == SYNOD_OK)
+		ensemble_setting_parse(setting,
+		                       (struct slice){result->node.data, result->node.size}, value);
+	else if (error != SYNOD_NOT_FOUND)
+		code = fail_settings(cli, setting->name, error, result);
+	synod_result_free(result);
+	return code;
+}
+
+static void
+add_setting(struct json_writer *json, struct table *table, const struct ensemble_setting *setting,
+            uint64_t value)
+{
+	json_open(json, NULL, '{');
+	json_string(json, "name", setting->name);
+	json_number(json, "value", value);
+	json_number(json, "default", setting->default_value);
+	json_close(json, '}');
+	table_add(table, "%s", setting->name);
+	table_add(table, "%" PRIu64, value);
+	table_add(table, "%" PRIu64, setting->default_value);
+	table_add(table, "%s", setting->help);
+}
+
+static int
+show_settings(struct cli *cli)
+{
+	struct table table = {.columns = columns, .column_count = sizeof columns / sizeof *columns};
+	struct json_writer json = {0};
+	int code = 0;
+
+	json_open(&json, NULL, '[');
+	for (size_t i = 0; i < ENSEMBLE_SETTING_COUNT && code == 0; i++) {
+		uint64_t value;
+
+		code = read_value(cli, &ensemble_settings[i], &value);
+		add_setting(&json, &table, &ensemble_settings[i], value);
+	}
+	show_rows(cli, code, &json, &table);
+	return code;
+}
+
+/* Store VALUE, or restore the default if it is NULL. */
+static int
+change_setting(struct cli *cli, const struct ensemble_setting *setting, const char *value)
+{
+	const struct synod_write_options options = {.make_parents = true};
+	struct synod_result *result = NULL;
+	int error = value != NULL ? synod_put(cli->synod, setting->path, value, strlen(value),
+	                                      &options, &result)
+	                          : synod_delete(cli->synod, setting->path, NULL, &result);
+	int code = 0;
+
+	if (error != SYNOD_OK && error != SYNOD_NOT_FOUND)
+		code = fail_settings(cli, setting->name, error, result);
+	else if (!cli->quiet)
+		code = show_settings(cli);
+	synod_result_free(result);
+	return code;
+}
+
+static int
+run_change(struct cli *cli, const char *name, const char *value)
+{
+	const struct ensemble_setting *setting = ensemble_setting_find(slice_of(name));
+	uint64_t number;
+	int code;
+
+	if (setting == NULL)
+		return cli_usage(cli, "unknown setting '%s'; `synod settings` lists them", name);
+	if (value != NULL && !ensemble_setting_parse(setting, slice_of(value), &number))
+		return cli_usage(cli, "%s", setting->invalid);
+	code = cli_open(cli);
+	return code != 0 ? code : change_setting(cli, setting, value);
+}
+
+int
+command_settings(struct cli *cli)
+{
+	int code;
+
+	if (cli->word_count == 3 && strcmp(cli->words[0], "set") == 0)
+		return run_change(cli, cli->words[1], cli->words[2]);
+	if (cli->word_count == 2 && strcmp(cli->words[0], "reset") == 0)
+		return run_change(cli, cli->words[1], NULL);
+	if (cli->word_count > 0)
+		return cli_usage(cli, "expected `set NAME VALUE`, `reset NAME` or no argument");
+	code = cli_open(cli);
+	return code != 0 ? code : show_settings(cli);
+}
