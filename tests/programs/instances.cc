@@ -3,6 +3,18 @@
 
 #include "program.h"
 
+static void
+check_acls(const synodpp::client &client)
+{
+	client.add_digest("ann", "password");
+	client.create_with_acl("/cplusplus-acl", "x", {{SYNOD_ACL_ALL, "auth", ""}});
+	synodpp::acl acl = client.get_acl("/cplusplus-acl");
+	MUST(acl.size() == 1 && acl[0].scheme == "digest" && acl[0].id.rfind("ann:", 0) == 0);
+	MUST(client.set_acl("/cplusplus-acl", {{SYNOD_ACL_READ, "world", "anyone"}}) == 1);
+	MUST(client.count("/cplusplus-acl") == 0 && client.remove("/cplusplus-acl"));
+	MUST(client.session_key().id == synod_session_id(client.native()));
+}
+
 int
 main()
 {
@@ -26,6 +38,7 @@ main()
 	instance.undrain();
 	MUST(has("\"state\":\"warning\""));
 	instance.remove();
+	check_acls(client);
 	try {
 		instance.undrain();
 	} catch (const synodpp::error &error) {
