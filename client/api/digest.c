@@ -23,8 +23,8 @@ synod_add_digest(struct synod *synod, const char *user, const char *password)
 	memcpy(secret, user, user_size);
 	secret[user_size] = ':';
 	memcpy(secret + user_size + 1, password, password_size);
-	error = identities_add(&synod->session->identities,
-	                       (struct slice){secret, user_size + 1 + password_size});
+	error = digests_add(&synod->session->digests,
+	                    (struct slice){secret, user_size + 1 + password_size});
 	explicit_bzero(secret, sizeof secret);
 	return error;
 }

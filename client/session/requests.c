@@ -78,7 +78,7 @@ static void
 go_back_all(struct session *session)
 {
 	requests_unawait(session, &session->attach_call);
-	requests_unawait(session, &session->identities.call);
+	requests_unawait(session, &session->digests.call);
 	for (unsigned i = 0; i < BACKLOG_COUNT; i++)
 		go_back(session, &session->backlogs[i]);
 }
@@ -223,7 +223,7 @@ requests_pump(struct session *session)
 	bool has_sent;
 
 	life_pump(session);
-	if (!identities_pump(session))
+	if (!digests_pump(session))
 		return;
 	do {
 		has_sent = false;
@@ -541,8 +541,8 @@ requests_on_response(struct session *session, const struct frame *frame)
 	if (call == &session->attach_call || call == &session->learn_call ||
 	    call == &session->probe_call)
 		life_on_response(session, call, &response);
-	else if (call == &session->identities.call)
-		identities_on_response(session, &response);
+	else if (call == &session->digests.call)
+		digests_on_response(session, &response);
 	else
 		on_answer(session, call, &response);
 	return SYNOD_OK;
@@ -757,7 +757,7 @@ requests_on_down(struct session *session)
 {
 	requests_unawait(session, &session->learn_call);
 	requests_unawait(session, &session->probe_call);
-	session->identities.accepted = 0;
+	session->digests.accepted = 0;
 	go_back_all(session);
 }
 

@@ -340,7 +340,7 @@ init(struct session *session, const struct session_options *options)
 	watches_init(session);
 	leases_init(&session->leases);
 	renewals_init(&session->renewals);
-	identities_init(&session->identities);
+	digests_init(&session->digests);
 	life_init(session);
 	trouble_init(session);
 }
@@ -359,7 +359,7 @@ session_new(const struct session_options *options, struct session **result)
 		options->transport->ops->timer_new(options->transport, on_resume, session);
 	if (session->timer != NULL && session->resume_timer != NULL &&
 	    (options->digest.size == 0 ||
-	     identities_add(&session->identities, options->digest) == SYNOD_OK))
+	     digests_add(&session->digests, options->digest) == SYNOD_OK))
 		session->actor = actor_new("synod", options->mode, &actor_handler, session);
 	if (session->actor == NULL) {
 		session_free(session);
@@ -431,7 +431,7 @@ session_free(struct session *session)
 		session->resume_timer->ops->timer_free(session->resume_timer);
 	actor_free(session->actor);
 	uplink_fini(&session->uplink);
-	identities_fini(&session->identities);
+	digests_fini(&session->digests);
 	life_fini(session);
 	watches_fini(session);
 	leases_fini(&session->leases);

@@ -20,8 +20,8 @@
 #define CLIENT_SESSION_SESSION_H
 
 #include "client/session/backlog.h"
+#include "client/session/digests.h"
 #include "client/session/hooks.h"
-#include "client/session/identities.h"
 #include "client/session/leases.h"
 #include "client/session/loop.h"
 #include "client/session/renewals.h"
@@ -139,7 +139,7 @@ struct session {
 	struct watches watches;
 	struct leases leases;
 	struct renewals renewals;
-	struct identities identities;
+	struct digests digests;
 
 	/* The session's life. */
 	enum session_life life;

@@ -2,32 +2,32 @@
  * The digest identities of a handle.  A member keeps them per connection, so they are sent on each
  * new one, and no other call is sent until the member has accepted them all.
  */
-#ifndef CLIENT_SESSION_IDENTITIES_H
-#define CLIENT_SESSION_IDENTITIES_H
+#ifndef CLIENT_SESSION_DIGESTS_H
+#define CLIENT_SESSION_DIGESTS_H
 
 #include "client/session/call.h"
 
-#define HANDLE_IDENTITIES_MAX 16
+#define DIGESTS_MAX 16
 
 struct session;
 
-struct identities {
-	pthread_mutex_t lock;                         /* held to add one */
-	struct buffer secrets[HANDLE_IDENTITIES_MAX]; /* immutable below `count` */
+struct digests {
+	pthread_mutex_t lock;               /* held to add one */
+	struct buffer secrets[DIGESTS_MAX]; /* immutable below `count` */
 	atomic_uint count;
 	unsigned accepted; /* by the member of the current connection */
 	struct call call;  /* AUTH_ADD */
 };
 
-void identities_init(struct identities *identities);
-void identities_fini(struct identities *identities);
+void digests_init(struct digests *digests);
+void digests_fini(struct digests *digests);
 
 /* Add a copy of SECRET, "USER:PASSWORD", unless it is there.  Any thread may call this.  Returns
  * SYNOD_OK, SYNOD_LIMIT or SYNOD_NO_MEMORY. */
-int identities_add(struct identities *identities, struct slice secret);
+int digests_add(struct digests *digests, struct slice secret);
 
 /* Send the next identity if one is due.  Return true if the connection has them all. */
-bool identities_pump(struct session *session);
-void identities_on_response(struct session *session, const struct response *response);
+bool digests_pump(struct session *session);
+void digests_on_response(struct session *session, const struct response *response);
 
 #endif
