@@ -151,7 +151,9 @@ tree_children(struct tree *tree, const char *path, const char *indent, uint64_t 
 	int error = synod_list(tree->cli->synod, path, &tree->options, &result);
 
 	/* A node that has gone since its parent was listed is no error. */
-	if (error && (error != SYNOD_NOT_FOUND || depth == 1))
+	if (error == SYNOD_DENIED && depth > 1)
+		cli_warn(path, "children are not shown: its ACL does not permit listing");
+	else if (error && (error != SYNOD_NOT_FOUND || depth == 1))
 		code = cli_fail(tree->cli, path, error, result);
 	if (error) {
 		synod_result_free(result);

@@ -61,7 +61,7 @@ add_lock(struct survey *survey, const char *path, const struct synod_stat *lock,
 
 /* NODE at PATH, if it is a lock, and whatever locks are below it. */
 static int
-visit(struct survey *survey, const char *path, const struct synod_stat *stat)
+visit(struct survey *survey, const char *path, const struct synod_stat *stat, bool is_top)
 {
 	struct synod_read_options options = {.with_stat = true,
 	                                     .with_data = stat->kind == SYNOD_LOCK};
@@ -69,7 +69,9 @@ visit(struct survey *survey, const char *path, const struct synod_stat *stat)
 	int code = 0;
 	int error = synod_list(survey->cli->synod, path, &options, &result);
 
-	if (error && error != SYNOD_NOT_FOUND) {
+	if (error == SYNOD_DENIED && !is_top && (stat->acl_summary & SYNOD_ACL_READ) != 0) {
+		cli_warn(path, "skipped: its ACL does not permit listing");
+	} else if (error && error != SYNOD_NOT_FOUND) {
 		code = cli_fail(survey->cli, path, error, result);
 	} else if (!error && stat->kind == SYNOD_LOCK) {
 		add_lock(survey, path, stat, result);
@@ -82,7 +84,7 @@ visit(struct survey *survey, const char *path, const struct synod_stat *stat)
 				continue;
 			below = must_format("%s/%s", strcmp(path, "/") == 0 ? "" : path,
 			                    child->path);
-			code = visit(survey, below, &child->stat);
+			code = visit(survey, below, &child->stat, false);
 			free(below);
 		}
 	}
@@ -116,7 +118,7 @@ command_locks(struct cli *cli)
 	survey.json = json_begin('[');
 	error = synod_stat(cli->synod, path, NULL, &result);
 	code = error ? cli_fail(cli, path, error, result)
-	             : visit(&survey, path, &result->node.stat);
+	             : visit(&survey, path, &result->node.stat, true);
 	if (code == 0)
 		print_survey(&survey);
 	json_fini(&survey.json);

@@ -148,9 +148,12 @@ on_listing(void *context, const struct synod_result *result)
 	struct scan_node *node = context;
 	struct lock_scan *scan = node->scan;
 	bool is_lock = node->stat.kind == SYNOD_LOCK;
+	/* Like a subtree that access rules hide. */
+	bool is_hidden =
+		result->error == SYNOD_DENIED && (node->stat.acl_summary & SYNOD_ACL_READ) != 0;
 
 	scan->in_flight--;
-	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND)
+	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND && !is_hidden)
 		failure_set(&scan->failure, result->error, result->message);
 	else if (result->error == SYNOD_OK && is_lock)
 		add_lock(scan, node, result);
