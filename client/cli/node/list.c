@@ -152,7 +152,8 @@ tree_children(struct tree *tree, const char *path, const char *indent, uint64_t 
 
 	/* A node that has gone since its parent was listed is no error. */
 	if (error == SYNOD_DENIED && depth > 1)
-		cli_warn(path, "children are not shown: its ACL does not permit listing");
+		cli_warn(path, "children are not shown: %s",
+		         result && result->message ? result->message : synod_error_text(error));
 	else if (error && (error != SYNOD_NOT_FOUND || depth == 1))
 		code = cli_fail(tree->cli, path, error, result);
 	if (error) {
