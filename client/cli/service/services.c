@@ -205,6 +205,8 @@ look_at(const struct synod_node *node, struct sight *sight)
 	int error = record_read(node->path, node->data, node->size, &read, sight->why);
 
 	sight->node = node;
+	if (node->stat.has_data && node->data == NULL)
+		snprintf(sight->why, sizeof sight->why, "its ACL does not permit reading");
 	if (error == SYNOD_NO_MEMORY)
 		must(NULL);
 	if (error == SYNOD_OK)

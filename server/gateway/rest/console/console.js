@@ -284,7 +284,8 @@ async function node(path) {
     }, "Deleted.");
   } }, "Delete node");
   const facts = make("p", { class: "dim" }, `${stat.kind}, version ${stat.version}, revision ${stat.modified}, ` +
-    `${stat.has_data ? size(stat.data_size) : "no data"}${stat.owner ? `, owned by ${stat.owner}` : ""}, modified ${time(stat.modified_ms)}`);
+    `${stat.has_data ? size(stat.data_size) : "no data"}${stat.owner ? `, owned by ${stat.owner}` : ""}, modified ${time(stat.modified_ms)}` +
+    (stat.has_acl ? ", has an ACL" : ""));
   // For a node without data, collapse the editor so that the children come first.
   const content = !isText ? make("p", {}, make("a", { href: here(nodeAt(path)), download: path.split("/").at(-1) }, "Download data"), " (binary)")
     : stat.has_data ? save : canWrite ? make("details", {}, make("summary", {}, "Add data"), save) : null;
