@@ -129,6 +129,18 @@ event_mark(struct watches *watches, struct subscriber *subscriber, uint64_t revi
 
 /* ---- changes ---- */
 
+static const struct change *
+change_of(const struct run *run, uint32_t hit)
+{
+	return &run->changes[run->hits[hit].change & ~HIT_WITHOUT_DATA];
+}
+
+static bool
+has_data(const struct run *run, const struct watch *watch, uint32_t hit)
+{
+	return watch->with_data && (run->hits[hit].change & HIT_WITHOUT_DATA) == 0;
+}
+
 static void
 encode_change(struct buffer *out, const struct change *change, bool with_data)
 {
@@ -167,7 +179,7 @@ compose(const struct run *run, struct composed *composed, const struct watch *wa
 
 		ARRAY_RESERVE(composed->changes, composed->capacity, composed->count + 1);
 		composed->changes[composed->count++] = index;
-		encode_change(&composed->items, &run->changes[index], watch->with_data);
+		encode_change(&composed->items, change_of(run, at), has_data(run, watch, at));
 	}
 	CHECK(!composed->items.failed);
 }
@@ -176,7 +188,7 @@ compose(const struct run *run, struct composed *composed, const struct watch *wa
 static bool
 goes_on(const struct run *run, const struct watch *watch)
 {
-	const struct change *last = &run->changes[run->hits[watch->last_hit].change];
+	const struct change *last = change_of(run, watch->last_hit);
 
 	return run->ends_inside && last->revision == run->end.revision;
 }
@@ -185,7 +197,7 @@ static void
 tell_composed(struct watches *watches, struct watch *watch, struct composed *composed)
 {
 	const struct run *run = &watches->run;
-	const struct change *last = &run->changes[run->hits[watch->last_hit].change];
+	const struct change *last = change_of(run, watch->last_hit);
 
 	watch->owes_rest = goes_on(run, watch);
 	if (composed->frame_number != watch->number) {
@@ -207,8 +219,9 @@ tell_in_parts(struct watches *watches, struct watch *watch)
 	uint32_t count = 0;
 
 	for (uint32_t at = watch->first_hit; at != NO_HIT; at = run->hits[at].next) {
-		const struct change *change = &run->changes[run->hits[at].change];
-		size_t size = change->path.size + (watch->with_data ? change->data.size : 0);
+		const struct change *change = change_of(run, at);
+		size_t size =
+			change->path.size + (has_data(run, watch, at) ? change->data.size : 0);
 
 		if (count > 0 && items.size + size > EVENT_SIZE_MAX) {
 			event_write(watches, watch, EVENT_CHANGES, revision,
@@ -217,7 +230,7 @@ tell_in_parts(struct watches *watches, struct watch *watch)
 			buffer_clear(&items);
 			count = 0;
 		}
-		encode_change(&items, change, watch->with_data);
+		encode_change(&items, change, has_data(run, watch, at));
 		revision = change->revision;
 		count++;
 	}

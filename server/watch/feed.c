@@ -1,5 +1,6 @@
 /* Catching up: watches that are behind read the history together, a slice at a time. */
 #include "server/namespace/revision.h"
+#include "server/watch/node_acls.h"
 #include "server/watch/table.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -32,6 +33,7 @@ hit_if_reading(void *context, struct watch *watch)
 	struct scan *scan = context;
 	struct run *run = &scan->watches->run;
 	struct position at = {scan->change->revision, scan->change->ordinal};
+	enum watch_verdict verdict;
 
 	if (!is_reading(scan->namespace, watch, scan->begin) ||
 	    position_is_before(at, watch->position))
@@ -40,13 +42,18 @@ hit_if_reading(void *context, struct watch *watch)
 		watch_miss(watch, scan->change->path);
 		return;
 	}
+	verdict = watch_acl_verdict(scan->namespace, watch, scan->change);
+	if (verdict == VERDICT_SEND_STATE)
+		queue_for_state(scan->watches, watch);
+	if (verdict == VERDICT_SEND_STATE || verdict == VERDICT_SKIP)
+		return;
 	/* A change is valid only while it is looked at. */
 	if (!scan->is_kept)
 		change_encode(&run->bytes, scan->change);
 	if (!scan->is_kept)
 		run_add(run);
 	scan->is_kept = true;
-	run_hit(run, watch, run->count - 1);
+	run_hit(run, watch, (run->count - 1) | (verdict == VERDICT_SEND ? 0 : HIT_WITHOUT_DATA));
 }
 
 /* A slice ends between two revisions, unless one is very large. */
@@ -148,6 +155,8 @@ read_slice(struct watches *watches, struct namespace *namespace, struct watch *f
 	queue_rotate(watches, first);
 	failure = namespace_each_change_at(namespace, scan.begin.revision, scan.begin.ordinal,
 	                                   look_at, &scan);
+	if (failure == SYNOD_OK)
+		failure = namespace_acl_fault(namespace);
 	if (failure != SYNOD_OK) {
 		for (uint32_t i = 0; i < watches->run.touched_count; i++)
 			run_forget(watches->run.touched[i]);
@@ -184,7 +193,8 @@ int
 watches_catch_up(struct watches *watches, struct namespace *namespace)
 {
 	struct watch *first = watches->queue;
-	int failure = SYNOD_OK;
+	bool is_permitted;
+	int failure;
 
 	CHECK(namespace_applied_revision(namespace) == watches->told);
 	while (first && subscriber_is_slow(watches, first->subscriber)) {
@@ -193,7 +203,11 @@ watches_catch_up(struct watches *watches, struct namespace *namespace)
 	}
 	if (!first)
 		return SYNOD_OK;
-	if (!watch_is_permitted(namespace, first)) /* the rules came with a snapshot */
+	is_permitted = watch_is_permitted(namespace, first);
+	failure = namespace_acl_fault(namespace);
+	if (failure != SYNOD_OK)
+		return failure;
+	if (!is_permitted) /* by an ACL, or by rules that came with a snapshot */
 		watch_deny(watches, namespace, first);
 	else if (first->position.revision < watch_told_from(namespace, first))
 		failure = make_up(watches, namespace, first);

@@ -26,7 +26,7 @@ path_watches_close_all(struct path_watches *watches, const char *why)
 {
 	for (struct path_watcher *watcher = LIST_FIRST(&watches->connected); watcher != NULL;
 	     watcher = LIST_NEXT(watcher, link))
-		if (watcher->count > 0)
+		if (watcher->count > 0 || watcher->has_output)
 			path_output_close(watcher, why);
 }
 

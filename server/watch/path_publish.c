@@ -1,4 +1,5 @@
 /* Turns the changes of a revision into notifications of path watches. */
+#include "server/namespace/acl/view.h"
 #include "server/watch/path_table.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -93,14 +94,26 @@ fire_recursive(struct delivery *delivery)
 	}
 }
 
+/* As in ZooKeeper, only the ACL of the notified node counts, and not those of its ancestors. */
+static bool
+may_notify(const struct delivery *delivery, const struct path_watcher *watcher)
+{
+	struct requester caller = {.user = slice_of(watcher->user),
+	                           .identities = identities_current(watcher->identities)};
+
+	return namespace_permits(delivery->namespace, caller.user, ACCESS_READ | ACCESS_WATCH,
+	                         delivery->path) &&
+	       namespace_acl_may_read(delivery->namespace, &caller, delivery->path,
+	                              delivery->change->revision);
+}
+
 static void
 notify(const struct delivery *delivery, struct path_watcher *watcher)
 {
 	struct notification notification = {delivery->type, delivery->path, watcher->fired};
 
 	watcher->fired = 0;
-	if (!namespace_permits(delivery->namespace, slice_of(watcher->user),
-	                       ACCESS_READ | ACCESS_WATCH, delivery->path)) {
+	if (!may_notify(delivery, watcher)) {
 		notification.type = NOTIFY_DENIED;
 		notification.kinds &= PATH_WATCH_ONE_SHOT;
 	}
@@ -281,8 +294,10 @@ path_watches_publish(struct path_watches *watches, struct namespace *namespace, 
 		publish_packed(watches, namespace, packed);
 	else
 		failure = publish_large(watches, namespace, revision);
-	path_output_finish(watches, revision);
+	if (failure == SYNOD_OK)
+		failure = namespace_acl_fault(namespace);
 	if (failure != SYNOD_OK)
 		path_watches_close_all(watches, "the database could not be read");
+	path_output_finish(watches, revision);
 	return failure;
 }

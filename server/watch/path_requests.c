@@ -200,7 +200,7 @@ add_entries(struct request_context *context, struct namespace *namespace,
 			break;
 		if (missed.type != 0) {
 			missed.path = entry.path;
-			missed.kinds = PATH_WATCH_BIT(entry.kind);
+			missed.kinds = PATH_WATCH_BIT(entry.kind) | PATH_WATCH_RESTORED;
 			path_output_add(context->watches, context->watcher, revision, &missed);
 		} else {
 			set_watch(context, &entry);

@@ -191,6 +191,7 @@ path_table_add_watcher(struct path_watches *watches, const struct pending *pendi
 		watcher = check_calloc(1, sizeof *watcher);
 		watcher->connection = connection_retain(pending->connection);
 		watcher->id = pending->connection->id;
+		watcher->identities = identities_retain(pending->client->identities);
 		hash_map_insert(&watches->watchers, &watcher->by_connection,
 		                hash_integer(watcher->id));
 		LIST_INSERT_HEAD(&watches->connected, watcher, link);
@@ -212,7 +213,9 @@ drop_watcher(struct path_watches *watches, struct path_watcher *watcher)
 	watches->count -= watcher->count;
 	watcher->is_closed = true;
 	admission_release(watcher->admission);
+	identities_release(watcher->identities);
 	connection_release(watcher->connection);
+	watcher->identities = NULL;
 	watcher->admission = NULL;
 	watcher->connection = NULL;
 }

@@ -43,7 +43,8 @@ struct path_watcher {
 	struct connection *connection; /* one reference; NULL once it is dropped */
 	uint64_t id;
 	char user[ACCESS_NAME_MAX + 1];
-	struct admission *admission; /* one reference */
+	struct admission *admission;   /* one reference */
+	struct identities *identities; /* one reference */
 	struct path_watch_list watches;
 	uint64_t count;
 	uint64_t bytes;

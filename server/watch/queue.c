@@ -44,6 +44,17 @@ queue_add(struct watches *watches, struct watch *watch, struct position position
 }
 
 void
+queue_for_state(struct watches *watches, struct watch *watch)
+{
+	const struct position begin = {0};
+
+	run_forget(watch);
+	if (watch->queue == QUEUE_NONE)
+		queue_add(watches, watch, begin);
+	watch->position = begin;
+}
+
+void
 queue_remove(struct watches *watches, struct watch *watch)
 {
 	if (watch->queue == QUEUE_NONE)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/watch/node_acls.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -39,8 +40,8 @@ watch_is_of_contender(struct namespace *namespace, struct slice user,
 	return fault;
 }
 
-bool
-watch_is_permitted(const struct namespace *namespace, const struct watch *watch)
+static bool
+rules_permit(const struct namespace *namespace, const struct watch *watch)
 {
 	uint64_t session;
 
@@ -51,6 +52,12 @@ watch_is_permitted(const struct namespace *namespace, const struct watch *watch)
 	return watch->scope == WATCH_OWNED || PLANTED(WATCH_UNGUARDED) ||
 	       namespace_permits(namespace, slice_of(watch->subscriber->user),
 	                         ACCESS_READ | ACCESS_WATCH, watch_path(watch, &session));
+}
+
+bool
+watch_is_permitted(const struct namespace *namespace, const struct watch *watch)
+{
+	return rules_permit(namespace, watch) && watch_acl_permits(namespace, watch);
 }
 
 uint64_t
@@ -71,8 +78,12 @@ watch_deny(struct watches *watches, const struct namespace *namespace, struct wa
 	struct buffer why = BUFFER_EMPTY;
 	uint64_t session;
 
-	namespace_explain_denial(namespace, slice_of(watch->subscriber->user),
-	                         ACCESS_READ | ACCESS_WATCH, watch_path(watch, &session), &why);
+	if (rules_permit(namespace, watch))
+		buffer_append(&why, WATCH_ACL_DENIAL, strlen(WATCH_ACL_DENIAL));
+	else
+		namespace_explain_denial(namespace, slice_of(watch->subscriber->user),
+		                         ACCESS_READ | ACCESS_WATCH, watch_path(watch, &session),
+		                         &why);
 	event_end(watches, watch, SYNOD_DENIED, buffer_slice(&why));
 	buffer_fini(&why);
 	queue_remove(watches, watch);

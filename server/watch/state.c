@@ -1,6 +1,8 @@
 /* The present state of what a watch is about, in events that are not too large. */
+#include "server/watch/node_acls.h"
 #include "server/watch/table.h"
 #include "shared/base/check.h"
+#include "shared/base/error.h"
 
 static void
 encode_item(struct buffer *out, const struct state_item *item, bool with_data)
@@ -21,11 +23,19 @@ gather_item(void *context, const struct state_item *item)
 	struct state_item shown = *item;
 	size_t size = item->path.size + (state->with_data ? item->data.size : 0);
 	size_t begin = state->part_count > 1 ? part[-1].end : 0;
+	enum acl_view view;
 
 	if (!namespace_permits(state->namespace, state->user, ACCESS_READ, item->path)) {
 		if (!state->is_owned)
 			return true;
 		shown.data = (struct slice){0};
+	}
+	view = watch_acl_view(state->namespace, state->watch, item->path);
+	if (view == ACL_VIEW_NOTHING)
+		return true;
+	if (view == ACL_VIEW_STAT) {
+		shown.data = (struct slice){0};
+		size = item->path.size;
 	}
 	namespace_mask(state->namespace, state->user, item->path, &shown.stat);
 	if (state->items.size + size > WATCH_STATE_SIZE_MAX) {
@@ -45,7 +55,7 @@ gather_item(void *context, const struct state_item *item)
 
 /* Read the state into watches->state; is_too_large: there is none. */
 int
-state_gather(struct watches *watches, struct namespace *namespace, const struct watch *watch)
+state_gather(struct watches *watches, struct namespace *namespace, struct watch *watch)
 {
 	struct state *state = &watches->state;
 	uint64_t session = 0;
@@ -56,6 +66,8 @@ state_gather(struct watches *watches, struct namespace *namespace, const struct 
 	state->part_count = 1;
 	state->parts[0] = (struct state_part){0};
 	state->namespace = namespace;
+	state->watch = watch;
+	watch->was_withheld = false;
 	state->user = slice_of(watch->subscriber->user);
 	state->is_owned = watch->scope == WATCH_OWNED || watch->is_of_contender;
 	state->with_data = watch->with_data;
@@ -66,7 +78,7 @@ state_gather(struct watches *watches, struct namespace *namespace, const struct 
 	else
 		failure = namespace_each_node(namespace, path, watch->scope, gather_item, state);
 	CHECK(!state->items.failed);
-	return failure;
+	return failure != SYNOD_OK ? failure : namespace_acl_fault(namespace);
 }
 
 void

@@ -142,6 +142,7 @@ table_remove_subscriber(struct watch_table *table, struct subscriber *subscriber
 		subscriber->next->link = subscriber->link;
 	early_clear(subscriber);
 	admission_release(subscriber->admission);
+	identities_release(subscriber->identities);
 	connection_release(subscriber->connection);
 	free(subscriber);
 }
@@ -190,6 +191,7 @@ watch_table_add(struct watch_table *table, struct subscriber *subscriber,
 	watch->number = request->watch;
 	watch->scope = request->scope;
 	watch->with_data = (request->flags & WATCH_WITH_DATA) != 0;
+	watch->with_acl_changes = (request->flags & WATCH_WITH_ACL_CHANGES) != 0;
 	watch->first_hit = watch->last_hit = NO_HIT;
 	watch->spot = add_spot(table, request->scope == WATCH_OWNED
 	                                      ? (struct slice){key.bytes, sizeof key.bytes}

@@ -41,6 +41,9 @@ struct watch {
 	uint8_t scope;
 	uint8_t queue; /* enum watch_queue */
 	bool with_data;
+	bool with_acl_changes;
+	bool was_withheld; /* node ACLs have hidden something since it last received the state */
+	bool bypasses_acls;
 	bool is_of_contender; /* of its user: the lock permission suffices */
 	bool is_paid_for;     /* it counts against the limit of watches */
 	bool owes_rest;       /* its last event said that more of the revision follows */
@@ -82,6 +85,8 @@ struct subscriber {
 	uint64_t id;                    /* its */
 	char user[ACCESS_NAME_MAX + 1]; /* who is there: see struct client */
 	struct admission *admission;    /* see struct client; one reference */
+	struct identities *identities;  /* the same */
+	size_t identities_size;         /* when they were last checked: they only grow */
 	struct hash_entry by_id;
 	struct subscriber *next, **link; /* all */
 	struct subscriber *next_slow;
@@ -154,9 +159,10 @@ uint64_t watch_told_from(const struct namespace *namespace, const struct watch *
 /* ---- the whole (watches.c) ---- */
 
 /* Which change is for which watch, in a chain for each watch. */
+#define HIT_WITHOUT_DATA (UINT32_C(1) << 31)
 struct hit {
-	uint32_t change;
-	uint32_t next; /* of the same watch; NO_HIT: the last */
+	uint32_t change; /* its index, perhaps with HIT_WITHOUT_DATA */
+	uint32_t next;   /* of the same watch; NO_HIT: the last */
 };
 
 /* Items of one event as they were encoded last, and the frame made of them last. */
@@ -196,6 +202,7 @@ struct state {
 	struct state_part parts[STATE_PARTS_MAX];
 	unsigned part_count;
 	const struct namespace *namespace;
+	struct watch *watch;
 	struct slice user;
 	bool is_owned; /* by the watch's session */
 	bool with_data;
@@ -226,6 +233,8 @@ struct watches {
 /* watch_queue.c: watches that are not live. */
 void queue_add(struct watches *watches, struct watch *watch, struct position position);
 void queue_remove(struct watches *watches, struct watch *watch);
+/* Make WATCH get the present state instead of its hits and of further changes. */
+void queue_for_state(struct watches *watches, struct watch *watch);
 /* To its end. */
 void queue_rotate(struct watches *watches, struct watch *watch);
 void queue_park(struct watches *watches, struct watch *watch);
@@ -261,7 +270,7 @@ void event_mark(struct watches *watches, struct subscriber *subscriber, uint64_t
 void event_end(struct watches *watches, struct watch *watch, int error, struct slice why);
 
 /* watch_state.c */
-int state_gather(struct watches *watches, struct namespace *namespace, const struct watch *watch);
+int state_gather(struct watches *watches, struct namespace *namespace, struct watch *watch);
 void state_tell(struct watches *watches, struct watch *watch, bool compacted);
 
 #endif

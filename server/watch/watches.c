@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "server/namespace/revision.h"
+#include "server/watch/node_acls.h"
 #include "server/watch/table.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -145,6 +146,10 @@ add(struct watches *watches, const struct pending *pending, const struct watch_r
 	admission_release(subscriber->admission);
 	subscriber->admission =
 		pending->client ? admission_retain(pending->client->admission) : NULL;
+	if (subscriber->identities == NULL && pending->client != NULL) {
+		subscriber->identities = identities_retain(pending->client->identities);
+		subscriber->identities_size = identities_current(subscriber->identities).size;
+	}
 	if (subscriber->count == 0) {
 		subscriber->marked_ms = watches->now_ms;
 		subscriber->marked = watches->told;
@@ -199,6 +204,12 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
 	from = request.from && !(request.flags & WATCH_INITIAL) ? request.from : *revision + 1;
 	watch = add(watches, pending, &request);
 	watch->is_of_contender = is_of_contender;
+	if (!watch_acl_permits(namespace, watch)) {
+		remove_watch(watches, watch);
+		refuse(error, SYNOD_DENIED, WATCH_ACL_DENIAL, result);
+		return namespace_acl_fault(namespace);
+	}
+	watch_acl_note_bypass(namespace, watch);
 	watch->is_paid_for = pending->is_paid_for;
 	watch->visibility = watch_visibility(namespace, watch);
 	if (request.flags & WATCH_INITIAL) {
@@ -296,13 +307,20 @@ static void
 hit_if_live(void *context, struct watch *watch)
 {
 	struct publication *publication = context;
+	enum watch_verdict verdict;
 
 	if (watch->queue != QUEUE_NONE)
 		return;
-	if (watch_may_know(publication->namespace, watch, publication->change_told))
-		run_hit(&publication->watches->run, watch, publication->change);
-	else
+	if (!watch_may_know(publication->namespace, watch, publication->change_told)) {
 		watch_miss(watch, publication->change_told->path);
+		return;
+	}
+	verdict = watch_acl_verdict(publication->namespace, watch, publication->change_told);
+	if (verdict == VERDICT_SEND_STATE)
+		queue_for_state(publication->watches, watch);
+	else if (verdict != VERDICT_SKIP)
+		run_hit(&publication->watches->run, watch,
+		        publication->change | (verdict == VERDICT_SEND ? 0 : HIT_WITHOUT_DATA));
 }
 
 static void
@@ -329,6 +347,8 @@ add_changes(struct watches *watches, const struct namespace *namespace, struct s
 static void
 tell_live(struct watches *watches, struct watch *watch, uint64_t revision)
 {
+	if (watch->queue != QUEUE_NONE) /* it gets the state instead */
+		return;
 	if (!subscriber_is_slow(watches, watch->subscriber)) {
 		run_tell(watches, watch);
 		return;
@@ -395,8 +415,11 @@ publish_large(struct watches *watches, struct namespace *namespace, uint64_t rev
 		struct watch *watch = watches->run.touched[i];
 
 		run_forget(watch);
-		queue_add(watches, watch, (struct position){revision, 0});
+		if (watch->queue == QUEUE_NONE)
+			queue_add(watches, watch, (struct position){revision, 0});
 	}
+	if (failure == SYNOD_OK)
+		failure = namespace_acl_fault(namespace);
 	if (failure == SYNOD_OK)
 		failure = fall_behind_cuts(watches, namespace, revision);
 	if (failure != SYNOD_OK)
@@ -412,19 +435,16 @@ publish_large(struct watches *watches, struct namespace *namespace, uint64_t rev
 static void
 apply_rules(struct watches *watches, const struct namespace *namespace, struct watch *watch)
 {
-	const struct position begin = {0};
+	bool bypass_has_changed = watch_acl_note_bypass(namespace, watch);
 
 	if (!watch_is_permitted(namespace, watch)) {
 		if (!PLANTED(WATCH_FREEZES))
 			watch_deny(watches, namespace, watch);
 		return;
 	}
-	if (!watch_may_make_up(namespace, watch) &&
-	    watch_visibility(namespace, watch) == watch->visibility)
-		return;
-	if (watch->queue == QUEUE_NONE)
-		queue_add(watches, watch, begin);
-	watch->position = begin;
+	if (bypass_has_changed || watch_may_make_up(namespace, watch) ||
+	    watch_visibility(namespace, watch) != watch->visibility)
+		queue_for_state(watches, watch);
 }
 
 static void
@@ -448,11 +468,19 @@ publish(struct watches *watches, struct namespace *namespace, uint64_t revision)
 {
 	bool is_whole = true;
 	struct slice packed = namespace_last_changes(namespace, &is_whole);
+	int failure;
 
 	run_clear(&watches->run);
 	if (!is_whole)
 		return publish_large(watches, namespace, revision);
 	add_changes(watches, namespace, packed, revision);
+	failure = namespace_acl_fault(namespace);
+	if (failure != SYNOD_OK) {
+		for (uint32_t i = 0; i < watches->run.touched_count; i++)
+			run_forget(watches->run.touched[i]);
+		all_fall_behind(watches, revision);
+		return failure;
+	}
 	for (uint32_t i = 0; i < watches->run.touched_count; i++)
 		tell_live(watches, watches->run.touched[i], revision);
 	return SYNOD_OK;
@@ -516,6 +544,7 @@ send_marks(struct watches *watches)
 			watches->mark_next ? watches->mark_next : watches->table.first;
 
 		watches->mark_next = subscriber->next;
+		subscriber_check_identities(watches, subscriber);
 		if (!is_due(watches, subscriber))
 			continue;
 		event_mark(watches, subscriber, watches->told);

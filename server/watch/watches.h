@@ -20,7 +20,8 @@
  * behind an answer that is held waits as well: answers keep their order.
  *
  * A watch whose user loses the permission on its path ends with DENIED.  If rules hide or
- * reveal only paths below it, it gets the present state, marked as compacted.
+ * reveal only paths below it, it gets the present state, marked as compacted.  Node ACLs work
+ * alike: see node_acls.h.
  *
  * A watch of what a session owns is told of each change of a node that the session
  * owns, owned before (deleted, or taken over), or loses, whoever caused it.  The

@@ -43,6 +43,9 @@ enum path_watch_kind {
 	(PATH_WATCH_BIT(PATH_WATCH_DATA) | PATH_WATCH_BIT(PATH_WATCH_EXISTS) |                     \
 	 PATH_WATCH_BIT(PATH_WATCH_CHILDREN))
 
+/* Set beside the kind in the notifications of a RESTORE. */
+#define PATH_WATCH_RESTORED 1U
+
 /* The first four have ZooKeeper's numbers. */
 enum notification_type {
 	NOTIFY_CREATED = 1,
