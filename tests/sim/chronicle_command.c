@@ -14,6 +14,7 @@
 #include "tests/sim/chronicle.h"
 #include "tests/sim/run.h"
 #include "tests/sim/workload/living.h"
+#include "tests/sim/workload/zookeeper.h"
 
 /* Of what makes nodes: where, and of which kind. */
 static void
@@ -96,5 +97,7 @@ __wrap_namespace_apply(struct namespace *namespace, uint64_t slot, struct slice 
 	if (error == SYNOD_OK && world != NULL && world->options.living > 0 &&
 	    world->restore == NULL)
 		take_command(world->living->chronicle, slot, value, applied);
+	if (error == SYNOD_OK && world != NULL && world->zookeeper != NULL)
+		zk_model_on_apply(world->zookeeper, namespace, value, applied);
 	return error;
 }

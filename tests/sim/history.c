@@ -75,6 +75,7 @@ history_begin(struct world *world, struct host *host)
 	}
 	record->id = (uint32_t)history->count;
 	record->client = host->index;
+	record->incarnation = host->incarnation;
 	record->invoked_us = world->now_us;
 	record->returned_us = NEVER_US;
 	history->records[history->count++] = record;

@@ -37,6 +37,7 @@ enum record_outcome {
 struct record {
 	uint32_t id;
 	uint32_t client; /* host index */
+	uint64_t incarnation;
 	enum record_kind kind;
 	int consistency;
 	char path[PATH_SIZE_SIM];
@@ -98,6 +99,8 @@ bool record_is_write(const struct record *record);
 
 /* check_history.c: replay in the order of revisions. */
 void check_history(struct world *world);
+/* check_ordered.c: ordered reads against the writes of their handle. */
+void check_ordered(struct world *world);
 /* check_search.c: Wing and Gong's search for each node. */
 void check_search(struct world *world);
 

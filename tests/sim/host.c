@@ -20,6 +20,7 @@
 #include "tests/sim/oracle.h"
 #include "tests/sim/workload/living.h"
 #include "tests/sim/workload/workload.h"
+#include "tests/sim/workload/zookeeper.h"
 
 #define DEFERRAL_US    20000
 #define VERIFIED_US    100000 /* a password, at most */
@@ -666,6 +667,17 @@ request_restart(void *context)
 /* ---- starting ---- */
 
 static void
+fill_zookeeper_options(const struct host *host, struct member_zookeeper_options *options)
+{
+	static char addresses[MEMBERS_LIMIT][32];
+
+	snprintf(addresses[host->index], sizeof addresses[0], "10.0.0.%u:" ZOOKEEPER_PORT,
+	         host->index + 1);
+	options->address = addresses[host->index];
+	options->timeout_min_ms = SESSION_TIMEOUT_MIN_MS;
+}
+
+static void
 fill_options(struct host *host, struct member_options *options)
 {
 	const struct options *drawn = &host->world->options;
@@ -693,6 +705,8 @@ fill_options(struct host *host, struct member_options *options)
 	snprintf(clients[host->index], sizeof clients[0], "10.0.0.%u:%u", host->index + 1,
 	         CLIENT_PORT);
 	options->clients = clients[host->index];
+	if (host->world->zookeeper != NULL)
+		fill_zookeeper_options(host, &options->zookeeper);
 	if (changes_is_newcomer(host)) {
 		options->peer_count = 0;
 		options->join = changes_join;

@@ -65,3 +65,10 @@ log_write(enum log_level level, const char *format, ...)
 	count(&world->statistics, text);
 	world_trace(world, world->running, "%s", text);
 }
+
+/* Simulated clients send only printable text. */
+void
+log_defuse(char *text)
+{
+	(void)text;
+}

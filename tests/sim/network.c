@@ -3,12 +3,14 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/frame.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/workload/living.h"
+#include "tests/sim/workload/zookeeper.h"
 
 #define OLD_FRAMES 16
 
@@ -168,6 +170,13 @@ delay_us(struct world *world)
 	return delay;
 }
 
+/* ZooKeeper's protocol relies on TCP for this. */
+static bool
+has_checksums(const struct memory_stream *stream)
+{
+	return strstr(stream->address, ":" ZOOKEEPER_PORT) == NULL;
+}
+
 static void
 send_bytes(struct memory_stream *stream, struct slice bytes)
 {
@@ -186,7 +195,8 @@ send_bytes(struct memory_stream *stream, struct slice bytes)
 	if (cut < bytes.size)
 		last = memory_stream_send(stream,
 		                          (struct slice){bytes.bytes + cut, bytes.size - cut});
-	if (!world->is_quiet && random_chance(random, world->options.corrupt)) {
+	if (!world->is_quiet && random_chance(random, world->options.corrupt) &&
+	    has_checksums(stream)) {
 		world->statistics.corrupted++;
 		last->bytes[random_below(random, last->size)] ^=
 			(uint8_t)(1u << random_below(random, 8));

@@ -487,9 +487,21 @@ draw_backup(struct options *options, struct random *random)
 		options->l_lease = options->l_claim = options->l_lock = 6;
 }
 
+/* A third of the seeds without stateful clients have ZooKeeper clients, and half of these also have
+ * ordered reads through the library. */
+static void
+draw_zookeeper(struct options *options, struct random *random)
+{
+	if (options->living > 0 || random_below(random, 3) != 0)
+		return;
+	options->zookeeper = random_between(random, 2, 4);
+	options->ordered_reads = random_below(random, 2);
+}
+
 void
 options_draw(struct options *options, uint64_t seed)
 {
+	struct random zookeeper_random = random_for(seed, 'Z');
 	struct random listing_random = random_for(seed, 'L');
 	struct random check_random = random_for(seed, 'C');
 	struct random hang_random = random_for(seed, 'H');
@@ -538,6 +550,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_reads_and_checks(options, &check_random);
 	draw_hangs(options, &hang_random);
 	draw_backup(options, &backup_random);
+	draw_zookeeper(options, &zookeeper_random);
 	leave_a_leader(options);
 	fit_demand(options);
 	fit_bursts(options);
@@ -550,6 +563,7 @@ options_draw_beyond(struct options *options, uint64_t seed)
 
 	options->beyond = ONE_OF(1, 2);
 	options->living = options->guests = 0;
+	options->zookeeper = options->ordered_reads = 0;
 	options->laden_ms = 0; /* there nothing else may go wrong */
 	options->services = 0;
 	options->history_changes = 0;

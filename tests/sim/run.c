@@ -23,6 +23,7 @@
 #include "tests/sim/put_back.h"
 #include "tests/sim/workload/living.h"
 #include "tests/sim/workload/workload.h"
+#include "tests/sim/workload/zookeeper.h"
 
 /* Once everything works again, this much has to be enough. */
 /* Members look at their free space every now and then; a sync that hung may still hang. */
@@ -153,11 +154,13 @@ advance(struct run *run)
 			return true;
 		workload_stop(world->workload);
 		living_stop(world->living);
+		zookeeper_stop(world->zookeeper);
 		faults_end(world);
 		enter(run, PHASE_DRAIN, DRAIN_US);
 		return true;
 	case PHASE_DRAIN:
 		if (workload_is_done(world->workload) && living_is_idle(world->living) &&
+		    zookeeper_is_done(world->zookeeper) &&
 		    world->now_us >= run->since_us + SETTLE_US(world)) {
 			workload_ask_write(world);
 			enter(run, PHASE_WRITE, PROGRESS_US);
@@ -236,6 +239,7 @@ populate(struct world *world)
 			world_schedule(world, random_below(&world->process_random, 100000),
 			               start_event, world->hosts[i], 0);
 	}
+	world->zookeeper = zookeeper_new(world);
 	world_schedule(world, random_below(&world->fault_random, 2 * SECOND_US), begin_faults, NULL,
 	               0);
 }
@@ -243,6 +247,7 @@ populate(struct world *world)
 static void
 empty(struct world *world)
 {
+	zookeeper_free(world->zookeeper);
 	for (unsigned i = 0; i < HOSTS_LIMIT; i++)
 		host_free(world->hosts[i]);
 	backup_fetch_free(world->backup);
@@ -329,6 +334,8 @@ run_seed(uint64_t seed, const struct options *options, bool is_tracing, bool rep
 		put_back_at_end(world->put_back);
 	if (!world->has_failed && !world->has_forgotten)
 		check_history(world);
+	if (!world->has_failed && world->options.ordered_reads)
+		check_ordered(world);
 	if (!world->has_failed && world->options.living > 0)
 		living_check(world->living);
 	if (!world->has_failed && !world->has_forgotten && seed % 16 == 0)

@@ -59,6 +59,7 @@ struct world {
 	struct history *history;
 	struct workload *workload;
 	struct living *living;
+	struct zookeeper *zookeeper; /* NULL: the seed has no ZooKeeper clients */
 	struct put_back *put_back;
 	struct backup_fetch *backup;   /* NULL: the seed takes none */
 	struct check_restore *restore; /* not NULL once the first ensemble is gone */

@@ -274,6 +274,8 @@ fill(struct client *client, struct record *record)
 	case RECORD_GET:
 		record->consistency =
 			(int)(random_below(random, 6) == 0 ? random_between(random, 1, 2) : 0);
+		if (record->id % 2 == 0 && client->host->world->options.ordered_reads)
+			record->consistency = SYNOD_ORDERED;
 		record->at_least =
 			record->consistency == SYNOD_AT_LEAST ? client->seen_revision : 0;
 		break;
