@@ -59,9 +59,12 @@ select_service(void *context, struct slice service, uint64_t count)
 	struct selection *selection = context;
 	struct figure_list *list = selection->list;
 	struct figure_row row = {service, count};
+	const struct requester requester = {.user = selection->user};
 	uint32_t at;
 
-	if (!namespace_permits(selection->namespace, selection->user, ACCESS_READ, service)) {
+	if (!namespace_permits(selection->namespace, selection->user, ACCESS_READ, service) ||
+	    !namespace_acl_may_read(selection->namespace, &requester, path_parent(service),
+	                            ACL_PRESENT)) {
 		selection->others += count; /* its name is hidden, but alerts need the number */
 		return;
 	}
@@ -83,6 +86,7 @@ tell_suspects(struct namespace *namespace, struct slice user, struct figure_list
 	struct selection selection = {namespace, user, list, 0};
 
 	namespace_each_suspected(namespace, select_service, &selection);
+	(void)namespace_acl_fault(namespace); /* the names stay hidden */
 	if (selection.others > 0)
 		list->rows[list->count++] =
 			(struct figure_row){slice_of(STATUS_OTHERS), selection.others};
