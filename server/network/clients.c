@@ -8,6 +8,7 @@
 #include "server/base/log.h"
 #include "server/network/greeting.h"
 #include "server/network/listening.h"
+#include "server/network/throttle.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/hash_map.h"
@@ -30,6 +31,7 @@ struct entry {
 	bool is_silent;  /* it has not greeted yet, and is in that list */
 	struct entry *earlier, *later;
 	bool is_logged; /* its refusal */
+	struct throttled throttled;
 };
 
 struct zookeeper_port {
@@ -56,6 +58,7 @@ struct clients {
 	struct buffer scratch;
 	uint64_t leases[KEEPALIVE_LEASES_MAX]; /* of the keepalive that is being read */
 	struct limits *limits;
+	struct throttle throttle;                 /* for ZooKeeper clients */
 	struct entry *silent_first, *silent_last; /* in the order in which they came */
 	unsigned silent_count;
 	struct refusal_log refusals;
@@ -352,12 +355,12 @@ refuse_anonymous_zookeeper(struct entry *entry)
 }
 
 static int
-on_request(struct entry *entry, const struct frame *frame)
+take_request(struct entry *entry, struct slice body)
 {
 	struct clients *clients = entry->clients;
 	struct client *client = &entry->client;
 	struct request request;
-	int error = request_decode(frame->body, &request);
+	int error = request_decode(body, &request);
 
 	if (error == SYNOD_UNSUPPORTED) {
 		clients_answer_error(client, request.xid, error, NULL);
@@ -373,6 +376,29 @@ on_request(struct entry *entry, const struct frame *frame)
 	if (charge_anonymous_gateway(entry, request.op))
 		clients->options.handler->on_request(clients->options.owner, client, &request);
 	return SYNOD_OK;
+}
+
+/* A ZooKeeper client cannot be told to retry, so its requests wait for limit_requests here. */
+static int
+on_request(struct entry *entry, const struct frame *frame)
+{
+	struct clients *clients = entry->clients;
+
+	if (!entry->client.is_zookeeper || !throttle_must_delay(&entry->throttled, clients->now_ms))
+		return take_request(entry, frame->body);
+	return throttle_delay(&clients->throttle, &entry->throttled, frame->body) ? SYNOD_OK
+	                                                                          : SYNOD_BUSY;
+}
+
+static void
+on_delayed_request(void *owner, struct slice body)
+{
+	struct entry *entry = owner;
+	struct connection *connection = entry->client.connection;
+	int error = connection->is_closing ? SYNOD_OK : take_request(entry, body);
+
+	if (error != SYNOD_OK)
+		connection_refuse(connection, error, NULL);
 }
 
 /* [number, [lease...]]; the leases may be missing, or nil. */
@@ -468,6 +494,7 @@ on_closed(struct connection *connection, int error)
 		refusal_log(&clients->refusals, clients->now_ms, refusal_subject(client),
 		            connection, error, why);
 	leave_silence(entry);
+	throttle_forget(&clients->throttle, &entry->throttled);
 	payers_give(&client->payers, LIMIT_CONNECTIONS);
 	if (entry->is_counted && client->is_zookeeper)
 		clients->zookeeper.count--;
@@ -504,6 +531,7 @@ entry_new(struct clients *clients, struct stream *stream, uint64_t now_ms)
 
 	CHECK(connection != NULL);
 	entry->clients = clients;
+	entry->throttled = (struct throttled){.payers = &entry->client.payers, .owner = entry};
 	entry->client.connection = connection;
 	connection->context = entry;
 	return entry;
@@ -636,6 +664,7 @@ clients_tick(struct clients *clients, uint64_t now_ms)
 
 	clients->now_ms = now_ms;
 	tell_of_members(clients);
+	throttle_release(&clients->throttle, now_ms, on_delayed_request);
 	if (now_ms < clients->scan_ms)
 		return clients->scan_ms;
 	for (struct client *client = clients->first; client != NULL; client = client->next) {
@@ -693,6 +722,7 @@ clients_new(const struct clients_options *options, uint64_t now_ms, struct clien
 
 	clients->options = *options;
 	clients->patience = 1;
+	throttle_init(&clients->throttle);
 	if (clients->options.connections_max == 0)
 		clients->options.connections_max = CLIENTS_CONNECTIONS_MAX;
 	if (clients->options.idle_ms == 0)

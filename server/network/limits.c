@@ -416,6 +416,15 @@ pay(struct payer *payer)
 }
 
 bool
+payers_may_ask(const struct payers *payers, uint64_t now_ms)
+{
+	uint64_t now_ns = now_ms * UINT64_C(1000000);
+	char why[LIMITS_WHY_SIZE];
+
+	return may_ask(payers->address, now_ns, why) && may_ask(payers->user, now_ns, why);
+}
+
+bool
 payers_ask(const struct payers *payers, uint64_t now_ms, char *why)
 {
 	uint64_t now_ns = now_ms * UINT64_C(1000000);

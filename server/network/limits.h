@@ -58,6 +58,8 @@ bool payers_take(const struct payers *payers, enum limit limit, char *why);
 void payers_give(const struct payers *payers, enum limit limit);
 /* The same for a request. */
 bool payers_ask(const struct payers *payers, uint64_t now_ms, char *why);
+/* Return true if payers_ask() would succeed, without counting a request. */
+bool payers_may_ask(const struct payers *payers, uint64_t now_ms);
 
 /* SESSION, which PAYERS have taken, has begun: it is theirs until it ends, whatever becomes of the
  * connection.  Once more does no harm: what was taken for it is given back. */
