@@ -60,7 +60,8 @@ note_node(struct member *member, struct json_writer *note, const struct operatio
           char condition)
 {
 	if (op_class(operation->op) != OP_CLASS_WRITE ||
-	    !(member->options.audits_writes || is_watched(operation)))
+	    !(member->options.audits_writes || operation->op == OP_SET_ACL ||
+	      is_watched(operation)))
 		return;
 	buffer_append(&note->text, &condition, 1);
 	append_action(note, op_name(operation->op));
@@ -138,6 +139,8 @@ is_noted(const struct member *member, const struct operation *operation)
 	case OP_MEMBER_CHANGE:
 	case OP_JOIN:
 	case OP_TRANSFER:
+	case OP_REVISION_RAISE:
+	case OP_SESSION_RESUME:
 	case OP_REVOKE: return true;
 	case OP_BACKUP: return operation->copy == 0; /* not each of its pieces */
 	case OP_SESSION_CLOSE: return false;
@@ -174,8 +177,13 @@ note_other(struct member *member, struct json_writer *note, const struct request
 		append_text(note, "replaces", operation.replaced);
 	if (operation.aim != 0)
 		append_text(note, "becomes", slice_of(name_of_aim(operation.aim)));
+	if (operation.op == OP_REVISION_RAISE)
+		json_number(note, "above", operation.at_least);
 	if (operation.owner != 0)
-		json_number(note, operation.is_session ? "session" : "lease", operation.owner);
+		json_number(note,
+		            operation.is_session || operation.op == OP_SESSION_RESUME ? "session"
+		                                                                      : "lease",
+		            operation.owner);
 	buffer_append(&note->text, "\n", 1);
 }
 

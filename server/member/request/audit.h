@@ -9,6 +9,7 @@
  *   login                       with whatever proves it, also refused
  *   all that is written in the places of rights, users, quotas and revocations
  *   member_add, member_change, join, transfer, backup, revoke
+ *   set_acl, session_resume, revision_raise
  *   every write, where that is wished
  *
  * and never values or secrets.  The member that the client speaks to writes them, also of what

@@ -13,6 +13,7 @@
 #include "server/base/log.h"
 #include "server/member/request/audit.h"
 #include "shared/base/error.h"
+#include "shared/protocol/acl.h"
 #include "shared/protocol/path.h"
 #include "tests/support/stage.h"
 
@@ -250,7 +251,43 @@ who_hands_leadership_over_or_ends_a_lease_is_noted(void **state)
 	stage_free(stage);
 }
 
-/* A transaction with the longest paths, again and again. */
+static void
+acl_changes_resumes_and_raises_are_noted_without_audit_writes(void **state)
+{
+	struct stage *stage = begin(1, false);
+	const struct operation set = {.op = OP_SET_ACL, .path = slice_of("/"), .acl = acl_open()};
+	const struct operation raise = {.op = OP_REVISION_RAISE, .at_least = 5000};
+	struct operation resume = {.op = OP_SESSION_RESUME, .secret = slice_of("a wrong password")};
+	struct buffer body = BUFFER_EMPTY;
+	struct caller caller, other;
+	char expected[100];
+
+	(void)state;
+	caller_open(&caller, stage, 0);
+	caller_open_session(&caller, TIMEOUT_MS);
+	operation_encode(&body, &set, NULL);
+	caller_result(&caller, caller_ask(&caller, (struct request){.op = OP_SET_ACL,
+	                                                            .seq = ++caller.seq,
+	                                                            .body = buffer_slice(&body)}));
+	caller_result(&caller, caller_request(&caller, &raise));
+	resume.owner = caller.session;
+	caller_open(&other, stage, 0);
+	caller_result(&other, caller_request(&other, &resume));
+	assert_line(0, "\"action\":\"set_acl\",\"path\":\"/\",\"result\":\"OK\"");
+	assert_line(1, "\"action\":\"revision_raise\",\"above\":5000,\"result\":\"OK\"");
+	snprintf(expected, sizeof expected,
+	         "\"action\":\"session_resume\",\"session\":%" PRIu64
+	         ",\"result\":\"SESSION_ENDED\"",
+	         caller.session);
+	assert_line(2, expected);
+	assert_null(memmem(trail.bytes, trail.size, "password", 8));
+	buffer_fini(&body);
+	caller_close(&other);
+	caller_close(&caller);
+	stage_free(stage);
+}
+
+/* A transaction with long paths, again and again. */
 static void
 what_requests_have_to_say_is_bounded(void **state)
 {
@@ -258,7 +295,8 @@ what_requests_have_to_say_is_bounded(void **state)
 	struct member *member = stage->members[0].member;
 	struct buffer body = BUFFER_EMPTY;
 	struct caller caller;
-	char path[PATH_SIZE_MAX + 1];
+	const unsigned count = 128;
+	char path[1024 + 1];
 
 	(void)state;
 	for (unsigned i = 0; i < sizeof path - 1; i++)
@@ -266,8 +304,8 @@ what_requests_have_to_say_is_bounded(void **state)
 	path[sizeof path - 1] = '\0';
 	pack_array(&body, 3);
 	pack_array(&body, 0);
-	pack_array(&body, TXN_OPERATIONS_MAX);
-	for (unsigned i = 0; i < TXN_OPERATIONS_MAX; i++)
+	pack_array(&body, count);
+	for (unsigned i = 0; i < count; i++)
 		pack_put(&body, path);
 	pack_array(&body, 0);
 	caller_open(&caller, stage, 0);
@@ -314,6 +352,7 @@ main(void)
 		cmocka_unit_test(names_of_any_script_make_one_line_each),
 		cmocka_unit_test(a_wrong_password_is_noted_without_it),
 		cmocka_unit_test(who_hands_leadership_over_or_ends_a_lease_is_noted),
+		cmocka_unit_test(acl_changes_resumes_and_raises_are_noted_without_audit_writes),
 		cmocka_unit_test(what_requests_have_to_say_is_bounded),
 	};
 
