@@ -129,6 +129,10 @@ set_consistency(struct call *call, const struct synod_read_options *options, con
 		*why = "unknown consistency";
 		return SYNOD_BAD_ARGUMENT;
 	}
+	if (options->watch != NULL && (op_row(call->op)->flags & OP_WITH_WATCH) == 0) {
+		*why = "only get, stat and list can leave a watch";
+		return SYNOD_BAD_ARGUMENT;
+	}
 	call->consistency = (uint8_t)options->consistency;
 	call->at_least = options->at_least;
 	return SYNOD_OK;
@@ -146,6 +150,12 @@ encode_read(struct call *call, const char *path, const struct synod_read_options
 	}
 	if (set_consistency(call, options, why) != SYNOD_OK)
 		return SYNOD_BAD_ARGUMENT;
+	if (options->watch != NULL) {
+		operation.flags = OP_WITH_WATCH;
+		call->one_shot = one_shot_new(call->op, path, options);
+		if (call->one_shot == NULL)
+			return SYNOD_NO_MEMORY;
+	}
 	if (call->op == OP_LIST || call->op == OP_LOG || call->op == OP_OWNED) {
 		call->pages = pages_new(call->op, path, options);
 		if (call->pages == NULL)

@@ -120,6 +120,7 @@ set_next(struct pages *pages)
 		pages->operation.after = slice_of(result->children[result->child_count - 1].path);
 	if (pages->operation.op == OP_LIST)
 		pages->operation.as_of = pages->revision;
+	pages->operation.flags &= ~(uint32_t)OP_WITH_WATCH;
 }
 
 bool

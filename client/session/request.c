@@ -102,6 +102,7 @@ request_read_flags(uint8_t op, const struct synod_read_options *options)
 	flags |= options->with_stat ? OP_WITH_STAT : 0;
 	flags |= options->with_data ? OP_WITH_DATA : 0;
 	flags |= options->recursive ? OP_RECURSIVE : 0;
+	flags |= options->watch != NULL ? OP_WITH_WATCH : 0;
 	return flags & op_row(op)->flags;
 }
 

@@ -7,10 +7,16 @@
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 
+static bool
+is_of_watches(const struct call *call)
+{
+	return call->op == OP_WATCH || call->op == OP_PATH_WATCH;
+}
+
 static struct backlog *
 backlog_of(struct session *session, const struct call *call)
 {
-	if (call->op == OP_WATCH)
+	if (is_of_watches(call))
 		return &session->backlogs[BACKLOG_WATCHES];
 	if (op_class(call->op) == OP_CLASS_WRITE || call_is_ordered(call))
 		return &session->backlogs[BACKLOG_WRITES];
@@ -29,7 +35,7 @@ is_our_own(const struct session *session, const struct call *call)
 {
 	return call == &session->attach_call || call == &session->learn_call ||
 	       call == &session->probe_call || call == &session->close_call ||
-	       call->op == OP_WATCH || call->op == OP_AUTH_ADD;
+	       is_of_watches(call) || call->op == OP_AUTH_ADD;
 }
 
 /* ---- what is awaited ---- */
@@ -478,7 +484,7 @@ on_answer(struct session *session, struct call *call, const struct response *res
 		ask_again(session, backlog, call, error);
 		return;
 	}
-	if (call->op == OP_WATCH &&
+	if (is_of_watches(call) &&
 	    (requests_is_transient(error) || watches_is_transient(session, call, error))) {
 		watches_on_refusal(session, call);
 		requests_on_refusal(session, backlog, error);
@@ -510,7 +516,7 @@ on_answer(struct session *session, struct call *call, const struct response *res
 	backlog_remove(backlog, call, true);
 	if (call == &session->close_call)
 		session->is_attached = false;
-	else if (call->op == OP_WATCH)
+	else if (is_of_watches(call))
 		watches_on_answer(session, call, response);
 	else
 		finish(session, backlog, call, response);
@@ -538,6 +544,8 @@ requests_on_response(struct session *session, const struct frame *frame)
 	    (op_class(call->op) == OP_CLASS_READ || op_class(call->op) == OP_CLASS_WRITE ||
 	     call->op == OP_WATCH))
 		session->read_revision = response.revision;
+	if (call->one_shot != NULL)
+		one_shots_on_read_response(session, call, &response);
 	if (call == &session->attach_call || call == &session->learn_call ||
 	    call == &session->probe_call)
 		life_on_response(session, call, &response);
@@ -684,6 +692,8 @@ requests_take(struct session *session, struct call *call)
 {
 	struct backlog *backlog = backlog_of(session, call);
 
+	if (call->one_shot != NULL)
+		one_shots_on_read(session, call);
 	if (session->is_closing) {
 		finish_with_error(session, call, SYNOD_CLOSED, NULL);
 		return;

@@ -279,7 +279,8 @@ on_idle(void *owner)
 	}
 	requests_pump(session);
 	renewals_pump(session);
-	uplink->is_listening = atomic_load(&session->watches.count) > 0;
+	uplink->is_listening = atomic_load(&session->watches.count) > 0 ||
+	                       session->watches.one_shots.by_path.count > 0;
 	uplink->expiry_us = expiry_us(session);
 	uplink_set_waiting(uplink, session->awaited_count > 0 || keepalives_are_awaited(session),
 	                   session->now_us);

@@ -20,6 +20,7 @@
 
 #include "client/session/call.h"
 #include "client/session/delivery.h"
+#include "client/session/one_shot.h"
 
 struct session;
 
@@ -92,6 +93,7 @@ struct watches {
 	atomic_uint count;         /* opened and not closed */
 	atomic_uint queued;        /* events that wait to be taken */
 	struct synod_watch *owned; /* for options->on_loss; NULL: none */
+	struct one_shots one_shots;
 };
 
 /* ---- in the session's actor ---- */

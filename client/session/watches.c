@@ -1,6 +1,7 @@
 /* The watches of a session: asking for them, resuming them, delivery what arrives. */
 #include "client/session/watch.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "client/session/session.h"
@@ -23,6 +24,7 @@ void
 watches_init(struct session *session)
 {
 	TAILQ_INIT(&session->watches.list);
+	one_shots_init(session);
 }
 
 void
@@ -34,6 +36,7 @@ watches_fini(struct session *session)
 		TAILQ_REMOVE(&session->watches.list, watch, link);
 		watch_release(watch);
 	}
+	one_shots_fini(session);
 	delivery_free(session->watches.scratch);
 	free(session->watches.slots);
 }
@@ -96,7 +99,7 @@ set_holding(struct session *session, struct synod_watch *watch, bool is_holding)
 bool
 watches_hold(const struct session *session)
 {
-	return session->watches.holding_count > 0 ||
+	return session->watches.holding_count > 0 || one_shots_hold(session) ||
 	       !TAILQ_EMPTY(&session->backlogs[BACKLOG_WATCHES].queue);
 }
 
@@ -111,8 +114,8 @@ watches_ask(struct session *session, struct synod_watch *watch, bool is_holding)
 	TAILQ_INSERT_TAIL(&backlog_of(session)->queue, &watch->call, link);
 }
 
-void
-watches_prepare(struct session *session, struct call *call)
+static void
+prepare(struct session *session, struct call *call)
 {
 	struct synod_watch *watch = watch_of_call(call);
 	struct watch_request request = {
@@ -136,6 +139,15 @@ watches_prepare(struct session *session, struct call *call)
 	request.watch = watch->number;
 	buffer_clear(&call->body);
 	watch_request_encode(&call->body, &request);
+}
+
+void
+watches_prepare(struct session *session, struct call *call)
+{
+	if (call->op == OP_PATH_WATCH)
+		one_shots_prepare(session);
+	else
+		prepare(session, call);
 }
 
 /* Take it out of the backlog, wherever it stands there. */
@@ -227,8 +239,11 @@ may_have_room_soon(struct session *session)
 bool
 watches_is_transient(struct session *session, struct call *call, int error)
 {
-	const struct synod_watch *watch = watch_of_call(call);
+	const struct synod_watch *watch;
 
+	if (call->op == OP_PATH_WATCH)
+		return error == SYNOD_LIMIT && may_have_room_soon(session);
+	watch = watch_of_call(call);
 	if (error == SYNOD_LIMIT)
 		return watch->was_answered && may_have_room_soon(session);
 	return error == SYNOD_BAD_ARGUMENT && watch->position.is_known;
@@ -237,8 +252,11 @@ watches_is_transient(struct session *session, struct call *call, int error)
 void
 watches_on_refusal(struct session *session, struct call *call)
 {
-	struct synod_watch *watch = watch_of_call(call);
+	struct synod_watch *watch;
 
+	if (call->op == OP_PATH_WATCH)
+		return;
+	watch = watch_of_call(call);
 	watch->number = 0; /* there is none of that number */
 	set_holding(session, watch, true);
 }
@@ -268,8 +286,8 @@ read_first(struct slice result, uint64_t *first)
 	return cursor_finish(&cursor);
 }
 
-void
-watches_on_answer(struct session *session, struct call *call, const struct response *response)
+static void
+on_answer(struct session *session, struct call *call, const struct response *response)
 {
 	struct synod_watch *watch = watch_of_call(call);
 	uint64_t first;
@@ -294,6 +312,24 @@ watches_on_answer(struct session *session, struct call *call, const struct respo
 	position_begin(&watch->position, first);
 	if (atomic_load(&watch->told_revision) == 0)
 		atomic_store(&watch->told_revision, watch->position.revision);
+}
+
+void
+watches_on_answer(struct session *session, struct call *call, const struct response *response)
+{
+	struct slice text;
+	char message[256];
+
+	if (call->op != OP_PATH_WATCH) {
+		on_answer(session, call, response);
+		return;
+	}
+	text = text_in(response->result);
+	if (text.size > 0)
+		snprintf(message, sizeof message, "%.*s", (int)text.size, (const char *)text.bytes);
+	one_shots_on_response(session, response, text.size > 0 ? message : NULL);
+	if (session->watches.holding_count == 0 && !one_shots_hold(session))
+		session->watches.limited_us = 0;
 }
 
 /* ---- events ---- */
@@ -383,6 +419,8 @@ watches_on_event(struct session *session, const struct frame *frame)
 	if ((event.kind == EVENT_CHANGES || event.kind == EVENT_STATE) &&
 	    event.revision > session->read_revision)
 		session->read_revision = event.revision;
+	if (event.watch == 0 && event.kind == EVENT_NOTIFY)
+		return one_shots_on_event(session, &event);
 	if (event.watch == 0)
 		return event.kind == EVENT_MARK ? on_mark(session, event.revision) : SYNOD_OK;
 	watch = find(&session->watches, event.watch);
@@ -399,6 +437,7 @@ watches_on_down(struct session *session)
 	struct synod_watch *watch;
 
 	session->watches.marked_revision = 0;
+	one_shots_on_down(session);
 	TAILQ_FOREACH(watch, &session->watches.list, link)
 	{
 		watch->number = 0;
@@ -418,6 +457,8 @@ watches_in_other_ensemble(struct session *session)
 {
 	struct synod_watch *watch;
 
+	session->watches.one_shots.synced_revision = 0;
+	one_shots_end_all(session, SYNOD_COMPACTED, "the ensemble was recreated");
 	TAILQ_FOREACH(watch, &session->watches.list, link)
 	{
 		if (!watch->position.is_known && watch->position.state_mark == 0)
@@ -476,6 +517,7 @@ watches_on_item(struct session *session, struct actor_item *item)
 	struct synod_watch *watch;
 
 	switch (item->kind) {
+	case SESSION_ITEM_ONE_SHOT_CANCEL: one_shots_on_cancel(item); break;
 	case SESSION_ITEM_WATCH_OPEN:
 		watch = (struct synod_watch *)((char *)item -
 		                               offsetof(struct synod_watch, open_item));
@@ -502,6 +544,8 @@ watches_refuse_all(struct session *session, int error, const char *message)
 	                     (error == SYNOD_UNTRUSTED && session->uplink.is_revoked);
 	struct synod_watch *next;
 
+	if (is_locked_out)
+		one_shots_end_all(session, error, message);
 	for (struct synod_watch *watch = TAILQ_FIRST(&session->watches.list); watch != NULL;
 	     watch = next) {
 		next = TAILQ_NEXT(watch, link);
@@ -518,6 +562,7 @@ watches_close(struct session *session)
 {
 	struct synod_watch *watch;
 
+	one_shots_end_all(session, SYNOD_CLOSED, NULL);
 	TAILQ_FOREACH(watch, &session->watches.list, link)
 	{
 		leave_backlog(session, watch);
