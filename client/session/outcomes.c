@@ -13,8 +13,8 @@ outcomes_scratch(struct session *session)
 	return session->scratch;
 }
 
-void
-outcomes_tell(struct session *session, struct call *call, struct outcome **outcome)
+static void
+deliver(struct session *session, struct call *call, struct outcome **outcome)
 {
 	static const struct synod_result no_memory = {.error = SYNOD_NO_MEMORY, .failed_index = -1};
 	const struct synod_result *result = *outcome != NULL ? &(*outcome)->result : &no_memory;
@@ -39,6 +39,17 @@ outcomes_tell(struct session *session, struct call *call, struct outcome **outco
 	call->done(call->context, result);
 	trace_use(before);
 	session_leave_callback();
+}
+
+void
+outcomes_tell(struct session *session, struct call *call, struct outcome **outcome)
+{
+	int error = *outcome != NULL ? (*outcome)->result.error : SYNOD_NO_MEMORY;
+	struct one_shot *watch = call->one_shot != NULL ? one_shots_take(call, error) : NULL;
+
+	deliver(session, call, outcome);
+	if (watch != NULL)
+		one_shots_on_delivered(watch);
 }
 
 void
