@@ -8,6 +8,7 @@
 
 #include "client/discovery/instance/check_result.h"
 #include "client/discovery/instance/json_text.h"
+#include "client/discovery/record_curator.h"
 
 static int
 malformed(char *why, const char *field, const char *what)
@@ -24,6 +25,7 @@ struct reading {
 	struct synod_instance instance;
 	const char *tags[RECORD_LIST_MAX];
 	struct synod_pair metadata[RECORD_LIST_MAX];
+	struct curator_fields curator;
 	unsigned seen; /* a bit for each field */
 };
 
@@ -181,6 +183,7 @@ read_object(struct reading *reading, const cJSON *object, char *why)
 		if (error != SYNOD_OK)
 			return error;
 	}
+	record_read_curator(object, &reading->instance, &reading->curator);
 	if (reading->instance.address == NULL)
 		return malformed(why, "address", "missing");
 	if (reading->instance.port == 0)

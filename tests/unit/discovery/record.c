@@ -283,11 +283,52 @@ ten_thousand_records_are_read_quickly(void **state)
 	assert_true(elapsed_ms < 2000);
 }
 
+#define CURATOR                                                                                    \
+	"{\"name\":\"web\",\"id\":\"x\",\"address\":\"h\",\"registrationTimeUTC\":1700000000000,"  \
+	"\"serviceType\":\"DYNAMIC\",\"uriSpec\":null,"
+
+/* EXPECTED is the port, the health and the metadata. */
+static void
+assert_read_as(const char *text, const char *expected)
+{
+	struct record *record = read_well(text);
+	const struct synod_instance *instance = &record->instance;
+	char found[200];
+	int size = snprintf(found, sizeof found, "%u %s", instance->port,
+	                    synod_health_name(instance->health));
+
+	for (size_t i = 0; i < instance->metadata_count; i++)
+		size += snprintf(found + size, sizeof found - (size_t)size, " %s=%s",
+		                 instance->metadata[i].name, instance->metadata[i].value);
+	assert_string_equal(found, expected);
+	record_release(record);
+}
+
+static void
+the_fields_of_curator_are_read(void **state)
+{
+	(void)state;
+	assert_read_as(CURATOR "\"port\":80,\"sslPort\":null,\"payload\":null}", "80 passing");
+	assert_read_as(CURATOR "\"port\":null,\"sslPort\":443,\"payload\":\"p\",\"enabled\":false}",
+	               "443 draining ssl_port=443 payload=p");
+	assert_read_as(CURATOR "\"port\":80,\"enabled\":false,\"state\":\"warning\"}",
+	               "80 warning");
+	assert_read_as(CURATOR "\"port\":80,\"payload\":{\"@class\":\"C\",\"a\":\"1\",\"a\":\"2\","
+	                       "\"\":\"3\",\"\\n\":\"4\",\"n\":5}}",
+	               "80 passing a=1");
+	assert_read_as(CURATOR "\"port\":80,\"payload\":{\"id\":\"i\",\"metadata\":"
+	                       "{\"instance_status\":\"OUT_OF_SERVICE\"}}}",
+	               "80 draining instance_status=OUT_OF_SERVICE");
+	assert_read_as("{" PLAIN ",\"enabled\":false,\"payload\":\"p\"}", "1 passing");
+	assert_malformed(CURATOR "\"port\":null,\"sslPort\":70000}", "port: missing");
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_record_with_everything_is_read),
+		cmocka_unit_test(the_fields_of_curator_are_read),
 		cmocka_unit_test(address_and_port_are_enough),
 		cmocka_unit_test(unknown_fields_do_not_matter),
 		cmocka_unit_test(what_is_no_record_is_malformed_and_named),
