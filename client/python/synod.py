@@ -1215,7 +1215,7 @@ class Client:
                                           for i in range(result.child_count)])
 
     def get_many(self, paths, consistency="linearizable", timeout=None):
-        """Return the nodes at up to 1,024 PATHS, all of one revision.  A missing node is None."""
+        """Return the nodes at up to 10,000 PATHS, all of one revision.  A missing node is None."""
         paths = list(paths)
         operations = (_Operation * len(paths))(*(_Operation(_OPERATIONS["get"], _name(path)) for path in paths))
         options = _ReadOptions(consistency=_number(_CONSISTENCY, consistency))

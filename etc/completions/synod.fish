@@ -95,6 +95,10 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
             __synod_words ls show end
         case 'bench 0'
             __synod_words write read mixed gap watch sessions lock ephemeral list discovery pause
+        case 'settings 0'
+            __synod_words set reset
+        case 'settings 1'
+            __synod_words container_linger_ms
         case 'quota 0'
             string match -q -- '/*' "$argv[5]"; and __synod_paths $argv[5..-1]; or __synod_words set remove
         case 'service 0'

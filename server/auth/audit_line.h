@@ -7,7 +7,7 @@
 #include "shared/base/json_writer.h"
 
 /* An upper bound on the size of a line, including its line feed. */
-#define AUDIT_LINE_MAX 8192
+#define AUDIT_LINE_MAX 20480 /* escapes can triple the size of a path */
 
 /* Initialize LINE and write {"time":"2026-12-24T01:12:37.004Z","member":"NAME".  The caller adds
  * the other fields, and frees LINE with json_fini(). */

@@ -49,10 +49,14 @@ goes_by_itself(const struct node_stat *stat)
 static void
 set_linger(const struct namespace *namespace, struct node_stat *stat)
 {
+	uint64_t linger_ms = stat->kind == NODE_CONTAINER
+	                             ? namespace->settings.values[SETTING_CONTAINER_LINGER]
+	                             : CONTAINER_LINGER_MS;
+
 	if (stat->children > 0 || stat->sequence == 0)
 		stat->expires_ms = 0;
 	else if (stat->expires_ms == 0)
-		stat->expires_ms = due_after(namespace->uptime_ms, CONTAINER_LINGER_MS);
+		stat->expires_ms = due_after(namespace->uptime_ms, linger_ms);
 }
 
 /* Only a write counts, which is told by its revision: children that come and go do not. */

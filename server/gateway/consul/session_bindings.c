@@ -157,7 +157,8 @@ final_record(const struct session_binding *binding, const struct catalog_transit
 	const struct catalog_instance *record = first->after;
 
 	for (size_t i = 1;
-	     i < count && i < TXN_OPERATIONS_MAX && first[i].revision == first->revision; i++)
+	     i < count && i < TXN_OPERATIONS_LEGACY_MAX && first[i].revision == first->revision;
+	     i++)
 		if (is_about(&first[i], binding->service, binding->name))
 			record = first[i].after;
 	return record;

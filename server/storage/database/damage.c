@@ -8,6 +8,7 @@
 #include "server/base/log.h"
 #include "server/storage/database/pages.h"
 #include "shared/base/buffer.h"
+#include "shared/protocol/path.h"
 
 #define NODES_TOLD_MAX 20
 
@@ -137,7 +138,7 @@ damage_each_node(sqlite3 *db, void (*each)(void *context, const char *path), voi
 			const char *name = parent + strlen(parent) + 1;
 
 			if (!is_readable(statement, parent, name)) {
-				char path[1100];
+				char path[PATH_SIZE_MAX + 64];
 
 				snprintf(path, sizeof path, "%s%s%s", parent,
 				         strcmp(parent, "/") == 0 ? "" : "/", name);
