@@ -69,17 +69,33 @@ class _Login(ctypes.Structure):
                 ("origin", c_char_p), _reserved(3)]
 
 
+class _SessionKey(ctypes.Structure):
+    c_name = "synod_session_key"
+    _fields_ = [("id", c_uint64), ("secret", ctypes.c_uint8 * 64), ("secret_size", c_size_t)]
+
+
 class _Options(ctypes.Structure):
     c_name = "synod_options"
     _fields_ = [("endpoints", c_char_p), ("session_timeout_ms", c_uint), ("call_timeout_ms", c_uint),
                 ("on_state", c_void_p), ("on_loss", c_void_p), ("context", c_void_p), ("own_loop", c_bool),
                 ("on_state_info", _ON_STATE), ("on_log", _ON_LOG), ("log_level", c_uint64),
-                ("credentials", c_char_p), ("tls", c_void_p), ("login", POINTER(_Login)), _reserved(2)]
+                ("credentials", c_char_p), ("tls", c_void_p), ("login", POINTER(_Login)),
+                ("resume", POINTER(_SessionKey)), _reserved(1)]
 
 
 class _Call(ctypes.Structure):
     c_name = "synod_call"
     _fields_ = [("done", c_void_p), ("context", c_void_p), ("timeout_ms", c_uint)]
+
+
+class _AclEntry(ctypes.Structure):
+    c_name = "synod_acl_entry"
+    _fields_ = [("permissions", c_uint), ("scheme", c_char_p), ("id", c_char_p)]
+
+
+class _Acl(ctypes.Structure):
+    c_name = "synod_acl"
+    _fields_ = [("entries", POINTER(_AclEntry)), ("count", c_size_t)]
 
 
 class _Stat(ctypes.Structure):
@@ -88,7 +104,7 @@ class _Stat(ctypes.Structure):
                 ("created", "modified", "children_modified", "version", "children_version", "access_version",
                  "created_ms", "modified_ms", "owner", "data_size", "children", "sequence")] + [
         ("has_data", c_bool), ("kind", c_uint), ("ttl_ms", c_uint64), ("token", c_uint64), ("mode", c_uint64),
-        _reserved(4)]
+        ("acl_summary", c_uint64), _reserved(3)]
 
 
 class _Node(ctypes.Structure):
@@ -101,7 +117,7 @@ class _Change(ctypes.Structure):
     c_name = "synod_change"
     _fields_ = [("revision", c_uint64), ("ordinal", c_uint64), ("path", c_char_p), ("kind", c_uint),
                 ("version", c_uint64), ("owner", c_uint64), ("cause", c_uint), ("previous_owner", c_uint64),
-                ("data", c_void_p), ("size", c_size_t), _reserved(4)]
+                ("data", c_void_p), ("size", c_size_t), ("acl_summary", c_uint64), _reserved(3)]
 
 
 class _Result(ctypes.Structure):
@@ -114,7 +130,8 @@ _Result._fields_ = [
     ("changes", POINTER(_Change)), ("change_count", c_size_t), ("oldest_revision", c_uint64), ("more", c_bool),
     ("deleted", c_uint64), ("id", c_uint64), ("ttl_ms", c_uint64), ("token", c_uint64), ("ahead", c_uint64),
     ("then_taken", c_bool), ("failed_index", c_int), ("results", POINTER(_Result)), ("result_count", c_size_t),
-    ("quotas", c_void_p), ("quota_count", c_size_t), ("permissions", c_uint64), _reserved(5)]
+    ("quotas", c_void_p), ("quota_count", c_size_t), ("permissions", c_uint64), ("acl", POINTER(_Acl)),
+    ("descendants", c_uint64), _reserved(3)]
 
 
 class _Condition(ctypes.Structure):
@@ -134,14 +151,14 @@ class _WriteOptions(ctypes.Structure):
                 ("sequential", c_bool), ("make_parents", c_bool), ("recursive", c_bool),
                 ("want_previous", c_bool), ("want_stat", c_bool), ("kind", c_uint), ("lease", c_uint64),
                 ("ttl_ms", c_uint64), ("brake_percent", c_uint), ("guard", _Guard), ("sequence_min", c_uint64),
-                ("idempotency_key", c_char_p), _reserved(6)]
+                ("idempotency_key", c_char_p), ("acl", POINTER(_Acl)), _reserved(5)]
 
 
 class _ReadOptions(ctypes.Structure):
     c_name = "synod_read_options"
     _fields_ = [("call", _Call), ("consistency", c_uint), ("at_least", c_uint64), ("with_stat", c_bool),
                 ("with_data", c_bool), ("recursive", c_bool), ("after", c_char_p), ("from", c_uint64),
-                ("limit", c_uint64), _reserved(6)]
+                ("limit", c_uint64), ("watch", c_void_p), ("watch_context", c_void_p), _reserved(4)]
 
 
 class _Operation(ctypes.Structure):
@@ -264,6 +281,8 @@ def _load():
         "version": (text,), "error_name": (text, c_int), "error_text": (text, c_int), "error_hint": (text, c_int),
         "open": (c_int, POINTER(_Options), POINTER(c_void_p)), "close": (None, c_void_p),
         "session_id": (c_uint64, c_void_p), "result_free": (None, POINTER(_Result)),
+        "session_export": (c_int, c_void_p, POINTER(_SessionKey)), "add_digest": (c_int, c_void_p, text, text),
+        "set_acl": (c_int, c_void_p, text, POINTER(_Acl), POINTER(_WriteOptions), POINTER(POINTER(_Result))),
         "delete": (c_int, c_void_p, text, POINTER(_WriteOptions), POINTER(POINTER(_Result))),
         "txn": (c_int, c_void_p, POINTER(_Transaction), POINTER(_WriteOptions), POINTER(POINTER(_Result))),
         "read_txn": (c_int, c_void_p, POINTER(_Transaction), POINTER(_ReadOptions), POINTER(POINTER(_Result))),
@@ -301,7 +320,7 @@ def _load():
     for name in ("create", "set", "put"):
         declarations[name] = (c_int, c_void_p, text, text, c_size_t, POINTER(_WriteOptions),
                               POINTER(POINTER(_Result)))
-    for name in ("get", "stat", "list", "log"):
+    for name in ("get", "stat", "list", "log", "get_acl", "count"):
         declarations[name] = (c_int, c_void_p, text, POINTER(_ReadOptions), POINTER(POINTER(_Result)))
     for name, (returned, *arguments) in declarations.items():
         function = getattr(library, "synod_" + name)
@@ -319,7 +338,7 @@ def _load():
 _WAITING = {"get", "stat", "list", "log", "create", "set", "put", "delete", "txn", "lease_grant", "lease_revoke",
             "lock_release", "election_resign", "election_proclaim", "election_leader", "service_register",
             "service_deregister", "resolver_wait", "read_txn", "instance_register", "instance_deregister",
-            "instance_report", "instance_drain", "instance_undrain"}
+            "instance_report", "instance_drain", "instance_undrain", "get_acl", "set_acl", "count"}
 
 
 class _Job:
@@ -500,6 +519,7 @@ Held = _error("Held", 12)
 NotALock = _error("NotALock", 13)
 Limit = _error("Limit", 14)
 Quota = _error("Quota", 15)
+SessionMoved = _error("SessionMoved", 16)
 BadPath = _error("BadPath", 20)
 Reserved = _error("Reserved", 21)
 TooLarge = _error("TooLarge", 22)
@@ -507,6 +527,7 @@ BadArgument = _error("BadArgument", 23)
 BadMessage = _error("BadMessage", 24)
 Unsupported = _error("Unsupported", 25)
 BadConfig = _error("BadConfig", 26)
+BadAcl = _error("BadAcl", 27)
 WrongProtocol = _error("WrongProtocol", 30)
 WrongCluster = _error("WrongCluster", 31)
 Untrusted = _error("Untrusted", 35)
@@ -559,6 +580,19 @@ class Node(NamedTuple):
     data: Optional[bytes]
     stat: Optional[Stat]
     revision: int
+
+
+class AclEntry(NamedTuple):
+    """An entry of a node's ACL, such as ("world", "anyone", "r") or ("auth", "", "cdrwa")."""
+    scheme: str  # "world", "digest", "ip", or "auth" for the client's own digests
+    id: str
+    permissions: str  # c, d: create and delete children; r: read; w: write; a: set the ACL
+
+
+class SessionKey(NamedTuple):
+    """What another client needs to take a session over.  Keep it secret."""
+    id: int
+    secret: bytes
 
 
 class Change(NamedTuple):
@@ -661,10 +695,11 @@ _SCOPES = ("node", "children", "subtree")
 _HEALTH = ("passing", "warning", "starting", "critical", "draining")
 _CHECK_KINDS = ("", "http", "tcp", "", "", "grpc", "ttl", "external")
 _CHECK_SOURCES = ("initial", "report", "probe", "expiry")
-_CONSISTENCY = ("linearizable", "at-least", "local")
+_CONSISTENCY = ("linearizable", "at-least", "local", "ordered")
 _CONDITIONS = ("", "exists", "version", "created", "modified", "owner", "data", "children_version", "children",
-               "token")
-_OPERATIONS = {"get": 1, "stat": 2, "create": 10, "set": 11, "put": 12, "delete": 13}
+               "token", "", "access_version")
+_OPERATIONS = {"get": 1, "stat": 2, "create": 10, "set": 11, "put": 12, "delete": 13, "set_acl": 43}
+_ACL_PERMISSIONS = {"c": 4, "d": 8, "r": 1, "w": 2, "a": 16}
 
 
 def _word(words, number):
@@ -727,8 +762,27 @@ def _conditions(when):
     return array
 
 
+def _acl_structure(acl):
+    entries = [_AclEntry(sum(_number(_ACL_PERMISSIONS, letter) for letter in set(letters)), _name(scheme), _name(id))
+               for scheme, id, letters in acl]
+    return _Acl((_AclEntry * len(entries))(*entries), len(entries))
+
+
+def _acl(acl):
+    return [AclEntry(_text(entry.scheme), _text(entry.id),
+                     "".join(letter for letter, bit in _ACL_PERMISSIONS.items() if entry.permissions & bit))
+            for entry in acl.entries[:acl.count]]
+
+
+def _session_key(key):
+    id, secret = key
+    if len(secret) > 64:
+        raise ValueError("the secret of a session has at most 64 bytes")
+    return _SessionKey(id, (ctypes.c_uint8 * 64)(*secret), len(secret))
+
+
 def _write_options(timeout=None, when=(), sequential=False, parents=False, recursive=False, kind="persistent",
-                   lease=None, ttl=None, guard=None):
+                   lease=None, ttl=None, guard=None, acl=None):
     if isinstance(when, dict):
         when = [(None, what, value) for what, value in when.items()]
     options = _WriteOptions(sequential=sequential, make_parents=parents, recursive=recursive)
@@ -737,6 +791,8 @@ def _write_options(timeout=None, when=(), sequential=False, parents=False, recur
     options.kind = _number(_KINDS, "leased" if lease is not None else "ttl" if ttl is not None else kind)
     options.lease = getattr(lease, "id", lease) or 0
     options.ttl_ms = _ms(ttl)
+    if acl is not None:
+        options.acl = ctypes.pointer(_acl_structure(acl))
     if guard is not None:
         path, token = guard if isinstance(guard, tuple) else (guard.path, guard.token)
         options.guard = _Guard(_name(path), token)
@@ -1128,10 +1184,11 @@ class Client:
     """A connection to an ensemble, with its session.  Close it, or use it in a `with` block.
 
     on_state(State) is called at every state change.  Pass user and password, or token, unless a
-    certificate or the environment provides the credentials."""
+    certificate or the environment provides the credentials.  resume takes over the session of another
+    client's session_key()."""
 
     def __init__(self, endpoints=None, session_timeout=None, timeout=None, on_state=None, user=None, password=None,
-                 token=None):
+                 token=None, resume=None):
         self._on_state = on_state
         self._parts = set()
         self._process = os.getpid()
@@ -1146,6 +1203,8 @@ class Client:
         login = _Login(user=_name(user), password=_name(password), token=_name(token))
         if user is not None or password is not None or token is not None:
             options.login = ctypes.pointer(login)
+        if resume is not None:
+            options.resume = ctypes.pointer(_session_key(resume))
         error = _c.synod_open(byref(options), byref(self._handle))
         _check(error, endpoints or "open", self._reason)
         self._reason = None
@@ -1191,6 +1250,16 @@ class Client:
         """The session's id, or 0 if none is open."""
         return _c.synod_session_id(self._use())
 
+    def session_key(self):
+        """Return the key with which another client can take the session over.  Raises SessionEnded if none is open."""
+        key = _SessionKey()
+        _check(_c.synod_session_export(self._use(), byref(key)), "session")
+        return SessionKey(key.id, bytes(key.secret[:key.secret_size]))
+
+    def add_digest(self, user, password):
+        """Prove a digest identity for node ACLs in all later calls."""
+        _check(_c.synod_add_digest(self._use(), _name(user), _name(password)), "digest")
+
     # Reads.
 
     def get(self, path, consistency="linearizable", timeout=None):
@@ -1213,6 +1282,14 @@ class Client:
         return self._read("list", path, consistency, timeout,
                           lambda result: [_node(result.children[i], result.revision)
                                           for i in range(result.child_count)])
+
+    def count(self, path, consistency="linearizable", timeout=None):
+        """Return the number of a node's descendants."""
+        return self._read("count", path, consistency, timeout, lambda result: result.descendants)
+
+    def get_acl(self, path, consistency="linearizable", timeout=None):
+        """Return the node's ACL as a list of AclEntry."""
+        return self._read("get_acl", path, consistency, timeout, lambda result: _acl(result.acl.contents))
 
     def get_many(self, paths, consistency="linearizable", timeout=None):
         """Return the nodes at up to 10,000 PATHS, all of one revision.  A missing node is None."""
@@ -1237,7 +1314,7 @@ class Client:
         return self._call(name, path, _name(path), byref(options), read=read)
 
     # Writes.  OPTIONS: timeout; when, a dict such as {"version": 7}, else Conflict; parents, to make
-    # missing ones; kind="ephemeral"; lease; ttl; guard, a lock that must be held.
+    # missing ones; kind="ephemeral"; lease; ttl; guard, a lock that must be held; and for create, acl.
 
     def put(self, path, data=None, **options):
         """Create the node or replace its data, and return the revision."""
@@ -1255,6 +1332,11 @@ class Client:
         """Delete a node, or with recursive=True its subtree, and return the number of nodes deleted."""
         return self._call("delete", path, _name(path), byref(_write_options(**options)),
                           read=lambda result: result.deleted)
+
+    def set_acl(self, path, acl, **options):
+        """Replace the node's ACL with a list of (scheme, id, permissions), and return its new access_version."""
+        return self._call("set_acl", path, _name(path), byref(_acl_structure(acl)), byref(_write_options(**options)),
+                          read=lambda result: result.node.stat.access_version)
 
     def _write(self, name, path, data, options, read):
         data = _bytes(data)

@@ -210,6 +210,8 @@ _synod_argument()
 	"user 0") _synod_words ls add passwd token tokens revoke remove ;;
 	"role 0") _synod_words ls add remove ;;
 	"access 0") _synod_words show check grant revoke enable disable ;;
+	"acl 0") _synod_words get set digest ;;
+	"acl 1") [[ ${arguments[0]} == digest ]] || _synod_paths ;;
 	"lease 0") _synod_words grant keep revoke show ls ;;
 	"session 0") _synod_words ls show end ;;
 	"bench 0") _synod_words write read mixed gap watch sessions lock ephemeral list discovery pause ;;

@@ -89,6 +89,10 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
             __synod_words ls add remove
         case 'access 0'
             __synod_words show check grant revoke enable disable
+        case 'acl 0'
+            __synod_words get set digest
+        case 'acl 1'
+            test "$argv[3]" = digest; or __synod_paths $argv[5..-1]
         case 'lease 0'
             __synod_words grant keep revoke show ls
         case 'session 0'
