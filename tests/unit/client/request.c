@@ -160,7 +160,7 @@ refuses_kinds_that_make_no_sense(void **state)
 {
 	const struct synod_write_options leased = {.kind = SYNOD_LEASED};
 	const struct synod_write_options lease = {.lease = 7};
-	const struct synod_write_options brief = {.kind = SYNOD_TTL, .ttl_ms = 999};
+	const struct synod_write_options brief = {.kind = SYNOD_TTL};
 	const struct synod_write_options lock = {.kind = SYNOD_LOCK};
 	const struct synod_write_options suspect = {.kind = SYNOD_SUSPECT};
 	const struct synod_write_options brake = {.brake_percent = 50};
