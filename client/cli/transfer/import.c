@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "client/cli/transfer/node_file.h"
+#include "client/cli/transfer/zookeeper_import.h"
 #include "client/cli/util/acl_list.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/json.h"
@@ -386,8 +387,8 @@ report(const struct import *import)
 	return EXIT_DONE;
 }
 
-int
-command_import(struct cli *cli)
+static int
+import_directory_tree(struct cli *cli)
 {
 	struct import import = {
 		.cli = cli,
@@ -408,4 +409,22 @@ command_import(struct cli *cli)
 	pipeline_fini(&import.pipeline);
 	progress_end(&import.progress);
 	return code ? code : report(&import);
+}
+
+int
+command_import(struct cli *cli)
+{
+	static const enum option_name of_zookeeper[] = {
+		OPTION_SOURCE_AUTH, OPTION_SOURCE_TLS, OPTION_SOURCE_CA, OPTION_SOURCE_CERT,
+		OPTION_SOURCE_KEY,  OPTION_OVERWRITE,  OPTION_STATE};
+
+	if (cli->options.given[OPTION_FROM_ZOOKEEPER])
+		return import_from_zookeeper(cli);
+	for (size_t i = 0; i < sizeof of_zookeeper / sizeof *of_zookeeper; i++)
+		if (cli->options.given[of_zookeeper[i]])
+			return cli_usage(cli, "--%s requires --from-zookeeper",
+			                 option_word(of_zookeeper[i]));
+	if (cli->word_count < 2)
+		return cli_usage(cli, "%s is missing", cli->word_count == 0 ? "DIRECTORY" : "PATH");
+	return import_directory_tree(cli);
 }

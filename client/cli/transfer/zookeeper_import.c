@@ -1,0 +1,155 @@
+/* The command `import --from-zookeeper`: sets up, copies until it has verified, and reports. */
+#include "client/cli/transfer/zookeeper_import.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/util/memory.h"
+#include "client/cli/util/monotonic.h"
+#include "client/cli/util/signals.h"
+
+#define PASSES_MAX 3 /* for a source that keeps changing */
+
+/* The source's identities also count in Synod, where the copied ACLs name them. */
+static int
+add_identities(struct zk_import *import)
+{
+	int error = SYNOD_OK;
+
+	for (size_t i = 0; i < import->secrets.count && error == SYNOD_OK; i++) {
+		const char *secret = import->secrets.items[i];
+		size_t size = strcspn(secret, ":");
+		char *user = must_format("%.*s", (int)size, secret);
+
+		error = synod_add_digest(import->cli->synod, user, secret + size + 1);
+		free(user);
+	}
+	return error == SYNOD_OK ? 0 : cli_fail(import->cli, "--source-auth", error, NULL);
+}
+
+static int
+open_source(struct zk_import *import)
+{
+	struct zk_client_options options = {
+		.hosts = import->hosts.items,
+		.host_count = import->hosts.count,
+		.secrets = import->secrets.items,
+		.secret_count = import->secrets.count,
+		.tls = import->tls,
+		.timeout_ms = cli_timeout_ms(import->cli),
+		.on_event = zk_follow_on_event,
+		.context = import,
+	};
+	bool exists = false;
+	int code;
+
+	import->client = zk_client_new(&options);
+	code = zk_source_sync(import, &exists);
+	if (!code && !exists)
+		return cli_refuse(import->root, SYNOD_NOT_FOUND, "ZooKeeper has no such node",
+		                  "check the path and the chroot");
+	return code;
+}
+
+static int
+open_state(struct zk_import *import)
+{
+	char *file = zk_options_state_file(import);
+	int code = zk_state_open(file, zk_client_zxid(import->client), &import->state);
+
+	free(file);
+	return code;
+}
+
+static int
+set_up(struct zk_import *import)
+{
+	int code = zk_options_read(import);
+
+	if (!code && sodium_init() < 0)
+		code = cli_fail(import->cli, "libsodium", SYNOD_IO, NULL);
+	if (!code && import->follows)
+		signals_prepare();
+	if (!code)
+		code = cli_open(import->cli);
+	if (!code)
+		code = add_identities(import);
+	if (!code)
+		code = open_source(import);
+	return code || import->compares ? code : open_state(import);
+}
+
+/* Repeat passes until one has nothing to change. */
+static int
+settle(struct zk_import *import)
+{
+	int code = zk_pass(import,
+	                   import->compares || import->follows ? "nodes compared" : "nodes copied");
+
+	for (unsigned i = 1; i < PASSES_MAX && !code && import->counts.changes > 0; i++) {
+		import->earlier_zxid = import->pass_zxid;
+		code = zk_pass(import, "nodes verified");
+	}
+	return code ? code : zk_raise_revision(import);
+}
+
+static int
+conclude(struct zk_import *import, uint64_t start_ns)
+{
+	bool has_failed = zk_findings_failures(import) > 0 || import->is_raise_refused;
+	bool is_settled = import->counts.changes == 0;
+	struct synod_result *result = NULL;
+
+	synod_stat(import->cli->synod, "/", NULL, &result);
+	import->revision = result != NULL ? result->revision : 0;
+	synod_result_free(result);
+	if (!is_settled && zk_client_zxid(import->client) == import->earlier_zxid) {
+		cli_warn(import->root, "the copy keeps changing in Synod: stop its other writers");
+		has_failed = true;
+	} else if (!is_settled) {
+		cli_warn(import->source,
+		         "ZooKeeper is still being written to, so the copy may lack "
+		         "the latest changes: stop its clients and import again");
+		has_failed |= import->follows; /* the last pass is meant to be the switch */
+	}
+	zk_report(import, is_settled && !has_failed,
+	          (double)(monotonic_ns() - start_ns) / (double)NANOSECONDS_PER_SECOND);
+	return has_failed ? EXIT_ERROR : EXIT_DONE;
+}
+
+static void
+tear_down(struct zk_import *import)
+{
+	zk_client_free(import->client);
+	zk_state_close(import->state);
+	zk_follow_fini(import);
+	zk_walk_fini(import);
+	zk_findings_expire(import, UINT64_MAX);
+	hash_map_fini(&import->findings);
+	pipeline_fini(&import->pipeline);
+	if (import->tls != NULL)
+		tls_release(import->tls);
+	zk_names_fini(&import->hosts);
+	zk_names_fini(&import->secrets);
+	free(import->root);
+}
+
+int
+import_from_zookeeper(struct cli *cli)
+{
+	struct zk_import import = {.cli = cli};
+	uint64_t start_ns = monotonic_ns();
+	int code;
+
+	pipeline_init(&import.pipeline, (size_t)2 * ZK_BATCH_VISITS, SIZE_MAX);
+	code = set_up(&import);
+	if (!code && import.follows)
+		code = zk_follow(&import);
+	if (!code)
+		code = settle(&import);
+	if (!code)
+		code = conclude(&import, start_ns);
+	tear_down(&import);
+	return code;
+}

@@ -1,0 +1,206 @@
+/* What an import from ZooKeeper could not do, and its summary. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/transfer/zookeeper_import.h"
+#include "client/cli/util/json.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/util/units.h"
+#include "shared/protocol/path.h"
+
+#define NOTES_PRINTED_MAX 20
+
+/* ---- findings ---- */
+
+static struct zk_finding *
+find(const struct zk_import *import, struct slice path)
+{
+	HASH_MAP_EACH_MATCH (entry, &import->findings, hash_bytes(path)) {
+		struct zk_finding *finding = HASH_ITEM(entry, struct zk_finding, by_path);
+
+		if (slice_equal(slice_of(finding->path), path))
+			return finding;
+	}
+	return NULL;
+}
+
+static void
+forget(struct zk_import *import, struct zk_finding *finding)
+{
+	hash_map_remove(&import->findings, &finding->by_path);
+	free(finding->path);
+	free(finding->text);
+	free(finding);
+}
+
+static void
+print(struct zk_import *import, const char *path, enum zk_finding_kind kind, const char *text)
+{
+	if (kind != ZK_FINDING_NOTE ||
+	    (!import->cli->quiet && import->notes_printed++ < NOTES_PRINTED_MAX))
+		cli_warn(path, "%s", text);
+}
+
+void
+zk_finding_add(struct zk_import *import, const char *path, enum zk_finding_kind kind,
+               const char *format, ...)
+{
+	struct zk_finding *finding = find(import, slice_of(path));
+	va_list arguments;
+	char *text = NULL;
+
+	va_start(arguments, format);
+	int size = vasprintf(&text, format, arguments);
+	va_end(arguments);
+	text = must(size < 0 ? NULL : text);
+	if (finding == NULL) {
+		finding = must_calloc(1, sizeof *finding);
+		finding->path = must_copy(path);
+		hash_map_insert(&import->findings, &finding->by_path, hash_bytes(slice_of(path)));
+	} else if (finding->pass == import->pass && finding->kind > kind) {
+		/* A consequence must not replace its cause. */
+		print(import, path, kind, text);
+		free(text);
+		return;
+	}
+	if (finding->text == NULL || strcmp(finding->text, text) != 0)
+		print(import, path, kind, text);
+	free(finding->text);
+	finding->text = text;
+	finding->kind = kind;
+	finding->pass = import->pass;
+}
+
+void
+zk_finding_clear(struct zk_import *import, const char *path)
+{
+	struct zk_finding *finding = find(import, slice_of(path));
+
+	if (finding != NULL)
+		forget(import, finding);
+}
+
+bool
+zk_findings_exclude(const struct zk_import *import, struct slice path)
+{
+	while (!path_is_root(path)) {
+		const struct zk_finding *finding;
+
+		path = path_parent(path);
+		finding = find(import, path);
+		if (finding != NULL && finding->kind == ZK_FINDING_SUBTREE)
+			return true;
+	}
+	return false;
+}
+
+void
+zk_findings_expire(struct zk_import *import, uint64_t pass)
+{
+	HASH_MAP_EACH (entry, &import->findings) {
+		struct zk_finding *finding = HASH_ITEM(entry, struct zk_finding, by_path);
+
+		if (finding->pass < pass)
+			forget(import, finding);
+	}
+}
+
+uint64_t
+zk_findings_failures(const struct zk_import *import)
+{
+	uint64_t count = 0;
+
+	HASH_MAP_EACH (entry, &import->findings)
+		count += HASH_ITEM(entry, struct zk_finding, by_path)->kind != ZK_FINDING_NOTE;
+	return count;
+}
+
+/* ---- summaries ---- */
+
+void
+zk_report_caught_up(const struct zk_import *import)
+{
+	uint64_t zxid = zk_client_zxid(import->client), failures = zk_findings_failures(import);
+	struct json_writer json;
+
+	if (import->cli->json) {
+		json = json_begin('{');
+		json_bool(&json, "caught_up", true);
+		json_number(&json, "zxid", zxid);
+		json_number(&json, "failed", failures);
+		json_end(&json, '}');
+	} else if (failures > 0) {
+		printf("caught up at zxid 0x%" PRIx64 ", except for %" PRIu64 " failed node%s\n",
+		       zxid, failures, plural(failures));
+	} else {
+		printf("caught up at zxid 0x%" PRIx64
+		       ": stop ZooKeeper's clients, then interrupt this command\n",
+		       zxid);
+	}
+	fflush(stdout);
+}
+
+static void
+report_json(const struct zk_import *import, bool is_verified, double seconds)
+{
+	struct json_writer json = json_begin('{');
+
+	json_number(&json, "nodes", import->counts.nodes);
+	json_number(&json, "bytes", import->counts.bytes);
+	json_real(&json, "seconds", seconds);
+	json_number(&json, "zxid", zk_client_zxid(import->client));
+	json_number(&json, "revision", import->revision);
+	json_number(&json, "created", import->created);
+	json_number(&json, "updated", import->updated);
+	json_number(&json, "deleted", import->deleted);
+	json_number(&json, "ephemeral", import->counts.ephemeral);
+	json_number(&json, "only_in_synod", import->findings.count - zk_findings_failures(import));
+	json_bool(&json, "verified", is_verified);
+	json_open(&json, "failed", '[');
+	HASH_MAP_EACH (entry, &import->findings) {
+		const struct zk_finding *finding = HASH_ITEM(entry, struct zk_finding, by_path);
+
+		if (finding->kind == ZK_FINDING_NOTE)
+			continue;
+		json_open(&json, NULL, '{');
+		json_string(&json, "path", finding->path);
+		json_string(&json, "reason", finding->text);
+		json_close(&json, '}');
+	}
+	json_close(&json, ']');
+	json_end(&json, '}');
+}
+
+static void
+report_text(const struct zk_import *import, bool is_verified, double seconds)
+{
+	uint64_t failures = zk_findings_failures(import),
+		 others = import->findings.count - failures;
+	char count[UNIT_TEXT_SIZE], size[UNIT_TEXT_SIZE];
+
+	printf("%s node%s, %s in %.1f s, zxid 0x%" PRIx64 ", revision %" PRIu64 ": %s\n",
+	       format_count(count, import->counts.nodes), plural(import->counts.nodes),
+	       format_size(size, import->counts.bytes), seconds, zk_client_zxid(import->client),
+	       import->revision, is_verified ? "verified" : "not verified");
+	if (!import->compares)
+		printf("created %" PRIu64 ", updated %" PRIu64 ", deleted %" PRIu64 "\n",
+		       import->created, import->updated, import->deleted);
+	printf("skipped: %s%s ephemeral node%s\n",
+	       strcmp(import->root, "/") == 0 ? "/zookeeper, " : "",
+	       format_count(count, import->counts.ephemeral), plural(import->counts.ephemeral));
+	if (others > 0)
+		printf("only in Synod: %s path%s\n", format_count(count, others), plural(others));
+	if (failures > 0)
+		printf("failed: %s node%s\n", format_count(count, failures), plural(failures));
+}
+
+void
+zk_report(const struct zk_import *import, bool is_verified, double seconds)
+{
+	if (import->cli->json)
+		report_json(import, is_verified, seconds);
+	else if (!import->cli->quiet)
+		report_text(import, is_verified, seconds);
+}

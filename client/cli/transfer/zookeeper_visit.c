@@ -1,0 +1,368 @@
+/* Decides what an import from ZooKeeper does with one node. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/transfer/zookeeper_import.h"
+#include "client/cli/util/files.h"
+#include "client/cli/util/memory.h"
+#include "shared/base/array.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path.h"
+
+#define ATTEMPTS_MAX 10
+#define AS_ADMIN     "; import as an administrator, or with --access-key"
+
+static bool
+is_root(const struct zk_visit *visit)
+{
+	return strcmp(visit->task.path, "/") == 0;
+}
+
+static bool
+is_ephemeral(const struct zk_visit *visit)
+{
+	uint64_t ttl_ms;
+
+	return zk_stat_kind(&visit->source_stat, &ttl_ms) == SYNOD_EPHEMERAL;
+}
+
+static bool
+is_gone(const struct zk_visit *visit)
+{
+	return visit->source.error == ZK_NO_NODE || is_ephemeral(visit);
+}
+
+/* Sessions, leases and locks own such nodes, so the import leaves them alone. */
+static bool
+is_in_use(const struct zk_visit *visit)
+{
+	enum synod_node_kind kind = visit->target_stat.kind;
+
+	return visit->target_stat.owner != 0 || kind == SYNOD_LOCK || kind == SYNOD_SUSPECT;
+}
+
+static bool
+is_copy(const struct zk_visit *visit)
+{
+	return visit->target.error == SYNOD_OK && visit->import->state != NULL &&
+	       !is_in_use(visit) &&
+	       zk_state_is_copy(visit->import->state, visit->task.path, visit->target.content);
+}
+
+static bool
+has_same_acl(const struct zk_visit *visit)
+{
+	return slice_equal(buffer_slice(&visit->source.acl), buffer_slice(&visit->target.acl));
+}
+
+void
+zk_visit_plan_listings(struct zk_visit *visit)
+{
+	enum zk_visit_kind kind = visit->task.kind;
+	bool is_deep =
+		kind == ZK_VISIT_TREE || kind == ZK_VISIT_REMOVE ||
+		(kind == ZK_VISIT_NODE && (visit->target.error != SYNOD_OK || is_gone(visit)));
+
+	visit->lists_source = is_deep && visit->source.error == ZK_OK && visit->problem == NULL &&
+	                      visit->source_stat.num_children > 0;
+	visit->lists_target = is_deep && visit->target.error == SYNOD_OK &&
+	                      visit->target_stat.children > 0 &&
+	                      (!is_gone(visit) || is_copy(visit));
+}
+
+/* ---- further tasks ---- */
+
+static void
+push(struct zk_tasks *tasks, const char *path, enum zk_visit_kind kind)
+{
+	zk_tasks_push(tasks, (struct zk_task){.path = must_copy(path), .kind = kind});
+}
+
+static void
+repeat(struct zk_visit *visit)
+{
+	struct zk_task task = {.kind = visit->task.kind, .attempts = visit->task.attempts + 1};
+
+	if (task.attempts == ATTEMPTS_MAX) {
+		zk_finding_add(visit->import, visit->task.path, ZK_FINDING_SUBTREE,
+		               "not imported: it changed during each of %d attempts", ATTEMPTS_MAX);
+		visit->import->needs_pass = true;
+		return;
+	}
+	task.path = must_copy(visit->task.path);
+	zk_tasks_push(&visit->import->tasks, task);
+}
+
+static void
+push_source_child(struct zk_visit *visit, const char *name)
+{
+	struct zk_import *import = visit->import;
+	struct zk_task task = {.path = files_join(visit->task.path, name), .kind = ZK_VISIT_TREE};
+	const char *why = NULL;
+
+	if (is_root(visit) && strcmp(name, "synod") == 0)
+		why = "Synod reserves this path";
+	else if (path_check_component(slice_of(name), &why) == SYNOD_OK)
+		path_check(slice_of(task.path), &why);
+	if (why != NULL) {
+		zk_finding_add(import, task.path, ZK_FINDING_SUBTREE, "not imported: %s", why);
+		free(task.path);
+		return;
+	}
+	task.is_new = !zk_names_have(&visit->target.children, name);
+	zk_tasks_push(&import->tasks, task);
+}
+
+/* Tasks are a stack, so children are pushed in reverse and then created in the order of names. */
+static void
+descend(struct zk_visit *visit, enum zk_visit_kind kind_of_others)
+{
+	const struct zk_names *source = &visit->source.children, *target = &visit->target.children;
+
+	for (size_t i = target->count; i-- > 0;) {
+		const char *name = target->items[i];
+
+		if (zk_names_have(source, name) || (is_root(visit) && strcmp(name, "synod") == 0))
+			continue;
+		zk_tasks_push(&visit->import->tasks,
+		              (struct zk_task){.path = files_join(visit->task.path, name),
+		                               .kind = kind_of_others});
+	}
+	for (size_t i = source->count; i-- > 0;)
+		if (!is_root(visit) || strcmp(source->items[i], "zookeeper") != 0)
+			push_source_child(visit, source->items[i]);
+}
+
+/* The target now has the source's data and ACL. */
+static void
+accept_copy(struct zk_visit *visit)
+{
+	struct zk_import *import = visit->import;
+	bool may_lag = visit->write == ZK_WRITE_CREATE
+	                       ? visit->source.children.count > 0
+	                       : visit->target_stat.sequence < zk_stat_counter(&visit->source_stat);
+
+	if (may_lag)
+		push(&import->counters, visit->task.path, ZK_VISIT_COUNTER);
+	else
+		zk_finding_clear(import, visit->task.path);
+	if (import->state != NULL)
+		zk_state_record(import->state, visit->task.path, visit->source.content,
+		                visit->source.content);
+	if (visit->task.kind == ZK_VISIT_TREE && !is_root(visit)) {
+		import->counts.nodes++;
+		import->counts.bytes += visit->size;
+	}
+	descend(visit, ZK_VISIT_TREE);
+}
+
+/* ---- decisions ---- */
+
+static void
+report_target_error(struct zk_visit *visit, enum zk_finding_kind kind, const char *what, int error)
+{
+	zk_finding_add(visit->import, visit->task.path, kind, "%s: %s%s%s (%s)%s", what,
+	               error_text(error), visit->message != NULL ? ": " : "",
+	               visit->message != NULL ? visit->message : "", error_name(error),
+	               error == SYNOD_DENIED ? AS_ADMIN : "");
+}
+
+static void
+decide_gone(struct zk_visit *visit)
+{
+	struct zk_import *import = visit->import;
+	const char *path = visit->task.path;
+
+	import->counts.ephemeral += visit->task.kind == ZK_VISIT_TREE && is_ephemeral(visit);
+	if (visit->task.kind != ZK_VISIT_REMOVE)
+		zk_finding_clear(import, path);
+	if (is_copy(visit) && !is_root(visit)) {
+		ARRAY_RESERVE(import->removals, import->removal_capacity,
+		              import->removal_count + 1);
+		import->removals[import->removal_count++] = (struct zk_removal){
+			.import = import,
+			.path = must_copy(path),
+			.modified = visit->target_stat.modified,
+			.acl_version = visit->target_stat.access_version,
+		};
+		descend(visit, ZK_VISIT_REMOVE);
+	} else if (visit->target.error != SYNOD_NOT_FOUND && !is_in_use(visit) && !is_root(visit)) {
+		zk_finding_add(import, path, ZK_FINDING_NOTE, "only in Synod: left as it is");
+	}
+}
+
+/*
+ * The source cannot be copied.  An earlier copy must not stay if the source's ACL has changed
+ * since, because it may now be more open than the source.  Missing credentials alone delete
+ * nothing.
+ */
+static void
+refuse_source(struct zk_visit *visit, const char *why)
+{
+	struct zk_import *import = visit->import;
+	bool is_outdated = is_copy(visit) && !is_root(visit);
+
+	if (visit->source.error == ZK_OK)
+		is_outdated &= !zk_acl_may_equal(&visit->source.acl, &visit->target.acl);
+	else
+		is_outdated &= visit->source.error == ZK_NO_AUTH &&
+		               zk_acl_lets_read(&visit->target.acl, &import->secrets);
+	zk_finding_add(import, visit->task.path, ZK_FINDING_SUBTREE, "not imported%s: %s",
+	               visit->source_stat.num_children > 0 ? ", nor is anything below it" : "",
+	               why);
+	if (is_outdated)
+		push(&import->tasks, visit->task.path, ZK_VISIT_REMOVE);
+}
+
+/* A node without data and with the open ACL has nothing to lose, unless a new ACL would take its
+ * other children away from their users. */
+static bool
+is_blank(const struct zk_visit *visit)
+{
+	const struct zk_names *children = &visit->target.children;
+
+	if (visit->target_stat.has_data && !(is_root(visit) && visit->target_stat.data_size == 0))
+		return false;
+	if (has_same_acl(visit))
+		return true;
+	if (!zk_acl_is_open(&visit->target.acl) || visit->task.kind != ZK_VISIT_TREE)
+		return false;
+	for (size_t i = 0; i < children->count; i++)
+		if (!zk_names_have(&visit->source.children, children->items[i]) &&
+		    !(is_root(visit) && strcmp(children->items[i], "synod") == 0))
+			return false;
+	return true;
+}
+
+static bool
+may_update(const struct zk_visit *visit)
+{
+	return !visit->import->compares &&
+	       (visit->import->overwrites || is_copy(visit) || is_blank(visit));
+}
+
+static void
+decide_existing(struct zk_visit *visit)
+{
+	struct zk_import *import = visit->import;
+	const char *path = visit->task.path;
+
+	if (is_in_use(visit)) {
+		zk_finding_add(import, path, ZK_FINDING_SUBTREE,
+		               "not imported: a session, lease or lock uses this path in Synod");
+	} else if (zk_acl_is_masked(&visit->target.acl)) {
+		zk_finding_add(import, path, ZK_FINDING_SUBTREE,
+		               "not verified: Synod masks the digests in its ACL" AS_ADMIN);
+	} else if (fingerprint_equal(visit->source.content, visit->target.content)) {
+		accept_copy(visit);
+	} else if (may_update(visit)) {
+		visit->write = ZK_WRITE_UPDATE;
+		zk_state_record(import->state, path,
+		                is_copy(visit) ? visit->target.content : visit->source.content,
+		                visit->source.content);
+	} else if (import->compares || has_same_acl(visit)) {
+		zk_finding_add(import, path, ZK_FINDING_NODE, "Synod has %s%s",
+		               has_same_acl(visit) ? "other data" : "another ACL",
+		               import->compares ? "" : ": --overwrite replaces it");
+		descend(visit, ZK_VISIT_TREE);
+	} else {
+		zk_finding_add(import, path, ZK_FINDING_SUBTREE,
+		               "not imported, nor is anything below it: Synod has this node with "
+		               "another ACL; --overwrite replaces it");
+	}
+}
+
+static void
+decide_counter(struct zk_visit *visit)
+{
+	uint64_t counter = zk_stat_counter(&visit->source_stat);
+
+	/* Any other change has its own event, or is found by the next pass. */
+	if (visit->source.error != ZK_OK || visit->target.error != SYNOD_OK || is_gone(visit) ||
+	    !fingerprint_equal(visit->source.content, visit->target.content))
+		return;
+	if (visit->target_stat.sequence >= counter)
+		zk_finding_clear(visit->import, visit->task.path);
+	else if (visit->import->compares)
+		zk_finding_add(visit->import, visit->task.path, ZK_FINDING_NODE,
+		               "its sequence counter is %" PRIu64 " in Synod, but %" PRIu64
+		               " in ZooKeeper",
+		               visit->target_stat.sequence, counter);
+	else
+		visit->write = ZK_WRITE_COUNTER;
+}
+
+void
+zk_visit_decide(struct zk_visit *visit)
+{
+	struct zk_import *import = visit->import;
+
+	if (visit->task.kind == ZK_VISIT_COUNTER) {
+		decide_counter(visit);
+	} else if (visit->task.kind == ZK_VISIT_ANCESTOR &&
+	           (visit->target.error != SYNOD_NOT_FOUND || is_gone(visit))) {
+		zk_finding_clear(import, visit->task.path);
+	} else if (visit->is_torn) {
+		repeat(visit);
+	} else if (is_gone(visit)) {
+		decide_gone(visit);
+	} else if (visit->source.error == ZK_NO_AUTH) {
+		refuse_source(visit,
+		              "ZooKeeper denies reading it: give credentials with --source-auth");
+	} else if (visit->source.error != ZK_OK || visit->problem != NULL) {
+		refuse_source(visit,
+		              visit->problem ? visit->problem : zk_error_text(visit->source.error));
+	} else if (visit->target.error == SYNOD_OK) {
+		decide_existing(visit);
+	} else if (visit->target.error != SYNOD_NOT_FOUND) {
+		report_target_error(visit, ZK_FINDING_SUBTREE, "cannot read it in Synod",
+		                    visit->target.error);
+	} else if (import->compares) {
+		zk_finding_add(import, visit->task.path, ZK_FINDING_SUBTREE, "missing in Synod");
+	} else {
+		visit->write = ZK_WRITE_CREATE;
+		zk_state_record(import->state, visit->task.path, visit->source.content,
+		                visit->source.content);
+	}
+}
+
+static void
+conclude_failure(struct zk_visit *visit)
+{
+	int error = visit->write_error;
+
+	if (visit->write == ZK_WRITE_COUNTER) {
+		report_target_error(visit, ZK_FINDING_NODE, "cannot raise its sequence counter",
+		                    error);
+		return;
+	}
+	report_target_error(visit, ZK_FINDING_SUBTREE, "not imported", error);
+	if (visit->write == ZK_WRITE_UPDATE && !has_same_acl(visit) && is_copy(visit))
+		push(&visit->import->tasks, visit->task.path, ZK_VISIT_REMOVE);
+}
+
+void
+zk_visit_conclude(struct zk_visit *visit)
+{
+	struct zk_import *import = visit->import;
+	int error = visit->write_error;
+
+	if (error == SYNOD_OK) {
+		import->counts.changes++;
+		import->created += visit->write == ZK_WRITE_CREATE;
+		import->updated += visit->write == ZK_WRITE_UPDATE;
+		if (visit->write != ZK_WRITE_COUNTER)
+			accept_copy(visit);
+		else if (is_root(visit)) /* it is raised in steps */
+			push(&import->counters, "/", ZK_VISIT_COUNTER);
+		else
+			zk_finding_clear(import, visit->task.path);
+	} else if (error == SYNOD_EXISTS || error == SYNOD_CONFLICT || error == SYNOD_NOT_FOUND) {
+		repeat(visit);
+	} else if (error == SYNOD_NO_PARENT && visit->task.kind == ZK_VISIT_NODE) {
+		import->needs_pass = true;
+	} else {
+		conclude_failure(visit);
+	}
+}
