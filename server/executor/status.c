@@ -8,6 +8,7 @@
 #include "server/namespace/acl/view.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 _Static_assert(STATUS_STALLS_MAX == 2 * STALLS_KEPT,
                "the status must have room for all recorded stalls");
