@@ -46,17 +46,22 @@ goes_by_itself(const struct node_stat *stat)
 	return stat->expires_ms != 0 && (stat->children == 0 || stat->kind == NODE_LOCK);
 }
 
+static uint64_t
+linger_ms_of(const struct namespace *namespace, const struct node_stat *stat)
+{
+	uint64_t setting = namespace->settings.values[SETTING_CONTAINER_LINGER];
+
+	/* A new database has loaded no settings. */
+	return stat->kind == NODE_CONTAINER && setting != 0 ? setting : CONTAINER_LINGER_MS;
+}
+
 static void
 set_linger(const struct namespace *namespace, struct node_stat *stat)
 {
-	uint64_t linger_ms = stat->kind == NODE_CONTAINER
-	                             ? namespace->settings.values[SETTING_CONTAINER_LINGER]
-	                             : CONTAINER_LINGER_MS;
-
 	if (stat->children > 0 || stat->sequence == 0)
 		stat->expires_ms = 0;
 	else if (stat->expires_ms == 0)
-		stat->expires_ms = due_after(namespace->uptime_ms, linger_ms);
+		stat->expires_ms = due_after(namespace->uptime_ms, linger_ms_of(namespace, stat));
 }
 
 /* Only a write counts, which is told by its revision: children that come and go do not. */
