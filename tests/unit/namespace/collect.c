@@ -1,5 +1,6 @@
 /* Nodes whose time has come. */
 #include "server/namespace/collect.h"
+#include "shared/protocol/legacy_limits.h"
 #include "tests/unit/namespace/living.h"
 
 static void
@@ -176,8 +177,10 @@ finds_the_next_one_after_a_restart(void **state)
 static void
 undoes_nothing_that_is_due_out_of_sight(void **state)
 {
-	struct operation operation = {
-		.op = OP_PUT, .path = slice_of("/t"), .kind = NODE_TTL, .ttl_ms = NODE_TTL_MAX_MS};
+	struct operation operation = {.op = OP_PUT,
+	                              .path = slice_of("/t"),
+	                              .kind = NODE_TTL,
+	                              .ttl_ms = NODE_TTL_LEGACY_MAX_MS};
 	struct batch batch = {0};
 	struct fixture fixture;
 

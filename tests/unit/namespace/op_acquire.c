@@ -132,21 +132,21 @@ needs_an_ancestor_without_an_owner(void **state)
 static void
 needs_room_for_the_names_of_contenders(void **state)
 {
-	char deep[2 * PATH_DEPTH_MAX + 1] = "";
-	char path[PATH_SIZE_MAX + 1];
+	char deep[2 * SHORT_PATH_DEPTH_MAX + 1] = "";
+	char path[SHORT_PATH_SIZE_MAX + 1];
 	struct fixture fixture;
 	struct party party;
 
 	(void)state;
 	fixture_open(&fixture);
 	party = join(&fixture, 1);
-	for (size_t i = 0; i < PATH_SIZE_MAX; i++)
+	for (size_t i = 0; i < SHORT_PATH_SIZE_MAX; i++)
 		path[i] = i % 200 == 0 ? '/' : 'x';
-	path[PATH_SIZE_MAX - SEQUENCE_DIGITS_MAX] = '\0';
+	path[SHORT_PATH_SIZE_MAX - SEQUENCE_DIGITS_MAX] = '\0';
 	assert_int_equal(acquire(&fixture, &party, path), SYNOD_BAD_PATH);
-	path[PATH_SIZE_MAX - SEQUENCE_DIGITS_MAX - 1] = '\0';
+	path[SHORT_PATH_SIZE_MAX - SEQUENCE_DIGITS_MAX - 1] = '\0';
 	assert_int_equal(acquire(&fixture, &party, path), SYNOD_OK);
-	for (unsigned i = 0; i < PATH_DEPTH_MAX; i++)
+	for (unsigned i = 0; i < SHORT_PATH_DEPTH_MAX; i++)
 		strcat(deep, "/x");
 	assert_int_equal(acquire(&fixture, &party, deep), SYNOD_BAD_PATH);
 	assert_false(exists(&fixture, "/x"));

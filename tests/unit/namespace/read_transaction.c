@@ -164,8 +164,8 @@ operations_and_response_are_limited(void **state)
 	static char large[100001];
 	struct fixture *fixture = *state;
 
-	assert_int_equal(get_times(fixture, "/", 1024)->count, 1024);
-	assert_int_equal(get_times(fixture, "/", 1025)->error, SYNOD_BAD_ARGUMENT);
+	assert_int_equal(get_times(fixture, "/", 10000)->count, 10000);
+	assert_int_equal(get_times(fixture, "/", 10001)->error, SYNOD_BAD_ARGUMENT);
 	memset(large, 'x', sizeof large - 1);
 	put(fixture, "/large", large);
 	assert_int_equal(get_times(fixture, "/large", 20)->error, SYNOD_OK);
@@ -182,13 +182,13 @@ conditions_of_a_branch_are_limited(void **state)
 
 	for (unsigned i = 0; i < CONDITIONS_MAX; i++)
 		conditions[i] = exists_at("/");
-	for (unsigned count = 128; count <= 129; count++) {
+	for (unsigned count = 312; count <= 313; count++) {
 		struct batch batch = {0};
 
 		for (unsigned i = 0; i < count; i++)
 			batch_add_with(&batch, THEN, &check, conditions);
 		assert_int_equal(read_batch(*state, &batch)->error,
-		                 count == 128 ? SYNOD_OK : SYNOD_BAD_ARGUMENT);
+		                 count == 312 ? SYNOD_OK : SYNOD_BAD_ARGUMENT);
 	}
 }
 

@@ -78,15 +78,15 @@ refuses_with_a_reason(void **state)
 static void
 limits_the_bytes_of_a_component(void **state)
 {
-	char text[PATH_COMPONENT_MAX + 3] = "/";
+	char text[SHORT_PATH_COMPONENT_MAX + 3] = "/";
 
 	(void)state;
-	memset(text + 1, 'a', PATH_COMPONENT_MAX);
-	assert_int_equal(path_check(slice_of(text), NULL), SYNOD_OK);
-	assert_int_equal(path_check_component(slice_of(text + 1), NULL), SYNOD_OK);
-	text[PATH_COMPONENT_MAX + 1] = 'a';
-	assert_int_equal(path_check(slice_of(text), NULL), SYNOD_BAD_PATH);
-	assert_int_equal(path_check_component(slice_of(text + 1), NULL), SYNOD_BAD_PATH);
+	memset(text + 1, 'a', SHORT_PATH_COMPONENT_MAX);
+	assert_int_equal(path_check_short(slice_of(text), NULL), SYNOD_OK);
+	assert_int_equal(path_check_short_component(slice_of(text + 1), NULL), SYNOD_OK);
+	text[SHORT_PATH_COMPONENT_MAX + 1] = 'a';
+	assert_int_equal(path_check_short(slice_of(text), NULL), SYNOD_BAD_PATH);
+	assert_int_equal(path_check_short_component(slice_of(text + 1), NULL), SYNOD_BAD_PATH);
 }
 
 static void

@@ -247,7 +247,7 @@ static void
 leaves_room_for_the_counter_of_a_sequential_node(void **state)
 {
 	char path[PATH_SIZE_MAX + 2];
-	size_t name_max = PATH_COMPONENT_MAX - SEQUENCE_DIGITS_MAX;
+	size_t name_max = PATH_SIZE_MAX - 1 - SEQUENCE_DIGITS_MAX;
 
 	(void)state;
 	memset(path, 'a', sizeof path);
@@ -297,11 +297,12 @@ knows_which_flags_belong_to_which_operation(void **state)
 		uint8_t op;
 		uint32_t flags;
 	} rows[] = {
-		{OP_GET, 0},
-		{OP_STAT, 0},
-		{OP_LIST, OP_WITH_STAT | OP_WITH_DATA},
+		{OP_GET, OP_WITH_WATCH},
+		{OP_STAT, OP_WITH_WATCH},
+		{OP_LIST, OP_WITH_STAT | OP_WITH_DATA | OP_WITH_WATCH},
 		{OP_LOG, OP_RECURSIVE | OP_WITH_DATA},
-		{OP_CREATE, OP_SEQUENTIAL | OP_PARENTS | OP_PREVIOUS | OP_WITH_STAT},
+		{OP_CREATE, OP_SEQUENTIAL | OP_PARENTS | OP_PREVIOUS | OP_WITH_STAT | OP_WITH_ACL |
+	                            OP_NO_BRAKE},
 		{OP_SET, OP_PREVIOUS | OP_WITH_STAT},
 		{OP_PUT, OP_PARENTS | OP_PREVIOUS | OP_WITH_STAT},
 		{OP_DELETE, OP_RECURSIVE | OP_PREVIOUS},
@@ -487,7 +488,7 @@ refuses_conditions_that_mean_nothing(void **state)
 		int error;
 	} rows[] = {
 		{{.kind = 0, .relation = RELATION_EQUAL}, SYNOD_UNSUPPORTED},
-		{{.kind = 10, .relation = RELATION_EQUAL}, SYNOD_UNSUPPORTED},
+		{{.kind = 12, .relation = RELATION_EQUAL}, SYNOD_UNSUPPORTED},
 		{{.kind = CONDITION_TOKEN, .relation = RELATION_LESS}, SYNOD_BAD_ARGUMENT},
 		{{.kind = CONDITION_VERSION, .relation = 0}, SYNOD_UNSUPPORTED},
 		{{.kind = CONDITION_VERSION, .relation = 5}, SYNOD_UNSUPPORTED},
