@@ -35,7 +35,7 @@
 #define PATH_WATCH_MEMBER_BYTES_MAX     (UINT64_C(1) << 30)
 
 /* The most changes of one revision that are read if it has left a subtree tombstone. */
-#define PATH_WATCH_TOMBSTONE_CHANGES_MAX 50000
+#define PATH_WATCH_TOMBSTONE_CHANGES_MAX 20000
 
 struct path_watches;
 
