@@ -10,6 +10,8 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/check_nodes.h"
+#include "shared/protocol/path.h"
+#include "shared/protocol/path_watch.h"
 #include "shared/protocol/protocol.h"
 #include "tests/support/invent.h"
 
@@ -312,6 +314,23 @@ try_watch(struct slice body)
 	expect_equal(&first, &second);
 }
 
+static void
+try_path_watch(struct slice body)
+{
+	struct path_watch_request request;
+
+	if (path_watch_decode(body, &request, NULL) != SYNOD_OK)
+		return;
+	CHECK(request.count <= PATH_WATCH_ENTRIES_MAX);
+	for (uint32_t i = 0; i < request.count; i++) {
+		struct path_watch_entry entry;
+
+		path_watch_entry_next(&request.entries, &entry);
+		CHECK(!request.entries.failed);
+		CHECK(path_check(entry.path, NULL) == SYNOD_OK);
+	}
+}
+
 /* Items are checked as they are read: reading them all ends within the event. */
 static void
 try_event(struct slice body)
@@ -323,11 +342,14 @@ try_event(struct slice body)
 		return;
 	items = event.items;
 	for (uint32_t i = 0; i < event.item_count && !items.failed; i++) {
+		struct notification notification;
 		struct state_item item;
 		struct change change;
 
 		if (event.kind == EVENT_STATE)
 			state_item_decode(&items, &item);
+		else if (event.kind == EVENT_NOTIFY)
+			notification_decode(&items, &notification);
 		else
 			change_decode(&items, &change);
 		CHECK(items.at <= body.bytes + body.size);
@@ -354,6 +376,7 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 		try_transaction(OP_READ_TXN, body);
 		break;
 	case 'w': try_watch(body); break;
+	case 'p': try_path_watch(body); break;
 	case 'e': try_event(body); break;
 	case 'i': try_invented(bytes[1], body); break;
 	default: try_operation(bytes[1], body); break;
