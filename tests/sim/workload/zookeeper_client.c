@@ -42,6 +42,15 @@ is_usable(const struct zk_connection *connection)
 
 /* ---- requests ---- */
 
+/* Once a node has an ACL, anonymous clients can no longer change the membership. */
+static bool
+may_protect(const struct zk_connection *connection)
+{
+	const struct options *options = &connection->client->zookeeper->world->options;
+
+	return connection->has_identity && options->change_every_ms == 0 && options->newcomer == 0;
+}
+
 static struct zk_request
 draw_request(struct zk_client *client, const struct zk_connection *connection)
 {
@@ -58,8 +67,7 @@ draw_request(struct zk_client *client, const struct zk_connection *connection)
 
 	request.node = (unsigned)random_between(random, 1, ZK_SECRET);
 	request.is_ephemeral = one_in(client, 3);
-	if (request.opcode == ZK_OP_CREATE && request.node == ZK_SECRET &&
-	    !connection->has_identity)
+	if (request.opcode == ZK_OP_CREATE && request.node == ZK_SECRET && !may_protect(connection))
 		request.opcode = ZK_OP_GET_DATA;
 	switch (request.opcode) {
 	case ZK_OP_MULTI:
