@@ -52,6 +52,8 @@ zk_auth(struct zk_stream *stream, struct zk_call *call, struct jute_reader *read
 		refuse_auth(stream, call);
 	else
 		send_identity(stream, call, scheme, secret, on_authenticated);
+	/* If it fails, no later request is translated. */
+	stream->session.has_digest |= slice_equal(scheme, slice_of(ACL_DIGEST));
 }
 
 void

@@ -139,7 +139,7 @@ on_children(struct zk_stream *stream, struct zk_call *call, const struct respons
 	}
 	if (call->as_of == 0)
 		call->as_of = call->revision = response->revision;
-	stat = zk_stat_read(stream, &result, false);
+	stat = zk_stat_read(stream, &result, call->is_root);
 	call->count += zk_write_names(&call->response, &result, call->is_root, &last);
 	if (zk_refuse_if_too_large(stream, call))
 		return;

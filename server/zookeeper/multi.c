@@ -133,16 +133,17 @@ read_operation(struct jute_reader *reader, struct zk_write *write)
 	if (!zk_multi_read_header(reader, &opcode))
 		return false;
 	zk_write_read(reader, opcode, write);
-	if (opcode == ZK_OP_SET_ACL)
-		reader->failed = true;
-	if (opcode == ZK_OP_CREATE || opcode == ZK_OP_CREATE2 || opcode == ZK_OP_CREATE_CONTAINER)
+	if (write->mode == ZK_TTL || write->mode == ZK_TTL_SEQUENTIAL)
+		reader->failed |= opcode != ZK_OP_CREATE_TTL;
+	else if (zk_is_create(opcode))
 		write->opcode = write->mode == ZK_CONTAINER ? ZK_OP_CREATE_CONTAINER : ZK_OP_CREATE;
+	reader->failed |= opcode == ZK_OP_SET_ACL;
 	return !reader->failed;
 }
 
 /* Count and save the operations, and find the first that the filter refuses. */
 static void
-survey(struct zk_call *call, struct jute_reader *reader)
+survey(const struct zk_session *session, struct zk_call *call, struct jute_reader *reader)
 {
 	struct zk_write write;
 
@@ -151,7 +152,7 @@ survey(struct zk_call *call, struct jute_reader *reader)
 		jute_write_bytes(&call->saved, write.path);
 		if (call->refusal != ZK_OK)
 			continue;
-		zk_write_check(&write);
+		zk_write_check(session, &write);
 		call->is_root |= write.opcode == ZK_OP_SET_DATA && path_is_root(write.path);
 		call->refusal = write.refusal;
 		call->refused_index = call->count;
@@ -168,7 +169,7 @@ zk_multi(struct zk_stream *stream, struct zk_call *call, struct jute_reader *rea
 	bool is_refused;
 	uint32_t sent;
 
-	survey(call, reader);
+	survey(&stream->session, call, reader);
 	if (zk_request_is_malformed(stream, call, reader))
 		return;
 	if (call->count > TXN_OPERATIONS_MAX) {

@@ -9,6 +9,9 @@
 #include "shared/protocol/path.h"
 #include "shared/protocol/path_watch.h"
 
+/* A new root has cversion -1 in ZooKeeper, and 1 here for /synod. */
+#define ROOT_CVERSION_OFFSET 2
+
 /* The first is the parent of the others. */
 static const struct {
 	const char *path;
@@ -180,7 +183,7 @@ zk_stat_read(const struct zk_stream *stream, struct cursor *cursor, bool is_root
 		.ctime = (int64_t)stat.created_ms,
 		.mtime = (int64_t)stat.modified_ms,
 		.version = (int32_t)stat.version,
-		.cversion = (int32_t)stat.children_version,
+		.cversion = (int32_t)(stat.children_version - (is_root ? ROOT_CVERSION_OFFSET : 0)),
 		.aversion = (int32_t)stat.access_version,
 		.ephemeral_owner = (int64_t)stat.owner,
 		.data_length = (int32_t)stat.data_size,

@@ -81,6 +81,7 @@ struct zk_session {
 	bool needs_renewal;      /* a packet has arrived since the last keepalive */
 	unsigned unconfirmed;    /* keepalives without an answer */
 	uint64_t unconfirmed_ms; /* since when */
+	bool has_digest;         /* an identity that the scheme `auth` can stand for */
 	bool is_closing;         /* a call that ends the connection is in flight */
 };
 

@@ -13,8 +13,8 @@
 #include "shared/protocol/fields.h"
 #include "shared/protocol/path.h"
 
-static bool
-is_create(int32_t opcode)
+bool
+zk_is_create(int32_t opcode)
 {
 	return opcode == ZK_OP_CREATE || opcode == ZK_OP_CREATE2 ||
 	       opcode == ZK_OP_CREATE_CONTAINER || opcode == ZK_OP_CREATE_TTL;
@@ -45,13 +45,13 @@ zk_write_read(struct jute_reader *reader, int32_t opcode, struct zk_write *write
 {
 	*write = (struct zk_write){.opcode = opcode, .version = ZK_ANY_VERSION, .ttl_ms = -1};
 	write->path = zk_read_path(reader);
-	if (is_create(opcode) || opcode == ZK_OP_SET_DATA)
+	if (zk_is_create(opcode) || opcode == ZK_OP_SET_DATA)
 		write->data = jute_read_bytes(reader);
 	else if (opcode != ZK_OP_DELETE && opcode != ZK_OP_CHECK && opcode != ZK_OP_SET_ACL)
 		reader->failed = true;
-	if (is_create(opcode) || opcode == ZK_OP_SET_ACL)
+	if (zk_is_create(opcode) || opcode == ZK_OP_SET_ACL)
 		write->acl = read_acl_vector(reader);
-	if (is_create(opcode))
+	if (zk_is_create(opcode))
 		write->mode = jute_read_int(reader);
 	else
 		write->version = jute_read_int(reader);
@@ -83,9 +83,8 @@ is_open_acl(struct slice vector)
 	return slice_equal(vector, (struct slice){open, sizeof open - 1});
 }
 
-/* Only the member can tell whether `auth` has an identity to stand for. */
 static bool
-is_valid_acl(struct slice vector)
+is_valid_acl(const struct zk_session *session, struct slice vector)
 {
 	struct jute_reader reader = jute_reader_of(vector);
 	uint32_t count = jute_read_count(&reader);
@@ -97,6 +96,8 @@ is_valid_acl(struct slice vector)
 
 		if (!utf8_is_valid(entry.scheme) || !utf8_is_valid(entry.id) ||
 		    acl_entry_problem(&entry) != NULL)
+			return false;
+		if (!session->has_digest && slice_equal(entry.scheme, slice_of(ACL_AUTH)))
 			return false;
 	}
 	return count > 0;
@@ -169,11 +170,11 @@ check_name(struct zk_write *write)
 }
 
 static int
-check_create(struct zk_write *write)
+check_create(const struct zk_session *session, struct zk_write *write)
 {
 	if (!has_valid_mode(write) || !has_parent(write->path))
 		return ZK_BAD_ARGUMENTS;
-	if (!is_valid_acl(write->acl))
+	if (!is_valid_acl(session, write->acl))
 		return ZK_INVALID_ACL;
 	switch (zk_place_of(parent_of(write->path))) {
 	case ZK_PLACE_STORED: return check_name(write);
@@ -197,11 +198,11 @@ check_delete(const struct zk_write *write)
 
 /* setData, setACL and check. */
 static int
-check_existing(const struct zk_write *write)
+check_existing(const struct zk_session *session, const struct zk_write *write)
 {
 	if (!zk_path_is_valid(write->path))
 		return ZK_BAD_ARGUMENTS;
-	if (write->opcode == ZK_OP_SET_ACL && !is_valid_acl(write->acl))
+	if (write->opcode == ZK_OP_SET_ACL && !is_valid_acl(session, write->acl))
 		return ZK_INVALID_ACL;
 	switch (zk_place_of(write->path)) {
 	case ZK_PLACE_STORED: return ZK_OK;
@@ -217,14 +218,14 @@ check_existing(const struct zk_write *write)
 }
 
 void
-zk_write_check(struct zk_write *write)
+zk_write_check(const struct zk_session *session, struct zk_write *write)
 {
-	if (is_create(write->opcode))
-		write->refusal = check_create(write);
+	if (zk_is_create(write->opcode))
+		write->refusal = check_create(session, write);
 	else if (write->opcode == ZK_OP_DELETE)
 		write->refusal = check_delete(write);
 	else
-		write->refusal = check_existing(write);
+		write->refusal = check_existing(session, write);
 }
 
 /* ---- the native operation ---- */
@@ -377,19 +378,19 @@ zk_write_result(const struct zk_stream *stream, struct buffer *out, int32_t opco
 {
 	struct fields fields = fields_enter(result, 0);
 
-	if (is_create(opcode) || opcode == ZK_OP_SET_DATA) {
+	if (zk_is_create(opcode) || opcode == ZK_OP_SET_DATA) {
 		struct slice chosen;
 
 		field_u64(&fields);
 		chosen = field_optional_string(&fields);
-		if (is_create(opcode))
+		if (zk_is_create(opcode))
 			jute_write_bytes(out, chosen.bytes != NULL ? chosen : path);
 	}
 	if (opcode != ZK_OP_CREATE && opcode != ZK_OP_DELETE && opcode != ZK_OP_CHECK) {
 		struct zk_stat stat;
 
 		fields_next(&fields);
-		stat = zk_stat_read(stream, result, !is_create(opcode) && path_is_root(path));
+		stat = zk_stat_read(stream, result, !zk_is_create(opcode) && path_is_root(path));
 		jute_write_stat(out, &stat);
 	}
 	fields_leave(&fields);
@@ -455,7 +456,7 @@ zk_write_node(struct zk_stream *stream, struct zk_call *call, struct jute_reader
 	zk_write_read(reader, call->opcode, &write);
 	if (zk_request_is_malformed(stream, call, reader))
 		return;
-	zk_write_check(&write);
+	zk_write_check(&stream->session, &write);
 	if (write.refusal == ZK_OK)
 		send_write(stream, call, &write);
 	else if (write.has_probe)
