@@ -124,7 +124,7 @@ fail_argument(const struct cli *cli, const char *subject, const char *why)
 static const char *
 hint_for(int error, const char *why)
 {
-	if (error == SYNOD_DENIED && strstr(why, "ACL") != NULL)
+	if (error == SYNOD_DENIED && strncmp(why, "the ACL ", 8) == 0)
 		return "set SYNOD_DIGEST to USER:PASSWORD of a digest that the node's ACL names, "
 		       "or "
 		       "use an administrator's credentials or --access-key; see `synod acl --help`";

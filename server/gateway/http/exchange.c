@@ -678,6 +678,28 @@ hint_of(int error)
 	}
 }
 
+#define ACL_HINT                                                                                   \
+	"over HTTP only the ACL's entry world:anyone applies; use `synod` with SYNOD_DIGEST, or "  \
+	"an administrator's credentials"
+
+static bool
+is_acl_refusal(int error, const char *why)
+{
+	return error == SYNOD_DENIED && why != NULL && strncmp(why, "the ACL ", 8) == 0;
+}
+
+/* Without access control no login gets past an ACL, so a browser must not prompt for one. */
+static unsigned
+failure_status(struct exchange *exchange, int error, const char *why)
+{
+	const atomic_bool *has_access_control = exchange->user->client.options.has_access_control;
+
+	if (is_acl_refusal(error, why) && has_access_control != NULL &&
+	    !atomic_load(has_access_control))
+		return 403;
+	return exchange_status(exchange, error);
+}
+
 void
 failure_set(struct failure *failure, int error, const char *why)
 {
@@ -707,7 +729,7 @@ exchange_fail(struct exchange *exchange, int error, const char *why)
 		exchange->api->send_error(exchange, status_of(error), error, why, NULL);
 		return;
 	}
-	status = exchange_status(exchange, error);
+	status = failure_status(exchange, error, why);
 	if ((error == SYNOD_TIMEOUT || error == SYNOD_NO_QUORUM) &&
 	    exchange_has(exchange, "min_revision"))
 		why = "no reachable member has min_revision";
@@ -721,7 +743,8 @@ exchange_fail(struct exchange *exchange, int error, const char *why)
 		         "the "
 		         "data of a node and 2 MiB for a transaction",
 		         exchange->body.size, DATA_SIZE_MAX);
-	answer_error(exchange, status, error_name(error), text, hint_of(error));
+	answer_error(exchange, status, error_name(error), text,
+	             is_acl_refusal(error, why) ? ACL_HINT : hint_of(error));
 }
 
 void
