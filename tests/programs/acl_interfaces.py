@@ -140,11 +140,14 @@ def children_with_secret(holder, path):
 
 def protect(holder):
     paths = ["/app/later", "/app/gone", "/app/directory", "/services/vault"]
-    for parent in ("/services/web", "/services/@nodes", "/consul/sessions"):
+    for parent in ("/services/web", "/services/@nodes"):
         paths += children_with_secret(holder, parent)
-    assert len(paths) == 7, paths
+    assert len(paths) == 6, paths
     for path in paths:
         holder.set_acl(path, PRIVATE)
+    session, = children_with_secret(holder, "/consul/sessions")  # only an administrator may change such a node
+    key = DIRECTORY + "/a/access.key"
+    assert VOTER.cli("--access-key", key, "acl", "set", session, "auth::cdrwa", digest=DIGEST)[0] == 0
     holder.delete("/app/gone")
     holder.create("/app/born", MARK, acl=PRIVATE)
     holder.create("/services/web/born", record(3), acl=PRIVATE)
