@@ -9,6 +9,7 @@ import json
 import os
 import re
 import socket
+import ssl
 import struct
 import subprocess
 import sys
@@ -62,16 +63,22 @@ def record(number, secret=True):
 class Member:
     def __init__(self, text):
         self.name, self.clients, self.http, self.dns = text.split(",")
+        self.connections = {}
 
     def connect(self, user):
         if PKI:
             return web.Client(self.http, user).keep_alive()
         return http.client.HTTPConnection(self.http, timeout=120)
 
-    def request(self, method, target, body=None, user="ann", headers=None):
+    def request(self, method, target, body=None, user="ann"):
         def attempt():
-            with contextlib.closing(self.connect(user)) as connection:
-                result = web.exchange(connection, method, target, body, headers)
+            if user not in self.connections:
+                self.connections[user] = self.connect(user)
+            try:
+                result = web.exchange(self.connections[user], method, target, body)
+            except (ConnectionError, ssl.SSLEOFError):  # the member has closed the idle connection
+                self.connections.pop(user).close()
+                return None
             return None if result[0] == 503 or result[2].startswith(b"No cluster leader") else result
         return web.wait_until(attempt, f"{method} {target} is served")
 
@@ -195,8 +202,8 @@ def check_hidden(member, values):
     assert b"10.1.0.1" in member.request("GET", "/v1/health/service/web")[2]
     assert b"app/public" in member.request("GET", "/v1/kv/app?recurse")[2]
     check_refusals(member, values)
-    for words in (["dump", "/"], ["tree", "/app"], ["log", "-r", "/app"], ["resolve", "web"], ["service", "show", "web"]):
-        assert not shows_secret(member.cli(*words)[1]), (member.name, words)
+    for words in ("dump /", "tree /app", "log -r /app", "resolve web", "service show web"):
+        assert not shows_secret(member.cli(*words.split())[1]), (member.name, words)
     assert member.cli("services")[0] == 0 and member.cli("locks")[0] == 0
 
 
