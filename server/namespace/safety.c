@@ -2,6 +2,7 @@
 #include "server/namespace/safety.h"
 
 #include "server/namespace/access/access.h"
+#include "server/namespace/acl/table.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
@@ -351,8 +352,10 @@ safety_note(struct namespace *namespace, const struct operation *operation)
 	if (error != SYNOD_OK)
 		return error;
 	safety->added_bytes += (int64_t)operation->data.size;
+	if (operation->op == OP_SET_ACL || (operation->flags & OP_WITH_ACL) != 0)
+		safety->added_bytes += (int64_t) namespace->acls->resolved.size;
 	if (node != NULL && operation->op != OP_CREATE && operation->op != OP_ACQUIRE &&
-	    operation->op != OP_RELEASE)
+	    operation->op != OP_RELEASE && operation->op != OP_SET_ACL)
 		safety->added_bytes -= (int64_t)node->stat.data_size;
 	if (is_removal(operation) ||
 	    (clears_data(operation) && node != NULL && node->stat.has_data))
