@@ -125,13 +125,6 @@ acl_require_put(struct namespace *namespace, struct slice path, struct answer *a
 	return require_or_create(namespace, path, ACL_WRITE, answer);
 }
 
-void
-acl_guard_administration(const struct namespace *namespace, struct answer *answer)
-{
-	if (!namespace->access.is_closed && acl_binds_caller(namespace))
-		answer_error(answer, SYNOD_DENIED, ACL_NEEDS_BYPASS);
-}
-
 /* ---- many nodes ---- */
 
 /* Check the nodes with ACLs whose parents are from PATH and FIRST up to PATH and LAST, exclusive.
@@ -337,9 +330,6 @@ acl_check(struct namespace *namespace, const struct operation *operation, struct
 		resolve(namespace, operation, answer);
 	if (answer->error != SYNOD_OK || namespace->acls->used_count == 0)
 		return SYNOD_OK;
-	if (op_class(operation->op) == OP_CLASS_WRITE &&
-	    path_is_within(operation->path, slice_of(ACCESS_PATH)))
-		acl_guard_administration(namespace, answer);
 	error = check_permissions(namespace, operation, answer);
 	if (error == SYNOD_OK && (operation->flags & OP_PREVIOUS) != 0 &&
 	    operation->op != OP_CREATE)

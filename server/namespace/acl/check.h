@@ -29,9 +29,6 @@ int acl_require_put(struct namespace *namespace, struct slice path, struct answe
 int acl_require_clearing(struct namespace *namespace, struct slice path, struct answer *answer);
 /* Require what taking all its nodes from OWNER needs. */
 int acl_require_revoking(struct namespace *namespace, uint64_t owner, struct answer *answer);
-/* While access control is disabled, refuse a request with which any client could get around ACLs.
- */
-void acl_guard_administration(const struct namespace *namespace, struct answer *answer);
 
 /*
  * Check OPERATION before it runs, in ZooKeeper's order: the ACL that it brings (SYNOD_BAD_ACL), the

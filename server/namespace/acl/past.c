@@ -55,6 +55,7 @@ write_rows(struct namespace *namespace, uint64_t *count)
 			past->newest = revision;
 	}
 	buffer_clear(&past->rows);
+	namespace->acls->changes++;
 	return error;
 }
 
@@ -106,6 +107,23 @@ past_acls_load(struct namespace *namespace)
 	if (error == SYNOD_OK && has_row)
 	namespace->acls->past.newest = column_u64(statement, 0);
 	statement_reset(namespace, STATEMENT_PAST_ACL_NEWEST);
+	return error;
+}
+
+int
+past_acls_exist(struct namespace *namespace, struct slice path, bool *exists)
+{
+	sqlite3_stmt *statement;
+	int error;
+
+	*exists = false;
+	if (namespace->acls->past.newest == 0)
+		return SYNOD_OK;
+	statement = statement_of(namespace, STATEMENT_PAST_ACL_AT_PATH);
+	bind_text(statement, 1, path);
+	bind_u64(statement, 2, INT64_MAX);
+	error = statement_step(namespace, STATEMENT_PAST_ACL_AT_PATH, exists);
+	statement_reset(namespace, STATEMENT_PAST_ACL_AT_PATH);
 	return error;
 }
 

@@ -21,6 +21,8 @@ int past_acls_write(struct namespace *namespace);
 int past_acls_settle(struct namespace *namespace);
 int past_acls_load(struct namespace *namespace);
 
+/* Has any node at PATH lost an ACL? */
+int past_acls_exist(struct namespace *namespace, struct slice path, bool *exists);
 /* Does each ACL that the node at PATH has lost from revision SINCE on give READ to IDENTITIES? */
 int past_acls_permit(struct namespace *namespace, struct slice identities, struct slice path,
                      uint64_t since, bool *is_permitted);

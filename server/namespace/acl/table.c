@@ -105,6 +105,7 @@ change_uses(struct acl_table *table, uint64_t id, int step)
 	struct acl_list *list = find(table, id);
 
 	CHECK(list != NULL);
+	table->changes++;
 	if (list->uses == (step > 0 ? 0 : 1))
 		mark_dirty(table, list);
 	if (step > 0)
@@ -348,6 +349,8 @@ acls_free(struct acl_table *table)
 		free(HASH_ITEM(entry, struct acl_list, by_id));
 	}
 	hash_map_fini(&table->lists);
+	for (size_t i = 0; i < ACL_OPEN_PATHS; i++)
+		buffer_fini(&table->open_paths[i].path);
 	buffer_fini(&table->past.rows);
 	buffer_fini(&table->identities);
 	buffer_fini(&table->resolved);

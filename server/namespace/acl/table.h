@@ -53,6 +53,14 @@ struct acl_past {
 	uint64_t trimmed;   /* no row has an earlier one */
 };
 
+#define ACL_OPEN_PATHS 512
+
+/* A path at which no ACL of the present or of the history restricts reading: view.c. */
+struct acl_open_path {
+	struct buffer path;
+	uint64_t changes; /* it is valid while acl_table.changes has this value */
+};
+
 struct acl_table {
 	struct namespace *namespace;
 	struct hash_map lists;
@@ -65,6 +73,8 @@ struct acl_table {
 	struct acl_step *steps;
 	size_t step_count, step_capacity;
 	struct acl_past past;
+	uint64_t changes; /* counts the changes of uses and of past ACLs */
+	struct acl_open_path open_paths[ACL_OPEN_PATHS];
 	struct buffer identities; /* those that were matched last */
 	uint64_t generation;      /* changes with them */
 	struct buffer resolved;   /* the ACL of the running operation */

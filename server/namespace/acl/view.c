@@ -49,33 +49,67 @@ gives_read(struct acl_table *table, uint64_t id, struct slice identities)
 	       (acls_permissions(table, id, identities) & ACL_READ) != 0;
 }
 
-/* Check the rows at PATH: the hidden ones, and that of the node itself unless it IS_CACHED. */
+/* Whether a client may read the node that was at a path in a revision. */
+struct question {
+	struct slice identities, path;
+	uint64_t since;
+	bool is_cached; /* the node's own row may be outdated */
+	bool is_permitted;
+	bool is_restricted; /* for some client, in some revision */
+};
+
+/* Check the row at the path, and the hidden rows that it has had. */
 static int
-rows_permit(struct namespace *namespace, struct slice identities, struct slice path, uint64_t since,
-            bool is_cached, bool *is_permitted)
+check_rows(struct namespace *namespace, struct question *question)
 {
 	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_ACL_AT_PATH);
-	struct slice parent = path_is_root(path) ? slice_of("") : path_parent(path);
-	int error = SYNOD_OK;
+	bool is_root = path_is_root(question->path), has_row;
+	struct slice parent = is_root ? slice_of("") : path_parent(question->path);
+	int error;
 
 	bind_text(statement, 1, parent);
-	bind_text(statement, 2, path_name(path));
-	while (*is_permitted) {
-		uint64_t deleted = 0;
-		bool has_row;
+	bind_text(statement, 2, path_name(question->path));
+	while ((error = statement_step(namespace, STATEMENT_ACL_AT_PATH, &has_row)) == SYNOD_OK &&
+	       has_row) {
+		uint64_t id = column_u64(statement, 0), created = column_u64(statement, 1);
+		uint64_t deleted =
+			is_root ? 0 : cuts_deletion(namespace, parent, column_u64(statement, 2));
 
-		error = statement_step(namespace, STATEMENT_ACL_AT_PATH, &has_row);
-		if (error != SYNOD_OK || !has_row)
-			break;
-		if (!path_is_root(path))
-			deleted = cuts_deletion(namespace, parent, column_u64(statement, 2));
-		if (column_u64(statement, 1) <= since &&
-		    (deleted != 0 ? deleted >= since : !is_cached))
-			*is_permitted =
-				gives_read(namespace->acls, column_u64(statement, 0), identities);
+		question->is_restricted |= !acl_gives_world(id, ACL_READ);
+		if (created <= question->since &&
+		    (deleted != 0 ? deleted >= question->since : !question->is_cached))
+			question->is_permitted &=
+				gives_read(namespace->acls, id, question->identities);
 	}
-	statement_reset(namespace, STATEMENT_ACL_AT_PATH);
 	return error;
+}
+
+/* Scans ask about the same ancestors again and again, so the table remembers unrestricted paths. */
+static int
+check_database(struct acl_table *table, struct question *question)
+{
+	struct acl_open_path *known =
+		&table->open_paths[hash_bytes(question->path) % ACL_OPEN_PATHS];
+	bool has_past = false;
+	int error;
+
+	if (known->changes == table->changes &&
+	    slice_equal(buffer_slice(&known->path), question->path))
+		return SYNOD_OK;
+	error = check_rows(table->namespace, question);
+	if (error == SYNOD_OK)
+		error = past_acls_exist(table->namespace, question->path, &has_past);
+	if (error != SYNOD_OK || !question->is_permitted)
+		return error;
+	if (has_past)
+		return past_acls_permit(table->namespace, question->identities, question->path,
+		                        question->since, &question->is_permitted);
+	if (!question->is_restricted) {
+		buffer_clear(&known->path);
+		buffer_append(&known->path, question->path.bytes, question->path.size);
+		known->changes = table->changes;
+	}
+	return SYNOD_OK;
 }
 
 static bool
@@ -83,18 +117,25 @@ may_read(struct acl_table *table, struct slice identities, struct slice path, ui
 {
 	struct namespace *namespace = table->namespace;
 	const struct node *node = cache_find(&namespace->cache, path);
-	bool is_permitted = node == NULL || !node->exists || node->stat.created > since ||
-	                    gives_read(table, node->stat.acl, identities);
-	int error = SYNOD_OK;
+	uint64_t id = node != NULL && node->exists ? node->stat.acl : 0;
+	struct question question = {
+		.identities = identities,
+		.path = path,
+		.since = since,
+		.is_cached = node != NULL,
+		.is_permitted =
+			id == 0 || node->stat.created > since || gives_read(table, id, identities),
+		.is_restricted = !acl_gives_world(id, ACL_READ),
+	};
+	int error;
 
-	if (is_permitted && (node == NULL || (namespace->cuts.count > 0 && since != ACL_PRESENT)))
-		error = rows_permit(namespace, identities, path, since, node != NULL,
-		                    &is_permitted);
-	if (error == SYNOD_OK && is_permitted)
-		error = past_acls_permit(namespace, identities, path, since, &is_permitted);
+	if (node != NULL &&
+	    (since == ACL_PRESENT || (since > table->past.newest && namespace->cuts.count == 0)))
+		return question.is_permitted;
+	error = check_database(table, &question);
 	if (error != SYNOD_OK)
 		table->fault = error;
-	return error == SYNOD_OK && is_permitted;
+	return error == SYNOD_OK && question.is_permitted;
 }
 
 bool

@@ -6,7 +6,7 @@
  * itself.  A change in the history needs these permissions in every ACL that those nodes have had
  * since, so neither a deletion nor a later SET_ACL reveals anything.  Access rules are separate.
  *
- * These functions neither change the node cache nor share a statement with a scan, so they may be
+ * These functions neither evict cached nodes nor share a statement with a scan, so they may be
  * called from the callbacks of namespace_each_*().  They take constant time while no ACL withholds
  * READ from world:anyone.  If the database fails they deny, and namespace_acl_fault() reports it.
  */
@@ -24,11 +24,6 @@ enum acl_view {
 
 /* The value of SINCE for the present state. */
 #define ACL_PRESENT UINT64_MAX
-
-/* Why a request that would get around the ACLs is denied while access control is disabled. */
-#define ACL_NEEDS_BYPASS                                                                           \
-	"nodes have ACLs and access control is disabled: this request needs a member's access "    \
-	"key or the super digest"
 
 /* Return true for super, for ACCESS_ENSEMBLE, and for administrators of / under access control. */
 bool namespace_acl_is_bypassed(const struct namespace *namespace, const struct requester *caller);
