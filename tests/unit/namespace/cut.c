@@ -198,7 +198,9 @@ a_database_of_the_first_release_gets_what_it_lacks(void **state)
 	make_tree(&fixture, "/a");
 	commit(&fixture);
 	namespace_close(fixture.namespace);
-	execute(fixture.db, "DROP INDEX node_era; DROP INDEX node_parents; DROP TABLE cut;"
+	execute(fixture.db, "DROP TABLE acl; DROP TABLE past_acl; DROP INDEX node_acl;"
+	                    "ALTER TABLE node DROP COLUMN acl;"
+	                    "DROP INDEX node_era; DROP INDEX node_parents; DROP TABLE cut;"
 	                    "DROP TABLE quota; ALTER TABLE node DROP COLUMN era;"
 	                    "ALTER TABLE node DROP COLUMN child_bytes; COMMIT");
 	open_namespace(&fixture);
