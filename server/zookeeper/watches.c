@@ -71,7 +71,7 @@ zk_add_watch(struct zk_stream *stream, struct zk_call *call, struct jute_reader 
 static void
 on_restored(struct zk_stream *stream, struct zk_call *call, const struct response *response)
 {
-	(void)response;
+	call->revision = response->revision; /* so that the events of every batch come first */
 	if (--call->count == 0)
 		zk_respond(stream, call, ZK_OK);
 }
