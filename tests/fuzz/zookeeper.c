@@ -1,0 +1,118 @@
+/*
+ * The ZooKeeper filter with any bytes from its client, and a member that answers in any order.
+ *
+ * The first byte seeds the member and the sizes of the pieces; if it is odd, a handshake comes
+ * first.  The rig checks that every native request is valid.  This file checks that each request
+ * gets one response, in order, and that the zxid never decreases.
+ */
+#include "server/base/log.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+#include "tests/support/zookeeper_rig.h"
+
+#define PIECE_SIZE_MAX 200
+#define IDLE_STEPS_MAX 100
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
+
+static unsigned
+draw(uint32_t *seed, unsigned bound)
+{
+	*seed = *seed * 1664525 + 1013904223;
+	return (*seed >> 8) % bound;
+}
+
+static void
+answer_one(struct rig *rig, uint32_t *seed, uint64_t *revision)
+{
+	static const int errors[] = {SYNOD_NOT_FOUND, SYNOD_DENIED, SYNOD_QUOTA, SYNOD_CONFLICT};
+	unsigned index = draw(seed, rig->frame_count);
+	bool may_fail = rig->frames[index].type == FRAME_REQUEST &&
+	                rig->frames[index].request.op != OP_SESSION_OPEN &&
+	                rig->frames[index].request.xid != 0;
+
+	*revision += draw(seed, 2);
+	if (rig->frames[index].type == FRAME_REQUEST && draw(seed, 4) == 0)
+		rig_notify(rig, *revision, ZK_NODE_DELETED, "/a");
+	rig_answer(rig, index, may_fail && draw(seed, 4) == 0 ? errors[draw(seed, 4)] : SYNOD_OK,
+	           *revision);
+}
+
+static void
+run(struct rig *rig, uint32_t seed, struct slice input)
+{
+	uint64_t revision = RIG_REVISION;
+	unsigned idle_steps = 0;
+
+	while (!rig->is_closed && (input.size > 0 || rig->frame_count > 0 || !rig->is_receiving)) {
+		size_t size = 1 + draw(&seed, PIECE_SIZE_MAX);
+
+		if (rig->is_receiving && input.size > 0 && draw(&seed, 4) > 0) {
+			size = size < input.size ? size : input.size;
+			rig_send(rig, (struct slice){input.bytes, size});
+			input = (struct slice){input.bytes + size, input.size - size};
+		} else if (rig->frame_count > 0) {
+			answer_one(rig, &seed, &revision);
+		} else if (!rig->is_receiving) {
+			CHECK(++idle_steps < IDLE_STEPS_MAX);
+			rig_advance(rig, 10);
+		}
+	}
+}
+
+static bool
+next_response(struct rig *rig, struct rig_packet *packet)
+{
+	while (rig_packet(rig, packet))
+		if (packet->zxid != -1)
+			return true;
+	return false;
+}
+
+static void
+check_responses(struct rig *rig, struct slice input)
+{
+	struct rig_packet response;
+	struct slice request;
+	int64_t zxid = 0;
+	size_t used;
+
+	while (jute_packet_parse(input, ZK_PACKET_SIZE_MAX, &request, &used) == SYNOD_OK) {
+		struct jute_reader reader = jute_reader_of(request);
+		int32_t xid = jute_read_int(&reader);
+		int32_t opcode = jute_read_int(&reader);
+
+		if (!next_response(rig, &response)) {
+			CHECK(rig->is_closed);
+			return;
+		}
+		CHECK(response.xid == (opcode == ZK_OP_PING ? ZK_XID_PING : xid));
+		CHECK(response.error == ZK_OK || jute_rest(&response.record).size == 0);
+		if (opcode != ZK_OP_AUTH) {
+			CHECK(response.zxid >= zxid);
+			zxid = response.zxid;
+		}
+		input = (struct slice){input.bytes + used, input.size - used};
+	}
+	CHECK(!next_response(rig, &response));
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
+{
+	struct slice input;
+	struct rig rig;
+
+	if (size == 0)
+		return 0;
+	input = (struct slice){bytes + 1, size - 1};
+	log_threshold = LOG_LEVEL_ERROR;
+	rig_init(&rig);
+	if (bytes[0] % 2 == 1)
+		rig_connect(&rig, RIG_TIMEOUT_MAX_MS);
+	run(&rig, bytes[0], input);
+	if (bytes[0] % 2 == 1)
+		check_responses(&rig, input);
+	rig_fini(&rig);
+	return 0;
+}

@@ -1,0 +1,538 @@
+/* The filter against a scripted member: the handshake, ordering, keepalives and flow control. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <malloc.h>
+
+#include "server/base/log.h"
+#include "shared/base/error.h"
+#include "shared/protocol/path_watch.h"
+#include "tests/support/zookeeper_rig.h"
+
+#define TIMEOUT_MS 8000
+
+static struct rig rig;
+static struct buffer input; /* what the client sends next */
+
+static int
+set_up(void **state)
+{
+	(void)state;
+	rig_init(&rig);
+	return 0;
+}
+
+static int
+set_up_session(void **state)
+{
+	set_up(state);
+	rig_connect(&rig, TIMEOUT_MS);
+	return 0;
+}
+
+static int
+tear_down(void **state)
+{
+	(void)state;
+	rig_fini(&rig);
+	buffer_fini(&input);
+	return 0;
+}
+
+/* Add a request to the input.  PATH may be NULL; reads set a watch, and writes name no version. */
+static void
+add(int32_t xid, int32_t opcode, const char *path)
+{
+	size_t begin = jute_packet_begin(&input);
+
+	jute_write_int(&input, xid);
+	jute_write_int(&input, opcode);
+	if (path != NULL)
+		jute_write_bytes(&input, slice_of(path));
+	if (opcode == ZK_OP_DELETE)
+		jute_write_int(&input, ZK_ANY_VERSION);
+	else
+		jute_write_bool(&input, true);
+	jute_packet_end(&input, begin);
+}
+
+static void
+send_input(void)
+{
+	rig_send(&rig, buffer_slice(&input));
+	buffer_fini(&input);
+}
+
+static struct jute_reader
+expect(int32_t xid, int64_t zxid, int32_t error)
+{
+	struct rig_packet packet = {0};
+
+	assert_true(rig_packet(&rig, &packet));
+	assert_int_equal(packet.xid, xid);
+	assert_int_equal(packet.zxid, zxid);
+	assert_int_equal(packet.error, error);
+	return packet.record;
+}
+
+static void
+expect_event(const char *path)
+{
+	struct jute_reader record = expect(ZK_XID_EVENT, -1, ZK_OK);
+
+	jute_read_long(&record);
+	assert_true(slice_equal(jute_read_bytes(&record), slice_of(path)));
+}
+
+static void
+expect_nothing(void)
+{
+	assert_int_equal(rig.output.size, rig.output_at);
+}
+
+static void
+expect_closed(enum zookeeper_close_cause cause)
+{
+	struct zookeeper_statistics statistics;
+
+	zookeeper_filter_statistics(rig.filter, &statistics);
+	assert_int_equal(statistics.closes[cause], 1);
+	assert_true(rig.is_closed);
+	expect_nothing();
+}
+
+static void
+connect_with(int64_t last_zxid, int32_t timeout_ms, int64_t session)
+{
+	rig_write_connect(&input, last_zxid, timeout_ms, session);
+	send_input();
+	rig_answer(&rig, 0, SYNOD_OK, 0);
+}
+
+/* ---- the handshake ---- */
+
+static void
+requests_behind_the_handshake_wait_for_the_session(void **state)
+{
+	struct jute_reader reader;
+	struct slice response;
+
+	(void)state;
+	rig_write_connect(&input, 0, 1, RIG_SESSION);
+	add(1, ZK_OP_DELETE, "/a");
+	for (size_t i = 0; i < input.size; i++)
+		rig_send(&rig, (struct slice){input.bytes + i, 1});
+	rig_answer(&rig, 0, SYNOD_OK, 0);
+	assert_int_equal(rig.frame_count, 1);
+	assert_int_equal(rig.frames[0].request.op, OP_SESSION_RESUME);
+	rig_answer(&rig, 0, SYNOD_OK, RIG_REVISION);
+	assert_true(rig_raw_packet(&rig, &response));
+	reader = jute_reader_of(response);
+	assert_int_equal(jute_read_long(&reader), RIG_TIMEOUT_MIN_MS);
+	assert_int_equal(jute_read_long(&reader), RIG_SESSION);
+	assert_int_equal(rig.frames[0].request.seq, RIG_LAST_SEQ + 1);
+}
+
+static void
+a_member_that_cannot_serve_closes_without_a_response(void **state)
+{
+	(void)state;
+	rig.refusal = "no leader";
+	connect_with(0, TIMEOUT_MS, RIG_SESSION);
+	assert_int_equal(rig.frame_count, 0);
+	expect_closed(ZOOKEEPER_CLOSE_UNAVAILABLE);
+}
+
+static void
+an_election_during_a_resume_is_not_reported_as_expiry(void **state)
+{
+	(void)state;
+	connect_with(0, TIMEOUT_MS, RIG_SESSION);
+	rig_answer(&rig, 0, SYNOD_RETRY, 0);
+	expect_closed(ZOOKEEPER_CLOSE_UNAVAILABLE);
+}
+
+static void
+a_client_ahead_of_the_ensemble_gets_no_session(void **state)
+{
+	(void)state;
+	connect_with(RIG_REVISION + 2, TIMEOUT_MS, 0);
+	assert_int_equal(rig.frames[0].request.consistency, CONSISTENCY_LINEARIZABLE);
+	rig_answer(&rig, 0, SYNOD_OK, RIG_REVISION + 1);
+	assert_int_equal(rig.frame_count, 0);
+	expect_closed(ZOOKEEPER_CLOSE_CLIENT_AHEAD);
+}
+
+static void
+a_client_ahead_of_a_lagging_member_reads_nothing_older(void **state)
+{
+	(void)state;
+	connect_with(RIG_REVISION + 2, TIMEOUT_MS, 0);
+	rig_answer(&rig, 0, SYNOD_OK, RIG_REVISION + 2);
+	rig_answer(&rig, 0, SYNOD_OK, RIG_REVISION);
+	add(1, ZK_OP_EXISTS, "/a");
+	send_input();
+	assert_int_equal(rig.frames[0].request.at_least, RIG_REVISION + 2);
+}
+
+static void
+a_four_letter_command_is_answered_after_a_half_close(void **state)
+{
+	(void)state;
+	rig_send(&rig, slice_of("ruok\n"));
+	rig_send(&rig, (struct slice){NULL, 0});
+	rig_answer(&rig, 0, SYNOD_OK, 0);
+	assert_string_equal(rig.command, "ruok");
+	zookeeper_stream_reply(rig.stream, slice_of("imok"));
+	assert_true(slice_equal(buffer_slice(&rig.output), slice_of("imok")));
+	assert_true(rig.is_closed);
+}
+
+/* ---- ordering ---- */
+
+static void
+a_mixed_pipeline_is_sent_at_once_and_answered_in_order(void **state)
+{
+	(void)state;
+	add(1, ZK_OP_DELETE, "/a");
+	add(2, ZK_OP_GET_DATA, "/b");
+	add(3, ZK_OP_GET_DATA, "/synod");
+	add(4, ZK_OP_DELETE, "/c");
+	send_input();
+	assert_int_equal(rig.frame_count, 3);
+	assert_int_equal(rig.frames[1].request.consistency, CONSISTENCY_ORDERED);
+	assert_int_equal(rig.frames[1].request.after_seq, rig.frames[0].request.seq);
+	rig_answer(&rig, 2, SYNOD_NOT_EMPTY, 0);
+	rig_answer(&rig, 1, SYNOD_OK, 102);
+	expect_nothing();
+	rig_answer(&rig, 0, SYNOD_OK, 101);
+	expect(1, 101, ZK_OK);
+	expect(2, 102, ZK_OK);
+	expect(3, 102, ZK_NO_NODE);
+	expect(4, 102, ZK_NOT_EMPTY);
+	add(5, ZK_OP_DELETE, "/d");
+	send_input();
+	assert_int_equal(rig.frames[0].request.acknowledged, RIG_LAST_SEQ + 2);
+}
+
+static void
+an_event_stays_between_the_responses_that_are_held(void **state)
+{
+	(void)state;
+	add(1, ZK_OP_DELETE, "/a");
+	add(2, ZK_OP_GET_DATA, "/b");
+	add(3, ZK_OP_DELETE, "/b");
+	send_input();
+	rig_notify(&rig, 101, NOTIFY_DELETED, "/a");
+	expect_event("/a");
+	rig_answer(&rig, 1, SYNOD_OK, 101);
+	rig_notify(&rig, 102, NOTIFY_DELETED, "/b");
+	rig_answer(&rig, 1, SYNOD_OK, 102);
+	rig_notify(&rig, 103, NOTIFY_CREATED, "/later");
+	expect_nothing();
+	rig_answer(&rig, 0, SYNOD_OK, 101);
+	expect(1, 101, ZK_OK);
+	expect(2, 101, ZK_OK);
+	expect_event("/b");
+	expect(3, 102, ZK_OK);
+	expect_event("/later");
+}
+
+static void
+events_of_hidden_nodes_are_dropped(void **state)
+{
+	(void)state;
+	rig_notify(&rig, 101, NOTIFY_CREATED, "/synod/members");
+	rig_notify(&rig, 101, NOTIFY_CREATED, "/zookeeper");
+	rig_notify(&rig, 101, NOTIFY_DENIED, "/a");
+	rig_notify(&rig, 101, NOTIFY_CREATED, "/synodal");
+	expect_event("/synodal");
+	expect_nothing();
+}
+
+static void
+a_read_behind_sync_is_as_new_as_the_sync(void **state)
+{
+	(void)state;
+	add(1, ZK_OP_SYNC, "/");
+	add(2, ZK_OP_EXISTS, "/a");
+	send_input();
+	assert_int_equal(rig.frame_count, 1);
+	assert_int_equal(rig.frames[0].request.consistency, CONSISTENCY_LINEARIZABLE);
+	rig_answer(&rig, 0, SYNOD_OK, 200);
+	assert_int_equal(rig.frames[0].request.at_least, 200);
+}
+
+static void
+answer_page(uint64_t revision, const char *name, bool has_more)
+{
+	struct buffer page = BUFFER_EMPTY;
+
+	pack_array(&page, 3);
+	stat_encode(&page, &(struct node_stat){0});
+	pack_array(&page, 1);
+	pack_array(&page, 1);
+	pack_string(&page, slice_of(name));
+	pack_bool(&page, has_more);
+	rig_answer_with(&rig, 0, SYNOD_OK, revision, buffer_slice(&page));
+	buffer_fini(&page);
+}
+
+static void
+an_event_waits_for_the_last_page_of_the_listing_that_set_its_watch(void **state)
+{
+	struct jute_reader names;
+	struct operation list;
+
+	(void)state;
+	add(1, ZK_OP_GET_CHILDREN, "/a");
+	send_input();
+	answer_page(101, "x", true);
+	rig_notify(&rig, 102, NOTIFY_CHILDREN_CHANGED, "/a");
+	assert_int_equal(operation_decode(OP_LIST, rig.frames[0].request.body, &list, NULL), 0);
+	assert_int_equal(list.as_of, 101);
+	assert_int_equal(list.flags, 0);
+	answer_page(102, "y", false);
+	names = expect(1, 101, ZK_OK);
+	assert_int_equal(jute_read_count(&names), 2);
+	expect_event("/a");
+}
+
+static void
+a_listing_starts_again_unless_a_later_request_has_passed_it(void **state)
+{
+	struct jute_reader names;
+
+	(void)state;
+	add(1, ZK_OP_GET_CHILDREN, "/a");
+	send_input();
+	answer_page(101, "x", true);
+	rig_answer(&rig, 0, SYNOD_CONFLICT, 102);
+	answer_page(103, "z", false);
+	names = expect(1, 103, ZK_OK);
+	assert_int_equal(jute_read_count(&names), 1);
+
+	add(2, ZK_OP_GET_CHILDREN, "/a");
+	add(3, ZK_OP_DELETE, "/a/x");
+	send_input();
+	answer_page(103, "x", true);
+	rig_answer(&rig, 1, SYNOD_CONFLICT, 104);
+	expect_closed(ZOOKEEPER_CLOSE_UNAVAILABLE);
+}
+
+static void
+the_end_of_the_session_does_not_cut_off_the_response_to_close(void **state)
+{
+	struct buffer ended = BUFFER_EMPTY;
+
+	(void)state;
+	add(1, ZK_OP_DELETE, "/a");
+	add(2, ZK_OP_CLOSE_SESSION, NULL);
+	add(3, ZK_OP_DELETE, "/b");
+	send_input();
+	assert_int_equal(rig.frame_count, 2);
+	rig_answer(&rig, 1, SYNOD_OK, 102);
+	pack_array(&ended, 0);
+	rig_frame(&rig, FRAME_ENDED, &ended);
+	rig_answer(&rig, 0, SYNOD_OK, 101);
+	expect(1, 101, ZK_OK);
+	expect(2, 102, ZK_OK);
+	assert_true(rig.is_closed);
+}
+
+static void
+restore_two_batches(void)
+{
+	size_t begin = jute_packet_begin(&input);
+
+	jute_write_int(&input, ZK_XID_SET_WATCHES);
+	jute_write_int(&input, ZK_OP_SET_WATCHES);
+	jute_write_long(&input, RIG_REVISION);
+	jute_write_int(&input, PATH_WATCH_ENTRIES_MAX + 1);
+	for (unsigned i = 0; i <= PATH_WATCH_ENTRIES_MAX; i++)
+		jute_write_bytes(&input, slice_of("/a"));
+	jute_write_long(&input, 0); /* two empty vectors */
+	jute_packet_end(&input, begin);
+	send_input();
+	rig_answer(&rig, 0, SYNOD_OK, RIG_REVISION);
+}
+
+static void
+the_events_of_all_restored_watches_precede_the_response(void **state)
+{
+	(void)state;
+	restore_two_batches();
+	rig_notify(&rig, 101, NOTIFY_DELETED, "/a");
+	rig_answer(&rig, 0, SYNOD_OK, 101);
+	expect_event("/a");
+	expect(ZK_XID_SET_WATCHES, 101, ZK_OK);
+}
+
+static void
+a_watch_that_cannot_be_restored_closes_the_connection(void **state)
+{
+	(void)state;
+	restore_two_batches();
+	rig_answer(&rig, 0, SYNOD_LIMIT, RIG_REVISION);
+	expect_closed(ZOOKEEPER_CLOSE_LIMIT);
+}
+
+/* ---- keepalives ---- */
+
+static void
+a_ping_is_answered_only_when_the_session_is_renewed(void **state)
+{
+	(void)state;
+	add(ZK_XID_PING, ZK_OP_PING, NULL);
+	send_input();
+	expect_nothing();
+	rig_answer(&rig, 0, SYNOD_OK, 0);
+	expect(ZK_XID_PING, RIG_REVISION, ZK_OK);
+	add(ZK_XID_PING, ZK_OP_PING, NULL);
+	send_input();
+	rig_answer(&rig, 0, SYNOD_SESSION_ENDED, 0);
+	expect_closed(ZOOKEEPER_CLOSE_SESSION_ENDED);
+}
+
+static void
+any_request_renews_the_session_and_silence_does_not(void **state)
+{
+	(void)state;
+	add(1, ZK_OP_EXISTS, "/zookeeper");
+	add(2, ZK_OP_EXISTS, "/zookeeper");
+	send_input();
+	rig_advance(&rig, TIMEOUT_MS / 4);
+	assert_int_equal(rig.frame_count, 1);
+	assert_int_equal(rig.frames[0].type, FRAME_KEEPALIVE);
+	rig_answer(&rig, 0, SYNOD_OK, 0);
+	rig_advance(&rig, 2 * TIMEOUT_MS);
+	assert_int_equal(rig.frame_count, 0);
+	assert_int_equal(rig.timer_ms, UINT64_MAX);
+}
+
+static void
+reads_stop_before_a_session_without_a_leader_can_expire(void **state)
+{
+	(void)state;
+	for (unsigned ms = 0; !rig.is_closed; ms += 100) {
+		assert_true(ms < TIMEOUT_MS * 3 / 4);
+		add(1, ZK_OP_EXISTS, "/zookeeper");
+		send_input();
+		expect(1, RIG_REVISION, ZK_OK);
+		rig_advance(&rig, 100);
+	}
+	expect_closed(ZOOKEEPER_CLOSE_UNAVAILABLE);
+}
+
+/* ---- flow control ---- */
+
+static void
+a_long_pipeline_stays_within_the_window_of_the_session(void **state)
+{
+	const int32_t count = 3 * SESSION_WINDOW;
+	unsigned most = 0;
+
+	(void)state;
+	for (int32_t xid = 1; xid <= count; xid++)
+		add(xid, ZK_OP_DELETE, "/a");
+	send_input();
+	assert_false(rig.is_receiving);
+	for (int32_t xid = 1; xid <= count; xid++) {
+		most = rig.frame_count > most ? rig.frame_count : most;
+		rig_answer(&rig, 0, SYNOD_OK, RIG_REVISION);
+		expect(xid, RIG_REVISION, ZK_OK);
+	}
+	assert_in_range(most, 256, SESSION_WINDOW - 1);
+	assert_true(rig.is_receiving);
+}
+
+static void
+requests_wait_while_the_client_does_not_read(void **state)
+{
+	(void)state;
+	rig.unsent = 8U << 20;
+	add(1, ZK_OP_GET_DATA, "/a");
+	send_input();
+	rig_advance(&rig, 100);
+	assert_int_equal(rig.frame_count, 0);
+	assert_false(rig.is_receiving);
+	rig.unsent = 0;
+	rig_advance(&rig, 20);
+	assert_int_equal(rig.frame_count, 1);
+}
+
+static void
+requests_that_need_no_member_yield_the_thread(void **state)
+{
+	struct rig_packet packet;
+	unsigned answered = 0;
+
+	(void)state;
+	for (int32_t xid = 1; xid <= 5000; xid++)
+		add(xid, ZK_OP_EXISTS, "/synod");
+	send_input();
+	assert_false(rig.is_receiving);
+	rig_advance(&rig, 100);
+	while (rig_packet(&rig, &packet))
+		answered++;
+	assert_int_equal(answered, 5000);
+}
+
+/* Under a sanitizer mallinfo2() reports nothing, and the sizes are equal. */
+static void
+an_idle_session_gives_its_buffers_back(void **state)
+{
+	size_t before = mallinfo2().uordblks;
+
+	(void)state;
+	for (int32_t xid = 1; xid <= 2000; xid++)
+		add(xid, ZK_OP_GET_CHILDREN, "/a");
+	send_input();
+	for (unsigned round = 0; round < 3; round++) {
+		while (rig.frame_count > 0)
+			rig_answer(&rig, 0, SYNOD_OK, RIG_REVISION);
+		rig_advance(&rig, 1100);
+	}
+	buffer_fini(&rig.output);
+	assert_false(rig.is_closed);
+	assert_true(mallinfo2().uordblks <
+	            before + rig.frame_capacity * sizeof *rig.frames + 32768);
+}
+
+#define NEW(test)       cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+#define CONNECTED(test) cmocka_unit_test_setup_teardown(test, set_up_session, tear_down)
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		NEW(requests_behind_the_handshake_wait_for_the_session),
+		NEW(a_member_that_cannot_serve_closes_without_a_response),
+		NEW(an_election_during_a_resume_is_not_reported_as_expiry),
+		NEW(a_client_ahead_of_the_ensemble_gets_no_session),
+		NEW(a_client_ahead_of_a_lagging_member_reads_nothing_older),
+		NEW(a_four_letter_command_is_answered_after_a_half_close),
+		CONNECTED(a_mixed_pipeline_is_sent_at_once_and_answered_in_order),
+		CONNECTED(an_event_stays_between_the_responses_that_are_held),
+		CONNECTED(events_of_hidden_nodes_are_dropped),
+		CONNECTED(a_read_behind_sync_is_as_new_as_the_sync),
+		CONNECTED(an_event_waits_for_the_last_page_of_the_listing_that_set_its_watch),
+		CONNECTED(a_listing_starts_again_unless_a_later_request_has_passed_it),
+		CONNECTED(the_end_of_the_session_does_not_cut_off_the_response_to_close),
+		CONNECTED(the_events_of_all_restored_watches_precede_the_response),
+		CONNECTED(a_watch_that_cannot_be_restored_closes_the_connection),
+		CONNECTED(a_ping_is_answered_only_when_the_session_is_renewed),
+		CONNECTED(any_request_renews_the_session_and_silence_does_not),
+		CONNECTED(reads_stop_before_a_session_without_a_leader_can_expire),
+		CONNECTED(a_long_pipeline_stays_within_the_window_of_the_session),
+		CONNECTED(requests_wait_while_the_client_does_not_read),
+		CONNECTED(requests_that_need_no_member_yield_the_thread),
+		CONNECTED(an_idle_session_gives_its_buffers_back),
+	};
+
+	log_threshold = LOG_LEVEL_ERROR;
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
