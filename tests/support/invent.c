@@ -147,6 +147,23 @@ invent_registration(struct choices *choices, struct operation *operation, struct
 	operation->kind %= NODE_LEASED + 1;
 }
 
+/* Open, read-only, unreadable, and for one address. */
+static struct slice
+invent_acl(struct choices *choices)
+{
+	static const char *const acls[] = {
+		"\x91\x93\x1f\xa5world\xa6"
+		"anyone",
+		"\x91\x93\x11\xa5world\xa6"
+		"anyone",
+		"\x91\x93\x1e\xa5world\xa6"
+		"anyone",
+		"\x91\x93\x1f\xa2ip\xa3::1",
+	};
+
+	return slice_of(acls[choose(choices, sizeof acls / sizeof acls[0])]);
+}
+
 /* ---- the whole ---- */
 
 static void
@@ -167,6 +184,10 @@ invent_operation(struct choices *choices, uint8_t op, struct buffer *out)
 	invent_arguments(choices, &operation);
 	if (op == OP_REGISTER)
 		invent_registration(choices, &operation, &checks);
+	if (op == OP_CREATE && (operation.flags & OP_WITH_STAT) != 0 && choose(choices, 2) != 0)
+		operation.flags |= OP_WITH_ACL;
+	if (op == OP_SET_ACL || (operation.flags & OP_WITH_ACL) != 0)
+		operation.acl = invent_acl(choices);
 	reconcile(&operation);
 	operation_encode(out, &operation, &condition);
 	buffer_fini(&checks);
