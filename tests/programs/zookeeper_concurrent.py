@@ -54,6 +54,8 @@ class Watches:
         self.last_created = None  # the number in the last recursive event of this connection
 
     def on_event(self, event):
+        if event.type == wire.CREATED and event.path in (ORDER, QUEUE):
+            return  # the recursive watch may be older than the test's nodes
         if event.type == wire.CREATED:
             number = sequence_number(event.path)
             require(self.last_created in (None, number - 1), f"{event} follows number {self.last_created}")
