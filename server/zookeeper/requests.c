@@ -10,7 +10,10 @@
 /* Requests that the filter answers by itself must not occupy the transport's thread. */
 #define LOCAL_RUN_MAX 1024
 
-#define TLS_HANDSHAKE 0x16 /* the first byte of a ClientHello */
+/* So many of the largest responses fit below the executor's limit for reads before a write. */
+#define READS_BEFORE_WRITE_MAX 16
+
+#define TLS_HANDSHAKE          0x16 /* the first byte of a ClientHello */
 
 static void
 reconfig(struct zk_stream *stream, struct zk_call *call, struct jute_reader *reader)
@@ -128,6 +131,24 @@ discards_input(const struct zk_stream *stream)
 	       stream->session.is_closing;
 }
 
+/* The executor cannot delay reads that a write follows, and fails them if their responses pile up.
+ * So a write waits for a long run of reads.  Reads that wait for a write themselves do not hold it
+ * back, which would stall mixed pipelines. */
+static bool
+waits_for_reads(const struct zk_stream *stream, struct slice packet)
+{
+	struct jute_reader reader = jute_reader_of(packet);
+	zk_translation *translation;
+
+	if (zk_queue_count(&stream->queue) <= READS_BEFORE_WRITE_MAX ||
+	    stream->session.seq != stream->session.acknowledged)
+		return false;
+	jute_read_int(&reader);
+	translation = translation_of(jute_read_int(&reader));
+	return translation == zk_write_node || translation == zk_multi ||
+	       translation == zk_close_session;
+}
+
 size_t
 zk_requests_take(struct zk_stream *stream, struct slice bytes)
 {
@@ -135,7 +156,7 @@ zk_requests_take(struct zk_stream *stream, struct slice bytes)
 
 	stream->is_blocked = false;
 	while (!discards_input(stream)) {
-		struct slice rest = {bytes.bytes + taken, bytes.size - taken}, packet;
+		struct slice rest = {bytes.bytes + taken, bytes.size - taken}, packet = {0};
 		bool is_first = stream->phase == ZK_PHASE_NEW;
 		size_t used, size_max = is_first ? CONNECT_SIZE_MAX : ZK_PACKET_SIZE_MAX;
 		int error = jute_packet_parse(rest, size_max, &packet, &used);
@@ -145,7 +166,8 @@ zk_requests_take(struct zk_stream *stream, struct slice bytes)
 		stream->needs_polling =
 			stream->local_run >= LOCAL_RUN_MAX ||
 			unsent_below + stream->output.size + stream->queue.held_bytes >= UNSENT_MAX;
-		stream->is_blocked = stream->needs_polling || !zk_queue_has_room(stream);
+		stream->is_blocked = stream->needs_polling || !zk_queue_has_room(stream) ||
+		                     waits_for_reads(stream, packet);
 		if (stream->is_blocked)
 			return taken;
 		if (error != SYNOD_OK)

@@ -450,6 +450,19 @@ a_long_pipeline_stays_within_the_window_of_the_session(void **state)
 }
 
 static void
+a_write_waits_for_a_long_run_of_reads(void **state)
+{
+	(void)state;
+	for (int32_t xid = 1; xid <= 200; xid++)
+		add(xid, ZK_OP_GET_DATA, "/a");
+	add(201, ZK_OP_DELETE, "/a");
+	send_input();
+	while (rig.frames[rig.frame_count - 1].request.op != OP_DELETE)
+		rig_answer(&rig, 0, SYNOD_OK, RIG_REVISION);
+	assert_in_range(rig.frame_count, 1, 20);
+}
+
+static void
 requests_wait_while_the_client_does_not_read(void **state)
 {
 	(void)state;
@@ -528,6 +541,7 @@ main(void)
 		CONNECTED(any_request_renews_the_session_and_silence_does_not),
 		CONNECTED(reads_stop_before_a_session_without_a_leader_can_expire),
 		CONNECTED(a_long_pipeline_stays_within_the_window_of_the_session),
+		CONNECTED(a_write_waits_for_a_long_run_of_reads),
 		CONNECTED(requests_wait_while_the_client_does_not_read),
 		CONNECTED(requests_that_need_no_member_yield_the_thread),
 		CONNECTED(an_idle_session_gives_its_buffers_back),
