@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "server/base/log.h"
-#include "server/member/feed.h"
 #include "server/member/state.h"
 #include "server/member/zookeeper/listener.h"
 #include "server/member/zookeeper/reports.h"
@@ -153,7 +152,6 @@ request_summary(struct member *member, const struct client *client, const struct
 	command->summary.extent = row->extent;
 	member->zookeeper->command_count++;
 	member->zookeeper->scan_count += row->extent != SUMMARY_BRIEF;
-	feed_executor(member);
 	executor_summarize(member->executor, &command->summary);
 }
 
@@ -175,7 +173,8 @@ zookeeper_command_start(struct member *member, struct stream *stream, const char
 		refuse(member, client, row->word, why);
 	else if (!row->needs_summary)
 		respond(member, client, row, NULL);
-	else if (zookeeper_listener_refusal(member) != NULL)
+	else if (zookeeper_listener_refusal(member) != NULL ||
+	         member->watchdog.state == READINESS_DATABASE_HUNG)
 		zookeeper_stream_reply(stream, slice_of(NOT_SERVING));
 	else
 		request_summary(member, client, row);
