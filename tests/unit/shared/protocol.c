@@ -42,6 +42,7 @@ static const struct node_stat whole_stat = {
 	.children = 11,
 	.sequence = 12,
 	.kind = NODE_PERSISTENT,
+	.acl_summary = 1,
 };
 
 static const struct change whole_change = {
@@ -54,6 +55,7 @@ static const struct change whole_change = {
 	.cause = CAUSE_REQUEST,
 	.data = {(const uint8_t *)"data", 4},
 	.previous_owner = 77,
+	.acl_summary = 1,
 };
 
 static struct member_status
@@ -315,7 +317,7 @@ ignores_fields_of_a_later_version(void **state)
 		struct buffer longer = BUFFER_EMPTY;
 
 		messages[i].write(&buffer);
-		with_fields(&longer, buffer_slice(&buffer), 40);
+		with_fields(&longer, buffer_slice(&buffer), 60);
 		assert_int_equal(read_copy(i, longer.bytes, longer.size), SYNOD_OK);
 		buffer_fini(&buffer);
 		buffer_fini(&longer);
@@ -494,7 +496,7 @@ request_of_a_later_version_can_still_be_answered(void **state)
 	static const char *const bodies[] = {
 		"\x95\x2a\x63\x00\x00\xc0",         /* op 99 */
 		"\x95\x2a\xcd\x01\x01\x01\x01\xc0", /* op 257 */
-		"\x95\x2a\x01\x03\x01\xc0",         /* consistency 3 */
+		"\x95\x2a\x01\x09\x01\xc0",         /* consistency 9 */
 	};
 	const size_t sizes[] = {6, 8, 6};
 
