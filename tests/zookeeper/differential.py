@@ -10,7 +10,6 @@ import collections
 import contextlib
 import ssl
 import sys
-import uuid
 
 import generate
 import wire
@@ -76,9 +75,9 @@ class Runner:
         self.events = collections.Counter()
 
     def _run_once(self, steps):
-        root, zxids = f"/differential-{uuid.uuid4().hex}", ZxidOrder()
-        with contextlib.closing(Side([self._reference], root)) as reference, \
-                contextlib.closing(Side(self._members, root, self._tls)) as synod:
+        zxids = ZxidOrder()
+        with contextlib.closing(Side([self._reference])) as reference, \
+                contextlib.closing(Side(self._members, self._tls)) as synod:
             for count, step in enumerate(steps, 1):
                 expected = reference.run(step)
                 try:

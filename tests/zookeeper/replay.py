@@ -1,6 +1,7 @@
 """Runs the steps of generate.py on one server, and records what its clients see in a form that can be compared."""
 
 import time
+import uuid
 from typing import Any, NamedTuple
 
 import wire
@@ -23,14 +24,15 @@ class Outcome(NamedTuple):
 class Side:
     """The clients of one sequence.  They are spread over ADDRESSES, and move on when they reconnect."""
 
-    def __init__(self, addresses, root, tls=None):
-        self._addresses, self._root, self._tls = addresses, root, tls
+    def __init__(self, addresses, tls=None):
+        self._addresses, self._tls = addresses, tls
+        self._root = f"/differential-{uuid.uuid4().hex}"
         self._connections = 0
         self._sessions = {0: None}  # ordinals by id
         self._times = {}  # by zxid
         self._history = []  # the zxid after each step
         self._clients: list[Any] = [self._connect() for _ in range(CLIENTS)]
-        self._clients[0].ok(wire.create(root))
+        self._clients[0].ok(wire.create(self._root))
         self._synchronize()
 
     def close(self):
