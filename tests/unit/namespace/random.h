@@ -93,7 +93,7 @@ random_kind(struct chance *chance, struct operation *operation)
 		operation->lease = chance->leases[chance_below(chance, RANDOM_LEASES)];
 	operation->ttl_ms = 0;
 	if (operation->kind == NODE_TTL)
-		operation->ttl_ms = NODE_TTL_MIN_MS + chance_below(chance, 60000);
+		operation->ttl_ms = 1000 + chance_below(chance, 60000); /* valid at every level */
 }
 
 static inline void
