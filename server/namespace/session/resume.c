@@ -73,8 +73,7 @@ fence(struct namespace *namespace, struct session *session, uint64_t timeout_ms)
 	if (!PLANTED(RESUME_WITHOUT_FENCE))
 		session->seq += SESSION_RESUME_GAP;
 	session->acknowledged = session->seq;
-	if (!PLANTED(RESUME_KEEPS_EXPIRY))
-		session->generation++;
+	session->generation++;
 	if (timeout_ms != 0)
 		session->timeout_ms = session_clamp_timeout(timeout_ms);
 	session_end_change(namespace, session);
@@ -107,9 +106,11 @@ session_command_resume(struct namespace *namespace, const struct command *comman
 	if (session->seq > RESUMABLE_SEQ_MAX)
 		return answer_error(answer, SYNOD_LIMIT,
 		                    "the session has been resumed too often: open a new one");
-	fence(namespace, session, resume.timeout_ms);
+	if (!PLANTED(RESUME_REUSES_SEQ))
+		fence(namespace, session, resume.timeout_ms);
 	applied->session_opened = session->id;
 	applied->timeout_ms = session->timeout_ms;
-	session_describe(answer->result, session);
+	session_describe(answer->result, session,
+	                 PLANTED(RESUME_REUSES_SEQ) ? session->acknowledged : session->seq);
 	return SYNOD_OK;
 }

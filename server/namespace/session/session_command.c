@@ -22,12 +22,12 @@ session_clamp_timeout(uint64_t timeout_ms)
 }
 
 void
-session_describe(struct buffer *out, const struct session *session)
+session_describe(struct buffer *out, const struct session *session, uint64_t seq)
 {
 	pack_array(out, 3);
 	pack_u64(out, session->id);
 	pack_u64(out, session->timeout_ms);
-	pack_u64(out, session->seq);
+	pack_u64(out, seq);
 }
 
 /* A repeated command must not make a second session: the secret tells that it is the same one. */
@@ -57,7 +57,7 @@ session_command_open(struct namespace *namespace, const struct command *command,
 		                       open.user);
 	applied->session_opened = session->id;
 	applied->timeout_ms = session->timeout_ms;
-	session_describe(answer->result, session);
+	session_describe(answer->result, session, session->seq);
 	return SYNOD_OK;
 }
 
@@ -107,7 +107,8 @@ session_command_expire(struct namespace *namespace, const struct command *comman
 
 	if (session == NULL)
 		return answer_error(answer, SYNOD_SESSION_ENDED, NULL);
-	if (session->generation != command->generation || !is_current(namespace, &command->ballot))
+	if ((session->generation != command->generation && !PLANTED(RESUME_KEEPS_EXPIRY)) ||
+	    !is_current(namespace, &command->ballot))
 		return answer_error(answer, SYNOD_CONFLICT, NULL);
 	pack_array(answer->result, 0);
 	return session_command_end(namespace, session, CAUSE_EXPIRED, applied, &count);
@@ -135,7 +136,7 @@ namespace_attach(struct namespace *namespace, uint64_t id, struct slice secret_h
 	         !PLANTED(SESSION_OF_ANYBODY))
 		answer_error(&answer, SYNOD_DENIED, "the session belongs to another user");
 	else
-		session_describe(result, session);
+		session_describe(result, session, session->seq);
 	answer_finish(namespace, &answer, start);
 	*error = answer.error;
 	return SYNOD_OK;

@@ -9,8 +9,8 @@ struct session;
 
 /* Return the timeout that a session gets for a request of TIMEOUT_MS. */
 uint64_t session_clamp_timeout(uint64_t timeout_ms);
-/* Append [session, timeout_ms, last seq applied]. */
-void session_describe(struct buffer *out, const struct session *session);
+/* Append [session, timeout_ms, SEQ]. */
+void session_describe(struct buffer *out, const struct session *session, uint64_t seq);
 
 int session_command_open(struct namespace *namespace, const struct command *command,
                          struct answer *answer, struct applied *applied);

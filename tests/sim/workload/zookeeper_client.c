@@ -42,15 +42,6 @@ is_usable(const struct zk_connection *connection)
 
 /* ---- requests ---- */
 
-/* Once a node has an ACL, anonymous clients can no longer change the membership. */
-static bool
-may_protect(const struct zk_connection *connection)
-{
-	const struct options *options = &connection->client->zookeeper->world->options;
-
-	return connection->has_identity && options->change_every_ms == 0 && options->newcomer == 0;
-}
-
 static struct zk_request
 draw_request(struct zk_client *client, const struct zk_connection *connection)
 {
@@ -67,7 +58,8 @@ draw_request(struct zk_client *client, const struct zk_connection *connection)
 
 	request.node = (unsigned)random_between(random, 1, ZK_SECRET);
 	request.is_ephemeral = one_in(client, 3);
-	if (request.opcode == ZK_OP_CREATE && request.node == ZK_SECRET && !may_protect(connection))
+	if (request.opcode == ZK_OP_CREATE && request.node == ZK_SECRET &&
+	    !connection->has_identity)
 		request.opcode = ZK_OP_GET_DATA;
 	switch (request.opcode) {
 	case ZK_OP_MULTI:
@@ -255,6 +247,8 @@ zk_client_on_handshake(struct zk_connection *connection, uint64_t session, struc
 		ZK_FAIL(connection, "zk_session", "it is given another session, %" PRIu64, session);
 	connection->is_established = true;
 	zk_model_on_renewal(connection, connection->dialled_us);
+	if (one_in(client, 4))
+		zk_connection_ping(connection);
 	if (is_usable(client->zombie) && one_in(client, 2))
 		send_burst(client, client->zombie);
 	step_in(client, random_below(&client->random, 2000));

@@ -215,6 +215,9 @@ take_reply(struct zk_connection *connection, struct jute_reader *reader)
 		printf("%10.6f z%-2u xid %d -> %s at %" PRId64 "\n", (double)world->now_us / 1e6,
 		       connection->number, xid, zk_error_text(error), zxid);
 	if (xid == ZK_XID_PING) {
+		if ((uint64_t)zxid < connection->view.zxid)
+			ZK_FAIL(connection, "zk_zxid", "a ping has the earlier zxid %" PRId64,
+			        zxid);
 		connection->awaits_ping = false;
 		zk_model_on_renewal(connection, connection->ping_us);
 	} else if (xid == ZK_XID_EVENT) {
