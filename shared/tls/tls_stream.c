@@ -251,6 +251,38 @@ write_inner(struct tls_stream *stream)
 	stream->is_writing = false;
 }
 
+/* Return how much of REST may share records.  What is no whole message stays together. */
+static size_t
+next_write_size(const struct tls_stream *stream, struct slice rest)
+{
+	size_t size = 0;
+
+	if (!stream->transport->options.separates_messages || rest.size < 4)
+		return rest.size;
+	for (size_t i = 0; i < 4; i++)
+		size = size << 8 | rest.bytes[i];
+	return size < rest.size - 4 ? size + 4 : rest.size;
+}
+
+/* Locked, inside. */
+static void
+write_records(struct tls_stream *stream, struct slice rest)
+{
+	ERR_clear_error();
+	while (rest.size > 0) {
+		size_t done;
+		int result =
+			SSL_write_ex(stream->ssl, rest.bytes, next_write_size(stream, rest), &done);
+
+		if (result != 1) {
+			fail_by_engine(stream, result);
+			break;
+		}
+		rest = (struct slice){rest.bytes + done, rest.size - done};
+	}
+	ERR_clear_error();
+}
+
 /* Locked, inside.  Encrypt the written bytes if the handshake is complete. */
 static void
 encrypt(struct tls_stream *stream)
@@ -264,14 +296,7 @@ encrypt(struct tls_stream *stream)
 	} else if (stream->state == TLS_PLAIN) {
 		buffer_append(&stream->cipher, stream->plain.bytes, stream->plain.size);
 	} else {
-		size_t done;
-		int result;
-
-		ERR_clear_error();
-		result = SSL_write_ex(stream->ssl, stream->plain.bytes, stream->plain.size, &done);
-		if (result != 1)
-			fail_by_engine(stream, result);
-		ERR_clear_error();
+		write_records(stream, buffer_slice(&stream->plain));
 	}
 	buffer_fini(&stream->plain);
 }

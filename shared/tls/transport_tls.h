@@ -26,6 +26,9 @@ struct transport_tls_options {
 	bool allows_nameless;
 	/* For few, busy streams: keep their buffers (33 KiB each) between records. */
 	bool keeps_buffers;
+	/* The output is messages with a 32-bit big-endian length in front: never put two of them
+	 * into one record.  kazoo does not notice a second one until more data arrives. */
+	bool separates_messages;
 	/* Reload changed files before each dial. */
 	bool follows_files;
 	/* Open streams of a revoked certificate go on until transport_tls_review().  Otherwise no
