@@ -66,6 +66,7 @@ make_filters(struct encryption *encryption, const struct config *config, struct 
 			   "(client 0.2.0 or later)",
 	};
 	const struct transport_tls_options for_zookeeper = {
+		.separates_messages = true,
 		.inner = ports,
 		.tls = encryption->clients,
 		.allows_plain = config->tls == CONFIG_TLS_OPTIONAL,
