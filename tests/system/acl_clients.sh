@@ -58,7 +58,8 @@ grep -qx '/app world:anyone:cdrwa' "$out"
 copy=$ENSEMBLE_DIR/copy
 synod -q put /app/public value
 refuses '/app/secret: its ACL' synod dump /app
-grep -q '^/app/public' "$out" && grep -q '/app/frozen: its ACL' "$out" || fail "dump: $(cat "$out")"
+grep -q '^/app/public' "$out"
+grep -q '/app/frozen: its ACL' "$out"
 refuses 'of 2 nodes' synod export /app "$copy"
 holder -q create -p --acl auth::cdrwa,world:anyone:r /masked/node value
 refuses 'admin permission' synod export /masked "$copy"

@@ -15,7 +15,6 @@ on_result(void *context, const struct synod_result *result)
 
 	if (request_has_failed(exchange, result))
 		return;
-	exchange_field_number(exchange, "Synod-Revision", result->revision);
 	json_open(&json, NULL, '{');
 	json_acl_result(&json, request_path(exchange), result);
 	json_close(&json, '}');
