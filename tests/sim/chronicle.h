@@ -32,7 +32,7 @@ struct chronicled {
 
 /* A command as it was applied. */
 struct commanded {
-	uint64_t slot;
+	uint64_t slot, revision;
 	uint64_t uptime_ms;
 	unsigned type; /* enum command_type */
 	unsigned op;   /* of a client's; 0: none */
@@ -76,6 +76,9 @@ size_t chronicle_find(const struct chronicle *chronicle, uint64_t revision);
 
 /* The command of SLOT, or NULL. */
 const struct commanded *chronicle_command(const struct chronicle *chronicle, uint64_t slot);
+/* The last command whose revision is at most REVISION, or NULL. */
+const struct commanded *chronicle_command_up_to(const struct chronicle *chronicle,
+                                                uint64_t revision);
 
 /* Did CHANGE make an instance of a service suspect? */
 bool chronicled_is_suspicion(const struct chronicled *change);

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/namespace/revision.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -34,7 +35,7 @@ take_operation(struct commanded *to, const struct command *command)
 }
 
 static void
-take_command(struct chronicle *chronicle, uint64_t slot, struct slice value,
+take_command(struct chronicle *chronicle, uint64_t slot, uint64_t revision, struct slice value,
              const struct applied *applied)
 {
 	struct command command;
@@ -47,6 +48,7 @@ take_command(struct chronicle *chronicle, uint64_t slot, struct slice value,
 	to = &chronicle->commands[chronicle->command_count++];
 	*to = (struct commanded){
 		.slot = slot,
+		.revision = revision,
 		.uptime_ms = command.uptime_ms,
 		.type = command.type,
 		.op = command.type == COMMAND_CLIENT ? command.op : 0,
@@ -77,6 +79,22 @@ chronicle_command(const struct chronicle *chronicle, uint64_t slot)
 	               : NULL;
 }
 
+const struct commanded *
+chronicle_command_up_to(const struct chronicle *chronicle, uint64_t revision)
+{
+	size_t low = 0, high = chronicle->command_count;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (chronicle->commands[middle].revision <= revision)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low > 0 ? &chronicle->commands[low - 1] : NULL;
+}
+
 int __real_namespace_apply(struct namespace *namespace, uint64_t slot, struct slice value,
                            struct applied *applied, struct buffer *result);
 int __wrap_namespace_apply(struct namespace *namespace, uint64_t slot, struct slice value,
@@ -96,7 +114,8 @@ __wrap_namespace_apply(struct namespace *namespace, uint64_t slot, struct slice 
 
 	if (error == SYNOD_OK && world != NULL && world->options.living > 0 &&
 	    world->restore == NULL)
-		take_command(world->living->chronicle, slot, value, applied);
+		take_command(world->living->chronicle, slot, namespace_applied_revision(namespace),
+		             value, applied);
 	if (error == SYNOD_OK && world != NULL && world->zookeeper != NULL)
 		zk_model_on_apply(world->zookeeper, namespace, value, applied);
 	return error;

@@ -455,6 +455,8 @@ draw_reads_and_checks(struct options *options, struct random *random)
 		options->l_kv = random_between(random, 8, 24);
 		options->l_lease += options->l_kv / 3; /* sessions are leases */
 	}
+	if (random_below(random, 3) == 0)
+		options->l_raise = 1;
 }
 
 /* In about every twentieth seed disks hang, for longer than it takes to notice; in half of those

@@ -401,10 +401,10 @@ take_command(struct check_brake *check, const struct commanded *command)
 	check->command = command;
 	if (command->uptime_ms > check->uptime_ms)
 		check->uptime_ms = command->uptime_ms;
-	while (*at < chronicle->count && chronicle->changes[*at].revision < command->slot)
+	while (*at < chronicle->count && chronicle->changes[*at].revision < command->revision)
 		++*at;
 	check->changes = &chronicle->changes[*at];
-	while (*at < chronicle->count && chronicle->changes[*at].revision == command->slot)
+	while (*at < chronicle->count && chronicle->changes[*at].revision == command->revision)
 		++*at;
 	check->change_count = (size_t)(&chronicle->changes[*at] - check->changes);
 	check_causes(check);

@@ -60,11 +60,11 @@ static void
 take_change(struct check *check, const struct chronicled *change)
 {
 	const struct commanded *command =
-		chronicle_command(check->living->chronicle, change->revision);
+		chronicle_command_up_to(check->living->chronicle, change->revision);
 	bool exists = change->kind != SYNOD_DELETED;
 
 	if (after(change->path, KEYS_LOCK "/") != NULL && command != NULL &&
-	    command->op == OP_KV_WRITE)
+	    command->revision == change->revision && command->op == OP_KV_WRITE)
 		fail(check, "a transaction changed a native lock", change->path, change->revision);
 	if (after(change->path, KEYS_ROOT) != NULL && after(change->text, KEY_NEVER_TEXT) != NULL)
 		fail(check, "a failed transaction wrote", change->path, change->revision);

@@ -30,6 +30,7 @@ struct check_restore {
 	size_t expected_count;        /* of its nodes that a restore keeps */
 	unsigned round;
 	uint64_t highest_slot; /* of all earlier ensembles */
+	uint64_t offset;       /* from slots to revisions, in the backup */
 	/* This round. */
 	uint64_t first_slot;
 	struct state_hash first_hash;
@@ -81,7 +82,9 @@ check_restore_new(struct world *world)
 	struct check_restore *check = check_calloc(1, sizeof *check);
 	const struct chronicle *chronicle = world->living->chronicle;
 	size_t end = chronicle_find(chronicle, world->backup->revision + 1);
+	const struct commanded *last = chronicle_command_up_to(chronicle, world->backup->revision);
 
+	check->offset = last != NULL ? last->revision - last->slot : 0;
 	check->world = world;
 	check->random = random_for(world->seed, 'R');
 	for (size_t i = 0; i < end; i++)
@@ -105,11 +108,11 @@ check_restore_free(struct check_restore *check)
 static void
 check_new_token(struct check_restore *check, const char *path, uint64_t token, uint64_t saved_token)
 {
-	if (saved_token != 0 || token <= check->highest_slot)
+	if (saved_token != 0 || token <= check->highest_slot + check->offset)
 		world_fail(check->world, "restore",
-		           "%s has token %lu; it had %lu, and slots up to %lu were used before",
+		           "%s has token %lu; it had %lu, and revisions up to %lu were used before",
 		           path, (unsigned long)token, (unsigned long)saved_token,
-		           (unsigned long)check->highest_slot);
+		           (unsigned long)(check->highest_slot + check->offset));
 }
 
 static bool
@@ -135,7 +138,8 @@ check_node(void *context, const struct state_item *item)
 		           check->host->name, path);
 	else if (item->stat.kind == NODE_CONTENDER && item->stat.token != node->token)
 		check_new_token(check, path, item->stat.token, node->token);
-	check->world->statistics.restore_grants += item->stat.token > check->highest_slot;
+	check->world->statistics.restore_grants +=
+		item->stat.token > check->highest_slot + check->offset;
 	return true;
 }
 

@@ -194,6 +194,7 @@ act(struct living_client *client)
 		{o->l_read_txn, read_txn_act},
 		{o->l_checks, check_nodes_act},
 		{o->l_kv, kv_act},
+		{o->l_raise, raise_act},
 	};
 	uint64_t total = 0, drawn;
 

@@ -350,6 +350,10 @@ const struct replayed *check_nodes_record(const struct replay_state *state, cons
 
 void once_act(struct living_client *client);
 
+/* ---- raising the revision: living_raise.c ---- */
+
+void raise_act(struct living_client *client);
+
 /* ---- quotas: living_quota.c ---- */
 
 void quota_act(struct living_client *client);
