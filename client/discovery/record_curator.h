@@ -8,7 +8,7 @@
 
 /* Holds what the instance points to, besides the JSON object. */
 struct curator_fields {
-	char ssl_port[8];
+	char ssl_port[12];
 	struct synod_pair metadata[RECORD_LIST_MAX];
 };
 
