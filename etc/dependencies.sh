@@ -6,7 +6,7 @@
 #
 # A LIBRARY is a name from the table below.  It is found through pkg-config; without a .pc file (nng has
 # none) or without pkg-config, through the compiler's search paths and CPPFLAGS and LDFLAGS.
-# A TOOL is DEBIAN_PACKAGE=PROGRAM, DEBIAN_PACKAGE=python:MODULE or DEBIAN_PACKAGE=clang:RUNTIME_LIBRARY.
+# A TOOL is DEBIAN_PACKAGE=PROGRAM, DEBIAN_PACKAGE=file:PATH, DEBIAN_PACKAGE=python:MODULE or DEBIAN_PACKAGE=clang:RUNTIME_LIBRARY.
 set -u
 : "${CC:=cc}" "${PKG_CONFIG:=pkg-config}" "${CPPFLAGS:=}" "${LDFLAGS:=}"
 
@@ -83,6 +83,7 @@ print_libs() {
 has_tool() {
 	case $1 in
 	python:*) /usr/bin/python3 -c "import ${1#python:}" 2>/dev/null ;;
+	file:*) [ -e "${1#file:}" ] ;;
 	clang:*) compgen -G "$(clang -print-resource-dir 2>/dev/null)/lib/*/${1#clang:}*.a" >/dev/null ;;
 	*) PATH=$PATH:/usr/sbin:/sbin command -v "$1" >/dev/null ;;
 	esac
@@ -91,6 +92,7 @@ has_tool() {
 describe_tool() {
 	case $1 in
 	python:*) echo "the module ${1#python:} for /usr/bin/python3" ;;
+	file:*) echo "the file ${1#file:}" ;;
 	clang:*) echo "clang's runtime library ${1#clang:}" ;;
 	*) echo "the program $1" ;;
 	esac

@@ -1,22 +1,26 @@
 #!/usr/bin/env bash
 # Run real Consul client programs against each kind of server; run.sh describes both lists.
 #
-#     B=build/release SYNOD_BIN=... tests/applications/all.sh "PROGRAM..." "SERVER..."
+#     B=build/release SYNOD_BIN=... tests/applications/all.sh "PROGRAM..." "SERVER..." [RUNNER]
+#
+# RUNNER replaces run.sh, for the clients of another protocol.
 set -u
+runner=${3:-tests/applications/run.sh}
 : "${B:?names the build directory}"
-mkdir -p "$B/log"
+logs=$B/log${3:+/$(basename "$(dirname "$3")")}
+mkdir -p "$logs"
 passed=0 failed=0 skipped=0
 
 # The runs of one program mostly wait, so they share the machine.
 for program in $1; do
 	declare -A runs=()
 	for server in $2; do
-		timeout --kill-after=10 900 bash tests/applications/run.sh "$program" "$server" \
-			>"$B/log/$program-$server.log" 2>&1 </dev/null &
+		timeout --kill-after=10 900 bash "$runner" "$program" "$server" \
+			>"$logs/$program-$server.log" 2>&1 </dev/null &
 		runs[$server]=$!
 	done
 	for server in $2; do
-		log=$B/log/$program-$server.log
+		log=$logs/$program-$server.log
 		wait "${runs[$server]}"
 		case $? in
 		0) verdict=ok passed=$((passed + 1)) detail=$(sed -n 's/^version: //p' "$log") ;;

@@ -139,4 +139,5 @@ def test(server):
     until("only the survivor passes its check", lambda: server.passing_ports("shop") == [second.service_port])
 
 
-main(test, ["patroni", "--version"], PERMISSIONS)
+if __name__ == "__main__":
+    main(test, ["patroni", "--version"], PERMISSIONS)

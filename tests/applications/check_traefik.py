@@ -74,4 +74,5 @@ def test(server):
     expect_backends("nor does a deregistered one", "shop.test", set())
 
 
-main(test, ["traefik", "version"], PERMISSIONS)
+if __name__ == "__main__":
+    main(test, ["traefik", "version"], PERMISSIONS)

@@ -96,4 +96,5 @@ def test(server):
     assert first.secret("two/app/db") == "second"
 
 
-main(test, ["vault", "version"], PERMISSIONS)
+if __name__ == "__main__":
+    main(test, ["vault", "version"], PERMISSIONS)

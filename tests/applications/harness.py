@@ -155,19 +155,15 @@ def stop_processes():
             process.kill()
 
 
-def main(test, version_command, permissions):
-    """Call TEST with a Server, in a temporary directory.  PERMISSIONS are those of the program's token."""
-    parser = argparse.ArgumentParser()
-    parser.add_argument("--members", nargs="+")
-    parser.add_argument("--ca")
-    arguments = parser.parse_args()
+@contextlib.contextmanager
+def scratch_directory():
+    """Work in a temporary directory.  Afterwards stop all processes, and show their logs after a failure."""
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
         os.chmod(directory, 0o755)  # some programs run as another user
         os.chdir(directory)
         os.environ.update(HOME=directory, CHECKPOINT_DISABLE="1")
-        print("version:", run(*version_command).splitlines()[0], flush=True)
         try:
-            test(Server(arguments.members, arguments.ca, permissions))
+            yield
         except BaseException:
             for log in sorted(pathlib.Path().glob("*.log")):
                 lines = [line[:400] for line in read(log).splitlines()[-25:]]
@@ -175,3 +171,14 @@ def main(test, version_command, permissions):
             raise
         finally:
             stop_processes()
+
+
+def main(test, version_command, permissions):
+    """Call TEST with a Server, in a temporary directory.  PERMISSIONS are those of the program's token."""
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--members", nargs="+")
+    parser.add_argument("--ca")
+    arguments = parser.parse_args()
+    with scratch_directory():
+        print("version:", run(*version_command).splitlines()[0], flush=True)
+        test(Server(arguments.members, arguments.ca, permissions))

@@ -116,7 +116,7 @@ def rest_transactions():
         rest_error("POST", "/v1/txn", message, {"if": [condition], "then": [delete], "else": [delete]})
     for body, message in (
             ({"if": [{"path": "/txn", "exists": True}] * 65}, "'if' must be an array of at most 64 conditions"),
-            ({"else": [delete] * 129}, "'else' must be an array of at most 128 operations"),
+            ({"else": [delete] * 10001}, "'else' must be an array of at most 10000 operations"),
             ({"then": [delete, "get"]}, "an operation must be an object"),
             ({"then": [{**delete, "ttl": "5"}]}, "operation field 'ttl' is unknown or has an invalid value")):
         rest_error("POST", "/v1/txn", message, body)

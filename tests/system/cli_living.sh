@@ -276,7 +276,7 @@ bad_input() {
 	refuses 2 'expected grant' lease fly
 	refuses 2 "'x' is not a valid lease id" lease show x
 	refuses 2 'session id is missing' session end
-	refuses 2 '1 second to 10 years' put --ttl 0 /x y
+	refuses 2 'at least 1 ms' put --ttl 0 /x y
 	refuses 2 '999999999999' put --ttl 999999999999 /x y
 	refuses 2 'cannot be used together' put --ttl 5 --container /x y
 	refuses 2 'not absolute' watch no/slash

@@ -1,0 +1,49 @@
+# Runs the test of one ZooKeeper client program against a new ensemble: sourced, not run.
+# shellcheck shell=bash
+#
+#     test_on_ensemble PROGRAM open|secured
+#     test_on_zookeeper PROGRAM
+
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+
+# run_test PROGRAM ARGUMENT...: Debian's Python has kazoo and the PostgreSQL driver.
+run_test() {
+	PYTHONPATH=$PWD/tests/applications:$PWD/tests/zookeeper \
+		/usr/bin/python3 -B "tests/zookeeper/programs/use_$1.py" "${@:2}"
+}
+
+test_on_zookeeper() {
+	run_test "$1"
+}
+
+# The test asks for a crash of the leader with a line on descriptor 3, and waits for one on its input.
+serve_crashes() {
+	local leader
+	while read -r _; do
+		leader=$(ensemble_leader)
+		member_kill "$leader"
+		ensemble_leader >/dev/null
+		member_start "$leader"
+		ensemble_agrees 120
+		echo >&4
+	done
+}
+
+test_on_ensemble() {
+	local arguments test
+	ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes
+	[ "$2" = secured ] || ENSEMBLE_SECURE=no # most of these programs cannot use TLS with ZooKeeper
+	ensemble_start a b c
+	export SYNOD_ENDPOINTS=$ENDPOINTS PATH=$SYNOD_BIN:$PATH
+	arguments=(--hosts "$(ensemble_zookeeper)" --http "${MEMBER_HTTP[a]}" --dns "${MEMBER_DNS[b]}")
+	if [ "$2" = secured ]; then
+		ensemble_user program read,write,create,delete,watch /
+		arguments+=(--credentials "$ENSEMBLE_PKI/program")
+	fi
+	mkfifo "$ENSEMBLE_DIR"/{requests,responses}
+	run_test "$1" "${arguments[@]}" 3>"$ENSEMBLE_DIR/requests" <"$ENSEMBLE_DIR/responses" &
+	test=$!
+	serve_crashes <"$ENSEMBLE_DIR/requests" 4>"$ENSEMBLE_DIR/responses"
+	wait "$test" || { grep -hv ' info ' "$ENSEMBLE_DIR"/*.log | tail -n 15; return 1; }
+}

@@ -1,0 +1,76 @@
+"""What the tests of real ZooKeeper client programs share: the server under test, and retries."""
+
+import argparse
+import contextlib
+import os
+import pathlib
+import subprocess
+import sys
+
+from kazoo.client import KazooClient
+from kazoo.retry import KazooRetry
+
+from harness import TIMEOUT_S, run, scratch_directory
+from server import ZooKeeper
+
+SOURCES = pathlib.Path(__file__).resolve().parent
+ATTEMPTS = 5
+CONNECTION_LOST = 75  # the exit status of a program that an election has interrupted
+
+
+class Server:
+    """The ZooKeeper ports of an ensemble, or Debian's ZooKeeper."""
+
+    def __init__(self, arguments, control):
+        self._control = control
+        self.is_synod = control is None
+        self.hosts = arguments.hosts or control.address
+        self.addresses = self.hosts.split(",")
+        self.http, self.dns, self.credentials = arguments.http, arguments.dns, arguments.credentials
+
+    def crash(self):
+        """Kill the leader, and return when it is back."""
+        if self.is_synod:
+            os.write(3, b"\n")
+            assert sys.stdin.readline(), "the leader did not come back"
+        else:
+            self._control.stop()
+            self._control.start()
+
+    def kazoo(self, **options):
+        if self.credentials:
+            options.update(use_ssl=True, ca=f"{self.credentials}/members.crt",
+                           certfile=f"{self.credentials}/program.crt", keyfile=f"{self.credentials}/program.key")
+        retry = {"max_tries": -1, "max_delay": 0.5}
+        client = KazooClient(self.hosts, **{"timeout": 30, **options}, connection_retry=retry,
+                             command_retry=KazooRetry(**retry, deadline=TIMEOUT_S))
+        client.start(TIMEOUT_S)
+        return client
+
+
+def debian_version(package):
+    return f"{package} " + run("dpkg-query", "-W", "-f", "${Version}", package)
+
+
+def run_uninterrupted(*command):
+    """Run COMMAND with a new root path as its last argument, again if it loses its connection."""
+    for attempt in range(ATTEMPTS):
+        status = subprocess.run([*command, f"/run{attempt}"], stdin=subprocess.DEVNULL, timeout=TIMEOUT_S).returncode
+        if status != CONNECTION_LOST:
+            break
+    assert status == 0, f"{command[0]} exited with status {status}"
+
+
+def main(test, version):
+    """Call TEST with a Server, in a temporary directory.  VERSION returns that of the program."""
+    parser = argparse.ArgumentParser()
+    for name in "hosts", "http", "dns", "credentials":
+        parser.add_argument(f"--{name}")
+    arguments = parser.parse_args()
+    control = contextlib.nullcontext() if arguments.hosts else ZooKeeper(properties={
+        "znode.container.checkIntervalMs": 200})
+    with control as reference, scratch_directory():
+        print("version:", version().splitlines()[0], flush=True)
+        if arguments.hosts:
+            run("synod", "settings", "set", "container_linger_ms", "200")
+        test(Server(arguments, reference))
