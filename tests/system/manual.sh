@@ -12,6 +12,7 @@ need_tool jq
 need_tool sqlite3
 need_tool dig bind9-dnsutils
 need_tool ip iproute2
+need_tool /usr/share/zookeeper/bin/zkCli.sh zookeeper
 
 # The pages name fixed addresses and ports, so each gets a network namespace of its own.
 isolated=(unshare --net)
@@ -30,7 +31,7 @@ run_page() {
 }
 
 for page in ${MANUAL_PAGES:-deployment backup security libraries certificates upgrades monitoring troubleshooting \
-	getting-started service-discovery leader-election locks configuration limits README}; do
+	getting-started service-discovery leader-election locks configuration limits zookeeper README}; do
 	[ "$(jobs -pr | wc -l)" -lt 3 ] || wait -n || true
 	run_page "$page" &
 done
