@@ -147,10 +147,15 @@ NEEDS_test    := cmocka libuv g++=g++ iproute2=ip zsh=zsh abigail-tools=abidiff 
                  zookeeper=/usr/share/zookeeper/bin/zkServer.sh python3-kazoo=python:kazoo
 NEEDS_fuzz    := clang=clang libclang-rt-dev=clang:libclang_rt.fuzzer
 NEEDS_patroni := patroni=patroni postgresql=pg_createcluster python3-psycopg2=python:psycopg2
+ZOOKEEPER_C   := libzookeeper-mt-dev=file:/usr/include/zookeeper/zookeeper.h
+NEEDS_clients := $(NEEDS_patroni) $(ZOOKEEPER_C) default-jdk-headless=javac npm=npm \
+                 libcurator-recipes-java=file:/usr/share/java/curator-recipes.jar \
+                 libcurator-discovery-java=file:/usr/share/java/curator-x-discovery.jar \
+                 clickhouse-common=file:/usr/share/doc/clickhouse-common
 NEEDS_pc      := pkg-config=pkg-config
 NEEDS_package := dpkg-dev=dpkg-shlibdeps
 NEEDS_lint    := clang-format=clang-format shellcheck=shellcheck mandoc=mandoc clang-tidy=clang-tidy \
-                 flake8=flake8 mypy=mypy
+                 flake8=flake8 mypy=mypy $(ZOOKEEPER_C)
 
 define dependency_rule
 .PHONY: deps-$(1)
@@ -163,6 +168,7 @@ endef
 $(eval $(call dependency_rule,build,))
 $(eval $(call dependency_rule,test,deps-build))
 $(eval $(call dependency_rule,patroni,deps-test))
+$(eval $(call dependency_rule,clients,deps-test))
 $(eval $(call dependency_rule,pc,deps-test))
 $(eval $(call dependency_rule,package,deps-pc))
 $(eval $(call dependency_rule,fuzz,deps-test))
@@ -418,6 +424,22 @@ $(CONDA_PREFIXES:%=%/complete):
 .PHONY: check-programs
 check-programs: programs $(if $(filter patroni,$(PROGRAMS)),deps-patroni,deps-test) $(CONDA_PREFIXES:%=%/complete) ## run real Consul clients, or PROGRAMS="patroni vault" (as root)
 	+$(Q)$(RUN_ENV) PATH="$(subst $() ,,$(CONDA_PREFIXES:%=%/bin:))$$PATH" tests/applications/all.sh "$(PROGRAMS)" "$(SERVERS)"
+
+# CLIENTS=vault comes from conda-forge.  CLIENT_SERVERS=zookeeper runs the control.
+CLIENTS        ?= kazoo c java curator node patroni clickhouse prometheus
+CLIENT_SERVERS ?= synod
+CLIENT_FILES   := $(abspath $(BUILD))/programs/zookeeper
+VAULT_PREFIX   := $(abspath $(BUILD))/programs/vault
+# Installing these two packages would start their servers, so they are only unpacked.
+$(CLIENT_FILES)/complete: | deps-clients
+	$(Q)rm -rf $(@D) && mkdir -p $(@D)
+	$(Q)cd $(@D) && apt-get download -qq prometheus clickhouse-server && for deb in *.deb; do dpkg-deb -x $$deb . || exit; done
+	$(Q)npm install --prefix $(@D) --no-audit --no-fund --ignore-scripts node-zookeeper-client@1.1.3
+	$(Q)touch $@
+.PHONY: check-zookeeper-clients
+check-zookeeper-clients: programs deps-test $(CLIENT_FILES)/complete $(if $(filter vault,$(CLIENTS)),$(VAULT_PREFIX)/complete) ## run real ZooKeeper clients, or CLIENTS="kazoo curator" (as root)
+	+$(Q)$(RUN_ENV) PATH="$(CLIENT_FILES)/usr/bin:$(CLIENT_FILES)/usr/sbin:$(VAULT_PREFIX)/bin:$$PATH" \
+		NODE_PATH=$(CLIENT_FILES)/node_modules tests/applications/all.sh "$(CLIENTS)" "$(CLIENT_SERVERS)" tests/zookeeper/programs/run.sh
 
 # Members that are killed keep their counters: see tests/coverage/survivor.c.
 ifeq ($(FLAVOUR),coverage)
