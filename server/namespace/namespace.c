@@ -246,7 +246,9 @@ open_database(struct namespace *namespace)
 		error = run_sql(namespace, "extending the schema", schema_large);
 	if (error == SYNOD_OK)
 		error = has_table(namespace, "acl", &has_acls);
-	if (error == SYNOD_OK && !has_acls)
+	namespace->acls->lacks_schema =
+		!has_acls && sqlite3_db_readonly(namespace->db, "main") == 1;
+	if (error == SYNOD_OK && !has_acls && !namespace->acls->lacks_schema)
 		error = run_sql(namespace, "extending the schema", schema_acls);
 	if (error != SYNOD_OK)
 		return error;

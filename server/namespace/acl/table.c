@@ -323,8 +323,11 @@ load_uses(struct namespace *namespace)
 int
 acls_load(struct namespace *namespace)
 {
-	int error = load_lists(namespace);
+	int error;
 
+	if (namespace->acls->lacks_schema)
+		return SYNOD_OK;
+	error = load_lists(namespace);
 	if (error == SYNOD_OK)
 		error = load_uses(namespace);
 	return error == SYNOD_OK ? past_acls_load(namespace) : error;

@@ -63,6 +63,7 @@ struct acl_open_path {
 
 struct acl_table {
 	struct namespace *namespace;
+	bool lacks_schema; /* a read-only backup or snapshot of 0.2.0, whose nodes are all open */
 	struct hash_map lists;
 	TAILQ_HEAD(, acl_list) released; /* the oldest first */
 	uint64_t used_count, used_bytes, released_bytes;

@@ -1,6 +1,9 @@
 /* The prepared statements, and the translation of SQLite's failures. */
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
+#include "server/namespace/acl/table.h"
 #include "server/namespace/disk_quota.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
@@ -77,15 +80,35 @@ statements_finalize(struct namespace *namespace)
 		sqlite3_finalize(namespace->statements[i]);
 }
 
+/* In a database without the column `acl`, which ends NODE_COLUMNS, read 0 in its place. */
+static int
+prepare(struct namespace *namespace, enum statement statement)
+{
+	static const char with_column[] = "child_bytes, acl", without[] = "child_bytes,   0";
+	const char *text = text_of(statement);
+	const char *column = namespace->acls->lacks_schema ? strstr(text, with_column) : NULL;
+	char *copy = NULL;
+	int code;
+
+	if (column != NULL) {
+		copy = check_malloc(strlen(text) + 1);
+		memcpy(copy, text, strlen(text) + 1);
+		memcpy(copy + (column - text), without, sizeof without - 1);
+	}
+	code = sqlite3_prepare_v3(namespace->db, copy != NULL ? copy : text, -1,
+	                          SQLITE_PREPARE_PERSISTENT, &namespace->statements[statement],
+	                          NULL);
+	free(copy);
+	return code;
+}
+
 /* Prepared when it is first needed: that takes a while, and who looks at a database needs few of
  * them.  If it fails, nothing is bound, and statement_step() tells why. */
 sqlite3_stmt *
 statement_of(struct namespace *namespace, enum statement statement)
 {
 	if (!namespace->statements[statement])
-	namespace->unprepared[statement] =
-		sqlite3_prepare_v3(namespace->db, text_of(statement), -1, SQLITE_PREPARE_PERSISTENT,
-	                           &namespace->statements[statement], NULL);
+	namespace->unprepared[statement] = prepare(namespace, statement);
 	return namespace->statements[statement];
 }
 

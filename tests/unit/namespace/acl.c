@@ -468,6 +468,32 @@ a_damaged_or_missing_list_is_found(void **state)
 	}
 }
 
+/* Backups and snapshots are verified in a file that is opened for reading only. */
+static void
+assert_read_only_copy_has_hash(struct fixture *fixture, struct state_hash expected)
+{
+	char path[] = "/tmp/synod-acl-XXXXXX", why[256] = "";
+	sqlite3_int64 size;
+	uint8_t *bytes = sqlite3_serialize(fixture->db, "main", &size, 0);
+	int file = mkstemp(path);
+	struct namespace *copy;
+	struct state_hash hash;
+	sqlite3 *db;
+
+	assert_int_equal(write(file, bytes, (size_t)size), size);
+	close(file);
+	sqlite3_free(bytes);
+	assert_int_equal(sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL), SQLITE_OK);
+	execute(db, "BEGIN");
+	if (namespace_open(&copy, db, NULL, why) != SYNOD_OK)
+		fail_msg("%s", why);
+	assert_int_equal(namespace_hash_rows(copy, &hash), SYNOD_OK);
+	assert_true(hash_equal(hash, expected));
+	namespace_close(copy);
+	sqlite3_close(db);
+	unlink(path);
+}
+
 static void
 a_database_without_the_tables_gets_them_and_keeps_its_hash(void **state)
 {
@@ -479,6 +505,7 @@ a_database_without_the_tables_gets_them_and_keeps_its_hash(void **state)
 	commit(fixture);
 	execute(fixture->db, "DROP TABLE acl; DROP TABLE past_acl; DROP INDEX node_acl;"
 	                     "ALTER TABLE node DROP COLUMN acl; COMMIT; BEGIN");
+	assert_read_only_copy_has_hash(fixture, hash);
 	crash(fixture);
 	assert_hash_is_true(fixture);
 	assert_true(hash_equal(hash, namespace_hash(fixture->namespace)));
