@@ -477,43 +477,43 @@ zookeeper_stream_inner(struct stream *stream)
 }
 
 void
-zookeeper_stream_reply(struct stream *base, struct slice text)
+zookeeper_stream_reply(struct stream *stream, struct slice text)
 {
-	struct zk_stream *stream = stream_of(base);
+	struct zk_stream *own = stream_of(stream);
 
-	lock(stream);
-	if (stream->phase == ZK_PHASE_COMMAND)
-		buffer_append(&stream->output, text.bytes, text.size);
-	stream->phase = ZK_PHASE_ENDED;
-	settle(stream);
+	lock(own);
+	if (own->phase == ZK_PHASE_COMMAND)
+		buffer_append(&own->output, text.bytes, text.size);
+	own->phase = ZK_PHASE_ENDED;
+	settle(own);
 }
 
 void
-zookeeper_stream_statistics(struct stream *base, struct zookeeper_stream_statistics *statistics)
+zookeeper_stream_statistics(struct stream *stream, struct zookeeper_stream_statistics *statistics)
 {
-	struct zk_stream *stream = stream_of(base);
+	struct zk_stream *own = stream_of(stream);
 
-	lock(stream);
-	*statistics = stream->statistics;
-	statistics->session = stream->session.id;
-	statistics->timeout_ms = stream->session.timeout_ms;
-	if (statistics->last_opcode != 0 && !stream->is_inner_closed)
+	lock(own);
+	*statistics = own->statistics;
+	statistics->session = own->session.id;
+	statistics->timeout_ms = own->session.timeout_ms;
+	if (statistics->last_opcode != 0 && !own->is_inner_closed)
 		statistics->last_response_ms =
-			clock_wall_ms(zk_filter_options(stream->filter)->clock) -
-			(stream->now_ms - stream->last_response_ms);
-	unlock(stream);
+			clock_wall_ms(zk_filter_options(own->filter)->clock) -
+			(own->now_ms - own->last_response_ms);
+	unlock(own);
 }
 
 void
-zookeeper_stream_reset(struct stream *base)
+zookeeper_stream_reset(struct stream *stream)
 {
-	struct zk_stream *stream = stream_of(base);
-	struct zookeeper_stream_statistics *statistics = &stream->statistics;
+	struct zk_stream *own = stream_of(stream);
+	struct zookeeper_stream_statistics *statistics = &own->statistics;
 
-	lock(stream);
+	lock(own);
 	*statistics = (struct zookeeper_stream_statistics){
 		.traffic.outstanding = statistics->traffic.outstanding,
 		.established_ms = statistics->established_ms,
 	};
-	unlock(stream);
+	unlock(own);
 }

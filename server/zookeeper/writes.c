@@ -118,7 +118,7 @@ has_valid_mode(const struct zk_write *write)
 static bool
 has_parent(struct slice path)
 {
-	return memchr(path.bytes, '/', path.size) != NULL &&
+	return path.size > 0 && memchr(path.bytes, '/', path.size) != NULL &&
 	       memchr(path.bytes, '\0', path.size) == NULL;
 }
 
