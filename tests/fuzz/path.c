@@ -55,7 +55,7 @@ is_text(const uint8_t *bytes, size_t size)
 static bool
 is_component(const uint8_t *bytes, size_t size)
 {
-	if (size < 1 || size > 255)
+	if (size < 1 || size > 4096)
 		return false;
 	if (size == 1 && memcmp(bytes, ".", 1) == 0)
 		return false;
@@ -71,7 +71,7 @@ reference(const uint8_t *bytes, size_t size)
 	int components = 0;
 	size_t start = 1;
 
-	if (size < 1 || size > 1024 || bytes[0] != '/')
+	if (size < 1 || size > 4096 || bytes[0] != '/')
 		return -1;
 	if (size == 1)
 		return 0;
@@ -83,7 +83,7 @@ reference(const uint8_t *bytes, size_t size)
 		components++;
 		start = at + 1;
 	}
-	return components <= 32 ? components : -1;
+	return components <= 256 ? components : -1;
 }
 
 /* What every valid path has in common. */

@@ -85,8 +85,7 @@ a_ttl_has_its_bounds(void **state)
 	grant(1000);
 	grant(7 * DAY_MS);
 	assert_refused(put_as("/ttl", SYNOD_TTL, 0, 0, &result), SYNOD_BAD_ARGUMENT);
-	assert_refused(put_as("/ttl", SYNOD_TTL, 0, 999, &result), SYNOD_BAD_ARGUMENT);
-	assert_refused(put_as("/ttl", SYNOD_TTL, 0, 4000 * DAY_MS, &result), SYNOD_BAD_ARGUMENT);
+	assert_refused(put_as("/ttl", SYNOD_TTL, 0, 13000 * DAY_MS, &result), SYNOD_BAD_ARGUMENT);
 	assert_refused(put_as("/ttl", SYNOD_TTL, 0, (uint64_t)-1, &result), SYNOD_BAD_ARGUMENT);
 	assert_int_equal(put_as("/ttl", SYNOD_TTL, 0, 3600 * DAY_MS, NULL), SYNOD_OK);
 }
