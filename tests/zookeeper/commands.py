@@ -12,7 +12,7 @@ import wire
 
 # What go-zookeeper accepts, which is the strictest parser.
 VERSION = r"3\.8\.0-[A-Za-z0-9.-]+, built on (?P<built>\d\d/\d\d/\d{4} \d\d:\d\d) GMT"
-TOTALS = (r"Latency min/avg/max: (?P<min>\d+)/(?P<avg>[0-9.]+)/(?P<max>\d+)\nReceived: (?P<received>\d+)\n"
+TOTALS = (r"Latency min/avg/max: (?P<min>\d+)/(?P<avg>\d+)/(?P<max>\d+)\nReceived: (?P<received>\d+)\n"
           r"Sent: (?P<sent>\d+)\nConnections: (?P<connections>\d+)\nOutstanding: (?P<outstanding>\d+)\n"
           r"Zxid: (?P<zxid>0x[0-9a-f]+)\nMode: (?P<mode>\w+)\nNode count: (?P<nodes>\d+)\n")
 PACKETS = r" /127\.0\.0\.1:(?P<port>\d+)\[\d\]\(queued=(?P<queued>\d+),recved=(?P<recved>\d+),sent=(?P<out>\d+)"

@@ -82,12 +82,13 @@ average_latency_ms(const struct zookeeper_traffic *traffic)
 	               : 0;
 }
 
+/* Older versions of go-zookeeper reject the whole response if the average has a fraction. */
 static void
 add_totals(struct zookeeper_report *report)
 {
 	const struct zookeeper_traffic traffic = traffic_of(report->member);
 
-	add(report, "Latency min/avg/max: %" PRIu64 "/%.4f/%" PRIu64 "\n", traffic.latency_min_ms,
+	add(report, "Latency min/avg/max: %" PRIu64 "/%.0f/%" PRIu64 "\n", traffic.latency_min_ms,
 	    average_latency_ms(&traffic), traffic.latency_max_ms);
 	add(report, "Received: %" PRIu64 "\nSent: %" PRIu64 "\n", traffic.received, traffic.sent);
 	add(report, "Connections: %u\n", clients_zookeeper_count(report->member->clients));
