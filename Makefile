@@ -151,7 +151,7 @@ ZOOKEEPER_C   := libzookeeper-mt-dev=file:/usr/include/zookeeper/zookeeper.h
 NEEDS_clients := $(NEEDS_patroni) $(ZOOKEEPER_C) default-jdk-headless=javac npm=npm \
                  libcurator-recipes-java=file:/usr/share/java/curator-recipes.jar \
                  libcurator-discovery-java=file:/usr/share/java/curator-x-discovery.jar \
-                 clickhouse-common=file:/usr/share/doc/clickhouse-common
+                 clickhouse-common=file:/var/lib/dpkg/info/clickhouse-common.list
 NEEDS_pc      := pkg-config=pkg-config
 NEEDS_package := dpkg-dev=dpkg-shlibdeps
 NEEDS_lint    := clang-format=clang-format shellcheck=shellcheck mandoc=mandoc clang-tidy=clang-tidy \
