@@ -71,6 +71,8 @@ class Checker:
             return  # the first release has no gateways
         if name.startswith("health_") and not self.model.checks:
             return  # below feature level 2
+        if name.startswith("zookeeper_") and not self.model.acls:
+            return  # the same
         if name.startswith("access_") and not self.ensemble.pki:
             return
         try:
@@ -321,7 +323,28 @@ class Checker:
         self.ensemble.http(member, "GET", "/v1/kv/app/secret", login=READER, status=403)
         self.ensemble.http(member, "DELETE", "/v1/kv/kv/plain", login=READER, status=403)
 
+    # ZooKeeper's clients and node ACLs.
+
+    def zookeeper_nodes(self, member):
+        self.fixture.zookeeper.compare_nodes(member, ("/zk", *ROOTS))
+
+    def zookeeper_administrator(self, member):
+        if self.ensemble.pki:  # without access control, ACLs bind every user
+            self._compare_json_nodes("/zk", self.ensemble.cli_lines("dump", "/zk", member=member, login=ADMIN))
+
+    def zookeeper_acls(self, member):
+        self.fixture.zookeeper.check_protection(member)
+
+    def zookeeper_acls_cli(self, member):
+        self.fixture.zookeeper.check_protection_cli(member)
+
+    def zookeeper_acls_http(self, member):
+        self.fixture.zookeeper.check_protection_http(member)
+
     # Checks that write.
+
+    def zookeeper_session(self, member):
+        self.fixture.zookeeper.check_session(member)
 
     def counters(self, _):
         """Revisions, versions and sequence numbers continue."""
@@ -383,7 +406,8 @@ READS = ("nodes_cli", "nodes_library", "nodes_http", "nodes_watch", "history_cli
          "locks_cli", "locks_library", "locks_http", "leases_cli", "leases_http",
          "services_cli", "services_library", "services_http", "services_consul", "services_dns",
          "health_cli", "health_consul", "keys_consul", "sessions_consul",
-         "access_rules", "access_cli", "access_library", "access_http", "access_consul")
+         "access_rules", "access_cli", "access_library", "access_http", "access_consul",
+         "zookeeper_nodes", "zookeeper_administrator", "zookeeper_acls", "zookeeper_acls_cli", "zookeeper_acls_http")
 LOCAL_READS = ("nodes_library", "services_http", "services_dns", "keys_consul", "access_http")
 WRITES = ("counters", "quota_enforced", "fencing_sessions", "fencing_http", "renewal_http", "renewal_consul",
-          "health_changes", "health_session")
+          "health_changes", "health_session", "zookeeper_session")

@@ -5,6 +5,7 @@
     /locks      locks, a semaphore and an election, held and awaited by sessions and by leases
     /kv         Consul keys, one of them locked by a Consul session
     /services   three services, registered through the library and through Consul's API
+    /zk         the nodes of a ZooKeeper client, some with ACLs: zookeeper_state.py
 
 The user ann (a certificate) owns most of it, and bob (a token) has a second session.  health.py adds the rest.
 """
@@ -19,6 +20,7 @@ import synod
 from health import Health
 from interfaces import ADMIN, ANN, PATIENCE_S, Login, Mismatch, expect
 from model import Model, contender, instance
+from zookeeper_state import ZooKeeperState
 
 SESSION_TIMEOUT_S = 120
 LONG_S = 3600
@@ -37,6 +39,7 @@ class Fixture:
         self.lost = threading.Event()
         self.waiter = None
         self.health = Health(self)
+        self.zookeeper = ZooKeeperState(self)
         self.mirror = {}  # /app as the watch has reported it
         self.mirror_revision = 0
         self._state = {}
@@ -65,6 +68,7 @@ class Fixture:
     def build_level_2_state(self):
         self._add_idempotent_write()
         self.health.build()
+        self.zookeeper.build()
         self.resolvers.update({name: self.bob.resolver(name) for name in ("probed", "reported")})
 
     def _add_idempotent_write(self):
@@ -97,7 +101,7 @@ class Fixture:
             self.tokens[purpose] = self.admin("user", "token", "bob", purpose)
         for name in ("ann", "bob", "eve"):
             self.admin("role", "add", "writers", name)
-        for path in ("/app", "/scratch", "/locks", "/kv", "/services", "/consul"):
+        for path in ("/app", "/scratch", "/locks", "/kv", "/services", "/consul", "/zk"):
             self._grant("writers", "read,write,create,delete,lock,watch", path)
         self._grant("reader", "read,watch", "/app")
         self._grant("reader", "none", "/app/secret")

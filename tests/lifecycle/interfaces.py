@@ -22,6 +22,7 @@ class Member(NamedTuple):
     endpoint: str
     http: Optional[str]
     dns: Optional[str]
+    zookeeper: Optional[str]
 
 
 class Login(NamedTuple):
@@ -123,16 +124,20 @@ class Ensemble:
             raise Mismatch(f"synod {' '.join(map(str, arguments))} is not refused with {reason}: "
                            f"exit status {done.returncode}: {done.stderr}")
 
-    def _connect(self, member, certificate):
-        if not self.pki:
-            return http.client.HTTPConnection(member.http, timeout=PATIENCE_S)
-        if certificate not in self._contexts:
+    def tls_context(self, certificate):
+        """Return None for an ensemble without TLS."""
+        if self.pki and certificate not in self._contexts:
             context = ssl.create_default_context(cafile=f"{self.pki}/admin/members.crt")
             if certificate:
                 files = f"{self.pki}/{certificate}/{certificate}"
                 context.load_cert_chain(files + ".crt", files + ".key")
             self._contexts[certificate] = context
-        return http.client.HTTPSConnection(member.http, timeout=PATIENCE_S, context=self._contexts[certificate])
+        return self._contexts.get(certificate)
+
+    def _connect(self, member, certificate):
+        if not self.pki:
+            return http.client.HTTPConnection(member.http, timeout=PATIENCE_S)
+        return http.client.HTTPSConnection(member.http, timeout=PATIENCE_S, context=self.tls_context(certificate))
 
     def request(self, member, method, target, body=None, login=ANN, headers=None):
         """Return status and body.  503 means that nothing was changed, so the request is repeated."""

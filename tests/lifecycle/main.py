@@ -26,7 +26,7 @@ class Commands:
         self.checks = 0
 
     def members(self, *descriptions):
-        """Set the running members: NAME,VERSION,ENDPOINT,HTTP,DNS each."""
+        """Set the running members: NAME,VERSION,ENDPOINT,HTTP,DNS,ZOOKEEPER each."""
         self.ensemble.members = [Member(*description.split(",")) for description in descriptions]
 
     def build_core(self):
@@ -109,6 +109,7 @@ class Commands:
 
         fixture.withdraw("/locks/mixed", lease)
         fixture.open_sessions()
+        fixture.zookeeper.restored()
         fixture.contend("/locks/mixed", lease, holds=False)
 
     def _expect_renewal(self, lease):

@@ -18,6 +18,7 @@ class Model:
         self.checks = {}  # address: {check id: status}, for the instances of health.py
         self.quotas = {}  # path: maximum number of nodes
         self.rules = {}  # (subject, path): permissions
+        self.acls = {}  # path: the ACL and its version, for the nodes of zookeeper_state.py
         self.keys = {}  # Consul key: Value, Flags, Session, LockIndex
         self.consul_sessions = {}  # id: name
         self.idempotent = {}  # Idempotency-Key: first response

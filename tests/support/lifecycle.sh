@@ -55,7 +55,7 @@ members_changed() {
 	for name in $(running_members); do
 		member_runs "$name" || fail "member $name has ended"
 		endpoints+=,${MEMBER_CLIENTS[$name]}
-		descriptions+=("$name,${MEMBER_VERSION[$name]:-current},${MEMBER_CLIENTS[$name]},${MEMBER_HTTP[$name]:-},${MEMBER_DNS[$name]:-}")
+		descriptions+=("$name,${MEMBER_VERSION[$name]:-current},${MEMBER_CLIENTS[$name]},${MEMBER_HTTP[$name]:-},${MEMBER_DNS[$name]:-},${MEMBER_ZOOKEEPER[$name]:-}")
 	done
 	ENDPOINTS=${endpoints#,}
 	export SYNOD_ENDPOINTS=$ENDPOINTS
@@ -180,7 +180,7 @@ level_is_current() {
 
 state_start() {
 	coproc STATE {
-		SYNOD_LIBRARY=$CURRENT/libsynod.so.1 PYTHONPATH=client/python:tests/support PYTHONDONTWRITEBYTECODE=1 \
+		SYNOD_LIBRARY=$CURRENT/libsynod.so.1 PYTHONPATH=client/python:tests/support:tests/zookeeper PYTHONDONTWRITEBYTECODE=1 \
 			exec "${SYNOD_PYTHON[@]}" tests/lifecycle/main.py "$CURRENT" "$ENSEMBLE_PKI"
 	}
 	STATE_PROCESS=$!
@@ -188,10 +188,17 @@ state_start() {
 	members_changed
 }
 
+# Members that start from now on serve ZooKeeper's clients.  The test's client sends no pings, so it needs a long timeout.
+enable_zookeeper() {
+	ENSEMBLE_ZOOKEEPER=yes
+	MEMBER_OPTIONS+=(--zookeeper-timeout-max-ms 3600000)
+}
+
 # lifecycle_start [VOTER...]
 # shellcheck disable=SC2120 # the names are optional
 lifecycle_start() {
 	[ $# != 0 ] || set -- a b c
+	enable_zookeeper
 	ensemble_start "$@" || exit 1
 	state_start
 	add_member l learner

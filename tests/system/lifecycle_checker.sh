@@ -48,6 +48,12 @@ state detects session health_session
 synod -q delete -r /idempotency
 state detects Idempotency-Key idempotency_http
 
+# The node loses its ACL, and the watch on it fires.
+synod -q delete -r /zk/secret
+synod -q create /zk/secret 'top secret'
+state detects /zk zookeeper_nodes zookeeper_administrator
+state detects /zk/secret zookeeper_session zookeeper_acls zookeeper_acls_cli zookeeper_acls_http
+
 synod -q access revoke reader /app/secret
 synod -q access grant reader read,watch /consul
 state detects /app/secret access_rules access_cli access_library access_http access_consul

@@ -19,6 +19,7 @@ state build_core
 check
 
 SYNOD_BIN=$CURRENT
+enable_zookeeper
 ENSEMBLE_GATEWAYS=yes
 event "the upgrade of two members"
 upgrade a b

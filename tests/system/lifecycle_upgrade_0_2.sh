@@ -22,6 +22,7 @@ backup "$backup"
 check
 
 SYNOD_BIN=$CURRENT
+enable_zookeeper
 event "the upgrade of two members"
 upgrade a b
 check a
