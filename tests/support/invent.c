@@ -3,6 +3,7 @@
 
 #include "shared/base/check.h"
 #include "shared/protocol/check_nodes.h"
+#include "shared/protocol/legacy_limits.h"
 
 unsigned
 choose(struct choices *choices, unsigned bound)
@@ -105,8 +106,10 @@ reconcile(struct operation *operation)
 		operation->lease = 1;
 	if (operation->kind != NODE_TTL)
 		operation->ttl_ms = 0;
-	else if (operation->ttl_ms == 0)
-		operation->ttl_ms = NODE_TTL_MIN_MS;
+	else if (operation->ttl_ms < NODE_TTL_LEGACY_MIN_MS) /* valid at every feature level */
+		operation->ttl_ms += NODE_TTL_LEGACY_MIN_MS;
+	else
+		operation->ttl_ms = NODE_TTL_LEGACY_MAX_MS;
 	if (operation->kind != NODE_SERVICE)
 		operation->brake_percent = 0;
 	if ((operation->flags & OP_SHARED) != 0)
