@@ -85,8 +85,9 @@ revision_raise(struct namespace *namespace, const struct command *command, struc
 		                    "the revision cannot be raised above 2^52");
 	if (revision_of_command(namespace) <= raise.at_least)
 		error = write_offset(namespace, raise.at_least + 1 - namespace->slot);
-	if (namespace->revision <= raise.at_least)
-	namespace->revision = revision_of_command(namespace);
+	if (namespace->revision <= raise.at_least) {
+		namespace->revision = revision_of_command(namespace);
+	}
 	pack_array(answer->result, 0);
 	return error;
 }

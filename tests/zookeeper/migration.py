@@ -54,8 +54,23 @@ def run_at(address, *requests, secret=SUPER):
         return responses
 
 
-def write(*requests, address=None):
-    responses = run_at(address or SERVER.address, *requests)
+def read_at(address, *requests, **options):
+    """The same for reads, which are repeated if an election closes the connection."""
+    deadline = time.monotonic() + WAIT_S
+    while True:
+        try:
+            return run_at(address, *requests, **options)
+        except wire.Closed:
+            assert time.monotonic() < deadline, f"{address} closes every connection"
+            time.sleep(0.1)
+
+
+def synod(*arguments):
+    return subprocess.check_output([SYNOD, *arguments], text=True, timeout=WAIT_S).strip()
+
+
+def write(*requests):
+    responses = run_at(SERVER.address, *requests)
     assert all(response.error == wire.OK for response in responses), responses
     return [response.body for response in responses]
 
@@ -65,7 +80,7 @@ def tree(address, root):
     nodes, level = {}, [root]
     while level:
         reads = (wire.get_data, wire.get_acl, wire.get_children)
-        responses = run_at(address, *(read(path) for path in level for read in reads))
+        responses = read_at(address, *(read(path) for path in level for read in reads))
         paths, level = level, []
         for path, data, acl, children in zip(paths, responses[0::3], responses[1::3], responses[2::3]):
             if wire.NO_NODE in (data.error, acl.error, children.error) or data.body[1].owner:
@@ -148,8 +163,8 @@ class Migration(unittest.TestCase):
         wait_until(lambda: tree(TARGET, root) == tree(SERVER.address, root))
 
     def assert_same_next_name(self, prefix):
-        request = wire.create(prefix, mode=wire.SEQUENTIAL)
-        self.assertEqual(write(request, address=TARGET), write(request))
+        self.assertEqual([synod("create", "--sequential", prefix, "x")],
+                         write(wire.create(prefix, b"x", mode=wire.SEQUENTIAL)))
 
     def test_a_whole_tree_is_copied_and_a_client_moves_over(self):
         write(wire.create("/all", None), wire.create("/all/empty", b""), wire.create("/all/ü x", bytes(range(256))),
@@ -172,7 +187,7 @@ class Migration(unittest.TestCase):
         self.assertEqual((report["nodes"], report["ephemeral"], report["verified"]), (13, 1, True))
         self.assertGreater(report["revision"], 1000 << 32)
         self.assert_copied("/all")
-        self.assertEqual(run_at(TARGET, wire.get_data("/all/private"), secret=None)[0].error, wire.NO_AUTH)
+        self.assertEqual(read_at(TARGET, wire.get_data("/all/private"), secret=None)[0].error, wire.NO_AUTH)
         again = run_import("--compare")
         self.assertEqual((again["nodes"], again["verified"]), (13, True))
         self.assert_same_next_name("/all/queue/n-")
@@ -206,9 +221,11 @@ class Migration(unittest.TestCase):
 
     def test_nodes_of_other_clients_are_kept(self):
         write(wire.create("/mix"), *(wire.create(f"/mix/{name}", b"old") for name in ("taken", "edited", "gone")))
-        write(wire.create("/mix"), wire.create("/mix/taken", b"mine"), wire.create("/mix/other"), address=TARGET)
+        synod("put", "--parents", "/mix/taken", "mine")
+        synod("put", "/mix/other", "mine")
         self.assertEqual(run_import("/mix", status=1)["paths"], ["/mix/taken"])
-        write(wire.set_data("/mix/edited", b"mine"), wire.create("/mix/gone/mine"), address=TARGET)
+        synod("put", "/mix/edited", "mine")
+        synod("put", "/mix/gone/mine", "mine")
         write(wire.set_data("/mix/edited", b"new"), wire.delete("/mix/gone"))
         before = tree(TARGET, "/mix")
         self.assertEqual(run_import("/mix", "--compare", status=1)["paths"], ["/mix/edited", "/mix/taken"])
@@ -268,7 +285,8 @@ class Migration(unittest.TestCase):
             relay.cut()
             await_caught_up(process)
             self.await_copied("/live")
-            write(wire.create("/live/locks/n-", mode=wire.EPHEMERAL_SEQUENTIAL), wire.set_acl("/live/unseen", READ_ONLY))
+            write(wire.create("/live/locks/n-", mode=wire.EPHEMERAL_SEQUENTIAL))
+            write(wire.set_acl("/live/unseen", READ_ONLY))
             process.send_signal(signal.SIGTERM)
             self.assertTrue(finish(process)["verified"])
         self.assert_copied("/live")

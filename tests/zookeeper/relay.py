@@ -12,6 +12,7 @@ class Relay:
     def __init__(self, target, tls=None, edit=None):
         self.target = target
         self.stalled = threading.Event()
+        self._lock = threading.Lock()
         self._budget = None
         self._tls = tls
         self._edit = edit or (lambda data: data)
@@ -26,11 +27,12 @@ class Relay:
 
     def cut(self):
         """Close the current connections."""
-        sockets, self._sockets = self._sockets, []
-        for each in sockets:
-            with contextlib.suppress(OSError):
-                each.shutdown(socket.SHUT_RDWR)
-        self._budget = None
+        with self._lock:
+            for each in self._sockets:
+                with contextlib.suppress(OSError):
+                    each.shutdown(socket.SHUT_RDWR)
+            self._sockets.clear()
+            self._budget = None
 
     def _accept(self):
         while True:
@@ -38,13 +40,14 @@ class Relay:
             threading.Thread(target=self._serve, args=(client,), daemon=True).start()
 
     def _limit(self, data):
-        budget = self._budget
-        if budget is None:
+        with self._lock:
+            if self._budget is None:
+                return data
+            data = data[:self._budget]
+            self._budget -= len(data)
+            if self._budget == 0:
+                self.stalled.set()
             return data
-        self._budget = max(budget - len(data), 0)
-        if len(data) >= budget:
-            self.stalled.set()
-        return data[:budget]
 
     def _serve(self, client):
         host, _, port = self.target.rpartition(":")
@@ -53,7 +56,8 @@ class Relay:
             if self._tls:
                 client = stack.enter_context(self._tls.wrap_socket(client, server_side=True))
             server = stack.enter_context(socket.create_connection((host, int(port))))
-            self._sockets += [client, server]
+            with self._lock:
+                self._sockets += [client, server]
             for each in client, server:
                 each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             routes = {client: (server, self._edit), server: (client, self._limit)}

@@ -213,7 +213,7 @@ int zk_raise_revision(struct zk_import *import);
 
 /* ---- zookeeper_follow.c ---- */
 
-void zk_follow_on_event(void *import, struct slice path);
+void zk_follow_on_event(void *context, struct slice path);
 /* Return true once a signal has asked for the last pass. */
 bool zk_follow_is_stopping(struct zk_import *import);
 /* Keep the copy current until then. */

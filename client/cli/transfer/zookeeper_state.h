@@ -31,7 +31,7 @@ struct zk_state;
  * above ZXID, because they then describe another source.  Returns 0, or an exit code after a
  * message.
  */
-int zk_state_open(const char *file, uint64_t zxid, struct zk_state **state);
+int zk_state_open(const char *file, uint64_t zxid, struct zk_state **result);
 void zk_state_close(struct zk_state *state); /* accepts NULL */
 
 bool zk_state_is_copy(const struct zk_state *state, const char *path, struct fingerprint content);
