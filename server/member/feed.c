@@ -25,8 +25,8 @@
 #define FEED_GATHERED_MAX 128
 
 struct feed {
-	uint64_t fed;    /* the last slot that the executor has been given */
-	uint64_t wanted; /* the last one that somebody here waits for, or has asked about */
+	uint64_t fed;             /* the last slot that the executor has been given */
+	uint64_t wanted;          /* the last one that a request here needs */
 	uint64_t wanted_revision; /* the same for requests that name a revision */
 	uint64_t revision_offset; /* the highest that the executor has reported */
 	uint64_t housekept_ms;    /* member->ticks.housekeeping_ms when it was last fed */
