@@ -101,11 +101,12 @@ int
 past_acls_load(struct namespace *namespace)
 {
 	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_PAST_ACL_NEWEST);
+	struct acl_past *past = &namespace->acls->past;
 	bool has_row;
 	int error = statement_step(namespace, STATEMENT_PAST_ACL_NEWEST, &has_row);
 
 	if (error == SYNOD_OK && has_row)
-	namespace->acls->past.newest = column_u64(statement, 0);
+		past->newest = column_u64(statement, 0);
 	statement_reset(namespace, STATEMENT_PAST_ACL_NEWEST);
 	return error;
 }
