@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "server/namespace/cache.h"
+#include "server/namespace/node.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
@@ -78,6 +80,26 @@ level_take(struct namespace *namespace, const struct command *record)
 		return fault_newer(namespace, record->name);
 	namespace->is_level_new |= level > namespace->level;
 	namespace->level = level;
+	return SYNOD_OK;
+}
+
+int
+level_reset_root_counter(struct namespace *namespace)
+{
+	struct node *root;
+	int error;
+
+	if (namespace->level < 2)
+		return SYNOD_OK;
+	error = node_find(namespace, slice_of("/"), &root);
+	if (error != SYNOD_OK)
+		return error;
+	CHECK(root != NULL);
+	if (root->stat.children_version == 1 && root->stat.sequence == 1) {
+		node_begin_change(namespace, root);
+		root->stat.sequence = 0;
+		node_end_change(namespace, root);
+	}
 	return SYNOD_OK;
 }
 

@@ -49,6 +49,11 @@ struct namespace;
  * the level, so such a record is ignored. */
 bool level_is_superseded(const struct namespace *namespace, const struct command *record);
 
+/* Call after a RECORD_LEVEL was applied.  From level 2 on, sequence numbers below the root start at
+ * 0, as in ZooKeeper.  If the root has had a child other than /synod its counter stays, so no
+ * number is used twice. */
+int level_reset_root_counter(struct namespace *namespace);
+
 /* Adopt a RECORD_LEVEL that was just written or loaded. */
 int level_take(struct namespace *namespace, const struct command *record);
 

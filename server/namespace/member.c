@@ -122,6 +122,8 @@ records_write(struct namespace *namespace, const struct command *record)
 int
 member_record(struct namespace *namespace, const struct command *command, struct answer *answer)
 {
+	int error;
+
 	if (command->member == RECORD_CONFIGURATION && namespace->level > 0)
 		return configuration_found(namespace, command, answer);
 	if (!is_recordable(command))
@@ -133,7 +135,10 @@ member_record(struct namespace *namespace, const struct command *command, struct
 	pack_array(answer->result, 0);
 	if (level_is_superseded(namespace, command))
 		return SYNOD_OK;
-	return records_write(namespace, command);
+	error = records_write(namespace, command);
+	if (error == SYNOD_OK && command->member == RECORD_LEVEL)
+		error = level_reset_root_counter(namespace);
+	return error;
 }
 
 int

@@ -305,6 +305,38 @@ errors_keep_their_released_wording_below_level_2(void **state)
 	fixture_close(&fixture);
 }
 
+static void
+assert_next_below_root(struct fixture *fixture, const char *path)
+{
+	assert_int_equal(write_node(fixture, OP_CREATE, OP_SEQUENTIAL, "/n-", NULL), SYNOD_OK);
+	assert_int_equal(write_node(fixture, OP_DELETE, 0, path, NULL), SYNOD_OK);
+}
+
+static void
+numbers_below_an_unused_root_start_at_0_from_level_2_on(void **state)
+{
+	struct state_hash recomputed;
+	struct fixture fixture;
+
+	(void)state;
+	fixture_open(&fixture);
+	assert_int_equal(raise_to(&fixture, 2), SYNOD_OK);
+	commit(&fixture);
+	assert_int_equal(namespace_rehash(fixture.namespace, &recomputed), SYNOD_OK);
+	assert_true(namespace_hash(fixture.namespace).low == recomputed.low);
+	assert_next_below_root(&fixture, "/n-0000000000");
+	assert_int_equal(raise_to(&fixture, 2), SYNOD_OK); /* a repeated proposal */
+	assert_next_below_root(&fixture, "/n-0000000001");
+	fixture_close(&fixture);
+
+	fixture_open(&fixture);
+	assert_int_equal(raise_to(&fixture, 1), SYNOD_OK);
+	assert_next_below_root(&fixture, "/n-0000000001");
+	assert_int_equal(raise_to(&fixture, 2), SYNOD_OK);
+	assert_next_below_root(&fixture, "/n-0000000002");
+	fixture_close(&fixture);
+}
+
 int
 main(void)
 {
@@ -319,6 +351,7 @@ main(void)
 		cmocka_unit_test(a_transaction_that_fails_puts_the_counter_back),
 		cmocka_unit_test(a_delayed_proposal_does_not_lower_the_level),
 		cmocka_unit_test(errors_keep_their_released_wording_below_level_2),
+		cmocka_unit_test(numbers_below_an_unused_root_start_at_0_from_level_2_on),
 		cmocka_unit_test(no_other_value_raises_the_level),
 	};
 
