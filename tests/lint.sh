@@ -113,7 +113,7 @@ check_includes() {
 		'<nng'*) check_library "$file" "$included" 'server/network/*_nng*' ;;
 		'<curl/'*) check_library "$file" "$included" client/discovery/health/libcurl.h ;;
 		'<msgpack'*) check_library "$file" "$included" shared/protocol/pack.c ;;
-		'<openssl/sha.h>') check_library "$file" "$included" 'shared/tls/*' shared/protocol/access.c ;;
+		'<openssl/sha.h>') check_library "$file" "$included" 'shared/tls/*' shared/protocol/{access,acl}.c ;;
 		'<openssl/'*) check_library "$file" "$included" 'shared/tls/*' ;;
 		'<sqlite3.h>') check_library "$file" "$included" 'server/namespace/*' 'server/storage/*' ;;
 		'<sodium'*) check_library "$file" "$included" 'server/*' 'client/cli/*' 'client/json/*' ;;
