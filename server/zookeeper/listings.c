@@ -12,6 +12,9 @@
 #define NAMES_SIZE_MAX (24U << 20)
 #define RESTARTS_MAX   3
 
+/* Of all calls of a connection.  The member cannot delay pages, which are not output yet. */
+#define COLLECTED_SIZE_MAX (128U << 20)
+
 void
 zk_respond_collected(struct zk_stream *stream, struct zk_call *call)
 {
@@ -105,6 +108,12 @@ zk_ask_next_page(struct zk_stream *stream, struct zk_call *call, struct slice pa
 {
 	struct operation list = {.op = OP_LIST, .path = path, .after = after, .as_of = call->as_of};
 
+	if (zk_queue_bytes(&stream->queue) > COLLECTED_SIZE_MAX) {
+		zk_stream_fail(stream, ZOOKEEPER_CLOSE_LIMIT,
+		               "pipelined listings have collected more than %u MiB of names",
+		               COLLECTED_SIZE_MAX >> 20);
+		return;
+	}
 	zk_call_set_barrier(stream, call);
 	operation_encode(zk_native_body(stream), &list, NULL);
 	zk_native_send(stream, (struct request){.xid = call->id,
@@ -130,6 +139,9 @@ on_children(struct zk_stream *stream, struct zk_call *call, const struct respons
 	struct slice last = {0};
 	struct zk_stat stat;
 
+	/* After a restart, an error too must follow the events of the state that it shows. */
+	if (call->as_of == 0 && response->revision > call->revision)
+		call->revision = response->revision;
 	if (response->error != SYNOD_OK) {
 		if (call->as_of == 0)
 			zk_respond(stream, call, zk_native_error(response->error));
@@ -138,7 +150,7 @@ on_children(struct zk_stream *stream, struct zk_call *call, const struct respons
 		return;
 	}
 	if (call->as_of == 0)
-		call->as_of = call->revision = response->revision;
+		call->as_of = response->revision;
 	stat = zk_stat_read(stream, &result, call->is_root);
 	call->count += zk_write_names(&call->response, &result, call->is_root, &last);
 	if (zk_refuse_if_too_large(stream, call))

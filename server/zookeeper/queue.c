@@ -62,6 +62,16 @@ zk_queue_has_room(const struct zk_stream *stream)
 	                      queue->cost < COST_MAX && !zk_filter_is_crowded(stream->filter));
 }
 
+size_t
+zk_queue_bytes(const struct zk_queue *queue)
+{
+	size_t bytes = 0;
+
+	for (uint64_t id = queue->first; id < queue->next; id++)
+		bytes += call_at(queue, id)->saved.size + call_at(queue, id)->response.size;
+	return bytes;
+}
+
 /* ---- calls ---- */
 
 /* The ring is full, so every entry moves. */

@@ -24,6 +24,9 @@ zk_queue_count(const struct zk_queue *queue)
 /* Return true if another call stays within the member's limits for one connection. */
 bool zk_queue_has_room(const struct zk_stream *stream);
 
+/* The bytes that all calls have saved or collected. */
+size_t zk_queue_bytes(const struct zk_queue *queue);
+
 /* Add a call for a request of SIZE bytes.  Pointers to other calls become invalid. */
 struct zk_call *zk_call_new(struct zk_stream *stream, int32_t xid, int32_t opcode, size_t size);
 

@@ -246,6 +246,17 @@ free_if_idle(struct zk_stream *stream)
 	zk_queue_clear(stream);
 }
 
+/* The client's pings wait behind its unsent responses, so taking those renews the session too. */
+static void
+renew_if_draining(struct zk_stream *stream)
+{
+	size_t size = stream->is_blocked && stream->needs_polling ? zk_stream_unsent(stream) : 0;
+
+	if (size > 0 && size < stream->polled_size)
+		zk_session_touch(stream);
+	stream->polled_size = size;
+}
+
 void
 zk_stream_on_timer(struct zk_stream *stream)
 {
@@ -253,6 +264,7 @@ zk_stream_on_timer(struct zk_stream *stream)
 	stream->scheduled_ms = ZK_NEVER;
 	stream->local_run = 0;
 	if (stream->phase != ZK_PHASE_ENDED) {
+		renew_if_draining(stream);
 		zk_session_on_timer(stream);
 		free_if_idle(stream);
 	}

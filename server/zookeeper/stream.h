@@ -121,6 +121,7 @@ struct zk_stream {
 	bool holds_inner;    /* stream_receive() is owed to the inner stream */
 	bool is_input_ended; /* the client has closed its direction */
 	unsigned local_run;  /* requests since the member last took frames */
+	size_t polled_size;  /* what was unsent at the last poll */
 	struct buffer body;  /* of the native request that is being built */
 	struct buffer frames;
 	struct buffer delivered; /* the frames that the member holds */

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 #include <malloc.h>
+#include <string.h>
 
 #include "server/base/log.h"
 #include "shared/base/error.h"
@@ -266,19 +267,30 @@ a_read_behind_sync_is_as_new_as_the_sync(void **state)
 	assert_int_equal(rig.frames[0].request.at_least, 200);
 }
 
+/* The page has NAME, and then LAST unless that is NULL. */
 static void
-answer_page(uint64_t revision, const char *name, bool has_more)
+answer_names(uint64_t revision, const char *name, const char *last, bool has_more)
 {
 	struct buffer page = BUFFER_EMPTY;
 
 	pack_array(&page, 3);
 	stat_encode(&page, &(struct node_stat){0});
-	pack_array(&page, 1);
+	pack_array(&page, last != NULL ? 2 : 1);
 	pack_array(&page, 1);
 	pack_string(&page, slice_of(name));
+	if (last != NULL) {
+		pack_array(&page, 1);
+		pack_string(&page, slice_of(last));
+	}
 	pack_bool(&page, has_more);
 	rig_answer_with(&rig, 0, SYNOD_OK, revision, buffer_slice(&page));
 	buffer_fini(&page);
+}
+
+static void
+answer_page(uint64_t revision, const char *name, bool has_more)
+{
+	answer_names(revision, name, NULL, has_more);
 }
 
 static void
@@ -321,6 +333,20 @@ a_listing_starts_again_unless_a_later_request_has_passed_it(void **state)
 	answer_page(103, "x", true);
 	rig_answer(&rig, 1, SYNOD_CONFLICT, 104);
 	expect_closed(ZOOKEEPER_CLOSE_UNAVAILABLE);
+}
+
+static void
+the_deletion_of_a_node_precedes_the_failure_of_its_listing(void **state)
+{
+	(void)state;
+	add(1, ZK_OP_GET_CHILDREN, "/a");
+	send_input();
+	answer_page(101, "x", true);
+	rig_notify(&rig, 102, NOTIFY_DELETED, "/a");
+	rig_answer(&rig, 0, SYNOD_NOT_FOUND, 102);
+	rig_answer(&rig, 0, SYNOD_NOT_FOUND, 102);
+	expect_event("/a");
+	expect(1, 102, ZK_NO_NODE);
 }
 
 static void
@@ -478,6 +504,47 @@ requests_wait_while_the_client_does_not_read(void **state)
 }
 
 static void
+a_client_keeps_its_session_for_as_long_as_it_takes_responses(void **state)
+{
+	(void)state;
+	rig.unsent = 16U << 20;
+	add(ZK_XID_PING, ZK_OP_PING, NULL);
+	send_input();
+	for (unsigned round = 0; round < 8; round++) {
+		rig_advance(&rig, TIMEOUT_MS / 4);
+		assert_int_equal(rig.frame_count, 0);
+		rig.unsent -= 1U << 20;
+		rig_advance(&rig, TIMEOUT_MS / 4);
+		assert_int_equal(rig.frame_count, 1);
+		assert_int_equal(rig.frames[0].type, FRAME_KEEPALIVE);
+		rig_answer(&rig, 0, SYNOD_OK, 0);
+	}
+	expect_nothing();
+}
+
+static void
+the_pages_of_pipelined_listings_have_a_limit(void **state)
+{
+	static char name[LIST_PAGE_SIZE_MAX];
+	const int32_t count = 200;
+
+	(void)state;
+	for (int32_t xid = 1; xid <= count; xid++) { /* widens the window */
+		add(xid, ZK_OP_GET_DATA, "/a");
+		send_input();
+		rig_answer(&rig, 0, SYNOD_OK, RIG_REVISION);
+		expect(xid, RIG_REVISION, ZK_OK);
+	}
+	for (int32_t xid = 1; xid <= count; xid++)
+		add(xid, ZK_OP_GET_CHILDREN, "/a");
+	send_input();
+	memset(name, 'x', sizeof name - 1);
+	for (int32_t xid = 1; xid <= count && !rig.is_closed; xid++)
+		answer_names(RIG_REVISION, name, "y", true);
+	expect_closed(ZOOKEEPER_CLOSE_LIMIT);
+}
+
+static void
 requests_that_need_no_member_yield_the_thread(void **state)
 {
 	struct rig_packet packet;
@@ -534,6 +601,7 @@ main(void)
 		CONNECTED(a_read_behind_sync_is_as_new_as_the_sync),
 		CONNECTED(an_event_waits_for_the_last_page_of_the_listing_that_set_its_watch),
 		CONNECTED(a_listing_starts_again_unless_a_later_request_has_passed_it),
+		CONNECTED(the_deletion_of_a_node_precedes_the_failure_of_its_listing),
 		CONNECTED(the_end_of_the_session_does_not_cut_off_the_response_to_close),
 		CONNECTED(the_events_of_all_restored_watches_precede_the_response),
 		CONNECTED(a_watch_that_cannot_be_restored_closes_the_connection),
@@ -543,6 +611,8 @@ main(void)
 		CONNECTED(a_long_pipeline_stays_within_the_window_of_the_session),
 		CONNECTED(a_write_waits_for_a_long_run_of_reads),
 		CONNECTED(requests_wait_while_the_client_does_not_read),
+		CONNECTED(a_client_keeps_its_session_for_as_long_as_it_takes_responses),
+		CONNECTED(the_pages_of_pipelined_listings_have_a_limit),
 		CONNECTED(requests_that_need_no_member_yield_the_thread),
 		CONNECTED(an_idle_session_gives_its_buffers_back),
 	};
