@@ -23,7 +23,7 @@
 #define LINE_SIZE        8192
 
 __attribute__((format(printf, 2, 3))) static void
-add(struct zookeeper_report *report, const char *format, ...)
+put(struct zookeeper_report *report, const char *format, ...)
 {
 	char line[LINE_SIZE];
 	va_list arguments;
@@ -52,7 +52,7 @@ add_version(struct zookeeper_report *report, const char *label)
 			*c = '-';
 	gmtime_r(&built, &utc);
 	strftime(date, sizeof date, "%m/%d/%Y %H:%M GMT", &utc);
-	add(report, "%s" PROTOCOL_RELEASE "-%s, built on %s\n", label, software, date);
+	put(report, "%s" PROTOCOL_RELEASE "-%s, built on %s\n", label, software, date);
 }
 
 static const char *
@@ -88,26 +88,26 @@ add_totals(struct zookeeper_report *report)
 {
 	const struct zookeeper_traffic traffic = traffic_of(report->member);
 
-	add(report, "Latency min/avg/max: %" PRIu64 "/%.0f/%" PRIu64 "\n", traffic.latency_min_ms,
+	put(report, "Latency min/avg/max: %" PRIu64 "/%.0f/%" PRIu64 "\n", traffic.latency_min_ms,
 	    average_latency_ms(&traffic), traffic.latency_max_ms);
-	add(report, "Received: %" PRIu64 "\nSent: %" PRIu64 "\n", traffic.received, traffic.sent);
-	add(report, "Connections: %u\n", clients_zookeeper_count(report->member->clients));
-	add(report, "Outstanding: %" PRIu64 "\n", traffic.outstanding);
-	add(report, "Zxid: 0x%" PRIx64 "\n", report->summary->revision);
-	add(report, "Mode: %s\n", mode_of(report->member));
-	add(report, "Node count: %" PRIu64 "\n", report->summary->nodes);
+	put(report, "Received: %" PRIu64 "\nSent: %" PRIu64 "\n", traffic.received, traffic.sent);
+	put(report, "Connections: %u\n", clients_zookeeper_count(report->member->clients));
+	put(report, "Outstanding: %" PRIu64 "\n", traffic.outstanding);
+	put(report, "Zxid: 0x%" PRIx64 "\n", report->summary->revision);
+	put(report, "Mode: %s\n", mode_of(report->member));
+	put(report, "Node count: %" PRIu64 "\n", report->summary->nodes);
 }
 
 void
 zookeeper_report_ruok(struct zookeeper_report *report)
 {
-	add(report, "imok");
+	put(report, "imok");
 }
 
 void
 zookeeper_report_isro(struct zookeeper_report *report)
 {
-	add(report, "%s", zookeeper_listener_refusal(report->member) == NULL ? "rw" : "null");
+	put(report, "%s", zookeeper_listener_refusal(report->member) == NULL ? "rw" : "null");
 }
 
 void
@@ -121,7 +121,7 @@ void
 zookeeper_report_srst(struct zookeeper_report *report)
 {
 	zookeeper_filter_reset(report->member->zookeeper->filter);
-	add(report, "Server stats reset.\n");
+	put(report, "Server stats reset.\n");
 }
 
 void
@@ -131,14 +131,14 @@ zookeeper_report_envi(struct zookeeper_report *report)
 
 	add_version(report, "Environment:\nzookeeper.version=");
 	if (uname(&system) == 0)
-		add(report, "host.name=%s\nos.name=%s\nos.arch=%s\nos.version=%s\n",
+		put(report, "host.name=%s\nos.name=%s\nos.arch=%s\nos.version=%s\n",
 		    system.nodename, system.sysname, system.machine, system.release);
 }
 
 void
 zookeeper_report_dirs(struct zookeeper_report *report)
 {
-	add(report, "datadir_size: %" PRIu64 "\nlogdir_size: %" PRIu64 "\n",
+	put(report, "datadir_size: %" PRIu64 "\nlogdir_size: %" PRIu64 "\n",
 	    report->summary->database_bytes, recorder_journal_bytes(report->member->recorder));
 }
 
@@ -147,9 +147,9 @@ zookeeper_report_wchs(struct zookeeper_report *report)
 {
 	const struct summary_item *summary = report->summary;
 
-	add(report, "%" PRIu64 " connections watching %" PRIu64 " paths\n",
+	put(report, "%" PRIu64 " connections watching %" PRIu64 " paths\n",
 	    summary->watching_connections, summary->watched_paths);
-	add(report, "Total watches:%" PRIu64 "\n", summary->path_watches);
+	put(report, "Total watches:%" PRIu64 "\n", summary->path_watches);
 }
 
 void
@@ -159,25 +159,25 @@ zookeeper_report_conf(struct zookeeper_report *report)
 	const struct member_options *options = &member->options;
 	uint64_t connections = options->limits[LIMIT_CONNECTIONS];
 
-	add(report, "clientPort=%u\n", zookeeper_listener_port(member));
-	add(report, "dataDir=%s\ndataDirSize=%" PRIu64 "\n", options->data,
+	put(report, "clientPort=%u\n", zookeeper_listener_port(member));
+	put(report, "dataDir=%s\ndataDirSize=%" PRIu64 "\n", options->data,
 	    report->summary->database_bytes);
-	add(report, "dataLogDir=%s\ndataLogSize=%" PRIu64 "\n", options->data,
+	put(report, "dataLogDir=%s\ndataLogSize=%" PRIu64 "\n", options->data,
 	    recorder_journal_bytes(member->recorder));
-	add(report, "tickTime=%u\n",
+	put(report, "tickTime=%u\n",
 	    options->heartbeat_ms != 0 ? options->heartbeat_ms : PAXOS_HEARTBEAT_MS);
-	add(report, "maxClientCnxns=%" PRIu64 "\n", connections);
-	add(report, "minSessionTimeout=%u\nmaxSessionTimeout=%u\n",
+	put(report, "maxClientCnxns=%" PRIu64 "\n", connections);
+	put(report, "minSessionTimeout=%u\nmaxSessionTimeout=%u\n",
 	    member->zookeeper->timeout_min_ms, member->zookeeper->timeout_max_ms);
-	add(report, "serverId=%" PRIu64 "\n", (uint64_t)member->identity.self);
+	put(report, "serverId=%" PRIu64 "\n", (uint64_t)member->identity.self);
 	if (member->identity.member_count > 1)
-		add(report, "peerType=%d\n", member->view.is_learner ? 1 : 0);
+		put(report, "peerType=%d\n", member->view.is_learner ? 1 : 0);
 }
 
 static void
 add_number(struct zookeeper_report *report, const char *name, uint64_t value)
 {
-	add(report, "zk_%s\t%" PRIu64 "\n", name, value);
+	put(report, "zk_%s\t%" PRIu64 "\n", name, value);
 }
 
 static void
@@ -210,8 +210,8 @@ zookeeper_report_mntr(struct zookeeper_report *report)
 	uint64_t descriptors;
 
 	add_version(report, "zk_version\t");
-	add(report, "zk_server_state\t%s\n", mode_of(member));
-	add(report, "zk_avg_latency\t%.4f\n", average_latency_ms(&traffic));
+	put(report, "zk_server_state\t%s\n", mode_of(member));
+	put(report, "zk_avg_latency\t%.4f\n", average_latency_ms(&traffic));
 	add_number(report, "max_latency", traffic.latency_max_ms);
 	add_number(report, "min_latency", traffic.latency_min_ms);
 	add_number(report, "packets_received", traffic.received);
@@ -310,7 +310,7 @@ add_packets(struct zookeeper_report *report, const struct connection_row *row)
 {
 	const struct zookeeper_traffic *traffic = &row->statistics.traffic;
 
-	add(report, " /%s[%d](queued=%" PRIu64 ",recved=%" PRIu64 ",sent=%" PRIu64, row->address,
+	put(report, " /%s[%d](queued=%" PRIu64 ",recved=%" PRIu64 ",sent=%" PRIu64, row->address,
 	    row->statistics.session != 0, traffic->outstanding, traffic->received, traffic->sent);
 }
 
@@ -318,7 +318,7 @@ static void
 add_brief_connection(struct zookeeper_report *report, const struct connection_row *row)
 {
 	add_packets(report, row);
-	add(report, ")\n");
+	put(report, ")\n");
 }
 
 /* Connections without a session are omitted: go-zookeeper takes their short lines for errors. */
@@ -331,13 +331,13 @@ add_full_connection(struct zookeeper_report *report, const struct connection_row
 	if (statistics->session == 0)
 		return;
 	add_packets(report, row);
-	add(report, ",sid=0x%" PRIx64 ",lop=%s,est=%" PRIu64 ",to=%u", statistics->session,
+	put(report, ",sid=0x%" PRIx64 ",lop=%s,est=%" PRIu64 ",to=%u", statistics->session,
 	    abbreviation_of(statistics->last_opcode), statistics->established_ms,
 	    statistics->timeout_ms);
-	add(report, ",lcxid=0x%" PRIx64 ",lzxid=0x%" PRIx64 ",lresp=%" PRIu64 ",llat=%" PRIu64,
+	put(report, ",lcxid=0x%" PRIx64 ",lzxid=0x%" PRIx64 ",lresp=%" PRIu64 ",llat=%" PRIu64,
 	    (uint64_t)(int64_t)statistics->last_xid, statistics->last_zxid,
 	    statistics->last_response_ms, statistics->last_latency_ms);
-	add(report, ",minlat=%" PRIu64 ",avglat=%" PRIu64 ",maxlat=%" PRIu64 ")\n",
+	put(report, ",minlat=%" PRIu64 ",avglat=%" PRIu64 ",maxlat=%" PRIu64 ")\n",
 	    traffic->latency_min_ms, (uint64_t)average_latency_ms(traffic),
 	    traffic->latency_max_ms);
 }
@@ -346,9 +346,9 @@ void
 zookeeper_report_stat(struct zookeeper_report *report)
 {
 	add_version(report, "Zookeeper version: ");
-	add(report, "Clients:\n");
+	put(report, "Clients:\n");
 	each_connection(report, add_brief_connection);
-	add(report, "\n");
+	put(report, "\n");
 	add_totals(report);
 }
 
@@ -356,7 +356,7 @@ void
 zookeeper_report_cons(struct zookeeper_report *report)
 {
 	each_connection(report, add_full_connection);
-	add(report, "\n");
+	put(report, "\n");
 }
 
 void
@@ -366,7 +366,7 @@ zookeeper_report_crst(struct zookeeper_report *report)
 	             next_shown(report, clients_first(report->member->clients));
 	     client != NULL; client = next_shown(report, client->next))
 		zookeeper_stream_reset(client->connection->stream);
-	add(report, "Connection stats reset.\n");
+	put(report, "Connection stats reset.\n");
 }
 
 /* ---- sessions ---- */
@@ -395,11 +395,11 @@ add_sessions(struct zookeeper_report *report, struct zookeeper_report *owners)
 	while (rows.at < rows.end && !rows.failed) {
 		uint64_t session = cursor_u64(&rows);
 
-		add(report, "0x%" PRIx64 "\t%" PRIu64 "ms\n", session, cursor_u64(&rows));
+		put(report, "0x%" PRIx64 "\t%" PRIu64 "ms\n", session, cursor_u64(&rows));
 		if (cursor_nil(&rows))
 			continue;
 		owner_count++;
-		add(owners, "0x%" PRIx64 ":\n", session);
+		put(owners, "0x%" PRIx64 ":\n", session);
 		do
 			add_path(&owners->text, cursor_string(&rows));
 		while (!cursor_nil(&rows) && !rows.failed);
@@ -410,7 +410,7 @@ add_sessions(struct zookeeper_report *report, struct zookeeper_report *owners)
 static void
 add_session_connection(struct zookeeper_report *report, const struct connection_row *row)
 {
-	add(report, "\tip: /%s sessionId: 0x%" PRIx64 "\n", row->address, row->statistics.session);
+	put(report, "\tip: /%s sessionId: 0x%" PRIx64 "\n", row->address, row->statistics.session);
 }
 
 /* The sessions are in the layout of a ZooKeeper follower, which does not know when they expire. */
@@ -420,12 +420,12 @@ zookeeper_report_dump(struct zookeeper_report *report)
 	struct zookeeper_report owners = {0};
 	unsigned owner_count;
 
-	add(report, "SessionTracker dump:\nGlobal Sessions(%" PRIu64 "):\n",
+	put(report, "SessionTracker dump:\nGlobal Sessions(%" PRIu64 "):\n",
 	    report->summary->sessions);
 	owner_count = add_sessions(report, &owners);
-	add(report, "ephemeral nodes dump:\nSessions with Ephemerals (%u):\n", owner_count);
+	put(report, "ephemeral nodes dump:\nSessions with Ephemerals (%u):\n", owner_count);
 	buffer_append(&report->text, owners.text.bytes, owners.text.size);
 	buffer_fini(&owners.text);
-	add(report, "Connections dump:\n");
+	put(report, "Connections dump:\n");
 	each_connection(report, add_session_connection);
 }
