@@ -91,8 +91,12 @@ take_request(struct zk_stream *stream, struct slice packet)
 		return;
 	}
 	stream->local_run++;
-	if (opcode != ZK_OP_PING && opcode != ZK_OP_CLOSE_SESSION)
+	/* The responses to these two come from the leader. */
+	if (opcode != ZK_OP_PING && opcode != ZK_OP_CLOSE_SESSION) {
+		if (zk_session_close_if_stale(stream))
+			return;
 		zk_session_touch(stream);
+	}
 	translation_of(opcode)(stream, zk_call_new(stream, xid, opcode, packet.size), &reader);
 }
 

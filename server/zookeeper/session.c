@@ -137,7 +137,7 @@ on_session(struct zk_stream *stream, struct zk_call *call, const struct response
 	if (PLANTED(ZK_ZXID_GOES_BACK))
 		session->at_least = 0;
 	session->zxid = session->at_least;
-	session->renewed_ms = stream->now_ms;
+	session->renewed_ms = session->confirmed_ms = stream->now_ms;
 	answer_connect(stream, call);
 }
 
@@ -253,6 +253,17 @@ confirmation_due_ms(const struct zk_session *session)
 	                                : ZK_NEVER;
 }
 
+/* A client that was paused has no keepalive in flight, so the deadline above does not cover it. */
+bool
+zk_session_close_if_stale(struct zk_stream *stream)
+{
+	if (stream->now_ms < stream->session.confirmed_ms + stream->session.timeout_ms)
+		return false;
+	zk_stream_fail(stream, ZOOKEEPER_CLOSE_UNAVAILABLE,
+	               "the session was not renewed within its timeout, and may have expired");
+	return true;
+}
+
 void
 zk_session_touch(struct zk_stream *stream)
 {
@@ -301,6 +312,7 @@ zk_session_on_alive(struct zk_stream *stream, struct slice body)
 	call = zk_call_find(stream, cursor_u64(&cursor));
 	if (session->unconfirmed > 0)
 		session->unconfirmed--;
+	session->confirmed_ms = session->unconfirmed_ms;
 	session->unconfirmed_ms = stream->now_ms;
 	if (cursor_u64(&cursor) != SYNOD_OK)
 		zk_session_on_ended(stream);

@@ -13,6 +13,9 @@ void zk_session_on_hello(struct zk_stream *stream);
 void zk_session_on_alive(struct zk_stream *stream, struct slice body);
 void zk_session_on_ended(struct zk_stream *stream);
 
+/* Close the connection, and return true, if the session can have expired unnoticed. */
+bool zk_session_close_if_stale(struct zk_stream *stream);
+
 /* A request has arrived, which renews the session. */
 void zk_session_touch(struct zk_stream *stream);
 

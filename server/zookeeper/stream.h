@@ -78,6 +78,7 @@ struct zk_session {
 	uint64_t at_least; /* the highest revision received from the member */
 	uint64_t zxid;     /* the highest revision sent to the client */
 	uint64_t renewed_ms;
+	uint64_t confirmed_ms;   /* when a leader is last known to have renewed it */
 	bool needs_renewal;      /* a packet has arrived since the last keepalive */
 	unsigned unconfirmed;    /* keepalives without an answer */
 	uint64_t unconfirmed_ms; /* since when */

@@ -453,6 +453,23 @@ reads_stop_before_a_session_without_a_leader_can_expire(void **state)
 	expect_closed(ZOOKEEPER_CLOSE_UNAVAILABLE);
 }
 
+static void
+nothing_is_served_after_a_pause_as_long_as_the_timeout(void **state)
+{
+	(void)state;
+	for (int32_t xid = 1; xid <= 3; xid++) {
+		rig_advance(&rig, TIMEOUT_MS * 3 / 4);
+		add(xid, ZK_OP_EXISTS, "/zookeeper");
+		send_input();
+		expect(xid, RIG_REVISION, ZK_OK);
+		rig_answer(&rig, 0, SYNOD_OK, 0);
+	}
+	rig_advance(&rig, TIMEOUT_MS);
+	add(4, ZK_OP_EXISTS, "/zookeeper");
+	send_input();
+	expect_closed(ZOOKEEPER_CLOSE_UNAVAILABLE);
+}
+
 /* ---- flow control ---- */
 
 static void
@@ -608,6 +625,7 @@ main(void)
 		CONNECTED(a_ping_is_answered_only_when_the_session_is_renewed),
 		CONNECTED(any_request_renews_the_session_and_silence_does_not),
 		CONNECTED(reads_stop_before_a_session_without_a_leader_can_expire),
+		CONNECTED(nothing_is_served_after_a_pause_as_long_as_the_timeout),
 		CONNECTED(a_long_pipeline_stays_within_the_window_of_the_session),
 		CONNECTED(a_write_waits_for_a_long_run_of_reads),
 		CONNECTED(requests_wait_while_the_client_does_not_read),
