@@ -71,6 +71,13 @@ def listings_of_several_pages_are_complete(client):
     assert (listing.events, deletion.events) == ([], [(wire.CHILDREN_CHANGED, "/many")])
 
 
+def reconfig_and_sasl_are_refused(client):
+    reconfig = wire.Request(wire.RECONFIG, wire.pack_buffer(None) * 3 + wire.pack_int(-1, -1))
+    sasl = wire.Request(wire.SASL, wire.pack_buffer(b""))
+    assert errors(client, reconfig, sasl) == [wire.RECONFIG_DISABLED, wire.AUTH_FAILED]
+    client.wait_closed()
+
+
 if __name__ == "__main__":
     with wire.Client(sys.argv[1]) as connection:
         the_reserved_subtree_is_hidden(connection)
@@ -79,3 +86,4 @@ if __name__ == "__main__":
         a_quota_aborts_a_multi(connection)
         an_earlier_error_precedes_an_invalid_path(connection)
         listings_of_several_pages_are_complete(connection)
+        reconfig_and_sasl_are_refused(connection)
