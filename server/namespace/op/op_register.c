@@ -321,10 +321,14 @@ int
 op_register(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
 	struct plan plan = {.operation = operation};
+	const char *why = NULL;
 	int error;
 
 	if (namespace->level < 2)
 		return answer_error(answer, SYNOD_UNSUPPORTED, NULL);
+	/* The paths of the check nodes are longer, and must stay within PATH_SIZE_MAX. */
+	if (path_check_short(operation->path, &why) != SYNOD_OK)
+		return answer_error(answer, SYNOD_BAD_PATH, why);
 	error = run(namespace, &plan, answer);
 	buffer_fini(&plan.directory);
 	buffer_fini(&plan.origin);

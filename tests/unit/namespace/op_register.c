@@ -503,6 +503,29 @@ register_needs_feature_level_2(void **state)
 	assert_int_equal(register_with(*state, RECORD, "GET /"), SYNOD_UNSUPPORTED);
 }
 
+/* The directory of its checks would be longer than any path may be. */
+static void
+record_with_a_long_path_is_refused(void **state)
+{
+	struct fixture *fixture = *state;
+	char path[PATH_SIZE_MAX + 1] = "/services/";
+	size_t size = strlen(path);
+
+	memset(path + size, 's', PATH_SIZE_MAX - size);
+	path[PATH_SIZE_MAX - 2] = '/';
+	for (char id = 'a'; id <= 'z'; id++) {
+		path[PATH_SIZE_MAX - 1] = id;
+		register_with(fixture, path, "{}");
+	}
+	assert_int_equal(write_node(fixture, OP_PUT, OP_PARENTS, path, PASSING), SYNOD_OK);
+	assert_int_equal(write_node(fixture, OP_DELETE, 0, path, NULL), SYNOD_OK);
+	path[PATH_SIZE_MAX - 2] = '\0';
+	assert_int_equal(write_node(fixture, OP_DELETE, OP_RECURSIVE, path, NULL), SYNOD_OK);
+	path[PATH_SIZE_MAX - 2] = '/';
+	assert_int_equal(register_with(fixture, path, "{}"), SYNOD_BAD_PATH);
+	assert_int_equal(total(fixture), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int
@@ -513,6 +536,7 @@ main(void)
 		TEST(checks_are_set_kept_removed_and_replaced),
 		TEST(only_what_differs_is_written),
 		TEST(refused_registration_changes_nothing),
+		TEST(record_with_a_long_path_is_refused),
 		TEST(checks_go_in_the_revision_that_deletes_their_record),
 		TEST(revoking_the_lease_of_a_whole_service_leaves_one_tombstone),
 		TEST(transaction_deletes_checks_only_if_it_commits),
