@@ -43,3 +43,14 @@ synod -q settings reset container_linger_ms
 
 synod -q backup "$ENSEMBLE_DIR/backup"
 synod -q backup --verify "$ENSEMBLE_DIR/backup"
+
+# The migration of old registrations, which runs at the start, gets past a long name.
+synod -q put -p "/consul/agents/a/${name:0:300}" x
+synod -q put /consul/agents/z ''
+member_stop a
+member_start a
+deadline=$((SECONDS + 60))
+until [ "$(synod ls /consul/agents)" = a ]; do
+	[ "$SECONDS" -lt "$deadline" ]
+	sleep 0.1
+done

@@ -198,7 +198,7 @@ migrate_page(struct legacy_migration *migration, const char *directory, bool is_
 static void
 migrate_node(struct legacy_migration *migration, const char *node, bool is_from_catalog)
 {
-	char directory[CONSUL_PATH_SIZE], after[SHORT_PATH_COMPONENT_MAX + 1] = "";
+	char directory[CONSUL_PATH_SIZE], after[PATH_COMPONENT_MAX + 1] = "";
 	struct synod_read_options options = {
 		.with_stat = true, .with_data = true, .limit = PAGE_SIZE};
 	size_t count = PAGE_SIZE;
