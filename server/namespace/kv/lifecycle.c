@@ -1,6 +1,7 @@
 /* Releases keys when their session ends, and removes the metadata of keys that are deleted. */
 #include "server/namespace/kv/lifecycle.h"
 
+#include "server/namespace/acl/check.h"
 #include "server/namespace/kv/store.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
@@ -130,6 +131,31 @@ release(struct namespace *namespace, const struct kv_key *key)
 	return error;
 }
 
+/*
+ * Release or delete KEY, as far as node ACLs allow it.  The holder's node proves no permission,
+ * because ACLs do not keep a client from creating one.  It is deleted with its lease in any case.
+ */
+static int
+release_or_erase(struct namespace *namespace, const struct kv_key *key, bool deletes)
+{
+	struct slice path = kv_slice(&key->node);
+	struct answer denial = {0};
+	struct node *node;
+	int error = node_find(namespace, path, &node);
+
+	if (error != SYNOD_OK)
+		return error;
+	CHECK(node != NULL);
+	if (!acl_permits(namespace, node->stat.acl, ACL_WRITE))
+		return SYNOD_OK;
+	if (deletes && node->stat.children == 0 && node->stat.kind != NODE_LOCK)
+		error = acl_require(namespace, path_parent(path), ACL_DELETE, &denial);
+	if (error != SYNOD_OK)
+		return error;
+	return deletes && denial.error == SYNOD_OK ? kv_erase(namespace, key)
+	                                           : release(namespace, key);
+}
+
 static int
 end_hold(struct namespace *namespace, struct slice name, uint64_t session,
          const struct kv_session_terms *terms, enum change_cause cause)
@@ -140,7 +166,7 @@ end_hold(struct namespace *namespace, struct slice name, uint64_t session,
 	if (error != SYNOD_OK || key.entry.session != session)
 		return error;
 	namespace->cause = cause;
-	error = terms->deletes ? kv_erase(namespace, &key) : release(namespace, &key);
+	error = release_or_erase(namespace, &key, terms->deletes);
 	namespace->cause = CAUSE_REQUEST;
 	if (error == SYNOD_OK && terms->delay_ms > 0)
 		error = kv_delay_start(namespace, &key.metadata, terms->delay_ms);
@@ -151,7 +177,7 @@ static int
 end_holds(struct namespace *namespace, struct slice names, const struct session *owner,
           enum change_cause cause)
 {
-	struct slice user = namespace->user;
+	struct slice user = namespace->user, identities = namespace->identities;
 	struct kv_session_terms terms;
 	struct cursor cursor;
 	int error = access_refresh(namespace);
@@ -159,10 +185,12 @@ end_holds(struct namespace *namespace, struct slice names, const struct session 
 	if (error == SYNOD_OK)
 		error = kv_session_terms(namespace, owner->id, &terms);
 	namespace->user = session_user(owner); /* whose permissions decide what is pruned */
+	namespace->identities = (struct slice){NULL, 0};
 	cursor_init(&cursor, names);
 	while (error == SYNOD_OK && cursor.at < cursor.end)
 		error = end_hold(namespace, cursor_binary(&cursor), owner->id, &terms, cause);
 	namespace->user = user;
+	namespace->identities = identities;
 	return error;
 }
 
