@@ -113,9 +113,9 @@ zk_native_error(int error)
 	case SYNOD_DENIED:
 	case SYNOD_RESERVED: return ZK_NO_AUTH;
 	case SYNOD_BAD_ACL: return ZK_INVALID_ACL;
-	case SYNOD_QUOTA:
-	case SYNOD_LIMIT:
-	case SYNOD_NO_SPACE: return ZK_QUOTA_EXCEEDED;
+	case SYNOD_QUOTA: return ZK_QUOTA_EXCEEDED;
+	case SYNOD_LIMIT: /* older clients do not know the code for quotas */
+	case SYNOD_NO_SPACE: return ZK_SYSTEM_ERROR;
 	case SYNOD_BAD_PATH:
 	case SYNOD_BAD_ARGUMENT:
 	case SYNOD_TOO_LARGE: return ZK_BAD_ARGUMENTS;
@@ -184,7 +184,7 @@ is_logged(int error)
 {
 	int code = zk_native_error(error);
 
-	return code == ZK_QUOTA_EXCEEDED || code == ZK_BAD_ARGUMENTS;
+	return code == ZK_QUOTA_EXCEEDED || code == ZK_SYSTEM_ERROR || code == ZK_BAD_ARGUMENTS;
 }
 
 static void

@@ -89,7 +89,7 @@ def session_limit():
 def watch_limit():
     client = connect("watcher")
     client.pipeline([wire.exists("/app/1", True), wire.exists("/app/2", True)])
-    assert client.call(wire.exists("/app/3", True)).error == wire.QUOTA_EXCEEDED
+    assert client.call(wire.exists("/app/3", True)).error == wire.SYSTEM_ERROR
 
 
 def request_limit():

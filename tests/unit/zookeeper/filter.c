@@ -406,6 +406,22 @@ a_watch_that_cannot_be_restored_closes_the_connection(void **state)
 	expect_closed(ZOOKEEPER_CLOSE_LIMIT);
 }
 
+static void
+only_a_quota_is_reported_as_one(void **state)
+{
+	(void)state;
+	add(1, ZK_OP_DELETE, "/a");
+	add(2, ZK_OP_DELETE, "/a");
+	add(3, ZK_OP_EXISTS, "/a");
+	send_input();
+	rig_answer(&rig, 0, SYNOD_QUOTA, RIG_REVISION);
+	rig_answer(&rig, 0, SYNOD_NO_SPACE, RIG_REVISION);
+	rig_answer(&rig, 0, SYNOD_LIMIT, RIG_REVISION);
+	expect(1, RIG_REVISION, ZK_QUOTA_EXCEEDED);
+	expect(2, RIG_REVISION, ZK_SYSTEM_ERROR);
+	expect(3, RIG_REVISION, ZK_SYSTEM_ERROR);
+}
+
 /* ---- keepalives ---- */
 
 static void
@@ -622,6 +638,7 @@ main(void)
 		CONNECTED(the_end_of_the_session_does_not_cut_off_the_response_to_close),
 		CONNECTED(the_events_of_all_restored_watches_precede_the_response),
 		CONNECTED(a_watch_that_cannot_be_restored_closes_the_connection),
+		CONNECTED(only_a_quota_is_reported_as_one),
 		CONNECTED(a_ping_is_answered_only_when_the_session_is_renewed),
 		CONNECTED(any_request_renews_the_session_and_silence_does_not),
 		CONNECTED(reads_stop_before_a_session_without_a_leader_can_expire),
