@@ -373,6 +373,31 @@ keys_of_consul_obey_acls(void **state)
 	assert_false(exists(fixture, "/p/hidden"));
 }
 
+/* Any client can create the node that makes a session the holder of a key. */
+static void
+a_forged_lock_does_not_change_a_protected_key(void **state)
+{
+	struct fixture *fixture = protect(state);
+	struct operation holder = {.op = OP_CREATE, .flags = OP_PARENTS, .kind = NODE_LEASED};
+	static const char *const holders[] = {KV_METADATA_PATH "/p/!lock/h0000000000",
+	                                      KV_METADATA_PATH "/p/hidden/!lock/h0000000000"};
+
+	for (int deletes = 1; deletes >= 0; deletes--) {
+		identify(fixture, BOB);
+		holder.lease = kv_session(fixture, deletes, 0);
+		for (size_t i = 0; i < 2; i++) {
+			holder.path = slice_of(holders[i]);
+			assert_int_equal(write_operation(fixture, &holder, NULL), SYNOD_OK);
+		}
+		assert_int_equal(kv_get(fixture, "p/hidden").session, holder.lease);
+		identify(fixture, ALICE); /* who ends the session does not matter */
+		assert_int_equal(revoke_id(fixture, holder.lease, false), SYNOD_OK);
+		assert_int_equal(stat_of(fixture, "/p").version, 0);
+		assert_int_equal(kv_get(fixture, "p/hidden").session, 0);
+		write_node(fixture, OP_DELETE, OP_RECURSIVE, KV_METADATA_PATH, NULL);
+	}
+}
+
 static void
 a_large_prefix_delete_keeps_protected_folders(void **state)
 {
@@ -530,6 +555,7 @@ main(void)
 		TEST(the_history_stays_hidden_whatever_happens_to_the_node),
 		TEST(a_listing_snapshot_keeps_what_was_protected),
 		TEST(keys_of_consul_obey_acls),
+		TEST(a_forged_lock_does_not_change_a_protected_key),
 		TEST(a_large_prefix_delete_keeps_protected_folders),
 		TEST(lists_are_stored_once_and_end_with_the_history),
 		TEST(the_bytes_of_distinct_lists_are_limited),
