@@ -267,6 +267,8 @@ snapshot_take(struct cli *cli, const char *path, const struct synod_read_options
 		error = take_state(cli, path, result->revision, snapshot);
 	if (error == SYNOD_TOO_LARGE)
 		error = take_listings(cli, path, read, snapshot);
+	if (!error && snapshot->count == 0) /* it was deleted after the stat */
+		error = SYNOD_NOT_FOUND;
 	code = error ? cli_fail(cli, path, error, result) : 0;
 	synod_result_free(result);
 	if (snapshot->count > 0)
