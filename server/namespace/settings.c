@@ -28,8 +28,9 @@ settings_load(struct namespace *namespace)
 void
 settings_note(struct namespace *namespace, const struct operation *operation)
 {
-	if (path_is_setting(operation->path) && op_class(operation->op) == OP_CLASS_WRITE)
+	if (path_is_setting(operation->path) && op_class(operation->op) == OP_CLASS_WRITE) {
 		namespace->settings.is_stale = true;
+	}
 }
 
 int

@@ -70,7 +70,7 @@ names_and_describes_an_error_by_its_number(void **state)
 static void
 survives_numbers_that_are_no_error(void **state)
 {
-	const int strangers[] = {-1, 16, 19, 1000, 0x7fffffff, -0x7fffffff};
+	const int strangers[] = {-1, 17, 19, 1000, 0x7fffffff, -0x7fffffff};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof strangers / sizeof strangers[0]; i++) {
