@@ -3,11 +3,13 @@
 
 export CLIENT_JVMFLAGS='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC'
 
-serves_zookeeper() {
+# A subshell, because the harness reports failures on descriptor 3.
+serves_zookeeper() (
 	exec 3<>/dev/tcp/127.0.0.1/2181 && printf isro >&3 && [ "$(cat <&3)" = rw ]
-}
+)
 
-foreground 'Enabling the port' 1
+# A pause of the member must not cause an election: the shell does not repeat its command.
+foreground 'Enabling the port' 1 's/$/ --election-timeout-min-ms 10000 --election-timeout-max-ms 15000/'
 eventually serves_zookeeper
 run 'Enabling the port'
 printed 'Created /greeting'

@@ -110,9 +110,10 @@ class Member:
         return bytes([0, 4, 10, 66]) in self.lookup(name, kind)
 
     def cli(self, *words, digest=""):
-        done = subprocess.run([os.environ["SYNOD_BIN"] + "/synod", "-e", self.clients, *words], capture_output=True,
-                              env={**os.environ, "SYNOD_DIGEST": digest}, check=False)
-        return done.returncode, done.stdout + done.stderr
+        """Return the exit status, the output, and standard error, which has warnings while a member is slow."""
+        done = subprocess.run([os.environ["SYNOD_BIN"] + "/synod", "-e", self.clients, "--timeout", "120", *words],
+                              capture_output=True, env={**os.environ, "SYNOD_DIGEST": digest}, check=False)
+        return done.returncode, done.stdout, done.stderr
 
 
 def read_until(stream, text):
@@ -203,12 +204,12 @@ def check_hidden(member, values):
     assert b"app/public" in member.request("GET", "/v1/kv/app?recurse")[2]
     check_refusals(member, values)
     for words in ("dump /", "tree /app", "log -r /app", "resolve web", "service show web"):
-        assert not shows_secret(member.cli(*words.split())[1]), (member.name, words)
+        assert not shows_secret(b"".join(member.cli(*words.split())[1:])), (member.name, words)
     assert member.cli("services")[0] == 0 and member.cli("locks")[0] == 0
 
 
 def check_privileged(member, values):
-    assert member.cli("get", "/app/born", digest=DIGEST) == (0, MARK.encode())
+    assert member.cli("get", "/app/born", digest=DIGEST)[:2] == (0, MARK.encode())
     assert MARK.encode() in member.cli("log", "/app/gone", digest=DIGEST)[1]
     assert member.cli("get", "/app/born", digest="holder:wrong")[0] != 0
     assert member.cli("--access-key", f"{DIRECTORY}/{member.name}/access.key", "get", "/app/born")[1] == MARK.encode()

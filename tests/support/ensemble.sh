@@ -16,6 +16,8 @@
 #     ENSEMBLE_GATEWAYS=yes     every member serves HTTP at MEMBER_HTTP[name] and DNS at MEMBER_DNS[name]
 #     ENSEMBLE_ZOOKEEPER=yes    every member serves ZooKeeper clients at MEMBER_ZOOKEEPER[name]; `ensemble_zookeeper`
 #                               prints the connect string
+#     ENSEMBLE_STEADY=yes       a pause of a few seconds causes no election.  Without it even a sole voter steps down
+#                               after 500 ms, which closes its ZooKeeper connections.  A failover takes 10 s or more.
 #     MEMBER_EXTRA[name]="..."  more options for one member
 #
 # By default all members, also those that join later, use TLS and access control.  SYNOD_CREDENTIALS is exported and
@@ -41,7 +43,7 @@ unset "${!CONSUL_@}"
 declare -A MEMBER_PID=() MEMBER_CLIENTS=() MEMBER_JOIN=() MEMBER_HTTP=() MEMBER_DNS=() MEMBER_ZOOKEEPER=() MEMBER_EXTRA=()
 declare -A PROCESS_PORTS=() # by process id: the ports on which a member will serve clients
 MEMBER_OPTIONS=()
-: "${ENSEMBLE_SECURE:=yes}" "${ENSEMBLE_GATEWAYS:=no}" "${ENSEMBLE_ZOOKEEPER:=no}"
+: "${ENSEMBLE_SECURE:=yes}" "${ENSEMBLE_GATEWAYS:=no}" "${ENSEMBLE_ZOOKEEPER:=no}" "${ENSEMBLE_STEADY:=no}"
 ENSEMBLE_SYNOD=$SYNOD_BIN/synod # makes the certificates, also while SYNOD_BIN names an older release
 ENSEMBLE_PKI=
 ENSEMBLE_DIR=
@@ -154,6 +156,8 @@ member_command() {
 		: "${MEMBER_ZOOKEEPER[$name]:=127.0.0.1:$(free_port)}"
 		MEMBER_COMMAND+=(--zookeeper "${MEMBER_ZOOKEEPER[$name]}")
 	fi
+	[ "$ENSEMBLE_STEADY" = no ] ||
+		MEMBER_COMMAND+=(--election-timeout-min-ms 10000 --election-timeout-max-ms 15000 --link-silence-ms 10000)
 	read -ra extra <<<"${MEMBER_EXTRA[$name]:-}"
 	MEMBER_COMMAND+=("${MEMBER_OPTIONS[@]}" "${extra[@]}")
 }

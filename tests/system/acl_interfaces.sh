@@ -18,7 +18,7 @@ learner_serves() {
 for secure in no yes; do
 	(
 		ENSEMBLE_SECURE=$secure # ACLs must also bind an ensemble without access control
-		ENSEMBLE_GATEWAYS=yes
+		ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=yes
 		# shellcheck source=tests/support/ensemble.sh
 		. tests/support/ensemble.sh
 		# shellcheck source=tests/support/cli.sh
@@ -27,7 +27,7 @@ for secure in no yes; do
 		export SYNOD_ENDPOINTS=$ENDPOINTS ENSEMBLE_PKI
 		until_true synod acl set / world:anyone:cdrwa # feature level 2
 		[ "$secure" = no ] || ensemble_user ann read,write,create,delete,lock,watch /
-		member_join l "$(synod -q member add l "127.0.0.1:$(free_port)" --learner)"
+		member_join l "$(synod -q --timeout 60 member add l "127.0.0.1:$(free_port)" --learner)"
 		learner_serves
 
 		phase protect

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The ZooKeeper port with TLS and access control: users, limits, logs, metrics, certificates and a learner.
 set -eu
-ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_GATEWAYS=yes ENSEMBLE_STEADY=yes
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -10,7 +10,6 @@ ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_GATEWAYS=yes
 . tests/support/skip.sh
 need_tool curl curl
 
-# One voter, so that no election closes a connection.
 MEMBER_OPTIONS=(--zookeeper-timeout-max-ms 3600000)
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
@@ -34,7 +33,8 @@ has_metric() { member_curl a admin /metrics -f | grep -x -e "$1"; }
 
 set -x
 # shellcheck disable=SC2016 # the inner shell expands them
-check users a bash -c '"$0" status >"$1/status" && "$0" status --json >"$1/json"' "$SYNOD_BIN/synod" "$out"
+check users a bash -c '"$0" status --timeout 60 >"$1/status" && "$0" status --timeout 60 --json >"$1/json"' \
+	"$SYNOD_BIN/synod" "$out"
 port=${MEMBER_ZOOKEEPER[a]##*:}
 has "$out/status" "^ZooKeeper clients: [1-9][0-9]* at a (port $port)$" || fail "$(cat "$out/status")"
 has "$out/json" "\"zookeeper_port\": *$port," || fail "$(cat "$out/json")"
@@ -69,7 +69,7 @@ until_true has_new_certificate
 
 ensemble_user apps all /app
 MEMBER_EXTRA[l]='--zookeeper-user apps --zookeeper-super-digest super:D/InIHSb7yEEbrWz8b9l71RjZJU='
-member_join l "$(synod -q member add l "127.0.0.1:$(free_port)" --learner)"
+member_join l "$(synod -q --timeout 60 member add l "127.0.0.1:$(free_port)" --learner)"
 until_true check learner l
 
 ! grep -e value-of-ann -e password-of-bob -e D/InIHSb7 "$out/audit" "$out"/*.log || fail "a log has a value or a secret"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # ZooKeeper's four-letter commands with true values, read by ZooKeeper's own tools; and a port that is taken.
 set -eu
-ENSEMBLE_ZOOKEEPER=yes
+ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_STEADY=yes
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # the tools connect in plain text; zookeeper_access.sh has TLS and access control
@@ -15,10 +15,10 @@ ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR address=${MEMBER_ZOOKEEPER[a]}
 set -x
-python3 -B tests/zookeeper/commands.py "$address" "$SYNOD_BIN/synod"
+python3 -B tests/zookeeper/commands.py "$address" "$SYNOD_BIN/synod" --timeout 60
 until_true has "$out/a.log" "started: .* zookeeper=$address "
 until_true has "$out/a.log" 'refused the four-letter command dump from .*: it would show paths that ACLs protect'
-exits 1 synod doctor >"$out/doctor"
+exits 1 synod doctor --timeout 60 >"$out/doctor"
 has "$out/doctor" '^FAIL  ensemble: acls: 1 node has an ACL, but access control is disabled' || fail "$(cat "$out/doctor")"
 
 if /usr/bin/python3 -c 'import kazoo' 2>/dev/null; then

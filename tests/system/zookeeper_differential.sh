@@ -13,7 +13,7 @@ need_tool /usr/share/zookeeper/bin/zkServer.sh zookeeper
 . tests/support/ensemble.sh
 
 read -ra options <<<"${DIFFERENTIAL:-}"
-ENSEMBLE_ZOOKEEPER=yes
+ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_STEADY=yes
 
 compare() {
 	python3 tests/zookeeper/differential.py --zookeeper "$ZOOKEEPER" "$@" "${options[@]}"
