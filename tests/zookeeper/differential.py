@@ -76,8 +76,9 @@ class Runner:
 
     def _run_once(self, steps):
         zxids = ZxidOrder()
-        with contextlib.closing(Side([self._reference])) as reference, \
-                contextlib.closing(Side(self._members, self._tls)) as synod:
+        is_control = self._members == [self._reference]
+        with contextlib.closing(Side([self._reference], is_zookeeper=True)) as reference, \
+                contextlib.closing(Side(self._members, self._tls, is_zookeeper=is_control)) as synod:
             for count, step in enumerate(steps, 1):
                 expected = reference.run(step)
                 try:

@@ -24,8 +24,8 @@ class Outcome(NamedTuple):
 class Side:
     """The clients of one sequence.  They are spread over ADDRESSES, and move on when they reconnect."""
 
-    def __init__(self, addresses, tls=None):
-        self._addresses, self._tls = addresses, tls
+    def __init__(self, addresses, tls=None, is_zookeeper=False):
+        self._addresses, self._tls, self._is_zookeeper = addresses, tls, is_zookeeper
         self._root = f"/differential-{uuid.uuid4().hex}"
         self._connections = 0
         self._sessions = {0: None}  # ordinals by id
@@ -115,10 +115,19 @@ class Side:
         self._clients[index] = self._connect()
         return [response._replace(events=[])]  # ZooKeeper may or may not report the session's own deletions
 
+    def _batches(self, calls):
+        """ZooKeeper 3.8.0 checks a write against the old ACL until a setACL is applied, so it must respond first."""
+        batches = [[]]
+        for call in calls:
+            batches[-1].append(self._request(call))
+            if self._is_zookeeper and call[0] == "set_acl":
+                batches.append([])
+        return filter(None, batches)
+
     def _pipeline(self, index, calls):
         client = self._clients[index]
         zxid = client.zxid
-        responses = client.pipeline([self._request(call) for call in calls])
+        responses = [response for batch in self._batches(calls) for response in client.pipeline(batch)]
         for call, response in zip(calls, responses):
             if call[0] in ("auth", "unknown_opcode"):
                 if response.error in CLOSING_ERRORS:
