@@ -48,12 +48,14 @@ def dns_ports(server, service):
 
 def catalog(server, service):
     status, body = fetch(f"http://{server.http}/v1/health/service/{service}?passing")
-    return {entry["Service"]["Port"]: entry["Service"] for entry in json.loads(body)} if status == 200 else None
+    if status != 200:  # during an election
+        raise OSError(f"the catalog responds with {status}")
+    return {entry["Service"]["Port"]: entry["Service"] for entry in json.loads(body)}
 
 
 def expect_ports(server, what, ports):
     until(what, lambda: resolved_ports("web") == dns_ports(server, "web") == ports and
-          sorted(catalog(server, "web") or []) == ports)
+          sorted(catalog(server, "web")) == ports)
 
 
 def share_services(server, recipes):

@@ -34,7 +34,9 @@ def test(server):
     replicate(first, second, 1)
     until("patronictl lists both", lambda: [member["State"] for member in json.loads(
         run("patronictl", "-c", "node0.yml", "list", "-f", "json"))] == ["running", "running"])
-    run("patronictl", "-c", "node0.yml", "switchover", "--candidate", second.name, "--force")
+    # Patroni refuses if the candidate's API takes 2 s to respond, and patronictl exits with 0 even then.
+    until("the switchover succeeds", lambda: second.has_role("primary") or "Successfully" in run(
+        "patronictl", "-c", "node0.yml", "switchover", "--candidate", second.name, "--force"))
     replicate(second, first, 2)
     server.crash()
     until("there is a primary after the crash", lambda: first.has_role("primary") or second.has_role("primary"))
