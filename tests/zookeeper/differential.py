@@ -50,7 +50,7 @@ def is_in_place(calls, expected, actual):
 def is_documented(call, expected, actual):
     """The differences of docs/zookeeper.md that a sequence can meet."""
     if call in (("get_acl", "/zookeeper"), ("get_acl", "/zookeeper/quota")):
-        return actual == (wire.OK, [[wire.READ, "world", "anyone"]])
+        return actual == (wire.OK, [(wire.READ, "world", "anyone")])
     # ZooKeeper 3.8 also finds the watches of other connections.  removeWatches makes the exact comparison.
     return call[0] == "check_watches" and (expected[0], actual[0]) == (wire.OK, wire.NO_WATCHER)
 
