@@ -51,6 +51,8 @@ def is_documented(call, expected, actual):
     """The differences of docs/zookeeper.md that a sequence can meet."""
     if call in (("get_acl", "/zookeeper"), ("get_acl", "/zookeeper/quota")):
         return actual == (wire.OK, [(wire.READ, "world", "anyone")])
+    if call[0] == "delete" and call[1] in generate.BAD_PATHS:
+        return (expected[0], actual[0]) == (wire.NO_AUTH, wire.NO_NODE)
     # ZooKeeper 3.8 also finds the watches of other connections.  removeWatches makes the exact comparison.
     return call[0] == "check_watches" and (expected[0], actual[0]) == (wire.OK, wire.NO_WATCHER)
 
