@@ -513,7 +513,7 @@ record_with_a_long_path_is_refused(void **state)
 
 	memset(path + size, 's', PATH_SIZE_MAX - size);
 	path[PATH_SIZE_MAX - 2] = '/';
-	for (char id = 'a'; id <= 'z'; id++) {
+	for (int id = 'a'; id <= 'z'; id++) {
 		path[PATH_SIZE_MAX - 1] = id;
 		register_with(fixture, path, "{}");
 	}
