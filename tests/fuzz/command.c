@@ -10,6 +10,7 @@
 
 #include "server/namespace/level.h"
 #include "server/namespace/namespace.h"
+#include "server/namespace/revision.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/support/invent.h"
@@ -53,7 +54,7 @@ apply(struct world *world, struct slice value)
 
 	CHECK(error == SYNOD_OK);
 	CHECK(error_is_known(applied.error));
-	CHECK(applied.revision <= world->slot);
+	CHECK(applied.revision <= namespace_applied_revision(world->namespace));
 	cursor_init(&cursor, buffer_slice(&result));
 	cursor_skip(&cursor, 1);
 	CHECK(cursor_finish(&cursor) == SYNOD_OK);
