@@ -280,7 +280,7 @@ try_invented(uint8_t op, struct slice bytes)
 	struct operation operation;
 	int error = SYNOD_OK;
 
-	if (op_class(op) == OP_CLASS_NONE || op == OP_WATCH)
+	if (op_class(op) == OP_CLASS_NONE || op == OP_WATCH || op == OP_PATH_WATCH)
 		return;
 	invent_body(&choices, op, &body);
 	if (op == OP_TXN || op == OP_READ_TXN)
