@@ -110,13 +110,14 @@ SRC_gateway   := $(call tree,server/gateway,*.c)
 SRC_server    := $(filter-out server/main.c,$(wildcard server/*.c))
 SRC_client    := $(call tree,client/base client/session client/api client/recipes,*.c)
 SRC_discovery := $(call tree,client/discovery,*.c)
+SRC_binding   := $(call tree,client/binding,*.c)
 SRC_json      := $(call tree,client/json,*.c)
 SRC_cli       := $(filter-out client/cli/main.c,$(call tree,client/cli,*.c))
 SRC_fakes     := $(wildcard tests/support/fake_*.c)
 SRC_support   := $(filter-out $(SRC_fakes),$(wildcard tests/support/*.c))
 
 LAYERS  := shared jute base paxos namespace storage zookeeper network watch auth worker executor member config \
-           gateway server client discovery json cli fakes support
+           gateway server client discovery binding json cli fakes support
 objects  = $(patsubst %.c,$(B)/obj/%.o,$(1))
 archive  = $(B)/lib/$(1).a
 archives = $(foreach layer,$(1),$(call archive,$(layer)))
@@ -144,7 +145,8 @@ NEEDS_build   := $(NEEDS_library) $(if $(is_library),,$(LIBRARIES_server))
 NEEDS_test    := cmocka libuv g++=g++ iproute2=ip zsh=zsh abigail-tools=abidiff python3=python3 valgrind=valgrind \
                  ldnsutils=drill curl=curl python3-consul=python:consul \
                  python3-grpcio=python:grpc bind9-dnsutils=dig jq=jq sqlite3=sqlite3 \
-                 zookeeper=/usr/share/zookeeper/bin/zkServer.sh python3-kazoo=python:kazoo
+                 zookeeper=/usr/share/zookeeper/bin/zkServer.sh python3-kazoo=python:kazoo \
+                 python3-pytest=python:pytest gunicorn=python:gunicorn python3-venv=python:ensurepip
 NEEDS_fuzz    := clang=clang libclang-rt-dev=clang:libclang_rt.fuzzer
 NEEDS_patroni := patroni=patroni postgresql=pg_createcluster python3-psycopg2=python:psycopg2
 ZOOKEEPER_C   := libzookeeper-mt-dev=file:/usr/include/zookeeper/zookeeper.h
@@ -236,7 +238,8 @@ $(B)/libsynod.a: $(call objects,$(SRC_client) $(SRC_discovery) $(SRC_shared))
 
 $(B)/libsynod.so: $(B)/libsynod.so.$(SOVERSION)
 	$(Q)ln -sf $(<F) $@
-$(B)/libsynod.so.$(SOVERSION): $(call objects,$(SRC_client) $(SRC_discovery) $(SRC_shared)) \
+# Only the shared library has client/binding, which the Python package calls.  It is not a public interface.
+$(B)/libsynod.so.$(SOVERSION): $(call objects,$(SRC_client) $(SRC_discovery) $(SRC_binding) $(SRC_shared)) \
                               client/libsynod.map
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) -shared -Wl,-soname,$(@F) -Wl,--version-script=client/libsynod.map -o $@ \
@@ -247,7 +250,7 @@ $(B)/libsynod.so.$(SOVERSION): $(call objects,$(SRC_client) $(SRC_discovery) $(S
 $(B)/abi/interface.so: $(B)/libsynod.so.$(SOVERSION) $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%)
 	@mkdir -p $(@D)
 	$(Q){ echo '#include <synod/discovery.h>'; nm -D --defined-only $< | \
-		sed -n 's/.* T \(synod_[a-z_]*\).*/__typeof__(\1) *interface_of_\1;/p'; } >$(@:.so=.c)
+		sed -n '/ synod_binding_/d; s/.* T \(synod_[a-z_]*\).*/__typeof__(\1) *interface_of_\1;/p'; } >$(@:.so=.c)
 	$(Q)cd $(@D) && cc -g -shared -fPIC -I../include -o interface.so interface.c
 .PHONY: abi
 abi: deps-test $(B)/abi/interface.so ## regenerate client/libsynod.abi after an intended change to the interface
@@ -308,6 +311,7 @@ ARCHIVES_FOR_config    := config jute $(ARCHIVES_FOR_storage)
 ARCHIVES_FOR_gateway   := gateway json discovery client $(ARCHIVES_FOR_storage)
 ARCHIVES_FOR_client    := client $(ARCHIVES_FOR_shared)
 ARCHIVES_FOR_discovery := discovery $(ARCHIVES_FOR_client)
+ARCHIVES_FOR_binding   := binding $(ARCHIVES_FOR_discovery)
 ARCHIVES_FOR_json      := json discovery client shared
 ARCHIVES_FOR_cli       := cli json discovery client jute $(ARCHIVES_FOR_storage)
 

@@ -19,8 +19,9 @@ check() {
 	echo "$what shows $(wc -w <<<"$shown") symbols, all of the public headers"
 }
 
+# client/binding serves the Python package; its functions are in the shared library only.
 check "$(nm -D --defined-only "$SYNOD_BIN/libsynod.so" | awk '{ sub("@@SYNOD_1$", "", $3); print $3 }' |
-	grep -v '^SYNOD_1$' | sort -u)" libsynod.so
+	grep -v '^SYNOD_1$\|^synod_binding_' | sort -u)" libsynod.so
 check "$(nm -g --defined-only "$SYNOD_BIN/libsynod.a" 2>/dev/null | awk 'NF == 3 { print $3 }' | sort -u)" libsynod.a
 
 [ "$(readelf -d "$SYNOD_BIN/libsynod.so" | sed -n 's/.*soname: \[\(.*\)\]/\1/p')" = libsynod.so.1 ]
