@@ -1129,6 +1129,10 @@ struct synod_lock_options {
  * Requests for one path on one handle are granted one at a time, in order, even for shared locks
  * and semaphores: concurrent holders need separate handles.  Returns SYNOD_EXISTS if this thread
  * already requested the lock and would deadlock.
+ *
+ * In a forked child, an inherited lock, election or candidate is not held: its token and remaining
+ * time are 0, its guard is fenced, and functions that return a code return SYNOD_FORKED.  Releasing
+ * it does not affect the parent.
  */
 SYNOD_API int synod_lock_acquire(struct synod *synod, const char *path,
                                  const struct synod_lock_options *options,
@@ -1212,6 +1216,85 @@ SYNOD_API int synod_election_observe(struct synod *synod, const char *path,
                                                        const struct synod_leader *leader),
                                      void *context, struct synod_observer **observer);
 SYNOD_API void synod_observer_close(struct synod_observer *observer); /* accepts NULL */
+
+/* ---- candidates: elections that campaign again ---- */
+
+struct synod_candidate;
+
+/* One period of leadership.  It may be copied; after the term has ended, its guard is fenced. */
+struct synod_term {
+	uint64_t token; /* the fencing token, which identifies the term */
+	struct synod_guard guard;
+	uint64_t reserved[4];
+};
+
+/* Each callback may be NULL.  on_elected and on_deposed strictly alternate. */
+struct synod_candidate_options {
+	unsigned delay_ms; /* as for locks */
+	/* After a lost term, campaign again only when synod_candidate_yield() confirms that the
+	 * term's work has stopped.  false: as soon as on_deposed has returned. */
+	bool wait_for_yield;
+	void (*on_elected)(void *context, struct synod_candidate *candidate,
+	                   const struct synod_term *term);
+	/* REASON is SYNOD_OK (it yielded), SYNOD_CLOSED, SYNOD_SESSION_ENDED, SYNOD_TIMEOUT (the
+	 * session was not confirmed in time), SYNOD_NOT_HELD (the contender was deleted), or an
+	 * error such as SYNOD_DENIED.  Except in synod_close(), the candidate withdraws only after
+	 * this has returned. */
+	void (*on_deposed)(void *context, struct synod_candidate *candidate,
+	                   const struct synod_term *term, int reason);
+	/* Campaigning has failed or cannot proceed.  The candidate tries again, after 0.1 to 10 s.
+	 * MESSAGE is never NULL. */
+	void (*on_error)(void *context, struct synod_candidate *candidate, int error,
+	                 const char *message);
+	/* The last callback, after synod_candidate_close() or in synod_close().  CONTEXT may be
+	 * freed. */
+	void (*on_closed)(void *context);
+	void *context;
+	uint64_t reserved[4];
+};
+
+/*
+ * Campaign at PATH with a copy of VALUE, and again after every term and every failure, until
+ * synod_candidate_close().  Returns at once, and sets *CANDIDATE before any callback.  Returns
+ * SYNOD_OK, BAD_PATH, BAD_ARGUMENT, TOO_LARGE, BUSY, NO_MEMORY or CLOSED; no callback follows an
+ * error.
+ */
+SYNOD_API int synod_candidate_open(struct synod *synod, const char *path, const void *value,
+                                   size_t size, const struct synod_candidate_options *options,
+                                   struct synod_candidate **candidate);
+
+/* Wait up to TIMEOUT_MS (0: poll, also in a callback; UINT_MAX: no limit) until the candidate
+ * leads, and fill TERM.  Returns SYNOD_OK, TIMEOUT, CANCELLED or CLOSED.  After an error, TERM has
+ * the token 0 and a guard that is fenced. */
+SYNOD_API int synod_candidate_wait(struct synod_candidate *candidate, unsigned timeout_ms,
+                                   struct synod_term *term);
+
+/* Return how long the term TOKEN is still certain to last.  Once it is 0, it stays 0, also when the
+ * candidate is elected again. */
+SYNOD_API unsigned synod_candidate_remaining_ms(struct synod_candidate *candidate, uint64_t token);
+
+/* Declare that the work of the term TOKEN has stopped: step down, and join the end of the queue.
+ * Returns at once with SYNOD_OK, or SYNOD_NOT_HELD if the term had already ended. */
+SYNOD_API int synod_candidate_yield(struct synod_candidate *candidate, uint64_t token);
+
+/* Replace the value, whether the candidate leads or not.  If it has a contender, wait up to
+ * TIMEOUT_MS (0: the handle's timeout) until that has the value; in a callback it does not wait.
+ * Later terms use the value even if this write fails. */
+SYNOD_API int synod_candidate_proclaim(struct synod_candidate *candidate, const void *value,
+                                       size_t size, unsigned timeout_ms);
+
+/* Return why campaigning currently fails, with details in TEXT, or SYNOD_OK and an empty text. */
+SYNOD_API int synod_candidate_problem(struct synod_candidate *candidate, char *text, size_t size);
+
+/*
+ * Step down or stop campaigning, and free CANDIDATE.  Waits for the remaining callbacks, and up to
+ * TIMEOUT_MS (0: the handle's timeout) for the response; in a callback it does not wait.  Threads
+ * in synod_candidate_wait() get SYNOD_CLOSED.  Accepts NULL.  synod_close() closes the remaining
+ * candidates; do not use them afterwards.
+ *
+ * Returns SYNOD_OK, or SYNOD_UNKNOWN (no response in time; the library keeps trying).
+ */
+SYNOD_API int synod_candidate_close(struct synod_candidate *candidate, unsigned timeout_ms);
 
 /* ---- barriers, counters and queues (blocking) ---- */
 
