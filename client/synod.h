@@ -1323,6 +1323,130 @@ SYNOD_API int synod_queue_put(struct synod *synod, const char *path, const void 
 SYNOD_API int synod_queue_take(struct synod *synod, const char *path, unsigned timeout_ms,
                                struct synod_result **result);
 
+/* ---- tree caches ---- */
+
+/*
+ * A tree cache keeps a local copy of a subtree, which need not exist yet.  The copy is always the
+ * state of exactly one revision, also across reconnections and failovers.  It holds what the user
+ * may read: a node whose ACL forbids reading has no data.
+ */
+struct synod_cache;
+
+/* The immutable content of a cache at one revision.  Any thread may read it. */
+struct synod_snapshot;
+
+/* Only the library allocates nodes and updates, so later versions may append fields. */
+struct synod_cache_node {
+	const char *path;
+	const char *name; /* the last component of the path */
+	const void *data; /* NULL if absent; followed by a zero byte */
+	size_t size;
+	uint64_t created; /* these four as in struct synod_stat */
+	uint64_t modified;
+	uint64_t version;
+	uint64_t owner;
+};
+
+struct synod_cache_change {
+	enum synod_change_kind kind; /* SYNOD_CREATED, SYNOD_MODIFIED or SYNOD_DELETED */
+	const char *path;
+	const struct synod_cache_node *before; /* NULL if created */
+	const struct synod_cache_node *after;  /* NULL if deleted */
+};
+
+/* The difference between two successive states of a cache.  It is valid during the callback. */
+struct synod_cache_update {
+	uint64_t revision;
+	/* The cache held no data before: every node is reported as created.  Set for the first
+	 * update, and for the first one after an error that dropped the data. */
+	bool is_initial;
+	const struct synod_cache_change *changes; /* one per path, parents first */
+	size_t change_count;
+	const struct synod_snapshot *snapshot; /* the new state */
+};
+
+struct synod_cache_status {
+	bool is_loaded;    /* synod_cache_snapshot() has data to return */
+	bool is_stale;     /* not loaded, or not known to follow the ensemble at present */
+	uint64_t stale_ms; /* how long it has been stale */
+	uint64_t revision; /* the copy includes every change up to this revision */
+	uint64_t nodes;
+	uint64_t bytes; /* counted against bytes_max */
+	/* Why the cache cannot follow the ensemble; for a lost connection see synod_problem().
+	 * SYNOD_DENIED, WRONG_LOGIN, UNTRUSTED and TOO_LARGE (bytes_max) drop the data, and the
+	 * cache keeps trying.  SYNOD_CLOSED and SYNOD_FORKED are final. */
+	int error;
+	char message[256]; /* details of the error, or "" */
+	uint64_t reserved[4];
+};
+
+struct synod_cache_options {
+	/* Called after each revision that changed the subtree, when the copy is already updated.
+	 * If revisions were missed (trimmed history, a restore, changed permissions), one update
+	 * has their combined effect. */
+	void (*on_change)(void *context, struct synod_cache *cache,
+	                  const struct synod_cache_update *update);
+	/* Called when is_loaded, is_stale or error changes, except by closing. */
+	void (*on_status)(void *context, struct synod_cache *cache,
+	                  const struct synod_cache_status *status);
+	void *context;
+	/* Limit on paths, data and about 130 bytes per node; 0: 256 MiB.  While the cache loads
+	 * the subtree again, it holds the old copy as well. */
+	uint64_t bytes_max;
+	uint64_t allow_stale; /* as in struct synod_watch_options */
+	uint64_t reserved[5];
+};
+
+/*
+ * Open a cache of the subtree at PATH, and return at once.  *CACHE is set before any callback.
+ * Returns SYNOD_OK, BAD_PATH, BAD_ARGUMENT, NO_MEMORY, CLOSED or FORKED.
+ */
+SYNOD_API int synod_cache_open(struct synod *synod, const char *path,
+                               const struct synod_cache_options *options,
+                               struct synod_cache **cache);
+
+/*
+ * Wait until the cache is loaded and includes REVISION, such as result->revision of a write; 0
+ * waits only for loading.  CALL may be NULL, and its timeout_ms 0 means no limit.  With call->done,
+ * the result has `error`, `message` and `revision`.
+ *
+ * Returns SYNOD_OK, SYNOD_TIMEOUT, SYNOD_CANCELLED, or the error of the cache's status.
+ */
+SYNOD_API int synod_cache_wait(struct synod_cache *cache, uint64_t revision,
+                               const struct synod_call *call);
+
+SYNOD_API void synod_cache_status(struct synod_cache *cache, struct synod_cache_status *status);
+
+/*
+ * Take a snapshot, in constant time and without a request.  A stale cache returns its last state.
+ * Free the snapshot with synod_snapshot_free(); it may outlive the cache.
+ *
+ * Returns SYNOD_OK or SYNOD_NO_MEMORY.  A cache that is not loaded returns the error of its status,
+ * or SYNOD_RETRY if it is still loading.
+ */
+SYNOD_API int synod_cache_snapshot(struct synod_cache *cache, struct synod_snapshot **snapshot);
+
+/* Free the cache, before or after synod_close().  Outside a callback, it waits for the cache's
+ * running callback.  No callback starts afterwards, except those of waits.  Accepts NULL. */
+SYNOD_API void synod_cache_close(struct synod_cache *cache);
+
+SYNOD_API uint64_t synod_snapshot_revision(const struct synod_snapshot *snapshot);
+
+/* Return the node at the absolute PATH, or NULL.  Nodes are valid as long as their snapshot. */
+SYNOD_API const struct synod_cache_node *synod_snapshot_get(const struct synod_snapshot *snapshot,
+                                                            const char *path);
+
+/* Return the child of PATH that follows PREVIOUS (NULL: the first) by name, or NULL at the end. */
+SYNOD_API const struct synod_cache_node *
+synod_snapshot_next_child(const struct synod_snapshot *snapshot, const char *path,
+                          const struct synod_cache_node *previous);
+
+/* Return the node that follows PREVIOUS (NULL: the first) in depth-first order, or NULL. */
+SYNOD_API const struct synod_cache_node *
+synod_snapshot_next(const struct synod_snapshot *snapshot, const struct synod_cache_node *previous);
+
+SYNOD_API void synod_snapshot_free(struct synod_snapshot *snapshot); /* accepts NULL */
+
 /* ---- member status ---- */
 
 /* A period in which one part of a member made requests wait. */
