@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# The Python package on Synod beside kazoo on ZooKeeper, three members of each on loopback: `make bench-python`.
+# Needs Debian's zookeeper and python3-kazoo.  With the defaults it takes about two minutes.
+#
+#   BENCH_SECONDS  of each run (2)     BENCH_RUNS  in turns, of which the medians are printed (5)
+#   BENCH_WARMUP   seconds of each workload that ZooKeeper runs first, for its JIT compiler (12)
+#   TMPDIR         where both write: use a real disk
+set -eu -o pipefail
+cd "$(dirname "$0")/../.."
+: "${SYNOD_BIN:=$PWD/build/release}" "${BENCH_SECONDS:=2}" "${BENCH_RUNS:=5}" "${BENCH_WARMUP:=12}"
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/bench/reference.sh
+. tests/bench/reference.sh
+ENSEMBLE_SECURE=no # ZooKeeper runs without TLS too
+
+ensemble_start a b c
+ports=$(three_ports)
+start_zookeeper "$ENSEMBLE_DIR" "$ports"
+
+# Only Debian's Python has kazoo.
+SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=client/python /usr/bin/python3 -B tests/bench/python.py \
+	"$ENDPOINTS" "127.0.0.1:${ports//,/,127.0.0.1:}" "$BENCH_SECONDS" "$BENCH_RUNS" "$BENCH_WARMUP"
