@@ -151,9 +151,16 @@ enum synod_service_status {
 	/* Another client set it to draining: finish and exit.  It stays registered as draining,
 	 * whatever health is set. */
 	SYNOD_SERVICE_DRAINED = 2,
-	SYNOD_SERVICE_TAKEN_OVER = 3, /* another program registered the same id later.  Final */
-	SYNOD_SERVICE_REMOVED = 4,    /* another client deleted the record.  Final. */
-	SYNOD_SERVICE_REFUSED = 5,    /* the ensemble refused it: see ERROR.  Final. */
+	/* Another program registered the same id later.  Final, unless it has the same address and
+	 * port: this one then stands by, and registers again when the other has gone. */
+	SYNOD_SERVICE_TAKEN_OVER = 3,
+	SYNOD_SERVICE_REMOVED = 4, /* another client deleted the record.  Final. */
+	SYNOD_SERVICE_REFUSED = 5, /* the ensemble refused it: see ERROR.  Final. */
+	/* Only with `shared`: the instance is registered, and another process owns the record. */
+	SYNOD_SERVICE_STANDBY = 6,
+	/* The registration belongs to the parent process.  Changes return SYNOD_FORKED, and
+	 * deregistering does not affect the parent. */
+	SYNOD_SERVICE_FORKED = 7,
 };
 
 struct synod_service_options {
@@ -184,13 +191,22 @@ struct synod_service_options {
 	 * registration. */
 	char *message;
 	size_t message_size;
-	uint64_t reserved[6];
+	/* Not 0: the program expects other processes to register the same id, address and port, as
+	 * the workers of a pre-forking server do.  It gets SYNOD_SERVICE_STANDBY while one of them
+	 * owns the record, a healthy process takes the record from an unhealthy one, and a process
+	 * that joins a drained instance is drained too. */
+	uint64_t shared;
+	/* How long deregistering or synod_close() waits for a standby to take the record, if there
+	 * may be one; at most 60,000; 0: 1,000. */
+	uint64_t handover_ms;
+	uint64_t reserved[4];
 };
 
 /*
  * Register an instance of SERVICE, in this and every later session of the handle, until
  * synod_service_deregister().  An existing record with the same id is replaced in one revision, and
- * its owner is notified.
+ * its owner is notified.  If several processes register the same id, address and port, the instance
+ * stays registered while any of them lives.
  *
  * Without on_status, the call blocks until the instance is registered or the handle's call timeout
  * passes; a timeout leaves nothing behind.  Returns SYNOD_OK, SYNOD_BAD_PATH (names),
@@ -206,23 +222,25 @@ SYNOD_API const char *synod_service_id(struct synod_service *service);
 SYNOD_API enum synod_service_status synod_service_status(struct synod_service *service);
 
 /* Update the record without blocking.  The latest values are written when the ensemble is
- * reachable.  They return SYNOD_OK, BAD_ARGUMENT, NO_MEMORY or TOO_LARGE. */
+ * reachable.  They return SYNOD_OK, BAD_ARGUMENT, NO_MEMORY, TOO_LARGE or FORKED. */
 SYNOD_API int synod_service_set_health(struct synod_service *service, enum synod_health health);
 SYNOD_API int synod_service_set_weight(struct synod_service *service, unsigned weight);
 /* Set one metadata entry, or remove it if VALUE is NULL. */
 SYNOD_API int synod_service_set_metadata(struct synod_service *service, const char *name,
                                          const char *value);
 
-/* Return the current health, combined from the program's own and its checks. */
+/* Return the current health, combined from the program's own and its checks; SYNOD_CRITICAL in a
+ * forked child. */
 SYNOD_API enum synod_health synod_service_health(struct synod_service *service);
 
 /*
  * Set the record to draining, wait DRAIN_MS for callers to notice, delete it, and always free the
- * registration.  In a callback or a check function it deletes at once and does not block.  Accepts
- * NULL.  synod_close() ends the remaining registrations; do not use them afterwards.
+ * registration.  If another process stands by, it gets the record instead, and nothing is drained.
+ * In a callback or a check function the call neither drains nor blocks.  Accepts NULL.
+ * synod_close() ends the remaining registrations; do not use them afterwards.
  *
- * Returns SYNOD_OK, or SYNOD_UNKNOWN if there was no response within the call timeout; the record
- * is then deleted with the session.
+ * Returns SYNOD_OK, SYNOD_FORKED, or SYNOD_UNKNOWN if there was no response within the call
+ * timeout; the record is then deleted with the session.
  */
 SYNOD_API int synod_service_deregister(struct synod_service *service, unsigned drain_ms);
 

@@ -82,6 +82,8 @@ lie(const struct registered *registered, enum synod_service_status status, uint6
 	case SYNOD_SERVICE_REMOVED:
 		return story.was_removed ? NULL : "told that it was removed, and nobody did";
 	case SYNOD_SERVICE_REFUSED: return "refused";
+	case SYNOD_SERVICE_STANDBY: return "standing by without sharing";
+	case SYNOD_SERVICE_FORKED: return "forked";
 	}
 	return NULL;
 }

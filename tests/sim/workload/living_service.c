@@ -37,7 +37,9 @@ count_status(struct statistics *statistics, enum synod_service_status status)
 	case SYNOD_SERVICE_DRAINED: statistics->registrations_drained++; break;
 	case SYNOD_SERVICE_TAKEN_OVER: statistics->registrations_taken++; break;
 	case SYNOD_SERVICE_REMOVED: statistics->registrations_removed++; break;
-	case SYNOD_SERVICE_REFUSED: break;
+	case SYNOD_SERVICE_REFUSED:
+	case SYNOD_SERVICE_STANDBY:
+	case SYNOD_SERVICE_FORKED: break;
 	}
 }
 
