@@ -1,0 +1,54 @@
+"""Helpers for the tests of the Python package."""
+
+import asyncio
+import inspect
+import os
+import subprocess
+import sys
+import textwrap
+import time
+
+WAIT = 60  # seconds; only a failing test waits this long
+
+
+def _pauses(condition, timeout):
+    deadline = time.monotonic() + timeout
+    pause = 0.002
+    while time.monotonic() < deadline:
+        yield pause
+        pause = min(pause * 2, 0.1)
+    yield 0  # this process may have been descheduled since the last attempt
+    raise AssertionError(f"{condition} is still false after {timeout} s")
+
+
+def until(condition, timeout=WAIT):
+    """Call CONDITION until its result is true, and return that result."""
+    pauses = _pauses(condition, timeout)
+    while not (result := condition()):
+        time.sleep(next(pauses))
+    return result
+
+
+async def async_until(condition, timeout=WAIT):
+    """Like until(), but the event loop keeps running, and CONDITION may return an awaitable."""
+    pauses = _pauses(condition, timeout)
+    while True:
+        result = condition()
+        if inspect.isawaitable(result):
+            result = await result
+        if result:
+            return result
+        await asyncio.sleep(next(pauses))
+
+
+def python_command(source, *arguments):
+    """Return the command line that runs SOURCE in a new interpreter with the options of this one."""
+    return [sys.executable, "-X", "dev", "-W", "error", "-c", textwrap.dedent(source), *map(str, arguments)]
+
+
+def run_python(ensemble, source, *arguments):
+    """Run SOURCE, in which synod.Client() connects to ENSEMBLE.  It must succeed; return the CompletedProcess."""
+    result = subprocess.run(python_command(source, *arguments), capture_output=True, text=True, timeout=WAIT,
+                            env=ensemble.environment() if ensemble else os.environ)
+    assert result.returncode == 0, f"exit status {result.returncode}\n{result.stdout}{result.stderr}"
+    return result

@@ -1,0 +1,24 @@
+# Runs tests of the Python package against this build: sourced, not run.
+# shellcheck shell=bash
+#
+#     run_pytest tests/python/test_locks.py [OPTION...]
+#
+# PYTEST_ADDOPTS="-k NAME" selects tests.  tests/python/conftest.py has the fixtures.
+
+# shellcheck source=tests/support/skip.sh
+. "${BASH_SOURCE[0]%/*}/skip.sh"
+# shellcheck source=tests/support/sanitizer.sh
+. "${BASH_SOURCE[0]%/*}/sanitizer.sh"
+
+run_pytest() {
+	local bin
+	bin=$(realpath "$SYNOD_BIN")
+	if ! /usr/bin/python3 -c 'import importlib.util, sys; sys.exit(not importlib.util.find_spec("pytest"))'; then
+		fail_in_ci "pytest is not installed (package: python3-pytest)"
+		skip "pytest is not installed (package: python3-pytest)"
+	fi
+	# Only Debian's interpreter has Debian's modules.  Bytecode is cached in the build directory.
+	env -u PYTHONDONTWRITEBYTECODE PYTHONPYCACHEPREFIX="$bin/pycache" PYTHONPATH="$PWD/client/python" \
+		SYNOD_LIBRARY="$bin/libsynod.so.1" SYNODD="$bin/synodd" PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 \
+		"${SYNOD_PYTHON[@]/#python3//usr/bin/python3}" -X dev -W error -m pytest -c tests/python/pytest.ini "$@"
+}
