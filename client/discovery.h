@@ -435,6 +435,10 @@ struct synod_resolver_status {
  *
  * While the user lacks read or watch permission on the service, the resolver has no instances and
  * its status has the error SYNOD_DENIED.  It tries again every second.
+ *
+ * In a forked child, an inherited resolver is no longer updated.  Its functions return
+ * SYNOD_FORKED, which is also the error of its status; synod_pick_done() and
+ * synod_resolver_close() do nothing.
  */
 SYNOD_API int synod_resolver_open(struct synod *synod, const char *service,
                                   const struct synod_resolver_options *options,
@@ -468,7 +472,7 @@ SYNOD_API int synod_resolver_list(struct synod_resolver *resolver,
 SYNOD_API void synod_instances_free(struct synod_instances *instances); /* accepts NULL */
 
 struct synod_pick_options {
-	const void *key; /* SYNOD_HASH */
+	const void *key; /* SYNOD_HASH, or after synod_resolver_use_keys(); otherwise ignored */
 	size_t key_size;
 	/* The id of an instance to avoid if there is another, such as that of the last attempt. */
 	const char *avoid;
@@ -501,6 +505,16 @@ SYNOD_API int synod_resolver_pick(struct synod_resolver *resolver,
                                   const struct synod_pick_options *options,
                                   struct synod_pick *pick);
 SYNOD_API void synod_pick_done(struct synod_pick *pick, enum synod_outcome outcome);
+
+/*
+ * From now on, send every pick that has a key to the key's instance, whatever the resolver's rule.
+ * That is the instance that SYNOD_HASH chooses without load; here load does not move a key, but an
+ * open breaker, concurrent_max and AVOID do.  Picks without a key follow the rule.  The first call
+ * builds an index of the instances; later calls, and calls with SYNOD_HASH, have no effect.
+ *
+ * Returns SYNOD_OK or SYNOD_NO_MEMORY.
+ */
+SYNOD_API int synod_resolver_use_keys(struct synod_resolver *resolver);
 
 /* Return the state of an instance's circuit breaker, or SYNOD_NOT_FOUND. */
 SYNOD_API int synod_resolver_breaker(struct synod_resolver *resolver, const char *id,
