@@ -1,19 +1,10 @@
 /* The table of operations, and the page that shows it to whoever writes a client. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/shared/protocol_page.h"
 
-#include <cmocka.h>
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "shared/protocol/protocol.h"
-
-#define PAGE "docs/protocol.md"
 
 static const char *const classes[] = {
 	[OP_CLASS_NONE] = "-",        [OP_CLASS_READ] = "read",     [OP_CLASS_WRITE] = "write",
@@ -30,11 +21,19 @@ static const char *const flags[] = {"SEQUENTIAL", "PARENTS",   "RECURSIVE", "PRE
                                     "WITH_STAT",  "WITH_DATA", "SHARED",    "TRY",
                                     "WITH_WATCH", "WITH_ACL",  "NO_BRAKE"};
 
+static const char *const types[] = {
+	[ARGUMENT_FLAG] = ":bool",       [ARGUMENT_NAME] = ":str",  [ARGUMENT_PATH] = ":str",
+	[ARGUMENT_TEXT] = ":str",        [ARGUMENT_BYTES] = ":bin", [ARGUMENT_ADDED] = ":str",
+	[ARGUMENT_LATER_BYTES] = ":bin",
+};
+
 /* "limit 1-10000 or 0" */
 static void
 print_argument(FILE *out, const struct argument *argument)
 {
 	fputs(argument->name, out);
+	if (types[argument->kind] != NULL)
+		fputs(types[argument->kind], out);
 	if (argument->kind == ARGUMENT_NUMBER || argument->kind == ARGUMENT_OPTIONAL)
 		fprintf(out, " %" PRIu64 "-%" PRIu64, argument->least, argument->most);
 	if (argument->kind == ARGUMENT_OPTIONAL)
@@ -53,7 +52,7 @@ print_arguments(FILE *out, unsigned op)
 	if (op == OP_TXN || op == OP_READ_TXN)
 		fputs("conditions, then, else", out);
 	if (op == OP_WATCH)
-		fputs("watch, path, scope, flags, from", out);
+		fputs("watch, path:str, scope, flags, from", out);
 	if (op == OP_PATH_WATCH)
 		fputs("action, since, watches", out);
 	for (; argument->name != NULL; argument++)
@@ -73,7 +72,7 @@ print_flags(FILE *out, const struct op_row *row)
 	}
 }
 
-/* The line of an operation on nodes, or of another request. */
+/* The line of an operation on nodes, or of another request, up to its result. */
 static void
 print_row(FILE *out, unsigned op)
 {
@@ -91,39 +90,54 @@ print_row(FILE *out, unsigned op)
 		        : is_alone                          ? "yes"
 		                                            : "only");
 	}
-	fprintf(out, " | `%s` |\n", forms[row->result]);
+	fputs(" |", out);
 }
 
-static char *
-read_page(void)
+static void
+print_result(FILE *out, unsigned op)
 {
-	FILE *file = fopen(PAGE, "r");
-	char *text = calloc(1, 1 << 20);
+	if (op == OP_STATUS)
+		fputs(" [see below](#members-and-status) |\n", out);
+	else if (op == OP_JOIN)
+		fputs(" internal |\n", out);
+	else
+		fprintf(out, " `%s` |\n", forms[op_row(op)->result]);
+}
 
-	assert_non_null(file);
-	assert_true(fread(text, 1, (1 << 20) - 1, file) > 0);
-	fclose(file);
-	return text;
+/* Remove the types from the results in TABLE: results.def has none. */
+static char *
+without_result_types(char *table)
+{
+	bool is_in_result = false;
+	char *to = table;
+
+	for (const char *at = table; *at != '\0';) {
+		is_in_result ^= *at == '`';
+		if (is_in_result && *at == ':')
+			at += strspn(at, ":abcdefghijklmnopqrstuvwxyz");
+		else
+			*to++ = *at++;
+	}
+	*to = '\0';
+	return table;
 }
 
 static void
 check_table(bool is_of_nodes)
 {
-	char *page = read_page();
-	char *table = NULL;
-	size_t size = 0;
-	FILE *out = open_memstream(&table, &size);
+	const char *header = is_of_nodes ? "| number | operation |" : "| number | request |";
+	unsigned columns = is_of_nodes ? 8 : 6;
+	struct excerpt rows;
+	FILE *out = table_open(&rows);
 
-	for (unsigned op = 0; op <= UINT8_MAX; op++)
-		if (op_class(op) != OP_CLASS_NONE && (op_row(op)->word != NULL) == is_of_nodes)
-			print_row(out, op);
-	fclose(out);
-	if (strstr(page, table) == NULL) {
-		printf("%s", table);
-		fail_msg("%s must have the lines above", PAGE);
+	for (unsigned op = 0; op <= UINT8_MAX; op++) {
+		if (op_class(op) == OP_CLASS_NONE || (op_row(op)->word != NULL) != is_of_nodes)
+			continue;
+		print_row(out, op);
+		print_result(out, op);
 	}
-	free(table);
-	free(page);
+	fputc('\n', out);
+	excerpt_check_in(&rows, without_result_types(page_table(header, columns)));
 }
 
 static void
