@@ -4,10 +4,8 @@
  *     ./configuration &
  *     synod put -p /example/config/colour green
  *
- * One watch delivers the current state, then every change once and in order, across
- * reconnects and leader changes.  If the program was disconnected for so long that the
- * history is gone, it receives a new state that replaces the old one.  The program therefore
- * handles only states and changes, and there is no race between reading and watching.
+ * A tree cache keeps a local copy of the settings up to date, across reconnects and leader
+ * changes.  Reading it sends no request, and never shows half of a transaction.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -16,76 +14,79 @@
 
 #define CONFIG "/example/config"
 
-static volatile sig_atomic_t should_stop;
-
+/* Runs on the library's thread: first with all settings, then once for each revision. */
 static void
-on_signal(int number)
+on_change(void *context, struct synod_cache *cache, const struct synod_cache_update *update)
 {
-	(void)number;
-	should_stop = 1;
-}
+	(void)context;
+	(void)cache;
+	for (size_t i = 0; i < update->change_count; i++) {
+		const struct synod_cache_change *change = &update->changes[i];
 
-static void
-apply(const char *path, const void *data)
-{
-	if (data != NULL) /* a zero byte follows the data */
-		printf("%s = %s\n", path, (const char *)data);
-}
-
-static void
-on_event(const struct synod_event *event)
-{
-	switch (event->kind) {
-	case SYNOD_EVENT_STATE:
-		printf("settings as of revision %llu:\n", (unsigned long long)event->revision);
-		for (size_t i = 0; i < event->node_count; i++)
-			apply(event->nodes[i].path, event->nodes[i].data);
-		break;
-	case SYNOD_EVENT_CHANGES:
-		for (size_t i = 0; i < event->change_count; i++) {
-			const struct synod_change *change = &event->changes[i];
-
-			if (change->kind == SYNOD_DELETED)
-				printf("%s was deleted: using the default\n", change->path);
-			else
-				apply(change->path, change->data);
-		}
-		break;
-	case SYNOD_EVENT_MARK: break;
-	case SYNOD_EVENT_END:
-		fprintf(stderr, "the watch ended: %s\n", synod_error_text(event->error));
-		break;
+		if (change->after == NULL)
+			printf("%s was deleted: using the default\n", change->path);
+		else if (change->after->data != NULL) /* a zero byte follows the data */
+			printf("%s = %s\n", change->path, (const char *)change->after->data);
 	}
 	fflush(stdout);
+}
+
+static void
+on_status(void *context, struct synod_cache *cache, const struct synod_cache_status *status)
+{
+	(void)context;
+	(void)cache;
+	if (status->error != SYNOD_OK)
+		fprintf(stderr, "%s: %s %s\n", CONFIG, synod_error_name(status->error),
+		        status->message);
+	else
+		fprintf(stderr, "the settings are %s\n", status->is_stale ? "stale" : "current");
+}
+
+/* Any thread can read the settings.  All reads of one snapshot see the same revision. */
+static int
+print_colour(struct synod_cache *cache)
+{
+	const struct synod_cache_node *colour;
+	struct synod_snapshot *settings;
+	int error = synod_cache_snapshot(cache, &settings);
+
+	if (error != SYNOD_OK)
+		return error;
+	colour = synod_snapshot_get(settings, CONFIG "/colour");
+	printf("starting with the colour %s\n",
+	       colour != NULL && colour->data != NULL ? (const char *)colour->data : "grey");
+	fflush(stdout);
+	synod_snapshot_free(settings);
+	return SYNOD_OK;
 }
 
 int
 main(void)
 {
-	struct synod_watch_options options = {
-		.scope = SYNOD_WATCH_SUBTREE,
-		.initial = true,
-		.with_data = true,
-	};
-	const struct synod_event *event;
-	struct synod_watch *watch;
+	const struct synod_cache_options options = {.on_change = on_change, .on_status = on_status};
+	struct synod_cache *cache = NULL;
 	struct synod *synod;
-	int error = synod_open(NULL, &synod);
+	sigset_t stop;
+	int number, error;
 
-	signal(SIGTERM, on_signal);
-	signal(SIGINT, on_signal);
+	sigemptyset(&stop);
+	sigaddset(&stop, SIGTERM);
+	sigaddset(&stop, SIGINT);
+	sigprocmask(SIG_BLOCK, &stop, NULL);
+
+	error = synod_open(NULL, &synod);
 	if (error == SYNOD_OK)
-		error = synod_watch_open(synod, CONFIG, &options, &watch);
-	while (error == SYNOD_OK && !should_stop) {
-		/* Wake up twice a second to check for a signal. */
-		error = synod_watch_next(watch, 500, &event);
-		if (error == SYNOD_OK)
-			on_event(event);
-		else if (error == SYNOD_TIMEOUT)
-			error = SYNOD_OK;
-	}
-	if (error != SYNOD_OK)
+		error = synod_cache_open(synod, CONFIG, &options, &cache);
+	if (error == SYNOD_OK)
+		error = synod_cache_wait(cache, 0, &(struct synod_call){.timeout_ms = 30000});
+	if (error == SYNOD_OK)
+		error = print_colour(cache);
+	if (error == SYNOD_OK)
+		sigwait(&stop, &number);
+	else
 		fprintf(stderr, "%s: %s\n", CONFIG, synod_error_text(error));
-	synod_close(synod); /* also closes the watch */
+	synod_cache_close(cache);
+	synod_close(synod);
 	return error != SYNOD_OK;
 }
