@@ -1,6 +1,7 @@
 /* Traceparents as the application has them. */
 #include "client/session/trace.h"
 
+#include "client/recipe_support.h"
 #include "client/synod.h"
 
 int
@@ -11,4 +12,13 @@ synod_trace_use(const char *traceparent)
 
 	trace_use(trace);
 	return is_one ? SYNOD_OK : SYNOD_BAD_ARGUMENT;
+}
+
+const char *
+traceparent_of_thread(void)
+{
+	static _Thread_local struct trace copy;
+
+	copy = trace_of_thread();
+	return copy.text;
 }

@@ -15,327 +15,479 @@
 #include <string.h>
 
 #include "client/recipes/children.h"
-#include "client/synod.h"
+#include "client/recipes/task.h"
 #include "shared/protocol/path.h"
 
-#define BARRIER_PATH_SIZE                                                                          \
-	(PATH_SIZE_MAX + 64) /* longer ones are refused by the calls that they are given to */
-#define READY       "ready"
-#define PARTICIPANT "in-"
+/* Longer paths are refused by the calls that they are given to. */
+#define BARRIER_PATH_SIZE (PATH_SIZE_MAX + 64)
+#define READY             "ready"
+#define PARTICIPANT       "in-"
 
-struct barrier {
-	struct children children;
-	struct synod *synod;
-	const char *path;
-	unsigned count;
-	uint64_t session;
-	char own[BARRIER_PATH_SIZE];
-	char ready[BARRIER_PATH_SIZE];
-};
+#define INTERRUPTIBLE     (TASK_TIMED | TASK_CANCELLABLE)
+
+struct barrier;
 
 /* What a listing shows. */
 struct view {
-	uint64_t revision;
 	unsigned participants;
 	uint64_t opened; /* the revision of "ready"; 0: the barrier is closed */
 	bool has_own;
 };
 
+/* A loop of requests.  It repeats from `begin` after a change, until it finishes or fails. */
+struct phase {
+	void (*begin)(struct barrier *barrier);
+	void (*on_view)(struct barrier *barrier, const struct view *view);
+	void (*fail)(struct barrier *barrier, const struct synod_result *result);
+	unsigned request_flags;
+};
+
+struct barrier {
+	struct task task;
+	struct children children;
+	const struct phase *phase;
+	unsigned count; /* 0: leaving */
+	bool try_only;
+	bool is_waiting; /* for a change; no request is in flight */
+	int error;       /* why it withdraws */
+	uint64_t events; /* for children_on_listing() */
+	uint64_t opened; /* the round that it leaves */
+	uint64_t session;
+	char own[BARRIER_PATH_SIZE];
+	char ready[BARRIER_PATH_SIZE];
+};
+
 static void
 name_paths(struct barrier *barrier)
 {
-	const char *parent = strcmp(barrier->path, "/") != 0 ? barrier->path : "";
+	const char *parent = strcmp(barrier->task.path, "/") != 0 ? barrier->task.path : "";
 
+	barrier->session = synod_session_id(barrier->task.synod);
 	snprintf(barrier->own, sizeof barrier->own, "%s/" PARTICIPANT "%016" PRIx64, parent,
 	         barrier->session);
 	snprintf(barrier->ready, sizeof barrier->ready, "%s/" READY, parent);
 }
 
-static int
-barrier_init(struct barrier *barrier, struct synod *synod, const char *path, unsigned timeout_ms)
+static bool
+has_same_session(const struct barrier *barrier)
 {
-	int error;
-
-	if (path == NULL)
-		return SYNOD_BAD_ARGUMENT;
-	if (strlen(path) > BARRIER_PATH_SIZE - 64)
-		return SYNOD_BAD_PATH;
-	error = synod_enter(synod);
-	if (error != SYNOD_OK)
-		return error;
-	*barrier = (struct barrier){.synod = synod, .path = path};
-	barrier->session = synod_session_id(synod);
-	children_init(&barrier->children, synod, path, timeout_ms);
-	name_paths(barrier);
-	return SYNOD_OK;
+	return synod_session_id(barrier->task.synod) == barrier->session;
 }
 
 static void
-barrier_fini(struct barrier *barrier)
+begin_phase(struct barrier *barrier, const struct phase *phase)
+{
+	barrier->phase = phase;
+	phase->begin(barrier);
+}
+
+static void
+finish(struct barrier *barrier, const struct synod_result *result)
 {
 	children_fini(&barrier->children);
-	synod_leave(barrier->synod);
+	task_finish(&barrier->task, result);
 }
 
-static int
-look(const struct barrier *barrier, struct view *view)
+static void
+finish_with(struct barrier *barrier, int error)
 {
-	const struct synod_read_options options = {
-		.call.timeout_ms = children_call_ms(&barrier->children), .with_stat = true};
-	const char *own = strrchr(barrier->own, '/') + 1;
-	struct synod_result *result = NULL;
-	int error = synod_list(barrier->synod, barrier->path, &options, &result);
+	finish(barrier, &(struct synod_result){.error = error, .failed_index = -1});
+}
 
-	*view = (struct view){0};
-	for (size_t i = 0; error == SYNOD_OK && i < result->child_count; i++) {
-		const struct synod_node *child = &result->children[i];
+static void
+fail_with(struct barrier *barrier, int error)
+{
+	barrier->phase->fail(barrier, &(struct synod_result){.error = error, .failed_index = -1});
+}
+
+/* ---- listing and waiting ---- */
+
+static struct view
+view_of(const struct barrier *barrier, const struct synod_result *listing)
+{
+	const char *own = strrchr(barrier->own, '/') + 1;
+	struct view view = {0};
+
+	for (size_t i = 0; i < listing->child_count; i++) {
+		const struct synod_node *child = &listing->children[i];
 
 		if (strcmp(child->path, READY) == 0)
-			view->opened = child->stat.created;
+			view.opened = child->stat.created;
 		if (strncmp(child->path, PARTICIPANT, strlen(PARTICIPANT)) == 0)
-			view->participants++;
+			view.participants++;
 		if (strcmp(child->path, own) == 0)
-			view->has_own = true;
+			view.has_own = true;
 	}
-	if (result != NULL)
-		view->revision = result->revision;
-	synod_result_free(result);
-	return error == SYNOD_NOT_FOUND ? SYNOD_OK : error;
+	return view;
 }
 
-static struct synod_write_options
-with_condition(const struct barrier *barrier, const struct synod_condition *condition)
+static void
+on_listed(void *context, const struct synod_result *result)
 {
-	return (struct synod_write_options){
-		.call.timeout_ms = children_call_ms(&barrier->children),
-		.conditions = condition,
-		.condition_count = 1,
-	};
+	struct barrier *barrier = context;
+	struct view view = {0};
+
+	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND) {
+		barrier->phase->fail(barrier, result);
+		return;
+	}
+	if (result->error == SYNOD_OK)
+		view = view_of(barrier, result);
+	children_on_listing(&barrier->children, result->revision, barrier->events);
+	barrier->phase->on_view(barrier, &view);
 }
 
-/* ---- steps; what they find done already is well done ---- */
+static void
+look(struct barrier *barrier)
+{
+	const struct synod_read_options options = {
+		.call = task_request(&barrier->task, on_listed, barrier->phase->request_flags),
+		.with_stat = true};
+	struct synod_result *refusal = NULL;
+	int error;
 
-/* Open the barrier, as one that is in it. */
-static int
-open_barrier(const struct barrier *barrier)
+	barrier->events = barrier->children.events;
+	error = synod_list(barrier->task.synod, barrier->task.path, &options, &refusal);
+	task_requested(&options.call, error, refusal);
+}
+
+static void
+await_change(struct barrier *barrier)
+{
+	int error = task_interruption(&barrier->task);
+
+	barrier->is_waiting = false;
+	if (error == SYNOD_OK)
+		error = barrier->try_only ? SYNOD_TIMEOUT : children_watch(&barrier->children);
+	if (error != SYNOD_OK)
+		fail_with(barrier, error);
+	else if (children_have_changed(&barrier->children))
+		barrier->phase->begin(barrier);
+	else
+		barrier->is_waiting = true;
+}
+
+static void
+on_change(void *context)
+{
+	struct barrier *barrier = context;
+
+	if (barrier->is_waiting)
+		await_change(barrier);
+}
+
+/* ---- writes ---- */
+
+/* Create PATH and its parents.  CONDITION may be NULL, here and below. */
+static void
+create_node(struct barrier *barrier, const char *path, const struct synod_condition *condition,
+            synod_done *done)
+{
+	const struct synod_write_options options = {
+		.call = task_request(&barrier->task, done, barrier->phase->request_flags),
+		.conditions = condition,
+		.condition_count = condition != NULL,
+		.kind = path == barrier->own ? SYNOD_EPHEMERAL : SYNOD_PERSISTENT,
+		.make_parents = path != barrier->ready,
+	};
+	struct synod_result *refusal = NULL;
+	int error = synod_create(barrier->task.synod, path, NULL, 0, &options, &refusal);
+
+	task_requested(&options.call, error, refusal);
+}
+
+static void
+delete_node(struct barrier *barrier, const char *path, const struct synod_condition *condition,
+            synod_done *done)
+{
+	const struct synod_write_options options = {
+		.call = task_request(&barrier->task, done, barrier->phase->request_flags),
+		.conditions = condition,
+		.condition_count = condition != NULL,
+	};
+	struct synod_result *refusal = NULL;
+	int error = synod_delete(barrier->task.synod, path, &options, &refusal);
+
+	task_requested(&options.call, error, refusal);
+}
+
+static struct synod_condition
+if_closed(const struct barrier *barrier)
+{
+	return (struct synod_condition){.kind = SYNOD_IF_EXISTS, .path = barrier->ready};
+}
+
+/* Another participant may have opened it first. */
+static void
+on_opened(void *context, const struct synod_result *result)
+{
+	struct barrier *barrier = context;
+	int error = result->error;
+
+	if (error == SYNOD_OK || error == SYNOD_EXISTS || error == SYNOD_CONFLICT)
+		barrier->phase->begin(barrier);
+	else
+		barrier->phase->fail(barrier, result);
+}
+
+/* Open the barrier, provided that this participant is still in it. */
+static void
+open_barrier(struct barrier *barrier)
 {
 	const struct synod_condition is_in = {
 		.kind = SYNOD_IF_EXISTS, .path = barrier->own, .number = 1};
-	const struct synod_write_options options = with_condition(barrier, &is_in);
-	int error = synod_create(barrier->synod, barrier->ready, NULL, 0, &options, NULL);
 
-	return error == SYNOD_EXISTS || error == SYNOD_CONFLICT ? SYNOD_OK : error;
+	create_node(barrier, barrier->ready, &is_in, on_opened);
+}
+
+static void
+on_closed(void *context, const struct synod_result *result)
+{
+	struct barrier *barrier = context;
+	int error = result->error;
+
+	if (error != SYNOD_OK && error != SYNOD_NOT_FOUND && error != SYNOD_CONFLICT)
+		barrier->phase->fail(barrier, result);
+	else if (barrier->count == 0)
+		finish_with(barrier, SYNOD_OK);
+	else
+		barrier->phase->begin(barrier);
 }
 
 /* Close the barrier that was opened at OPENED, and has no participants any more. */
-static int
-close_barrier(const struct barrier *barrier, uint64_t opened)
+static void
+close_barrier(struct barrier *barrier, uint64_t opened)
 {
 	const struct synod_condition is_same = {.kind = SYNOD_IF_CREATED, .number = opened};
-	const struct synod_write_options options = with_condition(barrier, &is_same);
-	int error = synod_delete(barrier->synod, barrier->ready, &options, NULL);
 
-	return error == SYNOD_NOT_FOUND || error == SYNOD_CONFLICT ? SYNOD_OK : error;
+	delete_node(barrier, barrier->ready, &is_same, on_closed);
 }
 
-/* CONFLICT: the barrier is open. */
-static int
-create_own(const struct barrier *barrier)
-{
-	const struct synod_condition is_closed = {
-		.kind = SYNOD_IF_EXISTS, .path = barrier->ready, .number = 0};
-	struct synod_write_options options = with_condition(barrier, &is_closed);
+/* ---- withdrawing: a participant that gives up must not be counted, but it has entered if the
+ * barrier has opened with it.  These requests are made even after a timeout or cancellation. ----
+ */
 
-	options.kind = SYNOD_EPHEMERAL;
-	options.make_parents = true;
-	return synod_create(barrier->synod, barrier->own, NULL, 0, &options, NULL);
+static void
+finish_withdrawing(struct barrier *barrier, const struct synod_result *result)
+{
+	(void)result;
+	finish_with(barrier, barrier->error);
 }
 
-/* Go back, unless the barrier has been opened; also if the thread's calls were cancelled. */
-static int
-delete_own(const struct barrier *barrier)
+static void
+on_withdrawn(void *context, const struct synod_result *result)
 {
-	const struct synod_condition is_closed = {
-		.kind = SYNOD_IF_EXISTS, .path = barrier->ready, .number = 0};
-	struct synod_write_options options = with_condition(barrier, &is_closed);
-	struct synod_cancel *cancel = synod_cancel_use(NULL);
-	int error;
+	struct barrier *barrier = context;
 
-	options.call.timeout_ms = 0; /* our time has run out, but this must be done */
-	error = synod_delete(barrier->synod, barrier->own, &options, NULL);
-	synod_cancel_use(cancel);
-	return error;
+	if (result->error != SYNOD_CONFLICT)
+		finish_with(barrier, barrier->error);
+	else if (barrier->phase->on_view != NULL)
+		look(barrier);
+	else
+		finish_with(barrier, SYNOD_OK);
+}
+
+static void
+delete_own_if_closed(struct barrier *barrier)
+{
+	const struct synod_condition is_closed = if_closed(barrier);
+
+	delete_node(barrier, barrier->own, &is_closed, on_withdrawn);
+}
+
+static void
+withdraw(struct barrier *barrier, const struct synod_result *result)
+{
+	static const struct phase withdrawing = {.begin = delete_own_if_closed};
+
+	barrier->error = result->error;
+	begin_phase(barrier, &withdrawing);
+}
+
+static void
+on_uncertain_view(struct barrier *barrier, const struct view *view)
+{
+	finish_with(barrier, view->has_own ? SYNOD_OK : barrier->error);
+}
+
+/* After SYNOD_UNKNOWN, only a listing shows whether an open barrier includes this participant. */
+static void
+withdraw_if_uncertain(struct barrier *barrier, const struct synod_result *result)
+{
+	static const struct phase uncertain = {.begin = delete_own_if_closed,
+	                                       .on_view = on_uncertain_view,
+	                                       .fail = finish_withdrawing};
+
+	barrier->error = task_is_cancelled(&barrier->task) ? SYNOD_CANCELLED : SYNOD_TIMEOUT;
+	if (result->error != SYNOD_UNKNOWN)
+		finish(barrier, result);
+	else if (!has_same_session(barrier))
+		finish_with(barrier, SYNOD_SESSION_ENDED);
+	else
+		begin_phase(barrier, &uncertain);
 }
 
 /* ---- entering ---- */
 
-/* The participant's name needs a session; any write opens one. */
-static int
-find_session(struct barrier *barrier)
+static void
+on_gathering_view(struct barrier *barrier, const struct view *view)
 {
-	const struct synod_write_options options = {
-		.call.timeout_ms = children_call_ms(&barrier->children), .make_parents = true};
-	int error;
-
-	if (barrier->session != 0)
-		return SYNOD_OK;
-	error = synod_create(barrier->synod, barrier->path, NULL, 0, &options, NULL);
-	if (error != SYNOD_OK && error != SYNOD_EXISTS)
-		return error;
-	barrier->session = synod_session_id(barrier->synod);
-	name_paths(barrier);
-	return barrier->session != 0 ? SYNOD_OK : SYNOD_SESSION_ENDED;
-}
-
-/* Until the child is there: rounds of others may have to end first. */
-static int
-come_in(struct barrier *barrier)
-{
-	for (;;) {
-		struct view view;
-		int error = create_own(barrier);
-
-		if (error != SYNOD_CONFLICT)
-			return error;
-		error = look(barrier, &view);
-		if (error != SYNOD_OK)
-			return error;
-		if (view.has_own)
-			return SYNOD_EXISTS;
-		if (view.opened == 0)
-			continue;
-		if (view.participants == 0) /* they all died */
-			error = close_barrier(barrier, view.opened);
-		else
-			error = children_wait(&barrier->children, view.revision);
-		if (error != SYNOD_OK)
-			return error;
-	}
-}
-
-static int
-await_opening(struct barrier *barrier)
-{
-	for (;;) {
-		struct view view;
-		int error = look(barrier, &view);
-
-		if (error != SYNOD_OK || view.opened != 0)
-			return error;
-		if (!view.has_own) /* it went with the session */
-			return SYNOD_SESSION_ENDED;
-		if (view.participants >= barrier->count)
-			error = open_barrier(barrier);
-		else
-			error = children_wait(&barrier->children, view.revision);
-		if (error != SYNOD_OK)
-			return error;
-	}
-}
-
-/* Nobody was told whether our child was created: it must not be counted, unless the barrier has
- * opened with it. */
-static int
-find_out(struct barrier *barrier)
-{
-	struct synod_cancel *cancel = synod_cancel_use(NULL);
-	int error = synod_is_cancelled(cancel) ? SYNOD_CANCELLED : SYNOD_TIMEOUT;
-	struct view view;
-
-	barrier->children.end_ms = UINT64_MAX; /* our time has run out, but this must be done */
-	if (synod_session_id(barrier->synod) != barrier->session)
-		error = SYNOD_SESSION_ENDED;
-	else if (delete_own(barrier) == SYNOD_CONFLICT && look(barrier, &view) == SYNOD_OK &&
-	         view.has_own)
-		error = SYNOD_OK;
-	synod_cancel_use(cancel);
-	return error;
-}
-
-static int
-enter(struct barrier *barrier)
-{
-	int error = find_session(barrier);
-
-	if (error != SYNOD_OK)
-		return error;
-	error = come_in(barrier);
-	if (error == SYNOD_UNKNOWN)
-		return find_out(barrier);
-	if (error != SYNOD_OK)
-		return error;
-	if (synod_session_id(barrier->synod) == barrier->session)
-		error = await_opening(barrier);
+	if (view->opened != 0)
+		finish_with(barrier, SYNOD_OK);
+	else if (!view->has_own) /* it went with the session */
+		fail_with(barrier, SYNOD_SESSION_ENDED);
+	else if (view->participants >= barrier->count)
+		open_barrier(barrier);
 	else
-		error = SYNOD_SESSION_ENDED; /* the name is another's */
-	/* Who gives up must not be counted; but if the barrier has opened, it is entered. */
-	if (error != SYNOD_OK && delete_own(barrier) == SYNOD_CONFLICT)
-		error = SYNOD_OK;
-	return error;
+		await_change(barrier);
 }
 
-int
-synod_barrier_enter(struct synod *synod, const char *path, unsigned count, unsigned timeout_ms)
+static void
+on_own_created(void *context, const struct synod_result *result)
 {
-	struct barrier barrier;
-	int error;
+	static const struct phase gathering = {look, on_gathering_view, withdraw, INTERRUPTIBLE};
+	struct barrier *barrier = context;
 
-	if (count == 0)
-		return SYNOD_BAD_ARGUMENT;
-	error = barrier_init(&barrier, synod, path, timeout_ms);
-	if (error != SYNOD_OK)
-		return error;
-	barrier.count = count;
-	error = enter(&barrier);
-	barrier_fini(&barrier);
-	return error;
+	if (result->error == SYNOD_CONFLICT) /* the barrier is open */
+		look(barrier);
+	else if (result->error != SYNOD_OK)
+		barrier->phase->fail(barrier, result);
+	else if (has_same_session(barrier))
+		begin_phase(barrier, &gathering);
+	else /* the child has the name of an earlier session */
+		withdraw(barrier, &(struct synod_result){.error = SYNOD_SESSION_ENDED});
+}
+
+static void
+create_own(struct barrier *barrier)
+{
+	const struct synod_condition is_closed = if_closed(barrier);
+
+	create_node(barrier, barrier->own, &is_closed, on_own_created);
+}
+
+/* The round of other participants has to end first. */
+static void
+on_arriving_view(struct barrier *barrier, const struct view *view)
+{
+	if (view->has_own)
+		finish_with(barrier, SYNOD_EXISTS);
+	else if (view->opened == 0)
+		create_own(barrier);
+	else if (view->participants == 0) /* their sessions have ended */
+		close_barrier(barrier, view->opened);
+	else
+		await_change(barrier);
+}
+
+static void
+on_parent_created(void *context, const struct synod_result *result)
+{
+	struct barrier *barrier = context;
+
+	name_paths(barrier);
+	if (result->error != SYNOD_OK && result->error != SYNOD_EXISTS)
+		finish(barrier, result);
+	else if (barrier->session == 0)
+		finish_with(barrier, SYNOD_SESSION_ENDED);
+	else
+		create_own(barrier);
+}
+
+/* The participant's name needs a session; any write opens one. */
+static void
+arrive(struct barrier *barrier)
+{
+	if (barrier->session == 0)
+		create_node(barrier, barrier->task.path, NULL, on_parent_created);
+	else
+		create_own(barrier);
 }
 
 /* ---- leaving ---- */
 
-/* Until the round that was open at OPENED is over. */
-static int
-await_end(struct barrier *barrier, uint64_t opened)
+static void
+on_dispersing_view(struct barrier *barrier, const struct view *view)
 {
-	for (;;) {
-		struct view view;
-		int error = look(barrier, &view);
+	if (view->opened != barrier->opened)
+		finish_with(barrier, SYNOD_OK);
+	else if (view->participants == 0)
+		close_barrier(barrier, barrier->opened);
+	else
+		await_change(barrier);
+}
 
-		if (error != SYNOD_OK || view.opened != opened)
-			return error;
-		if (view.participants == 0)
-			return close_barrier(barrier, opened);
-		error = children_wait(&barrier->children, view.revision);
-		if (error != SYNOD_OK)
-			return error;
-	}
+static void
+on_own_deleted(void *context, const struct synod_result *result)
+{
+	static const struct phase dispersing = {look, on_dispersing_view, finish, INTERRUPTIBLE};
+	struct barrier *barrier = context;
+
+	if (result->error != SYNOD_OK || barrier->opened == 0)
+		finish(barrier, result);
+	else
+		begin_phase(barrier, &dispersing);
+}
+
+static void
+on_leaving_view(struct barrier *barrier, const struct view *view)
+{
+	barrier->opened = view->opened;
+	delete_node(barrier, barrier->own, NULL, on_own_deleted);
+}
+
+/* ---- the task ---- */
+
+static void
+start_barrier(struct task *task)
+{
+	static const struct phase arriving = {arrive, on_arriving_view, withdraw_if_uncertain,
+	                                      INTERRUPTIBLE};
+	static const struct phase leaving = {look, on_leaving_view, finish, INTERRUPTIBLE};
+	struct barrier *barrier = (struct barrier *)task;
+
+	barrier->children = (struct children){
+		.synod = task->synod, .path = task->path, .on_change = on_change, .context = task};
+	name_paths(barrier);
+	begin_phase(barrier, barrier->count > 0 ? &arriving : &leaving);
+}
+
+static void
+interrupt_barrier(struct task *task)
+{
+	on_change(task);
 }
 
 static int
-leave(struct barrier *barrier)
+submit_barrier(struct synod *synod, const char *path, unsigned count, bool try_only,
+               const struct synod_call *call)
 {
-	const struct synod_write_options options = {.call.timeout_ms =
-	                                                    children_call_ms(&barrier->children)};
-	struct view view;
-	int error = look(barrier, &view);
+	static const struct task_type type = {.size = sizeof(struct barrier),
+	                                      .start = start_barrier,
+	                                      .interrupt = interrupt_barrier};
+	struct task *task;
+	int error;
 
+	if (path != NULL && strlen(path) > PATH_SIZE_MAX)
+		return SYNOD_BAD_PATH;
+	error = task_new(&type, synod, path, call, &task);
 	if (error != SYNOD_OK)
 		return error;
-	error = synod_delete(barrier->synod, barrier->own, &options, NULL);
-	if (error != SYNOD_OK || view.opened == 0)
-		return error;
-	return await_end(barrier, view.opened);
+	((struct barrier *)task)->count = count;
+	((struct barrier *)task)->try_only = try_only;
+	return task_submit(task);
 }
 
 int
-synod_barrier_leave(struct synod *synod, const char *path, unsigned timeout_ms)
+barrier_enter_start(struct synod *synod, const char *path, unsigned count, bool try_only,
+                    const struct synod_call *call)
 {
-	struct barrier barrier;
-	int error = barrier_init(&barrier, synod, path, timeout_ms);
+	return count > 0 ? submit_barrier(synod, path, count, try_only, call) : SYNOD_BAD_ARGUMENT;
+}
 
-	if (error != SYNOD_OK)
-		return error;
-	error = leave(&barrier);
-	barrier_fini(&barrier);
-	return error;
+int
+barrier_leave_start(struct synod *synod, const char *path, bool try_only,
+                    const struct synod_call *call)
+{
+	return submit_barrier(synod, path, 0, try_only, call);
 }

@@ -1,7 +1,5 @@
-/*
- * Waiting until something happens among the children of a node, within a time: for
- * recipes that block.
- */
+/* Tracks whether the latest listing of a node's children is still current.  All functions run in
+ * the callbacks of the handle. */
 #ifndef CLIENT_RECIPES_CHILDREN_H
 #define CLIENT_RECIPES_CHILDREN_H
 
@@ -10,20 +8,24 @@
 struct children {
 	struct synod *synod;
 	const char *path;
-	uint64_t end_ms; /* UINT64_MAX: whenever */
+	void (*on_change)(void *context); /* call children_watch() again; may free the structure */
+	void *context;
 	struct synod_watch *watch;
+	uint64_t events;  /* how many the watch has delivered */
+	uint64_t changed; /* the revision of the last one */
+	uint64_t listed;  /* the revision of the latest listing */
+	int error;        /* with which the watch has ended */
 };
 
-/* TIMEOUT_MS 0: for ever. */
-void children_init(struct children *children, struct synod *synod, const char *path,
-                   unsigned timeout_ms);
 void children_fini(struct children *children);
 
-/* What remains, for a call: at least 1; 0, the handle's, if there is no limit. */
-unsigned children_call_ms(const struct children *children);
+/* Record a listing at REVISION.  EVENTS is children->events from when it was requested. */
+void children_on_listing(struct children *children, uint64_t revision, uint64_t events);
 
-/* Return once something has changed after REVISION, the one of a listing: SYNOD_OK; perhaps without
- * that.  SYNOD_TIMEOUT, or the error with which the watch ended. */
-int children_wait(struct children *children, uint64_t revision);
+bool children_have_changed(const struct children *children);
+
+/* Have on_change called after a change that the latest listing lacks.  Returns SYNOD_OK, or the
+ * error with which the watch failed; the next call then opens a new one. */
+int children_watch(struct children *children);
 
 #endif

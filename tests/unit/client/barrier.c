@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "tests/unit/client/fake_nodes.h"
+#include "tests/unit/client/fake_loop.h"
 
 #define OWN   "/b/in-000000000000000a"
 #define OTHER "/b/in-000000000000000b"
@@ -19,7 +19,7 @@ static int
 set_up(void **state)
 {
 	(void)state;
-	nodes_reset();
+	loop_reset();
 	waits = 0;
 	return 0;
 }
@@ -251,7 +251,62 @@ refuses_nonsense(void **state)
 	assert_int_equal(enter(1, 0), SYNOD_NO_QUORUM);
 }
 
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
+/* ---- without blocking ---- */
+
+static void
+start_enter(struct ending *ending, bool try_only)
+{
+	const struct synod_call call = call_for(ending, RECIPE_FOREVER);
+
+	assert_int_equal(barrier_enter_start(&nodes.handle, "/b", 2, try_only, &call), SYNOD_OK);
+	loop_settle();
+}
+
+static void
+a_single_try_enters_only_as_the_last_participant(void **state)
+{
+	struct ending ending;
+
+	(void)state;
+	start_enter(&ending, true);
+	assert_ended(&ending, SYNOD_TIMEOUT);
+	assert_null(nodes_find(OWN));
+	nodes_write(OTHER, NULL);
+	start_enter(&ending, true);
+	assert_ended(&ending, SYNOD_OK);
+}
+
+static void
+a_cancelled_participant_is_not_counted(void **state)
+{
+	struct synod_cancel *cancel;
+	struct ending ending;
+
+	(void)state;
+	assert_int_equal(synod_cancel_new(&cancel), SYNOD_OK);
+	synod_cancel_use(cancel);
+	start_enter(&ending, false);
+	synod_cancel_use(NULL);
+	assert_non_null(nodes_find(OWN));
+	synod_cancel(cancel);
+	synod_cancel_free(cancel);
+	loop_settle();
+	assert_ended(&ending, SYNOD_CANCELLED);
+	assert_null(nodes_find(OWN));
+}
+
+static void
+closing_the_handle_ends_the_wait(void **state)
+{
+	struct ending ending;
+
+	(void)state;
+	start_enter(&ending, false);
+	loop_close();
+	assert_ended(&ending, SYNOD_CLOSED);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, loop_tear_down)
 
 int
 main(void)
@@ -270,6 +325,9 @@ main(void)
 		TEST(the_end_of_the_session_ends_the_waiting),
 		TEST(the_first_write_opens_the_session_that_gives_the_name),
 		TEST(refuses_nonsense),
+		TEST(a_single_try_enters_only_as_the_last_participant),
+		TEST(a_cancelled_participant_is_not_counted),
+		TEST(closing_the_handle_ends_the_wait),
 	};
 
 	alarm(120);

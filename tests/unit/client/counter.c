@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "tests/unit/client/fake_nodes.h"
+#include "tests/unit/client/fake_loop.h"
 
 static unsigned disturbances;
 
@@ -15,7 +15,7 @@ static int
 set_up(void **state)
 {
 	(void)state;
-	nodes_reset();
+	loop_reset();
 	disturbances = 0;
 	return 0;
 }
@@ -131,7 +131,100 @@ gives_up_after_many_tries(void **state)
 	assert_int_equal(synod_counter_add(&nodes.handle, "/c", 1, NULL), SYNOD_CONFLICT);
 }
 
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
+/* ---- without blocking ---- */
+
+#define MANY 400
+
+static void
+start_add(struct ending *ending, int64_t delta)
+{
+	const struct synod_call call = call_for(ending, 0);
+
+	assert_int_equal(counter_add_start(&nodes.handle, "/c", delta, &call), SYNOD_OK);
+}
+
+static void
+concurrent_additions_share_writes_and_get_their_own_sums(void **state)
+{
+	static struct ending endings[MANY];
+
+	(void)state;
+	nodes_write("/c", "1");
+	nodes.meanwhile = disturb;
+	for (unsigned i = 0; i < MANY; i++)
+		start_add(&endings[i], 1);
+	loop_settle();
+	for (unsigned i = 0; i < MANY; i++) {
+		assert_ended(&endings[i], SYNOD_OK);
+		assert_int_equal(strtol(endings[i].data, NULL, 10), 31 + i);
+	}
+	assert_int_equal(add(0), 30 + MANY);
+	assert_in_range(nodes.calls, 0, MANY + 20);
+}
+
+static void
+an_overflow_fails_only_its_own_addition(void **state)
+{
+	struct ending endings[4];
+
+	(void)state;
+	start_add(&endings[0], 1);
+	start_add(&endings[1], 1);
+	start_add(&endings[2], INT64_MAX);
+	start_add(&endings[3], 1);
+	loop_settle();
+	assert_ended(&endings[2], SYNOD_BAD_ARGUMENT);
+	assert_string_equal(endings[3].data, "3");
+}
+
+static void
+a_cancelled_addition_is_left_out_of_the_batch(void **state)
+{
+	struct ending first, second, cancelled;
+	struct synod_cancel *cancel;
+
+	(void)state;
+	assert_int_equal(synod_cancel_new(&cancel), SYNOD_OK);
+	start_add(&first, 1);
+	start_add(&second, 10);
+	synod_cancel_use(cancel);
+	start_add(&cancelled, 100);
+	synod_cancel_use(NULL);
+	for (unsigned i = 0; i < 4; i++) /* the start, and three reads */
+		loop_step();
+	synod_cancel(cancel);
+	synod_cancel_free(cancel);
+	loop_settle();
+	assert_ended(&cancelled, SYNOD_CANCELLED);
+	assert_int_equal(add(0), 11);
+}
+
+static void
+a_cancelled_addition_does_not_wait_for_an_unanswered_shared_write(void **state)
+{
+	struct ending first, second, cancelled;
+	struct synod_cancel *cancel;
+
+	(void)state;
+	assert_int_equal(synod_cancel_new(&cancel), SYNOD_OK);
+	start_add(&first, 1);
+	start_add(&second, 10);
+	synod_cancel_use(cancel);
+	start_add(&cancelled, 100);
+	synod_cancel_use(NULL);
+	while (first.count == 0)
+		loop_step();
+	synod_cancel(cancel);
+	synod_cancel_free(cancel);
+	while (cancelled.count == 0)
+		loop_fire_hook();
+	assert_ended(&cancelled, SYNOD_UNKNOWN);
+	loop_settle();
+	assert_ended(&second, SYNOD_OK);
+	assert_string_equal(second.data, "11");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, loop_tear_down)
 
 int
 main(void)
@@ -143,6 +236,10 @@ main(void)
 		TEST(adds_to_what_is_there_when_others_are_faster),
 		TEST(says_when_the_outcome_is_not_known),
 		TEST(gives_up_after_many_tries),
+		TEST(concurrent_additions_share_writes_and_get_their_own_sums),
+		TEST(an_overflow_fails_only_its_own_addition),
+		TEST(a_cancelled_addition_is_left_out_of_the_batch),
+		TEST(a_cancelled_addition_does_not_wait_for_an_unanswered_shared_write),
 	};
 
 	alarm(120);

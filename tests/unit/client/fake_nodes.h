@@ -3,7 +3,7 @@
  * nodes, conditions, sequence numbers and revisions, in one thread.
  *
  * What others do meanwhile is done by the test: `nodes.meanwhile` is called before
- * each operation, and when somebody would wait.  It defines functions of synod.h, so it
+ * each operation, and by fake_loop.h during a wait.  It defines functions of synod.h, so it
  * is included by the one file of a test program.
  */
 #ifndef TESTS_UNIT_CLIENT_FAKE_NODES_H
@@ -21,11 +21,6 @@ struct synod {
 	uint64_t session;
 };
 
-struct synod_watch {
-	uint64_t told;
-	struct synod_event event;
-};
-
 struct fake_node {
 	bool exists;
 	char path[128];
@@ -33,6 +28,8 @@ struct fake_node {
 	bool has_data;
 	struct synod_stat stat;
 };
+
+struct fake_result;
 
 static struct {
 	struct synod handle;
@@ -43,6 +40,7 @@ static struct {
 	int fail_with; /* what the next call ends with, instead of being executed */
 	void (*meanwhile)(const char *what, const char *path);
 	bool is_in_callback;
+	void (*defer)(struct fake_result *made); /* NULL: callbacks run inside the call */
 } nodes;
 
 /* As a result owns it. */
@@ -52,6 +50,8 @@ struct fake_result {
 	char names[NODES_MAX][128];
 	char path[128];
 	char data[64];
+	struct synod_call call;
+	struct fake_result *next;
 };
 
 static void
@@ -123,11 +123,24 @@ nodes_begin(const char *what, const char *path)
 	return error;
 }
 
+static void
+nodes_complete(struct fake_result *made)
+{
+	made->call.done(made->call.context, &made->result);
+	free(made);
+}
+
 static int
-nodes_end(struct fake_result *made, int error, struct synod_result **result)
+nodes_end(struct fake_result *made, int error, const struct synod_call *call,
+          struct synod_result **result)
 {
 	made->result.error = error;
 	made->result.revision = nodes.revision;
+	if (call != NULL && call->done != NULL) {
+		made->call = *call;
+		(nodes.defer != NULL ? nodes.defer : nodes_complete)(made);
+		return SYNOD_OK;
+	}
 	if (result != NULL)
 		*result = &made->result;
 	else
@@ -186,7 +199,7 @@ synod_create(struct synod *synod, const char *path, const void *data, size_t siz
 		error = SYNOD_EXISTS;
 	if (error == SYNOD_OK)
 		nodes_show(made, nodes_write(name, data != NULL ? text : NULL), &made->result.node);
-	return nodes_end(made, error, result);
+	return nodes_end(made, error, options != NULL ? &options->call : NULL, result);
 }
 
 int
@@ -205,7 +218,7 @@ synod_set(struct synod *synod, const char *path, const void *data, size_t size,
 		error = nodes_check(path, options);
 	if (error == SYNOD_OK)
 		nodes_write(path, text);
-	return nodes_end(made, error, result);
+	return nodes_end(made, error, options != NULL ? &options->call : NULL, result);
 }
 
 int
@@ -227,7 +240,7 @@ synod_delete(struct synod *synod, const char *path, const struct synod_write_opt
 		made->result.has_previous = true;
 		nodes_delete(path);
 	}
-	return nodes_end(made, error, result);
+	return nodes_end(made, error, options != NULL ? &options->call : NULL, result);
 }
 
 int
@@ -243,12 +256,7 @@ synod_get(struct synod *synod, const char *path, const struct synod_read_options
 		error = SYNOD_NOT_FOUND;
 	if (error == SYNOD_OK)
 		nodes_show(made, node, &made->result.node);
-	if (options == NULL || options->call.done == NULL)
-		return nodes_end(made, error, result);
-	nodes_end(made, error, &(struct synod_result *){NULL});
-	options->call.done(options->call.context, &made->result);
-	free(made);
-	return SYNOD_OK;
+	return nodes_end(made, error, options != NULL ? &options->call : NULL, result);
 }
 
 static int
@@ -294,53 +302,13 @@ synod_list(struct synod *synod, const char *path, const struct synod_read_option
 	nodes_list(made, path, options);
 	if (error == SYNOD_OK && made->result.child_count == 0 && nodes_find(path) == NULL)
 		error = SYNOD_NOT_FOUND;
-	if (options->call.done == NULL)
-		return nodes_end(made, error, result);
-	nodes_end(made, error, &(struct synod_result *){NULL});
-	options->call.done(options->call.context, &made->result);
-	free(made);
-	return SYNOD_OK;
+	return nodes_end(made, error, options != NULL ? &options->call : NULL, result);
 }
 
 void
 synod_result_free(struct synod_result *result)
 {
 	free(result);
-}
-
-/* ---- watches: whatever changes is news ---- */
-
-int
-synod_watch_open(struct synod *synod, const char *path, const struct synod_watch_options *options,
-                 struct synod_watch **watch)
-{
-	(void)synod;
-	(void)path;
-	*watch = calloc(1, sizeof **watch);
-	(*watch)->told = options->from - 1;
-	return SYNOD_OK;
-}
-
-int
-synod_watch_next(struct synod_watch *watch, unsigned timeout_ms, const struct synod_event **event)
-{
-	int error = nodes_begin("wait", "");
-
-	(void)timeout_ms;
-	if (error != SYNOD_OK)
-		return error;
-	if (nodes.revision <= watch->told)
-		return SYNOD_TIMEOUT;
-	watch->told++; /* one by one, so that some are known already */
-	watch->event = (struct synod_event){.kind = SYNOD_EVENT_CHANGES, .revision = watch->told};
-	*event = &watch->event;
-	return SYNOD_OK;
-}
-
-void
-synod_watch_close(struct synod_watch *watch)
-{
-	free(watch);
 }
 
 bool

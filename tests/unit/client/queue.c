@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
-#include "tests/unit/client/fake_nodes.h"
+#include "tests/unit/client/fake_loop.h"
 
 static unsigned waits;
 
@@ -15,7 +15,7 @@ static int
 set_up(void **state)
 {
 	(void)state;
-	nodes_reset();
+	loop_reset();
 	waits = 0;
 	return 0;
 }
@@ -146,7 +146,144 @@ refuses_nonsense(void **state)
 	assert_int_equal(nodes.calls, 0);
 }
 
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
+/* ---- without blocking ---- */
+
+#define MANY        400
+#define TRACEPARENT "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
+
+static void
+start_take(struct ending *ending, unsigned timeout_ms)
+{
+	const struct synod_call call = call_for(ending, timeout_ms);
+
+	assert_int_equal(queue_take_start(&nodes.handle, "/q", false, &call), SYNOD_OK);
+}
+
+static void
+many_takes_share_one_watch_and_are_served_in_order(void **state)
+{
+	static struct ending endings[MANY];
+	char text[16];
+
+	(void)state;
+	for (unsigned i = 0; i < MANY; i++)
+		start_take(&endings[i], RECIPE_FOREVER);
+	loop_settle();
+	assert_int_equal(loop.watch_count, 1);
+	for (unsigned i = 0; i < MANY; i++) {
+		snprintf(text, sizeof text, "%u", i);
+		assert_int_equal(endings[i].count, 0);
+		put(text);
+		loop_settle();
+		assert_ended(&endings[i], SYNOD_OK);
+		assert_string_equal(endings[i].data, text);
+	}
+	assert_in_range(nodes.calls, 0, 5 * MANY);
+	assert_int_equal(loop.watch_count, 0);
+}
+
+static void
+concurrent_takes_do_not_compete_for_an_item(void **state)
+{
+	static struct ending endings[MANY];
+	const unsigned items = 60;
+
+	(void)state;
+	for (unsigned i = 0; i < items; i++)
+		put("x");
+	for (unsigned i = 0; i < MANY; i++)
+		start_take(&endings[i], 0);
+	loop_settle();
+	for (unsigned i = 0; i < MANY; i++)
+		assert_ended(&endings[i], i < items ? SYNOD_OK : SYNOD_NOT_FOUND);
+	assert_in_range(nodes.calls, 0, MANY + 2 * items + 5);
+}
+
+/* The second take sees the empty queue while the first one's deletion is in flight. */
+static void
+a_single_try_that_loses_the_last_item_ends(void **state)
+{
+	struct ending first, second;
+
+	(void)state;
+	put("a");
+	start_take(&first, 0);
+	loop_step();
+	nodes_delete("/q/item-0000000000");
+	start_take(&second, 0);
+	loop_fire_hook();
+	loop_settle();
+	assert_ended(&first, SYNOD_NOT_FOUND);
+	assert_ended(&second, SYNOD_NOT_FOUND);
+}
+
+static void
+each_waiting_take_ends_for_its_own_reason(void **state)
+{
+	struct ending cancelled, expired, served, closed;
+	struct synod_cancel *cancel;
+
+	(void)state;
+	assert_int_equal(synod_cancel_new(&cancel), SYNOD_OK);
+	synod_cancel_use(cancel);
+	start_take(&cancelled, RECIPE_FOREVER);
+	synod_cancel_use(NULL);
+	start_take(&served, 3600000);
+	start_take(&expired, 5);
+	start_take(&closed, RECIPE_FOREVER);
+	while (expired.count == 0)
+		synod_dispatch(&nodes.handle);
+	assert_ended(&expired, SYNOD_TIMEOUT);
+	synod_cancel(cancel);
+	synod_cancel_free(cancel);
+	put("a");
+	loop_settle();
+	assert_ended(&cancelled, SYNOD_CANCELLED);
+	assert_ended(&served, SYNOD_OK);
+	assert_int_equal(closed.count, 0);
+	loop_close();
+	assert_ended(&closed, SYNOD_CLOSED);
+}
+
+static void
+the_end_of_the_watch_ends_all_waiting_takes(void **state)
+{
+	struct ending endings[3];
+
+	(void)state;
+	for (unsigned i = 0; i < 3; i++)
+		start_take(&endings[i], RECIPE_FOREVER);
+	loop_settle();
+	loop_tell(LIST_FIRST(&loop.watches),
+	          &(struct synod_event){.kind = SYNOD_EVENT_END, .error = SYNOD_DENIED});
+	for (unsigned i = 0; i < 3; i++)
+		assert_ended(&endings[i], SYNOD_DENIED);
+}
+
+static void
+assert_traced(const char *what, const char *path)
+{
+	(void)path;
+	if (strcmp(what, "wait") != 0)
+		assert_string_equal(traceparent_of_thread(), TRACEPARENT);
+}
+
+static void
+requests_carry_the_traceparent_of_the_caller(void **state)
+{
+	struct ending ending;
+
+	(void)state;
+	put("a");
+	synod_trace_use(TRACEPARENT);
+	start_take(&ending, 0);
+	synod_trace_use(NULL);
+	nodes.meanwhile = assert_traced;
+	loop_settle();
+	assert_ended(&ending, SYNOD_OK);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, loop_tear_down)
 
 int
 main(void)
@@ -158,6 +295,12 @@ main(void)
 		TEST(waits_until_an_item_comes),
 		TEST(says_when_the_outcome_is_not_known),
 		TEST(refuses_nonsense),
+		TEST(many_takes_share_one_watch_and_are_served_in_order),
+		TEST(concurrent_takes_do_not_compete_for_an_item),
+		TEST(a_single_try_that_loses_the_last_item_ends),
+		TEST(each_waiting_take_ends_for_its_own_reason),
+		TEST(the_end_of_the_watch_ends_all_waiting_takes),
+		TEST(requests_carry_the_traceparent_of_the_caller),
 	};
 
 	alarm(120);

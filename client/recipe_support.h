@@ -1,0 +1,15 @@
+/* What recipes need from the library besides its public interface.  This header is not installed,
+ * and libsynod does not export the functions. */
+#ifndef CLIENT_RECIPE_SUPPORT_H
+#define CLIENT_RECIPE_SUPPORT_H
+
+struct synod_result;
+
+/* Return the value of synod_trace_use() in this thread, or "".  It is valid until the next call. */
+const char *traceparent_of_thread(void);
+
+/* Copy a result that has no lists, so that it outlives its callback.  Free the copy with
+ * synod_result_free().  Returns NULL if memory ran out. */
+struct synod_result *result_duplicate(const struct synod_result *result);
+
+#endif

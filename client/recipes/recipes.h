@@ -1,0 +1,45 @@
+/*
+ * The queue, the barrier and the counter without blocking.  The functions of synod.h wait for
+ * these.  This header is not installed, and libsynod does not export the functions.
+ *
+ * They behave like asynchronous calls: SYNOD_OK means that call->done will be called exactly once,
+ * they carry the thread's cancellation token and traceparent, and they may be used in callbacks.
+ * A handle can have 65,536 of them in progress; further ones fail with SYNOD_BUSY.
+ *
+ * call->timeout_ms limits the whole operation.  With 0, each request has the handle's timeout; with
+ * RECIPE_FOREVER, requests also wait for an unavailable ensemble.
+ */
+#ifndef CLIENT_RECIPES_RECIPES_H
+#define CLIENT_RECIPES_RECIPES_H
+
+#include <limits.h>
+
+#include "client/synod.h"
+
+#define RECIPE_FOREVER UINT_MAX
+
+/* Append an item.  result->node.path is its path.  This one blocks without call->done. */
+int queue_put_start(struct synod *synod, const char *path, const void *data, size_t size,
+                    const struct synod_call *call);
+
+/*
+ * Take the first item into result->node.  With a timeout of 0, an empty queue gives
+ * SYNOD_NOT_FOUND.  The takes of one handle are served in order, unless other clients compete.
+ *
+ * With FINISHES_DELETE, cancellation does not interrupt the deletion of an item, so it never causes
+ * SYNOD_UNKNOWN.  The caller must then expect an item after cancelling.
+ */
+int queue_take_start(struct synod *synod, const char *path, bool finishes_delete,
+                     const struct synod_call *call);
+
+/* With TRY_ONLY, these end with SYNOD_TIMEOUT instead of waiting for other participants. */
+int barrier_enter_start(struct synod *synod, const char *path, unsigned count, bool try_only,
+                        const struct synod_call *call);
+int barrier_leave_start(struct synod *synod, const char *path, bool try_only,
+                        const struct synod_call *call);
+
+/* Add DELTA.  result->node.data is the sum, in decimal. */
+int counter_add_start(struct synod *synod, const char *path, int64_t delta,
+                      const struct synod_call *call);
+
+#endif
