@@ -7,12 +7,35 @@
 #include <string.h>
 
 #include "client/base/cancel.h"
+#include "shared/base/descriptor.h"
+
+#define HANDOVER_MAX_MS 60000
 
 /* ---- all registrations of all handles: one per record and handle ---- */
 
 static pthread_mutex_t registrations_mutex = PTHREAD_MUTEX_INITIALIZER;
 static LIST_HEAD(registration_list,
                  synod_service) registrations = LIST_HEAD_INITIALIZER(registrations);
+
+/* A thread of the parent may have held the mutex, and the list has only inherited entries. */
+static void
+in_child(void)
+{
+	pthread_mutex_init(&registrations_mutex, NULL);
+	LIST_INIT(&registrations);
+}
+
+static void
+watch_forks(void)
+{
+	pthread_atfork(NULL, NULL, in_child);
+}
+
+bool
+registration_is_inherited(const struct synod_service *service)
+{
+	return service->generation != process_generation();
+}
 
 /* Held.  The registration of the same record. */
 static struct synod_service *
@@ -50,9 +73,11 @@ makes_room(struct synod_service *other)
 static int
 enlist(struct synod_service *service)
 {
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	struct synod_service *other;
 	bool has_room;
 
+	pthread_once(&once, watch_forks);
 	pthread_mutex_lock(&registrations_mutex);
 	other = find(service);
 	has_room = other == NULL || makes_room(other);
@@ -95,6 +120,10 @@ service_free(struct synod_service *service)
 	}
 	record_release(service->wish);
 	free(service->drain_reason);
+	registration_forget_peer(service);
+	buffer_fini(&service->announcement);
+	if (service->on_freed != NULL)
+		service->on_freed(service->options.context);
 	monitor_fini(&service->monitor);
 	free(service);
 }
@@ -133,13 +162,62 @@ registration_detach(struct synod_service *service)
 	synod_hook_remove(service->hook);
 }
 
+/* Begin the handover of every registration of the handle, so that the waits overlap. */
+static void
+hand_over_all(const struct synod *synod)
+{
+	struct synod_service *service, *begun = NULL;
+
+	pthread_mutex_lock(&registrations_mutex);
+	LIST_FOREACH(service, &registrations, link)
+	{
+		if (service->synod != synod)
+			continue;
+		monitor_lock(&service->monitor);
+		if (registration_begin_handover(service)) {
+			service->monitor.references++;
+			service->next_closing = begun;
+			begun = service;
+		}
+		monitor_unlock(&service->monitor);
+	}
+	pthread_mutex_unlock(&registrations_mutex);
+	while ((service = begun) != NULL) {
+		begun = service->next_closing;
+		registration_proceed(service);
+		registration_unrefer(service);
+	}
+}
+
+/* The session is about to end: let a standby take the record first. */
+static void
+await_handover(struct synod_service *service)
+{
+	bool is_first;
+
+	monitor_lock(&service->monitor);
+	is_first = registration_begin_handover(service);
+	monitor_unlock(&service->monitor);
+	if (is_first) {
+		registration_proceed(service);
+		hand_over_all(service->synod);
+	}
+	monitor_lock(&service->monitor);
+	while (service->departure == DEPARTURE_HANDOVER)
+		monitor_wait(&service->monitor);
+	monitor_unlock(&service->monitor);
+}
+
 /* Everything goes with the session.  Threads that wait for the service return. */
 static void
 on_close(void *context)
 {
 	struct synod_service *service = context;
 
+	if (registration_may_wait())
+		await_handover(service);
 	monitor_lock(&service->monitor);
+	service->departure = DEPARTURE_DONE;
 	service->is_orphan = !service->is_released;
 	service->is_released = true;
 	service->phase = PHASE_OVER;
@@ -147,10 +225,27 @@ on_close(void *context)
 	if (!service->is_settled)
 		service->settle_error = SYNOD_CLOSED;
 	service->is_settled = true;
-	monitor_signal(&service->monitor);
+	registration_signal(service);
 	monitor_unlock(&service->monitor);
 	registration_stop_checks(service);
 	registration_detach(service);
+}
+
+void
+registration_report_end(struct synod_service *service)
+{
+	void (*on_ended)(void *context, int error) = NULL;
+	int error;
+
+	monitor_lock(&service->monitor);
+	if (service->is_gone || service->is_left_open) {
+		on_ended = service->on_ended;
+		service->on_ended = NULL;
+	}
+	error = service->leave_error;
+	monitor_unlock(&service->monitor);
+	if (on_ended != NULL)
+		on_ended(service->options.context, error);
 }
 
 static void
@@ -160,8 +255,9 @@ on_gone(void *context)
 
 	monitor_lock(&service->monitor);
 	service->is_gone = true;
-	monitor_signal(&service->monitor);
+	registration_signal(service);
 	monitor_unlock(&service->monitor);
+	registration_report_end(service);
 }
 
 /* The application's reference goes with the hook's, if the handle closed first. */
@@ -179,17 +275,6 @@ static void
 on_other_free(void *context)
 {
 	registration_unrefer(context);
-}
-
-static void
-on_drained_time(void *context)
-{
-	struct synod_service *service = context;
-
-	monitor_lock(&service->monitor);
-	service->is_drain_awaited = false;
-	monitor_signal(&service->monitor);
-	monitor_unlock(&service->monitor);
 }
 
 static int
@@ -210,7 +295,7 @@ static int
 add_hooks(struct synod_service *service)
 {
 	const struct synod_hook_options drain = {
-		.on_time = on_drained_time,
+		.on_time = registration_on_departure_time,
 		.context = service,
 		.on_free = on_other_free,
 	};
@@ -252,6 +337,10 @@ check_options(const struct synod_service_options *options, char *why)
 		         CHECKS_MAX);
 		return SYNOD_BAD_ARGUMENT;
 	}
+	if (options->handover_ms > HANDOVER_MAX_MS) {
+		snprintf(why, RECORD_WHY_SIZE, "the handover time must be at most one minute");
+		return SYNOD_BAD_ARGUMENT;
+	}
 	if (options->check_count > 0 && options->checks == NULL)
 		return SYNOD_BAD_ARGUMENT;
 	for (size_t i = 0; i < options->check_count; i++) {
@@ -283,6 +372,7 @@ service_init(struct synod_service *service, const char *name,
              const struct synod_service_options *options, struct record *wish)
 {
 	service->options = *options;
+	service->generation = process_generation();
 	service->check_count = options->check_count;
 	service->is_blocking = options->on_status == NULL;
 	service->delay_ms = REGISTRATION_DELAY_MIN_MS;
@@ -323,10 +413,10 @@ service_new(struct synod *synod, const char *name, const struct synod_service_op
 
 /* ---- registering ---- */
 
-/* Stop everything without waiting.  False: the application has let go before, in a callback, or its
- * handle is closing. */
+/* Begin to deregister.  False: the application has let go before, in a callback, or its handle is
+ * closing. */
 static bool
-let_go(struct synod_service *service)
+let_go(struct synod_service *service, unsigned drain_ms, bool may_wait)
 {
 	bool is_first;
 
@@ -334,9 +424,9 @@ let_go(struct synod_service *service)
 	is_first = !service->is_released;
 	service->is_released = true;
 	if (is_first)
-		registration_leave(service);
+		registration_depart(service, drain_ms);
 	monitor_unlock(&service->monitor);
-	registration_stop_checks(service);
+	registration_end_checks(service, may_wait);
 	registration_proceed(service);
 	return is_first;
 }
@@ -407,7 +497,7 @@ register_service(struct synod_service *service, struct synod_service **result)
 		error = await(service);
 	if (error != SYNOD_OK) {
 		*result = NULL;
-		if (let_go(service))
+		if (let_go(service, 0, registration_may_wait()))
 			registration_unrefer(service);
 	}
 	registration_unrefer(service);
@@ -455,37 +545,49 @@ synod_service_register(struct synod *synod, const char *name,
 	return error;
 }
 
+int
+registration_start(struct synod *synod, const char *name,
+                   const struct synod_service_options *options, void (*on_freed)(void *context),
+                   struct synod_service **result)
+{
+	struct synod_service *service;
+	int error = record_name_is_valid(name) ? service_new(synod, name, options, &service)
+	                                       : SYNOD_BAD_PATH;
+
+	*result = NULL;
+	if (error != SYNOD_OK) {
+		on_freed(options->context);
+		return error;
+	}
+	service->on_freed = on_freed;
+	error = attach(service);
+	if (error == SYNOD_OK) {
+		registration_refer(service);
+		error = register_service(service, result);
+	}
+	if (error != SYNOD_OK)
+		registration_unrefer(service);
+	return error;
+}
+
 /* ---- deregistering ---- */
 
 static bool
-is_drained(const void *context)
+has_departed(const void *context)
 {
-	const struct synod_service *service = context;
-
-	return !service->is_drain_awaited || service->phase == PHASE_OVER;
+	return !registration_is_departing(context);
 }
 
-/* The record says draining for DRAIN_MS, unless it ends before. */
+/* A cancelled thread skips the rest of the handover and the drain. */
 static void
-drain(struct synod_service *service, unsigned drain_ms)
+await_departure(struct synod_service *service)
 {
-	bool is_there;
-
-	monitor_lock(&service->monitor);
-	is_there = service->phase == PHASE_HOLD && drain_ms > 0;
-	service->is_draining = true;
-	service->is_dirty = true;
-	service->is_drain_awaited = is_there;
-	service->timer_users += is_there; /* keeps the hooks, should a callback deregister it */
-	monitor_unlock(&service->monitor);
-	if (!is_there)
+	if (monitor_await(&service->monitor, has_departed, service) == SYNOD_OK)
 		return;
-	synod_hook_after(service->drain_hook, drain_ms);
 	monitor_lock(&service->monitor);
-	service->timer_users--;
+	registration_leave(service);
 	monitor_unlock(&service->monitor);
 	registration_proceed(service);
-	monitor_await(&service->monitor, is_drained, service);
 }
 
 /* Until nothing of it is called any more. */
@@ -509,13 +611,13 @@ deregister(struct synod_service *service, unsigned drain_ms, bool may_wait)
 	bool is_ours;
 
 	registration_refer(service); /* a callback may deregister it while it drains */
-	if (may_wait) {
-		registration_stop_checks(service);
-		drain(service, drain_ms);
-	}
-	is_ours = let_go(service);
 	if (may_wait)
+		registration_stop_checks(service);
+	is_ours = let_go(service, may_wait ? drain_ms : 0, may_wait);
+	if (may_wait) {
+		await_departure(service);
 		error = await_leaving(service);
+	}
 	if (is_ours)
 		registration_unrefer(service);
 	registration_unrefer(service);
@@ -530,6 +632,8 @@ synod_service_deregister(struct synod_service *service, unsigned drain_ms)
 
 	if (service == NULL)
 		return SYNOD_OK;
+	if (registration_is_inherited(service))
+		return SYNOD_FORKED;
 	if (!registration_may_wait())
 		return deregister(service, drain_ms, false);
 	synod = service->synod;
@@ -539,4 +643,15 @@ synod_service_deregister(struct synod_service *service, unsigned drain_ms)
 	error = deregister(service, drain_ms, true);
 	synod_leave(synod);
 	return error;
+}
+
+void
+registration_end(struct synod_service *service, unsigned drain_ms,
+                 void (*on_ended)(void *context, int error))
+{
+	monitor_lock(&service->monitor);
+	service->on_ended = on_ended;
+	monitor_unlock(&service->monitor);
+	if (let_go(service, drain_ms, false))
+		registration_unrefer(service);
 }

@@ -9,6 +9,8 @@
  *       --> HOLD              put, on condition that it still is.  Another's: taken over.
  *     PARENT                  the service does not exist: make it, and begin again
  *     HOLD                    it is there: write what the program wishes, the newest only
+ *     STANDBY, ANNOUNCE       another process of the same instance has it: see sharing.h
+ *     MARK --> LEAVE          tell standbys that the deletion is not an operator's
  *     LEAVE --> OVER          delete it, on condition that it is ours
  *
  * At most one call is under way.  Two things come in between: the session ends, which
@@ -20,7 +22,8 @@
  *
  * "Ours" is a record whose owner is a session of this handle, the present one or one
  * of the last.  A record that was ours once and is another's now has been taken over, since a put
- * of ours never replaces another's again once the first has been executed.
+ * of ours never replaces another's again once the first has been executed.  The exception is a
+ * peer, an owner with the same address and port (registration_standby.c).
  *
  * The health that is written is made of the program's own, the checks' verdicts and
  * draining (registration_health.c).
@@ -35,6 +38,8 @@
 
 #include "client/discovery/health/check.h"
 #include "client/discovery/record.h"
+#include "client/discovery/register/registration_async.h"
+#include "client/discovery/register/sharing.h"
 #include "client/recipes/monitor.h"
 
 #define DRAINING_TEXTS_KEPT       16
@@ -49,8 +54,27 @@ enum phase {
 	PHASE_TAKE,
 	PHASE_PARENT,
 	PHASE_HOLD,
+	PHASE_STANDBY, /* has no call */
+	PHASE_ANNOUNCE,
+	PHASE_MARK,
 	PHASE_LEAVE,
 	PHASE_OVER,
+};
+
+/* The steps of deregistering.  The phase is HOLD during the first two. */
+enum departure {
+	DEPARTURE_NONE,
+	DEPARTURE_HANDOVER, /* the record says "leaving", and a standby may take it */
+	DEPARTURE_DRAINING,
+	DEPARTURE_DONE,
+};
+
+/* The latest known record of another process with the same address and port. */
+struct peer {
+	struct record *record; /* NULL: there is none */
+	uint64_t owner;        /* 0: it is suspect */
+	uint64_t revision;
+	struct sharing sharing;
 };
 
 /* What a call needs, taken under the monitor. */
@@ -58,6 +82,8 @@ struct attempt {
 	enum phase phase;
 	struct buffer text; /* the record, if the phase writes it */
 	uint64_t owner;     /* on condition that it is the record's */
+	uint64_t modified;  /* and that it has this revision; 0: any */
+	bool is_first;      /* a LOOK that stands for the claim, and has its timeout */
 };
 
 /* A check's verdict that is to be told. */
@@ -75,12 +101,14 @@ struct synod_service {
 	struct monitor monitor;         /* over all that follows but what is set once */
 	struct synod *synod;
 	struct synod_hook *hook;         /* states, the time to try again, the end */
-	struct synod_hook *drain_hook;   /* draining has lasted long enough */
+	struct synod_hook *drain_hook;   /* a step of the departure has lasted long enough */
 	struct synod_hook *verdict_hook; /* brings verdicts among the callbacks; NULL: no checks */
 	struct synod_service_options options; /* its instance and checks are not used any more */
 	char service[RECORD_NAME_MAX + 1];
 	char id[RECORD_NAME_MAX + 1];
 	char path[SERVICE_PATH_SIZE];
+	unsigned generation;             /* process_generation() of the process that registered */
+	void (*on_freed)(void *context); /* see registration_start() */
 
 	/* ---- the life ---- */
 	enum phase phase;
@@ -88,6 +116,7 @@ struct synod_service {
 	uint64_t sessions[SESSIONS_KEPT]; /* of this handle, the latest first */
 	uint64_t session;                 /* that owns the record, while it is held */
 	uint64_t owner;                   /* TAKE: whose the record is */
+	uint64_t modified;                /* TAKE, ANNOUNCE: the revision that was read, or 0 */
 	uint64_t revision;                /* of our last write: what was before does not matter */
 	bool may_be_ours;                 /* a claim may have been executed: claim no more */
 	bool was_ours;                    /* it has been */
@@ -107,6 +136,25 @@ struct synod_service {
 	unsigned timer_users;   /* threads that are telling it */
 
 	char message[REGISTRATION_MESSAGE_SIZE]; /* the ensemble's, of its last refusal */
+
+	/* ---- other processes of the instance ---- */
+	struct peer peer;
+	bool is_standby;             /* from losing the record to a peer until owning it again */
+	bool has_standby;            /* a process, perhaps this one, has stood by */
+	bool has_seen_peer;          /* which may be alive and stand by */
+	bool knows_predecessor;      /* the record that the first write replaced was seen */
+	bool has_replaced_unknown;   /* it was not, and may have been a peer's */
+	bool cannot_look;            /* a shared registration lacks the read permission */
+	struct buffer announcement;  /* the text that ANNOUNCE writes */
+	uint64_t announced_revision; /* each revision of a peer's record is tried once */
+	uint64_t deferred_revision;
+
+	/* ---- deregistering ---- */
+	enum departure departure;
+	unsigned departure_ms; /* not 0: drain_hook is to be set to this */
+	unsigned drain_ms;
+	void (*on_ended)(void *context, int error); /* see registration_end() */
+	struct synod_service *next_closing;         /* private to the thread in synod_close() */
 
 	/* ---- what is written ---- */
 	struct record *wish; /* with the program's own health */
@@ -144,7 +192,6 @@ struct synod_service {
 	int settle_error;
 	int leave_error;
 	bool is_left_open; /* whether the record was deleted is not known yet */
-	bool is_drain_awaited;
 	bool is_listed;
 	bool is_released; /* the application has let go: nothing is told any more */
 	bool is_orphan;   /* its handle has, for the application */
@@ -155,12 +202,20 @@ struct synod_service {
 /* ---- registration.c ---- */
 
 void registration_refer(struct synod_service *service);
-void registration_unrefer(struct synod_service *service);
 
 /* Let go of the handle, if the application has let go and nothing is left to do. */
 void registration_detach(struct synod_service *service);
 
+/* Return true in a forked child, which must not touch the monitor. */
+bool registration_is_inherited(const struct synod_service *service);
+
+/* Call on_ended if the outcome of deregistering is known. */
+void registration_report_end(struct synod_service *service);
+
 /* ---- registration_life.c ---- */
+
+/* Held.  Wake the waiting threads: one may be deregistering while another closes the handle. */
+void registration_signal(struct synod_service *service);
 
 /* Make the present phase's call, if it is time. */
 void registration_proceed(struct synod_service *service);
@@ -185,8 +240,8 @@ void registration_finish(struct synod_service *service, enum synod_service_statu
                          int error);
 
 /* Held.  At REVISION the record was seen to be another's, or removed: STATUS, which is final if it
- * was ours; or, PENDING, not there or not as we wrote it: look again.  A write that is under way
- * may have come after that. */
+ * was ours; STANDBY, a peer's; or, PENDING, not there or not as we wrote it: look again.  A write
+ * that is under way may have come after that. */
 void registration_see(struct synod_service *service, enum synod_service_status status,
                       uint64_t revision);
 
@@ -205,6 +260,9 @@ void registration_on_state(void *context, enum synod_state state, unsigned remai
 /* Does the phase's call write the record? */
 bool registration_writes(enum phase phase);
 
+/* Can the phase's call make this session the owner? */
+bool registration_makes_record(enum phase phase);
+
 /* Make the call of attempt->phase: as the function of synod.h that it is. */
 int registration_call(struct synod_service *service, const struct attempt *attempt,
                       const struct synod_call *call);
@@ -214,10 +272,59 @@ int registration_call(struct synod_service *service, const struct attempt *attem
 int registration_watch(struct synod_service *service);
 
 /* Held.  The record, which is ours or without an owner, says DATA: has somebody drained it? */
-void registration_read(struct synod_service *service, const void *data, size_t size);
+void registration_read(struct synod_service *service, uint64_t owner, const void *data,
+                       size_t size);
+
+/* Held.  An operator has drained the instance.  REASON may be NULL. */
+void registration_accept_drain(struct synod_service *service, const char *reason);
 
 /* Held.  Return true if a persistent instance, which has no owner, has replaced our record. */
 bool registration_is_replaced(const struct synod_service *service, const struct synod_stat *stat);
+
+/* ---- registration_standby.c; all held ---- */
+
+/* Read TEXT, the record of another OWNER, and return true if that is a peer. */
+bool registration_read_peer(struct synod_service *service, uint64_t owner, uint64_t revision,
+                            struct slice text);
+void registration_forget_peer(struct synod_service *service);
+
+/* Return true if a new registration should leave the record to the peer. */
+bool registration_should_join(const struct synod_service *service);
+
+/* Become or stay a standby of the peer, and set the status. */
+void registration_stand_by(struct synod_service *service);
+
+/* Return what the peer's record asks of a standby: STANDBY (nothing), TAKE, ANNOUNCE or LOOK. */
+enum phase registration_standby_phase(const struct synod_service *service);
+
+/* Return true, once per revision, if this standby should let a healthier one take the record. */
+bool registration_should_defer(struct synod_service *service);
+
+/* Return true if CHANGE, a deletion, is an operator's removal of the peer's record. */
+bool registration_is_peer_removed(const struct synod_service *service,
+                                  const struct synod_change *change);
+
+bool registration_may_have_standby(const struct synod_service *service);
+
+/* Return the field for a write of this registration with HEALTH. */
+struct sharing registration_sharing(const struct synod_service *service, enum synod_health health);
+
+/* ---- registration_departure.c ---- */
+
+/* Held.  Hand the record over, or else drain it for DRAIN_MS and delete it. */
+void registration_depart(struct synod_service *service, unsigned drain_ms);
+
+/* Held.  Offer the record to standbys, and return false if there is no reason to. */
+bool registration_begin_handover(struct synod_service *service);
+
+/* Held.  Return true during the handover and the drain. */
+bool registration_is_departing(const struct synod_service *service);
+
+/* Held.  End the handover or the drain early if the record is no longer this registration's. */
+void registration_review_departure(struct synod_service *service);
+
+void registration_set_departure_timer(struct synod_service *service);
+void registration_on_departure_time(void *context);
 
 /* ---- registration_health.c ---- */
 
@@ -239,6 +346,8 @@ bool registration_may_wait(void);
 
 /* Waits for the checks to end, if the thread may: else one of its own does. */
 void registration_stop_checks(struct synod_service *service);
+/* The same, but it waits only if MAY_WAIT. */
+void registration_end_checks(struct synod_service *service, bool may_wait);
 
 /* The functions of verdict_hook. */
 void registration_on_verdicts(void *context);

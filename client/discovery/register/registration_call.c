@@ -11,14 +11,16 @@ placing(const struct synod_call *call)
 		.call = *call, .want_stat = true, .kind = SYNOD_EPHEMERAL};
 }
 
-/* Only if it is OWNER's.  CONDITION lives as long as OPTIONS. */
+/* Only if it is the attempt's owner's, at its revision.  CONDITIONS live as long as OPTIONS. */
 static void
-demand_owner(struct synod_write_options *options, struct synod_condition *condition, uint64_t owner)
+demand_owner(struct synod_write_options *options, struct synod_condition conditions[2],
+             const struct attempt *attempt)
 {
-	*condition = (struct synod_condition){
-		.kind = SYNOD_IF_OWNER, .relation = SYNOD_EQUAL, .number = owner};
-	options->conditions = condition;
-	options->condition_count = 1;
+	conditions[0] = (struct synod_condition){.kind = SYNOD_IF_OWNER, .number = attempt->owner};
+	conditions[1] =
+		(struct synod_condition){.kind = SYNOD_IF_MODIFIED, .number = attempt->modified};
+	options->conditions = conditions;
+	options->condition_count = attempt->modified != 0 ? 2 : 1;
 }
 
 static int
@@ -37,8 +39,7 @@ call_look(struct synod_service *service, const struct attempt *attempt,
 {
 	struct synod_read_options options = {.call = *call};
 
-	(void)attempt;
-	options.call.timeout_ms = LOOK_MS;
+	options.call.timeout_ms = attempt->is_first ? 0 : LOOK_MS;
 	return synod_get(service->synod, service->path, &options, NULL);
 }
 
@@ -57,9 +58,9 @@ call_take(struct synod_service *service, const struct attempt *attempt,
           const struct synod_call *call)
 {
 	struct synod_write_options options = placing(call);
-	struct synod_condition condition;
+	struct synod_condition conditions[2];
 
-	demand_owner(&options, &condition, attempt->owner);
+	demand_owner(&options, conditions, attempt);
 	return synod_put(service->synod, service->path, attempt->text.bytes, attempt->text.size,
 	                 &options, NULL);
 }
@@ -86,9 +87,9 @@ call_update(struct synod_service *service, const struct attempt *attempt,
             const struct synod_call *call)
 {
 	struct synod_write_options options = {.call = *call};
-	struct synod_condition condition;
+	struct synod_condition conditions[2];
 
-	demand_owner(&options, &condition, attempt->owner);
+	demand_owner(&options, conditions, attempt);
 	return synod_set(service->synod, service->path, attempt->text.bytes, attempt->text.size,
 	                 &options, NULL);
 }
@@ -98,9 +99,9 @@ call_leave(struct synod_service *service, const struct attempt *attempt,
            const struct synod_call *call)
 {
 	struct synod_write_options options = {.call = *call};
-	struct synod_condition condition;
+	struct synod_condition conditions[2];
 
-	demand_owner(&options, &condition, attempt->owner);
+	demand_owner(&options, conditions, attempt);
 	return synod_delete(service->synod, service->path, &options, NULL);
 }
 
@@ -112,13 +113,21 @@ static const struct {
 	[PHASE_CLAIM] = {call_claim, true},    [PHASE_LOOK] = {call_look, false},
 	[PHASE_CREATE] = {call_create, true},  [PHASE_TAKE] = {call_take, true},
 	[PHASE_PARENT] = {call_parent, false}, [PHASE_HOLD] = {call_update, true},
-	[PHASE_LEAVE] = {call_leave, false},   [PHASE_OVER] = {NULL, false},
+	[PHASE_STANDBY] = {NULL, false},       [PHASE_ANNOUNCE] = {call_update, false},
+	[PHASE_MARK] = {call_update, true},    [PHASE_LEAVE] = {call_leave, false},
+	[PHASE_OVER] = {NULL, false},
 };
 
 bool
 registration_writes(enum phase phase)
 {
 	return phases[phase].writes;
+}
+
+bool
+registration_makes_record(enum phase phase)
+{
+	return phase == PHASE_CLAIM || phase == PHASE_CREATE || phase == PHASE_TAKE;
 }
 
 int

@@ -18,6 +18,8 @@ synod_service_status(struct synod_service *service)
 
 	if (service == NULL)
 		return SYNOD_SERVICE_PENDING;
+	if (registration_is_inherited(service))
+		return SYNOD_SERVICE_FORKED;
 	monitor_lock(&service->monitor);
 	status = service->status;
 	monitor_unlock(&service->monitor);
@@ -31,6 +33,8 @@ synod_service_health(struct synod_service *service)
 
 	if (service == NULL)
 		return SYNOD_STARTING;
+	if (registration_is_inherited(service))
+		return SYNOD_CRITICAL;
 	monitor_lock(&service->monitor);
 	health = registration_health(service);
 	monitor_unlock(&service->monitor);
@@ -69,6 +73,8 @@ wish(struct synod_service *service, change_instance *change, const void *with)
 {
 	int error;
 
+	if (registration_is_inherited(service))
+		return SYNOD_FORKED;
 	monitor_lock(&service->monitor);
 	error = change_wish(service, change, with);
 	monitor_unlock(&service->monitor);

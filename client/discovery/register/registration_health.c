@@ -77,6 +77,7 @@ registration_write(struct synod_service *service, struct buffer *text)
 		buffer_clear(text);
 		record_write(&record, text);
 	}
+	sharing_append(text, registration_sharing(service, record.instance.health));
 	if (record.instance.health == SYNOD_DRAINING)
 		remember_draining(service, text);
 	service->written_health = record.instance.health;
@@ -245,7 +246,12 @@ reap_checks(struct synod_service *service, struct checks *checks)
 void
 registration_stop_checks(struct synod_service *service)
 {
-	bool may_wait = registration_may_wait();
+	registration_end_checks(service, registration_may_wait());
+}
+
+void
+registration_end_checks(struct synod_service *service, bool may_wait)
+{
 	struct checks *checks;
 
 	monitor_lock(&service->monitor);

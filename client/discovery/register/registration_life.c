@@ -49,20 +49,29 @@ settle(struct synod_service *service, int error)
 	service->settle_error = error;
 }
 
+void
+registration_signal(struct synod_service *service)
+{
+	pthread_cond_broadcast(&service->monitor.changed);
+	monitor_signal(&service->monitor);
+}
+
 static void
 enter(struct synod_service *service, enum phase phase)
 {
 	service->phase = phase;
 	service->is_waiting = false;
 	service->is_timer_due = false;
-	monitor_signal(&service->monitor);
+	registration_signal(service);
 }
 
 /* The first phase of every try. */
 static enum phase
 beginning(const struct synod_service *service)
 {
-	return service->may_be_ours ? PHASE_LOOK : PHASE_CLAIM;
+	bool may_join = service->options.shared != 0 && !service->cannot_look;
+
+	return service->may_be_ours || service->is_standby || may_join ? PHASE_LOOK : PHASE_CLAIM;
 }
 
 void
@@ -75,6 +84,11 @@ registration_begin(struct synod_service *service)
 static void
 hold(struct synod_service *service, const struct answer *answer)
 {
+	if (service->revision == 0 && !service->knows_predecessor)
+		service->has_replaced_unknown = answer->result->node.stat.version > 0;
+	if (service->peer.revision < answer->result->revision)
+		registration_forget_peer(service);
+	service->is_standby = false;
 	service->may_be_ours = true;
 	service->was_ours = true;
 	service->session = answer->result->node.stat.owner;
@@ -107,10 +121,34 @@ registration_finish(struct synod_service *service, enum synod_service_status sta
 }
 
 static void
+stand_by(struct synod_service *service)
+{
+	registration_stand_by(service);
+	service->delay_ms = REGISTRATION_DELAY_MIN_MS;
+	settle(service, SYNOD_OK);
+	if (service->phase == PHASE_HOLD)
+		enter(service, PHASE_STANDBY);
+}
+
+/* A standby no longer knows that the instance is registered.  Without `shared`, the status stays
+ * TAKEN_OVER until it owns the record again. */
+static void
+doubt(struct synod_service *service, int error)
+{
+	if (service->is_standby && service->options.shared == 0)
+		return;
+	if (service->is_standby)
+		service->status = SYNOD_SERVICE_PENDING;
+	service->error = error;
+}
+
+static void
 turn_out(struct synod_service *service, enum synod_service_status status)
 {
 	if (PLANTED(REGISTRATION_TAKES_BACK) && status == SYNOD_SERVICE_TAKEN_OVER)
 		registration_lose(service, SYNOD_OK);
+	else if (status == SYNOD_SERVICE_STANDBY)
+		stand_by(service);
 	else if (status != SYNOD_SERVICE_PENDING)
 		registration_finish(service, status, SYNOD_OK);
 	else if (service->phase == PHASE_HOLD)
@@ -120,19 +158,12 @@ turn_out(struct synod_service *service, enum synod_service_status status)
 void
 registration_see(struct synod_service *service, enum synod_service_status status, uint64_t revision)
 {
-	if (service->asked != PHASE_HOLD && registration_writes(service->asked)) {
+	if (registration_makes_record(service->asked)) {
 		service->seen_status = status;
 		service->seen_revision = revision;
-	} else if (service->was_ours) {
+	} else if (service->was_ours || service->is_standby) {
 		turn_out(service, status);
 	}
-}
-
-/* A call that may leave a record where there was none of ours. */
-static bool
-makes_record(enum phase asked)
-{
-	return registration_writes(asked) && asked != PHASE_HOLD;
 }
 
 void
@@ -144,7 +175,8 @@ registration_succeed(struct synod_service *service, struct synod_service *heir)
 	registration_refer(heir);
 	monitor_lock(&service->monitor);
 	service->is_succeeded = true;
-	must_wait = makes_record(service->asked) || service->is_awaiting;
+	service->departure = DEPARTURE_DONE;
+	must_wait = registration_makes_record(service->asked) || service->is_awaiting;
 	if (must_wait)
 		service->heir = heir;
 	enter(service, PHASE_OVER);
@@ -208,7 +240,7 @@ fail(struct synod_service *service, int error)
 		settle(service, error);
 		registration_leave(service);
 	} else {
-		service->error = error;
+		doubt(service, error);
 		put_off(service, beginning(service));
 	}
 }
@@ -220,6 +252,13 @@ static bool
 is_uncertain(int error)
 {
 	return error == SYNOD_UNKNOWN || error == SYNOD_SESSION_ENDED;
+}
+
+static bool
+is_transient(int error)
+{
+	return is_uncertain(error) || error == SYNOD_TIMEOUT || error == SYNOD_NO_QUORUM ||
+	       error == SYNOD_BUSY || error == SYNOD_NO_MEMORY;
 }
 
 static void
@@ -263,7 +302,72 @@ is_overtaken(const struct synod_service *service, const struct answer *answer)
 	return service->told_revision > answer->result->revision;
 }
 
+static void
+take(struct synod_service *service, const struct synod_stat *stat)
+{
+	service->owner = stat->owner;
+	service->modified =
+		service->is_standby || service->options.shared != 0 ? stat->modified : 0;
+	enter(service, PHASE_TAKE);
+}
+
+static void
+announce(struct synod_service *service, const struct synod_node *node)
+{
+	service->owner = node->stat.owner;
+	service->modified = service->announced_revision = node->stat.modified;
+	buffer_fini(&service->announcement);
+	if (sharing_announce((struct slice){node->data, node->size}, &service->announcement) ==
+	    SYNOD_OK)
+		enter(service, PHASE_ANNOUNCE);
+}
+
+static void
+on_peer(struct synod_service *service, const struct synod_node *node)
+{
+	enum phase next;
+
+	if (service->revision > node->stat.modified) /* the ensemble was restored */
+		service->revision = node->stat.modified;
+	stand_by(service);
+	enter(service, PHASE_STANDBY);
+	next = registration_standby_phase(service);
+	if (next == PHASE_ANNOUNCE)
+		announce(service, node);
+	else if (next == PHASE_TAKE && registration_should_defer(service))
+		put_off(service, PHASE_LOOK);
+	else if (next == PHASE_TAKE)
+		take(service, &node->stat);
+}
+
 /* Another's record may be replaced as long as no write of ours has been executed. */
+static void
+on_other(struct synod_service *service, const struct synod_node *node)
+{
+	bool is_new = !service->was_ours && !service->is_standby;
+	bool is_peer = node->stat.kind == SYNOD_EPHEMERAL &&
+	               registration_read_peer(service, node->stat.owner, node->stat.modified,
+	                                      (struct slice){node->data, node->size});
+
+	if (is_peer && (!is_new || registration_should_join(service)))
+		on_peer(service, node);
+	else if (is_new || PLANTED(REGISTRATION_TAKES_BACK))
+		take(service, &node->stat);
+	else
+		registration_finish(service, SYNOD_SERVICE_TAKEN_OVER, SYNOD_OK);
+}
+
+static void
+on_look_failed(struct synod_service *service, int error)
+{
+	if (error == SYNOD_DENIED && !service->may_be_ours && !service->is_standby) {
+		service->cannot_look = true;
+		enter(service, PHASE_CLAIM);
+	} else {
+		fail(service, error);
+	}
+}
+
 static void
 on_looked(struct synod_service *service, const struct answer *answer)
 {
@@ -271,7 +375,7 @@ on_looked(struct synod_service *service, const struct answer *answer)
 	bool is_free;
 
 	if (answer->error != SYNOD_OK && answer->error != SYNOD_NOT_FOUND) {
-		fail(service, answer->error);
+		on_look_failed(service, answer->error);
 		return;
 	}
 	if (answer->error == SYNOD_NOT_FOUND)
@@ -285,14 +389,26 @@ on_looked(struct synod_service *service, const struct answer *answer)
 	}
 	is_free = node->stat.owner == 0 ? !registration_is_replaced(service, &node->stat)
 	                                : registration_is_ours(service, node->stat.owner);
-	if (!is_free && service->was_ours && !PLANTED(REGISTRATION_TAKES_BACK)) {
-		registration_finish(service, SYNOD_SERVICE_TAKEN_OVER, SYNOD_OK);
+	if (!is_free) {
+		on_other(service, node);
 		return;
 	}
-	if (is_free)
-		registration_read(service, node->data, node->size);
-	service->owner = node->stat.owner;
-	enter(service, PHASE_TAKE);
+	service->knows_predecessor = true;
+	registration_read(service, node->stat.owner, node->data, node->size);
+	take(service, &node->stat);
+}
+
+/* Whatever the outcome, the watch shows the record as it is now. */
+static void
+on_announced(struct synod_service *service, const struct answer *answer)
+{
+	buffer_fini(&service->announcement);
+	if (is_transient(answer->error)) {
+		service->announced_revision = 0;
+		put_off(service, PHASE_LOOK);
+	} else {
+		enter(service, PHASE_STANDBY);
+	}
 }
 
 static void
@@ -338,9 +454,20 @@ on_left(struct synod_service *service, const struct answer *answer)
 	case SYNOD_CLOSED: enter(service, PHASE_OVER); break;
 	default:
 		service->leave_error = SYNOD_UNKNOWN;
-		put_off(service, PHASE_LEAVE);
+		put_off(service, service->phase);
 		service->is_left_open = !answer->is_refusal;
 	}
+}
+
+/* A mark that is refused, as by a quota, must not keep the record from being deleted. */
+static void
+on_marked(struct synod_service *service, const struct answer *answer)
+{
+	if (is_transient(answer->error) || answer->error == SYNOD_CONFLICT ||
+	    answer->error == SYNOD_NOT_FOUND || answer->error == SYNOD_CLOSED)
+		on_left(service, answer);
+	else
+		enter(service, PHASE_LEAVE);
 }
 
 typedef void on_phase_answer(struct synod_service *service, const struct answer *answer);
@@ -348,35 +475,57 @@ typedef void on_phase_answer(struct synod_service *service, const struct answer 
 static on_phase_answer *const on_answers[] = {
 	[PHASE_CLAIM] = on_written, [PHASE_LOOK] = on_looked,   [PHASE_CREATE] = on_written,
 	[PHASE_TAKE] = on_written,  [PHASE_PARENT] = on_parent, [PHASE_HOLD] = on_updated,
-	[PHASE_LEAVE] = on_left,
+	[PHASE_LEAVE] = on_left,    [PHASE_MARK] = on_marked,   [PHASE_ANNOUNCE] = on_announced,
 };
 
 /* ---- one call at a time ---- */
+
+static bool
+is_leaving(enum phase phase)
+{
+	return phase == PHASE_MARK || phase == PHASE_LEAVE;
+}
+
+static void
+begin_leaving(struct synod_service *service)
+{
+	bool is_watched = registration_may_have_standby(service) || service->has_replaced_unknown;
+
+	enter(service, is_watched ? PHASE_MARK : PHASE_LEAVE);
+}
 
 /* What is under way, and would leave a record, is waited for. */
 void
 registration_leave(struct synod_service *service)
 {
-	bool may_be_made = registration_writes(service->asked);
+	bool is_peers = service->phase == PHASE_STANDBY || service->phase == PHASE_ANNOUNCE;
+	bool may_be_there = service->may_be_ours || registration_writes(service->asked);
 
 	settle(service, SYNOD_CLOSED);
-	if (service->phase != PHASE_LEAVE && service->phase != PHASE_OVER)
-		enter(service, service->may_be_ours || may_be_made ? PHASE_LEAVE : PHASE_OVER);
+	service->departure = DEPARTURE_DONE;
+	registration_signal(service);
+	if (is_leaving(service->phase) || service->phase == PHASE_OVER)
+		return;
+	if (may_be_there && !is_peers)
+		begin_leaving(service);
+	else
+		enter(service, PHASE_OVER);
 }
 
 /* Held.  The phase was left while its call was under way: no record may stay behind. */
 static void
 on_late_answer(struct synod_service *service, enum phase asked, int error)
 {
-	bool may_be_made = makes_record(asked) && (error == SYNOD_OK || is_uncertain(error));
+	bool may_be_made =
+		registration_makes_record(asked) && (error == SYNOD_OK || is_uncertain(error));
 
-	if (service->phase != PHASE_LEAVE && service->phase != PHASE_OVER)
+	if (!is_leaving(service->phase) && service->phase != PHASE_OVER)
 		return;
 	if (service->is_succeeded)
 		return;
 	if (may_be_made) {
 		service->may_be_ours = true;
-		enter(service, PHASE_LEAVE);
+		begin_leaving(service);
 	} else if (!service->may_be_ours) {
 		enter(service, PHASE_OVER);
 	}
@@ -388,7 +537,8 @@ is_due(const struct synod_service *service)
 {
 	if (service->asked != PHASE_NEW || service->is_waiting || service->is_awaiting)
 		return false;
-	if (service->phase == PHASE_NEW || service->phase == PHASE_OVER)
+	if (service->phase == PHASE_NEW || service->phase == PHASE_STANDBY ||
+	    service->phase == PHASE_OVER)
 		return false;
 	return service->phase != PHASE_HOLD || service->is_dirty;
 }
@@ -397,9 +547,29 @@ is_due(const struct synod_service *service)
 static void
 skip_leaving(struct synod_service *service, uint64_t session)
 {
-	if (service->phase == PHASE_LEAVE && service->asked == PHASE_NEW && !service->is_awaiting &&
+	if (is_leaving(service->phase) && service->asked == PHASE_NEW && !service->is_awaiting &&
 	    session == 0)
 		enter(service, PHASE_OVER);
+}
+
+/* Held. */
+static void
+prepare(struct synod_service *service, struct attempt *attempt, uint64_t session)
+{
+	*attempt = (struct attempt){
+		.phase = service->phase,
+		.owner = is_leaving(service->phase) ? session : service->session,
+		.is_first = !service->may_be_ours && !service->is_standby,
+	};
+	if (attempt->phase == PHASE_TAKE || attempt->phase == PHASE_ANNOUNCE) {
+		attempt->owner = service->owner;
+		attempt->modified = service->modified;
+	}
+	if (attempt->phase == PHASE_ANNOUNCE)
+		buffer_append(&attempt->text, service->announcement.bytes,
+		              service->announcement.size);
+	else if (registration_writes(attempt->phase))
+		registration_write(service, &attempt->text);
 }
 
 static bool
@@ -409,19 +579,16 @@ begin(struct synod_service *service, struct attempt *attempt)
 	bool is_begun;
 
 	monitor_lock(&service->monitor);
+	registration_review_departure(service);
+	if (service->phase == PHASE_STANDBY && registration_standby_phase(service) != PHASE_STANDBY)
+		enter(service, PHASE_LOOK);
 	skip_leaving(service, session);
 	is_begun = is_due(service);
 	if (is_begun) {
 		service->asked = service->phase;
 		service->told_revision = 0;
 		service->monitor.references++;
-		*attempt = (struct attempt){.phase = service->phase, .owner = service->session};
-		if (attempt->phase == PHASE_TAKE)
-			attempt->owner = service->owner;
-		else if (attempt->phase == PHASE_LEAVE)
-			attempt->owner = session;
-		if (registration_writes(attempt->phase))
-			registration_write(service, &attempt->text);
+		prepare(service, attempt, session);
 	}
 	monitor_unlock(&service->monitor);
 	return is_begun;
@@ -431,7 +598,7 @@ begin(struct synod_service *service, struct attempt *attempt)
 static void
 keep_message(struct synod_service *service, const struct synod_result *result)
 {
-	if (service->asked == PHASE_LEAVE)
+	if (is_leaving(service->asked))
 		return;
 	snprintf(service->message, sizeof service->message, "%s",
 	         result->error != SYNOD_OK && result->message != NULL ? result->message : "");
@@ -460,7 +627,7 @@ take_answer(struct synod_service *service, const struct synod_result *result, bo
 		on_answers[asked](service, &answer);
 	else
 		on_late_answer(service, asked, result->error);
-	monitor_signal(&service->monitor);
+	registration_signal(service);
 	monitor_unlock(&service->monitor);
 	bequeath(heir);
 }
@@ -526,6 +693,8 @@ registration_proceed(struct synod_service *service)
 		on_refused(service, error);
 	}
 	set_timer(service);
+	registration_set_departure_timer(service);
+	registration_report_end(service);
 	registration_detach(service);
 }
 
@@ -551,10 +720,11 @@ tell(struct synod_service *service)
 	monitor_lock(&service->monitor);
 	status = service->status;
 	error = service->error;
-	if (error == SYNOD_OK && service->is_watch_denied && service->phase == PHASE_HOLD)
+	if (error == SYNOD_OK && service->is_watch_denied &&
+	    (service->phase == PHASE_HOLD || service->phase == PHASE_STANDBY))
 		error = SYNOD_DENIED;
 	is_news = status != service->told_status || error != service->told_error;
-	is_news = is_news && !service->is_released;
+	is_news = is_news && !service->is_released && service->departure == DEPARTURE_NONE;
 	service->told_status = status;
 	service->told_error = error;
 	if (is_news && service->options.on_status != NULL)
@@ -599,6 +769,10 @@ registration_on_state(void *context, enum synod_state state, unsigned remaining_
 		service->is_waiting = false;
 	if (service->phase == PHASE_HOLD && session != service->session)
 		registration_lose(service, SYNOD_SESSION_ENDED);
+	if (service->phase == PHASE_STANDBY && state == SYNOD_EXPIRED) {
+		doubt(service, SYNOD_SESSION_ENDED);
+		enter(service, PHASE_LOOK);
+	}
 	monitor_unlock(&service->monitor);
 	registration_go_on(service);
 }

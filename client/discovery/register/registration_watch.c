@@ -9,45 +9,73 @@
 
 /* ---- what is seen; all held ---- */
 
+void
+registration_accept_drain(struct synod_service *service, const char *reason)
+{
+	if (reason != NULL) {
+		free(service->drain_reason);
+		service->drain_reason = strdup(reason);
+		service->is_dirty = true; /* a write in flight may lack it */
+	}
+	if (service->is_drained)
+		return;
+	service->is_drained = true;
+	service->is_dirty = true; /* our next write would undo it */
+	if (service->status != SYNOD_SERVICE_PENDING)
+		service->status = SYNOD_SERVICE_DRAINED;
+}
+
 /* Our own writes say draining too: they are known by what they say. */
 void
-registration_read(struct synod_service *service, const void *data, size_t size)
+registration_read(struct synod_service *service, uint64_t owner, const void *data, size_t size)
 {
+	const struct sharing sharing = sharing_read((struct slice){data, size});
 	struct record *record;
 
-	if (!service->was_ours)
+	service->has_standby |= owner != 0 && sharing.has_standby;
+	if (!service->was_ours && !service->is_standby)
 		return;
-	if (registration_is_own_draining(service, data, size))
+	if (registration_is_own_draining(service, data, size) ||
+	    (owner == 0 && sharing.is_own_drain))
 		return;
 	if (record_read(service->id, data, size, &record, NULL) != SYNOD_OK)
 		return;
-	if (record->instance.maintenance != NULL) {
-		free(service->drain_reason);
-		service->drain_reason = strdup(record->instance.maintenance);
-		service->is_dirty = true; /* a write in flight may lack it */
-	}
-	if (record->instance.health == SYNOD_DRAINING && !service->is_drained) {
-		service->is_drained = true;
-		service->is_dirty = true; /* our next write would undo it */
-		if (service->status == SYNOD_SERVICE_REGISTERED)
-			service->status = SYNOD_SERVICE_DRAINED;
-	}
+	if (record->instance.health == SYNOD_DRAINING)
+		registration_accept_drain(service, record->instance.maintenance);
 	record_release(record);
 }
 
 bool
 registration_is_replaced(const struct synod_service *service, const struct synod_stat *stat)
 {
-	return service->was_ours && stat->kind == SYNOD_PERSISTENT && stat->owner == 0;
+	return (service->was_ours || service->is_standby) && stat->kind == SYNOD_PERSISTENT &&
+	       stat->owner == 0;
+}
+
+static void
+see_other(struct synod_service *service, uint64_t revision, uint64_t owner, struct slice text)
+{
+	if (!registration_read_peer(service, owner, revision, text)) {
+		registration_see(service, SYNOD_SERVICE_TAKEN_OVER, revision);
+		return;
+	}
+	if (service->is_standby) /* a drain counts at once, even while a write is in flight */
+		registration_stand_by(service);
+	registration_see(service, SYNOD_SERVICE_STANDBY, revision);
 }
 
 static void
 see(struct synod_service *service, uint64_t revision, uint64_t owner, const void *data, size_t size)
 {
 	if (owner != 0 && !registration_is_ours(service, owner)) {
-		registration_see(service, SYNOD_SERVICE_TAKEN_OVER, revision);
+		see_other(service, revision, owner, (struct slice){data, size});
 		return;
 	}
+	if (owner != 0)
+		registration_forget_peer(service);
+	service->peer.owner = 0;
+	service->knows_predecessor |= owner == 0;
+	service->has_seen_peer &= owner != 0 || service->was_ours; /* the predecessor has expired */
 	if (service->is_successor && service->revision == 0) {
 		/* As far as is known nothing of its own was written yet. */
 		registration_see(service, SYNOD_SERVICE_PENDING, revision);
@@ -58,15 +86,22 @@ see(struct synod_service *service, uint64_t revision, uint64_t owner, const void
 		service->was_ours = true;
 		service->seen_revision = 0; /* others were there before, and we replaced them */
 	}
-	registration_read(service, data, size);
+	registration_read(service, owner, data, size);
 }
 
 /* By hand, while the session lives that owns it, or it went with its session. */
 static void
 see_deleted(struct synod_service *service, const struct synod_change *change, uint64_t session)
 {
-	if (change->cause == SYNOD_CAUSE_REQUEST && change->owner != 0 &&
-	    change->owner == session && service->was_ours)
+	bool is_peer_removed = registration_is_peer_removed(service, change);
+	bool is_own_removed = change->cause == SYNOD_CAUSE_REQUEST && change->owner != 0 &&
+	                      change->owner == session;
+
+	registration_forget_peer(service);
+	service->has_seen_peer &= service->was_ours; /* the predecessor has gone */
+	if (is_peer_removed && service->is_standby)
+		registration_finish(service, SYNOD_SERVICE_REMOVED, SYNOD_OK);
+	else if ((is_peer_removed || is_own_removed) && service->was_ours)
 		registration_see(service, SYNOD_SERVICE_REMOVED, change->revision);
 	else
 		registration_see(service, SYNOD_SERVICE_PENDING, change->revision);
@@ -77,7 +112,7 @@ static bool
 is_old(const struct synod_service *service, uint64_t revision)
 {
 	return revision < service->revision || service->phase == PHASE_LEAVE ||
-	       service->phase == PHASE_OVER;
+	       service->phase == PHASE_MARK || service->phase == PHASE_OVER;
 }
 
 static void
@@ -115,8 +150,10 @@ see_state(struct synod_service *service, const struct synod_event *event)
 	}
 	if (!is_whole)
 		return;
-	if (!service->has_node && !is_old(service, event->revision))
+	if (!service->has_node && !is_old(service, event->revision)) {
+		registration_forget_peer(service);
 		registration_see(service, SYNOD_SERVICE_PENDING, event->revision);
+	}
 	service->has_node = false;
 }
 

@@ -1,0 +1,83 @@
+/* Reads and writes the "sharing" field of a record. */
+#include "client/discovery/register/sharing.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include <cjson/cJSON.h>
+
+#include "client/discovery/instance/instance_record.h"
+#include "client/discovery/instance/json_text.h"
+#include "client/discovery/record.h"
+
+#define FIELD      "sharing"
+#define VALUE_SIZE 80
+
+static bool
+is_set(const cJSON *field, const char *name)
+{
+	return cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(field, name));
+}
+
+struct sharing
+sharing_read(struct slice text)
+{
+	const char *problem;
+	bool is_readable = text.bytes != NULL && text.size <= RECORD_SIZE_MAX;
+	cJSON *record = is_readable ? json_text_parse(text, &problem) : NULL;
+	const cJSON *field = cJSON_GetObjectItemCaseSensitive(record, FIELD);
+	const struct sharing sharing = {
+		.is_expected = is_set(field, "expected"),
+		.has_standby = is_set(field, "standby"),
+		.is_leaving = is_set(field, "leaving"),
+		.is_own_drain = is_set(field, "own_drain"),
+	};
+
+	cJSON_Delete(record);
+	return sharing;
+}
+
+/* Write the field's JSON object to VALUE, or "" if it has no members. */
+static void
+print_value(struct sharing sharing, char value[VALUE_SIZE])
+{
+	snprintf(value, VALUE_SIZE, "%s%s%s%s}", sharing.is_expected ? ",\"expected\":true" : "",
+	         sharing.has_standby ? ",\"standby\":true" : "",
+	         sharing.is_leaving ? ",\"leaving\":true" : "",
+	         sharing.is_own_drain ? ",\"own_drain\":true" : "");
+	value[0] = value[0] == ',' ? '{' : '\0';
+}
+
+void
+sharing_append(struct buffer *text, struct sharing sharing)
+{
+	static const char name[] = ",\"" FIELD "\":", end[] = "}\n";
+	char value[VALUE_SIZE];
+
+	print_value(sharing, value);
+	if (text->failed || value[0] == '\0' ||
+	    text->size + strlen(name) + strlen(value) > RECORD_SIZE_MAX)
+		return;
+	text->size -= strlen(end);
+	buffer_append(text, name, strlen(name));
+	buffer_append(text, value, strlen(value));
+	buffer_append(text, end, strlen(end));
+}
+
+int
+sharing_announce(struct slice text, struct buffer *changed)
+{
+	struct instance_record *record = instance_record_new(0);
+	struct sharing sharing = sharing_read(text);
+	char value[VALUE_SIZE];
+	int error = record != NULL ? instance_record_decode(record, text, NULL) : SYNOD_NO_MEMORY;
+
+	sharing.has_standby = true;
+	print_value(sharing, value);
+	if (error == SYNOD_OK) {
+		instance_record_set_field(record, FIELD, slice_of(value));
+		error = instance_record_encode(record, changed, NULL);
+	}
+	instance_record_free(record);
+	return error;
+}
