@@ -1,4 +1,5 @@
 /* The handle: opening, closing, and what can be asked of it at any time. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -466,19 +467,25 @@ synod_problem(struct synod *synod, char *text, size_t size)
 {
 	if (synod == NULL || (text == NULL && size > 0))
 		return SYNOD_BAD_ARGUMENT;
+	if (handle_check(synod) != SYNOD_OK) {
+		snprintf(text, size, "%s", error_text(SYNOD_FORKED));
+		return SYNOD_FORKED;
+	}
 	return session_trouble(synod->session, text, size);
 }
 
 unsigned
 synod_session_remaining_ms(struct synod *synod)
 {
-	return synod != NULL ? session_remaining_ms(synod->session) : 0;
+	if (synod == NULL || handle_check(synod) != SYNOD_OK)
+		return 0;
+	return session_remaining_ms(synod->session);
 }
 
 uint64_t
 synod_session_id(struct synod *synod)
 {
-	return synod != NULL ? session_id(synod->session) : 0;
+	return synod != NULL && handle_check(synod) == SYNOD_OK ? session_id(synod->session) : 0;
 }
 
 int

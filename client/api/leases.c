@@ -40,6 +40,8 @@ synod_lease_let_go(struct synod *synod, uint64_t id)
 {
 	if (synod == NULL)
 		return SYNOD_BAD_ARGUMENT;
+	if (handle_check(synod) != SYNOD_OK)
+		return SYNOD_FORKED;
 	return leases_let_go(&synod->session->leases, id) ? SYNOD_OK : SYNOD_NO_LEASE;
 }
 
@@ -48,7 +50,7 @@ synod_lease_remaining_ms(struct synod *synod, uint64_t id)
 {
 	uint64_t deadline, now_us;
 
-	if (synod == NULL)
+	if (synod == NULL || handle_check(synod) != SYNOD_OK)
 		return 0;
 	deadline = leases_deadline_us(&synod->session->leases, id);
 	now_us = clock_now_us(synod->clock);

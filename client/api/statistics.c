@@ -9,7 +9,7 @@ synod_statistics(struct synod *synod, struct synod_statistics *statistics)
 	if (statistics == NULL)
 		return;
 	*statistics = (struct synod_statistics){0};
-	if (synod == NULL)
+	if (synod == NULL || handle_check(synod) != SYNOD_OK)
 		return;
 	meter = &synod->session->meter;
 	*statistics = (struct synod_statistics){

@@ -219,7 +219,9 @@ synod_watch_next(struct synod_watch *watch, unsigned timeout_ms, const struct sy
 uint64_t
 synod_watch_revision(struct synod_watch *watch)
 {
-	return watch != NULL ? atomic_load(&watch->told_revision) : 0;
+	if (watch == NULL || watch->session->generation != process_generation())
+		return 0;
+	return atomic_load(&watch->told_revision);
 }
 
 /* ---- closing ---- */
