@@ -41,6 +41,7 @@ declare -A may_include=(
 	[client/api]="client/session $library"
 	[client/recipes]=$library
 	[client/discovery]="client/recipes $library"
+	[client/binding]="client/discovery client/recipes client/api client/session $library"
 	[client/cli]="client/json client/discovery client/recipes shared/zookeeper $library"
 	[server/base]=$shared
 	[server/zookeeper]="shared/zookeeper $network"

@@ -1,0 +1,37 @@
+"""Synod client for Python: nodes, watches, locks, elections and service discovery.
+
+    import synod
+
+    with synod.Client() as client:                       # $SYNOD_ENDPOINTS, or localhost
+        client.put("/config/colour", "blue", parents=True)
+        print(client.get("/config/colour").data)         # b'blue'
+        with client.lock("/locks/report") as lock:       # blocks until the lock is held
+            client.put("/report", "done", parents=True, guard=lock)
+        for event in client.watch("/config", "subtree", initial=True):
+            print(event)
+
+This package wraps libsynod; `man libsynod` describes the guarantees of each call.
+
+Errors are exceptions named after the library's codes: SYNOD_NOT_FOUND is synod.NotFound.  After Unknown, the
+write may or may not have been applied.
+
+Times are in seconds.  Data is bytes; a str is written as UTF-8.
+
+Threads.  A client is thread-safe, releases the GIL while it waits, and may be closed at any time.  Its callbacks run
+one at a time in its own daemon thread, and may make blocking calls.  Their exceptions are logged.
+
+Signals.  Ctrl-C, or any signal whose handler raises, interrupts the main thread's call.  A write that was
+already sent may still be applied.  Cancel interrupts the calls of other threads.
+
+The library logs reconnections and similar events to the logger "synod".
+
+After a fork, the child must open its own clients; calls on inherited ones raise Forked.
+
+synod.aio has the same API for asyncio, and synod.testing starts ensembles for tests.
+"""
+
+from .client import *  # noqa: F401, F403
+from .connection import *  # noqa: F401, F403
+from .context import *  # noqa: F401, F403
+from .errors import *  # noqa: F401, F403
+from .values import *  # noqa: F401, F403

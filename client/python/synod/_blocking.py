@@ -1,0 +1,150 @@
+"""The base of the blocking client: waiting in C, the callback thread, and closing."""
+
+import inspect
+import math
+import threading
+import time
+import weakref
+from ctypes import c_uint, c_uint64, c_void_p
+from typing import Callable, Optional, TypeVar
+
+from . import _handle
+from ._core import READY_MAX, SLICE_MS, ClientCore, ReadyIds, await_closed, log, log_exception, release_client
+from ._decoding import Record
+from ._handle import Handle, Operation, Request, check_cancel
+from ._library import function
+from .context import current_cancel
+
+T = TypeVar("T")
+C = TypeVar("C", bound="BlockingBase")
+
+_IDLE_MS = 3_600_000
+_CALLBACK_WAIT_S = 2.0  # close() may be called with a mutex held that the running callback needs
+
+_wait_ready = function("ready", c_uint64, c_uint, c_void_p, c_uint, blocks=True)
+
+
+def _deliver(reference: "weakref.ref[BlockingBase]", id: int, ready: "list[int]") -> bool:
+    """Return False when the client is closed.  The client can be collected between two calls."""
+    client = reference()
+    if client is None:
+        return False
+    for ready_id in ready:
+        try:
+            if not client._deliver(ready_id) and ready_id == id:
+                return False
+        except BaseException:  # such as SystemExit, which must not end the delivery of other events
+            log_exception(_deliver)
+            _handle.subscribe(ready_id)
+    return True
+
+
+def _run_callbacks(reference: "weakref.ref[BlockingBase]", id: int) -> None:
+    ids = ReadyIds()
+    while True:
+        count = _wait_ready(id, _IDLE_MS, ids, READY_MAX)
+        if count < 0 or not _deliver(reference, id, ids[:count]):
+            return
+
+
+class BlockingBase(ClientCore):
+    """The base of the mixins of synod.Client."""
+
+    _thread: Optional[threading.Thread] = None
+
+    def _start(self) -> None:
+        _handle.subscribe(self._id)
+        thread = threading.Thread(target=_run_callbacks, args=(weakref.ref(self), self._id), name="synod", daemon=True)
+        try:
+            thread.start()
+            self._thread = thread
+        except RuntimeError:  # Python 3.12 starts no thread in an exit handler; calls work without one
+            if self._state_listeners or self._on_loss is not None:
+                raise
+            log.debug("cannot start the callback thread; the library's log is not forwarded")
+
+    def _listen(self, handle: Handle, listener: Callable[[Record], None]) -> None:
+        if self._thread is None:
+            raise RuntimeError("this client cannot run callbacks, because its thread could not be started")
+        super()._listen(handle, listener)
+
+    def _check_callback(self, callback: object, what: str) -> None:
+        super()._check_callback(callback, what)
+        if inspect.iscoroutinefunction(callback):
+            raise TypeError("%s is a coroutine function, which only synod.aio.Client can call" % what)
+
+    def _adopt(self, callback: object, returned: object) -> None:
+        if inspect.iscoroutine(returned):
+            returned.close()
+            raise TypeError("the callback returned a coroutine, which only synod.aio.Client can run")
+
+    def _run(self, request: Request[T]) -> T:
+        """Perform a request.  An exception from a signal handler cancels it."""
+        operation = Operation(self, request.about)
+        try:
+            request.start(operation)
+            record = self._outcome(operation, request.cancellable)
+        finally:
+            operation.release()
+        return request.finish(record)
+
+    def _outcome(self, handle: Handle, cancellable: bool = True) -> Record:
+        """Wait for the final event.  A Cancel token cancels the operation, whose outcome is still awaited."""
+        cancel = current_cancel() if cancellable else None
+        key = object()
+        try:
+            if cancel is not None:
+                cancel._waits[key] = handle.id
+            while True:
+                if cancel is not None and cancel.cancelled:
+                    _handle.cancel_operation(handle.id)
+                record = handle.fetch(_handle.wait_outcome, SLICE_MS)
+                if record is not None:
+                    return record
+        finally:
+            if cancel is not None:
+                cancel._waits.pop(key, None)
+
+    def _wait(self, handle: Handle, timeout: float = math.inf, cancellable: bool = True) -> Optional[Record]:
+        """Return the next event, or None after TIMEOUT.  Raises Closed, Forked, or Cancelled for a Cancel token."""
+        cancel = current_cancel() if cancellable else None
+        key = object()
+        deadline = time.monotonic() + timeout
+        try:
+            if cancel is not None:
+                cancel._waits[key] = handle.id
+                check_cancel(handle.about)
+            record = handle.poll()
+            while record is None and timeout > 0:
+                record = handle.fetch(_handle.wait_next, math.ceil(min(SLICE_MS, timeout * 1000)))
+                timeout = deadline - time.monotonic()
+                if record is None and cancel is not None:
+                    check_cancel(handle.about)
+            return record
+        finally:
+            if cancel is not None:
+                cancel._waits.pop(key, None)
+
+    def _abandon(self) -> None:
+        """Wait, because the child of `multiprocessing` exits without running exit handlers."""
+        self._end()
+        await_closed(self._id)
+        release_client(self._id)
+
+    def close(self) -> None:
+        """End the session, which deletes its ephemeral nodes and releases its locks.
+
+        Calls in other threads raise Closed, or Unknown for a write that was sent.  It may be called repeatedly, from
+        any thread, callback or signal handler.  In a forked child it does not affect the parent."""
+        self._end()
+        await_closed(self._id)
+        thread = self._thread
+        if thread is not None and thread.ident != threading.get_ident() and not self._is_inherited():
+            thread.join(_CALLBACK_WAIT_S)
+        release_client(self._id)
+
+    def __enter__(self: C) -> C:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()

@@ -1,0 +1,346 @@
+"""What the blocking and the asyncio client share: opening, events, callbacks, and questions that need no member."""
+
+import atexit
+import ctypes
+import logging
+import os
+import struct
+import warnings
+from collections.abc import Iterable
+from ctypes import POINTER, c_bool, c_char_p, c_uint64
+from typing import Callable, Optional, Union
+
+from . import _arguments, _handle, _structures
+from ._arguments import FileName, Text, optional_text
+from ._decoding import FINAL, Record, final_record, word
+from ._handle import Handle, ask, check, fetch
+from ._library import function, query
+from ._results import read_change
+from .connection import SessionKey, State, Statistics, Tls
+from .errors import Error, error_for
+from .values import Change
+
+log = logging.getLogger("synod")
+log.addHandler(logging.NullHandler())
+
+SLICE_MS = 200  # the longest wait in C: a signal that arrives just before it is noticed after that time
+READY_MAX = 256
+ReadyIds = c_uint64 * READY_MAX
+
+_BATCH = 64  # events of one object before the others get their turn
+_LOG, _STATE, _LOSS = 1, 2, 3
+_LEVELS = {1: logging.WARNING, 2: logging.INFO, 3: logging.DEBUG}
+_STATES = ("connected", "suspended", "expired")
+_STATE_NUMBERS = struct.Struct("=IIIQ")
+_SESSION = struct.Struct("=QI")
+_STATISTICS = struct.Struct("=21Q")
+
+_open = function("open", c_uint64, POINTER(_structures.Options), c_bool, blocks=True)
+_add_digest = function("add_digest", c_uint64, c_char_p, c_char_p)
+_session = query("session")
+_session_key = query("session_key")
+_problem = query("problem")
+_statistics = query("statistics")
+
+# The ids of this process's clients, until they are released.  It does not keep a client from being collected.
+_unreleased: "set[int]" = set()
+_abandoned: "set[int]" = set()  # those that are closing, and that nothing else will release
+
+
+def release_client(id: int) -> None:
+    _handle.release(id)
+    _unreleased.discard(id)
+
+
+def release_when_closed(id: int) -> None:
+    """Release a client that was ended, at a later call of this function.  The exit handler can still wait for it."""
+    _abandoned.add(id)
+    for abandoned in _abandoned.copy():
+        if fetch(_handle.poll_outcome, abandoned, 0) != 0:
+            release_client(abandoned)
+            _abandoned.discard(abandoned)
+
+
+def await_closed(id: int) -> None:
+    """Wait until a client that was ended has closed its session.  The library bounds that time."""
+    while fetch(_handle.wait_outcome, id, SLICE_MS) == 0:
+        pass
+
+
+@atexit.register
+def _close_all() -> None:
+    ids = _unreleased.copy()
+    _handle.exiting.set()
+    for id in ids:
+        _handle.end(id)
+    for id in ids:
+        await_closed(id)
+
+
+def _after_fork() -> None:
+    _unreleased.clear()
+    _abandoned.clear()
+
+
+os.register_at_fork(after_in_child=_after_fork)
+
+
+def _endpoints(endpoints: Union[Text, Iterable[Text], None]) -> Optional[bytes]:
+    if endpoints is None or isinstance(endpoints, (str, bytes)):
+        return optional_text(endpoints, "endpoints")
+    listed = [_arguments.text(endpoint, "an endpoint") for endpoint in _arguments.items(endpoints, "endpoints")]
+    if not listed:
+        raise ValueError("endpoints is empty")
+    return b",".join(listed)
+
+
+def _key_structure(key: "tuple[int, bytes]") -> _structures.SessionKey:
+    id, secret = key
+    if not isinstance(secret, (bytes, bytearray, memoryview)):
+        raise _arguments.wrong_type("the secret of a session", "bytes", secret)
+    secret = bytes(secret)
+    if len(secret) > 64:
+        raise ValueError("the secret of a session has at most 64 bytes")
+    return _structures.SessionKey(_arguments.integer(id, "the id of a session"), (ctypes.c_uint8 * 64)(*secret),
+                                  len(secret))
+
+
+def _tls_structure(tls: Tls) -> _structures.Tls:
+    if not isinstance(tls, Tls):
+        raise _arguments.wrong_type("tls", "synod.Tls", tls)
+    return _structures.Tls(*(_arguments.file_name(name, "tls." + field) for field, name in zip(tls._fields, tls)))
+
+
+def _read_state(record: Record) -> State:
+    number, remaining_ms, code, session = record.numbers(_STATE_NUMBERS)
+    state = State(word(_STATES, number), remaining_ms / 1000, record.optional_text(), record.text())
+    state.session, state.code = session, code
+    return state
+
+
+class ClientCore:
+    """The base of both clients."""
+
+    _id = 0
+    _is_closing = True  # until it is open
+
+    def __init__(self, endpoints: Union[Text, Iterable[Text], None] = None, session_timeout: Optional[float] = None,
+                 timeout: Optional[float] = None, on_state: Optional[Callable[[State], object]] = None,
+                 user: Optional[Text] = None, password: Optional[Text] = None, token: Optional[Text] = None,
+                 resume: "Optional[tuple[int, bytes]]" = None, *, credentials: Optional[FileName] = None,
+                 tls: Optional[Tls] = None, access_key: Optional[FileName] = None,
+                 on_loss: Optional[Callable[[Change], object]] = None) -> None:
+        self._check_callback(on_state, "on_state")
+        self._check_callback(on_loss, "on_loss")
+        self._state_listeners = [on_state] if on_state is not None else []
+        self._on_loss = on_loss
+        self._state = State("suspended", 0.0, None, "not connected yet")
+        self._kept: "dict[int, Handle]" = {}
+        self._listeners: "dict[int, tuple[Handle, Callable[[Record], None]]]" = {}
+        self._owns_nodes = resume is not None  # the session may have ephemeral nodes
+        self._process = os.getpid()
+        options = _structures.Options(
+            endpoints=_endpoints(endpoints), log_level=max(_LEVELS), call_timeout_ms=_arguments.timeout_ms(timeout),
+            session_timeout_ms=_arguments.timeout_ms(session_timeout, "session_timeout"),
+            credentials=_arguments.file_name(credentials, "credentials"))
+        login = (optional_text(user, "user"), optional_text(password, "password"), optional_text(token, "token"),
+                 _arguments.file_name(access_key, "access_key"))
+        if any(part is not None for part in login):
+            options.login = ctypes.pointer(_structures.Login(*login))
+        if tls is not None:
+            options.tls = ctypes.pointer(_tls_structure(tls))
+        if resume is not None:
+            options.resume = ctypes.pointer(_key_structure(resume))
+        self._open(options)
+
+    def _open(self, options: _structures.Options) -> None:
+        self._id = _handle.new_id()
+        try:
+            _unreleased.add(self._id)
+            code = _open(self._id, options, self._on_loss is not None)
+            if code:
+                raise _handle.failure(code, options.endpoints or "open", self._reason())
+            self._is_closing = False
+            self._start()
+        except BaseException:
+            self._is_closing = True
+            release_client(self._id)
+            raise
+
+    def _reason(self) -> str:
+        """Return the log line that explains why the client could not be opened."""
+        answer = fetch(_handle.poll_next, self._id, 0)
+        record = Record(answer) if isinstance(answer, bytes) else None
+        if record is None or record.kind != _LOG:
+            return ""
+        record.u32()
+        return record.text()
+
+    def __del__(self) -> None:
+        if self._is_closing or self._is_inherited():
+            return
+        holds_something = self._kept or self._listeners or self._owns_nodes
+        self._abandon()
+        if holds_something and not _handle.exiting.is_set():
+            warnings.warn("a synod client was collected without close(), which ended its locks, leases, "
+                          "registrations, ephemeral nodes and callbacks", ResourceWarning, source=self)
+
+    def __reduce__(self) -> "tuple[object, ...]":
+        raise TypeError("a synod client cannot be pickled or copied; open a new one in each process")
+
+    def _is_inherited(self, getpid: Callable[[], int] = os.getpid) -> bool:
+        return self._process != getpid()
+
+    def _end(self) -> None:
+        """Begin to close.  No callback starts after this."""
+        self._is_closing = True
+        _handle.end(self._id)
+        self._listeners.clear()
+        self._kept.clear()
+
+    # What each API defines.
+
+    def _start(self) -> None:
+        """Arrange for events to be delivered."""
+        raise NotImplementedError
+
+    def _abandon(self) -> None:
+        """Close a client that is being collected."""
+        raise NotImplementedError
+
+    def _check_caller(self) -> None:
+        """Raise if this thread or task may not use the client."""
+
+    def _check_callback(self, callback: object, what: str) -> None:
+        """Raise TypeError unless CALLBACK is None or something that this API can call."""
+        if callback is not None and not callable(callback):
+            raise _arguments.wrong_type(what, "callable", callback)
+
+    def _adopt(self, callback: object, returned: object) -> None:
+        """Deal with what a callback has returned, which may be awaitable."""
+        raise NotImplementedError
+
+    def _is_paused(self) -> bool:
+        """Whether the current object's next event has to wait for a callback that is still running."""
+        return False
+
+    # Events.
+
+    def _listen(self, handle: Handle, listener: Callable[[Record], None]) -> None:
+        self._listeners[handle.id] = (handle, listener)
+        code = _handle.subscribe(handle.id)
+        if code:
+            self._listeners.pop(handle.id, None)
+            check(code, handle.about)
+
+    def _invoke(self, callback: Optional[Callable[..., object]], *arguments: object) -> None:
+        """Call the application from a listener, and log its exception."""
+        if callback is None or self._is_closing:
+            return
+        try:
+            returned = callback(*arguments)
+            if returned is not None:
+                self._adopt(callback, returned)
+        except Exception:
+            log_exception(callback)
+
+    def _deliver(self, id: int) -> bool:
+        """Pass on some events of an object from the ready list.  Return False after the object's last one."""
+        for _ in range(_BATCH):
+            listener = self._on_event if id == self._id else self._listeners.get(id, (None, None))[1]
+            if listener is None:
+                return False
+            answer = fetch(_handle.poll_next, id, 0)
+            if answer == 0:
+                return True
+            record = Record(answer) if isinstance(answer, bytes) else final_record(answer)
+            if record.kind == FINAL:
+                entry = self._listeners.pop(id, None)  # noqa: F841 (the handle must outlive the listener's call)
+            try:
+                listener(record)
+            except Exception:
+                log_exception(listener)
+            if record.kind == FINAL:
+                return False
+            if self._is_paused():
+                return True
+        _handle.subscribe(id)
+        return True
+
+    def _on_event(self, record: Record) -> None:
+        if record.dropped:
+            log.warning("%d log lines or reports of lost nodes were dropped because callbacks are too slow",
+                        record.dropped)
+        if record.kind == _LOG:
+            log.log(_LEVELS.get(record.u32(), logging.INFO), "%s", record.text())
+        elif record.kind == _STATE:
+            self._state = state = _read_state(record)
+            for listener in self._state_listeners.copy():
+                self._invoke(listener, state)
+        elif record.kind == _LOSS:
+            self._invoke(self._on_loss, read_change(record))
+
+    # Questions that need no member.  They never block, and may be asked from any thread.
+
+    @property
+    def closed(self) -> bool:
+        """Whether close() has been called."""
+        return self._is_closing
+
+    @property
+    def state(self) -> State:
+        """The latest state change that was passed to the state listeners."""
+        ask(_session, self._id, "client")
+        self._check_caller()
+        return self._state
+
+    def add_state_listener(self, listener: Callable[[State], object]) -> None:
+        """Call LISTENER at every later state change, like on_state."""
+        if listener is None:
+            raise _arguments.wrong_type("listener", "callable", listener)
+        self._check_callback(listener, "listener")
+        ask(_session, self._id, "client")
+        self._check_caller()
+        self._state_listeners.append(listener)
+
+    def remove_state_listener(self, listener: Callable[[State], object]) -> None:
+        """Stop calling LISTENER.  Raises ValueError if it is not a state listener."""
+        self._state_listeners.remove(listener)
+
+    @property
+    def session(self) -> int:
+        """The session's id, or 0 if none is open."""
+        return ask(_session, self._id, "client").numbers(_SESSION)[0]
+
+    @property
+    def session_remaining(self) -> float:
+        """How long the session is still certain to exist, or 0 if none is open."""
+        return ask(_session, self._id, "client").numbers(_SESSION)[1] / 1000
+
+    def session_key(self) -> SessionKey:
+        """Return the key with which another client can take the session over.  Raises SessionEnded if none is open."""
+        reader = ask(_session_key, self._id, "client")
+        check(reader.u32(), "session")
+        return SessionKey(reader.u64(), reader.data() or b"")
+
+    def add_digest(self, user: Text, password: Text) -> None:
+        """Prove a digest identity for node ACLs in all later calls."""
+        check(_add_digest(self._id, _arguments.text(user, "user"), _arguments.text(password, "password")), "digest")
+
+    def problem(self) -> Optional[Error]:
+        """Return the error with which calls will fail if the ensemble stays out of reach, or None if there is none."""
+        reader = ask(_problem, self._id, "client")
+        code = reader.u32()
+        return error_for(code, "", reader.text()) if code else None
+
+    def statistics(self) -> Statistics:
+        """Return the counters since the client was opened, and its current load."""
+        reader = ask(_statistics, self._id, "client")
+        numbers = reader.numbers(_STATISTICS)
+        times = [microseconds / 1e6 for microseconds in numbers[7:10]]
+        return Statistics._make((*numbers[:7], *times, *numbers[10:], reader.optional_text()))
+
+
+def log_exception(callback: object) -> None:
+    """Log the current exception.  The callback's repr is not used, because it may show its arguments."""
+    log.exception("exception in the callback %s", getattr(callback, "__qualname__", type(callback).__name__))

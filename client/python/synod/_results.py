@@ -1,0 +1,89 @@
+"""Decoding nodes, changes and results."""
+
+import struct
+from typing import NamedTuple, Optional
+
+from ._decoding import Reader, word
+from .values import AclEntry, Change, Node, Stat
+
+ACL_PERMISSIONS = {"c": 4, "d": 8, "r": 1, "w": 2, "a": 16}
+
+_CHANGE_KINDS = ("", "created", "modified", "deleted", "granted")
+_CAUSES = ("request", "closed", "expired", "revoked", "superseded")
+
+_NODE = struct.Struct("=ii?")
+_STAT = struct.Struct("=12Q?4Q8x")
+_CHANGE = struct.Struct("=7Q8x")
+_QUOTA = struct.Struct("=5Q?")
+_RESULT = struct.Struct("=10Qi???")
+
+
+class Result(NamedTuple):
+    """struct synod_result."""
+    error: int
+    message: str
+    revision: int
+    stale_ms: int
+    oldest_revision: int
+    deleted: int
+    id: int
+    ttl_ms: int
+    token: int
+    ahead: int
+    permissions: int
+    descendants: int
+    failed_index: int
+    more: bool
+    then_taken: bool
+    node: Node
+    previous: Optional[Node]
+    children: "list[Node]"
+    changes: "list[Change]"
+    quotas: "list[tuple[str, tuple[int, ...]]]"  # nodes, nodes_max, bytes, bytes_max, soft_percent, is_counting
+    acl: "list[AclEntry]"
+    results: "list[Result]"
+
+
+def read_node(reader: Reader, revision: int) -> Node:
+    path_size, data_size, has_stat = reader.numbers(_NODE)
+    stat = Stat._make(reader.numbers(_STAT)) if has_stat else None
+    path = reader.take(path_size) or b""
+    return Node(path.decode("utf-8", "surrogateescape"), reader.take(data_size), stat, revision)
+
+
+def read_change(reader: Reader) -> Change:
+    revision, ordinal, kind, version, owner, cause, previous_owner = reader.numbers(_CHANGE)
+    change = Change(revision, reader.text(), word(_CHANGE_KINDS, kind), reader.data(), version, owner)
+    change.cause, change.previous_owner, change.ordinal = word(_CAUSES, cause), previous_owner, ordinal
+    return change
+
+
+def _read_acl_entry(reader: Reader) -> AclEntry:
+    permissions = reader.u32()
+    return AclEntry(reader.text(), reader.text(),
+                    "".join(letter for letter, bit in ACL_PERMISSIONS.items() if permissions & bit))
+
+
+def read_result(reader: Reader, error: int = 0, message: str = "") -> Result:
+    """Read a whole result."""
+    *numbers, more, then_taken, has_previous = reader.numbers(_RESULT)
+    revision = numbers[0]
+    return Result._make((
+        error, message, *numbers, more, then_taken,
+        read_node(reader, revision),
+        read_node(reader, revision) if has_previous else None,
+        [read_node(reader, revision) for _ in range(reader.u32())],
+        [read_change(reader) for _ in range(reader.u32())],
+        [(reader.text(), reader.numbers(_QUOTA)) for _ in range(reader.u32())],
+        [_read_acl_entry(reader) for _ in range(reader.u32())],
+        [read_result(reader, reader.u32(), reader.text()) for _ in range(reader.u32())]))
+
+
+def result_revision(reader: Reader) -> int:
+    """Read only the revision of a result."""
+    return reader.u64()
+
+
+def result_node(reader: Reader) -> Node:
+    """Read only the node of a result."""
+    return read_node(reader, reader.numbers(_RESULT)[0])

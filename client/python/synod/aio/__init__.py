@@ -1,0 +1,16 @@
+"""Synod client for asyncio, with the names and signatures of the blocking API and without threads.
+
+    import synod.aio
+
+    async with synod.aio.Client() as client:
+        await client.put("/config/colour", "blue", parents=True)
+        async with client.lock("/locks/report") as lock:
+            await client.put("/report", "done", parents=True, guard=lock)
+        async for event in client.watch("/config", "subtree", initial=True):
+            print(event)
+
+Values and exceptions are those of `synod`.  Cancelling a task cancels its call; a write that was already sent may
+still be applied.
+"""
+
+from .client import *  # noqa: F401, F403

@@ -1,0 +1,16 @@
+"""The asyncio client, which combines the methods of all subjects."""
+
+from .nodes import NodesMixin
+
+__all__ = ["Client"]
+
+
+class Client(
+    NodesMixin,
+):
+    """A connection to an ensemble, with its session.  Close it, or use it in an `async with` block.
+
+    It has the arguments and methods of synod.Client.  It belongs to the event loop in which it is created or first
+    used, and its callbacks run there.  A callback may be a coroutine function: the next event of the same object then
+    waits until it has finished.
+    """

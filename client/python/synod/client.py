@@ -1,0 +1,25 @@
+"""The blocking client, which combines the methods of all subjects."""
+
+from .nodes import NodesMixin
+
+__all__ = ["Client"]
+
+
+class Client(
+    NodesMixin,
+):
+    """A connection to an ensemble, with its session.  Close it, or use it in a `with` block.
+
+    It connects in the background, and opens a session at the first write.
+
+    endpoints        "HOST:PORT,..." or a list; default: $SYNOD_ENDPOINTS, the credentials file, or 127.0.0.1:7400
+    session_timeout  1 to 3,600 seconds; default 10
+    timeout          of a request that has none of its own; default 30 seconds
+    on_state         called with a State at every state change
+    user, password   or token: the login, unless a certificate or the environment provides it
+    resume           another client's session_key(), to take its session over
+    credentials      a file from `synod init` or `synod cert issue`; default: $SYNOD_CREDENTIALS; "": no TLS
+    tls              a Tls with your own PEM files, instead of credentials
+    access_key       the file access.key of a member's data directory, for full access at that member
+    on_loss          called with a Change when a node of this session is deleted by a request or taken over
+    """
