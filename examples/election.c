@@ -4,7 +4,7 @@
  *     ./election alice &  ./election bob &
  *
  * Two mechanisms keep a deposed leader from doing harm.  It stops working when
- * synod_election_remaining_ms() reaches zero, which happens before another candidate
+ * synod_candidate_remaining_ms() reaches zero, which happens before another candidate
  * can be elected.  If it is paused between that check and a write, the ensemble rejects
  * the write, because its guard carries an old fencing token.
  */
@@ -26,25 +26,23 @@ on_signal(int number)
 
 /* Does one unit of work: records the leader's name. */
 static int
-work(struct synod *synod, struct synod_election *election, const char *name)
+work(struct synod *synod, const struct synod_term *term, const char *name)
 {
-	struct synod_write_options options = {
-		.make_parents = true,
-		.guard = synod_election_guard(election),
-	};
+	struct synod_write_options options = {.make_parents = true, .guard = term->guard};
 
 	return synod_put(synod, "/example/worker/last", name, strlen(name), &options, NULL);
 }
 
 static void
-lead(struct synod *synod, struct synod_election *election, const char *name)
+lead(struct synod *synod, struct synod_candidate *candidate, const struct synod_term *term,
+     const char *name)
 {
 	const struct timespec pause = {.tv_nsec = 100 * 1000 * 1000};
 
-	printf("%s leads, token %llu\n", name, (unsigned long long)synod_election_token(election));
+	printf("%s leads, token %llu\n", name, (unsigned long long)term->token);
 	fflush(stdout);
-	while (!should_stop && synod_election_remaining_ms(election) > 0) {
-		int error = work(synod, election, name);
+	while (!should_stop && synod_candidate_remaining_ms(candidate, term->token) > 0) {
+		int error = work(synod, term, name);
 
 		if (error != SYNOD_OK)
 			printf("%s: %s\n", name, synod_error_text(error));
@@ -56,33 +54,43 @@ lead(struct synod *synod, struct synod_election *election, const char *name)
 	fflush(stdout);
 }
 
+static void
+on_error(void *context, struct synod_candidate *candidate, int error, const char *message)
+{
+	(void)context;
+	(void)candidate;
+	fprintf(stderr, "still campaigning after %s: %s\n", synod_error_name(error), message);
+}
+
 int
 main(int argc, char **argv)
 {
-	/* A crashed leader is replaced after this time; one that resigns, at once. */
+	/* A crashed leader is replaced after this time; one that exits, at once. */
 	struct synod_options options = {.session_timeout_ms = 2000};
-	/* Wake up once a second to check for a signal. */
-	struct synod_election_options campaign = {.wait_ms = 1000};
+	/* After a lost term, queue again only when lead() has returned. */
+	struct synod_candidate_options campaign = {.wait_for_yield = true, .on_error = on_error};
 	const char *name = argc > 1 ? argv[1] : "worker";
-	struct synod_election *election;
+	struct synod_candidate *candidate = NULL;
+	struct synod_term term;
 	struct synod *synod;
 	int error;
 
 	signal(SIGTERM, on_signal);
 	signal(SIGINT, on_signal);
 	error = synod_open(&options, &synod);
+	if (error == SYNOD_OK)
+		error = synod_candidate_open(synod, "/example/worker/leader", name, strlen(name),
+		                             &campaign, &candidate);
 	while (error == SYNOD_OK && !should_stop) {
-		error = synod_election_campaign(synod, "/example/worker/leader", name, strlen(name),
-		                                &campaign, &election);
-		if (error == SYNOD_OK) {
-			lead(synod, election, name);
-			synod_election_resign(election, 0);
-		} else if (error == SYNOD_TIMEOUT || error == SYNOD_SESSION_ENDED) {
-			error = SYNOD_OK; /* not elected yet: campaign again */
-		}
+		/* Wake up once a second to check for a signal. */
+		if (synod_candidate_wait(candidate, 1000, &term) != SYNOD_OK)
+			continue;
+		lead(synod, candidate, &term, name);
+		synod_candidate_yield(candidate, term.token);
 	}
 	if (error != SYNOD_OK)
 		fprintf(stderr, "%s: %s\n", name, synod_error_text(error));
+	synod_candidate_close(candidate, 0);
 	synod_close(synod);
 	return error != SYNOD_OK;
 }

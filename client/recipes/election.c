@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "client/synod.h"
+#include "shared/base/descriptor.h"
 #include "shared/protocol/path.h"
 
 /* A leader that goes between the two looks at it is looked for again, so often. */
@@ -19,6 +20,7 @@
 
 struct synod_election {
 	struct synod *synod;
+	unsigned generation; /* process_generation() of the process that campaigns */
 	struct synod_election_options options;
 	struct synod_lock *lock;
 	struct synod_hook *hook;
@@ -92,6 +94,7 @@ election_new(struct synod *synod, const struct synod_election_options *options,
 	if (election == NULL)
 		return SYNOD_NO_MEMORY;
 	election->synod = synod;
+	election->generation = process_generation();
 	if (options != NULL)
 		election->options = *options;
 	atomic_init(&election->references, 2);
@@ -153,6 +156,8 @@ synod_election_resign(struct synod_election *election, unsigned timeout_ms)
 
 	if (election == NULL)
 		return SYNOD_OK;
+	if (election->generation != process_generation())
+		return SYNOD_FORKED;
 	if (atomic_exchange(&election->is_resign_called, true))
 		return SYNOD_NOT_HELD; /* by a callback that the first call has caused */
 	/* A callback may close the handle during the release, and the election would go with it. */
@@ -194,6 +199,8 @@ synod_election_proclaim(struct synod_election *election, const void *value, size
 
 	if (election == NULL)
 		return SYNOD_BAD_ARGUMENT;
+	if (election->generation != process_generation())
+		return SYNOD_FORKED;
 	if (synod_lock_token(election->lock) == 0)
 		return SYNOD_NOT_HELD;
 	options.guard = synod_lock_guard(election->lock);

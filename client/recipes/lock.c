@@ -17,7 +17,37 @@ lock_keep_message(const struct synod_lock_options *options, const char *message)
 		snprintf(options->message, options->message_size, "%s", message);
 }
 
+void
+lock_complete(struct lock_completion completion, int error, const char *message)
+{
+	if (completion.done != NULL)
+		completion.done(completion.context, error, message);
+}
+
+/* In a forked child, a thread of the parent may have held the monitor. */
+static bool
+is_inherited(const struct synod_lock *lock)
+{
+	return lock->generation != process_generation();
+}
+
 /* ---- the hook ---- */
+
+/* Withdraw if lock_release_async() has asked for it. */
+static void
+leave_if_due(struct synod_lock *lock)
+{
+	bool is_due;
+
+	monitor_lock(&lock->monitor);
+	is_due = lock->is_leave_due;
+	lock->is_leave_due = false;
+	monitor_unlock(&lock->monitor);
+	if (is_due) {
+		lock_leave(lock, lock->leave_timeout_ms);
+		lock_unhook(lock); /* if it had left before */
+	}
+}
 
 static void
 on_state(void *context, enum synod_state state, unsigned remaining_ms)
@@ -35,6 +65,7 @@ on_time(void *context)
 	enum news news = NEWS_NONE;
 	bool is_retrying;
 
+	leave_if_due(lock);
 	monitor_lock(&lock->monitor);
 	is_retrying = lock->is_retrying;
 	if (lock->phase == PHASE_WAITING && lock->token == 0)
@@ -94,8 +125,10 @@ on_close(void *context)
 	lock->is_closing = true;
 	lock->is_orphan = !is_released && !is_awaited;
 	monitor_unlock(&lock->monitor);
-	if (is_released)
+	if (is_released) {
+		leave_if_due(lock);
 		return;
+	}
 	let_go(lock, SYNOD_CLOSED);
 	lock_leave(lock, FOR_EVER_MS);
 	lock_unhook(lock);
@@ -107,12 +140,15 @@ static void
 on_gone(void *context)
 {
 	struct synod_lock *lock = context;
+	int error;
 
 	lock_tell_end(lock);
 	monitor_lock(&lock->monitor);
 	lock->is_gone = true;
+	error = lock->was_over ? SYNOD_NOT_HELD : lock->leave_error;
 	monitor_signal(&lock->monitor);
 	monitor_unlock(&lock->monitor);
+	lock_complete(lock->on_released, error, NULL);
 }
 
 static void
@@ -308,7 +344,7 @@ synod_lock_token(struct synod_lock *lock)
 {
 	uint64_t token;
 
-	if (lock == NULL)
+	if (lock == NULL || is_inherited(lock))
 		return 0;
 	monitor_lock(&lock->monitor);
 	token = lock->phase == PHASE_HELD && !lock->is_overdue ? lock->token : 0;
@@ -352,6 +388,8 @@ synod_lock_guard(struct synod_lock *lock)
 
 	if (lock == NULL)
 		return guard;
+	if (is_inherited(lock))
+		return (struct synod_guard){lock->path, 0}; /* no holder has the token 0 */
 	monitor_lock(&lock->monitor);
 	lock_path_set_token(lock->path, lock->token);
 	guard = (struct synod_guard){lock->path, lock->token};
@@ -364,7 +402,7 @@ synod_lock_contender(struct synod_lock *lock)
 {
 	const char *contender;
 
-	if (lock == NULL)
+	if (lock == NULL || is_inherited(lock))
 		return NULL;
 	monitor_lock(&lock->monitor);
 	contender = lock->contender;
@@ -419,7 +457,7 @@ synod_lock_release(struct synod_lock *lock, unsigned timeout_ms)
 
 	if (lock == NULL)
 		return SYNOD_OK;
-	if (lock->generation != process_generation())
+	if (is_inherited(lock))
 		return SYNOD_FORKED;
 	if (synod_in_callback())
 		return release(lock, timeout_ms, false);
@@ -429,5 +467,37 @@ synod_lock_release(struct synod_lock *lock, unsigned timeout_ms)
 		return error; /* the handle has released it */
 	error = release(lock, timeout_ms, true);
 	synod_leave(synod);
+	return error;
+}
+
+/* The hook withdraws, because closing the contender's watch blocks outside of callbacks. */
+int
+lock_release_async(struct synod_lock *lock, unsigned timeout_ms, struct lock_completion completion)
+{
+	int error;
+
+	if (is_inherited(lock))
+		return SYNOD_FORKED;
+	monitor_lock(&lock->monitor);
+	error = lock->is_closing          ? SYNOD_CLOSED
+	        : lock->is_release_called ? SYNOD_NOT_HELD
+	                                  : SYNOD_OK;
+	if (error == SYNOD_OK) {
+		lock->was_over = lock->phase == PHASE_OVER || lock->is_overdue;
+		if (!lock->is_told)
+			lock->error = SYNOD_CANCELLED;
+		lock->phase = PHASE_OVER;
+		lock->is_release_called = true;
+		lock->is_released = true;
+		lock->is_leave_due = true;
+		lock->leave_timeout_ms = timeout_ms < FOR_EVER_MS ? timeout_ms : FOR_EVER_MS - 1;
+		if (lock->was_over)
+			lock->leave_timeout_ms = FOR_EVER_MS;
+		lock->on_released = completion;
+		synod_hook_after(lock->hook, 0);
+	}
+	monitor_unlock(&lock->monitor);
+	if (error == SYNOD_OK)
+		lock_unrefer(lock);
 	return error;
 }

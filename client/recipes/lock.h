@@ -41,8 +41,17 @@ enum phase {
 	PHASE_OVER, /* not acquired, lost or released */
 };
 
+/* Receives the outcome of a non-blocking operation.  DONE and MESSAGE may be NULL. */
+struct lock_completion {
+	void (*done)(void *context, int error, const char *message);
+	void *context;
+};
+
+struct lock_queue;
+
 struct synod_lock {
-	TAILQ_ENTRY(synod_lock) link; /* in `locks` */
+	TAILQ_ENTRY(synod_lock) link; /* in its queue */
+	struct lock_queue *queue;     /* of its handle and path; NULL: it is in none */
 	struct monitor monitor;       /* over all that follows but what is set once */
 	struct synod *synod;
 	unsigned generation; /* process_generation() of the process that acquires it */
@@ -56,9 +65,9 @@ struct synod_lock {
 	uint64_t token;         /* of the grant; kept when it is lost, for the guard */
 	int error;              /* with which acquiring ended, or why it cannot begin */
 	int leave_error;        /* with which withdrawing ended */
+	int loss;               /* why it was lost: see on_deposed of a candidate */
 	pthread_t thread;       /* that asked for it */
-	bool is_listed;         /* in `locks` */
-	bool has_turn;          /* nobody before it there */
+	bool has_turn;          /* nobody before it in its queue */
 	bool is_closing;        /* the handle is: nobody's turn comes after this one's */
 	bool is_awaited;        /* the thread that asked for it waits */
 	bool is_refused;        /* it cannot contend: `error` */
@@ -76,6 +85,12 @@ struct synod_lock {
 	bool is_detached;       /* lock_detach() has been called */
 	bool is_unhooked;       /* the hook was removed, */
 	bool is_gone;           /* and is gone */
+
+	/* lock_release_async() */
+	bool is_leave_due; /* the hook is to withdraw */
+	bool was_over;     /* it was not held when it was released */
+	unsigned leave_timeout_ms;
+	struct lock_completion on_released;
 };
 
 /* What the application must be told, found under the monitor and told outside of it. */
@@ -88,6 +103,16 @@ enum news {
 /* Say why it is not acquired, or "".  Until that is told the application keeps the place for it:
  * call this held, or before anything is begun.  MESSAGE may be NULL. */
 void lock_keep_message(const struct synod_lock_options *options, const char *message);
+
+void lock_complete(struct lock_completion completion, int error, const char *message);
+
+/*
+ * Like synod_lock_release(), but return at once in any thread.  After SYNOD_OK, COMPLETION is
+ * called exactly once with the outcome, as the lock's last callback.  After SYNOD_CLOSED the handle
+ * is releasing the lock.
+ */
+int lock_release_async(struct synod_lock *lock, unsigned timeout_ms,
+                       struct lock_completion completion);
 
 /* ---- leaving (lock_leave.c) ---- */
 

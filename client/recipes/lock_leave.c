@@ -5,49 +5,105 @@
 #include <string.h>
 
 #include "client/base/lock_path.h"
+#include "shared/base/hash_map.h"
 
 #define RETRY_MS 100
 
-/* All locks of all handles that may have a contender, or are to have one, as they were asked for.
- */
+/* The locks of one handle and path that may have a contender, or are to have one, in order. */
+struct lock_queue {
+	struct hash_entry entry;
+	TAILQ_HEAD(lock_list, synod_lock) locks; /* never empty */
+};
+
 static pthread_mutex_t locks_mutex = PTHREAD_MUTEX_INITIALIZER;
-static TAILQ_HEAD(lock_list, synod_lock) locks = TAILQ_HEAD_INITIALIZER(locks);
+static pthread_once_t once = PTHREAD_ONCE_INIT;
+static struct hash_map queues;
+
+/* A thread of the parent may have held the mutex.  Inherited locks never leave their queues. */
+static void
+in_child(void)
+{
+	pthread_mutex_init(&locks_mutex, NULL);
+	queues = (struct hash_map){0};
+}
+
+static void
+watch_forks(void)
+{
+	pthread_atfork(NULL, NULL, in_child);
+}
 
 /* ---- turns; locks_mutex is held ---- */
 
-static bool
-is_same(const struct synod_lock *lock, const struct synod_lock *other)
+/* Return the queue for LOCK, which is empty if it is new; NULL when memory ran out. */
+static struct lock_queue *
+queue_for(const struct synod_lock *lock)
 {
-	return lock->synod == other->synod && strcmp(lock->path, other->path) == 0;
+	uint64_t hash = hash_bytes(slice_of(lock->path)) ^ hash_integer((uintptr_t)lock->synod);
+	struct lock_queue *queue;
+
+	HASH_MAP_EACH_MATCH (entry, &queues, hash) {
+		const struct synod_lock *first;
+
+		queue = HASH_ITEM(entry, struct lock_queue, entry);
+		first = TAILQ_FIRST(&queue->locks);
+		if (first->synod == lock->synod && strcmp(first->path, lock->path) == 0)
+			return queue;
+	}
+	queue = malloc(sizeof *queue);
+	if (queue == NULL)
+		return NULL;
+	TAILQ_INIT(&queue->locks);
+	hash_map_insert(&queues, &queue->entry, hash);
+	return queue;
 }
 
-/* Is OTHER the calling thread's, who would wait for itself? */
-static bool
-is_own(struct synod_lock *other)
+static void
+free_if_empty(struct lock_queue *queue)
 {
-	bool is_released;
+	if (!TAILQ_EMPTY(&queue->locks))
+		return;
+	hash_map_remove(&queues, &queue->entry);
+	free(queue);
+	if (queues.count == 0)
+		hash_map_fini(&queues);
+}
+
+/* Returns the error with which LOCK is refused because OTHER is ahead of it, or SYNOD_OK.  A
+ * released lock is about to leave the queue, so even try_only waits for it. */
+static int
+check_behind(const struct synod_lock *lock, struct synod_lock *other)
+{
+	bool is_released, is_leaving;
 
 	monitor_lock(&other->monitor);
 	is_released = other->is_released;
+	is_leaving = is_released && !other->is_retrying;
 	monitor_unlock(&other->monitor);
-	return !is_released && pthread_equal(other->thread, pthread_self());
+	if (lock->is_awaited && !is_released && pthread_equal(other->thread, pthread_self()))
+		return SYNOD_EXISTS;
+	return lock->options.try_only && !is_leaving ? SYNOD_HELD : SYNOD_OK;
 }
 
 static int
-check_turn(struct synod_lock *lock)
+check_turn(struct synod_lock *lock, const struct lock_queue *queue)
 {
 	struct synod_lock *other;
+	int error = SYNOD_OK;
 
-	lock->has_turn = true;
-	TAILQ_FOREACH(other, &locks, link)
+	lock->has_turn = TAILQ_EMPTY(&queue->locks);
+	if (!lock->is_awaited && !lock->options.try_only)
+		return SYNOD_OK;
+	TAILQ_FOREACH(other, &queue->locks, link)
 	{
-		if (!is_same(lock, other))
-			continue;
-		lock->has_turn = false;
-		if (lock->is_awaited && is_own(other))
-			return SYNOD_EXISTS;
+		int refusal = check_behind(lock, other);
+
+		if (refusal == SYNOD_EXISTS)
+			return refusal;
+		if (refusal != SYNOD_OK)
+			error = refusal;
 	}
-	return lock->has_turn || !lock->options.try_only ? SYNOD_OK : SYNOD_HELD;
+	return error;
 }
 
 /* False: LOCK is about to be freed, once it can leave the list. */
@@ -64,16 +120,14 @@ refer_if_alive(struct synod_lock *lock)
 	return is_alive;
 }
 
-/* Whose turn it is now that LOCK has left, with a reference; NULL: nobody's. */
+/* Whose turn it is now that a lock has left, with a reference; NULL: nobody's. */
 static struct synod_lock *
-next_turn(const struct synod_lock *lock)
+next_turn(const struct lock_queue *queue)
 {
 	struct synod_lock *next;
 
-	TAILQ_FOREACH(next, &locks, link)
+	TAILQ_FOREACH(next, &queue->locks, link)
 	{
-		if (!is_same(lock, next))
-			continue;
 		if (next->has_turn)
 			return NULL;
 		if (refer_if_alive(next))
@@ -89,13 +143,16 @@ next_turn(const struct synod_lock *lock)
 int
 lock_enlist(struct synod_lock *lock)
 {
+	struct lock_queue *queue;
 	int error;
 
+	pthread_once(&once, watch_forks);
 	pthread_mutex_lock(&locks_mutex);
-	error = check_turn(lock);
+	queue = queue_for(lock);
+	error = queue != NULL ? check_turn(lock, queue) : SYNOD_NO_MEMORY;
 	if (error == SYNOD_OK) {
-		TAILQ_INSERT_TAIL(&locks, lock, link);
-		lock->is_listed = true;
+		TAILQ_INSERT_TAIL(&queue->locks, lock, link);
+		lock->queue = queue;
 	}
 	pthread_mutex_unlock(&locks_mutex);
 	return error;
@@ -121,11 +178,12 @@ delist(struct synod_lock *lock)
 	is_closing = lock->is_closing;
 	monitor_unlock(&lock->monitor);
 	pthread_mutex_lock(&locks_mutex);
-	if (lock->is_listed) {
-		TAILQ_REMOVE(&locks, lock, link);
-		next = is_closing ? NULL : next_turn(lock);
+	if (lock->queue != NULL) {
+		TAILQ_REMOVE(&lock->queue->locks, lock, link);
+		next = is_closing ? NULL : next_turn(lock->queue);
+		free_if_empty(lock->queue);
 	}
-	lock->is_listed = false;
+	lock->queue = NULL;
 	pthread_mutex_unlock(&locks_mutex);
 	if (next == NULL)
 		return;

@@ -30,6 +30,7 @@ judge(struct synod_lock *lock, int error, unsigned remaining_ms)
 		if (error == SYNOD_OK && remaining_ms > 0 && !lock->is_overdue)
 			return NEWS_NONE;
 		lock->phase = PHASE_OVER;
+		lock->loss = error != SYNOD_OK ? error : SYNOD_TIMEOUT;
 		return NEWS_LOST;
 	default: return NEWS_NONE;
 	}

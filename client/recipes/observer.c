@@ -15,6 +15,7 @@
 #include <sys/queue.h>
 
 #include "client/recipes/monitor.h"
+#include "shared/base/descriptor.h"
 
 #define BEGIN_AGAIN_MS 1000
 
@@ -33,6 +34,7 @@ struct contender {
 
 struct synod_observer {
 	struct synod *synod;
+	unsigned generation; /* process_generation() of the process that observes */
 	char *path;
 	void (*on_leader)(void *context, const struct synod_leader *leader);
 	void *context;
@@ -395,6 +397,7 @@ observer_new(struct synod *synod, const char *path,
 		return NULL;
 	}
 	observer->synod = synod;
+	observer->generation = process_generation();
 	observer->on_leader = on_leader;
 	observer->context = context;
 	TAILQ_INIT(&observer->contenders);
@@ -448,7 +451,7 @@ synod_observer_close(struct synod_observer *observer)
 	struct synod *synod;
 	bool is_inside;
 
-	if (observer == NULL)
+	if (observer == NULL || observer->generation != process_generation())
 		return;
 	/* While the watch is being closed, a callback may close the handle, or the observer too. */
 	synod = observer->synod;

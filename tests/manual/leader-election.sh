@@ -25,3 +25,7 @@ expect . synod get /cron/last-run
 build 'Leader election in C'
 ./program &
 eventually prints '^now$' synod get /cron/last
+
+build 'Campaigning again automatically'
+./program &
+eventually prints '^now$' synod get /mail/last

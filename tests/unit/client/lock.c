@@ -7,6 +7,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
+#include "client/recipes/lock.h"
 #include "tests/unit/client/fake_synod.h"
 
 #define CONTENDER "/lock/0000000001"
@@ -734,6 +735,46 @@ refuses_nonsense(void **state)
 	assert_null(synod_lock_contender(NULL));
 }
 
+static void
+on_released(void *context, int error, const char *message)
+{
+	(void)message;
+	*(int *)context = error;
+}
+
+static void
+a_non_blocking_release_completes_with_the_response(void **state)
+{
+	int outcome = -1;
+
+	(void)state;
+	hold();
+	assert_int_equal(
+		lock_release_async(lock, 0, (struct lock_completion){on_released, &outcome}),
+		SYNOD_OK);
+	fake_time();
+	assert_string_equal(fake.calls[1].what, "withdraw /lock");
+	assert_int_equal(outcome, -1);
+	answer(1, SYNOD_OK, 0);
+	assert_int_equal(outcome, SYNOD_OK);
+	assert_int_equal(hooks_in_use(), 0);
+}
+
+static void
+try_only_waits_for_a_lock_of_its_handle_that_is_being_released(void **state)
+{
+	(void)state;
+	hold();
+	assert_int_equal(lock_release_async(lock, 0, (struct lock_completion){NULL, NULL}),
+	                 SYNOD_OK);
+	assert_int_equal(ask(0, true), SYNOD_OK);
+	fake_time();
+	answer(1, SYNOD_OK, 0);
+	answer(2, SYNOD_OK, 200);
+	assert_int_equal(told.token, 200);
+	fake_close();
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 int
@@ -773,6 +814,8 @@ main(void)
 		TEST(nothing_is_asked_for_when_contending_is_refused),
 		TEST(closing_the_handle_gives_back_and_frees),
 		TEST(refuses_nonsense),
+		TEST(a_non_blocking_release_completes_with_the_response),
+		TEST(try_only_waits_for_a_lock_of_its_handle_that_is_being_released),
 	};
 
 	alarm(120);
