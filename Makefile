@@ -128,19 +128,21 @@ SERVER_LAYERS := server config member executor worker auth watch network zookeep
 .PHONY: all
 all: programs libraries ## build synodd, synod and libsynod into build/release
 
-.PHONY: programs libraries
+.PHONY: programs libraries shared-library
 programs: $(B)/synodd $(B)/synod ## only the two programs
 PUBLIC_HEADERS := client/synod.h client/discovery.h client/synod.hpp
 libraries: $(B)/libsynod.a $(B)/libsynod.so $(B)/synod.pc $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%) \
            $(B)/man/libsynod.3 ## only the library
+shared-library: $(B)/libsynod.so ## only libsynod.so
 
 # ---- dependencies ----
 #
-# Libraries and DEBIAN_PACKAGE=PROGRAM, as etc/dependencies.sh describes.  DEPS=no skips the check.
+# Libraries and DEBIAN_PACKAGE=PROGRAM, as etc/dependencies.sh describes.  DEPS=no skips the check, and
+# DEPS=check names what is missing without installing it.
 
 NEEDS_library := $(if $(findstring clang,$(CC)),clang,gcc)=$(firstword $(filter-out ccache,$(CC))) \
                  libc $(LIBRARIES_shared) $(LIBRARIES_client) libcurl
-is_library    := $(if $(MAKECMDGOALS),$(if $(filter-out libraries install-library,$(MAKECMDGOALS)),,yes))
+is_library    := $(if $(MAKECMDGOALS),$(if $(filter-out libraries shared-library install-library wheel,$(MAKECMDGOALS)),,yes))
 NEEDS_build   := $(NEEDS_library) $(if $(is_library),,$(LIBRARIES_server))
 NEEDS_test    := cmocka libuv g++=g++ iproute2=ip zsh=zsh abigail-tools=abidiff python3=python3 valgrind=valgrind \
                  ldnsutils=drill curl=curl python3-consul=python:consul \
@@ -155,6 +157,8 @@ NEEDS_clients := $(NEEDS_patroni) $(ZOOKEEPER_C) default-jdk-headless=javac npm=
                  libcurator-discovery-java=file:/usr/share/java/curator-x-discovery.jar \
                  clickhouse-common=file:/var/lib/dpkg/info/clickhouse-common.list
 NEEDS_pc      := pkg-config=pkg-config
+NEEDS_wheel   := python3=python3
+NEEDS_install := git=git mypy=mypy python3-pip=python:pip
 NEEDS_package := dpkg-dev=dpkg-shlibdeps
 NEEDS_lint    := clang-format=clang-format shellcheck=shellcheck mandoc=mandoc clang-tidy=clang-tidy \
                  flake8=flake8 mypy=mypy $(ZOOKEEPER_C)
@@ -163,7 +167,7 @@ define dependency_rule
 .PHONY: deps-$(1)
 deps-$(1): $(2)
 ifneq ($(DEPS),no)
-	+@$$(DEPENDENCIES) require $$(NEEDS_$(1))
+	+@$$(DEPENDENCIES) $(if $(filter check,$(DEPS)),check,require) $$(NEEDS_$(1))
 endif
 	@:
 endef
@@ -172,6 +176,8 @@ $(eval $(call dependency_rule,test,deps-build))
 $(eval $(call dependency_rule,patroni,deps-test))
 $(eval $(call dependency_rule,clients,deps-test))
 $(eval $(call dependency_rule,pc,deps-test))
+$(eval $(call dependency_rule,wheel,deps-build))
+$(eval $(call dependency_rule,install,deps-pc))
 $(eval $(call dependency_rule,package,deps-pc))
 $(eval $(call dependency_rule,fuzz,deps-test))
 $(eval $(call dependency_rule,lint,deps-test))
@@ -239,11 +245,12 @@ $(B)/libsynod.a: $(call objects,$(SRC_client) $(SRC_discovery) $(SRC_shared))
 $(B)/libsynod.so: $(B)/libsynod.so.$(SOVERSION)
 	$(Q)ln -sf $(<F) $@
 # Only the shared library has client/binding, which the Python package calls.  It is not a public interface.
+# Calls between its own functions must not reach another libsynod in the same process, hence -Bsymbolic-functions.
 $(B)/libsynod.so.$(SOVERSION): $(call objects,$(SRC_client) $(SRC_discovery) $(SRC_binding) $(SRC_shared)) \
                               client/libsynod.map
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) -shared -Wl,-soname,$(@F) -Wl,--version-script=client/libsynod.map -o $@ \
-		$(filter %.o,$^) $(LIBS_client) $(LIBS_shared)
+		-Wl,-Bsymbolic-functions $(filter %.o,$^) $(LIBS_client) $(LIBS_shared)
 
 # What programs compiled today rely on: the types of all functions, as the public headers have them.
 # tests/system/abi.sh compares every build with client/libsynod.abi.
@@ -533,9 +540,14 @@ analyze: deps-lint $(SCHEMA) $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%) ## 
 # ---- installation ----
 
 MAN_PAGES := $(wildcard etc/man/*.[1358])
-INSTALLED_EXAMPLES := $(wildcard examples/*.c examples/*.cc examples/*.sh examples/*.py examples/*.h)
+INSTALLED_EXAMPLES := $(call tree,examples,*.*)
+EXAMPLE_FOLDERS    := $(filter-out examples/,$(sort $(dir $(INSTALLED_EXAMPLES))))
+PYTHON_FILES       := $(patsubst client/python/%,%,$(call tree,client/python/synod,*.py)) synod/py.typed
 DOCUMENTS  := $(wildcard docs/*.md) docs/openapi.json docs/console.png
 MONITORING := etc/grafana/synod.json etc/prometheus/synod.rules.yml
+
+# Also what an earlier version installed, which was the single file synod.py, and what Python has compiled.
+REMOVE_PYTHON = rm -rf $(addprefix $(DESTDIR)$(PYTHONDIR)/,synod synod.py __pycache__/synod.*.pyc)
 
 .PHONY: install-library
 install-library: libraries ## install only the library, its headers and its man pages
@@ -556,8 +568,10 @@ install: all install-library ## install under PREFIX (and DESTDIR)
 	install -d $(DESTDIR)$(BINDIR) $(DESTDIR)$(SBINDIR) $(DESTDIR)$(UNITDIR) $(DESTDIR)$(SYSCONFDIR)
 	install -m 755 $(B)/synodd $(DESTDIR)$(SBINDIR)/synodd
 	install -m 755 $(B)/synod $(DESTDIR)$(BINDIR)/synod
-	install -d $(DESTDIR)$(PYTHONDIR)
-	sed -e '$(if $(RPATH),s|^_LIBRARY = "|&$(LIBDIR)/|)' client/python/synod.py >$(DESTDIR)$(PYTHONDIR)/synod.py
+	$(REMOVE_PYTHON)
+	for file in $(PYTHON_FILES); do install -D -m 644 client/python/$$file $(DESTDIR)$(PYTHONDIR)/$$file || exit 1; done
+	install -d $(DESTDIR)$(PYTHONDIR)/synod/_native
+	ln -s $(LIBDIR)/libsynod.so.$(VERSION) $(DESTDIR)$(PYTHONDIR)/synod/_native/libsynod.so.$(SOVERSION)
 	sed -e 's|@SBINDIR@|$(SBINDIR)|' -e 's|@SYSCONFDIR@|$(SYSCONFDIR)|' etc/systemd/synodd.service \
 		>$(DESTDIR)$(UNITDIR)/synodd.service
 	for page in $(MAN_PAGES); do \
@@ -568,8 +582,7 @@ install: all install-library ## install under PREFIX (and DESTDIR)
 	if [ -e etc/completions/_synod ]; then install -D -m 644 etc/completions/_synod \
 		$(DESTDIR)$(DATADIR)/zsh/site-functions/_synod; fi
 	install -D -m 644 etc/completions/synod.fish $(DESTDIR)$(DATADIR)/fish/vendor_completions.d/synod.fish
-	install -d $(DESTDIR)$(DOCDIR)/examples
-	install -m 644 $(INSTALLED_EXAMPLES) $(DESTDIR)$(DOCDIR)/examples
+	for file in $(INSTALLED_EXAMPLES); do install -D -m 644 $$file $(DESTDIR)$(DOCDIR)/$$file || exit 1; done
 	install -m 644 $(DOCUMENTS) $(DESTDIR)$(DOCDIR)
 	install -d $(DESTDIR)$(DOCDIR)/monitoring
 	install -m 644 $(MONITORING) $(DESTDIR)$(DOCDIR)/monitoring
@@ -589,11 +602,13 @@ uninstall: $(B)/man/libsynod.3 ## remove the installed files, except configurati
 		$(DESTDIR)$(DATADIR)/bash-completion/completions/synod \
 		$(DESTDIR)$(DATADIR)/zsh/site-functions/_synod \
 		$(DESTDIR)$(DATADIR)/fish/vendor_completions.d/synod.fish $(DESTDIR)$(SYSCONFDIR)/synod.conf.new \
-		$(DESTDIR)$(PYTHONDIR)/synod.py $(DOCUMENTS:docs/%=$(DESTDIR)$(DOCDIR)/%)
+		$(DOCUMENTS:docs/%=$(DESTDIR)$(DOCDIR)/%)
+	$(REMOVE_PYTHON)
 	for page in $(MAN_PAGES) $(B)/man/*.3; do rm -f $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}; done
 	rm -f $(INSTALLED_EXAMPLES:examples/%=$(DESTDIR)$(DOCDIR)/examples/%)
 	rm -f $(addprefix $(DESTDIR)$(DOCDIR)/monitoring/,$(notdir $(MONITORING)))
-	-rmdir $(DESTDIR)$(INCLUDEDIR)/synod $(DESTDIR)$(DOCDIR)/examples $(DESTDIR)$(DOCDIR)/monitoring $(DESTDIR)$(DOCDIR) 2>/dev/null
+	-rmdir $(DESTDIR)$(INCLUDEDIR)/synod $(addprefix $(DESTDIR)$(DOCDIR)/,$(EXAMPLE_FOLDERS) examples) \
+		$(DESTDIR)$(DOCDIR)/monitoring $(DESTDIR)$(DOCDIR) 2>/dev/null
 
 # What `make install` puts into its places, divided into packages.
 MULTIARCH = $(shell dpkg-architecture -qDEB_HOST_MULTIARCH)
@@ -605,8 +620,13 @@ package: deps-package all ## Debian packages of server, tools, library and heade
 	$(Q)etc/debian/build.sh $(abspath $(BUILD))/package/root $(abspath $(BUILD))/package $(VERSION) $(SOVERSION)
 	$(Q)rm -rf $(BUILD)/package/root
 
+.PHONY: wheel
+wheel: deps-wheel shared-library ## wheel and sdist of the Python package in build/wheel
+	$(Q)rm -rf $(BUILD)/wheel
+	$(Q)SYNOD_LIBRARY=$(abspath $(B))/libsynod.so.$(SOVERSION) python3 -B client/python/build_backend/synod_build.py $(BUILD)/wheel
+
 .PHONY: installcheck
-installcheck: deps-pc all ## install into a temporary directory, then build and run an example
+installcheck: deps-install all ## install into a temporary directory, then build and run an example
 	+$(Q)MAKE_PROGRAM="$(MAKE)" CC="$(CC)" BUILD="$(abspath $(BUILD))" bash tests/installcheck.sh
 
 # ---- the rest ----

@@ -3,6 +3,7 @@
 #
 #     dependencies.sh cflags|libs|static-libs LIBRARY...   print compiler or linker flags
 #     dependencies.sh require LIBRARY|TOOL...              install what is missing, or name it and fail
+#     dependencies.sh check LIBRARY|TOOL...                name what is missing and fail
 #
 # A LIBRARY is a name from the table below.  It is found through pkg-config; without a .pc file (nng has
 # none) or without pkg-config, through the compiler's search paths and CPPFLAGS and LDFLAGS.
@@ -119,6 +120,11 @@ require() {
 		fi
 	done
 	[ ${#packages[@]} != 0 ] || return 0
+	if command -v apt-get >/dev/null && [ "$command" = check ]; then
+		echo "These Debian packages are missing: ${packages[*]}" >&2
+		echo "Install them with: apt-get install --no-install-recommends ${packages[*]}" >&2
+		return 1
+	fi
 	if command -v apt-get >/dev/null; then
 		"${0%/*}/../tests/install-packages.sh" "${packages[@]}"
 		return
@@ -135,9 +141,9 @@ require() {
 command=${1:-}
 shift
 case $command in
-require) require "$@" ;;
+require | check) require "$@" ;;
 cflags) for library; do look_up "$library" && print_cflags; done ;;
 libs) for library; do look_up "$library" && print_libs; done ;;
 static-libs) for library; do look_up "$library" && print_libs --static; done ;;
-*) echo "usage: $0 cflags|libs|static-libs|require NAME..." >&2 && exit 2 ;;
+*) echo "usage: $0 cflags|libs|static-libs|require|check NAME..." >&2 && exit 2 ;;
 esac

@@ -25,8 +25,13 @@ options=(PREFIX=/opt/synod SYSCONFDIR=/opt/synod/etc DESTDIR="$place/root" "BUIL
 root=$place/root/opt/synod
 quietly "$MAKE_PROGRAM" "${options[@]}" install
 
+modules=$(dirname "$(find "$root" -path '*-packages/synod')")
 echo "settings of mine" >"$root/etc/synod.conf"
+touch "$modules/synod.py" "$modules/synod/obsolete.py"
 quietly "$MAKE_PROGRAM" "${options[@]}" install
+diff -r -x __pycache__ -x _native client/python/synod "$modules/synod"
+[ ! -e "$modules/synod.py" ] || { echo "install left the module of an earlier version"; exit 1; }
+diff -r -x __pycache__ -x node_modules examples "$root/share/doc/synod/examples"
 grep -q "settings of mine" "$root/etc/synod.conf" || { echo "install overwrote a configuration"; exit 1; }
 cmp etc/synod.conf "$root/etc/synod.conf.new"
 
@@ -47,8 +52,8 @@ if have_tool man man-db; then
 	done
 fi
 
-PYTHONPATH=$(dirname "$(find "$root" -name synod.py)") SYNOD_LIBRARY=libsynod.so.1 \
-	python3 -B -c 'import synod; synod.Client().close()'
+# Python writes bytecode here, which uninstall must remove.
+PYTHONPATH=$modules SYNOD_LIBRARY=libsynod.so.1 env -u PYTHONDONTWRITEBYTECODE python3 -c 'import synod.aio, synod.testing'
 
 "$root/sbin/synodd" -n -f etc/synod.conf >"$place/log" 2>&1 || { cat "$place/log"; exit 1; }
 : >"$place/synodd.log" # the shell may open it later than it is read
@@ -127,9 +132,11 @@ export PKG_CONFIG_PATH=$place/home/synod/lib/pkgconfig
 # shellcheck disable=SC2046
 $CC examples/quickstart.c $(pkg-config --cflags --libs synod) -o "$place/shared"
 ldd "$place/shared" | grep -q "$place/home/synod/lib/libsynod.so" || { echo "the library is not found"; exit 1; }
-PYTHONPATH=$(dirname "$(find "$place/home" -name synod.py)") python3 -B -c 'import synod' ||
-	{ echo "Python does not find the library"; exit 1; }
+PYTHONPATH=$(dirname "$(find "$place/home" -path '*-packages/synod')") python3 -B -c 'import synod.testing
+with synod.testing.Ensemble() as ensemble:
+    ensemble.client().put("/a")' || { echo "Python does not find the library or the server"; exit 1; }
 
 bash tests/packages.sh
 bash tests/from_git.sh
+bash tests/pip/run.sh
 echo "installcheck: passed"

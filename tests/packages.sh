@@ -47,7 +47,11 @@ use_packages() {
 	./shared 127.0.0.1:7400
 	./static 127.0.0.1:7400
 	./cpp 127.0.0.1:7400
-	python3 -c 'import synod'
+	python3 /usr/share/doc/synod/examples/quickstart.py
+	python3 -c 'import synod.aio, synod.testing
+with synod.testing.Ensemble() as ensemble:
+    ensemble.client().put("/a")'
+	dpkg-query -W -f '${Depends}' python3-synod | grep 'libsynod1 (= '
 	synod get /quickstart/greeting | grep hello
 	kill -TERM "$pid"
 	wait "$pid"

@@ -82,13 +82,14 @@ package "$library" libs "$curl" "client library of Synod" \
 echo "activate-noawait ldconfig" >"$work/$library/DEBIAN/triggers"
 echo "libsynod $soversion $library (>= $version)" >"$work/$library/DEBIAN/shlibs"
 
-package python3-synod python "python3 (>= 3.9), $library (>= $version)" "Python module of Synod's clients" \
-	usr/lib/python3/dist-packages/synod.py
+# The package calls functions of the library that may change in any release.
+package python3-synod python "python3 (>= 3.9), $library (= $version)" "Python package of Synod's clients" \
+	usr/lib/python3/dist-packages/synod
 # What root's Python has compiled of it is in no list of files.
 cat >"$work/python3-synod/DEBIAN/prerm" <<'END'
 #!/bin/sh
 set -e
-rm -f /usr/lib/python3/dist-packages/__pycache__/synod.*.pyc
+find /usr/lib/python3/dist-packages/synod -name __pycache__ -prune -exec rm -rf {} + || true
 END
 chmod 755 "$work/python3-synod/DEBIAN/prerm"
 

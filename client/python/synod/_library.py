@@ -1,6 +1,7 @@
 """Loading libsynod, and declaring its functions."""
 
 import ctypes
+import importlib.util
 import os
 from typing import Callable, cast
 
@@ -9,9 +10,16 @@ _BINDING_VERSION = 1  # as in client/binding/binding.h
 
 
 def _locate() -> str:
-    """A wheel has the library inside the package, and `make install` puts a link there."""
-    bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), _SONAME)
-    return os.environ.get("SYNOD_LIBRARY") or (bundled if os.path.exists(bundled) else _SONAME)
+    """A wheel has the library inside the package, and `make install` puts a link there.
+
+    `pip install -e` must not write into the sources, so it installs the library as a package of its own."""
+    if os.environ.get("SYNOD_LIBRARY"):
+        return os.environ["SYNOD_LIBRARY"]
+    bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), "_native", _SONAME)
+    if os.path.exists(bundled):
+        return bundled
+    editable = importlib.util.find_spec("_synod_editable")
+    return os.path.join(os.path.dirname(editable.origin), _SONAME) if editable and editable.origin else _SONAME
 
 
 def _load(path: str) -> ctypes.CDLL:

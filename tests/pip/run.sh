@@ -1,0 +1,107 @@
+#!/usr/bin/env bash
+# Installs the Python package with pip in each supported way, into clean virtual environments and without an index.
+# Only the sdist compiles the library; a checkout is built from the same list of files.  Part of `make installcheck`.
+set -eu
+cd "$(dirname "$0")/../.."
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+: "${MAKE_PROGRAM:=make}" "${BUILD:=$PWD/build}"
+unset MAKEFLAGS MAKELEVEL MFLAGS PYTHONPATH LD_LIBRARY_PATH PKG_CONFIG_SYSROOT_DIR "${!SYNOD_@}" "${!PIP_@}"
+library=$BUILD/release/libsynod.so.1
+place=$(mktemp -d)
+trap 'rm -rf "$place"' EXIT
+export SYNODD=$BUILD/release/synodd PYTHONDONTWRITEBYTECODE=1
+export PIP_CONFIG_FILE=/dev/null PIP_NO_INDEX=1 PIP_NO_CACHE_DIR=1 PIP_DISABLE_PIP_VERSION_CHECK=1
+
+fail() {
+	echo "pip: $*"
+	exit 1
+}
+
+quietly() {
+	"$@" >"$place/log" 2>&1 || { cat "$place/log"; fail "failed: $*"; }
+}
+
+# refused MESSAGE COMMAND...
+refused() {
+	! "${@:2}" >"$place/log" 2>&1 || fail "succeeded: ${*:2}"
+	grep -q "$1" "$place/log" || { cat "$place/log"; fail "no message '$1' from: ${*:2}"; }
+}
+
+# pip_in ENVIRONMENT ARGUMENT...: the environment is created empty, without pip or setuptools.
+pip_in() {
+	[ -d "$place/$1" ] || /usr/bin/python3 -m venv --without-pip "$place/$1"
+	/usr/bin/python3 -m pip --python "$place/$1/bin/python" "${@:2}"
+}
+
+# use ENVIRONMENT: type-checks and runs an application's tests.  Debian's pytest is added after the installed package.
+use() (
+	cd "$place"
+	quietly mypy --strict --python-executable "$1/bin/python" test_application.py
+	echo /usr/lib/python3/dist-packages >"$(echo "$1"/lib/python3*/site-packages)/zz-debian.pth"
+	quietly "$1/bin/python" -m pytest -W error -p no:cacheprovider test_application.py
+	echo "pip: works from $1"
+)
+
+# check_native DIRECTORY: the libraries are stripped, need only libc and OpenSSL, and share no name with the originals.
+check_native() {
+	local file found
+	for file in "$1"/*; do
+		! readelf -S "$file" | grep '\.debug_\|\.symtab' || fail "$file is not stripped"
+		found=$(readelf -d "$file" | sed -n 's/.*(\(NEEDED\|SONAME\)).*\[\(.*\)\]/\2/p')
+		! grep -Ev '^([$]ORIGIN/|ld|lib(c|m|ssl|crypto|synod)\.so)' <<<"$found" || fail "$file names these libraries"
+		! nm -D "$file" | grep -E ' (cJSON_|XXH|msgpack_)' || fail "$file shares these symbols with other copies"
+	done
+	! readelf -r "$1/libsynod.so.1" | grep 'JUMP_SLO.* synod_' || fail "another libsynod could replace these functions"
+}
+
+cp tests/pip/test_application.py "$place"
+before=$(find client/python "$BUILD/release" -type f | sort)
+
+quietly "$MAKE_PROGRAM" "BUILD=$BUILD" wheel
+wheel=$(echo "$BUILD"/wheel/*.whl)
+sdist=$(echo "$BUILD"/wheel/*.tar.gz)
+/usr/bin/python3 tests/pip/check_wheel.py "$wheel" "$place/unpacked"
+check_native "$place/unpacked/synod/_native"
+quietly pip_in wheel install "$wheel"
+use wheel
+quietly pip_in wheel uninstall -y synod
+[ -z "$(find "$place/wheel" -iname '*synod*' ! -name "${place##*/}")" ] || fail "uninstall left files"
+
+# Another directory, time and umask give the same archives.
+(umask 077 && tar -xzmf "$sdist" -C "$place" --no-same-permissions)
+SYNOD_LIBRARY=$library quietly python3 "$place"/synod-*/build_backend/synod_build.py "$place/again"
+diff -r "$BUILD/wheel" "$place/again" || fail "the archives are not reproducible"
+
+CFLAGS='-O0 -U_FORTIFY_SOURCE' quietly pip_in sdist install "$sdist"
+check_native "$place"/sdist/lib/python3*/site-packages/synod/_native
+use sdist
+
+SYNOD_LIBRARY=$library quietly pip_in folder install client/python/
+use folder
+
+SYNOD_LIBRARY=$library quietly pip_in editable install -e client/python/
+use editable
+[ "$("$place/editable/bin/python" -c 'import synod; print(synod.__path__[0])')" -ef client/python/synod ] ||
+	fail "the editable installation does not use the source directory"
+
+if git rev-parse HEAD >/dev/null 2>&1; then
+	url="git+file://$PWD@$(git rev-parse HEAD)#subdirectory=client/python"
+	CC=missing-compiler refused 'missing: gcc\|program missing-compiler' pip_in git install "$url"
+	SYNOD_LIBRARY=$library quietly pip_in git install "$url"
+	use git
+else
+	skip_part "installing from a git URL needs a git repository"
+fi
+
+mkdir -p "$place/a/b"
+cp -r client/python "$place/a/b"
+backend=(/usr/bin/python3 "$place/a/b/python/build_backend/synod_build.py" "$place/refused")
+refused 'set SYNOD_LIBRARY' "${backend[@]}"
+SYNOD_LIBRARY=/missing refused 'not a file' "${backend[@]}"
+SYNOD_LIBRARY=$PWD/LICENSE refused 'cannot put .* into a wheel' "${backend[@]}"
+SYNOD_LIBRARY=$(cc -print-file-name=libssl.so) refused 'does not work with this libsynod' "${backend[@]}"
+SYNOD_LIBRARY=$library quietly pip_in copy install "$place/a/b/python"
+
+[ "$before" = "$(find client/python "$BUILD/release" -type f | sort)" ] || fail "pip wrote into the source tree"
+echo "pip: passed"
