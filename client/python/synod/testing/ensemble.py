@@ -27,7 +27,7 @@ _GATEWAYS = ("http", "dns", "zookeeper")
 _START_ATTEMPTS = 5
 _LOG_LINES = 25
 _PORT_IS_TAKEN = "in use"  # in the log of a member that cannot listen
-_SMALL_FILES = {"space_reserve_bytes": 0, "segment_bytes": "4M"}
+_SMALL_FILES: dict[str, str | int] = {"space_reserve_bytes": 0, "segment_bytes": "4M"}
 _OWN_SETTINGS = {"name", "data", "peers", "clients", "listen", "join", "token", "log_file"}
 
 _open_ensembles: list[Ensemble] = []  # the pytest plugin reports their logs

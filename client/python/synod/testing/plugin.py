@@ -29,12 +29,14 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "synod(size=1, **options): arguments of the Ensemble in synod_ensemble")
 
 
-@pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport() -> Generator[None, Any, None]:
     """Add the logs of the running ensembles to the report of a failure."""
     report = (yield).get_result()
     if report.failed:
         report.sections.extend(("Synod members", ensemble.logs()) for ensemble in _open_ensembles)
+
+
+pytest.hookimpl(hookwrapper=True)(pytest_runtest_makereport)  # the decorator has no types in pluggy 1.0
 
 
 @pytest.fixture
