@@ -49,10 +49,12 @@ fi
 c=()
 python=()
 typed=()
+is_package_named=
 for file in "${files[@]}"; do
 	case $file in
 	*.[ch]) c+=("$file") ;;
 	tests/*.py) python+=("$file") ;;
+	client/python/synod/*.py) python+=("$file") is_package_named=yes ;;
 	*.py) python+=("$file") typed+=("$file") ;;
 	*) echo "$file: neither C nor Python" >&2 && failed=1 ;;
 	esac
@@ -61,6 +63,8 @@ done
 # shellcheck disable=SC2016 # the inner shell expands it
 [ ${#c[@]} = 0 ] || printf '%s\0' "${c[@]}" | xargs -0 -n 1 -P "$(nproc)" bash -c 'tidy "$1"' tidy || failed=1
 [ ${#python[@]} = 0 ] || flake8 "${python[@]}" || failed=1
+# Applications check their code against the package, so it is checked as a whole and without exceptions.
+[ -z "$is_package_named" ] || mypy --strict --no-error-summary --cache-dir=/dev/null client/python/synod || failed=1
 # One at a time: two scripts may have the same name.  Imported modules are read but not judged.
 for file in "${typed[@]}"; do
 	MYPYPATH=client/python mypy --strict --allow-untyped-calls --follow-imports=silent --no-error-summary \

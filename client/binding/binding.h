@@ -203,6 +203,8 @@ SYNOD_API void synod_binding_wake(uint64_t id);
 
 /* Put the object on its client's ready list now if it has an event, and whenever it gets one. */
 SYNOD_API int synod_binding_subscribe(uint64_t id);
+/* The same, but events that are already queued do not count. */
+SYNOD_API int synod_binding_subscribe_outcome(uint64_t id);
 
 /* Wait up to TIMEOUT_MS, and move up to CAPACITY ids from the ready list to IDS.  Returns their
  * number, or a negated error. */

@@ -5,6 +5,7 @@
 
 #include "client/binding/encode.h"
 #include "client/binding/internal.h"
+#include "shared/base/clock.h"
 
 /* Log lines may fill only this much of the queue, so that they never displace other events. */
 #define LOG_BYTES_MAX (1u << 20)
@@ -58,6 +59,7 @@ on_state(void *context, const struct synod_state_info *info)
 	binding_put_u32(&payload, info->remaining_ms);
 	binding_put_u32(&payload, (uint32_t)info->error);
 	binding_put_u64(&payload, info->session);
+	binding_put_u64(&payload, clock_now_us(clock_real()));
 	binding_put_text(&payload, info->member);
 	binding_put_text(&payload, info->why);
 	if (binding_is_full(context))

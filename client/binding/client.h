@@ -6,8 +6,8 @@
 
 enum binding_client_event {
 	BINDING_CLIENT_LOG = 1, /* u32 level; text line */
-	BINDING_CLIENT_STATE =
-		2,               /* u32 state, remaining_ms, error; u64 session; text member, why */
+	/* u32 state, remaining_ms, error; u64 session, CLOCK_BOOTTIME in us; text member, why */
+	BINDING_CLIENT_STATE = 2,
 	BINDING_CLIENT_LOSS = 3, /* change */
 };
 

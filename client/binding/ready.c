@@ -53,8 +53,8 @@ binding_ready_fini(struct binding_client *client)
 	descriptor_close(&client->descriptor);
 }
 
-int
-synod_binding_subscribe(uint64_t id)
+static int
+subscribe(uint64_t id, bool only_final)
 {
 	struct binding_object *object;
 	int error;
@@ -63,13 +63,28 @@ synod_binding_subscribe(uint64_t id)
 	error = binding_find(id, &object);
 	if (error == SYNOD_OK) {
 		struct binding_queue *queue = &object->queue;
+		bool has_events =
+			!TAILQ_EMPTY(&queue->events) || (queue->wants_refill && !object->is_ended);
 
 		queue->is_subscribed = true;
-		if (queue->is_finished || queue->wants_refill || !TAILQ_EMPTY(&queue->events))
+		if (queue->is_finished || queue->is_woken || (has_events && !only_final))
 			binding_ready_add(object);
+		queue->is_woken = false;
 	}
 	binding_mutex_unlock();
 	return error;
+}
+
+int
+synod_binding_subscribe(uint64_t id)
+{
+	return subscribe(id, false);
+}
+
+int
+synod_binding_subscribe_outcome(uint64_t id)
+{
+	return subscribe(id, true);
 }
 
 /* The mutex is held. */

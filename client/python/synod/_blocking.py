@@ -1,5 +1,7 @@
 """The base of the blocking client: waiting in C, the callback thread, and closing."""
 
+import _thread
+import contextvars
 import inspect
 import math
 import threading
@@ -20,6 +22,8 @@ C = TypeVar("C", bound="BlockingBase")
 
 _IDLE_MS = 3_600_000
 _CALLBACK_WAIT_S = 2.0  # close() may be called with a mutex held that the running callback needs
+_GREEN_PAUSE_MIN_S = 0.001
+_GREEN_PAUSE_MAX_S = 0.02
 
 _wait_ready = function("ready", c_uint64, c_uint, c_void_p, c_uint, blocks=True)
 
@@ -34,29 +38,40 @@ def _deliver(reference: "weakref.ref[BlockingBase]", id: int, ready: "list[int]"
             if not client._deliver(ready_id) and ready_id == id:
                 return False
         except BaseException:  # such as SystemExit, which must not end the delivery of other events
-            log_exception(_deliver)
+            if not _handle.exiting.is_set():
+                log_exception(_deliver)
             _handle.subscribe(ready_id)
     return True
 
 
-def _run_callbacks(reference: "weakref.ref[BlockingBase]", id: int) -> None:
+def _run_callbacks(reference: "weakref.ref[BlockingBase]", id: int, is_green: bool) -> None:
     ids = ReadyIds()
     while True:
-        count = _wait_ready(id, _IDLE_MS, ids, READY_MAX)
+        count = _wait_ready(id, 0 if is_green else _IDLE_MS, ids, READY_MAX)
         if count < 0 or not _deliver(reference, id, ids[:count]):
             return
+        if is_green:
+            time.sleep(0 if count else _GREEN_PAUSE_MAX_S)
+
+
+def _has_green_threads() -> bool:
+    """Whether gevent or eventlet has replaced threads.  A wait in C would then stop all of them, so waits poll."""
+    return not inspect.isbuiltin(_thread.start_new_thread)
 
 
 class BlockingBase(ClientCore):
     """The base of the mixins of synod.Client."""
 
     _thread: Optional[threading.Thread] = None
+    _is_green = False
 
     def _start(self) -> None:
         _handle.subscribe(self._id)
-        thread = threading.Thread(target=_run_callbacks, args=(weakref.ref(self), self._id), name="synod", daemon=True)
+        self._is_green = _has_green_threads()
+        thread = threading.Thread(target=_run_callbacks, args=(weakref.ref(self), self._id, self._is_green),
+                                  name="synod", daemon=True)
         try:
-            thread.start()
+            contextvars.Context().run(thread.start)  # a thread may inherit the trace context and the Cancel token
             self._thread = thread
         except RuntimeError:  # Python 3.12 starts no thread in an exit handler; calls work without one
             if self._state_listeners or self._on_loss is not None:
@@ -88,6 +103,19 @@ class BlockingBase(ClientCore):
             operation.release()
         return request.finish(record)
 
+    def _block(self, handle: Handle, source: Callable[..., int], timeout: float) -> Optional[Record]:
+        """Wait for an event, for at most TIMEOUT or one slice."""
+        timeout = min(timeout, SLICE_MS / 1000)
+        if not self._is_green:
+            return handle.fetch(source, math.ceil(timeout * 1000))
+        pause, deadline = _GREEN_PAUSE_MIN_S, time.monotonic() + timeout
+        while True:
+            time.sleep(min(pause, timeout))
+            record = handle.fetch(source, 0)
+            pause, timeout = min(2 * pause, _GREEN_PAUSE_MAX_S), deadline - time.monotonic()
+            if record is not None or timeout <= 0:
+                return record
+
     def _outcome(self, handle: Handle, cancellable: bool = True) -> Record:
         """Wait for the final event.  A Cancel token cancels the operation, whose outcome is still awaited."""
         cancel = current_cancel() if cancellable else None
@@ -98,7 +126,7 @@ class BlockingBase(ClientCore):
             while True:
                 if cancel is not None and cancel.cancelled:
                     _handle.cancel_operation(handle.id)
-                record = handle.fetch(_handle.wait_outcome, SLICE_MS)
+                record = self._block(handle, _handle.wait_outcome, math.inf)
                 if record is not None:
                     return record
         finally:
@@ -116,7 +144,7 @@ class BlockingBase(ClientCore):
                 check_cancel(handle.about)
             record = handle.poll()
             while record is None and timeout > 0:
-                record = handle.fetch(_handle.wait_next, math.ceil(min(SLICE_MS, timeout * 1000)))
+                record = self._block(handle, _handle.wait_next, timeout)
                 timeout = deadline - time.monotonic()
                 if record is None and cancel is not None:
                     check_cancel(handle.about)
@@ -131,6 +159,11 @@ class BlockingBase(ClientCore):
         await_closed(self._id)
         release_client(self._id)
 
+    def _await_callbacks(self) -> None:
+        thread = self._thread
+        if thread is not None and thread.ident != threading.get_ident() and not self._is_inherited():
+            thread.join(_CALLBACK_WAIT_S)
+
     def close(self) -> None:
         """End the session, which deletes its ephemeral nodes and releases its locks.
 
@@ -138,9 +171,7 @@ class BlockingBase(ClientCore):
         any thread, callback or signal handler.  In a forked child it does not affect the parent."""
         self._end()
         await_closed(self._id)
-        thread = self._thread
-        if thread is not None and thread.ident != threading.get_ident() and not self._is_inherited():
-            thread.join(_CALLBACK_WAIT_S)
+        self._await_callbacks()
         release_client(self._id)
 
     def __enter__(self: C) -> C:

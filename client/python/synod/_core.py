@@ -5,7 +5,9 @@ import ctypes
 import logging
 import os
 import struct
+import time
 import warnings
+import weakref
 from collections.abc import Iterable
 from ctypes import POINTER, c_bool, c_char_p, c_uint64
 from typing import Callable, Optional, Union
@@ -31,7 +33,7 @@ _BATCH = 64  # events of one object before the others get their turn
 _LOG, _STATE, _LOSS = 1, 2, 3
 _LEVELS = {1: logging.WARNING, 2: logging.INFO, 3: logging.DEBUG}
 _STATES = ("connected", "suspended", "expired")
-_STATE_NUMBERS = struct.Struct("=IIIQ")
+_STATE_NUMBERS = struct.Struct("=IIIQQ")
 _SESSION = struct.Struct("=QI")
 _STATISTICS = struct.Struct("=21Q")
 
@@ -42,14 +44,14 @@ _session_key = query("session_key")
 _problem = query("problem")
 _statistics = query("statistics")
 
-# The ids of this process's clients, until they are released.  It does not keep a client from being collected.
-_unreleased: "set[int]" = set()
+# This process's clients by id, until the id is released, which can be after the client was collected.
+_unreleased: "dict[int, weakref.ref[ClientCore]]" = {}
 _abandoned: "set[int]" = set()  # those that are closing, and that nothing else will release
 
 
 def release_client(id: int) -> None:
     _handle.release(id)
-    _unreleased.discard(id)
+    _unreleased.pop(id, None)
 
 
 def release_when_closed(id: int) -> None:
@@ -69,12 +71,16 @@ def await_closed(id: int) -> None:
 
 @atexit.register
 def _close_all() -> None:
-    ids = _unreleased.copy()
+    """Close all sessions at once.  Let the callback threads end too: Python aborts if it finds one writing a log."""
+    references = _unreleased.copy()
+    clients = [client for client in (reference() for reference in references.values()) if client is not None]
     _handle.exiting.set()
-    for id in ids:
-        _handle.end(id)
-    for id in ids:
+    for client in clients:
+        client._end()
+    for id in references:
         await_closed(id)
+    for client in clients:
+        client._await_callbacks()
 
 
 def _after_fork() -> None:
@@ -112,8 +118,10 @@ def _tls_structure(tls: Tls) -> _structures.Tls:
 
 
 def _read_state(record: Record) -> State:
-    number, remaining_ms, code, session = record.numbers(_STATE_NUMBERS)
-    state = State(word(_STATES, number), remaining_ms / 1000, record.optional_text(), record.text())
+    """The time that the event has spent in the queue no longer remains."""
+    number, remaining_ms, code, session, queued_us = record.numbers(_STATE_NUMBERS)
+    remaining = max(0.0, remaining_ms / 1000 - (time.clock_gettime(time.CLOCK_BOOTTIME) - queued_us / 1e6))
+    state = State(word(_STATES, number), remaining, record.optional_text(), record.text())
     state.session, state.code = session, code
     return state
 
@@ -156,7 +164,7 @@ class ClientCore:
     def _open(self, options: _structures.Options) -> None:
         self._id = _handle.new_id()
         try:
-            _unreleased.add(self._id)
+            _unreleased[self._id] = weakref.ref(self)
             code = _open(self._id, options, self._on_loss is not None)
             if code:
                 raise _handle.failure(code, options.endpoints or "open", self._reason())
@@ -207,6 +215,9 @@ class ClientCore:
     def _abandon(self) -> None:
         """Close a client that is being collected."""
         raise NotImplementedError
+
+    def _await_callbacks(self) -> None:
+        """Wait for a callback that is still running in another thread after the client was closed."""
 
     def _check_caller(self) -> None:
         """Raise if this thread or task may not use the client."""

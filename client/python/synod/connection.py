@@ -25,7 +25,7 @@ class SessionKey(NamedTuple):
 
 class _StateFields(NamedTuple):
     state: str  # "connected", "suspended" or "expired"
-    remaining: float  # how long the session was still certain to exist
+    remaining: float  # how long the session is still certain to exist
     member: Optional[str]
     why: str
 

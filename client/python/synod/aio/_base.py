@@ -85,7 +85,7 @@ class AsyncBase(ClientCore):
             while True:
                 if cancel is not None and cancel.cancelled:
                     _handle.cancel_operation(handle.id)
-                await pump.changed(handle.id)
+                await pump.changed(handle.id, only_final=True)
                 record = handle.fetch(_handle.poll_outcome, 0)
                 if record is not None:
                     return record
@@ -115,9 +115,9 @@ class AsyncBase(ClientCore):
                 cancel._waits.pop(key, None)
 
     def _abandon(self) -> None:
-        """Do not wait, because this may be the loop's thread.  A pump whose loop still exists releases the id."""
+        """Do not wait, because this may be the loop's thread.  The pump, if there is one, releases the id."""
         self._end()
-        if self._pump is None or self._pump.loop.is_closed():
+        if self._pump is None:
             release_when_closed(self._id)
 
     async def close(self) -> None:
@@ -129,7 +129,10 @@ class AsyncBase(ClientCore):
         pump = self._pump
         is_own_loop = pump is not None and pump.loop is _running_loop()
         while _handle.fetch(_handle.poll_outcome, self._id, 0) == 0:
-            await (pump.changed(self._id) if pump is not None and is_own_loop else asyncio.sleep(_CLOSE_POLL_S))
+            if pump is not None and is_own_loop:
+                await pump.changed(self._id, only_final=True)
+            else:
+                await asyncio.sleep(_CLOSE_POLL_S)
         if self._is_inherited():  # the loop's epoll set is shared with the parent
             return
         if pump is None:

@@ -2,13 +2,14 @@
 
 import asyncio
 import contextvars
+import sys
 import weakref
 from collections.abc import Awaitable
 from ctypes import c_uint, c_uint64, c_void_p
-from typing import Optional
+from typing import Callable, Optional
 
 from .. import _handle
-from .._core import READY_MAX, ClientCore, ReadyIds, log_exception, release_client
+from .._core import READY_MAX, ClientCore, ReadyIds, log_exception, release_client, release_when_closed
 from .._library import function
 
 _descriptor = function("descriptor", c_uint64)
@@ -25,6 +26,8 @@ class Pump:
 
     The descriptor is closed with the client's id, so only the pump releases that id while the loop is in use."""
 
+    _fd = -1  # after stop()
+
     def __init__(self, client: ClientCore, loop: asyncio.AbstractEventLoop) -> None:
         self.loop = loop
         self.awaitables: "list[tuple[object, Awaitable[object]]]" = []  # from the callbacks of the current event
@@ -39,14 +42,19 @@ class Pump:
         contextvars.Context().run(loop.add_reader, self._fd, self._on_readable)
         _handle.subscribe(self._id)
 
-    async def changed(self, id: int, timeout: Optional[float] = None) -> None:
+    def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
+        if self._fd >= 0 and not is_finalizing():  # the loop was closed first
+            release_when_closed(self._id)
+
+    async def changed(self, id: int, timeout: Optional[float] = None, only_final: bool = False) -> None:
         """Wait until the object may have an event, has ended or was woken, or for TIMEOUT."""
+        subscribe = _handle.subscribe_outcome if only_final else _handle.subscribe
         future = self.loop.create_future()
         timer = self.loop.call_later(timeout, _resolve, future) if timeout is not None else None
         waiters = self._waiters.setdefault(id, set())
         waiters.add(future)
         try:
-            if _handle.subscribe(id) == 0:
+            if self._fd >= 0 and subscribe(id) == 0:
                 await future
         finally:
             waiters.discard(future)
