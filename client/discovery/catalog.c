@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/base/array.h"
 #include "shared/base/planted.h"
 #include "shared/protocol/protocol.h"
 
@@ -14,6 +13,9 @@ catalog_init(struct catalog *catalog, const char *service, const struct synod_fi
 	*catalog = (struct catalog){.filter = filter, .brake_percent = BRAKE_PERCENT};
 	record_path(catalog->path, service, NULL);
 	catalog->path_size = strlen(catalog->path);
+	TAILQ_INIT(&catalog->absent);
+	catalog->update.suspect_epoch = 1;
+	catalog->update_end = &catalog->update.changes;
 }
 
 /* ---- instances ---- */
@@ -55,70 +57,116 @@ instance_new(const char *id, uint64_t now_ms)
 	return instance;
 }
 
+static struct instance *
+instance_of(const struct ordered_node *node)
+{
+	return ORDERED_ITEM(node, struct instance, by_id);
+}
+
+static int
+compare_ids(const struct ordered_node *a, const struct ordered_node *b)
+{
+	return strcmp(instance_of(a)->id, instance_of(b)->id);
+}
+
+struct visitor {
+	void (*visit)(void *context, struct instance *instance);
+	void *context;
+};
+
+static void
+visit_node(void *context, struct ordered_node *node)
+{
+	const struct visitor *visitor = context;
+
+	visitor->visit(visitor->context, instance_of(node));
+}
+
+void
+catalog_each(const struct catalog *catalog, void (*visit)(void *context, struct instance *instance),
+             void *context)
+{
+	ordered_each(catalog->known, visit_node, &(struct visitor){visit, context});
+}
+
+static void
+free_node(void *context, struct ordered_node *node)
+{
+	(void)context;
+	instance_free(instance_of(node));
+}
+
 void
 catalog_fini(struct catalog *catalog)
 {
-	for (size_t i = 0; i < catalog->known_count; i++)
-		instance_free(catalog->known[i]);
-	free(catalog->known);
-	free(catalog->chosen);
+	ordered_each(catalog->known, free_node, NULL);
 }
 
-/* Where ID is, or would be. */
-static size_t
-place_of(const struct catalog *catalog, const char *id, bool *is_there)
+static struct instance *
+find_known(const struct catalog *catalog, const char *id)
 {
-	size_t low = 0;
-	size_t high = catalog->known_count;
-	int order;
+	const struct ordered_node *node = catalog->known;
 
-	*is_there = false;
-	/* A state comes in order. */
-	if (high > 0 && strcmp(catalog->known[high - 1]->id, id) < 0)
-		return high;
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
+	while (node != NULL) {
+		int order = strcmp(id, instance_of(node)->id);
 
-		order = strcmp(catalog->known[middle]->id, id);
 		if (order == 0)
-			*is_there = true;
-		if (order < 0)
-			low = middle + 1;
-		else
-			high = middle;
+			return instance_of(node);
+		node = node->children[order > 0];
 	}
-	return low;
+	return NULL;
+}
+
+static void
+begin_absence(struct catalog *catalog, struct instance *instance, uint64_t now_ms)
+{
+	instance->is_present = false;
+	instance->gone_ms = now_ms;
+	TAILQ_INSERT_TAIL(&catalog->absent, instance, absence);
+	catalog->absent_count++;
+}
+
+static void
+end_absence(struct catalog *catalog, struct instance *instance)
+{
+	TAILQ_REMOVE(&catalog->absent, instance, absence);
+	catalog->absent_count--;
 }
 
 /* The instance of ID, new if there is none; NULL when memory ran out. */
 static struct instance *
 know(struct catalog *catalog, const char *id, uint64_t now_ms)
 {
-	bool is_there;
-	size_t place = place_of(catalog, id, &is_there);
-	struct instance *instance;
+	struct instance *instance = find_known(catalog, id);
 
-	if (is_there)
-		return catalog->known[place];
-	if (!ARRAY_TRY_RESERVE(catalog->known, catalog->known_capacity, catalog->known_count + 1))
-		return NULL;
+	if (instance != NULL)
+		return instance;
 	instance = instance_new(id, now_ms);
 	if (instance == NULL)
 		return NULL;
-	memmove(&catalog->known[place + 1], &catalog->known[place],
-	        (catalog->known_count - place) * sizeof(struct instance *));
-	catalog->known[place] = instance;
+	ordered_insert(&catalog->known, &instance->by_id, compare_ids);
 	catalog->known_count++;
+	begin_absence(catalog, instance, now_ms);
 	return instance;
 }
 
 struct instance *
 catalog_find(const struct catalog *catalog, const char *id)
 {
-	bool is_there;
-	size_t place = place_of(catalog, id, &is_there);
+	struct instance *instance = find_known(catalog, id);
 
-	return is_there && catalog->known[place]->is_present ? catalog->known[place] : NULL;
+	return instance != NULL && instance->is_present ? instance : NULL;
+}
+
+static void
+mark_changed(struct catalog *catalog, struct instance *instance)
+{
+	if (instance->is_changed)
+		return;
+	instance->is_changed = true;
+	instance->change.next = NULL;
+	*catalog->update_end = &instance->change;
+	catalog->update_end = &instance->change.next;
 }
 
 /* ---- what the ensemble says ---- */
@@ -155,8 +203,11 @@ set_record(struct catalog *catalog, struct instance *instance, const struct reco
 }
 
 static void
-set_presence(struct instance *instance, const struct said *said)
+set_presence(struct catalog *catalog, struct instance *instance, const struct said *said)
 {
+	mark_changed(catalog, instance);
+	if (!instance->is_present)
+		end_absence(catalog, instance);
 	instance->is_present = true;
 	instance->is_suspect = said->is_suspect;
 	instance->created = said->created;
@@ -180,7 +231,7 @@ set_data(struct catalog *catalog, struct instance *instance, const void *data, s
 		error = SYNOD_OK;
 	}
 	if (error == SYNOD_OK)
-		set_presence(instance, said);
+		set_presence(catalog, instance, said);
 	return error;
 }
 
@@ -198,19 +249,19 @@ set_said(struct catalog *catalog, struct instance *instance, const struct said *
 		record_release(record);
 	}
 	if (error == SYNOD_OK)
-		set_presence(instance, said);
+		set_presence(catalog, instance, said);
 	return error;
 }
 
 static void
-remove_instance(struct instance *instance, uint64_t now_ms)
+remove_instance(struct catalog *catalog, struct instance *instance, uint64_t now_ms)
 {
 	if (!instance->is_present || PLANTED(RESOLVER_KEEPS_DELETED))
 		return;
 	instance_clear(instance);
-	instance->is_present = false;
 	instance->is_suspect = false;
-	instance->gone_ms = now_ms;
+	begin_absence(catalog, instance, now_ms);
+	mark_changed(catalog, instance);
 }
 
 bool
@@ -251,13 +302,24 @@ catalog_state_add(struct catalog *catalog, const char *id, const struct synod_no
 	return set_data(catalog, instance, node->data, node->size, &said);
 }
 
+struct sweep {
+	struct catalog *catalog;
+	uint64_t now_ms;
+};
+
+static void
+remove_unless_in_state(void *context, struct instance *instance)
+{
+	const struct sweep *sweep = context;
+
+	if (instance->state != sweep->catalog->state)
+		remove_instance(sweep->catalog, instance, sweep->now_ms);
+}
+
 void
 catalog_state_end(struct catalog *catalog, uint64_t now_ms)
 {
-	for (size_t i = 0; i < catalog->known_count; i++) {
-		if (catalog->known[i]->state != catalog->state)
-			remove_instance(catalog->known[i], now_ms);
-	}
+	catalog_each(catalog, remove_unless_in_state, &(struct sweep){catalog, now_ms});
 }
 
 int
@@ -274,7 +336,7 @@ catalog_change(struct catalog *catalog, const struct synod_change *change, uint6
 	if (change->kind == SYNOD_DELETED) {
 		instance = catalog_find(catalog, id);
 		if (instance != NULL)
-			remove_instance(instance, now_ms);
+			remove_instance(catalog, instance, now_ms);
 		return SYNOD_OK;
 	}
 	instance = know(catalog, id, now_ms);
@@ -291,72 +353,112 @@ catalog_change(struct catalog *catalog, const struct synod_change *change, uint6
 
 /* ---- who is usable ---- */
 
+static struct instance *
+instance_of_change(struct slate_change *change)
+{
+	return (struct instance *)((char *)change - offsetof(struct instance, change));
+}
+
+/* Replace what the last choice counted for INSTANCE. */
+static void
+recount(struct catalog *catalog, const struct instance *instance)
+{
+	struct catalog_counts *counts = &catalog->counts;
+
+	counts->instances -= instance->change.is_present;
+	counts->suspects -= instance->was_suspect;
+	counts->malformed -= instance->was_malformed;
+	catalog->match_counts[instance->was_suspect] -= instance->was_match;
+	counts->instances += instance->is_present;
+	counts->suspects += instance->is_suspect;
+	counts->malformed += instance->is_present && instance->record == NULL;
+	catalog->match_counts[instance->is_suspect] += instance->is_match;
+}
+
+/* Return when INSTANCE became usable, or NOW_MS if it was not usable after the update LAST. */
+static uint64_t
+usable_since_ms(const struct instance *instance, const struct slate_update *last, uint64_t now_ms)
+{
+	if (!instance->was_match || (instance->was_suspect && !last->with_suspects))
+		return now_ms;
+	if (instance->was_suspect && instance->change.suspect_epoch != last->suspect_epoch)
+		return last->suspects_since_ms;
+	return instance->health->since_ms;
+}
+
+static void
+describe(struct instance *instance, uint32_t suspect_epoch)
+{
+	instance->was_suspect = instance->is_suspect;
+	instance->was_match = instance->is_match;
+	instance->was_malformed = instance->is_present && instance->record == NULL;
+	instance->change.health = instance->health;
+	instance->change.target = instance->is_match ? instance->target : NULL;
+	instance->change.suspect_epoch = instance->is_suspect ? suspect_epoch : 0;
+	instance->change.is_present = instance->is_present;
+}
+
+static void
+decide_on_suspects(struct catalog *catalog, uint64_t now_ms)
+{
+	struct catalog_counts *counts = &catalog->counts;
+	struct slate_update *update = &catalog->update;
+	bool with_suspects;
+
+	counts->brake_holds =
+		brake_holds(counts->suspects, counts->instances, catalog->brake_percent);
+	with_suspects = catalog->match_counts[false] == 0 || counts->brake_holds ||
+	                PLANTED(SUSPECTS_PICKED);
+	if (with_suspects && !update->with_suspects) {
+		update->suspect_epoch = update->suspect_epoch % UINT32_MAX + 1;
+		update->suspects_since_ms = now_ms;
+	}
+	update->with_suspects = with_suspects;
+	catalog->chosen_count =
+		catalog->match_counts[false] + (with_suspects ? catalog->match_counts[true] : 0);
+}
+
+void
+catalog_choose(struct catalog *catalog, uint64_t now_ms)
+{
+	const struct slate_update last = catalog->update;
+
+	for (struct slate_change *change = last.changes; change != NULL; change = change->next)
+		recount(catalog, instance_of_change(change));
+	decide_on_suspects(catalog, now_ms);
+	for (struct slate_change *change = last.changes; change != NULL; change = change->next) {
+		struct instance *instance = instance_of_change(change);
+
+		instance->health->since_ms = usable_since_ms(instance, &last, now_ms);
+		describe(instance, catalog->update.suspect_epoch);
+	}
+}
+
 /* Of those that are gone: not for ever, and not all. */
 static void
 forget_absent(struct catalog *catalog, uint64_t now_ms)
 {
-	size_t absent_max = CATALOG_ABSENCE_MAX;
-	size_t kept = 0;
+	struct instance *oldest = TAILQ_FIRST(&catalog->absent);
 
-	for (size_t i = 0; i < catalog->known_count; i++) {
-		struct instance *instance = catalog->known[i];
-		bool is_kept = instance->is_present;
+	while (oldest != NULL && (catalog->absent_count > CATALOG_ABSENCE_MAX ||
+	                          now_ms >= oldest->gone_ms + CATALOG_ABSENCE_MS)) {
+		struct instance *next = TAILQ_NEXT(oldest, absence);
 
-		if (!is_kept && absent_max > 0 && now_ms < instance->gone_ms + CATALOG_ABSENCE_MS) {
-			is_kept = true;
-			absent_max--;
-		}
-		if (is_kept)
-			catalog->known[kept++] = instance;
-		else
-			instance_free(instance);
+		end_absence(catalog, oldest);
+		ordered_remove(&catalog->known, &oldest->by_id, compare_ids);
+		catalog->known_count--;
+		instance_free(oldest);
+		oldest = next;
 	}
-	catalog->known_count = kept;
 }
 
-/* Returns how many that are not suspect satisfy the filter. */
-static size_t
-count(struct catalog *catalog)
+void
+catalog_commit(struct catalog *catalog, uint64_t now_ms)
 {
-	struct catalog_counts counts = {0};
-	size_t sound_count = 0;
-
-	for (size_t i = 0; i < catalog->known_count; i++) {
-		const struct instance *instance = catalog->known[i];
-
-		if (!instance->is_present)
-			continue;
-		counts.instances++;
-		counts.suspects += instance->is_suspect;
-		counts.malformed += instance->record == NULL;
-		sound_count += instance->is_match && !instance->is_suspect;
-	}
-	counts.brake_holds = brake_holds(counts.suspects, counts.instances, catalog->brake_percent);
-	catalog->counts = counts;
-	return sound_count;
-}
-
-int
-catalog_choose(struct catalog *catalog, uint64_t now_ms)
-{
-	bool with_suspects;
-
+	for (struct slate_change *change = catalog->update.changes; change != NULL;
+	     change = change->next)
+		instance_of_change(change)->is_changed = false;
+	catalog->update.changes = NULL;
+	catalog->update_end = &catalog->update.changes;
 	forget_absent(catalog, now_ms);
-	if (!ARRAY_TRY_RESERVE(catalog->chosen, catalog->chosen_capacity, catalog->known_count))
-		return SYNOD_NO_MEMORY;
-	with_suspects =
-		count(catalog) == 0 || catalog->counts.brake_holds || PLANTED(SUSPECTS_PICKED);
-	catalog->chosen_count = 0;
-	for (size_t i = 0; i < catalog->known_count; i++) {
-		struct instance *instance = catalog->known[i];
-		bool is_usable = instance->is_match && (with_suspects || !instance->is_suspect);
-
-		/* No pick can be looking at one that was not usable before. */
-		if (is_usable && !instance->is_usable)
-			instance->health->since_ms = now_ms;
-		instance->is_usable = is_usable;
-		if (is_usable)
-			catalog->chosen[catalog->chosen_count++] = instance->target;
-	}
-	return SYNOD_OK;
 }

@@ -7,10 +7,15 @@
  *
  * A state is read in parts, and replaces what was known with the last of them.
  *
+ * Changed instances are collected in an update for the picker.  Except for a state,
+ * nothing visits all instances.
+ *
  * One thread at a time; nothing outside is called.
  */
 #ifndef CLIENT_DISCOVERY_CATALOG_H
 #define CLIENT_DISCOVERY_CATALOG_H
+
+#include <sys/queue.h>
 
 #include "client/discovery/balance/balance.h"
 
@@ -28,8 +33,14 @@ struct instance {
 	uint64_t created; /* revision */
 	bool is_present;  /* false: gone, and only its health is kept */
 	bool is_suspect;
-	bool is_match;  /* satisfies the filter */
-	bool is_usable; /* as of the last catalog_choose() */
+	bool is_match;      /* satisfies the filter */
+	bool is_changed;    /* CHANGE is in the catalog's update */
+	bool was_malformed; /* this and the next three: as of the last catalog_choose() */
+	bool was_suspect;
+	bool was_match;
+	struct slate_change change;
+	TAILQ_ENTRY(instance) absence; /* unless it is present */
+	struct ordered_node by_id;
 	char id[];
 };
 
@@ -44,12 +55,14 @@ struct catalog {
 	char path[SERVICE_PATH_SIZE];
 	size_t path_size;
 	const struct synod_filter *filter;
-	struct instance **known; /* by id; those that are gone, too */
+	struct ordered_node *known; /* by id; those that are gone, too */
 	size_t known_count;
-	size_t known_capacity;
-	struct target **chosen; /* of the last choice */
+	TAILQ_HEAD(absent_list, instance) absent; /* the oldest absence first */
+	size_t absent_count;
+	struct slate_update update; /* since the last catalog_commit() */
+	struct slate_change **update_end;
+	size_t match_counts[2]; /* of the last choice: other instances, and suspects */
 	size_t chosen_count;
-	size_t chosen_capacity;
 	uint64_t state; /* so many have begun */
 	unsigned brake_percent;
 	struct catalog_counts counts; /* of the last choice */
@@ -74,8 +87,15 @@ void catalog_state_end(struct catalog *catalog, uint64_t now_ms);
 /* SYNOD_OK or NO_MEMORY (here and above): then read a state. */
 int catalog_change(struct catalog *catalog, const struct synod_change *change, uint64_t now_ms);
 
-/* Who is usable now: catalog->chosen and counts.  SYNOD_OK or NO_MEMORY. */
-int catalog_choose(struct catalog *catalog, uint64_t now_ms);
+/* Decide which instances are usable, and complete catalog->update and the counts. */
+void catalog_choose(struct catalog *catalog, uint64_t now_ms);
+
+/* The update has been applied: begin the next one, and forget long absences. */
+void catalog_commit(struct catalog *catalog, uint64_t now_ms);
+
+/* Call VISIT for each instance, including absent ones, in the order of the ids. */
+void catalog_each(const struct catalog *catalog,
+                  void (*visit)(void *context, struct instance *instance), void *context);
 
 /* The instance of ID, or NULL.  One that is gone is none. */
 struct instance *catalog_find(const struct catalog *catalog, const char *id);

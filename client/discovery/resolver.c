@@ -71,17 +71,19 @@ void
 resolver_renew(struct synod_resolver *resolver)
 {
 	struct catalog *catalog = &resolver->catalog;
+	uint64_t now_ms = picker_now_ms(resolver->picker);
 	int error;
 
 	if (resolver->is_closed)
 		return;
-	error = catalog_choose(catalog, picker_now_ms(resolver->picker));
-	if (error == SYNOD_OK)
-		error = picker_set(resolver->picker, catalog->chosen, catalog->chosen_count);
-	if (error == SYNOD_OK)
-		resolver_wake(resolver, SYNOD_OK);
-	else
+	catalog_choose(catalog, now_ms);
+	error = picker_update(resolver->picker, &catalog->update);
+	if (error != SYNOD_OK) {
 		resolver_break(resolver, error);
+		return;
+	}
+	catalog_commit(catalog, now_ms);
+	resolver_wake(resolver, SYNOD_OK);
 }
 
 bool
@@ -322,7 +324,7 @@ synod_resolver_close(struct synod_resolver *resolver)
 {
 	bool was_closed;
 
-	if (resolver == NULL)
+	if (resolver == NULL || picker_is_inherited(resolver->picker))
 		return;
 	monitor_lock(&resolver->monitor);
 	was_closed = resolver->is_closed;

@@ -28,7 +28,16 @@
 
 #define RESOLVER_WHY_SIZE 400
 
-struct waiting;
+/* A wait that does not block a thread.  The caller sets COUNT, DONE and CONTEXT. */
+struct resolver_waiter {
+	size_t count;
+	/* Called at most once, with SYNOD_OK, SYNOD_DENIED or SYNOD_CLOSED.  It runs with the
+	 * resolver's monitor held, so it must neither block nor call the resolver. */
+	void (*done)(void *context, int error);
+	void *context;
+	LIST_ENTRY(resolver_waiter) link;
+	bool is_pending;
+};
 
 struct synod_resolver {
 	/* Set once. */
@@ -41,10 +50,11 @@ struct synod_resolver {
 	bool allows_stale;
 
 	atomic_bool is_denied; /* for picks, which take no lock */
+	atomic_bool uses_keys; /* synod_resolver_use_keys() has succeeded */
 
 	struct monitor monitor; /* over all that follows */
 	struct catalog catalog;
-	LIST_HEAD(waiting_list, waiting) waiting;
+	LIST_HEAD(waiting_list, resolver_waiter) waiting;
 	uint64_t revision;
 	bool has_heard; /* a state */
 	int error;
@@ -111,6 +121,16 @@ void resolver_feed_event(void *context, struct synod_watch *watch, const struct 
 void resolver_feed_on_time(struct synod_resolver *resolver);
 
 /* ---- waiting (resolver_wait.c) ---- */
+
+/*
+ * Begin to wait for the condition of synod_resolver_wait(), without a timeout.  Returns
+ * SYNOD_TIMEOUT if WAITER now waits: resolver_wait_end() must follow, whether DONE is called or
+ * not, and may come after synod_resolver_close().  Any other result is that of the wait.
+ */
+int resolver_wait_begin(struct synod_resolver *resolver, struct resolver_waiter *waiter);
+
+/* End the wait.  DONE is not called afterwards. */
+void resolver_wait_end(struct synod_resolver *resolver, struct resolver_waiter *waiter);
 
 /* Held: SYNOD_OK, whoever waits for what is so now returns; else all return with ERROR. */
 void resolver_wake(struct synod_resolver *resolver, int error);

@@ -19,22 +19,6 @@ is_silent(const struct synod_resolver *resolver, uint64_t now_ms)
 	return !resolver->is_stale && now_ms > resolver->heard_ms + SILENCE_MS;
 }
 
-/* Held. */
-static size_t
-count_open(struct synod_resolver *resolver, uint64_t now_ms)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < resolver->catalog.known_count; i++) {
-		struct instance *instance = resolver->catalog.known[i];
-
-		if (instance->is_present &&
-		    breaker_state(&instance->health->breaker, now_ms) == SYNOD_BREAKER_OPEN)
-			count++;
-	}
-	return count;
-}
-
 void
 synod_resolver_status(struct synod_resolver *resolver, struct synod_resolver_status *status)
 {
@@ -47,6 +31,11 @@ synod_resolver_status(struct synod_resolver *resolver, struct synod_resolver_sta
 	*status = (struct synod_resolver_status){0};
 	if (resolver == NULL)
 		return;
+	if (picker_is_inherited(resolver->picker)) {
+		status->is_stale = true;
+		status->error = SYNOD_FORKED;
+		return;
+	}
 	now_ms = picker_now_ms(resolver->picker);
 	counts = &resolver->catalog.counts;
 	monitor_lock(&resolver->monitor);
@@ -60,7 +49,7 @@ synod_resolver_status(struct synod_resolver *resolver, struct synod_resolver_sta
 	status->usable = resolver->catalog.chosen_count;
 	status->suspects = counts->suspects;
 	status->malformed = counts->malformed;
-	status->open = count_open(resolver, now_ms);
+	status->open = picker_open_count(resolver->picker);
 	status->error = resolver->error;
 	monitor_unlock(&resolver->monitor);
 }
@@ -72,10 +61,14 @@ synod_resolver_problem(struct synod_resolver *resolver, char *text, size_t size)
 
 	if (resolver == NULL || (text == NULL && size > 0))
 		return SYNOD_BAD_ARGUMENT;
+	if (size > 0)
+		text[0] = '\0';
+	if (picker_is_inherited(resolver->picker))
+		return SYNOD_FORKED;
 	monitor_lock(&resolver->monitor);
 	error = resolver->error;
-	if (size > 0)
-		snprintf(text, size, "%s", error != SYNOD_OK ? resolver->why : "");
+	if (size > 0 && error != SYNOD_OK)
+		snprintf(text, size, "%s", resolver->why);
 	monitor_unlock(&resolver->monitor);
 	return error;
 }
@@ -94,6 +87,23 @@ record_of(const struct synod_instance *instance)
 	return (struct record *)((char *)instance - offsetof(struct record, instance));
 }
 
+struct listing {
+	struct list *list;
+	const struct synod_filter *filter;
+};
+
+static void
+list_if_match(void *context, struct instance *instance)
+{
+	const struct listing *listing = context;
+	struct list *list = listing->list;
+
+	if (instance->record == NULL || !record_matches(instance->record, listing->filter))
+		return;
+	record_retain(instance->record);
+	list->instances[list->list.count++] = &instance->record->instance;
+}
+
 int
 synod_resolver_list(struct synod_resolver *resolver, const struct synod_filter *filter,
                     struct synod_instances **instances)
@@ -106,19 +116,14 @@ synod_resolver_list(struct synod_resolver *resolver, const struct synod_filter *
 	*instances = NULL;
 	if (resolver == NULL)
 		return SYNOD_BAD_ARGUMENT;
+	if (picker_is_inherited(resolver->picker))
+		return SYNOD_FORKED;
 	catalog = &resolver->catalog;
 	monitor_lock(&resolver->monitor);
 	list = malloc(sizeof *list + catalog->known_count * sizeof list->instances[0]);
 	if (list != NULL) {
 		list->list = (struct synod_instances){list->instances, 0};
-		for (size_t i = 0; i < catalog->known_count; i++) {
-			struct record *record = catalog->known[i]->record;
-
-			if (record == NULL || !record_matches(record, filter))
-				continue;
-			record_retain(record);
-			list->instances[list->list.count++] = &record->instance;
-		}
+		catalog_each(catalog, list_if_match, &(struct listing){list, filter});
 	}
 	monitor_unlock(&resolver->monitor);
 	if (list == NULL)
@@ -137,17 +142,28 @@ synod_instances_free(struct synod_instances *instances)
 	free(instances);
 }
 
+struct malformed_report {
+	void (*each)(void *context, const char *id, const char *why);
+	void *context;
+};
+
+static void
+report_if_malformed(void *context, struct instance *instance)
+{
+	const struct malformed_report *report = context;
+
+	if (instance->is_present && instance->record == NULL)
+		report->each(report->context, instance->id,
+		             instance->why != NULL ? instance->why : "");
+}
+
 void
 resolver_malformed(struct synod_resolver *resolver,
                    void (*each)(void *context, const char *id, const char *why), void *context)
 {
 	monitor_lock(&resolver->monitor);
-	for (size_t i = 0; i < resolver->catalog.known_count; i++) {
-		const struct instance *instance = resolver->catalog.known[i];
-
-		if (instance->is_present && instance->record == NULL)
-			each(context, instance->id, instance->why != NULL ? instance->why : "");
-	}
+	catalog_each(&resolver->catalog, report_if_malformed,
+	             &(struct malformed_report){each, context});
 	monitor_unlock(&resolver->monitor);
 }
 
@@ -161,6 +177,10 @@ synod_resolver_pick(struct synod_resolver *resolver, const struct synod_pick_opt
 
 	if (resolver == NULL || pick == NULL)
 		return SYNOD_BAD_ARGUMENT;
+	if (picker_is_inherited(resolver->picker)) {
+		*pick = (struct synod_pick){0};
+		return SYNOD_FORKED;
+	}
 	error = picker_pick(resolver->picker, options, pick);
 	return error == SYNOD_NOT_FOUND && atomic_load(&resolver->is_denied) ? SYNOD_DENIED : error;
 }
@@ -173,6 +193,25 @@ synod_pick_done(struct synod_pick *pick, enum synod_outcome outcome)
 }
 
 int
+synod_resolver_use_keys(struct synod_resolver *resolver)
+{
+	int error;
+
+	if (resolver == NULL)
+		return SYNOD_BAD_ARGUMENT;
+	if (picker_is_inherited(resolver->picker))
+		return SYNOD_FORKED;
+	if (atomic_load(&resolver->uses_keys))
+		return SYNOD_OK;
+	monitor_lock(&resolver->monitor);
+	error = picker_use_keys(resolver->picker);
+	monitor_unlock(&resolver->monitor);
+	if (error == SYNOD_OK)
+		atomic_store(&resolver->uses_keys, true);
+	return error;
+}
+
+int
 synod_resolver_breaker(struct synod_resolver *resolver, const char *id,
                        enum synod_breaker_state *state)
 {
@@ -181,6 +220,8 @@ synod_resolver_breaker(struct synod_resolver *resolver, const char *id,
 
 	if (resolver == NULL || id == NULL || state == NULL)
 		return SYNOD_BAD_ARGUMENT;
+	if (picker_is_inherited(resolver->picker))
+		return SYNOD_FORKED;
 	monitor_lock(&resolver->monitor);
 	instance = catalog_find(&resolver->catalog, id);
 	if (instance != NULL) {

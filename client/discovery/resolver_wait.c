@@ -1,27 +1,7 @@
-/* Waiting until a resolver has heard enough: each thread with a monitor and a hook of its own. */
+/* Waiting until a resolver has enough instances: with a callback, or in a blocked thread. */
 #include <limits.h>
 
 #include "client/discovery/resolver.h"
-
-struct waiting {
-	LIST_ENTRY(waiting) link; /* under the resolver's monitor */
-	size_t count;
-	struct monitor monitor; /* over what follows */
-	bool is_over;
-	bool is_gone; /* the hook */
-	int error;
-};
-
-static void
-settle(struct waiting *waiting, int error)
-{
-	monitor_lock(&waiting->monitor);
-	if (!waiting->is_over)
-		waiting->error = error;
-	waiting->is_over = true;
-	monitor_signal(&waiting->monitor);
-	monitor_unlock(&waiting->monitor);
-}
 
 /* Held: the resolver. */
 static bool
@@ -33,14 +13,72 @@ is_met(const struct synod_resolver *resolver, size_t count)
 void
 resolver_wake(struct synod_resolver *resolver, int error)
 {
-	struct waiting *waiting;
+	struct resolver_waiter *waiter;
 
-	LIST_FOREACH(waiting, &resolver->waiting, link)
+	LIST_FOREACH(waiter, &resolver->waiting, link)
 	{
-		/* It does not see through the list that it was filled in before. */
-		if (error != SYNOD_OK || is_met(resolver, waiting->count))
-			settle(waiting, error);
+		if (waiter->is_pending && (error != SYNOD_OK || is_met(resolver, waiter->count))) {
+			waiter->is_pending = false;
+			waiter->done(waiter->context, error);
+		}
 	}
+}
+
+int
+resolver_wait_begin(struct synod_resolver *resolver, struct resolver_waiter *waiter)
+{
+	int error = SYNOD_TIMEOUT;
+
+	if (picker_is_inherited(resolver->picker))
+		return SYNOD_FORKED;
+	monitor_lock(&resolver->monitor);
+	if (resolver->error == SYNOD_DENIED)
+		error = SYNOD_DENIED;
+	else if (is_met(resolver, waiter->count))
+		error = SYNOD_OK;
+	else if (resolver->is_closed || resolver->is_orphan)
+		error = SYNOD_CLOSED;
+	if (error == SYNOD_TIMEOUT) {
+		waiter->is_pending = true;
+		LIST_INSERT_HEAD(&resolver->waiting, waiter, link);
+		resolver->monitor.references++;
+	}
+	monitor_unlock(&resolver->monitor);
+	return error;
+}
+
+void
+resolver_wait_end(struct synod_resolver *resolver, struct resolver_waiter *waiter)
+{
+	if (picker_is_inherited(resolver->picker))
+		return;
+	monitor_lock(&resolver->monitor);
+	LIST_REMOVE(waiter, link);
+	monitor_unlock(&resolver->monitor);
+	resolver_unrefer(resolver);
+}
+
+/* ---- a blocked thread, with a monitor and a hook of its own ---- */
+
+struct waiting {
+	size_t count;
+	struct monitor monitor; /* over what follows */
+	bool is_over;
+	bool is_gone; /* the hook */
+	int error;
+};
+
+static void
+settle(void *context, int error)
+{
+	struct waiting *waiting = context;
+
+	monitor_lock(&waiting->monitor);
+	if (!waiting->is_over)
+		waiting->error = error;
+	waiting->is_over = true;
+	monitor_signal(&waiting->monitor);
+	monitor_unlock(&waiting->monitor);
 }
 
 /* ---- the hook ---- */
@@ -87,61 +125,26 @@ await(struct waiting *waiting, struct synod_hook *hook)
 	monitor_unlock(&waiting->monitor);
 }
 
-/* Unless it is so already, take a place among those that wait. */
-static int
-enlist(struct synod_resolver *resolver, struct waiting *waiting, unsigned timeout_ms,
-       bool *is_enlisted)
-{
-	int error = SYNOD_OK;
-
-	monitor_lock(&resolver->monitor);
-	waiting->is_over = true;
-	if (resolver->error == SYNOD_DENIED)
-		error = SYNOD_DENIED;
-	else if (is_met(resolver, waiting->count))
-		error = SYNOD_OK;
-	else if (resolver->is_closed || resolver->is_orphan)
-		error = SYNOD_CLOSED;
-	else if (timeout_ms == 0)
-		error = SYNOD_TIMEOUT;
-	else
-		waiting->is_over = false;
-	*is_enlisted = !waiting->is_over;
-	if (*is_enlisted) {
-		LIST_INSERT_HEAD(&resolver->waiting, waiting, link);
-		resolver->monitor.references++;
-	}
-	monitor_unlock(&resolver->monitor);
-	return error;
-}
-
-static void
-leave(struct synod_resolver *resolver, struct waiting *waiting)
-{
-	monitor_lock(&resolver->monitor);
-	LIST_REMOVE(waiting, link);
-	monitor_unlock(&resolver->monitor);
-	resolver_unrefer(resolver);
-}
-
 static int
 wait_for(struct synod_resolver *resolver, struct waiting *waiting, unsigned timeout_ms)
 {
 	const struct synod_hook_options options = {
 		.on_time = on_time, .on_gone = on_gone, .context = waiting};
 	struct synod_hook *hook;
-	bool is_enlisted; /* not waiting->is_over, which another thread may set at once */
-	int error = enlist(resolver, waiting, timeout_ms, &is_enlisted);
+	struct resolver_waiter waiter = {
+		.count = waiting->count, .done = settle, .context = waiting};
+	int error = resolver_wait_begin(resolver, &waiter);
 
-	if (!is_enlisted)
+	if (error != SYNOD_TIMEOUT)
 		return error;
-	error = synod_hook_add(resolver->synod, &options, &hook);
+	if (timeout_ms > 0)
+		error = synod_hook_add(resolver->synod, &options, &hook);
 	if (error == SYNOD_OK) {
 		synod_hook_after(hook, timeout_ms);
 		await(waiting, hook);
 		error = waiting->error;
 	}
-	leave(resolver, waiting);
+	resolver_wait_end(resolver, &waiter);
 	return error;
 }
 
@@ -152,6 +155,8 @@ synod_resolver_wait(struct synod_resolver *resolver, size_t count, unsigned time
 	struct synod *synod;
 	int error;
 
+	if (resolver != NULL && picker_is_inherited(resolver->picker))
+		return SYNOD_FORKED;
 	if (resolver == NULL || synod_in_callback())
 		return SYNOD_BAD_ARGUMENT;
 	synod = resolver->synod;

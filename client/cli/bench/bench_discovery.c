@@ -32,6 +32,7 @@ struct picks {
 	size_t instances;
 	double one_ns;  /* a thread */
 	double many_ns; /* as many as processors */
+	struct spread changes;
 };
 
 struct discovery_bench {
@@ -43,7 +44,6 @@ struct discovery_bench {
 	struct picks few;
 	struct picks all;
 	struct times starts;
-	struct spread changes;
 	struct spread told;
 	bool is_one_member; /* there is no other */
 };
@@ -155,8 +155,7 @@ measure_picks(struct discovery_bench *bench, size_t count, struct picks *picks)
 	picks->instances = count;
 	picks->one_ns = bench_picks(resolver, 1);
 	picks->many_ns = bench_picks(resolver, bench->threads);
-	if (bench->registered == bench->instances)
-		bench->changes = bench_changes(resolver, SERVICE, count, CHANGES);
+	picks->changes = bench_changes(resolver, SERVICE, count, CHANGES);
 	synod_resolver_close(resolver);
 	if (picks->one_ns < 0 || picks->many_ns < 0)
 		return fail(bench, SYNOD_NOT_FOUND);
@@ -339,8 +338,10 @@ report_json(const struct discovery_bench *bench)
 	json_real(&json, "few_pick_threads_ns", bench->few.many_ns);
 	json_real(&json, "pick_ns", bench->all.one_ns);
 	json_real(&json, "pick_threads_ns", bench->all.many_ns);
-	json_real(&json, "change_ms_median", bench->changes.median_ms);
-	json_real(&json, "change_ms_p99", bench->changes.p99_ms);
+	json_real(&json, "few_change_ms_median", bench->few.changes.median_ms);
+	json_real(&json, "few_change_ms_p99", bench->few.changes.p99_ms);
+	json_real(&json, "change_ms_median", bench->all.changes.median_ms);
+	json_real(&json, "change_ms_p99", bench->all.changes.p99_ms);
 	json_real(&json, "start_ms_median", bench->starts.median_ms);
 	json_real(&json, "start_ms_max", bench->starts.max_ms);
 	json_number(&json, "rounds", bench->rounds);
@@ -362,9 +363,10 @@ report(const struct discovery_bench *bench)
 	for (size_t i = 0; i < sizeof picks / sizeof picks[0]; i++)
 		printf("pick from %zu instances: %.0f ns; with %u concurrent threads %.0f ns\n",
 		       picks[i]->instances, picks[i]->one_ns, bench->threads, picks[i]->many_ns);
-	printf("a change among %zu instances reaches the picker after %.3f ms (median), %.3f ms "
-	       "(p99)\n",
-	       bench->instances, bench->changes.median_ms, bench->changes.p99_ms);
+	for (size_t i = 0; i < sizeof picks / sizeof picks[0]; i++)
+		printf("a change among %zu instances reaches the picker after %.3f ms (median), "
+		       "%.3f ms (p99)\n",
+		       picks[i]->instances, picks[i]->changes.median_ms, picks[i]->changes.p99_ms);
 	printf("a resolver of %zu instances starts in %.1f ms (median), %.1f ms (max)\n",
 	       bench->instances, bench->starts.median_ms, bench->starts.max_ms);
 	printf("registered at one member, visible at %s after %.2f ms (median), %.2f ms (p99), %zu "

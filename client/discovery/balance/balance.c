@@ -1,10 +1,9 @@
-/* Balancing: targets, slates of them, and the way of a pick through its rule. */
+/* Balancing: targets, and the way of a pick through its rule. */
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 
 #include "client/discovery/balance/slate.h"
-#include "shared/base/check.h"
 #include "shared/base/error.h"
 
 /* So often a rule is asked for one pick before everything is gone through. */
@@ -80,81 +79,6 @@ target_release(struct target *target)
 	free(target);
 }
 
-/* ---- the slate ---- */
-
-static struct entry
-entry_of(struct target *target, const struct balance_options *options)
-{
-	struct entry entry = {
-		.target = target,
-		.health = target->health,
-		.weight = target->record->instance.weight,
-		.tag = (uint32_t)target->key,
-	};
-
-	CHECK(entry.weight > 0);
-	if (options->slow_start_ms != 0)
-		entry.warm_ms = target->health->since_ms + options->slow_start_ms;
-	return entry;
-}
-
-static bool
-prepare_groups(struct slate *slate)
-{
-	slate->own.entries = slate->entries;
-	slate->own.in_use = &slate->options->in_use[0];
-	slate->spill.entries = slate->entries + slate->own.count;
-	slate->spill.in_use = &slate->options->in_use[1];
-	return group_prepare(&slate->own, slate->options) &&
-	       group_prepare(&slate->spill, slate->options);
-}
-
-struct slate *
-slate_new(struct balance_options *options, struct target *const *targets, size_t count)
-{
-	struct slate *slate = calloc(1, sizeof *slate);
-
-	if (slate == NULL)
-		return NULL;
-	slate->options = options;
-	slate->entries = malloc((count + 1) * sizeof *slate->entries);
-	if (slate->entries == NULL) {
-		free(slate);
-		return NULL;
-	}
-	for (size_t i = 0; i < count; i++) {
-		target_retain(targets[i]);
-		slate->entries[i] = entry_of(targets[i], options);
-	}
-	slate->count = count;
-	slate->own.count = count;
-	if ((zones_matter(options) && !zones_split(slate)) || !prepare_groups(slate)) {
-		slate_free(slate);
-		return NULL;
-	}
-	return slate;
-}
-
-void
-slate_free(struct slate *slate)
-{
-	if (slate == NULL)
-		return;
-	for (size_t i = 0; i < slate->count; i++)
-		target_release(slate->entries[i].target);
-	group_fini(&slate->own);
-	group_fini(&slate->spill);
-	free(slate->share);
-	free(slate->entries);
-	free(slate);
-}
-
-size_t
-slate_count(const struct slate *slate)
-{
-	return slate->count;
-}
-
 /* ---- one entry ---- */
 
 bool
@@ -162,16 +86,6 @@ entry_is_avoided(const struct picking *picking, const struct entry *entry)
 {
 	return picking->avoids && entry->tag == picking->avoid_tag &&
 	       strcmp(entry->target->record->instance.id, picking->options->avoid) == 0;
-}
-
-/* What is not closed may change what the own zone can take. */
-static bool
-breaker_might_admit(const struct picking *picking, struct breaker *breaker)
-{
-	if (breaker_is_closed(breaker))
-		return true;
-	zones_doubt(picking->slate, picking->now_ms);
-	return breaker_would_admit(breaker, &picking->slate->options->breaker, picking->now_ms);
 }
 
 bool
@@ -183,7 +97,10 @@ entry_can_take(const struct picking *picking, const struct entry *entry)
 	if (options->concurrent_max != 0 &&
 	    atomic_load_explicit(&health->in_use, memory_order_relaxed) >= options->concurrent_max)
 		return false;
-	return breaker_might_admit(picking, &health->breaker) && !entry_is_avoided(picking, entry);
+	if (!breaker_is_closed(&health->breaker) &&
+	    !breaker_would_admit(&health->breaker, &options->breaker, picking->now_ms))
+		return false;
+	return !entry_is_avoided(picking, entry);
 }
 
 /* One more, if fewer than MAX (0: no bound) are; never more, even for a moment. */
@@ -213,12 +130,10 @@ entry_take(const struct picking *picking, const struct entry *entry)
 
 	if (!in_use_enter(&health->in_use, options->concurrent_max))
 		return false;
-	if (!breaker_is_closed(&health->breaker)) {
-		zones_doubt(picking->slate, picking->now_ms);
-		if (!breaker_admits(&health->breaker, &options->breaker, picking->now_ms)) {
-			atomic_fetch_sub_explicit(&health->in_use, 1, memory_order_relaxed);
-			return false;
-		}
+	if (!breaker_is_closed(&health->breaker) &&
+	    !breaker_admits(&health->breaker, &options->breaker, picking->now_ms)) {
+		atomic_fetch_sub_explicit(&health->in_use, 1, memory_order_relaxed);
+		return false;
 	}
 	if (options->balance == SYNOD_HASH)
 		atomic_fetch_add_explicit(&options->in_use[!zone_is_own(options, entry->target)], 1,
@@ -229,11 +144,11 @@ entry_take(const struct picking *picking, const struct entry *entry)
 
 /* ---- picking ---- */
 
-static struct entry *
+static const struct entry *
 pick_by_rule(struct picking *picking, const struct group *group)
 {
 	for (unsigned i = 0; i < DRAWS_MAX && group->count > 0; i++) {
-		struct entry *entry = group_draw(group, picking);
+		const struct entry *entry = group_draw(group, picking);
 
 		if (entry == NULL)
 			return NULL;
@@ -244,17 +159,20 @@ pick_by_rule(struct picking *picking, const struct group *group)
 }
 
 /* The last resort, and the very last: the one that is to be avoided. */
-static struct entry *
+static const struct entry *
 pick_anybody(struct picking *picking)
 {
 	const struct slate *slate = picking->slate;
-	size_t at = scale((uint32_t)(chance_next(picking->chance) >> 32), slate->count);
-	struct entry *avoided = NULL;
+	size_t count = slate_count(slate);
+	size_t at = scale((uint32_t)(chance_next(picking->chance) >> 32), count);
+	const struct entry *avoided = NULL;
 
-	for (size_t i = 0; i < slate->count; i++) {
-		struct entry *entry = &slate->entries[at];
+	for (size_t i = 0; i < count; i++) {
+		const struct entry *entry =
+			at < slate->own.count ? group_entry(&slate->own, at)
+					      : group_entry(&slate->remote, at - slate->own.count);
 
-		at = at + 1 < slate->count ? at + 1 : 0;
+		at = at + 1 < count ? at + 1 : 0;
 		if (entry_is_avoided(picking, entry))
 			avoided = entry;
 		else if (entry_take(picking, entry))
@@ -269,7 +187,7 @@ prepare_key(struct picking *picking)
 {
 	const struct synod_pick_options *options = picking->options;
 
-	if (picking->slate->options->balance != SYNOD_HASH)
+	if (picking->rule != SYNOD_HASH)
 		return (uint32_t)(chance_next(picking->chance) >> 32);
 	if (options != NULL && options->key != NULL) {
 		XXH128_hash_t hash = XXH3_128bits(options->key, options->key_size);
@@ -283,16 +201,16 @@ prepare_key(struct picking *picking)
 	return (uint32_t)picking->key_low;
 }
 
-static struct entry *
+static const struct entry *
 pick_by_zone(struct picking *picking)
 {
 	const struct slate *slate = picking->slate;
 	uint32_t random = 0;
-	struct entry *entry = NULL;
+	const struct entry *entry = NULL;
 
-	if (slate->share != NULL || slate->options->balance == SYNOD_HASH)
+	if (slate->spill.count > 0 || picking->rule == SYNOD_HASH)
 		random = prepare_key(picking);
-	if (slate->share == NULL || zones_keep(slate, random, picking->now_ms))
+	if (slate->spill.count == 0 || zones_keep(slate, random))
 		entry = pick_by_rule(picking, &slate->own);
 	if (entry == NULL)
 		entry = pick_by_rule(picking, &slate->spill);
@@ -308,14 +226,17 @@ slate_pick(const struct slate *slate, const struct synod_pick_options *options,
 		.options = options,
 		.chance = chance,
 		.now_ms = now_ms,
+		.rule = slate->options->balance,
 	};
-	struct entry *entry;
+	const struct entry *entry;
 
-	if (slate->count == 0)
+	if (slate_count(slate) == 0)
 		return SYNOD_NOT_FOUND;
+	if (options != NULL && options->key != NULL && slate->has_rings)
+		picking.rule = SYNOD_HASH;
 	if (options != NULL && options->avoid != NULL) {
 		picking.avoids = true;
-		picking.avoid_tag = (uint32_t)XXH3_64bits(options->avoid, strlen(options->avoid));
+		picking.avoid_tag = (uint16_t)XXH3_64bits(options->avoid, strlen(options->avoid));
 	}
 	entry = pick_by_zone(&picking);
 	if (entry == NULL)
@@ -334,6 +255,8 @@ target_done(struct target *target, struct balance_options *options, enum synod_o
 	bool has_changed =
 		breaker_tell(&health->breaker, &options->breaker, outcome, begun_ms, now_ms);
 
+	if (has_changed)
+		tally_refresh(&options->tally, health);
 	atomic_fetch_sub_explicit(&health->in_use, 1, memory_order_relaxed);
 	if (options->balance == SYNOD_HASH)
 		atomic_fetch_sub_explicit(&options->in_use[!zone_is_own(options, target)], 1,

@@ -3,9 +3,9 @@
  *
  * A target is an instance as one resolver knows it: its record, and what the
  * resolver has seen of it.  What it has seen (struct health) outlives changes of
- * the record.  A slate is an immutable choice of targets, made anew whenever the
- * instances change, with whatever its rule needs to pick quickly: picking neither
- * blocks nor allocates.
+ * the record.  A slate is a set of targets with whatever its rule needs to pick
+ * quickly: picking neither blocks nor allocates.  It is updated in place, in amortized
+ * time that is constant in the number of targets and logarithmic in that of zones.
  *
  * Time and chance come from the caller, so that every rule can be tested.
  *
@@ -25,13 +25,13 @@
  * Zones.  Each zone's callers are taken to make the same load, an even share: 1/Z of
  * the whole, where Z is the number of zones that have targets, and the own one.  The
  * own zone's capacity is its part of the weights of all targets whose breaker is
- * closed: counted for each slate, and again every 100 ms from when a pick meets one
- * that is not until all are.  If that is an even share or more, every pick goes to the
+ * closed.  If that is an even share or more, every pick goes to the
  * own zone.  If it is less, capacity / even share of them go there, and the others, the
  * spill-over, to the zones that have more than an even share (to all other zones if none
  * has), all of them together: by the rule, whatever each has above its share.  When four
  * draws find nobody in the own zone who can take the call, the spill-over is asked, and
- * then anybody.
+ * then anybody.  While no breaker of the own zone is closed, one pick in 64 tries it, so
+ * that trial calls take place.
  *
  * SYNOD_HASH.  Multi-probe consistent hashing (B. Appleton and M. O'Reilly, 2015): each
  * target is one point of a ring; a key is hashed to 21 places, and of the points that
@@ -49,6 +49,7 @@
 #define CLIENT_DISCOVERY_BALANCE_H
 
 #include "client/discovery/balance/breaker.h"
+#include "client/discovery/balance/tally.h"
 #include "client/discovery/record.h"
 
 /* What a resolver knows of the instance of one id, for as long as it is there. */
@@ -57,6 +58,7 @@ struct health {
 	atomic_uint in_use; /* picks that are not done */
 	uint64_t since_ms;  /* when it became usable: of the slow start */
 	struct breaker breaker;
+	struct tally_entry tally;
 };
 
 struct health *health_new(uint64_t now_ms); /* NULL when memory ran out */
@@ -85,24 +87,75 @@ struct balance_options {
 	/* Calls in progress, of SYNOD_HASH only: in the own zone, and elsewhere.  Begins as 0; a
 	 * slate and target_done() count in it, so both get the very same options. */
 	atomic_uint_fast64_t in_use[2];
+	struct tally tally; /* shared in the same way */
 };
 
 struct slate;
 
-/*
- * A slate of TARGETS (COUNT pointers; retained), in the order of their ids.  OPTIONS must outlive
- * it.  NULL when memory ran out.
- */
-struct slate *slate_new(struct balance_options *options, struct target *const *targets,
-                        size_t count);
+/* The new state of one instance. */
+struct slate_change {
+	struct slate_change *next;
+	struct health *health; /* identifies the instance */
+	struct target *target; /* NULL: gone, malformed or excluded by the filter */
+	/* 0: not a suspect.  Otherwise the suspect_epoch of the first update with this change. */
+	uint32_t suspect_epoch;
+	bool is_present;
+};
+
+struct slate_update {
+	struct slate_change *changes;
+	bool with_suspects; /* they can be picked */
+	/* Not 0, and different each time that with_suspects becomes true.  The slow start of
+	 * suspects from earlier epochs begins at that time, SUSPECTS_SINCE_MS. */
+	uint32_t suspect_epoch;
+	uint64_t suspects_since_ms;
+};
+
+/* Return an empty slate, or NULL when memory runs out.  OPTIONS must outlive it. */
+struct slate *slate_new(struct balance_options *options);
 void slate_free(struct slate *slate); /* accepts NULL */
+
+/* Return the number of targets that can be picked. */
 size_t slate_count(const struct slate *slate);
+
+/*
+ * Apply UPDATE, and retain its targets.  No pick may run meanwhile.  Returns false when memory runs
+ * out; the slate is then unfit for picks until an update that repeats these instances succeeds.
+ */
+bool slate_apply(struct slate *slate, const struct slate_update *update);
+
+/* Apply UPDATE to the tally, which all slates with OPTIONS share. */
+void slate_update_tally(struct balance_options *options, const struct slate_update *update);
+
+/* From now on, picks with a key use the ring whatever the rule, without a bound on the load.  No
+ * pick may run meanwhile.  Returns false, and changes nothing, when memory runs out. */
+bool slate_use_keys(struct slate *slate);
 
 /* Of the thread that picks. */
 struct chance {
-	uint64_t random; /* of a xorshift or the like; not 0 */
-	uint64_t turn;   /* of the round robin */
+	uint64_t random;   /* of a xorshift or the like; not 0 */
+	uint64_t turns[2]; /* of the round robin: in the own zone, and in the spill-over */
 };
+
+/* xorshift64* (S. Vigna, 2016). */
+static inline uint64_t
+chance_next(struct chance *chance)
+{
+	uint64_t x = chance->random;
+
+	x ^= x >> 12;
+	x ^= x << 25;
+	x ^= x >> 27;
+	chance->random = x;
+	return x * UINT64_C(0x2545F4914F6CDD1D);
+}
+
+/* One of COUNT from 32 random bits, without a division (D. Lemire, 2019). */
+static inline size_t
+scale(uint32_t random, size_t count)
+{
+	return (size_t)((uint64_t)random * count >> 32);
+}
 
 /*
  * Pick: *TARGET is in use (health->in_use) and retained.  OPTIONS may be NULL.  SYNOD_OK, NOT_FOUND

@@ -298,3 +298,11 @@ breaker_state(const struct breaker *breaker, uint64_t now_ms)
 		return SYNOD_BREAKER_HALF_OPEN;
 	return state;
 }
+
+uint64_t
+breaker_open_until_ms(const struct breaker *breaker)
+{
+	if (state_of(breaker) != SYNOD_BREAKER_OPEN)
+		return 0;
+	return atomic_load_explicit(&breaker->open_until_ms, memory_order_relaxed);
+}

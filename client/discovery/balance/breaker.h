@@ -67,4 +67,7 @@ bool breaker_tell(struct breaker *breaker, const struct synod_breaker_options *o
 /* Half open as soon as a trial may be made. */
 enum synod_breaker_state breaker_state(const struct breaker *breaker, uint64_t now_ms);
 
+/* Return the end of the open period, which may have passed, or 0 if it is closed or on trial. */
+uint64_t breaker_open_until_ms(const struct breaker *breaker);
+
 #endif

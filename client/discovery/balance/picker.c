@@ -6,6 +6,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "shared/base/descriptor.h"
+
 #define STRIPES         16
 #define CACHE_LINE_SIZE 64
 
@@ -24,6 +26,9 @@ struct picker {
 	struct balance_options options;
 	struct clock *clock;
 	struct slate *slate; /* what the stripes have */
+	struct slate *spare;
+	bool is_spare_behind; /* an update ran out of memory */
+	unsigned generation;  /* process_generation() of the process that created it */
 	char *zone;
 };
 
@@ -70,6 +75,8 @@ picker_free(struct picker *picker)
 	for (unsigned i = 0; i < STRIPES; i++)
 		pthread_mutex_destroy(&picker->stripes[i].lock);
 	slate_free(picker->slate);
+	slate_free(picker->spare);
+	tally_fini(&picker->options.tally);
 	free(picker->zone);
 	free(picker);
 }
@@ -92,7 +99,7 @@ stripe_init(struct stripe *stripe, struct picker *picker)
 	stripe->slate = picker->slate;
 	stripe->picker = picker;
 	stripe->chance.random = clock_random(picker->clock) | 1;
-	stripe->chance.turn = clock_random(picker->clock) >> 32;
+	stripe->chance.turns[0] = stripe->chance.turns[1] = clock_random(picker->clock) >> 32;
 	atomic_init(&stripe->picks, 1);
 }
 
@@ -107,16 +114,20 @@ picker_new(const struct balance_options *options, struct clock *clock)
 	picker = memory;
 	memset(picker, 0, sizeof *picker);
 	picker->options = *options;
+	tally_init(&picker->options.tally);
 	picker->clock = clock;
+	picker->generation = process_generation();
 	atomic_init(&picker->stripes_used, STRIPES);
 	if (options->zone != NULL) {
 		picker->zone = strdup(options->zone);
 		picker->options.zone = picker->zone;
 	}
-	picker->slate = slate_new(&picker->options, NULL, 0);
+	picker->slate = slate_new(&picker->options);
+	picker->spare = slate_new(&picker->options);
 	for (unsigned i = 0; i < STRIPES; i++)
 		stripe_init(&picker->stripes[i], picker);
-	if (picker->slate == NULL || (options->zone != NULL && picker->zone == NULL)) {
+	if (picker->slate == NULL || picker->spare == NULL ||
+	    (options->zone != NULL && picker->zone == NULL)) {
 		picker_free(picker);
 		return NULL;
 	}
@@ -137,22 +148,56 @@ picker_now_ms(const struct picker *picker)
 	return clock_now_ms(picker->clock);
 }
 
-int
-picker_set(struct picker *picker, struct target *const *targets, size_t count)
+size_t
+picker_open_count(struct picker *picker)
 {
-	struct slate *old = picker->slate;
-	struct slate *slate = slate_new(&picker->options, targets, count);
+	return tally_open_count(&picker->options.tally, picker_now_ms(picker));
+}
 
-	if (slate == NULL)
-		return SYNOD_NO_MEMORY;
+bool
+picker_is_inherited(const struct picker *picker)
+{
+	return picker->generation != process_generation();
+}
+
+/* ---- updates ---- */
+
+/* Exchange the slates.  Afterwards no pick reads the new spare. */
+static void
+publish(struct picker *picker)
+{
+	struct slate *slate = picker->spare;
+
 	for (unsigned i = 0; i < STRIPES; i++) {
 		pthread_mutex_lock(&picker->stripes[i].lock);
 		picker->stripes[i].slate = slate;
 		pthread_mutex_unlock(&picker->stripes[i].lock);
 	}
+	picker->spare = picker->slate;
 	picker->slate = slate;
-	slate_free(old);
+}
+
+int
+picker_update(struct picker *picker, const struct slate_update *update)
+{
+	picker->is_spare_behind = true;
+	if (!slate_apply(picker->spare, update))
+		return SYNOD_NO_MEMORY;
+	slate_update_tally(&picker->options, update);
+	publish(picker);
+	if (!slate_apply(picker->spare, update))
+		return SYNOD_NO_MEMORY;
+	picker->is_spare_behind = false;
 	return SYNOD_OK;
+}
+
+int
+picker_use_keys(struct picker *picker)
+{
+	if (picker->is_spare_behind || !slate_use_keys(picker->spare))
+		return SYNOD_NO_MEMORY;
+	publish(picker);
+	return slate_use_keys(picker->spare) ? SYNOD_OK : SYNOD_NO_MEMORY;
 }
 
 /* ---- picks ---- */
@@ -200,6 +245,10 @@ picker_done(struct synod_pick *pick, enum synod_outcome outcome)
 	struct stripe *stripe = pick->origin;
 	struct picker *picker = stripe->picker;
 
+	if (picker_is_inherited(picker)) {
+		*pick = (struct synod_pick){0};
+		return;
+	}
 	target_done(pick->slot, &picker->options, outcome, pick->begun_ms,
 	            clock_now_ms(picker->clock));
 	*pick = (struct synod_pick){0};

@@ -1,9 +1,11 @@
 /*
- * Picking: a slate that any thread can pick from while another one replaces it.
+ * Picking: a slate that any thread can pick from while another one updates it.
  *
  * Threads are spread over stripes, each with a lock and chance of its own, so that
- * they meet only where the same instance is picked.  To replace the slate every
- * stripe is locked once, one after the other; after that nobody reads the old one.
+ * they meet only where the same instance is picked.  There are two copies of the slate.
+ * An update changes the spare copy, publishes it by locking every stripe once, and then
+ * repeats the change in the other copy, which has no readers left.  So a pick never
+ * waits for an update, and sees all of it or nothing.
  *
  * A pick keeps its target, and its stripe, until it is done, in whatever thread:
  * the picker goes when it is closed and the last pick is done.
@@ -25,9 +27,18 @@ void picker_close(struct picker *picker);
 
 uint64_t picker_now_ms(const struct picker *picker);
 
-/* Replace the slate by one of TARGETS.  One thread at a time.  SYNOD_OK or NO_MEMORY: then the old
- * one stays. */
-int picker_set(struct picker *picker, struct target *const *targets, size_t count);
+/* Apply UPDATE.  One thread at a time.  Returns SYNOD_OK or SYNOD_NO_MEMORY: then picks see either
+ * all of it or nothing, and the next update must repeat its instances. */
+int picker_update(struct picker *picker, const struct slate_update *update);
+
+/* As synod_resolver_use_keys().  Not concurrently with an update. */
+int picker_use_keys(struct picker *picker);
+
+/* Return how many present instances have an open breaker. */
+size_t picker_open_count(struct picker *picker);
+
+/* Was the picker created by a parent of this process?  Then its mutexes must not be used. */
+bool picker_is_inherited(const struct picker *picker);
 
 /* As synod_resolver_pick() and synod_pick_done(). */
 int picker_pick(struct picker *picker, const struct synod_pick_options *options,

@@ -1,145 +1,241 @@
-/* The ring of consistent hashing, in buckets. */
-#include <stdlib.h>
-
+/*
+ * The ring of consistent hashing, in a sorted array with gaps.
+ *
+ * Of consecutive slots with the same item, the last is the point and the others are its gap.  The
+ * slots after the last point, of which there is at least one, hold END.
+ */
 #include "client/discovery/balance/ring.h"
 
-struct point {
+#include <stdlib.h>
+#include <string.h>
+
+#define SPARE_SLOTS 4
+
+struct ring_point {
 	uint64_t at;
-	uint32_t index;
+	const struct ring_item *item;
 	float inverse_weight;
 };
 
-struct ring {
-	size_t count;
-	unsigned shift;   /* a place's bucket is its upper 64 - SHIFT bits */
-	uint32_t *begins; /* of each bucket, and the end of the last */
-	struct point *points;
-};
+#define END ((struct ring_point){.at = UINT64_MAX})
 
-static int
-compare_points(const void *a, const void *b)
+void
+ring_fini(struct ring *ring)
 {
-	const struct point *left = a, *right = b;
-
-	if (left->at != right->at)
-		return left->at < right->at ? -1 : 1;
-	return left->index < right->index ? -1 : left->index > right->index;
+	free(ring->points);
+	*ring = (struct ring){0};
 }
 
-/* Keys are evenly spread, so that buckets hold one or two points: but anybody may choose ids. */
+static size_t
+home_of(size_t home_count, uint64_t place)
+{
+	return (size_t)((place >> 32) * home_count >> 32);
+}
+
+static bool
+is_gap(const struct ring_point *slot)
+{
+	return slot[0].item == slot[1].item;
+}
+
+/* ---- resizing ---- */
+
+/* Lay RING out for HOME_COUNT homes in POINTS, unless that is NULL.  Returns the slots needed. */
+static size_t
+lay_out(const struct ring *ring, size_t home_count, struct ring_point *points)
+{
+	size_t used = 0;
+
+	for (size_t i = 0; i + 1 < ring->size; i++) {
+		size_t home = home_of(home_count, ring->points[i].at);
+
+		if (is_gap(&ring->points[i]))
+			continue;
+		do {
+			if (points != NULL)
+				points[used] = ring->points[i];
+		} while (used++ < home);
+	}
+	return used;
+}
+
+/* Make the ring half full. */
+static bool
+resize(struct ring *ring)
+{
+	size_t home_count = 2 * ring->count + SPARE_SLOTS;
+	size_t used = lay_out(ring, home_count, NULL);
+	size_t size = home_count + (used > home_count ? 2 * (used - home_count) : 0) + SPARE_SLOTS;
+	struct ring_point *points = calloc(size, sizeof *points);
+
+	if (points == NULL)
+		return false;
+	for (size_t i = lay_out(ring, home_count, points); i < size; i++)
+		points[i] = END;
+	free(ring->points);
+	*ring = (struct ring){points, size, home_count, ring->count};
+	return true;
+}
+
+/* ---- updates ---- */
+
+static struct ring_point
+point_of(const struct ring_item *item)
+{
+	return (struct ring_point){item->key, item, 1.0F / (float)item->weight};
+}
+
+static bool
+precedes(const struct ring_point *point, const struct ring_item *item)
+{
+	if (point->at != item->key)
+		return point->at < item->key;
+	return point->item != NULL && strcmp(point->item->id, item->id) < 0;
+}
+
+/* Return the slot where ITEM is, or belongs. */
+static size_t
+slot_of(const struct ring *ring, const struct ring_item *item)
+{
+	size_t slot = home_of(ring->home_count, item->key);
+
+	while (precedes(&ring->points[slot], item))
+		slot++;
+	return slot;
+}
+
+/* Write POINT to SLOT and to the slots before it that have the same item. */
 static void
-sort_bucket(struct point *points, size_t count)
+overwrite(struct ring *ring, size_t slot, struct ring_point point)
 {
-	if (count > 16) {
-		qsort(points, count, sizeof *points, compare_points);
-		return;
-	}
-	for (size_t i = 1; i < count; i++) {
-		struct point point = points[i];
-		size_t hole = i;
+	const struct ring_item *old = ring->points[slot].item;
 
-		for (; hole > 0 && compare_points(&point, &points[hole - 1]) < 0; hole--)
-			points[hole] = points[hole - 1];
-		points[hole] = point;
-	}
+	do
+		ring->points[slot] = point;
+	while (slot > 0 && ring->points[--slot].item == old);
 }
 
-static void
-fill(struct ring *ring, struct ring_item (*item)(const void *context, size_t index),
-     const void *context)
+bool
+ring_insert(struct ring *ring, struct ring_item *item)
 {
-	size_t bucket_count = (size_t)1 << (64 - ring->shift);
-	uint32_t *ends = ring->begins + 1;
+	bool is_full = 4 * ring->count >= 3 * ring->home_count ||
+	               ring->points[ring->size - 2].item != NULL;
+	size_t slot, gap;
 
-	for (size_t i = 0; i < ring->count; i++)
-		ends[item(context, i).key >> ring->shift]++;
-	for (size_t bucket = 1; bucket < bucket_count; bucket++)
-		ends[bucket] += ends[bucket - 1];
-	/* From the end of each bucket down: afterwards its end has become its begin. */
-	for (size_t i = ring->count; i-- > 0;) {
-		struct ring_item it = item(context, i);
-
-		ring->points[--ends[it.key >> ring->shift]] =
-			(struct point){it.key, (uint32_t)i, 1.0F / (float)it.weight};
-	}
-	for (size_t bucket = 0; bucket < bucket_count; bucket++)
-		ring->begins[bucket] = ends[bucket];
-	ring->begins[bucket_count] = (uint32_t)ring->count;
-	for (size_t bucket = 0; bucket < bucket_count; bucket++)
-		sort_bucket(ring->points + ring->begins[bucket],
-		            ring->begins[bucket + 1] - ring->begins[bucket]);
-}
-
-struct ring *
-ring_new(size_t count, struct ring_item (*item)(const void *context, size_t index),
-         const void *context)
-{
-	struct ring *ring = calloc(1, sizeof *ring);
-	unsigned bits = 1;
-
-	if (ring == NULL)
-		return NULL;
-	while ((size_t)1 << bits < count)
-		bits++;
-	ring->count = count;
-	ring->shift = 64 - bits;
-	ring->begins = calloc(((size_t)1 << bits) + 1, sizeof *ring->begins);
-	ring->points = malloc(count * sizeof *ring->points);
-	if (ring->begins == NULL || ring->points == NULL) {
-		ring_free(ring);
-		return NULL;
-	}
-	fill(ring, item, context);
-	return ring;
+	if (is_full && !resize(ring))
+		return false;
+	slot = gap = slot_of(ring, item);
+	while (!is_gap(&ring->points[gap]))
+		gap++;
+	memmove(&ring->points[slot + 1], &ring->points[slot], (gap - slot) * sizeof *ring->points);
+	overwrite(ring, slot, point_of(item));
+	ring->count++;
+	return true;
 }
 
 void
-ring_free(struct ring *ring)
+ring_remove(struct ring *ring, const struct ring_item *item)
 {
-	if (ring == NULL)
-		return;
-	free(ring->begins);
-	free(ring->points);
-	free(ring);
+	struct ring_point *points = ring->points;
+	size_t gap = slot_of(ring, item);
+
+	overwrite(ring, gap, points[gap + 1]);
+	/* Displaced points move one slot towards their homes. */
+	for (; points[gap].item != NULL && home_of(ring->home_count, points[gap].at) <= gap; gap++)
+		points[gap + 1] = points[gap + 2];
+	ring->count--;
+	if (4 * ring->count + 2 * SPARE_SLOTS < ring->home_count)
+		resize(ring); /* without memory, the gaps stay long */
 }
 
-/* The first point at or after PLACE, clockwise. */
-static size_t
+void
+ring_reweigh(struct ring *ring, const struct ring_item *item)
+{
+	overwrite(ring, slot_of(ring, item), point_of(item));
+}
+
+/* ---- lookups ---- */
+
+/* Return the first point at or after PLACE, clockwise. */
+static inline const struct ring_point *
 successor(const struct ring *ring, uint64_t place)
 {
-	size_t at = ring->begins[place >> ring->shift];
+	const struct ring_point *point = &ring->points[home_of(ring->home_count, place)];
 
-	while (at < ring->count && ring->points[at].at < place)
-		at++;
-	return at < ring->count ? at : 0;
+	while (point->at < place)
+		point++;
+	return point->item != NULL ? point : ring->points;
 }
 
-size_t
-ring_find(const struct ring *ring, uint64_t low, uint64_t high,
-          bool (*has_room)(void *context, size_t index), void *context)
+static bool
+qualifies(const struct ring_search *search, const struct ring_item *item, bool needs_room)
 {
-	size_t found = RING_NONE;
-	size_t first = successor(ring, low);
+	return (search->is_included == NULL || search->is_included(search->context, item)) &&
+	       (!needs_room || search->has_room(search->context, item));
+}
+
+/* Return the first point of RING at or after PLACE that qualifies, or NULL. */
+static const struct ring_point *
+walk(const struct ring_search *search, const struct ring *ring, uint64_t place, bool needs_room)
+{
+	const struct ring_point *point = successor(ring, place);
+
+	for (size_t step = 0; step < ring->count; step++) {
+		if (qualifies(search, point->item, needs_room))
+			return point;
+		while (is_gap(point))
+			point++;
+		point = point[1].item != NULL ? point + 1 : ring->points;
+	}
+	return NULL;
+}
+
+static bool
+is_nearer(const struct ring_point *a, const struct ring_point *b, uint64_t place)
+{
+	return a->at != b->at ? a->at - place < b->at - place : precedes(a, b->item);
+}
+
+/* Like walk(), in all the rings. */
+static const struct ring_point *
+walk_all(const struct ring_search *search, uint64_t place, bool needs_room)
+{
+	const struct ring_point *nearest = NULL;
+
+	for (size_t i = 0; i < search->ring_count; i++) {
+		const struct ring_point *point = walk(search, search->rings[i], place, needs_room);
+
+		if (point != NULL && (nearest == NULL || is_nearer(point, nearest, place)))
+			nearest = point;
+	}
+	return nearest;
+}
+
+const struct ring_item *
+ring_find(const struct ring_search *search, uint64_t low, uint64_t high)
+{
+	bool is_one_ring = search->ring_count == 1 && search->is_included == NULL;
+	const struct ring_point *found = NULL;
 	float nearest = 0;
 
 	for (unsigned probe = 0; probe < RING_PROBES; probe++) {
 		/* Double hashing; an odd step never comes back to the same place. */
 		uint64_t place = low + probe * (high | 1);
-		const struct point *point = &ring->points[successor(ring, place)];
-		float distance = (float)((point->at - place) >> 1) * point->inverse_weight;
+		const struct ring_point *point = is_one_ring ? successor(search->rings[0], place)
+		                                             : walk_all(search, place, false);
+		float distance;
 
-		if (found != RING_NONE && distance >= nearest)
+		if (point == NULL)
+			return NULL;
+		distance = (float)((point->at - place) >> 1) * point->inverse_weight;
+		if (found != NULL && distance >= nearest)
 			continue;
-		if (!has_room(context, point->index))
+		if (!search->has_room(search->context, point->item))
 			continue;
 		nearest = distance;
-		found = point->index;
+		found = point;
 	}
-	for (size_t step = 0; found == RING_NONE && step < ring->count; step++) {
-		size_t at = first + step < ring->count ? first + step : first + step - ring->count;
-
-		if (has_room(context, ring->points[at].index))
-			found = ring->points[at].index;
-	}
-	return found;
+	if (found == NULL)
+		found = walk_all(search, low, true);
+	return found != NULL ? found->item : NULL;
 }

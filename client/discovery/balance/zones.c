@@ -3,10 +3,9 @@
 #include <string.h>
 
 #include "client/discovery/balance/slate.h"
-#include "shared/base/hash_map.h"
 
-/* So old may be what is known of the breakers. */
-#define RECOUNT_MS 100
+/* Of 2^32: the picks that try the own zone while none of its breakers is closed. */
+#define KEEP_FOR_TRIALS (UINT32_C(1) << 26)
 
 bool
 zones_matter(const struct balance_options *options)
@@ -20,195 +19,197 @@ zone_is_own(const struct balance_options *options, const struct target *target)
 	return !zones_matter(options) || strcmp(target->record->instance.zone, options->zone) == 0;
 }
 
-/* ---- the weights of the zones ---- */
+/* ---- the other zones ---- */
 
-struct zone {
-	struct hash_entry by_name;
-	const char *name;
-	uint64_t weight;
-};
+static void
+zone_free(struct zone *zone)
+{
+	pool_fini(&zone->pool);
+	free(zone);
+}
 
-struct zones {
-	struct zone *zones;
-	size_t count;
-	struct hash_map by_name;
-	uint32_t *zone_of; /* each entry's */
-	uint64_t weight;
-};
+void
+zones_fini(struct zones *zones)
+{
+	HASH_MAP_EACH (entry, &zones->by_name)
+		zone_free(HASH_ITEM(entry, struct zone, by_name));
+	hash_map_fini(&zones->by_name);
+	ring_fini(&zones->rings[0]);
+	ring_fini(&zones->rings[1]);
+}
 
-static uint32_t
-zone_find(struct zones *zones, const char *name)
+struct zone *
+zones_find_or_add(struct zones *zones, const char *name)
 {
 	uint64_t hash = hash_bytes(slice_of(name));
+	size_t size = strlen(name) + 1;
 	struct zone *zone;
 
 	HASH_MAP_EACH_MATCH (entry, &zones->by_name, hash) {
 		zone = HASH_ITEM(entry, struct zone, by_name);
 		if (strcmp(zone->name, name) == 0)
-			return (uint32_t)(zone - zones->zones);
+			return zone;
 	}
-	zone = &zones->zones[zones->count];
-	*zone = (struct zone){.name = name};
+	zone = calloc(1, sizeof *zone + size);
+	if (zone == NULL)
+		return NULL;
+	memcpy(zone->name, name, size);
+	zone->ranks[0].zone = zone->ranks[1].zone = zone;
 	hash_map_insert(&zones->by_name, &zone->by_name, hash);
-	return (uint32_t)zones->count++;
+	return zone;
+}
+
+static int
+compare_ranks(const struct ordered_node *a, const struct ordered_node *b)
+{
+	if (a->own.of[ORDERED_WEIGHT] != b->own.of[ORDERED_WEIGHT])
+		return a->own.of[ORDERED_WEIGHT] > b->own.of[ORDERED_WEIGHT] ? -1 : 1;
+	return strcmp(ORDERED_ITEM(a, struct zone_rank, node)->zone->name,
+	              ORDERED_ITEM(b, struct zone_rank, node)->zone->name);
 }
 
 static void
-zones_fini(struct zones *zones)
+rank(struct zones *zones, struct zone *zone, bool with_suspects)
 {
-	free(zones->zones);
-	hash_map_fini(&zones->by_name);
-	free(zones->zone_of);
+	struct ordered_node *node = &zone->ranks[with_suspects].node;
+
+	if (node->own.of[ORDERED_COUNT] > 0) {
+		ordered_remove(&zones->by_weight[with_suspects], node, compare_ranks);
+		zones->counts[with_suspects]--;
+	}
+	node->own.of[ORDERED_COUNT] = pool_count(&zone->pool, with_suspects);
+	node->own.of[ORDERED_WEIGHT] = zone->pool.totals[with_suspects];
+	if (node->own.of[ORDERED_COUNT] > 0) {
+		ordered_insert(&zones->by_weight[with_suspects], node, compare_ranks);
+		zones->counts[with_suspects]++;
+	}
 }
 
-/* The own zone is the first, whether it has targets or not. */
-static bool
-zones_init(struct zones *zones, const struct slate *slate)
+void
+zones_update(struct zones *zones, struct zone *zone)
 {
-	*zones = (struct zones){
-		.zones = malloc((slate->count + 1) * sizeof *zones->zones),
-		.zone_of = malloc((slate->count + 1) * sizeof *zones->zone_of),
+	if (zone == NULL)
+		return;
+	rank(zones, zone, false);
+	rank(zones, zone, true);
+	if (pool_count(&zone->pool, true) > 0)
+		return;
+	hash_map_remove(&zones->by_name, &zone->by_name);
+	zone_free(zone);
+}
+
+/* ---- groups ---- */
+
+/* The own zone counts whether it has targets or not. */
+static size_t
+zone_count(const struct slate *slate)
+{
+	return 1 + slate->zones.counts[slate->with_suspects];
+}
+
+static struct group
+group_of(const struct slate *slate, struct ordered_sums sums)
+{
+	unsigned percent = slate->options->load_percent != 0 ? slate->options->load_percent : 125;
+	uint64_t weight = sums.of[ORDERED_WEIGHT];
+
+	return (struct group){
+		.count = (size_t)sums.of[ORDERED_COUNT],
+		.weight = weight,
+		.bound = weight > 0 ? percent / (100.0 * (double)weight) : 0,
 	};
-	if (zones->zones == NULL || zones->zone_of == NULL) {
-		zones_fini(zones);
-		return false;
-	}
-	zone_find(zones, slate->options->zone);
-	for (size_t i = 0; i < slate->count; i++) {
-		const struct entry *entry = &slate->entries[i];
-
-		zones->zone_of[i] = zone_find(zones, entry->target->record->instance.zone);
-		zones->zones[zones->zone_of[i]].weight += entry->weight;
-		zones->weight += entry->weight;
-	}
-	return true;
 }
 
-/* ---- the order of the entries ---- */
+static void
+add_rings(const struct slate *slate, struct group *group, const struct ring rings[2])
+{
+	if (rings[0].count > 0)
+		group->rings[group->ring_count++] = &rings[0];
+	if (rings[1].count > 0 && slate->with_suspects)
+		group->rings[group->ring_count++] = &rings[1];
+}
 
-enum place {
-	OWN,
-	SPILL,
-	REST
-};
+static struct group
+own_group(const struct slate *slate)
+{
+	const struct pool *pool = &slate->own_pool;
+	struct group group =
+		group_of(slate, (struct ordered_sums){{pool_count(pool, slate->with_suspects),
+	                                               pool->totals[slate->with_suspects]}});
+
+	group.pool = pool;
+	add_rings(slate, &group, pool->rings);
+	return group;
+}
+
+/* Give GROUP the rings of its zones.  Returns false if it has too many zones. */
+static bool
+add_zone_rings(const struct slate *slate, struct group *group)
+{
+	size_t index = 0;
+
+	for (unsigned i = 0; i < GROUP_ZONES_MAX && index < group->count; i++) {
+		uint64_t offset = index;
+		const struct pool *pool = group_pool_at(group, ORDERED_COUNT, &offset);
+
+		add_rings(slate, group, pool->rings);
+		index += pool_count(pool, slate->with_suspects);
+	}
+	return index == group->count;
+}
 
 static bool
-has_surplus(const struct zones *zones, uint32_t zone)
+weighs_at_least(const struct ordered_node *node, uint64_t weight)
 {
-	return zones->zones[zone].weight * zones->count > zones->weight;
+	return node->own.of[ORDERED_WEIGHT] >= weight;
 }
 
-static enum place
-place_of(const struct zones *zones, bool any_surplus, uint32_t zone)
+/* Return the group of the other zones that have at least WEIGHT_MIN. */
+static struct group
+remote_group(const struct slate *slate, uint64_t weight_min)
 {
-	if (zone == 0)
-		return OWN;
-	return !any_surplus || has_surplus(zones, zone) ? SPILL : REST;
+	const struct ordered_node *zones = slate->zones.by_weight[slate->with_suspects];
+	struct group group = group_of(slate, ordered_prefix(zones, weighs_at_least, weight_min));
+	bool is_all = group.count == ordered_total(zones, ORDERED_COUNT);
+
+	group.zones = zones;
+	group.is_remote = true;
+	if (is_all || !add_zone_rings(slate, &group)) {
+		group.ring_count = 0;
+		group.zone_weight_min = is_all ? 0 : weight_min;
+		add_rings(slate, &group, slate->zones.rings);
+	}
+	return group;
 }
 
-/* By place, and among those of one by id as before. */
-static bool
-put_in_order(struct slate *slate, const struct zones *zones)
+void
+zones_form_groups(struct slate *slate)
 {
-	struct entry *entries = malloc((slate->count + 1) * sizeof *entries);
-	bool any_surplus = false;
-	size_t counts[3] = {0}, at = 0;
+	uint64_t even_share;
 
-	if (entries == NULL)
-		return false;
-	for (uint32_t zone = 1; zone < zones->count; zone++)
-		any_surplus = any_surplus || has_surplus(zones, zone);
-	for (enum place place = OWN; place <= REST; place++)
-		for (size_t i = 0; i < slate->count; i++)
-			if (place_of(zones, any_surplus, zones->zone_of[i]) == place) {
-				entries[at++] = slate->entries[i];
-				counts[place]++;
-			}
-	free(slate->entries);
-	slate->entries = entries;
-	slate->own.count = counts[OWN];
-	slate->spill.count = counts[SPILL];
-	return true;
+	slate->own = own_group(slate);
+	slate->remote = remote_group(slate, 0);
+	even_share = (slate->own.weight + slate->remote.weight) / zone_count(slate);
+	slate->spill = remote_group(slate, even_share + 1);
+	if (slate->spill.count == 0)
+		slate->spill = slate->remote;
 }
 
 /* ---- the share that stays ---- */
 
-/* What the own zone can take of its even share.  Returns whether all breakers are closed. */
-static bool
-count_share(const struct slate *slate)
-{
-	double own = 0, all = 0, share;
-	bool all_closed = true;
-
-	for (size_t i = 0; i < slate->count; i++) {
-		const struct entry *entry = &slate->entries[i];
-
-		if (!breaker_is_closed(&entry->health->breaker)) {
-			all_closed = false;
-			continue;
-		}
-		all += entry->weight;
-		own += i < slate->own.count ? entry->weight : 0;
-	}
-	share = own * (double)slate->share->zone_count;
-	atomic_store_explicit(&slate->share->keep,
-	                      share >= all ? KEEP_ALL : (unsigned)(share / all * 4294967295.0),
-	                      memory_order_relaxed);
-	return all_closed;
-}
-
 bool
-zones_split(struct slate *slate)
+zones_keep(const struct slate *slate, uint32_t random)
 {
-	struct zones zones;
-	bool is_done;
-
-	if (!zones_init(&zones, slate))
-		return false;
-	slate->share = calloc(1, sizeof *slate->share);
-	is_done = slate->share != NULL && put_in_order(slate, &zones);
-	if (is_done) {
-		slate->share->zone_count = zones.count;
-		slate->share->recount_at_ms = count_share(slate) ? NOT_DUE : 0;
-	}
-	zones_fini(&zones);
-	return is_done;
-}
-
-/* One of the threads that see that it is due. */
-static void
-recount(const struct slate *slate, uint64_t due_ms, uint64_t now_ms)
-{
-	atomic_uint_fast64_t *at_ms = &slate->share->recount_at_ms;
-
-	if (!atomic_compare_exchange_strong(at_ms, &due_ms, now_ms + RECOUNT_MS))
-		return;
-	if (count_share(slate))
-		atomic_store_explicit(at_ms, NOT_DUE, memory_order_relaxed);
-}
-
-bool
-zones_keep(const struct slate *slate, uint32_t random, uint64_t now_ms)
-{
-	uint64_t due_ms;
-	unsigned keep;
+	const struct tally *tally = &slate->options->tally;
+	double own, all, share;
 
 	if (slate->own.count == 0)
 		return false;
-	if (slate->spill.count == 0)
+	own = (double)tally_closed_weight(tally, false, slate->with_suspects);
+	all = own + (double)tally_closed_weight(tally, true, slate->with_suspects);
+	share = own * (double)zone_count(slate);
+	if (share >= all)
 		return true;
-	due_ms = atomic_load_explicit(&slate->share->recount_at_ms, memory_order_relaxed);
-	if (now_ms >= due_ms)
-		recount(slate, due_ms, now_ms);
-	keep = atomic_load_explicit(&slate->share->keep, memory_order_relaxed);
-	return keep == KEEP_ALL || random < keep;
-}
-
-void
-zones_doubt(const struct slate *slate, uint64_t now_ms)
-{
-	uint_fast64_t not_due = NOT_DUE;
-
-	if (slate->share != NULL)
-		atomic_compare_exchange_strong(&slate->share->recount_at_ms, &not_due, now_ms);
+	/* Without trial calls, no breaker of the own zone would ever close again. */
+	return random < (own > 0 ? (uint32_t)(share / all * 4294967295.0) : KEEP_FOR_TRIALS);
 }

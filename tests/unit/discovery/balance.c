@@ -223,7 +223,8 @@ what_is_known_outlives_a_change_of_the_record(void **state)
 	targets[0] = changed;
 	make_slate();
 	assert_int_equal(try_to_pick(NULL), SYNOD_BUSY);
-	assert_int_equal(atomic_load(&changed->health->references), 1);
+	/* The target's, and the tally's while the breaker is open. */
+	assert_int_equal(atomic_load(&changed->health->references), 2);
 }
 
 static void
@@ -321,22 +322,6 @@ time_picks(const char *name, unsigned count)
 }
 
 static void
-time_slates(const char *name)
-{
-	double best = 1;
-
-	for (unsigned i = 0; i < 10; i++) {
-		double begun = seconds(), took;
-		struct slate *made = slate_new(&balance_options, targets, target_count);
-
-		took = seconds() - begun;
-		best = took < best ? took : best;
-		slate_free(made);
-	}
-	print_message("%-12s %5zu targets: %6.0f us for a slate\n", name, target_count, best * 1e6);
-}
-
-static void
 takes_little_time(void **state)
 {
 	const size_t sizes[] = {3, 100, 10000};
@@ -349,15 +334,11 @@ takes_little_time(void **state)
 			balance_options.balance = all[rule];
 			make_slate();
 			time_picks(names[rule], all[rule] == SYNOD_LEAST_IN_USE ? 300 : 100000);
-			if (i == 2)
-				time_slates(names[rule]);
 		}
 		balance_options.balance = SYNOD_TWO_CHOICES;
 		balance_options.zone = "a";
 		make_slate();
 		time_picks("with zones", 100000);
-		if (i == 2)
-			time_slates("with zones");
 		balance_options.zone = NULL;
 	}
 }

@@ -89,18 +89,33 @@ expire(const char *path)
 
 /* ---- what is usable ---- */
 
+static void
+choose(uint64_t now_ms)
+{
+	catalog_choose(&catalog, now_ms);
+	catalog_commit(&catalog, now_ms);
+}
+
+static void
+append_if_usable(void *context, struct instance *instance)
+{
+	char *text = context;
+	size_t used = strlen(text);
+
+	if (instance->change.target != NULL &&
+	    (instance->change.suspect_epoch == 0 || catalog.update.with_suspects))
+		snprintf(text + used, 1024 - used, "%s ", instance->id);
+}
+
 /* The ids of those that are usable, each followed by a space. */
 static const char *
 chosen(void)
 {
 	static char text[1024];
-	size_t used = 0;
 
 	text[0] = '\0';
-	assert_int_equal(catalog_choose(&catalog, NOW), SYNOD_OK);
-	for (size_t i = 0; i < catalog.chosen_count; i++)
-		used += (size_t)snprintf(text + used, sizeof text - used, "%s ",
-		                         catalog.chosen[i]->record->instance.id);
+	choose(NOW);
+	catalog_each(&catalog, append_if_usable, text);
 	return text;
 }
 
@@ -356,11 +371,31 @@ what_is_gone_for_long_is_forgotten(void **state)
 	(void)state;
 	add_three();
 	apply("/services/web/b", SYNOD_DELETED, 7, NULL);
-	assert_int_equal(catalog_choose(&catalog, NOW + CATALOG_ABSENCE_MS - 1), SYNOD_OK);
+	choose(NOW + CATALOG_ABSENCE_MS - 1);
 	assert_int_equal(catalog.known_count, 3);
-	assert_int_equal(catalog_choose(&catalog, NOW + CATALOG_ABSENCE_MS), SYNOD_OK);
+	choose(NOW + CATALOG_ABSENCE_MS);
 	assert_int_equal(catalog.known_count, 2);
 	assert_non_null(catalog_find(&catalog, "c"));
+}
+
+static void
+the_oldest_absences_are_forgotten_above_the_limit(void **state)
+{
+	char path[64];
+
+	(void)state;
+	for (unsigned i = 0; i < CATALOG_ABSENCE_MAX + 5; i++) {
+		snprintf(path, sizeof path, "/services/web/i%u", i);
+		apply(path, SYNOD_CREATED, 7, RECORD);
+		atomic_store(&catalog_find(&catalog, strrchr(path, '/') + 1)->health->in_use, 1);
+		apply(path, SYNOD_DELETED, 7, NULL);
+		choose(NOW);
+	}
+	assert_int_equal(catalog.known_count, CATALOG_ABSENCE_MAX);
+	apply("/services/web/i4", SYNOD_CREATED, 7, RECORD);
+	apply("/services/web/i5", SYNOD_CREATED, 7, RECORD);
+	assert_int_equal(atomic_load(&catalog_find(&catalog, "i4")->health->in_use), 0);
+	assert_int_equal(atomic_load(&catalog_find(&catalog, "i5")->health->in_use), 1);
 }
 
 static void
@@ -377,10 +412,10 @@ slow_start_begins_when_an_instance_becomes_usable(void **state)
 	chosen();
 	health = catalog_find(&catalog, "b")->health;
 	apply("/services/web/b", SYNOD_MODIFIED, 7, RECORD);
-	assert_int_equal(catalog_choose(&catalog, NOW + 500), SYNOD_OK);
+	choose(NOW + 500);
 	assert_int_equal(health->since_ms, NOW + 500);
 	assert_int_equal(catalog_find(&catalog, "a")->health->since_ms, NOW);
-	assert_int_equal(catalog_choose(&catalog, NOW + 900), SYNOD_OK);
+	choose(NOW + 900);
 	assert_int_equal(health->since_ms, NOW + 500);
 }
 
@@ -402,10 +437,10 @@ reports_what_ten_thousand_instances_cost(void **state)
 		         SYNOD_EPHEMERAL);
 	}
 	catalog_state_end(&catalog, NOW);
-	assert_int_equal(catalog_choose(&catalog, NOW), SYNOD_OK);
+	choose(NOW);
 	clock_gettime(CLOCK_MONOTONIC, &read);
 	apply("/services/web/i05000", SYNOD_DELETED, 7, NULL);
-	assert_int_equal(catalog_choose(&catalog, NOW), SYNOD_OK);
+	choose(NOW);
 	clock_gettime(CLOCK_MONOTONIC, &changed);
 	assert_int_equal(catalog.chosen_count, 9999);
 	print_message(
@@ -434,6 +469,7 @@ main(void)
 		TEST(a_node_that_is_no_service_has_the_usual_share),
 		TEST(one_that_flaps_comes_back_with_what_was_seen_of_it),
 		TEST(what_is_gone_for_long_is_forgotten),
+		TEST(the_oldest_absences_are_forgotten_above_the_limit),
 		TEST(slow_start_begins_when_an_instance_becomes_usable),
 		TEST(reports_what_ten_thousand_instances_cost),
 	};

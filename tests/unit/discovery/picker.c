@@ -83,6 +83,22 @@ add_targets(size_t count)
 	}
 }
 
+/* Make COUNT targets from FIRST on the only usable ones. */
+static int
+set_targets(size_t first, size_t count)
+{
+	static struct slate_change changes[TARGETS_MAX];
+
+	for (size_t i = 0; i < target_count; i++)
+		changes[i] = (struct slate_change){
+			.next = i + 1 < target_count ? &changes[i + 1] : NULL,
+			.health = targets[i]->health,
+			.target = i >= first && i < first + count ? targets[i] : NULL,
+		};
+	return picker_update(picker,
+	                     &(struct slate_update){.changes = changes, .suspect_epoch = 1});
+}
+
 static size_t
 in_use(void)
 {
@@ -104,13 +120,13 @@ picks_from_the_slate_that_was_set_last(void **state)
 	open_picker(SYNOD_ROUND_ROBIN);
 	add_targets(3);
 	assert_int_equal(picker_pick(picker, NULL, &pick), SYNOD_NOT_FOUND);
-	assert_int_equal(picker_set(picker, targets, 3), SYNOD_OK);
+	assert_int_equal(set_targets(0, 3), SYNOD_OK);
 	assert_int_equal(picker_pick(picker, NULL, &pick), SYNOD_OK);
 	assert_int_equal(in_use(), 1);
 	picker_done(&pick, SYNOD_SUCCEEDED);
 	assert_int_equal(in_use(), 0);
 	assert_null(pick.instance);
-	assert_int_equal(picker_set(picker, targets + 2, 1), SYNOD_OK);
+	assert_int_equal(set_targets(2, 1), SYNOD_OK);
 	assert_int_equal(picker_pick(picker, NULL, &pick), SYNOD_OK);
 	assert_string_equal(pick.instance->id, "i00002");
 	picker_done(&pick, SYNOD_SUCCEEDED);
@@ -130,7 +146,7 @@ the_zone_is_a_copy(void **state)
 	add_targets(2);
 	targets[0]->record->instance.zone = "a";
 	targets[1]->record->instance.zone = "b";
-	assert_int_equal(picker_set(picker, targets, 2), SYNOD_OK);
+	assert_int_equal(set_targets(0, 2), SYNOD_OK);
 	for (unsigned i = 0; i < 20; i++) { /* an even share: all of them stay in the zone */
 		assert_int_equal(picker_pick(picker, NULL, &pick), SYNOD_OK);
 		assert_string_equal(pick.instance->zone, "a");
@@ -146,11 +162,11 @@ picks_outlive_the_picker(void **state)
 	(void)state;
 	open_picker(SYNOD_RANDOM);
 	add_targets(3);
-	assert_int_equal(picker_set(picker, targets, 3), SYNOD_OK);
-	release_targets(); /* the slate has them, and the picks */
+	assert_int_equal(set_targets(0, 3), SYNOD_OK);
 	for (unsigned i = 0; i < 10; i++)
 		assert_int_equal(picker_pick(picker, NULL, &picks[i]), SYNOD_OK);
-	assert_int_equal(picker_set(picker, NULL, 0), SYNOD_OK);
+	assert_int_equal(set_targets(0, 0), SYNOD_OK);
+	release_targets(); /* only the picks have them */
 	close_picker();
 	for (unsigned i = 0; i < 10; i++) {
 		assert_int_equal(picks[i].instance->port, 8080);
@@ -207,7 +223,7 @@ replace_slates(void)
 		unsigned long wanted = atomic_load(&picks_made) + 50;
 		size_t count = i % 7 == 0 ? 0 : 1 + i % 29;
 
-		assert_int_equal(picker_set(picker, targets + i % 3, count), SYNOD_OK);
+		assert_int_equal(set_targets(i % 3, count), SYNOD_OK);
 		while (count > 0 && atomic_load(&picks_made) < wanted)
 			sched_yield();
 	}
@@ -317,15 +333,9 @@ reports_what_a_pick_costs(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < 2; i++) {
-		uint64_t begun;
-
 		open_picker(SYNOD_TWO_CHOICES);
 		add_targets(counts[i]);
-		assert_int_equal(picker_set(picker, targets, counts[i]), SYNOD_OK);
-		begun = clock_ns(CLOCK_MONOTONIC);
-		assert_int_equal(picker_set(picker, targets, counts[i]), SYNOD_OK);
-		print_message("             %6zu instances: %4u us for another slate\n", counts[i],
-		              (unsigned)((clock_ns(CLOCK_MONOTONIC) - begun) / 1000));
+		assert_int_equal(set_targets(0, counts[i]), SYNOD_OK);
 		report(counts[i], 1);
 		report(counts[i], 2);
 		close_picker();

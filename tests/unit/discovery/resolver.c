@@ -856,69 +856,6 @@ threads_ask_while_instances_change(void **state)
 	assert_int_equal(status().usable, 3);
 }
 
-/* ---- figures ---- */
-
-#define MANY 10000
-
-static unsigned
-since_us(const struct timespec *begun)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
-	return (unsigned)((now.tv_sec - begun->tv_sec) * 1000000 +
-	                  (now.tv_nsec - begun->tv_nsec) / 1000);
-}
-
-static void
-report_many(const char *rule, struct synod_resolver_options options, const struct synod_node *nodes)
-{
-	struct timespec begun;
-	unsigned state_us;
-
-	open_with(options);
-	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &begun);
-	send_state(20, nodes, MANY, false);
-	state_us = since_us(&begun);
-	assert_int_equal(status().usable, MANY);
-	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &begun);
-	for (unsigned i = 0; i < 100; i++)
-		fake_change(change(30 + i, nodes[i * 99].path, SYNOD_DELETED));
-	print_message("             %-12s %u instances: state %u us, a change %u us\n", rule, MANY,
-	              state_us, since_us(&begun) / 100);
-	assert_int_equal(status().usable, MANY - 100);
-	synod_resolver_close(resolver);
-	resolver = NULL;
-}
-
-static void
-reports_what_many_instances_cost(void **state)
-{
-	static const char text[] =
-		"{\"address\": \"10.0.0.7\", \"port\": 8080, \"state\": \"passing\", \"weight\": "
-		"100, "
-		"\"zone\": \"a\", \"version\": \"1.4.2\", \"tags\": [\"blue\"], \"metadata\": "
-		"{\"team\": \"x\"}}";
-	struct synod_node *nodes = calloc(MANY, sizeof *nodes);
-	char(*paths)[32] = calloc(MANY, sizeof *paths);
-
-	(void)state;
-	assert_non_null(nodes);
-	assert_non_null(paths);
-	for (unsigned i = 0; i < MANY; i++) {
-		snprintf(paths[i], sizeof paths[i], WEB "/i%05u", i);
-		nodes[i] = node(paths[i], SYNOD_EPHEMERAL);
-		nodes[i].data = text;
-		nodes[i].size = strlen(text);
-	}
-	report_many("two choices", (struct synod_resolver_options){0}, nodes);
-	report_many("weighted", (struct synod_resolver_options){.balance = SYNOD_WEIGHTED}, nodes);
-	report_many("hash", (struct synod_resolver_options){.balance = SYNOD_HASH}, nodes);
-	report_many("zones", (struct synod_resolver_options){.zone = "a"}, nodes);
-	free(nodes);
-	free(paths);
-}
-
 /* ---- closing ---- */
 
 static void
@@ -1081,7 +1018,6 @@ main(void)
 		TEST(a_full_bulkhead_is_busy_until_a_call_is_done),
 		TEST(a_pick_outlives_its_instance_and_the_resolver),
 		TEST(threads_ask_while_instances_change),
-		TEST(reports_what_many_instances_cost),
 		TEST(may_be_closed_by_what_it_tells),
 		TEST(may_be_closed_while_a_call_is_under_way),
 		TEST(outlives_its_handle),

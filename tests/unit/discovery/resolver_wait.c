@@ -10,6 +10,7 @@
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "client/discovery/resolver.h"
@@ -201,6 +202,100 @@ refuses_in_a_callback(void **state)
 	assert_int_equal(synod_resolver_wait(NULL, 0, 20), SYNOD_BAD_ARGUMENT);
 }
 
+/* ---- without a thread ---- */
+
+static void
+note_result(void *context, int error)
+{
+	int *result = context;
+
+	assert_int_equal(*result, -1);
+	*result = error;
+}
+
+static void
+a_waiter_is_called_once_unless_it_has_ended(void **state)
+{
+	int results[3] = {-1, -1, -1};
+	struct resolver_waiter waiters[3];
+	struct synod_resolver *closed = resolver;
+
+	(void)state;
+	for (unsigned i = 0; i < 3; i++) {
+		waiters[i] = (struct resolver_waiter){
+			.count = i < 2 ? 2 : 5, .done = note_result, .context = &results[i]};
+		assert_int_equal(resolver_wait_begin(resolver, &waiters[i]), SYNOD_TIMEOUT);
+	}
+	tell(1);
+	resolver_wait_end(resolver, &waiters[0]);
+	assert_int_equal(results[1], -1);
+	tell(2);
+	tell(3);
+	assert_int_equal(resolver_wait_begin(resolver, &waiters[0]), SYNOD_OK);
+	synod_resolver_close(resolver);
+	resolver = NULL;
+	resolver_wait_end(closed, &waiters[1]);
+	resolver_wait_end(closed, &waiters[2]);
+	assert_int_equal(results[0], -1);
+	assert_int_equal(results[1], SYNOD_OK);
+	assert_int_equal(results[2], SYNOD_CLOSED);
+}
+
+/* ---- fork ---- */
+
+static bool
+reports_the_fork(struct synod_pick *inherited)
+{
+	struct synod_resolver_status status;
+	struct synod_instances *instances;
+	enum synod_breaker_state breaker;
+	struct synod_pick pick;
+	char text[8] = "x";
+	bool is_reported;
+
+	synod_resolver_status(resolver, &status);
+	is_reported = status.error == SYNOD_FORKED && status.is_stale && status.usable == 0 &&
+	              synod_resolver_pick(resolver, NULL, &pick) == SYNOD_FORKED &&
+	              pick.instance == NULL &&
+	              synod_resolver_list(resolver, NULL, &instances) == SYNOD_FORKED &&
+	              synod_resolver_wait(resolver, 1, UINT_MAX) == SYNOD_FORKED &&
+	              synod_resolver_breaker(resolver, "i0", &breaker) == SYNOD_FORKED &&
+	              synod_resolver_use_keys(resolver) == SYNOD_FORKED &&
+	              synod_resolver_problem(resolver, text, sizeof text) == SYNOD_FORKED &&
+	              text[0] == '\0';
+	synod_pick_done(inherited, SYNOD_FAILED);
+	synod_resolver_close(resolver);
+	return is_reported;
+}
+
+static void
+an_inherited_resolver_reports_the_fork_without_locking(void **state)
+{
+	struct synod_pick pick;
+	struct breaker *breaker;
+	int status = -1;
+	pid_t child;
+
+	(void)state;
+	tell(1);
+	breaker = &catalog_find(&resolver->catalog, "i0")->health->breaker;
+	atomic_store(&breaker->failures_in_a_row, 100); /* a failure would take its mutex */
+	assert_int_equal(synod_resolver_pick(resolver, NULL, &pick), SYNOD_OK);
+	monitor_lock(&resolver->monitor);
+	pthread_mutex_lock(&breaker->mutex);
+	child = fork();
+	if (child == 0) {
+		alarm(60);
+		_exit(!reports_the_fork(&pick));
+	}
+	pthread_mutex_unlock(&breaker->mutex);
+	monitor_unlock(&resolver->monitor);
+	assert_int_equal(waitpid(child, &status, 0), child);
+	assert_int_equal(status, 0);
+	synod_pick_done(&pick, SYNOD_SUCCEEDED);
+	assert_int_equal(synod_resolver_wait(resolver, 1, 0), SYNOD_OK);
+}
+
 #define TEST(name)      cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 #define TEST_LOOP(name) cmocka_unit_test_setup_teardown(name, set_up_loop, tear_down)
 
@@ -216,6 +311,8 @@ main(void)
 		TEST(each_thread_returns_when_there_are_enough_for_it),
 		TEST_LOOP(each_thread_returns_when_there_are_enough_for_it),
 		TEST(refuses_in_a_callback),
+		TEST(a_waiter_is_called_once_unless_it_has_ended),
+		TEST(an_inherited_resolver_reports_the_fork_without_locking),
 	};
 
 	alarm(120);

@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -18,27 +19,25 @@
 static struct ring_item items[COUNT_MAX];
 static bool is_full[COUNT_MAX];
 static unsigned counts[COUNT_MAX];
+static char ids[COUNT_MAX][8];
 
-static struct ring_item
-item_at(const void *context, size_t index)
-{
-	(void)context;
-	return items[index];
-}
+#define RING_NONE SIZE_MAX
 
 static bool
-has_room(void *context, size_t index)
+has_room(void *context, const struct ring_item *item)
 {
 	(void)context;
-	return !is_full[index];
+	return !is_full[item - items];
 }
 
 static int
 set_up(void **state)
 {
 	(void)state;
-	for (size_t i = 0; i < COUNT_MAX; i++)
-		items[i] = (struct ring_item){XXH3_64bits(&i, sizeof i), 100};
+	for (size_t i = 0; i < COUNT_MAX; i++) {
+		snprintf(ids[i], sizeof ids[i], "%04zu", i);
+		items[i] = (struct ring_item){XXH3_64bits(&i, sizeof i), ids[i], 100};
+	}
 	memset(is_full, 0, sizeof is_full);
 	memset(counts, 0, sizeof counts);
 	return 0;
@@ -47,18 +46,29 @@ set_up(void **state)
 static struct ring *
 make(size_t count)
 {
-	struct ring *ring = ring_new(count, item_at, NULL);
+	struct ring *ring = calloc(1, sizeof *ring);
 
 	assert_non_null(ring);
+	for (size_t i = 0; i < count; i++)
+		assert_true(ring_insert(ring, &items[i]));
 	return ring;
+}
+
+static void
+ring_free(struct ring *ring)
+{
+	ring_fini(ring);
+	free(ring);
 }
 
 static size_t
 find(const struct ring *ring, unsigned key)
 {
 	XXH128_hash_t hash = XXH3_128bits(&key, sizeof key);
+	const struct ring_search search = {.rings = &ring, .ring_count = 1, .has_room = has_room};
+	const struct ring_item *item = ring_find(&search, hash.low64, hash.high64);
 
-	return ring_find(ring, hash.low64, hash.high64, has_room, NULL);
+	return item != NULL ? (size_t)(item - items) : RING_NONE;
 }
 
 static void
@@ -204,6 +214,31 @@ items_may_crowd_in_one_place(void **state)
 	ring_free(ring);
 }
 
+static void
+removals_leave_the_ring_of_the_remaining_items(void **state)
+{
+	struct ring *ring;
+
+	(void)state;
+	for (size_t i = 0; i < COUNT_MAX; i += 3) /* crowded and equal keys among the others */
+		items[i].key = i % 2 == 0 ? UINT64_MAX - i % 5 : (uint64_t)(i % 5) << 60;
+	ring = make(COUNT_MAX);
+	for (size_t count = COUNT_MAX - 1; count > 0; count--) {
+		struct ring fresh = {0};
+
+		ring_remove(ring, &items[count]);
+		if (count % 50 != 0 && count > 20)
+			continue;
+		for (size_t i = count; i-- > 0;)
+			assert_true(ring_insert(&fresh, &items[i]));
+		for (unsigned key = 0; key < 1000; key++)
+			assert_int_equal(find(ring, key), find(&fresh, key));
+		ring_fini(&fresh);
+	}
+	assert_in_range(ring->size, 1, 32);
+	ring_free(ring);
+}
+
 int
 main(void)
 {
@@ -216,6 +251,7 @@ main(void)
 		TEST(keys_of_a_full_one_go_to_many),
 		TEST(the_last_one_with_room_is_found),
 		TEST(items_may_crowd_in_one_place),
+		TEST(removals_leave_the_ring_of_the_remaining_items),
 	};
 
 	alarm(280);

@@ -29,7 +29,7 @@ round_robin_takes_each_in_turn(void **state)
 
 	(void)state;
 	begin(SYNOD_ROUND_ROBIN, weights, 3);
-	chance.turn = 3000000001;
+	chance.turns[0] = 3000000001;
 	for (size_t i = 0; i < 9; i++)
 		assert_int_equal(pick(), (3000000001 + i) % 3);
 }
@@ -70,6 +70,18 @@ weighted_is_in_proportion_to_the_weights(void **state)
 	call(CALLS);
 	for (size_t i = 0; i < 7; i++)
 		assert_share(counts[i], weights[i] / 500.0, CALLS);
+}
+
+static void
+weighted_tells_similar_weights_apart(void **state)
+{
+	const unsigned weights[] = {32768, 40000, 65535, 1, 50000};
+
+	(void)state;
+	begin(SYNOD_WEIGHTED, weights, 5);
+	call(CALLS);
+	for (size_t i = 0; i < 5; i++)
+		assert_share(counts[i], weights[i] / 188304.0, CALLS);
 }
 
 static void
@@ -425,6 +437,28 @@ without_a_key_any_instance_is_taken(void **state)
 		assert_in_range(counts[i], CALLS / 4 * 0.8, CALLS / 4 * 1.2);
 }
 
+static void
+another_rule_uses_keys_on_request_whatever_the_load(void **state)
+{
+	size_t homes[100];
+
+	(void)state;
+	begin(SYNOD_HASH, NULL, 5);
+	for (unsigned key = 0; key < 100; key++)
+		homes[key] = home_of(key);
+	balance_options.balance = SYNOD_ROUND_ROBIN;
+	make_slate();
+	for (size_t i = 0; i < 5; i++)
+		assert_int_equal(home_of(7), i);
+	assert_true(slate_use_keys(slate));
+	for (unsigned i = 0; i < 300; i++)
+		assert_int_equal(pick_key(i % 100), homes[i % 100]);
+	for (size_t i = 0; i < 5; i++)
+		assert_int_equal(pick(), i);
+	break_target(homes[7]);
+	assert_int_not_equal(pick_key(7), homes[7]);
+}
+
 int
 main(void)
 {
@@ -434,6 +468,7 @@ main(void)
 		TEST(round_robin_goes_on_over_those_that_are_broken),
 		TEST(random_is_even_whatever_the_weights),
 		TEST(weighted_is_in_proportion_to_the_weights),
+		TEST(weighted_tells_similar_weights_apart),
 		TEST(weighted_leaves_out_what_is_broken),
 		TEST(two_choices_never_takes_the_one_with_the_most),
 		TEST(two_choices_divides_by_the_weight),
@@ -455,6 +490,7 @@ main(void)
 		TEST(a_key_comes_home_when_the_load_is_gone),
 		TEST(somebody_takes_a_key_when_those_within_the_bound_are_broken),
 		TEST(without_a_key_any_instance_is_taken),
+		TEST(another_rule_uses_keys_on_request_whatever_the_load),
 	};
 
 	alarm(280);

@@ -65,12 +65,21 @@ add_targets(size_t count)
 		add_target(100, NULL);
 }
 
+/* Replace the slate by one of the first TARGET_COUNT targets. */
 static inline void
 make_slate(void)
 {
 	slate_free(slate);
-	slate = slate_new(&balance_options, targets, target_count);
+	slate = slate_new(&balance_options);
 	assert_non_null(slate);
+	for (size_t i = 0; i < target_count; i++) {
+		struct slate_change change = {
+			.health = targets[i]->health, .target = targets[i], .is_present = true};
+		const struct slate_update update = {.changes = &change, .suspect_epoch = 1};
+
+		assert_true(slate_apply(slate, &update));
+		slate_update_tally(&balance_options, &update);
+	}
 }
 
 static inline size_t
@@ -134,6 +143,7 @@ break_target(size_t number)
 		breaker_tell(&health->breaker, &balance_options.breaker, SYNOD_FAILED, now_ms,
 		             now_ms);
 	}
+	tally_refresh(&balance_options.tally, targets[number]->health);
 	assert_false(breaker_is_closed(&targets[number]->health->breaker));
 }
 
@@ -160,6 +170,7 @@ set_up(void **state)
 {
 	(void)state;
 	balance_options = (struct balance_options){0};
+	tally_init(&balance_options.tally);
 	assert_int_equal(breaker_options_complete(&balance_options.breaker), SYNOD_OK);
 	chance = (struct chance){.random = 0x123456789abcdef};
 	now_ms = 1000000;
@@ -180,6 +191,7 @@ tear_down(void **state)
 			done(i, SYNOD_ABANDONED);
 		target_release(targets[i]);
 	}
+	tally_fini(&balance_options.tally);
 	return 0;
 }
 

@@ -181,6 +181,34 @@ the_share_comes_back_when_breakers_close(void **state)
 }
 
 static void
+the_own_zone_recovers_after_all_its_breakers_opened(void **state)
+{
+	(void)state;
+	add_zone("a", 1, 100);
+	add_zone("b", 1, 100);
+	break_target(0);
+	call_from("a");
+	assert_zone("b", 1);
+	now_ms += balance_options.breaker.open_ms;
+	for (unsigned i = 0; i < 2000; i++)
+		done(pick(), SYNOD_SUCCEEDED);
+	call(CALLS);
+	assert_zone("a", 1);
+}
+
+static void
+round_robin_is_even_in_the_spill_over(void **state)
+{
+	(void)state;
+	balance_options.balance = SYNOD_ROUND_ROBIN;
+	add_zone("a", 2, 100);
+	add_zone("b", 8, 100);
+	call_from("a");
+	for (size_t i = 0; i < 10; i++)
+		assert_share(counts[i], i < 2 ? 0.4 / 2 : 0.6 / 8, CALLS);
+}
+
+static void
 a_broken_target_does_no_harm_where_there_is_more_than_enough(void **state)
 {
 	(void)state;
@@ -224,6 +252,7 @@ a_slate_hears_that_what_was_broken_is_well_again(void **state)
 	assert_true(breaker_admits(breaker, &balance_options.breaker, now_ms));
 	assert_true(
 		breaker_tell(breaker, &balance_options.breaker, SYNOD_SUCCEEDED, now_ms, now_ms));
+	tally_refresh(&balance_options.tally, targets[0]->health);
 	call(CALLS);
 	assert_zone("a", 1);
 }
@@ -326,6 +355,8 @@ main(void)
 		TEST(many_zones_are_told_apart),
 		TEST(broken_targets_take_their_part_of_the_share_away),
 		TEST(the_share_comes_back_when_breakers_close),
+		TEST(the_own_zone_recovers_after_all_its_breakers_opened),
+		TEST(round_robin_is_even_in_the_spill_over),
 		TEST(a_broken_target_does_no_harm_where_there_is_more_than_enough),
 		TEST(a_slate_knows_what_was_broken_before_it_was_made),
 		TEST(a_slate_hears_that_what_was_broken_is_well_again),
