@@ -540,7 +540,7 @@ analyze: deps-lint $(SCHEMA) $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%) ## 
 # ---- installation ----
 
 MAN_PAGES := $(wildcard etc/man/*.[1358])
-INSTALLED_EXAMPLES := $(call tree,examples,*.*)
+INSTALLED_EXAMPLES := $(filter-out %.pyc,$(call tree,examples,*.*))
 EXAMPLE_FOLDERS    := $(filter-out examples/,$(sort $(dir $(INSTALLED_EXAMPLES))))
 PYTHON_FILES       := $(patsubst client/python/%,%,$(call tree,client/python/synod,*.py)) synod/py.typed
 DOCUMENTS  := $(wildcard docs/*.md) docs/openapi.json docs/console.png
