@@ -14,7 +14,7 @@ import pytest
 from synod.testing import Ensemble
 
 TIME_LIMIT = 120  # seconds for one test with its fixtures
-SANITIZER_REPORT = re.compile(r"(ERROR|WARNING): \w+Sanitizer|: runtime error: ")
+SANITIZER_REPORT = re.compile(r"^.*((ERROR|WARNING): \w+Sanitizer|: runtime error: )", re.MULTILINE)
 
 STDERR = pytest.StashKey()
 path_numbers = itertools.count(1)

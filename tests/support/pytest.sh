@@ -1,7 +1,7 @@
 # Runs tests of the Python package against this build: sourced, not run.
 # shellcheck shell=bash
 #
-#     run_pytest tests/python/test_locks.py [OPTION...]
+#     run_pytest tests/python/test_NAME.py [OPTION...]
 #
 # PYTEST_ADDOPTS="-k NAME" selects tests.  tests/python/conftest.py has the fixtures.
 
