@@ -437,7 +437,7 @@ check-programs: programs $(if $(filter patroni,$(PROGRAMS)),deps-patroni,deps-te
 	+$(Q)$(RUN_ENV) PATH="$(subst $() ,,$(CONDA_PREFIXES:%=%/bin:))$$PATH" tests/applications/all.sh "$(PROGRAMS)" "$(SERVERS)"
 
 # CLIENTS=vault comes from conda-forge.  CLIENT_SERVERS=zookeeper runs the control.
-CLIENTS        ?= kazoo c java curator node patroni clickhouse prometheus
+CLIENTS        ?= kazoo c java curator node examples patroni clickhouse prometheus
 CLIENT_SERVERS ?= synod
 CLIENT_FILES   := $(abspath $(BUILD))/programs/zookeeper
 VAULT_PREFIX   := $(abspath $(BUILD))/programs/vault
