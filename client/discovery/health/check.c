@@ -19,7 +19,6 @@
 #define TARGET_MAX          4096
 
 #define DEFAULT_INTERVAL_MS 10000
-#define DEFAULT_TIMEOUT_MS  2000
 #define DEFAULT_RISE        1
 #define DEFAULT_FALL        3
 
@@ -259,7 +258,7 @@ checker_init(struct checker *checker, const struct synod_check *check)
 	CHECK(check_validate(check, why) == SYNOD_OK);
 	checker->check = *check;
 	checker->check.interval_ms = or_default(check->interval_ms, DEFAULT_INTERVAL_MS);
-	checker->check.timeout_ms = or_default(check->timeout_ms, DEFAULT_TIMEOUT_MS);
+	checker->check.timeout_ms = or_default(check->timeout_ms, CHECK_TIMEOUT_DEFAULT_MS);
 	checker->threshold.rise = or_default(check->rise, DEFAULT_RISE);
 	checker->threshold.fall = or_default(check->fall, DEFAULT_FALL);
 	checker->check.target = has_target ? strdup(check->target) : NULL;

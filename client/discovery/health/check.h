@@ -13,7 +13,8 @@
 
 #include "client/discovery.h"
 
-#define CHECKS_MAX 8
+#define CHECKS_MAX               8
+#define CHECK_TIMEOUT_DEFAULT_MS 2000
 
 /* SYNOD_OK, or BAD_ARGUMENT with WHY (128 bytes): kind, target, times (100 ms to a day), counts. */
 int check_validate(const struct synod_check *check, char *why);
