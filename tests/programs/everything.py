@@ -1,4 +1,4 @@
-"""One of everything that client/python/synod.py covers, for tests/system/python.sh."""
+"""One of everything that client/python/synod covers, for tests/system/python.sh."""
 
 import _thread
 import logging

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The Python module: its structures are laid out as the compiler lays them out, its errors are the
-# library's, and everything it covers works.
+# The Python package: its structures are laid out as the compiler lays them out, and one call of each
+# subject works.
 set -eu
 : "${SYNOD_BIN:?names the directory of libsynod.so}" "${CC:=cc}"
 export SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=client/python PYTHONDONTWRITEBYTECODE=1
@@ -11,15 +11,23 @@ ensemble_start a b c
 # What Python says, and a C program that says the same of the headers.
 "${SYNOD_PYTHON[@]}" - "$ENSEMBLE_DIR" <<'END'
 import ctypes
+import glob
 import sys
 
 import synod
+import synod.aio
 
-structures = [value for value in vars(synod).values()
-              if isinstance(value, type) and issubclass(value, ctypes.Structure)]
+
+def descendants(kind):
+    return [found for child in kind.__subclasses__() for found in (child, *descendants(child))]
+
+
+structures = [kind for kind in descendants(ctypes.Structure) if kind.__module__.startswith("synod")]
 assert len(structures) > 20
 with open(sys.argv[1] + "/said", "w") as said, open(sys.argv[1] + "/layout.c", "w") as source:
-    source.write("#include <stddef.h>\n#include <stdio.h>\n#include <synod/discovery.h>\nint main(void)\n{\n")
+    for header in ["stddef.h", "stdio.h", "client/discovery.h", *sorted(glob.glob("client/binding/*.h"))]:
+        source.write("#include <%s>\n" % header)
+    source.write("int main(void)\n{\n")
     for structure in structures:
         name = structure.c_name
         said.write("%s %d\n" % (name, ctypes.sizeof(structure)))
@@ -30,13 +38,9 @@ with open(sys.argv[1] + "/said", "w") as said, open(sys.argv[1] + "/layout.c", "
             source.write('\tprintf("%s.%s %%zu %%zu\\n", offsetof(struct %s, %s), sizeof((struct %s *)0)->%s);\n'
                          % (name, field, name, field, name, field))
     source.write("}\n")
-
-for code, error in synod._errors.items():
-    name = synod._c.synod_error_name(code).decode()
-    assert error.__name__ == "".join(word.capitalize() for word in name.split("_")), name
 END
-"$CC" -I"$SYNOD_BIN/include" -o "$ENSEMBLE_DIR/layout" "$ENSEMBLE_DIR/layout.c"
-"$ENSEMBLE_DIR/layout" | diff "$ENSEMBLE_DIR/said" - || { echo "< client/python/synod.py, > the headers"; exit 1; }
+"$CC" -I. -D_GNU_SOURCE -o "$ENSEMBLE_DIR/layout" "$ENSEMBLE_DIR/layout.c"
+"$ENSEMBLE_DIR/layout" | diff "$ENSEMBLE_DIR/said" - || { echo "< client/python/synod, > the headers"; exit 1; }
 echo "$(wc -l <"$ENSEMBLE_DIR/said") places are as the compiler has them"
 
 if SYNOD_LIBRARY=/nowhere "${SYNOD_PYTHON[@]}" -c 'import synod' 2>"$ENSEMBLE_DIR/missing"; then

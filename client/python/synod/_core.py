@@ -187,7 +187,7 @@ class ClientCore:
     def __del__(self) -> None:
         if self._is_closing or self._is_inherited():
             return
-        holds_something = self._kept or self._listeners or self._owns_nodes
+        holds_something = bool(self._kept or self._listeners or self._owns_nodes)
         self._abandon()
         if holds_something and not _handle.exiting.is_set():
             warnings.warn("a synod client was collected without close(), which ended its locks, leases, "

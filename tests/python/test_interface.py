@@ -1,0 +1,131 @@
+"""The package's names and signatures: the two APIs agree, and programs written for 0.2.0 keep working."""
+
+import inspect
+import os
+import subprocess
+import sys
+import types
+
+import pytest
+
+import synod
+import synod.aio
+from harness import WAIT, until
+
+ENSEMBLE = {"size": 1}
+RELEASE = "c0e265de45926afe62c13267283c461aa9f48198"
+REWORDED = {"others held it": "held by another session",  # messages of the C library
+            "a password without a user": "a password is set without a user"}
+
+
+def released_file(name):
+    shown = subprocess.run(["git", "show", f"{RELEASE}:{name}"], capture_output=True, text=True)
+    if shown.returncode != 0:
+        pytest.skip("the history does not contain 0.2.0")
+    return shown.stdout
+
+
+def public(owner):
+    """The public attributes of a class, or the classes and functions that a module defines."""
+    found = {name: inspect.getattr_static(owner, name) for name in dir(owner) if not name.startswith("_")}
+    if not inspect.ismodule(owner):
+        return found
+    return {name: value for name, value in found.items()
+            if callable(value) and getattr(value, "__module__", "").split(".")[0] == owner.__name__.split(".")[0]}
+
+
+def parameters(function):
+    return [(parameter.name, parameter.kind, parameter.default)
+            for parameter in inspect.signature(function).parameters.values()]
+
+
+def has_own_api(kind):
+    """Values and exceptions are shared.  Classes with methods that wait exist once for each API."""
+    return inspect.isclass(kind) and hasattr(kind, "__enter__") and kind not in (synod.trace, synod.Cancel)
+
+
+def test_both_apis_have_the_same_names_and_signatures():
+    blocking, asynchronous = public(synod), public(synod.aio)
+    assert set(asynchronous) <= set(blocking)
+    assert {name for name, kind in blocking.items() if has_own_api(kind)} <= set(asynchronous)
+    for name, kind in asynchronous.items():
+        ours, theirs = public(kind), public(blocking[name])
+        assert set(ours) - {"aclose"} == set(theirs) - {"aclose"}, name
+        for member, value in theirs.items():
+            assert isinstance(ours[member], property) == isinstance(value, property), (name, member)
+            if inspect.isfunction(value):
+                assert parameters(ours[member]) == parameters(value), (name, member)
+
+
+def test_every_public_name_has_a_docstring():
+    missing = []
+    for module in (synod, synod.aio):
+        for name, kind in public(module).items():
+            members = {f"{name}.{member}": value for member, value in public(kind).items()
+                       if inspect.isfunction(value) or isinstance(value, property)}
+            missing += [f"{module.__name__}.{label}" for label, value in {name: kind, **members}.items()
+                        if not inspect.getdoc(value) or inspect.getdoc(value).startswith(name + "(")]
+    assert not missing
+
+
+def check_signature(label, old, new):
+    """Every call of OLD must be a call of NEW with the same meaning."""
+    accepted = inspect.signature(new).parameters
+    for index, parameter in enumerate(inspect.signature(old).parameters.values()):
+        if parameter.kind == parameter.VAR_KEYWORD:
+            continue  # the released programs pass these
+        assert list(accepted)[index] == parameter.name and accepted[parameter.name].kind == parameter.kind, label
+        assert parameter.default in (parameter.empty, accepted[parameter.name].default), (label, parameter.name)
+    added = [parameter for name, parameter in accepted.items() if name not in inspect.signature(old).parameters]
+    assert all(each.default is not each.empty or each.kind == each.VAR_KEYWORD for each in added), label
+
+
+def test_the_released_names_and_signatures_remain():
+    released = types.ModuleType("released")
+    exec(released_file("client/python/synod.py"), vars(released))
+    assert len(public(released)) > 40
+    check_signature("Client", released.Client, synod.Client)
+    check_signature("Error", released.Error, synod.Error)
+    for name, old in public(released).items():
+        new = getattr(synod, name)
+        assert getattr(new, "_fields", None) == getattr(old, "_fields", None), name
+        assert getattr(new, "code", None) == getattr(old, "code", None) or not issubclass(old, Exception), name
+        for base in old.__mro__:
+            assert base not in public(released).values() or issubclass(new, getattr(synod, base.__name__)), name
+        for member, value in public(old).items():
+            assert hasattr(new, member) or member in getattr(new, "__annotations__", ()), (name, member)
+            if inspect.isfunction(value):
+                check_signature((name, member), value, getattr(new, member))
+
+
+def start(ensemble, program, *arguments, **environment):
+    source = released_file(program)
+    for old, new in REWORDED.items():
+        source = source.replace(old, new)
+    return subprocess.Popen([sys.executable, "-c", source, *arguments], stdout=subprocess.DEVNULL,
+                            env={**ensemble.environment(), **environment})
+
+
+def test_the_released_programs_run(ensemble, client):
+    with start(ensemble, "tests/programs/python.py") as threads:
+        try:
+            until(lambda: threads.poll() is not None or
+                  (client.exists("/progress/python") and int(client.get("/progress/python").data) > 5))
+            client.put("/over")
+            assert threads.wait(WAIT) == 0
+        finally:
+            threads.kill()
+    for program in ("examples/quickstart.py", "tests/programs/everything.py"):
+        with start(ensemble, program) as process:
+            try:
+                assert process.wait(WAIT) == 0, program
+            finally:
+                process.kill()
+
+
+def test_the_released_module_works_with_this_library(ensemble, client, tmp_path):
+    (tmp_path / "synod.py").write_text(released_file("client/python/synod.py"))
+    if client.exists("/quickstart"):
+        client.delete("/quickstart", recursive=True)
+    with start(ensemble, "examples/quickstart.py", PYTHONPATH=os.fspath(tmp_path)) as process:
+        assert process.wait(WAIT) == 0
