@@ -34,4 +34,6 @@ from .client import *  # noqa: F401, F403
 from .connection import *  # noqa: F401, F403
 from .context import *  # noqa: F401, F403
 from .errors import *  # noqa: F401, F403
+from .instances import *  # noqa: F401, F403
+from .registration import *  # noqa: F401, F403
 from .values import *  # noqa: F401, F403

@@ -14,3 +14,4 @@ still be applied.
 """
 
 from .client import *  # noqa: F401, F403
+from .registration import *  # noqa: F401, F403

@@ -1,12 +1,16 @@
 """The asyncio client, which combines the methods of all subjects."""
 
+from .instances import InstancesMixin
 from .nodes import NodesMixin
+from .registration import RegistrationMixin
 
 __all__ = ["Client"]
 
 
 class Client(
+    InstancesMixin,
     NodesMixin,
+    RegistrationMixin,
 ):
     """A connection to an ensemble, with its session.  Close it, or use it in an `async with` block.
 
