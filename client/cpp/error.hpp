@@ -1,0 +1,89 @@
+/* Errors as exceptions.  Include <synod/synod.hpp>. */
+#ifndef SYNOD_CPP_ERROR_HPP
+#define SYNOD_CPP_ERROR_HPP
+
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+
+#include "../synod.h"
+
+namespace synodpp {
+
+/* A call's outcome that is not SYNOD_OK: code() is enum synod_error, hint() the next step. */
+class error : public std::runtime_error {
+public:
+	error(int code, const std::string &about)
+		: std::runtime_error(about + ": " + synod_error_text(code)), code_(code)
+	{
+	}
+	int code() const noexcept { return code_; }
+	const char *name() const noexcept { return synod_error_name(code_); }
+	const char *hint() const noexcept { return synod_error_hint(code_); }
+
+private:
+	int code_;
+};
+
+/* Throw unless CODE is SYNOD_OK; ABOUT begins the message. */
+inline void
+check(int code, std::string_view about)
+{
+	if (code != SYNOD_OK)
+		throw error(code, std::string(about));
+}
+
+/* What the ensemble says when it refuses OPTIONS, unless their owner asks for that himself, or the
+ * answer comes LATER than the end of this. */
+class reason {
+public:
+	template <typename Options> reason(Options &options, bool later) noexcept
+	{
+		if (options.message != nullptr || later)
+			return;
+		options.message = message_;
+		options.message_size = sizeof message_;
+	}
+	reason(const reason &) = delete;
+	reason &operator=(const reason &) = delete;
+	std::string text() const { return message_[0] != '\0' ? std::string(": ") + message_ : ""; }
+
+private:
+	char message_[512] = "";
+};
+
+
+namespace detail {
+
+inline std::string
+text_of(const char *text)
+{
+	return text != nullptr ? text : "";
+}
+
+/* Return the error CODE about ABOUT, with the library's MESSAGE unless that is NULL or empty. */
+inline error
+error_of(int code, const std::string &about, const char *message)
+{
+	return error(code, message != nullptr && message[0] != '\0' ? about + ": " + message : about);
+}
+
+/* Return what READ, a function such as synod_resolver_problem(), reports of OBJECT. */
+template <typename Object>
+std::optional<error>
+problem_of(int (*read)(Object *, char *, size_t), Object *object, const std::string &about)
+{
+	char text[512] = "";
+	const int code = read(object, text, sizeof text);
+
+	if (code == SYNOD_OK)
+		return std::nullopt;
+	return error_of(code, about, text);
+}
+
+} /* namespace detail */
+
+} /* namespace synodpp */
+
+#endif
