@@ -49,7 +49,7 @@ def test_paused_leader_is_replaced(ensemble):
 def test_stop_is_clean_and_a_lost_majority_is_reported(ensemble):
     ensemble["a"].pause()
     ensemble["a"].stop()
-    assert ensemble["a"].log().endswith("stopped\n")
+    assert "a: stopped\n" in ensemble["a"].log()
     ensemble["b"].kill()
     ensemble["c"].restart()
     with pytest.raises(EnsembleError, match="there can be no leader"):

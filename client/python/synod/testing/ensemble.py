@@ -9,7 +9,7 @@ import subprocess
 import sys
 import time
 import weakref
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from .. import Client
@@ -212,6 +212,9 @@ class Ensemble:
         """Wait until all members that are running and not paused serve clients and have applied all earlier writes."""
         self._require_majority()
         self._wait("the members to listen", lambda: all(member._listens() for member in self._active()))
+        # A new leader may not know yet which writes were chosen.  It does once it has served a linearizable read.
+        timeouts = _growing_timeouts()
+        self._wait("a read to succeed", lambda: self._run(["stat", "/"], next(timeouts)).returncode == 0)
         chosen: int | None = None
 
         def is_ready(reports: dict[str, Any]) -> bool:
@@ -221,7 +224,7 @@ class Ensemble:
             if leader is None or not all(self._is_serving(report, leader) for report in active):
                 return False
             if chosen is None:
-                chosen = reports[leader.name]["chosen"]
+                chosen = max(report["chosen"] for report in reports.values())
             return all(reports[member.name]["applied"] >= chosen for member in self._active())
 
         self._wait_for_status("the members to be ready", is_ready)
@@ -335,12 +338,10 @@ class Ensemble:
 
     def _wait_for_status(self, what: str, evaluate: Callable[[dict[str, Any]], _T | None]) -> _T:
         """Wait until EVALUATE accepts the status reports, which it gets by member name."""
-        timeout = 0.25  # each attempt waits this long for a paused member
+        timeouts = _growing_timeouts()
 
         def attempt() -> _T | None:
-            nonlocal timeout
-            output = self._run(["--json", "status"], timeout).stdout
-            timeout = min(timeout * 1.5, 5)
+            output = self._run(["--json", "status"], next(timeouts)).stdout
             reports = json.loads(output).get("members", []) if output else []
             names = {member.name for member in self.members}
             return evaluate({report["name"]: report for report in reports
@@ -369,6 +370,14 @@ class Ensemble:
 
     def _error(self, message: str) -> EnsembleError:
         return EnsembleError(f"{message}\n{self.logs()}")
+
+
+def _growing_timeouts() -> Iterator[float]:
+    """Start short, because a paused member uses up the whole timeout, and grow for a slow machine."""
+    timeout = 0.25
+    while True:
+        yield timeout
+        timeout = min(timeout * 1.5, 5)
 
 
 def _lost_its_port(member: Member) -> bool:
