@@ -130,9 +130,10 @@ all: programs libraries ## build synodd, synod and libsynod into build/release
 
 .PHONY: programs libraries shared-library
 programs: $(B)/synodd $(B)/synod ## only the two programs
-PUBLIC_HEADERS := client/synod.h client/discovery.h client/synod.hpp
+PUBLIC_HEADERS := client/synod.h client/discovery.h client/synod.hpp $(wildcard client/cpp/*.hpp)
+CMAKE_FILES    := synod-config.cmake synod-config-version.cmake
 libraries: $(B)/libsynod.a $(B)/libsynod.so $(B)/synod.pc $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%) \
-           $(B)/man/libsynod.3 ## only the library
+           $(CMAKE_FILES:%=$(B)/cmake/%) $(B)/man/libsynod.3 ## only the library
 shared-library: $(B)/libsynod.so ## only libsynod.so
 
 # ---- dependencies ----
@@ -278,6 +279,11 @@ $(B)/synod.pc: etc/synod.pc.in always | deps-build
 	$(Q)sed -e 's|@PREFIX@|$(PREFIX)|' -e 's|@LIBDIR@|$(LIBDIR)|' -e 's|@INCLUDEDIR@|$(INCLUDEDIR)|' \
 	    -e 's|@LIBS_PRIVATE@|$(LIBS_private)|' \
 	    -e 's|@VERSION@|$(VERSION)|' -e 's|@RPATH@|$(if $(RPATH), $(RPATH))|' $< >$@
+
+$(B)/cmake/%.cmake: etc/cmake/%.cmake.in always | deps-build
+	@mkdir -p $(@D)
+	$(Q)sed -e 's|@VERSION@|$(VERSION)|g' -e 's|@SOVERSION@|$(SOVERSION)|' -e 's|@LIBS_PRIVATE@|$(LIBS_private)|' \
+	    -e "s|@INCLUDEDIR_FROM_LIBDIR@|$$(realpath -ms --relative-to=$(LIBDIR) $(INCLUDEDIR))|" $< >$@
 
 # The examples see what an application sees: the public headers and the library.
 EXAMPLES := $(patsubst examples/%.c,$(B)/examples/%,$(wildcard examples/*.c))
@@ -551,13 +557,15 @@ REMOVE_PYTHON = rm -rf $(addprefix $(DESTDIR)$(PYTHONDIR)/,synod synod.py __pyca
 
 .PHONY: install-library
 install-library: libraries ## install only the library, its headers and its man pages
-	install -d $(DESTDIR)$(LIBDIR)/pkgconfig $(DESTDIR)$(INCLUDEDIR)/synod
+	install -d $(DESTDIR)$(LIBDIR)/pkgconfig $(DESTDIR)$(LIBDIR)/cmake/synod $(DESTDIR)$(INCLUDEDIR)/synod/cpp
 	install -m 644 $(B)/libsynod.a $(DESTDIR)$(LIBDIR)/libsynod.a
 	install -m 755 $(B)/libsynod.so.$(SOVERSION) $(DESTDIR)$(LIBDIR)/libsynod.so.$(VERSION)
 	ln -sf libsynod.so.$(VERSION) $(DESTDIR)$(LIBDIR)/libsynod.so.$(SOVERSION)
 	ln -sf libsynod.so.$(SOVERSION) $(DESTDIR)$(LIBDIR)/libsynod.so
 	install -m 644 $(B)/synod.pc $(DESTDIR)$(LIBDIR)/pkgconfig/synod.pc
-	install -m 644 $(PUBLIC_HEADERS) $(DESTDIR)$(INCLUDEDIR)/synod
+	install -m 644 $(CMAKE_FILES:%=$(B)/cmake/%) $(DESTDIR)$(LIBDIR)/cmake/synod
+	install -m 644 $(filter-out client/cpp/%,$(PUBLIC_HEADERS)) $(DESTDIR)$(INCLUDEDIR)/synod
+	install -m 644 $(filter client/cpp/%,$(PUBLIC_HEADERS)) $(DESTDIR)$(INCLUDEDIR)/synod/cpp
 	install -d $(DESTDIR)$(MANDIR)/man3
 	install -m 644 $(B)/man/*.3 $(DESTDIR)$(MANDIR)/man3
 	if [ -z "$(DESTDIR)" ] && [ -n "$(SYSTEM_LIBDIR)" ] && [ "$$(id -u)" = 0 ]; then \
@@ -607,6 +615,8 @@ uninstall: $(B)/man/libsynod.3 ## remove the installed files, except configurati
 	for page in $(MAN_PAGES) $(B)/man/*.3; do rm -f $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}; done
 	rm -f $(INSTALLED_EXAMPLES:examples/%=$(DESTDIR)$(DOCDIR)/examples/%)
 	rm -f $(addprefix $(DESTDIR)$(DOCDIR)/monitoring/,$(notdir $(MONITORING)))
+	rm -f $(CMAKE_FILES:%=$(DESTDIR)$(LIBDIR)/cmake/synod/%)
+	-rmdir $(DESTDIR)$(LIBDIR)/cmake/synod $(DESTDIR)$(INCLUDEDIR)/synod/cpp 2>/dev/null
 	-rmdir $(DESTDIR)$(INCLUDEDIR)/synod $(addprefix $(DESTDIR)$(DOCDIR)/,$(EXAMPLE_FOLDERS) examples) \
 		$(DESTDIR)$(DOCDIR)/monitoring $(DESTDIR)$(DOCDIR) 2>/dev/null
 

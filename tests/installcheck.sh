@@ -46,6 +46,8 @@ $CC examples/quickstart.c $(pkg-config --cflags synod) "$root/lib/libsynod.a" \
 $CC examples/caller.c $(pkg-config --cflags --libs synod) -o "$place/caller"
 ldd "$place/shared" | grep -q "$root/lib/libsynod.so" || { echo "not linked with the installed library"; exit 1; }
 
+! have_tool cmake || bash tests/cmake.sh "$root"
+
 if have_tool man man-db; then
 	for page in synod_put synod_watch_options synod_resolver_pick; do
 		MANPATH=$root/share/man man 3 "$page" 2>&1 | grep -q "$page" || { echo "there is no manual page $page"; exit 1; }

@@ -70,7 +70,7 @@ cd "$(dirname "$0")/../.."
 pages=()
 [ ! -d "$root/usr/share/man/man3" ] || pages=(usr/share/man/man3)
 package libsynod-dev libdevel "$library (= $version)" "headers and static library of Synod's clients" \
-	usr/include/synod "$libdir/libsynod.a" "$libdir/libsynod.so" "$libdir/pkgconfig" \
+	usr/include/synod "$libdir/libsynod.a" "$libdir/libsynod.so" "$libdir/pkgconfig" "$libdir/cmake" \
 	usr/share/doc/synod/examples ${pages[@]+"${pages[@]}"}
 sed -i "s/^Depends: .*/&, libcjson-dev, libmsgpack-dev, libxxhash-dev, libssl-dev/" "$work/libsynod-dev/DEBIAN/control"
 
