@@ -48,6 +48,7 @@ struct barrier {
 	const struct phase *phase;
 	unsigned count; /* 0: leaving */
 	bool try_only;
+	bool finishes_delete;
 	bool is_waiting; /* for a change; no request is in flight */
 	int error;       /* why it withdraws */
 	uint64_t events; /* for children_on_listing() */
@@ -444,12 +445,16 @@ start_barrier(struct task *task)
 	static const struct phase arriving = {arrive, on_arriving_view, withdraw_if_uncertain,
 	                                      INTERRUPTIBLE};
 	static const struct phase leaving = {look, on_leaving_view, finish, INTERRUPTIBLE};
+	static const struct phase leaving_anyway = {look, on_leaving_view, finish, TASK_TIMED};
 	struct barrier *barrier = (struct barrier *)task;
 
 	barrier->children = (struct children){
 		.synod = task->synod, .path = task->path, .on_change = on_change, .context = task};
 	name_paths(barrier);
-	begin_phase(barrier, barrier->count > 0 ? &arriving : &leaving);
+	if (barrier->count > 0)
+		begin_phase(barrier, &arriving);
+	else
+		begin_phase(barrier, barrier->finishes_delete ? &leaving_anyway : &leaving);
 }
 
 static void
@@ -460,7 +465,7 @@ interrupt_barrier(struct task *task)
 
 static int
 submit_barrier(struct synod *synod, const char *path, unsigned count, bool try_only,
-               const struct synod_call *call)
+               bool finishes_delete, const struct synod_call *call)
 {
 	static const struct task_type type = {.size = sizeof(struct barrier),
 	                                      .start = start_barrier,
@@ -475,6 +480,7 @@ submit_barrier(struct synod *synod, const char *path, unsigned count, bool try_o
 		return error;
 	((struct barrier *)task)->count = count;
 	((struct barrier *)task)->try_only = try_only;
+	((struct barrier *)task)->finishes_delete = finishes_delete;
 	return task_submit(task);
 }
 
@@ -482,12 +488,13 @@ int
 barrier_enter_start(struct synod *synod, const char *path, unsigned count, bool try_only,
                     const struct synod_call *call)
 {
-	return count > 0 ? submit_barrier(synod, path, count, try_only, call) : SYNOD_BAD_ARGUMENT;
+	return count > 0 ? submit_barrier(synod, path, count, try_only, false, call)
+	                 : SYNOD_BAD_ARGUMENT;
 }
 
 int
-barrier_leave_start(struct synod *synod, const char *path, bool try_only,
+barrier_leave_start(struct synod *synod, const char *path, bool try_only, bool finishes_delete,
                     const struct synod_call *call)
 {
-	return submit_barrier(synod, path, 0, try_only, call);
+	return submit_barrier(synod, path, 0, try_only, finishes_delete, call);
 }

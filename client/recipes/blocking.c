@@ -109,7 +109,7 @@ synod_barrier_leave(struct synod *synod, const char *path, unsigned timeout_ms)
 
 	if (error != SYNOD_OK)
 		return error;
-	return await_task(&blocked, barrier_leave_start(synod, path, false, &blocked.call));
+	return await_task(&blocked, barrier_leave_start(synod, path, false, false, &blocked.call));
 }
 
 int

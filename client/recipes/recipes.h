@@ -32,10 +32,11 @@ int queue_put_start(struct synod *synod, const char *path, const void *data, siz
 int queue_take_start(struct synod *synod, const char *path, bool finishes_delete,
                      const struct synod_call *call);
 
-/* With TRY_ONLY, these end with SYNOD_TIMEOUT instead of waiting for other participants. */
+/* With TRY_ONLY, these end with SYNOD_TIMEOUT instead of waiting for other participants.  With
+ * FINISHES_DELETE, cancellation takes effect only after the participant has left. */
 int barrier_enter_start(struct synod *synod, const char *path, unsigned count, bool try_only,
                         const struct synod_call *call);
-int barrier_leave_start(struct synod *synod, const char *path, bool try_only,
+int barrier_leave_start(struct synod *synod, const char *path, bool try_only, bool finishes_delete,
                         const struct synod_call *call);
 
 /* Add DELTA.  result->node.data is the sum, in decimal. */

@@ -1,0 +1,115 @@
+"""Queues, barriers and counters with asyncio."""
+
+from typing import Optional
+
+from .._arguments import Data, Text
+from .._handle import Operation
+from ..errors import Error
+from ..recipes import ABORT_WAIT_S, Attempt, BarrierBase, CounterBase, QueueBase
+from ..values import Node
+from ._base import AsyncBase
+
+__all__ = ["Barrier", "Counter", "Queue"]
+
+
+class Queue(QueueBase):
+    """A first-in, first-out queue at `path`.  Each item is taken by exactly one client."""
+
+    def __init__(self, client: AsyncBase, path: Text) -> None:
+        super().__init__(path)
+        self._client = client
+
+    async def put(self, data: Optional[Data], timeout: Optional[float] = None) -> str:
+        """Append an item, and return its path."""
+        return await self._client._run(self._put_request(data, timeout))
+
+    async def take(self, wait: Optional[float] = None) -> Node:
+        """Remove the first item and return it.  Raises Timeout if none comes within WAIT seconds; 0 tries once.
+
+        If the take is cancelled or interrupted after the ensemble has removed an item, the client puts the item back
+        in its old place, at the latest in close().  That needs the permission to create, and a failure is logged as a
+        warning.  After Unknown an item may be lost, as it is if the process dies before it has handled the item.
+
+        Prefer WAIT to asyncio.wait_for(), which before Python 3.12 can discard the result of a finished take."""
+        attempt = Attempt(self._client, self._take_request(wait))
+        try:
+            attempt.start()
+            return attempt.accept(await self._client._outcome(attempt.operation))
+        except BaseException:
+            attempt.abandon()
+            raise
+
+
+class Barrier(BarrierBase):
+    """A double barrier at `path`: `async with` begins when `count` clients have entered, and ends when all have left.
+
+    A participant is a session, so each needs its own client.  A block that raises leaves without waiting."""
+
+    def __init__(self, client: AsyncBase, path: Text, count: int, wait: Optional[float] = None) -> None:
+        super().__init__(path, count, wait)
+        self._client = client
+
+    async def enter(self, wait: Optional[float] = None) -> None:
+        """Wait until `count` clients have entered.  Raises Timeout after WAIT seconds, or Exists if this one is inside.
+
+        A participant that times out, is cancelled or is interrupted is removed, and is no longer counted."""
+        attempt = self._entry(self._client, wait)
+        try:
+            attempt.start()
+            attempt.accept(await self._client._outcome(attempt.operation))
+        except BaseException:
+            attempt.abandon()
+            raise
+
+    async def leave(self, wait: Optional[float] = None) -> None:
+        """Leave, and wait until all have left.  Raises Timeout after WAIT seconds, or NotFound if it is not inside."""
+        await self._client._run(self._leave_request(wait))
+
+    async def __aenter__(self) -> "Barrier":
+        await self.enter(self._wait)
+        return self
+
+    async def __aexit__(self, kind: object, *_: object) -> None:
+        if kind is None:
+            await self.leave(self._wait)
+            return
+        operation = Operation(self._client, self.path)
+        try:
+            self._leave_request(0).start(operation)
+            await self._client._wait(operation, ABORT_WAIT_S, cancellable=False)
+        except Error:  # the client is closed; the block's own exception matters more
+            pass
+        finally:
+            operation.release()
+
+
+class Counter(CounterBase):
+    """A signed 64-bit number, stored in decimal in the node at `path`.  It is 0 while the node does not exist."""
+
+    def __init__(self, client: AsyncBase, path: Text) -> None:
+        super().__init__(path)
+        self._client = client
+
+    async def add(self, delta: int = 1, timeout: Optional[float] = None) -> int:
+        """Add DELTA atomically, and return the sum.  Raises BadArgument if the data is no number or it overflows."""
+        return await self._client._run(self._add_request(delta, timeout))
+
+    async def get(self, timeout: Optional[float] = None) -> int:
+        """Return the current value."""
+        return await self.add(0, timeout)
+
+
+class RecipesMixin(AsyncBase):
+    """The methods of Client for queues, barriers and counters.  They send no request."""
+
+    def queue(self, path: Text) -> Queue:
+        """Return the queue at PATH, which its first put() creates."""
+        return Queue(self, path)
+
+    def barrier(self, path: Text, count: int, wait: Optional[float] = None) -> Barrier:
+        """Return the barrier at PATH for COUNT clients.  WAIT limits each of the two waits of `async with`."""
+        return Barrier(self, path, count, wait)
+
+    def counter(self, path: Text) -> Counter:
+        """Return the counter at PATH, which its first add() creates."""
+        return Counter(self, path)
