@@ -115,13 +115,13 @@ struct binding_object {
 
 extern const struct binding_class binding_client_class;
 
-/* Create a zeroed object, pinned, and store its address in the pointer that OBJECT points to.
+/* Create a zeroed object, pinned, and store its address in the pointer that RESULT points to.
  * Returns SYNOD_OK, CLOSED, FORKED, NO_MEMORY or BAD_ARGUMENT.  If opening fails later, unpin it
  * and return the error: the caller releases the id in any case. */
-int binding_new(const struct binding_class *class, uint64_t id, uint64_t parent, void *object);
+int binding_new(const struct binding_class *class, uint64_t id, uint64_t parent, void *result);
 
 /* Pin the open object ID of CLASS (NULL: any), and store its address as binding_new() does. */
-int binding_pin(const struct binding_class *class, uint64_t id, void *object);
+int binding_pin(const struct binding_class *class, uint64_t id, void *result);
 /* Pin an object to which the caller has a reference.  Returns false if it has ended. */
 bool binding_try_pin(struct binding_object *object);
 void binding_unpin(struct binding_object *object);

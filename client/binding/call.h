@@ -25,7 +25,7 @@ struct binding_call {
 /* Create a call, point HOW at it, and attach its cancellation token and TRACE (may be NULL) to this
  * thread.  After SYNOD_OK, make one asynchronous call and pass its code to binding_call_end(). */
 int binding_call_begin(uint64_t id, uint64_t client, const char *trace, struct synod_call *how,
-                       struct binding_call **call);
+                       struct binding_call **result);
 
 /* ERROR, unless it is SYNOD_OK, becomes the outcome.  Returns SYNOD_OK. */
 int binding_call_end(struct binding_call *call, int error);

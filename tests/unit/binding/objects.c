@@ -474,7 +474,7 @@ churn(void *context)
 static void
 start_threads(pthread_t *threads)
 {
-	uint64_t before = last_id += THREADS;
+	uint64_t before = atomic_fetch_add(&last_id, THREADS);
 
 	for (unsigned i = 0; i < THREADS; i++)
 		assert_int_equal(pthread_create(&threads[i], NULL, churn, NULL), 0);
