@@ -30,10 +30,13 @@ After a fork, the child must open its own clients; calls on inherited ones raise
 synod.aio has the same API for asyncio, and synod.testing starts ensembles for tests.
 """
 
+from .admin import *  # noqa: F401, F403
 from .client import *  # noqa: F401, F403
 from .connection import *  # noqa: F401, F403
 from .context import *  # noqa: F401, F403
 from .errors import *  # noqa: F401, F403
 from .instances import *  # noqa: F401, F403
+from .leases import *  # noqa: F401, F403
+from .recipes import *  # noqa: F401, F403
 from .registration import *  # noqa: F401, F403
 from .values import *  # noqa: F401, F403

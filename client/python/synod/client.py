@@ -1,15 +1,21 @@
 """The blocking client, which combines the methods of all subjects."""
 
+from .admin import AdminMixin
 from .instances import InstancesMixin
+from .leases import LeasesMixin
 from .nodes import NodesMixin
+from .recipes import RecipesMixin
 from .registration import RegistrationMixin
 
 __all__ = ["Client"]
 
 
 class Client(
+    AdminMixin,
     InstancesMixin,
+    LeasesMixin,
     NodesMixin,
+    RecipesMixin,
     RegistrationMixin,
 ):
     """A connection to an ensemble, with its session.  Close it, or use it in a `with` block.

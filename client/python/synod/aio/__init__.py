@@ -14,4 +14,6 @@ still be applied.
 """
 
 from .client import *  # noqa: F401, F403
+from .leases import *  # noqa: F401, F403
+from .recipes import *  # noqa: F401, F403
 from .registration import *  # noqa: F401, F403
