@@ -1,0 +1,231 @@
+"""What the candidates and observers of both APIs share."""
+
+from ctypes import c_char_p, c_int64, c_size_t, c_uint, c_uint64
+from typing import Callable, Generic, NamedTuple, Optional, TypeVar
+
+from . import _arguments
+from ._arguments import Data, Text
+from ._core import ClientCore, log
+from ._decoding import FINAL, Record
+from ._handle import Handle, Operation, Request, failure
+from ._library import constructor, function, query
+from ._locking import DELAY_MAX_MS, Grant
+from ._results import result_node
+from .errors import BadArgument, Closed, Error, Forked, error_for
+
+T = TypeVar("T", bound="TermBase")
+
+_GRANTED, _DEPOSED = 1, 2  # as in client/binding/locks.h
+
+_leader = constructor("leader", c_char_p, c_uint)
+_observe = constructor("observe", c_char_p)
+_candidate = constructor("candidate", c_char_p, c_char_p, c_size_t, c_uint)
+_problem = query("candidate_problem")
+_proclaim = constructor("candidate_proclaim", c_uint64, c_char_p, c_size_t, c_uint)
+_stop = constructor("candidate_stop", c_uint64, c_uint)
+_term = constructor("term", c_uint64)
+_term_remaining = function("term_remaining", c_uint64, returns=c_int64)
+_term_yield = function("term_yield", c_uint64)
+
+
+class Leader(NamedTuple):
+    """The state of an election.  It is false if there is no leader, or if the leader is unknown."""
+    token: int  # the leader's fencing token; 0: none
+    value: Optional[bytes]
+    session: int
+    revision: int
+    error: Optional[Error] = None  # for on_leader: why the election can no longer be observed, such as Denied
+
+    def __bool__(self) -> bool:
+        return self.token != 0
+
+
+def leader_request(path: Text, timeout: Optional[float]) -> Request[Optional[bytes]]:
+    return Request(_leader, (_arguments.text(path, "path"), _arguments.timeout_ms(timeout)), path,
+                   lambda record: result_node(record).data)
+
+
+def _error(code: int, path: Text, message: str = "") -> Optional[Error]:
+    about = path.decode("utf-8", "replace") if isinstance(path, bytes) else path
+    return error_for(code, about, message) if code else None
+
+
+def _read_leader(record: Record, path: Text) -> Leader:
+    if record.kind == FINAL:
+        return Leader(0, None, 0, 0, _error(record.error, path))
+    token, session, revision, code = record.u64(), record.u64(), record.u64(), record.u32()
+    return Leader(token, record.data(), session, revision, _error(code, path, record.text()))
+
+
+class ObserverBase:
+    """The base of the observers of both APIs."""
+
+    def __init__(self, client: ClientCore, path: Text, on_leader: Optional[Callable[[Leader], object]]) -> None:
+        client._check_callback(on_leader, "on_leader")
+        self.path = path
+        self._on_leader = on_leader
+        self._handle = Handle(client, path)
+        try:
+            self._handle.open(_observe, _arguments.text(path, "path"))
+            if on_leader is not None:
+                self._handle.listen(self._on_event)
+        except BaseException:
+            self._handle.release()
+            raise
+
+    def _on_event(self, record: Record) -> None:
+        if record.error != Closed.code:
+            self._handle.client._invoke(self._on_leader, _read_leader(record, self.path))
+
+    def _begin_next(self, timeout: Optional[float]) -> float:
+        if self._on_leader is not None:
+            raise failure(BadArgument.code, self.path, "an observer with on_leader cannot be iterated")
+        return _arguments.seconds(timeout, "timeout")
+
+    def _finish_next(self, record: Optional[Record]) -> Optional[Leader]:
+        leader = None if record is None else _read_leader(record, self.path)
+        if leader is not None and leader.error is not None:
+            raise leader.error
+        return leader
+
+
+class TermBase(Grant):
+    """The base of the terms of both APIs."""
+
+    _ask_remaining = staticmethod(_term_remaining)
+
+    @property
+    def token(self) -> int:
+        """The term's fencing token, also after it has ended.  In a forked child it is 0."""
+        return self.guard[1]
+
+    def resign(self) -> None:
+        """Declare that the term's work has stopped: step down, and join the end of the queue.  Returns at once."""
+        _term_yield(self._handle.id)
+
+
+class CandidateBase(Generic[T]):
+    """The base of the candidates of both APIs.
+
+    After a lost term, the library campaigns again when all handles of that term are released.  With callbacks, a
+    second handle delivers the term's events, so that wait_lost() does not take them."""
+
+    _term_class: "type[T]"
+
+    def __init__(self, client: ClientCore, path: Text, value: Data, delay: Optional[float],
+                 on_elected: Optional[Callable[[T], object]],
+                 on_deposed: Optional[Callable[[T, Optional[Error]], object]],
+                 on_error: Optional[Callable[[Error], object]]) -> None:
+        for name, callback in ("on_elected", on_elected), ("on_deposed", on_deposed), ("on_error", on_error):
+            client._check_callback(callback, name)
+        data = _arguments.data(value, "value")
+        delay_ms = _arguments.duration_ms(delay, "delay", DELAY_MAX_MS)
+        self.path = path
+        self._on_elected, self._on_deposed, self._on_error = on_elected, on_deposed, on_error
+        self._has_callbacks = on_elected is not None or on_deposed is not None
+        self._term: Optional[T] = None
+        self._handle = Handle(client, path)
+        try:
+            self._handle.open(_candidate, _arguments.text(path, "path"), data, len(data or b""), delay_ms)
+            self._handle.listen(self._on_problem)
+            if self._has_callbacks:
+                self._follow_next_term()
+        except BaseException:
+            self._handle.release()
+            raise
+
+    @property
+    def term(self) -> Optional[T]:
+        """The term from next() or on_elected, as long as it is held; otherwise None."""
+        term = self._term
+        return term if term is not None and term.held else None
+
+    def problem(self) -> Optional[Error]:
+        """Return why campaigning currently fails, or None."""
+        reader = self._handle.ask(_problem)
+        return _error(reader.u32(), self.path, reader.text())
+
+    def _on_problem(self, record: Record) -> None:
+        if record.kind == FINAL:
+            return
+        error = _error(record.u32(), self.path, record.text())
+        if self._on_error is None:
+            log.warning("campaigning failed and will be retried: %s", error)
+        self._handle.client._invoke(self._on_error, error)
+
+    def _open_term(self, handle: Handle, token: int = 0) -> Handle:
+        handle.open(_term, token, parent=self._handle)
+        return handle
+
+    def _new_handle(self) -> Handle:
+        return Handle(self._handle.client, self.path)
+
+    def _drop_term(self) -> None:
+        term = self._term
+        if term is not None:
+            term.resign()
+            term._handle.release()
+            self._term = None
+
+    # With callbacks.  The final event of a term is delivered after on_deposed has finished.
+
+    def _follow_next_term(self) -> None:
+        events = self._open_term(self._new_handle())
+        events.listen(lambda record: self._on_term_event(events, record))
+
+    def _on_term_event(self, events: Handle, record: Record) -> None:
+        client = self._handle.client
+        try:
+            if record.kind == _GRANTED:
+                token = record.u64()
+                self._term = self._term_class(self._open_term(self._new_handle(), token), token)
+                client._invoke(self._on_elected, self._term)
+            elif record.kind == _DEPOSED:
+                client._invoke(self._on_deposed, self._term, _error(record.u32(), self.path))
+            elif record.error == Closed.code:
+                self._handle.release()
+                events.release()
+            else:
+                self._drop_term()
+                events.release()
+                self._follow_next_term()
+        except Closed:
+            events.release()
+
+    # With next().
+
+    def _begin_next(self) -> Handle:
+        if self._has_callbacks:
+            raise failure(BadArgument.code, self.path, "a candidate with on_elected or on_deposed cannot be iterated")
+        self._drop_term()
+        return self._new_handle()
+
+    def _finish_next(self, handle: Handle, record: Optional[Record]) -> Optional[T]:
+        if record is None:
+            handle.release()
+            return None
+        if record.kind == FINAL:
+            raise failure(record.error, self.path)
+        term = self._term = self._term_class(handle, record.u64())
+        return term
+
+    def _proclaim_request(self, value: Data, timeout: Optional[float]) -> Request[None]:
+        data = _arguments.data(value, "value")
+        arguments = self._handle.id, data, len(data or b""), _arguments.timeout_ms(timeout)
+        return Request(_proclaim, arguments, self.path, lambda _: None)
+
+    def _begin_close(self, timeout: Optional[float] = None) -> Optional[Operation]:
+        """Return the operation that has the outcome, or None.  With callbacks, the term's final event withdraws."""
+        timeout_ms = _arguments.timeout_ms(timeout)
+        is_delegated = False
+        try:
+            operation = Operation(self._handle.client, self.path)
+            operation.open(_stop, self._handle.id, timeout_ms)
+            is_delegated = self._has_callbacks
+            return operation
+        except (Closed, Forked):
+            is_delegated = self._has_callbacks
+            return None
+        finally:
+            if not is_delegated:
+                self._handle.release()

@@ -1,0 +1,144 @@
+"""Candidates and observers of elections with asyncio."""
+
+import asyncio
+from collections.abc import Coroutine
+from typing import Callable, Optional
+
+from .. import _arguments
+from .._arguments import Data, Text
+from .._electing import CandidateBase, Leader, ObserverBase, TermBase, leader_request
+from .._handle import Operation
+from .._locking import is_interruption
+from ..errors import Closed, Error
+from ._base import AsyncBase
+from .locks import await_loss
+
+__all__ = ["Candidate", "Observer", "Term"]
+
+
+class Term(TermBase):
+    """One period of a candidate's leadership.  It behaves like synod.Term."""
+
+    async def wait_lost(self, timeout: Optional[float] = None) -> bool:
+        """Wait until the term has ended and return True, or return False after TIMEOUT."""
+        assert isinstance(self._handle.client, AsyncBase)
+        return await await_loss(self._handle.client, self._handle, timeout)
+
+
+class Candidate(CandidateBase[Term]):
+    """Campaigns until close(), or else until its client closes.  It behaves like synod.Candidate.
+
+        async with client.candidate("/leaders/mail", "host-1") as candidate:
+            async for term in candidate:
+                while not await term.wait_lost(1):
+                    await client.put("/mail/last", "now", guard=term)
+    """
+
+    _term_class = Term
+    _client: AsyncBase
+
+    async def next(self, timeout: Optional[float] = None) -> Optional[Term]:
+        """End the previous term if it still lasts, and wait for the next.  Return None after TIMEOUT.
+
+        The candidate keeps its place in the queue if this times out or is cancelled."""
+        seconds = _arguments.seconds(timeout, "timeout")
+        handle = self._begin_next()
+        try:
+            return self._finish_next(handle, await self._client._wait(self._open_term(handle), seconds))
+        except BaseException:
+            handle.release()
+            raise
+
+    async def proclaim(self, value: Data, timeout: Optional[float] = None) -> None:
+        """Replace the value, whether the candidate leads or not.  Later terms use it even if this write fails."""
+        await self._client._run(self._proclaim_request(value, timeout))
+
+    def close(self, timeout: Optional[float] = None) -> "Coroutine[object, None, None]":
+        """Step down or stop campaigning, like synod.Candidate.close().  This begins before the result is awaited."""
+        pump = self._client._pump
+        operation = self._begin_close(timeout)
+        if operation is not None and pump is not None and asyncio.current_task() in pump._tasks.values():
+            operation = None  # a callback must not wait for the callbacks that follow it
+        return self._await_close(operation)
+
+    async def _await_close(self, operation: Optional[Operation]) -> None:
+        if operation is not None:
+            await self._client._outcome(operation, cancellable=False)
+
+    def __aiter__(self) -> "Candidate":
+        return self
+
+    async def __anext__(self) -> Term:
+        try:
+            term = await self.next()
+        except Closed:
+            raise StopAsyncIteration from None
+        assert term is not None
+        return term
+
+    async def __aenter__(self) -> "Candidate":
+        return self
+
+    async def __aexit__(self, kind: object, *_: object) -> None:
+        if is_interruption(kind):
+            self._begin_close()
+        else:
+            await self.close()
+
+
+class Observer(ObserverBase):
+    """Reports the current leader, and then every change of the leader or its value, like synod.Observer."""
+
+    _client: AsyncBase
+
+    async def next(self, timeout: Optional[float] = None) -> Optional[Leader]:
+        """Return the next state, or None after TIMEOUT.
+
+        Raises Denied, WrongLogin or Untrusted if the leader becomes unknown.  The observer keeps trying."""
+        return self._finish_next(await self._client._wait(self._handle, self._begin_next(timeout)))
+
+    async def close(self) -> None:
+        """Stop observing.  It may be repeated, also in a callback."""
+        self._handle.release()
+
+    def __aiter__(self) -> "Observer":
+        return self
+
+    async def __anext__(self) -> Leader:
+        try:
+            leader = await self.next()
+        except Closed:
+            raise StopAsyncIteration from None
+        assert leader is not None
+        return leader
+
+    async def __aenter__(self) -> "Observer":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+class ElectionsMixin(AsyncBase):
+    """The methods of Client for elections."""
+
+    async def leader(self, path: Text, timeout: Optional[float] = None) -> Optional[bytes]:
+        """Return the current leader's value.  Raises NotFound if there is no leader."""
+        return await self._run(leader_request(path, timeout))
+
+    def candidate(self, path: Text, value: Data = "", *, delay: Optional[float] = None,
+                  on_elected: Optional[Callable[[Term], object]] = None,
+                  on_deposed: Optional[Callable[[Term, Optional[Error]], object]] = None,
+                  on_error: Optional[Callable[[Error], object]] = None) -> Candidate:
+        """Start to campaign with VALUE, and return at once.  See synod.Client.candidate().
+
+        If on_elected is a coroutine function, on_deposed waits for it, so it must return when its term has ended."""
+        candidate = Candidate(self, path, value, delay, on_elected, on_deposed, on_error)
+        candidate._client = self
+        return candidate
+
+    def observe(self, path: Text, on_leader: Optional[Callable[[Leader], object]] = None) -> Observer:
+        """Observe the election at PATH, with `async for` or with ON_LEADER."""
+        observer = Observer(self, path, on_leader)
+        observer._client = self
+        return observer

@@ -1,0 +1,121 @@
+"""Locks, and leadership as a lock with a value."""
+
+import threading
+from typing import Callable, Optional, TypeVar
+
+from . import _arguments
+from ._arguments import Data, Text
+from ._blocking import BlockingBase
+from ._handle import Handle, check
+from ._locking import Contender, LeaseId, LockBase, contend_request, is_interruption, withdraw_request
+from .errors import Closed, Error, Forked
+
+__all__ = ["Contender", "Leadership", "Lock"]
+
+L = TypeVar("L", bound="Lock")
+
+
+def await_loss(client: BlockingBase, handle: Handle, timeout: Optional[float]) -> bool:
+    try:
+        return client._wait(handle, _arguments.seconds(timeout, "timeout")) is not None
+    except (Closed, Forked):
+        return True
+
+
+class Lock(LockBase):
+    """A lock, held until the end of the `with` block or release(), or else until its client closes.
+
+    A write with guard=lock raises Fenced once the lock is lost.  Leaving the block after the lock was lost raises
+    NotHeld.  `contender` is the path of the holder's node.  In a forked child the lock is not held."""
+
+    _client: BlockingBase
+
+    def _acquire(self: L, client: BlockingBase) -> L:
+        try:
+            self._client = client
+            self._request(threading.current_thread())
+            self._accept(client._wait(self._handle))
+            return self
+        except BaseException:
+            self._abandon()
+            raise
+
+    def wait_lost(self, timeout: Optional[float] = None) -> bool:
+        """Wait until the lock is lost or released and return True, or return False after TIMEOUT."""
+        return await_loss(self._client, self._handle, timeout)
+
+    def release(self, timeout: Optional[float] = None) -> None:
+        """Release the lock.  It may be repeated, and continues in the background if it is interrupted.
+
+        Raises NotHeld if the lock was lost, and Unknown if the ensemble does not respond within TIMEOUT."""
+        operation = self._begin_release(timeout)
+        if operation is not None:
+            check(self._client._outcome(operation, cancellable=False).error, self.path)
+
+    def close(self) -> None:
+        """Like release(), but raise no error."""
+        try:
+            self.release()
+        except Error:
+            pass
+
+    def __enter__(self: L) -> L:
+        return self
+
+    def __exit__(self, kind: object, *_: object) -> None:
+        if kind is None:
+            self.release()
+        elif is_interruption(kind):
+            self._abandon()
+        else:
+            self.close()
+
+
+class Leadership(Lock):
+    """Leadership of an election: a lock whose value names the leader."""
+
+    def proclaim(self, value: Data, timeout: Optional[float] = None) -> None:
+        """Replace the leader's value.  Raises NotHeld or Fenced if the leadership is lost."""
+        self._client._run(self._proclaim_request(value, timeout))
+
+
+class LocksMixin(BlockingBase):
+    """The methods of Client for locks."""
+
+    def lock(self, path: Text, value: Optional[Data] = None, shared: bool = False, holders: int = 0,
+             wait: Optional[float] = None, try_only: bool = False,
+             on_lost: Optional[Callable[[Lock], object]] = None, *, delay: Optional[float] = None) -> Lock:
+        """Acquire the lock at PATH.  Waiters are served in order of arrival.
+
+        value     the contender's data, such as a host name
+        shared    a read lock, held together with other shared holders
+        holders   for a semaphore, the maximum number of holders
+        wait      raise Timeout after this time; 0 tries once, and None waits for ever
+        try_only  raise Held instead of waiting
+        on_lost   called with the lock if it is lost
+        delay     for this long after the holder's session expires, nobody gets the lock
+
+        The threads of one client hold a lock one at a time, even a shared one.  A thread that would wait for a lock
+        that it holds gets Exists.  After any exception the lock is neither held nor awaited."""
+        return Lock(self, path, value, shared, holders, wait, try_only, on_lost, delay)._acquire(self)
+
+    def lead(self, path: Text, value: Data = "", wait: Optional[float] = None,
+             on_lost: Optional[Callable[[Leadership], object]] = None, *, delay: Optional[float] = None) -> Leadership:
+        """Campaign once, and wait until this client is the leader.  The arguments are those of lock()."""
+        return Leadership(self, path, value, False, 0, wait, False, on_lost, delay)._acquire(self)
+
+    def contend(self, path: Text, value: Optional[Data] = None, *, shared: bool = False, holders: int = 0,
+                delay: Optional[float] = None, try_only: bool = False, lease: LeaseId = None,
+                timeout: Optional[float] = None) -> Contender:
+        """Take the lock or join its queue in one request, without waiting for the grant.
+
+        The contender lasts until withdraw() or the end of the session, even if this call is interrupted.  With LEASE
+        it belongs to that lease instead, and any client can repeat the call to learn its position or token."""
+        self._owns_nodes |= lease is None
+        return self._run(contend_request(path, value, shared, holders, delay, try_only, lease, timeout))
+
+    def withdraw(self, path: Text, *, token: int = 0, lease: LeaseId = None, timeout: Optional[float] = None) -> int:
+        """Remove the contender of the session or LEASE, and return its token, or 0 if it was waiting.
+
+        Raises NotHeld if there is none.  TOKEN, unless it is 0, must be the contender's."""
+        return self._run(withdraw_request(path, token, lease, timeout))
