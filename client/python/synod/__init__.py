@@ -34,9 +34,11 @@ from .admin import *  # noqa: F401, F403
 from .client import *  # noqa: F401, F403
 from .connection import *  # noqa: F401, F403
 from .context import *  # noqa: F401, F403
+from .elections import *  # noqa: F401, F403
 from .errors import *  # noqa: F401, F403
 from .instances import *  # noqa: F401, F403
 from .leases import *  # noqa: F401, F403
+from .locks import *  # noqa: F401, F403
 from .recipes import *  # noqa: F401, F403
 from .registration import *  # noqa: F401, F403
 from .values import *  # noqa: F401, F403

@@ -14,6 +14,8 @@ still be applied.
 """
 
 from .client import *  # noqa: F401, F403
+from .elections import *  # noqa: F401, F403
 from .leases import *  # noqa: F401, F403
+from .locks import *  # noqa: F401, F403
 from .recipes import *  # noqa: F401, F403
 from .registration import *  # noqa: F401, F403

@@ -1,8 +1,10 @@
 """The asyncio client, which combines the methods of all subjects."""
 
 from .admin import AdminMixin
+from .elections import ElectionsMixin
 from .instances import InstancesMixin
 from .leases import LeasesMixin
+from .locks import LocksMixin
 from .nodes import NodesMixin
 from .recipes import RecipesMixin
 from .registration import RegistrationMixin
@@ -12,8 +14,10 @@ __all__ = ["Client"]
 
 class Client(
     AdminMixin,
+    ElectionsMixin,
     InstancesMixin,
     LeasesMixin,
+    LocksMixin,
     NodesMixin,
     RecipesMixin,
     RegistrationMixin,
