@@ -193,7 +193,8 @@ private:
 		if (now->error == SYNOD_OK)
 			return;
 		detail::dispatch<callbacks>(context, [&](const entry &kept) {
-			detail::deliver(kept.callbacks.on_error, detail::error_of(now->error, kept.about, now->message));
+			detail::deliver(kept.callbacks.on_error,
+			                detail::error_of(now->error, kept.about, now->message));
 		});
 	}
 };

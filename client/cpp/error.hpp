@@ -34,8 +34,8 @@ check(int code, std::string_view about)
 		throw error(code, std::string(about));
 }
 
-/* What the ensemble says when it refuses OPTIONS, unless their owner asks for that himself, or the
- * answer comes LATER than the end of this. */
+/* Receives the message of a call with OPTIONS, unless they already have a buffer or the call ends LATER
+ * than this object.  Read text() in a statement after the call: arguments are evaluated in any order. */
 class reason {
 public:
 	template <typename Options> reason(Options &options, bool later) noexcept

@@ -112,8 +112,9 @@ list_services(const client &owner, unsigned timeout_ms = 0)
 		const synod_service_summary &from = got->services[i];
 		const std::size_t *health = from.health;
 
-		services.push_back({from.name, from.instances, {{health[0], health[1], health[2], health[3], health[4]}},
-		                    from.suspects, from.malformed, from.brake_holds, from.brake_percent});
+		services.push_back({from.name, from.instances,
+		                    {{health[0], health[1], health[2], health[3], health[4]}}, from.suspects,
+		                    from.malformed, from.brake_holds, from.brake_percent});
 	}
 	return services;
 }
