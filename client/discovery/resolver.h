@@ -82,6 +82,9 @@ int resolver_open(struct synod *synod, const char *service,
                   const struct synod_resolver_options *options, struct clock *clock,
                   struct synod_resolver **resolver);
 
+/* Has the first state arrived? */
+bool resolver_is_loaded(struct synod_resolver *resolver);
+
 /* Each record that could not be read, by id, with the reason.  EACH must not call the resolver. */
 void resolver_malformed(struct synod_resolver *resolver,
                         void (*each)(void *context, const char *id, const char *why),

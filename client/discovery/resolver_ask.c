@@ -54,6 +54,17 @@ synod_resolver_status(struct synod_resolver *resolver, struct synod_resolver_sta
 	monitor_unlock(&resolver->monitor);
 }
 
+bool
+resolver_is_loaded(struct synod_resolver *resolver)
+{
+	bool is_loaded;
+
+	monitor_lock(&resolver->monitor);
+	is_loaded = resolver->has_heard;
+	monitor_unlock(&resolver->monitor);
+	return is_loaded;
+}
+
 int
 synod_resolver_problem(struct synod_resolver *resolver, char *text, size_t size)
 {
