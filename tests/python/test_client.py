@@ -12,6 +12,7 @@ import queue
 import re
 import signal
 import socket
+import sys
 import threading
 
 import pytest
@@ -295,6 +296,20 @@ def test_ctrl_c_cancels_the_call_and_a_handler_may_close(nowhere, pool):
             pytest.raises(synod.Closed, client.get, "/a")
     finally:
         signal.signal(signal.SIGINT, before)
+
+
+def test_finalizers_run_no_bytecode(client, path):
+    """Python would discard a KeyboardInterrupt that a signal handler raises there."""
+    called = set()
+    before = client.statistics().watches
+    sys.setprofile(lambda frame, event, _: called.add(frame.f_code.co_name))
+    try:
+        client.put(path)
+        client.watch(path)
+    finally:
+        sys.setprofile(None)
+    assert "put" in called and "__del__" not in called
+    until(lambda: client.statistics().watches == before)
 
 
 def test_a_collected_client_closes_and_warns_if_it_holds_something(ensemble, client, path):

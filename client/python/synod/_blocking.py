@@ -170,9 +170,11 @@ class BlockingBase(ClientCore):
         Calls in other threads raise Closed, or Unknown for a write that was sent.  It may be called repeatedly, from
         any thread, callback or signal handler.  In a forked child it does not affect the parent."""
         self._end()
-        await_closed(self._id)
-        self._await_callbacks()
-        release_client(self._id)
+        try:
+            await_closed(self._id)
+            self._await_callbacks()
+        finally:  # after Ctrl-C, closing continues in the background and does not delay the exit
+            release_client(self._id)
 
     def __enter__(self: C) -> C:
         return self

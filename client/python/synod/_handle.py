@@ -1,7 +1,9 @@
 """Objects of the C binding (client/binding/binding.h), and requests, as both APIs use them."""
 
 import ctypes
+import functools
 import itertools
+import operator
 import threading
 from ctypes import c_int64, c_size_t, c_uint, c_uint64, c_void_p
 from typing import TYPE_CHECKING, Callable, Generic, Optional, TypeVar
@@ -77,17 +79,19 @@ class Handle:
 
     The handle exists before the object does, so no exception can leave an object without an owner."""
 
-    __slots__ = ("id", "client", "about", "__weakref__")
+    __slots__ = ("id", "client", "about", "_finalize", "__weakref__")
 
-    _release = staticmethod(release)  # module globals may be gone when __del__() runs
+    _release = staticmethod(release)
+
+    # The finalizer runs no bytecode.  A signal handler could otherwise run inside it, and Python discards the
+    # exceptions of finalizers, so Ctrl-C would be lost.
+    __del__ = property(operator.attrgetter("_finalize"))
 
     def __init__(self, client: "ClientCore", about: Text) -> None:
         self.id = new_id()
+        self._finalize: Callable[[], int] = functools.partial(self._release, self.id)
         self.client = client
         self.about = about
-
-    def __del__(self) -> None:
-        self._release(getattr(self, "id", 0))
 
     def open(self, create: Callable[..., int], *arguments: object, parent: "Optional[Handle]" = None,
              message: "Optional[ctypes.Array[ctypes.c_char]]" = None) -> None:
@@ -144,6 +148,7 @@ class Operation(Handle):
 
     def release(self) -> None:
         _release_operation(self.id)
+        self._finalize = int  # nothing is left to do
 
 
 class Request(Generic[T]):
