@@ -8,6 +8,8 @@ from .locks import LocksMixin
 from .nodes import NodesMixin
 from .recipes import RecipesMixin
 from .registration import RegistrationMixin
+from .resolver import ResolverMixin
+from .services import ServicesMixin
 
 __all__ = ["Client"]
 
@@ -21,6 +23,8 @@ class Client(
     NodesMixin,
     RecipesMixin,
     RegistrationMixin,
+    ResolverMixin,
+    ServicesMixin,
 ):
     """A connection to an ensemble, with its session.  Close it, or use it in a `with` block.
 

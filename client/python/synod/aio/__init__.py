@@ -19,3 +19,5 @@ from .leases import *  # noqa: F401, F403
 from .locks import *  # noqa: F401, F403
 from .recipes import *  # noqa: F401, F403
 from .registration import *  # noqa: F401, F403
+from .resolver import *  # noqa: F401, F403
+from .retry import *  # noqa: F401, F403
