@@ -149,7 +149,7 @@ NEEDS_test    := cmocka libuv g++=g++ iproute2=ip zsh=zsh abigail-tools=abidiff 
                  ldnsutils=drill curl=curl python3-consul=python:consul \
                  python3-grpcio=python:grpc bind9-dnsutils=dig jq=jq sqlite3=sqlite3 \
                  zookeeper=/usr/share/zookeeper/bin/zkServer.sh python3-kazoo=python:kazoo \
-                 python3-pytest=python:pytest gunicorn=python:gunicorn python3-venv=python:ensurepip
+                 python3-pytest=python:pytest gunicorn=python:gunicorn python3-venv=python:ensurepip nodejs=node
 NEEDS_fuzz    := clang=clang libclang-rt-dev=clang:libclang_rt.fuzzer
 NEEDS_patroni := patroni=patroni postgresql=pg_createcluster python3-psycopg2=python:psycopg2
 ZOOKEEPER_C   := libzookeeper-mt-dev=file:/usr/include/zookeeper/zookeeper.h
