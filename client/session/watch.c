@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/session/session.h"
+#include "client/watch_listener.h"
 
 struct synod_watch *
 watch_new(struct session *session, const char *path, uint8_t scope,
@@ -80,6 +81,15 @@ watch_shut(struct synod_watch *watch)
 
 /* ---- the queue ---- */
 
+void
+watch_set_listener(struct synod_watch *watch, void (*on_queued)(void *context), void *context)
+{
+	pthread_mutex_lock(&watch->lock);
+	watch->on_queued = on_queued;
+	watch->listener = context;
+	pthread_mutex_unlock(&watch->lock);
+}
+
 bool
 watch_enqueue(struct synod_watch *watch, struct delivery **delivery, bool may_pause)
 {
@@ -92,6 +102,8 @@ watch_enqueue(struct synod_watch *watch, struct delivery **delivery, bool may_pa
 	is_full = may_pause && watch->queue_size > WATCH_QUEUE_SIZE_MAX;
 	watch->is_queue_paused = is_full;
 	pthread_cond_broadcast(&watch->changed);
+	if (watch->on_queued != NULL)
+		watch->on_queued(watch->listener);
 	pthread_mutex_unlock(&watch->lock);
 	*delivery = NULL;
 	return is_full;

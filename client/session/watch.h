@@ -76,6 +76,8 @@ struct synod_watch {
 	bool is_queue_paused; /* when it is empty, resume */
 	bool has_told_end;
 	struct delivery *current; /* handed out by synod_watch_next() */
+	void (*on_queued)(void *listener); /* see watch_set_listener() */
+	void *listener;
 };
 
 TAILQ_HEAD(watch_list, synod_watch);

@@ -1,5 +1,6 @@
 """Decoding nodes, changes and results."""
 
+import math
 import struct
 from typing import NamedTuple, Optional
 
@@ -11,9 +12,11 @@ ACL_PERMISSIONS = {"c": 4, "d": 8, "r": 1, "w": 2, "a": 16}
 _CHANGE_KINDS = ("", "created", "modified", "deleted", "granted")
 _CAUSES = ("request", "closed", "expired", "revoked", "superseded")
 
+_UNKNOWN_STALENESS_MS = 10 * 365 * 86_400_000
+
 _NODE = struct.Struct("=ii?")
-_STAT = struct.Struct("=12Q?4Q8x")
-_CHANGE = struct.Struct("=7Q8x")
+_STAT = struct.Struct("=12Q?5Q")
+_CHANGE = struct.Struct("=8Q")
 _QUOTA = struct.Struct("=5Q?")
 _RESULT = struct.Struct("=10Qi???")
 
@@ -44,17 +47,30 @@ class Result(NamedTuple):
     results: "list[Result]"
 
 
+def staleness(stale_ms: int) -> float:
+    return stale_ms / 1000 if stale_ms <= _UNKNOWN_STALENESS_MS else math.inf
+
+
+def _read_stat(reader: Reader) -> Stat:
+    numbers = reader.numbers(_STAT)
+    stat = Stat._make(numbers[:-1])
+    if numbers[-1]:
+        stat.acl_summary = numbers[-1]
+    return stat
+
+
 def read_node(reader: Reader, revision: int) -> Node:
     path_size, data_size, has_stat = reader.numbers(_NODE)
-    stat = Stat._make(reader.numbers(_STAT)) if has_stat else None
+    stat = _read_stat(reader) if has_stat else None
     path = reader.take(path_size) or b""
     return Node(path.decode("utf-8", "surrogateescape"), reader.take(data_size), stat, revision)
 
 
 def read_change(reader: Reader) -> Change:
-    revision, ordinal, kind, version, owner, cause, previous_owner = reader.numbers(_CHANGE)
+    revision, ordinal, kind, version, owner, cause, previous_owner, acl_summary = reader.numbers(_CHANGE)
     change = Change(revision, reader.text(), word(_CHANGE_KINDS, kind), reader.data(), version, owner)
     change.cause, change.previous_owner, change.ordinal = word(_CAUSES, cause), previous_owner, ordinal
+    change.acl_summary = acl_summary
     return change
 
 
@@ -86,4 +102,8 @@ def result_revision(reader: Reader) -> int:
 
 def result_node(reader: Reader) -> Node:
     """Read only the node of a result."""
-    return read_node(reader, reader.numbers(_RESULT)[0])
+    numbers = reader.numbers(_RESULT)
+    node = read_node(reader, numbers[0])
+    if numbers[1]:
+        node.staleness = staleness(numbers[1])
+    return node

@@ -2,11 +2,10 @@
 
 from typing import NamedTuple, Optional
 
-__all__ = ["AclEntry", "Change", "Node", "Stat"]
+__all__ = ["AclEntry", "Change", "History", "Listing", "Node", "QuotaUsage", "Stat", "Written"]
 
 
-class Stat(NamedTuple):
-    """A node's metadata, as in struct synod_stat."""
+class _StatFields(NamedTuple):
     created: int
     modified: int
     children_modified: int
@@ -26,12 +25,23 @@ class Stat(NamedTuple):
     mode: int
 
 
-class Node(NamedTuple):
-    """A node at `revision`.  Absent data (None) differs from empty data."""
+class Stat(_StatFields):
+    """A node's metadata, as in struct synod_stat.  `acl_summary` is not part of the tuple, whose length is fixed."""
+    acl_summary: int = 0  # 0: the node has the default ACL
+
+
+class _NodeFields(NamedTuple):
     path: str  # in a listing: the child's name
     data: Optional[bytes]
     stat: Optional[Stat]
     revision: int
+
+
+class Node(_NodeFields):
+    """A node at `revision`.  Absent data (None) differs from empty data.
+
+    After a local read, `staleness` bounds the age of the member's state in seconds.  It is not part of the tuple."""
+    staleness: float = 0.0
 
 
 class AclEntry(NamedTuple):
@@ -51,7 +61,44 @@ class _ChangeFields(NamedTuple):
 
 
 class Change(_ChangeFields):
-    """A change of a node.  `cause`, `previous_owner` and `ordinal` are not part of the tuple, whose length is fixed."""
+    """A change of a node.  The attributes from `cause` on are not part of the tuple, whose length is fixed."""
     cause: str = "request"  # or "closed", "expired", "revoked" or "superseded"
     previous_owner: int = 0  # set if the node was taken over or became suspect
     ordinal: int = 0  # the position within its revision
+    acl_summary: int = 0  # as in Stat
+
+
+class Listing(list[Node]):
+    """The children of a node at `revision`, sorted by name."""
+    revision: int = 0
+    more: bool = False  # the limit ended it: continue after the last name
+    stat: Optional[Stat] = None  # of the parent
+    staleness: float = 0.0  # as in Node
+
+
+class History(list[Change]):
+    """Changes up to `revision`, oldest first."""
+    revision: int = 0
+    oldest_revision: int = 0  # earlier changes are no longer kept
+    more: bool = False  # the limit ended it: discard the changes of the last revision, and continue from that
+    withheld: Optional[str] = None  # says so if the user's permissions hide older changes
+
+
+class Written(NamedTuple):
+    """The whole result of a write."""
+    path: str
+    revision: int
+    stat: Optional[Stat]  # after the write; None after a delete
+    previous: Optional[Node]  # with previous=True, if the node existed
+    deleted: int  # the number of nodes
+
+
+class QuotaUsage(NamedTuple):
+    """The limits and the usage of a subtree.  A limit of None does not apply."""
+    path: str
+    nodes: int
+    nodes_max: Optional[int]
+    bytes: int
+    bytes_max: Optional[int]
+    soft_percent: int  # the usage above which the ensemble warns
+    is_counting: bool  # existing nodes are still being counted
