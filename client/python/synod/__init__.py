@@ -32,6 +32,7 @@ synod.aio has the same API for asyncio, and synod.testing starts ensembles for t
 
 from .admin import *  # noqa: F401, F403
 from .balancing import *  # noqa: F401, F403
+from .caches import *  # noqa: F401, F403
 from .client import *  # noqa: F401, F403
 from .connection import *  # noqa: F401, F403
 from .context import *  # noqa: F401, F403
@@ -45,4 +46,7 @@ from .registration import *  # noqa: F401, F403
 from .resolver import *  # noqa: F401, F403
 from .retry import *  # noqa: F401, F403
 from .services import *  # noqa: F401, F403
+from .transactions import *  # noqa: F401, F403
 from .values import *  # noqa: F401, F403
+from .version import *  # noqa: F401, F403
+from .watches import *  # noqa: F401, F403

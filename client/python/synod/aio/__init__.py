@@ -13,6 +13,7 @@ Values and exceptions are those of `synod`.  Cancelling a task cancels its call;
 still be applied.
 """
 
+from .caches import *  # noqa: F401, F403
 from .client import *  # noqa: F401, F403
 from .elections import *  # noqa: F401, F403
 from .leases import *  # noqa: F401, F403
@@ -21,3 +22,4 @@ from .recipes import *  # noqa: F401, F403
 from .registration import *  # noqa: F401, F403
 from .resolver import *  # noqa: F401, F403
 from .retry import *  # noqa: F401, F403
+from .watches import *  # noqa: F401, F403

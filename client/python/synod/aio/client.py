@@ -1,6 +1,7 @@
 """The asyncio client, which combines the methods of all subjects."""
 
 from .admin import AdminMixin
+from .caches import CachesMixin
 from .elections import ElectionsMixin
 from .instances import InstancesMixin
 from .leases import LeasesMixin
@@ -10,12 +11,15 @@ from .recipes import RecipesMixin
 from .registration import RegistrationMixin
 from .resolver import ResolverMixin
 from .services import ServicesMixin
+from .transactions import TransactionsMixin
+from .watches import WatchesMixin
 
 __all__ = ["Client"]
 
 
 class Client(
     AdminMixin,
+    CachesMixin,
     ElectionsMixin,
     InstancesMixin,
     LeasesMixin,
@@ -25,6 +29,8 @@ class Client(
     RegistrationMixin,
     ResolverMixin,
     ServicesMixin,
+    TransactionsMixin,
+    WatchesMixin,
 ):
     """A connection to an ensemble, with its session.  Close it, or use it in an `async with` block.
 
