@@ -69,7 +69,7 @@ compare_ids(const struct ordered_node *a, const struct ordered_node *b)
 	return strcmp(instance_of(a)->id, instance_of(b)->id);
 }
 
-struct visitor {
+struct traversal {
 	void (*visit)(void *context, struct instance *instance);
 	void *context;
 };
@@ -77,16 +77,16 @@ struct visitor {
 static void
 visit_node(void *context, struct ordered_node *node)
 {
-	const struct visitor *visitor = context;
+	const struct traversal *traversal = context;
 
-	visitor->visit(visitor->context, instance_of(node));
+	traversal->visit(traversal->context, instance_of(node));
 }
 
 void
 catalog_each(const struct catalog *catalog, void (*visit)(void *context, struct instance *instance),
              void *context)
 {
-	ordered_each(catalog->known, visit_node, &(struct visitor){visit, context});
+	ordered_each(catalog->known, visit_node, &(struct traversal){visit, context});
 }
 
 static void

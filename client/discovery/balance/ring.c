@@ -59,11 +59,11 @@ lay_out(const struct ring *ring, size_t home_count, struct ring_point *points)
 	return used;
 }
 
-/* Make the ring half full. */
+/* Make the ring a third full.  A fuller one displaces more points, which slows probes down. */
 static bool
 resize(struct ring *ring)
 {
-	size_t home_count = 2 * ring->count + SPARE_SLOTS;
+	size_t home_count = 3 * ring->count + SPARE_SLOTS;
 	size_t used = lay_out(ring, home_count, NULL);
 	size_t size = home_count + (used > home_count ? 2 * (used - home_count) : 0) + SPARE_SLOTS;
 	struct ring_point *points = calloc(size, sizeof *points);
@@ -118,8 +118,8 @@ overwrite(struct ring *ring, size_t slot, struct ring_point point)
 bool
 ring_insert(struct ring *ring, struct ring_item *item)
 {
-	bool is_full = 4 * ring->count >= 3 * ring->home_count ||
-	               ring->points[ring->size - 2].item != NULL;
+	bool is_full =
+		2 * ring->count >= ring->home_count || ring->points[ring->size - 2].item != NULL;
 	size_t slot, gap;
 
 	if (is_full && !resize(ring))
@@ -144,7 +144,7 @@ ring_remove(struct ring *ring, const struct ring_item *item)
 	for (; points[gap].item != NULL && home_of(ring->home_count, points[gap].at) <= gap; gap++)
 		points[gap + 1] = points[gap + 2];
 	ring->count--;
-	if (4 * ring->count + 2 * SPARE_SLOTS < ring->home_count)
+	if (6 * ring->count + 2 * SPARE_SLOTS < ring->home_count)
 		resize(ring); /* without memory, the gaps stay long */
 }
 
@@ -162,6 +162,7 @@ successor(const struct ring *ring, uint64_t place)
 {
 	const struct ring_point *point = &ring->points[home_of(ring->home_count, place)];
 
+	point += point->at < place; /* the usual step, without a branch */
 	while (point->at < place)
 		point++;
 	return point->item != NULL ? point : ring->points;
@@ -200,10 +201,13 @@ is_nearer(const struct ring_point *a, const struct ring_point *b, uint64_t place
 static const struct ring_point *
 walk_all(const struct ring_search *search, uint64_t place, bool needs_room)
 {
+	bool takes_any = search->is_included == NULL && !needs_room;
 	const struct ring_point *nearest = NULL;
 
 	for (size_t i = 0; i < search->ring_count; i++) {
-		const struct ring_point *point = walk(search, search->rings[i], place, needs_room);
+		const struct ring_point *point =
+			takes_any ? successor(search->rings[i], place)
+				  : walk(search, search->rings[i], place, needs_room);
 
 		if (point != NULL && (nearest == NULL || is_nearer(point, nearest, place)))
 			nearest = point;
@@ -211,31 +215,68 @@ walk_all(const struct ring_search *search, uint64_t place, bool needs_room)
 	return nearest;
 }
 
+struct probes {
+	const struct ring_point *points[RING_PROBES];
+	uint64_t ranks[RING_PROBES]; /* UINT64_MAX: the item has no room */
+};
+
+/* Order probes by their distance, and then by their index, which is the lower half of the result.
+ * The bits of floats that are not negative are in the same order as their values. */
+static uint64_t
+rank_of(const struct ring_point *point, uint64_t place, unsigned index)
+{
+	float distance = (float)((point->at - place) >> 1) * point->inverse_weight;
+	uint32_t bits;
+
+	memcpy(&bits, &distance, sizeof bits);
+	return (uint64_t)bits << 32 | index;
+}
+
+/* Returns false if the search includes no item. */
+static bool
+probe(const struct ring_search *search, uint64_t low, uint64_t high, struct probes *probes)
+{
+	bool is_one_ring = search->ring_count == 1 && search->is_included == NULL;
+	uint64_t place = low;
+
+	/* Double hashing; an odd step never comes back to the same place. */
+	for (unsigned i = 0; i < RING_PROBES; i++, place += high | 1) {
+		const struct ring_point *point = is_one_ring ? successor(search->rings[0], place)
+		                                             : walk_all(search, place, false);
+
+		if (point == NULL)
+			return false;
+		probes->points[i] = point;
+		probes->ranks[i] = rank_of(point, place, i);
+	}
+	return true;
+}
+
+static uint32_t
+nearest_probe(const struct probes *probes)
+{
+	uint64_t least = probes->ranks[0];
+
+	for (unsigned i = 1; i < RING_PROBES; i++)
+		least = probes->ranks[i] < least ? probes->ranks[i] : least;
+	return (uint32_t)least;
+}
+
 const struct ring_item *
 ring_find(const struct ring_search *search, uint64_t low, uint64_t high)
 {
-	bool is_one_ring = search->ring_count == 1 && search->is_included == NULL;
-	const struct ring_point *found = NULL;
-	float nearest = 0;
+	const struct ring_point *next;
+	struct probes probes;
 
-	for (unsigned probe = 0; probe < RING_PROBES; probe++) {
-		/* Double hashing; an odd step never comes back to the same place. */
-		uint64_t place = low + probe * (high | 1);
-		const struct ring_point *point = is_one_ring ? successor(search->rings[0], place)
-		                                             : walk_all(search, place, false);
-		float distance;
+	if (!probe(search, low, high, &probes))
+		return NULL;
+	for (unsigned i = 0; i < RING_PROBES; i++) {
+		unsigned nearest = nearest_probe(&probes);
 
-		if (point == NULL)
-			return NULL;
-		distance = (float)((point->at - place) >> 1) * point->inverse_weight;
-		if (found != NULL && distance >= nearest)
-			continue;
-		if (!search->has_room(search->context, point->item))
-			continue;
-		nearest = distance;
-		found = point;
+		if (search->has_room(search->context, probes.points[nearest]->item))
+			return probes.points[nearest]->item;
+		probes.ranks[nearest] = UINT64_MAX;
 	}
-	if (found == NULL)
-		found = walk_all(search, low, true);
-	return found != NULL ? found->item : NULL;
+	next = walk_all(search, low, true);
+	return next != NULL ? next->item : NULL;
 }

@@ -222,8 +222,8 @@ static void
 assert_status_and_list(void)
 {
 	struct synod_resolver_status status = fed_status();
-	struct synod_instances *list;
-	size_t listed = 0;
+	struct synod_instances *list = NULL;
+	unsigned next_number = 0;
 
 	assert_int_equal(status.instances, model.status.instances);
 	assert_int_equal(status.usable, model.status.usable);
@@ -233,10 +233,13 @@ assert_status_and_list(void)
 	assert_int_equal(status.brake_holds, model.status.brake_holds);
 	assert_int_equal(synod_resolver_list(fed.resolver, NULL, &list), SYNOD_OK);
 	assert_int_equal(list->count, status.instances - status.malformed);
-	for (struct modelled *it = model.instances; it < model.instances + model.count; it++) {
-		if (it->is_present && !it->said.is_malformed)
-			assert_int_equal(fed_number_of(list->instances[listed++]->id),
-			                 it->said.number);
+	for (size_t i = 0; i < list->count; i++) {
+		unsigned number = fed_number_of(list->instances[i]->id);
+
+		assert_in_range(number, next_number, model.count - 1);
+		assert_true(model.instances[number].is_present);
+		assert_false(model.instances[number].said.is_malformed);
+		next_number = number + 1;
 	}
 	synod_instances_free(list);
 }

@@ -1,6 +1,6 @@
 /*
  * A benchmark: the CPU time of a resolver for a state, a change and a pick, by rule and size.  The
- * figures are printed, not asserted.  RESOLVER_SPEED_INSTANCES sets the largest size (100).
+ * results are printed, not asserted.  RESOLVER_SPEED_INSTANCES sets the largest size (100).
  */
 #include <pthread.h>
 #include <time.h>
