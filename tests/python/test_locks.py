@@ -160,12 +160,11 @@ def interrupted(function, step):
 
 
 def test_an_exception_at_any_line_of_acquiring_leaves_the_lock_free(client, path):
-    locks, step = [], 0
-    while (interrupt := interrupted(lambda: locks.append(client.lock(path, on_lost=print)), step)) is not None:
-        client.lock(path, wait=0).release()  # the traceback still refers to the interrupted lock
-        del interrupt
-        step += 1
-    assert step > 30 and locks[0].held
+    locks, tracebacks = [], []  # the tracebacks keep the interrupted locks from being collected
+    while (interrupt := interrupted(lambda: locks.append(client.lock(path, on_lost=print)), len(tracebacks))):
+        tracebacks.append(interrupt)
+        client.lock(path, wait=0).release()
+    assert len(tracebacks) > 30 and locks[0].held
 
 
 def test_wrong_arguments_are_refused(client, path):

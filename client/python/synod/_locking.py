@@ -3,7 +3,7 @@
 import ctypes
 import weakref
 from ctypes import POINTER, c_bool, c_char_p, c_int64, c_size_t, c_uint, c_uint64, c_void_p
-from typing import Callable, NamedTuple, Optional, Protocol, TypeVar, Union, cast
+from typing import Callable, NamedTuple, Optional, TypeVar, Union
 
 from . import _arguments
 from ._arguments import Data, Text
@@ -14,6 +14,7 @@ from ._library import constructor, function
 from ._results import read_result
 from ._structures import Call, reserved
 from .errors import Closed, Error, Exists, Forked, Held, NoQuorum, NotFound, NotHeld, Timeout
+from .leases import LeaseOrId, _id_of
 
 L = TypeVar("L", bound="LockBase")
 
@@ -49,19 +50,8 @@ class Contender(NamedTuple):
     revision: int
 
 
-class HasId(Protocol):
-    @property
-    def id(self) -> int:
-        """The id of a lease."""
-
-
-LeaseId = Union[int, HasId, None]
-
-
-def _lease_id(lease: LeaseId) -> int:
-    if lease is None:
-        return 0
-    return _arguments.integer(cast(int, getattr(lease, "id", lease)), "lease", 1)
+def _lease_id(lease: Optional[LeaseOrId]) -> int:
+    return 0 if lease is None else _id_of(lease, "lease")
 
 
 def _describe(options: Union[LockOptions, ContendOptions], value: Optional[Data], shared: bool, holders: int,
@@ -74,7 +64,7 @@ def _describe(options: Union[LockOptions, ContendOptions], value: Optional[Data]
 
 
 def contend_request(path: Text, value: Optional[Data], shared: bool, holders: int, delay: Optional[float],
-                    try_only: bool, lease: LeaseId, timeout: Optional[float]) -> Request[Contender]:
+                    try_only: bool, lease: Optional[LeaseOrId], timeout: Optional[float]) -> Request[Contender]:
     def decode(record: Record) -> Contender:
         result = read_result(record)
         return Contender(result.node.path, result.token, result.ahead, result.revision)
@@ -85,7 +75,7 @@ def contend_request(path: Text, value: Optional[Data], shared: bool, holders: in
     return Request(_contend, (_arguments.text(path, "path"), options), path, decode)
 
 
-def withdraw_request(path: Text, token: int, lease: LeaseId, timeout: Optional[float]) -> Request[int]:
+def withdraw_request(path: Text, token: int, lease: Optional[LeaseOrId], timeout: Optional[float]) -> Request[int]:
     arguments = (_arguments.text(path, "path"), _lease_id(lease), _arguments.integer(token, "token"),
                  _arguments.timeout_ms(timeout))
     return Request(_withdraw, arguments, path, lambda record: read_result(record).token, cancellable=False)

@@ -7,8 +7,9 @@ from . import _arguments
 from ._arguments import Data, Text
 from ._blocking import BlockingBase
 from ._handle import Handle, check
-from ._locking import Contender, LeaseId, LockBase, contend_request, is_interruption, withdraw_request
+from ._locking import Contender, LockBase, contend_request, is_interruption, withdraw_request
 from .errors import Closed, Error, Forked
+from .leases import LeaseOrId
 
 __all__ = ["Contender", "Leadership", "Lock"]
 
@@ -105,7 +106,7 @@ class LocksMixin(BlockingBase):
         return Leadership(self, path, value, False, 0, wait, False, on_lost, delay)._acquire(self)
 
     def contend(self, path: Text, value: Optional[Data] = None, *, shared: bool = False, holders: int = 0,
-                delay: Optional[float] = None, try_only: bool = False, lease: LeaseId = None,
+                delay: Optional[float] = None, try_only: bool = False, lease: Optional[LeaseOrId] = None,
                 timeout: Optional[float] = None) -> Contender:
         """Take the lock or join its queue in one request, without waiting for the grant.
 
@@ -114,7 +115,8 @@ class LocksMixin(BlockingBase):
         self._owns_nodes |= lease is None
         return self._run(contend_request(path, value, shared, holders, delay, try_only, lease, timeout))
 
-    def withdraw(self, path: Text, *, token: int = 0, lease: LeaseId = None, timeout: Optional[float] = None) -> int:
+    def withdraw(self, path: Text, *, token: int = 0, lease: Optional[LeaseOrId] = None,
+                 timeout: Optional[float] = None) -> int:
         """Remove the contender of the session or LEASE, and return its token, or 0 if it was waiting.
 
         Raises NotHeld if there is none.  TOKEN, unless it is 0, must be the contender's."""
