@@ -102,13 +102,12 @@ synod_candidate_open(struct synod *synod, const char *path, const void *value, s
 	if (options != NULL)
 		candidate->options = *options;
 	*result = candidate;
-	monitor_refer(&candidate->monitor); /* a callback may close it before this returns */
-	error = candidate_start(candidate);
+	error = candidate_start(
+		candidate); /* after success, a callback may already have freed it */
 	if (error != SYNOD_OK) {
 		*result = NULL;
 		candidate_unrefer(candidate);
 	}
-	candidate_unrefer(candidate);
 	return error;
 }
 
