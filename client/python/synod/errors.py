@@ -31,9 +31,13 @@ else:
 class Error(Exception):
     """A failed call, with its error `code` and `name`, and a `hint` on what to do next.
 
-    `about` is the path or object concerned, and `message` the ensemble's explanation.  Each may be empty."""
+    `about` is the path or object concerned, and `message` the ensemble's explanation.  Each may be empty.  If an
+    operation made a transaction fail, `failed_index`, `failed_verb` and `failed_path` name it."""
 
     code: Optional[int] = None
+    failed_index: Optional[int] = None
+    failed_verb: Optional[str] = None
+    failed_path: Optional[str] = None
 
     def __init__(self, about: str = "", message: str = "", code: Optional[int] = None) -> None:
         self.code = code if code is not None else self.code
