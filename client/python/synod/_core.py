@@ -264,6 +264,8 @@ class ClientCore:
             answer = fetch(_handle.poll_next, id, 0)
             if answer == 0:
                 return True
+            if id != self._id and (self._is_closing or id not in self._listeners):
+                return False
             record = Record(answer) if isinstance(answer, bytes) else final_record(answer)
             if record.kind == FINAL:
                 entry = self._listeners.pop(id, None)  # noqa: F841 (the handle must outlive the listener's call)

@@ -134,8 +134,8 @@ class Handle:
 
     def release(self) -> None:
         """End the object, without waiting for the network.  May be repeated, from any thread."""
+        self.client._listeners.pop(self.id, None)  # first, so that the listener does not see the end
         release(self.id)
-        self.client._listeners.pop(self.id, None)
         self.client._kept.pop(self.id, None)
 
 
