@@ -82,11 +82,11 @@ def test_a_lease_of_another_user_is_reported_as_ended(ensemble, client, name):
 
 
 def test_ending_a_session_deletes_its_nodes(ensemble, client, path):
-    other = ensemble.client()
-    other.put(path, kind="ephemeral")
-    session = other.session
-    assert client.owned(session) == [path]
-    assert client.end_session(session) == 1
+    with ensemble.client() as other:
+        other.put(path, kind="ephemeral")
+        session = other.session
+        assert client.owned(session) == [path]
+        assert client.end_session(session) == 1
     with pytest.raises(synod.NoLease):
         client.end_session(session)
 

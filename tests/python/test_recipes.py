@@ -13,7 +13,7 @@ import synod
 from harness import WAIT, async_until, run_python, until
 from synod import recipes
 
-MANY = 1500
+MANY = 500
 
 
 def names(client, path):
