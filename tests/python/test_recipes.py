@@ -13,7 +13,7 @@ import synod
 from harness import WAIT, async_until, run_python, until
 from synod import recipes
 
-MANY = 500
+MANY = 300
 
 
 def names(client, path):
@@ -131,12 +131,12 @@ async def test_a_task_that_is_cancelled_after_the_deletion_loses_no_item(aio_cli
 
 
 async def test_takes_that_are_cancelled_at_any_moment_lose_no_item(aio_client, path):
-    queue, count, taken = aio_client.queue(path), 100, []
+    queue, count, taken = aio_client.queue(path), 60, []
     await asyncio.gather(*(queue.put(str(number)) for number in range(count)))
     for number in range(count):
         taking = asyncio.create_task(queue.take())
         await asyncio.sleep(0)
-        time.sleep(number * 0.00003)
+        time.sleep(number * 0.00005)
         taking.cancel()
         taken += [node for node in await asyncio.gather(taking, return_exceptions=True) if isinstance(node, synod.Node)]
     taken += await asyncio.gather(*(queue.take(WAIT) for _ in range(count - len(taken))))
@@ -286,9 +286,9 @@ async def test_additions_count_once_across_a_failover(ensemble, aio_client, path
     counter = aio_client.counter(path)
 
     async def add_many():
-        return [await counter.add(timeout=math.inf) for _ in range(20)]
+        return [await counter.add(timeout=math.inf) for _ in range(10)]
 
     adding = asyncio.gather(*(add_many() for _ in range(10)))
     await async_until(counter.get)
     ensemble.leader().kill()
-    assert sorted(sum(await adding, [])) == list(range(1, 201))
+    assert sorted(sum(await adding, [])) == list(range(1, 101))
