@@ -7,6 +7,7 @@ import gc
 import logging
 import math
 import os
+import pathlib
 import pickle
 import queue
 import re
@@ -78,7 +79,7 @@ def test_timeout_is_a_timeout_error():
 
 @pytest.mark.parametrize("error, options", [
     (TypeError, {"endpoints": 7400}), (TypeError, {"endpoints": [7400]}), (ValueError, {"endpoints": []}),
-    (TypeError, {"timeout": "1"}), (ValueError, {"timeout": -1}), (ValueError, {"timeout": math.nan}),
+    (TypeError, {"timeout": "1"}), (ValueError, {"timeout": math.nan}),
     (TypeError, {"on_state": 1}), (TypeError, {"on_loss": asyncio.sleep}), (TypeError, {"tls": "ca.pem"}),
     (TypeError, {"credentials": 3}), (ValueError, {"user": "a", "password": "hunter\0two"}),
     (ValueError, {"resume": (2**64 + 1, b"x" * 16)}), (TypeError, {"resume": (1, "x" * 16)}),
@@ -91,11 +92,12 @@ def test_wrong_arguments_are_refused(error, options):
 
 
 def test_times_are_never_truncated():
-    assert [_arguments.timeout_ms(value) for value in (None, 0, 1e-9, 1.5, 1e12, math.inf)] == [
-        0, 1, 1, 1500, 2**32 - 1, 2**32 - 1]
+    assert [_arguments.timeout_ms(value) for value in (None, -1, 0, 1e-9, 1.5, 1e12, math.inf)] == [
+        0, 1, 1, 1, 1500, 2**32 - 1, 2**32 - 1]
     assert [_arguments.duration_ms(value, "ttl") for value in (None, 0, 1e-9, 2)] == [0, 0, 1, 2000]
-    with pytest.raises(ValueError, match="ttl must be at most"):
-        _arguments.duration_ms(2**32, "ttl")
+    for wrong in (-1, 2**32):
+        with pytest.raises(ValueError, match="ttl must be between"):
+            _arguments.duration_ms(wrong, "ttl")
 
 
 def test_data_of_any_type_and_size(client, path):
@@ -108,7 +110,8 @@ def test_data_of_any_type_and_size(client, path):
 
 
 def test_endpoint_list_and_tls_files(ensemble, nowhere):
-    files = synod.Tls(ensemble.credentials, ensemble.credentials)
+    directory = pathlib.Path(ensemble.credentials).parent
+    files = synod.Tls(ensemble.authority, directory / "admin.crt", directory / "admin.key")
     with synod.Client([nowhere["endpoints"], ensemble.endpoints], tls=files) as client:
         assert client.get("/").path == "/"
         assert client.problem() is None and client.statistics().member == ensemble.endpoints
@@ -137,10 +140,10 @@ def test_resume_takes_the_session_over(ensemble, path):
     first.put(path, kind="ephemeral")
     key = first.session_key()
     assert repr(key.secret) not in repr(key) and 0 < first.session_remaining <= 60
-    second = ensemble.client(resume=pickle.loads(pickle.dumps(key)))
-    until(lambda: second.state.session == key.id)
-    first.close()
-    assert second.get(path).stat.owner == second.session == key.id
+    with first, ensemble.client(resume=pickle.loads(pickle.dumps(key))) as second:
+        until(lambda: second.state.session == key.id)
+        first.close()
+        assert second.get(path).stat.owner == second.session == key.id
 
 
 # Callbacks.
@@ -161,6 +164,7 @@ def test_states_losses_and_the_log(ensemble, path, caplog):
     until(lambda: any(state.state == "expired" and len(state) == 4 for state in added))
     assert "expired" not in [state.state for state in removed]
     assert "connected to " in caplog.text and "ZeroDivisionError" in caplog.text
+    client.close()
 
 
 def test_a_callback_may_call_close_and_exit(ensemble, path):
@@ -211,8 +215,8 @@ async def test_each_task_and_thread_has_its_own_trace(synod_ensemble_factory, tm
             await client.put("/traced-%d" % number)
 
     def traces():
-        lines = [line for line in audit.read_text().splitlines() if "/traced-" in line]
-        return len(lines) == 4 and [re.findall(r"(\w{4})2f3577b3", line) for line in lines]
+        lines = sorted(re.findall(r"^(?=.*(/traced-\d))(.*)\n", audit.read_text(), re.M))
+        return len(lines) == 4 and [re.findall(r"(\w{4})2f3577b3", line) for _, line in lines]
 
     audit = tmp_path / "audit.log"
     ensemble = synod_ensemble_factory(1, settings={"audit": str(audit), "audit_writes": "on"})

@@ -1,10 +1,13 @@
 """The package's names and signatures: the two APIs agree, and programs written for 0.2.0 keep working."""
 
+import contextlib
 import inspect
 import os
 import subprocess
 import sys
 import types
+from decimal import Decimal
+from fractions import Fraction
 
 import pytest
 
@@ -96,6 +99,32 @@ def test_the_released_names_and_signatures_remain():
             assert hasattr(new, member) or member in getattr(new, "__annotations__", ()), (name, member)
             if inspect.isfunction(value):
                 check_signature((name, member), value, getattr(new, member))
+
+
+def test_unusual_released_usage_still_works(ensemble, path):
+    class Application(synod.Client):
+        def __init__(self):
+            self.state, self.closed = "starting", None
+            super().__init__(ensemble.endpoints, Decimal(30), Fraction(121, 2), credentials=ensemble.credentials)
+
+    with Application() as client, ensemble.client() as other:
+        assert (client.state, client.closed) == ("starting", None)
+        client.put(path.encode(), None, parents=1, when=[], lease=None, guard=None, ttl=None)
+        client.put(path + "/expired", ttl=-1)
+        assert client.transact((["get", path],), ()).nodes[0].stat.version == 0
+        client.set(path, "1", when={"version": 0.0, "exists": 1})
+        client.set(path, "2", when={"version": "1"})
+        with client.watch(path + "/nothing", "node", None, 1) as watch:
+            assert watch.next(-1) is None
+        with client.lock(path + "/lock", None, 0, False) as lock:
+            pytest.raises(synod.Timeout, other.lock, lock.path, wait=-0.5)
+            lock.note = "an attribute of the application"
+        registration = client.register(path[1:], "10.0.0.7", 80, tags={"blue"}, metadata={b"a": b"b"})
+        registration.close(-1)
+        with client.resolver("nobody") as resolver:
+            pytest.raises(synod.Timeout, resolver.wait, 1, -1)
+        with contextlib.suppress(synod.Timeout, synod.NoQuorum):
+            client.get(path, "local", -1)
 
 
 def start(ensemble, program, *arguments, **environment):

@@ -84,14 +84,14 @@ def choice(words: Union[Sequence[str], Mapping[str, int]], word: str, what: str)
 
 
 def seconds(value: Optional[float], what: str) -> float:
-    """Return the length of a wait.  None is math.inf."""
+    """Return the length of a wait.  None is math.inf.  A negative one, from a deadline that has passed, is 0."""
     if value is None:
         return math.inf
     if not isinstance(value, (float, int, numbers.Number)):
         raise wrong_type(what, "a number of seconds", value)
-    if not value >= 0:
-        raise ValueError("%s must be zero or more seconds, not %r" % (what, value))
-    return float(value)
+    if math.isnan(value):
+        raise ValueError("%s must be a number of seconds, not %r" % (what, value))
+    return max(0.0, float(value))
 
 
 def timeout_ms(value: Optional[float], what: str = "timeout") -> int:
@@ -102,6 +102,6 @@ def timeout_ms(value: Optional[float], what: str = "timeout") -> int:
 def duration_ms(value: Optional[float], what: str, high_ms: int = U32_MAX) -> int:
     """Return a finite duration, such as a TTL.  Only None and 0 give 0."""
     length = 0.0 if value is None else seconds(value, what)
-    if length * 1000 > high_ms:
-        raise ValueError("%s must be at most %s seconds, not %r" % (what, high_ms / 1000, value))
+    if length * 1000 > high_ms or (value is not None and value < 0):
+        raise ValueError("%s must be between 0 and %s seconds, not %r" % (what, high_ms / 1000, value))
     return max(1, round(length * 1000)) if length else 0

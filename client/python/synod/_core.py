@@ -10,7 +10,7 @@ import warnings
 import weakref
 from collections.abc import Iterable
 from ctypes import POINTER, c_bool, c_char_p, c_uint64
-from typing import Callable, Optional, Union
+from typing import Callable, Generic, Optional, TypeVar, Union
 
 from . import _arguments, _handle, _structures
 from ._arguments import FileName, Text, optional_text
@@ -21,6 +21,8 @@ from ._results import read_change
 from .connection import SessionKey, State, Statistics, Tls
 from .errors import Error, error_for
 from .values import Change
+
+T = TypeVar("T")
 
 log = logging.getLogger("synod")
 log.addHandler(logging.NullHandler())
@@ -102,7 +104,7 @@ def _endpoints(endpoints: Union[Text, Iterable[Text], None]) -> Optional[bytes]:
 
 def _key_structure(key: "tuple[int, bytes]") -> _structures.SessionKey:
     id, secret = key
-    if not isinstance(secret, (bytes, bytearray, memoryview)):
+    if not isinstance(secret, (bytes, bytearray, memoryview, list, tuple)):
         raise _arguments.wrong_type("the secret of a session", "bytes", secret)
     secret = bytes(secret)
     if len(secret) > 64:
@@ -124,6 +126,17 @@ def _read_state(record: Record) -> State:
     state = State(word(_STATES, number), remaining, record.optional_text(), record.text())
     state.session, state.code = session, code
     return state
+
+
+class _Overridable(Generic[T]):
+    """A property that an assignment replaces.  Subclasses written for 0.2.0 may use its name for their own data."""
+
+    def __init__(self, getter: "Callable[[ClientCore], T]") -> None:
+        self._getter = getter
+        self.__doc__ = getter.__doc__
+
+    def __get__(self, client: "ClientCore", _: object = None) -> T:
+        return self if client is None else self._getter(client)
 
 
 class ClientCore:
@@ -295,12 +308,12 @@ class ClientCore:
 
     # Questions that need no member.  They never block, and may be asked from any thread.
 
-    @property
+    @_Overridable
     def closed(self) -> bool:
         """Whether close() has been called."""
         return self._is_closing
 
-    @property
+    @_Overridable
     def state(self) -> State:
         """The latest state change that was passed to the state listeners."""
         ask(_session, self._id, "client")
