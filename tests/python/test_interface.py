@@ -15,7 +15,7 @@ import synod
 import synod.aio
 from harness import WAIT, until
 
-ENSEMBLE = {"size": 1}
+ENSEMBLE = {"size": 1, "secure": False}  # a released program clears $SYNOD_CREDENTIALS
 RELEASE = "c0e265de45926afe62c13267283c461aa9f48198"
 REWORDED = {"others held it": "held by another session",  # messages of the C library
             "a password without a user": "a password is set without a user"}
