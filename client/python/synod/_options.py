@@ -2,7 +2,7 @@
 
 import ctypes
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Optional, Protocol, Union
+from typing import Optional, Protocol, Union, cast
 
 from . import _arguments, _structures
 from ._arguments import Text, choice, integer, wrong_type
@@ -122,7 +122,7 @@ def _guard(guard: Guard) -> _structures.Guard:
 def _set_kind(options: WriteOptions, kind: str, lease: Optional[LeaseId], ttl: Optional[float]) -> None:
     options.kind = choice(_KINDS, "leased" if lease is not None else "ttl" if ttl is not None else kind, "kind")
     if lease is not None:
-        options.lease = integer(lease if isinstance(lease, int) or not hasattr(lease, "id") else lease.id, "lease")
+        options.lease = integer(cast(int, getattr(lease, "id", lease)), "lease")
     if ttl is not None:
         options.ttl_ms = max(1, _arguments.duration_ms(ttl, "ttl", _TTL_MAX_MS))
 

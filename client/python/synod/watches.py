@@ -162,8 +162,13 @@ class OneShotCore:
         elif (node := result_node(record)).stat is not None:
             self.node = node
         client, callback, path = self._handle.client, self._callback, self.path
+
+        def listener(final: Record) -> None:
+            if final.error != Closed.code:
+                client._invoke(callback, _notification(final, path))
+
         if callback is not None:
-            self._handle.listen(lambda final: client._invoke(callback, _notification(final, path)))
+            self._handle.listen(listener)
 
     def _finish(self, record: Optional[Record]) -> Optional[Notification]:
         if record is None:
