@@ -55,7 +55,7 @@ def test_bad_arguments_are_refused(client, path):
                  lambda: client.counter(path).add(1.5), lambda: client.barrier(path, "2")):
         with pytest.raises(TypeError):
             call()
-    for call in (lambda: client.queue(path).take(-1), lambda: client.counter(path).add(2**63),
+    for call in (lambda: client.queue(path).take(float("nan")), lambda: client.counter(path).add(2**63),
                  lambda: client.barrier(path, 0), lambda: client.barrier(path, 2**32), lambda: client.queue("/a\0")):
         with pytest.raises(ValueError):
             call()
