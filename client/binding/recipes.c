@@ -96,9 +96,10 @@ interrupt(struct binding_object *object)
 
 	if (atomic_exchange(&provisional->stage, STAGE_OVER) == STAGE_SUCCEEDED)
 		undo(provisional);
-	synod_cancel(atomic_load(&provisional->cancel));
 	binding_finish(object, binding_ends_with_client(object) ? SYNOD_CLOSED : SYNOD_CANCELLED,
 	               NULL, NULL);
+	/* Last, so that the outcome for a closing client is not SYNOD_CANCELLED. */
+	synod_cancel(atomic_load(&provisional->cancel));
 }
 
 static void
