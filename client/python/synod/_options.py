@@ -85,6 +85,8 @@ def _fill_condition(condition: _structures.Condition, row: Sequence[object], nee
     if field == "data":
         condition.data = data = any_data(value)
         condition.size = len(data or b"")
+    elif isinstance(value, (str, bytes)) or (isinstance(value, float) and value.is_integer()):  # as in 0.2.0
+        condition.number = integer(int(value), "the condition on %s" % field)
     elif hasattr(value, "__index__"):
         condition.number = integer(value.__index__(), "the condition on %s" % field)
     else:
@@ -124,7 +126,7 @@ def _set_kind(options: WriteOptions, kind: str, lease: Optional[LeaseId], ttl: O
     if lease is not None:
         options.lease = integer(cast(int, getattr(lease, "id", lease)), "lease")
     if ttl is not None:
-        options.ttl_ms = max(1, _arguments.duration_ms(ttl, "ttl", _TTL_MAX_MS))
+        options.ttl_ms = max(1, _arguments.duration_ms(_arguments.seconds(ttl, "ttl"), "ttl", _TTL_MAX_MS))
 
 
 def write_options(timeout: Optional[float] = None, when: Optional[When] = (), guard: Optional[Guard] = None,
