@@ -194,7 +194,7 @@ def test_values_keep_their_length_and_survive_pickle(client, path):
 @pytest.mark.parametrize("error, call", [
     (TypeError, lambda c: c.put("/x", 1)), (TypeError, lambda c: c.put("/x", colour=1)),
     (TypeError, lambda c: c.get(None)), (TypeError, lambda c: c.get_many("/x")),
-    (TypeError, lambda c: c.put("/x", when={"version": "1"})), (TypeError, lambda c: c.put("/x", guard="/lock")),
+    (TypeError, lambda c: c.put("/x", when={"version": [1]})), (TypeError, lambda c: c.put("/x", guard="/lock")),
     (TypeError, lambda c: c.put("/x", lease="1")), (TypeError, lambda c: c.transact(("put", "/x"))),
     (TypeError, lambda c: c.set_acl("/x", ("world", "anyone", "r"))),
     (TypeError, lambda c: c.transact([("list", "/x", {"limt": 1})])),
