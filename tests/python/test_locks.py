@@ -171,7 +171,7 @@ def test_wrong_arguments_are_refused(client, path):
     for arguments in {"value": 1}, {"wait": "1"}, {"holders": 1.5}, {"on_lost": 1}:
         with pytest.raises(TypeError):
             client.lock(path, **arguments)
-    for arguments in {"wait": -1}, {"holders": 2**32 + 1}, {"delay": 601}:
+    for arguments in {"wait": float("nan")}, {"holders": 2**32 + 1}, {"delay": 601}:
         with pytest.raises(ValueError):
             client.lock(path, **arguments)
     with pytest.raises(synod.BadPath, match="/"):
