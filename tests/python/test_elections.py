@@ -140,7 +140,8 @@ def test_a_denied_candidate_and_observer_report_it_and_recover(ensemble, client,
     errors = queue.Queue()
     user = ensemble.client(credentials=ensemble.add_user(name, {path + "-other": "read"}))
     with user.candidate(path, "me", on_error=errors.put) as candidate, user.observe(path) as observer:
-        assert isinstance(errors.get(timeout=WAIT), synod.Denied) and isinstance(candidate.problem(), synod.Denied)
+        until(lambda: isinstance(errors.get(timeout=WAIT), synod.Denied))
+        until(lambda: isinstance(candidate.problem(), synod.Denied))
         with pytest.raises(synod.Denied):
             observer.next(WAIT)
         ensemble.add_user(name, {path: "lock,read,watch"})

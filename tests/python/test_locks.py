@@ -50,6 +50,7 @@ def test_a_lock_guards_writes_until_it_is_released(client, path):
 
 
 def test_wait_zero_tries_once_even_on_a_fresh_client(ensemble, client, path):
+    ensemble.client().lock(path, wait=-1).release()
     with ensemble.client().lock(path, wait=0):
         with pytest.raises(synod.Timeout):
             client.lock(path, wait=0)

@@ -138,8 +138,9 @@ class LockBase(Grant):
                  delay: Optional[float]) -> None:
         client._check_callback(on_lost, "on_lost")
         self._key = client._id, _arguments.text(path, "path")
-        self._tries_once = _arguments.seconds(wait, "wait") == 0 and not try_only
-        self._options = LockOptions(wait_ms=_arguments.timeout_ms(wait, "wait") if wait else 0)
+        is_expired = _arguments.seconds(wait, "wait") == 0
+        self._tries_once = is_expired and not try_only
+        self._options = LockOptions(wait_ms=0 if is_expired else _arguments.timeout_ms(wait, "wait"))
         _describe(self._options, value, shared, holders, delay, try_only or self._tries_once)
         self._on_lost: Optional[Callable[..., object]] = on_lost
         self._is_released = False
