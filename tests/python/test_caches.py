@@ -145,6 +145,7 @@ def test_without_a_quorum_it_serves_stale_data_and_says_so(ensemble, path):
     client.put(path, "last")
     ensemble.expire_session(client)  # such a client reports no further state changes
     cache = client.cache(path, on_status=statuses.append)
+    ensemble.wait_ready()  # the survivor has the node
     for member in others:
         member.kill()
     until(lambda: statuses and statuses[-1].is_stale and cache.status.stale_for > 0)
