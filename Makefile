@@ -520,6 +520,9 @@ bench-peers: programs ## compare Synod with ZooKeeper and etcd (BENCH_SECONDS, B
 .PHONY: bench-zookeeper
 bench-zookeeper: programs ## compare the ZooKeeper port with ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/zookeeper.sh
+.PHONY: bench-python
+bench-python: deps-test programs shared-library ## compare the Python package with kazoo (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
+	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/python.sh
 .PHONY: bench-compare
 bench-compare: programs ## compare this build with the programs in BASELINE=DIR (BENCH_SECONDS, BENCH_RUNS)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/compare.sh "$(BASELINE)"
