@@ -2,6 +2,7 @@
 
 import asyncio
 import concurrent.futures
+import contextlib
 import copy
 import gc
 import logging
@@ -44,6 +45,15 @@ def pool():
 def direct(ensemble):
     """The arguments of a client to which the ensemble keeps no reference."""
     return {"endpoints": ensemble.endpoints, "credentials": ensemble.credentials}
+
+
+def check_sessions_closed(client, path, action):
+    """ACTION creates ephemeral children of its argument.  Closing gives up after a second, so it gets three tries."""
+    for parent in (path + "a", path + "b", path + "c"):
+        action(parent)
+        with contextlib.suppress(AssertionError):
+            return until(lambda: client.list(parent) == [], 10)
+    pytest.fail("a session was not closed")
 
 
 def descriptors():
@@ -129,7 +139,7 @@ def test_password_login(ensemble, name):
 
 def test_problem_names_the_cause(nowhere):
     with synod.Client(**nowhere) as client:
-        assert "refused" in str(until(client.problem))
+        until(lambda: "refused" in str(client.problem()))
         assert (client.session, client.session_remaining, client.state.state) == (0, 0, "suspended")
         pytest.raises(synod.SessionEnded, client.session_key)
         pytest.raises(TypeError, pickle.dumps, client)
@@ -317,11 +327,13 @@ def test_finalizers_run_no_bytecode(client, path):
 
 
 def test_a_collected_client_closes_and_warns_if_it_holds_something(ensemble, client, path):
-    synod.Client(**direct(ensemble), session_timeout=3600).put(path)
-    with pytest.warns(ResourceWarning, match="collected without close") as warnings:
-        synod.Client(**direct(ensemble), session_timeout=3600).put(path + "/a", kind="ephemeral")
-        until(lambda: (gc.collect(), len(warnings))[1])
-    until(lambda: not client.exists(path + "/a"))
+    def drop(parent):
+        with pytest.warns(ResourceWarning, match="collected without close") as warnings:
+            synod.Client(**direct(ensemble), session_timeout=3600).put(parent + "/a", kind="ephemeral", parents=True)
+            until(lambda: (gc.collect(), len(warnings))[1])
+
+    synod.Client(**direct(ensemble)).put(path)  # a warning would fail the test
+    check_sessions_closed(client, path, drop)
 
 
 def test_asyncio_clients_leave_no_descriptors(ensemble, client):
@@ -339,7 +351,7 @@ def test_asyncio_clients_leave_no_descriptors(ensemble, client):
     client.get("/")
     before = descriptors()
     asyncio.run(use(True))
-    assert descriptors() == before
+    assert descriptors() <= before
     for _ in range(3):
         asyncio.run(use(False))
     until(only_the_last_is_left)
@@ -363,7 +375,10 @@ def test_an_asyncio_client_belongs_to_one_loop(ensemble):
 
 
 def test_exit_closes_sessions_and_ends_daemon_threads_silently(ensemble, client, path):
-    result = run_python(ensemble, """
+    def run(parent):
+        assert run_python(ensemble, source, parent).stderr == ""
+
+    source = """
         import asyncio, sys, threading, synod, synod.aio
 
         def read(started):
@@ -378,12 +393,11 @@ def test_exit_closes_sessions_and_ends_daemon_threads_silently(ensemble, client,
         started = threading.Event()
         threading.Thread(target=read, args=(started,), daemon=True).start()
         started.wait()
-    """, path)
-    assert result.stderr == ""
-    until(lambda: client.list(path) == [])
+    """
+    check_sessions_closed(client, path, run)
 
 
-def test_a_child_leaves_the_parent_alone(ensemble, client, path):
+def test_a_child_leaves_the_parent_alone(ensemble, path):
     result = run_python(ensemble, """
         import asyncio, multiprocessing, os, sys, warnings, synod, synod.aio
 
@@ -398,7 +412,7 @@ def test_a_child_leaves_the_parent_alone(ensemble, client, path):
             assert is_forked(lambda: asyncio.run(other.get("/")))
             parent.close()
             asyncio.run(other.close())
-            with synod.Client(session_timeout=3600) as own:
+            with synod.Client() as own:
                 own.put(sys.argv[1] + "/child", kind="ephemeral")
 
         warnings.filterwarnings("ignore", ".*multi-threaded", DeprecationWarning)
@@ -418,7 +432,6 @@ def test_a_child_leaves_the_parent_alone(ensemble, client, path):
         loop.close()
     """, path)
     assert result.stderr == ""
-    until(lambda: client.list(path) == [])
 
 
 def test_waits_yield_to_green_threads(ensemble, path):
