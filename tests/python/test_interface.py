@@ -17,6 +17,7 @@ from harness import WAIT, until
 
 ENSEMBLE = {"size": 1, "secure": False}  # a released program clears $SYNOD_CREDENTIALS
 RELEASE = "c0e265de45926afe62c13267283c461aa9f48198"
+RELEASED_MODULE = os.path.join("client", "python", "synod.py")  # only in the history
 REWORDED = {"others held it": "held by another session",  # messages of the C library
             "a password without a user": "a password is set without a user"}
 
@@ -85,7 +86,7 @@ def check_signature(label, old, new):
 
 def test_the_released_names_and_signatures_remain():
     released = types.ModuleType("released")
-    exec(released_file("client/python/synod.py"), vars(released))
+    exec(released_file(RELEASED_MODULE), vars(released))
     assert len(public(released)) > 40
     check_signature("Client", released.Client, synod.Client)
     check_signature("Error", released.Error, synod.Error)
@@ -153,7 +154,7 @@ def test_the_released_programs_run(ensemble, client):
 
 
 def test_the_released_module_works_with_this_library(ensemble, client, tmp_path):
-    (tmp_path / "synod.py").write_text(released_file("client/python/synod.py"))
+    (tmp_path / "synod.py").write_text(released_file(RELEASED_MODULE))
     if client.exists("/quickstart"):
         client.delete("/quickstart", recursive=True)
     with start(ensemble, "examples/quickstart.py", PYTHONPATH=os.fspath(tmp_path)) as process:
