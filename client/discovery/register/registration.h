@@ -304,7 +304,11 @@ bool registration_should_defer(struct synod_service *service);
 bool registration_is_peer_removed(const struct synod_service *service,
                                   const struct synod_change *change);
 
+/* Return true if a handover is worth its wait. */
 bool registration_may_have_standby(const struct synod_service *service);
+
+/* Return true if a deletion or a drain of its own must be marked as such. */
+bool registration_may_be_watched(const struct synod_service *service);
 
 /* Return the field for a write of this registration with HEALTH. */
 struct sharing registration_sharing(const struct synod_service *service, enum synod_health health);

@@ -489,9 +489,7 @@ is_leaving(enum phase phase)
 static void
 begin_leaving(struct synod_service *service)
 {
-	bool is_watched = registration_may_have_standby(service) || service->has_replaced_unknown;
-
-	enter(service, is_watched ? PHASE_MARK : PHASE_LEAVE);
+	enter(service, registration_may_be_watched(service) ? PHASE_MARK : PHASE_LEAVE);
 }
 
 /* What is under way, and would leave a record, is waited for. */

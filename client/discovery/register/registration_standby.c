@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/discovery/register/registration.h"
+#include "shared/base/planted.h"
 
 /* ---- the peer ---- */
 
@@ -110,7 +111,7 @@ enum phase
 registration_standby_phase(const struct synod_service *service)
 {
 	if (service->peer.record == NULL || service->peer.owner == 0)
-		return PHASE_LOOK;
+		return PLANTED(STANDBY_IGNORES_EXPIRY) ? PHASE_STANDBY : PHASE_LOOK;
 	if (should_take(service))
 		return PHASE_TAKE;
 	return should_announce(service) ? PHASE_ANNOUNCE : PHASE_STANDBY;
@@ -131,6 +132,8 @@ registration_is_peer_removed(const struct synod_service *service, const struct s
 {
 	const struct peer *peer = &service->peer;
 
+	if (PLANTED(STANDBY_UNDOES_REMOVAL))
+		return false;
 	return peer->record != NULL && change->cause == SYNOD_CAUSE_REQUEST &&
 	       change->owner == peer->owner && (!peer->sharing.is_leaving || peer->owner == 0);
 }
@@ -143,18 +146,24 @@ registration_may_have_standby(const struct synod_service *service)
 	return service->has_standby || service->has_seen_peer;
 }
 
+/* A standby that is cut off cannot announce itself, so `shared` always counts. */
+bool
+registration_may_be_watched(const struct synod_service *service)
+{
+	return service->options.shared != 0 || service->has_replaced_unknown ||
+	       registration_may_have_standby(service);
+}
+
 struct sharing
 registration_sharing(const struct synod_service *service, enum synod_health health)
 {
-	bool is_expected = service->options.shared != 0;
-	bool is_watched = registration_may_have_standby(service) || service->has_replaced_unknown;
-	bool is_leaving = service->departure != DEPARTURE_NONE || service->phase == PHASE_MARK;
+	bool is_watched = registration_may_be_watched(service);
 
 	return (struct sharing){
-		.is_expected = is_expected,
+		.is_expected = service->options.shared != 0,
 		.has_standby = service->has_standby,
-		.is_leaving = is_watched && is_leaving,
-		.is_own_drain = (is_watched || is_expected) && health == SYNOD_DRAINING &&
-	                        !service->is_drained,
+		.is_leaving = is_watched && (service->departure != DEPARTURE_NONE ||
+	                                     service->phase == PHASE_MARK),
+		.is_own_drain = is_watched && health == SYNOD_DRAINING && !service->is_drained,
 	};
 }

@@ -99,9 +99,9 @@ see_deleted(struct synod_service *service, const struct synod_change *change, ui
 
 	registration_forget_peer(service);
 	service->has_seen_peer &= service->was_ours; /* the predecessor has gone */
-	if (is_peer_removed && service->is_standby)
+	if (is_peer_removed && (service->is_standby || service->was_ours))
 		registration_finish(service, SYNOD_SERVICE_REMOVED, SYNOD_OK);
-	else if ((is_peer_removed || is_own_removed) && service->was_ours)
+	else if (is_own_removed && service->was_ours)
 		registration_see(service, SYNOD_SERVICE_REMOVED, change->revision);
 	else
 		registration_see(service, SYNOD_SERVICE_PENDING, change->revision);
