@@ -237,6 +237,14 @@ draw_services(struct options *options, struct random *random)
 	options->outage_ms = 4000;
 }
 
+/* In half of those with services, the clients also share one instance. */
+static void
+draw_sharing(struct options *options, struct random *random)
+{
+	if (options->services > 0 && random_below(random, 2) == 0)
+		options->l_share = random_between(random, 4, 24);
+}
+
 /* In a third of those with living clients little that is unsent makes a client slow. */
 static void
 draw_slowness(struct options *options, struct random *random)
@@ -537,6 +545,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_logins(options, &login_random);
 	draw_quotas(options, &quota_random);
 	draw_services(options, &service_random);
+	draw_sharing(options, &service_random);
 	draw_slowness(options, &slow_random);
 	draw_put_back(options, &put_back_random);
 	draw_cut_off(options, &cut_off_random);

@@ -195,6 +195,7 @@ act(struct living_client *client)
 		{o->l_checks, check_nodes_act},
 		{o->l_kv, kv_act},
 		{o->l_raise, raise_act},
+		{o->l_share, sharing_act},
 	};
 	uint64_t total = 0, drawn;
 
@@ -327,6 +328,19 @@ start_again(struct world *world, void *argument, uint64_t incarnation)
 		host_start(host);
 }
 
+/* Outside a callback, closing would block for the handover of a shared registration. */
+static void
+close_handle(struct host *host)
+{
+	bool may_block = host->world->options.l_share > 0;
+
+	if (may_block)
+		session_enter_callback();
+	handle_close(host->handle);
+	if (may_block)
+		session_leave_callback();
+}
+
 /* Closing runs like everything else, piece by piece. */
 static void
 go_on_closing(struct living_client *client)
@@ -345,7 +359,7 @@ go_on_closing(struct living_client *client)
 		watch_on_crash(client);
 		lock_on_crash(client);
 		service_on_crash(client);
-		handle_close(host->handle);
+		close_handle(host);
 		host_wake(host);
 	}
 	if (!host->handle->stopped.is_done)

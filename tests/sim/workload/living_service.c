@@ -219,6 +219,9 @@ service_on_changes(struct living *living, size_t first)
 
 		if (strncmp(change->path, CHRONICLE_SERVICES, strlen(CHRONICLE_SERVICES)) != 0)
 			continue;
+		if (strcmp(change->path, SHARED_PATH) == 0)
+			check_sharing_change(living, change,
+			                     replay_find(&living->services.now, SHARED_PATH));
 		replay_change(&living->services.now, change);
 		world_trace(living->world, NULL, "%lu: %s: change %d, %s, owner %lu: %s",
 		            (unsigned long)change->revision, change->path, (int)change->kind,
@@ -258,7 +261,7 @@ service_has_settled(struct living *living, const char **why)
 
 	if (world->options.services == 0 || living->chronicle->has_gap)
 		return true;
-	is_kept = are_kept(living, why);
+	is_kept = are_kept(living, why) && check_sharing_is_kept(living, why);
 	is_current = is_kept && are_current(living, why);
 	if (!(is_kept && is_current) && world->now_us > living->stopped_us + KEPT_US)
 		world_fail(world, is_kept ? "resolver" : "service", "%s", *why);

@@ -10,6 +10,7 @@
 
 #include "client/discovery.h"
 #include "tests/sim/chronicle.h"
+#include "tests/sim/workload/living_sharing.h"
 #include "tests/sim/world.h"
 
 #define SERVICES_MAX   3
@@ -91,6 +92,7 @@ struct service_client {
 	struct viewer *viewers[VIEWERS_MAX];
 	struct synod_pick picks[PICKS_MAX];
 	bool is_picked[PICKS_MAX];
+	struct sharer sharer;
 };
 
 void service_world_fini(struct service_world *services);
