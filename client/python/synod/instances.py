@@ -183,7 +183,7 @@ def instance_structure(id: Optional[Text], address: Text, port: int, health: str
     pairs = [PairStructure(text(name, "a name in metadata"), text(value, "a value in metadata"))
              for name, value in (metadata or {}).items()]
     return InstanceStructure(
-        id=optional_text(id, "id"), address=text(address, "address"), port=port_or_weight(port, "port", 1),
+        id=optional_text(id, "id"), address=optional_text(address, "address"), port=port_or_weight(port, "port", 1),
         health=choice(HEALTH, health, "health"), weight=port_or_weight(weight, "weight", 0),
         zone=optional_text(zone, "zone"), version=optional_text(version, "version"),
         tags=(c_char_p * len(names))(*names), tag_count=len(names), metadata=(PairStructure * len(pairs))(*pairs),

@@ -123,7 +123,7 @@ class RegistrationBase:
 
     def _begin_close(self, drain: Optional[float]) -> bool:
         """Return whether there is an outcome to wait for."""
-        drain_ms = duration_ms(drain, "drain", _arguments.U32_MAX - 1)
+        drain_ms = duration_ms(_arguments.seconds(drain or 0, "drain"), "drain", _arguments.U32_MAX - 1)
         self._is_closed = True
         return _deregister(self._handle.id, drain_ms) != Forked.code and not self._handle.client.closed
 
