@@ -83,6 +83,7 @@ struct service_world {
 	size_t registered_count, registered_capacity;
 	struct viewer **viewers;
 	size_t viewer_count, viewer_capacity;
+	uint64_t joined_count;   /* registrations of the shared instance */
 	struct replay_state now; /* what is below /services */
 };
 

@@ -38,6 +38,7 @@ join(struct living_client *client)
 	options.instance.health = draw_health(&client->random);
 	options.shared = random_below(&client->random, 3) != 0;
 	options.handover_ms = random_between(&client->random, 1, 1000);
+	client->living->services.joined_count++;
 	*sharer = (struct sharer){.is_shared = options.shared != 0};
 	world_trace(client->living->world, client->host, "shared registration begins, shared=%d",
 	            sharer->is_shared);
@@ -72,18 +73,31 @@ operate(struct living_client *client)
 		         synod_instance_drain(synod, SHARED_SERVICE, SHARED_ID, NULL, &draining));
 }
 
+/* A new worker repairs any record, and would hide a standby that does not.  So in half of the seeds
+ * the workers join only at first, and then end only by crashing or closing. */
+static bool
+may_join(const struct living *living)
+{
+	const struct options *options = &living->world->options;
+
+	return options->l_share % 2 == 0 || living->services.joined_count < options->living;
+}
+
 void
 sharing_act(struct living_client *client)
 {
 	struct synod_service *handle = client->services.sharer.handle;
 	uint64_t drawn = random_below(&client->random, 24);
 
-	if (handle == NULL)
-		join(client);
-	else if (drawn == 0)
-		operate(client);
-	else if (drawn < (synod_service_status(handle) == SYNOD_SERVICE_REMOVED ? 10 : 6))
-		leave(client);
-	else
+	if (handle == NULL) {
+		if (may_join(client->living))
+			join(client);
+	} else if (!may_join(client->living) ||
+	           drawn >= (synod_service_status(handle) == SYNOD_SERVICE_REMOVED ? 10 : 6)) {
 		synod_service_set_health(handle, draw_health(&client->random));
+	} else if (drawn == 0) {
+		operate(client);
+	} else {
+		leave(client);
+	}
 }
