@@ -249,6 +249,17 @@ def test_instance_with_checks_of_the_ensemble(client, name):
         client.report(name, "a")
 
 
+def test_leased_instance_is_resolved_with_its_checks(client, name):
+    with client.lease(3600) as lease, client.resolver(name) as resolver:
+        check = synod.Check("external", name="db", status="warning", output="slow")
+        client.add_instance(name, "a", ADDRESS, PORT, [check], lease, zone="east", tags=["blue"], metadata={"k": "v"})
+        resolver.wait(1, WAIT)
+        instance, = resolver.instances()
+        assert instance == ("a", ADDRESS, PORT, "warning", 100, "east", "", ["blue"], {"k": "v"}, False)
+        assert instance.owner == lease.id and instance.maintenance is None
+        assert instance.checks[0][:6] == ("external", "db", "", "external", "warning", "slow")
+
+
 def test_instance_pickles_with_its_attributes():
     instance = synod.Instance("a", ADDRESS, PORT, "draining", 100, "", "", [], {}, False)
     instance.maintenance = "kernel"

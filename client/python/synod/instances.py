@@ -4,14 +4,15 @@ import ctypes
 import struct
 from collections.abc import Iterable, Mapping
 from ctypes import POINTER, c_bool, c_char_p, c_size_t, c_uint, c_uint64
-from typing import Callable, NamedTuple, Optional, Protocol, Union, cast
+from typing import Callable, NamedTuple, Optional, Union, cast
 
 from . import _arguments
-from ._arguments import U32_MAX, U64_MAX, Text, choice, integer, optional_text, text
+from ._arguments import U32_MAX, Text, choice, integer, optional_text, text
 from ._blocking import BlockingBase
 from ._decoding import Reader, word
 from ._handle import Request
 from ._library import constructor
+from ._options import LeaseId
 from ._structures import reserved
 from .errors import BadArgument
 
@@ -93,14 +94,6 @@ class Instance(_InstanceFields):
     owner: int = 0  # the session or lease; 0: none
     created: int = 0  # revisions
     modified: int = 0
-
-
-class _HasId(Protocol):
-    @property
-    def id(self) -> int: ...
-
-
-LeaseOrId = Union[_HasId, int, None]
 
 
 class _OutOfRange(BadArgument, ValueError):
@@ -233,12 +226,12 @@ def _update(create: Callable[..., int], service: Text, id: Optional[Text], timeo
     return Request(create, (_arguments.timeout_ms(timeout), name, *arguments), about, lambda record: None)
 
 
-def add_request(service: Text, instance: InstanceStructure, checks: Iterable[Check], lease: LeaseOrId,
+def add_request(service: Text, instance: InstanceStructure, checks: Iterable[Check], lease: Optional[LeaseId],
                 keep_checks: bool, brake: Optional[int], timeout: Optional[float]) -> Request[None]:
     if isinstance(checks, Check):
         raise _arguments.wrong_type("checks", "a list", checks)
     definitions = [_check_definition(check) for check in _arguments.items(checks, "checks")]
-    lease_id = integer(getattr(lease, "id") if hasattr(lease, "id") else cast(int, lease or 0), "lease", 0, U64_MAX)
+    lease_id = 0 if lease is None else integer(cast(int, getattr(lease, "id", lease)), "lease")
     registration = _Registration(
         instance=instance, checks=(_CheckDefinition * len(definitions))(*definitions), check_count=len(definitions),
         lease=lease_id, brake_percent=brake_percent(brake), keep_other_checks=keep_checks)
@@ -267,10 +260,10 @@ class InstancesMixin(BlockingBase):
     """The methods of Client for instances that outlive it."""
 
     def add_instance(self, service: Text, id: Optional[Text], address: Text, port: int, checks: Iterable[Check] = (),
-                     lease: LeaseOrId = None, keep_checks: bool = False, health: str = "passing", weight: int = 0,
-                     zone: Optional[Text] = None, version: Optional[Text] = None, tags: Iterable[Text] = (),
-                     metadata: Optional[Metadata] = None, timeout: Optional[float] = None, *,
-                     brake: Optional[int] = None) -> None:
+                     lease: Optional[LeaseId] = None, keep_checks: bool = False, health: str = "passing",
+                     weight: int = 0, zone: Optional[Text] = None, version: Optional[Text] = None,
+                     tags: Iterable[Text] = (), metadata: Optional[Metadata] = None, timeout: Optional[float] = None,
+                     *, brake: Optional[int] = None) -> None:
         """Register an instance with a list of Check, until remove_instance() or the end of LEASE.
 
         Adding it again keeps a drain and the status of each check; keep_checks also keeps the other checks.  BRAKE is

@@ -4,7 +4,8 @@ from collections.abc import Iterable
 from typing import Optional
 
 from .._arguments import Text
-from ..instances import (Check, LeaseOrId, Metadata, add_request, drain_request, instance_structure, remove_request,
+from .._options import LeaseId
+from ..instances import (Check, Metadata, add_request, drain_request, instance_structure, remove_request,
                          report_request, undrain_request)
 from ._base import AsyncBase
 
@@ -15,7 +16,7 @@ class InstancesMixin(AsyncBase):
     """The methods of Client for instances that outlive it."""
 
     async def add_instance(self, service: Text, id: Optional[Text], address: Text, port: int,
-                           checks: Iterable[Check] = (), lease: LeaseOrId = None, keep_checks: bool = False,
+                           checks: Iterable[Check] = (), lease: Optional[LeaseId] = None, keep_checks: bool = False,
                            health: str = "passing", weight: int = 0, zone: Optional[Text] = None,
                            version: Optional[Text] = None, tags: Iterable[Text] = (),
                            metadata: Optional[Metadata] = None, timeout: Optional[float] = None, *,
