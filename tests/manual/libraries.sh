@@ -15,8 +15,3 @@ expect '^blue$' ./program
 expect '^done$' synod get /report
 build C++
 expect '^10.0.0.7$' ./program
-
-take Python
-SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=$TOP/client/python "${SYNOD_PYTHON[@]}" -B -c "$BLOCK" >"$OUTPUT" 2>&1
-printed '^10.0.0.7 8080$'
-printed /config/colour

@@ -12,6 +12,7 @@ need_tool jq
 need_tool sqlite3
 need_tool dig bind9-dnsutils
 need_tool ip iproute2
+need_tool pytest-3 python3-pytest
 need_tool /usr/share/zookeeper/bin/zkCli.sh zookeeper
 
 # The pages name fixed addresses and ports, so each gets a network namespace of its own.
@@ -31,7 +32,7 @@ run_page() {
 }
 
 for page in ${MANUAL_PAGES:-deployment backup security libraries certificates upgrades monitoring troubleshooting \
-	getting-started service-discovery leader-election locks configuration limits zookeeper README}; do
+	getting-started service-discovery leader-election locks configuration limits zookeeper python python-testing README}; do
 	[ "$(jobs -pr | wc -l)" -lt 3 ] || wait -n || true
 	run_page "$page" &
 done
