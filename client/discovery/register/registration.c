@@ -423,8 +423,7 @@ let_go(struct synod_service *service, unsigned drain_ms, bool may_wait)
 	monitor_lock(&service->monitor);
 	is_first = !service->is_released;
 	service->is_released = true;
-	if (is_first)
-		registration_depart(service, drain_ms);
+	registration_depart(service, is_first ? drain_ms : 0);
 	monitor_unlock(&service->monitor);
 	registration_end_checks(service, may_wait);
 	registration_proceed(service);

@@ -241,7 +241,7 @@ void registration_finish(struct synod_service *service, enum synod_service_statu
 
 /* Held.  At REVISION the record was seen to be another's, or removed: STATUS, which is final if it
  * was ours; STANDBY, a peer's; or, PENDING, not there or not as we wrote it: look again.  A write
- * that is under way may have come after that. */
+ * in flight may have come after that. */
 void registration_see(struct synod_service *service, enum synod_service_status status,
                       uint64_t revision);
 
@@ -315,7 +315,8 @@ struct sharing registration_sharing(const struct synod_service *service, enum sy
 
 /* ---- registration_departure.c ---- */
 
-/* Held.  Hand the record over, or else drain it for DRAIN_MS and delete it. */
+/* Held.  Hand the record over, or else drain it for DRAIN_MS and delete it.  A second call ends
+ * the drain. */
 void registration_depart(struct synod_service *service, unsigned drain_ms);
 
 /* Held.  Offer the record to standbys, and return false if there is no reason to. */

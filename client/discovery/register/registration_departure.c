@@ -50,7 +50,9 @@ void
 registration_depart(struct synod_service *service, unsigned drain_ms)
 {
 	service->drain_ms = drain_ms;
-	if (service->departure == DEPARTURE_NONE && !registration_begin_handover(service))
+	if (service->departure == DEPARTURE_DRAINING)
+		registration_leave(service);
+	else if (service->departure == DEPARTURE_NONE && !registration_begin_handover(service))
 		drain_or_leave(service);
 }
 
