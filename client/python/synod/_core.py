@@ -5,6 +5,7 @@ import ctypes
 import logging
 import os
 import struct
+import threading
 import time
 import warnings
 import weakref
@@ -74,15 +75,23 @@ def await_closed(id: int) -> None:
 @atexit.register
 def _close_all() -> None:
     """Close all sessions at once.  Let the callback threads end too: Python aborts if it finds one writing a log."""
+    _handle.exiting.set()  # first, so that a client that is being opened is either found here or sees this
     references = _unreleased.copy()
     clients = [client for client in (reference() for reference in references.values()) if client is not None]
-    _handle.exiting.set()
     for client in clients:
         client._end()
+    for id in references:  # an interrupted finalizer has not ended its client
+        _handle.end(id)
     for id in references:
         await_closed(id)
     for client in clients:
         client._await_callbacks()
+
+
+def _end_daemon_at_exit() -> None:
+    """Nothing would close a client that a daemon thread opens after the exit handler has begun."""
+    if _handle.exiting.is_set() and threading.current_thread().daemon:
+        raise SystemExit
 
 
 def _after_fork() -> None:
@@ -178,10 +187,12 @@ class ClientCore:
         self._id = _handle.new_id()
         try:
             _unreleased[self._id] = weakref.ref(self)
+            _end_daemon_at_exit()
             code = _open(self._id, options, self._on_loss is not None)
             if code:
                 raise _handle.failure(code, options.endpoints or "open", self._reason())
             self._is_closing = False
+            _end_daemon_at_exit()  # the exit handler may have come before the id existed
             self._start()
         except BaseException:
             self._is_closing = True
