@@ -11,11 +11,13 @@ from ctypes import c_uint, c_uint64, c_void_p
 from typing import Callable, Optional, TypeVar
 
 from . import _handle
-from ._core import READY_MAX, SLICE_MS, ClientCore, ReadyIds, await_closed, log, log_exception, release_client
+from ._core import (ABORT_WAIT_S, READY_MAX, SLICE_MS, ClientCore, ReadyIds, await_closed, log, log_exception,
+                    release_client)
 from ._decoding import Record
 from ._handle import Handle, Operation, Request, check_cancel
 from ._library import function
 from .context import current_cancel
+from .errors import Closed, Forked
 
 T = TypeVar("T")
 C = TypeVar("C", bound="BlockingBase")
@@ -152,6 +154,26 @@ class BlockingBase(ClientCore):
         finally:
             if cancel is not None:
                 cancel._waits.pop(key, None)
+
+    def _await_briefly(self, handle: Handle, extra: float = 0.0) -> None:
+        """Wait up to ABORT_WAIT_S plus EXTRA for the end of a clean-up, and ignore its outcome."""
+        deadline = time.monotonic() + ABORT_WAIT_S + extra
+        try:
+            while (left := deadline - time.monotonic()) > 0 and self._block(handle, _handle.wait_outcome, left) is None:
+                pass
+        except (Closed, Forked):
+            pass
+
+    def _run_briefly(self, request: Request[T]) -> None:
+        """Perform a request that cleans up after a block whose own exception matters more than the outcome."""
+        operation = Operation(self, request.about)
+        try:
+            request.start(operation)
+            self._await_briefly(operation)
+        except (Closed, Forked):
+            pass
+        finally:
+            operation.release()
 
     def _abandon(self) -> None:
         """Wait, because the child of `multiprocessing` exits without running exit handlers."""

@@ -29,6 +29,7 @@ log = logging.getLogger("synod")
 log.addHandler(logging.NullHandler())
 
 SLICE_MS = 200  # the longest wait in C: a signal that arrives just before it is noticed after that time
+ABORT_WAIT_S = 1.0  # how long a `with` block that was interrupted waits for the ensemble to confirm its clean-up
 READY_MAX = 256
 ReadyIds = c_uint64 * READY_MAX
 
@@ -317,7 +318,7 @@ class ClientCore:
         elif record.kind == _LOSS:
             self._invoke(self._on_loss, read_change(record))
 
-    # Questions that need no member.  They never block, and may be asked from any thread.
+    # Questions that need no member.  They never block.
 
     @_Overridable
     def closed(self) -> bool:
