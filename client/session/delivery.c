@@ -2,6 +2,7 @@
 #include "client/session/delivery.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "client/session/result.h"
 #include "shared/base/error.h"
@@ -157,6 +158,79 @@ read_changes(struct delivery *delivery, struct position *position, const struct 
 	if (error == SYNOD_OK)
 		move_over_changes(position, event);
 	return error;
+}
+
+/* ---- split revisions ---- */
+
+/* Return a copy in one allocation, or NULL. */
+static struct synod_change *
+copy_change(const struct synod_change *change)
+{
+	size_t path_size = strlen(change->path) + 1;
+	struct synod_change *copy = malloc(sizeof *copy + path_size + change->size);
+
+	if (copy == NULL)
+		return NULL;
+	*copy = *change;
+	copy->path = memcpy(copy + 1, change->path, path_size);
+	if (change->data != NULL)
+		copy->data = memcpy((char *)(copy + 1) + path_size, change->data, change->size);
+	return copy;
+}
+
+static bool
+prepend_change(struct delivery *delivery, const struct synod_change *change)
+{
+	struct synod_event *event = &delivery->event;
+	struct synod_change *changes =
+		arena_alloc(&delivery->arena, (event->change_count + 1) * sizeof *changes);
+
+	if (changes == NULL)
+		return false;
+	changes[0] = *change;
+	changes[0].path = arena_copy(&delivery->arena, slice_of(change->path));
+	changes[0].data = arena_copy(&delivery->arena, (struct slice){change->data, change->size});
+	if (event->change_count > 0)
+		memcpy(changes + 1, event->changes, event->change_count * sizeof *changes);
+	event->changes = changes;
+	event->change_count++;
+	delivery->size +=
+		event->change_count * sizeof *changes + strlen(change->path) + change->size;
+	return !delivery->arena.has_failed;
+}
+
+/* The remaining changes may end with a whole revision. */
+static void
+drop_last_change(struct synod_event *event)
+{
+	uint64_t split = event->changes[--event->change_count].revision;
+
+	if (event->change_count == 0)
+		return;
+	event->revision = event->changes[event->change_count - 1].revision;
+	event->more = event->revision == split;
+}
+
+int
+delivery_hold_back(struct delivery *delivery, struct synod_change **held, bool *has_news)
+{
+	struct synod_event *event = &delivery->event;
+	struct synod_change *last = NULL;
+
+	if (event->kind == SYNOD_EVENT_CHANGES) {
+		if (*held != NULL && !prepend_change(delivery, *held))
+			return SYNOD_NO_MEMORY;
+		if (event->more && event->change_count > 0) {
+			last = copy_change(&event->changes[event->change_count - 1]);
+			if (last == NULL)
+				return SYNOD_NO_MEMORY;
+			drop_last_change(event);
+		}
+		*has_news = event->change_count > 0;
+	}
+	free(*held);
+	*held = last;
+	return SYNOD_OK;
 }
 
 /* ---- states ---- */

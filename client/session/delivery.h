@@ -60,7 +60,15 @@ void position_request(const struct position *position, struct watch_request *req
 int delivery_read(struct delivery *delivery, struct position *position, const struct event *event,
                   bool *has_news);
 
-/* The same for a MARK of REVISION. */
+/*
+ * A member can end a split revision with an event that has no new change, but an event for the
+ * application has at least one.  So the last change of an event with `more` is kept in *HELD, and
+ * begins the next event.  Call this after delivery_read(); it updates *HAS_NEWS.  Free *HELD with
+ * free().  After SYNOD_NO_MEMORY, *HELD is unchanged.
+ */
+int delivery_hold_back(struct delivery *delivery, struct synod_change **held, bool *has_news);
+
+/* Like delivery_read(), for a MARK of REVISION. */
 int delivery_mark(struct delivery *delivery, struct position *position, uint64_t revision,
                   bool *has_news);
 

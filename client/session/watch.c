@@ -60,6 +60,7 @@ watch_release(struct synod_watch *watch)
 		delivery_free(delivery);
 	}
 	delivery_free(watch->current);
+	free(watch->held);
 	buffer_fini(&watch->call.body);
 	pthread_cond_destroy(&watch->changed);
 	pthread_mutex_destroy(&watch->lock);

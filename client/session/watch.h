@@ -68,6 +68,7 @@ struct synod_watch {
 	uint64_t number;   /* of its WATCH on this connection; 0: none */
 	unsigned slot;     /* in the table */
 	struct position position;
+	struct synod_change *held; /* see delivery_hold_back(); `position` includes it */
 	/* Its queue. */
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
@@ -75,7 +76,7 @@ struct synod_watch {
 	size_t queue_size;
 	bool is_queue_paused; /* when it is empty, resume */
 	bool has_told_end;
-	struct delivery *current; /* handed out by synod_watch_next() */
+	struct delivery *current;          /* handed out by synod_watch_next() */
 	void (*on_queued)(void *listener); /* see watch_set_listener() */
 	void *listener;
 };

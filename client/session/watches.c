@@ -364,19 +364,26 @@ on_mark(struct session *session, uint64_t revision)
 static int
 on_told(struct session *session, struct synod_watch *watch, const struct event *event)
 {
+	const struct position before = watch->position;
 	bool has_news;
 	int error;
 
 	if (scratch(session) == NULL)
 		return SYNOD_NO_MEMORY;
 	error = delivery_read(session->watches.scratch, &watch->position, event, &has_news);
+	if (error == SYNOD_OK)
+		error = delivery_hold_back(session->watches.scratch, &watch->held, &has_news);
+	if (error != SYNOD_OK) {
+		watch->position = before; /* the next connection delivers the event again */
+		return error;
+	}
 	if (watch->is_anew && event->kind == EVENT_STATE) {
 		session->watches.scratch->event.compacted = true;
 		watch->is_anew = event->more;
 	}
-	if (error == SYNOD_OK && has_news)
+	if (has_news)
 		tell(session, watch, &session->watches.scratch);
-	return error;
+	return SYNOD_OK;
 }
 
 /* The optional second item of END. */

@@ -343,8 +343,44 @@ tells_the_rest_of_a_revision_that_was_cut_short(void **state)
 	assert_int_equal(at_member("/")->from, 103);
 	tell_changes("/", 103, true, again, 1);
 	tell_changes("/", 103, false, again + 1, 2);
-	assert_string_equal(record.text, "C103+ 102.0/a 103.0/b 103.1/c;C103 103.5/d;");
+	assert_string_equal(record.text, "C103+ 102.0/a 103.0/b;C103 103.1/c 103.5/d;");
 	assert_int_equal(synod_watch_revision(watch), 103);
+}
+
+/* The rest of the revision was outside the watch, so the member ends it with an empty event. */
+static void
+ends_a_split_revision_with_a_change(void **state)
+{
+	const struct told told[] = {{102, 0, "/a"}, {102, 1, "/b"}, {103, 0, "/c"}, {104, 0, "/d"}};
+	struct synod_watch *watch;
+
+	(void)state;
+	setting_open(setting, 2, 0);
+	watch = open_watch("/", (struct synod_watch_options){.scope = SYNOD_WATCH_SUBTREE});
+	tell_changes("/", 102, true, told, 2);
+	tell_changes("/", 102, false, NULL, 0);
+	assert_string_equal(record.text, "C102+ 102.0/a;C102 102.1/b;");
+	assert_int_equal(synod_watch_revision(watch), 102);
+	tell_changes("/", 104, true, told + 2, 2);
+	lose_connections();
+	tell_changes("/", 104, false, told + 3, 1); /* nothing new but the end */
+	assert_string_equal(record.text, "C102+ 102.0/a;C102 102.1/b;C103 103.0/c;C104 104.0/d;");
+	assert_int_equal(synod_watch_revision(watch), 104);
+}
+
+static void
+a_state_replaces_the_rest_of_a_split_revision(void **state)
+{
+	const struct told told[] = {{102, 0, "/a"}, {102, 1, "/b"}, {502, 0, "/c"}};
+
+	(void)state;
+	setting_open(setting, 2, 0);
+	open_watch("/", (struct synod_watch_options){.scope = SYNOD_WATCH_SUBTREE});
+	tell_changes("/", 102, true, told, 2);
+	tell_state("/", 500, false, 0, 1, true);
+	tell_change("/", 501);
+	tell_changes("/", 502, true, told + 2, 1);
+	assert_string_equal(record.text, "C102+ 102.0/a;S500! /n0;C501 501.0/;");
 }
 
 static void
@@ -865,6 +901,8 @@ main(void)
 		TEST(loses_nothing_between_the_answer_and_the_first_event),
 		TEST(begins_again_where_the_history_of_the_ensemble_went_back),
 		TEST(tells_the_rest_of_a_revision_that_was_cut_short),
+		TEST(ends_a_split_revision_with_a_change),
+		TEST(a_state_replaces_the_rest_of_a_split_revision),
 		TEST(goes_on_with_a_state_that_was_cut_short_if_it_is_the_same),
 		TEST(begins_a_state_anew_if_it_is_another),
 		TEST(takes_the_state_for_a_history_that_is_gone),
