@@ -35,6 +35,7 @@ struct queue {
 	size_t next_name;
 	size_t requests;         /* listings and deletions in flight */
 	size_t deletions;        /* in flight */
+	size_t long_listings;    /* in flight for waiting takes, with their timeouts */
 	uint64_t empty_listings; /* so far */
 	bool is_empty;           /* in the latest listing */
 	bool is_serving;
@@ -291,6 +292,7 @@ on_listed(void *context, const struct synod_result *result)
 
 	task_group_refer(&queue->group);
 	queue->requests--;
+	queue->long_listings -= list_of(take) == &queue->waiting;
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND) {
 		on_listing_failed(take, result);
 	} else {
@@ -314,6 +316,7 @@ list_items(struct take *take, size_t limit)
 	int error;
 
 	queue->requests++;
+	queue->long_listings += list_of(take) == &queue->waiting;
 	take->events = queue->children.events;
 	options.call = task_request(&take->task, on_listed, TASK_TIMED | TASK_CANCELLABLE);
 	error = synod_list(take->task.synod, take->task.path, &options, &refusal);
@@ -345,7 +348,8 @@ serve_first(struct queue *queue)
 		delete_item(unpark(first), queue->names[queue->next_name++]);
 		return true;
 	}
-	if (queue->requests > 0)
+	/* A take in `trying` has no deadline, so it must not wait for a request with a long one. */
+	if (queue->requests > (TAILQ_EMPTY(&queue->trying) ? 0 : queue->long_listings))
 		return false;
 	if (queue->is_empty && TAILQ_EMPTY(&queue->trying) &&
 	    !children_have_changed(&queue->children)) {

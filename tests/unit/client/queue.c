@@ -217,6 +217,31 @@ a_single_try_that_loses_the_last_item_ends(void **state)
 	assert_ended(&second, SYNOD_NOT_FOUND);
 }
 
+/* Without a quorum, the waiting take's listing would last as long as its timeout. */
+static void
+a_single_try_does_not_wait_for_the_listing_of_a_waiting_take(void **state)
+{
+	struct ending trying, waiting;
+	struct fake_result *unanswered;
+
+	(void)state;
+	put("a");
+	start_take(&trying, 0);
+	loop_step();
+	nodes_delete("/q/item-0000000000");
+	loop_step();
+	start_take(&waiting, RECIPE_FOREVER);
+	loop_fire_hook();
+	unanswered = loop.last;
+	loop.last = loop.first;
+	loop.first->next = NULL;
+	loop_settle();
+	assert_ended(&trying, SYNOD_NOT_FOUND);
+	loop_defer(unanswered);
+	loop_close();
+	assert_ended(&waiting, SYNOD_CLOSED);
+}
+
 static void
 each_waiting_take_ends_for_its_own_reason(void **state)
 {
@@ -298,6 +323,7 @@ main(void)
 		TEST(many_takes_share_one_watch_and_are_served_in_order),
 		TEST(concurrent_takes_do_not_compete_for_an_item),
 		TEST(a_single_try_that_loses_the_last_item_ends),
+		TEST(a_single_try_does_not_wait_for_the_listing_of_a_waiting_take),
 		TEST(each_waiting_take_ends_for_its_own_reason),
 		TEST(the_end_of_the_watch_ends_all_waiting_takes),
 		TEST(requests_carry_the_traceparent_of_the_caller),
