@@ -150,6 +150,7 @@ candidate_current_term(struct synod_candidate *candidate, struct synod_term *ter
 {
 	if (remaining_ms(candidate) == 0)
 		return is_closed(candidate) ? SYNOD_CLOSED : SYNOD_TIMEOUT;
+	candidate->is_claimed = true;
 	*term = candidate->term;
 	return SYNOD_OK;
 }

@@ -45,6 +45,7 @@ struct synod_candidate {
 	uint64_t attempt;       /* counts the locks */
 	struct synod_term term; /* the current or last one */
 	bool is_yielded;        /* the work of that term has stopped */
+	bool is_claimed;        /* the application has received that term */
 	unsigned failures;      /* consecutive ones, for the backoff */
 	int error;
 	char message[CANDIDATE_MESSAGE_SIZE];

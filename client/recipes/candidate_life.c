@@ -175,6 +175,7 @@ begin_term(struct synod_candidate *candidate)
 	candidate->state = CANDIDATE_LEADING;
 	candidate->term = term;
 	candidate->is_yielded = false;
+	candidate->is_claimed = options->on_elected != NULL;
 	candidate->error = SYNOD_OK;
 	schedule(candidate, CHECK_MS);
 	candidate_wake_waiters(candidate);
@@ -232,6 +233,13 @@ on_acquired(void *context, struct synod_lock *lock, int error)
 	candidate_unrefer(candidate);
 }
 
+/* A term that the application has never received has no work, and nobody would yield it. */
+static bool
+awaits_yield(const struct synod_candidate *candidate)
+{
+	return candidate->options.wait_for_yield && candidate->is_claimed && !candidate->is_yielded;
+}
+
 /* The backoff also applies after a loss, which may recur at once, as with a missing permission. */
 static void
 on_lost(void *context, struct synod_lock *lock)
@@ -244,8 +252,7 @@ on_lost(void *context, struct synod_lock *lock)
 		fail(candidate, reason, NULL);
 	if (is_in(candidate, CANDIDATE_LEADING))
 		end_term(candidate, reason);
-	if (is_in(candidate, CANDIDATE_DEPOSED) &&
-	    (candidate->is_yielded || !candidate->options.wait_for_yield))
+	if (is_in(candidate, CANDIDATE_DEPOSED) && !awaits_yield(candidate))
 		back_off(candidate);
 	monitor_unlock(&candidate->monitor);
 }

@@ -234,6 +234,26 @@ wait_for_yield_keeps_the_contender_until_the_work_has_stopped(void **state)
 }
 
 static void
+only_a_term_that_was_received_needs_a_yield(void **state)
+{
+	const struct synod_candidate_options options = {.wait_for_yield = true};
+	struct synod_term term;
+
+	(void)state;
+	assert_int_equal(synod_candidate_open(&fake.handle, "/e", "", 0, &options, &candidate),
+	                 SYNOD_OK);
+	answer(SYNOD_OK, 100);
+	change(SYNOD_DELETED, 150);
+	fake_time();
+	assert_int_equal(fake.call_count, 2);
+	answer(SYNOD_OK, 200);
+	assert_int_equal(synod_candidate_wait(candidate, 0, &term), SYNOD_OK);
+	change(SYNOD_DELETED, 250);
+	fake_time();
+	assert_int_equal(fake.call_count, 2);
+}
+
+static void
 assert_not_withdrawn(void)
 {
 	assert_int_equal(fake.call_count, 1);
@@ -424,6 +444,7 @@ main(void)
 		TEST(campaigns_again_after_its_session_expires),
 		TEST(campaigns_again_after_its_contender_is_deleted),
 		TEST(wait_for_yield_keeps_the_contender_until_the_work_has_stopped),
+		TEST(only_a_term_that_was_received_needs_a_yield),
 		TEST(yield_withdraws_after_on_deposed_and_queues_at_once),
 		TEST(a_denied_campaign_is_reported_and_backs_off),
 		TEST(a_missing_quorum_is_reported_once),
