@@ -20,7 +20,7 @@
 enum cache_phase {
 	CACHE_IDLE,    /* no watch: the timer starts one */
 	CACHE_STATE,   /* the watch is delivering a state */
-	CACHE_WALKING, /* the state is too large for a watch: see cache_walk.c */
+	CACHE_WALKING, /* the watch runs while reads complete the draft: cache_{walk,access}.c */
 	CACHE_LIVE,    /* the draft is the published tree, plus a part of one revision */
 };
 
@@ -33,6 +33,7 @@ struct cache_feed {
 	bool must_walk;  /* in the next attempt */
 	bool is_trusted; /* the state being loaded is known to be current */
 	bool is_probing;
+	bool has_checked_access; /* or is checking it */
 	struct cache_tree draft;
 	struct cache_tree touched;  /* paths that events changed since the last publication */
 	uint64_t revision;          /* every change up to here is in the draft */
@@ -97,9 +98,18 @@ bool cache_feed_load(struct synod_cache *cache, const char *path, const struct s
 /* Note that every change up to REVISION has arrived. */
 void cache_feed_advance(struct synod_cache *cache, uint64_t revision);
 
+/* Note that cache_access_check() has ended. */
+void cache_feed_on_checked(struct synod_cache *cache);
+
 /* ---- cache_walk.c: only in callbacks ---- */
 
 void cache_walk_start(struct synod_cache *cache);
+
+/* ---- cache_access.c: only in callbacks ---- */
+
+/* Start removing the nodes that the user may not watch from the draft.  This counts as one of
+ * feed.reads, unless the draft is empty. */
+int cache_access_check(struct synod_cache *cache);
 
 /* ---- cache_wait.c ---- */
 

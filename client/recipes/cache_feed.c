@@ -23,6 +23,7 @@ discard_draft(struct cache_feed *feed)
 	feed->partial = 0;
 	feed->state_mark = 0;
 	feed->is_probing = false;
+	feed->has_checked_access = false;
 }
 
 void
@@ -109,6 +110,23 @@ cache_feed_load(struct synod_cache *cache, const char *path, const struct synod_
 
 /* ---- whole revisions ---- */
 
+/* Start the last step of loading, if it is due.  Returns whether the attempt goes on. */
+static bool
+check_access(struct synod_cache *cache)
+{
+	struct cache_feed *feed = &cache->feed;
+	int error;
+
+	if (feed->has_checked_access || feed->reads > 0)
+		return true;
+	feed->has_checked_access = true;
+	feed->phase = CACHE_WALKING;
+	error = cache_access_check(cache);
+	if (error != SYNOD_OK)
+		cache_feed_fail(cache, error, NULL);
+	return error == SYNOD_OK;
+}
+
 /* The draft has every change up to REVISION and none after it.  Returns whether the attempt goes
  * on. */
 static bool
@@ -118,7 +136,7 @@ complete_revision(struct synod_cache *cache, uint64_t revision)
 
 	feed->revision = revision;
 	feed->partial = 0;
-	if (!check_size(cache, &feed->draft))
+	if (!check_size(cache, &feed->draft) || !check_access(cache))
 		return false;
 	if (feed->phase == CACHE_WALKING && feed->reads > 0)
 		return check_size(cache, &feed->touched);
@@ -229,6 +247,14 @@ send_probe(struct synod_cache *cache)
 	request_probe(cache);
 }
 
+void
+cache_feed_on_checked(struct synod_cache *cache)
+{
+	cache->feed.reads--;
+	cache_feed_advance(cache, cache->feed.revision);
+	send_probe(cache);
+}
+
 /* ---- events ---- */
 
 static bool
@@ -270,10 +296,7 @@ read_changes(struct synod_cache *cache, const struct synod_event *event)
 		if (!check_stored(cache, apply_change(feed, change)))
 			return;
 	}
-	/* If the rest of a revision is outside the subtree, no event announces its end. */
-	if (event->more)
-		request_probe(cache);
-	else
+	if (!event->more)
 		cache_feed_advance(cache, event->revision);
 }
 

@@ -176,6 +176,19 @@ def test_permissions(ensemble, client, path, name):
     assert mirror.agrees_with(cache)
 
 
+def test_a_node_that_may_not_be_watched_is_left_out(ensemble, client, path, name):
+    client.put(path + "/frozen/key", "x", parents=True)
+    client.transact([("put", f"{path}/a{i}", "x") for i in range(600)])
+    user = ensemble.client(credentials=ensemble.add_user(name, {path: "read,watch", path + "/frozen": "read"}))
+    cache = user.cache(path)
+    assert user.get(path + "/frozen/key").data == b"x"
+    assert cache.status.nodes == 601 and not cache.exists(path + "/frozen/key")
+    ensemble.run("access", "grant", name, "read,watch", path + "/frozen")
+    until(lambda: cache.status.nodes == 603)
+    ensemble.run("access", "grant", name, "read", path + "/frozen/key")
+    until(lambda: cache.status.nodes == 602)
+
+
 def test_a_subtree_above_the_size_of_a_state(synod_ensemble_factory):
     client, path = synod_ensemble_factory(1).client(), "/large"
     release = threading.Event()

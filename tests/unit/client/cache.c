@@ -245,18 +245,19 @@ a_part_of_a_revision_is_not_visible(void **state)
 }
 
 static void
-a_revision_whose_end_is_not_announced_is_published(void **state)
+a_node_without_the_watch_permission_is_left_out(void **state)
 {
 	(void)state;
+	world_begin_revision();
+	for (unsigned node = 0; node < PATHS; node++)
+		world_put(node, "x");
+	world_pass(0);
+	world_send_state(false);
+	assert_int_equal(snapshot_error(), SYNOD_RETRY);
+	write_one(1, "meanwhile");
 	world_settle();
-	write_one(0, "x");
-	world.watch.next++;
-	send_event((struct synod_event){.kind = SYNOD_EVENT_CHANGES,
-	                                .revision = world.revision,
-	                                .more = true,
-	                                .changes = world.changes,
-	                                .change_count = 1});
-	world_settle();
+	assert_int_equal(snapshot_error(), SYNOD_OK);
+	assert_int_equal(status_now().nodes, PATHS);
 	assert_int_equal(status_now().revision, world.revision);
 }
 
@@ -273,11 +274,13 @@ a_restore_is_delivered_as_a_difference(void **state)
 	world_settle();
 	world.revision = backup;
 	world_send_state(false);
+	world_settle();
 	assert_int_equal(status_now().revision, backup);
 	assert_int_equal(seen.last_change_count, 2);
 	/* Another history can reach the same revisions with other data. */
 	strcpy(world.states[backup][2].data, "odd");
 	world_send_state(false);
+	world_settle();
 	assert_int_equal(seen.last_change_count, 1);
 	assert_int_equal(seen.initial_updates, 1);
 }
@@ -350,7 +353,10 @@ a_state_from_a_member_without_quorum_is_stale(void **state)
 	open_cache(1, (struct synod_cache_options){.allow_stale = 1});
 	world_pass(0);
 	assert_true(world.watch.options.allow_stale);
+	write_one(0, "x");
 	world_send_state(false);
+	while (!seen.status.is_loaded)
+		world_serve(SYNOD_OK, NULL);
 	assert_true(seen.status.is_loaded && seen.status.is_stale);
 	world_settle();
 	assert_false(seen.status.is_stale);
@@ -386,6 +392,7 @@ the_memory_limit_holds_for_changes_states_and_walks(void **state)
 {
 	tear_down(state);
 	open_cache(1, (struct synod_cache_options){.bytes_max = 500});
+	world.is_old = true;
 	write_one(11, "x");
 	world_settle();
 	assert_in_range(status_now().bytes, 400, 500);
@@ -542,6 +549,7 @@ every_snapshot_is_the_state_of_its_revision(void **state)
 		tear_down(state);
 		open_cache(seed, (struct synod_cache_options){0});
 		world.is_too_large = seed % 2 == 0;
+		world.is_old = seed % 5 == 0;
 		while (world.revision < 120) {
 			step_at_random();
 			if (draw(16) > 0)
@@ -571,7 +579,7 @@ main(void)
 		TEST(a_missing_path_loads_as_empty_and_appears_later),
 		TEST(each_revision_of_an_event_is_one_update),
 		TEST(a_part_of_a_revision_is_not_visible),
-		TEST(a_revision_whose_end_is_not_announced_is_published),
+		TEST(a_node_without_the_watch_permission_is_left_out),
 		TEST(a_restore_is_delivered_as_a_difference),
 		TEST(a_wait_for_a_revision_outside_the_subtree_needs_no_mark),
 		TEST(a_wait_ends_on_timeout_cancellation_and_close),

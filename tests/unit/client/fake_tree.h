@@ -25,6 +25,9 @@
 #define HOOKS_MAX     8
 #define READS_MAX     64
 
+/* A node that the user may read but not watch.  It is not in the model, so no cache may show it. */
+#define UNWATCHED "/t/unwatched"
+
 struct model_node {
 	uint64_t created; /* 0: it does not exist */
 	uint64_t modified;
@@ -56,6 +59,8 @@ struct fake_read {
 	unsigned node;
 	char after[16];
 	bool is_list;
+	size_t access_count; /* not 0: a transaction that asks for permissions */
+	size_t unwatched;    /* the index of UNWATCHED in it, plus 1; 0: none */
 };
 
 static struct {
@@ -75,6 +80,7 @@ static struct {
 	int refusal;       /* of watches */
 	int problem;       /* of synod_problem() */
 	bool is_too_large; /* a watch cannot deliver a state */
+	bool is_old;       /* the member has no read transactions, and there is no UNWATCHED */
 	unsigned depth;    /* of callbacks */
 } world;
 
@@ -221,7 +227,7 @@ static void
 world_send_state(bool is_cut)
 {
 	struct synod_event event = {.kind = SYNOD_EVENT_STATE, .revision = world.revision};
-	struct synod_node nodes[PATHS];
+	struct synod_node nodes[PATHS + 1];
 
 	if (world.refusal != SYNOD_OK || world.is_too_large) {
 		world_end_watch(world.refusal != SYNOD_OK ? world.refusal
@@ -230,6 +236,8 @@ world_send_state(bool is_cut)
 		return;
 	}
 	event.nodes = nodes;
+	if (!world.is_old && world.states[world.revision][0].created != 0)
+		nodes[event.node_count++] = (struct synod_node){.path = UNWATCHED};
 	for (unsigned node = 0; node < PATHS; node++) {
 		if (world.states[world.revision][node].created == 0)
 			continue;
@@ -267,10 +275,8 @@ world_send_changes(size_t limit)
 	event.change_count = count < limit ? count : limit;
 	watch->next += event.change_count;
 	event.revision = event.changes[event.change_count - 1].revision;
-	/* A member also announces more when the rest of the revision is outside the subtree. */
-	event.more = (watch->next < world.change_count &&
-	              world.changes[watch->next].revision == event.revision) ||
-	             (limit != SIZE_MAX && draw(8) == 0);
+	event.more = watch->next < world.change_count &&
+	             world.changes[watch->next].revision == event.revision;
 	send_event(event);
 	return true;
 }
@@ -290,7 +296,26 @@ fill_listing(const struct fake_read *read, struct synod_result *result)
 		if (!result->more)
 			result->children[result->child_count++] = child;
 	}
+	if (!world.is_old && read->node == 0 && !result->more)
+		result->children[result->child_count++] = (struct synod_node){.path = "unwatched"};
 	world.lists++;
+}
+
+/* The results of more than 64 operations are too large. */
+static void
+fill_permissions(const struct fake_read *read, struct synod_result *result)
+{
+	static struct synod_result results[64];
+
+	if (world.is_old || read->access_count > 64) {
+		result->error = world.is_old ? SYNOD_UNSUPPORTED : SYNOD_TOO_LARGE;
+		return;
+	}
+	for (size_t i = 0; i < read->access_count; i++)
+		results[i].permissions =
+			SYNOD_MAY_READ | (i + 1 != read->unwatched ? SYNOD_MAY_WATCH : 0);
+	result->results = results;
+	result->result_count = read->access_count;
 }
 
 /* Complete a random read, with ERROR unless that is SYNOD_OK.  MEANWHILE, if not NULL, runs between
@@ -298,7 +323,7 @@ fill_listing(const struct fake_read *read, struct synod_result *result)
 static void
 world_serve(int error, void (*meanwhile)(void))
 {
-	struct synod_node children[FAN];
+	struct synod_node children[FAN + 1];
 	struct synod_result result = {.error = error, .children = children};
 	struct fake_read read;
 	unsigned index;
@@ -313,7 +338,9 @@ world_serve(int error, void (*meanwhile)(void))
 			continue;
 		result.revision = world.revision;
 		result.node = show_node(world.revision, read.node);
-		if (result.node.stat.created == 0)
+		if (read.access_count > 0)
+			fill_permissions(&read, &result);
+		else if (result.node.stat.created == 0)
 			result.error = SYNOD_NOT_FOUND;
 		else if (read.is_list)
 			fill_listing(&read, &result);
@@ -411,6 +438,26 @@ add_read(const char *path, const struct synod_read_options *options, bool is_lis
 FAKE_READ(synod_get, false)
 FAKE_READ(synod_stat, false)
 FAKE_READ(synod_list, true)
+
+int
+synod_read_txn(struct synod *synod, const struct synod_transaction *transaction,
+               const struct synod_read_options *options, struct synod_result **result)
+{
+	struct fake_read *read = &world.reads[world.read_count++];
+
+	(void)synod;
+	(void)result;
+	assert_true(world.read_count < READS_MAX);
+	assert_int_equal(options->consistency,
+	                 world.watch.options.allow_stale != 0 ? SYNOD_LOCAL : SYNOD_LINEARIZABLE);
+	*read = (struct fake_read){.options = *options, .access_count = transaction->then_count};
+	for (size_t i = 0; i < transaction->then_count; i++) {
+		assert_int_equal(transaction->then_operations[i].op, SYNOD_OP_ACCESS);
+		if (strcmp(transaction->then_operations[i].path, UNWATCHED) == 0)
+			read->unwatched = i + 1;
+	}
+	return SYNOD_OK;
+}
 
 int
 synod_watch_open(struct synod *synod, const char *path, const struct synod_watch_options *options,
