@@ -15,9 +15,9 @@ cd "$(dirname "$0")/../.."
 ENSEMBLE_SECURE=no # ZooKeeper runs without TLS too
 
 ensemble_start a b c
-ports=$(three_ports)
-start_zookeeper "$ENSEMBLE_DIR" "$ports"
+client_ports=$(three_ports)
+start_zookeeper "$ENSEMBLE_DIR" "$client_ports"
 
 # Only Debian's Python has kazoo.
 SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=client/python /usr/bin/python3 -B tests/bench/python.py \
-	"$ENDPOINTS" "127.0.0.1:${ports//,/,127.0.0.1:}" "$BENCH_SECONDS" "$BENCH_RUNS" "$BENCH_WARMUP"
+	"$ENDPOINTS" "127.0.0.1:${client_ports//,/,127.0.0.1:}" "$BENCH_SECONDS" "$BENCH_RUNS" "$BENCH_WARMUP"
