@@ -147,6 +147,10 @@ int binding_post(struct binding_object *object, uint32_t kind, struct buffer *pa
  * limit. For events of which only the latest matters. */
 int binding_post_latest(struct binding_object *object, uint32_t kind, struct buffer *payload);
 
+/* Like binding_post(), or like binding_post_latest() if the queue is full.  For a series of states,
+ * of which the last must not be lost. */
+int binding_post_state(struct binding_object *object, uint32_t kind, struct buffer *payload);
+
 /* Set the final event, which follows the queued ones and can be fetched any number of times.  Only
  * the first call counts.  Without memory, MESSAGE and PAYLOAD are lost, and SYNOD_OK becomes
  * SYNOD_NO_MEMORY. */

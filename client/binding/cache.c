@@ -137,10 +137,7 @@ on_status(void *context, struct synod_cache *cache, const struct synod_cache_sta
 		drop_trees(bound);
 	if ((bound->events & 1u << BINDING_CACHE_STATUS) != 0) {
 		put_status(&payload, status);
-		if (binding_is_full(&bound->object))
-			binding_post_latest(&bound->object, BINDING_CACHE_STATUS, &payload);
-		else
-			binding_post(&bound->object, BINDING_CACHE_STATUS, &payload);
+		binding_post_state(&bound->object, BINDING_CACHE_STATUS, &payload);
 	}
 	pthread_mutex_unlock(&bound->mutex);
 }

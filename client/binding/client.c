@@ -62,10 +62,7 @@ on_state(void *context, const struct synod_state_info *info)
 	binding_put_u64(&payload, clock_now_us(clock_real()));
 	binding_put_text(&payload, info->member);
 	binding_put_text(&payload, info->why);
-	if (binding_is_full(context))
-		binding_post_latest(context, BINDING_CLIENT_STATE, &payload);
-	else
-		binding_post(context, BINDING_CLIENT_STATE, &payload);
+	binding_post_state(context, BINDING_CLIENT_STATE, &payload);
 }
 
 static void

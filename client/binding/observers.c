@@ -34,10 +34,7 @@ on_leader(void *context, const struct synod_leader *leader)
 	binding_put_u32(&payload, (uint32_t)leader->error);
 	binding_put_bytes(&payload, leader->value, leader->size);
 	binding_put_text(&payload, leader->message);
-	if (binding_is_full(context))
-		error = binding_post_latest(context, BINDING_LEADER, &payload);
-	else
-		error = binding_post(context, BINDING_LEADER, &payload);
+	error = binding_post_state(context, BINDING_LEADER, &payload);
 	if (error == SYNOD_NO_MEMORY)
 		binding_finish(context, error, NULL, NULL);
 }

@@ -158,6 +158,12 @@ binding_post_latest(struct binding_object *object, uint32_t kind, struct buffer 
 	return post(object, event_new(kind, NULL, payload), true);
 }
 
+int
+binding_post_state(struct binding_object *object, uint32_t kind, struct buffer *payload)
+{
+	return post(object, event_new(kind, NULL, payload), binding_is_full(object));
+}
+
 void
 binding_finish(struct binding_object *object, int error, const char *message,
                struct buffer *payload)

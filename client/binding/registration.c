@@ -134,10 +134,7 @@ on_status(void *context, struct synod_service *service, enum synod_service_statu
 	registration->error = error;
 	memcpy(registration->message, registration->heard, MESSAGE_SIZE);
 	put_status(&payload, registration);
-	if (binding_is_full(&registration->object))
-		binding_post_latest(&registration->object, BINDING_REGISTRATION_STATUS, &payload);
-	else
-		binding_post(&registration->object, BINDING_REGISTRATION_STATUS, &payload);
+	binding_post_state(&registration->object, BINDING_REGISTRATION_STATUS, &payload);
 	review_waits(registration);
 	pthread_mutex_unlock(&registration->mutex);
 }
