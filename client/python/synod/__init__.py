@@ -30,6 +30,9 @@ After a fork, the child must open its own clients; calls on inherited ones raise
 synod.aio has the same API for asyncio, and synod.testing starts ensembles for tests.
 """
 
+from types import ModuleType as _ModuleType
+from typing import TYPE_CHECKING as _TYPE_CHECKING
+
 from .admin import *  # noqa: F401, F403
 from .balancing import *  # noqa: F401, F403
 from .caches import *  # noqa: F401, F403
@@ -50,3 +53,9 @@ from .transactions import *  # noqa: F401, F403
 from .values import *  # noqa: F401, F403
 from .version import *  # noqa: F401, F403
 from .watches import *  # noqa: F401, F403
+
+# `from synod import *` must not replace a program's `client` or `retry` with a submodule, nor the standard library's
+# Barrier, Counter and Queue with ours.  Type checkers cannot evaluate the list, and would hide every name.
+if not _TYPE_CHECKING:
+    __all__ = [name for name, value in sorted(globals().items()) if not name.startswith("_")
+               and not isinstance(value, _ModuleType) and name not in ("Barrier", "Counter", "Queue")]
