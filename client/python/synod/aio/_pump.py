@@ -66,21 +66,30 @@ class Pump:
     def _on_readable(self) -> None:
         count = _poll_ready(self._id, 0, self._ids, READY_MAX)
         client = self._client()
-        for id in self._ids[:max(0, count)]:
-            for future in self._waiters.get(id, ()):
-                _resolve(future)
-            if client is not None and id not in self._tasks:
-                self._deliver(client, id)
+        ready = self._ids[:max(0, count)]
+        done = 0
+        try:
+            for id in ready:
+                for future in self._waiters.get(id, ()):
+                    _resolve(future)
+                if client is not None and id not in self._tasks:
+                    self._deliver(client, id)
+                done += 1
+        finally:  # a callback may raise CancelledError or SystemExit, and the loop may run on after that
+            for id in ready[done:]:
+                _handle.subscribe(id)
         if (client is None or client._is_closing) and count >= 0:
             if _handle.fetch(_handle.poll_outcome, self._id, 0) != 0:
                 self.stop()
 
     def _deliver(self, client: ClientCore, id: int) -> None:
-        client._deliver(id)
-        if self.awaitables:
-            awaitables, self.awaitables = self.awaitables, []
-            task = self._tasks[id] = self.loop.create_task(self._finish_callbacks(awaitables))
-            task.add_done_callback(lambda _: self._resume(id, awaitables))
+        try:
+            client._deliver(id)
+        finally:
+            if self.awaitables:
+                awaitables, self.awaitables = self.awaitables, []
+                task = self._tasks[id] = self.loop.create_task(self._finish_callbacks(awaitables))
+                task.add_done_callback(lambda _: self._resume(id, awaitables))
 
     @staticmethod
     async def _finish_callbacks(awaitables: "list[tuple[object, Awaitable[object]]]") -> None:
