@@ -1,5 +1,6 @@
 """The package's names and signatures: the two APIs agree, and programs written for 0.2.0 keep working."""
 
+import concurrent.futures
 import contextlib
 import inspect
 import os
@@ -126,6 +127,29 @@ def test_unusual_released_usage_still_works(ensemble, path):
             pytest.raises(synod.Timeout, resolver.wait, 1, -1)
         with contextlib.suppress(synod.Timeout, synod.NoQuorum):
             client.get(path, "local", -1)
+
+
+def test_a_star_import_replaces_no_common_name():
+    names = {"client": 1, "retry": 1, "Queue": 1, "Counter": 1}
+    exec("from synod import *", names)
+    assert names["client"] == names["retry"] == names["Queue"] == names["Counter"] == 1
+    assert set(public(synod)) - set(names) == {"Barrier"}
+
+
+def test_a_worker_acquires_locks_for_other_threads(client, path):
+    def nest():
+        with client.lock(path):
+            client.lock(path)
+
+    with concurrent.futures.ThreadPoolExecutor(1) as worker:
+        with worker.submit(client.lock, path).result(WAIT):
+            pass
+        lock = worker.submit(client.lock, path).result(WAIT)
+        pytest.raises(synod.Timeout, worker.submit(client.lock, path, wait=0.01).result, WAIT)
+        lock.release()
+        pytest.raises(synod.Exists, worker.submit(nest).result, WAIT)
+    lock = client.lock(path)
+    pytest.raises(synod.Exists, client.lock, path)
 
 
 def start(ensemble, program, *arguments, **environment):

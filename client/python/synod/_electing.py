@@ -10,6 +10,7 @@ from ._decoding import FINAL, Record
 from ._handle import Handle, Operation, Request, failure
 from ._library import constructor, function, query
 from ._locking import DELAY_MAX_MS, Grant
+from ._resource import Resource
 from ._results import result_node
 from .errors import BadArgument, Closed, Error, Forked, error_for
 
@@ -57,7 +58,7 @@ def _read_leader(record: Record, path: Text) -> Leader:
     return Leader(token, record.data(), session, revision, _error(code, path, record.text()))
 
 
-class ObserverBase:
+class ObserverBase(Resource):
     """The base of the observers of both APIs."""
 
     def __init__(self, client: ClientCore, path: Text, on_leader: Optional[Callable[[Leader], object]]) -> None:
@@ -104,7 +105,7 @@ class TermBase(Grant):
         _term_yield(self._handle.id)
 
 
-class CandidateBase(Generic[T]):
+class CandidateBase(Resource, Generic[T]):
     """The base of the candidates of both APIs.
 
     After a lost term, the library campaigns again when all handles of that term are released.  With callbacks, a

@@ -58,7 +58,7 @@ def fetch(source: Callable[..., int], *arguments: object) -> "bytes | int":
     if 0 < size <= _SMALL_SIZE:
         return small.raw[:size]
     while size > 0:
-        large = bytearray(size)
+        large = bytearray(size + size // 4)  # a cache or a service may grow between two attempts
         size = source(*arguments, ctypes.byref(ctypes.c_char.from_buffer(large)), len(large))
         if 0 < size <= len(large):
             return bytes(memoryview(large)[:size])
@@ -122,8 +122,11 @@ class Handle:
         return self.fetch(poll_next, 0)
 
     def keep(self) -> None:
-        """Keep the object until release() or until its client closes, even if the application drops it."""
+        """Keep the object until release() or until its client closes, even if the application drops it.
+
+        If both are collected together, the object must end with its client, which alone revokes a lease."""
         self.client._kept[self.id] = self
+        self._finalize = int
 
     def listen(self, listener: Callable[[Record], None]) -> None:
         """Pass every event to LISTENER, in the client's callback thread or event loop, and keep the object.

@@ -11,10 +11,11 @@ from ._core import ClientCore
 from ._decoding import FINAL, Record
 from ._handle import Handle, Operation, Request, check_cancel, failure
 from ._library import constructor, function
+from ._options import LeaseId, id_of
+from ._resource import Resource
 from ._results import read_result
 from ._structures import Call, reserved
 from .errors import Closed, Error, Exists, Forked, Held, NoQuorum, NotFound, NotHeld, Timeout
-from .leases import LeaseOrId, _id_of
 
 L = TypeVar("L", bound="LockBase")
 
@@ -50,8 +51,8 @@ class Contender(NamedTuple):
     revision: int
 
 
-def _lease_id(lease: Optional[LeaseOrId]) -> int:
-    return 0 if lease is None else _id_of(lease, "lease")
+def _lease_id(lease: Optional[LeaseId]) -> int:
+    return 0 if lease is None else id_of(lease, "lease")
 
 
 def _describe(options: Union[LockOptions, ContendOptions], value: Optional[Data], shared: bool, holders: int,
@@ -64,7 +65,7 @@ def _describe(options: Union[LockOptions, ContendOptions], value: Optional[Data]
 
 
 def contend_request(path: Text, value: Optional[Data], shared: bool, holders: int, delay: Optional[float],
-                    try_only: bool, lease: Optional[LeaseOrId], timeout: Optional[float]) -> Request[Contender]:
+                    try_only: bool, lease: Optional[LeaseId], timeout: Optional[float]) -> Request[Contender]:
     def decode(record: Record) -> Contender:
         result = read_result(record)
         return Contender(result.node.path, result.token, result.ahead, result.revision)
@@ -75,14 +76,14 @@ def contend_request(path: Text, value: Optional[Data], shared: bool, holders: in
     return Request(_contend, (_arguments.text(path, "path"), options), path, decode)
 
 
-def withdraw_request(path: Text, token: int, lease: Optional[LeaseOrId], timeout: Optional[float]) -> Request[int]:
+def withdraw_request(path: Text, token: int, lease: Optional[LeaseId], timeout: Optional[float]) -> Request[int]:
     arguments = (_arguments.text(path, "path"), _lease_id(lease), _arguments.integer(token, "token"),
                  _arguments.timeout_ms(timeout))
     return Request(_withdraw, arguments, path, lambda record: read_result(record).token, cancellable=False)
 
 
 class _LockHandle(Handle):
-    """`owner` is the thread or task that holds the lock."""
+    """`owner` is the thread or task that is expected to release the lock, or None."""
 
     __slots__ = ("owner",)
 
@@ -93,7 +94,7 @@ class _LockHandle(Handle):
 _latest: "weakref.WeakValueDictionary[tuple[int, bytes], _LockHandle]" = weakref.WeakValueDictionary()
 
 
-class Grant:
+class Grant(Resource):
     """What a lock and a term have in common."""
 
     _ask_remaining: Callable[[int], int]
@@ -151,11 +152,11 @@ class LockBase(Grant):
         """The fencing token, or 0 if the lock is lost.  After release() it is the token that the lock had."""
         return self.guard[1] if self._is_released or self.held else 0
 
-    def _request(self, owner: object) -> None:
+    def _request(self, caller: object, owner: object) -> None:
         handle = self._handle
         check_cancel(self.path)
         other = _latest.get(self._key)
-        if (other is not None and other.owner is owner and not self._options.try_only
+        if (other is not None and other.owner is caller and not self._options.try_only
                 and _lock_remaining(other.id) >= 0):
             raise failure(Exists.code, self.path, "this thread or task holds the lock, and would wait for itself")
         handle.owner = owner
@@ -203,8 +204,3 @@ class LockBase(Grant):
         data = _arguments.data(value, "value")
         arguments = self._handle.id, data, len(data or b""), _arguments.timeout_ms(timeout)
         return Request(_proclaim, arguments, self.path, lambda _: None, explain)
-
-
-def is_interruption(kind: object) -> bool:
-    """Whether a block ends by Ctrl-C, cancellation or exit, which must not wait for the ensemble."""
-    return isinstance(kind, type) and not issubclass(kind, Exception)

@@ -121,10 +121,15 @@ def _guard(guard: Guard) -> _structures.Guard:
     return _structures.Guard(_arguments.text(path, "the guard's path"), integer(token, "the guard's token"))
 
 
+def id_of(owner: LeaseId, what: str, low: int = 1) -> int:
+    """Return the id of a lease or a session."""
+    return integer(cast(int, getattr(owner, "id", owner)), what, low)
+
+
 def _set_kind(options: WriteOptions, kind: str, lease: Optional[LeaseId], ttl: Optional[float]) -> None:
     options.kind = choice(_KINDS, "leased" if lease is not None else "ttl" if ttl is not None else kind, "kind")
     if lease is not None:
-        options.lease = integer(cast(int, getattr(lease, "id", lease)), "lease")
+        options.lease = id_of(lease, "lease", 0)
     if ttl is not None:
         options.ttl_ms = max(1, _arguments.duration_ms(_arguments.seconds(ttl, "ttl"), "ttl", _TTL_MAX_MS))
 

@@ -11,6 +11,7 @@ ACL_PERMISSIONS = {"c": 4, "d": 8, "r": 1, "w": 2, "a": 16}
 
 _CHANGE_KINDS = ("", "created", "modified", "deleted", "granted")
 _CAUSES = ("request", "closed", "expired", "revoked", "superseded")
+_PERMISSIONS = ("read", "write", "create", "delete", "lock", "watch", "admin")
 
 _UNKNOWN_STALENESS_MS = 10 * 365 * 86_400_000
 
@@ -49,6 +50,10 @@ class Result(NamedTuple):
 
 def staleness(stale_ms: int) -> float:
     return stale_ms / 1000 if stale_ms <= _UNKNOWN_STALENESS_MS else math.inf
+
+
+def permission_names(bits: int) -> "frozenset[str]":
+    return frozenset(name for index, name in enumerate(_PERMISSIONS) if bits >> index & 1)
 
 
 def _read_stat(reader: Reader) -> Stat:

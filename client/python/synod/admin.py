@@ -12,14 +12,13 @@ from ._blocking import BlockingBase
 from ._decoding import Reader, word
 from ._handle import Request
 from ._library import constructor
-from ._results import read_result, result_revision
+from ._results import permission_names, read_result, result_revision
 from .errors import Error, error_for
 
 __all__ = ["Access", "AccessRule", "DatabaseCopy", "Invitation", "Member", "MemberStatus", "Owner", "Stall"]
 
 _STATES = ("", "removed", "invited", "learner", "voter")
 _TARGET_STATES = {"removed": 1, "learner": 3, "voter": 4}
-_PERMISSIONS = ("read", "write", "create", "delete", "lock", "watch", "admin")
 
 _STATUS_COUNTS = struct.Struct("=24Q")
 _STATUS_REST = struct.Struct("=6Q")
@@ -173,8 +172,7 @@ def _read_owner(reader: Reader) -> Owner:
 
 
 def _read_permissions(reader: Reader) -> "frozenset[str]":
-    bits = reader.u64()
-    return frozenset(name for index, name in enumerate(_PERMISSIONS) if bits & 1 << index)
+    return permission_names(reader.u64())
 
 
 def _read_access(reader: Reader) -> Access:

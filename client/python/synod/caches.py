@@ -11,6 +11,7 @@ from ._core import ClientCore, log
 from ._decoding import Reader, Record, word
 from ._handle import Handle, Request, failure
 from ._library import constructor, query
+from ._resource import Resource
 from ._results import result_revision
 from .errors import Closed, Error, NotFound, Retry, error_for
 
@@ -99,11 +100,10 @@ def _read_status(reader: Reader, path: str) -> CacheStatus:
                        error_for(code, path, reader.text()) if code else None)
 
 
-class _Tree:
+class _Tree(Resource):
     """The reads of caches and snapshots.  They send no request, and each sees one revision."""
 
     path: str
-    _handle: Handle
 
     def _refuse(self, error: Error) -> NoReturn:
         raise error

@@ -7,7 +7,7 @@ from . import _arguments
 from ._arguments import Data, Text
 from ._blocking import BlockingBase
 from ._electing import CandidateBase, Leader, ObserverBase, TermBase, leader_request
-from ._locking import is_interruption
+from ._resource import is_interruption
 from .errors import Closed, Error
 from .locks import await_loss
 

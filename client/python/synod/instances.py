@@ -4,7 +4,7 @@ import ctypes
 import struct
 from collections.abc import Iterable, Mapping
 from ctypes import POINTER, c_bool, c_char_p, c_size_t, c_uint, c_uint64
-from typing import Callable, NamedTuple, Optional, Union, cast
+from typing import Callable, NamedTuple, Optional, Union
 
 from . import _arguments
 from ._arguments import U32_MAX, Text, choice, integer, optional_text, text
@@ -12,7 +12,7 @@ from ._blocking import BlockingBase
 from ._decoding import Reader, word
 from ._handle import Request
 from ._library import constructor
-from ._options import LeaseId
+from ._options import LeaseId, id_of
 from ._structures import reserved
 from .errors import BadArgument
 
@@ -231,7 +231,7 @@ def add_request(service: Text, instance: InstanceStructure, checks: Iterable[Che
     if isinstance(checks, Check):
         raise _arguments.wrong_type("checks", "a list", checks)
     definitions = [_check_definition(check) for check in _arguments.items(checks, "checks")]
-    lease_id = 0 if lease is None else integer(cast(int, getattr(lease, "id", lease)), "lease")
+    lease_id = 0 if lease is None else id_of(lease, "lease", 0)
     registration = _Registration(
         instance=instance, checks=(_CheckDefinition * len(definitions))(*definitions), check_count=len(definitions),
         lease=lease_id, brake_percent=brake_percent(brake), keep_other_checks=keep_checks)

@@ -1,7 +1,7 @@
 """Leases, and the nodes of leases and sessions."""
 
 from ctypes import POINTER, c_int64, c_uint, c_uint64
-from typing import Callable, Optional, Protocol, TypeVar, Union, runtime_checkable
+from typing import Callable, Optional, TypeVar
 
 from . import _arguments
 from ._arguments import Text
@@ -10,9 +10,11 @@ from ._core import ClientCore, log
 from ._decoding import Record
 from ._handle import Handle, Request, check, failure
 from ._library import constructor, function
+from ._options import LeaseId, id_of
+from ._resource import Resource, is_interruption
 from ._results import read_result
 from ._structures import ReadOptions
-from .errors import Closed, Exists, NoLease
+from .errors import Closed, Exists, Forked, NoLease
 
 __all__ = ["Lease"]
 
@@ -24,18 +26,6 @@ _end_session = constructor("session_end", c_uint64, c_uint)
 _owned = constructor("owned", c_uint64, POINTER(ReadOptions))
 _keep = constructor("lease_keep", c_uint64, c_uint64)
 _remaining = function("lease_remaining", c_uint64, returns=c_int64)
-
-
-@runtime_checkable
-class _HasId(Protocol):
-    id: int
-
-
-LeaseOrId = Union[int, _HasId]
-
-
-def _id_of(value: LeaseOrId, what: str) -> int:
-    return _arguments.integer(value.id if isinstance(value, _HasId) else value, what, 1)
 
 
 def _read_grant(record: Record) -> "tuple[int, int]":
@@ -51,21 +41,21 @@ def grant_request(ttl: float, timeout: Optional[float]) -> "Request[tuple[int, i
     return Request(_grant, (_arguments.duration_ms(ttl, "ttl"), _arguments.timeout_ms(timeout)), "lease", _read_grant)
 
 
-def revoke_request(lease: LeaseOrId, timeout: Optional[float]) -> Request[int]:
-    return Request(_revoke, (_id_of(lease, "lease"), _arguments.timeout_ms(timeout)), "lease", _read_deleted,
+def revoke_request(lease: LeaseId, timeout: Optional[float]) -> Request[int]:
+    return Request(_revoke, (id_of(lease, "lease"), _arguments.timeout_ms(timeout)), "lease", _read_deleted,
                    cancellable=False)
 
 
-def end_session_request(session: LeaseOrId, timeout: Optional[float]) -> Request[int]:
-    return Request(_end_session, (_id_of(session, "session"), _arguments.timeout_ms(timeout)), "session", _read_deleted)
+def end_session_request(session: LeaseId, timeout: Optional[float]) -> Request[int]:
+    return Request(_end_session, (id_of(session, "session"), _arguments.timeout_ms(timeout)), "session", _read_deleted)
 
 
-def owned_request(owner: LeaseOrId, after: Optional[Text], limit: Optional[int],
+def owned_request(owner: LeaseId, after: Optional[Text], limit: Optional[int],
                   timeout: Optional[float]) -> "Request[list[str]]":
     options = ReadOptions(after=_arguments.optional_text(after, "after"),
                           limit=0 if limit is None else _arguments.integer(limit, "limit", 1))
     options.call.timeout_ms = _arguments.timeout_ms(timeout)
-    return Request(_owned, (_id_of(owner, "owner"), options), "owner",
+    return Request(_owned, (id_of(owner, "owner"), options), "owner",
                    lambda record: [node.path for node in read_result(record).children])
 
 
@@ -75,7 +65,7 @@ def _renewed_by(client: ClientCore) -> "dict[int, LeaseBase]":
     return leases
 
 
-class LeaseBase:
+class LeaseBase(Resource):
     """What the Lease of both APIs can do without waiting."""
 
     id: int
@@ -99,11 +89,11 @@ class LeaseBase:
             self.let_go()
             raise
 
-    def _adopt(self: L, client: ClientCore, lease: LeaseOrId, ttl: float,
+    def _adopt(self: L, client: ClientCore, lease: LeaseId, ttl: float,
                on_end: Optional[Callable[[L], object]]) -> L:
         client._check_callback(on_end, "on_end")
         self._is_granted = False
-        self._renew(client, _id_of(lease, "lease"), _arguments.duration_ms(ttl, "ttl"), on_end)
+        self._renew(client, id_of(lease, "lease"), _arguments.duration_ms(ttl, "ttl"), on_end)
         return self
 
     def _listen(self, is_required: bool) -> None:
@@ -120,6 +110,11 @@ class LeaseBase:
         if not self._is_revoking:
             log.warning("lease %016x has expired or was revoked, and its nodes are deleted", self.id)
             self._report_end()
+
+    def _abort_request(self) -> Request[int]:
+        """Return the revocation for an interrupted block.  If it gets no response, the lease expires."""
+        self._is_revoking = True
+        return revoke_request(self.id, None)
 
     def _mark_ended(self) -> None:
         self._has_ended = True
@@ -198,11 +193,13 @@ class Lease(LeaseBase):
     def __enter__(self) -> "Lease":
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, kind: object, *_: object) -> None:
         try:
-            if self._is_granted:
+            if self._is_granted and is_interruption(kind):
+                self._client._run_briefly(self._abort_request())
+            elif self._is_granted:
                 self.revoke()
-        except NoLease:
+        except (NoLease, Closed, Forked):
             pass
         finally:
             self.let_go()
@@ -218,7 +215,7 @@ class LeasesMixin(BlockingBase):
         TTL is 1 second to 7 days.  ON_END is called with the lease if it expires or another call revokes it."""
         return Lease(self, ttl, on_end, timeout)
 
-    def keep_lease(self, lease: LeaseOrId, ttl: float, on_end: Optional[Callable[[Lease], object]] = None) -> Lease:
+    def keep_lease(self, lease: LeaseId, ttl: float, on_end: Optional[Callable[[Lease], object]] = None) -> Lease:
         """Renew a lease that another client has granted with TTL.  Raises Exists if this client already renews it.
 
         It returns at once.  A lease that does not exist, or that the user may not renew, is reported as ended."""
@@ -226,15 +223,15 @@ class LeasesMixin(BlockingBase):
         kept._client = self
         return kept._adopt(self, lease, ttl, on_end)
 
-    def revoke_lease(self, lease: LeaseOrId, timeout: Optional[float] = None) -> int:
+    def revoke_lease(self, lease: LeaseId, timeout: Optional[float] = None) -> int:
         """End any client's lease, and return the number of nodes that this deleted.  Raises NoLease."""
         return self._run(revoke_request(lease, timeout))
 
-    def end_session(self, session: LeaseOrId, timeout: Optional[float] = None) -> int:
+    def end_session(self, session: LeaseId, timeout: Optional[float] = None) -> int:
         """End any client's session, and return the number of nodes that this deleted.  Raises NoLease."""
         return self._run(end_session_request(session, timeout))
 
-    def owned(self, owner: LeaseOrId, after: Optional[Text] = None, limit: Optional[int] = None,
+    def owned(self, owner: LeaseId, after: Optional[Text] = None, limit: Optional[int] = None,
               timeout: Optional[float] = None) -> "list[str]":
         """Return the paths of the nodes of a session or lease, in order: at most LIMIT, after the path AFTER."""
         return self._run(owned_request(owner, after, limit, timeout))

@@ -7,9 +7,10 @@ from . import _arguments
 from ._arguments import Data, Text
 from ._blocking import BlockingBase
 from ._handle import Handle, check
-from ._locking import Contender, LockBase, contend_request, is_interruption, withdraw_request
+from ._locking import Contender, LockBase, contend_request, withdraw_request
+from ._options import LeaseId
+from ._resource import is_interruption
 from .errors import Closed, Error, Forked
-from .leases import LeaseOrId
 
 __all__ = ["Contender", "Leadership", "Lock"]
 
@@ -32,9 +33,11 @@ class Lock(LockBase):
     _client: BlockingBase
 
     def _acquire(self: L, client: BlockingBase) -> L:
+        """A worker may acquire a lock for another thread, as in run_in_executor(), so it owns one only in `with`."""
         try:
             self._client = client
-            self._request(threading.current_thread())
+            thread = threading.current_thread()
+            self._request(thread, thread if thread is threading.main_thread() else None)
             self._accept(client._wait(self._handle))
             return self
         except BaseException:
@@ -61,15 +64,16 @@ class Lock(LockBase):
             pass
 
     def __enter__(self: L) -> L:
+        self._handle.owner = threading.current_thread()
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
         if kind is None:
             self.release()
-        elif is_interruption(kind):
-            self._abandon()
-        else:
+        elif not is_interruption(kind):
             self.close()
+        elif (operation := self._begin_release(None)) is not None:
+            self._client._await_briefly(operation)  # the child of `multiprocessing` exits without closing its client
 
 
 class Leadership(Lock):
@@ -96,8 +100,9 @@ class LocksMixin(BlockingBase):
         on_lost   called with the lock if it is lost
         delay     for this long after the holder's session expires, nobody gets the lock
 
-        The threads of one client hold a lock one at a time, even a shared one.  A thread that would wait for a lock
-        that it holds gets Exists.  After any exception the lock is neither held nor awaited."""
+        The threads of one client hold a lock one at a time, even a shared one.  A thread that asks for a lock inside
+        that lock's `with` block gets Exists, and so does the main thread if it has acquired the lock without `with`.
+        After any exception the lock is neither held nor awaited."""
         return Lock(self, path, value, shared, holders, wait, try_only, on_lost, delay)._acquire(self)
 
     def lead(self, path: Text, value: Data = "", wait: Optional[float] = None,
@@ -106,7 +111,7 @@ class LocksMixin(BlockingBase):
         return Leadership(self, path, value, False, 0, wait, False, on_lost, delay)._acquire(self)
 
     def contend(self, path: Text, value: Optional[Data] = None, *, shared: bool = False, holders: int = 0,
-                delay: Optional[float] = None, try_only: bool = False, lease: Optional[LeaseOrId] = None,
+                delay: Optional[float] = None, try_only: bool = False, lease: Optional[LeaseId] = None,
                 timeout: Optional[float] = None) -> Contender:
         """Take the lock or join its queue in one request, without waiting for the grant.
 
@@ -115,7 +120,7 @@ class LocksMixin(BlockingBase):
         self._owns_nodes |= lease is None
         return self._run(contend_request(path, value, shared, holders, delay, try_only, lease, timeout))
 
-    def withdraw(self, path: Text, *, token: int = 0, lease: Optional[LeaseOrId] = None,
+    def withdraw(self, path: Text, *, token: int = 0, lease: Optional[LeaseId] = None,
                  timeout: Optional[float] = None) -> int:
         """Remove the contender of the session or LEASE, and return its token, or 0 if it was waiting.
 

@@ -17,8 +17,6 @@ from .values import Node
 
 __all__ = ["Barrier", "Counter", "Queue"]
 
-ABORT_WAIT_S = 1.0  # how long a block that has failed waits for its participant to be removed
-
 _put = constructor("queue_put", c_char_p, c_char_p, c_size_t, c_uint)
 _take = constructor("queue_take", c_char_p, c_uint)
 _enter = constructor("barrier_enter", c_char_p, c_uint, c_bool, c_uint)
@@ -190,15 +188,8 @@ class Barrier(BarrierBase):
     def __exit__(self, kind: object, *_: object) -> None:
         if kind is None:
             self.leave(self._wait)
-            return
-        operation = Operation(self._client, self.path)
-        try:
-            self._leave_request(0).start(operation)
-            self._client._wait(operation, ABORT_WAIT_S, cancellable=False)
-        except Error:  # the client is closed; the block's own exception matters more
-            pass
-        finally:
-            operation.release()
+        else:
+            self._client._run_briefly(self._leave_request(0))
 
 
 class Counter(CounterBase):

@@ -15,6 +15,7 @@ from ._handle import Handle, Operation
 from ._library import constructor, function, query
 from ._local_checks import (Checks, CheckStructure, FunctionCheck, LocalCheck, check_structure, create_wait,
                             local_checks)
+from ._resource import Resource, is_interruption
 from ._structures import reserved
 from .errors import Closed, Error, Forked, Timeout, Unknown, error_for
 from .instances import HEALTH, InstanceStructure, Metadata, brake_percent, instance_structure, port_or_weight
@@ -61,7 +62,7 @@ class Settings(NamedTuple):
     handover: Optional[float]
 
 
-class RegistrationBase:
+class RegistrationBase(Resource):
     """What the registrations of both APIs share."""
 
     id: str
@@ -91,12 +92,6 @@ class RegistrationBase:
         for check in self._functions.values():
             client._check_callback(check.target, "a check")
 
-    def __repr__(self) -> str:
-        return "<synod registration %s/%s>" % (self.service, self.id)
-
-    def __reduce__(self) -> "tuple[object, ...]":
-        raise TypeError("a registration cannot be pickled or copied; register in each process")
-
     # Opening and closing.
 
     def _open(self) -> None:
@@ -125,7 +120,7 @@ class RegistrationBase:
         """Return whether there is an outcome to wait for."""
         drain_ms = duration_ms(_arguments.seconds(drain or 0, "drain"), "drain", _arguments.U32_MAX - 1)
         self._is_closed = True
-        return _deregister(self._handle.id, drain_ms) != Forked.code and not self._handle.client.closed
+        return _deregister(self._handle.id, drain_ms) != Forked.code and not self._handle.client._is_closing
 
     def _end_close(self, record: Record) -> None:
         if record.error == Unknown.code:
@@ -245,8 +240,14 @@ class Registration(RegistrationBase):
     def __enter__(self) -> "Registration":
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, kind: object, *_: object) -> None:
+        if not is_interruption(kind):
+            self.close()
+        elif self._begin_close(0):
+            try:
+                self._client._await_briefly(self._handle, float(self._settings.handover or 0))
+            finally:
+                self._handle.release()
 
 
 class RegistrationMixin(BlockingBase):

@@ -11,6 +11,7 @@ from ._core import ClientCore
 from ._decoding import FINAL, Reader, Record, word
 from ._handle import Handle, Operation, check_cancel, failure, fetch
 from ._library import constructor, function, query
+from ._resource import Resource
 from .balancing import (Breaker, Filter, FilterStructure, NoInstance, NotLoaded, ResolverOptions, ResolverStatus,
                         filter_structure, read_status, resolver_options)
 from .errors import Busy, Cancelled, Closed, Denied, Error, NotFound, Timeout, Untrusted, WrongLogin, error_for
@@ -37,7 +38,7 @@ _pick_instance = query("pick_instance")
 _pick_done = function("pick_done", c_uint64, c_uint, returns=None)
 
 
-class Pick:
+class Pick(Resource):
     """An instance picked for one call.  Only the first outcome counts, and a dropped pick is abandoned.
 
     A `with` block gives the instance and reports the outcome.  An Exception is the instance's failure.  The
@@ -75,11 +76,8 @@ class Pick:
     async def __aexit__(self, kind: "Optional[type[BaseException]]", *_: object) -> None:
         self.__exit__(kind)
 
-    def __reduce__(self) -> "tuple[object, ...]":
-        raise TypeError("a pick cannot be pickled or copied; its instance can")
 
-
-class ResolverCore:
+class ResolverCore(Resource):
     """What the resolvers of both APIs share.  These methods never contact the ensemble, and work in any thread."""
 
     def __init__(self: R, client: ClientCore, service: Text, *, filter: Optional[Filter] = None,
@@ -180,9 +178,6 @@ class ResolverCore:
 
     def __exit__(self, *_: object) -> None:
         self._handle.release()
-
-    def __reduce__(self) -> "tuple[object, ...]":
-        raise TypeError("a resolver cannot be pickled or copied; open a new one in each process")
 
 
 class Resolver(ResolverCore):

@@ -13,7 +13,7 @@ from ._decoding import Record
 from ._handle import Request
 from ._library import constructor
 from ._options import Guard, When, read_options, write_options
-from ._results import Result, read_result, staleness
+from ._results import Result, permission_names, read_result, staleness
 from ._structures import Condition, ReadOptions, WriteOptions, reserved
 from .errors import Error, NotFound, error_for
 from .values import AclEntry, Node
@@ -25,7 +25,6 @@ Operations = Iterable[Sequence[object]]
 _READ_ONLY_VERBS = {verb: number for verb, number in _options.VERBS.items() if verb not in _options.WRITE_VERBS}
 _TRANSACTION_VERBS = {verb: number for verb, number in _options.VERBS.items() if verb != "access"}
 _PAGE_OPTIONS = ("after", "limit", "data", "stat")
-_PERMISSIONS = ("read", "write", "create", "delete", "lock", "watch", "admin")
 
 
 class OperationResult(NamedTuple):
@@ -126,7 +125,7 @@ class _Branch:
         return OperationResult(
             verb, path, error, node, result.previous and _at(result.previous, revision),
             [_at(child, revision) for child in result.children], result.more, result.deleted, result.acl,
-            frozenset(name for bit, name in enumerate(_PERMISSIONS) if result.permissions >> bit & 1))
+            permission_names(result.permissions))
 
 
 def _at(node: Node, revision: int) -> Node:

@@ -14,6 +14,7 @@ from ._handle import Handle, check, check_cancel, failure
 from ._library import constructor, query
 from ._node_requests import listing
 from ._options import VERBS, page_options, read_options
+from ._resource import Resource
 from ._results import read_change, read_node, result_node
 from ._structures import ReadOptions, reserved
 from .errors import Closed, Error
@@ -58,7 +59,7 @@ _watch_revision = query("watch_revision")
 _watch_once = constructor("watch_once", c_uint, c_char_p, POINTER(ReadOptions))
 
 
-class WatchCore:
+class WatchCore(Resource):
     """What the watches of both APIs share."""
 
     def __init__(self, client: ClientCore, path: Text, scope: str, initial: bool, data: bool, start: int, marks: bool,
@@ -138,7 +139,7 @@ def _notification(record: Record, path: str) -> Notification:
     return Notification(word(_NOTIFICATIONS, record.u32()), path, record.u64(), None)
 
 
-class OneShotCore:
+class OneShotCore(Resource):
     """What the one-shot watches of both APIs share."""
 
     node: Optional[Node] = None  # for "data" and "exists"; None if it does not exist

@@ -6,7 +6,7 @@ import math
 from typing import Optional, TypeVar
 
 from .. import _handle
-from .._core import ClientCore, release_client, release_when_closed
+from .._core import ABORT_WAIT_S, ClientCore, release_client, release_when_closed
 from .._decoding import Record
 from .._handle import Handle, Operation, Request, check_cancel
 from ..context import current_cancel
@@ -114,6 +114,27 @@ class AsyncBase(ClientCore):
             if cancel is not None:
                 cancel._waits.pop(key, None)
 
+    async def _await_briefly(self, handle: Handle, extra: float = 0.0) -> None:
+        """Wait up to ABORT_WAIT_S plus EXTRA for the end of a clean-up, and ignore its outcome."""
+        try:
+            pump = self._attach()
+            deadline = pump.loop.time() + ABORT_WAIT_S + extra
+            while handle.fetch(_handle.poll_outcome, 0) is None and (left := deadline - pump.loop.time()) > 0:
+                await pump.changed(handle.id, left, only_final=True)
+        except (Closed, Forked):
+            pass
+
+    async def _run_briefly(self, request: Request[T]) -> None:
+        """Perform a request that cleans up after a block whose own exception matters more than the outcome."""
+        operation = Operation(self, request.about)
+        try:
+            request.start(operation)
+            await self._await_briefly(operation)
+        except (Closed, Forked):
+            pass
+        finally:
+            operation.release()
+
     def _abandon(self) -> None:
         """Do not wait, because this may be the loop's thread.  The pump, if there is one, releases the id."""
         self._end()
@@ -127,6 +148,8 @@ class AsyncBase(ClientCore):
         callback or in another loop.  If the task is cancelled, closing continues in the background."""
         self._end()
         pump = self._pump
+        if pump is None:  # first, because the task may be cancelled
+            release_when_closed(self._id)
         is_own_loop = pump is not None and pump.loop is _running_loop()
         while _handle.fetch(_handle.poll_outcome, self._id, 0) == 0:
             if pump is not None and is_own_loop:

@@ -1,14 +1,14 @@
 """Candidates and observers of elections with asyncio."""
 
 import asyncio
-from collections.abc import Coroutine
+from collections.abc import Coroutine, Generator
 from typing import Callable, Optional
 
 from .. import _arguments
 from .._arguments import Data, Text
 from .._electing import CandidateBase, Leader, ObserverBase, TermBase, leader_request
 from .._handle import Operation
-from .._locking import is_interruption
+from .._resource import is_interruption
 from ..errors import Closed, Error
 from ._base import AsyncBase
 from .locks import await_loss
@@ -76,6 +76,9 @@ class Candidate(CandidateBase[Term]):
         assert term is not None
         return term
 
+    def __await__(self) -> Generator[object, None, "Candidate"]:
+        return self.__aenter__().__await__()
+
     async def __aenter__(self) -> "Candidate":
         return self
 
@@ -111,6 +114,9 @@ class Observer(ObserverBase):
             raise StopAsyncIteration from None
         assert leader is not None
         return leader
+
+    def __await__(self) -> Generator[object, None, "Observer"]:
+        return self.__aenter__().__await__()
 
     async def __aenter__(self) -> "Observer":
         return self

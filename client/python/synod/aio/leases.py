@@ -4,8 +4,10 @@ from typing import Callable, Optional
 
 from .. import _arguments
 from .._arguments import Text
-from ..errors import Closed, NoLease
-from ..leases import LeaseBase, LeaseOrId, end_session_request, grant_request, owned_request, revoke_request
+from .._options import LeaseId
+from .._resource import is_interruption
+from ..errors import Closed, Forked, NoLease
+from ..leases import LeaseBase, end_session_request, grant_request, owned_request, revoke_request
 from ._base import AsyncBase
 from ._opening import Opening
 
@@ -52,11 +54,13 @@ class Lease(LeaseBase):
     async def __aenter__(self) -> "Lease":
         return self
 
-    async def __aexit__(self, *_: object) -> None:
+    async def __aexit__(self, *details: object) -> None:
         try:
-            if self._is_granted:
+            if self._is_granted and is_interruption(details[0]):
+                await self._client._run_briefly(self._abort_request())
+            elif self._is_granted:
                 await self.revoke()
-        except NoLease:
+        except (NoLease, Closed, Forked):
             pass
         finally:
             self.let_go()
@@ -81,21 +85,21 @@ class LeasesMixin(AsyncBase):
 
         return Opening(grant())
 
-    def keep_lease(self, lease: LeaseOrId, ttl: float, on_end: Optional[Callable[[Lease], object]] = None) -> Lease:
+    def keep_lease(self, lease: LeaseId, ttl: float, on_end: Optional[Callable[[Lease], object]] = None) -> Lease:
         """Renew a lease that another client has granted with TTL.  Raises Exists if this client already renews it.
 
         It returns at once.  A lease that does not exist, or that the user may not renew, is reported as ended."""
         return Lease(self)._adopt(self, lease, ttl, on_end)
 
-    async def revoke_lease(self, lease: LeaseOrId, timeout: Optional[float] = None) -> int:
+    async def revoke_lease(self, lease: LeaseId, timeout: Optional[float] = None) -> int:
         """End any client's lease, and return the number of nodes that this deleted.  Raises NoLease."""
         return await self._run(revoke_request(lease, timeout))
 
-    async def end_session(self, session: LeaseOrId, timeout: Optional[float] = None) -> int:
+    async def end_session(self, session: LeaseId, timeout: Optional[float] = None) -> int:
         """End any client's session, and return the number of nodes that this deleted.  Raises NoLease."""
         return await self._run(end_session_request(session, timeout))
 
-    async def owned(self, owner: LeaseOrId, after: Optional[Text] = None, limit: Optional[int] = None,
+    async def owned(self, owner: LeaseId, after: Optional[Text] = None, limit: Optional[int] = None,
                     timeout: Optional[float] = None) -> "list[str]":
         """Return the paths of the nodes of a session or lease, in order: at most LIMIT, after the path AFTER."""
         return await self._run(owned_request(owner, after, limit, timeout))

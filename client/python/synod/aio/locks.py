@@ -7,9 +7,10 @@ from typing import Callable, Optional, TypeVar
 from .. import _arguments
 from .._arguments import Data, Text
 from .._handle import Handle, Operation, check
-from .._locking import Contender, LockBase, contend_request, is_interruption, withdraw_request
+from .._locking import Contender, LockBase, contend_request, withdraw_request
+from .._options import LeaseId
+from .._resource import is_interruption
 from ..errors import Closed, Error, Forked
-from ..leases import LeaseOrId
 from ._base import AsyncBase
 from ._opening import Opening
 
@@ -40,7 +41,8 @@ class Lock(LockBase):
     async def _acquire(self: L, client: AsyncBase) -> L:
         try:
             self._client = client
-            self._request(asyncio.current_task())
+            task = asyncio.current_task()
+            self._request(task, task)
             self._accept(await client._wait(self._handle))
             return self
         except BaseException:
@@ -107,13 +109,13 @@ class LocksMixin(AsyncBase):
         return Opening(Leadership(self, path, value, False, 0, wait, False, on_lost, delay)._acquire(self))
 
     async def contend(self, path: Text, value: Optional[Data] = None, *, shared: bool = False, holders: int = 0,
-                      delay: Optional[float] = None, try_only: bool = False, lease: Optional[LeaseOrId] = None,
+                      delay: Optional[float] = None, try_only: bool = False, lease: Optional[LeaseId] = None,
                       timeout: Optional[float] = None) -> Contender:
         """Take the lock or join its queue in one request.  See synod.Client.contend()."""
         self._owns_nodes |= lease is None
         return await self._run(contend_request(path, value, shared, holders, delay, try_only, lease, timeout))
 
-    async def withdraw(self, path: Text, *, token: int = 0, lease: Optional[LeaseOrId] = None,
+    async def withdraw(self, path: Text, *, token: int = 0, lease: Optional[LeaseId] = None,
                        timeout: Optional[float] = None) -> int:
         """Remove the contender of the session or LEASE, and return its token.  See synod.Client.withdraw()."""
         return await self._run(withdraw_request(path, token, lease, timeout))

@@ -3,9 +3,7 @@
 from typing import Optional
 
 from .._arguments import Data, Text
-from .._handle import Operation
-from ..errors import Error
-from ..recipes import ABORT_WAIT_S, Attempt, BarrierBase, CounterBase, QueueBase
+from ..recipes import Attempt, BarrierBase, CounterBase, QueueBase
 from ..values import Node
 from ._base import AsyncBase
 
@@ -72,15 +70,8 @@ class Barrier(BarrierBase):
     async def __aexit__(self, kind: object, *_: object) -> None:
         if kind is None:
             await self.leave(self._wait)
-            return
-        operation = Operation(self._client, self.path)
-        try:
-            self._leave_request(0).start(operation)
-            await self._client._wait(operation, ABORT_WAIT_S, cancellable=False)
-        except Error:  # the client is closed; the block's own exception matters more
-            pass
-        finally:
-            operation.release()
+        else:
+            await self._client._run_briefly(self._leave_request(0))
 
 
 class Counter(CounterBase):

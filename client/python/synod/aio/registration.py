@@ -10,6 +10,7 @@ from .. import _arguments
 from .._arguments import Text
 from .._handle import Operation
 from .._local_checks import WAIT_RUN, Checks, FunctionCheck, LocalCheck
+from .._resource import is_interruption
 from ..errors import Closed, Error
 from ..instances import InstanceStructure, Metadata, instance_structure
 from ..registration import WAIT_ATTEMPT, WAIT_DRAINED, RegistrationBase, Settings
@@ -109,8 +110,14 @@ class Registration(RegistrationBase):
     async def __aenter__(self) -> "Registration":
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
+    async def __aexit__(self, *details: object) -> None:
+        if not is_interruption(details[0]):
+            await self.close()
+        elif self._begin_close(0):
+            try:
+                await self._client._await_briefly(self._handle, float(self._settings.handover or 0))
+            finally:
+                self._release()
 
 
 class RegistrationMixin(AsyncBase):
