@@ -11,6 +11,7 @@
 
 #include "server/base/log.h"
 #include "shared/base/error.h"
+#include "shared/protocol/acl.h"
 #include "shared/protocol/login.h"
 #include "shared/protocol/path_watch.h"
 #include "tests/support/stage.h"
@@ -473,6 +474,26 @@ show_registration(struct party *a, struct party *b)
 }
 
 static void
+show_acls(struct party *a, struct party *b)
+{
+	const struct slice path = slice_of("/private");
+	struct buffer acl = BUFFER_EMPTY;
+
+	(void)a;
+	comment(b, "B creates a node and watches it");
+	ASK(b, .op = OP_CREATE, .path = path);
+	watch(b, (struct watch_request){4, path, WATCH_NODE, 0, 0});
+	comment(b, "SET_ACL with [[16, \"world\", \"anyone\"]] removes READ, which ends the watch");
+	pack_array(&acl, 1);
+	pack_array(&acl, 3);
+	pack_u64(&acl, ACL_ADMIN);
+	pack_string(&acl, slice_of("world"));
+	pack_string(&acl, slice_of("anyone"));
+	ASK(b, .op = OP_SET_ACL, .path = path, .acl = buffer_slice(&acl));
+	buffer_fini(&acl);
+}
+
+static void
 party_open(struct party *party)
 {
 	static const struct actor_handler handler = {on_item, NULL};
@@ -501,6 +522,7 @@ the_page_has_the_bytes_of_a_real_conversation(void **state)
 		{"watches", show_watches},
 		{"locks", show_locks},
 		{"registration and leases", show_registration},
+		{"node ACLs and the end of a watch", show_acls},
 	};
 	char *page = page_read(); /* before the stage changes the working directory */
 	struct stage *stage = stage_new(1);
