@@ -181,6 +181,9 @@ async function registrationIsSharedWithTheCommand() {
 	await until(() => registration.stopReason === 'superseded');
 	await synod('service', 'remove', 'web', 'ours');
 	await until(() => successor.stopReason === 'removed');
+	const replaced = await Registration.start(client, 'web', 'replaced', RECORD);
+	await synod('service', 'add', 'web', '--id', 'replaced', '--address', '192.0.2.3', '--port', 82);
+	await until(() => replaced.stopReason === 'superseded');
 	await (await Registration.start(client, 'web', 'brief', RECORD)).deregister();
 	await assert.rejects(client.get('/services/web/brief'), { code: Code.NOT_FOUND });
 }

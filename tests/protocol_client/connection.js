@@ -22,6 +22,7 @@ class Connection extends EventEmitter {
 	#inFlight = new Map();
 	#lastXid = 0n;
 	#lastPing = 0;
+	#lastKeepalive = 0n;
 	#heardAt = performance.now();
 	#failingSince = null;
 	#timer = setInterval(() => this.#checkHealth(), PING_INTERVAL_MS);
@@ -57,6 +58,12 @@ class Connection extends EventEmitter {
 	send(type, fields) {
 		if (!this.error)
 			this.socket.write(encodeFrame(type, fields));
+	}
+
+	// Returns the number of the KEEPALIVE.  It is unique on the connection, which can have one session after another.
+	sendKeepalive() {
+		this.send(Frame.KEEPALIVE, [++this.#lastKeepalive, []]);
+		return this.#lastKeepalive;
 	}
 
 	// Calls ON_RESPONSE before the next frame is handled, which a promise would not do.  A lost connection gives CLOSED.

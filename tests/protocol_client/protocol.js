@@ -8,7 +8,7 @@ const Op = {
 };
 const Flag = { SEQUENTIAL: 1, PARENTS: 2, WITH_STAT: 16, WITH_DATA: 32, SHARED: 64, TRY: 128 };
 const Consistency = { LINEARIZABLE: 0, AT_LEAST: 1 };
-const NodeKind = { EPHEMERAL: 1, SERVICE: 7, SUSPECT: 8 };
+const NodeKind = { PERSISTENT: 0, EPHEMERAL: 1, SERVICE: 7, SUSPECT: 8 };
 const ChangeKind = { CREATED: 1, MODIFIED: 2, DELETED: 3, GRANTED: 4 };
 const Cause = { REQUEST: 0, CLOSED: 1, EXPIRED: 2, REVOKED: 3, SUPERSEDED: 4 };
 const Condition = { CREATED: 3, MODIFIED: 4, OWNER: 5, TOKEN: 9 };

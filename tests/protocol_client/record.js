@@ -1,11 +1,30 @@
 // Parses the record of a service instance ("Registration and discovery" in docs/protocol.md).
 'use strict';
 
+const { isIPv6 } = require('node:net');
+
 const STATES = ['passing', 'warning', 'starting', 'critical', 'draining'];
 
 const isInRange = (number) => Number.isInteger(number) && number >= 1 && number <= 65535;
+const isString = (value) => typeof value === 'string';
+const isText = (value) => isString(value) && !/\p{Cc}/u.test(value);
+const isName = (value) => isText(value) && value !== '';
+const isListOf = (list, isItem) => Array.isArray(list) && list.length <= 64 && list.every(isItem);
 
-// Returns the record in DATA with its defaults, or null if it is malformed.
+const FIELDS = {
+	address: (address) => isString(address) && (/^[\w.-]{1,253}$/.test(address) || isIPv6(address)),
+	port: isInRange,
+	state: (state) => STATES.includes(state),
+	weight: isInRange,
+	zone: (zone) => isText(zone ?? ''),
+	version: (version) => isText(version ?? ''),
+	tags: (tags) => isListOf(tags ?? [], isName),
+	metadata: (metadata) => Object.getPrototypeOf(metadata ?? {}) === Object.prototype &&
+		isListOf(Object.entries(metadata ?? {}), ([key, value]) => isName(key) && isString(value)),
+};
+
+// Returns the record in DATA with its defaults, or null if it is not JSON or has an invalid value.  The limits on size, depth
+// and duplicate fields are not checked.
 function parseRecord(data) {
 	let record;
 	try {
@@ -15,8 +34,7 @@ function parseRecord(data) {
 	}
 	record.state ??= 'passing';
 	record.weight ??= 100;
-	const hasAddress = typeof record.address === 'string' && record.address !== '';
-	return hasAddress && isInRange(record.port) && isInRange(record.weight) && STATES.includes(record.state) ? record : null;
+	return Object.entries(FIELDS).every(([name, isValid]) => isValid(record[name])) ? record : null;
 }
 
 module.exports = { parseRecord };

@@ -14,6 +14,8 @@ class Registration {
 	#session = null;
 	#sessionIds = new Set();
 	#watch = null;
+	#isLost = false; // the record may be missing, or belong to a session that has ended
+	#wake = () => {};
 
 	static async start(client, service, id, record) {
 		const registration = new Registration(client, service, id, record);
@@ -58,12 +60,16 @@ class Registration {
 
 	#noteDrain(data) {
 		const { state, maintenance } = parseRecord(data) ?? {};
-		this.#drain = state === 'draining' && this.#record.state !== 'draining' ? { state, maintenance } : null;
+		if (state === 'draining' && this.#record.state !== 'draining')
+			this.#drain = { state, maintenance };
 	}
 
 	async #useSession() {
-		this.#session = await this.#client.session();
-		this.#sessionIds.add(this.#session.id);
+		const session = await this.#client.session();
+		if (session !== this.#session)
+			session.once('end', () => this.#onLost());
+		this.#session = session;
+		this.#sessionIds.add(session.id);
 	}
 
 	// Writes the record as an ephemeral node, and creates the service if it is missing.
@@ -85,16 +91,17 @@ class Registration {
 			flags: WatchFlag.WITH_DATA,
 			from: revision + 1n,
 			onChanges: (changes) => changes.forEach((change) => this.#onChange(change)),
-			onState: ([node]) => node ? this.#onWritten(node.stat.owner, node.data) : this.#onMissing(),
+			onState: ([node]) => node ? this.#onWritten(node.stat.owner, node.data, node.stat.kind === NodeKind.PERSISTENT) : this.#onLost(),
 			onEnd: (error) => this.#stop(error),
 		});
-		this.#outliveSessions().catch((error) => this.#stop(error));
+		this.#stayRegistered().catch((error) => this.#stop(error));
 	}
 
-	async #outliveSessions() {
+	async #stayRegistered() {
 		while (!this.stopReason) {
-			if (!this.#session.error)
-				await new Promise((resolve) => this.#session.once('end', resolve));
+			if (!this.#isLost && !this.#session.error)
+				await new Promise((resolve) => { this.#wake = resolve; });
+			this.#isLost = false;
 			try {
 				await this.#registerAgain();
 			} catch (error) {
@@ -104,7 +111,7 @@ class Registration {
 		}
 	}
 
-	// Registers in a new session without displacing a successor.
+	// Registers without displacing a successor.
 	async #registerAgain() {
 		if (!this.stopReason)
 			await this.#useSession();
@@ -114,6 +121,7 @@ class Registration {
 				return;
 			if (node && node.stat.kind !== NodeKind.SUSPECT && !this.#sessionIds.has(node.stat.owner))
 				return this.#stop('superseded');
+			this.#noteDrain(node?.data);
 			const write = node ? this.#write(Op.PUT, [equals(Condition.OWNER, node.stat.owner)]) : this.#write(Op.CREATE, []);
 			if (await write.catch(ignoring(Code.EXISTS, Code.CONFLICT, Code.NOT_FOUND)))
 				return;
@@ -122,22 +130,23 @@ class Registration {
 
 	#onChange({ kind, cause, owner, data }) {
 		if (kind !== ChangeKind.DELETED)
-			this.#onWritten(owner, data);
-		else if (cause === Cause.REQUEST)
+			this.#onWritten(owner, data, cause === Cause.SUPERSEDED && owner === 0n);
+		else if (cause === Cause.REQUEST && owner === this.#session.id)
 			this.#stop('removed');
+		else
+			this.#onLost();
 	}
 
-	#onWritten(owner, data) {
-		if (owner !== 0n && !this.#sessionIds.has(owner))
+	#onWritten(owner, data, isPersistent) {
+		if (isPersistent || (owner !== 0n && !this.#sessionIds.has(owner)))
 			this.#stop('superseded');
 		else if (data)
 			this.#noteDrain(data);
 	}
 
-	// A state has no cause.  The record was removed if the session is alive, which a write without an effect shows.
-	#onMissing() {
-		this.#session.write(Op.DELETE, [this.path, 0, null, [equals(Condition.CREATED, 0)]])
-			.catch((error) => error.code === Code.NOT_FOUND && this.#stop('removed'));
+	#onLost() {
+		this.#isLost = true;
+		this.#wake();
 	}
 
 	#stop(reason) {

@@ -5,7 +5,7 @@ const { randomBytes } = require('node:crypto');
 const { EventEmitter } = require('node:events');
 const os = require('node:os');
 const { Code, SynodError, checked, ignoring } = require('./errors');
-const { Frame, Op } = require('./protocol');
+const { Op } = require('./protocol');
 const { WriteQueue } = require('./write_queue');
 
 // Unlike performance.now(), the uptime also advances while the machine is suspended.
@@ -22,7 +22,6 @@ class Session extends EventEmitter {
 	#writes = new WriteQueue((code) => this.end(code));
 	#connection = null;
 	#binding = null;
-	#lastKeepalive = 0n;
 	#keepalives = new Map(); // when each unanswered KEEPALIVE of this connection was sent
 	#timer;
 
@@ -109,8 +108,8 @@ class Session extends EventEmitter {
 		const [oldestSentMs] = this.#keepalives.values();
 		if (clockMs() - oldestSentMs > this.#timeoutMs / 3)
 			return this.#connection.leave('the member does not answer keepalives');
-		this.#keepalives.set(++this.#lastKeepalive, clockMs());
-		this.#connection.send(Frame.KEEPALIVE, [this.#lastKeepalive, []]);
+		const sentMs = clockMs();
+		this.#keepalives.set(this.#connection.sendKeepalive(), sentMs);
 		this.#scheduleKeepalive(this.#timeoutMs / 12);
 	}
 

@@ -10,6 +10,7 @@ class Watch {
 	#options;
 	#position = null; // the revision up to which the watch is complete
 	#items = []; // of events with `more`
+	#itemsKind = null;
 	#connection = null;
 	#starting = null;
 	#isAnswered = false;
@@ -96,7 +97,8 @@ class Watch {
 	}
 
 	#onItems(kind, revision, more, items) {
-		const all = this.#items.concat(items);
+		const all = kind === this.#itemsKind ? this.#items.concat(items) : items; // A STATE replaces incomplete CHANGES.
+		this.#itemsKind = kind;
 		this.#items = more ? all : [];
 		if (more)
 			return;
