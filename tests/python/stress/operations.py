@@ -38,6 +38,7 @@ def check_items(items):
 class Kind:
     errors = ()  # besides those of every call
     has_block = True  # it is a context manager
+    is_always_disturbed = False
     wait = None
     probe = None  # raises Forked, or is false, in a forked child
 
@@ -178,6 +179,8 @@ class Lock(Kind):
 
 
 class AbandonedLock(Kind):
+    is_always_disturbed = True
+
     async def open(self, w):
         async def is_free():
             with contextlib.suppress(synod.NotFound):

@@ -155,7 +155,7 @@ class Worker:
     async def work(self, steps):
         for _ in range(steps):
             self.client = self.group.client()
-            await self._disturb(self._operate(random.Random(self.random.random())))
+            await self._step(random.Random(self.random.random()))
             check, self.afterwards = self.afterwards, None
             if check is not None:
                 with self.group.tolerating(()):
@@ -163,13 +163,17 @@ class Worker:
             self.client = check = None
             await self._disrupt()
 
-    async def _operate(self, generator):
+    async def _step(self, generator):
+        kind, shared = generator.choice(list(operations.KINDS.values())), None
+        if generator.random() < 0.2 and (picked := self.group.pick(generator))[0] is not None:
+            kind, shared = picked
+        chance = self.random.random() * (self._interrupted_share if kind.is_always_disturbed else 1)
+        await self._disturb(self._operate(kind, shared, generator), chance)
+
+    async def _operate(self, kind, shared, generator):
         """The operation has its own generator, so that an interruption does not change the later choices."""
         outer, self.random = self.random, generator
         try:
-            kind, shared = self.group.pick(generator)
-            if generator.random() < 0.8 or kind is None:
-                kind, shared = generator.choice(list(operations.KINDS.values())), None
             count(f"{self.api}: {kind.name}")
             with self.group.tolerating(kind.errors + self._cancellations):
                 await (kind.use(self, shared) if shared is not None else self._live(kind))
@@ -203,8 +207,7 @@ class Worker:
         count("close: during an endless wait")
         await kind.wait(self, made)
 
-    async def _disturb(self, operation):
-        chance = self.random.random()
+    async def _disturb(self, operation, chance):
         self._cancellations = (synod.Cancelled,) if chance < 0.15 else ()
         if chance < 0.15:
             with synod.Cancel() as token:
