@@ -230,12 +230,11 @@ on_written(void *context, const struct synod_result *result)
 	task_group_unrefer(&counter->group);
 }
 
-/* A write has one traceparent, and either the handle's timeout or another. */
+/* A write has one traceparent. */
 static bool
 can_share_write(const struct task *first, const struct task *task)
 {
-	return (first->call.timeout_ms == 0) == (task->call.timeout_ms == 0) &&
-	       strcmp(first->trace.text, task->trace.text) == 0 && !task_is_cancelled(task);
+	return strcmp(first->trace.text, task->trace.text) == 0 && !task_is_cancelled(task);
 }
 
 /* Move additions into the batch and add them to the value.  Returns the longest of their
@@ -355,19 +354,23 @@ interrupt_addition(struct task *task)
 		task_expire_within(task, CANCEL_GRACE_MS);
 }
 
+#define ADDITION_TYPE                                                                              \
+	{                                                                                          \
+		.size = sizeof(struct addition), .start = read_counter,                            \
+		.interrupt = interrupt_addition, .group_size = sizeof(struct counter),             \
+		.group_init = counter_init                                                         \
+	}
+
+/* Additions with the handle's timeout have no deadline, so they must not wait for a request with a
+ * longer one.  A type of their own puts them in a separate group. */
 int
 counter_add_start(struct synod *synod, const char *path, int64_t delta,
                   const struct synod_call *call)
 {
-	static const struct task_type type = {
-		.size = sizeof(struct addition),
-		.start = read_counter,
-		.interrupt = interrupt_addition,
-		.group_size = sizeof(struct counter),
-		.group_init = counter_init,
-	};
+	static const struct task_type types[] = {ADDITION_TYPE, ADDITION_TYPE};
 	struct task *task;
-	int error = task_new(&type, synod, path, call, &task);
+	int error =
+		task_new(&types[call != NULL && call->timeout_ms != 0], synod, path, call, &task);
 
 	if (error != SYNOD_OK)
 		return error;

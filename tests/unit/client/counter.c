@@ -224,6 +224,29 @@ a_cancelled_addition_does_not_wait_for_an_unanswered_shared_write(void **state)
 	assert_string_equal(second.data, "11");
 }
 
+/* Without a quorum, a write without a time limit would never end. */
+static void
+the_handles_timeout_does_not_wait_for_a_longer_one(void **state)
+{
+	struct ending patient, usual;
+	const struct synod_call call = call_for(&patient, RECIPE_FOREVER);
+	struct fake_result *unanswered;
+
+	(void)state;
+	assert_int_equal(counter_add_start(&nodes.handle, "/c", 1, &call), SYNOD_OK);
+	loop_step();
+	loop_step();
+	unanswered = loop.first;
+	loop.first = NULL;
+	start_add(&usual, 10);
+	loop_settle();
+	loop_defer(unanswered);
+	assert_ended(&usual, SYNOD_OK);
+	assert_string_equal(usual.data, "11");
+	loop_settle();
+	assert_ended(&patient, SYNOD_OK);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, loop_tear_down)
 
 int
@@ -240,6 +263,7 @@ main(void)
 		TEST(an_overflow_fails_only_its_own_addition),
 		TEST(a_cancelled_addition_is_left_out_of_the_batch),
 		TEST(a_cancelled_addition_does_not_wait_for_an_unanswered_shared_write),
+		TEST(the_handles_timeout_does_not_wait_for_a_longer_one),
 	};
 
 	alarm(120);
