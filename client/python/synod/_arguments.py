@@ -39,7 +39,10 @@ def data(value: Optional[Data], what: str = "data") -> Optional[bytes]:
 def text(value: Text, what: str) -> bytes:
     """Return a C string."""
     if isinstance(value, str):
-        value = value.encode("utf-8", "surrogateescape")
+        try:
+            value = value.encode("utf-8", "surrogateescape")
+        except UnicodeEncodeError:  # its repr has the value
+            raise ValueError("%s contains a lone surrogate" % what) from None
     elif not isinstance(value, bytes):
         raise wrong_type(what, "str or bytes", value)
     if 0 in value:
