@@ -11,7 +11,7 @@ import pytest
 
 import synod
 import synod.aio
-from harness import WAIT, async_until, until
+from harness import WAIT, async_until, run_python, until
 
 ENSEMBLE = {"size": 1, "secure": False}
 BLOCKS = {
@@ -120,6 +120,29 @@ async def test_a_callback_that_is_cancelled_does_not_stall_other_events(aio_clie
     client.put(path)
     until(lambda: all(watch._handle.poll() for watch in watches))  # the loop gets all three at once
     await async_until(lambda: seen and len(reported) == 2)
+
+
+def test_a_function_check_yields_to_green_threads(ensemble, name):
+    """gevent and eventlet replace these two functions, and run other green threads only inside the second."""
+    run_python(ensemble, """
+        import _thread, sys, threading, time, synod
+
+        def sleep(seconds, real=time.sleep):
+            if threading.current_thread().name == "synod check" and ran.is_set():
+                yielded.set()
+            real(seconds)
+
+        _thread.start_new_thread = lambda *arguments, real=_thread.start_new_thread: real(*arguments)
+        ran, yielded, time.sleep = threading.Event(), threading.Event(), sleep
+        with synod.Client() as client, client.register(sys.argv[1], "10.0.0.7", 80, checks=[ran.set]):
+            yielded.wait()
+    """, name)
+
+
+def test_a_password_that_cannot_be_encoded_is_not_shown(client):
+    with pytest.raises(ValueError) as raised:
+        client.add_digest("user", "secret\ud800")
+    assert "secret" not in repr(raised.value)
 
 
 def test_an_answer_that_keeps_growing_is_fetched():

@@ -25,7 +25,7 @@ C = TypeVar("C", bound="BlockingBase")
 _IDLE_MS = 3_600_000
 _CALLBACK_WAIT_S = 2.0  # close() may be called with a mutex held that the running callback needs
 _GREEN_PAUSE_MIN_S = 0.001
-_GREEN_PAUSE_MAX_S = 0.02
+GREEN_PAUSE_MAX_S = 0.02
 
 _wait_ready = function("ready", c_uint64, c_uint, c_void_p, c_uint, blocks=True)
 
@@ -53,7 +53,7 @@ def _run_callbacks(reference: "weakref.ref[BlockingBase]", id: int, is_green: bo
         if count < 0 or not _deliver(reference, id, ids[:count]):
             return
         if is_green:
-            time.sleep(0 if count else _GREEN_PAUSE_MAX_S)
+            time.sleep(0 if count else GREEN_PAUSE_MAX_S)
 
 
 def _has_green_threads() -> bool:
@@ -114,7 +114,7 @@ class BlockingBase(ClientCore):
         while True:
             time.sleep(min(pause, timeout))
             record = handle.fetch(source, 0)
-            pause, timeout = min(2 * pause, _GREEN_PAUSE_MAX_S), deadline - time.monotonic()
+            pause, timeout = min(2 * pause, GREEN_PAUSE_MAX_S), deadline - time.monotonic()
             if record is not None or timeout <= 0:
                 return record
 

@@ -2,12 +2,14 @@
 
 import ctypes
 import inspect
+import time
 from collections.abc import Iterable
 from ctypes import c_char_p, c_uint, c_uint64, c_void_p
 from typing import Callable, NamedTuple, Optional, Union
 
 from . import _arguments, _handle
 from ._arguments import U32_MAX, duration_ms, integer
+from ._blocking import GREEN_PAUSE_MAX_S
 from ._core import log_exception
 from ._decoding import Record
 from ._library import constructor, function
@@ -119,21 +121,23 @@ class FunctionCheck:
         exception = self.exception
         return "the check function raised " + exception if exception and reason.endswith("critical") else reason
 
-    def _await_run(self) -> Optional[int]:
+    def _await_run(self, is_green: bool) -> Optional[int]:
         """Return the number of the next run, or None when the registration has ended."""
         id = _handle.new_id()
         try:
             answer: "bytes | int" = create_wait(id, self.registration_id, None, WAIT_RUN + self.index)
             while answer == 0:
-                answer = _handle.fetch(_handle.wait_outcome, id, _IDLE_MS)
+                if is_green:  # a wait in C would stop all green threads
+                    time.sleep(GREEN_PAUSE_MAX_S)
+                answer = _handle.fetch(_handle.wait_outcome, id, 0 if is_green else _IDLE_MS)
         finally:
             _handle.release(id)
         record = Record(answer) if isinstance(answer, bytes) else None
         return None if record is None or record.error else record.u64()
 
-    def serve(self) -> None:
+    def serve(self, is_green: bool) -> None:
         """The main function of the check's thread."""
-        while (run := self._await_run()) is not None:
+        while (run := self._await_run(is_green)) is not None:
             try:
                 self.report(run, self.target())
             except Exception as error:

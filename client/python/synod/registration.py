@@ -201,7 +201,8 @@ class Registration(RegistrationBase):
         try:
             self._open()
             for check in self._functions.values():
-                threading.Thread(target=check.serve, name="synod check", daemon=True).start()
+                threading.Thread(target=check.serve, args=(self._client._is_green,), name="synod check",
+                                 daemon=True).start()
             if not background:
                 self._wait(WAIT_ATTEMPT, None)
             self._handle.listen(self._on_event)
