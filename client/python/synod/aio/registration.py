@@ -20,6 +20,12 @@ from ._opening import Opening
 __all__ = ["Registration"]
 
 
+def _cancel(task: "asyncio.Task[None]") -> None:
+    """A coroutine that was left in a closed loop cleans up when it is collected, and cancel() would raise then."""
+    if not task.get_loop().is_closed():
+        task.cancel()
+
+
 async def _run_check(check: FunctionCheck, run: int) -> None:
     """The library fails a run that is late, so its end is not reported."""
     async def call() -> None:
@@ -33,7 +39,7 @@ async def _run_check(check: FunctionCheck, run: int) -> None:
     try:
         await asyncio.wait([task], timeout=check.timeout)
     finally:
-        task.cancel()
+        _cancel(task)
     await asyncio.wait([task])  # runs must not overlap, even if one ignores its cancellation
 
 
@@ -78,7 +84,7 @@ class Registration(RegistrationBase):
     def _release(self) -> None:
         self._handle.release()
         for task in self._tasks:
-            task.cancel()
+            _cancel(task)
 
     async def _wait(self, what: int, timeout: Optional[float]) -> str:
         seconds = _arguments.seconds(timeout, "timeout")
