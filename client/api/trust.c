@@ -42,9 +42,12 @@ in_child(void)
 	pthread_mutex_unlock(&all.lock);
 }
 
+/* TLS is used with the lock held, so a fork must take the lock first.  Handlers run in the reverse
+ * order of their registration. */
 static void
 watch_forks(void)
 {
+	tls_init();
 	pthread_atfork(before_fork, in_parent, in_child);
 }
 

@@ -97,10 +97,16 @@ begin(void)
 	pthread_atfork(before_fork, in_parent, in_child);
 }
 
+void
+tls_init(void)
+{
+	pthread_once(&library.once, begin);
+}
+
 bool
 tls_enter(void)
 {
-	pthread_once(&library.once, begin);
+	tls_init();
 	pthread_rwlock_rdlock(&library.lock);
 	if (!library.is_over)
 		return true;

@@ -57,6 +57,9 @@ struct tls_expiry {
 	char name[65];
 };
 
+/* Initialize OpenSSL and register the fork handlers now, instead of at the first use. */
+void tls_init(void);
+
 /* With one reference.  An error has words in WHY (TLS_WHY_SIZE bytes), with the next step;
  * otherwise it is empty. */
 int tls_new(const struct tls_options *options, struct tls **tls, char *why);
