@@ -1,5 +1,6 @@
 """synod.testing: temporary ensembles and the pytest plugin."""
 
+import gc
 import os
 import signal
 import socket
@@ -71,6 +72,12 @@ def test_expire_session(ensemble, client, path):
     client.put(path, kind="ephemeral")
     ensemble.expire_session(client)
     assert not ensemble.client().exists(path)
+
+
+def test_a_dropped_client_stays_open_without_a_warning(ensemble, client, path):
+    ensemble.client().put(path, kind="ephemeral")
+    gc.collect()
+    assert client.exists(path)
 
 
 def test_users_have_only_their_permissions(ensemble, client, name, path):

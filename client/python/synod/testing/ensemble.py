@@ -8,7 +8,6 @@ import string
 import subprocess
 import sys
 import time
-import weakref
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -59,7 +58,7 @@ class Ensemble:
         self._gateways = _checked_gateways(gateways)
         self._settings = _checked_settings(settings or {})
         self._sandbox: Sandbox | None = None
-        self._clients: weakref.WeakSet[Client] = weakref.WeakSet()
+        self._clients: set[Client] = set()
         self.secure = secure
         self.timeout = timeout
         self.members: list[Member] = []
@@ -135,8 +134,9 @@ class Ensemble:
         return self._pki("authority", "members.crt") if self.secure else ""
 
     def client(self, **options: Any) -> Client:
-        """Open a client with these arguments of synod.Client.  It is closed with the ensemble at the latest."""
+        """Open a client with these arguments of synod.Client.  It stays open until it or the ensemble is closed."""
         client = Client(**self._client_options(options))
+        self._clients.difference_update([earlier for earlier in list(self._clients) if earlier.closed])
         self._clients.add(client)
         return client
 
