@@ -11,14 +11,15 @@
 . "${BASH_SOURCE[0]%/*}/sanitizer.sh"
 
 run_pytest() {
-	local bin
+	local bin path=$PWD/client/python
 	bin=$(realpath "$SYNOD_BIN")
 	if ! /usr/bin/python3 -c 'import importlib.util, sys; sys.exit(not importlib.util.find_spec("pytest"))'; then
 		fail_in_ci "pytest is not installed (package: python3-pytest)"
 		skip "pytest is not installed (package: python3-pytest)"
 	fi
+	! is_sanitized || path+=:$PWD/tests/python/sanitized
 	# Only Debian's interpreter has Debian's modules.  Bytecode is cached in the build directory.
-	env -u PYTHONDONTWRITEBYTECODE PYTHONPYCACHEPREFIX="$bin/pycache" PYTHONPATH="$PWD/client/python" \
+	env -u PYTHONDONTWRITEBYTECODE PYTHONPYCACHEPREFIX="$bin/pycache" PYTHONPATH="$path" \
 		SYNOD_LIBRARY="$bin/libsynod.so.1" SYNODD="$bin/synodd" PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 \
 		"${SYNOD_PYTHON[@]/#python3//usr/bin/python3}" -X dev -W error -m pytest -c tests/python/pytest.ini "$@"
 }
