@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import faulthandler
+import gc
 import inspect
 import itertools
 import os
@@ -11,6 +12,7 @@ import sys
 
 import pytest
 
+from harness import STEADY
 from synod.testing import Ensemble
 
 TIME_LIMIT = 120  # seconds for one test with its fixtures
@@ -44,7 +46,10 @@ def fail_on_sanitizer_reports():
 @pytest.fixture(scope="module")
 def shared_ensemble(request):
     """The module's ensemble.  A dict ENSEMBLE in the module overrides its arguments."""
-    with Ensemble(**{"size": 3, "secure": True, **getattr(request.module, "ENSEMBLE", {})}) as ensemble:
+    options = {"size": 3, "secure": True, **getattr(request.module, "ENSEMBLE", {})}
+    if options["size"] == 1:
+        options["settings"] = {**STEADY, **options.get("settings", {})}
+    with Ensemble(**options) as ensemble:
         yield ensemble
 
 
@@ -119,6 +124,18 @@ def pytest_runtest_protocol(item):
                                       file=item.config.stash[STDERR])
     yield
     faulthandler.cancel_dump_traceback_later()
+
+
+def pytest_collection_finish():
+    gc.freeze()  # later collections skip the modules
+
+
+@pytest.hookimpl(hookwrapper=True, trylast=True)
+def pytest_runtest_teardown():
+    """A test that leaves a warning to the garbage collector always fails, and no finalizer runs in the next test."""
+    gc.collect()
+    yield
+    gc.collect()
 
 
 def pytest_terminal_summary(terminalreporter):

@@ -1,6 +1,7 @@
 """Helpers for the tests of the Python package."""
 
 import asyncio
+import contextlib
 import inspect
 import os
 import subprocess
@@ -9,6 +10,9 @@ import textwrap
 import time
 
 WAIT = 60  # seconds; only a failing test waits this long
+
+# Settings for a sole voter, which otherwise steps down and disconnects its clients after a pause of 500 ms.
+STEADY = {"election_timeout_min_ms": 10000, "election_timeout_max_ms": 15000}
 
 
 def _pauses(condition, timeout):
@@ -39,6 +43,17 @@ async def async_until(condition, timeout=WAIT):
         if result:
             return result
         await asyncio.sleep(next(pauses))
+
+
+def check_closing(close_a_client):
+    """CLOSE_A_CLIENT(suffix) returns a condition that holds once the ensemble has seen the client close.
+
+    Closing gives up after a second, or at once while the client reconnects, so it gets three tries."""
+    for suffix in "abc":
+        condition = close_a_client(suffix)
+        with contextlib.suppress(AssertionError):
+            return until(condition, 10)
+    raise AssertionError("three clients closed without effect")
 
 
 def python_command(source, *arguments):

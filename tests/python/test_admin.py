@@ -16,15 +16,15 @@ from harness import WAIT, until
 def attempt(call, *arguments, **options):
     """Return the result of a call, or None if an election or a lagging member has made it fail."""
     with contextlib.suppress(synod.Timeout, synod.NoQuorum, synod.Retry, synod.Changing, synod.NotReady):
-        return call(*arguments, **options) or True
+        result = call(*arguments, **options)
+        return True if result is None else result
 
 
 def test_status_has_every_member_and_the_error_of_a_dead_one(ensemble, client):
     member = ensemble.members[0]
     revision = client.put("/status")
-    until(lambda: client.status(member.endpoint, WAIT)[0].revision >= revision)
     before = time.time()
-    status, = client.status(member.endpoint, WAIT)
+    status, = until(lambda: (found := client.status(member.endpoint, WAIT))[0].revision >= revision and found)
     assert (status.error, status.name, status.endpoint) == (None, member.name, member.endpoint)
     assert (status.voters, status.access_control, status.software[:5]) == (3, True, "synod")
     assert before - 1 < status.clock < time.time() + 1 < status.certificate_expires
@@ -32,13 +32,17 @@ def test_status_has_every_member_and_the_error_of_a_dead_one(ensemble, client):
     assert pickle.loads(pickle.dumps(status)) == status
     until(lambda: any(len(status.round_trips) == 2 for status in client.status(timeout=WAIT)))
     member.kill()
-    failed = [status for status in client.status(timeout=WAIT) if status.error]
-    assert [status.endpoint for status in failed] == [member.endpoint] and isinstance(failed[0].error, synod.Error)
+    failed, = until(lambda: len(found := [each for each in client.status(timeout=WAIT) if each.error]) == 1 and found)
+    assert failed.endpoint == member.endpoint and isinstance(failed.error, synod.Error)
 
 
 def test_owners_are_sessions_and_leases(client):
+    def owners_with_the_lease():
+        found = {owner.id: owner for owner in attempt(client.owners, WAIT) or ()}
+        return lease.id in found and found  # a new leader may not have applied the grant yet
+
     lease = client.lease(600)
-    owners = {owner.id: owner for owner in until(lambda: attempt(client.owners, WAIT))}
+    owners = until(owners_with_the_lease)
     assert owners[lease.id][1:3] == (True, 600) and not owners[client.session].is_lease
 
 
@@ -59,7 +63,7 @@ def test_leadership_is_transferred(ensemble, client):
 
 
 def states(client):
-    members = attempt(client.members, WAIT) or []
+    members = until(lambda: attempt(client.members, WAIT))
     return {member.name: (member.state, member.target_state) for member in members}
 
 

@@ -47,7 +47,7 @@ def test_discover_calls_what_register_offers(ensemble, client, suffix):
         second.send_signal(signal.SIGINT)
         assert first.communicate(timeout=WAIT)[0] == "drained\n"
         assert (first.wait(), second.wait(WAIT)) == (0, 0)
-    assert client.list("/services/hello") == []
+    until(lambda: client.list("/services/hello") == [])
 
 
 def fetch(port, page):
@@ -102,11 +102,13 @@ def test_gunicorn_stays_registered_until_it_stops(ensemble, client, options):
         killed = owner if owner in sessions else min(sessions)
         os.kill(sessions[killed], signal.SIGKILL)
         until(lambda: workers(client) - before and client.stat(path).stat.owner != killed)
-        ensemble.expire_session(killed)
+        with contextlib.suppress(synod.NoLease):  # it may have expired meanwhile
+            client.end_session(killed)
 
         before = await_workers(client, {sessions[killed]})
         server.send_signal(signal.SIGHUP)
         after = await_workers(client, before)
+        until(lambda: client.exists("/example/shop/last-leader"))
         until(lambda: int(client.get("/example/shop/last-leader").data) in after)
         assert int(fetch(port, "/leader")) in after
 

@@ -235,4 +235,4 @@ def test_the_examples_hand_over_and_campaign_again(ensemble, client):
         read_until(alice, "alice leads")
         alice.send_signal(signal.SIGINT)
         assert alice.wait(WAIT) == 0
-    assert contenders(client, election) == 0
+    until(lambda: contenders(client, election) == 0)

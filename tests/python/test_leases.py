@@ -7,7 +7,7 @@ import queue
 import pytest
 
 import synod
-from harness import WAIT, run_python, until
+from harness import WAIT, check_closing, run_python, until
 
 ENSEMBLE = {"size": 1}
 TTL = 600
@@ -43,12 +43,15 @@ def test_an_unexpected_end_is_reported_and_logged(ensemble, client, path, caplog
 
 
 def test_a_dropped_lease_lasts_until_its_client_closes(ensemble, client):
-    with ensemble.client() as other:
-        id = synod.Lease(other, TTL).id
-        gc.collect()
-        with pytest.raises(synod.Exists):
-            other.keep_lease(id, TTL)
-    until(lambda: id not in [owner.id for owner in client.owners()])
+    def close_a_client(_):
+        with ensemble.client() as other:
+            id = synod.Lease(other, TTL).id
+            gc.collect()
+            with pytest.raises(synod.Exists):
+                other.keep_lease(id, TTL)
+        return lambda: id not in [owner.id for owner in client.owners(WAIT)]
+
+    check_closing(close_a_client)
 
 
 def test_another_client_keeps_a_lease_that_was_let_go(ensemble, client, path):

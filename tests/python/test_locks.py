@@ -231,7 +231,9 @@ def test_the_library_fails_over_while_the_interpreter_is_busy(ensemble, path):
         async def main(path):
             async with synod.aio.Client(session_timeout=60) as client, client.lock(path) as lock:
                 client.candidate(path + "-c")
-                print(client.statistics().member, flush=True)
+                while not (member := client.statistics().member):
+                    await asyncio.sleep(0.01)
+                print(member, flush=True)
                 ctypes.PyDLL(None).read(0, ctypes.create_string_buffer(1), 1)
                 await client.put(path + "-data", guard=lock)
         asyncio.run(main(sys.argv[1]))

@@ -7,7 +7,7 @@ import pytest
 
 import synod
 import synod.aio
-from harness import until
+from harness import check_closing, until
 
 ENSEMBLE = {"size": 1}
 READ_ONLY = [("world", "anyone", "ra")]
@@ -111,10 +111,14 @@ def test_released_programs_pass_any_option_to_any_write(client, path):
 
 
 def test_history_has_causes(ensemble, client, path):
-    start = client.put(path, "top")
-    with ensemble.client() as owner:
-        owner.put(path + "/e", "x", kind="ephemeral")
-    until(lambda: not client.exists(path + "/e"))
+    def close_a_client(suffix):
+        node = f"{path}{suffix}/e"
+        revision = client.put(path + suffix, "top")
+        with ensemble.client(session_timeout=3600) as owner:
+            owner.put(node, "x", kind="ephemeral")
+        return lambda: not client.exists(node) and (path + suffix, revision)
+
+    path, start = check_closing(close_a_client)
     history = client.history(path, start=start, recursive=True)
     assert [(c.kind, c.data, c.cause) for c in history] == [
         ("created", b"top", "request"), ("created", b"x", "request"), ("deleted", None, "closed")]
