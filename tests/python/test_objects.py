@@ -6,6 +6,7 @@ import ctypes
 import gc
 import math
 import pickle
+import threading
 
 import pytest
 
@@ -81,10 +82,17 @@ def test_an_exit_cleans_up_before_the_block_ends(ensemble, monkeypatch, name, ki
     """The child of `multiprocessing` may have no later chance."""
     set_abort_wait(monkeypatch, WAIT)
     client = ensemble.client(session_timeout=10 * WAIT)
+    resuming = threading.Event()
+    timer = threading.Timer(0.05, lambda: (resuming.set(), ensemble.members[0].resume()))
     with pytest.raises(SystemExit), BLOCKS[kind](client, name) as held:
         if kind == "lease":
             client.put("/" + name, lease=held)
+        ensemble.members[0].pause()
+        timer.start()
         raise SystemExit
+    has_waited = resuming.is_set()
+    timer.join()
+    assert has_waited
     if kind == "lease":
         assert not client.exists("/" + name)
     else:
