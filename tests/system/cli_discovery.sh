@@ -218,7 +218,7 @@ registering() {
 	local first
 	spawn register register --timeout 60 registering --address db.example --port 5432 --id db
 	until_true has "$out/register" '^registered registering/db db.example:5432$'
-	[ "$(wc -l <"$out/register")" = 1 ]
+	[ "$(grep -cv 'not registered yet: \|^  ' "$out/register")" = 1 ] # a slow start is reported
 	until_true is passing registering db
 	kill -INT "$pid"
 	ends 0 "$pid"
