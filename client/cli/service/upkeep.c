@@ -15,6 +15,9 @@
 /* How long leaving may take while the ensemble is away, unless --timeout says otherwise. */
 #define LEAVE_MS      3000
 #define AWAY_AFTER_MS 1600
+/* A displaced copy usually exits, and until the handover ends, an ended command stays in service.
+ */
+#define HANDOVER_MS 200
 
 /* ---- what the library tells ---- */
 
@@ -95,6 +98,7 @@ upkeep_init(struct upkeep *upkeep, struct cli *cli, const struct offer *offer, b
 	 */
 	upkeep->is_ready = offer->options.check_count == 0;
 	options.instance.health = upkeep->is_ready ? SYNOD_PASSING : SYNOD_STARTING;
+	options.handover_ms = HANDOVER_MS;
 	options.on_status = on_status;
 	options.on_check = on_check;
 	options.context = upkeep;
@@ -241,8 +245,11 @@ tell_end(const struct upkeep *upkeep, enum synod_service_status status, int erro
 	if (status == SYNOD_SERVICE_TAKEN_OVER)
 		cli_warn(upkeep->subject,
 		         "taken over: another process registered the same id; this one %s\n"
-		         "  stop one of them, or give each a unique --id",
-		         follows);
+		         "  stop one of them, or give each a unique --id%s",
+		         follows,
+		         stops ? ""
+		               : "\n  if the other has the same address and port, this one "
+		                 "registers again when it ends");
 	else if (status == SYNOD_SERVICE_REMOVED)
 		cli_warn(upkeep->subject,
 		         "removed: another client deleted the registration; this process %s\n"
