@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "client/discovery.h"
+#include "shared/protocol/quota.h"
 #include "tests/support/ensemble.h"
 
 #define PATH    "/services/web/one"
@@ -313,12 +314,23 @@ a_removal_ends_every_registration(void **state)
 	assert_int_equal(synod_stat(admin, PATH, NULL, NULL), SYNOD_NOT_FOUND);
 }
 
+/* Drain the instance, and wait until its owner has written the record in response. */
+static void
+drain(unsigned owner)
+{
+	assert_int_equal(synod_instance_drain(admin, "web", "one", "upgrade", NULL), SYNOD_OK);
+	AWAIT(is(owner, SYNOD_SERVICE_DRAINED));
+	synod_service_set_metadata(workers[owner].service, "noticed", "yes");
+	AWAIT(record_has("noticed"));
+}
+
 static void
 a_drain_reaches_every_worker_and_outlasts_them(void **state)
 {
 	(void)state;
 	start(2, true);
-	assert_int_equal(synod_instance_drain(admin, "web", "one", "upgrade", NULL), SYNOD_OK);
+	drain(1);
+	AWAIT(record_has("standby"));
 	record_history();
 	start_with(2, options_of(true, SYNOD_PASSING));
 	for (unsigned i = 0; i < 3; i++)
@@ -334,12 +346,93 @@ static void
 a_restarted_program_ends_its_drain(void **state)
 {
 	(void)state;
-	start(1, true);
-	assert_int_equal(synod_services_drain(admin, "web", "one"), SYNOD_OK);
-	AWAIT(is(0, SYNOD_SERVICE_DRAINED));
+	start(2, true);
+	close_worker(&workers[0]);
+	for (unsigned old = 1; old < 3; old++) {
+		drain(old);
+		start_with(old + 1, options_of(true, SYNOD_PASSING));
+		assert_true(is(old + 1, SYNOD_SERVICE_REGISTERED) && record_has("passing"));
+		AWAIT(is(old, SYNOD_SERVICE_TAKEN_OVER));
+	}
+}
+
+/* ---- quotas ---- */
+
+static void
+set_quota(uint64_t bytes)
+{
+	const struct quota_limits limits = {slice_of(PATH), QUOTA_NONE, bytes, QUOTA_SOFT_PERCENT};
+	const struct synod_write_options options = {.make_parents = true};
+	struct buffer path = {0}, text = {0};
+
+	quota_path(&path, limits.path);
+	buffer_append(&path, "", 1);
+	quota_format(&text, &limits);
+	assert_int_equal(
+		synod_put(admin, (const char *)path.bytes, text.bytes, text.size, &options, NULL),
+		SYNOD_OK);
+	buffer_fini(&path);
+	buffer_fini(&text);
+}
+
+static bool
+is_counting(void)
+{
+	struct synod_result *result;
+	bool is_so;
+
+	assert_int_equal(synod_quotas(admin, PATH, NULL, &result), SYNOD_OK);
+	is_so = result->quota_count == 0 || result->quotas[0].is_counting;
+	synod_result_free(result);
+	return is_so;
+}
+
+/* Let the record grow no further. */
+static void
+fill_quota(void)
+{
+	struct synod_result *record;
+
+	assert_int_equal(synod_get(admin, PATH, NULL, &record), SYNOD_OK);
+	set_quota(record->node.size);
+	AWAIT(!is_counting());
+	synod_result_free(record);
+}
+
+static void
+a_full_quota_does_not_turn_a_departure_into_a_removal(void **state)
+{
+	struct synod_service_options options = options_of(false, SYNOD_PASSING);
+
+	(void)state;
+	start(1, false);
+	options.handover_ms = 1;
+	start_with(1, options);
+	AWAIT(record_has("standby"));
+	fill_quota();
+	assert_int_equal(synod_service_deregister(workers[1].service, 0), SYNOD_OK);
+	AWAIT(owns(0));
+	set_quota(1 << 20);
+}
+
+static void
+a_standby_whose_writes_are_refused_stays_pending(void **state)
+{
+	struct synod_service_options larger = options_of(true, SYNOD_PASSING);
+
+	(void)state;
+	larger.instance.version = "longer than the record of the owner";
+	start_with(0, larger);
 	start_with(1, options_of(true, SYNOD_PASSING));
 	AWAIT(record_has("standby"));
-	assert_true(is(1, SYNOD_SERVICE_REGISTERED) && record_has("passing"));
+	assert_int_equal(synod_stat(workers[1].synod, PATH, NULL, NULL), SYNOD_OK);
+	fill_quota();
+	synod_service_set_health(workers[1].service, SYNOD_CRITICAL);
+	AWAIT(is(0, SYNOD_SERVICE_PENDING));
+	atomic_store(&workers[0].told, 0);
+	set_quota(1 << 20);
+	AWAIT(owns(0));
+	assert_false(was_told(0, SYNOD_SERVICE_STANDBY));
 }
 
 /* ---- health ---- */
@@ -446,6 +539,8 @@ main(void)
 		TEST(a_removal_ends_every_registration),
 		TEST(a_drain_reaches_every_worker_and_outlasts_them),
 		TEST(a_restarted_program_ends_its_drain),
+		TEST(a_full_quota_does_not_turn_a_departure_into_a_removal),
+		TEST(a_standby_whose_writes_are_refused_stays_pending),
 		TEST(a_healthy_worker_takes_the_record_from_an_unhealthy_one),
 		TEST(a_starting_worker_waits_until_it_is_ready),
 		TEST(a_restarted_copy_that_is_starting_is_not_displaced),

@@ -153,6 +153,7 @@ struct synod_service {
 	enum departure departure;
 	unsigned departure_ms; /* not 0: drain_hook is to be set to this */
 	unsigned drain_ms;
+	bool is_mark_refused;                       /* for lack of space: see on_marked() */
 	void (*on_ended)(void *context, int error); /* see registration_end() */
 	struct synod_service *next_closing;         /* private to the thread in synod_close() */
 

@@ -124,7 +124,6 @@ static void
 stand_by(struct synod_service *service)
 {
 	registration_stand_by(service);
-	service->delay_ms = REGISTRATION_DELAY_MIN_MS;
 	settle(service, SYNOD_OK);
 	if (service->phase == PHASE_HOLD)
 		enter(service, PHASE_STANDBY);
@@ -325,6 +324,7 @@ announce(struct synod_service *service, const struct synod_node *node)
 static void
 on_peer(struct synod_service *service, const struct synod_node *node)
 {
+	int last_error = service->is_standby ? service->error : SYNOD_OK;
 	enum phase next;
 
 	if (service->revision > node->stat.modified) /* the ensemble was restored */
@@ -332,6 +332,10 @@ on_peer(struct synod_service *service, const struct synod_node *node)
 	stand_by(service);
 	enter(service, PHASE_STANDBY);
 	next = registration_standby_phase(service);
+	if (next == PHASE_STANDBY)
+		service->delay_ms = REGISTRATION_DELAY_MIN_MS;
+	if (next == PHASE_TAKE && last_error != SYNOD_OK) /* a retry is no news */
+		doubt(service, last_error);
 	if (next == PHASE_ANNOUNCE)
 		announce(service, node);
 	else if (next == PHASE_TAKE && registration_should_defer(service))
@@ -459,15 +463,25 @@ on_left(struct synod_service *service, const struct answer *answer)
 	}
 }
 
-/* A mark that is refused, as by a quota, must not keep the record from being deleted. */
+/*
+ * Standbys take a deletion without the mark for an operator's.  A quota and a nearly full disk
+ * admit a record that begins to drain, or that drains and does not grow, so the second try is such
+ * a one. A mark that is refused even then must not keep the record from being deleted.
+ */
 static void
 on_marked(struct synod_service *service, const struct answer *answer)
 {
+	bool lacks_space = answer->error == SYNOD_QUOTA || answer->error == SYNOD_NO_SPACE;
+
 	if (is_transient(answer->error) || answer->error == SYNOD_CONFLICT ||
-	    answer->error == SYNOD_NOT_FOUND || answer->error == SYNOD_CLOSED)
+	    answer->error == SYNOD_NOT_FOUND || answer->error == SYNOD_CLOSED) {
 		on_left(service, answer);
-	else
+	} else if (lacks_space && !service->is_mark_refused) {
+		service->is_mark_refused = true;
+		service->is_draining = true;
+	} else {
 		enter(service, PHASE_LEAVE);
+	}
 }
 
 typedef void on_phase_answer(struct synod_service *service, const struct answer *answer);

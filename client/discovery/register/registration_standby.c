@@ -15,19 +15,30 @@ registration_forget_peer(struct synod_service *service)
 	service->peer = (struct peer){0};
 }
 
+/* A drained process must not stand by for the copy that replaces it: it would drain the instance
+ * again.  An owner's own write that crossed the drain is no replacement. */
+static bool
+ends_drain(const struct synod_service *service, const struct record *record, uint64_t owner,
+           uint64_t revision)
+{
+	return service->is_drained && record->instance.health != SYNOD_DRAINING &&
+	       owner != service->peer.owner && revision > service->peer.revision;
+}
+
 bool
 registration_read_peer(struct synod_service *service, uint64_t owner, uint64_t revision,
                        struct slice text)
 {
 	const struct synod_instance *own = &service->wish->instance;
-	struct record *record;
+	struct record *record = NULL;
+	bool is_peer = record_read(service->id, text.bytes, text.size, &record, NULL) == SYNOD_OK &&
+	               record->instance.port == own->port &&
+	               strcmp(record->instance.address, own->address) == 0 &&
+	               !ends_drain(service, record, owner, revision);
 
 	registration_forget_peer(service);
 	service->knows_predecessor = true;
-	if (record_read(service->id, text.bytes, text.size, &record, NULL) != SYNOD_OK)
-		return false;
-	if (record->instance.port != own->port ||
-	    strcmp(record->instance.address, own->address) != 0) {
+	if (!is_peer) {
 		record_release(record);
 		return false;
 	}
@@ -160,8 +171,8 @@ registration_sharing(const struct synod_service *service, enum synod_health heal
 	bool is_watched = registration_may_be_watched(service);
 
 	return (struct sharing){
-		.is_expected = service->options.shared != 0,
-		.has_standby = service->has_standby,
+		.is_expected = service->options.shared != 0 && !service->is_mark_refused,
+		.has_standby = service->has_standby && !service->is_mark_refused,
 		.is_leaving = is_watched && (service->departure != DEPARTURE_NONE ||
 	                                     service->phase == PHASE_MARK),
 		.is_own_drain = is_watched && health == SYNOD_DRAINING && !service->is_drained,

@@ -20,6 +20,10 @@ registration_accept_drain(struct synod_service *service, const char *reason)
 	if (service->is_drained)
 		return;
 	service->is_drained = true;
+	if (!service->is_standby) { /* only standbys that are still alive announce again */
+		service->has_seen_peer |= service->has_standby;
+		service->has_standby = false;
+	}
 	service->is_dirty = true; /* our next write would undo it */
 	if (service->status != SYNOD_SERVICE_PENDING)
 		service->status = SYNOD_SERVICE_DRAINED;

@@ -3,7 +3,8 @@
  *
  *   {"address": ..., "sharing": {"expected": true, "standby": true, "leaving": true}}
  *
- * Only true members are written, and resolvers ignore the field.  An operator's drain keeps it.
+ * Only true members are written, and resolvers ignore the field.  An operator's drain keeps it. The
+ * owner then clears "standby" once, so that it means a standby that has seen the drain.
  *
  * One process owns the record.  Processes with the same address and port that were displaced, or
  * that joined later, stand by and watch it:
@@ -13,6 +14,7 @@
  *   has "leaving", or is suspect                    takes it
  *   has "expected", and is not usable               takes it, if it is usable itself
  *   is draining without "own_drain"                 is drained for good
+ *   has a new owner that has ended the drain        is taken over for good, if it was drained
  *   is deleted by a request, without "leaving"      is removed for good
  *   is deleted in any other way                     creates it
  *

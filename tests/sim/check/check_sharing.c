@@ -41,11 +41,14 @@ check_sharing_change(struct living *living, const struct chronicled *change,
 		note_removal(&living->clients[i], change);
 }
 
+/* A drained worker ends when a new one ends the drain. */
 static bool
 is_live(const struct sharer *sharer)
 {
-	return sharer->handle != NULL &&
-	       synod_service_status(sharer->handle) != SYNOD_SERVICE_REMOVED;
+	const struct synod_service *service = sharer->handle;
+
+	return service != NULL && service->status != SYNOD_SERVICE_REMOVED &&
+	       !(service->is_drained && service->phase == PHASE_OVER);
 }
 
 static const char *
