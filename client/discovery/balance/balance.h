@@ -43,7 +43,8 @@
  * that is not.  Without a key, a random one.
  *
  * LEAST_IN_USE looks at every target for every pick; all other rules take the same time
- * however many there are.
+ * however many there are.  The exception is a pick by key that spills over to more than four
+ * zones: it steps over the targets of the remaining zones, which is slow if those are nearly all.
  */
 #ifndef CLIENT_DISCOVERY_BALANCE_H
 #define CLIENT_DISCOVERY_BALANCE_H

@@ -13,6 +13,7 @@
 
 struct stripe {
 	_Alignas(2 * CACHE_LINE_SIZE) pthread_mutex_t lock;
+	atomic_bool is_awaited; /* by an update, which holds the picker's turnstile */
 	const struct slate *slate;
 	struct chance chance;
 	struct picker *picker;
@@ -23,6 +24,7 @@ struct stripe {
 struct picker {
 	struct stripe stripes[STRIPES];
 	atomic_uint stripes_used; /* whose picks are not 0 */
+	pthread_mutex_t turnstile;
 	struct balance_options options;
 	struct clock *clock;
 	struct slate *slate; /* what the stripes have */
@@ -74,6 +76,7 @@ picker_free(struct picker *picker)
 {
 	for (unsigned i = 0; i < STRIPES; i++)
 		pthread_mutex_destroy(&picker->stripes[i].lock);
+	pthread_mutex_destroy(&picker->turnstile);
 	slate_free(picker->slate);
 	slate_free(picker->spare);
 	tally_fini(&picker->options.tally);
@@ -113,6 +116,7 @@ picker_new(const struct balance_options *options, struct clock *clock)
 		return NULL;
 	picker = memory;
 	memset(picker, 0, sizeof *picker);
+	pthread_mutex_init(&picker->turnstile, NULL);
 	picker->options = *options;
 	tally_init(&picker->options.tally);
 	picker->clock = clock;
@@ -162,6 +166,20 @@ picker_is_inherited(const struct picker *picker)
 
 /* ---- updates ---- */
 
+/* Mutexes are not fair: a thread that picks in a loop would keep the update waiting for seconds,
+ * and with it the thread that keeps the session alive.  So later picks wait at the turnstile. */
+static void
+lock_for_update(struct stripe *stripe)
+{
+	if (pthread_mutex_trylock(&stripe->lock) == 0)
+		return;
+	pthread_mutex_lock(&stripe->picker->turnstile);
+	atomic_store(&stripe->is_awaited, true);
+	pthread_mutex_lock(&stripe->lock);
+	atomic_store(&stripe->is_awaited, false);
+	pthread_mutex_unlock(&stripe->picker->turnstile);
+}
+
 /* Exchange the slates.  Afterwards no pick reads the new spare. */
 static void
 publish(struct picker *picker)
@@ -169,7 +187,7 @@ publish(struct picker *picker)
 	struct slate *slate = picker->spare;
 
 	for (unsigned i = 0; i < STRIPES; i++) {
-		pthread_mutex_lock(&picker->stripes[i].lock);
+		lock_for_update(&picker->stripes[i]);
 		picker->stripes[i].slate = slate;
 		pthread_mutex_unlock(&picker->stripes[i].lock);
 	}
@@ -213,6 +231,16 @@ stripe_of_thread(struct picker *picker)
 	return &picker->stripes[number - 1];
 }
 
+static void
+lock_for_pick(struct stripe *stripe)
+{
+	if (atomic_load_explicit(&stripe->is_awaited, memory_order_relaxed)) {
+		pthread_mutex_lock(&stripe->picker->turnstile);
+		pthread_mutex_unlock(&stripe->picker->turnstile);
+	}
+	pthread_mutex_lock(&stripe->lock);
+}
+
 int
 picker_pick(struct picker *picker, const struct synod_pick_options *options,
             struct synod_pick *pick)
@@ -222,7 +250,7 @@ picker_pick(struct picker *picker, const struct synod_pick_options *options,
 	struct target *target;
 	int error;
 
-	pthread_mutex_lock(&stripe->lock);
+	lock_for_pick(stripe);
 	error = slate_pick(stripe->slate, options, &stripe->chance, now_ms, &target);
 	pthread_mutex_unlock(&stripe->lock);
 	if (error != SYNOD_OK) {

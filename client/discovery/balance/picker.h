@@ -4,8 +4,9 @@
  * Threads are spread over stripes, each with a lock and chance of its own, so that
  * they meet only where the same instance is picked.  There are two copies of the slate.
  * An update changes the spare copy, publishes it by locking every stripe once, and then
- * repeats the change in the other copy, which has no readers left.  So a pick never
- * waits for an update, and sees all of it or nothing.
+ * repeats the change in the other copy, which has no readers left.  So a pick waits
+ * only for the exchange of a pointer, and sees all of an update or nothing.  An update
+ * waits only for the picks that have begun.
  *
  * A pick keeps its target, and its stripe, until it is done, in whatever thread:
  * the picker goes when it is closed and the last pick is done.
