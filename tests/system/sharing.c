@@ -415,6 +415,22 @@ a_full_quota_does_not_turn_a_departure_into_a_removal(void **state)
 	set_quota(1 << 20);
 }
 
+/* The standby has not announced itself, so no shorter mark fits. */
+static void
+an_owner_drains_to_get_its_mark_past_a_quota(void **state)
+{
+	struct synod_service_options options = options_of(false, SYNOD_PASSING);
+
+	(void)state;
+	start_in_own_loop(0, HOUR_MS, 1);
+	options.handover_ms = 1;
+	start_with(1, options);
+	fill_quota();
+	assert_int_equal(synod_service_deregister(workers[1].service, 0), SYNOD_OK);
+	set_quota(1 << 20);
+	AWAIT(synod_dispatch(workers[0].synod) == SYNOD_OK && owns(0));
+}
+
 static void
 a_standby_whose_writes_are_refused_stays_pending(void **state)
 {
@@ -540,6 +556,7 @@ main(void)
 		TEST(a_drain_reaches_every_worker_and_outlasts_them),
 		TEST(a_restarted_program_ends_its_drain),
 		TEST(a_full_quota_does_not_turn_a_departure_into_a_removal),
+		TEST(an_owner_drains_to_get_its_mark_past_a_quota),
 		TEST(a_standby_whose_writes_are_refused_stays_pending),
 		TEST(a_healthy_worker_takes_the_record_from_an_unhealthy_one),
 		TEST(a_starting_worker_waits_until_it_is_ready),

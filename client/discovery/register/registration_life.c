@@ -464,9 +464,9 @@ on_left(struct synod_service *service, const struct answer *answer)
 }
 
 /*
- * Standbys take a deletion without the mark for an operator's.  A quota and a nearly full disk
- * admit a record that begins to drain, or that drains and does not grow, so the second try is such
- * a one. A mark that is refused even then must not keep the record from being deleted.
+ * Standbys take a deletion without the mark for an operator's.  If the mark is refused for lack of
+ * space, it is tried without the other members, so that the record does not grow, and then with
+ * draining, which quotas and a nearly full disk admit.  The record is deleted in any case.
  */
 static void
 on_marked(struct synod_service *service, const struct answer *answer)
@@ -478,6 +478,7 @@ on_marked(struct synod_service *service, const struct answer *answer)
 		on_left(service, answer);
 	} else if (lacks_space && !service->is_mark_refused) {
 		service->is_mark_refused = true;
+	} else if (lacks_space && !service->is_draining) {
 		service->is_draining = true;
 	} else {
 		enter(service, PHASE_LEAVE);
