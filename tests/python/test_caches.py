@@ -151,7 +151,8 @@ def test_without_a_quorum_it_serves_stale_data_and_says_so(ensemble, path):
     until(lambda: statuses and statuses[-1].is_stale and cache.status.stale_for > 0)
     assert cache.get(path).data == b"last"
     late = survivor.client().cache(path, allow_stale=True, wait=WAIT)
-    assert late.get(path).data == b"last" and late.status.is_stale
+    assert late.get(path).data == b"last"
+    until(lambda: late.status.is_stale)  # an election before the kills may have made the first cache stale
     assert survivor.client().watch(path, initial=True, allow_stale=True).next(WAIT).nodes[0].data == b"last"
     with pytest.raises(synod.Retry, match="still loading"):
         survivor.client().cache(path, load=False).get(path)
