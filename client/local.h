@@ -61,4 +61,7 @@ uint64_t handle_turns(struct synod *synod);
 void handle_await_work(struct synod *synod, uint64_t turns);
 void handle_interrupt(struct synod *synod);
 
+/* A random number from the handle's clock, which the simulator makes reproducible. */
+uint64_t handle_random(struct synod *synod);
+
 #endif

@@ -3,10 +3,9 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
+#include "client/local.h"
 #include "shared/base/error.h"
-#include "shared/base/hash_map.h"
 
 #define BACKOFF_MIN_MS 100
 #define BACKOFF_MAX_MS 5000 /* before the jitter, which doubles it at most */
@@ -81,7 +80,6 @@ release(struct synod_candidate *candidate)
 static void
 back_off(struct synod_candidate *candidate)
 {
-	uint64_t seed = (uint64_t)getpid() << 32 ^ (uintptr_t)candidate ^ candidate->attempt;
 	unsigned delay_ms = BACKOFF_MIN_MS << candidate->failures;
 
 	if (delay_ms < BACKOFF_MAX_MS)
@@ -90,7 +88,7 @@ back_off(struct synod_candidate *candidate)
 		delay_ms = BACKOFF_MAX_MS;
 	release(candidate);
 	candidate->state = CANDIDATE_PAUSED;
-	schedule(candidate, delay_ms + (unsigned)(hash_integer(seed) % delay_ms));
+	schedule(candidate, delay_ms + (unsigned)(handle_random(candidate->synod) % delay_ms));
 }
 
 static int

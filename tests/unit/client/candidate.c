@@ -286,9 +286,10 @@ a_denied_campaign_is_reported_and_backs_off(void **state)
 	for (unsigned i = 0; i < 10; i++) {
 		unsigned least_ms = 100u << i < 5000 ? 100u << i : 5000;
 
+		fake.random = least_ms + i;
 		answer(SYNOD_DENIED, 0);
 		expect_events("error DENIED;");
-		assert_in_range(candidate->hook->delay_ms, least_ms, 2 * least_ms);
+		assert_int_equal(candidate->hook->delay_ms, least_ms + i);
 		fake_time();
 	}
 	assert_int_equal(synod_candidate_problem(candidate, text, sizeof text), SYNOD_DENIED);

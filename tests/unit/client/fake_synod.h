@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/local.h"
 #include "client/synod.h"
 
 #define FAKE_CALLS_MAX 32
@@ -55,6 +56,8 @@ static struct {
 	unsigned callback_depth;
 	void (*on_watch_opened)(
 		void); /* before synod_watch_open() returns, as another thread might */
+
+	uint64_t random; /* the result of handle_random() */
 } fake;
 
 static void
@@ -209,6 +212,13 @@ unsigned
 synod_session_remaining_ms(struct synod *synod)
 {
 	return synod->remaining_ms;
+}
+
+uint64_t
+handle_random(struct synod *synod)
+{
+	(void)synod;
+	return fake.random;
 }
 
 int
