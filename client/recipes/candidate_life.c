@@ -6,6 +6,7 @@
 
 #include "client/local.h"
 #include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 #define BACKOFF_MIN_MS 100
 #define BACKOFF_MAX_MS 5000 /* before the jitter, which doubles it at most */
@@ -88,6 +89,8 @@ back_off(struct synod_candidate *candidate)
 		delay_ms = BACKOFF_MAX_MS;
 	release(candidate);
 	candidate->state = CANDIDATE_PAUSED;
+	if (PLANTED(CANDIDATE_GIVES_UP))
+		return;
 	schedule(candidate, delay_ms + (unsigned)(handle_random(candidate->synod) % delay_ms));
 }
 
@@ -250,7 +253,8 @@ on_lost(void *context, struct synod_lock *lock)
 		fail(candidate, reason, NULL);
 	if (is_in(candidate, CANDIDATE_LEADING))
 		end_term(candidate, reason);
-	if (is_in(candidate, CANDIDATE_DEPOSED) && !awaits_yield(candidate))
+	if (is_in(candidate, CANDIDATE_DEPOSED) &&
+	    (!awaits_yield(candidate) || PLANTED(CANDIDATE_SKIPS_YIELD)))
 		back_off(candidate);
 	monitor_unlock(&candidate->monitor);
 }

@@ -467,6 +467,27 @@ draw_reads_and_checks(struct options *options, struct random *random)
 		options->l_raise = 1;
 }
 
+/* A quarter of the seeds with stateful clients have tree caches, and a quarter have candidates. */
+static void
+draw_recipes(struct options *options, struct random *random)
+{
+	if (options->living == 0)
+		return;
+	if (random_below(random, 4) == 0)
+		options->l_cache = random_between(random, 6, 20);
+	if (random_below(random, 4) != 0)
+		return;
+	options->l_candidate = random_between(random, 4, 16);
+	/* In a third of these, leaders are often paused for longer than their sessions last. */
+	if (random_below(random, 3) != 0 || options->put_back || options->f_cut_off > 0 ||
+	    options->laden_ms > 0)
+		return;
+	options->living_timeout_ms = 1000;
+	options->f_client_pause = 200;
+	options->fault_every_ms = 500;
+	options->outage_ms = 1500;
+}
+
 /* In about every twentieth seed disks hang, for longer than it takes to notice; in half of those
  * nothing else goes wrong, so that the time to notice can be checked. */
 static void
@@ -514,6 +535,7 @@ options_draw(struct options *options, uint64_t seed)
 	struct random zookeeper_random = random_for(seed, 'Z');
 	struct random listing_random = random_for(seed, 'L');
 	struct random check_random = random_for(seed, 'C');
+	struct random recipe_random = random_for(seed, 'T');
 	struct random hang_random = random_for(seed, 'H');
 	struct random backup_random = random_for(seed, 'A');
 	struct random row_random = random_for(seed, 'w');
@@ -559,6 +581,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_load(options, &load_random);
 	draw_listings(options, &listing_random);
 	draw_reads_and_checks(options, &check_random);
+	draw_recipes(options, &recipe_random);
 	draw_hangs(options, &hang_random);
 	draw_backup(options, &backup_random);
 	draw_zookeeper(options, &zookeeper_random);

@@ -196,11 +196,16 @@ act(struct living_client *client)
 		{o->l_kv, kv_act},
 		{o->l_raise, raise_act},
 		{o->l_share, sharing_act},
+		{o->l_cache, cache_act},
+		{o->l_candidate, candidate_act},
 	};
 	uint64_t total = 0, drawn;
 
 	if (guest_name(client->host)) {
-		guest_act(client);
+		if (o->l_cache > 0 && random_below(&client->random, 3) == 0)
+			cache_act(client);
+		else
+			guest_act(client);
 		return;
 	}
 
@@ -315,6 +320,8 @@ living_on_crash(struct host *host)
 	watch_on_crash(client);
 	lock_on_crash(client);
 	service_on_crash(client);
+	cache_on_crash(client);
+	client->campaigner = (struct campaigner){0};
 	memset(client->leases, 0, sizeof client->leases);
 }
 
@@ -367,6 +374,8 @@ go_on_closing(struct living_client *client)
 	handle_free(host->handle);
 	host->handle = NULL;
 	lock_on_closed(client);
+	cache_on_closed(client);
+	candidate_on_closed(client);
 	host_crash(host, false);
 	world_schedule(world, random_below(&world->process_random, AGAIN_US), start_again, host,
 	               host->incarnation);
@@ -387,6 +396,7 @@ living_run(struct host *host)
 	}
 	watch_poll(client);
 	lock_check_beliefs(client);
+	candidate_on_run(client);
 }
 
 /* Who is dead has ended then; its instances are suspect for as long as its timeout was. */
@@ -425,7 +435,8 @@ living_has_settled(struct living *living, const char **why)
 		}
 	}
 	return owner_has_settled(living, why) && suspects_are_judged(living, why) &&
-	       service_has_settled(living, why);
+	       service_has_settled(living, why) && check_candidate_has_settled(living, why) &&
+	       check_cache_has_settled(living, why);
 }
 
 void
@@ -476,4 +487,5 @@ living_on_changes(struct living *living, size_t first)
 	guest_on_changes(living, first);
 	owner_on_changes(living, first);
 	service_on_changes(living, first);
+	check_candidate_changes(living, first);
 }

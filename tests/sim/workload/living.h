@@ -13,6 +13,8 @@
 #include "client/synod.h"
 #include "tests/sim/chronicle.h"
 #include "tests/sim/host.h"
+#include "tests/sim/workload/living_cache.h"
+#include "tests/sim/workload/living_candidate.h"
 #include "tests/sim/workload/living_service.h"
 
 #define LIVING_ROOT   "/live"
@@ -88,6 +90,8 @@ struct living_client {
 	struct kept leases[KEPT_MAX];
 	struct sighting *sighting; /* while it observes the election */
 	struct service_client services;
+	struct cache_user caches[CACHES_MAX];
+	struct campaigner campaigner;
 	unsigned under_way;
 	unsigned turns; /* of what it does */
 	uint64_t seen_revision;
@@ -230,6 +234,7 @@ uint64_t owner_any_lease(struct living_client *client);
 void owner_act_end(struct living_client *client);
 /* Somebody asks for the end of ID. */
 void owner_note_ending(struct living *living, uint64_t id, enum synod_cause cause);
+bool owner_was_asked_for(const struct living *living, uint64_t id, enum synod_cause cause);
 void owner_on_changes(struct living *living, size_t first);
 /* Whoever is silent is dead so long after the faults: the longest timeout, the same again for
  * another leader, and time to find one. */

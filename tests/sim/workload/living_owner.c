@@ -277,8 +277,8 @@ owner_act_end(struct living_client *client)
 
 /* ---- as the ensemble sees it ---- */
 
-static bool
-was_asked_for(const struct living *living, uint64_t id, enum synod_cause cause)
+bool
+owner_was_asked_for(const struct living *living, uint64_t id, enum synod_cause cause)
 {
 	for (size_t i = 0; i < living->ending_count; i++)
 		if (living->endings[i].id == id && living->endings[i].cause == cause)
@@ -329,7 +329,8 @@ check_end(struct living *living, const struct chronicled *change)
 	case SYNOD_CAUSE_CLOSED:
 	case SYNOD_CAUSE_REVOKED:
 		world->statistics.owned_ended++;
-		if (!was_asked_for(living, chronicled_end(change), (enum synod_cause)change->cause))
+		if (!owner_was_asked_for(living, chronicled_end(change),
+		                         (enum synod_cause)change->cause))
 			world_fail(world, "owner", "%s was %s at revision %lu: nobody asked for it",
 			           change->path,
 			           change->cause == SYNOD_CAUSE_CLOSED ? "closed" : "revoked",
