@@ -74,19 +74,8 @@ class Discovery extends EventEmitter {
 		else if (cause === Cause.EXPIRED)
 			this.instances.set(id, { id, record: previous?.record ?? null, isSuspect: true });
 		else
-			this.#onWritten(client, path, { id, record: parseRecord(data), isSuspect: owner === 0n && Boolean(previous?.isSuspect) });
+			this.instances.set(id, { id, record: parseRecord(data), isSuspect: owner === 0n && Boolean(previous?.isSuspect) });
 		this.emit('change');
-	}
-
-	// Only a stat shows whether a write has made a suspect persistent.  If the read fails, it stays a suspect.
-	#onWritten(client, path, instance) {
-		this.instances.set(instance.id, instance);
-		if (!instance.isSuspect)
-			return;
-		client.get(path).then(({ stat }) => {
-			instance.isSuspect = stat.kind === NodeKind.SUSPECT;
-			this.emit('change');
-		}, () => {});
 	}
 }
 

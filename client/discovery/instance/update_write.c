@@ -21,6 +21,20 @@ changes_owner(const struct update_attempt *attempt)
 	        record->stat.owner != record->lease);
 }
 
+/*
+ * A watch reports a suspect that becomes persistent like any other write to it, so readers would
+ * keep it suspect.  The session therefore owns the record first.  Unlike deleting the suspect, this
+ * needs no further permission and keeps its checks and its ACL.
+ */
+static bool
+needs_interim_owner(const struct update_attempt *attempt)
+{
+	const struct instance_record *record = attempt->record;
+
+	return changes_owner(attempt) && record->lease == 0 && record->stat.kind == SYNOD_SUSPECT &&
+	       record->stat.children == 0;
+}
+
 /* Clients cannot read definitions, so the ensemble compares them. */
 static bool
 has_definitions(const struct instance_record *record)
@@ -97,6 +111,40 @@ add_change(struct node_changes *nodes, const struct update_attempt *attempt, siz
 	return !nodes->markers[index].failed;
 }
 
+/* This write ignores the update's deadline and cancellation, which would leave the record to the
+ * session. */
+static int
+send_persistent(struct update *update, uint64_t modified)
+{
+	const struct synod_condition unchanged = {.kind = SYNOD_IF_MODIFIED, .number = modified};
+	const struct synod_write_options options = {
+		.call = {.done = on_written, .context = update},
+		.conditions = &unchanged,
+		.condition_count = 1,
+	};
+	const struct register_request request = {
+		.path = update->path,
+		.data = update->attempt.after.bytes,
+		.size = update->attempt.after.size,
+		.sets_kind = true,
+	};
+
+	cancel_use(NULL);
+	return register_call(update->synod, &request, &options, NULL);
+}
+
+static void
+on_owned(void *context, const struct synod_result *result)
+{
+	struct update *update = context;
+
+	if (result->error != SYNOD_OK)
+		on_written(update, result);
+	else if (send_persistent(update, result->revision) != SYNOD_OK)
+		update_finish(update, SYNOD_UNKNOWN,
+		              "the instance was written, but could not be made persistent");
+}
+
 static int
 send_register(struct update *update)
 {
@@ -119,6 +167,10 @@ send_register(struct update *update)
 			error = SYNOD_NO_MEMORY;
 	request.check_count = nodes.count;
 	options.brake_percent = update->options.brake_percent;
+	if (needs_interim_owner(attempt)) {
+		options.kind = SYNOD_EPHEMERAL;
+		options.call.done = on_owned;
+	}
 	if (error == SYNOD_OK)
 		error = register_call(update->synod, &request, &options, NULL);
 	for (size_t i = 0; i < attempt->record->check_count; i++)
