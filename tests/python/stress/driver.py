@@ -24,7 +24,7 @@ import synod
 from report import COUNT, INTERRUPTED_CLOSE, KILLED_CHILD, PATIENCE
 from synod.testing import Ensemble
 
-LAUNCHERS = 3
+LAUNCHERS = 4
 SECURE_EVERY = 10  # these rounds use three members with TLS; the others use one member, which costs less
 KILL_EVERY = 95  # every second of these rounds is secure
 MALLOC_EVERY = 7
