@@ -397,6 +397,55 @@ def test_exit_closes_sessions_and_ends_daemon_threads_silently(ensemble, client,
     check_sessions_closed(client, path, run)
 
 
+def test_a_daemon_thread_opens_no_client_after_the_exit_handler(ensemble):
+    result = run_python(ensemble, """
+        import atexit, threading
+
+        atexit.register(lambda: (exiting.set(), thread.join()))  # runs after the package's handler
+        import synod
+
+        def reopen():
+            exiting.wait()
+            print(synod.Client())
+
+        exiting, thread = threading.Event(), threading.Thread(target=reopen, daemon=True)
+        thread.start()
+    """)
+    assert (result.stdout, result.stderr) == ("", "")
+
+
+def test_exit_ends_a_client_whose_finalizer_was_interrupted(ensemble):
+    result = run_python(ensemble, """
+        import sys, synod, synod.aio
+
+        def interrupt(frame, *_):
+            if frame.f_code.co_name == "__del__":
+                raise KeyboardInterrupt
+
+        client = synod.aio.Client()
+        sys.settrace(interrupt)
+        del client
+    """)
+    assert "KeyboardInterrupt" in result.stderr
+
+
+def test_a_registration_that_is_left_in_a_closed_loop_is_collected_quietly(ensemble, name):
+    async def check():
+        loop.stop()
+        await loop.create_future()
+
+    loop, client = asyncio.new_event_loop(), ensemble.aio_client()
+    opening = client.register(name, "10.0.0.7", 80, checks=[synod.LocalCheck("function", check, timeout=WAIT)])
+    loop.call_soon(opening.send, None)
+    loop.set_exception_handler(lambda *_: None)  # the check's task is destroyed with the loop
+    loop.run_forever()
+    loop.close()
+    opening.close()
+    asyncio.run(client.close())
+    del opening, client
+    gc.collect()
+
+
 def test_a_child_leaves_the_parent_alone(ensemble, path):
     result = run_python(ensemble, """
         import asyncio, multiprocessing, os, sys, warnings, synod, synod.aio
