@@ -2,7 +2,6 @@
 
 import asyncio
 import concurrent.futures
-import contextlib
 import copy
 import gc
 import logging
@@ -21,7 +20,7 @@ import pytest
 
 import synod
 import synod.aio
-from harness import WAIT, async_until, run_python, until
+from harness import STEADY, WAIT, async_until, check_closing, run_python, until
 from synod import _arguments
 
 ENSEMBLE = {"size": 1}
@@ -48,12 +47,12 @@ def direct(ensemble):
 
 
 def check_sessions_closed(client, path, action):
-    """ACTION creates ephemeral children of its argument.  Closing gives up after a second, so it gets three tries."""
-    for parent in (path + "a", path + "b", path + "c"):
-        action(parent)
-        with contextlib.suppress(AssertionError):
-            return until(lambda: client.list(parent) == [], 10)
-    pytest.fail("a session was not closed")
+    """ACTION creates ephemeral children of its argument."""
+    def close_a_client(suffix):
+        action(path + suffix)
+        return lambda: client.list(path + suffix) == []
+
+    check_closing(close_a_client)
 
 
 def descriptors():
@@ -229,7 +228,7 @@ async def test_each_task_and_thread_has_its_own_trace(synod_ensemble_factory, tm
         return len(lines) == 4 and [re.findall(r"(\w{4})2f3577b3", line) for _, line in lines]
 
     audit = tmp_path / "audit.log"
-    ensemble = synod_ensemble_factory(1, settings={"audit": str(audit), "audit_writes": "on"})
+    ensemble = synod_ensemble_factory(1, settings={**STEADY, "audit": str(audit), "audit_writes": "on"})
     async with ensemble.aio_client() as client:
         await asyncio.gather(write(1), write(2))
     with synod.trace(TRACE):
