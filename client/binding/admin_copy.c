@@ -69,6 +69,18 @@ fill_file(struct binding_work *work, int fd)
 	return SYNOD_OK;
 }
 
+/* Like rename(), but fail if FILE exists.  Some file systems, such as NFS, need link() for that. */
+static int
+rename_to_new(const char *partial, const char *file)
+{
+	if (renameat2(AT_FDCWD, partial, AT_FDCWD, file, RENAME_NOREPLACE) == 0)
+		return 0;
+	if ((errno != EINVAL && errno != ENOSYS) || link(partial, file) != 0)
+		return -1;
+	unlink(partial);
+	return 0;
+}
+
 static int
 copy_to_file(struct binding_work *work)
 {
@@ -86,8 +98,8 @@ copy_to_file(struct binding_work *work)
 		return fail(work, "create", errno);
 	error = fill_file(work, fd);
 	close(fd);
-	if (error == SYNOD_OK && rename(partial, file) != 0)
-		error = fail(work, "rename", errno);
+	if (error == SYNOD_OK && rename_to_new(partial, file) != 0)
+		error = fail(work, "create", errno);
 	if (error != SYNOD_OK)
 		unlink(partial);
 	return error;

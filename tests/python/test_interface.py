@@ -4,8 +4,11 @@ import concurrent.futures
 import contextlib
 import inspect
 import os
+import pickle
 import subprocess
 import sys
+import threading
+import time
 import types
 from decimal import Decimal
 from fractions import Fraction
@@ -14,7 +17,7 @@ import pytest
 
 import synod
 import synod.aio
-from harness import WAIT, until
+from harness import WAIT, async_until, run_python, until
 
 ENSEMBLE = {"size": 1, "secure": False}  # a released program clears $SYNOD_CREDENTIALS
 RELEASE = "c0e265de45926afe62c13267283c461aa9f48198"
@@ -129,6 +132,82 @@ def test_unusual_released_usage_still_works(ensemble, path):
             client.get(path, "local", -1)
 
 
+@pytest.mark.parametrize("empty", ["", b"", [], (), {}])
+def test_anything_empty_is_an_empty_collection(client, name, path, empty):
+    client.register(name, "10.0.0.7", 80, tags=empty, metadata=empty).close()
+    client.put(path, when=empty)
+    assert client.transact([("delete", path, None, {"when": empty})], empty, empty).held
+
+
+def test_a_refused_argument_also_raises_the_released_error(client, path):
+    for released, builtin, call in (
+            (synod.BadArgument, TypeError, lambda: client.get(None)),
+            (synod.BadArgument, TypeError, lambda: client.transact([("put", None)])),
+            (synod.BadArgument, TypeError, lambda: client.register("web", "10.0.0.7", 80, tags=[None])),
+            (synod.BadArgument, ValueError, lambda: client.register("web", "10.0.0.7", 70000)),
+            (synod.BadArgument, ValueError, lambda: client.transact([], [(None, "version", 1)])),
+            (synod.BadArgument, ValueError, lambda: client.lock(path, holders=-1)),
+            (synod.BadArgument, ValueError, lambda: client.lease(-1)),
+            (synod.Conflict, ValueError, lambda: client.put(path, when={"version": -1})),
+            (synod.NoLease, ValueError, lambda: client.put(path, lease=-1)),
+            (synod.Fenced, ValueError, lambda: client.put(path, guard=(path, -1))),
+            (synod.Timeout, ValueError, lambda: client.resolver("web").wait(-1))):
+        error = pytest.raises(released, call).value
+        copy = pickle.loads(pickle.dumps(error))
+        assert isinstance(copy, builtin) and (type(copy), str(copy)) == (type(error), str(error))
+        assert copy.code == released.code
+
+
+def test_a_time_may_exceed_the_range_of_a_float(client, path):
+    client.put(path, timeout=10**400)
+    with client.watch(path + "/nothing") as watch:
+        assert watch.next(-10**400) is None
+    pytest.raises(ValueError, client.lease, 10**400)
+
+
+def test_an_old_python_is_refused():
+    assert "needs Python 3.9 or later, and this is Python 3.8" in run_python(None, """
+        import sys
+        sys.version_info = (3, 8, 18)
+        try:
+            import synod
+        except ImportError as error:
+            print(error)
+    """).stdout
+
+
+async def test_any_thread_reads_the_state_of_an_asyncio_client(aio_client):
+    await async_until(lambda: aio_client.state.state == "connected")
+    with concurrent.futures.ThreadPoolExecutor(1) as worker:
+        assert worker.submit(lambda: aio_client.state).result(WAIT) is aio_client.state
+
+
+async def test_a_cache_with_no_wait_returns_unloaded(ensemble, client, aio_client, path):
+    ensemble.members[0].pause()
+    try:
+        blocking, asynchronous = client.cache(path, wait=0), await aio_client.cache(path, wait=0)
+        assert not blocking.status.is_loaded and not asynchronous.status.is_loaded
+    finally:
+        ensemble.members[0].resume()
+    blocking.wait(0, WAIT)
+    await asynchronous.wait(0, WAIT)
+
+
+def test_a_copy_keeps_a_file_that_was_created_meanwhile(ensemble, client, tmp_path):
+    file = tmp_path / "copy"
+    client.exists("/")
+    with concurrent.futures.ThreadPoolExecutor(1) as worker:
+        ensemble.members[0].pause()
+        try:
+            copying = worker.submit(client.copy_database, file, timeout=WAIT)
+            until(lambda: os.listdir(tmp_path))
+            file.write_text("other")
+        finally:
+            ensemble.members[0].resume()
+        pytest.raises(synod.Io, copying.result, WAIT).match("exists")
+    assert os.listdir(tmp_path) == ["copy"] and file.read_text() == "other"
+
+
 def test_a_star_import_replaces_no_common_name():
     names = {"client": 1, "retry": 1, "Queue": 1, "Counter": 1}
     exec("from synod import *", names)
@@ -183,3 +262,103 @@ def test_the_released_module_works_with_this_library(ensemble, client, tmp_path)
         client.delete("/quickstart", recursive=True)
     with start(ensemble, "examples/quickstart.py", PYTHONPATH=os.fspath(tmp_path)) as process:
         assert process.wait(WAIT) == 0
+
+
+# The callback thread, which 0.2.0 did not have, must not make programs miss events.
+
+
+@contextlib.contextmanager
+def late_callbacks(monkeypatch):
+    """The callback threads deliver nothing until a caller waits for them."""
+    is_awaited = threading.Event()
+
+    def deliver(*arguments, real=synod._blocking._deliver):
+        is_awaited.wait(WAIT)
+        return real(*arguments)
+
+    def join(thread, timeout=None, real=threading.Thread.join):
+        is_awaited.set()
+        real(thread, timeout)
+
+    monkeypatch.setattr("synod._blocking._deliver", deliver)
+    monkeypatch.setattr("synod._blocking._CALLBACK_WAIT_S", WAIT)
+    monkeypatch.setattr("synod._blocking.time", types.SimpleNamespace(
+        monotonic=time.monotonic, sleep=lambda seconds: (is_awaited.set(), time.sleep(seconds))))
+    monkeypatch.setattr("threading.Thread.join", join)
+    try:
+        yield
+    finally:
+        is_awaited.set()
+
+
+@pytest.mark.parametrize("call", [lambda client: client.exists("/"), lambda client: client.lock("/first"),
+                                  lambda client: client.register("first", "10.0.0.7", 80)])
+def test_the_first_call_returns_after_on_state(ensemble, monkeypatch, call):
+    monkeypatch.setattr("synod._blocking._STATE_WAIT_S", WAIT)
+    states = []
+    with late_callbacks(monkeypatch), ensemble.client(on_state=states.append) as client:
+        call(client)
+        assert "connected" in [state.state for state in states]
+
+
+def test_close_delivers_the_queued_states(ensemble, monkeypatch):
+    monkeypatch.setattr("synod._blocking._STATE_WAIT_S", 0)
+    states = []
+    with late_callbacks(monkeypatch):
+        with ensemble.client(on_state=states.append) as client:
+            client.exists("/")
+            assert not states
+        assert "connected" in [state.state for state in states]
+
+
+def test_the_exit_handler_delivers_the_queued_states(ensemble):
+    assert "connected" in run_python(ensemble, """
+        import sys, time, synod
+
+        def deliver(*arguments, real=synod._blocking._deliver):
+            while not (synod._handle.exiting.is_set() and client.closed):
+                time.sleep(0.001)
+            return real(*arguments)
+
+        synod._blocking._deliver, synod._blocking._STATE_WAIT_S = deliver, 0
+        synod._blocking._CALLBACK_WAIT_S = int(sys.argv[1])
+        client = synod.Client(on_state=lambda state: print(state.state))
+        client.exists("/")
+    """, WAIT).stdout
+
+
+@pytest.mark.parametrize("end", [lambda client, lock: lock.close(), lambda client, lock: client.close()])
+def test_an_on_lost_that_is_due_is_delivered(ensemble, monkeypatch, path, end):
+    lost = []
+    with late_callbacks(monkeypatch), ensemble.client() as client:
+        lock = client.lock(path, on_lost=lost.append)
+        client.delete(lock.contender)
+        assert lock.wait_lost(WAIT) and not lost
+        end(client, lock)
+        assert lost == [lock]
+
+
+def test_a_caller_may_hold_a_mutex_that_callbacks_need(ensemble, monkeypatch, path):
+    def callback(_):
+        with mutex:
+            pass
+
+    monkeypatch.setattr("synod._blocking._STATE_WAIT_S", 0.01)
+    monkeypatch.setattr("synod._blocking._CALLBACK_WAIT_S", 0.01)
+    with (mutex := threading.Lock()), ensemble.client(on_state=callback) as client:
+        lock = client.lock(path, on_lost=callback)
+        client.delete(lock.contender)
+        assert lock.wait_lost(WAIT)
+        lock.close()
+
+
+def test_a_callback_does_not_wait_for_itself(ensemble, monkeypatch, path):
+    def on_lost(lock):
+        lock.close()
+        client.close()
+        is_done.set()
+
+    monkeypatch.setattr("synod._blocking._CALLBACK_WAIT_S", 10 * WAIT)
+    client, is_done = ensemble.client(), threading.Event()
+    ensemble.client().delete(client.lock(path, on_lost=on_lost).contender)
+    assert is_done.wait(WAIT)

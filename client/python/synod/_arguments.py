@@ -10,6 +10,8 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Optional, SupportsIndex, TypeVar, Union
 
+from .errors import BadArgument, Conflict, Error, Fenced, NoLease, Timeout
+
 T = TypeVar("T")
 
 Text = Union[str, bytes]
@@ -21,8 +23,45 @@ U64_MAX = 2**64 - 1
 FOREVER_MS = U32_MAX
 
 
+class ArgumentError(Error):
+    """A TypeError or ValueError that is also the error with which 0.2.0, which did not check the argument, failed."""
+
+    def __init__(self, message: str) -> None:
+        super().__init__("", message)
+        self.args = (message,)
+
+
+class MissingArgument(ArgumentError, BadArgument, TypeError):
+    """None or an empty string where something else is required."""
+
+
+class OutOfRange(ArgumentError, BadArgument, ValueError):
+    """A value out of range."""
+
+
+class ConditionOutOfRange(ArgumentError, Conflict, ValueError):
+    """A condition on a number that no node can have."""
+
+
+class LeaseOutOfRange(ArgumentError, NoLease, ValueError):
+    """An id that no lease can have."""
+
+
+class TokenOutOfRange(ArgumentError, Fenced, ValueError):
+    """A fencing token that no lock can have."""
+
+
+class CountOutOfRange(ArgumentError, Timeout, ValueError):
+    """A number of instances that no service can have."""
+
+
+def _is_empty_string(value: object) -> bool:
+    return isinstance(value, (str, bytes)) and not value
+
+
 def wrong_type(what: str, expected: str, value: object) -> TypeError:
-    return TypeError("%s must be %s, not %s" % (what, expected, type(value).__name__))
+    message = "%s must be %s, not %s" % (what, expected, type(value).__name__)
+    return MissingArgument(message) if value is None or _is_empty_string(value) else TypeError(message)
 
 
 def data(value: Optional[Data], what: str = "data") -> Optional[bytes]:
@@ -61,19 +100,22 @@ def file_name(value: Optional[FileName], what: str) -> Optional[bytes]:
 
 
 def items(values: Iterable[T], what: str) -> "list[T]":
-    """Return a list.  A string is refused, because it would be taken as its characters."""
+    """Return a list.  A string is refused, because it would be taken as its characters, unless it has none."""
+    if _is_empty_string(values):
+        return []
     if isinstance(values, (str, bytes, bytearray, memoryview)) or not isinstance(values, Iterable):
         raise wrong_type(what, "a list", values)
     return list(values)
 
 
-def integer(value: SupportsIndex, what: str, low: int = 0, high: int = U64_MAX) -> int:
+def integer(value: SupportsIndex, what: str, low: int = 0, high: int = U64_MAX,
+            error: "type[ArgumentError]" = OutOfRange) -> int:
     try:
         number = operator.index(value)
     except TypeError:
         raise wrong_type(what, "an integer", value) from None
     if not low <= number <= high:
-        raise ValueError("%s must be between %d and %d, not %d" % (what, low, high, number))
+        raise error("%s must be between %d and %d, not %d" % (what, low, high, number))
     return number
 
 
@@ -92,9 +134,13 @@ def seconds(value: Optional[float], what: str) -> float:
         return math.inf
     if not isinstance(value, (float, int, numbers.Number)):
         raise wrong_type(what, "a number of seconds", value)
-    if math.isnan(value):
+    try:
+        length = float(value)
+    except OverflowError:
+        length = math.inf if value > 0 else 0.0
+    if math.isnan(length):
         raise ValueError("%s must be a number of seconds, not %r" % (what, value))
-    return max(0.0, float(value))
+    return max(0.0, length)
 
 
 def timeout_ms(value: Optional[float], what: str = "timeout") -> int:
@@ -106,5 +152,5 @@ def duration_ms(value: Optional[float], what: str, high_ms: int = U32_MAX) -> in
     """Return a finite duration, such as a TTL.  Only None and 0 give 0."""
     length = 0.0 if value is None else seconds(value, what)
     if length * 1000 > high_ms or (value is not None and value < 0):
-        raise ValueError("%s must be between 0 and %s seconds, not %r" % (what, high_ms / 1000, value))
+        raise OutOfRange("%s must be between 0 and %s seconds, not %r" % (what, high_ms / 1000, value))
     return max(1, round(length * 1000)) if length else 0

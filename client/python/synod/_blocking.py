@@ -13,7 +13,7 @@ from typing import Callable, Optional, TypeVar
 from . import _handle
 from ._core import (ABORT_WAIT_S, READY_MAX, SLICE_MS, ClientCore, ReadyIds, await_closed, log, log_exception,
                     release_client)
-from ._decoding import Record
+from ._decoding import FINAL, Record
 from ._handle import Handle, Operation, Request, check_cancel
 from ._library import function
 from .context import current_cancel
@@ -24,6 +24,8 @@ C = TypeVar("C", bound="BlockingBase")
 
 _IDLE_MS = 3_600_000
 _CALLBACK_WAIT_S = 2.0  # close() may be called with a mutex held that the running callback needs
+_STATE_WAIT_S = 0.25  # and so may any other call
+_DELIVERY_POLL_S = 0.001
 _GREEN_PAUSE_MIN_S = 0.001
 GREEN_PAUSE_MAX_S = 0.02
 
@@ -37,12 +39,16 @@ def _deliver(reference: "weakref.ref[BlockingBase]", id: int, ready: "list[int]"
         return False
     for ready_id in ready:
         try:
+            client._id_in_delivery = ready_id
             if not client._deliver(ready_id) and ready_id == id:
                 return False
         except BaseException:  # such as SystemExit, which must not end the delivery of other events
             if not _handle.exiting.is_set():
                 log_exception(_deliver)
             _handle.subscribe(ready_id)
+        finally:
+            client._own_deliveries += ready_id == id
+            client._id_in_delivery = 0
     return True
 
 
@@ -66,6 +72,10 @@ class BlockingBase(ClientCore):
 
     _thread: Optional[threading.Thread] = None
     _is_green = False
+    _reports_while_closing = True
+    _id_in_delivery = 0  # the object whose events the callback thread is taking and passing on
+    _own_deliveries = 0  # how often that was the client itself
+    _stalled_delivery = -1  # the value of _own_deliveries when a call last gave up waiting
 
     def _start(self) -> None:
         _handle.subscribe(self._id)
@@ -130,6 +140,7 @@ class BlockingBase(ClientCore):
                     _handle.cancel_operation(handle.id)
                 record = self._block(handle, _handle.wait_outcome, math.inf)
                 if record is not None:
+                    self._await_states()
                     return record
         finally:
             if cancel is not None:
@@ -150,6 +161,8 @@ class BlockingBase(ClientCore):
                 timeout = deadline - time.monotonic()
                 if record is None and cancel is not None:
                     check_cancel(handle.about)
+            if record is not None and record.kind == FINAL:  # Ctrl-C during this wait would lose any other event
+                self._await_states()
             return record
         finally:
             if cancel is not None:
@@ -181,21 +194,62 @@ class BlockingBase(ClientCore):
         await_closed(self._id)
         release_client(self._id)
 
-    def _await_callbacks(self) -> None:
+    def _can_await_callbacks(self) -> bool:
         thread = self._thread
-        if thread is not None and thread.ident != threading.get_ident() and not self._is_inherited():
-            thread.join(_CALLBACK_WAIT_S)
+        return thread is not None and thread.ident != threading.get_ident() and not self._is_inherited()
+
+    def _is_undelivered(self, id: int) -> bool:
+        """A fetch without a buffer takes no event.  The queue comes first, because an event moves on from there."""
+        is_queued = (id == self._id or id in self._listeners) and _handle.poll_next(id, 0, None, 0) > 0
+        return (is_queued or self._id_in_delivery == id) and not self._is_closing
+
+    def _await_delivery(self, id: int, timeout: float) -> bool:
+        """Wait until an object's events are delivered, or return False.  It polls, so signal handlers may call it."""
+        deadline = time.monotonic() + timeout
+        while self._is_undelivered(id) and self._can_await_callbacks():
+            if time.monotonic() >= deadline:
+                return False
+            time.sleep(_DELIVERY_POLL_S)
+        return True
+
+    def _await_states(self) -> None:
+        """Let the state listeners see what preceded a call's outcome.  A stuck callback delays only one call."""
+        deliveries = self._own_deliveries
+        if self._state_listeners and deliveries != self._stalled_delivery:
+            if not self._await_delivery(self._id, _STATE_WAIT_S):
+                self._stalled_delivery = deliveries
+
+    def _await_on_lost(self, lock: Handle) -> None:
+        self._await_delivery(lock.id, _CALLBACK_WAIT_S)
+
+    def _end_after_losses(self) -> float:
+        deadline = time.monotonic() + _CALLBACK_WAIT_S
+        try:
+            for handle, _ in self._listeners.copy().values():
+                if handle.is_lock:
+                    self._await_delivery(handle.id, deadline - time.monotonic())
+        finally:
+            self._end()
+        return max(0.0, deadline - time.monotonic())
+
+    def _await_callbacks(self, timeout: float) -> None:
+        if self._thread is not None and self._can_await_callbacks():
+            self._thread.join(timeout)
+        self._reports_while_closing = False
 
     def close(self) -> None:
         """End the session, which deletes its ephemeral nodes and releases its locks.
 
         Calls in other threads raise Closed, or Unknown for a write that was sent.  It may be called repeatedly, from
-        any thread, callback or signal handler.  In a forked child it does not affect the parent."""
-        self._end()
+        any thread, callback or signal handler.  In a forked child it does not affect the parent.  Outside a callback,
+        it waits up to 2 seconds for the calls of on_state, on_loss and on_lost that are due."""
         try:
+            timeout = self._end_after_losses()
             await_closed(self._id)
-            self._await_callbacks()
+            self._await_callbacks(timeout)
         finally:  # after Ctrl-C, closing continues in the background and does not delay the exit
+            self._reports_while_closing = False
+            self._is_closing = True
             release_client(self._id)
 
     def __enter__(self: C) -> C:

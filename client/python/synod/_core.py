@@ -79,14 +79,13 @@ def _close_all() -> None:
     _handle.exiting.set()  # first, so that a client that is being opened is either found here or sees this
     references = _unreleased.copy()
     clients = [client for client in (reference() for reference in references.values()) if client is not None]
-    for client in clients:
-        client._end()
+    patience = [client._end_after_losses() for client in clients]
     for id in references:  # an interrupted finalizer has not ended its client
         _handle.end(id)
     for id in references:
         await_closed(id)
-    for client in clients:
-        client._await_callbacks()
+    for client, timeout in zip(clients, patience):
+        client._await_callbacks(timeout)
 
 
 def _end_daemon_at_exit() -> None:
@@ -154,6 +153,7 @@ class ClientCore:
 
     _id = 0
     _is_closing = True  # until it is open
+    _reports_while_closing = False  # whether on_state and on_loss still get their queued events
 
     def __init__(self, endpoints: Union[Text, Iterable[Text], None] = None, session_timeout: Optional[float] = None,
                  timeout: Optional[float] = None, on_state: Optional[Callable[[State], object]] = None,
@@ -225,7 +225,7 @@ class ClientCore:
         return self._process != getpid()
 
     def _end(self) -> None:
-        """Begin to close.  No callback starts after this."""
+        """Begin to close.  No callback of a lock or another object starts after this."""
         self._is_closing = True
         _handle.end(self._id)
         self._listeners.clear()
@@ -241,8 +241,16 @@ class ClientCore:
         """Close a client that is being collected."""
         raise NotImplementedError
 
-    def _await_callbacks(self) -> None:
-        """Wait for a callback that is still running in another thread after the client was closed."""
+    def _end_after_losses(self) -> float:
+        """Like _end(), after any on_lost that is due.  Return the timeout for _await_callbacks()."""
+        self._end()
+        return 0.0
+
+    def _await_callbacks(self, timeout: float) -> None:
+        """Wait until another thread has delivered the last events of the closed client."""
+
+    def _expect_events(self) -> None:
+        """Start the delivery of events, if that is still necessary and this thread can."""
 
     def _check_caller(self) -> None:
         """Raise if this thread or task may not use the client."""
@@ -271,7 +279,15 @@ class ClientCore:
 
     def _invoke(self, callback: Optional[Callable[..., object]], *arguments: object) -> None:
         """Call the application from a listener, and log its exception."""
-        if callback is None or self._is_closing:
+        if not self._is_closing:
+            self._run_callback(callback, *arguments)
+
+    def _report_own_event(self, callback: Optional[Callable[..., object]], event: object) -> None:
+        if not self._is_closing or self._reports_while_closing:
+            self._run_callback(callback, event)
+
+    def _run_callback(self, callback: Optional[Callable[..., object]], *arguments: object) -> None:
+        if callback is None:
             return
         try:
             returned = callback(*arguments)
@@ -314,9 +330,9 @@ class ClientCore:
         elif record.kind == _STATE:
             self._state = state = _read_state(record)
             for listener in self._state_listeners.copy():
-                self._invoke(listener, state)
+                self._report_own_event(listener, state)
         elif record.kind == _LOSS:
-            self._invoke(self._on_loss, read_change(record))
+            self._report_own_event(self._on_loss, read_change(record))
 
     # Questions that need no member.  They never block.
 
@@ -329,7 +345,7 @@ class ClientCore:
     def state(self) -> State:
         """The latest state change that was passed to the state listeners."""
         ask(_session, self._id, "client")
-        self._check_caller()
+        self._expect_events()
         return self._state
 
     def add_state_listener(self, listener: Callable[[State], object]) -> None:

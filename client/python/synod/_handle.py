@@ -83,6 +83,8 @@ class Handle:
 
     _release = staticmethod(release)
 
+    is_lock = False
+
     # The finalizer runs no bytecode.  A signal handler could otherwise run inside it, and Python discards the
     # exceptions of finalizers, so Ctrl-C would be lost.
     __del__ = property(operator.attrgetter("_finalize"))

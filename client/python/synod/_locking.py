@@ -87,6 +87,7 @@ class _LockHandle(Handle):
 
     __slots__ = ("owner",)
 
+    is_lock = True
     owner: object
 
 

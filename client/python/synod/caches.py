@@ -265,12 +265,13 @@ class CachesMixin(BlockingBase):
         on_status    called with a CacheStatus when is_loaded, is_stale or the error changes
         bytes_max    the limit on paths, data and about 130 bytes per node; default 256 MiB
         allow_stale  load from a member's own state if it has no quorum
-        load         return only when the cache is loaded, and raise Timeout after WAIT seconds
+        load         return only when the cache is loaded, and raise Timeout after WAIT seconds.  With wait=0 it
+                     returns at once, as with load=False
 
         A cache without callbacks is closed when it is no longer referenced."""
         cache = Cache(self, path, on_change, on_status, bytes_max, allow_stale)
         try:
-            if load:
+            if load and _arguments.seconds(wait, "wait") > 0:
                 cache.wait(0, wait)
         except BaseException:
             cache.close()

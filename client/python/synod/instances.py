@@ -14,7 +14,6 @@ from ._handle import Request
 from ._library import constructor
 from ._options import LeaseId, id_of
 from ._structures import reserved
-from .errors import BadArgument
 
 __all__ = ["Check", "CheckResult", "Instance"]
 
@@ -96,10 +95,6 @@ class Instance(_InstanceFields):
     modified: int = 0
 
 
-class _OutOfRange(BadArgument, ValueError):
-    """Earlier releases raised BadArgument for a port or weight out of range."""
-
-
 # ---- decoding: see client/binding/instances.h ----
 
 
@@ -157,10 +152,7 @@ class _Registration(ctypes.Structure):
 
 
 def port_or_weight(value: int, what: str, low: int) -> int:
-    try:
-        return integer(value, what, low, 65535)
-    except ValueError as error:
-        raise _OutOfRange(what, str(error)) from None
+    return integer(value, what, low, 65535)
 
 
 def brake_percent(brake: Optional[int]) -> int:
@@ -170,7 +162,7 @@ def brake_percent(brake: Optional[int]) -> int:
 def instance_structure(id: Optional[Text], address: Text, port: int, health: str, weight: int, zone: Optional[Text],
                        version: Optional[Text], tags: Iterable[Text],
                        metadata: Optional[Metadata]) -> InstanceStructure:
-    if metadata is not None and not isinstance(metadata, Mapping):
+    if metadata and not isinstance(metadata, Mapping):
         raise _arguments.wrong_type("metadata", "a mapping", metadata)
     names = [text(tag, "a tag") for tag in _arguments.items(tags, "tags")]
     pairs = [PairStructure(text(name, "a name in metadata"), text(value, "a value in metadata"))

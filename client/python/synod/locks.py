@@ -39,6 +39,7 @@ class Lock(LockBase):
             thread = threading.current_thread()
             self._request(thread, thread if thread is threading.main_thread() else None)
             self._accept(client._wait(self._handle))
+            client._await_states()
             return self
         except BaseException:
             self._abandon()
@@ -51,7 +52,14 @@ class Lock(LockBase):
     def release(self, timeout: Optional[float] = None) -> None:
         """Release the lock.  It may be repeated, and continues in the background if it is interrupted.
 
-        Raises NotHeld if the lock was lost, and Unknown if the ensemble does not respond within TIMEOUT."""
+        Raises NotHeld if the lock was lost, and Unknown if the ensemble does not respond within TIMEOUT.  Outside a
+        callback, it first waits up to 2 seconds for a call of on_lost that is due."""
+        try:
+            if self._on_lost is not None:
+                self._client._await_on_lost(self._handle)
+        except BaseException:
+            self._abandon()
+            raise
         operation = self._begin_release(timeout)
         if operation is not None:
             check(self._client._outcome(operation, cancellable=False).error, self.path)

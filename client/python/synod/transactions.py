@@ -89,7 +89,8 @@ class _Branch:
             try:
                 self._fill(self.array[index], _arguments.items(row, "it"), verbs)
             except (TypeError, ValueError) as error:
-                kind = TypeError if isinstance(error, TypeError) else ValueError
+                plain = TypeError if isinstance(error, TypeError) else ValueError
+                kind = type(error) if isinstance(error, _arguments.ArgumentError) else plain
                 raise kind("operation %d of %s: %s" % (index, what, error)) from None
 
     def _fill(self, operation: _Operation, row: "list[object]", verbs: Mapping[str, int]) -> None:

@@ -56,6 +56,10 @@ class AsyncBase(ClientCore):
     def _check_caller(self) -> None:
         self._attach()
 
+    def _expect_events(self) -> None:
+        if self._pump is None:
+            self._start()
+
     def _adopt(self, callback: object, returned: object) -> None:
         """A task or future is already running by itself, as after `lambda event: create_task(...)`."""
         if inspect.isawaitable(returned) and not asyncio.isfuture(returned):

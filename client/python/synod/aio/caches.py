@@ -37,7 +37,7 @@ class Cache(CacheCore):
 
     async def __aenter__(self) -> "Cache":
         try:
-            if self._must_load:
+            if self._must_load and self._load_timeout > 0:
                 await self.wait(0, self._load_timeout)
                 self._must_load = False
         except BaseException:
