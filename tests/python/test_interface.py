@@ -111,8 +111,13 @@ def test_unusual_released_usage_still_works(ensemble, path):
         def __init__(self):
             self.state, self.closed = "starting", None
             super().__init__(ensemble.endpoints, Decimal(30), Fraction(121, 2), credentials=ensemble.credentials)
+            self._id = self._state = self._thread = self._listeners = "the application's"
+            self.exists("/")
+
+        _run = _start = _end = _open = _wait = None
 
     with Application() as client, ensemble.client() as other:
+        assert client._state == "the application's"
         assert (client.state, client.closed) == ("starting", None)
         client.put(path.encode(), None, parents=1, when=[], lease=None, guard=None, ttl=None)
         client.put(path + "/expired", ttl=-1)

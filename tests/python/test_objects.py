@@ -171,8 +171,8 @@ def test_a_cancelled_close_releases_a_client_that_was_never_used(ensemble):
         closing = asyncio.create_task(first.close())
         await asyncio.sleep(0)
         closing.cancel()
-        await async_until(lambda: synod._handle.fetch(synod._handle.poll_outcome, first._id, 0))
+        await async_until(lambda: synod._handle.fetch(synod._handle.poll_outcome, first._client_id, 0))
         await second.close()
 
     asyncio.run(close_both())
-    assert first._id not in synod._core._unreleased
+    assert first._client_id not in synod._core._unreleased

@@ -70,28 +70,28 @@ def _has_green_threads() -> bool:
 class BlockingBase(ClientCore):
     """The base of the mixins of synod.Client."""
 
-    _thread: Optional[threading.Thread] = None
+    _callback_thread: Optional[threading.Thread] = None
     _is_green = False
     _reports_while_closing = True
     _id_in_delivery = 0  # the object whose events the callback thread is taking and passing on
     _own_deliveries = 0  # how often that was the client itself
     _stalled_delivery = -1  # the value of _own_deliveries when a call last gave up waiting
 
-    def _start(self) -> None:
-        _handle.subscribe(self._id)
+    def _start_delivery(self) -> None:
+        _handle.subscribe(self._client_id)
         self._is_green = _has_green_threads()
-        thread = threading.Thread(target=_run_callbacks, args=(weakref.ref(self), self._id, self._is_green),
+        thread = threading.Thread(target=_run_callbacks, args=(weakref.ref(self), self._client_id, self._is_green),
                                   name="synod", daemon=True)
         try:
             contextvars.Context().run(thread.start)  # a thread may inherit the trace context and the Cancel token
-            self._thread = thread
+            self._callback_thread = thread
         except RuntimeError:  # Python 3.12 starts no thread in an exit handler; calls work without one
             if self._state_listeners or self._on_loss is not None:
                 raise
             log.debug("cannot start the callback thread; the library's log is not forwarded")
 
     def _listen(self, handle: Handle, listener: Callable[[Record], None]) -> None:
-        if self._thread is None:
+        if self._callback_thread is None:
             raise RuntimeError("this client cannot run callbacks, because its thread could not be started")
         super()._listen(handle, listener)
 
@@ -105,7 +105,7 @@ class BlockingBase(ClientCore):
             returned.close()
             raise TypeError("the callback returned a coroutine, which only synod.aio.Client can run")
 
-    def _run(self, request: Request[T]) -> T:
+    def _run_request(self, request: Request[T]) -> T:
         """Perform a request.  An exception from a signal handler cancels it."""
         operation = Operation(self, request.about)
         try:
@@ -146,7 +146,7 @@ class BlockingBase(ClientCore):
             if cancel is not None:
                 cancel._waits.pop(key, None)
 
-    def _wait(self, handle: Handle, timeout: float = math.inf, cancellable: bool = True) -> Optional[Record]:
+    def _await_event(self, handle: Handle, timeout: float = math.inf, cancellable: bool = True) -> Optional[Record]:
         """Return the next event, or None after TIMEOUT.  Raises Closed, Forked, or Cancelled for a Cancel token."""
         cancel = current_cancel() if cancellable else None
         key = object()
@@ -190,17 +190,17 @@ class BlockingBase(ClientCore):
 
     def _abandon(self) -> None:
         """Wait, because the child of `multiprocessing` exits without running exit handlers."""
-        self._end()
-        await_closed(self._id)
-        release_client(self._id)
+        self._begin_close()
+        await_closed(self._client_id)
+        release_client(self._client_id)
 
     def _can_await_callbacks(self) -> bool:
-        thread = self._thread
+        thread = self._callback_thread
         return thread is not None and thread.ident != threading.get_ident() and not self._is_inherited()
 
     def _is_undelivered(self, id: int) -> bool:
         """A fetch without a buffer takes no event.  The queue comes first, because an event moves on from there."""
-        is_queued = (id == self._id or id in self._listeners) and _handle.poll_next(id, 0, None, 0) > 0
+        is_queued = (id == self._client_id or id in self._event_listeners) and _handle.poll_next(id, 0, None, 0) > 0
         return (is_queued or self._id_in_delivery == id) and not self._is_closing
 
     def _await_delivery(self, id: int, timeout: float) -> bool:
@@ -216,7 +216,7 @@ class BlockingBase(ClientCore):
         """Let the state listeners see what preceded a call's outcome.  A stuck callback delays only one call."""
         deliveries = self._own_deliveries
         if self._state_listeners and deliveries != self._stalled_delivery:
-            if not self._await_delivery(self._id, _STATE_WAIT_S):
+            if not self._await_delivery(self._client_id, _STATE_WAIT_S):
                 self._stalled_delivery = deliveries
 
     def _await_on_lost(self, lock: Handle) -> None:
@@ -225,16 +225,16 @@ class BlockingBase(ClientCore):
     def _end_after_losses(self) -> float:
         deadline = time.monotonic() + _CALLBACK_WAIT_S
         try:
-            for handle, _ in self._listeners.copy().values():
+            for handle, _ in self._event_listeners.copy().values():
                 if handle.is_lock:
                     self._await_delivery(handle.id, deadline - time.monotonic())
         finally:
-            self._end()
+            self._begin_close()
         return max(0.0, deadline - time.monotonic())
 
     def _await_callbacks(self, timeout: float) -> None:
-        if self._thread is not None and self._can_await_callbacks():
-            self._thread.join(timeout)
+        if self._callback_thread is not None and self._can_await_callbacks():
+            self._callback_thread.join(timeout)
         self._reports_while_closing = False
 
     def close(self) -> None:
@@ -245,12 +245,12 @@ class BlockingBase(ClientCore):
         it waits up to 2 seconds for the calls of on_state, on_loss and on_lost that are due."""
         try:
             timeout = self._end_after_losses()
-            await_closed(self._id)
+            await_closed(self._client_id)
             self._await_callbacks(timeout)
         finally:  # after Ctrl-C, closing continues in the background and does not delay the exit
             self._reports_while_closing = False
             self._is_closing = True
-            release_client(self._id)
+            release_client(self._client_id)
 
     def __enter__(self: C) -> C:
         return self

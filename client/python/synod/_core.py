@@ -151,7 +151,7 @@ class _Overridable(Generic[T]):
 class ClientCore:
     """The base of both clients."""
 
-    _id = 0
+    _client_id = 0
     _is_closing = True  # until it is open
     _reports_while_closing = False  # whether on_state and on_loss still get their queued events
 
@@ -165,9 +165,9 @@ class ClientCore:
         self._check_callback(on_loss, "on_loss")
         self._state_listeners = [on_state] if on_state is not None else []
         self._on_loss = on_loss
-        self._state = State("suspended", 0.0, None, "not connected yet")
+        self._latest_state = State("suspended", 0.0, None, "not connected yet")
         self._kept: "dict[int, Handle]" = {}
-        self._listeners: "dict[int, tuple[Handle, Callable[[Record], None]]]" = {}
+        self._event_listeners: "dict[int, tuple[Handle, Callable[[Record], None]]]" = {}
         self._owns_nodes = resume is not None  # the session may have ephemeral nodes
         self._process = os.getpid()
         options = _structures.Options(
@@ -182,27 +182,27 @@ class ClientCore:
             options.tls = ctypes.pointer(_tls_structure(tls))
         if resume is not None:
             options.resume = ctypes.pointer(_key_structure(resume))
-        self._open(options)
+        self._open_client(options)
 
-    def _open(self, options: _structures.Options) -> None:
-        self._id = _handle.new_id()
+    def _open_client(self, options: _structures.Options) -> None:
+        self._client_id = _handle.new_id()
         try:
-            _unreleased[self._id] = weakref.ref(self)
+            _unreleased[self._client_id] = weakref.ref(self)
             _end_daemon_at_exit()
-            code = _open(self._id, options, self._on_loss is not None)
+            code = _open(self._client_id, options, self._on_loss is not None)
             if code:
                 raise _handle.failure(code, options.endpoints or "open", self._reason())
             self._is_closing = False
             _end_daemon_at_exit()  # the exit handler may have come before the id existed
-            self._start()
+            self._start_delivery()
         except BaseException:
             self._is_closing = True
-            release_client(self._id)
+            release_client(self._client_id)
             raise
 
     def _reason(self) -> str:
         """Return the log line that explains why the client could not be opened."""
-        answer = fetch(_handle.poll_next, self._id, 0)
+        answer = fetch(_handle.poll_next, self._client_id, 0)
         record = Record(answer) if isinstance(answer, bytes) else None
         if record is None or record.kind != _LOG:
             return ""
@@ -212,7 +212,7 @@ class ClientCore:
     def __del__(self) -> None:
         if self._is_closing or self._is_inherited():
             return
-        holds_something = bool(self._kept or self._listeners or self._owns_nodes)
+        holds_something = bool(self._kept or self._event_listeners or self._owns_nodes)
         self._abandon()
         if holds_something and not _handle.exiting.is_set():
             warnings.warn("a synod client was collected without close(), which ended its locks, leases, "
@@ -224,16 +224,16 @@ class ClientCore:
     def _is_inherited(self, getpid: Callable[[], int] = os.getpid) -> bool:
         return self._process != getpid()
 
-    def _end(self) -> None:
+    def _begin_close(self) -> None:
         """Begin to close.  No callback of a lock or another object starts after this."""
         self._is_closing = True
-        _handle.end(self._id)
-        self._listeners.clear()
+        _handle.end(self._client_id)
+        self._event_listeners.clear()
         self._kept.clear()
 
     # What each API defines.
 
-    def _start(self) -> None:
+    def _start_delivery(self) -> None:
         """Arrange for events to be delivered."""
         raise NotImplementedError
 
@@ -242,8 +242,8 @@ class ClientCore:
         raise NotImplementedError
 
     def _end_after_losses(self) -> float:
-        """Like _end(), after any on_lost that is due.  Return the timeout for _await_callbacks()."""
-        self._end()
+        """Like _begin_close(), after any on_lost that is due.  Return the timeout for _await_callbacks()."""
+        self._begin_close()
         return 0.0
 
     def _await_callbacks(self, timeout: float) -> None:
@@ -271,10 +271,10 @@ class ClientCore:
     # Events.
 
     def _listen(self, handle: Handle, listener: Callable[[Record], None]) -> None:
-        self._listeners[handle.id] = (handle, listener)
+        self._event_listeners[handle.id] = (handle, listener)
         code = _handle.subscribe(handle.id)
         if code:
-            self._listeners.pop(handle.id, None)
+            self._event_listeners.pop(handle.id, None)
             check(code, handle.about)
 
     def _invoke(self, callback: Optional[Callable[..., object]], *arguments: object) -> None:
@@ -299,17 +299,17 @@ class ClientCore:
     def _deliver(self, id: int) -> bool:
         """Pass on some events of an object from the ready list.  Return False after the object's last one."""
         for _ in range(_BATCH):
-            listener = self._on_event if id == self._id else self._listeners.get(id, (None, None))[1]
+            listener = self._on_event if id == self._client_id else self._event_listeners.get(id, (None, None))[1]
             if listener is None:
                 return False
             answer = fetch(_handle.poll_next, id, 0)
             if answer == 0:
                 return True
-            if id != self._id and (self._is_closing or id not in self._listeners):
+            if id != self._client_id and (self._is_closing or id not in self._event_listeners):
                 return False
             record = Record(answer) if isinstance(answer, bytes) else final_record(answer)
             if record.kind == FINAL:
-                entry = self._listeners.pop(id, None)  # noqa: F841 (the handle must outlive the listener's call)
+                entry = self._event_listeners.pop(id, None)  # noqa: F841 (the handle must outlive the listener's call)
             try:
                 listener(record)
             except Exception:
@@ -328,7 +328,7 @@ class ClientCore:
         if record.kind == _LOG:
             log.log(_LEVELS.get(record.u32(), logging.INFO), "%s", record.text())
         elif record.kind == _STATE:
-            self._state = state = _read_state(record)
+            self._latest_state = state = _read_state(record)
             for listener in self._state_listeners.copy():
                 self._report_own_event(listener, state)
         elif record.kind == _LOSS:
@@ -344,16 +344,16 @@ class ClientCore:
     @_Overridable
     def state(self) -> State:
         """The latest state change that was passed to the state listeners."""
-        ask(_session, self._id, "client")
+        ask(_session, self._client_id, "client")
         self._expect_events()
-        return self._state
+        return self._latest_state
 
     def add_state_listener(self, listener: Callable[[State], object]) -> None:
         """Call LISTENER at every later state change, like on_state."""
         if listener is None:
             raise _arguments.wrong_type("listener", "callable", listener)
         self._check_callback(listener, "listener")
-        ask(_session, self._id, "client")
+        ask(_session, self._client_id, "client")
         self._check_caller()
         self._state_listeners.append(listener)
 
@@ -364,32 +364,33 @@ class ClientCore:
     @property
     def session(self) -> int:
         """The session's id, or 0 if none is open."""
-        return ask(_session, self._id, "client").numbers(_SESSION)[0]
+        return ask(_session, self._client_id, "client").numbers(_SESSION)[0]
 
     @property
     def session_remaining(self) -> float:
         """How long the session is still certain to exist, or 0 if none is open."""
-        return ask(_session, self._id, "client").numbers(_SESSION)[1] / 1000
+        return ask(_session, self._client_id, "client").numbers(_SESSION)[1] / 1000
 
     def session_key(self) -> SessionKey:
         """Return the key with which another client can take the session over.  Raises SessionEnded if none is open."""
-        reader = ask(_session_key, self._id, "client")
+        reader = ask(_session_key, self._client_id, "client")
         check(reader.u32(), "session")
         return SessionKey(reader.u64(), reader.data() or b"")
 
     def add_digest(self, user: Text, password: Text) -> None:
         """Prove a digest identity for node ACLs in all later calls."""
-        check(_add_digest(self._id, _arguments.text(user, "user"), _arguments.text(password, "password")), "digest")
+        code = _add_digest(self._client_id, _arguments.text(user, "user"), _arguments.text(password, "password"))
+        check(code, "digest")
 
     def problem(self) -> Optional[Error]:
         """Return the error with which calls will fail if the ensemble stays out of reach, or None if there is none."""
-        reader = ask(_problem, self._id, "client")
+        reader = ask(_problem, self._client_id, "client")
         code = reader.u32()
         return error_for(code, "", reader.text()) if code else None
 
     def statistics(self) -> Statistics:
         """Return the counters since the client was opened, and its current load."""
-        reader = ask(_statistics, self._id, "client")
+        reader = ask(_statistics, self._client_id, "client")
         numbers = reader.numbers(_STATISTICS)
         times = [microseconds / 1e6 for microseconds in numbers[7:10]]
         return Statistics._make((*numbers[:7], *times, *numbers[10:], reader.optional_text()))

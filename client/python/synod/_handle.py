@@ -99,7 +99,7 @@ class Handle:
              message: "Optional[ctypes.Array[ctypes.c_char]]" = None) -> None:
         """Call a function that was declared with constructor().  MESSAGE is where it explains a refusal."""
         self.client._check_caller()
-        code = create(self.id, self.client._id if parent is None else parent.id, current_trace(), *arguments)
+        code = create(self.id, self.client._client_id if parent is None else parent.id, current_trace(), *arguments)
         if code:
             self.release()
             raise failure(code, self.about, message.value.decode("utf-8", "replace") if message is not None else "")
@@ -139,7 +139,7 @@ class Handle:
 
     def release(self) -> None:
         """End the object, without waiting for the network.  May be repeated, from any thread."""
-        self.client._listeners.pop(self.id, None)  # first, so that the listener does not see the end
+        self.client._event_listeners.pop(self.id, None)  # first, so that the listener does not see the end
         release(self.id)
         self.client._kept.pop(self.id, None)
 
@@ -157,7 +157,7 @@ class Operation(Handle):
 
 
 class Request(Generic[T]):
-    """An operation with one outcome, which `client._run()` of either API performs.
+    """An operation with one outcome, which `client._run_request()` of either API performs.
 
     CREATE was declared with constructor(), and DECODE reads the payload of a success.  EXPLAIN may add to the exception
     of a failure, or replace it.  A request that releases something is not CANCELLABLE by a Cancel token."""

@@ -139,7 +139,7 @@ class LockBase(Grant):
                  wait: Optional[float], try_only: bool, on_lost: Optional[Callable[[L], object]],
                  delay: Optional[float]) -> None:
         client._check_callback(on_lost, "on_lost")
-        self._key = client._id, _arguments.text(path, "path")
+        self._key = client._client_id, _arguments.text(path, "path")
         is_expired = _arguments.seconds(wait, "wait") == 0
         self._tries_once = is_expired and not try_only
         self._options = LockOptions(wait_ms=0 if is_expired else _arguments.timeout_ms(wait, "wait"))

@@ -239,7 +239,7 @@ class Cache(CacheCore):
         """Wait until the cache is loaded and includes REVISION, as in cache.wait(client.put(...)).
 
         Returns the cache's revision.  Raises Timeout, or the error of the cache's status."""
-        return self._client._run(self._wait_request(revision, timeout))
+        return self._client._run_request(self._wait_request(revision, timeout))
 
     def close(self) -> None:
         """Stop updating the cache, and free it.  Any thread or callback may call it."""

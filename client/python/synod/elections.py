@@ -44,14 +44,14 @@ class Candidate(CandidateBase[Term]):
         seconds = _arguments.seconds(timeout, "timeout")
         handle = self._begin_next()
         try:
-            return self._finish_next(handle, self._client._wait(self._open_term(handle), seconds))
+            return self._finish_next(handle, self._client._await_event(self._open_term(handle), seconds))
         except BaseException:
             handle.release()
             raise
 
     def proclaim(self, value: Data, timeout: Optional[float] = None) -> None:
         """Replace the value, whether the candidate leads or not.  Later terms use it even if this write fails."""
-        self._client._run(self._proclaim_request(value, timeout))
+        self._client._run_request(self._proclaim_request(value, timeout))
 
     def close(self, timeout: Optional[float] = None) -> None:
         """Step down or stop campaigning.  It may be repeated, from any thread or callback.
@@ -59,7 +59,7 @@ class Candidate(CandidateBase[Term]):
         If on_elected was called, on_deposed follows before the candidate withdraws.  Outside of callbacks this waits
         for that, and then up to TIMEOUT for the ensemble; withdrawing continues in the background after that."""
         operation = self._begin_close(timeout)
-        if operation is not None and threading.current_thread() is not self._client._thread:
+        if operation is not None and threading.current_thread() is not self._client._callback_thread:
             self._client._outcome(operation, cancellable=False)
 
     def __iter__(self) -> "Candidate":
@@ -94,7 +94,7 @@ class Observer(ObserverBase):
         """Return the next state, or None after TIMEOUT.
 
         Raises Denied, WrongLogin or Untrusted if the leader becomes unknown.  The observer keeps trying."""
-        return self._finish_next(self._client._wait(self._handle, self._begin_next(timeout)))
+        return self._finish_next(self._client._await_event(self._handle, self._begin_next(timeout)))
 
     def close(self) -> None:
         """Stop observing.  It may be repeated, from any thread or callback."""
@@ -123,7 +123,7 @@ class ElectionsMixin(BlockingBase):
 
     def leader(self, path: Text, timeout: Optional[float] = None) -> Optional[bytes]:
         """Return the current leader's value.  Raises NotFound if there is no leader."""
-        return self._run(leader_request(path, timeout))
+        return self._run_request(leader_request(path, timeout))
 
     def candidate(self, path: Text, value: Data = "", *, delay: Optional[float] = None,
                   on_elected: Optional[Callable[[Term], object]] = None,

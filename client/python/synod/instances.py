@@ -261,21 +261,21 @@ class InstancesMixin(BlockingBase):
         Adding it again keeps a drain and the status of each check; keep_checks also keeps the other checks.  BRAKE is
         the mass-expiry threshold, in percent, of a service that does not exist yet."""
         instance = instance_structure(id, address, port, health, weight, zone, version, tags, metadata)
-        self._run(add_request(service, instance, checks, lease, keep_checks, brake, timeout))
+        self._run_request(add_request(service, instance, checks, lease, keep_checks, brake, timeout))
 
     def remove_instance(self, service: Text, id: Text, timeout: Optional[float] = None) -> None:
         """Remove an instance and its checks.  Raises NotFound."""
-        self._run(remove_request(service, id, timeout))
+        self._run_request(remove_request(service, id, timeout))
 
     def report(self, service: Text, id: Text, status: str = "passing", output: Optional[Text] = None,
                check: Optional[Text] = None, timeout: Optional[float] = None) -> None:
         """Set the status of a TTL or external check.  CHECK is needed if the instance has several."""
-        self._run(report_request(service, id, status, output, check, timeout))
+        self._run_request(report_request(service, id, status, output, check, timeout))
 
     def drain(self, service: Text, id: Text, reason: Optional[Text] = None, timeout: Optional[float] = None) -> None:
         """Set an instance to draining until undrain().  The processes of a register() instance are notified."""
-        self._run(drain_request(service, id, reason, timeout))
+        self._run_request(drain_request(service, id, reason, timeout))
 
     def undrain(self, service: Text, id: Text, timeout: Optional[float] = None) -> None:
         """End a drain.  Raises BadArgument for an instance of register(), whose program has been told to exit."""
-        self._run(undrain_request(service, id, timeout))
+        self._run_request(undrain_request(service, id, timeout))

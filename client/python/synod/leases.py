@@ -159,7 +159,7 @@ class Lease(LeaseBase):
                  timeout: Optional[float] = None) -> None:
         client._check_callback(on_end, "on_end")
         self._client = client
-        id, ttl_ms = client._run(grant_request(ttl, timeout))
+        id, ttl_ms = client._run_request(grant_request(ttl, timeout))
         self._renew(client, id, ttl_ms, on_end)
 
     def revoke(self, timeout: Optional[float] = None) -> int:
@@ -167,7 +167,7 @@ class Lease(LeaseBase):
         request = revoke_request(self.id, timeout)
         try:
             self._is_revoking = True
-            deleted = self._client._run(request)
+            deleted = self._client._run_request(request)
         except NoLease:
             self._mark_ended()
             raise
@@ -180,7 +180,7 @@ class Lease(LeaseBase):
     def wait(self, timeout: Optional[float] = None) -> bool:
         """Wait until the lease has ended, and return False after TIMEOUT.  Raises Closed if it is no longer renewed."""
         try:
-            return self._client._wait(self._handle, _arguments.seconds(timeout, "timeout")) is not None
+            return self._client._await_event(self._handle, _arguments.seconds(timeout, "timeout")) is not None
         except Closed:
             if self._has_ended:
                 return True
@@ -188,7 +188,7 @@ class Lease(LeaseBase):
 
     def owned(self, timeout: Optional[float] = None) -> "list[str]":
         """Return the paths of the lease's nodes."""
-        return self._client._run(owned_request(self.id, None, None, timeout))
+        return self._client._run_request(owned_request(self.id, None, None, timeout))
 
     def __enter__(self) -> "Lease":
         return self
@@ -225,13 +225,13 @@ class LeasesMixin(BlockingBase):
 
     def revoke_lease(self, lease: LeaseId, timeout: Optional[float] = None) -> int:
         """End any client's lease, and return the number of nodes that this deleted.  Raises NoLease."""
-        return self._run(revoke_request(lease, timeout))
+        return self._run_request(revoke_request(lease, timeout))
 
     def end_session(self, session: LeaseId, timeout: Optional[float] = None) -> int:
         """End any client's session, and return the number of nodes that this deleted.  Raises NoLease."""
-        return self._run(end_session_request(session, timeout))
+        return self._run_request(end_session_request(session, timeout))
 
     def owned(self, owner: LeaseId, after: Optional[Text] = None, limit: Optional[int] = None,
               timeout: Optional[float] = None) -> "list[str]":
         """Return the paths of the nodes of a session or lease, in order: at most LIMIT, after the path AFTER."""
-        return self._run(owned_request(owner, after, limit, timeout))
+        return self._run_request(owned_request(owner, after, limit, timeout))

@@ -19,7 +19,7 @@ L = TypeVar("L", bound="Lock")
 
 def await_loss(client: BlockingBase, handle: Handle, timeout: Optional[float]) -> bool:
     try:
-        return client._wait(handle, _arguments.seconds(timeout, "timeout")) is not None
+        return client._await_event(handle, _arguments.seconds(timeout, "timeout")) is not None
     except (Closed, Forked):
         return True
 
@@ -38,7 +38,7 @@ class Lock(LockBase):
             self._client = client
             thread = threading.current_thread()
             self._request(thread, thread if thread is threading.main_thread() else None)
-            self._accept(client._wait(self._handle))
+            self._accept(client._await_event(self._handle))
             client._await_states()
             return self
         except BaseException:
@@ -89,7 +89,7 @@ class Leadership(Lock):
 
     def proclaim(self, value: Data, timeout: Optional[float] = None) -> None:
         """Replace the leader's value.  Raises NotHeld or Fenced if the leadership is lost."""
-        self._client._run(self._proclaim_request(value, timeout))
+        self._client._run_request(self._proclaim_request(value, timeout))
 
 
 class LocksMixin(BlockingBase):
@@ -126,11 +126,11 @@ class LocksMixin(BlockingBase):
         The contender lasts until withdraw() or the end of the session, even if this call is interrupted.  With LEASE
         it belongs to that lease instead, and any client can repeat the call to learn its position or token."""
         self._owns_nodes |= lease is None
-        return self._run(contend_request(path, value, shared, holders, delay, try_only, lease, timeout))
+        return self._run_request(contend_request(path, value, shared, holders, delay, try_only, lease, timeout))
 
     def withdraw(self, path: Text, *, token: int = 0, lease: Optional[LeaseId] = None,
                  timeout: Optional[float] = None) -> int:
         """Remove the contender of the session or LEASE, and return its token, or 0 if it was waiting.
 
         Raises NotHeld if there is none.  TOKEN, unless it is 0, must be the contender's."""
-        return self._run(withdraw_request(path, token, lease, timeout))
+        return self._run_request(withdraw_request(path, token, lease, timeout))

@@ -28,18 +28,19 @@ class NodesMixin(BlockingBase):
                      "ordered": includes this client's earlier writes, and none of its later ones
         at_least     a revision: read from any member that has reached it
         timeout      None: the client's"""
-        return self._run(requests.read("get", path, read_options(consistency, timeout, at_least), result_node))
+        return self._run_request(requests.read("get", path, read_options(consistency, timeout, at_least), result_node))
 
     def stat(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
              at_least: Optional[int] = None) -> Node:
         """Return the node without its data.  Raises NotFound."""
-        return self._run(requests.read("stat", path, read_options(consistency, timeout, at_least), result_node))
+        return self._run_request(requests.read("stat", path, read_options(consistency, timeout, at_least), result_node))
 
     def exists(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
                at_least: Optional[int] = None) -> bool:
         """Return whether there is a node at PATH."""
         try:
-            self._run(requests.read("stat", path, read_options(consistency, timeout, at_least), result_revision))
+            options = read_options(consistency, timeout, at_least)
+            self._run_request(requests.read("stat", path, options, result_revision))
             return True
         except NotFound:
             return False
@@ -51,19 +52,19 @@ class NodesMixin(BlockingBase):
 
         AFTER and LIMIT select a page: at most LIMIT children with greater names."""
         options = page_options(read_options(consistency, timeout, at_least), after, limit, data)
-        return self._run(requests.read("list", path, options, requests.listing))
+        return self._run_request(requests.read("list", path, options, requests.listing))
 
     def names(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
               after: Optional[Text] = None, limit: Optional[int] = None, at_least: Optional[int] = None) -> List[str]:
         """Like list(), but return only the names."""
         options = page_options(read_options(consistency, timeout, at_least), after, limit, False, False)
-        return self._run(requests.read("list", path, options, requests.names))
+        return self._run_request(requests.read("list", path, options, requests.names))
 
     def count(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
               at_least: Optional[int] = None) -> int:
         """Return the number of a node's descendants."""
         options = read_options(consistency, timeout, at_least)
-        return self._run(requests.read("count", path, options, requests.descendants))
+        return self._run_request(requests.read("count", path, options, requests.descendants))
 
     def history(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
                 start: int = 0, recursive: bool = False, limit: Optional[int] = None, data: bool = True,
@@ -72,17 +73,19 @@ class NodesMixin(BlockingBase):
 
         Raises Compacted if START is no longer kept."""
         options = read_options(consistency, timeout, at_least)
-        return self._run(requests.history(path, start, recursive, limit, data, options))
+        return self._run_request(requests.history(path, start, recursive, limit, data, options))
 
     def quotas(self, path: Text = "/", consistency: str = "linearizable", timeout: Optional[float] = None, *,
                at_least: Optional[int] = None) -> List[QuotaUsage]:
         """Return the quotas at, above and below PATH."""
-        return self._run(requests.read("quotas", path, read_options(consistency, timeout, at_least), requests.quotas))
+        options = read_options(consistency, timeout, at_least)
+        return self._run_request(requests.read("quotas", path, options, requests.quotas))
 
     def get_acl(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
                 at_least: Optional[int] = None) -> List[AclEntry]:
         """Return the node's ACL."""
-        return self._run(requests.read("get_acl", path, read_options(consistency, timeout, at_least), requests.acl))
+        options = read_options(consistency, timeout, at_least)
+        return self._run_request(requests.read("get_acl", path, options, requests.acl))
 
     def put(self, path: Text, data: Optional[Data] = None, *, timeout: Optional[float] = None, when: When = (),
             guard: Optional[Guard] = None, parents: bool = False, kind: str = "persistent",
@@ -102,7 +105,7 @@ class NodesMixin(BlockingBase):
         ttl           the node is deleted when it has no children and was not written for that long
         sequence_min  raise the counter for sequential children to at least this"""
         options = write_options(timeout, when, guard, parents, kind, lease, ttl, brake_percent, sequence_min, **others)
-        return self._run(requests.write(self, "put", path, data, options, result_revision))
+        return self._run_request(requests.write(self, "put", path, data, options, result_revision))
 
     def create(self, path: Text, data: Optional[Data] = None, *, timeout: Optional[float] = None, when: When = (),
                guard: Optional[Guard] = None, parents: bool = False, kind: str = "persistent",
@@ -116,25 +119,25 @@ class NodesMixin(BlockingBase):
         idempotency_key  with sequential: if this user has used the key for PATH within a day, return that node"""
         options = write_options(timeout, when, guard, parents, kind, lease, ttl, brake_percent, sequence_min,
                                 sequential, acl, idempotency_key, **others)
-        return self._run(requests.write(self, "create", path, data, options, requests.created_path))
+        return self._run_request(requests.write(self, "create", path, data, options, requests.created_path))
 
     def set(self, path: Text, data: Optional[Data] = None, *, timeout: Optional[float] = None, when: When = (),
             guard: Optional[Guard] = None, **others: NoReturn) -> int:
         """Replace the data of a node, and return the revision.  Raises NotFound."""
         options = write_options(timeout, when, guard, **others)
-        return self._run(requests.write(self, "set", path, data, options, result_revision))
+        return self._run_request(requests.write(self, "set", path, data, options, result_revision))
 
     def delete(self, path: Text, *, timeout: Optional[float] = None, when: When = (), guard: Optional[Guard] = None,
                recursive: bool = False, **others: NoReturn) -> int:
         """Delete a node, or with recursive=True its subtree, and return the number of nodes deleted."""
         options = write_options(timeout, when, guard, recursive=recursive, **others)
-        return self._run(requests.write(self, "delete", path, None, options, requests.deleted))
+        return self._run_request(requests.write(self, "delete", path, None, options, requests.deleted))
 
     def set_acl(self, path: Text, acl: Acl, *, timeout: Optional[float] = None, when: When = (),
                 guard: Optional[Guard] = None, **others: NoReturn) -> int:
         """Replace the node's ACL with a list of (scheme, id, permissions), and return its new access_version."""
         options = write_options(timeout, when, guard, acl=acl, **others)
-        return self._run(requests.write(self, "set_acl", path, None, options, requests.access_version))
+        return self._run_request(requests.write(self, "set_acl", path, None, options, requests.access_version))
 
     def write(self, verb: str, path: Text, data: Optional[Data] = None, *, timeout: Optional[float] = None,
               when: When = (), guard: Optional[Guard] = None, parents: bool = False, kind: str = "persistent",
@@ -146,4 +149,4 @@ class NodesMixin(BlockingBase):
         The result has the revision and the new stat, and with previous=True the node as it was."""
         options = write_options(timeout, when, guard, parents, kind, lease, ttl, brake_percent, sequence_min,
                                 sequential, acl, idempotency_key, recursive, previous)
-        return self._run(requests.any_write(self, verb, path, data, options))
+        return self._run_request(requests.any_write(self, verb, path, data, options))

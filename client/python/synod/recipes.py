@@ -67,7 +67,8 @@ class Attempt:
         """Undo the attempt in the background, even if it was accepted."""
         if self._is_accepted.value:
             path, data = self._barrier or _arguments.text(self._node.path, "path"), self._node.data
-            check(_undo(new_id(), self.operation.client._id, self._barrier is not None, path, data, len(data or b"")),
+            client_id = self.operation.client._client_id
+            check(_undo(new_id(), client_id, self._barrier is not None, path, data, len(data or b"")),
                   path, "it could not be undone after an interruption")
         self.operation.release()
 
@@ -139,7 +140,7 @@ class Queue(QueueBase):
 
     def put(self, data: Optional[Data], timeout: Optional[float] = None) -> str:
         """Append an item, and return its path."""
-        return self._client._run(self._put_request(data, timeout))
+        return self._client._run_request(self._put_request(data, timeout))
 
     def take(self, wait: Optional[float] = None) -> Node:
         """Remove the first item and return it.  Raises Timeout if none comes within WAIT seconds; 0 tries once.
@@ -179,7 +180,7 @@ class Barrier(BarrierBase):
 
     def leave(self, wait: Optional[float] = None) -> None:
         """Leave, and wait until all have left.  Raises Timeout after WAIT seconds, or NotFound if it is not inside."""
-        self._client._run(self._leave_request(wait))
+        self._client._run_request(self._leave_request(wait))
 
     def __enter__(self) -> "Barrier":
         self.enter(self._wait)
@@ -201,7 +202,7 @@ class Counter(CounterBase):
 
     def add(self, delta: int = 1, timeout: Optional[float] = None) -> int:
         """Add DELTA atomically, and return the sum.  Raises BadArgument if the data is no number or it overflows."""
-        return self._client._run(self._add_request(delta, timeout))
+        return self._client._run_request(self._add_request(delta, timeout))
 
     def get(self, timeout: Optional[float] = None) -> int:
         """Return the current value."""

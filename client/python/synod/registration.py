@@ -216,7 +216,7 @@ class Registration(RegistrationBase):
         wait = Operation(self._client, self._handle.about)
         try:
             self._begin_wait(wait, what)
-            return self._end_wait(self._client._wait(wait, seconds))
+            return self._end_wait(self._client._await_event(wait, seconds))
         finally:
             wait.release()
 

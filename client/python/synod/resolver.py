@@ -196,7 +196,7 @@ class Resolver(ResolverCore):
         seconds, wait = _arguments.seconds(timeout, "timeout"), self._child()
         try:
             self._start_wait(wait, count)
-            self._finish_wait(self._client._wait(wait, seconds), count)
+            self._finish_wait(self._client._await_event(wait, seconds), count)
         finally:
             wait.release()
 
@@ -219,7 +219,7 @@ class _Changes(Iterator[ResolverStatus]):
 
     def __next__(self) -> ResolverStatus:
         try:
-            if self._resolver._client._wait(self._stream, self._seconds) is None:
+            if self._resolver._client._await_event(self._stream, self._seconds) is None:
                 raise Timeout(self._resolver._name, "no change")
             return self._resolver.status()
         except Closed:

@@ -65,20 +65,20 @@ class ServicesMixin(BlockingBase):
 
     def services(self, timeout: Optional[float] = None) -> "list[ServiceSummary]":
         """Return all services, by name."""
-        return self._run(services_request(timeout))
+        return self._run_request(services_request(timeout))
 
     def mark_draining(self, service: Text, id: Text) -> None:
         """Set any instance to draining, like `synod service drain`; its program is notified.  Raises NotFound.
 
         drain() also records a reason."""
-        self._run(mark_draining_request(service, id))
+        self._run_request(mark_draining_request(service, id))
 
     def evict(self, service: Text, id: Text) -> None:
         """Delete any instance, also a suspect or a malformed record; its program is notified.  Raises NotFound.
 
         Unlike remove_instance(), it needs no permission to read."""
-        self._run(evict_request(service, id))
+        self._run_request(evict_request(service, id))
 
     def set_brake(self, service: Text, percent: int) -> None:
         """Set the mass-expiry threshold of a service, which is created if necessary.  100 disables the protection."""
-        self._run(brake_request(service, percent))
+        self._run_request(brake_request(service, percent))

@@ -209,7 +209,7 @@ class TransactionsMixin(BlockingBase):
         put(), with a path in each condition.
 
         If an operation fails, nothing is changed, and the exception names the operation."""
-        return self._run(transact_request(self, then, when, otherwise, write_options(timeout, (), guard)))
+        return self._run_request(transact_request(self, then, when, otherwise, write_options(timeout, (), guard)))
 
     def read_transact(self, then: Operations, when: When = (), otherwise: Operations = (),
                       timeout: Optional[float] = None, *, consistency: str = "linearizable",
@@ -217,9 +217,10 @@ class TransactionsMixin(BlockingBase):
         """Like transact(), but read-only, and as cheap as any read.  The verb access returns the user's permissions.
 
         An operation that fails has an `error` in the outcome's `results`, and the others still run."""
-        return self._run(read_transact_request(then, when, otherwise, read_options(consistency, timeout, at_least)))
+        options = read_options(consistency, timeout, at_least)
+        return self._run_request(read_transact_request(then, when, otherwise, options))
 
     def get_many(self, paths: Iterable[Text], consistency: str = "linearizable", timeout: Optional[float] = None, *,
                  at_least: Optional[int] = None) -> "list[Optional[Node]]":
         """Return the nodes at up to 10,000 PATHS, all of one revision.  A missing node is None."""
-        return self._run(get_many_request(paths, read_options(consistency, timeout, at_least)))
+        return self._run_request(get_many_request(paths, read_options(consistency, timeout, at_least)))

@@ -108,7 +108,7 @@ class Watch(WatchCore):
 
     def next(self, timeout: Optional[float] = None) -> Optional[Event]:
         """Return the next event, or None on timeout.  Raises Closed, or the error with which the ensemble ended it."""
-        record = self._client._wait(self._handle, _arguments.seconds(timeout, "timeout"))
+        record = self._client._await_event(self._handle, _arguments.seconds(timeout, "timeout"))
         return None if record is None else self._event(record)
 
     def __iter__(self) -> "Watch":
@@ -186,14 +186,14 @@ class OneShotWatch(OneShotCore):
         super().__init__(client, path, on, callback, options)
         self._client = client
         try:
-            self._take_result(client._wait(self._handle))
+            self._take_result(client._await_event(self._handle))
         except BaseException:
             self._handle.release()
             raise
 
     def wait(self, timeout: Optional[float] = None) -> Optional[Notification]:
         """Return the notification, or None on timeout.  Raises the error that ended the watch without a change."""
-        return self._finish(self._client._wait(self._handle, _arguments.seconds(timeout, "timeout")))
+        return self._finish(self._client._await_event(self._handle, _arguments.seconds(timeout, "timeout")))
 
     def close(self) -> None:
         """Remove the watch.  Its callback is not called."""

@@ -31,7 +31,7 @@ class AsyncBase(ClientCore):
 
     _pump: Optional[Pump] = None
 
-    def _start(self) -> None:
+    def _start_delivery(self) -> None:
         if _running_loop() is not None:
             self._attach()
 
@@ -58,7 +58,7 @@ class AsyncBase(ClientCore):
 
     def _expect_events(self) -> None:
         if self._pump is None:
-            self._start()
+            self._start_delivery()
 
     def _adopt(self, callback: object, returned: object) -> None:
         """A task or future is already running by itself, as after `lambda event: create_task(...)`."""
@@ -68,7 +68,7 @@ class AsyncBase(ClientCore):
     def _is_paused(self) -> bool:
         return self._pump is not None and bool(self._pump.awaitables)
 
-    async def _run(self, request: Request[T]) -> T:
+    async def _run_request(self, request: Request[T]) -> T:
         """Perform a request.  Cancelling the task cancels it."""
         operation = Operation(self, request.about)
         try:
@@ -97,7 +97,8 @@ class AsyncBase(ClientCore):
             if cancel is not None:
                 cancel._waits.pop(key, None)
 
-    async def _wait(self, handle: Handle, timeout: float = math.inf, cancellable: bool = True) -> Optional[Record]:
+    async def _await_event(self, handle: Handle, timeout: float = math.inf,
+                           cancellable: bool = True) -> Optional[Record]:
         """Return the next event, or None after TIMEOUT.  A cancelled task takes no event."""
         pump = self._attach()
         cancel = current_cancel() if cancellable else None
@@ -141,29 +142,29 @@ class AsyncBase(ClientCore):
 
     def _abandon(self) -> None:
         """Do not wait, because this may be the loop's thread.  The pump, if there is one, releases the id."""
-        self._end()
+        self._begin_close()
         if self._pump is None:
-            release_when_closed(self._id)
+            release_when_closed(self._client_id)
 
     async def close(self) -> None:
         """End the session, which deletes its ephemeral nodes and releases its locks.
 
         Calls in other tasks raise Closed, or Unknown for a write that was sent.  It may be called repeatedly, also in a
         callback or in another loop.  If the task is cancelled, closing continues in the background."""
-        self._end()
+        self._begin_close()
         pump = self._pump
         if pump is None:  # first, because the task may be cancelled
-            release_when_closed(self._id)
+            release_when_closed(self._client_id)
         is_own_loop = pump is not None and pump.loop is _running_loop()
-        while _handle.fetch(_handle.poll_outcome, self._id, 0) == 0:
+        while _handle.fetch(_handle.poll_outcome, self._client_id, 0) == 0:
             if pump is not None and is_own_loop:
-                await pump.changed(self._id, only_final=True)
+                await pump.changed(self._client_id, only_final=True)
             else:
                 await asyncio.sleep(_CLOSE_POLL_S)
         if self._is_inherited():  # the loop's epoll set is shared with the parent
             return
         if pump is None:
-            release_client(self._id)
+            release_client(self._client_id)
         elif is_own_loop or pump.loop.is_closed():
             pump.stop()
 

@@ -32,7 +32,7 @@ class Pump:
         self.loop = loop
         self.awaitables: "list[tuple[object, Awaitable[object]]]" = []  # from the callbacks of the current event
         self._client = weakref.ref(client)
-        self._id = client._id
+        self._id = client._client_id
         self._ids = ReadyIds()
         self._waiters: "dict[int, set[asyncio.Future[None]]]" = {}
         self._tasks: "dict[int, asyncio.Task[None]]" = {}  # by the object whose events wait for them

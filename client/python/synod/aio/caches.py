@@ -26,7 +26,7 @@ class Cache(CacheCore):
         """Wait until the cache is loaded and includes REVISION, as in await cache.wait(await client.put(...)).
 
         Returns the cache's revision.  Raises Timeout, or the error of the cache's status."""
-        return await self._client._run(self._wait_request(revision, timeout))
+        return await self._client._run_request(self._wait_request(revision, timeout))
 
     async def close(self) -> None:
         """Stop updating the cache, and free it."""

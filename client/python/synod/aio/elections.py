@@ -44,14 +44,14 @@ class Candidate(CandidateBase[Term]):
         seconds = _arguments.seconds(timeout, "timeout")
         handle = self._begin_next()
         try:
-            return self._finish_next(handle, await self._client._wait(self._open_term(handle), seconds))
+            return self._finish_next(handle, await self._client._await_event(self._open_term(handle), seconds))
         except BaseException:
             handle.release()
             raise
 
     async def proclaim(self, value: Data, timeout: Optional[float] = None) -> None:
         """Replace the value, whether the candidate leads or not.  Later terms use it even if this write fails."""
-        await self._client._run(self._proclaim_request(value, timeout))
+        await self._client._run_request(self._proclaim_request(value, timeout))
 
     def close(self, timeout: Optional[float] = None) -> "Coroutine[object, None, None]":
         """Step down or stop campaigning, like synod.Candidate.close().  This begins before the result is awaited."""
@@ -98,7 +98,7 @@ class Observer(ObserverBase):
         """Return the next state, or None after TIMEOUT.
 
         Raises Denied, WrongLogin or Untrusted if the leader becomes unknown.  The observer keeps trying."""
-        return self._finish_next(await self._client._wait(self._handle, self._begin_next(timeout)))
+        return self._finish_next(await self._client._await_event(self._handle, self._begin_next(timeout)))
 
     async def close(self) -> None:
         """Stop observing.  It may be repeated, also in a callback."""
@@ -130,7 +130,7 @@ class ElectionsMixin(AsyncBase):
 
     async def leader(self, path: Text, timeout: Optional[float] = None) -> Optional[bytes]:
         """Return the current leader's value.  Raises NotFound if there is no leader."""
-        return await self._run(leader_request(path, timeout))
+        return await self._run_request(leader_request(path, timeout))
 
     def candidate(self, path: Text, value: Data = "", *, delay: Optional[float] = None,
                   on_elected: Optional[Callable[[Term], object]] = None,

@@ -26,22 +26,22 @@ class InstancesMixin(AsyncBase):
         Adding it again keeps a drain and the status of each check; keep_checks also keeps the other checks.  BRAKE is
         the mass-expiry threshold, in percent, of a service that does not exist yet."""
         instance = instance_structure(id, address, port, health, weight, zone, version, tags, metadata)
-        await self._run(add_request(service, instance, checks, lease, keep_checks, brake, timeout))
+        await self._run_request(add_request(service, instance, checks, lease, keep_checks, brake, timeout))
 
     async def remove_instance(self, service: Text, id: Text, timeout: Optional[float] = None) -> None:
         """Remove an instance and its checks.  Raises NotFound."""
-        await self._run(remove_request(service, id, timeout))
+        await self._run_request(remove_request(service, id, timeout))
 
     async def report(self, service: Text, id: Text, status: str = "passing", output: Optional[Text] = None,
                      check: Optional[Text] = None, timeout: Optional[float] = None) -> None:
         """Set the status of a TTL or external check.  CHECK is needed if the instance has several."""
-        await self._run(report_request(service, id, status, output, check, timeout))
+        await self._run_request(report_request(service, id, status, output, check, timeout))
 
     async def drain(self, service: Text, id: Text, reason: Optional[Text] = None,
                     timeout: Optional[float] = None) -> None:
         """Set an instance to draining until undrain().  The processes of a register() instance are notified."""
-        await self._run(drain_request(service, id, reason, timeout))
+        await self._run_request(drain_request(service, id, reason, timeout))
 
     async def undrain(self, service: Text, id: Text, timeout: Optional[float] = None) -> None:
         """End a drain.  Raises BadArgument for an instance of register(), whose program has been told to exit."""
-        await self._run(undrain_request(service, id, timeout))
+        await self._run_request(undrain_request(service, id, timeout))

@@ -28,7 +28,7 @@ class Lease(LeaseBase):
         request = revoke_request(self.id, timeout)
         try:
             self._is_revoking = True
-            deleted = await self._client._run(request)
+            deleted = await self._client._run_request(request)
         except NoLease:
             self._mark_ended()
             raise
@@ -41,7 +41,7 @@ class Lease(LeaseBase):
     async def wait(self, timeout: Optional[float] = None) -> bool:
         """Wait until the lease has ended, and return False after TIMEOUT.  Raises Closed if it is no longer renewed."""
         try:
-            return await self._client._wait(self._handle, _arguments.seconds(timeout, "timeout")) is not None
+            return await self._client._await_event(self._handle, _arguments.seconds(timeout, "timeout")) is not None
         except Closed:
             if self._has_ended:
                 return True
@@ -49,7 +49,7 @@ class Lease(LeaseBase):
 
     async def owned(self, timeout: Optional[float] = None) -> "list[str]":
         """Return the paths of the lease's nodes."""
-        return await self._client._run(owned_request(self.id, None, None, timeout))
+        return await self._client._run_request(owned_request(self.id, None, None, timeout))
 
     async def __aenter__(self) -> "Lease":
         return self
@@ -78,7 +78,7 @@ class LeasesMixin(AsyncBase):
         request = grant_request(ttl, timeout)
 
         async def grant() -> Lease:
-            id, ttl_ms = await self._run(request)
+            id, ttl_ms = await self._run_request(request)
             lease = Lease(self)
             lease._renew(self, id, ttl_ms, on_end)
             return lease
@@ -93,13 +93,13 @@ class LeasesMixin(AsyncBase):
 
     async def revoke_lease(self, lease: LeaseId, timeout: Optional[float] = None) -> int:
         """End any client's lease, and return the number of nodes that this deleted.  Raises NoLease."""
-        return await self._run(revoke_request(lease, timeout))
+        return await self._run_request(revoke_request(lease, timeout))
 
     async def end_session(self, session: LeaseId, timeout: Optional[float] = None) -> int:
         """End any client's session, and return the number of nodes that this deleted.  Raises NoLease."""
-        return await self._run(end_session_request(session, timeout))
+        return await self._run_request(end_session_request(session, timeout))
 
     async def owned(self, owner: LeaseId, after: Optional[Text] = None, limit: Optional[int] = None,
                     timeout: Optional[float] = None) -> "list[str]":
         """Return the paths of the nodes of a session or lease, in order: at most LIMIT, after the path AFTER."""
-        return await self._run(owned_request(owner, after, limit, timeout))
+        return await self._run_request(owned_request(owner, after, limit, timeout))

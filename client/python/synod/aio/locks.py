@@ -21,7 +21,7 @@ L = TypeVar("L", bound="Lock")
 
 async def await_loss(client: AsyncBase, handle: Handle, timeout: Optional[float]) -> bool:
     try:
-        return await client._wait(handle, _arguments.seconds(timeout, "timeout")) is not None
+        return await client._await_event(handle, _arguments.seconds(timeout, "timeout")) is not None
     except (Closed, Forked):
         return True
 
@@ -43,7 +43,7 @@ class Lock(LockBase):
             self._client = client
             task = asyncio.current_task()
             self._request(task, task)
-            self._accept(await client._wait(self._handle))
+            self._accept(await client._await_event(self._handle))
             return self
         except BaseException:
             self._abandon()
@@ -87,7 +87,7 @@ class Leadership(Lock):
 
     async def proclaim(self, value: Data, timeout: Optional[float] = None) -> None:
         """Replace the leader's value.  Raises NotHeld or Fenced if the leadership is lost."""
-        await self._client._run(self._proclaim_request(value, timeout))
+        await self._client._run_request(self._proclaim_request(value, timeout))
 
 
 class LocksMixin(AsyncBase):
@@ -113,9 +113,9 @@ class LocksMixin(AsyncBase):
                       timeout: Optional[float] = None) -> Contender:
         """Take the lock or join its queue in one request.  See synod.Client.contend()."""
         self._owns_nodes |= lease is None
-        return await self._run(contend_request(path, value, shared, holders, delay, try_only, lease, timeout))
+        return await self._run_request(contend_request(path, value, shared, holders, delay, try_only, lease, timeout))
 
     async def withdraw(self, path: Text, *, token: int = 0, lease: Optional[LeaseId] = None,
                        timeout: Optional[float] = None) -> int:
         """Remove the contender of the session or LEASE, and return its token.  See synod.Client.withdraw()."""
-        return await self._run(withdraw_request(path, token, lease, timeout))
+        return await self._run_request(withdraw_request(path, token, lease, timeout))

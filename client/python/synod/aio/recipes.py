@@ -19,7 +19,7 @@ class Queue(QueueBase):
 
     async def put(self, data: Optional[Data], timeout: Optional[float] = None) -> str:
         """Append an item, and return its path."""
-        return await self._client._run(self._put_request(data, timeout))
+        return await self._client._run_request(self._put_request(data, timeout))
 
     async def take(self, wait: Optional[float] = None) -> Node:
         """Remove the first item and return it.  Raises Timeout if none comes within WAIT seconds; 0 tries once.
@@ -61,7 +61,7 @@ class Barrier(BarrierBase):
 
     async def leave(self, wait: Optional[float] = None) -> None:
         """Leave, and wait until all have left.  Raises Timeout after WAIT seconds, or NotFound if it is not inside."""
-        await self._client._run(self._leave_request(wait))
+        await self._client._run_request(self._leave_request(wait))
 
     async def __aenter__(self) -> "Barrier":
         await self.enter(self._wait)
@@ -83,7 +83,7 @@ class Counter(CounterBase):
 
     async def add(self, delta: int = 1, timeout: Optional[float] = None) -> int:
         """Add DELTA atomically, and return the sum.  Raises BadArgument if the data is no number or it overflows."""
-        return await self._client._run(self._add_request(delta, timeout))
+        return await self._client._run_request(self._add_request(delta, timeout))
 
     async def get(self, timeout: Optional[float] = None) -> int:
         """Return the current value."""

@@ -91,7 +91,7 @@ class Registration(RegistrationBase):
         wait = Operation(self._client, self._handle.about)
         try:
             self._begin_wait(wait, what)
-            return self._end_wait(await self._client._wait(wait, seconds))
+            return self._end_wait(await self._client._await_event(wait, seconds))
         finally:
             wait.release()
 

@@ -27,7 +27,7 @@ class Resolver(ResolverCore):
         seconds, wait = _arguments.seconds(timeout, "timeout"), self._child()
         try:
             self._start_wait(wait, count)
-            self._finish_wait(await self._client._wait(wait, seconds), count)
+            self._finish_wait(await self._client._await_event(wait, seconds), count)
         finally:
             wait.release()
 
@@ -59,7 +59,7 @@ class _Changes(AsyncIterator[ResolverStatus]):
 
     async def __anext__(self) -> ResolverStatus:
         try:
-            if await self._resolver._client._wait(self._stream, self._seconds) is None:
+            if await self._resolver._client._await_event(self._stream, self._seconds) is None:
                 raise Timeout(self._resolver._name, "no change")
             return self._resolver.status()
         except Closed:

@@ -30,7 +30,7 @@ class Watch(WatchCore):
         """Return the next event, or None on timeout.  Raises Closed, or the error with which the ensemble ended it."""
         seconds = _arguments.seconds(timeout, "timeout")
         await asyncio.sleep(0)  # a backlog of events must not starve other tasks
-        record = await self._client._wait(self._handle, seconds)
+        record = await self._client._await_event(self._handle, seconds)
         return None if record is None else self._event(record)
 
     def __aiter__(self) -> "Watch":
@@ -73,7 +73,7 @@ class OneShotWatch(OneShotCore):
         """Return the notification, or None on timeout.  Raises the error that ended the watch without a change."""
         if not self._is_read:
             raise RuntimeError("await the result of watch_once() before waiting for its notification")
-        return self._finish(await self._client._wait(self._handle, _arguments.seconds(timeout, "timeout")))
+        return self._finish(await self._client._await_event(self._handle, _arguments.seconds(timeout, "timeout")))
 
     async def close(self) -> None:
         """Remove the watch.  Its callback is not called."""
@@ -85,7 +85,7 @@ class OneShotWatch(OneShotCore):
     async def __aenter__(self) -> "OneShotWatch":
         try:
             if not self._is_read:
-                self._take_result(await self._client._wait(self._handle))
+                self._take_result(await self._client._await_event(self._handle))
                 self._is_read = True
         except BaseException:
             self._handle.release()
