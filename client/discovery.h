@@ -152,7 +152,8 @@ enum synod_service_status {
 	 * whatever health is set. */
 	SYNOD_SERVICE_DRAINED = 2,
 	/* Another program registered the same id later.  Final, unless it has the same address and
-	 * port: this one then stands by, and registers again when the other has gone. */
+	 * port and this one is not drained: this one then stands by, and registers again when the
+	 * other has gone. */
 	SYNOD_SERVICE_TAKEN_OVER = 3,
 	SYNOD_SERVICE_REMOVED = 4, /* another client deleted the record.  Final. */
 	SYNOD_SERVICE_REFUSED = 5, /* the ensemble refused it: see ERROR.  Final. */

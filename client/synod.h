@@ -264,6 +264,9 @@ SYNOD_API int synod_open(const struct synod_options *options, struct synod **syn
  * Outstanding calls still get their callbacks, and the hooks' on_gone come last.  With own_loop
  * this happens before synod_dispatch() or the blocking call returns.
  *
+ * If another process shares one of its registrations, it first waits for the handover: see
+ * <synod/discovery.h>.
+ *
  * After fork(), the child must open its own handles.  Calls on an inherited handle fail with
  * SYNOD_FORKED, and closing it does not affect the parent.
  */
@@ -1232,7 +1235,8 @@ struct synod_term {
 struct synod_candidate_options {
 	unsigned delay_ms; /* as for locks */
 	/* After a lost term, campaign again only when synod_candidate_yield() confirms that the
-	 * term's work has stopped.  false: as soon as on_deposed has returned. */
+	 * term's work has stopped.  false: as soon as on_deposed has returned.  A term that
+	 * neither on_elected nor synod_candidate_wait() has delivered needs no yield. */
 	bool wait_for_yield;
 	void (*on_elected)(void *context, struct synod_candidate *candidate,
 	                   const struct synod_term *term);
@@ -1328,7 +1332,7 @@ SYNOD_API int synod_queue_take(struct synod *synod, const char *path, unsigned t
 /*
  * A tree cache keeps a local copy of a subtree, which need not exist yet.  The copy is always the
  * state of exactly one revision, also across reconnections and failovers.  It holds what the user
- * may read: a node whose ACL forbids reading has no data.
+ * may read and watch; a node whose ACL forbids reading has no data.
  */
 struct synod_cache;
 
