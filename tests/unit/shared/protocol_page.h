@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define PAGE "docs/protocol.md"
 
@@ -19,11 +20,14 @@ static inline char *
 page_read(void)
 {
 	FILE *file = fopen(PAGE, "r");
-	char *text = NULL;
-	size_t size = 0;
+	struct stat status;
+	char *text;
 
 	assert_non_null(file);
-	assert_true(getdelim(&text, &size, '\0', file) > 0);
+	assert_int_equal(fstat(fileno(file), &status), 0);
+	text = calloc(1, (size_t)status.st_size + 1);
+	assert_non_null(text);
+	assert_int_equal(fread(text, 1, (size_t)status.st_size, file), status.st_size);
 	fclose(file);
 	return text;
 }
