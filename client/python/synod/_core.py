@@ -79,12 +79,12 @@ def _close_all() -> None:
     _handle.exiting.set()  # first, so that a client that is being opened is either found here or sees this
     references = _unreleased.copy()
     clients = [client for client in (reference() for reference in references.values()) if client is not None]
-    patience = [client._end_after_losses() for client in clients]
+    timeouts = [client._end_after_losses() for client in clients]
     for id in references:  # an interrupted finalizer has not ended its client
         _handle.end(id)
     for id in references:
         await_closed(id)
-    for client, timeout in zip(clients, patience):
+    for client, timeout in zip(clients, timeouts):
         client._await_callbacks(timeout)
 
 
