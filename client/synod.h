@@ -35,7 +35,8 @@
  * synod_cancel_new()), or on synod_close().
  *
  * Closing a handle releases its locks and elections, revokes the leases that it granted and still
- * renews, and then ends its session, which deletes its ephemeral nodes.
+ * renews, and then ends its session, which deletes its ephemeral nodes.  If the session has already
+ * ended, the leases are left to expire.
  *
  * Limits.  A handle can have 65,536 calls or 64 MiB of requests outstanding.  Further calls fail
  * with SYNOD_BUSY.
