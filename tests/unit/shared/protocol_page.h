@@ -81,7 +81,8 @@ page_table(const char *header, unsigned columns)
 
 	if (at == NULL)
 		fail_msg("%s has no table \"%s\"", PAGE, header);
-	at = strchr(strchr(at, '\n') + 1, '\n');
+	else
+		at = strchr(strchrnul(at, '\n') + 1, '\n');
 	fputs("\n\n", out);
 	for (; at != NULL && at[1] == '|'; at = strchr(at, '\n')) {
 		for (unsigned bars = 0; bars <= columns && *++at != '\n'; bars += *at == '|')
