@@ -12,7 +12,7 @@ import pytest
 
 import synod
 import synod.aio
-from harness import WAIT, async_until, run_python, until
+from harness import WAIT, async_until, check_closing, run_python, until
 
 ENSEMBLE = {"size": 1, "secure": False}
 BLOCKS = {
@@ -105,16 +105,19 @@ def test_a_block_may_close_its_client(ensemble, name):
 
 
 def test_a_collected_client_revokes_its_lease(ensemble, client, path):
-    dropped = synod.Client(ensemble.endpoints, credentials=ensemble.credentials)
-    lease = dropped.lease(10 * WAIT)
-    dropped.put(path, lease=lease)
-    handle = lease._handle
-    del dropped, lease
-    gc.collect()  # moves the client behind the handle, whose finalizer thus runs first
-    with pytest.warns(ResourceWarning):
-        del handle
-        gc.collect()
-    until(lambda: not client.exists(path))
+    def drop_a_client(suffix):
+        dropped = synod.Client(ensemble.endpoints, credentials=ensemble.credentials)
+        lease = dropped.lease(10 * WAIT)
+        dropped.put(path + suffix, lease=lease)
+        handle = lease._handle
+        del dropped, lease
+        gc.collect()  # moves the client behind the handle, whose finalizer thus runs first
+        with pytest.warns(ResourceWarning) as warnings:
+            del handle
+            until(lambda: (gc.collect(), len(warnings))[1])  # the callback thread may be using the client
+        return lambda: not client.exists(path + suffix)
+
+    check_closing(drop_a_client)
 
 
 async def test_a_callback_that_is_cancelled_does_not_stall_other_events(aio_client, client, path):

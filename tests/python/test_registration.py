@@ -190,6 +190,7 @@ def test_local_checks_of_every_kind(client, name, caplog):
                                   (True, "passing"), (KeyError("pool"), "critical")):
             await_state(client, name, state)
         until(lambda: results["why"] == "the check function raised KeyError")
+    until(lambda: "KeyError: 'pool'" in caplog.text)  # it is logged after it is reported
     assert caplog.text.count("KeyError: 'pool'") == 1
 
 
