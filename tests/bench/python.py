@@ -8,6 +8,7 @@ Every measurement has new processes, so its CPU time includes all threads of one
 import asyncio
 import contextlib
 import functools
+import logging
 import multiprocessing
 import statistics
 import sys
@@ -135,6 +136,7 @@ def report(runs):
 
 
 def main():
+    logging.getLogger("kazoo").setLevel(logging.ERROR)  # it warns until ZooKeeper has started
     endpoints, hosts = sys.argv[1:3]
     seconds, count, warmup = float(sys.argv[3]), int(sys.argv[4]), float(sys.argv[5])
     zookeeper = functools.partial(open_kazoo, hosts)
