@@ -549,8 +549,9 @@ analyze: deps-lint $(SCHEMA) $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%) ## 
 # ---- installation ----
 
 MAN_PAGES := $(wildcard etc/man/*.[1358])
-INSTALLED_EXAMPLES := $(filter-out %.pyc,$(call tree,examples,*.*))
-EXAMPLE_FOLDERS    := $(filter-out examples/,$(sort $(dir $(INSTALLED_EXAMPLES))))
+INSTALLED_EXAMPLES := $(filter-out %.pyc,$(call tree,examples,*.*) $(wildcard examples/*/*/*.*))
+# Subfolders first, for rmdir.
+EXAMPLE_FOLDERS    := $(sort $(dir $(filter $(wildcard examples/*/*/*),$(INSTALLED_EXAMPLES)))) $(wildcard examples/*/)
 PYTHON_FILES       := $(patsubst client/python/%,%,$(call tree,client/python/synod,*.py)) synod/py.typed
 DOCUMENTS  := $(wildcard docs/*.md) docs/openapi.json docs/console.png
 MONITORING := etc/grafana/synod.json etc/prometheus/synod.rules.yml
