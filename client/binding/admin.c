@@ -19,14 +19,14 @@ put_fields(struct buffer *out, const char *const *texts, size_t text_count, cons
 /* ---- status ---- */
 
 static void
-put_figures(struct buffer *out, const struct synod_figures *figures)
+put_metrics(struct buffer *out, const struct synod_figures *metrics)
 {
-	uint32_t count = figures != NULL ? (uint32_t)figures->count : 0;
+	uint32_t count = metrics != NULL ? (uint32_t)metrics->count : 0;
 
 	binding_put_u32(out, count);
 	for (uint32_t i = 0; i < count; i++) {
-		binding_put_text(out, figures->figures[i].name);
-		binding_put_u64(out, figures->figures[i].number);
+		binding_put_text(out, metrics->figures[i].name);
+		binding_put_u64(out, metrics->figures[i].number);
 	}
 }
 
@@ -85,8 +85,8 @@ put_status(struct buffer *out, const struct synod_member_status *status)
 	binding_put_u32(out, (uint32_t)status->error);
 	put_fields(out, texts, COUNT_OF(texts), numbers, COUNT_OF(numbers));
 	put_stalls(out, status);
-	put_figures(out, status->suspects);
-	put_figures(out, status->round_trip_us);
+	put_metrics(out, status->suspects);
+	put_metrics(out, status->round_trip_us);
 }
 
 static int

@@ -30,7 +30,7 @@
  * spill-over, to the zones that have more than an even share (to all other zones if none
  * has), all of them together: by the rule, whatever each has above its share.  When four
  * draws find nobody in the own zone who can take the call, the spill-over is asked, and
- * then anybody.  While no breaker of the own zone is closed, one pick in 64 tries it, so
+ * then any instance.  While no breaker of the own zone is closed, one pick in 64 tries it, so
  * that trial calls take place.
  *
  * SYNOD_HASH.  Multi-probe consistent hashing (B. Appleton and M. O'Reilly, 2015): each

@@ -21,7 +21,7 @@ import time
 
 import rounds
 import synod
-from report import COUNT, INTERRUPTED_CLOSE, KILLED_CHILD, PATIENCE
+from report import COUNT, INTERRUPTED_CLOSE, KILLED_CHILD, TIMEOUT_S
 from synod.testing import Ensemble
 
 LAUNCHERS = 4
@@ -41,7 +41,7 @@ class Target:
 
     def __init__(self, ensemble):
         self.ensemble = ensemble
-        self.client = ensemble.client(timeout=PATIENCE, session_timeout=3600)
+        self.client = ensemble.client(timeout=TIMEOUT_S, session_timeout=3600)
         self.killing = threading.Lock()
         self.restarted_at = 0
 
@@ -55,7 +55,7 @@ class Target:
 
     def leftovers(self, seed):
         """Return the nodes of a round that belong to a session or a lease."""
-        with self.client.cache(rounds.root_of(seed), wait=PATIENCE) as cache:
+        with self.client.cache(rounds.root_of(seed), wait=TIMEOUT_S) as cache:
             found = [node.path for node in cache.nodes().values() if node.owner]
         service = "/services/" + rounds.service_of(seed)
         with contextlib.suppress(synod.NotFound):

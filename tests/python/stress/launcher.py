@@ -8,7 +8,7 @@ import sys
 
 import processes
 import rounds
-from report import PATIENCE
+from report import TIMEOUT_S
 
 
 def serve():
@@ -24,7 +24,7 @@ def serve():
         if pid == 0:
             os.close(replies)
             return order
-        os.write(replies, json.dumps(processes.wait(pid, PATIENCE * 4 / 3)).encode() + b"\n")
+        os.write(replies, json.dumps(processes.wait(pid, TIMEOUT_S * 4 / 3)).encode() + b"\n")
     return None
 
 

@@ -51,7 +51,7 @@ def _dump_stacks(pid):
         time.sleep(1)
 
 
-def wait(pid, patience, may_inherit_locks=False):
+def wait(pid, timeout_s, may_inherit_locks=False):
     """Return the exit code of a child.  Otherwise kill it, and return "hang" or "sanitizer".
 
     The ASan runtime of gcc 12 does not take its internal locks around fork(), so the child of a process with threads
@@ -59,7 +59,7 @@ def wait(pid, patience, may_inherit_locks=False):
     descriptor = os.pidfd_open(pid)
     samples = []
     verdict = None
-    for _ in range(round(patience / _POLL_S)):  # the time in which this process does not run is not counted
+    for _ in range(round(timeout_s / _POLL_S)):  # the time in which this process does not run is not counted
         if select.select([descriptor], [], [], _POLL_S)[0]:
             break
         if may_inherit_locks:

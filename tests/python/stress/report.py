@@ -6,7 +6,7 @@ import traceback
 COUNT = "count: "
 INTERRUPTED_CLOSE = "interrupt: the closing of a client, which then does not delay the exit"
 KILLED_CHILD = "excused: a forked child has inherited a lock of the ASan runtime"
-PATIENCE = 45  # seconds; only a failing round waits this long
+TIMEOUT_S = 45  # seconds; only a failing round waits this long
 
 
 class Planned(Exception):

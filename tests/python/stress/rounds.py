@@ -18,7 +18,7 @@ import processes
 import synod
 import synod.aio
 import workers
-from report import KILLED_CHILD, PATIENCE, Planned, count, fail
+from report import KILLED_CHILD, TIMEOUT_S, Planned, count, fail
 from workers import AsyncWorker, BlockingWorker, Group
 
 EXIT_CODES = {"return": 0, "sys.exit": 3, "exception": 1, "KeyboardInterrupt": -signal.SIGINT}
@@ -186,7 +186,7 @@ class Round:
             pid = os.fork()
             if pid == 0:
                 self._run_child(child_generator, is_main)
-            status = processes.wait(pid, PATIENCE, may_inherit_locks=True)
+            status = processes.wait(pid, TIMEOUT_S, may_inherit_locks=True)
         if status == 0:
             count("fork: main thread" if is_main else "fork: other thread")
         elif status == "sanitizer":

@@ -17,7 +17,7 @@ import weakref
 
 import operations
 import synod
-from report import INTERRUPTED_CLOSE, PATIENCE, Planned, count, fail
+from report import INTERRUPTED_CLOSE, TIMEOUT_S, Planned, count, fail
 
 ACTIONS = (
     "close: an object, by another worker", "close: an object, by a callback", "close: an object, by a signal handler",
@@ -146,7 +146,7 @@ class Worker:
         return value if self.random.random() < 0.5 else None
 
     async def until(self, condition, what):
-        for _ in range(PATIENCE * 50):
+        for _ in range(TIMEOUT_S * 50):
             if await condition():
                 return
             await self.sleep(0.02)
