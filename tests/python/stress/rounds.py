@@ -2,6 +2,7 @@
 
 import asyncio
 import gc
+import inspect
 import itertools
 import logging
 import os
@@ -53,9 +54,15 @@ class _FailOnErrors(logging.Handler):
             operations.doubtful_takes.append(record.getMessage())
 
 
+def _is_never_awaited_warning(details):
+    """CPython imports `warnings` with the current frame's builtins, and a named tuple's constructor has none."""
+    return (inspect.iscoroutine(details.object) and inspect.getcoroutinestate(details.object) == inspect.CORO_CREATED
+            and isinstance(details.exc_value, KeyError) and details.exc_value.args == ("__import__",))
+
+
 def _on_unraisable(details):
     """Python discards an exception that a signal handler raises in a finalizer."""
-    if not isinstance(details.exc_value, KeyboardInterrupt):
+    if not isinstance(details.exc_value, KeyboardInterrupt) and not _is_never_awaited_warning(details):
         fail(f"exception ignored in {details.object}", details.exc_value)
 
 
