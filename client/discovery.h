@@ -178,8 +178,8 @@ struct synod_service_options {
 	unsigned brake_percent;
 	/* Called at every status change, with SYNOD_OK or the error that keeps the registration
 	 * pending or ended it.  If set, registering does not block.  A registered instance has
-	 * SYNOD_DENIED while it lacks the permission to watch its record, and so cannot see a drain
-	 * or a removal. */
+	 * SYNOD_DENIED while it has lost the permission to watch its record, and so cannot see a
+	 * drain or a removal.  So has a standby without that permission, which cannot take over. */
 	void (*on_status)(void *context, struct synod_service *service,
 	                  enum synod_service_status status, int error);
 	/* Called when a check decides a health, and when it keeps failing for a different reason.

@@ -167,6 +167,21 @@ def test_refusal_is_raised_or_reported(ensemble, client, name):
     assert web.status == "pending"
 
 
+def test_standby_reports_a_missing_watch_permission(ensemble, client, name, caplog):
+    user = ensemble.client(credentials=ensemble.add_user(name, {"/services": "read,write,create,delete"}))
+    alone, standing = [], []
+    user.register(name, ADDRESS, PORT, "alone", on_status=lambda _, *event: alone.append(event))
+    owner = client.register(name, ADDRESS, PORT)
+    standby = user.register(name, ADDRESS, PORT, health="starting", on_status=lambda _, *event: standing.append(event))
+    until(lambda: standing and standing[-1][0] == "standby" and isinstance(standing[-1][1], synod.Denied))
+    assert f"{name}/{ID} stands by, but cannot watch" in warnings(caplog)
+    assert not any(isinstance(error, synod.Denied) for _, error in alone)
+    ensemble.add_user(name, {"/services": "read,write,create,delete,watch"})
+    until(lambda: standing[-1] == ("standby", None))
+    owner.close()
+    until(lambda: standby.status == "registered")
+
+
 def test_local_checks_of_every_kind(client, name, caplog):
     outcome, results = [True], {}
 

@@ -180,7 +180,7 @@ struct synod_service {
 	/* ---- the watch ---- */
 	bool is_watch_broken; /* open another when the time comes */
 	bool was_watched;     /* a watch has worked */
-	bool is_watch_denied; /* and the permission for it is lost at present */
+	bool is_watch_denied; /* the permission for it is missing at present */
 	bool has_node;        /* in the state that is being told */
 
 	/* ---- the application ---- */
@@ -271,6 +271,9 @@ int registration_call(struct synod_service *service, const struct attempt *attem
 /* ---- registration_watch.c ---- */
 
 int registration_watch(struct synod_service *service);
+
+/* Held.  Return true if the application must be told that the watch permission is missing. */
+bool registration_reports_watch_denial(const struct synod_service *service);
 
 /* Held.  The record, which is ours or without an owner, says DATA: has somebody drained it? */
 void registration_read(struct synod_service *service, uint64_t owner, const void *data,

@@ -733,7 +733,7 @@ tell(struct synod_service *service)
 	monitor_lock(&service->monitor);
 	status = service->status;
 	error = service->error;
-	if (error == SYNOD_OK && service->is_watch_denied &&
+	if (error == SYNOD_OK && registration_reports_watch_denial(service) &&
 	    (service->phase == PHASE_HOLD || service->phase == PHASE_STANDBY))
 		error = SYNOD_DENIED;
 	is_news = status != service->told_status || error != service->told_error;

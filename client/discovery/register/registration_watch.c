@@ -163,17 +163,24 @@ see_state(struct synod_service *service, const struct synod_event *event)
 
 /* ---- the watch ---- */
 
-/* Held.  Without its watch a registration does not see a drain or a removal, so a lost permission
- * is reported.  Programs that never had it have chosen to do without. */
+/* Without its watch an owner does not see a drain or a removal, so a lost permission is reported.
+ * An owner that never had it has chosen to do without, but a standby would never take over. */
+bool
+registration_reports_watch_denial(const struct synod_service *service)
+{
+	return service->is_watch_denied && (service->was_watched || service->is_standby);
+}
+
+/* Held. */
 static void
 note_permission(struct synod_service *service, const struct synod_event *event)
 {
 	if (event->kind != SYNOD_EVENT_END) {
 		service->was_watched = true;
 		service->is_watch_denied = false;
-	} else if (event->error == SYNOD_DENIED && service->was_watched) {
+	} else if (event->error == SYNOD_DENIED) {
 		service->is_watch_denied = true;
-		if (service->error == SYNOD_OK)
+		if (service->error == SYNOD_OK && registration_reports_watch_denial(service))
 			snprintf(service->message, sizeof service->message, "%s",
 			         event->message != NULL ? event->message : "");
 	}

@@ -148,6 +148,8 @@ class RegistrationBase(Resource):
         has_warned, self._has_warned = self._has_warned, status in _WARNINGS
         if status in _WARNINGS:
             log.warning("%s %s%s", self._handle.about, _WARNINGS[status], ": %s" % error if error else "")
+        elif error is not None and status == "standby":
+            log.warning("%s stands by, but cannot watch the record to take it over: %s", self._handle.about, error)
         elif error is not None:
             log.warning("%s is registered, but cannot watch for a drain or removal: %s", self._handle.about, error)
         elif has_warned:
