@@ -214,7 +214,7 @@ _synod_argument()
 	"acl 1") [[ ${arguments[0]} == digest ]] || _synod_paths ;;
 	"lease 0") _synod_words grant keep revoke show ls ;;
 	"session 0") _synod_words ls show end ;;
-	"bench 0") _synod_words write read mixed gap watch sessions lock ephemeral list discovery pause ;;
+	"bench 0") _synod_words write read mixed create gap watch sessions lock ephemeral list discovery pause ;;
 	"settings 0") _synod_words set reset ;;
 	"settings 1") _synod_words container_linger_ms ;;
 	"quota 0") if [[ $typed == /* ]]; then _synod_paths; else _synod_words set remove; fi ;;

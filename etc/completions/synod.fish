@@ -98,7 +98,7 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
         case 'session 0'
             __synod_words ls show end
         case 'bench 0'
-            __synod_words write read mixed gap watch sessions lock ephemeral list discovery pause
+            __synod_words write read mixed create gap watch sessions lock ephemeral list discovery pause
         case 'settings 0'
             __synod_words set reset
         case 'settings 1'

@@ -59,12 +59,20 @@ bench_mixed(struct cli *cli)
 }
 
 static int
+bench_create(struct cli *cli)
+{
+	return bench_load(cli, "create");
+}
+
+static int
 bench_gap_or_check(struct cli *cli)
 {
 	return cli->options.given[OPTION_CHECK] ? bench_gap_check(cli) : bench_gap(cli);
 }
 
-#define KINDS "write, read, mixed, gap, watch, sessions, ephemeral, lock, list, discovery, pause"
+#define KINDS                                                                                      \
+	"write, read, mixed, create, gap, watch, sessions, ephemeral, lock, list, discovery, "     \
+	"pause"
 
 static const struct {
 	const char *name;
@@ -73,7 +81,7 @@ static const struct {
 	{"write", bench_write},         {"read", bench_read},   {"mixed", bench_mixed},
 	{"gap", bench_gap_or_check},    {"watch", bench_watch}, {"sessions", bench_sessions},
 	{"ephemeral", bench_ephemeral}, {"lock", bench_lock},   {"list", bench_list},
-	{"discovery", bench_discovery}, {"pause", bench_pause},
+	{"discovery", bench_discovery}, {"pause", bench_pause}, {"create", bench_create},
 };
 
 int

@@ -1,4 +1,4 @@
-/* bench write, read and mixed: a closed loop of calls, and how long they took. */
+/* bench write, read, mixed and create: a closed loop of calls, and how long they took. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,11 +27,17 @@ load_configure(struct load *load, const char *kind)
 	load->nodes = bench_number(cli, OPTION_NODES, 1000);
 	load->seconds_ms = bench_number(cli, OPTION_SECONDS, 10000);
 	load->warmup_ms = bench_number(cli, OPTION_WARMUP, 1000);
+	load->creates_nodes = strcmp(kind, "create") == 0;
 	load->write_share = strcmp(kind, "write") == 0 ? 256 : strcmp(kind, "mixed") == 0 ? 128 : 0;
 	if (code == 0)
 		code = cli_read_options(cli, &load->read);
 	if (code)
 		return code;
+	if (load->creates_nodes &&
+	    (cli->options.given[OPTION_NODES] || cli->options.given[OPTION_EXISTING]))
+		return cli_usage(
+			cli,
+			"create makes a new node with every request: omit --nodes and --existing");
 	if (load->outstanding == 0 || load->connections == 0 || load->nodes == 0)
 		return cli_usage(cli,
 		                 "--outstanding, --connections and --nodes must be at least 1");
@@ -86,6 +92,12 @@ per_second(const struct load *load, const struct report *report)
 	return (double)report->histogram.count * 1000 / (double)load->seconds_ms;
 }
 
+static uint64_t
+node_count(const struct load *load, const struct report *report)
+{
+	return load->creates_nodes ? report->histogram.count : load->nodes;
+}
+
 static void
 report_print_json(const struct load *load, const struct report *report)
 {
@@ -110,7 +122,7 @@ report_print_json(const struct load *load, const struct report *report)
 	json_number(&json, "outstanding", load->outstanding);
 	json_number(&json, "connections", load->connections);
 	json_number(&json, "size_bytes", load->size_bytes);
-	json_number(&json, "nodes", load->nodes);
+	json_number(&json, "nodes", node_count(load, report));
 	json_string(&json, "consistency",
 	            load->read.consistency == SYNOD_LOCAL ? "local" : "linearizable");
 	json_end(&json, '}');
@@ -132,7 +144,8 @@ report_print(const struct load *load, const struct report *report)
 	printf("%s operations in %.1f s; outstanding %s, connections %s, size %s, nodes %s\n",
 	       format_count(text[0], report->histogram.count), (double)load->seconds_ms / 1000,
 	       format_count(text[1], load->outstanding), format_count(text[2], load->connections),
-	       format_size(text[3], load->size_bytes), format_count(text[4], load->nodes));
+	       format_size(text[3], load->size_bytes),
+	       format_count(text[4], node_count(load, report)));
 	for (int error = 0; error < LOAD_ERRORS_MAX; error++) {
 		if (report->errors[error])
 			printf("errors: %s %s\n", format_count(text[0], report->errors[error]),
@@ -162,6 +175,34 @@ load_report(const struct load *load)
 	return code;
 }
 
+/* With --existing, a mistaken --prefix or --nodes must not be measured as a stream of errors. */
+static int
+expect_last_node(const struct load *load)
+{
+	const char *path = load->paths[load->nodes - 1];
+	int error = synod_stat(load->cli->synod, path, NULL, NULL);
+
+	return error ? cli_fail(load->cli, path, error, NULL) : 0;
+}
+
+static int
+create_parent(const struct load *load)
+{
+	struct synod_write_options options = {.make_parents = true};
+	int error = synod_create(load->cli->synod, load->prefix, NULL, 0, &options, NULL);
+
+	return error && error != SYNOD_EXISTS ? cli_fail(load->cli, load->prefix, error, NULL) : 0;
+}
+
+static int
+prepare_nodes(struct load *load)
+{
+	if (load->creates_nodes)
+		return create_parent(load);
+	return load->cli->options.given[OPTION_EXISTING] ? expect_last_node(load)
+	                                                 : load_create_nodes(load);
+}
+
 int
 bench_load(struct cli *cli, const char *kind)
 {
@@ -175,7 +216,7 @@ bench_load(struct cli *cli, const char *kind)
 		return code;
 	code = load_open(&load);
 	if (code == 0)
-		code = load_create_nodes(&load);
+		code = prepare_nodes(&load);
 	if (code == 0) {
 		load_run(&load);
 		code = load_report(&load);

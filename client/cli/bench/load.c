@@ -12,11 +12,13 @@
 
 #define PRELOAD_CALLS 256
 #define PRELOAD_BYTES (4u << 20)
+#define NAME_DIGITS   16
 
 struct slot {
 	struct load_connection *connection;
 	uint64_t start_ns;
 	uint64_t random;
+	char *path; /* with creates_nodes: of the latest call */
 	struct synod_write_options write;
 	struct synod_read_options read;
 };
@@ -35,6 +37,18 @@ slot_end(struct slot *slot, int error)
 	pipeline_leave(&load->running, 0);
 }
 
+static int
+create_random_node(struct slot *slot, uint64_t random)
+{
+	const struct load *load = slot->connection->load;
+	char *name = strrchr(slot->path, '/') + 1;
+
+	for (int i = 0; i < NAME_DIGITS; i++)
+		name[i] = "0123456789abcdef"[(random >> (4 * i)) & 15];
+	return synod_create(slot->connection->synod, slot->path, load->value, load->size_bytes,
+	                    &slot->write, NULL);
+}
+
 /* Make the slot's next call. */
 static void
 slot_call(struct slot *slot, uint64_t now_ns)
@@ -46,7 +60,9 @@ slot_call(struct slot *slot, uint64_t now_ns)
 	int error;
 
 	slot->start_ns = now_ns;
-	if ((random & 255) < load->write_share)
+	if (load->creates_nodes)
+		error = create_random_node(slot, random);
+	else if ((random & 255) < load->write_share)
 		error = synod_set(connection->synod, path, load->value, load->size_bytes,
 		                  &slot->write, NULL);
 	else
@@ -171,7 +187,12 @@ slot_start(struct slot *slot, struct load_connection *connection, uint64_t numbe
 	struct load *load = connection->load;
 
 	slot->connection = connection;
-	slot->random = (number + 1) * UINT64_C(0x9e3779b97f4a7c15);
+	/* A run that repeated the previous run's choices would find its nodes cached. */
+	slot->random = (load->measure_start_ns + number) * UINT64_C(0x9e3779b97f4a7c15) | 1;
+	if (load->creates_nodes) {
+		slot->path = must_format("%s/%0*d", load->prefix, NAME_DIGITS, 0);
+		slot->write.kind = SYNOD_EPHEMERAL;
+	}
 	slot->read = load->read;
 	slot->write.call = (struct synod_call){.done = slot_done, .context = slot};
 	slot->read.call = slot->write.call;
@@ -202,6 +223,8 @@ load_close(struct load *load)
 {
 	for (uint64_t i = 0; load->connection && i < load->connections; i++) {
 		synod_close(load->connection[i].synod);
+		for (size_t j = 0; j < load->connection[i].slot_count; j++)
+			free(load->connection[i].slots[j].path);
 		free(load->connection[i].slots);
 	}
 	free(load->connection);

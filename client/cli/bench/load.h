@@ -31,6 +31,7 @@ struct load {
 	uint64_t seconds_ms;
 	uint64_t warmup_ms;
 	struct synod_read_options read;
+	bool creates_nodes;   /* every call creates an ephemeral node with a random name */
 	unsigned write_share; /* in 256ths of all calls */
 	char *value;
 	char **paths;
