@@ -2,11 +2,13 @@
  * Load for ZooKeeper and etcd in their own protocols, from one thread, so that the servers are
  * measured: `make bench-peers`.
  *
- *     peers zookeeper|etcd PORT,... write|read|local SECONDS OUTSTANDING CONNECTIONS
+ *     peers zookeeper|etcd PORT,... fill|write|create|read|local SECONDS OUTSTANDING CONNECTIONS
+ * NODES
  *
- * Values of 256 bytes, over 1,000 nodes, as `synod bench`.  "read" is linearizable: ZooKeeper is
- * asked to sync before.  Prints how many were done in a second, and half and 99 % of them within
- * how many microseconds.
+ * Values of 256 bytes, as `synod bench`.  "fill" creates the nodes, many per request, and ignores
+ * SECONDS.  "create" makes ephemeral nodes with random names; etcd's have one lease per connection.
+ * "read" is linearizable: ZooKeeper is asked to sync before.  After a warm-up of WARMUP_US, prints
+ * how many were done in a second, and half and 99 % of them within how many microseconds.
  */
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
@@ -21,7 +23,8 @@
 
 #include <nghttp2/nghttp2.h>
 
-#define NODES           1000
+#define WARMUP_US       300000
+#define FILL_NODES      100 /* per request; etcd allows 128 */
 #define VALUE_SIZE      256
 #define CONNECTIONS_MAX 256
 #define OUTSTANDING_MAX 1024 /* on one connection */
@@ -29,10 +32,15 @@
 #define BUFFER_SIZE     (1 << 20)
 
 enum kind {
+	FILL,
 	WRITE,
+	EPHEMERAL,
 	READ,
-	LOCAL
+	LOCAL,
+	KIND_COUNT
 };
+
+static const char *const kind_names[KIND_COUNT] = {"fill", "write", "create", "read", "local"};
 
 struct connection {
 	int fd;
@@ -42,13 +50,14 @@ struct connection {
 	uint64_t sent_us[OUTSTANDING_MAX];
 	unsigned first, waiting;
 	nghttp2_session *session;
+	uint64_t lease;
 };
 
 struct request {
 	struct connection *connection;
 	uint64_t sent_us;
-	uint8_t body[5 + VALUE_SIZE + 64];
 	size_t size, read;
+	uint8_t body[];
 };
 
 static struct connection connections[CONNECTIONS_MAX];
@@ -56,7 +65,9 @@ static unsigned connection_count;
 static enum kind kind;
 static unsigned *times_us;
 static size_t time_count;
-static int is_over;
+static int is_etcd, is_over;
+static unsigned node_count, filled_count;
+static unsigned in_flight;
 
 static uint64_t
 now_us(void)
@@ -77,8 +88,26 @@ die(const char *what)
 static void
 note(uint64_t since_us)
 {
+	in_flight--;
 	if (time_count < TIMES_MAX)
 		times_us[time_count++] = (unsigned)(now_us() - since_us);
+}
+
+/* The name of the next request's node, without a leading slash. */
+static const char *
+next_name(void)
+{
+	static char name[32];
+
+	if (kind == EPHEMERAL)
+		snprintf(name, sizeof name, "bench-%08lx%08lx", random(), random());
+	else if (kind == FILL)
+		snprintf(name, sizeof name, "bench-%u-%u", node_count, filled_count++);
+	else
+		snprintf(name, sizeof name, "bench-%u-%ld", node_count, random() % node_count);
+	if (filled_count == node_count)
+		is_over = 1;
+	return name;
 }
 
 static void
@@ -144,39 +173,81 @@ enum {
 	GET_DATA = 4,
 	SET_DATA = 5,
 	SYNC = 9,
+	MULTI = 14,
+	CLOSE_SESSION = -11,
 	XID_OF_SYNC = 7,
 	XID = 8
 };
 
 static void
-put_request(struct connection *connection, int operation)
+put_arguments(struct connection *connection, int operation)
 {
 	static const char value[VALUE_SIZE];
-	char path[32];
-	size_t begin = begin_frame(connection);
+	char path[40];
 
-	snprintf(path, sizeof path, "/bench-%d", rand() % NODES);
-	put_number(connection, operation == SYNC ? XID_OF_SYNC : XID);
-	put_number(connection, operation);
+	snprintf(path, sizeof path, "/%s", next_name());
 	put_text(connection, path);
-	if (operation == SET_DATA) {
+	if (operation == SET_DATA || operation == CREATE) {
 		put_number(connection, VALUE_SIZE);
 		put(connection, value, VALUE_SIZE);
+	}
+	if (operation == SET_DATA) {
 		put_number(connection, -1);
 	} else if (operation == GET_DATA) {
 		put(connection, "", 1);
+	} else if (operation == CREATE) {
+		put_number(connection, 1); /* the open ACL */
+		put_number(connection, 31);
+		put_text(connection, "world");
+		put_text(connection, "anyone");
+		put_number(connection, kind == EPHEMERAL);
+	}
+}
+
+static void
+put_multi_header(struct connection *connection, int operation, uint8_t is_last)
+{
+	put_number(connection, operation);
+	put(connection, &is_last, 1);
+	put_number(connection, -1);
+}
+
+static void
+put_request(struct connection *connection, int operation)
+{
+	size_t begin = begin_frame(connection);
+
+	put_number(connection, operation == SYNC ? XID_OF_SYNC : XID);
+	put_number(connection, operation);
+	if (operation == MULTI) {
+		for (unsigned i = 0; i < FILL_NODES && !is_over; i++) {
+			put_multi_header(connection, CREATE, 0);
+			put_arguments(connection, CREATE);
+		}
+		put_multi_header(connection, -1, 1);
+	} else if (operation != CLOSE_SESSION) {
+		put_arguments(connection, operation);
 	}
 	end_frame(connection, begin);
 }
 
 static void
-ask_zookeeper(struct connection *connection)
+send_zookeeper(struct connection *connection, int operation)
 {
 	connection->sent_us[(connection->first + connection->waiting++) % OUTSTANDING_MAX] =
 		now_us();
+	in_flight++;
+	put_request(connection, operation);
+}
+
+static void
+ask_zookeeper(struct connection *connection)
+{
+	static const int operations[KIND_COUNT] = {MULTI, SET_DATA, CREATE, GET_DATA, GET_DATA};
+
 	if (kind == READ)
 		put_request(connection, SYNC);
-	put_request(connection, kind == WRITE ? SET_DATA : GET_DATA);
+	send_zookeeper(connection, operations[kind]);
 }
 
 static int32_t
@@ -239,23 +310,6 @@ greet_zookeeper(struct connection *connection)
 	put(connection, nothing, 16);
 	end_frame(connection, begin);
 	await_frame(connection);
-	for (unsigned i = 0; i < NODES && connection == connections; i++) {
-		char path[32];
-
-		snprintf(path, sizeof path, "/bench-%u", i);
-		begin = begin_frame(connection);
-		put_number(connection, XID);
-		put_number(connection, CREATE);
-		put_text(connection, path);
-		put_number(connection, 0);
-		put_number(connection, 1); /* who may: everybody everything */
-		put_number(connection, 31);
-		put_text(connection, "world");
-		put_text(connection, "anyone");
-		put_number(connection, 0);
-		end_frame(connection, begin);
-		await_frame(connection);
-	}
 }
 
 /* ---- etcd: gRPC over HTTP/2 ---- */
@@ -279,45 +333,142 @@ read_body(nghttp2_session *session, int32_t stream, uint8_t *out, size_t room, u
 
 #define FIELD(name, value)                                                                         \
 	{                                                                                          \
-		(uint8_t *)(name), (uint8_t *)(value), sizeof(name) - 1, sizeof(value) - 1,        \
+		(uint8_t *)(name), (uint8_t *)(value), sizeof(name) - 1, strlen(value),            \
 			NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE               \
 	}
 
-static const nghttp2_nv put_fields[] = {
-	FIELD(":method", "POST"),         FIELD(":scheme", "http"),
-	FIELD(":authority", "localhost"), FIELD(":path", "/etcdserverpb.KV/Put"),
-	FIELD("te", "trailers"),          FIELD("content-type", "application/grpc")};
-static const nghttp2_nv range_fields[] = {
-	FIELD(":method", "POST"),         FIELD(":scheme", "http"),
-	FIELD(":authority", "localhost"), FIELD(":path", "/etcdserverpb.KV/Range"),
-	FIELD("te", "trailers"),          FIELD("content-type", "application/grpc")};
+#define GRPC_HEADER_SIZE 5
+#define PUT_SIZE_MAX     (VALUE_SIZE + 64)
+
+static struct request *
+new_request(unsigned put_count)
+{
+	struct request *request =
+		malloc(sizeof *request + GRPC_HEADER_SIZE + put_count * PUT_SIZE_MAX);
+
+	*request = (struct request){.size = GRPC_HEADER_SIZE};
+	return request;
+}
+
+static void
+put_varint(struct request *request, uint64_t number)
+{
+	for (; number >= 128; number >>= 7)
+		request->body[request->size++] = (uint8_t)(number | 128);
+	request->body[request->size++] = (uint8_t)number;
+}
+
+static void
+put_number_field(struct request *request, unsigned field, uint64_t number)
+{
+	put_varint(request, field << 3);
+	put_varint(request, number);
+}
+
+/* The SIZE bytes must follow. */
+static void
+begin_bytes_field(struct request *request, unsigned field, size_t size)
+{
+	put_varint(request, field << 3 | 2);
+	put_varint(request, size);
+}
+
+static void
+put_bytes_field(struct request *request, unsigned field, const void *bytes, size_t size)
+{
+	begin_bytes_field(request, field, size);
+	memcpy(request->body + request->size, bytes, size);
+	request->size += size;
+}
+
+static void
+put_key_and_value(struct request *request, const char *key)
+{
+	static const char value[VALUE_SIZE];
+
+	put_bytes_field(request, 1, key, strlen(key));
+	put_bytes_field(request, 2, value, VALUE_SIZE);
+}
+
+/* METHOD is a string literal. */
+static void
+send_etcd(struct connection *connection, const char *method, struct request *request)
+{
+	const nghttp2_nv fields[] = {
+		FIELD(":method", "POST"),         FIELD(":scheme", "http"),
+		FIELD(":authority", "localhost"), FIELD(":path", method),
+		FIELD("te", "trailers"),          FIELD("content-type", "application/grpc")};
+	nghttp2_data_provider body = {.source.ptr = request, .read_callback = read_body};
+	uint32_t size = htonl((uint32_t)request->size - GRPC_HEADER_SIZE);
+
+	request->connection = connection;
+	request->sent_us = now_us();
+	request->body[0] = 0; /* not compressed */
+	memcpy(request->body + 1, &size, 4);
+	in_flight++;
+	if (nghttp2_submit_request(connection->session, NULL, fields, 6, &body, request) < 0)
+		die("no room for a request");
+}
+
+static void
+fill_etcd(struct connection *connection)
+{
+	struct request *request = new_request(FILL_NODES);
+
+	for (unsigned i = 0; i < FILL_NODES && !is_over; i++) {
+		const char *key = next_name();
+		size_t put_size = 2 + strlen(key) + 3 + VALUE_SIZE;
+
+		begin_bytes_field(request, 2, 3 + put_size); /* TxnRequest.success */
+		begin_bytes_field(request, 2, put_size);     /* RequestOp.request_put */
+		put_key_and_value(request, key);
+	}
+	send_etcd(connection, "/etcdserverpb.KV/Txn", request);
+}
 
 static void
 ask_etcd(struct connection *connection)
 {
-	struct request *request = calloc(1, sizeof *request);
-	nghttp2_data_provider body = {.source.ptr = request, .read_callback = read_body};
-	uint8_t *at = request->body + 5;
+	struct request *request;
+	const char *key;
 
-	request->connection = connection;
-	request->sent_us = now_us();
-	*at++ = 1 << 3 | 2; /* the key */
-	*at = (uint8_t)sprintf((char *)at + 1, "bench-%d", rand() % NODES);
-	at += *at + 1;
-	if (kind == WRITE) {
-		memcpy(at, "\x12\x80\x02", 3); /* the value, of 256 bytes */
-		at += 3 + VALUE_SIZE;
-	} else if (kind == LOCAL) {
-		*at++ = 7 << 3; /* serializable */
-		*at++ = 1;
+	if (kind == FILL) {
+		fill_etcd(connection);
+		return;
 	}
-	request->size = (size_t)(at - request->body);
-	request->body[4] = (uint8_t)(request->size - 5);
-	request->body[3] = (uint8_t)((request->size - 5) >> 8);
-	if (nghttp2_submit_request(connection->session, NULL,
-	                           kind == WRITE ? put_fields : range_fields, 6, &body,
-	                           request) < 0)
-		die("no room for a request");
+	request = new_request(1);
+	key = next_name();
+	if (kind == WRITE || kind == EPHEMERAL) {
+		put_key_and_value(request, key);
+		if (kind == EPHEMERAL)
+			put_number_field(request, 3, connection->lease);
+		send_etcd(connection, "/etcdserverpb.KV/Put", request);
+		return;
+	}
+	put_bytes_field(request, 1, key, strlen(key));
+	if (kind == LOCAL)
+		put_number_field(request, 7, 1); /* serializable */
+	send_etcd(connection, "/etcdserverpb.KV/Range", request);
+}
+
+static void
+grant_lease(struct connection *connection)
+{
+	struct request *request = new_request(1);
+
+	connection->lease = (uint64_t)random() + 1;
+	put_number_field(request, 1, 3600); /* seconds */
+	put_number_field(request, 2, connection->lease);
+	send_etcd(connection, "/etcdserverpb.Lease/LeaseGrant", request);
+}
+
+static void
+revoke_lease(struct connection *connection)
+{
+	struct request *request = new_request(1);
+
+	put_number_field(request, 1, connection->lease);
+	send_etcd(connection, "/etcdserverpb.Lease/LeaseRevoke", request);
 }
 
 static int
@@ -409,51 +560,21 @@ compare(const void *a, const void *b)
 	return (first > second) - (first < second);
 }
 
-int
-main(int count, char **words)
+/* Send what is queued and handle responses, until END_US or until no request is in flight. */
+static void
+exchange(uint64_t end_us)
 {
 	struct pollfd ready[CONNECTIONS_MAX];
-	unsigned outstanding, seconds, port_count = 0;
-	int ports[16], is_etcd;
-	uint64_t begun_us;
-	double taken_s;
 
-	if (count != 7)
-		die("usage: see the head of tests/bench/peers.c");
-	is_etcd = strcmp(words[1], "etcd") == 0;
-	for (char *port = strtok(words[2], ","); port != NULL && port_count < 16;
-	     port = strtok(NULL, ","))
-		ports[port_count++] = atoi(port);
-	kind = strcmp(words[3], "write") == 0  ? WRITE
-	       : strcmp(words[3], "read") == 0 ? READ
-	                                       : LOCAL;
-	seconds = (unsigned)atoi(words[4]);
-	outstanding = (unsigned)atoi(words[5]);
-	connection_count = (unsigned)atoi(words[6]);
-	times_us = malloc(TIMES_MAX * sizeof *times_us);
 	for (unsigned i = 0; i < connection_count; i++) {
-		open_connection(&connections[i], ports[i % port_count]);
 		ready[i] = (struct pollfd){.fd = connections[i].fd, .events = POLLIN};
-		if (is_etcd)
-			greet_etcd(&connections[i]);
-		else
-			greet_zookeeper(&connections[i]);
-	}
-	begun_us = now_us();
-	for (unsigned i = 0; i < outstanding; i++) {
-		if (is_etcd)
-			ask_etcd(&connections[i % connection_count]);
-		else
-			ask_zookeeper(&connections[i % connection_count]);
-	}
-	for (unsigned i = 0; i < connection_count; i++) {
 		if (is_etcd)
 			speak_etcd(&connections[i]);
 		send_all(&connections[i]);
 	}
-	while (now_us() - begun_us < seconds * UINT64_C(1000000)) {
-		if (poll(ready, connection_count, 5000) <= 0)
-			die("no answer for five seconds");
+	while (in_flight > 0 && now_us() < end_us) {
+		if (poll(ready, connection_count, 30000) <= 0)
+			die("no response for 30 seconds");
 		for (unsigned i = 0; i < connection_count; i++) {
 			struct connection *connection = &connections[i];
 			ssize_t size;
@@ -462,6 +583,10 @@ main(int count, char **words)
 				continue;
 			size = recv(connection->fd, connection->in + connection->in_size,
 			            BUFFER_SIZE - connection->in_size, 0);
+			if (size <= 0 && is_over && !is_etcd && connection->waiting == 0) {
+				ready[i].fd = -1; /* its session is closed */
+				continue;
+			}
 			if (size <= 0)
 				die("the connection was closed");
 			connection->in_size += (size_t)size;
@@ -472,11 +597,87 @@ main(int count, char **words)
 			send_all(connection);
 		}
 	}
+}
+
+static void
+close_session(struct connection *connection)
+{
+	send_zookeeper(connection, CLOSE_SESSION);
+}
+
+/* Finish the requests in flight, then one REQUEST on each connection. */
+static void
+on_each_connection(void (*request)(struct connection *connection))
+{
+	is_over = 1;
+	exchange(UINT64_MAX);
+	for (unsigned i = 0; i < connection_count; i++)
+		request(&connections[i]);
+	exchange(UINT64_MAX);
+	is_over = 0;
+}
+
+static void
+measure(unsigned seconds)
+{
+	uint64_t begun_us;
+	double taken_s;
+
+	exchange(now_us() + WARMUP_US);
+	time_count = 0;
+	begun_us = now_us();
+	exchange(begun_us + seconds * UINT64_C(1000000));
 	taken_s = (double)(now_us() - begun_us) / 1e6;
 	if (time_count == 0)
 		die("nothing was answered");
 	qsort(times_us, time_count, sizeof *times_us, compare);
 	printf("%.0f per second, p50 %u us, p99 %u us\n", (double)time_count / taken_s,
 	       times_us[time_count / 2], times_us[time_count * 99 / 100]);
+}
+
+int
+main(int count, char **words)
+{
+	unsigned outstanding, port_count = 0;
+	int ports[16];
+
+	if (count != 8)
+		die("usage: see the head of tests/bench/peers.c");
+	is_etcd = strcmp(words[1], "etcd") == 0;
+	for (char *port = strtok(words[2], ","); port != NULL && port_count < 16;
+	     port = strtok(NULL, ","))
+		ports[port_count++] = atoi(port);
+	while (strcmp(words[3], kind_names[kind]) != 0) {
+		if (++kind == KIND_COUNT)
+			die("unknown workload");
+	}
+	outstanding = (unsigned)atoi(words[5]);
+	connection_count = (unsigned)atoi(words[6]);
+	node_count = (unsigned)atoi(words[7]);
+	srandom((unsigned)now_us());
+	times_us = malloc(TIMES_MAX * sizeof *times_us);
+	for (unsigned i = 0; i < connection_count; i++) {
+		open_connection(&connections[i], ports[i % port_count]);
+		if (is_etcd)
+			greet_etcd(&connections[i]);
+		else
+			greet_zookeeper(&connections[i]);
+	}
+	if (is_etcd && kind == EPHEMERAL)
+		on_each_connection(grant_lease);
+	for (unsigned i = 0; i < outstanding && !is_over; i++) {
+		if (is_etcd)
+			ask_etcd(&connections[i % connection_count]);
+		else
+			ask_zookeeper(&connections[i % connection_count]);
+	}
+	if (kind == FILL)
+		exchange(UINT64_MAX);
+	else
+		measure((unsigned)atoi(words[4]));
+	if (!is_etcd)
+		on_each_connection(close_session);
+	else if (kind == EPHEMERAL)
+		on_each_connection(revoke_lease);
 	return 0;
 }

@@ -2,49 +2,21 @@
 # Synod, ZooKeeper and etcd side by side, three members of each on loopback with their data on one disk:
 # `make bench-peers`.  Needs Debian's zookeeper, etcd-server and libnghttp2-dev.
 #
-#   BENCH_SECONDS  of each run (2)     BENCH_RUNS  in turns, of which the median is printed (3)
-#   BENCH_ALONE    a command that runs the measurements, and keeps others from the machine meanwhile
+#   BENCH_SECONDS  of each turn (2); five times that with the large data set
+#   BENCH_RUNS     turns, of which the median is printed (3)
+#   BENCH_WARMUP   seconds of load before ZooKeeper is measured (60)
+#   BENCH_NODES    of the large data set (1000000); 0 omits it
 #   TMPDIR         where all of them write: a real disk, if the figures are to mean anything
-set -u
+set -u -o pipefail
 cd "$(dirname "$0")/../.." || exit 1
-: "${SYNOD_BIN:=$PWD/build/release}" "${BENCH_SECONDS:=2}" "${BENCH_RUNS:=3}" "${BENCH_ALONE:=}"
-
-# ---- measuring: this script runs itself for it ----
-
-# run WHOM WHAT OUTSTANDING CONNECTIONS
-run() {
-	local words=(write)
-	case $1-$2 in
-	synod-read) words=(read) ;;
-	synod-local) words=(read --consistency local) ;;
-	esac
-	case $1 in
-	synod)
-		"$SYNOD_BIN/synod" -q bench "${words[@]}" --outstanding "$3" --connections "$4" --seconds "$BENCH_SECONDS" --warmup 0 |
-			awk 'NR == 1 { gsub(",", ""); rate = $2 } NR == 2 { gsub(",", ""); print rate " per second, p50 " $5 " us, p99 " $9 " us" }'
-		;;
-	*) "$PEERS_DIR/load" "$1" "$(cat "$PEERS_DIR/$1.ports")" "$2" "$BENCH_SECONDS" "$3" "$4" ;;
-	esac
-}
-
-if [ "${1:-}" = --measure ]; then
-	for ((round = 0; round < BENCH_RUNS; round++)); do
-		while read -r what outstanding connections; do
-			for whom in synod zookeeper etcd; do
-				run "$whom" "$what" "$outstanding" "$connections" >>"$PEERS_DIR/$what-$outstanding-$whom"
-			done
-		done <"$PEERS_DIR/cases"
-	done
-	exit
-fi
-
-# ---- three members of each ----
-
+: "${BENCH_SECONDS:=2}" "${BENCH_RUNS:=3}" "${BENCH_WARMUP:=60}" "${BENCH_NODES:=1000000}"
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/bench/reference.sh
 . tests/bench/reference.sh
 ENSEMBLE_SECURE=no # the published results are those of an open ensemble
+SYSTEMS=(synod zookeeper etcd zookeeper-leader)
+round=0
 
 start_etcd() {
 	local clients members all='' name
@@ -62,30 +34,110 @@ start_etcd() {
 	done
 }
 
+zookeeper_leader() {
+	local port
+	for port in $(tr , ' ' <"$PEERS_DIR/zookeeper.ports"); do
+		(exec 3<>"/dev/tcp/127.0.0.1/$port" && echo srvr >&3 && grep -q '^Mode: leader' <&3) && echo "$port" && return
+	done
+	return 1
+}
+
+# All ports of a system.  Each round starts at the next one, so a single connection visits every member.
+ports_of() {
+	local ports
+	[ "$1" != zookeeper-leader ] || { zookeeper_leader; return; }
+	IFS=, read -ra ports <"$PEERS_DIR/$1.ports"
+	echo "${ports[round % 3]},${ports[(round + 1) % 3]},${ports[(round + 2) % 3]}"
+}
+
+run_synod() {
+	local words=("$1" --existing --nodes "$5")
+	case $1 in
+	fill) words=(write --nodes "$5") ;;
+	create) words=(create) ;;
+	local) words=(read --consistency local --existing --nodes "$5") ;;
+	esac
+	"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" bench "${words[@]}" --prefix "/bench-$5" --seconds "$2" --warmup 0.3 \
+		--outstanding "$3" --connections "$4" |
+		awk '{ gsub(",", "") } NR == 1 { rate = $2 } NR == 2 { print rate " per second, p50 " $5 " us, p99 " $9 " us" } /^errors/ { exit 1 }'
+}
+
+# run SYSTEM WORKLOAD SECONDS OUTSTANDING CONNECTIONS NODES
+run() {
+	if [ "$1" = synod ]; then
+		run_synod "${@:2}"
+	else
+		"$PEERS_DIR/load" "${1%-leader}" "$(ports_of "$1")" "${@:2}"
+	fi
+}
+
+# Wait up to 20 s for the background work of the previous turn, which must not slow down the next system.
+settle() {
+	local before after
+	for _ in {1..100}; do
+		before=$(awk '/^cpu / { print $5 }' /proc/stat)
+		sleep 0.2
+		after=$(awk '/^cpu / { print $5 }' /proc/stat)
+		((after - before >= 16 * $(nproc))) && return
+	done
+}
+
+# measure TITLE WORKLOAD SECONDS OUTSTANDING CONNECTIONS NODES: prints each system's median turn, and Synod's ratio to it.
+measure() {
+	local title=$1 system median own
+	shift
+	for ((round = 0; round < BENCH_RUNS; round++)); do
+		for system in "${SYSTEMS[@]}"; do
+			settle
+			run "$system" "$@" >>"$PEERS_DIR/$system.turns" || { echo "$title: $system failed" >&2; exit 1; }
+		done
+	done
+	echo "$title"
+	for system in "${SYSTEMS[@]}"; do
+		median=$(sort -n "$PEERS_DIR/$system.turns" | sed -n "$(((BENCH_RUNS + 1) / 2))p")
+		[ "$system" != synod ] || own=${median%% *}
+		printf '  %-17s %-46s ratio %5s   turns: %s\n' "$system" "$median" \
+			"$(awk -v own="$own" '{ printf "%.2f", own / $1 }' <<<"$median")" "$(cut -d ' ' -f 1 "$PEERS_DIR/$system.turns" | xargs)"
+		rm "$PEERS_DIR/$system.turns"
+	done
+}
+
+# Succeeds when the system has started.
+fill_small() {
+	for _ in {1..60}; do
+		run "$1" fill 1 1 1 1000 >"$PEERS_DIR/fill.log" 2>&1 && return
+		sleep 0.5
+	done
+	cat "$PEERS_DIR/fill.log" >&2
+	return 1
+}
+
 ensemble_start a b c || exit 1
-export PEERS_DIR=$ENSEMBLE_DIR BENCH_SECONDS BENCH_RUNS SYNOD_BIN SYNOD_ENDPOINTS=$ENDPOINTS
+PEERS_DIR=$ENSEMBLE_DIR
 "${CC:-cc}" -O2 -std=c11 -D_GNU_SOURCE -o "$PEERS_DIR/load" tests/bench/peers.c -lnghttp2 || exit 1
 three_ports >"$PEERS_DIR/zookeeper.ports"
 three_ports >"$PEERS_DIR/etcd.ports"
 start_zookeeper "$PEERS_DIR" "$(cat "$PEERS_DIR/zookeeper.ports")"
 start_etcd
 
-# The first seconds are not measured: Java compiles what it runs often.
-for whom in zookeeper etcd synod; do
-	for _ in {1..60}; do
-		BENCH_SECONDS=4 run "$whom" write 64 8 >"$PEERS_DIR/$whom.warm" 2>&1 && [ -s "$PEERS_DIR/$whom.warm" ] && break
-		sleep 0.5
-	done
-	BENCH_SECONDS=2 run "$whom" read 64 8 >/dev/null || { cat "$PEERS_DIR/$whom.warm"; exit 1; }
+for system in synod etcd zookeeper; do
+	fill_small "$system" && run "$system" write 2 64 8 1000 >/dev/null || exit 1
 done
-for what in write read local; do BENCH_SECONDS=6 run zookeeper "$what" 64 8 >/dev/null; done
+# Java compiles the code that runs often.
+for workload in write create write read write local; do
+	run zookeeper "$workload" $(((BENCH_WARMUP + 5) / 6)) 64 8 1000 >/dev/null || exit 1
+done
 
-printf '%s\n' 'write 1 1' 'write 64 8' 'read 64 8' 'local 64 8' >"$PEERS_DIR/cases"
-# shellcheck disable=SC2086 # a command with its arguments
-$BENCH_ALONE bash tests/bench/peers.sh --measure
-while read -r what outstanding _; do
-	for whom in synod zookeeper etcd; do
-		printf '%-6s %3s outstanding  %-10s %s\n' "$what" "$outstanding" "$whom" \
-			"$(sort -n "$PEERS_DIR/$what-$outstanding-$whom" | awk '{ line[NR] = $0 } END { print line[int((NR + 1) / 2)] }')"
-	done
-done <"$PEERS_DIR/cases"
+measure 'writes, 1 in flight' write "$BENCH_SECONDS" 1 1 1000
+measure 'writes, 64 in flight' write "$BENCH_SECONDS" 64 8 1000
+measure 'writes, 256 in flight' write "$BENCH_SECONDS" 256 8 1000
+measure 'linearizable reads, 64 in flight' read "$BENCH_SECONDS" 64 8 1000
+measure 'local reads, 64 in flight' local "$BENCH_SECONDS" 64 8 1000
+measure 'ephemeral creates with random names, 64 in flight' create "$BENCH_SECONDS" 64 8 1000
+[ "$BENCH_NODES" != 0 ] || exit 0
+
+# The unmeasured turn fills write buffers and caches, so that the others see the steady state.
+for system in synod etcd zookeeper; do
+	run "$system" fill 1 8 8 "$BENCH_NODES" >/dev/null && run "$system" write $((5 * BENCH_SECONDS)) 64 8 "$BENCH_NODES" >/dev/null || exit 1
+done
+measure "writes, 64 in flight, random among $BENCH_NODES nodes" write $((5 * BENCH_SECONDS)) 64 8 "$BENCH_NODES"
