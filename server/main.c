@@ -21,6 +21,7 @@
 #include "server/member/startup/recovery.h"
 #include "server/process.h"
 #include "server/recover.h"
+#include "server/storage/sqlite_setup.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/transport_local.h"
@@ -463,6 +464,7 @@ start(const struct config *config)
 	int status;
 
 	process_prepare(&signals);
+	sqlite_setup();
 	if (sodium_init() < 0) {
 		fprintf(stderr, "synodd: cannot initialize libsodium\n");
 		return 1;

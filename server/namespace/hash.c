@@ -12,35 +12,12 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
-void
-hash_add(struct state_hash *sum, struct state_hash row)
-{
-	sum->low += row.low;
-	sum->high += row.high;
-}
-
-void
-hash_subtract(struct state_hash *sum, struct state_hash row)
-{
-	sum->low -= row.low;
-	sum->high -= row.high;
-}
-
 struct state_hash
 hash_of(struct slice bytes)
 {
 	XXH128_hash_t hash = XXH3_128bits(bytes.bytes, bytes.size);
 
 	return (struct state_hash){hash.low64, hash.high64};
-}
-
-void
-row_number(struct row *row, uint64_t number)
-{
-	CHECK(row->size + 8 <= sizeof row->bytes);
-	for (unsigned i = 0; i < 8; i++)
-		row->bytes[row->size + i] = (uint8_t)(number >> 8 * i);
-	row->size += 8;
 }
 
 void
@@ -51,13 +28,6 @@ row_bytes(struct row *row, struct slice bytes)
 	if (bytes.size > 0)
 		memcpy(row->bytes + row->size, bytes.bytes, bytes.size);
 	row->size += bytes.size;
-}
-
-void
-row_hash(struct row *row, struct state_hash hash)
-{
-	row_number(row, hash.low);
-	row_number(row, hash.high);
 }
 
 struct state_hash

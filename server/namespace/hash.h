@@ -2,11 +2,27 @@
 #ifndef SERVER_NAMESPACE_HASH_H
 #define SERVER_NAMESPACE_HASH_H
 
+#include <endian.h>
+#include <string.h>
+
 #include "server/namespace/namespace.h"
+#include "shared/base/check.h"
 #include "shared/protocol/path.h"
 
-void hash_add(struct state_hash *sum, struct state_hash row);
-void hash_subtract(struct state_hash *sum, struct state_hash row);
+static inline void
+hash_add(struct state_hash *sum, struct state_hash row)
+{
+	sum->low += row.low;
+	sum->high += row.high;
+}
+
+static inline void
+hash_subtract(struct state_hash *sum, struct state_hash row)
+{
+	sum->low -= row.low;
+	sum->high -= row.high;
+}
+
 struct state_hash hash_of(struct slice bytes);
 
 /*
@@ -18,9 +34,26 @@ struct row {
 	uint8_t bytes[PATH_SIZE_MAX + 1024];
 };
 
-void row_number(struct row *row, uint64_t number);
+/* Inline, because every write hashes some twenty numbers. */
+static inline void
+row_number(struct row *row, uint64_t number)
+{
+	uint64_t bytes = htole64(number);
+	size_t size = row->size;
+
+	CHECK(size + sizeof bytes <= sizeof row->bytes);
+	memcpy(row->bytes + size, &bytes, sizeof bytes);
+	row->size = size + sizeof bytes;
+}
+
+static inline void
+row_hash(struct row *row, struct state_hash hash)
+{
+	row_number(row, hash.low);
+	row_number(row, hash.high);
+}
+
 void row_bytes(struct row *row, struct slice bytes); /* prefixed with its size */
-void row_hash(struct row *row, struct state_hash hash);
 struct state_hash hash_of_row(const struct row *row);
 
 #endif

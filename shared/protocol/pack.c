@@ -1,6 +1,7 @@
 /* MessagePack: written with msgpack-c's packer, read by a cursor that trusts nothing. */
 #include "shared/protocol/pack.h"
 
+#include <endian.h>
 #include <msgpack.h>
 #include <string.h>
 
@@ -112,6 +113,9 @@ pack_raw(struct buffer *buffer, struct slice packed)
 
 /* ---- reading ---- */
 
+/* Inlined into a reader, the decoder keeps its element in registers and loses the other kinds. */
+#define INLINE static inline __attribute__((always_inline))
+
 enum element_kind {
 	ELEMENT_NIL,
 	ELEMENT_BOOL,
@@ -160,28 +164,27 @@ fail(struct cursor *cursor)
 }
 
 /* An integer of SIZE bytes, big endian. */
-static bool
+INLINE bool
 read_number(struct cursor *cursor, size_t size, uint64_t *number)
 {
 	uint64_t value = 0;
 
 	if (remaining(cursor) < size)
 		return fail(cursor);
-	for (size_t i = 0; i < size; i++)
-		value = value << 8 | cursor->at[i];
+	memcpy(&value, cursor->at, size);
 	cursor->at += size;
-	*number = value;
+	*number = be64toh(value) >> (64 - 8 * size);
 	return true;
 }
 
-static bool
+INLINE bool
 read_unsigned(struct cursor *cursor, size_t size, struct element *element)
 {
 	element->kind = ELEMENT_UNSIGNED;
 	return read_number(cursor, size, &element->number);
 }
 
-static bool
+INLINE bool
 read_signed(struct cursor *cursor, size_t size, struct element *element)
 {
 	uint64_t sign = UINT64_C(1) << (size * 8 - 1);
@@ -194,7 +197,7 @@ read_signed(struct cursor *cursor, size_t size, struct element *element)
 	return true;
 }
 
-static bool
+INLINE bool
 take_bytes(struct cursor *cursor, enum element_kind kind, uint64_t size, struct element *element)
 {
 	if (size > remaining(cursor))
@@ -205,7 +208,7 @@ take_bytes(struct cursor *cursor, enum element_kind kind, uint64_t size, struct 
 	return true;
 }
 
-static bool
+INLINE bool
 read_bytes(struct cursor *cursor, enum element_kind kind, size_t size_size, struct element *element)
 {
 	uint64_t size;
@@ -214,7 +217,7 @@ read_bytes(struct cursor *cursor, enum element_kind kind, size_t size_size, stru
 }
 
 /* Every element takes a byte at least, so a count beyond the bytes that remain is a lie. */
-static bool
+INLINE bool
 take_array(struct cursor *cursor, uint64_t count, struct element *element)
 {
 	if (count > remaining(cursor))
@@ -224,7 +227,7 @@ take_array(struct cursor *cursor, uint64_t count, struct element *element)
 	return true;
 }
 
-static bool
+INLINE bool
 read_array(struct cursor *cursor, size_t count_size, struct element *element)
 {
 	uint64_t count;
@@ -232,7 +235,7 @@ read_array(struct cursor *cursor, size_t count_size, struct element *element)
 	return read_number(cursor, count_size, &count) && take_array(cursor, count, element);
 }
 
-static bool
+INLINE bool
 read_coded(struct cursor *cursor, uint8_t code, struct element *element)
 {
 	switch (code) {
@@ -263,7 +266,7 @@ read_coded(struct cursor *cursor, uint8_t code, struct element *element)
 }
 
 /* One element with its payload; of an array only the head. */
-static bool
+INLINE bool
 read_element(struct cursor *cursor, struct element *element)
 {
 	uint8_t code;
@@ -291,7 +294,7 @@ read_element(struct cursor *cursor, struct element *element)
 }
 
 /* One element, which must be of KIND. */
-static bool
+INLINE bool
 read_kind(struct cursor *cursor, enum element_kind kind, struct element *element)
 {
 	if (!read_element(cursor, element))
@@ -352,9 +355,6 @@ cursor_u64(struct cursor *cursor)
 {
 	struct element element;
 
-	/* Most numbers are small, and one byte. */
-	if (!cursor->failed && cursor->at < cursor->end && *cursor->at <= 0x7f)
-		return *cursor->at++;
 	return read_kind(cursor, ELEMENT_UNSIGNED, &element) ? element.number : 0;
 }
 
@@ -399,8 +399,8 @@ cursor_binary(struct cursor *cursor)
 	return element.bytes;
 }
 
-void
-cursor_skip(struct cursor *cursor, uint32_t count)
+static __attribute__((noinline)) void
+skip_elements(struct cursor *cursor, uint32_t count)
 {
 	uint64_t left[PACK_DEPTH_MAX + 1]; /* elements still to skip, at each level opened here */
 	unsigned level = 0;
@@ -425,6 +425,14 @@ cursor_skip(struct cursor *cursor, uint32_t count)
 		}
 		left[++level] = element.number;
 	}
+}
+
+/* Most calls skip the unknown fields of an array that has none. */
+void
+cursor_skip(struct cursor *cursor, uint32_t count)
+{
+	if (count > 0)
+		skip_elements(cursor, count);
 }
 
 struct slice

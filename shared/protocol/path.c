@@ -71,9 +71,20 @@ component_problem(const struct path_limits *limits, struct slice name)
 	return NULL;
 }
 
+static bool
+is_printable_ascii(struct slice text)
+{
+	for (size_t i = 0; i < text.size; i++)
+		if (text.bytes[i] < 0x20 || text.bytes[i] >= 0x7f)
+			return false;
+	return true;
+}
+
 static const char *
 text_problem(struct slice text)
 {
+	if (is_printable_ascii(text))
+		return NULL;
 	if (!utf8_is_valid(text))
 		return "not valid UTF-8";
 	if (text.size > 0 && memchr(text.bytes, '\r', text.size) != NULL)
