@@ -1480,6 +1480,11 @@ struct synod_member_details {
 	uint64_t zookeeper_port;    /* 0: the member does not listen for ZooKeeper clients */
 	uint64_t zookeeper_clients; /* how many of `clients` are connected to that port */
 	uint64_t acl_nodes;         /* nodes whose ACL restricts access */
+	const char *site;           /* the label of the member's location; empty: none */
+	const char *leader_site;    /* the preferred site of the leader; empty: none */
+	/* The current limit on writes that the member has proposed or forwarded and not answered.
+	 */
+	uint64_t write_window_bytes;
 };
 
 struct synod_member_status {

@@ -127,6 +127,7 @@ fill_options(const struct config *config, struct member_options *options)
 		.listen = config->listen[0] ? config->listen : NULL,
 		.clients = config->clients,
 		.advertise = config->advertise[0] ? config->advertise : NULL,
+		.site = config->site,
 		.http = config->http[0] && strcmp(config->http, "off") != 0 ? config->http : NULL,
 		.software = SOFTWARE,
 		.zookeeper = zookeeper_options_of(config),

@@ -76,6 +76,7 @@ convert_status(struct arena *arena, const struct member_status *from,
                struct synod_member_status *to, struct synod_member_details *details)
 {
 #define STATUS_DETAIL(field, text)         details->field = from->field;
+#define STATUS_DETAIL_TEXT(field, text)    details->field = text_of(arena, from->field);
 #define STATUS_TEXT(field, text)           to->field = text_of(arena, from->field);
 #define STATUS_NUMBER(field, text)         to->field = from->field;
 #define STATUS_ROLE(field)                 to->field = role_name(from->field);
@@ -115,7 +116,7 @@ add_status(struct status_block *block, const struct answer *answer)
 
 	if (details == NULL)
 		return;
-	*details = (struct synod_member_details){0};
+	*details = (struct synod_member_details){.site = "", .leader_site = ""};
 	if (error == SYNOD_OK)
 		error = member_status_decode(answer->result, &from);
 	if (error == SYNOD_OK && is_told(&block->status, &from))

@@ -49,11 +49,12 @@ static void
 write_reported_fields(struct json_writer *json, const struct synod_member_status *member,
                       enum status_format format)
 {
-#define STATUS_TEXT(field, text)   json_string(json, #field, member->field);
-#define STATUS_NUMBER(field, text) write_status_number(json, #field, member->field, format);
-#define STATUS_DETAIL(field, text) json_number(json, #field, member->details->field);
-#define STATUS_ROLE(field)         json_string(json, #field, member->field);
-#define STATUS_STALLS(field)       write_stalls(json, member);
+#define STATUS_TEXT(field, text)        json_string(json, #field, member->field);
+#define STATUS_NUMBER(field, text)      write_status_number(json, #field, member->field, format);
+#define STATUS_DETAIL(field, text)      json_number(json, #field, member->details->field);
+#define STATUS_DETAIL_TEXT(field, text) json_string(json, #field, member->details->field);
+#define STATUS_ROLE(field)              json_string(json, #field, member->field);
+#define STATUS_STALLS(field)            write_stalls(json, member);
 #define STATUS_FIGURES(field, label, text)                                                         \
 	write_labelled_values(json, #field, #label, member->field);
 #include "shared/protocol/status.def"

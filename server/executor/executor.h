@@ -58,6 +58,7 @@ struct progress_item {
 	bool is_restricted;   /* access control is enabled */
 	enum ensemble_naming naming;
 	uint8_t ensemble_id[CLUSTER_ID_SIZE];
+	char leader_site[MEMBER_NAME_MAX + 1]; /* the setting at `applied` */
 	struct configuration
 		*configuration;   /* if it has changed since the last report, else NULL */
 	struct pending *done;     /* answered, or (SESSION_*) to be answered by the member */

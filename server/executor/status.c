@@ -133,6 +133,8 @@ status_encode(struct buffer *out, const struct status_half *half, struct namespa
 		.zookeeper_port = half->zookeeper_port,
 		.zookeeper_clients = half->zookeeper_clients,
 		.acl_nodes = namespace_acl_nodes(namespace),
+		.site = slice_of(half->site),
+		.write_window_bytes = half->write_window_bytes,
 	};
 
 	namespace_cache_use(namespace, &status.cache_lookups, &status.cache_hits);

@@ -18,6 +18,7 @@ struct status_half {
 	struct paxos_view view;
 	char name[MEMBER_NAME_MAX + 1];
 	char leader[MEMBER_NAME_MAX + 1];
+	char site[MEMBER_NAME_MAX + 1];
 	char problem[128];
 	char software[64];
 	char outside[MEMBER_ADDRESS_MAX + 1]; /* empty: reached from its own machine only */
@@ -34,6 +35,7 @@ struct status_half {
 	uint64_t clock_ms;
 	uint64_t leader_changes;
 	uint64_t blocked_ms;
+	uint64_t write_window_bytes;
 	uint64_t epoch;
 	uint8_t cluster_id[CLUSTER_ID_SIZE];
 	struct stalls *stalls; /* looked at by the executor: what has held it is the news */

@@ -367,6 +367,7 @@ member_new(const struct member_options *options, struct member **result, char *w
 	if (!member->options.clients_transport)
 		member->options.clients_transport = options->transport;
 	snprintf(member->name, sizeof member->name, "%s", options->name);
+	snprintf(member->site, sizeof member->site, "%s", options->site ? options->site : "");
 	snprintf(member->software, sizeof member->software, "%s", options->software);
 	snprintf(member->clients_listen, sizeof member->clients_listen, "%s", options->clients);
 	member_update_time(member);

@@ -114,6 +114,7 @@ struct member_options {
 	const char *clients;   /* listen for applications */
 	const char *advertise; /* the address given to clients; NULL: the listening address */
 	const char *http;      /* its HTTP gateway; NULL: none, or only on loopback */
+	const char *site;      /* the label of its location; NULL or empty: none */
 	const char *software;
 	struct member_zookeeper_options zookeeper;
 	/* The digest identity that bypasses node ACLs, as "NAME:HASH"; may be NULL. */

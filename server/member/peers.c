@@ -246,10 +246,11 @@ send_facts(struct member *member, uint64_t peer)
 	unsigned self = member_index(member, member->identity.self);
 
 	buffer_clear(&member->scratch);
-	pack_array(&member->scratch, 3);
+	pack_array(&member->scratch, 3 + SITES_FACT_COUNT);
 	pack_string(&member->scratch, slice_of(member->membership.client_addresses[self]));
 	pack_string(&member->scratch, slice_of(member->identity.members[self].address));
 	pack_bool(&member->scratch, watchdog_blocked_ms(member) > 0);
+	sites_encode_facts(member, &member->scratch);
 	links_send(member->links, peer, FRAME_FACTS, buffer_slice(&member->scratch));
 }
 
@@ -274,8 +275,11 @@ static void
 on_up(void *owner, uint64_t peer)
 {
 	struct member *member = owner;
+	struct peer_facts *facts = &member->membership.peer_facts[member_index(member, peer)];
+	struct peer_facts kept = {0};
 
-	member->membership.peer_facts[member_index(member, peer)] = (struct peer_facts){0};
+	memcpy(kept.site, facts->site, sizeof kept.site);
+	*facts = kept;
 	log_info("connected to member %s", member_find(member, peer)->name);
 	restoring_on_up(member, peer);
 	pledges_on_up(member, peer); /* before anything that it could answer */
@@ -309,11 +313,13 @@ on_facts(struct member *member, uint64_t from, struct slice body)
 	text = field_string(&fields);
 	peer_address = field_optional_string(&fields);
 	facts.is_blocked = fields_next(&fields) && cursor_bool(&cursor);
-	if (cursor.failed || text.size > MEMBER_ADDRESS_MAX ||
+	if (!sites_decode_facts(&fields, &facts) || text.size > MEMBER_ADDRESS_MAX ||
 	    peer_address.size > MEMBER_ADDRESS_MAX)
 		return SYNOD_BAD_MESSAGE;
 	if (peer_address.size > 0)
 		memcpy(facts.address, peer_address.bytes, peer_address.size);
+	if (strcmp(facts.site, sites_of(member, from)) != 0)
+		member->membership.version++;
 	member->membership.peer_facts[member_index(member, from)] = facts;
 	bootstrap_on_accepted(member, from); /* it sends this only on a link that it has accepted */
 	if (!slice_equal(slice_of(address), text))

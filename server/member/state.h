@@ -10,6 +10,7 @@
 #include "server/member/session/bindings.h"
 #include "server/member/session/endings.h"
 #include "server/member/session/sessions.h"
+#include "server/member/sites.h"
 #include "server/member/startup/bootstrap.h"
 #include "server/member/startup/restoring.h"
 #include "server/member/watchdog.h"
@@ -81,10 +82,13 @@ struct member_membership {
 	struct peer_facts {
 		bool is_blocked;
 		char address[MEMBER_ADDRESS_MAX + 1]; /* for members; empty: not reported */
-	} peer_facts[MEMBERS_MAX];                    /* reported on the current link */
+		char site[MEMBER_NAME_MAX + 1];       /* kept while the link is down */
+		struct site_report report;
+	} peer_facts[MEMBERS_MAX]; /* reported on the current link */
 	uint64_t version; /* starts at 1, and grows when the list that clients see changes */
-	bool is_saving;   /* a new list is being written to the promise files */
-	bool is_released; /* this member was removed and is no longer needed */
+	struct site_report report; /* this member's own, as last sent */
+	bool is_saving;            /* a new list is being written to the promise files */
+	bool is_released;          /* this member was removed and is no longer needed */
 };
 
 struct member_requests {
@@ -132,6 +136,7 @@ struct member_shutdown {
 struct member {
 	struct member_options options;
 	char name[MEMBER_NAME_MAX + 1];
+	char site[MEMBER_NAME_MAX + 1];
 	char software[64];
 	char clients_listen[MEMBER_ADDRESS_MAX + 1];
 	struct identity identity;
@@ -185,6 +190,7 @@ struct member {
 	struct pledges *pledges;
 	struct levels *levels;
 	struct checkpoints *checkpoints;
+	struct leader_site *leader_site;
 	struct bindings bindings;
 	struct watchdog watchdog;
 	struct bootstrap bootstrap;

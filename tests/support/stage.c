@@ -145,6 +145,7 @@ stage_start(struct stage *stage, unsigned index)
 		.peer_count = stage->count,
 		.clients = row->clients,
 		.http = row->http,
+		.site = row->site,
 		.zookeeper = {.address = stage->zookeeper != NULL ? row->zookeeper : NULL,
 	                      .user = stage->zookeeper != NULL ? stage->zookeeper->user : NULL},
 		.super_digest = stage->zookeeper != NULL ? stage->zookeeper->super_digest : NULL,

@@ -32,6 +32,7 @@ struct stage_member {
 	char clients[32];
 	char zookeeper[32];
 	const char *http; /* somebody speaks HTTP for it there */
+	const char *site; /* from its next start on */
 	unsigned fatal_count;
 	int fatal_error;
 	char why[MEMBER_WHY_SIZE];

@@ -20,10 +20,12 @@
 /* ---- status as a table ---- */
 
 static const struct table_column status_columns[] = {
-	{"NAME", false},    {"ROLE", false},   {"LEADER", false},   {"BALLOT", false},
-	{"REVISION", true}, {"APPLIED", true}, {"LAG", true},       {"HASH", false},
-	{"DB", true},       {"JOURNAL", true}, {"FSYNC-P99", true}, {"CLIENTS", true},
-	{"SESSIONS", true}, {"UPTIME", true},  {"STALL", false},
+	{"NAME", false},    {"ROLE", false},     {"LEADER", false},
+	{"BALLOT", false},  {"REVISION", true},  {"APPLIED", true},
+	{"LAG", true},      {"HASH", false},     {"DB", true},
+	{"JOURNAL", true},  {"FSYNC-P99", true}, {"CLIENTS", true},
+	{"SESSIONS", true}, {"UPTIME", true},    {"STALL", false},
+	{"SITE", false}, /* only if a member has one */
 };
 #define STATUS_COLUMN_COUNT (sizeof status_columns / sizeof status_columns[0])
 
@@ -184,13 +186,23 @@ print_zookeeper_ports(const struct synod_status *status)
 		putchar('\n');
 }
 
+static bool
+has_sites(const struct synod_status *status)
+{
+	for (size_t i = 0; i < status->member_count; i++)
+		if (status->members[i].details->site[0] != '\0')
+			return true;
+	return false;
+}
+
 static void
 print_status(const struct cli *cli, const struct synod_status *status,
              const struct verdict *verdict)
 {
+	bool shows_sites = has_sites(status);
 	struct table table;
 
-	table_init(&table, status_columns, STATUS_COLUMN_COUNT);
+	table_init(&table, status_columns, STATUS_COLUMN_COUNT - (shows_sites ? 0 : 1));
 	for (size_t i = 0; i < status->member_count; i++) {
 		const struct synod_member_status *member = &status->members[i];
 
@@ -200,6 +212,8 @@ print_status(const struct cli *cli, const struct synod_status *status,
 		}
 		add_place(&table, member, verdict);
 		add_load(&table, member);
+		if (shows_sites)
+			table_add(&table, "%s", table_or_dash(member->details->site));
 	}
 	table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
 	table_fini(&table);

@@ -15,6 +15,7 @@
 #include "server/member/request/logins.h"
 #include "server/member/request/pending.h"
 #include "server/member/request/reads.h"
+#include "server/member/request/turns.h"
 #include "server/member/snapshots.h"
 #include "server/member/state.h"
 #include "server/member/zookeeper/listener.h"
@@ -148,6 +149,7 @@ status_half_of(struct member *member)
 
 	half->view = member->view;
 	memcpy(half->name, member->name, sizeof half->name);
+	memcpy(half->site, member->site, sizeof half->site);
 	memcpy(half->software, member->software, sizeof half->software);
 	snprintf(half->outside, sizeof half->outside, "%s", outside ? outside : "");
 	if (leader)
@@ -166,6 +168,7 @@ status_half_of(struct member *member)
 	half->clock_ms = clock_wall_ms(member->options.clock);
 	half->leader_changes = member->leadership.leader_changes;
 	half->blocked_ms = watchdog_blocked_ms(member);
+	half->write_window_bytes = turns_limit(member);
 	half->voters = changes_voters(member);
 	half->role = half->view.is_learner ? ROLE_LEARNER : (uint8_t)half->view.role;
 	fill_members(member, half);

@@ -205,8 +205,8 @@ is_shared(const struct member *member)
 	       member_leads(member) && !PLANTED(FLOOD_FIRST);
 }
 
-static size_t
-limit_now(const struct member *member)
+size_t
+turns_limit(const struct member *member)
 {
 	const struct turns *turns = member->turns;
 	size_t shared = SHARED_BYTES + turns->choosing_us * SHARED_BYTES_PER_US;
@@ -218,7 +218,7 @@ limit_now(const struct member *member)
 static bool
 has_share(const struct member *member, const struct flow *flow, size_t cost)
 {
-	return flow->under_way + cost <= limit_now(member) / member->turns->flows.count ||
+	return flow->under_way + cost <= turns_limit(member) / member->turns->flows.count ||
 	       (flow->under_way == 0 && cost <= LITTLE);
 }
 
@@ -229,7 +229,7 @@ has_room(const struct member *member)
 {
 	const struct turns *turns = member->turns;
 
-	return turns->under_way < limit_now(member) || turns->in_turn == 0;
+	return turns->under_way < turns_limit(member) || turns->in_turn == 0;
 }
 
 /* ---- carrying out ---- */

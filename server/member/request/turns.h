@@ -20,6 +20,7 @@ struct member;
 struct turns *turns_new(void);
 void turns_free(struct member *member);
 size_t turns_under_way(const struct member *member);
+size_t turns_limit(const struct member *member); /* of the bytes in flight, at present */
 
 /* Start a write from a client or another member now, or queue it. */
 void turns_take(struct member *member, struct pending *pending, struct request *request);

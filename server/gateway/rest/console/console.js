@@ -144,6 +144,7 @@ async function members() {
     const told = (show) => (m) => m.reachable ? show(m) : "";
     renew(place, table("Member status", [
       ["Name", (m) => m.reachable ? m.name : m.endpoint],
+      ...(known.some((m) => m.site) ? [["Site", (m) => m.site ?? ""]] : []),
       ["Role", (m) => m.reachable ? m.role : make("span", { class: "bad" }, "unreachable")],
       ["Applied", told((m) => m.applied), true], ["Lag", told((m) => chosen - m.applied), true],
       ["State hash", (m) => make("code", {}, (m.state_hash ?? "").slice(0, 12))],
