@@ -135,6 +135,7 @@ static void
 take_from_rows(struct taking *taking, struct host *host, struct namespace *namespace)
 {
 	struct chronicle *chronicle = taking->chronicle;
+	struct host *running = chronicle->world->running;
 	int error;
 
 	if (namespace_history_from(namespace) > taking->after + 1)
@@ -143,7 +144,7 @@ take_from_rows(struct taking *taking, struct host *host, struct namespace *names
 	sim_disk_lend(host->disk, true);
 	error = namespace_each_change(namespace, taking->after + 1, take, taking);
 	sim_disk_lend(host->disk, false);
-	chronicle->world->running = NULL;
+	chronicle->world->running = running;
 	/* A damaged row is the member's to find. */
 	CHECK(error == SYNOD_OK || error == SYNOD_CORRUPT);
 	if (error != SYNOD_OK)

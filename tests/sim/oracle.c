@@ -1,5 +1,7 @@
 /* What the world knows: hands messages and states to the checkers, and counts. */
 #include "tests/sim/oracle.h"
+#include "server/executor/internal.h"
+#include "tests/sim/run.h"
 
 #include <stdlib.h>
 
@@ -155,6 +157,21 @@ oracle_on_executor_run(struct oracle *oracle, struct host *host)
 		chronicle_on_run(oracle->world->living->chronicle, host);
 	if (oracle->own)
 		check_own_on_executor_run(oracle->own, host);
+}
+
+/* The linker substitutes this for the executor's apply_batch() (rules.mk).  Responses and events
+ * have left when it returns, and the power may fail in the commit that follows. */
+void __real_apply_batch(struct executor *executor, struct apply_item *item);
+void __wrap_apply_batch(struct executor *executor, struct apply_item *item);
+
+void
+__wrap_apply_batch(struct executor *executor, struct apply_item *item)
+{
+	struct world *world = run_world();
+
+	__real_apply_batch(executor, item);
+	if (world->options.living > 0 && is_followed(world->running))
+		chronicle_on_run(world->living->chronicle, world->running);
 }
 
 void

@@ -10,7 +10,7 @@ STATIC_sim = $(if $(strip $(CFLAGS_libraries)),,$(foreach name,sqlite3 xxhash,$(
 $(B)/synod-sim: $(call objects,$(SRC_sim)) $(call objects,$(wildcard tests/support/*_memory*.c) tests/support/agenda.c) \
                 $(call archives,discovery client $(SERVER_LAYERS))
 	$(call say,LD   $@)
-	$(Q)$(CC) $(REAL_LDFLAGS) $(addprefix -Wl$(comma)--wrap=,namespace_apply malloc calloc realloc free) -o $@ $(call group,$^) $(STATIC_sim) $(LIBS_client) $(LIBS_server) $(LIBS_shared)
+	$(Q)$(CC) $(REAL_LDFLAGS) $(addprefix -Wl$(comma)--wrap=,namespace_apply apply_batch malloc calloc realloc free) -o $@ $(call group,$^) $(STATIC_sim) $(LIBS_client) $(LIBS_server) $(LIBS_shared)
 
 # make sim                     1,000 seeds and the saved cases
 # make sim SEED=17             one seed, with its trace
