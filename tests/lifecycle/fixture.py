@@ -155,9 +155,11 @@ class Fixture:
             last = self.enqueue()
         self.delete(last)  # the counter is now ahead of the names
         self.put("/app/leased", b"not renewed", lease=self.grant_lease())
-        self.kept_lease = self.ann.lease(KEPT_LEASE_S).id
+        self.kept_lease = int(self.ensemble.cli("lease", "grant", KEPT_LEASE_S))
         self.model.leases[self.kept_lease] = KEPT_LEASE_S
         self.put("/app/kept", b"renewed by the library", lease=self.kept_lease)
+        # Only after another write: a 0.1.0 leader can report a lease that it has just granted as ended.
+        self.ann.keep_lease(self.kept_lease, KEPT_LEASE_S)
 
     def _add_services(self):
         self.model.services = {
