@@ -19,7 +19,9 @@
  *
  * Partitions.  A member may respond while it is cut off from the others, and its watchers would get
  * no events.  PONG reports this, and the uplink moves to the next member.  If all report it, there
- * is no quorum: the uplink then stays twice as long with each member after every round.
+ * is no quorum: the uplink then stays twice as long with each member after every round.  Members
+ * from 0.3.0 on report it unasked once a PING has requested that, so they are pinged only when they
+ * have been quiet for longer than the default interval of keepalives.
  *
  * Cluster id.  An address learnt from members must show the known id or is skipped, because it may
  * lead elsewhere from this host.  An address given by the user may lead to a new ensemble once no
@@ -45,6 +47,7 @@
 #define UPLINK_LOGIN_MS       3000  /* password hashing is slow, and logins may queue */
 #define UPLINK_IDLE_MS        15000 /* ping interval of an idle connection */
 #define UPLINK_LISTEN_MS      2000  /* ping interval while there are watches */
+#define UPLINK_QUIET_MS       3500  /* the same for a quiet member that reports unasked */
 #define UPLINK_AWAY_MS        2000  /* leave a member that has had no leader for this long */
 #define UPLINK_STAY_MS        64000 /* at most; see should_switch() */
 #define UPLINK_DOUBLINGS_MAX  3     /* doublings */
@@ -114,6 +117,7 @@ struct uplink {
 	uint64_t pinged_us;        /* 0: no PING is unanswered */
 	uint64_t ping_number;
 	uint64_t next_ping_us;    /* see pings_regularly() */
+	bool gets_away_notice;    /* the member will send a PONG when it has lost the leader */
 	uint64_t away_ms;         /* time without a leader, from the last PONG */
 	unsigned away_count;      /* members left for that reason since one had a leader */
 	uint64_t members_version; /* from the last PONG; 0: none yet */
@@ -134,6 +138,14 @@ struct uplink {
 	char problems[ENDPOINTS_MAX][UPLINK_WHY_MAX];
 	uint64_t mismatches; /* bit i: endpoint i failed for a reason that retrying cannot fix */
 };
+
+/* Return true if the member is of 0.3.0 or later.  It then reports a lost leader unasked, and
+ * answers a session's keepalive however long that takes. */
+static inline bool
+uplink_has_level_2(const struct uplink *uplink)
+{
+	return uplink->level >= 2;
+}
 
 /* Everything above the blank line is set by the owner before. */
 void uplink_start(struct uplink *uplink, uint64_t now_us);

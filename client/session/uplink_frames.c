@@ -103,6 +103,7 @@ go_up(struct uplink *uplink, uint64_t now_us)
 	uplink->connection->is_up = true;
 	uplink->up_since_us = now_us;
 	uplink->away_ms = 0;
+	uplink->gets_away_notice = false;
 	uplink->members_version = 0;
 	uplink->next_ping_us = now_us; /* find out whether it has a leader */
 	uplink->was_useful = false;

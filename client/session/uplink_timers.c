@@ -102,7 +102,9 @@ ping_after_us(const struct uplink *uplink)
 {
 	if (uplink->waiting_since_us != 0)
 		return silence_hedge_delay_us(uplink) / 2;
-	return (uplink->is_listening ? UPLINK_LISTEN_MS : UPLINK_IDLE_MS) * UINT64_C(1000);
+	if (!uplink->is_listening || PLANTED(QUIET_WATCHER_STAYS))
+		return UPLINK_IDLE_MS * UINT64_C(1000);
+	return (uplink->gets_away_notice ? UPLINK_QUIET_MS : UPLINK_LISTEN_MS) * UINT64_C(1000);
 }
 
 /* Only a PONG says whether the member has a leader.  Watches depend on that, and so does the end of
@@ -110,7 +112,7 @@ ping_after_us(const struct uplink *uplink)
 static bool
 pings_regularly(const struct uplink *uplink)
 {
-	return uplink->is_listening || uplink->away_ms != 0;
+	return (uplink->is_listening && !uplink->gets_away_notice) || uplink->away_ms != 0;
 }
 
 static bool
@@ -121,11 +123,26 @@ is_ping_due(const struct uplink *uplink, uint64_t now_us)
 }
 
 static void
+write_ping_for_notice(struct uplink *uplink)
+{
+	size_t begin = frame_begin(&uplink->output, FRAME_PING);
+
+	pack_array(&uplink->output, 2);
+	pack_u64(&uplink->output, ++uplink->ping_number);
+	pack_bool(&uplink->output, true);
+	frame_end(&uplink->output, begin);
+	uplink->gets_away_notice = true;
+}
+
+static void
 ping(struct uplink *uplink, uint64_t now_us)
 {
 	uplink->pinged_us = now_us;
 	uplink->next_ping_us = now_us + UPLINK_LISTEN_MS * UINT64_C(1000);
-	uplink_write_number(uplink, FRAME_PING, ++uplink->ping_number);
+	if (uplink->is_listening && uplink_has_level_2(uplink))
+		write_ping_for_notice(uplink);
+	else
+		uplink_write_number(uplink, FRAME_PING, ++uplink->ping_number);
 }
 
 void

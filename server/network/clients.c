@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/queue.h>
 
 #include "server/base/log.h"
 #include "server/network/greeting.h"
@@ -12,10 +13,21 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/hash_map.h"
+#include "shared/base/planted.h"
+#include "shared/protocol/fields.h"
 #include "shared/protocol/login.h"
 
-#define SCAN_MS        1000 /* time-outs of clients need no finer look */
 #define REFUSED_LOG_MS 1000
+
+/* A connection whose login has ended gets this long to receive its outstanding responses. */
+#define LOGIN_END_MS 1000
+
+/* A connection is checked this many times per idle timeout. */
+#define IDLE_CHECKS 16
+
+/* A tick visits this many connections, or one in SLICES_MAX if that is more. */
+#define SLICE_MIN  512
+#define SLICES_MAX 50
 
 /* So many may be silent at first, however few connections there may be. */
 #define SILENT_MIN 64
@@ -32,6 +44,17 @@ struct entry {
 	struct entry *earlier, *later;
 	bool is_logged; /* its refusal */
 	struct throttled throttled;
+	bool wants_away_notice; /* requested by a PING */
+	TAILQ_ENTRY(entry) by_check;
+	uint64_t check_ms; /* of the next check for idleness */
+};
+
+/* Unsolicited PONGs, sent a slice of the clients at a time. */
+struct notices {
+	struct client *next; /* NULL: all have been notified */
+	uint64_t members;    /* the version of the member list at the last tick */
+	bool is_away;        /* at the last tick */
+	bool is_for_all;     /* otherwise only for those with wants_away_notice */
 };
 
 struct zookeeper_port {
@@ -51,10 +74,11 @@ struct clients {
 	struct hash_map by_id; /* of the connection */
 	unsigned count;        /* connected and counted */
 	unsigned turned_away_count;
-	uint64_t now_ms; /* of the last call that told */
-	uint64_t scan_ms;
-	unsigned patience;     /* times HELLO_TIMEOUT_MS */
-	uint64_t told_members; /* the news of members that everybody has */
+	uint64_t now_ms;            /* of the last call that told */
+	TAILQ_HEAD(, entry) checks; /* all, by check_ms */
+	uint64_t logins_end_ms;     /* when to close the connections of ended logins; 0: none */
+	unsigned patience;          /* times HELLO_TIMEOUT_MS */
+	struct notices notices;
 	struct buffer scratch;
 	uint64_t leases[KEEPALIVE_LEASES_MAX]; /* of the keepalive that is being read */
 	struct limits *limits;
@@ -77,6 +101,13 @@ entry_of(struct client *client)
 }
 
 static void
+schedule_check(struct clients *clients, struct entry *entry)
+{
+	entry->check_ms = clients->now_ms + 1 + clients->options.idle_ms / IDLE_CHECKS;
+	TAILQ_INSERT_TAIL(&clients->checks, entry, by_check);
+}
+
+static void
 link_entry(struct clients *clients, struct entry *entry)
 {
 	struct client *client = &entry->client;
@@ -86,6 +117,7 @@ link_entry(struct clients *clients, struct entry *entry)
 	if (client->next != NULL)
 		client->next->previous = client;
 	clients->first = client;
+	schedule_check(clients, entry);
 }
 
 static void
@@ -95,6 +127,9 @@ free_entry(struct entry *entry)
 	struct clients *clients = entry->clients;
 
 	hash_map_remove(&clients->by_id, &entry->by_id);
+	TAILQ_REMOVE(&clients->checks, entry, by_check);
+	if (clients->notices.next == client)
+		clients->notices.next = client->next;
 	if (client->next != NULL)
 		client->next->previous = client->previous;
 	if (client->previous != NULL)
@@ -258,6 +293,8 @@ clients_end_logins(struct clients *clients)
 {
 	for (struct client *client = clients->first; client != NULL; client = client->next)
 		end_login(client);
+	if (clients->logins_end_ms == 0)
+		clients->logins_end_ms = clients->now_ms + LOGIN_END_MS;
 }
 
 void
@@ -443,11 +480,29 @@ present_news(const struct clients *clients)
 	};
 }
 
+/* [number, notify] */
+static bool
+asks_for_away_notice(const struct frame *frame)
+{
+	struct cursor cursor;
+	struct fields fields;
+
+	cursor_init(&cursor, frame->body);
+	fields = fields_enter(&cursor, 1);
+	field_u64(&fields);
+	return fields_next(&fields) && !cursor_nil(&cursor) && cursor_bool(&cursor) &&
+	       !cursor.failed;
+}
+
 static int
 on_ping(struct entry *entry, const struct frame *frame)
 {
+	const struct clients_options *options = &entry->clients->options;
 	const struct greeting_news news = present_news(entry->clients);
 
+	entry->wants_away_notice |= asks_for_away_notice(frame);
+	if (options->handler->on_ping != NULL)
+		options->handler->on_ping(options->owner, &entry->client, frame->body);
 	return greeting_answer_ping(entry->client.connection, frame, &news);
 }
 
@@ -621,34 +676,102 @@ clients_done(struct clients *clients, struct client *client)
 
 /* ---- time ---- */
 
-/* When this client's patience, or ours, ends. */
-static uint64_t
-end_of_patience(const struct clients *clients, const struct client *client)
+static bool
+is_open(const struct client *client)
 {
-	const struct connection *connection = client->connection;
-	uint64_t idle_ms = clients->options.idle_ms;
-
-	if (!connection->is_up)
-		return connection->opened_ms + (uint64_t)HELLO_TIMEOUT_MS * clients->patience;
-	if (client->session != 0 && idle_ms < SESSION_TIMEOUT_MAX_MS)
-		idle_ms = SESSION_TIMEOUT_MAX_MS;
-	return connection->heard_ms + idle_ms;
+	return !client->is_gone && !client->connection->is_closing;
 }
 
-/* Whoever stays with one member, and has no reason to ask it, must know the others before it goes.
- */
+static unsigned
+slice_size(const struct clients *clients)
+{
+	return clients->count / SLICES_MAX > SLICE_MIN ? clients->count / SLICES_MAX : SLICE_MIN;
+}
+
+/* Idle clients do not ask, so they are told when the members change or the leader is lost. */
 static void
-tell_of_members(struct clients *clients)
+send_notices(struct clients *clients)
 {
 	const struct greeting_news news = present_news(clients);
+	struct notices *notices = &clients->notices;
+	bool is_away = news.away_ms >= AWAY_NOTICE_MS && !PLANTED(AWAY_NOT_ANNOUNCED);
 
-	if (news.members == clients->told_members)
-		return;
-	clients->told_members = news.members;
-	for (struct client *client = clients->first; client != NULL; client = client->next)
-		if (!client->is_gone && client->connection->is_up &&
-		    !client->connection->is_closing)
+	if (news.members != notices->members)
+		notices->is_for_all = true;
+	if (news.members != notices->members || (is_away && !notices->is_away))
+		notices->next = clients->first;
+	notices->members = news.members;
+	notices->is_away = is_away;
+	for (unsigned left = slice_size(clients); left > 0 && notices->next != NULL; left--) {
+		struct client *client = notices->next;
+
+		notices->next = client->next;
+		if (is_open(client) && client->connection->is_up &&
+		    (notices->is_for_all || (is_away && entry_of(client)->wants_away_notice)))
 			greeting_tell_news(client->connection, &news);
+	}
+	if (notices->next == NULL)
+		notices->is_for_all = false;
+}
+
+static void
+close_slow_handshakes(struct clients *clients)
+{
+	uint64_t limit_ms = (uint64_t)HELLO_TIMEOUT_MS * clients->patience;
+	struct entry *entry;
+
+	while ((entry = clients->silent_first) != NULL &&
+	       clients->now_ms >= entry->client.connection->opened_ms + limit_ms) {
+		leave_silence(entry);
+		if (is_open(&entry->client))
+			refuse(entry, SYNOD_TIMEOUT, "the handshake timed out");
+	}
+}
+
+static void
+close_if_login_ended(struct client *client)
+{
+	const char *why = admission_end(client->admission);
+
+	if (why != NULL && is_open(client))
+		refuse(entry_of(client), SYNOD_WRONG_LOGIN, why);
+}
+
+static void
+close_ended_logins(struct clients *clients)
+{
+	if (clients->logins_end_ms == 0 || clients->now_ms < clients->logins_end_ms)
+		return;
+	clients->logins_end_ms = 0;
+	for (struct client *client = clients->first; client != NULL; client = client->next)
+		close_if_login_ended(client);
+}
+
+static bool
+is_idle(const struct clients *clients, const struct client *client)
+{
+	uint64_t idle_ms = clients->options.idle_ms;
+
+	if (client->session != 0 && idle_ms < SESSION_TIMEOUT_MAX_MS)
+		idle_ms = SESSION_TIMEOUT_MAX_MS;
+	return client->connection->is_up &&
+	       clients->now_ms >= client->connection->heard_ms + idle_ms;
+}
+
+static void
+close_idle(struct clients *clients)
+{
+	for (unsigned left = slice_size(clients); left > 0; left--) {
+		struct entry *entry = TAILQ_FIRST(&clients->checks);
+
+		if (entry == NULL || clients->now_ms < entry->check_ms)
+			return;
+		TAILQ_REMOVE(&clients->checks, entry, by_check);
+		schedule_check(clients, entry);
+		close_if_login_ended(&entry->client);
+		if (is_open(&entry->client) && is_idle(clients, &entry->client))
+			refuse(entry, SYNOD_TIMEOUT, "the connection was idle for too long");
+	}
 }
 
 void
@@ -657,36 +780,15 @@ clients_set_patience(struct clients *clients, unsigned times)
 	clients->patience = times;
 }
 
-uint64_t
+void
 clients_tick(struct clients *clients, uint64_t now_ms)
 {
-	uint64_t next_ms = now_ms + SCAN_MS;
-
 	clients->now_ms = now_ms;
-	tell_of_members(clients);
+	send_notices(clients);
 	throttle_release(&clients->throttle, now_ms, on_delayed_request);
-	if (now_ms < clients->scan_ms)
-		return clients->scan_ms;
-	for (struct client *client = clients->first; client != NULL; client = client->next) {
-		uint64_t end_ms = end_of_patience(clients, client);
-
-		if (client->is_gone || client->connection->is_closing)
-			continue;
-		if (admission_end(client->admission) != NULL) {
-			refuse(entry_of(client), SYNOD_WRONG_LOGIN,
-			       admission_end(client->admission));
-			continue;
-		}
-		if (now_ms < end_ms) {
-			next_ms = end_ms < next_ms ? end_ms : next_ms;
-			continue;
-		}
-		refuse(entry_of(client), SYNOD_TIMEOUT,
-		       client->connection->is_up ? "the connection was idle for too long"
-		                                 : "the handshake timed out");
-	}
-	clients->scan_ms = next_ms;
-	return next_ms;
+	close_slow_handshakes(clients);
+	close_ended_logins(clients);
+	close_idle(clients);
 }
 
 /* ---- opening and closing ---- */
@@ -722,6 +824,7 @@ clients_new(const struct clients_options *options, uint64_t now_ms, struct clien
 
 	clients->options = *options;
 	clients->patience = 1;
+	TAILQ_INIT(&clients->checks);
 	throttle_init(&clients->throttle);
 	if (clients->options.connections_max == 0)
 		clients->options.connections_max = CLIENTS_CONNECTIONS_MAX;

@@ -34,6 +34,13 @@ struct client_reads {
 	int64_t credit_us;
 };
 
+/* Belongs to server/member/session/keepalives.c. */
+struct client_keepalives {
+	unsigned held;       /* received and not yet answered */
+	unsigned timeout_ms; /* of its session in the last ALIVE; 0: there was none */
+	uint64_t answered_ms;
+};
+
 struct client {
 	struct connection *connection;
 	uint64_t session;     /* bound by SESSION_OPEN or SESSION_ATTACH; 0: none yet */
@@ -56,7 +63,8 @@ struct client {
 	atomic_uint starting;
 	uint64_t watch_requests;   /* to start or to end one; the member's */
 	struct client_reads reads; /* the executor's */
-	bool is_gone;              /* the connection closed; freed when in_progress is 0 */
+	struct client_keepalives keepalives;
+	bool is_gone; /* the connection closed; freed when in_progress is 0 */
 	struct client *next, *previous;
 };
 
@@ -68,6 +76,8 @@ struct clients_handler {
 	 * answer with an ALIVE frame once confirmed. */
 	void (*on_keepalive)(void *owner, struct client *client, uint64_t number,
 	                     const uint64_t *leases, unsigned lease_count);
+	/* BODY is that of a PING, which may carry more than its number.  May be NULL. */
+	void (*on_ping)(void *owner, struct client *client, struct slice body);
 	/* It has shown a certificate, and is CLIENT->user; or was refused for the one that it has,
 	 * or has not: ERROR, and WHY in words.  May be NULL. */
 	void (*on_login)(void *owner, const struct client *client, int error, const char *why);
@@ -76,7 +86,8 @@ struct clients_handler {
 	void (*on_gone)(void *owner, struct client *client);
 	/* For how long this member has not been in touch with a leader that a quorum follows, or
 	 * could not follow it itself; 0: it does.  Clients hear it with every PONG, and look for a
-	 * better member. */
+	 * better member.  From AWAY_NOTICE_MS on, those that asked for it get an unsolicited PONG.
+	 */
 	uint64_t (*away_ms)(void *owner);
 	/* Another number than before when clients should ask anew who the members are: they are
 	 * told at the next clients_tick().  NULL: it never is. */
@@ -85,6 +96,7 @@ struct clients_handler {
 
 #define CLIENTS_CONNECTIONS_MAX 10000
 #define SLOW_REQUEST_MS         1000 /* those that take longer are logged */
+#define AWAY_NOTICE_MS          2000
 #define CLIENTS_IDLE_MS         300000
 
 /* The default bounds of a ZooKeeper client's session timeout. */
@@ -159,6 +171,7 @@ struct client *clients_find(struct clients *clients, uint64_t connection_id);
 /* Greetings may take so many times HELLO_TIMEOUT_MS, as this machine is slow at present. */
 void clients_set_patience(struct clients *clients, unsigned times);
 
-uint64_t clients_tick(struct clients *clients, uint64_t now_ms);
+/* Send the notices and apply the timeouts that are due, for a slice of the clients. */
+void clients_tick(struct clients *clients, uint64_t now_ms);
 
 #endif
