@@ -4,6 +4,29 @@
 #include "shared/base/planted.h"
 #include "shared/protocol/fields.h"
 
+/*
+ * Keepalives leave at multiples of this interval on the wall clock, so that a member receives those
+ * of many clients in one wake-up.  The wall clock only selects a moment within the interval, so a
+ * wrong one does no harm.
+ */
+#define ALIGN_MS             100
+#define ALIGN_TIMEOUT_MIN_MS 5000
+
+void
+keepalives_schedule(struct session *session, uint64_t sent_us)
+{
+	uint64_t due_us = sent_us + session->timeout_ms * UINT64_C(1000) / 3;
+
+	if (uplink_has_level_2(&session->uplink) && session->timeout_ms >= ALIGN_TIMEOUT_MIN_MS &&
+	    due_us > session->now_us + ALIGN_MS * UINT64_C(1000)) {
+		uint64_t wall_ms =
+			clock_wall_ms(session->options.clock) + (due_us - session->now_us) / 1000;
+
+		due_us -= wall_ms % ALIGN_MS * 1000;
+	}
+	session->keepalive_next_us = due_us;
+}
+
 static bool
 is_session_due(const struct session *session)
 {
@@ -16,7 +39,6 @@ send_keepalive(struct session *session)
 {
 	struct buffer *output = &session->uplink.output;
 	uint64_t number = ++session->keepalive_number;
-	uint64_t interval_us = session->timeout_ms * UINT64_C(1000) / 12;
 	size_t begin = frame_begin(output, FRAME_KEEPALIVE);
 
 	pack_array(output, 2);
@@ -28,7 +50,13 @@ send_keepalive(struct session *session)
 		return;
 	if (session->keepalive_unanswered_us == 0)
 		session->keepalive_unanswered_us = session->now_us;
-	session->keepalive_next_us = session->now_us + interval_us; /* sooner while unanswered */
+	/* Repeating it sooner would add load to an overloaded member, but older ones may drop it.
+	 */
+	if (uplink_has_level_2(&session->uplink))
+		keepalives_schedule(session, session->now_us);
+	else
+		session->keepalive_next_us =
+			session->now_us + session->timeout_ms * UINT64_C(1000) / 12;
 }
 
 /* ---- answers ---- */

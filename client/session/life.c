@@ -160,7 +160,7 @@ life_confirm(struct session *session, uint64_t sent_us, uint64_t timeout_ms)
 	if (deadline > deadline_us(session))
 		atomic_store(&session->public_deadline_us, deadline);
 	session->keepalive_unanswered_us = 0;
-	session->keepalive_next_us = sent_us + timeout_ms * 1000 / 3;
+	keepalives_schedule(session, sent_us);
 	uplink_was_useful(&session->uplink);
 	life_report(session);
 }

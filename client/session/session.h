@@ -307,6 +307,8 @@ void life_confirm(struct session *session, uint64_t sent_us, uint64_t timeout_ms
 /* What the server's clock and ours may differ by over one timeout, and more. */
 unsigned life_margin_ms(uint64_t timeout_ms);
 
+/* Schedule the keepalive that follows one sent at SENT_US. */
+void keepalives_schedule(struct session *session, uint64_t sent_us);
 void keepalives_on_alive(struct session *session, const struct frame *frame);
 void keepalives_on_ended(struct session *session, const struct frame *frame);
 void keepalives_on_time(struct session *session);

@@ -138,6 +138,9 @@ struct member_options {
 	unsigned cache_entries;
 	unsigned in_flight_max; /* a power of two */
 	size_t watch_output_max;
+	unsigned keepalives_max;    /* that are not yet answered */
+	unsigned late_renewals;     /* in a second, that postpone expiry */
+	unsigned expiry_grace_ms;   /* by at most this much */
 	uint64_t snapshot_lag;      /* a member that is further behind fetches a snapshot; default
 	                               SNAPSHOT_LAG */
 	uint64_t scrub_interval_ms; /* default SCRUB_INTERVAL_MS */

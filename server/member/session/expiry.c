@@ -4,13 +4,19 @@
  *
  * Both remove what is there, so they are proposed with the disk nearly full too,
  * and only wait while the journal can take nothing at all.
+ *
+ * Clients renew their sessions after a third of the timeout.  When many renewals arrive only in the
+ * last third, clients are alive but slow to get through, as when thousands reconnect at once, and
+ * others are probably still on their way.  Expiry is then postponed, by a bounded time.
  */
 #include "server/member/session/expiry.h"
 
+#include "server/base/log.h"
 #include "server/member/leadership.h"
 #include "server/member/proposals.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 /* Expiries proposed in one look, every HOUSEKEEPING_MS.  When thousands run out at once, as after a
  * network's failure, everybody else's requests come in between. */
@@ -23,7 +29,15 @@
  * longer than they should where nothing is written, there is a command at least this often. */
 #define CLOCK_KEPT_MS 60000
 
+/* This many late renewals within LATE_WINDOW_MS, plus one for every LATE_SHARE sessions, postpone
+ * expiry. */
+#define LATE_MIN       16
+#define LATE_SHARE     1000
+#define LATE_WINDOW_MS 1000
+
 struct expiry {
+	uint64_t late_count, late_since_ms; /* the current window */
+	uint64_t postponed_until_ms;
 	/* Cluster time: when the next node is due, and of the last command. */
 	uint64_t next_due_ms, applied_ms;
 	uint64_t collect_slot;     /* of the COLLECT proposed last */
@@ -98,14 +112,59 @@ expire_limit(const struct member *member)
 	return window > used ? (unsigned)(window - used) : 0;
 }
 
+static void
+count_late_renewals(struct member *member)
+{
+	struct expiry *expiry = member->expiry;
+	uint64_t count = sessions_take_late(member->sessions);
+	uint64_t least =
+		member->options.late_renewals != 0 ? member->options.late_renewals : LATE_MIN;
+
+	if (count == 0)
+		return;
+	if (member->now_ms >= expiry->late_since_ms + LATE_WINDOW_MS) {
+		expiry->late_since_ms = member->now_ms;
+		expiry->late_count = 0;
+	}
+	expiry->late_count += count;
+	if (expiry->late_count < least + sessions_count(member->sessions) / LATE_SHARE)
+		return;
+	if (member->now_ms >= expiry->postponed_until_ms)
+		log_warning("postponing the expiry of sessions and leases: many keepalives are "
+		            "arriving late, so members or clients are overloaded or reconnecting "
+		            "late=%lu",
+		            (unsigned long)expiry->late_count);
+	expiry->postponed_until_ms = member->now_ms + EXPIRY_POSTPONED_FOR_MS;
+}
+
+/* How long after its deadline a session expires at present. */
+static uint64_t
+grace_ms(const struct member *member)
+{
+	/* Keepalives may be here, or on their way, for as long as everything else is late. */
+	uint64_t delay_ms = paxos_delay_ms(member->paxos, member->now_ms);
+	uint64_t most_ms = member->options.expiry_grace_ms != 0 ? member->options.expiry_grace_ms
+	                                                        : EXPIRY_GRACE_MAX_MS;
+
+	if (member->now_ms >= member->expiry->postponed_until_ms || PLANTED(EXPIRY_IGNORES_LATE))
+		return delay_ms;
+	if (PLANTED(EXPIRY_GRACE_UNBOUNDED))
+		return UINT64_MAX;
+	return most_ms > delay_ms ? most_ms : delay_ms;
+}
+
 void
 expiry_tick(struct member *member)
 {
-	if (!member_leads(member) || member->disk.is_full)
+	uint64_t grace;
+
+	if (!member_leads(member))
 		return;
-	/* Keepalives may be here, or on their way, for as long as everything else is late. */
-	sessions_expire(member->sessions,
-	                member->now_ms - paxos_delay_ms(member->paxos, member->now_ms),
+	count_late_renewals(member);
+	if (member->disk.is_full)
+		return;
+	grace = grace_ms(member);
+	sessions_expire(member->sessions, member->now_ms > grace ? member->now_ms - grace : 0,
 	                expire_limit(member), propose_expiry, member);
 	collect(member);
 }

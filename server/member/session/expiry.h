@@ -4,6 +4,11 @@
 
 #include "server/executor/executor.h"
 
+/* After many late renewals, and for EXPIRY_POSTPONED_FOR_MS after the last of them, sessions and
+ * leases expire only EXPIRY_GRACE_MAX_MS after their deadlines. */
+#define EXPIRY_POSTPONED_FOR_MS 5000
+#define EXPIRY_GRACE_MAX_MS     20000
+
 struct member;
 
 struct expiry *expiry_new(void);

@@ -5,7 +5,11 @@
  * A member gathers its clients' keepalives of one run into a batch.  On the leader
  * the batch renews the deadlines at once and waits for one confirmed index, which
  * is the proof that nobody else can have led meanwhile; on another member it goes
- * to the leader, which does the same.  An unanswered batch is sent again.
+ * to the leader, which does the same.  An unanswered batch is sent again under the same id, so
+ * that the answer to any copy counts, however slow the leader is.
+ *
+ * A quorum round costs far more than a keepalive, so a routine keepalive waits for others, for up
+ * to a hundredth of its session's timeout.  Answers leave in slices, between other work.
  *
  * Between members leases travel apart from sessions, which only their own clients
  * may keep alive: whoever knows the id of one cannot pass it off as a lease.
@@ -30,8 +34,18 @@
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 
-/* Rows held while no leader answers; more are dropped, their clients send new ones. */
+/* Rows that are not yet answered.  Beyond that, a keepalive is dropped unless it names no lease and
+ * is the only one of its connection: a flood from one client must not end the others' sessions. */
 #define HELD_MAX 100000
+
+/* The longest wait of a routine keepalive for others. */
+#define GATHER_MAX_MS 80
+
+/* Answers in one run, in addition to one for each keepalive that arrived in that run. */
+#define ANSWERS_MAX 64
+
+/* Rows of other members that a new leader holds until it has loaded the sessions. */
+#define EARLY_MAX 100000
 
 /* A batch without an answer for this long, or for as long as a leader may be silent at present, is
  * sent again: sooner than it can be answered would be never. */
@@ -59,13 +73,24 @@ struct keepalive_batch {
 	uint64_t origin;
 	uint64_t origin_batch;
 	uint64_t sent_ms; /* sent to the leader */
+	size_t answered;  /* rows */
 	size_t count, capacity;
 	struct keepalive *rows;
 };
 
+struct batch_queue {
+	struct keepalive_batch *first, *last;
+};
+
 struct keepalives {
 	struct keepalive_batch *gathered; /* not yet sent anywhere */
+	uint64_t gather_until_ms;
 	struct keepalive_batch *sent;
+	struct batch_queue confirmed; /* to be answered */
+	struct batch_queue early;     /* see EARLY_MAX */
+	size_t early_count;           /* rows */
+	size_t held_count;            /* rows of this member's clients, wherever they wait */
+	size_t arrived_count;         /* keepalives in this run */
 	uint64_t last_id;
 	uint64_t next_denial_log_ms;
 };
@@ -107,28 +132,45 @@ batch_add(struct keepalive_batch *batch, const struct keepalive *row)
 	batch->rows[batch->count++] = *row;
 }
 
-static bool
-has_room(struct member *member, uint32_t lease_count)
+static void
+queue_add(struct batch_queue *queue, struct keepalive_batch *batch)
 {
-	if (!member->keepalives->gathered)
-		member->keepalives->gathered = batch_new(member);
-	return member->keepalives->gathered->count + 1 + lease_count <= HELD_MAX;
+	batch->next = NULL;
+	*(queue->first != NULL ? &queue->last->next : &queue->first) = batch;
+	queue->last = batch;
+}
+
+static struct keepalive_batch *
+queue_take(struct batch_queue *queue)
+{
+	struct keepalive_batch *batch = queue->first;
+
+	if (batch != NULL)
+		queue->first = batch->next;
+	return batch;
+}
+
+/* Add ROW to those not yet sent, which then leave within WAIT_MS. */
+static void
+gather(struct member *member, const struct keepalive *row, uint64_t wait_ms)
+{
+	struct keepalives *keepalives = member->keepalives;
+
+	if (keepalives->gathered == NULL) {
+		keepalives->gathered = batch_new(member);
+		keepalives->gather_until_ms = UINT64_MAX;
+	}
+	if (member->now_ms + wait_ms < keepalives->gather_until_ms)
+		keepalives->gather_until_ms = member->now_ms + wait_ms;
+	batch_add(keepalives->gathered, row);
 }
 
 /* Put the keepalives of BATCH among those not yet sent. */
 static void
 hold_again(struct member *member, struct keepalive_batch *batch)
 {
-	const struct keepalive *end = batch->rows + batch->count;
-
-	for (const struct keepalive *at = batch->rows; at < end;) {
-		const struct keepalive *next = at + 1 + at->lease_count;
-
-		for (bool is_held = has_room(member, at->lease_count); at < next; at++) {
-			if (is_held)
-				batch_add(member->keepalives->gathered, at);
-		}
-	}
+	for (size_t i = 0; i < batch->count; i++)
+		gather(member, &batch->rows[i], 0);
 	keepalive_batch_free(batch);
 }
 
@@ -153,13 +195,12 @@ note_living(struct member *member, const struct keepalive *rows)
 
 /* Answer the keepalive that begins at ROWS. */
 static void
-answer(struct member *member, const struct keepalive *rows)
+answer(struct member *member, struct client *client, const struct keepalive *rows)
 {
-	struct client *client = clients_find(member->clients, rows->connection);
 	size_t begin;
 
-	if (!client)
-		return;
+	client->keepalives.timeout_ms = (unsigned)rows->timeout_ms;
+	client->keepalives.answered_ms = member->now_ms;
 	note_living(member, rows);
 	buffer_clear(&member->scratch);
 	begin = frame_begin(&member->scratch, FRAME_ALIVE);
@@ -177,11 +218,63 @@ answer(struct member *member, const struct keepalive *rows)
 }
 
 static void
-answer_batch(struct member *member, struct keepalive_batch *batch)
+answer_next(struct member *member)
 {
-	for (size_t i = 0; i < batch->count; i += 1 + batch->rows[i].lease_count)
-		answer(member, &batch->rows[i]);
-	keepalive_batch_free(batch);
+	struct keepalives *keepalives = member->keepalives;
+	struct keepalive_batch *batch = keepalives->confirmed.first;
+	const struct keepalive *rows = &batch->rows[batch->answered];
+	struct client *client = clients_find(member->clients, rows->connection);
+
+	if (client != NULL) {
+		client->keepalives.held--;
+		answer(member, client, rows);
+	}
+	keepalives->held_count -= 1 + rows->lease_count;
+	batch->answered += 1 + rows->lease_count;
+	if (batch->answered == batch->count)
+		keepalive_batch_free(queue_take(&keepalives->confirmed));
+}
+
+/* Each answer is a system call, and thousands in a row would delay heartbeats. */
+static void
+answer_slice(struct member *member)
+{
+	struct keepalives *keepalives = member->keepalives;
+	size_t left = ANSWERS_MAX + keepalives->arrived_count;
+
+	keepalives->arrived_count = 0;
+	for (; left > 0 && keepalives->confirmed.first != NULL; left--)
+		answer_next(member);
+	if (keepalives->confirmed.first != NULL)
+		member_wake(member);
+}
+
+static bool
+has_room(const struct member *member, const struct client *client, unsigned lease_count)
+{
+	size_t limit =
+		member->options.keepalives_max != 0 ? member->options.keepalives_max : HELD_MAX;
+
+	return member->keepalives->held_count < limit ||
+	       (lease_count == 0 && client->keepalives.held == 0 &&
+	        !PLANTED(KEEPALIVE_CROWDED_OUT));
+}
+
+/*
+ * How long a keepalive may wait for others, less the interval at which the member checks.  It is
+ * routine if it follows an answered one in time.  Calls wait for the renewal of leases, and
+ * ZooKeeper's responses wait behind its pings.
+ */
+static uint64_t
+gather_ms(const struct member *member, const struct client *client, unsigned lease_count)
+{
+	const struct client_keepalives *last = &client->keepalives;
+	uint64_t wait_ms = last->timeout_ms / 100;
+
+	if (lease_count > 0 || client->is_zookeeper || wait_ms <= HOUSEKEEPING_MS ||
+	    member->now_ms >= last->answered_ms + last->timeout_ms / 2)
+		return 0;
+	return (wait_ms < GATHER_MAX_MS ? wait_ms : GATHER_MAX_MS) - HOUSEKEEPING_MS;
 }
 
 void
@@ -197,12 +290,15 @@ keepalives_on_client(void *owner, struct client *client, uint64_t number, const 
 	};
 
 	if (client->session == 0 && lease_count == 0) {
-		answer(member, &head);
+		answer(member, client, &head);
 		return;
 	}
-	if (!has_room(member, lease_count))
+	if (!has_room(member, client, lease_count))
 		return;
-	batch_add(member->keepalives->gathered, &head);
+	client->keepalives.held++;
+	member->keepalives->held_count += 1 + lease_count;
+	member->keepalives->arrived_count++;
+	gather(member, &head, gather_ms(member, client, lease_count));
 	for (unsigned i = 0; i < lease_count; i++) {
 		struct keepalive row = {.id = leases[i], .is_lease = true};
 
@@ -361,7 +457,38 @@ keepalives_on_confirmed(struct member *member, struct keepalive_batch *batch, in
 		hold_again(member, batch);
 		return;
 	}
-	answer_batch(member, batch);
+	queue_add(&member->keepalives->confirmed, batch);
+}
+
+static void
+take_from_member(struct member *member, struct keepalive_batch *batch)
+{
+	struct keepalives *keepalives = member->keepalives;
+
+	if (member_leads(member)) {
+		renew(member, batch);
+		confirm(member, batch);
+	} else if (member->view.role == ROLE_LEADER && batch->count > 0 &&
+	           keepalives->early_count + batch->count <= EARLY_MAX) {
+		keepalives->early_count += batch->count;
+		queue_add(&keepalives->early, batch);
+	} else {
+		keepalive_batch_free(batch); /* the origin sends it again */
+	}
+}
+
+/* Take up the batches that came too early, once this member serves or no longer leads. */
+static void
+take_early(struct member *member)
+{
+	struct batch_queue early = member->keepalives->early;
+
+	if (member->view.role == ROLE_LEADER && !member_leads(member))
+		return;
+	member->keepalives->early.first = NULL;
+	member->keepalives->early_count = 0;
+	while (early.first != NULL)
+		take_from_member(member, queue_take(&early));
 }
 
 /* One array of ids from another member.  They are unchecked unless users follow. */
@@ -386,7 +513,7 @@ keepalives_on_sessions(struct member *member, uint64_t from, struct slice body)
 	struct cursor cursor;
 	uint32_t count;
 
-	if (!member_leads(member))
+	if (member->view.role != ROLE_LEADER)
 		return SYNOD_OK; /* the origin sends it again, to whoever leads then */
 	batch = batch_new(member);
 	batch->origin = from;
@@ -404,8 +531,7 @@ keepalives_on_sessions(struct member *member, uint64_t from, struct slice body)
 		keepalive_batch_free(batch);
 		return SYNOD_BAD_MESSAGE;
 	}
-	renew(member, batch);
-	confirm(member, batch);
+	take_from_member(member, batch);
 	return SYNOD_OK;
 }
 
@@ -416,7 +542,7 @@ send_to_leader(struct member *member, struct keepalive_batch *batch)
 {
 	uint64_t leader = member->view.leader;
 
-	if (leader == 0 || leader == member->identity.self)
+	if (leader == 0 || leader == member->identity.self || !links_is_up(member->links, leader))
 		return false;
 	buffer_clear(&member->body);
 	pack_array(&member->body, 4);
@@ -478,25 +604,25 @@ keepalives_on_verdicts(struct member *member, uint64_t from, struct slice body)
 		return SYNOD_BAD_MESSAGE;
 	batch = take_sent(member, id);
 	if (!batch)
-		return SYNOD_OK; /* sent again meanwhile, to a leader that may be another */
+		return SYNOD_OK; /* another copy was answered, or the leader has changed */
 	read_timeouts(&cursor, batch, false);
 	read_timeouts(&cursor, batch, true);
 	if (cursor.failed) {
 		hold_again(member, batch);
 		return SYNOD_BAD_MESSAGE;
 	}
-	answer_batch(member, batch);
+	queue_add(&member->keepalives->confirmed, batch);
 	return SYNOD_OK;
 }
 
 /* ---- at the end of each run, and as time passes ---- */
 
-void
-keepalives_send(struct member *member)
+static void
+send_gathered(struct member *member)
 {
 	struct keepalive_batch *batch = member->keepalives->gathered;
 
-	if (!batch || batch->count == 0)
+	if (!batch || member->now_ms < member->keepalives->gather_until_ms)
 		return;
 	if (member_leads(member)) {
 		member->keepalives->gathered = NULL;
@@ -510,6 +636,14 @@ keepalives_send(struct member *member)
 	batch->sent_ms = member->now_ms;
 	batch->next = member->keepalives->sent;
 	member->keepalives->sent = batch;
+}
+
+void
+keepalives_send(struct member *member)
+{
+	take_early(member);
+	send_gathered(member);
+	answer_slice(member);
 }
 
 void
@@ -538,6 +672,10 @@ keepalives_tick(struct member *member)
 			link = &batch->next;
 			continue;
 		}
+		if (send_to_leader(member, batch)) {
+			batch->sent_ms = member->now_ms;
+			continue;
+		}
 		*link = batch->next;
 		hold_again(member, batch);
 	}
@@ -553,5 +691,9 @@ keepalives_free(struct member *member)
 		member->keepalives->sent = batch->next;
 		keepalive_batch_free(batch);
 	}
+	while (member->keepalives->confirmed.first != NULL)
+		keepalive_batch_free(queue_take(&member->keepalives->confirmed));
+	while (member->keepalives->early.first != NULL)
+		keepalive_batch_free(queue_take(&member->keepalives->early));
 	free(member->keepalives);
 }

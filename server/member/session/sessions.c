@@ -36,6 +36,7 @@ struct sessions {
 	struct hash_map rows;
 	struct queued *queue;
 	size_t queue_capacity, queue_count;
+	uint64_t late_count; /* see sessions_take_late() */
 };
 
 /* Rows looked at in one call, which takes less than a millisecond. */
@@ -214,10 +215,21 @@ sessions_renew(struct sessions *sessions, uint64_t session, bool is_lease, uint6
 		return false;
 	if (row->is_lease != is_lease && !PLANTED(SESSION_KEPT_AS_LEASE))
 		return false;
+	if (!is_lease && now_ms + row->timeout_ms / 3 > row->deadline_ms)
+		sessions->late_count++;
 	if (now_ms + row->timeout_ms > row->deadline_ms)
 		row->deadline_ms = now_ms + row->timeout_ms;
 	*timeout_ms = row->timeout_ms;
 	return true;
+}
+
+uint64_t
+sessions_take_late(struct sessions *sessions)
+{
+	uint64_t count = sessions->late_count;
+
+	sessions->late_count = 0;
+	return count;
 }
 
 bool

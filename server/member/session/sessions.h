@@ -32,6 +32,10 @@ void sessions_remove(struct sessions *sessions, uint64_t session);
 bool sessions_renew(struct sessions *sessions, uint64_t session, bool is_lease, uint64_t now_ms,
                     uint64_t *timeout_ms);
 
+/* Return how many sessions were renewed in the last third of their timeout since the previous call.
+ * Leases do not count, because applications renew them when they like. */
+uint64_t sessions_take_late(struct sessions *sessions);
+
 /* How long it has, if it exists; 0: its expiry is proposed, or about to be. */
 bool sessions_remaining(const struct sessions *sessions, uint64_t session, uint64_t now_ms,
                         uint64_t *remaining_ms);
