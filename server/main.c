@@ -19,11 +19,13 @@
 #include "server/member/startup/founding.h"
 #include "server/member/startup/joining.h"
 #include "server/member/startup/recovery.h"
+#include "server/network/link_transport.h"
 #include "server/process.h"
 #include "server/recover.h"
 #include "server/storage/sqlite_setup.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/net/poller.h"
 #include "shared/net/transport_local.h"
 
 #ifndef SYNOD_RELEASE
@@ -38,6 +40,9 @@
 
 #define FATAL_LIMIT_S 2
 #define FLUSH_MS      1000
+
+/* A link changes to direct receiving after so many receives, which is beyond its handshake. */
+#define DIRECT_AFTER 8
 
 static bool is_log_in_file;
 static struct trail *trail;    /* NULL: there is none */
@@ -308,6 +313,22 @@ open_gateways(const struct config *config, const struct member *member, unsigned
 
 /* ---- running ---- */
 
+/* Let the threads of the client port also receive from links, sync the journal and apply commands,
+ * so that a write wakes fewer threads.  Without that, a member is only slower. */
+static void
+shorten_write_path(const struct network *network)
+{
+	struct poller *poller = transport_poller(network->ports);
+	const char *failure = transport_nng_receive_in(network->links, poller, DIRECT_AFTER);
+
+	if (failure != NULL)
+		log_info("direct receiving from other members is off, which adds latency: %s",
+		         failure);
+	if (!poller_add_standby(poller, "synod"))
+		log_warning("cannot start a second network thread, which adds latency: check the "
+		            "limits on threads and open files");
+}
+
 static int
 open_network(struct network *network, const struct config *config, struct member_options *options,
              char *why)
@@ -320,6 +341,7 @@ open_network(struct network *network, const struct config *config, struct member
 		error = encryption_open(&network->encryption, config, network->links,
 		                        network->ports, why);
 	if (error == SYNOD_OK) {
+		shorten_write_path(network);
 		network->clients = transport_local_new(&(struct transport_local_options){
 			.inner = network->encryption.ports,
 			.poller = transport_poller(network->ports),

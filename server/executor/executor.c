@@ -25,7 +25,6 @@ static void
 on_tick(struct executor *executor)
 {
 	executor->is_ticking = false;
-	stall_look(&executor->meter);
 	stall_begin(&executor->meter);
 	if (atomic_exchange(&executor->has_space_again, false)) {
 		executor->commit_wait_ms = executor->options.commit_interval_ms;
@@ -169,7 +168,7 @@ executor_apply(struct executor *executor, struct apply_item *item)
 	for (uint32_t i = 0; i < item->count; i++)
 		bytes += item->rows[i].entry->size;
 	atomic_fetch_add(&executor->fed_bytes, bytes);
-	actor_post(executor->actor, &item->item);
+	actor_offer(executor->actor, &item->item);
 }
 
 size_t
@@ -182,7 +181,7 @@ void
 executor_read(struct executor *executor, struct pending *pending)
 {
 	pending->item.kind = ITEM_READ;
-	actor_post(executor->actor, &pending->item);
+	actor_offer(executor->actor, &pending->item);
 }
 
 void
@@ -329,7 +328,6 @@ executor_free(struct executor *executor)
 	if (!executor)
 		return;
 	actor_free(executor->actor);
-	stall_meter_fini(&executor->meter);
 	flusher_flush(&executor->flusher);
 	recover_close_database(executor);
 	ordered_fini(&executor->ordered);

@@ -11,6 +11,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "server/network/link_transport.h"
+#include "server/network/transport_nng_direct.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/address.h"
@@ -412,6 +414,20 @@ const struct transport_ops transport_tcp_ops = {
 	.timer_free = timer_tcp_free,
 	.free = tcp_transport_free,
 };
+
+const char *
+transport_nng_receive_in(struct transport *base, struct poller *poller, unsigned after)
+{
+	struct tcp_transport *transport = (struct tcp_transport *)base;
+	const char *failure = direct_self_test();
+
+	CHECK(after > 0);
+	if (failure == NULL) {
+		transport->poller = poller;
+		transport->direct_after = after;
+	}
+	return failure;
+}
 
 struct transport *
 transport_nng_new(void)

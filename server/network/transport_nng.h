@@ -1,11 +1,12 @@
 /*
- * Inside the transport over nng: what its three sources share.
+ * Inside the transport over nng: what its sources share.
  *
  * transport_nng.c         the transport, listeners, the graveyard
  * transport_nng_stream.c  streams: dialling, receiving, sending, closing
  * transport_nng_timer.c   timers
+ * transport_nng_direct.c  receiving without nng's threads; transport_nng_self_test.c checks it
  *
- * These three are the only files that include nng.  What measurements and nng's
+ * These are the only files that include nng.  What measurements and nng's
  * source (1.5.2) taught, and what every line here obeys:
  *
  * - An aio is never stopped, waited for or freed in its own callback: it is
@@ -50,6 +51,8 @@ struct tcp_transport {
 	struct tcp_timer *timers;
 	uint64_t timers_wake_us; /* when timers_fd is readable */
 	bool timers_stopping;
+	struct poller *poller; /* for direct receiving; NULL: nng's callbacks receive */
+	unsigned direct_after; /* receives of a stream */
 };
 
 /* A grave to fill now and to bury when its content is no longer in use; NULL without memory. */

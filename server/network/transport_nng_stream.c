@@ -12,19 +12,28 @@
  * and more.  If the socket is full, the try is withdrawn (after nng_aio_abort and
  * nng_aio_wait it is certain whether it happened) and the rest is sent with a
  * callback.
+ *
+ * Receiving.  A stream starts with callbacks.  If the transport has a poller, a
+ * stream that lasts changes to direct receiving (transport_nng_direct.h).  Events are
+ * edge-triggered, so `is_readable` is kept until a receive has emptied the socket.
+ * Whenever nng does not deliver at once what the socket has, that receive is repeated
+ * with a callback.
  */
 #include <arpa/inet.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 
 #include "server/network/transport_nng.h"
+#include "server/network/transport_nng_direct.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/address.h"
 #include "shared/net/lookup.h"
 #include "shared/net/outgoing.h"
+#include "shared/net/poller.h"
 
 /* Buffers start small, because most connections are idle, and follow what passes through. */
 #define INPUT_SIZE_MIN 1024
@@ -37,6 +46,7 @@
 enum turn {
 	TURN_NOBODY,  /* nothing has been asked for yet, or never again */
 	TURN_NNG,     /* a receive is outstanding */
+	TURN_POLLER,  /* the next input is received directly as soon as there is some */
 	TURN_HANDLER, /* on_open or on_data is being called */
 	TURN_READER,  /* the handler returned; the reader still has the bytes */
 };
@@ -58,6 +68,14 @@ struct tcp_stream {
 	unsigned quiet_receives; /* in a row */
 	enum turn turn;
 	uint64_t turn_number; /* counts the handler calls */
+
+	uint64_t callback_count;      /* of receives */
+	struct urgent_watched socket; /* nng's descriptor */
+	struct poller_task task;      /* begins to watch it, and ends that */
+	nng_aio *direct_aio;          /* without callback */
+	bool is_watched;
+	bool is_readable;
+	bool has_ended; /* the peer sends no more, so no further event comes */
 
 	nng_aio *try_aio;       /* without callback */
 	nng_aio *send_aio;      /* made when a try first fails */
@@ -87,6 +105,9 @@ struct attempt {
 	struct grave *grave; /* the dialer's */
 };
 
+/* The stream whose on_data this thread is calling after a direct receive. */
+static _Thread_local const struct tcp_stream *being_told;
+
 /* ---- making and freeing ---- */
 
 static void receive_done(void *argument);
@@ -96,7 +117,8 @@ static void
 stream_free(struct tcp_stream *stream)
 {
 	nng_aio *aios[] = {stream->receive_aio, stream->try_aio,      stream->send_aio,
-	                   stream->lookup_aio,  stream->deadline_aio, stream->finish_aio};
+	                   stream->lookup_aio,  stream->deadline_aio, stream->finish_aio,
+	                   stream->direct_aio};
 
 	for (unsigned i = 0; i < sizeof aios / sizeof aios[0]; i++)
 		if (aios[i] != NULL)
@@ -164,6 +186,31 @@ name_peer(struct tcp_stream *stream)
 
 /* ---- closing ---- */
 
+static struct tcp_stream *
+of_task(struct poller_task *task)
+{
+	return (struct tcp_stream *)((char *)task - offsetof(struct tcp_stream, task));
+}
+
+/* Release the poller's reference to the stream. */
+static void
+leave_poller(struct tcp_stream *stream)
+{
+	struct poller *poller = stream->transport->poller;
+
+	release(stream);
+	poller_discount(poller);
+}
+
+static void
+end_watching(struct poller_task *task)
+{
+	struct tcp_stream *stream = of_task(task);
+
+	poller_remove_urgent(stream->transport->poller, &stream->socket);
+	leave_poller(stream);
+}
+
 /* Locked.  Close, for ERROR, unless that has happened. */
 static void
 begin_close(struct tcp_stream *stream, int error)
@@ -172,6 +219,11 @@ begin_close(struct tcp_stream *stream, int error)
 		return;
 	stream->is_closing = true;
 	stream->error = error;
+	if (stream->is_watched) {
+		poller_unwatch(stream->transport->poller, &stream->socket.watched);
+		stream->task.run = end_watching;
+		poller_post(stream->transport->poller, &stream->task);
+	}
 	if (stream->pipe != NULL)
 		nng_stream_close(stream->pipe);
 	if (stream->attempt != NULL)
@@ -234,10 +286,19 @@ fit_input(struct tcp_stream *stream)
 
 /* Locked. */
 static void
+receive_by_callback(struct tcp_stream *stream)
+{
+	nng_iov iov = {stream->input, stream->input_capacity};
+
+	nng_aio_set_iov(stream->receive_aio, 1, &iov);
+	stream->turn = TURN_NNG;
+	nng_stream_recv(stream->pipe, stream->receive_aio);
+}
+
+/* Locked. */
+static void
 arm_receive(struct tcp_stream *stream)
 {
-	nng_iov iov;
-
 	stream->turn = TURN_NOBODY;
 	if (stream->is_closing)
 		return;
@@ -246,11 +307,115 @@ arm_receive(struct tcp_stream *stream)
 		begin_close(stream, SYNOD_NO_MEMORY);
 		return;
 	}
-	iov.iov_buf = stream->input;
-	iov.iov_len = stream->input_capacity;
-	nng_aio_set_iov(stream->receive_aio, 1, &iov);
-	stream->turn = TURN_NNG;
-	nng_stream_recv(stream->pipe, stream->receive_aio);
+	if (stream->is_watched && !stream->is_finishing)
+		stream->turn = TURN_POLLER;
+	else
+		receive_by_callback(stream);
+}
+
+/* Locked.  SIZE bytes came; fewer than there was room for mean that the socket is empty. */
+static struct slice
+note_input(struct tcp_stream *stream, size_t size)
+{
+	stream->input_size = size;
+	if (size == stream->input_capacity || stream->has_ended)
+		stream->is_readable = true;
+	return (struct slice){stream->input, size};
+}
+
+/* Locked; unlocks in between; the caller has a reference. */
+static void
+tell_directly(struct tcp_stream *stream, struct slice bytes)
+{
+	const struct tcp_stream *before = being_told;
+	uint64_t number = ++stream->turn_number;
+
+	stream->turn = TURN_HANDLER;
+	pthread_mutex_unlock(&stream->mutex);
+	being_told = stream;
+	stream->handler->on_data(stream->context, bytes);
+	being_told = before;
+	pthread_mutex_lock(&stream->mutex);
+	if (stream->turn == TURN_HANDLER && stream->turn_number == number)
+		stream->turn = TURN_READER;
+}
+
+/* Locked; unlocks in between; the caller has a reference. */
+static void
+receive_directly(struct tcp_stream *stream)
+{
+	while (stream->turn == TURN_POLLER && stream->is_readable && !stream->is_closing) {
+		nng_iov iov = {stream->input, stream->input_capacity};
+		size_t count;
+		int result;
+
+		if (stream->is_finishing) {
+			receive_by_callback(stream);
+			return;
+		}
+		stream->is_readable = false;
+		result = direct_receive(stream->pipe, stream->direct_aio, iov, &count);
+		if (result == 0)
+			tell_directly(stream, note_input(stream, count));
+		else if (result != NNG_ECANCELED)
+			begin_close(stream, error_of_nng(result));
+		else if (direct_has_input(stream->socket.watched.descriptor.fd, 0))
+			receive_by_callback(stream);
+	}
+}
+
+static void
+on_socket_events(struct watched *socket, uint32_t events)
+{
+	struct tcp_stream *stream =
+		(struct tcp_stream *)((char *)socket - offsetof(struct tcp_stream, socket));
+
+	if (events == 0 && !direct_has_input(socket->descriptor.fd, 0))
+		return;
+	pthread_mutex_lock(&stream->mutex);
+	stream->is_readable = true;
+	if (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR))
+		stream->has_ended = true;
+	receive_directly(stream);
+	settle(stream);
+}
+
+static void
+begin_watching(struct poller_task *task)
+{
+	struct tcp_stream *stream = of_task(task);
+	struct poller *poller = stream->transport->poller;
+	bool is_watched;
+
+	pthread_mutex_lock(&stream->mutex);
+	is_watched = !stream->is_closing && nng_aio_alloc(&stream->direct_aio, NULL, NULL) == 0 &&
+	             poller_watch(poller, &stream->socket.watched, EPOLLIN | EPOLLRDHUP);
+	stream->is_watched = is_watched;
+	pthread_mutex_unlock(&stream->mutex);
+	if (is_watched)
+		poller_add_urgent(poller, &stream->socket);
+	else
+		leave_poller(stream);
+}
+
+/*
+ * Change to direct receiving; if anything fails, callbacks continue.  The search is slow among many
+ * descriptors, so it runs on a thread of nng, unlocked.  The caller has a reference.
+ */
+static void
+move_to_poller(struct tcp_stream *stream)
+{
+	int fd = direct_find_socket(stream->pipe);
+
+	pthread_mutex_lock(&stream->mutex);
+	if (fd >= 0 && !stream->is_closing) {
+		stream->socket.watched = (struct watched){{.fd = fd}, on_socket_events};
+		stream->task.run = begin_watching;
+		retain(stream);
+		poller_count(stream->transport->poller);
+		poller_post(stream->transport->poller, &stream->task);
+	}
+	pthread_mutex_unlock(&stream->mutex);
 }
 
 /* Locked; the turn is the handler's while it runs, then the reader's, unless it has passed on. */
@@ -278,6 +443,7 @@ receive_done(void *argument)
 	struct tcp_stream *stream = argument;
 	struct slice bytes;
 	uint64_t number;
+	bool is_moving;
 	int result;
 
 	pthread_mutex_lock(&stream->mutex);
@@ -291,23 +457,30 @@ receive_done(void *argument)
 		settle(stream);
 		return;
 	}
-	stream->input_size = nng_aio_count(stream->receive_aio);
-	bytes = (struct slice){stream->input, stream->input_size};
+	bytes = note_input(stream, nng_aio_count(stream->receive_aio));
+	is_moving = ++stream->callback_count == stream->transport->direct_after;
 	number = begin_handler(stream);
 	pthread_mutex_unlock(&stream->mutex);
 	stream->handler->on_data(stream->context, bytes);
+	if (is_moving)
+		move_to_poller(stream);
 	end_handler(stream, number);
 }
 
+/* If on_data calls this after a direct receive, the caller of on_data continues to receive. */
 void
 stream_tcp_receive(struct stream *base)
 {
 	struct tcp_stream *stream = (struct tcp_stream *)base;
 
+	retain(stream);
 	pthread_mutex_lock(&stream->mutex);
 	if (stream->turn == TURN_HANDLER || stream->turn == TURN_READER)
 		arm_receive(stream);
+	if (being_told != stream)
+		receive_directly(stream);
 	settle(stream);
+	release(stream);
 }
 
 void

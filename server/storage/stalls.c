@@ -9,6 +9,9 @@
 
 #include "shared/base/check.h"
 
+/* A thread's waits for a processor that are older than this do not count towards a stall. */
+#define WAIT_MEMORY_US 100000
+
 struct stalls {
 	struct clock *clock;
 	pthread_mutex_t mutex; /* of what follows; taken only where something took long */
@@ -141,47 +144,42 @@ stalls_list(struct stalls *stalls, struct stall *rows, uint64_t *now_us)
 
 /* ---- meters ---- */
 
+/* An actor can run on several threads (actor_offer()), so this is kept for each thread. */
+static _Thread_local struct {
+	uint64_t waited_ns; /* for a processor, when last asked */
+	uint64_t asked_us;
+} thread;
+
 void
 stall_meter_init(struct stall_meter *meter, struct stalls *stalls, bool is_thread)
 {
-	*meter = (struct stall_meter){.stalls = stalls, .schedule = -1, .is_thread = is_thread};
-}
-
-void
-stall_meter_fini(struct stall_meter *meter)
-{
-	if (meter->schedule >= 0)
-		close(meter->schedule);
-	meter->schedule = -1;
+	*meter = (struct stall_meter){.stalls = stalls, .is_thread = is_thread};
 }
 
 /* How long this thread has had to wait for a processor since it was last asked; 0 where the system
  * does not say. */
 static uint64_t
-withheld_us(struct stall_meter *meter)
+withheld_us(const struct stall_meter *meter, uint64_t now_us)
 {
 	char text[80];
 	unsigned long long ran_ns, waited_ns;
-	uint64_t before_ns = meter->withheld_ns;
+	uint64_t before_ns = thread.waited_ns;
 	ssize_t size;
+	int fd;
 
-	if (meter->schedule < 0)
+	if (!meter->is_thread)
 		return 0;
-	size = pread(meter->schedule, text, sizeof text - 1, 0);
+	thread.asked_us = now_us;
+	fd = open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return 0;
+	size = read(fd, text, sizeof text - 1);
+	close(fd);
 	text[size > 0 ? size : 0] = '\0';
 	if (sscanf(text, "%llu %llu", &ran_ns, &waited_ns) != 2)
 		return 0;
-	meter->withheld_ns = waited_ns;
+	thread.waited_ns = waited_ns;
 	return (waited_ns - before_ns) / 1000;
-}
-
-void
-stall_look(struct stall_meter *meter)
-{
-	if (meter->is_thread) /* opened here, so that the file is this thread's */
-		meter->schedule = open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC);
-	meter->is_thread = false;
-	withheld_us(meter);
 }
 
 void
@@ -193,7 +191,7 @@ stall_took(struct stall_meter *meter, enum stall_cause cause, uint64_t begin_us,
 		return;
 	meter->told_us += duration_us;
 	/* Where it worked as well, what it worked at is worth more to know. */
-	if (4 * withheld_us(meter) >= 3 * duration_us)
+	if (4 * withheld_us(meter, end_us) >= 3 * duration_us)
 		cause = STALL_PROCESSOR;
 	keep(meter->stalls, cause, duration_us, end_us);
 }
@@ -206,6 +204,8 @@ stall_begin(struct stall_meter *meter)
 	meter->since_us = clock_now_us(meter->stalls->clock);
 	if (meter->round_us == 0)
 		meter->round_us = meter->since_us;
+	if (meter->since_us - thread.asked_us >= WAIT_MEMORY_US)
+		withheld_us(meter, meter->since_us);
 }
 
 void

@@ -58,19 +58,11 @@ struct stall_meter {
 	uint64_t round_us;     /* 0: idle; else when it woke up */
 	uint64_t since_us;     /* the last begin or end */
 	uint64_t told_us;      /* of this round, under a cause of its own */
-	int schedule;          /* a file of the system's; -1: none, or not opened yet */
 	bool is_thread;
-	uint64_t withheld_ns; /* how long the thread has had to wait for a processor, when last
-	                         asked */
 };
 
-/* IS_THREAD: one of its own, which is asked how long it had to wait for a processor. */
+/* IS_THREAD: it runs on real threads, which are asked how long they waited for a processor. */
 void stall_meter_init(struct stall_meter *meter, struct stalls *stalls, bool is_thread);
-void stall_meter_fini(struct stall_meter *meter);
-
-/* Now and then: what the thread has had to wait for a processor until now is no matter of the next
- * stall. */
-void stall_look(struct stall_meter *meter);
 
 /* What comes may take long. */
 void stall_begin(struct stall_meter *meter);

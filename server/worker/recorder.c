@@ -235,13 +235,16 @@ release_gathered(struct recorder *recorder)
 }
 
 static void
-post_durable(struct recorder *recorder)
+post_durable(struct recorder *recorder, bool is_last)
 {
 	struct durable_item *item = check_calloc(1, sizeof *item);
 
 	item->item.kind = RECORDER_ITEM_DURABLE;
 	item->token = recorder->token;
-	actor_post(recorder->options.member, &item->item);
+	if (is_last)
+		actor_post_last(recorder->options.member, &item->item);
+	else
+		actor_post(recorder->options.member, &item->item);
 }
 
 /*
@@ -264,9 +267,10 @@ commit_journal(struct recorder *recorder)
 /*
  * Make durable what was gathered: the promise first, because an entry accepted at
  * a ballot must never be found without the promise of it (docs/design.md, Consensus).
+ * IS_LAST: the round ends with this call.
  */
 static void
-commit(struct recorder *recorder)
+commit_and_post(struct recorder *recorder, bool is_last)
 {
 	uint64_t start_us = clock_now_us(recorder->options.clock);
 	uint64_t end_us;
@@ -274,6 +278,7 @@ commit(struct recorder *recorder)
 
 	if (!recorder->has_batch && !recorder->has_promise)
 		return;
+	stall_begin(&recorder->meter);
 	if (recorder->has_promise && !PLANTED(PROMISE_NOT_DURABLE)) {
 		error = identity_save(recorder->options.identity_store, &recorder->identity);
 		if (error) {
@@ -308,7 +313,13 @@ commit(struct recorder *recorder)
 		tally_add(recorder->options.syncs, 0, end_us - start_us);
 	recorder->journal_bytes = journal_bytes(recorder->options.journal);
 	release_gathered(recorder);
-	post_durable(recorder);
+	post_durable(recorder, is_last);
+}
+
+static void
+commit(struct recorder *recorder)
+{
+	commit_and_post(recorder, false);
 }
 
 /* The journal dropped the batch when it did not fit: gather it again, and try. */
@@ -431,7 +442,6 @@ tick(struct recorder *recorder)
 	uint64_t now_ms = clock_now_ms(recorder->options.clock);
 	int error;
 
-	stall_look(&recorder->meter);
 	stall_begin(&recorder->meter);
 	trim(recorder);
 	recorder->is_whole = journal_is_whole(recorder->options.journal);
@@ -499,7 +509,7 @@ on_idle(void *owner)
 	struct recorder *recorder = owner;
 
 	if (!recorder->is_full)
-		commit(recorder);
+		commit_and_post(recorder, true);
 }
 
 /* ---- from outside ---- */
@@ -546,7 +556,7 @@ recorder_persist(struct recorder *recorder, struct paxos_persist *persists, uint
 		for (uint32_t k = 0; k < persists[i].entry_count; k++)
 			*entries++ = entry_retain(persists[i].entries[k]);
 	}
-	actor_post(recorder->actor, &item->item);
+	actor_offer(recorder->actor, &item->item);
 }
 
 void
@@ -620,7 +630,6 @@ recorder_free(struct recorder *recorder)
 	if (!recorder)
 		return;
 	actor_free(recorder->actor);
-	stall_meter_fini(&recorder->meter);
 	release_gathered(recorder);
 	journal_close(recorder->options.journal);
 	identity_close(recorder->options.identity_store);

@@ -15,7 +15,8 @@
  *
  * A thread that gathers does not run the strands that it brings to life: it lists
  * them.  Nobody else can run a listed strand, since its counter is above zero, so
- * the list needs no lock.
+ * the list needs no lock.  The same holds for a claimed actor: its own thread runs
+ * it only when `is_woken` says so.
  */
 #include "shared/base/actor.h"
 
@@ -40,6 +41,7 @@
 struct actor {
 	_Atomic(struct actor_item *) inbox; /* newest first */
 	atomic_uint pending;
+	atomic_uint is_woken; /* ACTOR_THREAD: its own thread is to run it */
 	enum actor_mode mode;
 	const struct actor_handler *handler;
 	void *owner;
@@ -57,6 +59,7 @@ struct actor {
 };
 
 static _Thread_local struct actor_gathering *gathering;
+static _Thread_local struct actor_gathering *after_claimed; /* while a claimed actor runs */
 
 static void
 futex_wait(atomic_uint *word, unsigned value)
@@ -69,6 +72,13 @@ static void
 futex_wake(atomic_uint *word)
 {
 	syscall(SYS_futex, word, FUTEX_WAKE_PRIVATE, 1, NULL, NULL, 0);
+}
+
+static void
+wake_thread(struct actor *actor)
+{
+	atomic_store(&actor->is_woken, 1);
+	futex_wake(&actor->is_woken);
 }
 
 static struct actor_item *
@@ -142,8 +152,8 @@ thread_main(void *argument)
 	struct actor *actor = argument;
 
 	while (!actor->is_last_seen) {
-		if (atomic_load(&actor->pending) == 0)
-			futex_wait(&actor->pending, 0);
+		if (atomic_exchange(&actor->is_woken, 0) == 0)
+			futex_wait(&actor->is_woken, 0);
 		else
 			run(actor);
 	}
@@ -258,11 +268,56 @@ actor_post(struct actor *actor, struct actor_item *item)
 	if (before > 0)
 		return;
 	if (mode == ACTOR_THREAD)
-		futex_wake(&actor->pending);
+		wake_thread(actor);
 	else if (gathering != NULL)
 		list(gathering, actor);
 	else
 		run(actor);
+}
+
+void
+actor_offer(struct actor *actor, struct actor_item *item)
+{
+	if (actor->mode != ACTOR_THREAD || gathering == NULL || !gathering->may_claim ||
+	    gathering->claimed != NULL)
+		actor_post(actor, item);
+	else if (push(actor, item) == 0)
+		gathering->claimed = actor;
+}
+
+void
+actor_release_claim(struct actor_gathering *strands)
+{
+	if (strands->claimed != NULL)
+		wake_thread(strands->claimed);
+	strands->claimed = NULL;
+}
+
+/* While a handler may block, this thread holds no strand and no other claim. */
+void
+actor_run_claimed(struct actor *actor)
+{
+	struct actor_gathering strands = {.may_claim = true};
+
+	CHECK(gathering == NULL);
+	for (; actor != NULL; actor = strands.claimed) {
+		after_claimed = &strands;
+		strands.claimed = run_round(actor) ? actor : NULL;
+		after_claimed = NULL;
+		gathering = &strands;
+		while (actor_run_gathered(&strands))
+			actor_release_claim(&strands);
+		gathering = NULL;
+	}
+}
+
+void
+actor_post_last(struct actor *actor, struct actor_item *item)
+{
+	if (actor->mode != ACTOR_STRAND || after_claimed == NULL)
+		actor_post(actor, item);
+	else if (push(actor, item) == 0)
+		list(after_claimed, actor);
 }
 
 bool

@@ -66,9 +66,29 @@ void actor_resume(struct actor *actor);
  */
 struct actor_gathering {
 	struct actor *first, *last;
+	bool may_claim;        /* see actor_offer() */
+	struct actor *claimed; /* an ACTOR_THREAD that waits for this thread */
 };
 void actor_gather(struct actor_gathering *strands);
 bool actor_run_gathered(struct actor_gathering *strands);
+
+/*
+ * Claiming: a gathering thread that is about to sleep runs an ACTOR_THREAD itself, which saves
+ * waking that actor's thread.  The actor is still run by one thread at a time.
+ *
+ * actor_offer: as actor_post().  If the actor is idle and this thread gathers with `may_claim` and
+ * has no claim yet, the actor becomes `claimed`.  The thread must soon call one of these two:
+ * actor_release_claim: wake the actor's own thread after all.
+ * actor_run_claimed: run ACTOR, taken from `claimed`, and what follows from it.  This may block, so
+ * the thread must have stopped gathering and have no other duty.
+ */
+void actor_offer(struct actor *actor, struct actor_item *item);
+void actor_release_claim(struct actor_gathering *strands);
+void actor_run_claimed(struct actor *actor);
+
+/* As actor_post(), for an on_idle() that returns right afterwards.  In actor_run_claimed(), a
+ * strand then runs after the handler instead of inside it, and may claim the next actor. */
+void actor_post_last(struct actor *actor, struct actor_item *item);
 
 /* ACTOR_MANUAL: handle everything posted; true if there was something.  One thread at a time. */
 bool actor_run(struct actor *actor);

@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "shared/base/check.h"
+#include "shared/net/standby.h"
 
 #define EVENTS_MAX 128
 
@@ -23,7 +24,10 @@ struct poller {
 	struct watched wake;
 	unsigned generation; /* of the process that made it */
 	bool has_thread;
-	pthread_t thread;
+	pthread_t thread, second_thread;
+	_Atomic(struct standby *) standby; /* NULL: there is no second thread */
+	bool has_second_thread;
+	struct urgent_watched *urgent;
 	_Atomic(struct poller_task *) tasks; /* newest first */
 	atomic_uint count;
 	atomic_bool is_ending;
@@ -63,13 +67,36 @@ poller_hand_over(struct poller *poller, struct watched *from, struct watched *to
 	return control(poller, EPOLL_CTL_MOD, to, events);
 }
 
+void
+poller_unwatch(struct poller *poller, struct watched *watched)
+{
+	control(poller, EPOLL_CTL_DEL, watched, 0);
+}
+
+void
+poller_add_urgent(struct poller *poller, struct urgent_watched *urgent)
+{
+	urgent->next = poller->urgent;
+	poller->urgent = urgent;
+}
+
+void
+poller_remove_urgent(struct poller *poller, struct urgent_watched *urgent)
+{
+	struct urgent_watched **link = &poller->urgent;
+
+	for (; *link != urgent; link = &(*link)->next)
+		CHECK(*link != NULL);
+	*link = urgent->next;
+}
+
 /* Closing alone would not do: whoever else has a copy of the descriptor keeps it in the set. */
 void
 poller_close(struct poller *poller, struct watched *watched)
 {
 	if (watched->descriptor.fd < 0)
 		return;
-	control(poller, EPOLL_CTL_DEL, watched, 0);
+	poller_unwatch(poller, watched);
 	descriptor_close(&watched->descriptor);
 }
 
@@ -152,6 +179,7 @@ static bool
 turn(struct poller *poller, int timeout_ms)
 {
 	int count = epoll_wait(poller->epoll.fd, poller->events, EVENTS_MAX, timeout_ms);
+	struct standby *standby;
 	bool has_more;
 
 	for (int i = 0; i < count; i++) {
@@ -159,7 +187,13 @@ turn(struct poller *poller, int timeout_ms)
 
 		watched->on_events(watched, poller->events[i].events);
 	}
+	if (count == EVENTS_MAX) {
+		for (struct urgent_watched *urgent = poller->urgent; urgent; urgent = urgent->next)
+			urgent->watched.on_events(&urgent->watched, 0);
+	}
 	run_tasks(poller);
+	standby = atomic_load(&poller->standby);
+	poller->strands.may_claim = standby != NULL && standby_is_ready(standby);
 	has_more = actor_run_gathered(&poller->strands);
 	return has_more || count == EVENTS_MAX ||
 	       atomic_load_explicit(&poller->tasks, memory_order_relaxed) != NULL;
@@ -187,18 +221,53 @@ is_over(struct poller *poller)
 	       atomic_load(&poller->tasks) == NULL;
 }
 
-/* While it ends, whoever discounts says nothing: look again every now and then. */
+/*
+ * Take turns until an actor is claimed and nothing else is left to do, and return it; NULL at the
+ * end.  While it ends, whoever discounts says nothing: look again every now and then.
+ */
+static struct actor *
+serve(struct poller *poller)
+{
+	struct actor *claimed = NULL;
+	bool has_more = false;
+
+	enter(poller);
+	while (claimed == NULL && (has_more || !is_over(poller))) {
+		has_more = turn(poller, has_more ? 0 : atomic_load(&poller->is_ending) ? 1 : -1);
+		if (has_more)
+			actor_release_claim(&poller->strands);
+		claimed = poller->strands.claimed;
+	}
+	poller->strands.claimed = NULL;
+	leave();
+	return claimed;
+}
+
 static void *
 thread_main(void *argument)
 {
 	struct poller *poller = argument;
-	bool has_more = false;
+	struct actor *claimed;
 
-	enter(poller);
-	while (has_more || !is_over(poller))
-		has_more = turn(poller, has_more ? 0 : atomic_load(&poller->is_ending) ? 1 : -1);
-	leave();
+	while ((claimed = serve(poller)) != NULL) {
+		standby_step_out(poller->standby);
+		actor_run_claimed(claimed);
+		if (!standby_wait_for_turn(poller->standby))
+			return NULL;
+	}
+	if (poller->standby != NULL) {
+		standby_end(poller->standby);
+		wake(poller);
+	}
 	return NULL;
+}
+
+static void *
+second_thread_main(void *argument)
+{
+	struct poller *poller = argument;
+
+	return standby_wait_for_turn(poller->standby) ? thread_main(poller) : NULL;
 }
 
 void
@@ -227,17 +296,17 @@ poller_fd(const struct poller *poller)
 /* ---- making and freeing ---- */
 
 static bool
-start_thread(struct poller *poller, const char *name)
+start_thread(struct poller *poller, const char *name, void *(*run)(void *), pthread_t *thread)
 {
 	sigset_t all, before;
 	int error;
 
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	error = pthread_create(&poller->thread, NULL, thread_main, poller);
+	error = pthread_create(thread, NULL, run, poller);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (error == 0)
-		pthread_setname_np(poller->thread, name);
+		pthread_setname_np(*thread, name);
 	return error == 0;
 }
 
@@ -265,13 +334,26 @@ poller_new(const char *name, bool has_thread)
 	poller->wake = (struct watched){DESCRIPTOR_NONE, on_wake};
 	poller->generation = process_generation();
 	poller->has_thread = has_thread;
-	if (!open_descriptors(poller) || (has_thread && !start_thread(poller, name))) {
+	if (!open_descriptors(poller) ||
+	    (has_thread && !start_thread(poller, name, thread_main, &poller->thread))) {
 		poller_free(poller);
 		return NULL;
 	}
 	if (!has_thread)
 		descriptor_lend(&poller->epoll);
 	return poller;
+}
+
+bool
+poller_add_standby(struct poller *poller, const char *name)
+{
+	CHECK(poller->has_thread && poller->standby == NULL);
+
+	poller->standby = standby_new(poller->epoll.fd);
+	poller->has_second_thread =
+		poller->standby != NULL &&
+		start_thread(poller, name, second_thread_main, &poller->second_thread);
+	return poller->has_second_thread;
 }
 
 /* In a forked child neither the thread nor those that were counted will ever come to an end. */
@@ -287,6 +369,8 @@ poller_end(struct poller *poller)
 	wake(poller);
 	if (poller->has_thread)
 		CHECK(pthread_join(poller->thread, NULL) == 0);
+	if (poller->has_second_thread)
+		CHECK(pthread_join(poller->second_thread, NULL) == 0);
 	while (!poller->has_thread && !is_over(poller)) {
 		poller_turn(poller);
 		nanosleep(&pause, NULL);
@@ -296,6 +380,7 @@ poller_end(struct poller *poller)
 void
 poller_free(struct poller *poller)
 {
+	standby_free(poller->standby);
 	descriptor_close(&poller->wake.descriptor);
 	descriptor_close(&poller->epoll);
 	free(poller);

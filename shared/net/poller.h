@@ -29,6 +29,13 @@ struct watched {
 	void (*on_events)(struct watched *watched, uint32_t events);
 };
 
+/* A descriptor that must not wait behind thousands of others.  While events are backed up, its
+ * handler is also called once per turn with no events, and checks for input itself. */
+struct urgent_watched {
+	struct watched watched;
+	struct urgent_watched *next; /* the poller's */
+};
+
 /* Something to be done inside.  Posted again only once it runs. */
 struct poller_task {
 	struct poller_task *next; /* the poller's */
@@ -38,6 +45,13 @@ struct poller_task {
 /* HAS_THREAD: with a thread of its own, named NAME, which blocks all signals.  NULL without
  * memory, descriptors or threads. */
 struct poller *poller_new(const char *name, bool has_thread);
+
+/*
+ * Add a second thread to a poller that has one (shared/net/standby.h).  A thread with nothing left
+ * to do inside then runs the actor that its strands have claimed (actor_offer()).  Returns false
+ * without memory, descriptors or threads.
+ */
+bool poller_add_standby(struct poller *poller, const char *name);
 
 /* Wait until whatever was counted has been discounted, and end the thread.  Not from inside. */
 void poller_end(struct poller *poller);
@@ -59,6 +73,12 @@ bool poller_watch(struct poller *poller, struct watched *watched, uint32_t event
 /* TO takes over the descriptor that FROM had. */
 bool poller_hand_over(struct poller *poller, struct watched *from, struct watched *to,
                       uint32_t events);
+/* Any thread.  Stop reporting on WATCHED's descriptor, and leave it open.  What was found before
+ * may still be reported. */
+void poller_unwatch(struct poller *poller, struct watched *watched);
+/* Inside a task. */
+void poller_add_urgent(struct poller *poller, struct urgent_watched *urgent);
+void poller_remove_urgent(struct poller *poller, struct urgent_watched *urgent);
 /* Close WATCHED's descriptor.  What was found before may still be reported. */
 void poller_close(struct poller *poller, struct watched *watched);
 

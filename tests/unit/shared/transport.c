@@ -18,6 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "server/network/link_transport.h"
 #include "shared/base/error.h"
 #include "shared/net/address.h"
 #include "shared/net/poller.h"
@@ -909,6 +910,31 @@ free_transport(void **state)
 	return 0;
 }
 
+/* Over nng, with direct receiving from each stream's second receive on. */
+static struct poller *receiver;
+
+static int
+make_direct(void **state)
+{
+	receiver = poller_new("receiver", true);
+	return receiver == NULL || make_nng(state) ||
+	       transport_nng_receive_in(transport, receiver, 1) != NULL;
+}
+
+static int
+free_receiver(void)
+{
+	poller_end(receiver);
+	poller_free(receiver);
+	return 0;
+}
+
+static int
+free_direct(void **state)
+{
+	return free_receiver() || free_transport(state);
+}
+
 /* An application that serves the transport whenever its descriptor says so. */
 static pthread_t server;
 static atomic_bool is_served;
@@ -1010,6 +1036,18 @@ free_tls(void **state)
 		fake_world_free(world);
 	world = NULL;
 	return 0;
+}
+
+static int
+make_tls_direct(void **state)
+{
+	return make_direct(state) || encrypt();
+}
+
+static int
+free_tls_direct(void **state)
+{
+	return free_receiver() || free_tls(state);
 }
 
 /* ---- in process ---- */
@@ -1116,6 +1154,10 @@ main(void)
 		cmocka_unit_test(dials_a_host_by_name),
 		cmocka_unit_test(streams_opened_and_closed_at_random_end_exactly_once),
 	};
+	const struct CMUnitTest of_direct[] = {
+		cmocka_unit_test(last_words_arrive_although_input_was_not_read),
+		cmocka_unit_test(streams_opened_and_closed_at_random_end_exactly_once),
+	};
 	const struct CMUnitTest of_memory[] = {
 		cmocka_unit_test(a_cut_loses_nothing_and_answers_no_dial),
 	};
@@ -1133,6 +1175,10 @@ main(void)
 	failed += cmocka_run_group_tests_name("served", of_all, make_served, free_served);
 	failed += cmocka_run_group_tests_name("nng", of_systems, make_nng, free_transport);
 	failed += cmocka_run_group_tests_name("nng", of_all, make_nng, free_transport);
+	failed += cmocka_run_group_tests_name("direct", of_direct, make_direct, free_direct);
+	failed += cmocka_run_group_tests_name("direct", of_all, make_direct, free_direct);
+	failed += cmocka_run_group_tests_name("tls on direct", of_all, make_tls_direct,
+	                                      free_tls_direct);
 	failed += cmocka_run_group_tests_name("memory", of_all, make_memory, free_memory);
 	failed += cmocka_run_group_tests_name("memory", of_memory, make_memory, free_memory);
 	failed += cmocka_run_group_tests_name("tls on epoll", of_all, make_tls_epoll, free_tls);

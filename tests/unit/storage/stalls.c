@@ -75,7 +75,6 @@ names_what_took_long_and_forgets_the_rest(void **state)
 	assert_int_equal(rows[0].end_us, now_us);
 	assert_int_equal(rows[1].cause, STALL_WRITE_BACK);
 	assert_string_equal(stall_word(rows[1].cause), "write-back");
-	stall_meter_fini(&meter);
 }
 
 static void
@@ -100,7 +99,6 @@ small_things_in_a_row_add_up(void **state)
 	assert_int_equal(rows[1].cause, STALL_COMMIT);
 	assert_int_equal(rows[2].cause, STALL_REQUESTS);
 	assert_int_equal(rows[2].duration_us, 20 * MS);
-	stall_meter_fini(&meter);
 }
 
 static void
@@ -139,12 +137,10 @@ without_a_place_to_keep_them_nothing_happens(void **state)
 
 	(void)state;
 	stall_meter_init(&meter, NULL, true);
-	stall_look(&meter);
 	stall_enter(&meter);
 	now_us += MINUTE;
 	stall_end(&meter, STALL_COMMIT);
 	stall_leave(&meter);
-	stall_meter_fini(&meter);
 	stalls_note(NULL, STALL_COMMIT, MINUTE);
 	assert_int_equal(stalls_list(NULL, rows, &at_us), 0);
 }
