@@ -284,6 +284,8 @@ on_up(void *owner, uint64_t peer)
 	restoring_on_up(member, peer);
 	pledges_on_up(member, peer); /* before anything that it could answer */
 	send_facts(member, peer);
+	if (member->view.role == ROLE_LEADER)
+		member_step(member, &(struct paxos_event){.type = EVENT_CONNECTED});
 }
 
 static void
@@ -295,8 +297,20 @@ on_down(void *owner, uint64_t peer, int error)
 	         error == SYNOD_CLOSED ? "connection closed" : error_text(error));
 	forward_on_link_down(member, peer);
 	restoring_on_down(member);
+	if (peer != member->view.leader)
+		return;
+	keepalives_on_leader_change(member);
+	links_probe(member->links, peer, error);
+}
+
+static void
+on_unreachable(void *owner, uint64_t peer, unsigned took_ms)
+{
+	struct member *member = owner;
+	struct paxos_event event = {.type = EVENT_UNREACHABLE, .unreachable = {peer, took_ms}};
+
 	if (peer == member->view.leader)
-		keepalives_on_leader_change(member);
+		member_step(member, &event);
 }
 
 static int
@@ -371,6 +385,7 @@ const struct links_handler peers_handler = {
 	.on_hello = on_hello,
 	.on_up = on_up,
 	.on_down = on_down,
+	.on_unreachable = on_unreachable,
 	.on_frame = on_frame,
 	.on_copier = snapshots_on_copier,
 };

@@ -10,6 +10,7 @@
 #include "server/network/listening.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 #define BACKOFF_MIN_MS 50
 /* Short, because a member that comes back may be wanted for a majority at once. */
@@ -31,6 +32,7 @@ struct peer {
 	bool has_sent;   /* since the last tick */
 	bool is_written; /* since the last flush */
 	bool is_logged;  /* its refusal */
+	bool is_probe;   /* that has been neither answered nor given up */
 	uint64_t pinged_ms;
 	uint64_t timed_ping; /* whose answer is awaited; 0: none is */
 	uint64_t timed_us;   /* when it left */
@@ -47,6 +49,8 @@ struct link {
 	uint64_t dial_ms;   /* not before */
 	uint64_t down_ms;   /* since then */
 	member_id occupant; /* another member that answered at its address; 0: none has */
+	bool wants_probe;
+	uint64_t probe_ms; /* not before */
 };
 
 struct links {
@@ -204,6 +208,31 @@ refuse(struct peer *peer, int error, const char *why)
 	connection_refuse(peer->connection, error, why);
 }
 
+/* Return true if ERROR says that the other end has closed, reset or refused a connection. */
+static bool
+is_reset(int error)
+{
+	return error == SYNOD_CLOSED || error == SYNOD_IO;
+}
+
+static uint64_t tick_link(struct links *links, struct link *link, uint64_t now_ms);
+
+/* PEER, a connection of LINK, has ended with ERROR.  Report a failed probe, or begin one. */
+static void
+continue_probe(struct links *links, struct link *link, const struct peer *peer, int error)
+{
+	const struct links_options *options = &links->options;
+
+	if (links->is_closing || link->current != NULL)
+		return;
+	if ((peer->is_probe && is_reset(error)) || (PLANTED(RESET_TRUSTED) && link->wants_probe))
+		options->handler->on_unreachable(
+			options->owner, link->member,
+			peer->is_probe ? (unsigned)(now(links) - peer->connection->opened_ms) : 0);
+	else if (link->wants_probe)
+		tick_link(links, link, now(links));
+}
+
 static void
 on_closed(struct connection *connection, int error)
 {
@@ -229,6 +258,8 @@ on_closed(struct connection *connection, int error)
 	}
 	if (link != NULL && link->current == peer)
 		link_down(links, link, error);
+	if (link != NULL)
+		continue_probe(links, link, peer, error);
 	connection_release(connection);
 	peer_free(peer);
 }
@@ -269,6 +300,9 @@ link_up(struct links *links, struct link *link, struct peer *peer)
 		connection_close(old->connection);
 	}
 	link->current = peer;
+	link->wants_probe = false;
+	if (link->dialling != NULL)
+		link->dialling->is_probe = false;
 	if (peer->is_dialled)
 		link->occupant = 0;
 	link->backoff_ms = BACKOFF_MIN_MS;
@@ -379,6 +413,7 @@ on_frame(struct connection *connection, const struct frame *frame)
 	struct peer *peer = connection->context;
 	struct links *links = peer->links;
 
+	peer->is_probe = false;
 	if (frame->type == FRAME_REFUSED) {
 		on_refused(peer, frame);
 		return SYNOD_OK;
@@ -448,6 +483,10 @@ dial(struct links *links, struct link *link, uint64_t now_ms)
 	if (member == NULL)
 		return;
 	peer = peer_new(links, true, link->member);
+	peer->is_probe = link->wants_probe;
+	if (link->wants_probe)
+		link->probe_ms = now_ms + BACKOFF_MIN_MS;
+	link->wants_probe = false;
 	error = connection_dial(links->options.transport, member->address,
 	                        links->options.silence_ms, links->options.actor, &peer_handler,
 	                        links, FRAME_PEER_MAX, now_ms, &peer->connection);
@@ -525,6 +564,7 @@ tick_stranger(struct peer *peer, uint64_t now_ms)
 
 	if (now_ms < peer->connection->opened_ms + patience_ms)
 		return peer->connection->opened_ms + patience_ms;
+	peer->is_probe = false;
 	if (peer->is_dialled)
 		connection_close(peer->connection);
 	else
@@ -571,7 +611,7 @@ is_dialler(struct links *links, const struct link *link, uint64_t now_ms)
 
 	if (other == NULL || other->address[0] == '\0' || is_address_taken(links, link, other))
 		return false;
-	return link->member < links->options.identity->self ||
+	return link->member < links->options.identity->self || link->wants_probe ||
 	       now_ms >= link->down_ms + (links->is_eager ? LINKS_EAGER_MS : LINKS_LONELY_MS);
 }
 
@@ -797,6 +837,17 @@ links_refuse(struct links *links, uint64_t member, int error, const char *why)
 		return;
 	link_down(links, find_link(links, member), error);
 	refuse(peer, error, why);
+}
+
+void
+links_probe(struct links *links, uint64_t member, int error)
+{
+	struct link *link = find_link(links, member);
+
+	if (link == NULL || !is_reset(error))
+		return;
+	link->wants_probe = true;
+	link->dial_ms = link->probe_ms;
 }
 
 bool

@@ -12,6 +12,9 @@
  * silent for SILENCE (default 1,000 ms) is closed at both ends and dialled again.  A new connection
  * of a pair replaces the old one.
  *
+ * A reset alone does not show that a process has ended, so the owner can ask for a probe: one dial
+ * without back-off, whichever end usually dials.  A live member answers it, and the link is back.
+ *
  * All functions run in the actor given to links_new().
  */
 #ifndef SERVER_NETWORK_LINKS_H
@@ -37,6 +40,8 @@ struct links_handler {
 	/* HELLO went both ways.  A new connection in place of one that is up: first on_down. */
 	void (*on_up)(void *owner, uint64_t member);
 	void (*on_down)(void *owner, uint64_t member, int error);
+	/* A probe was refused, or closed without an answer, after TOOK_MS.  See links_probe(). */
+	void (*on_unreachable)(void *owner, uint64_t member, unsigned took_ms);
 	/* A frame other than HELLO, REFUSED, PING, PONG.  Not SYNOD_OK: the link is closed. */
 	int (*on_frame)(void *owner, uint64_t member, const struct frame *frame);
 	/* MEMBER has come to fetch a copy, over a connection of its own.  The handler takes it
@@ -89,6 +94,10 @@ void links_flush(struct links *links);
 
 /* Close MEMBER's link, if it is up, and tell the other end why; on_down follows at once. */
 void links_refuse(struct links *links, uint64_t member, int error, const char *why);
+
+/* Call from on_down: if ERROR is a reset, dial MEMBER at once, but at most every 50 ms.
+ * on_unreachable follows if no process is there. */
+void links_probe(struct links *links, uint64_t member, int error);
 
 bool links_is_up(const struct links *links, uint64_t member);
 /* How long a PING to MEMBER and its answer take lately, with what holds either end; 0: not known.

@@ -13,6 +13,7 @@
 #include "server/paxos/base.h"
 #include "server/paxos/durable.h"
 #include "server/paxos/election.h"
+#include "server/paxos/failover.h"
 #include "server/paxos/log.h"
 #include "server/paxos/pace.h"
 #include "server/paxos/paxos.h"
@@ -49,6 +50,7 @@ struct paxos {
 	struct acceptor acceptor;
 	struct proposer proposer;
 	struct election election;
+	struct failover failover;
 	struct reads reads;
 	struct touch touch;
 	struct pace pace;

@@ -60,6 +60,8 @@ election_deadline(const struct paxos *paxos)
 			deadline = election->chosen_due_ms;
 		return deadline;
 	}
+	if (failover_deadline(paxos) < deadline)
+		deadline = failover_deadline(paxos);
 	return election->deadline_ms < deadline ? election->deadline_ms : deadline;
 }
 
@@ -89,8 +91,8 @@ election_has_leader(const struct paxos *paxos)
 
 /* ---- changes of role ---- */
 
-static void
-follow_nobody(struct paxos *paxos, struct paxos_update *update)
+void
+election_follow_nobody(struct paxos *paxos, struct paxos_update *update)
 {
 	struct election *election = &paxos->election;
 
@@ -108,7 +110,8 @@ follow_nobody(struct paxos *paxos, struct paxos_update *update)
 void
 election_begin_epoch(struct paxos *paxos, uint64_t epoch, struct paxos_update *update)
 {
-	follow_nobody(paxos, update);
+	election_follow_nobody(paxos, update);
+	paxos->failover = (struct failover){0};
 	paxos->election.round_max = promised_round(paxos, epoch);
 	election_reset_deadline(paxos, 0);
 }
@@ -118,7 +121,7 @@ election_give_up(struct paxos *paxos, uint64_t delay_ms, struct paxos_update *up
 {
 	CHECK(paxos->role == ROLE_CANDIDATE);
 
-	follow_nobody(paxos, update);
+	election_follow_nobody(paxos, update);
 	election_reset_deadline(paxos, delay_ms);
 	paxos_report(paxos, TRANSITION_CANDIDATE_FAILED, paxos->log.length, paxos->options.self, 0,
 	             update);
@@ -131,7 +134,7 @@ election_step_down(struct paxos *paxos, enum transition_type reason, uint64_t ms
 	CHECK(paxos->role == ROLE_LEADER);
 
 	paxos_report(paxos, reason, paxos->chosen, paxos->options.self, ms, update);
-	follow_nobody(paxos, update);
+	election_follow_nobody(paxos, update);
 	election_reset_deadline(paxos, 0);
 }
 
@@ -156,7 +159,7 @@ election_yield(struct paxos *paxos, struct ballot ballot, struct paxos_update *u
 	else if (paxos->role == ROLE_CANDIDATE)
 		election_give_up(paxos, 0, update);
 	else if (ballot_compare(ballot, paxos->election.leader_ballot) > 0)
-		follow_nobody(paxos, update);
+		election_follow_nobody(paxos, update);
 	/* Whoever it is shall have the time to get on with it. */
 	election_reset_deadline(paxos, 0);
 }
@@ -190,6 +193,7 @@ election_on_leader_heard(struct paxos *paxos, const struct paxos_message *messag
 		             update);
 	}
 	note_silence(paxos, message);
+	failover_on_leader(paxos, message->from, update);
 	election->is_prevoting = false;
 	election->heartbeat_ms = NEVER;
 	election->heard_from = message->from;
@@ -220,7 +224,7 @@ election_stand(struct paxos *paxos, bool by_transfer, struct paxos_update *updat
 	CHECK(paxos->role == ROLE_FOLLOWER);
 	CHECK(proposer_votes(paxos));
 
-	follow_nobody(paxos, update);
+	election_follow_nobody(paxos, update);
 	paxos->role = ROLE_CANDIDATE;
 	election->round_max = ballot.round;
 	election_reset_deadline(paxos, 0);
@@ -262,12 +266,12 @@ count_prevotes(struct paxos *paxos, struct paxos_update *update)
 		election_stand(paxos, false, update);
 }
 
-static void
-start_prevote(struct paxos *paxos, struct paxos_update *update)
+void
+election_start_prevote(struct paxos *paxos, struct paxos_update *update)
 {
 	struct election *election = &paxos->election;
 
-	follow_nobody(paxos, update);
+	election_follow_nobody(paxos, update);
 	election->is_prevoting = true;
 	election->prevote = next_ballot(paxos);
 	memset(election->is_granted, 0, sizeof(election->is_granted));
@@ -277,6 +281,16 @@ start_prevote(struct paxos *paxos, struct paxos_update *update)
 	             update);
 	ask_prevotes(paxos, update);
 	count_prevotes(paxos, update);
+}
+
+void
+election_stand_back(struct paxos *paxos)
+{
+	CHECK(paxos->role == ROLE_FOLLOWER);
+
+	paxos->election.is_prevoting = false;
+	paxos->election.heartbeat_ms = NEVER;
+	election_reset_deadline(paxos, 0);
 }
 
 /*
@@ -304,8 +318,12 @@ election_on_prevote(struct paxos *paxos, const struct paxos_message *message,
 		return;
 	answer = paxos_send(paxos, MESSAGE_PREVOTE_ANSWER, message->from, message->ballot, update);
 	answer->accepted = paxos->promised;
-	if (ballot_compare(message->ballot, paxos->promised) > 0 && !election_has_leader(paxos) &&
-	    paxos->role != ROLE_LEADER && !lags_too_far(paxos, message))
+	if (ballot_compare(message->ballot, paxos->promised) <= 0 || paxos->role == ROLE_LEADER ||
+	    lags_too_far(paxos, message))
+		return;
+	if (election_has_leader(paxos))
+		failover_note_early(paxos, message);
+	else if (failover_grant(paxos, message))
 		answer->flags |= MESSAGE_GRANTED;
 }
 
@@ -317,14 +335,16 @@ election_on_prevote_answer(struct paxos *paxos, const struct paxos_message *mess
 	struct voter *voter = proposer_voter(paxos, message->from);
 
 	if (!election->is_prevoting || !ballot_equal(message->ballot, election->prevote) ||
-	    (message->flags & MESSAGE_GRANTED) == 0 || !proposer_is_voter(paxos, voter))
+	    !proposer_is_voter(paxos, voter))
 		return;
-	election->is_granted[voter - paxos->proposer.voters] = true;
+	/* A refusal takes an earlier grant back. */
+	election->is_granted[voter - paxos->proposer.voters] =
+		(message->flags & MESSAGE_GRANTED) != 0;
 	count_prevotes(paxos, update);
 }
 
-static bool
-may_stand(const struct paxos *paxos)
+bool
+election_may_stand(const struct paxos *paxos)
 {
 	return proposer_votes(paxos) && !reconfigure_has_left(paxos);
 }
@@ -352,7 +372,7 @@ tick_follower(struct paxos *paxos, struct paxos_update *update)
 
 	if (must_listen(paxos))
 		return;
-	if (paxos->now_ms >= election->deadline_ms && !may_stand(paxos)) {
+	if (paxos->now_ms >= election->deadline_ms && !election_may_stand(paxos)) {
 		election_reset_deadline(paxos, 0);
 		reconfigure_on_silence(paxos, update);
 	} else if (paxos->now_ms >= election->deadline_ms) {
@@ -360,7 +380,7 @@ tick_follower(struct paxos *paxos, struct paxos_update *update)
 		if (election->is_stalled && paxos->now_ms < election->stalled_ms + stall_ms)
 			election_reset_deadline(paxos, stall_ms);
 		else
-			start_prevote(paxos, update);
+			election_start_prevote(paxos, update);
 		election->is_stalled = false;
 	} else if (election->is_prevoting && paxos->now_ms >= election->heartbeat_ms) {
 		ask_prevotes(paxos, update);
@@ -393,6 +413,7 @@ election_won(struct paxos *paxos)
 	CHECK(paxos->role == ROLE_CANDIDATE);
 
 	paxos->role = ROLE_LEADER;
+	paxos->failover = (struct failover){0};
 	election->leader = paxos->options.self;
 	election->leader_ballot = proposer->ballot;
 	election->heartbeat_ms = paxos->now_ms + paxos->options.heartbeat_ms;
@@ -554,6 +575,7 @@ election_settle(struct paxos *paxos, struct paxos_update *update)
 void
 election_on_tick(struct paxos *paxos, struct paxos_update *update)
 {
+	failover_on_tick(paxos, update);
 	switch (paxos->role) {
 	case ROLE_FOLLOWER: tick_follower(paxos, update); break;
 	case ROLE_CANDIDATE: tick_candidate(paxos, update); break;
@@ -630,6 +652,14 @@ election_on_heartbeat_answer(struct paxos *paxos, const struct paxos_message *me
 }
 
 /* ---- other events ---- */
+
+/* The member at the other end may have given this leader up, and grant pre-votes. */
+void
+election_on_connected(struct paxos *paxos)
+{
+	if (paxos->role == ROLE_LEADER && !PLANTED(RECONNECT_UNANNOUNCED))
+		paxos->election.heartbeat_ms = paxos->now_ms;
+}
 
 void
 election_on_transfer_message(struct paxos *paxos, const struct paxos_message *message,

@@ -5,6 +5,7 @@
  *
  * Follower   no leader heard for a randomized timeout: ask for pre-votes (nothing
  *            changes by asking); with a quorum of them, become a candidate.
+ *            If the leader's process is gone, it asks without waiting: failover.h.
  * Candidate  gives up at its deadline.
  * Learner    follows, and waits however long it takes.
  * Leader     heartbeats; steps down when a quorum has not answered for the
@@ -66,6 +67,7 @@ void election_on_transfer_message(struct paxos *paxos, const struct paxos_messag
 void election_on_stalled(struct paxos *paxos, const struct paxos_event *event,
                          struct paxos_update *update);
 void election_on_transfer(struct paxos *paxos, member_id target, struct paxos_update *update);
+void election_on_connected(struct paxos *paxos);
 void election_on_no_space(struct paxos *paxos, bool no_space, struct paxos_update *update);
 void election_on_low_space(struct paxos *paxos, bool low_space, struct paxos_update *update);
 
@@ -85,6 +87,18 @@ void election_yield(struct paxos *paxos, struct ballot ballot, struct paxos_upda
 
 /* From candidate back to follower; wait DELAY_MS longer than usual before the next try. */
 void election_give_up(struct paxos *paxos, uint64_t delay_ms, struct paxos_update *update);
+
+/* Become a follower that knows no leader. */
+void election_follow_nobody(struct paxos *paxos, struct paxos_update *update);
+
+/* Return true if this member is a voter of the current epoch. */
+bool election_may_stand(const struct paxos *paxos);
+
+/* Ask the other voters for pre-votes. */
+void election_start_prevote(struct paxos *paxos, struct paxos_update *update);
+
+/* Stop asking for pre-votes, and leave another candidate a whole timeout. */
+void election_stand_back(struct paxos *paxos);
 
 /* Become a candidate now, without pre-vote. */
 void election_stand(struct paxos *paxos, bool by_transfer, struct paxos_update *update);

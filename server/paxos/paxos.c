@@ -315,6 +315,11 @@ paxos_step(struct paxos *paxos, const struct paxos_event *event, struct paxos_up
 	case EVENT_CHANGE: reconfigure_on_change(paxos, event, update); break;
 	case EVENT_CONFIGURED: reconfigure_on_configured(paxos, event->configured, update); break;
 	case EVENT_TRIMMED: base_on_trimmed(paxos, event->trimmed); break;
+	case EVENT_CONNECTED: election_on_connected(paxos); break;
+	case EVENT_UNREACHABLE:
+		failover_on_unreachable(paxos, event->unreachable.member,
+		                        event->unreachable.round_trip_ms, update);
+		break;
 	case EVENT_INSTALLED:
 		base_on_installed(paxos, event, update);
 		touch_on_applied(paxos);
@@ -350,6 +355,7 @@ paxos_view(const struct paxos *paxos, struct paxos_view *view)
 		.role = paxos->role,
 		.is_serving = paxos_is_serving(paxos),
 		.leader = paxos->election.leader,
+		.is_failing_over = failover_is_active(paxos),
 		.ballot = paxos->promised,
 		.accepted = paxos->accepted,
 		.length = paxos->log.length,

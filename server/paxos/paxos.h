@@ -30,6 +30,7 @@
  *   learner    chosen
  *   proposer   the candidate's promises, the leader's view of each voter
  *   election   deadlines, pre-vote, stickiness, check-quorum
+ *   failover   turns and grants after the leader's process has ended
  *   reads      confirmation rounds
  *   touch      how old our news of a confirmed leader is
  *   reconfigure  the way from one epoch to the next, see configuration.h
@@ -105,6 +106,8 @@ enum paxos_event_type {
 	EVENT_CONFIGURED, /* .configured: a STOP was applied, and this follows from it */
 	EVENT_TRIMMED,    /* .trimmed: the journal has nothing up to this slot any more */
 	EVENT_INSTALLED,  /* .installed: the database is a snapshot now, see below */
+	EVENT_CONNECTED,  /* a link to another member has come up */
+	EVENT_UNREACHABLE, /* .unreachable: its link was reset, and then a dial was refused */
 };
 
 /*
@@ -162,6 +165,10 @@ struct paxos_event {
 		const struct paxos_configuration *configured;
 		uint64_t trimmed;
 		struct paxos_installed installed;
+		struct {
+			member_id member;
+			unsigned round_trip_ms; /* how long the refusal took */
+		} unreachable;
 	};
 };
 
@@ -278,6 +285,7 @@ struct paxos_view {
 	int role;         /* enum member_role of the protocol: 0 follower, 1 candidate, 2 leader */
 	bool is_serving;  /* leader, and LEADER_START is applied */
 	member_id leader; /* 0: none known */
+	bool is_failing_over; /* the leader's process has just ended, and a successor is expected */
 	struct ballot ballot; /* promised */
 	struct ballot accepted;
 	uint64_t length;

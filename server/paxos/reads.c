@@ -206,6 +206,8 @@ settle_leader(struct paxos *paxos, struct paxos_update *update)
 		return;
 	}
 	confirm(paxos, update);
+	if (PLANTED(READ_BY_LEASE) && touch_has_lease(paxos))
+		round_finish(paxos, &reads->waiting, SYNOD_OK, paxos->chosen, update);
 	/* Before LEADER_START is applied, `chosen` may lack what an earlier leader answered. */
 	while ((paxos->proposer.is_serving || PLANTED(READ_BEFORE_START)) &&
 	       reads->waiting.count > 0 && reads->round_count < READ_ROUNDS_MAX) {

@@ -59,6 +59,15 @@ quorum_confirmed_ms(const struct paxos *paxos)
 	return quorum_reached(confirmed, proposer->voter_count);
 }
 
+bool
+touch_has_lease(const struct paxos *paxos)
+{
+	uint64_t lease_ms = (uint64_t)paxos->options.election_timeout_min_ms * 3 / 4;
+
+	return paxos->proposer.is_serving && paxos->election.transfer_target == 0 &&
+	       paxos->now_ms < quorum_confirmed_ms(paxos) + lease_ms;
+}
+
 /* VOTER's own clock at a moment when a quorum followed this leader. */
 static uint64_t
 moment_of(const struct paxos *paxos, const struct voter *voter)
