@@ -198,6 +198,31 @@ reset(struct world *world)
 	              random_below(&world->fault_random, 2) ? -1 : (int)any_member(world)->index);
 }
 
+static void
+end_rejection(struct world *world, void *argument, uint64_t other)
+{
+	const struct host *host = argument;
+
+	if (!world->is_quiet)
+		network_reject(world->network, host->index, (unsigned)other, false);
+}
+
+/* To most of the others the member looks as if its process had ended. */
+static void
+reject(struct world *world)
+{
+	struct host *host = any_member(world);
+	uint64_t us = outage_us(world);
+
+	world_trace(world, host, "its links are rejected for %lu ms", (unsigned long)us / 1000);
+	for (unsigned other = 0; other < world->options.members; other++) {
+		if (other == host->index || random_below(&world->fault_random, 4) == 0)
+			continue;
+		network_reject(world->network, host->index, other, true);
+		world_schedule(world, us, end_rejection, host, other);
+	}
+}
+
 /* ---- disks ---- */
 
 static void
@@ -681,6 +706,7 @@ one_fault(struct world *world)
 		{o->f_late, load},
 		{o->f_stall, stall},
 		{o->f_hang, hang_disk},
+		{o->f_reject, reject},
 	};
 	const unsigned count = sizeof faults / sizeof *faults;
 	uint64_t sum = 0, drawn;

@@ -17,6 +17,7 @@
 /* From one member to another. */
 struct link_state {
 	unsigned blocked;
+	unsigned rejected;
 	struct buffer held; /* a frame that others overtake */
 	unsigned held_for;
 	struct buffer old[OLD_FRAMES];
@@ -241,10 +242,13 @@ static struct place *
 find(struct place *place, const char *address)
 {
 	unsigned number = 0, port = 0;
+	struct host *host;
 
 	if (sscanf(address, "10.0.0.%u:%u", &number, &port) != 2 || number == 0)
 		return NULL;
-	return &place->world->hosts[number - 1]->place;
+	host = place->world->hosts[number - 1];
+	/* A rejected dial ends at its own host, which does not listen at that address. */
+	return link_between(host_at(place), host)->rejected > 0 ? place : &host->place;
 }
 
 static bool
@@ -321,7 +325,22 @@ network_unblock_all(struct network *network)
 {
 	for (unsigned from = 0; from < HOSTS_LIMIT; from++)
 		for (unsigned to = 0; to < HOSTS_LIMIT; to++)
-			network->links[from][to].blocked = 0;
+			network->links[from][to].blocked = network->links[from][to].rejected = 0;
+}
+
+void
+network_reject(struct network *network, unsigned a, unsigned b, bool is_rejected)
+{
+	unsigned *rejected = &network->links[a][b].rejected;
+
+	if (is_rejected) {
+		(*rejected)++;
+		network->world->statistics.rejections++;
+		network_reset(network, a, (int)b);
+	} else if (*rejected > 0) {
+		(*rejected)--;
+	}
+	network->links[b][a].rejected = *rejected;
 }
 
 void

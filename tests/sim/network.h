@@ -25,6 +25,9 @@ void network_free(struct network *network);
 
 /* From FROM to TO nothing passes, for as long as somebody wants it so (counted). */
 void network_block(struct network *network, unsigned from, unsigned to, bool is_blocked);
+/* Reset the connections between A and B, and refuse new dials, as a firewall does (counted). */
+void network_reject(struct network *network, unsigned a, unsigned b, bool is_rejected);
+/* End all blocks and rejections. */
 void network_unblock_all(struct network *network);
 
 /* Break the connections between A and B (B < 0: all of A), both ends being told. */

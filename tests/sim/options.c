@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "shared/base/check.h"
+#include "tests/sim/drills.h"
 #include "tests/sim/workload/living.h"
 #include "tests/sim/world.h"
 #include "tests/support/random.h"
@@ -529,6 +530,16 @@ draw_zookeeper(struct options *options, struct random *random)
 	options->ordered_reads = random_below(random, 2);
 }
 
+/* In every fourth seed, live members are taken for dead. */
+static void
+draw_rejections(struct options *options, uint64_t seed)
+{
+	struct random random = random_for(seed, 'J');
+
+	if (random_below(&random, 4) == 0)
+		options->f_reject = random_between(&random, 1, 16);
+}
+
 void
 options_draw(struct options *options, uint64_t seed)
 {
@@ -582,9 +593,11 @@ options_draw(struct options *options, uint64_t seed)
 	draw_listings(options, &listing_random);
 	draw_reads_and_checks(options, &check_random);
 	draw_recipes(options, &recipe_random);
+	draw_rejections(options, seed);
 	draw_hangs(options, &hang_random);
 	draw_backup(options, &backup_random);
 	draw_zookeeper(options, &zookeeper_random);
+	drills_draw(options, seed);
 	leave_a_leader(options);
 	fit_demand(options);
 	fit_bursts(options);
@@ -611,6 +624,7 @@ options_draw_beyond(struct options *options, uint64_t seed)
 	options->f_lose = random_below(random, 3);
 	options->f_misdirect = random_below(random, 8);
 	options->f_hang = 0;
+	options->drills = 0;
 	options->put_back = 0;
 	options->change_every_ms = options->newcomer = options->leaves = 0;
 	options->f_restore = options->beyond == 2 ? random_below(random, 8) : 0;

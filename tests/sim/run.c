@@ -14,6 +14,7 @@
 #include "tests/sim/changes.h"
 #include "tests/sim/check/check_restore.h"
 #include "tests/sim/disk.h"
+#include "tests/sim/drills.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/history.h"
 #include "tests/sim/host.h"
@@ -240,6 +241,7 @@ populate(struct world *world)
 			               start_event, world->hosts[i], 0);
 	}
 	world->zookeeper = zookeeper_new(world);
+	world->drills = drills_new(world);
 	world_schedule(world, random_below(&world->fault_random, 2 * SECOND_US), begin_faults, NULL,
 	               0);
 }
@@ -254,6 +256,7 @@ empty(struct world *world)
 	check_restore_free(world->restore);
 	living_free(world->living);
 	put_back_free(world->put_back);
+	free(world->drills);
 	history_free(world->history);
 	workload_free(world->workload);
 	oracle_free(world->oracle);

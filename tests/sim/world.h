@@ -61,6 +61,7 @@ struct world {
 	struct living *living;
 	struct zookeeper *zookeeper; /* NULL: the seed has no ZooKeeper clients */
 	struct put_back *put_back;
+	struct drills *drills;         /* NULL: the seed has none */
 	struct backup_fetch *backup;   /* NULL: the seed takes none */
 	struct check_restore *restore; /* not NULL once the first ensemble is gone */
 	unsigned other_faults;         /* injected so far, hung disks apart */

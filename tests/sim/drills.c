@@ -1,0 +1,445 @@
+/* Failover drills, and the check `failover`. */
+#include "tests/sim/drills.h"
+
+#include <string.h>
+
+#include "server/member/leadership.h"
+#include "server/member/state.h"
+#include "server/paxos/failover.h"
+#include "shared/base/check.h"
+#include "tests/sim/host.h"
+#include "tests/sim/network.h"
+
+#define STEADY_POLL_US 40000
+#define STEADY_POLLS   3 /* in a row, before a drill begins */
+#define POLL_US        250
+#define FLAPS          6 /* in one drill */
+
+typedef void drill_step(struct drills *drills);
+
+struct drills {
+	struct world *world;
+	struct random random;
+	drill_step *next;
+	unsigned steady_polls;
+
+	/* The current drill. */
+	struct host *leader;
+	struct ballot ballot; /* the leader's */
+	uint64_t begun_us;
+	struct ballot candidate;           /* the first later ballot that was promised */
+	unsigned followers[MEMBERS_LIMIT]; /* indexes of hosts, in random order */
+	unsigned victim;                   /* the follower whose link is down */
+	unsigned flaps_left;
+};
+
+void
+drills_draw(struct options *options, uint64_t seed)
+{
+	struct random random = random_for(seed, 'D');
+
+	if (options->members < 3 || options->put_back || options->change_every_ms > 0 ||
+	    options->newcomer > 0 || options->laden_ms > 0 || options->f_hang > 0 ||
+	    options->f_cut_off > 0 || random_below(&random, 8) != 0)
+		return;
+	options->drills = (1U << DRILL_KINDS) - 1;
+	for (unsigned i = 0; i < OPTION_COUNT; i++)
+		if (strncmp(option_infos[i].name, "f_", 2) == 0)
+			*options_at(options, i) = 0;
+	options->spike = options->drop = options->corrupt = 0;
+	options->reorder = options->replay = 0;
+	/* An election must take much less than a timeout, or the two cannot be told apart. */
+	options->heartbeat_ms = 50;
+	options->election_ms = 400;
+	options->delay_us = random_between(&random, 20, 2000);
+	options->jitter_us = random_below(&random, 1000);
+	options->sync_us = random_between(&random, 50, 2000);
+	options->apply_us = random_between(&random, 20, 1000);
+	options->cache = 1024;
+	options->clients = 4;
+	options->readers = 1;
+	options->operations = 100;
+	options->duration_ms = 10000;
+	options->think_us = 2000 * options->duration_ms / options->operations;
+	if (options->backup_at_ms > options->duration_ms)
+		options->backup_at_ms = options->duration_ms;
+}
+
+/* ---- steps ---- */
+
+static void
+run_step(struct world *world, void *argument, uint64_t number)
+{
+	struct drills *drills = argument;
+
+	(void)number;
+	if (!world->is_quiet)
+		drills->next(drills);
+}
+
+static void
+after(struct drills *drills, uint64_t us, drill_step *next)
+{
+	drills->next = next;
+	world_schedule(drills->world, us, run_step, drills, 0);
+}
+
+static void await_steady(struct drills *drills);
+
+static void
+finish(struct drills *drills)
+{
+	network_unblock_all(drills->world->network);
+	drills->steady_polls = 0;
+	after(drills, STEADY_POLL_US, await_steady);
+}
+
+/* ---- the ensemble ---- */
+
+static unsigned
+minority(const struct world *world)
+{
+	return (unsigned)(world->options.members - 1) / 2;
+}
+
+/* The longest time that a message takes, with the delay of the member that handles it. */
+static uint64_t
+hop_us(const struct world *world)
+{
+	return world->options.delay_us + world->options.jitter_us + 100;
+}
+
+static bool
+is_linked(const struct host *a, const struct host *b)
+{
+	return links_is_up(a->member->links, b->index + 1) &&
+	       links_is_up(b->member->links, a->index + 1);
+}
+
+/* Return a member other than EXCLUDED that accepts writes, or NULL. */
+static struct host *
+find_leader(const struct world *world, const struct host *excluded)
+{
+	for (unsigned i = 0; i < world->options.members; i++) {
+		struct host *host = world->hosts[i];
+
+		if (host != excluded && host->is_up && member_leads(host->member))
+			return host;
+	}
+	return NULL;
+}
+
+static bool
+is_steady(const struct world *world, const struct host *leader)
+{
+	for (unsigned i = 0; i < world->options.members; i++) {
+		const struct host *host = world->hosts[i];
+
+		if (!host->is_up || host->member->view.leader != leader->index + 1 ||
+		    !ballot_equal(host->member->view.accepted, leader->member->view.ballot) ||
+		    paxos_stale_ms(host->member->paxos, host->member->now_ms) >
+		            world->options.election_ms / 2)
+			return false;
+		for (unsigned k = 0; k < i; k++)
+			if (!is_linked(host, world->hosts[k]))
+				return false;
+	}
+	return true;
+}
+
+/* Fail, and return false, if any member has promised a ballot above the leader's. */
+static bool
+check_undisturbed(struct drills *drills, const char *fault)
+{
+	struct world *world = drills->world;
+
+	for (unsigned i = 0; i < world->options.members; i++) {
+		struct ballot promised = world->hosts[i]->member->view.ballot;
+
+		if (!ballot_equal(promised, drills->ballot)) {
+			world_fail(world, "failover",
+			           "m%lu became a candidate after %s, although %s kept its quorum",
+			           (unsigned long)promised.member, fault, drills->leader->name);
+			return false;
+		}
+	}
+	return true;
+}
+
+/* ---- a killed leader is replaced quickly, by the only candidate ---- */
+
+/* Noticing, the pre-vote, both phases and the start take nine hops, six syncs and three turns of
+ * the executor.  Allow twice that, and two turns of voters. */
+static uint64_t
+failover_bound_us(const struct world *world)
+{
+	const struct options *options = &world->options;
+
+	return 2 * (9 * hop_us(world) + 6 * options->sync_us + 3 * options->apply_us) +
+	       2000 * options->heartbeat_ms / FAILOVER_TURNS_PER_HEARTBEAT;
+}
+
+static void
+check_one_candidate(struct drills *drills)
+{
+	struct world *world = drills->world;
+
+	for (unsigned i = 0; i < world->options.members; i++) {
+		const struct host *host = world->hosts[i];
+
+		if (!host->is_up || ballot_equal(host->member->view.ballot, drills->ballot))
+			continue;
+		if (ballot_is_none(drills->candidate))
+			drills->candidate = host->member->view.ballot;
+		if (!ballot_equal(drills->candidate, host->member->view.ballot))
+			world_fail(world, "failover", "m%lu and m%lu both ran to replace %s",
+			           (unsigned long)drills->candidate.member,
+			           (unsigned long)host->member->view.ballot.member,
+			           drills->leader->name);
+	}
+}
+
+static void
+restart_killed(struct drills *drills)
+{
+	for (unsigned i = 0; i < drills->world->options.members; i++)
+		if (!drills->world->hosts[i]->is_up)
+			host_start(drills->world->hosts[i]);
+	finish(drills);
+}
+
+static void
+await_successor(struct drills *drills)
+{
+	struct world *world = drills->world;
+	uint64_t took_us = world->now_us - drills->begun_us;
+
+	check_one_candidate(drills);
+	if (find_leader(world, drills->leader) != NULL) {
+		world->statistics.drill_kills++;
+		world_trace(world, NULL, "the failover took %lu us", (unsigned long)took_us);
+		after(drills, random_below(&drills->random, 200000), restart_killed);
+	} else if (took_us > failover_bound_us(world)) {
+		world_fail(world, "failover", "%s was killed %lu us ago and has no successor",
+		           drills->leader->name, (unsigned long)took_us);
+	} else {
+		after(drills, POLL_US, await_successor);
+	}
+}
+
+/* Where a quorum remains, a follower may die too.  It may be the one whose turn is first. */
+static void
+begin_kill(struct drills *drills)
+{
+	struct world *world = drills->world;
+
+	host_crash(drills->leader, false);
+	if (minority(world) > 1 && random_below(&drills->random, 2) == 0)
+		host_crash(world->hosts[drills->followers[0]], false);
+	after(drills, POLL_US, await_successor);
+}
+
+/* ---- a live leader outlasts a reset of all its links ---- */
+
+static void
+end_reset(struct drills *drills)
+{
+	if (!check_undisturbed(drills, "a reset of all links"))
+		return;
+	drills->world->statistics.drill_resets++;
+	finish(drills);
+}
+
+static void
+begin_reset(struct drills *drills)
+{
+	network_reset(drills->world->network, drills->leader->index, -1);
+	after(drills, 2 * failover_bound_us(drills->world), end_reset);
+}
+
+/* ---- a leader outlasts links that fail in turn ---- */
+
+static void flap(struct drills *drills);
+
+static void
+await_link(struct drills *drills)
+{
+	struct world *world = drills->world;
+
+	/* The leader's heartbeat and the withdrawal of a pre-vote take a hop each. */
+	if (is_linked(drills->leader, world->hosts[drills->victim]))
+		after(drills, 2 * hop_us(world), flap);
+	else
+		after(drills, 8 * (uint64_t)POLL_US, await_link);
+}
+
+static void
+mend_link(struct drills *drills)
+{
+	network_reject(drills->world->network, drills->leader->index, drills->victim, false);
+	await_link(drills);
+}
+
+/* All of a minority but one stay cut off, and ask for pre-votes.  The others take turns. */
+static void
+flap(struct drills *drills)
+{
+	struct world *world = drills->world;
+	unsigned cut = minority(world) - 1, others = (unsigned)world->options.members - 1 - cut;
+
+	if (!check_undisturbed(drills, "links had flapped"))
+		return;
+	if (drills->flaps_left-- == 0) {
+		world->statistics.drill_flaps++;
+		finish(drills);
+		return;
+	}
+	drills->victim = drills->followers[cut + drills->flaps_left % others];
+	network_reject(world->network, drills->leader->index, drills->victim, true);
+	after(drills, random_between(&drills->random, 1000, 120000), mend_link);
+}
+
+static void
+begin_flap(struct drills *drills)
+{
+	for (unsigned i = 0; i + 1 < minority(drills->world); i++)
+		network_reject(drills->world->network, drills->leader->index, drills->followers[i],
+		               true);
+	drills->flaps_left = FLAPS;
+	flap(drills);
+}
+
+/*
+ * ---- members restart and vote while the old leader still gets reads ----
+ *
+ * A minority has lost the leader and asks for pre-votes.  The leader is then cut off silently, and
+ * followers that have just confirmed it restart.  They have forgotten it, and vote at once.  For
+ * most of a timeout there are two leaders, with the readers at the old one and the writers at the
+ * new one.  The check `history` finds a stale read.
+ */
+
+static void
+cut_from_leader(struct drills *drills, unsigned follower)
+{
+	network_block(drills->world->network, drills->leader->index, follower, true);
+	network_block(drills->world->network, follower, drills->leader->index, true);
+}
+
+static void
+await_two_leaders(struct drills *drills)
+{
+	struct world *world = drills->world;
+
+	if (!member_leads(drills->leader->member)) {
+		finish(drills);
+	} else if (find_leader(world, drills->leader) != NULL) {
+		world->statistics.drill_restarts++;
+		after(drills, 1000 * world->options.election_ms, finish);
+	} else {
+		after(drills, 20 * (uint64_t)POLL_US, await_two_leaders);
+	}
+}
+
+static void
+restart_voters(struct drills *drills)
+{
+	struct world *world = drills->world;
+	unsigned count = (unsigned)world->options.members;
+
+	for (unsigned i = minority(world); i < count - 1; i++)
+		cut_from_leader(drills, drills->followers[i]);
+	for (unsigned i = minority(world); i < count / 2 + 1; i++) {
+		host_crash(world->hosts[drills->followers[i]], false);
+		host_start(world->hosts[drills->followers[i]]);
+	}
+	await_two_leaders(drills);
+}
+
+static void
+begin_restart(struct drills *drills)
+{
+	struct world *world = drills->world;
+
+	for (unsigned client = 0; client < world->options.clients; client++)
+		for (unsigned member = 0; member < world->options.members; member++)
+			if ((member == drills->leader->index) != (client < world->options.readers))
+				network_reject(world->network, MEMBERS_LIMIT + client, member,
+				               true);
+	for (unsigned i = 0; i < minority(world); i++)
+		cut_from_leader(drills, drills->followers[i]);
+	after(drills, 2200 * world->options.election_ms, restart_voters);
+}
+
+/* ---- between drills ---- */
+
+static void
+shuffle_followers(struct drills *drills)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < drills->world->options.members; i++) {
+		unsigned at;
+
+		if (i == drills->leader->index)
+			continue;
+		at = (unsigned)random_below(&drills->random, count + 1);
+		drills->followers[count++] = drills->followers[at];
+		drills->followers[at] = i;
+	}
+}
+
+static void
+begin(struct drills *drills, struct host *leader)
+{
+	static const struct {
+		const char *name;
+		drill_step *begin;
+	} kinds[DRILL_KINDS] = {
+		[DRILL_KILL] = {"kill", begin_kill},
+		[DRILL_RESET] = {"reset", begin_reset},
+		[DRILL_FLAP] = {"flap", begin_flap},
+		[DRILL_RESTART] = {"restart", begin_restart},
+	};
+	struct world *world = drills->world;
+	uint64_t kind;
+
+	do
+		kind = random_below(&drills->random, DRILL_KINDS);
+	while ((world->options.drills >> kind & 1) == 0);
+	drills->leader = leader;
+	drills->ballot = leader->member->view.ballot;
+	drills->candidate = BALLOT_NONE;
+	drills->begun_us = world->now_us;
+	shuffle_followers(drills);
+	world_trace(world, leader, "drill: %s", kinds[kind].name);
+	kinds[kind].begin(drills);
+}
+
+static void
+await_steady(struct drills *drills)
+{
+	struct host *leader = find_leader(drills->world, NULL);
+
+	if (leader == NULL || !is_steady(drills->world, leader))
+		drills->steady_polls = 0;
+	else
+		drills->steady_polls++;
+	if (leader != NULL && drills->steady_polls > STEADY_POLLS)
+		begin(drills, leader);
+	else
+		after(drills, STEADY_POLL_US, await_steady);
+}
+
+struct drills *
+drills_new(struct world *world)
+{
+	struct drills *drills;
+
+	if (world->options.drills % (1U << DRILL_KINDS) == 0 || world->options.members < 3)
+		return NULL;
+	drills = check_calloc(1, sizeof *drills);
+	drills->world = world;
+	drills->random = random_for(world->seed, 'E');
+	after(drills, STEADY_POLL_US, await_steady);
+	return drills;
+}
