@@ -69,6 +69,8 @@ direct_receive(nng_stream *pipe, nng_aio *aio, nng_iov iov, size_t *count)
 	*count = nng_aio_count(aio);
 	if (*count > 0)
 		return 0;
+	if (nng_aio_result(aio) == NNG_ECONNRESET)
+		return NNG_ECONNSHUT; /* as nng's poller reports it */
 	return nng_aio_result(aio) != 0 ? nng_aio_result(aio) : NNG_ECANCELED;
 }
 

@@ -15,6 +15,9 @@
 
 #define EVENTS_MAX 128
 
+/* So many events may have taken long, or have more behind them: check the urgent descriptors. */
+#define EVENTS_MANY 16
+
 /* Without a thread, a turn ends after so many rounds even if more keeps coming: the application has
  * other things to do. */
 #define ROUNDS_MAX 16
@@ -187,7 +190,7 @@ turn(struct poller *poller, int timeout_ms)
 
 		watched->on_events(watched, poller->events[i].events);
 	}
-	if (count == EVENTS_MAX) {
+	if (count >= EVENTS_MANY) {
 		for (struct urgent_watched *urgent = poller->urgent; urgent; urgent = urgent->next)
 			urgent->watched.on_events(&urgent->watched, 0);
 	}
@@ -223,7 +226,7 @@ is_over(struct poller *poller)
 
 /*
  * Take turns until an actor is claimed and nothing else is left to do, and return it; NULL at the
- * end.  While it ends, whoever discounts says nothing: look again every now and then.
+ * end.  poller_discount() wakes no thread, so an ending poller checks every millisecond.
  */
 static struct actor *
 serve(struct poller *poller)

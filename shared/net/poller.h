@@ -29,8 +29,8 @@ struct watched {
 	void (*on_events)(struct watched *watched, uint32_t events);
 };
 
-/* A descriptor that must not wait behind thousands of others.  While events are backed up, its
- * handler is also called once per turn with no events, and checks for input itself. */
+/* A descriptor that must not wait behind thousands of others.  After a turn's events, if they
+ * were many, its handler is also called with no events, and checks for input itself. */
 struct urgent_watched {
 	struct watched watched;
 	struct urgent_watched *next; /* the poller's */

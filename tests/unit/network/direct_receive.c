@@ -161,8 +161,13 @@ static int
 start(void **state)
 {
 	(void)state;
-	sent = received = received_directly = wrong = 0;
-	is_closed = is_listener_closed = defers_reads = false;
+	sent = 0;
+	received = 0;
+	received_directly = 0;
+	wrong = 0;
+	is_closed = false;
+	is_listener_closed = false;
+	defers_reads = false;
 	accepted = NULL;
 	poller = poller_new("poller", true);
 	transport = transport_nng_new();
@@ -276,6 +281,7 @@ a_reset_closes_the_stream(void **state)
 	close(peer);
 	peer = -1;
 	wait_until(is_closed);
+	assert_int_equal(close_error, SYNOD_CLOSED);
 }
 
 static atomic_uint backlog_count, backlog_before_link;

@@ -154,7 +154,8 @@ static int
 stop(void **state)
 {
 	(void)state;
-	writer.is_blocked = applier.is_blocked = false;
+	writer.is_blocked = false;
+	applier.is_blocked = false;
 	poller_end(poller);
 	actor_free(writer.actor);
 	actor_stop(strand);
