@@ -306,6 +306,14 @@ payers_release(struct payers *payers)
 static void
 refuse(const struct payer *payer, enum limit limit, char *why)
 {
+	if (limit == LIMIT_CONNECTIONS && payer->name[0] == 'a' &&
+	    payer->limits->most[limit] == 0) {
+		snprintf(why, LIMITS_WHY_SIZE,
+		         "address %.100s is limited to %" PRIu64
+		         " connections (90%% of connections_max)",
+		         payer->name + 1, payer->may[limit]);
+		return;
+	}
 	snprintf(why, LIMITS_WHY_SIZE, "%s %.100s is limited to %" PRIu64 " %s (limit_%s)",
 	         payer->name[0] == 'u' ? "user" : "address", payer->name + 1, payer->may[limit],
 	         words[limit].text, words[limit].word);

@@ -98,6 +98,7 @@ nobody_from_elsewhere_gets_all_connections(void **state)
 	for (unsigned i = 0; i < ALL - ALL / 10; i++)
 		assert_true(payers_take(&far, LIMIT_CONNECTIONS, why));
 	assert_false(payers_take(&far, LIMIT_CONNECTIONS, why));
+	assert_non_null(strstr(why, "(90% of connections_max)"));
 	for (unsigned i = 0; i < 2 * ALL; i++)
 		assert_true(payers_take(&near, LIMIT_CONNECTIONS, why));
 }
