@@ -99,6 +99,8 @@ on_session_alive(struct session *session, uint64_t number, uint64_t sent_us, int
 		timeout_ms = session->timeout_ms;
 	life_confirm(session, PLANTED(DEADLINE_FROM_RECEIVE) ? session->now_us : sent_us,
 	             timeout_ms);
+	session->timer_us =
+		UINT64_MAX; /* set it again, or it would ring for the lack of this answer */
 }
 
 static bool

@@ -11,7 +11,10 @@
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 
-/* Connections looked at, and marks sent, in one tick at most. */
+/* A tick checks one in MARK_TICKS connections, within these bounds, and sends up to MARKS_MAX
+ * marks. */
+#define MARK_TICKS     50
+#define MARK_LOOKS_MIN 64
 #define MARK_LOOKS_MAX 1024
 #define MARKS_MAX      256
 
@@ -534,9 +537,12 @@ is_due(const struct watches *watches, const struct subscriber *subscriber)
 static void
 send_marks(struct watches *watches)
 {
-	size_t looks = watches->table.subscribers.count;
+	size_t count = watches->table.subscribers.count;
+	size_t looks = count / MARK_TICKS;
 	unsigned marks = 0;
 
+	if (looks < MARK_LOOKS_MIN)
+		looks = count < MARK_LOOKS_MIN ? count : MARK_LOOKS_MIN;
 	if (looks > MARK_LOOKS_MAX)
 		looks = MARK_LOOKS_MAX;
 	while (looks-- > 0 && marks < MARKS_MAX) {

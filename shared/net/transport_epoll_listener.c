@@ -25,9 +25,9 @@
 /*
  * So many that nobody has taken yet are queued by the system, as far as
  * net.core.somaxconn lets it.  Then it ignores who asks, until it asks again a
- * second later: a thousand clients that reconnect at once must not wait for that.
+ * second later: thousands of clients that reconnect at once must not wait for that.
  */
-#define BACKLOG 4096
+#define BACKLOG 65535
 
 /* So many are accepted before others have their turn. */
 #define ACCEPTS_MAX 64

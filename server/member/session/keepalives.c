@@ -112,6 +112,9 @@ batch_new(struct member *member)
 {
 	struct keepalive_batch *batch = check_calloc(1, sizeof *batch);
 
+	/* Ids follow the clock, so that an answer to the previous process matches no batch. */
+	if (member->keepalives->last_id < member->now_us)
+		member->keepalives->last_id = member->now_us;
 	batch->id = ++member->keepalives->last_id;
 	return batch;
 }
