@@ -607,7 +607,7 @@ number_in(const struct frame *frame)
 	uint64_t number;
 
 	cursor_init(&cursor, frame->body);
-	CHECK(cursor_array(&cursor) == 1);
+	CHECK(cursor_array(&cursor) >= 1);
 	number = cursor_u64(&cursor);
 	CHECK(!cursor.failed);
 	return number;

@@ -358,6 +358,35 @@ tells_everybody_when_members_come_or_go(void **state)
 }
 
 static void
+announces_each_loss_of_the_leader_once_and_only_on_request(void **state)
+{
+	struct visitor visitor, other;
+
+	(void)state;
+	enter(&visitor);
+	enter(&other);
+	visitor_say_frame(&visitor, FRAME_PING, slice_of("\x92\x01\xc3")); /* [1, true] */
+	visitor_say_frame(&other, FRAME_PING, slice_of("\x92\x01\xc0"));   /* [1, nil] */
+	run_until(visitor.last_number == 1);
+	run_until_with(&other, other.last_number == 1);
+	for (unsigned losses = 1; losses <= 2; losses++) {
+		service.away_ms = AWAY_NOTICE_MS - 1;
+		run_service();
+		service.away_ms = AWAY_NOTICE_MS + losses;
+		run_until(visitor.last_away_ms == service.away_ms);
+		assert_int_equal(visitor.last_number, 0);
+	}
+	visitor_say_number(&visitor, FRAME_PING, 2);
+	visitor_say_number(&other, FRAME_PING, 2);
+	run_until(visitor.last_number == 2);
+	run_until_with(&other, other.last_number == 2);
+	assert_int_equal(visitor.frame_count, 4);
+	assert_int_equal(other.frame_count, 2);
+	visitor_close(&visitor);
+	visitor_close(&other);
+}
+
+static void
 finds_clients_by_their_connection(void **state)
 {
 	enum {
@@ -657,6 +686,7 @@ main(void)
 		test(hands_requests_over_and_answers),
 		test(answers_an_operation_it_does_not_know),
 		test(hands_keepalives_over),
+		test(announces_each_loss_of_the_leader_once_and_only_on_request),
 		test(hands_over_the_leases_of_a_keepalive_up_to_a_bound),
 		test(refuses_leases_that_are_no_numbers),
 		test(answers_pings_and_says_for_how_long_it_had_no_leader),

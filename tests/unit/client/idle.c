@@ -1,0 +1,142 @@
+/* What an idle client sends to current and to released members, in virtual time. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <unistd.h>
+
+#include "shared/base/error.h"
+#include "tests/support/fake_client.h"
+
+#define MINUTE_MS 60000
+
+static struct setting *setting;
+
+static int
+tear_down(void **state)
+{
+	(void)state;
+	setting_free(setting);
+	return 0;
+}
+
+static void
+ignore(void *context, struct synod_watch *watch, const struct synod_event *event)
+{
+	(void)context;
+	(void)watch;
+	(void)event;
+}
+
+static void
+open_watcher(unsigned level, bool has_session)
+{
+	const struct synod_watch_options options = {.on_event = ignore};
+	struct synod_watch *watch;
+	struct reply reply;
+
+	setting = setting_new(1);
+	fake_member_set_level(setting->members[0], level);
+	setting_open(setting, 1, SESSION_TIMEOUT_DEFAULT_MS);
+	assert_int_equal(synod_watch_open(setting->synod, "/a", &options, &watch), SYNOD_OK);
+	if (has_session) {
+		setting_put(setting, "/a", 0, &reply);
+		assert_int_equal(setting_await(setting, &reply, 100), SYNOD_OK);
+	}
+	fake_world_run_for(setting->world, 3000);
+}
+
+static uint64_t
+pings_in_a_minute(void)
+{
+	const struct uplink *uplink = &setting->synod->session->uplink;
+	uint64_t before = uplink->ping_number;
+
+	fake_world_run_for(setting->world, MINUTE_MS);
+	return uplink->ping_number - before;
+}
+
+static void
+a_watcher_with_a_session_sends_only_keepalives(void **state)
+{
+	(void)state;
+	open_watcher(2, true);
+	assert_int_equal(pings_in_a_minute(), 0);
+	assert_in_range(fake_member_keepalives(setting->members[0]), 18, 19);
+}
+
+static void
+a_watcher_without_a_session_pings_a_quiet_member(void **state)
+{
+	(void)state;
+	open_watcher(2, false);
+	assert_in_range(pings_in_a_minute(), 16, 18);
+}
+
+static void
+a_watcher_pings_a_released_member_every_two_seconds(void **state)
+{
+	(void)state;
+	open_watcher(1, true);
+	assert_in_range(pings_in_a_minute(), 29, 31);
+}
+
+static void
+keepalives_leave_on_boundaries_of_the_wall_clock_and_never_later(void **state)
+{
+	unsigned seen = 0;
+
+	(void)state;
+	open_watcher(2, true);
+	for (unsigned ms = 0; ms < 2 * SESSION_TIMEOUT_DEFAULT_MS; ms++) {
+		fake_world_run_for(setting->world, 1);
+		assert_true(synod_session_remaining_ms(setting->synod) > 5650);
+		if (fake_member_keepalives(setting->members[0]) == seen)
+			continue;
+		seen++;
+		assert_in_range(clock_wall_ms(setting->synod->session->options.clock) % 100, 0, 5);
+	}
+	assert_true(seen >= 6);
+}
+
+static unsigned
+keepalives_without_answers(unsigned level)
+{
+	open_watcher(level, true);
+	fake_member_set_keepalive(setting->members[0], false, SYNOD_OK);
+	fake_world_run_for(setting->world, 5000);
+	return fake_member_keepalives(setting->members[0]);
+}
+
+static void
+an_unanswered_keepalive_is_not_repeated_early(void **state)
+{
+	(void)state;
+	assert_int_equal(keepalives_without_answers(2), 2);
+}
+
+static void
+an_unanswered_keepalive_is_repeated_early_at_a_released_member(void **state)
+{
+	(void)state;
+	assert_int_equal(keepalives_without_answers(1), 6);
+}
+
+int
+main(void)
+{
+#define TEST(name) cmocka_unit_test_teardown(name, tear_down)
+	const struct CMUnitTest tests[] = {
+		TEST(a_watcher_with_a_session_sends_only_keepalives),
+		TEST(a_watcher_without_a_session_pings_a_quiet_member),
+		TEST(a_watcher_pings_a_released_member_every_two_seconds),
+		TEST(keepalives_leave_on_boundaries_of_the_wall_clock_and_never_later),
+		TEST(an_unanswered_keepalive_is_not_repeated_early),
+		TEST(an_unanswered_keepalive_is_repeated_early_at_a_released_member),
+	};
+
+	alarm(120);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
