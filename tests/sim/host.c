@@ -722,6 +722,9 @@ fill_options(struct host *host, struct member_options *options)
 	options->cache_entries = (unsigned)drawn->cache;
 	options->in_flight_max = drawn->in_flight_bits ? 1u << drawn->in_flight_bits : 0;
 	options->watch_output_max = drawn->watch_output;
+	options->keepalives_max = (unsigned)drawn->keepalives_max;
+	options->late_renewals = drawn->expiry_grace_ms != 0 ? 1 : 0;
+	options->expiry_grace_ms = (unsigned)drawn->expiry_grace_ms;
 	options->snapshot_lag = drawn->snapshot_lag;
 	options->scrub_interval_ms = drawn->scrub_ms;
 	options->log_pages = drawn->log_pages;

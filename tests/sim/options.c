@@ -507,6 +507,16 @@ draw_hangs(struct options *options, struct random *random)
 	options->fault_every_ms = 6000;
 }
 
+/* Limits that a few clients can reach. */
+static void
+draw_keepalives(struct options *options, struct random *random)
+{
+	if (random_below(random, 3) == 0)
+		options->expiry_grace_ms = ONE_OF(500, 2000, 8000);
+	if (random_below(random, 8) == 0)
+		options->keepalives_max = ONE_OF(2, 4);
+}
+
 /* In a quarter of the seeds with living clients, and in all with access control, a backup is taken.
  * Sessions and leases contend for the same locks, so that a restore has locks to grant. */
 static void
@@ -543,6 +553,7 @@ draw_rejections(struct options *options, uint64_t seed)
 void
 options_draw(struct options *options, uint64_t seed)
 {
+	struct random keepalive_random = random_for(seed, '%');
 	struct random zookeeper_random = random_for(seed, 'Z');
 	struct random listing_random = random_for(seed, 'L');
 	struct random check_random = random_for(seed, 'C');
@@ -597,6 +608,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_hangs(options, &hang_random);
 	draw_backup(options, &backup_random);
 	draw_zookeeper(options, &zookeeper_random);
+	draw_keepalives(options, &keepalive_random);
 	drills_draw(options, seed);
 	leave_a_leader(options);
 	fit_demand(options);

@@ -21,6 +21,7 @@ struct oracle {
 	struct check_own *own; /* NULL: within the budget the others say it all */
 	struct check_leader *leader;
 	struct check_deaf *deaf;
+	struct check_expiry *expiry;
 };
 
 struct oracle *
@@ -37,6 +38,7 @@ oracle_new(struct world *world)
 		oracle->own = check_own_new(world);
 	oracle->leader = check_leader_new(world);
 	oracle->deaf = check_deaf_new(world);
+	oracle->expiry = check_expiry_new();
 	return oracle;
 }
 
@@ -51,6 +53,7 @@ oracle_free(struct oracle *oracle)
 		check_own_free(oracle->own);
 	check_leader_free(oracle->leader);
 	check_deaf_free(oracle->deaf);
+	check_expiry_free(oracle->expiry);
 	free(oracle);
 }
 
@@ -143,6 +146,7 @@ oracle_on_run(struct oracle *oracle, struct host *host)
 	check_durable_on_run(oracle->durable, host);
 	check_chosen_on_run(oracle->chosen, host);
 	check_leader_on_run(oracle->leader, host);
+	check_deaf_on_run(oracle->deaf);
 	if (oracle->own)
 		check_own_on_run(oracle->own, host);
 }
@@ -178,6 +182,12 @@ void
 oracle_on_cut_off(struct oracle *oracle, const struct host *host)
 {
 	check_deaf_on_cut_off(oracle->deaf, host);
+}
+
+struct check_expiry *
+oracle_expiry(struct oracle *oracle)
+{
+	return oracle->expiry;
 }
 
 void

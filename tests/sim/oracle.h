@@ -97,6 +97,15 @@ void check_deaf_on_cut_off(struct check_deaf *check, const struct host *member);
 /* The uplink of CLIENT if it is connected to the member of index MEMBER; or NULL. */
 const struct uplink *oracle_uplink_to(const struct host *client, unsigned member);
 
+/* Check that clients with watches ping a member that is quiet. */
+void check_deaf_on_run(struct check_deaf *check);
+
+/* check_expiry.c: late keepalives postpone expiry, but only by a bounded time. */
+struct check_expiry;
+struct check_expiry *check_expiry_new(void);
+void check_expiry_free(struct check_expiry *check);
+struct check_expiry *oracle_expiry(struct oracle *oracle);
+
 /* check_hung.c: a member whose disk hangs reports it and sheds its clients. */
 void check_hung_on_hang(struct host *member);
 

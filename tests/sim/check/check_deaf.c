@@ -16,6 +16,7 @@
 /* A member knows after UPLINK_AWAY_MS that it is out of touch, and says so when it is pinged next.
  * Messages that were on their way take up to a second. */
 #define LEFT_AFTER_US ((UPLINK_AWAY_MS + UPLINK_LISTEN_MS) * UINT64_C(1000) + 1500000)
+#define SAMPLE_US     2000000 /* longer than timers are late */
 #define LOOK_EVERY_US 100000
 #define CUT_OFF_US    8000000 /* at least */
 
@@ -29,6 +30,8 @@ struct check_deaf {
 		uint64_t up_since_us;
 		uint64_t patience_us; /* of the member, at most: until then it says nothing */
 	} audience[HOSTS_LIMIT];
+	uint64_t sampled_us;
+	uint64_t unasked_us[HOSTS_LIMIT]; /* by client: its heard_us if a PING was overdue then */
 };
 
 struct check_deaf *
@@ -73,7 +76,8 @@ listening_to(const struct host *client, unsigned member)
 static bool
 is_being_asked(const struct audience *audience, const struct uplink *uplink)
 {
-	return uplink->pinged_us != 0 || uplink->next_ping_us <= host_now_us(audience->client);
+	return uplink->pinged_us != 0 || ((!uplink->gets_away_notice || uplink->away_ms != 0) &&
+	                                  uplink->next_ping_us <= host_now_us(audience->client));
 }
 
 /* Who has the only vote is cut off from nobody that it needs. */
@@ -149,4 +153,41 @@ check_deaf_on_cut_off(struct check_deaf *check, const struct host *member)
 		world_schedule(world, LEFT_AFTER_US, look, &check->audience[i], world->now_us);
 		world->statistics.listeners_cut_off++;
 	}
+}
+
+/* Return when CLIENT last heard its member if it should have pinged it by now; otherwise 0. */
+static uint64_t
+unasked_since_us(struct host *client)
+{
+	const struct uplink *uplink;
+
+	if (!client->is_up || client->handle == NULL)
+		return 0;
+	uplink = &client->handle->session->uplink;
+	if (uplink->state != UPLINK_UP || !uplink->is_listening || uplink->pinged_us != 0 ||
+	    uplink->waiting_since_us != 0 ||
+	    host_now_us(client) < uplink->heard_us + UPLINK_QUIET_MS * UINT64_C(1000))
+		return 0;
+	return uplink->heard_us;
+}
+
+/* A member whose machine has failed sends no notice, so only a PING reveals it. */
+void
+check_deaf_on_run(struct check_deaf *check)
+{
+	struct world *world = check->world;
+
+	if (world->now_us < check->sampled_us + SAMPLE_US)
+		return;
+	for (unsigned i = MEMBERS_LIMIT; i < world->host_count; i++) {
+		struct host *client = world->hosts[i];
+		uint64_t since_us = unasked_since_us(client);
+
+		if (since_us != 0 && since_us == check->unasked_us[i] &&
+		    client->paused_until_us < check->sampled_us)
+			world_fail(world, "deaf", "%s has not pinged its member, quiet for %.1f s",
+			           client->name, (double)(host_now_us(client) - since_us) / 1e6);
+		check->unasked_us[i] = since_us;
+	}
+	check->sampled_us = world->now_us;
 }
