@@ -23,6 +23,11 @@
 /* A follower that nobody asks feeds once between two housekeepings, or when it has as many slots: a
  * turn of the executor costs more than a command. */
 #define FEED_GATHERED_MAX 128
+/* The same without recent reads, each of which would wait until all of them are applied. */
+#define FEED_GATHERED_UNREAD_MAX FEED_ROWS_MAX
+
+/* More reads are expected for this long after one. */
+#define READS_EXPECTED_MS 1000
 
 struct feed {
 	uint64_t fed;             /* the last slot that the executor has been given */
@@ -31,6 +36,8 @@ struct feed {
 	uint64_t revision_offset; /* the highest that the executor has reported */
 	uint64_t housekept_ms;    /* member->ticks.housekeeping_ms when it was last fed */
 	uint64_t generation;
+	uint64_t reads_until_ms; /* reads are expected until then */
+	bool is_awaited;         /* as the core was last told */
 	bool is_loading;
 	uint64_t progress_ms; /* member->applied last moved, or feeding began */
 };
@@ -47,6 +54,8 @@ feed_begin(struct member *member, uint64_t generation)
 	*member->feed = (struct feed){
 		.fed = member->applied,
 		.revision_offset = member->feed->revision_offset,
+		.reads_until_ms = member->feed->reads_until_ms,
+		.is_awaited = member->feed->is_awaited,
 		.generation = generation,
 		.progress_ms = member->now_ms,
 	};
@@ -76,7 +85,7 @@ may_gather(const struct member *member, uint64_t last)
 	       feed->wanted <= feed->fed &&
 	       feed->wanted_revision <= feed->fed + feed->revision_offset &&
 	       feed->housekept_ms == member->ticks.housekeeping_ms &&
-	       last - feed->fed < FEED_GATHERED_MAX;
+	       last - feed->fed < (feed->is_awaited ? FEED_GATHERED_MAX : FEED_GATHERED_UNREAD_MAX);
 }
 
 /* Each of its reports brings the next look at this. */
@@ -119,8 +128,8 @@ gather_rows(struct member *member, uint64_t last)
  * never get ahead of this member's own journal: after a crash the one is rebuilt
  * from the other.
  */
-void
-feed_executor(struct member *member)
+static void
+feed_chosen(struct member *member)
 {
 	uint64_t last = member->view.chosen;
 
@@ -159,6 +168,36 @@ feed_executor(struct member *member)
 	}
 }
 
+/* Tell the core whether clients wait for values here: see paxos/defer.h. */
+static void
+report_demand(struct member *member)
+{
+	struct feed *feed = member->feed;
+	struct paxos_event event = {.type = EVENT_AWAITED};
+
+	event.awaited = member->requests.watcher_count > 0 || member->now_ms < feed->reads_until_ms;
+	if (event.awaited == feed->is_awaited)
+		return;
+	feed->is_awaited = event.awaited;
+	member_step(member, &event);
+}
+
+void
+feed_executor(struct member *member)
+{
+	report_demand(member);
+	feed_chosen(member);
+}
+
+/* The member's own health checker polls with local reads, whether or not there are clients. */
+void
+feed_expect_read(struct member *member, const struct pending *pending)
+{
+	if (pending->consistency != CONSISTENCY_LOCAL || pending->client == NULL ||
+	    !pending->client->is_gateway)
+		member->feed->reads_until_ms = member->now_ms + READS_EXPECTED_MS;
+}
+
 uint64_t
 feed_chosen_revision(const struct member *member)
 {
@@ -171,6 +210,7 @@ feed_read(struct member *member, struct pending *pending)
 	struct feed *feed = member->feed;
 
 	pending->chosen_us = member->now_us;
+	feed_expect_read(member, pending);
 	if (feed->wanted < member->view.chosen)
 		feed->wanted = member->view.chosen;
 	if (feed->wanted < pending->read_slot)
@@ -180,7 +220,7 @@ feed_read(struct member *member, struct pending *pending)
 	/* What was gathered goes first.  A leader gathers nothing, and the requests of what it has
 	 * just proposed, or lost, are not in their places yet. */
 	if (member->view.role == ROLE_FOLLOWER && !member->leadership.was_leader)
-		feed_executor(member);
+		feed_chosen(member);
 	executor_read(member->executor, pending);
 }
 

@@ -25,6 +25,9 @@ void feed_executor(struct member *member);
  * has not been applied here. */
 uint64_t feed_chosen_revision(const struct member *member);
 
+/* Note that a client reads here, so that values arrive and are applied without delay. */
+void feed_expect_read(struct member *member, const struct pending *pending);
+
 /* Pass a read to the executor, after the chosen entries that its index requires. */
 void feed_read(struct member *member, struct pending *pending);
 

@@ -125,6 +125,7 @@ start_paxos(struct member *member, struct opened *opened)
 		.heartbeat_ms = options->heartbeat_ms,
 		.election_timeout_min_ms = options->election_timeout_min_ms,
 		.election_timeout_max_ms = options->election_timeout_max_ms,
+		.defer_ms = options->defer_ms != 0 ? options->defer_ms : PAXOS_DEFER_MS,
 		.window_entries = options->window_entries,
 		.cache_entries = options->cache_entries,
 	};

@@ -10,6 +10,7 @@
 #include "server/member/leadership.h"
 #include "server/member/levels.h"
 #include "server/member/lifecycle.h"
+#include "server/member/link_loss.h"
 #include "server/member/peers.h"
 #include "server/member/pledges.h"
 #include "server/member/proposals.h"
@@ -458,6 +459,7 @@ on_idle(void *owner)
 		return;
 	member_update_time(member);
 	run_timed_work(member);
+	link_loss_report(member);
 	turns_next(member);
 	proposals_send(member);
 	reads_ask_index(member);

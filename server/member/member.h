@@ -136,6 +136,7 @@ struct member_options {
 	/* Small limits for the simulator.  Zero selects the default. */
 	unsigned window_entries;
 	unsigned cache_entries;
+	unsigned defer_ms;      /* default PAXOS_DEFER_MS */
 	unsigned in_flight_max; /* a power of two */
 	size_t watch_output_max;
 	unsigned keepalives_max;    /* that are not yet answered */

@@ -62,6 +62,7 @@ struct member_leadership {
 	struct scan_item *scan;  /* the last scan, for its recorded members */
 	uint64_t unchosen_ms;    /* when it began to wait for the next slot; 0: it is not waiting */
 	uint64_t unreadable_ms;  /* the last transfer caused by an unreadable journal */
+	uint64_t linked[MEMBERS_MAX]; /* ids of the connected members, or 0: see link_loss.h */
 };
 
 struct member_disk {

@@ -530,6 +530,7 @@ report_accepted(struct paxos *paxos, struct paxos_update *update)
 	message = paxos_send(paxos, MESSAGE_ACCEPTED, paxos->accepted.member, paxos->accepted,
 	                     update);
 	message->length = PLANTED(ACCEPTED_BEFORE_SYNC) ? paxos->log.length : durable->length;
+	message->flags = defer_flags(paxos);
 	acceptor->reported = durable->length;
 	acceptor->is_report_owed = false;
 }

@@ -46,6 +46,7 @@ struct paxos {
 	bool no_space;
 	bool low_space;
 	bool is_watched;
+	bool is_awaited; /* see defer.h */
 
 	struct acceptor acceptor;
 	struct proposer proposer;

@@ -55,7 +55,7 @@ enum message_type {
  *   REFUSE             b      promised
  *   ACCEPT_SYNC        b               target  x       agreed x        x
  *   ACCEPT             b                       x              x        x
- *   ACCEPTED           b               durable
+ *   ACCEPTED           b               durable                                     deferrable
  *   RESYNC             b      x        held    x
  *   HEARTBEAT          b               x       x       moment                   x
  *   HEARTBEAT_ANSWER   b      x        durable applied clock  held              x  no space
@@ -100,7 +100,8 @@ struct paxos_message {
 
 enum message_flags {
 	MESSAGE_GRANTED = 1 << 0,
-	MESSAGE_LAST = 1 << 1, /* PROMISE: the suffix is complete with this page */
+	MESSAGE_LAST = 1 << 1,       /* PROMISE: the suffix is complete with this page */
+	MESSAGE_DEFERRABLE = 1 << 1, /* ACCEPTED: no client waits here, see defer.h */
 	MESSAGE_BY_TRANSFER = 1 << 2,
 	MESSAGE_NO_SPACE = 1 << 3,  /* HEARTBEAT_ANSWER: takes no entries until its disk has room */
 	MESSAGE_EAGER = 1 << 4,     /* HEARTBEAT_ANSWER: to be told at once what is chosen */

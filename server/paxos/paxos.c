@@ -26,6 +26,7 @@ set_defaults(struct paxos_options *options)
 	DEFAULT(election_timeout_min_ms, PAXOS_ELECTION_TIMEOUT_MS);
 	DEFAULT(election_timeout_max_ms, 2 * options->election_timeout_min_ms);
 	DEFAULT(chosen_delay_ms, 2);
+	DEFAULT(defer_stall_ms, PAXOS_DEFER_STALL_MS);
 	DEFAULT(window_entries, 16384);
 	DEFAULT(window_bytes, 64u << 20);
 	DEFAULT(cache_entries, 65536);
@@ -312,6 +313,8 @@ paxos_step(struct paxos *paxos, const struct paxos_event *event, struct paxos_up
 	case EVENT_NO_SPACE: election_on_no_space(paxos, event->no_space, update); break;
 	case EVENT_LOW_SPACE: election_on_low_space(paxos, event->low_space, update); break;
 	case EVENT_WATCHED: paxos->is_watched = event->watched; break;
+	case EVENT_AWAITED: defer_on_awaited(paxos, event->awaited); break;
+	case EVENT_LINK_DOWN: defer_on_link_down(paxos, event->link_down); break;
 	case EVENT_CHANGE: reconfigure_on_change(paxos, event, update); break;
 	case EVENT_CONFIGURED: reconfigure_on_configured(paxos, event->configured, update); break;
 	case EVENT_TRIMMED: base_on_trimmed(paxos, event->trimmed); break;
@@ -336,8 +339,9 @@ uint64_t
 paxos_deadline(const struct paxos *paxos)
 {
 	uint64_t election = election_deadline(paxos), reads = reads_deadline(paxos);
+	uint64_t deadline = election < reads ? election : reads, deferred = defer_deadline(paxos);
 
-	return election < reads ? election : reads;
+	return deferred < deadline ? deferred : deadline;
 }
 
 /* ---- looking ---- */

@@ -29,6 +29,7 @@
  *   acceptor   promised, accepted, the log's length           (durable)
  *   learner    chosen
  *   proposer   the candidate's promises, the leader's view of each voter
+ *   defer      which members get their values in larger batches
  *   election   deadlines, pre-vote, stickiness, check-quorum
  *   failover   turns and grants after the leader's process has ended
  *   reads      confirmation rounds
@@ -47,6 +48,8 @@ struct paxos;
 
 #define PAXOS_HEARTBEAT_MS        50
 #define PAXOS_ELECTION_TIMEOUT_MS 250
+#define PAXOS_DEFER_MS            10
+#define PAXOS_DEFER_STALL_MS      3
 
 struct paxos_options {
 	member_id self;
@@ -65,6 +68,9 @@ struct paxos_options {
 	/* An advance of `chosen` is told within this, default 2; at once, unless more values are on
 	 * their way, to those voters that are watched. */
 	unsigned chosen_delay_ms;
+	/* See defer.h.  The interval between deferred batches; 0: nothing is deferred. */
+	unsigned defer_ms;
+	unsigned defer_stall_ms;  /* default PAXOS_DEFER_STALL_MS */
 	unsigned window_entries;  /* proposed and not yet chosen; default 16384 */
 	size_t window_bytes;      /* the same in bytes; default 64 MiB */
 	unsigned cache_entries;   /* recent entries kept in memory; default 65536 */
@@ -102,6 +108,8 @@ enum paxos_event_type {
 	EVENT_LOW_SPACE,  /* .low_space: as leader this member would refuse growth, or not any more
 	                   */
 	EVENT_WATCHED,    /* .watched: somebody waits here for what is chosen, or nobody any more */
+	EVENT_AWAITED,    /* .awaited: clients read or watch here, or have stopped: see defer.h */
+	EVENT_LINK_DOWN,  /* .link_down: as leader, the link to this member has closed */
 	EVENT_CHANGE,     /* .change: propose a STOP, which ends the epoch; leader only */
 	EVENT_CONFIGURED, /* .configured: a STOP was applied, and this follows from it */
 	EVENT_TRIMMED,    /* .trimmed: the journal has nothing up to this slot any more */
@@ -157,6 +165,8 @@ struct paxos_event {
 		bool no_space;
 		bool low_space;
 		bool watched;
+		bool awaited;
+		member_id link_down;
 		struct {
 			/* The reference is taken over if update->proposed_count is 1. */
 			struct entry *stop;

@@ -530,10 +530,13 @@ proposer_on_propose(struct paxos *paxos, const struct paxos_event *event,
 	update->proposed_count = count;
 	update->proposed_first = paxos->log.length + 1;
 	paxos_persist_append(paxos, event->propose.entries, count, update);
+	defer_on_propose(paxos, update->proposed_first);
 	for (unsigned i = 0; i < proposer->fed_count; i++) {
 		if (i != proposer->self)
 			replicate(paxos, &proposer->voters[i], update);
 	}
+	if (!replicate_owes_chosen(paxos))
+		paxos->election.chosen_due_ms = NEVER;
 }
 
 void
@@ -549,6 +552,7 @@ proposer_on_accepted(struct paxos *paxos, const struct paxos_message *message,
 		voter = &paxos->proposer.voters[(voter - paxos->proposer.voters + 1) %
 		                                paxos->proposer.voter_count];
 	replicate_on_matched(paxos, voter, message->length, update);
+	defer_on_accepted(paxos, voter, message);
 }
 
 /* ---- what has become possible ---- */
@@ -601,6 +605,7 @@ count_chosen(struct paxos *paxos, struct paxos_update *update)
 		return;
 	CHECK(reached >= proposer->target); /* accepted at our ballot includes all we adopted */
 	learner_advance(paxos, reached, update);
+	proposer->progress_ms = paxos->now_ms;
 	if (proposer->fed_count > 1 && paxos->election.chosen_due_ms == NEVER)
 		paxos->election.chosen_due_ms = paxos->now_ms + paxos->options.chosen_delay_ms;
 	/* The next values tell it on their way.  Where there are none, those that are watched, by
@@ -619,6 +624,7 @@ settle_leader(struct paxos *paxos, struct paxos_update *update)
 	CHECK(ballot_equal(paxos->accepted, proposer->ballot));
 
 	count_chosen(paxos, update);
+	defer_settle(paxos, update);
 	if (!proposer->is_serving && proposer->start > 0 && paxos->chosen >= proposer->start &&
 	    paxos->applied >= proposer->start) {
 		proposer->is_serving = true;

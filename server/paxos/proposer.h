@@ -7,6 +7,7 @@
 #ifndef SERVER_PAXOS_PROPOSER_H
 #define SERVER_PAXOS_PROPOSER_H
 
+#include "server/paxos/defer.h"
 #include "server/paxos/paxos.h"
 
 #define FLIGHTS_MAX 256 /* ACCEPTs under way to one voter; a power of two */
@@ -49,6 +50,7 @@ struct voter {
 	bool no_space;
 	bool low_space;
 	bool is_eager; /* wants to know at once what is chosen */
+	struct deferral deferral;
 	/* ACCEPTs under way, oldest first: their last slots and sizes. */
 	struct {
 		uint64_t last;
@@ -77,6 +79,7 @@ struct proposer {
 	uint64_t target; /* as leader: length of the adopted log with its LEADER_START */
 	uint64_t start;  /* slot of LEADER_START; 0 when the adopted log ends in a STOP */
 	bool is_serving;
+	uint64_t progress_ms; /* since when the first value that is not chosen has been first */
 	/* The adopted log: who has the same accepted ballot shares its prefix. */
 	struct ballot adopted;
 	uint64_t adopted_length;
@@ -144,6 +147,8 @@ void replicate_on_heartbeat_answer(struct paxos *paxos, struct voter *voter,
 /* Entries for a voter, from the journal; false if the load is no voter's. */
 bool replicate_on_loaded(struct paxos *paxos, const struct paxos_event *event,
                          struct paxos_update *update);
+/* Return true if a member has yet to be told of the newest `chosen`. */
+bool replicate_owes_chosen(const struct paxos *paxos);
 /* Tell the voters that have not heard of the newest `chosen`. */
 void replicate_tell_chosen(struct paxos *paxos, bool only_eager, struct paxos_update *update);
 

@@ -137,6 +137,8 @@ is_held_back(const struct paxos *paxos, const struct voter *voter)
 		return true;
 	if (voter->state == VOTER_SYNCING)
 		return voter->flight_count > 0; /* one page at a time */
+	if (voter->deferral.first != 0 && voter->next >= voter->deferral.first)
+		return true;
 	return voter->next > paxos->log.length || voter->flight_count >= FLIGHTS_MAX ||
 	       voter->flight_bytes >= FLIGHT_BYTES_MAX;
 }
@@ -307,6 +309,26 @@ replicate_on_loaded(struct paxos *paxos, const struct paxos_event *event,
 	return true;
 }
 
+/* A deferred batch tells it when it is sent. */
+static bool
+is_owed_chosen(const struct paxos *paxos, unsigned index)
+{
+	const struct voter *voter = &paxos->proposer.voters[index];
+
+	return index != paxos->proposer.self && voter->state == VOTER_SYNCED &&
+	       voter->told < paxos->chosen && voter->deferral.first == 0;
+}
+
+bool
+replicate_owes_chosen(const struct paxos *paxos)
+{
+	for (unsigned i = 0; i < paxos->proposer.fed_count; i++) {
+		if (is_owed_chosen(paxos, i))
+			return true;
+	}
+	return false;
+}
+
 void
 replicate_tell_chosen(struct paxos *paxos, bool only_eager, struct paxos_update *update)
 {
@@ -315,8 +337,7 @@ replicate_tell_chosen(struct paxos *paxos, bool only_eager, struct paxos_update 
 	for (unsigned i = 0; i < proposer->fed_count; i++) {
 		struct voter *voter = &proposer->voters[i];
 
-		if (i != proposer->self && voter->state == VOTER_SYNCED &&
-		    voter->told < paxos->chosen && (voter->is_eager || !only_eager))
+		if (is_owed_chosen(paxos, i) && (voter->is_eager || !only_eager))
 			send_accept(paxos, voter, NULL, 0, 0, update);
 	}
 }

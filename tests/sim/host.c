@@ -718,6 +718,7 @@ fill_options(struct host *host, struct member_options *options)
 	options->segment_bytes = drawn->segment_bytes;
 	options->journal_keep = drawn->journal_keep;
 	options->space_reserve = 128 << 10;
+	options->defer_ms = (unsigned)drawn->defer_ms;
 	options->window_entries = (unsigned)drawn->window;
 	options->cache_entries = (unsigned)drawn->cache;
 	options->in_flight_max = drawn->in_flight_bits ? 1u << drawn->in_flight_bits : 0;

@@ -529,6 +529,13 @@ draw_backup(struct options *options, struct random *random)
 		options->l_lease = options->l_claim = options->l_lock = 6;
 }
 
+/* Most seeds write rarely, so only a long interval defers much. */
+static void
+draw_deferral(struct options *options, struct random *random)
+{
+	options->defer_ms = ONE_OF(0, 0, 2, 30, 100);
+}
+
 /* A third of the seeds without stateful clients have ZooKeeper clients, and half of these also have
  * ordered reads through the library. */
 static void
@@ -558,6 +565,7 @@ options_draw(struct options *options, uint64_t seed)
 	struct random listing_random = random_for(seed, 'L');
 	struct random check_random = random_for(seed, 'C');
 	struct random recipe_random = random_for(seed, 'T');
+	struct random deferral_random = random_for(seed, 'D');
 	struct random hang_random = random_for(seed, 'H');
 	struct random backup_random = random_for(seed, 'A');
 	struct random row_random = random_for(seed, 'w');
@@ -605,6 +613,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_reads_and_checks(options, &check_random);
 	draw_recipes(options, &recipe_random);
 	draw_rejections(options, seed);
+	draw_deferral(options, &deferral_random);
 	draw_hangs(options, &hang_random);
 	draw_backup(options, &backup_random);
 	draw_zookeeper(options, &zookeeper_random);

@@ -18,6 +18,7 @@ struct oracle {
 	struct check_durable *durable;
 	struct check_chosen *chosen;
 	struct check_state *state;
+	struct check_deferred *deferred;
 	struct check_own *own; /* NULL: within the budget the others say it all */
 	struct check_leader *leader;
 	struct check_deaf *deaf;
@@ -34,6 +35,7 @@ oracle_new(struct world *world)
 	oracle->durable = check_durable_new(world, oracle->epochs);
 	oracle->chosen = check_chosen_new(world, oracle->durable);
 	oracle->state = check_state_new(world);
+	oracle->deferred = check_deferred_new(world);
 	if (world->options.beyond > 1)
 		oracle->own = check_own_new(world);
 	oracle->leader = check_leader_new(world);
@@ -49,6 +51,7 @@ oracle_free(struct oracle *oracle)
 	check_durable_free(oracle->durable);
 	check_epochs_free(oracle->epochs);
 	check_state_free(oracle->state);
+	check_deferred_free(oracle->deferred);
 	if (oracle->own)
 		check_own_free(oracle->own);
 	check_leader_free(oracle->leader);
@@ -117,6 +120,7 @@ oracle_on_message(struct oracle *oracle, struct host *host, struct slice body)
 		check_epochs_on_message(oracle->epochs, host, &message);
 		check_durable_on_message(oracle->durable, host, &message);
 		check_chosen_on_message(oracle->chosen, host, &message);
+		check_deferred_on_message(oracle->deferred, host, &message);
 	} else if (host->is_wiped && !host->may_forget) {
 		put_back_on_message(host, &message);
 	}
@@ -133,6 +137,7 @@ oracle_on_start(struct oracle *oracle, struct host *host)
 	check_epochs_on_run(oracle->epochs, host);
 	check_durable_on_start(oracle->durable, host);
 	check_chosen_on_start(oracle->chosen, host);
+	check_deferred_on_start(oracle->deferred, host);
 	if (oracle->own)
 		check_own_on_start(oracle->own, host);
 }
@@ -144,6 +149,7 @@ oracle_on_run(struct oracle *oracle, struct host *host)
 		return;
 	check_epochs_on_run(oracle->epochs, host);
 	check_durable_on_run(oracle->durable, host);
+	check_deferred_on_run(oracle->deferred, host);
 	check_chosen_on_run(oracle->chosen, host);
 	check_leader_on_run(oracle->leader, host);
 	check_deaf_on_run(oracle->deaf);

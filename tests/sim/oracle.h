@@ -89,6 +89,15 @@ struct check_leader *check_leader_new(struct world *world);
 void check_leader_free(struct check_leader *check);
 void check_leader_on_run(struct check_leader *check, struct host *host);
 
+/* check_deferred.c: values are withheld only briefly, and only from members that can wait. */
+struct check_deferred;
+struct check_deferred *check_deferred_new(struct world *world);
+void check_deferred_free(struct check_deferred *check);
+void check_deferred_on_start(struct check_deferred *check, const struct host *host);
+void check_deferred_on_message(struct check_deferred *check, const struct host *host,
+                               const struct paxos_message *message);
+void check_deferred_on_run(struct check_deferred *check, const struct host *host);
+
 /* check_deaf.c: who watches leaves a member that is cut off. */
 struct check_deaf;
 struct check_deaf *check_deaf_new(struct world *world);

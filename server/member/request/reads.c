@@ -76,6 +76,7 @@ reads_add(struct member *member, struct pending *pending)
 		feed_read(member, pending);
 		return;
 	}
+	feed_expect_read(member, pending);
 	if (!reads->gathered)
 		reads->gathered = check_calloc(1, sizeof *reads->gathered);
 	pending->next = reads->gathered->reads;

@@ -129,6 +129,7 @@ make_options(struct world *world, struct paxos_options *options)
 	if (chance(world, 300))
 		options->cache_bytes = pick(world, 100, 4000);
 	options->chosen_delay_ms = pick(world, 1, 20);
+	options->defer_ms = 2 * (options->chosen_delay_ms - 1);
 }
 
 static struct world_member *
