@@ -515,7 +515,7 @@ bench-checks: programs ## measure the cost of 10,000 health checks (BENCH_CHECKS
 bench-security: programs ## measure the cost of TLS, access rules and quotas (BENCH_SECONDS, BENCH_RUNS)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/security.sh
 .PHONY: bench-peers
-bench-peers: programs ## compare Synod with ZooKeeper and etcd (BENCH_SECONDS, BENCH_RUNS)
+bench-peers: programs ## compare Synod with ZooKeeper and etcd (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP, BENCH_NODES)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/peers.sh
 .PHONY: bench-zookeeper
 bench-zookeeper: programs ## compare the ZooKeeper port with ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
@@ -523,6 +523,12 @@ bench-zookeeper: programs ## compare the ZooKeeper port with ZooKeeper (BENCH_SE
 .PHONY: bench-python
 bench-python: deps-test programs shared-library ## compare the Python package with kazoo (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/python.sh
+.PHONY: bench-wide-area
+bench-wide-area: programs ## measure writes between distant members (BENCH_ROUND_TRIP_MS, BENCH_SECONDS)
+	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/wide_area.sh
+.PHONY: bench-sessions
+bench-sessions: programs ## measure idle sessions, and their survival of a failover (BENCH_SESSIONS)
+	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/sessions.sh
 .PHONY: bench-compare
 bench-compare: programs ## compare this build with the programs in BASELINE=DIR (BENCH_SECONDS, BENCH_RUNS)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/compare.sh "$(BASELINE)"
