@@ -527,7 +527,7 @@ bench-python: deps-test programs shared-library ## compare the Python package wi
 bench-wide-area: programs ## measure writes between distant members (BENCH_ROUND_TRIP_MS, BENCH_SECONDS)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/wide_area.sh
 .PHONY: bench-sessions
-bench-sessions: programs ## measure idle sessions, and their survival of a failover (BENCH_SESSIONS)
+bench-sessions: programs shared-library ## measure idle sessions, and their survival of a failover (BENCH_SESSIONS)
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/sessions.sh
 .PHONY: bench-compare
 bench-compare: programs ## compare this build with the programs in BASELINE=DIR (BENCH_SECONDS, BENCH_RUNS)
