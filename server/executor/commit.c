@@ -73,7 +73,8 @@ try_to_commit(struct executor *executor)
 		return;
 	executor->commit_wait_ms = executor->options.commit_interval_ms;
 	namespace_committed(executor->namespace);
-	error = copying_on_commit(&executor->copying, namespace_applied(executor->namespace));
+	error = copying_on_commit(&executor->copying,
+	                          namespace_journal_needed_after(executor->namespace));
 	stall_end(&executor->meter, STALL_CHECKPOINT);
 	commit_on_checkpoint(executor, error);
 }

@@ -33,6 +33,7 @@ on_tick(struct executor *executor)
 	if (executor->is_down && clock_now_ms(executor->options.clock) >= executor->reopen_ms)
 		recover_reopen(executor);
 	commit_reclaim_space(executor);
+	held_history_tick(executor);
 	recover_scrub(executor);
 	backups_tick(&executor->backups, clock_now_ms(executor->options.clock));
 	backups_tick(&executor->snapshots, clock_now_ms(executor->options.clock));
@@ -62,6 +63,7 @@ on_item(void *owner, struct actor_item *item)
 	case ITEM_READ: read_take(executor, (struct pending *)item); return;
 	case ITEM_SCAN: report_scan(executor, (struct scan_item *)item); return;
 	case ITEM_SUMMARY: summary_fill(executor, (struct summary_item *)item); return;
+	case ITEM_WRITE_HISTORY: held_history_on_item(executor); return;
 	case ITEM_TICK: on_tick(executor); return;
 	case ITEM_RESUME_READS:
 		executor->is_resume_reads_posted = false;
@@ -318,6 +320,7 @@ executor_stop(struct executor *executor)
 	respond_released(executor);
 	flusher_flush(&executor->flusher);
 	report_progress(executor);
+	held_history_write_all(executor);
 	if (!executor->has_failed && !executor->is_down && namespace_is_dirty(executor->namespace))
 		commit_now(executor);
 }
@@ -330,6 +333,7 @@ executor_free(struct executor *executor)
 	actor_free(executor->actor);
 	flusher_flush(&executor->flusher);
 	recover_close_database(executor);
+	held_chunks_free(executor->held.detached);
 	ordered_fini(&executor->ordered);
 	watches_free(executor->watches);
 	admissions_fini(&executor->admissions);

@@ -200,11 +200,14 @@ void executor_announce(struct executor *executor, const struct snapshot_facts *f
  */
 void executor_install(struct executor *executor, const struct snapshot_facts *facts);
 
-/* Any thread: the slot up to which the database is durable without the journal; 0 if unknown. */
+/* Any thread: the slot up to which the durable database needs no journal; 0 if unknown. */
 uint64_t executor_checkpointed(const struct executor *executor);
 /* Any thread: return true if the database is corrupt, but in use until a snapshot arrives. */
 bool executor_is_corrupt(const struct executor *executor);
-/* Make executor_checkpointed() reach the applied slot soon. */
+/* While the journal is damaged, the change history does not rely on it. */
+void executor_set_journal_damaged(struct executor *executor, bool is_damaged);
+/* Make executor_checkpointed() reach the applied slot soon, or the start of the held history.
+ */
 void executor_request_checkpoint(struct executor *executor);
 /*
  * Any thread: report whether the disk is nearly full.  When it no longer is, a failed commit is

@@ -7,6 +7,7 @@
 #include "server/executor/executor.h"
 #include "server/executor/ordered.h"
 #include "server/executor/readers.h"
+#include "server/namespace/history/holding.h"
 #include "server/network/flusher.h"
 #include "server/storage/database/scrub.h"
 #include "server/watch/watches.h"
@@ -25,6 +26,7 @@ enum {
 	ITEM_COPIED,
 	ITEM_NEXT_READS,
 	ITEM_SUMMARY,
+	ITEM_WRITE_HISTORY,
 };
 
 /* Bounds on the number of changed nodes that triggers a commit. */
@@ -81,6 +83,15 @@ struct executor {
 	atomic_bool is_space_low;
 	atomic_bool has_space_again;
 	bool lacks_room; /* the disk was full during or before the last commit */
+
+	/* The held history. */
+	struct {
+		struct actor_item item;
+		bool is_posted;
+		uint64_t paused_until_ms;       /* because a backup or snapshot is waiting */
+		atomic_bool is_journal_damaged; /* executor_set_journal_damaged() */
+		struct held_chunks *detached;   /* while the database is being reopened */
+	} held;
 
 	/* Recovering. */
 	bool has_failed; /* the process is stopping */
@@ -172,6 +183,21 @@ void commit_reclaim_space(struct executor *executor);
 void commit_open_checkpointer(struct executor *executor);
 /* Record the outcome of a WAL checkpoint. */
 void commit_on_checkpoint(struct executor *executor, int error);
+
+/* held_history.c */
+
+/* Write one slice of the held chunks that are due. */
+void held_history_tick(struct executor *executor);
+void held_history_on_item(struct executor *executor);
+/* Return true if a copy of the database would lack part of the history. */
+bool held_history_blocks_copy(const struct executor *executor);
+/* Return true if PENDING begins such a copy and must wait.  The chunks are then written soon. */
+bool held_history_delays(struct executor *executor, const struct pending *pending);
+/* Write all of them, before a stop. */
+void held_history_write_all(struct executor *executor);
+/* Keep the chunks while the namespace is closed, and give them to the reopened one. */
+void held_history_detach(struct executor *executor);
+int held_history_adopt(struct executor *executor);
 
 /* recover.c */
 

@@ -29,7 +29,7 @@ begin_backup(struct executor *executor, struct backups *backups, uint64_t *id, u
 	commit_now(executor);
 	if (executor->is_down || executor->has_failed || executor->lacks_room)
 		return SYNOD_NO_SPACE;
-	if (!copying_pause(&executor->copying))
+	if (held_history_blocks_copy(executor) || !copying_pause(&executor->copying))
 		return SYNOD_BUSY;
 	*id = clock_random(executor->options.clock) | 1;
 	return backups_begin(
@@ -220,7 +220,7 @@ is_readable(struct executor *executor, const struct pending *pending)
 		return false;
 	return applied >= pending->read_slot && applied >= executor->floor &&
 	       namespace_applied_revision(executor->namespace) >= pending->index &&
-	       !read_is_client_behind(executor, pending);
+	       !read_is_client_behind(executor, pending) && !held_history_delays(executor, pending);
 }
 
 static void

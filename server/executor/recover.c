@@ -174,6 +174,7 @@ recover_reopen(struct executor *executor)
 
 	if (!copying_pause(&executor->copying))
 		return;
+	held_history_detach(executor);
 	recover_close_database(executor);
 	executor->scrub = (struct scrub){.interval_ms = executor->options.scrub_interval_ms};
 	executor->checkpointed = 0; /* it may be a different database */
@@ -186,6 +187,8 @@ recover_reopen(struct executor *executor)
 		error = executor->options.reopen(executor->options.context, &executor->namespace,
 		                                 &executor->database);
 	}
+	if (!error)
+		error = held_history_adopt(executor);
 	if (error == SYNOD_NO_SPACE)
 		return;
 	if (error) {

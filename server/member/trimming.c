@@ -71,6 +71,7 @@ trimming_tick(struct member *member)
 {
 	uint64_t settled = executor_checkpointed(member->executor);
 
+	executor_set_journal_damaged(member->executor, is_damaged(member));
 	/* Members of the first release can neither read a journal that was trimmed nor take a
 	 * snapshot. */
 	if (member->level == 0 || is_awaited(member))

@@ -282,6 +282,7 @@ namespace_apply(struct namespace *namespace, uint64_t slot, struct slice value,
 	int error = SYNOD_OK;
 
 	begin(namespace, slot);
+	namespace->holding.command = value;
 	*applied = (struct applied){0};
 	if (command_decode(value, &command) != SYNOD_OK) {
 		answer_error(&answer, SYNOD_BAD_MESSAGE, NULL);

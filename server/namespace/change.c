@@ -1,6 +1,6 @@
 /*
  * The history: every change of every node, in order, packed into chunks of about
- * CHUNK_SIZE bytes, one row each.
+ * options.chunk_bytes, one row each.  Some have no row yet: see history/holding.h.
  *
  * Which changes share a chunk, and what is trimmed when, depends on the commands
  * alone and not on when they are committed, so that members have the same rows.
@@ -10,6 +10,7 @@
 
 #include "server/namespace/change.h"
 #include "server/namespace/cut.h"
+#include "server/namespace/history/held.h"
 #include "server/namespace/history_limit.h"
 #include "server/namespace/revision.h"
 #include "server/namespace/sql/statement.h"
@@ -19,8 +20,6 @@
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 #include "shared/protocol/path.h"
-
-#define CHUNK_SIZE 16384
 
 /* Within one command chunks stay open, so that undoing is cheap, up to this size. */
 #define CHUNK_SIZE_MAX (256 * 1024)
@@ -55,6 +54,7 @@ history_append(struct namespace *namespace, enum change_kind kind, struct slice 
 
 	change_encode(&history->changes, &change);
 	CHECK(!history->changes.failed);
+	held_note_change(namespace, &change, before);
 	history->open.last_revision = revision_of_command(namespace);
 	history->open.uptime_ms = namespace->uptime_ms;
 	history->open.count++;
@@ -64,8 +64,9 @@ history_append(struct namespace *namespace, enum change_kind kind, struct slice 
 	namespace->revision = revision_of_command(namespace);
 }
 
-static int
-write_chunk(struct namespace *namespace, const struct change_chunk *chunk, struct slice changes)
+int
+history_write_chunk(struct namespace *namespace, const struct change_chunk *chunk,
+                    struct slice changes)
 {
 	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_CHANGE_WRITE);
 
@@ -94,8 +95,8 @@ write_waiting(struct namespace *namespace)
 	int error = SYNOD_OK;
 
 	for (size_t i = 0; i < rows->chunk_count && error == SYNOD_OK; i++) {
-		error = write_chunk(namespace, &rows->chunks[i],
-		                    (struct slice){at, rows->chunks[i].size});
+		error = history_write_chunk(namespace, &rows->chunks[i],
+		                            (struct slice){at, rows->chunks[i].size});
 		at += rows->chunks[i].size;
 	}
 	if (rows->trimmed_end > 0 && error == SYNOD_OK)
@@ -115,10 +116,12 @@ history_write_back(struct namespace *namespace)
 	if (error != SYNOD_OK || !history->is_dirty)
 		return error;
 	history->is_dirty = false;
+	if (history->open.id > namespace->holding.row_id)
+	namespace->holding.row_id = history->open.id;
 	/* Empty but dirty: it was written with changes that have been undone. */
 	if (history->open.count == 0)
 		return delete_chunks(namespace, history->open.id, history->open.id);
-	return write_chunk(namespace, &history->open, buffer_slice(&history->changes));
+	return history_write_chunk(namespace, &history->open, buffer_slice(&history->changes));
 }
 
 static void
@@ -142,7 +145,9 @@ close_chunk(struct namespace *namespace, bool may_wait)
 	int error = SYNOD_OK;
 
 	history->open.size = history->changes.size;
-	if (may_wait && namespace->history_rows.changes.size < WAITING_SIZE_MAX)
+	if (may_wait && held_take_open(namespace))
+		history->is_dirty = false;
+	else if (may_wait && namespace->history_rows.changes.size < WAITING_SIZE_MAX)
 		keep_chunk(namespace);
 	else
 		error = history_write_back(namespace);
@@ -154,6 +159,7 @@ close_chunk(struct namespace *namespace, bool may_wait)
 	history->closed = history->changes;
 	history->changes = swapped;
 	buffer_clear(&history->changes);
+	held_prune_sources(namespace);
 	return error;
 }
 
@@ -191,6 +197,19 @@ find_waiting(const struct namespace *namespace, uint64_t id, uint64_t end)
 	return NULL;
 }
 
+/* The same for all chunks that are only in memory. */
+static const struct change_chunk *
+find_in_memory(const struct namespace *namespace, uint64_t id, uint64_t end)
+{
+	const struct held_chunk *held = held_find(namespace, id, 0);
+	const struct change_chunk *waiting;
+
+	if (held == NULL || held->head.chunk.id >= end)
+		return find_waiting(namespace, id, end);
+	waiting = find_waiting(namespace, id, held->head.chunk.id);
+	return waiting != NULL ? waiting : &held->head.chunk;
+}
+
 /* What the first chunk from ID on is, of those that are full or will be; id 0: there is none. */
 static int
 describe(struct namespace *namespace, uint64_t id, struct change_chunk *chunk)
@@ -198,7 +217,7 @@ describe(struct namespace *namespace, uint64_t id, struct change_chunk *chunk)
 	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_CHANGE_FIRST);
 	const struct cut *cut = find_unwritten(namespace, id);
 	uint64_t end = cut != NULL ? cut->chunk : namespace->history.open.id;
-	const struct change_chunk *waiting = find_waiting(namespace, id, end);
+	const struct change_chunk *waiting = find_in_memory(namespace, id, end);
 	bool has_row;
 	int error;
 
@@ -268,6 +287,7 @@ trim_oldest(struct namespace *namespace)
 	if (rows->trimmed_end == 0)
 		rows->trimmed_first = id;
 	rows->trimmed_end = id + 1;
+	held_retire(namespace, id);
 	history->count -= history->oldest.count;
 	history->bytes -= history->oldest.size;
 	history->from = history->oldest.last_revision + 1;
@@ -287,6 +307,17 @@ namespace_limit_history(struct namespace *namespace, uint64_t bytes, bool *has_d
 	     count++)
 		error = trim_oldest(namespace);
 	*has_dropped = count > 0;
+	return error;
+}
+
+int
+history_trim_to(struct namespace *namespace, uint64_t id)
+{
+	const struct change_chunk *oldest = &namespace->history.oldest;
+	int error = SYNOD_OK;
+
+	while (error == SYNOD_OK && oldest->id != 0 && oldest->id <= id)
+		error = trim_oldest(namespace);
 	return error;
 }
 
@@ -356,11 +387,12 @@ history_end_command(struct namespace *namespace)
 	struct history *history = &namespace->history;
 	int error = SYNOD_OK;
 
+	namespace->holding.command = (struct slice){NULL, 0};
 	history->ordinal = 0;
 	history->last = (struct slice){NULL, history->changes.size - history->start};
 	if (history->last.size > 0)
 		history->last.bytes = history->changes.bytes + history->start;
-	if (history->changes.size >= CHUNK_SIZE)
+	if (history->changes.size >= namespace->options.chunk_bytes)
 		error = close_chunk(namespace, true);
 	for (unsigned i = 0; i < TRIM_SLICE && error == SYNOD_OK && is_due(namespace); i++)
 		error = trim_oldest(namespace);
@@ -374,6 +406,7 @@ history_fini(struct namespace *namespace)
 	buffer_fini(&namespace->history.closed);
 	buffer_fini(&namespace->history_rows.changes);
 	free(namespace->history_rows.chunks);
+	held_fini(&namespace->holding);
 }
 
 /* ---- reading ---- */
@@ -411,6 +444,8 @@ history_load(struct namespace *namespace)
 	int error = load_open_chunk(namespace);
 
 	if (error == SYNOD_OK)
+		error = held_load(namespace);
+	if (error == SYNOD_OK)
 		error = describe(namespace, 0, &history->oldest);
 	if (error != SYNOD_OK)
 		return error;
@@ -418,7 +453,7 @@ history_load(struct namespace *namespace)
 	error = statement_step(namespace, STATEMENT_CHANGE_LAST, &has_row);
 	if (error != SYNOD_OK)
 		return error;
-	if (has_row)
+	if (has_row && column_u64(statement, 0) > history->closed_revision)
 		history->closed_revision = column_u64(statement, 0);
 	statement_reset(namespace, STATEMENT_CHANGE_LAST);
 	if (cuts->count > 0 && cuts->cuts[cuts->count - 1].revision > history->closed_revision)
@@ -453,22 +488,44 @@ each_in_chunk(struct namespace *namespace, struct slice packed, struct reading *
 	return SYNOD_OK;
 }
 
-/* Those that are written down, with ids from FIRST up to END, exclusive. */
+/* Read the held chunks from *NEXT on whose ids are below END, and advance *NEXT. */
+static int
+each_held(struct namespace *namespace, const struct held_chunk **next, uint64_t end,
+          struct reading *reading)
+{
+	int error = SYNOD_OK;
+
+	while (error == SYNOD_OK && reading->go_on && *next != NULL &&
+	       (*next)->head.chunk.id < end) {
+		struct slice changes = {(*next)->changes, (*next)->head.chunk.size};
+
+		if (changes.bytes == NULL)
+			return fault_corrupt(namespace, "the change history has not been rebuilt");
+		error = each_in_chunk(namespace, changes, reading);
+		*next = held_next(namespace, *next);
+	}
+	return error;
+}
+
+/* Those that are written down or held, with ids from FIRST up to END, exclusive. */
 static int
 each_chunk(struct namespace *namespace, uint64_t first, uint64_t end, struct reading *reading)
 {
 	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_CHANGE_EACH);
-	bool has_row;
+	const struct held_chunk *next = held_find(namespace, first, reading->range.from);
+	bool has_row = true;
 	int error = SYNOD_OK;
 
 	bind_u64(statement, 1, reading->range.from);
 	bind_u64(statement, 2, first);
 	bind_u64(statement, 3, end);
-	while (reading->go_on && error == SYNOD_OK) {
+	while (reading->go_on && error == SYNOD_OK && has_row) {
 		error = statement_step(namespace, STATEMENT_CHANGE_EACH, &has_row);
-		if (error != SYNOD_OK || !has_row)
-			return error;
-		error = each_in_chunk(namespace, column_bytes(statement, 0), reading);
+		if (error == SYNOD_OK)
+			error = each_held(namespace, &next,
+			                  has_row ? column_u64(statement, 1) : end, reading);
+		if (error == SYNOD_OK && has_row)
+			error = each_in_chunk(namespace, column_bytes(statement, 0), reading);
 	}
 	statement_reset(namespace, STATEMENT_CHANGE_EACH);
 	return error;

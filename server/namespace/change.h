@@ -58,6 +58,12 @@ int history_load(struct namespace *namespace);
 int history_write_back(struct namespace *namespace);
 void history_fini(struct namespace *namespace);
 
+/* Write the row of a full chunk. */
+int history_write_chunk(struct namespace *namespace, const struct change_chunk *chunk,
+                        struct slice changes);
+/* Trim all chunks up to and including chunk ID. */
+int history_trim_to(struct namespace *namespace, uint64_t id);
+
 /*
  * Reserve chunks (from *CHUNK on) and ordinals (from *ORDINAL on) for COUNT deletions of this
  * revision that are recorded later.

@@ -56,6 +56,9 @@ static const struct namespace_options defaults = {
 	.commit_operations = 20000,
 	.commit_nodes = 2000,
 	.row_bytes = 850, /* SQLite has up to 999 in one page, numbers included */
+	.hold_turnover_ms = HOLD_TURNOVER_MS,
+	.hold_ms = HOLD_MS,
+	.chunk_bytes = 16384,
 	.page_bytes = LIST_PAGE_SIZE_MAX,
 	.cut_nodes = NAMESPACE_CUT_NODES,
 	.purge_nodes = NAMESPACE_PURGE_NODES,
@@ -81,6 +84,9 @@ set_options(struct namespace_options *options, const struct namespace_options *g
 	OR_DEFAULT(options, commit_operations);
 	OR_DEFAULT(options, commit_nodes);
 	OR_DEFAULT(options, row_bytes);
+	OR_DEFAULT(options, hold_turnover_ms);
+	OR_DEFAULT(options, hold_ms);
+	OR_DEFAULT(options, chunk_bytes);
 	OR_DEFAULT(options, page_bytes);
 	OR_DEFAULT(options, cut_nodes);
 	OR_DEFAULT(options, purge_nodes);
@@ -326,6 +332,8 @@ namespace_write_back(struct namespace *namespace)
 	if (error == SYNOD_OK)
 		error = history_write_back(namespace);
 	if (error == SYNOD_OK)
+		error = held_write_back(namespace);
+	if (error == SYNOD_OK)
 		error = quotas_write_back(namespace);
 	if (error == SYNOD_OK)
 		error = acls_write_back(namespace);
@@ -344,12 +352,13 @@ namespace_committed(struct namespace *namespace)
 	namespace->is_level_new = false;
 	namespace->operations = 0;
 	namespace->long_bytes = 0;
+	held_committed(namespace);
 }
 
 bool
 namespace_wants_commit(const struct namespace *namespace)
 {
-	return namespace->is_level_new ||
+	return namespace->is_level_new || held_wants_commit(namespace) ||
 	       namespace->operations >= namespace->options.commit_operations ||
 	       namespace->long_bytes + namespace->cache.dirty_bytes >= COMMIT_BYTES ||
 	       namespace->cache.dirty_count >= namespace->options.commit_nodes;
@@ -364,7 +373,7 @@ namespace_changed_nodes(const struct namespace *namespace)
 bool
 namespace_is_dirty(const struct namespace *namespace)
 {
-	return namespace->applied != namespace->committed;
+	return namespace->applied != namespace->committed || namespace->holding.queue.first > 0;
 }
 
 uint64_t

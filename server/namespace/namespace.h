@@ -56,7 +56,12 @@ struct namespace_options {
 	unsigned commit_operations; /* namespace_wants_commit() after this many; default 20,000 */
 	unsigned commit_nodes;      /* or with so many nodes to write back; default 2,000 */
 	size_t row_bytes;           /* beyond this, with the path, data stands apart; default 850 */
+	/* See history/holding.h: */
+	size_t hold_bytes;         /* the largest history that may be held; default: none */
+	uint64_t hold_turnover_ms; /* hold while the history is replaced within this time, */
+	uint64_t hold_ms;          /* and write a chunk after this long */
 	/* The same for all members, as above: */
+	size_t chunk_bytes;   /* a chunk of the history is full at this size; default 16 KiB */
 	uint64_t cut_nodes;   /* a subtree with so many nodes below its top goes in slices, */
 	uint64_t purge_nodes; /* of so many; */
 	uint64_t count_nodes; /* quotas count so many at a time */

@@ -15,6 +15,7 @@
 #include "server/namespace/configuration.h"
 #include "server/namespace/counts.h"
 #include "server/namespace/cut.h"
+#include "server/namespace/history/held.h"
 #include "server/namespace/kv/results.h"
 #include "server/namespace/listings.h"
 #include "server/namespace/namespace.h"
@@ -73,6 +74,7 @@ struct namespace
 	struct session_table sessions;
 	struct history history;
 	struct history_rows history_rows;
+	struct holding holding;
 	struct undo undo;
 	struct lock_table locks;
 	struct counts counts;

@@ -731,6 +731,12 @@ fill_options(struct host *host, struct member_options *options)
 	options->log_pages = drawn->log_pages;
 	options->namespace.cache_nodes = (unsigned)drawn->cache_nodes;
 	options->namespace.change_count_max = drawn->history_changes;
+	options->namespace.chunk_bytes = drawn->chunk_bytes;
+	options->namespace.hold_ms = drawn->hold_ms;
+	if (drawn->hold_ms > 0) {
+		options->namespace.hold_bytes = NAMESPACE_HISTORY_BYTES;
+		options->namespace.hold_turnover_ms = NAMESPACE_HISTORY_AGE_MS;
+	}
 	options->namespace.cut_nodes = drawn->cut_nodes;
 	options->namespace.purge_nodes = drawn->purge_nodes;
 	options->namespace.count_nodes = drawn->count_nodes;

@@ -32,6 +32,9 @@ static const struct {
 	{"received and verified a snapshot", offsetof(struct statistics, snapshots_whole)},
 	{"now using the snapshot", offsetof(struct statistics, snapshots_installed)},
 	{"*moving the database aside", offsetof(struct statistics, set_aside)},
+	{"rebuilt the recent change history", offsetof(struct statistics, histories_rebuilt)},
+	{"*shortened, because the journal", offsetof(struct statistics, histories_cut)},
+	{"*shortened, because the database", offsetof(struct statistics, histories_not_adopted)},
 	{"*is missing entries chosen", offsetof(struct statistics, contradictions)},
 	{"*has lost its Paxos promises", offsetof(struct statistics, kept_out)},
 };

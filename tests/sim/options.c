@@ -430,6 +430,18 @@ draw_slices(struct options *options, struct random *random)
 	options->purge_nodes = ONE_OF(1, 1, 2, 5);
 }
 
+/* Half of the seeds with a short history hold it.  Their checks allow for a history that is cut.
+ */
+static void
+draw_holding(struct options *options, struct random *random)
+{
+	if (options->history_changes == 0 || random_below(random, 2) != 0)
+		return;
+	options->hold_ms = ONE_OF(300, 3000, 30000);
+	options->chunk_bytes = ONE_OF(1, 500, 3000);
+	options->history_changes = 100;
+}
+
 /* Most data are a few digits. */
 static void
 draw_rows(struct options *options, struct random *random)
@@ -608,6 +620,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_log(options, &log_random);
 	draw_slices(options, &slice_random);
 	draw_rows(options, &row_random);
+	draw_holding(options, &row_random);
 	draw_load(options, &load_random);
 	draw_listings(options, &listing_random);
 	draw_reads_and_checks(options, &check_random);
@@ -634,7 +647,7 @@ options_draw_beyond(struct options *options, uint64_t seed)
 	options->zookeeper = options->ordered_reads = 0;
 	options->laden_ms = 0; /* there nothing else may go wrong */
 	options->services = 0;
-	options->history_changes = 0;
+	options->history_changes = options->chunk_bytes = options->hold_ms = 0;
 	options->watch_output = 0;
 	options->clock_ppm = 0;
 	if (options->members < 3)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/base/log.h"
+#include "server/member/startup/history.h"
 #include "server/member/startup/journal.h"
 #include "server/member/state.h"
 #include "server/storage/database/damage.h"
@@ -30,6 +31,7 @@ install_snapshot(struct member *member, char *why)
 static int
 open_state(struct member *member, struct opened *opened, char *why)
 {
+	struct namespace_options options = member->options.namespace;
 	char path[STARTUP_PATH_SIZE], damage[DAMAGE_TEXT_SIZE];
 	int error;
 
@@ -37,8 +39,10 @@ open_state(struct member *member, struct opened *opened, char *why)
 	error = database_open(path, member->options.vfs, &opened->database, why);
 	if (error)
 		return error;
-	error = namespace_open(&opened->namespace, database_handle(opened->database),
-	                       &member->options.namespace, why);
+	if (options.hold_bytes == 0)
+		options.hold_bytes = startup_hold_bytes(&member->options);
+	error = namespace_open(&opened->namespace, database_handle(opened->database), &options,
+	                       why);
 	if (error == SYNOD_CORRUPT && damage_describe(database_handle(opened->database), damage))
 		snprintf(why, MEMBER_WHY_SIZE, "%.512s: %s", path, damage);
 	return error;

@@ -8,6 +8,7 @@
 #include "server/member/changes.h"
 #include "server/member/pledges.h"
 #include "server/member/startup/database.h"
+#include "server/member/startup/history.h"
 #include "server/member/startup/identity.h"
 #include "server/member/startup/joining.h"
 #include "server/member/startup/journal.h"
@@ -182,6 +183,8 @@ startup_open(struct member *member, struct opened *opened, char *why)
 		error = startup_open_journal(member, opened, why);
 	if (!error)
 		error = check_consistency(member, opened, why);
+	if (!error && opened->takes_part)
+		error = startup_rebuild_history(opened, why);
 	if (!error)
 		error = startup_reconcile_peers(member, opened, why);
 	if (!error)

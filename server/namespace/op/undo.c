@@ -204,6 +204,7 @@ roll_back_history(struct namespace *namespace)
 	namespace->history.changes.size = size;
 	namespace->history.is_dirty = true;
 	CHECK(!namespace->history.changes.failed);
+	held_prune_sources(namespace);
 }
 
 /* No session ends inside a transaction: all of them are there. */

@@ -112,7 +112,7 @@ move_to(sqlite3 *db, uint64_t slot, uint64_t revision_offset)
 	char sql[512];
 
 	snprintf(sql, sizeof sql,
-	         "DELETE FROM change; UPDATE cut SET chunk=0;"
+	         "DELETE FROM change; DROP TABLE IF EXISTS change_outline; UPDATE cut SET chunk=0;"
 	         "UPDATE meta SET applied=%" PRIu64 ", revision=%" PRIu64 ", ballot_epoch=0,"
 	         " ballot_round=0, ballot_member=0, change_next=1, change_from=%" PRIu64 ","
 	         " change_count=0, change_bytes=0",

@@ -6,6 +6,7 @@
 #include "server/namespace/change.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "tests/sim/check/check_holding.h"
 #include "tests/sim/oracle.h"
 #include "tests/support/recount.h"
 
@@ -56,6 +57,7 @@ check_state_on_run(struct check_state *check, struct host *host)
 
 	if (!namespace)
 		return;
+	check_holding_on_run(host, namespace);
 	applied = namespace_applied(namespace);
 	hash = namespace_hash(namespace);
 	known = hash_at(check, applied);
@@ -100,7 +102,7 @@ mix_change(void *context, const struct change *change)
 
 /* Everything that HOST's member holds, read from its rows. */
 static void
-read_whole(struct host *host, struct whole *whole)
+read_whole(struct host *host, uint64_t from, struct whole *whole)
 {
 	struct world *world = host->world;
 	/* Written back here and nowhere else than in its own actor: nothing else runs now. */
@@ -114,7 +116,7 @@ read_whole(struct host *host, struct whole *whole)
 	world->running = host;
 	error = namespace_rehash(namespace, &whole->rows);
 	if (error == SYNOD_OK)
-		error = history_each(namespace, 0, mix_change, whole);
+		error = history_each(namespace, from, mix_change, whole);
 	world->running = NULL;
 	if (error != SYNOD_OK)
 		world_fail(world, "state", "%s cannot read its rows: %s", host->name,
@@ -135,10 +137,11 @@ read_whole(struct host *host, struct whole *whole)
 static void
 compare_wholes(struct world *world, struct host *const *hosts, unsigned count)
 {
+	uint64_t from = check_holding_common_from(world, hosts, count);
 	struct whole first, other;
 
 	for (unsigned i = 0; i < count && !world->has_failed; i++) {
-		read_whole(hosts[i], i == 0 ? &first : &other);
+		read_whole(hosts[i], from, i == 0 ? &first : &other);
 		if (i == 0 || world->has_failed)
 			continue;
 		if (first.rows.low != other.rows.low || first.rows.high != other.rows.high)
@@ -153,7 +156,7 @@ compare_wholes(struct world *world, struct host *const *hosts, unsigned count)
 bool
 check_state_is_equal(struct world *world)
 {
-	struct host *hosts[MEMBERS_LIMIT];
+	struct host *hosts[MEMBERS_LIMIT] = {0};
 	unsigned count = 0;
 
 	for (unsigned i = 0; i < world->options.members; i++) {

@@ -15,6 +15,7 @@
 #include "server/executor/executor.h"
 #include "server/executor/ordered.h"
 #include "server/executor/status.h"
+#include "server/namespace/history/holding.h"
 #include "server/namespace/level.h"
 #include "server/paxos/ballot.h"
 #include "server/paxos/codec.h"
@@ -32,6 +33,7 @@ struct fixture {
 	struct clock clock;
 	uint64_t now_ms;
 	struct actor *member;
+	struct namespace_options options;
 	struct database *database; /* the executor's */
 	struct executor *executor;
 	struct sink sink;
@@ -139,7 +141,7 @@ on_fatal(void *context, int error, const char *why)
 static int
 open_state(struct fixture *fixture, struct namespace **namespace, struct database **database)
 {
-	static const struct namespace_options options = {0};
+	const struct namespace_options options = fixture->options;
 	char why[512] = "";
 	int error = database_open(fixture->path, NULL, database, why);
 
@@ -1588,6 +1590,87 @@ idle_time_is_used_to_read_every_page(void **state)
 	fixture_free(fixture);
 }
 
+/* ---- the held history ---- */
+
+#define HELD_WRITES 50
+
+static void
+fill_with_ones(struct clock *clock, void *bytes, size_t size)
+{
+	(void)clock;
+	memset(bytes, 1, size);
+}
+
+/* Each write fills a chunk.  Together they are several slices. */
+static struct fixture *
+fixture_with_held_history(void)
+{
+	static uint8_t value[64000];
+	struct command level = level_command(LEVEL_NEWEST);
+	struct fixture *fixture = fixture_new();
+
+	stop(fixture);
+	fixture->options.hold_bytes = HOLD_BYTES_MAX;
+	fixture->options.change_count_max = HELD_WRITES;
+	start(fixture);
+	feed_open(fixture, NULL);
+	feed_entry(fixture, entry_of(&level), NULL);
+	for (unsigned i = 0; i < HELD_WRITES; i++)
+		feed_entry(fixture, put_of(fixture, "/a", (struct slice){value, sizeof value}),
+		           NULL);
+	tick_after(fixture, 200);
+	assert_int_equal(committed_slot(fixture), fixture->slot);
+	assert_true(namespace_has_held(executor_namespace(fixture->executor)));
+	return fixture;
+}
+
+static void
+a_copy_of_the_database_waits_for_the_held_history(void **state)
+{
+	struct fixture *fixture = fixture_with_held_history();
+	struct pending *pending = ask(fixture, &fixture->sink, OP_BACKUP, 1);
+	static const struct clock_ops clock_ops = {now_us, now_us, fill_with_ones};
+	struct buffer body = BUFFER_EMPTY;
+
+	(void)state;
+	fixture->clock.ops = &clock_ops; /* a copy has a random id */
+	request_body_encode(&body, &(struct operation){.op = OP_BACKUP});
+	pending->body = body.bytes;
+	pending->body_size = body.size;
+	executor_read(fixture->executor, pending);
+	run(fixture);
+	assert_int_equal(answered(fixture, 1).error, SYNOD_OK);
+	assert_false(namespace_has_held(executor_namespace(fixture->executor)));
+	assert_false(namespace_is_dirty(executor_namespace(fixture->executor)));
+	fixture_free(fixture);
+}
+
+static void
+the_held_history_survives_a_rollback_and_holds_the_journal_back(void **state)
+{
+	struct fixture *fixture = fixture_with_held_history();
+
+	(void)state;
+	limit_pages(fixture);
+	tick_after(fixture, HOLD_MS);
+	assert_null(executor_namespace(fixture->executor));
+	fixture->reopen_error = SYNOD_NO_SPACE;
+	tick_after(fixture, 100);
+	fixture->reopen_error = SYNOD_OK;
+	executor_request_checkpoint(fixture->executor);
+	tick_after(fixture, 1000);
+	assert_int_equal(namespace_history_from(executor_namespace(fixture->executor)), 1);
+	assert_in_range(executor_checkpointed(fixture->executor), 2, 5);
+
+	executor_set_journal_damaged(fixture->executor, true);
+	for (unsigned i = 0; i < 10; i++) {
+		executor_request_checkpoint(fixture->executor);
+		tick_after(fixture, 200);
+	}
+	assert_int_equal(executor_checkpointed(fixture->executor), fixture->slot);
+	fixture_free(fixture);
+}
+
 int
 main(void)
 {
@@ -1601,6 +1684,8 @@ main(void)
 		cmocka_unit_test(the_end_of_a_session_is_told),
 		cmocka_unit_test(commits_once_the_interval_has_passed),
 		cmocka_unit_test(stopping_commits_what_was_applied),
+		cmocka_unit_test(a_copy_of_the_database_waits_for_the_held_history),
+		cmocka_unit_test(the_held_history_survives_a_rollback_and_holds_the_journal_back),
 		cmocka_unit_test(without_room_a_commit_waits_and_nothing_is_lost_sight_of),
 		cmocka_unit_test(a_full_disk_goes_back_to_the_last_commit_and_asks_for_the_rest),
 		cmocka_unit_test(

@@ -8,6 +8,7 @@ each_can_be_prepared(void **state)
 {
 	struct fixture *fixture = *state;
 
+	assert_int_equal(statement_run(fixture->namespace, STATEMENT_OUTLINE_CREATE), SYNOD_OK);
 	for (unsigned i = 0; i < STATEMENT_COUNT; i++)
 		if (!statement_of(fixture->namespace, i))
 			fail_msg("statement %u: %s", i, sqlite3_errmsg(fixture->db));
