@@ -29,7 +29,7 @@
 #define CROWD_MAX   256
 
 /* A member's own threads and nng's; nng has three more for each processor, up to eight. */
-#define THREADS_OWN        28
+#define THREADS_OWN        29
 #define THREADS_EACH       3
 #define THREADS_MAX        (THREADS_OWN + 8 * THREADS_EACH)
 #define THREAD_STACK_BYTES (128 * 1024)
