@@ -205,6 +205,30 @@ struct synod_session_key {
 	size_t secret_size; /* 16 to 64 */
 };
 
+/*
+ * Where a planned move may take a handle.  A member suggests one to a handle that mostly writes (to
+ * the leader), that has a site (to a member there), or when it has more than its share of the
+ * clients.  Calls, watches and the session are not affected, and no state change is reported.
+ * After a failure the handle uses any member, whatever is chosen here.
+ */
+enum synod_moves {
+	/* $SYNOD_MOVES or the credentials file, or else ANY with a site and NAMED without. */
+	SYNOD_MOVES_DEFAULT = 0,
+	SYNOD_MOVES_OFF = 1,
+	/* Only to the handle's endpoints.  If those are all the members, also to later members. */
+	SYNOD_MOVES_NAMED = 2,
+	SYNOD_MOVES_ANY = 3, /* to any member, at the address that it advertises */
+};
+
+/* The continuation of struct synod_options. */
+struct synod_extra_options {
+	/* Prefer members with this `site` setting.  NULL: $SYNOD_SITE, or else that of the
+	 * credentials file; "": none. */
+	const char *site;
+	uint64_t moves; /* enum synod_moves */
+	uint64_t reserved[14];
+};
+
 struct synod_options {
 	/* "HOST:PORT,HOST:PORT,...": one or more members, with IPv6 addresses in brackets.  The
 	 * default port is 7400.  NULL: $SYNOD_ENDPOINTS, or else "127.0.0.1:7400".  The library
@@ -240,7 +264,7 @@ struct synod_options {
 	const struct synod_login *login;
 	/* Take over this session instead of opening one: see synod_session_export(). */
 	const struct synod_session_key *resume;
-	uint64_t reserved[1];
+	const struct synod_extra_options *extra; /* NULL: the defaults */
 };
 
 /*
@@ -334,7 +358,9 @@ struct synod_statistics {
 	uint64_t watches;
 	uint64_t queued_events; /* that wait for synod_watch_next() */
 	const char *member;     /* address, valid until synod_close(); NULL: none is connected */
-	uint64_t reserved[16];
+
+	uint64_t moves; /* planned moves; they count neither as connections nor as failures */
+	uint64_t reserved[15];
 };
 
 /* Fill STATISTICS.  The call is cheap, and may be made in a callback. */

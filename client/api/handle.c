@@ -94,6 +94,7 @@ open_session(struct synod *synod, const struct synod_options *options,
              const struct credentials *credentials)
 {
 	const struct synod_session_key *key = options->resume;
+	const struct preferences *preferences = &synod->preferences;
 	const struct session_options session_options = {
 		.transport = synod->transport,
 		.clock = synod->clock,
@@ -104,6 +105,11 @@ open_session(struct synod *synod, const struct synod_options *options,
 		/* A key is valid at one member.  The gateways' own loops, which show a member's
 	         * certificate too, must still be connected to it when it has no quorum. */
 		.stays = synod->login_has_key && (synod->trust == NULL || options->own_loop),
+		/* A gateway stays with its own member, and so does a member's key. */
+		.may_move = preferences->moves != SYNOD_MOVES_OFF && synod->network == NULL &&
+	                    !synod->login_has_key,
+		.may_move_anywhere = preferences->moves == SYNOD_MOVES_ANY,
+		.site = preferences->site,
 		.wants_acl_changes = synod->wants_acl_changes,
 		.digest = slice_of(credentials->digest),
 		.resume = key,
@@ -261,6 +267,8 @@ open_with_trust(struct synod *synod, const struct environment *environment,
 
 	if (credentials != NULL)
 		error = trust_find(options, credentials, why);
+	if (error == SYNOD_OK && local == NULL)
+		error = preferences_find(options->extra, credentials, &synod->preferences, why);
 	if (error == SYNOD_OK)
 		error = identify(synod, options, credentials, local != NULL && local->vouches, why);
 	if (error == SYNOD_OK)

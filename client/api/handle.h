@@ -3,6 +3,7 @@
 #define CLIENT_API_HANDLE_H
 
 #include "client/api/trust.h"
+#include "client/base/preferences.h"
 #include "client/local.h"
 #include "client/session/session.h"
 
@@ -18,6 +19,7 @@ struct synod {
 	struct clock *clock;
 	enum actor_mode mode;
 	struct endpoints endpoints;
+	struct preferences preferences;
 	struct call_pool pool;
 	struct hooks hooks;
 	struct session *session;

@@ -35,5 +35,6 @@ synod_statistics(struct synod *synod, struct synod_statistics *statistics)
 		.watches = atomic_load(&synod->session->watches.count),
 		.queued_events = atomic_load(&synod->session->watches.queued),
 		.member = atomic_load(&meter->member),
+		.moves = meter_get(&meter->moves),
 	};
 }

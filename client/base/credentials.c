@@ -155,7 +155,7 @@ take_line(struct slice line, const char *directory, struct credentials *credenti
 		return NO_BREAK_SPACE;
 	if (row == NULL)
 		return "unknown setting; expected endpoints, authority, certificate, key, user, "
-		       "password, token, access_key or digest";
+		       "password, token, access_key, digest, site or moves";
 	return take_value(
 		row,
 		strip((struct slice){equals + 1, line.size - (size_t)(equals + 1 - line.bytes)}),

@@ -12,6 +12,8 @@
  *     token = ...                 in the place of both
  *     access_key = /var/lib/synod/access.key
  *     digest = USER:PASSWORD      an identity for node ACLs; taken literally, like a password
+ *     site = frankfurt            prefer the members there
+ *     moves = off                 off, named or any: see enum synod_moves
  *
  * Each line may stand once or be left out.  Paths begin where the file is, so that the
  * directory can be copied as a whole.  A file with a password or a token is refused if others

@@ -168,6 +168,7 @@ put_statistics(struct buffer *out, struct synod *synod)
 	synod_statistics(synod, &statistics);
 	buffer_append(out, &statistics, offsetof(struct synod_statistics, member));
 	binding_put_text(out, statistics.member);
+	binding_put_u64(out, statistics.moves);
 }
 
 int64_t

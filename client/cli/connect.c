@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/base/credentials.h"
+#include "client/base/preferences.h"
 #include "client/cli/cli.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/memory.h"
@@ -75,10 +76,22 @@ login_from_options(const struct cli *cli)
 	return &login;
 }
 
+static const struct synod_extra_options *
+extra_from_options(const struct cli *cli)
+{
+	static struct synod_extra_options extra;
+	const char *moves = cli->options.text[OPTION_MOVES];
+
+	extra.site = cli->options.text[OPTION_SITE];
+	extra.moves = moves ? preferences_parse_moves(moves) : SYNOD_MOVES_DEFAULT;
+	return &extra;
+}
+
 struct synod_options
 cli_synod_options(const struct cli *cli)
 {
 	return (struct synod_options){
+		.extra = extra_from_options(cli),
 		.login = login_from_options(cli),
 		.on_log = cli->options.given[OPTION_VERBOSE] ? print_log_line : NULL,
 		.log_level = SYNOD_LOG_DEBUG,
@@ -206,12 +219,31 @@ check_empty_credentials(const struct cli *cli)
 	return 0;
 }
 
+/* Returns 0 or an exit code. */
+static int
+check_preferences(const struct cli *cli)
+{
+	const struct synod_extra_options *extra = extra_from_options(cli);
+	char why[CREDENTIALS_WHY_SIZE];
+	struct preferences preferences;
+
+	if (cli->options.given[OPTION_MOVES] && extra->moves == SYNOD_MOVES_DEFAULT)
+		return cli_refuse("--moves", SYNOD_BAD_ARGUMENT, "invalid value",
+		                  "use off, named or any");
+	if (preferences_find(extra, cli_credentials(cli), &preferences, why) == SYNOD_OK)
+		return 0;
+	return cli_refuse("placement", SYNOD_BAD_ARGUMENT, why,
+	                  "check --site, SYNOD_SITE, SYNOD_MOVES and the credentials file");
+}
+
 int
 cli_open_with(struct cli *cli, const struct synod_options *options)
 {
 	int code = check_empty_credentials(cli), error;
 	char why[2 * ENDPOINT_SIZE_MAX];
 
+	if (!code)
+		code = check_preferences(cli);
 	if (code)
 		return code;
 	error = synod_open(options, &cli->synod);

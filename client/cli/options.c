@@ -122,6 +122,8 @@ tables_fill(struct getopt_tables *tables, option_set allowed, option_set release
 	for (int i = 0; i < OPTION_COUNT; i++) {
 		if (released >> i & 1)
 			tables_add_short_words(tables, allowed, released, i);
+		else if ((allowed & ~OPTIONS_GLOBAL_LATE) >> i & 1)
+			tables_add_short_words(tables, allowed, allowed & ~OPTIONS_GLOBAL_LATE, i);
 	}
 }
 

@@ -19,14 +19,17 @@ __extension__ typedef unsigned __int128 option_set;
 _Static_assert(OPTION_COUNT <= 128, "a set of options is 128 bits");
 
 #define OPTION_BIT(name) ((option_set)1 << OPTION_##name)
+/* Global options that make no abbreviation of another option ambiguous. */
+#define OPTIONS_GLOBAL_LATE (OPTION_BIT(SITE) | OPTION_BIT(MOVES))
 #define OPTIONS_GLOBAL                                                                             \
 	(OPTION_BIT(ENDPOINTS) | OPTION_BIT(CREDENTIALS) | OPTION_BIT(TIMEOUT) |                   \
 	 OPTION_BIT(JSON) | OPTION_BIT(COLOR) | OPTION_BIT(QUIET) | OPTION_BIT(VERBOSE) |          \
-	 OPTION_BIT(HELP) | OPTION_BIT(VERSION) | OPTION_BIT(USER) | OPTION_BIT(ACCESS_KEY))
+	 OPTION_BIT(HELP) | OPTION_BIT(VERSION) | OPTION_BIT(USER) | OPTION_BIT(ACCESS_KEY) |      \
+	 OPTIONS_GLOBAL_LATE)
 /* Those of release 0.1.0. */
 #define OPTIONS_GLOBAL_RELEASED                                                                    \
 	(OPTIONS_GLOBAL & ~(OPTION_BIT(VERBOSE) | OPTION_BIT(CREDENTIALS) | OPTION_BIT(USER) |     \
-	                    OPTION_BIT(ACCESS_KEY)))
+	                    OPTION_BIT(ACCESS_KEY) | OPTIONS_GLOBAL_LATE))
 
 /* How often one LIST may be given, and all of them together. */
 #define OPTION_REPEAT_MAX  64

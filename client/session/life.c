@@ -135,6 +135,8 @@ life_report(struct session *session)
 	               (is_overdue(session) && !session->is_overdue_reported) ||
 	               (state == SYNOD_SUSPENDED && session->now_us >= session->search_until_us);
 
+	if (session->move.state == MOVE_SWITCHING)
+		return;
 	if (is_news)
 		session->search_until_us = UINT64_MAX;
 	session->is_overdue_reported = is_overdue(session);
@@ -369,10 +371,36 @@ life_ask_members(struct session *session)
 	requests_send(session, &session->learn_call);
 }
 
-/* ADDRESSES has room for ENDPOINTS_MAX.  *IS_CURRENT: from a member that knows who leads, so that
+/* Read a row of MEMBERS.  Returns false if that member has not joined yet, or has left. */
+static bool
+read_member(struct cursor *cursor, struct slice own_site, struct route_member *member,
+            bool *is_leader)
+{
+	struct fields fields = fields_enter(cursor, 4);
+	uint64_t standing;
+
+	member->id = field_u64(&fields);
+	field_string(&fields);
+	field_optional_string(&fields);
+	member->address = field_optional_string(&fields);
+	*is_leader |= field_u64(&fields) == ROLE_LEADER;
+	for (unsigned i = 0; i < 2 && fields_next(&fields); i++)
+		cursor_skip(cursor, 1);
+	standing = field_u64(&fields);
+	field_u64(&fields);
+	field_u64(&fields);
+	member->is_near =
+		slice_equal(field_optional_string(&fields), own_site) && own_site.size > 0;
+	fields_leave(&fields);
+	return !cursor->failed && (member->address.size > 0 ||
+	                           (standing != STANDING_GONE && standing != STANDING_INVITED));
+}
+
+/* MEMBERS has room for ENDPOINTS_MAX.  *IS_CURRENT: from a member that knows who leads, so that
  * nobody is missing. */
 static unsigned
-read_members(const struct response *response, struct slice *addresses, bool *is_current)
+read_members(const struct response *response, const char *site, struct route_member *members,
+             bool *is_current)
 {
 	struct cursor cursor;
 	unsigned count, found = 0;
@@ -380,19 +408,8 @@ read_members(const struct response *response, struct slice *addresses, bool *is_
 	cursor_init(&cursor, response->result);
 	count = cursor_array(&cursor);
 	*is_current = false;
-	for (unsigned i = 0; i < count && !cursor.failed && found < ENDPOINTS_MAX; i++) {
-		struct fields fields = fields_enter(&cursor, 4);
-		struct slice address;
-
-		field_u64(&fields);
-		field_string(&fields);
-		field_optional_string(&fields);
-		address = field_optional_string(&fields);
-		*is_current |= field_u64(&fields) == ROLE_LEADER;
-		fields_leave(&fields);
-		if (!cursor.failed && address.size > 0)
-			addresses[found++] = address;
-	}
+	for (unsigned i = 0; i < count && !cursor.failed && found < ENDPOINTS_MAX; i++)
+		found += read_member(&cursor, slice_of(site), &members[found], is_current);
 	return found;
 }
 
@@ -400,17 +417,22 @@ static void
 learn(struct session *session, const struct response *response)
 {
 	struct endpoints *endpoints = session->options.endpoints;
+	struct route_member members[ENDPOINTS_MAX];
 	struct slice addresses[ENDPOINTS_MAX];
 	bool is_current;
-	unsigned count = read_members(response, addresses, &is_current);
+	unsigned count =
+		read_members(response, session->profile.current.site, members, &is_current);
 	unsigned known = endpoints_count(endpoints);
 	uint64_t changed = 0;
 
+	for (unsigned i = 0; i < count; i++)
+		addresses[i] = members[i].address;
 	if (is_current)
 		changed = endpoints_renew(endpoints, addresses, count);
 	for (unsigned i = 0; i < count && !is_current; i++)
 		endpoints_learn(endpoints, addresses[i]);
 	uplink_on_renewed(&session->uplink, changed);
+	route_on_members(&session->uplink.route, members, count, changed);
 	for (unsigned i = 0; i < endpoints_count(endpoints); i++)
 		if (i >= known || (changed & UINT64_C(1) << i) != 0)
 			session_log(session, SYNOD_LOG_DEBUG, "discovered a member at %s",
@@ -477,6 +499,7 @@ life_on_response(struct session *session, struct call *call, const struct respon
 	if (call == &session->learn_call) {
 		if (response->error == SYNOD_OK && !session->options.stays)
 			learn(session, response);
+		session->profile.may_report = true;
 		/* A full disk keeps its database closed, but for moments: whoever knows no other
 		 * member would be left with this one. */
 		session->lacks_room = response->error == SYNOD_NO_SPACE;

@@ -25,6 +25,7 @@ struct meter {
 	atomic_uint_least64_t round_trip_us; /* of late */
 	atomic_uint_least64_t connections;
 	atomic_uint_least64_t failures;
+	atomic_uint_least64_t moves;
 	atomic_uint_least64_t sessions;
 	atomic_uint_least64_t sent_bytes;
 	atomic_uint_least64_t received_bytes;

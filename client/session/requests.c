@@ -149,7 +149,7 @@ bool
 requests_can_send(const struct session *session)
 {
 	return session->uplink.state == UPLINK_UP && session->awaited_count < AWAITED_MAX &&
-	       session->awaited_bytes < AWAITED_BYTES_MAX;
+	       session->awaited_bytes < AWAITED_BYTES_MAX && !move_holds_requests(&session->move);
 }
 
 /* Every number below that of the first unanswered write has been answered. */
@@ -216,7 +216,8 @@ may_send(struct session *session, struct backlog *backlog)
 		return false;
 	if (backlog == &session->backlogs[BACKLOG_WATCHES])
 		return true;
-	if (backlog != &session->backlogs[BACKLOG_LOCAL_READS] && watches_hold(session))
+	if ((backlog != &session->backlogs[BACKLOG_LOCAL_READS] || session->move.settled_us != 0) &&
+	    watches_hold(session))
 		return false;
 	return backlog != &session->backlogs[BACKLOG_WRITES] ||
 	       life_may_write(session, TAILQ_FIRST(&backlog->queue));
@@ -706,6 +707,10 @@ requests_take(struct session *session, struct call *call)
 		renewals_take(session, call);
 		return;
 	}
+	if (is_write(call))
+		profile_on_write(&session->profile, session->now_us);
+	else
+		profile_on_other(&session->profile);
 	call->deadline_us = session->now_us + call->timeout_ms * UINT64_C(1000);
 	if (call->deadline_us < session->earliest_deadline_us)
 		session->earliest_deadline_us = call->deadline_us;

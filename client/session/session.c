@@ -1,6 +1,7 @@
 /* The session's actor: what arrives, what is due, and the end. */
 #include "client/session/session.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "shared/base/error.h"
@@ -57,9 +58,11 @@ on_up(void *owner)
 	session->log.has_absence = false;
 	session->has_had_member = true;
 	session->member_index = session->uplink.index;
-	meter_add(&session->meter.connections, 1);
 	atomic_store(&session->meter.member, address);
-	session_log(session, SYNOD_LOG_INFO, "connected to %s", address);
+	if (session->move.state != MOVE_SWITCHING) {
+		meter_add(&session->meter.connections, 1);
+		session_log(session, SYNOD_LOG_INFO, "connected to %s", address);
+	}
 	requests_on_up(session);
 	life_on_up(session);
 }
@@ -69,8 +72,12 @@ on_down(void *owner)
 {
 	struct session *session = owner;
 
-	atomic_store(&session->meter.member, NULL);
+	if (session->move.state != MOVE_SWITCHING) {
+		atomic_store(&session->meter.member, NULL);
+		move_cancel(session);
+	}
 	session->absent_since_us = session->now_us;
+	profile_on_down(&session->profile);
 	requests_on_down(session);
 	renewals_on_down(session);
 	life_on_down(session);
@@ -100,6 +107,7 @@ static int
 on_frame(void *owner, const struct frame *frame)
 {
 	struct session *session = owner;
+	struct move_hint hint;
 
 	if (frame->type == FRAME_RESPONSE)
 		return requests_on_response(session, frame);
@@ -109,6 +117,8 @@ on_frame(void *owner, const struct frame *frame)
 		keepalives_on_alive(session, frame);
 	if (frame->type == FRAME_ENDED)
 		keepalives_on_ended(session, frame);
+	if (frame->type == FRAME_MOVE && placement_read_hint(frame->body, &hint))
+		move_on_hint(session, &hint);
 	return SYNOD_OK; /* unknown ones are from a newer member and not for us */
 }
 
@@ -171,6 +181,8 @@ next_us(struct session *session)
 
 	next = earlier(next, requests_next_us(session));
 	next = earlier(next, renewals_next_us(session));
+	next = earlier(next, move_next_us(session));
+	next = earlier(next, profile_next_us(&session->profile));
 	next = earlier(next, trouble_next_us(session));
 	next = earlier(next, hooks_next_us(session->options.hooks));
 	if (session->close_deadline_us != 0)
@@ -216,6 +228,7 @@ take_close(struct session *session)
 {
 	session->is_closing = true;
 	session->close_deadline_us = session->now_us + CLOSE_MS * UINT64_C(1000);
+	move_cancel(session);
 	requests_pump(session); /* what hooks asked for a moment ago */
 	watches_close(session);
 	renewals_fail(session, SYNOD_CLOSED, NULL);
@@ -277,8 +290,10 @@ on_idle(void *owner)
 		finish_closing(session); /* there is nobody to say goodbye to */
 		return;
 	}
+	move_pump(session);
 	requests_pump(session);
 	renewals_pump(session);
+	profile_pump(session);
 	uplink->is_listening = atomic_load(&session->watches.count) > 0 ||
 	                       session->watches.one_shots.by_path.count > 0;
 	uplink->expiry_us = expiry_us(session);
@@ -337,6 +352,9 @@ init(struct session *session, const struct session_options *options)
 	session->uplink.login_has_key = options->login_has_key;
 	session->uplink.meter = &session->meter;
 	session->uplink.silence_ms = silence_ms(options->session_timeout_ms);
+	session->uplink.route.uses_all = options->may_move_anywhere;
+	snprintf(session->profile.current.site, sizeof session->profile.current.site, "%s",
+	         options->site);
 	requests_init(session);
 	watches_init(session);
 	leases_init(&session->leases);

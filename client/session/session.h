@@ -24,6 +24,8 @@
 #include "client/session/hooks.h"
 #include "client/session/leases.h"
 #include "client/session/loop.h"
+#include "client/session/move.h"
+#include "client/session/profile.h"
 #include "client/session/renewals.h"
 #include "client/session/uplink.h"
 #include "client/session/watch.h"
@@ -73,8 +75,10 @@ struct session_options {
 	struct slice login; /* see uplink.h */
 	bool login_has_key;
 	bool stays; /* with the endpoints that were given: others would not believe its key */
-	bool wants_acl_changes; /* see struct local_options */
-	struct slice digest;    /* USER:PASSWORD, or empty; read by session_new() only */
+	bool may_move, may_move_anywhere; /* see enum synod_moves */
+	const char *site;                 /* may be empty; read by session_new() only */
+	bool wants_acl_changes;           /* see struct local_options */
+	struct slice digest;              /* USER:PASSWORD, or empty; read by session_new() only */
 	const struct synod_session_key *resume; /* or NULL; likewise */
 	struct call_pool *pool;
 	unsigned session_timeout_ms;
@@ -140,6 +144,8 @@ struct session {
 	struct leases leases;
 	struct renewals renewals;
 	struct digests digests;
+	struct profile profile;
+	struct move move;
 
 	/* The session's life. */
 	enum session_life life;

@@ -67,12 +67,14 @@ try_next(struct uplink *uplink, uint64_t now_us)
 	unsigned count = endpoints_count(uplink->endpoints);
 
 	if (uplink->hedge.connection != NULL) {
+		route_pass(&uplink->route, uplink->index, now_us);
 		promote_hedge(uplink);
 		return;
 	}
 	do {
 		uplink->failures++;
-		uplink->index = (uplink->index + 1) % count;
+		route_pass(&uplink->route, uplink->index, now_us);
+		uplink->index = route_next(&uplink->route, uplink->index, now_us);
 	} while (uplink->failures < count &&
 	         endpoints_is_retired(uplink->endpoints, uplink->index));
 	uplink->state = UPLINK_WAITING;
@@ -123,8 +125,11 @@ uplink_fail(struct uplink *uplink, int error, const char *why, uint64_t now_us)
 	bool was_up = uplink->state == UPLINK_UP;
 	bool is_new = strncmp(uplink->problems[uplink->index], why, UPLINK_WHY_MAX - 1) != 0;
 
-	if (was_up)
+	if (was_up) {
 		uplink->down_since_us = now_us;
+		route_on_failure(&uplink->route, uplink->index, now_us - uplink->up_since_us,
+		                 now_us);
+	}
 	remember_problem(uplink, error, why);
 	uplink->wrong_logins = error == SYNOD_WRONG_LOGIN ? uplink->wrong_logins + 1 : 0;
 	meter_add(&uplink->meter->failures, 1);
@@ -187,6 +192,15 @@ uplink_describe(const struct uplink *uplink, char *text, size_t size)
 
 /* ---- connections ---- */
 
+void
+uplink_release(struct uplink *uplink, struct connection *connection)
+{
+	connection_release(connection);
+	uplink->open_connections--;
+	if (uplink->state == UPLINK_STOPPED && uplink->open_connections == 0)
+		uplink->handler->on_stopped(uplink->owner);
+}
+
 static void
 on_closed(struct connection *connection, int error)
 {
@@ -203,22 +217,19 @@ on_closed(struct connection *connection, int error)
 			connection_why(connection, error, why, sizeof why);
 		uplink_fail(uplink, error, why, clock_now_us(uplink->clock));
 	}
-	connection_release(connection);
-	uplink->open_connections--;
-	if (uplink->state == UPLINK_STOPPED && uplink->open_connections == 0)
-		uplink->handler->on_stopped(uplink->owner);
+	uplink_release(uplink, connection);
 }
 
 static const struct connection_handler connection_handler = {uplink_on_frame, on_closed};
 
-static int
-dial_at(struct uplink *uplink, unsigned index, uint64_t now_us, struct connection **connection)
+int
+uplink_dial_at(struct uplink *uplink, unsigned index, const struct connection_handler *handler,
+               uint64_t now_us, struct connection **connection)
 {
 	const char *address = endpoints_at(uplink->endpoints, index);
 	unsigned dial_ms = (unsigned)(uplink_timeout_us(uplink, UPLINK_DIAL_MS * 1000) / 1000);
-	int error = connection_dial(uplink->transport, address, dial_ms, uplink->actor,
-	                            &connection_handler, uplink, FRAME_CLIENT_MAX, now_us / 1000,
-	                            connection);
+	int error = connection_dial(uplink->transport, address, dial_ms, uplink->actor, handler,
+	                            uplink, FRAME_CLIENT_MAX, now_us / 1000, connection);
 
 	if (error == SYNOD_OK)
 		uplink->open_connections++;
@@ -228,7 +239,8 @@ dial_at(struct uplink *uplink, unsigned index, uint64_t now_us, struct connectio
 void
 uplink_dial(struct uplink *uplink, uint64_t now_us)
 {
-	int error = dial_at(uplink, uplink->index, now_us, &uplink->connection);
+	int error = uplink_dial_at(uplink, uplink->index, &connection_handler, now_us,
+	                           &uplink->connection);
 
 	if (error != SYNOD_OK) {
 		uplink_fail(uplink, error, error_text(error), now_us);
@@ -241,10 +253,28 @@ uplink_dial(struct uplink *uplink, uint64_t now_us)
 }
 
 void
+uplink_adopt(struct uplink *uplink, struct connection *connection, unsigned index, unsigned level,
+             uint64_t now_us)
+{
+	uplink_drop_hedge(uplink);
+	abandon(uplink);
+	uplink->state = UPLINK_HANDSHAKE;
+	uplink->handler->on_down(uplink->owner);
+	connection->handler = &connection_handler;
+	uplink->connection = connection;
+	uplink->index = index;
+	uplink->level = level;
+	uplink->dialled_us = uplink->heard_us = now_us;
+	uplink->away_count = 0;
+	uplink_was_useful(uplink);
+	uplink_go_up(uplink, now_us);
+}
+
+void
 uplink_start(struct uplink *uplink, uint64_t now_us)
 {
-	uplink->index =
-		(unsigned)(clock_random(uplink->clock) % endpoints_count(uplink->endpoints));
+	uplink->route.endpoints = uplink->endpoints;
+	uplink->index = route_start(&uplink->route, clock_random(uplink->clock));
 	uplink->state = UPLINK_WAITING;
 	uplink->retry_us = now_us;
 	uplink_on_time(uplink, now_us);
@@ -267,17 +297,16 @@ uplink_fini(struct uplink *uplink)
 }
 
 static unsigned
-next_hedge_index(const struct uplink *uplink)
+next_hedge_index(struct uplink *uplink, uint64_t now_us)
 {
-	unsigned count = endpoints_count(uplink->endpoints);
-	unsigned index = uplink->hedge.index;
+	unsigned left = endpoints_count(uplink->endpoints);
+	unsigned index;
 
-	for (unsigned i = 0; i < count; i++) {
-		index = (index + 1) % count;
-		if (index != uplink->index && !endpoints_is_retired(uplink->endpoints, index))
-			return index;
-	}
-	return (uplink->index + 1) % count;
+	do {
+		index = route_next(&uplink->route, uplink->index, now_us);
+		route_pass(&uplink->route, index, now_us);
+	} while (--left > 0 && endpoints_is_retired(uplink->endpoints, index));
+	return index;
 }
 
 void
@@ -286,10 +315,11 @@ uplink_dial_hedge(struct uplink *uplink, uint64_t now_us)
 	struct buffer hello = BUFFER_EMPTY;
 
 	uplink_drop_hedge(uplink);
-	uplink->hedge.index = next_hedge_index(uplink);
+	uplink->hedge.index = next_hedge_index(uplink, now_us);
 	uplink->hedge.dialled_us = now_us;
 	uplink->hedge.next_us = now_us + UPLINK_HEDGE_PAUSE_MS * UINT64_C(1000);
-	if (dial_at(uplink, uplink->hedge.index, now_us, &uplink->hedge.connection) != SYNOD_OK)
+	if (uplink_dial_at(uplink, uplink->hedge.index, &connection_handler, now_us,
+	                   &uplink->hedge.connection) != SYNOD_OK)
 		return;
 	uplink_write_hello(&hello);
 	connection_write(uplink->hedge.connection, buffer_slice(&hello));

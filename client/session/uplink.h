@@ -1,7 +1,7 @@
 /*
  * The uplink: one connection to some member, kept for as long as that member responds.
  *
- * Reconnecting.  Endpoints are tried in turn, starting at a random one; retired ones only when no
+ * Reconnecting.  Endpoints are tried in the order of route.h; retired ones only when no
  * other has responded.  After a failed round there is a backoff of 20 ms, doubling to 1 s, with
  * jitter.  The uplink is up after HELLO in both directions.  The dial and the handshake have one
  * second each.  While a response is due, silence triggers a PING, and further silence closes the
@@ -38,6 +38,7 @@
 #define CLIENT_SESSION_UPLINK_H
 
 #include "client/session/meter.h"
+#include "client/session/route.h"
 #include "shared/base/clock.h"
 #include "shared/net/connection.h"
 #include "shared/net/endpoints.h"
@@ -100,6 +101,7 @@ struct uplink {
 	enum uplink_state state;
 	struct connection *connection; /* the present one; older ones may still be closing */
 	unsigned open_connections;
+	struct route route;
 	unsigned index;     /* of the endpoint */
 	unsigned failures;  /* since a member last answered something useful */
 	unsigned doublings; /* of all timeouts */
@@ -187,6 +189,20 @@ void uplink_ask(struct uplink *uplink, uint64_t now_us);
 
 /* Endpoints have new addresses, where CHANGED has bits: endpoints_renew(). */
 void uplink_on_renewed(struct uplink *uplink, uint64_t changed);
+
+/* For planned moves: dial a second connection, whose owner is UPLINK.  HANDLER's on_closed must
+ * call uplink_release(). */
+int uplink_dial_at(struct uplink *uplink, unsigned index, const struct connection_handler *handler,
+                   uint64_t now_us, struct connection **connection);
+void uplink_release(struct uplink *uplink, struct connection *connection);
+
+/* Return true if HELLO is from a member, and of the known ensemble if there is one. */
+bool uplink_is_same_ensemble(const struct uplink *uplink, const struct hello *hello);
+
+/* Replace the current connection with that second one, which is logged in and whose member
+ * supports LEVEL.  Calls on_down and on_up, but not on_failure. */
+void uplink_adopt(struct uplink *uplink, struct connection *connection, unsigned index,
+                  unsigned level, uint64_t now_us);
 
 /* Append the HELLO of a client. */
 void uplink_write_hello(struct buffer *out);

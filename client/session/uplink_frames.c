@@ -81,6 +81,15 @@ check_hello(const struct hello *hello)
 	return SYNOD_OK;
 }
 
+bool
+uplink_is_same_ensemble(const struct uplink *uplink, const struct hello *hello)
+{
+	const struct slice id = {uplink->cluster_id, CLUSTER_ID_SIZE};
+
+	return check_hello(hello) == SYNOD_OK &&
+	       (!uplink->knows_cluster || slice_equal(hello->cluster_id, id));
+}
+
 /* A new client with a choice asks first whether the member has a quorum.  The answer then precedes
  * that to a local read, which a leftover member of an earlier ensemble would serve. */
 static bool
@@ -91,8 +100,8 @@ is_choosing(const struct uplink *uplink)
 	return !uplink->is_bound && count > 1 && uplink->failures < count;
 }
 
-static void
-go_up(struct uplink *uplink, uint64_t now_us)
+void
+uplink_go_up(struct uplink *uplink, uint64_t now_us)
 {
 	uplink->mismatches &= ~(UINT64_C(1) << (uplink->index % 64));
 	uplink->wrong_logins = 0;
@@ -128,12 +137,13 @@ on_hello(struct uplink *uplink, const struct frame *frame, uint64_t now_us)
 		return;
 	}
 	uplink->level = hello.level;
+	uplink->route.entries[uplink->index].member = hello.member_id;
 	if (uplink->login.size > 0) {
 		uplink->is_logging_in = true;
 		buffer_append(&uplink->output, uplink->login.bytes, uplink->login.size);
 		uplink_flush(uplink, now_us);
 	} else {
-		go_up(uplink, now_us);
+		uplink_go_up(uplink, now_us);
 	}
 }
 
@@ -147,7 +157,7 @@ on_login_frame(struct uplink *uplink, const struct frame *frame, uint64_t now_us
 		return;
 	error = login_read(frame, text, sizeof text);
 	if (error == SYNOD_OK)
-		go_up(uplink, now_us);
+		uplink_go_up(uplink, now_us);
 	else
 		uplink_fail(uplink, error, text[0] != '\0' ? text : error_text(error), now_us);
 }

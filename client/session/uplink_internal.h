@@ -21,6 +21,7 @@ void uplink_fail(struct uplink *uplink, int error, const char *why, uint64_t now
 
 /* ---- uplink_frames.c ---- */
 
+void uplink_go_up(struct uplink *uplink, uint64_t now_us);
 int uplink_on_frame(struct connection *connection, const struct frame *frame);
 
 /* Append a PING or PONG to the output. */

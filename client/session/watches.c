@@ -426,6 +426,8 @@ watches_on_event(struct session *session, const struct frame *frame)
 	if ((event.kind == EVENT_CHANGES || event.kind == EVENT_STATE) &&
 	    event.revision > session->read_revision)
 		session->read_revision = event.revision;
+	if (event.kind != EVENT_MARK)
+		profile_on_other(&session->profile);
 	if (event.watch == 0 && event.kind == EVENT_NOTIFY)
 		return one_shots_on_event(session, &event);
 	if (event.watch == 0)

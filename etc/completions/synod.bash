@@ -159,7 +159,7 @@ _synod_files()
 _synod_takes()
 {
 	case "$1" in
-	-e | --endpoints | --timeout | --color | \< | \>) return 0 ;;
+	-e | --endpoints | --timeout | --color | --site | --moves | \< | \>) return 0 ;;
 	esac
 	[[ $command && $(synod "$command" --help 2>/dev/null) == *" $1 "[[:upper:]]* ]]
 }
@@ -169,6 +169,7 @@ _synod_value()
 {
 	case "$1" in
 	--color) _synod_words auto always never ;;
+	--moves) _synod_words off named any ;;
 	--consistency) _synod_words linearizable local ;;
 	--health) _synod_words passing warning starting critical draining any ;;
 	--initial-status) _synod_words passing warning critical ;;

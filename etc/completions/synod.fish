@@ -45,6 +45,8 @@ function __synod_value # __synod_value OPTION COMMAND TYPED SYNOD...
     switch $argv[1]
         case --color
             __synod_words auto always never
+        case --moves
+            __synod_words off named any
         case --consistency
             __synod_words linearizable local
         case --health

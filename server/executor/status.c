@@ -200,7 +200,7 @@ encode_member(struct buffer *out, const struct status_half *half, struct namespa
 		member = &nobody;
 	if (!member->client_address[0] && namespace != NULL)
 		error = namespace_each_member(namespace, find_recorded, &recorded);
-	pack_array(out, 10);
+	pack_array(out, 11);
 	pack_u64(out, configured->id);
 	pack_string(out, slice_of(configured->name));
 	pack_string(out, slice_of(configured->address));
@@ -212,6 +212,7 @@ encode_member(struct buffer *out, const struct status_half *half, struct namespa
 	pack_u64(out, configured->standing);
 	pack_u64(out, configured->aim);
 	pack_u64(out, lag_of(half, member));
+	pack_string(out, slice_of(member->site));
 	return error;
 }
 

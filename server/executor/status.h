@@ -46,6 +46,7 @@ struct status_half {
 		char name[MEMBER_NAME_MAX + 1];
 		char peer_address[MEMBER_ADDRESS_MAX + 1];
 		char client_address[MEMBER_ADDRESS_MAX + 1]; /* empty: not heard from yet */
+		char site[MEMBER_NAME_MAX + 1];
 		uint8_t role;
 		bool is_reachable;
 		uint64_t matched;

@@ -14,6 +14,7 @@
 #include "server/member/leadership.h"
 #include "server/member/levels.h"
 #include "server/member/peers.h"
+#include "server/member/placement.h"
 #include "server/member/pledges.h"
 #include "server/member/proposals.h"
 #include "server/member/request/forward.h"
@@ -309,6 +310,7 @@ release_parts(struct member *member)
 	free(member->levels);
 	free(member->checkpoints);
 	free(member->expiry);
+	placement_free(member->placement);
 	changes_free(member);
 	snapshots_free(member);
 	links_free(member->links);
@@ -387,6 +389,7 @@ member_new(const struct member_options *options, struct member **result, char *w
 	member->levels = levels_new();
 	member->checkpoints = checkpoints_new();
 	member->expiry = expiry_new();
+	member->placement = placement_new();
 	member->membership.version = 1;
 	error = startup_open(member, &opened, why);
 	if (error) {

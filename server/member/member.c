@@ -12,6 +12,7 @@
 #include "server/member/lifecycle.h"
 #include "server/member/link_loss.h"
 #include "server/member/peers.h"
+#include "server/member/placement.h"
 #include "server/member/pledges.h"
 #include "server/member/proposals.h"
 #include "server/member/request/about.h"
@@ -378,6 +379,7 @@ housekeep(struct member *member)
 	keepalives_tick(member);
 	expiry_tick(member);
 	checkpoints_tick(member);
+	placement_tick(member);
 	pledges_tick(member);
 	levels_tick(member);
 	log_access_mode(member);

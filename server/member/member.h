@@ -138,6 +138,7 @@ struct member_options {
 	unsigned cache_entries;
 	unsigned defer_ms;      /* default PAXOS_DEFER_MS */
 	unsigned in_flight_max; /* a power of two */
+	unsigned placement_slack;
 	size_t watch_output_max;
 	unsigned keepalives_max;    /* that are not yet answered */
 	unsigned late_renewals;     /* in a second, that postpone expiry */

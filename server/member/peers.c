@@ -359,6 +359,7 @@ on_frame(void *owner, uint64_t from, const struct frame *frame)
 		[FRAME_CHECKPOINT] = checkpoints_on_frame,
 		[FRAME_PLEDGES] = pledges_on_news,
 		[FRAME_RESTORE] = restoring_on_frame,
+		[FRAME_LOAD] = loads_on_frame,
 	};
 
 	if (frame->type >= sizeof handlers / sizeof handlers[0] || !handlers[frame->type])

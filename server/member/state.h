@@ -5,6 +5,7 @@
 #include "server/auth/allowances.h"
 #include "server/auth/verifier.h"
 #include "server/executor/executor.h"
+#include "server/member/loads.h"
 #include "server/member/member.h"
 #include "server/member/request/slow.h"
 #include "server/member/session/bindings.h"
@@ -192,6 +193,8 @@ struct member {
 	struct levels *levels;
 	struct checkpoints *checkpoints;
 	struct leader_site *leader_site;
+	struct placement *placement;
+	struct loads loads;
 	struct bindings bindings;
 	struct watchdog watchdog;
 	struct bootstrap bootstrap;

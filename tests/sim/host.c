@@ -16,6 +16,7 @@
 #include "tests/sim/changes.h"
 #include "tests/sim/check/check_restore.h"
 #include "tests/sim/disk.h"
+#include "tests/sim/moves.h"
 #include "tests/sim/network.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/workload/living.h"
@@ -726,6 +727,9 @@ fill_options(struct host *host, struct member_options *options)
 	options->keepalives_max = (unsigned)drawn->keepalives_max;
 	options->late_renewals = drawn->expiry_grace_ms != 0 ? 1 : 0;
 	options->expiry_grace_ms = (unsigned)drawn->expiry_grace_ms;
+	options->placement_slack = 1;
+	if (drawn->client_sites)
+		options->site = moves_site_of(host);
 	options->snapshot_lag = drawn->snapshot_lag;
 	options->scrub_interval_ms = drawn->scrub_ms;
 	options->log_pages = drawn->log_pages;

@@ -569,11 +569,27 @@ draw_rejections(struct options *options, uint64_t seed)
 		options->f_reject = random_between(&random, 1, 16);
 }
 
+/* Clients make planned moves in every seed, as members suggest.  In a third they also move at
+ * random, and in a quarter they have sites.  Some seeds without stateful clients check the result.
+ */
+static void
+draw_moves(struct options *options, struct random *random)
+{
+	if (options->members < 2 || options->drills > 0)
+		return;
+	if (random_below(random, 3) == 0)
+		options->move_every_ms = ONE_OF(20, 100, 500);
+	options->client_sites = random_below(random, 4) == 0;
+	options->placement = options->living == 0 && !options->put_back && options->newcomer == 0 &&
+	                     options->laden_ms == 0 && random_below(random, 5) == 0;
+}
+
 void
 options_draw(struct options *options, uint64_t seed)
 {
 	struct random keepalive_random = random_for(seed, '%');
 	struct random zookeeper_random = random_for(seed, 'Z');
+	struct random move_random = random_for(seed, 'M');
 	struct random listing_random = random_for(seed, 'L');
 	struct random check_random = random_for(seed, 'C');
 	struct random recipe_random = random_for(seed, 'T');
@@ -632,6 +648,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_zookeeper(options, &zookeeper_random);
 	draw_keepalives(options, &keepalive_random);
 	drills_draw(options, seed);
+	draw_moves(options, &move_random);
 	leave_a_leader(options);
 	fit_demand(options);
 	fit_bursts(options);
@@ -659,6 +676,7 @@ options_draw_beyond(struct options *options, uint64_t seed)
 	options->f_misdirect = random_below(random, 8);
 	options->f_hang = 0;
 	options->drills = 0;
+	options->placement = 0;
 	options->put_back = 0;
 	options->change_every_ms = options->newcomer = options->leaves = 0;
 	options->f_restore = options->beyond == 2 ? random_below(random, 8) : 0;

@@ -25,7 +25,7 @@ tests_of() {
 	for file in "$@"; do
 		case $file in
 		shared/*) layers='shared base client discovery' ;;
-		client/api/* | client/base/* | client/session/* | client/recipes/*) layers=client ;;
+		client/api/* | client/base/* | client/session/* | client/recipes/*) layers='client member' ;;
 		server/*) layers="$(cut -d/ -f2 <<<"$file") executor member" ;;
 		*) layers=$(cut -d/ -f2 <<<"$file") ;;
 		esac

@@ -12,6 +12,7 @@
 #include "shared/base/error.h"
 #include "tests/sim/backup_fetch.h"
 #include "tests/sim/changes.h"
+#include "tests/sim/check/check_placement.h"
 #include "tests/sim/check/check_restore.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/drills.h"
@@ -19,6 +20,7 @@
 #include "tests/sim/history.h"
 #include "tests/sim/host.h"
 #include "tests/sim/memory.h"
+#include "tests/sim/moves.h"
 #include "tests/sim/network.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/put_back.h"
@@ -68,6 +70,7 @@ catch_signals(void)
 enum phase {
 	PHASE_FAULTS,
 	PHASE_DRAIN,
+	PHASE_PLACE,
 	PHASE_WRITE,
 	PHASE_READ,
 	PHASE_CONVERGE,
@@ -79,6 +82,7 @@ struct run {
 	struct world world;
 	enum phase phase;
 	uint64_t since_us, until_us;
+	struct check_placement *placement; /* from PHASE_PLACE on */
 };
 
 static void
@@ -137,6 +141,27 @@ check_writes(struct world *world)
 	}
 }
 
+/* Check the placement of the clients if the seed does that, and then go on to the last writes. */
+static void
+await_placement(struct run *run)
+{
+	struct world *world = &run->world;
+	const char *problem = NULL;
+
+	if (world->options.placement && run->placement == NULL) {
+		run->placement = check_placement_begin(world);
+		enter(run, PHASE_PLACE, PLACEMENT_WITHIN_US);
+	}
+	if (run->placement != NULL)
+		problem = check_placement_problem(run->placement);
+	if (problem == NULL) {
+		workload_ask_write(world);
+		enter(run, PHASE_WRITE, PROGRESS_US);
+	} else if (world->now_us > run->until_us) {
+		world_fail(world, "placement", "the placement does not converge: %s", problem);
+	}
+}
+
 /* What is to be done next; false when the seed is through. */
 static bool
 advance(struct run *run)
@@ -163,12 +188,12 @@ advance(struct run *run)
 		if (workload_is_done(world->workload) && living_is_idle(world->living) &&
 		    zookeeper_is_done(world->zookeeper) &&
 		    world->now_us >= run->since_us + SETTLE_US(world)) {
-			workload_ask_write(world);
-			enter(run, PHASE_WRITE, PROGRESS_US);
+			await_placement(run);
 		} else if (is_late) {
 			stuck(run, "not every call has ended");
 		}
 		return true;
+	case PHASE_PLACE: await_placement(run); return true;
 	case PHASE_WRITE:
 		if (workload_is_answered(world)) {
 			check_writes(world);
@@ -219,6 +244,7 @@ begin_faults(struct world *world, void *argument, uint64_t number)
 	(void)number;
 	faults_begin(world);
 	changes_begin(world);
+	moves_begin(world);
 }
 
 static void
@@ -356,6 +382,7 @@ run_seed(uint64_t seed, const struct options *options, bool is_tracing, bool rep
 	result->statistics = world->statistics;
 	empty(world);
 	running = NULL;
+	free(run->placement);
 	free(run);
 	memory_end();
 }

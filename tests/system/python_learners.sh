@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Caches, candidates and shared registrations through a learner.
+# Caches, candidates and shared registrations through a learner; the arguments for placement.
 set -eu
 # shellcheck source=tests/support/pytest.sh
 . tests/support/pytest.sh
-run_pytest tests/python/test_learners.py
+run_pytest tests/python/test_learners.py tests/python/test_placement.py

@@ -35,6 +35,7 @@ ReadyIds = c_uint64 * READY_MAX
 
 _BATCH = 64  # events of one object before the others get their turn
 _LOG, _STATE, _LOSS = 1, 2, 3
+_MOVES = ("", "off", "named", "any")
 _LEVELS = {1: logging.WARNING, 2: logging.INFO, 3: logging.DEBUG}
 _STATES = ("connected", "suspended", "expired")
 _STATE_NUMBERS = struct.Struct("=IIIQQ")
@@ -160,7 +161,8 @@ class ClientCore:
                  user: Optional[Text] = None, password: Optional[Text] = None, token: Optional[Text] = None,
                  resume: "Optional[tuple[int, bytes]]" = None, *, credentials: Optional[FileName] = None,
                  tls: Optional[Tls] = None, access_key: Optional[FileName] = None,
-                 on_loss: Optional[Callable[[Change], object]] = None) -> None:
+                 on_loss: Optional[Callable[[Change], object]] = None, site: Optional[Text] = None,
+                 moves: Optional[str] = None) -> None:
         self._check_callback(on_state, "on_state")
         self._check_callback(on_loss, "on_loss")
         self._state_listeners = [on_state] if on_state is not None else []
@@ -182,6 +184,8 @@ class ClientCore:
             options.tls = ctypes.pointer(_tls_structure(tls))
         if resume is not None:
             options.resume = ctypes.pointer(_key_structure(resume))
+        options.extra = ctypes.pointer(_structures.ExtraOptions(
+            optional_text(site, "site"), 0 if moves is None else _arguments.choice(_MOVES, moves, "moves")))
         self._open_client(options)
 
     def _open_client(self, options: _structures.Options) -> None:
@@ -393,7 +397,7 @@ class ClientCore:
         reader = ask(_statistics, self._client_id, "client")
         numbers = reader.numbers(_STATISTICS)
         times = [microseconds / 1e6 for microseconds in numbers[7:10]]
-        return Statistics._make((*numbers[:7], *times, *numbers[10:], reader.optional_text()))
+        return Statistics._make((*numbers[:7], *times, *numbers[10:], reader.optional_text(), reader.u64()))
 
 
 def log_exception(callback: object) -> None:

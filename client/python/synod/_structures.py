@@ -29,13 +29,18 @@ class SessionKey(ctypes.Structure):
     _fields_ = [("id", c_uint64), ("secret", ctypes.c_uint8 * 64), ("secret_size", c_size_t)]
 
 
+class ExtraOptions(ctypes.Structure):
+    c_name = "synod_extra_options"
+    _fields_ = [("site", c_char_p), ("moves", c_uint64), reserved(14)]
+
+
 class Options(ctypes.Structure):
     c_name = "synod_options"
     _fields_ = [("endpoints", c_char_p), ("session_timeout_ms", c_uint), ("call_timeout_ms", c_uint),
                 ("on_state", c_void_p), ("on_loss", c_void_p), ("context", c_void_p), ("own_loop", c_bool),
                 ("on_state_info", c_void_p), ("on_log", c_void_p), ("log_level", c_uint64),
                 ("credentials", c_char_p), ("tls", POINTER(Tls)), ("login", POINTER(Login)),
-                ("resume", POINTER(SessionKey)), reserved(1)]
+                ("resume", POINTER(SessionKey)), ("extra", POINTER(ExtraOptions))]
 
 
 class Call(ctypes.Structure):

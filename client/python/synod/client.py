@@ -46,4 +46,6 @@ class Client(
     tls              a Tls with your own PEM files, instead of credentials
     access_key       the file access.key of a member's data directory, for full access at that member
     on_loss          called with a Change when a node of this session is deleted by a request or taken over
+    site             prefer the members of this site; default: $SYNOD_SITE or the credentials file
+    moves            where planned moves may lead: "off", "named" (the endpoints) or "any"; default: $SYNOD_MOVES
     """

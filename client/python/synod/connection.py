@@ -60,3 +60,4 @@ class Statistics(NamedTuple):
     watches: int
     queued_events: int
     member: Optional[str]  # None: none is connected
+    moves: int  # planned moves to another member

@@ -16,6 +16,7 @@
 #include "server/member/request/pending.h"
 #include "server/member/request/reads.h"
 #include "server/member/request/turns.h"
+#include "server/member/sites.h"
 #include "server/member/snapshots.h"
 #include "server/member/state.h"
 #include "server/member/zookeeper/listener.h"
@@ -52,6 +53,7 @@ fill_members(struct member *member, struct status_half *half)
 		memcpy(row->peer_address, known->address, sizeof row->peer_address);
 		memcpy(row->client_address, member->membership.client_addresses[i],
 		       sizeof row->client_address);
+		snprintf(row->site, sizeof row->site, "%s", sites_of(member, known->id));
 		row->role = ROLE_FOLLOWER;
 		if (is_self)
 			row->role = (uint8_t)member->view.role;

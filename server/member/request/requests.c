@@ -7,6 +7,7 @@
 #include "server/member/feed.h"
 #include "server/member/leadership.h"
 #include "server/member/levels.h"
+#include "server/member/placement.h"
 #include "server/member/proposals.h"
 #include "server/member/request/about.h"
 #include "server/member/request/audit.h"
@@ -553,6 +554,7 @@ on_gone(void *owner, struct client *client)
 	for (; client->watch_count > 0; client->watch_count--)
 		payers_give(&client->payers, LIMIT_WATCHES);
 	bindings_forget(&member->bindings, client);
+	placement_forget(member->placement, client);
 	/* Its requests go on; their answers are dropped with the connection. */
 	if (!client->is_watching)
 		return;
@@ -585,6 +587,7 @@ const struct clients_handler requests_handler = {
 	.on_keepalive = keepalives_on_client,
 	.on_login = on_login,
 	.on_gone = on_gone,
+	.on_ping = placement_on_ping,
 	.away_ms = away_ms,
 	.members_news = members_news,
 };

@@ -8,6 +8,8 @@
 #include "client/api/handle.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "tests/sim/check/check_placement.h"
+#include "tests/sim/moves.h"
 
 #define ENDPOINTS_SIZE 256
 #define UNDER_WAY_MAX  8
@@ -279,8 +281,11 @@ open_handle(struct living_client *client)
 	struct synod_hook_options hook = {.on_time = on_time, .context = client};
 	char endpoints[ENDPOINTS_SIZE] = "";
 	struct synod_login login;
+	const struct synod_extra_options extra = {.site = moves_site_of(host),
+	                                          .moves = SYNOD_MOVES_NAMED};
 	struct synod_options options = {
 		.endpoints = endpoints,
+		.extra = &extra,
 		.session_timeout_ms = (unsigned)world->options.living_timeout_ms,
 		.call_timeout_ms = (unsigned)world->options.call_timeout_ms,
 		.on_state = on_state,
@@ -389,7 +394,7 @@ living_run(struct host *host)
 
 	client->session = session_id(session);
 	client->deadline_us = atomic_load(&session->public_deadline_us);
-	actor_run(session->actor);
+	check_placement_run_client(host);
 	if (client->is_closing) {
 		go_on_closing(client);
 		return;

@@ -8,7 +8,9 @@
 #include "client/api/handle.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "tests/sim/check/check_placement.h"
 #include "tests/sim/history.h"
+#include "tests/sim/moves.h"
 #include "tests/sim/workload/living.h"
 
 #define ENDPOINTS_SIZE 256
@@ -107,7 +109,7 @@ workload_run(struct host *host)
 
 	host->client->session = session_id(session);
 	host->client->deadline_us = atomic_load(&session->public_deadline_us);
-	actor_run(session->actor);
+	check_placement_run_client(host);
 }
 
 /* ---- operations ---- */
@@ -394,8 +396,11 @@ workload_start(struct host *host)
 	struct environment environment = {
 		.transport = &host->place.transport, .clock = &host->clock, .mode = ACTOR_MANUAL};
 	char endpoints[ENDPOINTS_SIZE] = "";
+	const struct synod_extra_options extra = {.site = moves_site_of(host),
+	                                          .moves = SYNOD_MOVES_NAMED};
 	struct synod_options options = {
 		.endpoints = endpoints,
+		.extra = &extra,
 		.session_timeout_ms = (unsigned)world->options.session_timeout_ms,
 		.call_timeout_ms = (unsigned)world->options.call_timeout_ms,
 		.on_state = on_state,

@@ -115,6 +115,18 @@ service_keeps_the_abbreviation_of_access_key(void **state)
 	assert_means(command, (char *)"--a", OPTION_ACCESS_KEY);
 }
 
+static void
+site_and_moves_make_no_abbreviation_ambiguous(void **state)
+{
+	const struct command *command = commands;
+
+	(void)state;
+	while (strcmp(command->name, "quota") != 0)
+		command++;
+	assert_means(command, (char *)"--s", OPTION_SOFT);
+	assert_means(command, (char *)"--si", OPTION_SITE);
+}
+
 int
 main(void)
 {
@@ -122,6 +134,7 @@ main(void)
 		cmocka_unit_test(abbreviations_keep_their_meaning),
 		cmocka_unit_test(new_commands_guess_nothing),
 		cmocka_unit_test(service_keeps_the_abbreviation_of_access_key),
+		cmocka_unit_test(site_and_moves_make_no_abbreviation_ambiguous),
 	};
 
 	alarm(120);

@@ -105,7 +105,7 @@ members_lists_everybodys_addresses_and_who_can_be_reached(void **state)
 	for (unsigned i = 0; i < 3; i++) {
 		const struct stage_member *row = &stage->members[i];
 
-		assert_int_equal(cursor_array(&cursor), 10);
+		assert_int_equal(cursor_array(&cursor), 11);
 		assert_int_equal(cursor_u64(&cursor), i + 1);
 		assert_true(slice_equal(cursor_string(&cursor), slice_of(row->name)));
 		assert_true(slice_equal(cursor_string(&cursor), slice_of(row->peers)));
@@ -116,6 +116,7 @@ members_lists_everybodys_addresses_and_who_can_be_reached(void **state)
 		assert_int_equal(cursor_u64(&cursor), STANDING_VOTER);
 		assert_int_equal(cursor_u64(&cursor), STANDING_VOTER);
 		cursor_skip(&cursor, 1);
+		assert_int_equal(cursor_string(&cursor).size, 0);
 		cursor_leave(&cursor);
 	}
 	assert_false(cursor.failed);
