@@ -20,7 +20,8 @@ bool
 backlog_is_open(const struct backlog *backlog)
 {
 	return backlog->retry_us == 0 && backlog->sent_count < backlog->window &&
-	       (backlog->sent_bytes < BACKLOG_SENT_MAX || PLANTED(CLIENT_SENDS_ALL)) &&
+	       (backlog->sent_bytes < BACKLOG_SENT_MAX ||
+	        backlog->sent_bytes < backlog->distant_bytes || PLANTED(CLIENT_SENDS_ALL)) &&
 	       !TAILQ_EMPTY(&backlog->queue);
 }
 
@@ -31,6 +32,7 @@ backlog_send(struct backlog *backlog)
 
 	TAILQ_REMOVE(&backlog->queue, call, link);
 	TAILQ_INSERT_TAIL(&backlog->sent, call, link);
+	backlog->is_alone = backlog->sent_count == 0;
 	backlog->sent_count++;
 	call->sent_bytes = call->body.size;
 	backlog->sent_bytes += call->sent_bytes;
@@ -101,8 +103,23 @@ backlog_on_answer(struct backlog *backlog)
 }
 
 void
+backlog_measure(struct backlog *backlog, const struct call *call, uint64_t now_us)
+{
+	/* A repeated write may get a stored response, without the way to a majority. */
+	if (call->attempts > 1)
+		return;
+	distance_note(&backlog->distance, now_us - call->sent_us,
+	              backlog->is_alone && call->sent_bytes <= DISTANCE_QUIET_BYTES);
+	window_note(&backlog->path, call->sent_bytes, call->sent_us, now_us,
+	            distance_us(&backlog->distance));
+	backlog->distant_bytes = window_bytes(&backlog->path, now_us, BACKLOG_DISTANT_MAX);
+}
+
+void
 backlog_on_connection(struct backlog *backlog)
 {
+	backlog->distant_bytes = 0;
+	backlog->path = (struct window){0};
 	backlog->retry_us = 0;
 	backlog->window = backlog->trouble_since_us != 0 ? 1 : SESSION_WINDOW;
 }

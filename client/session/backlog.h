@@ -15,9 +15,13 @@
 #define CLIENT_SESSION_BACKLOG_H
 
 #include "client/session/call.h"
+#include "shared/net/window.h"
 
 /* No more is sent while so much is unanswered: pings and keepalives leave behind it. */
 #define BACKLOG_SENT_MAX (2u << 20)
+/* The same at most over a long round trip, where most of it is in transit.  Reads have the rest of
+ * AWAITED_BYTES_MAX. */
+#define BACKLOG_DISTANT_MAX (6u << 20)
 
 struct backlog {
 	struct call_list queue; /* to be sent */
@@ -25,6 +29,10 @@ struct backlog {
 	unsigned window;        /* calls that may be sent and unanswered */
 	unsigned sent_count;
 	size_t sent_bytes;
+	size_t distant_bytes; /* replaces BACKLOG_SENT_MAX if it is larger */
+	bool is_alone;        /* there has been no other among the sent since the last was sent */
+	struct distance distance;
+	struct window path;
 	uint64_t retry_us;         /* send everything again then; 0: no need */
 	uint64_t trouble_since_us; /* 0: none */
 	int trouble_error; /* the last transient refusal; SYNOD_OK: none since the last success */
@@ -52,6 +60,9 @@ void backlog_on_refusal(struct backlog *backlog, int error, uint64_t now_us, uin
 
 /* A call was answered for good. */
 void backlog_on_answer(struct backlog *backlog);
+
+/* CALL, which is still among the sent, has its answer: learn the distance and the rate from it. */
+void backlog_measure(struct backlog *backlog, const struct call *call, uint64_t now_us);
 
 /* There is a new connection: no need to wait. */
 void backlog_on_connection(struct backlog *backlog);

@@ -512,6 +512,8 @@ on_answer(struct session *session, struct call *call, const struct response *res
 		session_log(session, SYNOD_LOG_INFO, "%s are accepted again after %" PRIu64 " ms",
 		            name_of(session, backlog),
 		            (session->now_us - backlog->trouble_since_us) / 1000);
+	if (is_write(call) && error == SYNOD_OK)
+		backlog_measure(backlog, call, session->now_us);
 	backlog_on_answer(backlog);
 	uplink_was_useful(&session->uplink);
 	backlog_remove(backlog, call, true);

@@ -75,6 +75,61 @@ sends_no_more_than_so_many_bytes_ahead(void **state)
 	assert_true(backlog_is_open(&backlog));
 }
 
+/* Send the next call and answer it after TOOK_US. */
+static void
+exchange(uint64_t *now_us, uint64_t took_us)
+{
+	struct call *call = backlog_send(&backlog);
+
+	call->sent_us = *now_us;
+	*now_us += took_us;
+	backlog_measure(&backlog, call, *now_us);
+	backlog_remove(&backlog, call, true);
+	TAILQ_INSERT_TAIL(&backlog.queue, call, link);
+}
+
+/* Send as much as is allowed, and answer all of it after TOOK_US.  Returns the number of calls. */
+static unsigned
+burst(uint64_t *now_us, uint64_t took_us)
+{
+	unsigned count = 0;
+
+	for (; backlog_is_open(&backlog); count++)
+		backlog_send(&backlog)->sent_us = *now_us;
+	*now_us += took_us;
+	for (unsigned i = 0; i < count; i++) {
+		struct call *call = TAILQ_FIRST(&backlog.sent);
+
+		backlog_measure(&backlog, call, *now_us);
+		backlog_remove(&backlog, call, true);
+		TAILQ_INSERT_TAIL(&backlog.queue, call, link);
+	}
+	return count;
+}
+
+/* The calls per burst in the end, if a lone write takes ALONE_US and a burst 80 ms. */
+static unsigned
+settled_burst(uint64_t alone_us)
+{
+	uint64_t now_us = 100000000;
+
+	for (unsigned i = 0; i < 3; i++)
+		exchange(&now_us, alone_us);
+	for (unsigned i = 0; i < COUNT; i++)
+		calls[i].body.size = BACKLOG_SENT_MAX;
+	for (unsigned i = 0; i < 20; i++)
+		burst(&now_us, 80000);
+	return burst(&now_us, 80000);
+}
+
+static void
+sends_further_ahead_over_a_long_round_trip_but_not_into_a_queue(void **state)
+{
+	assert_int_equal(settled_burst(80000), BACKLOG_DISTANT_MAX / BACKLOG_SENT_MAX);
+	set_up(state);
+	assert_int_equal(settled_burst(5000), 1);
+}
+
 static void
 puts_a_number_back_in_its_place(void **state)
 {
@@ -176,6 +231,8 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(goes_back_to_the_first_that_was_sent, set_up),
 		cmocka_unit_test_setup(sends_no_more_than_so_many_bytes_ahead, set_up),
+		cmocka_unit_test_setup(
+			sends_further_ahead_over_a_long_round_trip_but_not_into_a_queue, set_up),
 		cmocka_unit_test_setup(puts_a_number_back_in_its_place, set_up),
 		cmocka_unit_test_setup(sends_one_more_for_each_that_gets_through, set_up),
 		cmocka_unit_test_setup(sends_one_at_a_time_until_one_gets_through, set_up),
