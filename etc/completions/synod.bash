@@ -217,7 +217,7 @@ _synod_argument()
 	"session 0") _synod_words ls show end ;;
 	"bench 0") _synod_words write read mixed create gap watch sessions lock ephemeral list discovery pause ;;
 	"settings 0") _synod_words set reset ;;
-	"settings 1") _synod_words container_linger_ms ;;
+	"settings 1") _synod_words container_linger_ms leader_site ;;
 	"quota 0") if [[ $typed == /* ]]; then _synod_paths; else _synod_words set remove; fi ;;
 	"service 0") _synod_words show add report drain undrain remove brake ;;
 	"resolve 0" | "register 0" | "service 1") _synod_offer "${synod[@]}" ls /services ;;

@@ -104,7 +104,7 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
         case 'settings 0'
             __synod_words set reset
         case 'settings 1'
-            __synod_words container_linger_ms
+            __synod_words container_linger_ms leader_site
         case 'quota 0'
             string match -q -- '/*' "$argv[5]"; and __synod_paths $argv[5..-1]; or __synod_words set remove
         case 'service 0'

@@ -4,10 +4,13 @@
 
 #include "server/executor/internal.h"
 #include "server/namespace/revision.h"
+#include "server/namespace/settings.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
+
+_Static_assert(SETTING_NAME_MAX == MEMBER_NAME_MAX, "leader_site must be able to name any site");
 
 /* Return a copy of the configuration if it has changed since the last report, else NULL. */
 static struct configuration *
@@ -58,6 +61,9 @@ report_progress(struct executor *executor)
 	item->naming = executor->is_down
 	                       ? ENSEMBLE_UNNAMED
 	                       : namespace_ensemble(executor->namespace, item->ensemble_id);
+	if (!executor->is_down)
+		memcpy(item->leader_site, settings_leader_site(executor->namespace),
+		       sizeof item->leader_site);
 	item->configuration = new_configuration(executor);
 	item->done = executor->done;
 	item->ended_watches = ended_watches;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "server/namespace/acl/view.h"
+#include "server/namespace/settings.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
@@ -134,6 +135,7 @@ status_encode(struct buffer *out, const struct status_half *half, struct namespa
 		.zookeeper_clients = half->zookeeper_clients,
 		.acl_nodes = namespace_acl_nodes(namespace),
 		.site = slice_of(half->site),
+		.leader_site = slice_of(settings_leader_site(namespace)),
 		.write_window_bytes = half->write_window_bytes,
 	};
 

@@ -11,6 +11,7 @@
 #include "server/member/changes.h"
 #include "server/member/checkpoints.h"
 #include "server/member/feed.h"
+#include "server/member/leader_site.h"
 #include "server/member/leadership.h"
 #include "server/member/levels.h"
 #include "server/member/peers.h"
@@ -303,6 +304,7 @@ release_parts(struct member *member)
 	forwards_free(member);
 	reads_free(member);
 	turns_free(member);
+	leader_site_free(member->leader_site);
 	keepalives_free(member);
 	pendings_free_pool(member);
 	free(member->feed);
@@ -380,6 +382,7 @@ member_new(const struct member_options *options, struct member **result, char *w
 	if (member->options.in_flight_max == 0)
 		member->options.in_flight_max = IN_FLIGHT_MAX;
 	member->turns = turns_new();
+	member->leader_site = leader_site_new();
 	member->proposals = proposals_new(member->options.in_flight_max * SLOTS_PER_FLIGHT);
 	member->forwards = forwards_new(member->options.in_flight_max * SLOTS_PER_FLIGHT);
 	member->reads = reads_new();

@@ -7,6 +7,7 @@
 #include "server/member/changes.h"
 #include "server/member/checkpoints.h"
 #include "server/member/feed.h"
+#include "server/member/leader_site.h"
 #include "server/member/leadership.h"
 #include "server/member/levels.h"
 #include "server/member/lifecycle.h"
@@ -220,8 +221,10 @@ on_progress(struct member *member, struct progress_item *item)
 	expiry_on_progress(member, item);
 	if (item->level > member->level)
 		member->level = item->level;
-	if (item->applied > 0) /* else the database is closed */
+	if (item->applied > 0) { /* else the database is closed */
 		member->access.is_enabled = item->is_restricted;
+		leader_site_set(member, item->leader_site);
+	}
 	levels_on_naming(member, item->naming, item->ensemble_id);
 	member->disk.cannot_commit = item->lacks_room;
 	note_low_space(member);
@@ -387,6 +390,8 @@ housekeep(struct member *member)
 	snapshots_tick(member);
 	report_stalls(member);
 	watchdog_tick(member);
+	leader_site_tick(member);
+	sites_tick(member);
 	zookeeper_listener_tick(member);
 	links_set_eager(member->links, bootstrap_is_founding(member));
 	leadership_log_contact(member);

@@ -17,6 +17,9 @@ struct site_report {
 /* The site of member ID, which may be this one.  Empty if it has none, or has not reported it. */
 const char *sites_of(const struct member *member, uint64_t id);
 
+/* Update this member's report, send it if it has changed, and update the write path's distance. */
+void sites_tick(struct member *member);
+
 /* Append the last SITES_FACT_COUNT fields of FACTS to OUT. */
 #define SITES_FACT_COUNT 4
 void sites_encode_facts(const struct member *member, struct buffer *out);

@@ -1,6 +1,8 @@
 /* Keeps the in-memory copy of the ensemble's settings equal to their nodes. */
 #include "server/namespace/settings.h"
 
+#include <string.h>
+
 #include "server/namespace/node.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
@@ -11,6 +13,7 @@ settings_load(struct namespace *namespace)
 	struct settings_cache *cache = &namespace->settings;
 
 	cache->is_stale = false;
+	memset(cache->leader_site, 0, sizeof cache->leader_site);
 	for (size_t i = 0; i < ENSEMBLE_SETTING_COUNT; i++) {
 		const struct ensemble_setting *setting = &ensemble_settings[i];
 		struct node *node;
@@ -21,6 +24,8 @@ settings_load(struct namespace *namespace)
 		if (node == NULL ||
 		    !ensemble_setting_parse(setting, node_data(node), &cache->values[i]))
 			cache->values[i] = setting->default_value;
+		else if (i == SETTING_LEADER_SITE)
+			memcpy(cache->leader_site, node_data(node).bytes, node_data(node).size);
 	}
 	return SYNOD_OK;
 }
@@ -37,4 +42,10 @@ int
 settings_settle(struct namespace *namespace)
 {
 	return namespace->settings.is_stale ? settings_load(namespace) : SYNOD_OK;
+}
+
+const char *
+settings_leader_site(const struct namespace *namespace)
+{
+	return namespace->settings.leader_site;
 }

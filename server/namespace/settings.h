@@ -8,6 +8,7 @@
 struct settings_cache {
 	bool is_stale; /* the present command may have changed a setting */
 	uint64_t values[ENSEMBLE_SETTING_COUNT];
+	char leader_site[SETTING_NAME_MAX + 1];
 };
 
 /* Read the settings when the database is opened.  Returns SYNOD_OK, or a fault. */
@@ -16,5 +17,8 @@ int settings_load(struct namespace *namespace);
 void settings_note(struct namespace *namespace, const struct operation *operation);
 /* Call this at the end of every command: a change applies from the next command on. */
 int settings_settle(struct namespace *namespace);
+
+/* The preferred site of the leader; empty if there is none. */
+const char *settings_leader_site(const struct namespace *namespace);
 
 #endif

@@ -11,6 +11,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
+#include "shared/net/window.h"
 
 #define BACKOFF_MIN_MS 50
 /* Short, because a member that comes back may be wanted for a majority at once. */
@@ -37,6 +38,11 @@ struct peer {
 	uint64_t timed_ping; /* whose answer is awaited; 0: none is */
 	uint64_t timed_us;   /* when it left */
 	uint64_t round_trip_us;
+	struct distance distance;
+	/* The bytes of frames in both directions: since the last timed ping left, and between the
+	 * one before and that. */
+	uint64_t traffic_bytes[2];
+	uint64_t timed_before_us; /* when the one before left */
 	struct peer *next, *previous;
 };
 
@@ -386,6 +392,16 @@ on_refused(struct peer *peer, const struct frame *frame)
 	report_refusal(peer, error);
 }
 
+/* Judge by the traffic around the ping, of which a share in proportion to TOOK_US was in flight. */
+static bool
+was_quiet(const struct peer *peer, uint64_t took_us)
+{
+	uint64_t span_us = peer->timed_us + took_us - peer->timed_before_us;
+
+	return (peer->traffic_bytes[0] + peer->traffic_bytes[1]) * took_us <=
+	       DISTANCE_QUIET_BYTES * span_us;
+}
+
 /* Usual times, as TCP reckons them: each one counts for an eighth (RFC 6298). */
 static int
 on_pong(struct peer *peer, const struct frame *frame)
@@ -403,6 +419,7 @@ on_pong(struct peer *peer, const struct frame *frame)
 		peer->round_trip_us = (7 * peer->round_trip_us + took_us) / 8;
 	if (peer->round_trip_us == 0)
 		peer->round_trip_us = 1;
+	distance_note(&peer->distance, took_us, was_quiet(peer, took_us));
 	peer->timed_ping = 0;
 	return SYNOD_OK;
 }
@@ -434,6 +451,7 @@ on_frame(struct connection *connection, const struct frame *frame)
 		/* Frames that are still read after the link was given up belong to nobody. */
 		if (up_peer(links, peer->member) != peer)
 			return SYNOD_OK;
+		peer->traffic_bytes[0] += frame->body.size;
 		return links->options.handler->on_frame(links->options.owner, peer->member, frame);
 	}
 }
@@ -518,6 +536,9 @@ ping(struct peer *peer)
 	CHECK(!links->scratch.failed);
 	if (peer->timed_ping == 0) {
 		peer->timed_ping = links->ping_number;
+		peer->traffic_bytes[1] = peer->traffic_bytes[0];
+		peer->traffic_bytes[0] = 0;
+		peer->timed_before_us = peer->timed_us;
 		peer->timed_us = clock_now_us(links->options.clock);
 	}
 	connection_write(peer->connection, buffer_slice(&links->scratch));
@@ -795,6 +816,7 @@ links_send_frames(struct links *links, uint64_t member, struct slice frames)
 	if (peer == NULL)
 		return false;
 	connection_write(peer->connection, frames);
+	peer->traffic_bytes[0] += frames.size;
 	peer->has_sent = true;
 	peer->is_written = true;
 	return true;
@@ -862,6 +884,14 @@ links_round_trip_us(const struct links *links, uint64_t member)
 	const struct peer *peer = up_peer((struct links *)links, member);
 
 	return peer != NULL ? peer->round_trip_us : 0;
+}
+
+uint64_t
+links_distance_us(const struct links *links, uint64_t member)
+{
+	const struct peer *peer = up_peer((struct links *)links, member);
+
+	return peer != NULL ? distance_us(&peer->distance) : 0;
 }
 
 struct connection *

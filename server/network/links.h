@@ -103,6 +103,8 @@ bool links_is_up(const struct links *links, uint64_t member);
 /* How long a PING to MEMBER and its answer take lately, with what holds either end; 0: not known.
  */
 uint64_t links_round_trip_us(const struct links *links, uint64_t member);
+/* The round trip without queueing (shared/net/window.h); 0 if it is local, not known, or down. */
+uint64_t links_distance_us(const struct links *links, uint64_t member);
 /* The link's connection with a reference for the caller, NULL when down: for answers written by
  * another thread. */
 struct connection *links_connection(struct links *links, uint64_t member);

@@ -9,6 +9,7 @@
 #include "shared/base/error.h"
 #include "shared/protocol/access.h"
 #include "shared/protocol/check_nodes.h"
+#include "shared/protocol/ensemble_settings.h"
 #include "shared/protocol/quota.h"
 #include "tests/sim/host.h"
 #include "tests/sim/workload/living.h"
@@ -197,6 +198,7 @@ is_living_path(const char *path)
 	       strncmp(path, "/consul", strlen("/consul")) == 0 ||
 	       strncmp(path, "/idempotency", strlen("/idempotency")) == 0 ||
 	       strncmp(path, CHECK_NODES_PATH, strlen(CHECK_NODES_PATH)) == 0 ||
+	       strncmp(path, SETTINGS_PATH, strlen(SETTINGS_PATH)) == 0 ||
 	       strncmp(path, ACCESS_PATH, strlen(ACCESS_PATH)) == 0 ||
 	       strncmp(path, QUOTAS_PATH, strlen(QUOTAS_PATH)) == 0;
 }

@@ -19,6 +19,7 @@
 #include "tests/sim/moves.h"
 #include "tests/sim/network.h"
 #include "tests/sim/oracle.h"
+#include "tests/sim/sites.h"
 #include "tests/sim/workload/living.h"
 #include "tests/sim/workload/workload.h"
 #include "tests/sim/workload/zookeeper.h"
@@ -696,6 +697,7 @@ fill_options(struct host *host, struct member_options *options)
 	options->context = host;
 	options->name = host->name;
 	options->data = host->directory;
+	options->site = sites_label(host->world, host->index);
 	options->software = "sim";
 	options->peer_count = changes_founders(host->world);
 	for (unsigned i = 0; i < options->peer_count; i++) {

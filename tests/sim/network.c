@@ -27,6 +27,7 @@ struct link_state {
 struct network {
 	struct world *world;
 	struct link_state links[HOSTS_LIMIT][HOSTS_LIMIT];
+	uint64_t distance_us, bytes_per_s; /* between members */
 };
 
 struct network *
@@ -204,6 +205,30 @@ send_bytes(struct memory_stream *stream, struct slice bytes)
 	}
 }
 
+/* What STREAM sends next, SIZE bytes, arrives no earlier than the link can carry it. */
+static void
+travel(struct memory_stream *stream, size_t size)
+{
+	const struct world *world = stream->place->world;
+	const struct network *network = world->network;
+	uint64_t *arrival_us;
+
+	if (network->distance_us == 0 || stream->peer == NULL)
+		return;
+	arrival_us = &stream->peer->last_arrival_us;
+	if (*arrival_us < world->now_us + network->distance_us)
+		*arrival_us = world->now_us + network->distance_us;
+	if (network->bytes_per_s > 0)
+		*arrival_us += size * SECOND_US / network->bytes_per_s;
+}
+
+void
+network_set_distance(struct network *network, uint64_t us, uint64_t bytes_per_s)
+{
+	network->distance_us = us;
+	network->bytes_per_s = bytes_per_s;
+}
+
 static void
 flush(struct memory_stream *stream)
 {
@@ -211,6 +236,7 @@ flush(struct memory_stream *stream)
 
 	if (is_between_members(stream)) {
 		filter(stream, &out);
+		travel(stream, out.size);
 		send_bytes(stream, buffer_slice(&out));
 		buffer_fini(&out);
 		return;

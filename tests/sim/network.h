@@ -30,6 +30,9 @@ void network_reject(struct network *network, unsigned a, unsigned b, bool is_rej
 /* End all blocks and rejections. */
 void network_unblock_all(struct network *network);
 
+/* From now on links between members take US longer, and carry BYTES_PER_S; 0: any number. */
+void network_set_distance(struct network *network, uint64_t us, uint64_t bytes_per_s);
+
 /* Break the connections between A and B (B < 0: all of A), both ends being told. */
 void network_reset(struct network *network, unsigned a, int b);
 

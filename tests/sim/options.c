@@ -6,6 +6,7 @@
 
 #include "shared/base/check.h"
 #include "tests/sim/drills.h"
+#include "tests/sim/sites.h"
 #include "tests/sim/workload/living.h"
 #include "tests/sim/world.h"
 #include "tests/support/random.h"
@@ -584,10 +585,41 @@ draw_moves(struct options *options, struct random *random)
 	                     options->laden_ms == 0 && random_below(random, 5) == 0;
 }
 
+/* About a quarter of the seeds have a preferred site.  Some end with a scenario of several sites,
+ * whose bounds need all members, short delays and limits that a stream of writes does not reach. */
+static void
+draw_sites(struct options *options, struct random *random)
+{
+	if (options->members < 2 || options->drills != 0 || options->client_sites ||
+	    options->placement || random_below(random, 2) != 0)
+		return;
+	options->sites = random_between(random, 2, options->members);
+	if (options->members < 3 || options->living > 0 || options->put_back ||
+	    options->change_every_ms > 0 || options->newcomer > 0 || options->laden_ms > 0 ||
+	    options->f_hang > 0 || random_below(random, 4) == 0)
+		return;
+	options->wide =
+		ONE_OF(WIDE_LONG_LINKS, WIDE_THIN_LINKS, WIDE_LEADER_SITE, WIDE_LEADER_SITE);
+	options->sites = options->members - random_below(random, 2);
+	options->heartbeat_ms = options->wide == WIDE_LEADER_SITE ? 50 : 100;
+	options->election_ms = 5 * options->heartbeat_ms;
+	options->call_timeout_ms = options->session_timeout_ms = 10000;
+	options->window = options->cache = 1024;
+	options->in_flight_bits = 8;
+	options->segment_bytes = options->wide == WIDE_LEADER_SITE ? 16384 : 262144;
+	options->delay_us = ONE_OF(20, 100, 500);
+	options->jitter_us = ONE_OF(0, 100, 1000);
+	options->sync_us = ONE_OF(50, 200, 2000);
+	options->apply_us = ONE_OF(20, 50, 1000);
+	options->snapshot_lag = 0;
+	options->f_wipe = options->f_rot = options->f_lose = options->f_misdirect = 0;
+}
+
 void
 options_draw(struct options *options, uint64_t seed)
 {
 	struct random keepalive_random = random_for(seed, '%');
+	struct random site_random = random_for(seed, 'W');
 	struct random zookeeper_random = random_for(seed, 'Z');
 	struct random move_random = random_for(seed, 'M');
 	struct random listing_random = random_for(seed, 'L');
@@ -649,6 +681,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_keepalives(options, &keepalive_random);
 	drills_draw(options, seed);
 	draw_moves(options, &move_random);
+	draw_sites(options, &site_random);
 	leave_a_leader(options);
 	fit_demand(options);
 	fit_bursts(options);

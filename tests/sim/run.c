@@ -24,6 +24,7 @@
 #include "tests/sim/network.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/put_back.h"
+#include "tests/sim/sites.h"
 #include "tests/sim/workload/living.h"
 #include "tests/sim/workload/workload.h"
 #include "tests/sim/workload/zookeeper.h"
@@ -34,6 +35,7 @@
 #define DRAIN_US         (120 * SECOND_US)
 #define PROGRESS_US      (60 * SECOND_US)
 #define CONVERGE_US      (60 * SECOND_US)
+#define SITES_US         (300 * SECOND_US)
 
 static struct world *running;
 
@@ -75,6 +77,7 @@ enum phase {
 	PHASE_READ,
 	PHASE_CONVERGE,
 	PHASE_RESTORE,
+	PHASE_SITES,
 	PHASE_DONE,
 };
 
@@ -83,6 +86,7 @@ struct run {
 	enum phase phase;
 	uint64_t since_us, until_us;
 	struct check_placement *placement; /* from PHASE_PLACE on */
+	void *scenario;                    /* of PHASE_SITES */
 };
 
 static void
@@ -223,6 +227,12 @@ advance(struct run *run)
 		if (is_late)
 			stuck(run, "the restored ensemble did not serve and converge");
 		return true;
+	case PHASE_SITES:
+		if (is_late)
+			stuck(run, "the scenario of several sites did not end");
+		return world->options.wide == WIDE_LEADER_SITE
+		               ? !check_leader_site_advance(world, &run->scenario)
+		               : !check_window_advance(world, &run->scenario);
 	default: return false;
 	}
 }
@@ -245,6 +255,7 @@ begin_faults(struct world *world, void *argument, uint64_t number)
 	faults_begin(world);
 	changes_begin(world);
 	moves_begin(world);
+	sites_begin(world);
 }
 
 static void
@@ -318,6 +329,16 @@ restore_backup(struct run *run)
 }
 
 static void
+run_sites(struct run *run)
+{
+	run->world.is_over = false;
+	enter(run, PHASE_SITES, SITES_US);
+	go(run);
+	run->world.is_over = true;
+	free(run->scenario);
+}
+
+static void
 tell(struct world *world)
 {
 	printf("\nseed %lu: broken promise: %s\n  %s\n", (unsigned long)world->seed, world->checker,
@@ -371,6 +392,8 @@ run_seed(uint64_t seed, const struct options *options, bool is_tracing, bool rep
 		check_search(world);
 	if (!world->has_failed && world->backup != NULL && !world->living->chronicle->has_gap)
 		restore_backup(run);
+	if (!world->has_failed && sites_has_scenario(world))
+		run_sites(run);
 	if (world->has_failed && report)
 		tell(world);
 	memset(result, 0, sizeof *result);

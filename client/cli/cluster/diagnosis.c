@@ -127,6 +127,48 @@ judge_acls(struct diagnosis *diagnosis, const struct synod_member_status *member
 		    count, count == 1 ? " has" : "s have");
 }
 
+/* Return true if a voter in SITE responded; with IS_LEADER, only the leader counts. */
+static bool
+has_voter_in(const struct synod_status *status, const struct verdict *verdict, const char *site,
+             bool is_leader)
+{
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct synod_member_status *member = &status->members[i];
+
+		if (member->error == SYNOD_OK && !verdict_is_foreign(verdict, member) &&
+		    strcmp(member->details->site, site) == 0 &&
+		    (is_leader ? strcmp(member->name, verdict->leader) == 0
+		               : strcmp(member->role, "learner") != 0))
+			return true;
+	}
+	return false;
+}
+
+static void
+judge_leader_site(struct diagnosis *diagnosis, const struct synod_status *status,
+                  const struct verdict *verdict)
+{
+	const struct synod_member_status *member = verdict->reference;
+	const char *site =
+		member != NULL && member->details != NULL ? member->details->leader_site : NULL;
+
+	if (site == NULL || site[0] == '\0' || verdict->leader == NULL)
+		return;
+	if (!has_voter_in(status, verdict, site, false))
+		add(diagnosis, "ensemble", "site",
+		    "start a voter with this `site` setting, or choose another site with `synod "
+		    "settings set leader_site NAME`",
+		    "leader_site is %s, but no reachable voter is in that site", site);
+	else if (!has_voter_in(status, verdict, site, true))
+		add(diagnosis, "ensemble", "site",
+		    "wait if a member there failed in the last minutes; after a manual transfer, "
+		    "move leadership back with `synod member transfer NAME`",
+		    "the leader, %s, is outside the preferred site %s", verdict->leader, site);
+	else
+		add(diagnosis, "ensemble", "site", NULL, "the leader is in the preferred site %s",
+		    site);
+}
+
 void
 diagnose_ensemble(struct diagnosis *diagnosis, const struct synod_status *status,
                   const struct verdict *verdict)
@@ -139,6 +181,7 @@ diagnose_ensemble(struct diagnosis *diagnosis, const struct synod_status *status
 		    "the endpoints belong to different ensembles: clients may see different data");
 	judge_versions(diagnosis, status);
 	judge_acls(diagnosis, verdict->reference);
+	judge_leader_site(diagnosis, status, verdict);
 	if (verdict->hashes == HASHES_DIFFER)
 		add(diagnosis, "ensemble", "state",
 		    "back up each member (`synod -e HOST:PORT backup`), then replace the member "

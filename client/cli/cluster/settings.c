@@ -23,36 +23,51 @@ fail_settings(const struct cli *cli, const char *name, int error, const struct s
 	return cli_fail(cli, name, error, result);
 }
 
+struct setting_value {
+	uint64_t number;
+	char name[SETTING_NAME_MAX + 1]; /* empty: none */
+};
+
 /* Read SETTING into *VALUE.  Returns 0 or an exit code. */
 static int
-read_value(struct cli *cli, const struct ensemble_setting *setting, uint64_t *value)
+read_value(struct cli *cli, const struct ensemble_setting *setting, struct setting_value *value)
 {
 	struct synod_result *result = NULL;
 	int error = synod_get(cli->synod, setting->path, NULL, &result);
 	int code = 0;
 
-	*value = setting->default_value;
-	if (error == SYNOD_OK)
-		ensemble_setting_parse(setting,
-		                       (struct slice){result->node.data, result->node.size}, value);
-	else if (error != SYNOD_NOT_FOUND)
+	*value = (struct setting_value){.number = setting->default_value};
+	if (error == SYNOD_OK) {
+		struct slice text = {result->node.data, result->node.size};
+
+		if (ensemble_setting_parse(setting, text, &value->number) && setting->is_name)
+			memcpy(value->name, text.bytes, text.size);
+	} else if (error != SYNOD_NOT_FOUND) {
 		code = fail_settings(cli, setting->name, error, result);
+	}
 	synod_result_free(result);
 	return code;
 }
 
 static void
 add_setting(struct json_writer *json, struct table *table, const struct ensemble_setting *setting,
-            uint64_t value)
+            const struct setting_value *value)
 {
 	json_open(json, NULL, '{');
 	json_string(json, "name", setting->name);
-	json_number(json, "value", value);
-	json_number(json, "default", setting->default_value);
-	json_close(json, '}');
 	table_add(table, "%s", setting->name);
-	table_add(table, "%" PRIu64, value);
-	table_add(table, "%" PRIu64, setting->default_value);
+	if (setting->is_name) {
+		json_string(json, "value", value->name[0] != '\0' ? value->name : NULL);
+		json_string(json, "default", NULL);
+		table_add(table, "%s", table_or_dash(value->name));
+		table_add(table, "-");
+	} else {
+		json_number(json, "value", value->number);
+		json_number(json, "default", setting->default_value);
+		table_add(table, "%" PRIu64, value->number);
+		table_add(table, "%" PRIu64, setting->default_value);
+	}
+	json_close(json, '}');
 	table_add(table, "%s", setting->help);
 }
 
@@ -65,10 +80,10 @@ show_settings(struct cli *cli)
 
 	json_open(&json, NULL, '[');
 	for (size_t i = 0; i < ENSEMBLE_SETTING_COUNT && code == 0; i++) {
-		uint64_t value;
+		struct setting_value value;
 
 		code = read_value(cli, &ensemble_settings[i], &value);
-		add_setting(&json, &table, &ensemble_settings[i], value);
+		add_setting(&json, &table, &ensemble_settings[i], &value);
 	}
 	show_rows(cli, code, &json, &table);
 	return code;

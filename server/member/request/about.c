@@ -10,6 +10,7 @@
 #include "server/executor/status.h"
 #include "server/member/changes.h"
 #include "server/member/feed.h"
+#include "server/member/leader_site.h"
 #include "server/member/leadership.h"
 #include "server/member/peers.h"
 #include "server/member/request/logins.h"
@@ -208,7 +209,6 @@ about_members_without_database(struct member *member, struct pending *pending)
 static void
 transfer_to(struct member *member, struct pending *pending, struct slice body)
 {
-	struct paxos_event event = {.type = EVENT_TRANSFER};
 	const struct member_identity *target = NULL;
 	struct operation transfer;
 
@@ -235,8 +235,7 @@ transfer_to(struct member *member, struct pending *pending, struct slice body)
 		             "that member cannot make progress: `synod status` shows why");
 		return;
 	}
-	event.transfer = target ? target->id : 0;
-	member_step(member, &event);
+	leader_site_transfer(member, target ? target->id : 0);
 	pending_fail(member, pending, SYNOD_OK, NULL);
 }
 

@@ -16,6 +16,9 @@
  * the others want.
  *
  * A leader does so with what other members forward, too, and each of them with what it forwards.
+ *
+ * Bytes that are travelling between distant members delay no other write, so both limits leave room
+ * for them (shared/net/window.h).
  */
 #include "server/member/request/turns.h"
 
@@ -29,6 +32,7 @@
 #include "shared/base/error.h"
 #include "shared/base/hash_map.h"
 #include "shared/base/planted.h"
+#include "shared/net/window.h"
 
 /* A small write costs time as well: so many bytes besides its own. */
 #define WRITE_COST 1024
@@ -76,6 +80,8 @@ struct turns {
 	 */
 	uint64_t little_ms, much_ms;
 	uint64_t choosing_us; /* a quarter of the small writes take less until they are chosen */
+	uint64_t path_us;
+	struct window window;
 };
 
 struct turns *
@@ -92,6 +98,12 @@ size_t
 turns_under_way(const struct member *member)
 {
 	return member->turns->under_way;
+}
+
+void
+turns_set_distance(struct member *member, uint64_t path_us)
+{
+	member->turns->path_us = path_us;
 }
 
 /* ---- flows ---- */
@@ -209,9 +221,11 @@ size_t
 turns_limit(const struct member *member)
 {
 	const struct turns *turns = member->turns;
-	size_t shared = SHARED_BYTES + turns->choosing_us * SHARED_BYTES_PER_US;
+	size_t distant = window_bytes(&turns->window, member->now_us, TURNS_DISTANT_MAX);
+	size_t limit = distant > turns->limit ? distant : turns->limit;
+	size_t shared = SHARED_BYTES + turns->choosing_us * SHARED_BYTES_PER_US + distant;
 
-	return is_shared(member) && shared < turns->limit ? shared : turns->limit;
+	return is_shared(member) && shared < limit ? shared : limit;
 }
 
 /* FLOW has not used up its share, even with COST more. */
@@ -366,6 +380,8 @@ end(struct member *member, struct pending *pending)
 
 	learn_limit(turns, member->now_ms, pending);
 	learn_choosing(turns, pending);
+	window_note(&turns->window, pending->cost, pending->begun_us, member->now_us,
+	            turns->path_us);
 	flow->under_way -= pending->cost;
 	turns->under_way -= pending->cost;
 	if (pending->is_in_turn)

@@ -14,6 +14,9 @@ struct member;
 
 #define TURNS_UNDER_WAY_MIN (512u << 10)
 
+/* The upper bound over a long round trip.  A leader sends one voter no more than this either. */
+#define TURNS_DISTANT_MAX (8u << 20)
+
 /* The bytes that one session may have queued.  Further writes fail with BUSY. */
 #define TURNS_WAITING_MAX (16u << 20)
 
@@ -21,6 +24,9 @@ struct turns *turns_new(void);
 void turns_free(struct member *member);
 size_t turns_under_way(const struct member *member);
 size_t turns_limit(const struct member *member); /* of the bytes in flight, at present */
+
+/* Set the time that a write spends on the network between members; 0 on a local network. */
+void turns_set_distance(struct member *member, uint64_t path_us);
 
 /* Start a write from a client or another member now, or queue it. */
 void turns_take(struct member *member, struct pending *pending, struct request *request);

@@ -249,6 +249,31 @@ troubles_of_the_machine_are_found(void **state)
 	only("synodd 7 here", "descriptors", "1000 of 1024");
 }
 
+static void
+diagnose_anew(void)
+{
+	diagnosis_fini(&diagnosis);
+	diagnose();
+}
+
+static void
+a_preferred_site_needs_a_voter_and_the_leader(void **state)
+{
+	static const struct synod_member_details east = {.site = "east", .leader_site = "west"};
+	static const struct synod_member_details west = {.site = "west", .leader_site = "west"};
+
+	(void)state;
+	members[0].details = members[1].details = members[2].details = &east;
+	diagnose_anew();
+	only("ensemble", "site", "no reachable voter");
+	members[1].details = &west;
+	diagnose_anew();
+	only("ensemble", "site", "the leader, c, is outside the preferred site west");
+	members[0].details = &west;
+	diagnose_anew();
+	assert_int_equal(diagnosis.wrong_count, 0);
+}
+
 int
 main(void)
 {
@@ -260,6 +285,8 @@ main(void)
 		cmocka_unit_test_setup_teardown(an_address_that_a_member_has_left_is_no_member,
 	                                        begin, end),
 		cmocka_unit_test_setup_teardown(troubles_of_the_machine_are_found, begin, end),
+		cmocka_unit_test_setup_teardown(a_preferred_site_needs_a_voter_and_the_leader,
+	                                        begin, end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
