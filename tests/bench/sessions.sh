@@ -71,7 +71,7 @@ await_sessions() {
 }
 
 measure_idle() {
-	sleep $((BENCH_TIMEOUT_MS / 3000 + 1)) # until every session has sent a keepalive
+	sleep $((BENCH_TIMEOUT_MS / 3000 + 4)) # until every session has sent a keepalive, and has its last watch mark
 	awk -v all="$(cpu_rate "$BENCH_SECONDS")" -v empty="$empty_cpu" -v kib="$(($(resident_kib) - empty_kib))" \
 		-v count="$BENCH_SESSIONS" 'BEGIN {
 		printf "per idle session, all members: %.1f us of CPU per second (%.1f with the load of an empty ensemble), %.1f KiB\n",

@@ -8,8 +8,9 @@
  * to the leader, which does the same.  An unanswered batch is sent again under the same id, so
  * that the answer to any copy counts, however slow the leader is.
  *
- * A quorum round costs far more than a keepalive, so a routine keepalive waits for others, for up
- * to a hundredth of its session's timeout.  Answers leave in slices, between other work.
+ * A quorum round costs far more than a keepalive, so routine keepalives wait for the member's next
+ * tick.  A longer wait would cost a packet: TCP delays its acknowledgement for only 40 ms.  Answers
+ * leave in slices, between other work.
  *
  * Between members leases travel apart from sessions, which only their own clients
  * may keep alive: whoever knows the id of one cannot pass it off as a lease.
@@ -38,8 +39,8 @@
  * is the only one of its connection: a flood from one client must not end the others' sessions. */
 #define HELD_MAX 100000
 
-/* The longest wait of a routine keepalive for others. */
-#define GATHER_MAX_MS 80
+/* Keepalives of sessions with a shorter timeout never wait for others. */
+#define ROUTINE_TIMEOUT_MIN_MS (100 * HOUSEKEEPING_MS)
 
 /* Answers in one run, in addition to one for each keepalive that arrived in that run. */
 #define ANSWERS_MAX 64
@@ -84,7 +85,7 @@ struct batch_queue {
 
 struct keepalives {
 	struct keepalive_batch *gathered; /* not yet sent anywhere */
-	uint64_t gather_until_ms;
+	bool is_due;                      /* they leave at the end of this run */
 	struct keepalive_batch *sent;
 	struct batch_queue confirmed; /* to be answered */
 	struct batch_queue early;     /* see EARLY_MAX */
@@ -153,18 +154,17 @@ queue_take(struct batch_queue *queue)
 	return batch;
 }
 
-/* Add ROW to those not yet sent, which then leave within WAIT_MS. */
+/* Add ROW to those not yet sent. */
 static void
-gather(struct member *member, const struct keepalive *row, uint64_t wait_ms)
+gather(struct member *member, const struct keepalive *row, bool may_wait)
 {
 	struct keepalives *keepalives = member->keepalives;
 
 	if (keepalives->gathered == NULL) {
 		keepalives->gathered = batch_new(member);
-		keepalives->gather_until_ms = UINT64_MAX;
+		keepalives->is_due = false;
 	}
-	if (member->now_ms + wait_ms < keepalives->gather_until_ms)
-		keepalives->gather_until_ms = member->now_ms + wait_ms;
+	keepalives->is_due |= !may_wait;
 	batch_add(keepalives->gathered, row);
 }
 
@@ -173,7 +173,7 @@ static void
 hold_again(struct member *member, struct keepalive_batch *batch)
 {
 	for (size_t i = 0; i < batch->count; i++)
-		gather(member, &batch->rows[i], 0);
+		gather(member, &batch->rows[i], false);
 	keepalive_batch_free(batch);
 }
 
@@ -264,20 +264,17 @@ has_room(const struct member *member, const struct client *client, unsigned leas
 }
 
 /*
- * How long a keepalive may wait for others, less the interval at which the member checks.  It is
- * routine if it follows an answered one in time.  Calls wait for the renewal of leases, and
- * ZooKeeper's responses wait behind its pings.
+ * A keepalive is routine if it follows an answered one in time, and nothing waits for it: calls
+ * wait for the renewal of leases, and ZooKeeper's responses wait behind its pings.
  */
-static uint64_t
-gather_ms(const struct member *member, const struct client *client, unsigned lease_count)
+static bool
+is_routine(const struct member *member, const struct client *client, unsigned lease_count)
 {
 	const struct client_keepalives *last = &client->keepalives;
-	uint64_t wait_ms = last->timeout_ms / 100;
 
-	if (lease_count > 0 || client->is_zookeeper || wait_ms <= HOUSEKEEPING_MS ||
-	    member->now_ms >= last->answered_ms + last->timeout_ms / 2)
-		return 0;
-	return (wait_ms < GATHER_MAX_MS ? wait_ms : GATHER_MAX_MS) - HOUSEKEEPING_MS;
+	return lease_count == 0 && !client->is_zookeeper &&
+	       last->timeout_ms >= ROUTINE_TIMEOUT_MIN_MS &&
+	       member->now_ms < last->answered_ms + last->timeout_ms / 2;
 }
 
 void
@@ -301,7 +298,7 @@ keepalives_on_client(void *owner, struct client *client, uint64_t number, const 
 	client->keepalives.held++;
 	member->keepalives->held_count += 1 + lease_count;
 	member->keepalives->arrived_count++;
-	gather(member, &head, gather_ms(member, client, lease_count));
+	gather(member, &head, is_routine(member, client, lease_count));
 	for (unsigned i = 0; i < lease_count; i++) {
 		struct keepalive row = {.id = leases[i], .is_lease = true};
 
@@ -625,7 +622,7 @@ send_gathered(struct member *member)
 {
 	struct keepalive_batch *batch = member->keepalives->gathered;
 
-	if (!batch || member->now_ms < member->keepalives->gather_until_ms)
+	if (!batch || !member->keepalives->is_due)
 		return;
 	if (member_leads(member)) {
 		member->keepalives->gathered = NULL;
@@ -666,6 +663,7 @@ keepalives_tick(struct member *member)
 	struct keepalive_batch **link = &member->keepalives->sent;
 	uint64_t wait_ms = paxos_patience_ms(member->paxos);
 
+	member->keepalives->is_due = true;
 	if (wait_ms < WAIT_MIN_MS)
 		wait_ms = WAIT_MIN_MS;
 	while (*link) {

@@ -14,7 +14,7 @@ int keepalives_on_verdicts(struct member *member, uint64_t from, struct slice bo
 void keepalives_send(struct member *member);
 void keepalives_on_confirmed(struct member *member, struct keepalive_batch *batch, int error);
 
-/* Resend the batches that have no response. */
+/* Release the keepalives that wait for others, and resend the batches that have no response. */
 void keepalives_tick(struct member *member);
 
 void keepalives_on_leader_change(struct member *member);

@@ -117,6 +117,16 @@ a_few_late_keepalives_postpone_nothing(void **state)
 }
 
 static void
+await_tick(unsigned index)
+{
+	const struct member *member = stage->members[index].member;
+	uint64_t before_ms = member->ticks.housekeeping_ms;
+
+	while (member->ticks.housekeeping_ms == before_ms)
+		stage_run(stage, 1);
+}
+
+static void
 routine_keepalives_wait_briefly_for_each_other(void **state)
 {
 	(void)state;
@@ -126,10 +136,11 @@ routine_keepalives_wait_briefly_for_each_other(void **state)
 		caller_keepalive(&callers[i], 1);
 		assert_non_null(caller_alive(&callers[i], 1, 20));
 	}
+	await_tick(1);
 	caller_keepalive(&callers[0], 2);
-	assert_null(caller_alive(&callers[0], 2, 50));
+	assert_null(caller_alive(&callers[0], 2, HOUSEKEEPING_MS / 2));
 	caller_keepalive(&callers[1], 2);
-	assert_non_null(caller_alive(&callers[0], 2, 50));
+	assert_non_null(caller_alive(&callers[0], 2, HOUSEKEEPING_MS));
 	assert_non_null(caller_alive(&callers[1], 2, 1));
 }
 
@@ -142,11 +153,13 @@ late_keepalives_and_leases_do_not_wait(void **state)
 	stage = stage_new(3);
 	open_sessions(1, 1, SESSION_TIMEOUT_DEFAULT_MS);
 	renew_for(1, 100, 150);
+	await_tick(1);
 	caller_keepalive_leases(callers, ++last_number, &lease, 1);
-	assert_non_null(caller_alive(callers, last_number, 20));
+	assert_non_null(caller_alive(callers, last_number, HOUSEKEEPING_MS / 2));
 	stage_run(stage, SESSION_TIMEOUT_DEFAULT_MS * 2 / 3);
+	await_tick(1);
 	caller_keepalive(callers, ++last_number);
-	assert_non_null(caller_alive(callers, last_number, 20));
+	assert_non_null(caller_alive(callers, last_number, HOUSEKEEPING_MS / 2));
 }
 
 static void
