@@ -2,7 +2,7 @@
 # Synod, ZooKeeper and etcd side by side, three members of each on loopback with their data on one disk:
 # `make bench-peers`.  Needs Debian's zookeeper, etcd-server and libnghttp2-dev.
 #
-#   BENCH_SECONDS  of each turn (2); five times that with the large data set
+#   BENCH_SECONDS  of each turn (2); three times that for the loads that change many nodes
 #   BENCH_RUNS     turns, of which the median is printed (3)
 #   BENCH_WARMUP   seconds of load before ZooKeeper is measured (60)
 #   BENCH_NODES    of the large data set (1000000); 0 omits it
@@ -17,6 +17,8 @@ cd "$(dirname "$0")/../.." || exit 1
 ENSEMBLE_SECURE=no # the published results are those of an open ensemble
 SYSTEMS=(synod zookeeper etcd zookeeper-leader)
 round=0
+synod_warmup=0.3 # seconds of each turn; the other systems always have 0.3
+synod_idle=0     # seconds after each turn
 
 start_etcd() {
 	local clients members all='' name
@@ -57,7 +59,7 @@ run_synod() {
 	create) words=(create) ;;
 	local) words=(read --consistency local --existing --nodes "$5") ;;
 	esac
-	"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" bench "${words[@]}" --prefix "/bench-$5" --seconds "$2" --warmup 0.3 \
+	"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" bench "${words[@]}" --prefix "/bench-$5" --seconds "$2" --warmup "$synod_warmup" \
 		--outstanding "$3" --connections "$4" |
 		awk '{ gsub(",", "") } NR == 1 { rate = $2 } NR == 2 { print rate " per second, p50 " $5 " us, p99 " $9 " us" } /^errors/ { exit 1 }'
 }
@@ -90,6 +92,7 @@ measure() {
 		for system in "${SYSTEMS[@]}"; do
 			settle
 			run "$system" "$@" >>"$PEERS_DIR/$system.turns" || { echo "$title: $system failed" >&2; exit 1; }
+			[ "$system" != synod ] || sleep "$synod_idle"
 		done
 	done
 	echo "$title"
@@ -133,11 +136,17 @@ measure 'writes, 64 in flight' write "$BENCH_SECONDS" 64 8 1000
 measure 'writes, 256 in flight' write "$BENCH_SECONDS" 256 8 1000
 measure 'linearizable reads, 64 in flight' read "$BENCH_SECONDS" 64 8 1000
 measure 'local reads, 64 in flight' local "$BENCH_SECONDS" 64 8 1000
-measure 'ephemeral creates with random names, 64 in flight' create "$BENCH_SECONDS" 64 8 1000
-[ "$BENCH_NODES" != 0 ] || exit 0
 
-# The unmeasured turn fills write buffers and caches, so that the others see the steady state.
+# Synod's write buffer would absorb a short turn, and is emptied after 10 idle seconds.  So each turn first brings it to its steady
+# state, and the next system waits until it is empty.
+steady_turns() {
+	local synod_warmup=15 synod_idle=11
+	measure "$@"
+}
+
+steady_turns 'ephemeral creates with random names, 64 in flight' create $((3 * BENCH_SECONDS)) 64 8 1000
+[ "$BENCH_NODES" != 0 ] || exit 0
 for system in synod etcd zookeeper; do
-	run "$system" fill 1 8 8 "$BENCH_NODES" >/dev/null && run "$system" write $((5 * BENCH_SECONDS)) 64 8 "$BENCH_NODES" >/dev/null || exit 1
+	run "$system" fill 1 8 8 "$BENCH_NODES" >/dev/null || exit 1
 done
-measure "writes, 64 in flight, random among $BENCH_NODES nodes" write $((5 * BENCH_SECONDS)) 64 8 "$BENCH_NODES"
+steady_turns "writes, 64 in flight, random among $BENCH_NODES nodes" write $((3 * BENCH_SECONDS)) 64 8 "$BENCH_NODES"
