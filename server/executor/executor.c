@@ -11,6 +11,10 @@
 
 #define COMMIT_INTERVAL_MS 100
 
+/* A network thread applies only batches that cost about as much as waking a thread.  One that uses
+ * much CPU time is scheduled late on a busy host, which delays every connection. */
+#define OFFERED_BYTES_MAX 4096
+
 struct install_item {
 	struct actor_item item;
 	struct snapshot_facts facts;
@@ -170,7 +174,10 @@ executor_apply(struct executor *executor, struct apply_item *item)
 	for (uint32_t i = 0; i < item->count; i++)
 		bytes += item->rows[i].entry->size;
 	atomic_fetch_add(&executor->fed_bytes, bytes);
-	actor_offer(executor->actor, &item->item);
+	if (bytes <= OFFERED_BYTES_MAX)
+		actor_offer(executor->actor, &item->item);
+	else
+		actor_post(executor->actor, &item->item);
 }
 
 size_t

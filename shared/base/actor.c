@@ -302,7 +302,9 @@ actor_run_claimed(struct actor *actor)
 	CHECK(gathering == NULL);
 	for (; actor != NULL; actor = strands.claimed) {
 		after_claimed = &strands;
-		strands.claimed = run_round(actor) ? actor : NULL;
+		strands.claimed = NULL;
+		if (run_round(actor))
+			wake_thread(actor);
 		after_claimed = NULL;
 		gathering = &strands;
 		while (actor_run_gathered(&strands))
