@@ -105,20 +105,37 @@ bytes_from(const struct paxos *paxos, uint64_t first)
 	return bytes;
 }
 
+/* Return true if the member may get another batch at once, and count that batch. */
+static bool
+take_credit(const struct paxos *paxos, struct deferral *deferral)
+{
+	unsigned interval_ms = paxos->options.defer_ms;
+	uint64_t credit_max = 1 + DEFER_BURST_MS / interval_ms;
+
+	deferral->credit += (paxos->now_ms - deferral->sent_ms) / interval_ms;
+	if (deferral->credit > credit_max)
+		deferral->credit = credit_max;
+	if (deferral->credit == 0)
+		return false;
+	deferral->credit--;
+	return true;
+}
+
 void
 defer_on_propose(struct paxos *paxos, uint64_t first)
 {
 	struct proposer *proposer = &paxos->proposer;
 	size_t bytes = 0;
 
+	if (paxos->options.defer_ms == 0)
+		return;
 	if (first == paxos->chosen + 1)
 		proposer->progress_ms = paxos->now_ms;
 	for (unsigned i = 0; i < proposer->fed_count; i++) {
 		struct deferral *deferral = &proposer->voters[i].deferral;
 
 		if (deferral->first == 0 &&
-		    (!may_defer(paxos, &proposer->voters[i]) ||
-		     paxos->now_ms >= deferral->sent_ms + paxos->options.defer_ms)) {
+		    (take_credit(paxos, deferral) || !may_defer(paxos, &proposer->voters[i]))) {
 			deferral->sent_ms = paxos->now_ms;
 			continue;
 		}

@@ -9,9 +9,9 @@
  *     (MESSAGE_DEFERRABLE), and sends one at once when that changes.  Released members never say
  *     so.
  *
- * Every other voter or learner gets one batch per defer_ms, so nothing is deferred while writes are
- * further apart than that.  Each such batch is also a race: a voter that overtakes a prompt one
- * takes its place.  Deferred values are sent early when
+ * Every other voter or learner gets one batch per defer_ms, and may save up those of
+ * DEFER_BURST_MS, so only a sustained load is deferred.  Each such batch is also a race: a voter
+ * that overtakes a prompt one takes its place.  Deferred values are sent early when
  *
  *   - nothing has been chosen for defer_stall_ms, because a prompt voter may have stopped;
  *   - the link to a prompt voter is lost;
@@ -27,6 +27,8 @@
 
 struct voter;
 
+#define DEFER_BURST_MS 300
+
 /* A deferred batch is sent when it has this many values or bytes. */
 #define DEFER_ENTRIES_MAX (PAXOS_LAG_MAX / 2)
 #define DEFER_BYTES_MAX   (512U << 10)
@@ -35,6 +37,7 @@ struct voter;
 struct deferral {
 	bool is_allowed;  /* by its last ACCEPTED */
 	bool is_prompt;   /* one of the fastest voters */
+	uint64_t credit;  /* batches that it may still get at once */
 	uint64_t first;   /* the first slot that is deferred; 0: none is */
 	size_t bytes;     /* of the deferred values */
 	uint64_t sent_ms; /* when its last batch was released */

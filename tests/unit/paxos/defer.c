@@ -113,7 +113,7 @@ is_all_chosen(const struct fixture *fixture)
 	return fixture->leader->paxos->chosen == fixture->leader->disk.length;
 }
 
-/* Two values have been proposed, and the second is deferred wherever it can be. */
+/* A burst has reached all members, and one more value is deferred wherever it can be. */
 static void
 begin(struct fixture *fixture, unsigned voters, unsigned learners)
 {
@@ -125,10 +125,12 @@ begin(struct fixture *fixture, unsigned voters, unsigned learners)
 	for (member_id id = 1; id <= world->member_count; id++)
 		world_start(world, world_member(world, id));
 	assert_true(world_run(world, 5000, has_leader));
-	world_run(world, 200, NULL);
+	world_run(world, 2 * DEFER_BURST_MS, NULL);
 	fixture->leader = world_leader(world);
-	propose(fixture, 1);
-	assert_int_equal(count_behind(fixture), 0);
+	for (unsigned i = 0; i <= DEFER_BURST_MS / PAXOS_DEFER_MS; i++) {
+		propose(fixture, 1);
+		assert_int_equal(count_behind(fixture), 0);
+	}
 	propose(fixture, 1);
 	assert_true(is_all_chosen(fixture));
 }
