@@ -5,6 +5,7 @@
 
 #include "server/base/log.h"
 #include "server/member/changes.h"
+#include "server/member/leader_site.h"
 #include "server/member/peers.h"
 #include "server/member/proposals.h"
 #include "server/member/request/forward.h"
@@ -136,6 +137,7 @@ leadership_hand_over(struct member *member)
 
 	if (member->view.role != ROLE_LEADER || changes_voters(member) < 2)
 		return;
+	event.transfer = leader_site_successor(member);
 	member_step(member, &event);
 	member->shutdown.hand_over_length = member->view.length;
 }
