@@ -28,6 +28,7 @@ def test_status_has_every_member_and_the_error_of_a_dead_one(ensemble, client):
     assert (status.error, status.name, status.endpoint) == (None, member.name, member.endpoint)
     assert (status.voters, status.access_control, status.software[:5]) == (3, True, "synod")
     assert before - 1 < status.clock < time.time() + 1 < status.certificate_expires
+    assert (status.site, status.leader_site) == ("", "") and status.write_window_bytes > 0
     assert 0 < status.uptime < 3600 and status.database_bytes > 0 and status.zookeeper_port == 0
     assert pickle.loads(pickle.dumps(status)) == status
     until(lambda: any(len(status.round_trips) == 2 for status in client.status(timeout=WAIT)))

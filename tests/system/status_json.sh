@@ -8,6 +8,7 @@ ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 
+MEMBER_OPTIONS=(--site east)
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS
 response=$ENSEMBLE_DIR/response
@@ -34,3 +35,8 @@ same_fields '.[0]' /v1/members member list
 until_true fetch /v1/status
 jq -e '.has_quorum and .leader == "a" and .members[0].access == 1' "$response"
 synod --json status | jq -e '.has_quorum and .leader == "a" and .members[0].access == "open"'
+
+until_true synod -q settings set leader_site west
+synod --json settings | jq -e '.[] | select(.name == "leader_site") | .value == "west" and .default == null'
+synod --json status | jq -e '.members[0] | .site == "east" and .leader_site == "west" and .write_window_bytes > 0'
+[[ $(synod status) == *SITE*east* ]] || fail "the table lacks the site"

@@ -263,7 +263,10 @@ a_preferred_site_needs_a_voter_and_the_leader(void **state)
 	static const struct synod_member_details west = {.site = "west", .leader_site = "west"};
 
 	(void)state;
-	members[0].details = members[1].details = members[2].details = &east;
+	for (unsigned i = 0; i < 3; i++) {
+		members[i].cluster_id = "ab";
+		members[i].details = &east;
+	}
 	diagnose_anew();
 	only("ensemble", "site", "no reachable voter");
 	members[1].details = &west;
