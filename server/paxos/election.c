@@ -308,22 +308,35 @@ lags_too_far(const struct paxos *paxos, const struct paxos_message *prevote)
 	        common + 1 < base_oldest(paxos));
 }
 
+static bool
+grant_prevote(struct paxos *paxos, const struct paxos_message *prevote, struct paxos_update *update)
+{
+	if (ballot_compare(prevote->ballot, paxos->promised) <= 0 || paxos->role == ROLE_LEADER ||
+	    lags_too_far(paxos, prevote))
+		return false;
+	if (!election_has_leader(paxos) && failover_grant(paxos, prevote, update))
+		return true;
+	failover_note_refused(paxos, prevote);
+	return false;
+}
+
 void
 election_on_prevote(struct paxos *paxos, const struct paxos_message *message,
                     struct paxos_update *update)
 {
 	struct paxos_message *answer;
+	bool is_granted;
 
 	if (!proposer_votes(paxos))
 		return;
+	if ((message->flags & MESSAGE_LAST) != 0) {
+		failover_on_withdrawal(paxos, message->from, update);
+		return;
+	}
+	is_granted = grant_prevote(paxos, message, update);
 	answer = paxos_send(paxos, MESSAGE_PREVOTE_ANSWER, message->from, message->ballot, update);
 	answer->accepted = paxos->promised;
-	if (ballot_compare(message->ballot, paxos->promised) <= 0 || paxos->role == ROLE_LEADER ||
-	    lags_too_far(paxos, message))
-		return;
-	if (election_has_leader(paxos))
-		failover_note_early(paxos, message);
-	else if (failover_grant(paxos, message))
+	if (is_granted)
 		answer->flags |= MESSAGE_GRANTED;
 }
 

@@ -4,8 +4,8 @@
 #include "server/paxos/core.h"
 #include "shared/base/planted.h"
 
-bool
-failover_is_active(const struct paxos *paxos)
+static bool
+is_active(const struct paxos *paxos)
 {
 	return paxos->now_ms < paxos->failover.until_ms;
 }
@@ -19,27 +19,27 @@ has_candidate(const struct paxos *paxos)
 
 /* ---- turns ---- */
 
-/* A member with a full or stalled disk leaves the election to the others, as after a timeout. */
+/* A member with a full disk would lead only to refuse writes.  It waits for its timeout. */
 static bool
 wants_turn(const struct paxos *paxos)
+{
+	return election_may_stand(paxos) && !paxos->no_space;
+}
+
+/* Return true if this member has much left to apply, little space, or has stalled lately. */
+static bool
+is_poor_candidate(const struct paxos *paxos)
 {
 	const struct election *election = &paxos->election;
 
 	if (election->is_stalled &&
 	    paxos->now_ms < election->stalled_ms + pace_timeout_max_ms(paxos))
-		return false;
-	return election_may_stand(paxos) && !paxos->no_space && !paxos->low_space;
+		return true;
+	return paxos->low_space || paxos->touch.mark_slot > paxos->applied + PAXOS_LAG_MAX ||
+	       paxos_behind_ms(paxos, paxos->now_ms) >= paxos->options.election_timeout_min_ms;
 }
 
-/* Return true if this member has so much left to apply that it would be slow to serve. */
-static bool
-is_far_behind(const struct paxos *paxos)
-{
-	return paxos_behind_ms(paxos, paxos->now_ms) >= paxos->options.election_timeout_min_ms ||
-	       paxos->touch.mark_slot > paxos->applied + PAXOS_LAG_MAX;
-}
-
-/* Count the turns before this member's.  One that is far behind goes after all others. */
+/* Count the turns before this member's.  Poor candidates go after all others. */
 static unsigned
 turns_before(struct paxos *paxos, member_id leader)
 {
@@ -50,7 +50,7 @@ turns_before(struct paxos *paxos, member_id leader)
 
 	if (PLANTED(FAILOVER_DUEL))
 		return 0;
-	if (is_far_behind(paxos))
+	if (is_poor_candidate(paxos))
 		turns += count - 1;
 	return turns;
 }
@@ -67,7 +67,7 @@ failover_on_tick(struct paxos *paxos, struct paxos_update *update)
 	if (paxos->now_ms < failover_deadline(paxos))
 		return;
 	paxos->failover.has_turn = false;
-	if (!failover_is_active(paxos) || has_candidate(paxos) || paxos->election.is_prevoting ||
+	if (!is_active(paxos) || has_candidate(paxos) || paxos->election.is_prevoting ||
 	    !wants_turn(paxos))
 		return;
 	if (PLANTED(FAILOVER_WITHOUT_QUORUM))
@@ -78,12 +78,25 @@ failover_on_tick(struct paxos *paxos, struct paxos_update *update)
 
 /* ---- the beginning and the end ---- */
 
+/* Answer the last refused pre-vote again, unless it is old: its sender repeats it as long as it
+ * wants an answer. */
+static void
+reconsider(struct paxos *paxos, struct paxos_update *update)
+{
+	struct failover *failover = &paxos->failover;
+	const struct paxos_message prevote = failover->refused;
+
+	failover->refused.from = 0;
+	if (prevote.from != 0 &&
+	    paxos->now_ms <= failover->refused_ms + paxos->options.heartbeat_ms)
+		election_on_prevote(paxos, &prevote, update);
+}
+
 void
 failover_on_unreachable(struct paxos *paxos, member_id member, unsigned round_trip_ms,
                         struct paxos_update *update)
 {
 	struct failover *failover = &paxos->failover;
-	const struct failover before = *failover;
 	uint64_t turn_ms = paxos->options.heartbeat_ms / FAILOVER_TURNS_PER_HEARTBEAT + 1 +
 	                   2 * (uint64_t)round_trip_ms;
 
@@ -92,17 +105,12 @@ failover_on_unreachable(struct paxos *paxos, member_id member, unsigned round_tr
 		return;
 	paxos_report(paxos, TRANSITION_LEADER_GONE, paxos->log.length, member, 0, update);
 	election_follow_nobody(paxos, update);
-	*failover = (struct failover){
-		.until_ms = paxos->now_ms + pace_timeout_min_ms(paxos),
-		.promised = paxos->promised,
-		.has_turn = wants_turn(paxos),
-	};
+	failover->until_ms = paxos->now_ms + pace_timeout_min_ms(paxos);
+	failover->promised = paxos->promised;
+	failover->has_turn = wants_turn(paxos);
 	if (failover->has_turn)
 		failover->turn_ms = paxos->now_ms + turns_before(paxos, member) * turn_ms;
-	/* A member that still asks repeats its request with every heartbeat interval. */
-	if (before.early.from != 0 &&
-	    paxos->now_ms <= before.early_ms + paxos->options.heartbeat_ms)
-		election_on_prevote(paxos, &before.early, update);
+	reconsider(paxos, update);
 	failover_on_tick(paxos, update);
 }
 
@@ -134,14 +142,14 @@ failover_on_leader(struct paxos *paxos, member_id leader, struct paxos_update *u
 /* ---- pre-votes ---- */
 
 void
-failover_note_early(struct paxos *paxos, const struct paxos_message *prevote)
+failover_note_refused(struct paxos *paxos, const struct paxos_message *prevote)
 {
 	struct failover *failover = &paxos->failover;
 
-	failover->early = *prevote;
-	failover->early.entries = NULL;
-	failover->early.entry_count = 0;
-	failover->early_ms = paxos->now_ms;
+	failover->refused = *prevote;
+	failover->refused.entries = NULL;
+	failover->refused.entry_count = 0;
+	failover->refused_ms = paxos->now_ms;
 }
 
 static bool
@@ -156,9 +164,37 @@ is_better_candidate(const struct paxos *paxos, const struct paxos_message *prevo
 	return prevote->from > paxos->options.self;
 }
 
+/* Free the voters that support this member, or the votes could stay split until the timeout. */
+static void
+withdraw(struct paxos *paxos, member_id winner, struct paxos_update *update)
+{
+	const struct proposer *proposer = &paxos->proposer;
+
+	for (unsigned i = 0; i < proposer->voter_count && !PLANTED(FAILOVER_SPLIT); i++) {
+		member_id member = proposer->voters[i].member;
+
+		if (i != proposer->self && member != winner)
+			paxos_send(paxos, MESSAGE_PREVOTE, member, paxos->election.prevote, update)
+				->flags = MESSAGE_LAST;
+	}
+}
+
+void
+failover_on_withdrawal(struct paxos *paxos, member_id candidate, struct paxos_update *update)
+{
+	struct failover *failover = &paxos->failover;
+
+	if (failover->refused.from == candidate)
+		failover->refused.from = 0;
+	if (failover->supported != candidate)
+		return;
+	failover->supported = 0;
+	reconsider(paxos, update);
+}
+
 /* Support the sender of PREVOTE, unless another candidate comes first. */
 static bool
-support(struct paxos *paxos, const struct paxos_message *prevote)
+support(struct paxos *paxos, const struct paxos_message *prevote, struct paxos_update *update)
 {
 	struct failover *failover = &paxos->failover;
 
@@ -168,6 +204,8 @@ support(struct paxos *paxos, const struct paxos_message *prevote)
 		return failover->supported == prevote->from;
 	if (paxos->election.is_prevoting && !is_better_candidate(paxos, prevote))
 		return false;
+	if (paxos->election.is_prevoting)
+		withdraw(paxos, prevote->from, update);
 	failover->supported = prevote->from;
 	failover->has_turn = false;
 	election_stand_back(paxos);
@@ -175,11 +213,12 @@ support(struct paxos *paxos, const struct paxos_message *prevote)
 }
 
 bool
-failover_grant(struct paxos *paxos, const struct paxos_message *prevote)
+failover_grant(struct paxos *paxos, const struct paxos_message *prevote,
+               struct paxos_update *update)
 {
 	const struct voter *sender = proposer_voter(paxos, prevote->from);
 
-	if (failover_is_active(paxos) && !PLANTED(FAILOVER_DUEL) && !support(paxos, prevote))
+	if (is_active(paxos) && !PLANTED(FAILOVER_DUEL) && !support(paxos, prevote, update))
 		return false;
 	if (paxos->failover.until_ms != 0)
 		paxos->failover.granted[sender - paxos->proposer.voters] = prevote->ballot.round;

@@ -11,7 +11,8 @@
  *     first asks at once.  A shorter log is no obstacle: phase 1 brings the rest.
  *   - A voter supports one candidate.  It gives up its own turn, and refuses all others.  It takes
  *     its grants back if it hears a leader.
- *   - If two requests cross, the voter with the lesser (accepted ballot, length, id) gives way.
+ *   - If two requests cross, the voter with the lesser (accepted ballot, length, id) gives way, and
+ *     frees its supporters.
  *
  * These rules end after one election timeout; the ordinary timeouts run throughout.  They only
  * decide when phase 1 is tried, so safety does not depend on them.
@@ -34,9 +35,10 @@ struct failover {
 	bool has_turn;
 	uint64_t turn_ms;
 
-	/* The last pre-vote that was refused while the leader seemed alive.  It has no entries. */
-	struct paxos_message early;
-	uint64_t early_ms;
+	/* The last pre-vote that was refused in favour of a leader or another candidate.  It has no
+	 * entries; `from` 0: none. */
+	struct paxos_message refused;
+	uint64_t refused_ms;
 };
 
 /* Stop following MEMBER, if it is the leader.  ROUND_TRIP_MS is the distance to it. */
@@ -46,16 +48,18 @@ void failover_on_unreachable(struct paxos *paxos, member_id member, unsigned rou
 /* End the failover, if there is one, because LEADER leads. */
 void failover_on_leader(struct paxos *paxos, member_id leader, struct paxos_update *update);
 
-/* Keep PREVOTE, whose sender may only have noticed the leader's end a moment earlier. */
-void failover_note_early(struct paxos *paxos, const struct paxos_message *prevote);
+/* Keep PREVOTE, to grant it as soon as the leader is lost or the other candidate withdraws. */
+void failover_note_refused(struct paxos *paxos, const struct paxos_message *prevote);
 
 /* Decide on a PREVOTE that the ordinary rules would grant, and record a grant. */
-bool failover_grant(struct paxos *paxos, const struct paxos_message *prevote);
+bool failover_grant(struct paxos *paxos, const struct paxos_message *prevote,
+                    struct paxos_update *update);
+
+/* CANDIDATE has stopped asking for pre-votes. */
+void failover_on_withdrawal(struct paxos *paxos, member_id candidate, struct paxos_update *update);
 
 /* Ask for pre-votes if this member's turn has come. */
 void failover_on_tick(struct paxos *paxos, struct paxos_update *update);
 uint64_t failover_deadline(const struct paxos *paxos);
-
-bool failover_is_active(const struct paxos *paxos);
 
 #endif

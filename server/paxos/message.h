@@ -48,7 +48,7 @@ enum message_type {
  * One message.  Fields that TYPE does not use are zero.
  *
  *                      ballot accepted length  chosen  base   previous entries sequence flags
- *   PREVOTE            b      x        x       x
+ *   PREVOTE            b      x        x       x                                   last
  *   PREVOTE_ANSWER     b      promised                                             granted
  *   PREPARE            b      x        x       x                                   by transfer
  *   PROMISE            b      x        x       x       x      first    x           last
@@ -74,6 +74,7 @@ enum message_type {
  *               disk is not taken for a lost message.
  * durable       of what is accepted at b; 0 while that is not durable.
  * clock, moment  times on the receiver's clock of HEARTBEAT, see touch.h.  0: of an older member.
+ * PREVOTE       last: the sender withdraws, see failover.h.  Older members answer it as a request.
  * REFUSE        b is the ballot refused.
  * PROMISE       an empty page that is not the last: the candidate lacks too much, or slots up to
  *               `base`, which are not kept.

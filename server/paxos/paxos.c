@@ -359,7 +359,6 @@ paxos_view(const struct paxos *paxos, struct paxos_view *view)
 		.role = paxos->role,
 		.is_serving = paxos_is_serving(paxos),
 		.leader = paxos->election.leader,
-		.is_failing_over = failover_is_active(paxos),
 		.ballot = paxos->promised,
 		.accepted = paxos->accepted,
 		.length = paxos->log.length,

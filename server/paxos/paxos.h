@@ -295,7 +295,6 @@ struct paxos_view {
 	int role;         /* enum member_role of the protocol: 0 follower, 1 candidate, 2 leader */
 	bool is_serving;  /* leader, and LEADER_START is applied */
 	member_id leader; /* 0: none known */
-	bool is_failing_over; /* the leader's process has just ended, and a successor is expected */
 	struct ballot ballot; /* promised */
 	struct ballot accepted;
 	uint64_t length;

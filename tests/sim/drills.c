@@ -13,7 +13,8 @@
 #define STEADY_POLL_US 40000
 #define STEADY_POLLS   3 /* in a row, before a drill begins */
 #define POLL_US        250
-#define FLAPS          6 /* in one drill */
+#define DELAY_US       30000 /* of messages between followers, at most */
+#define FLAPS          6     /* in one drill */
 
 typedef void drill_step(struct drills *drills);
 
@@ -27,6 +28,7 @@ struct drills {
 	struct host *leader;
 	struct ballot ballot; /* the leader's */
 	uint64_t begun_us;
+	uint64_t allowance_us;             /* beyond the usual bound of a failover */
 	struct ballot candidate;           /* the first later ballot that was promised */
 	unsigned followers[MEMBERS_LIMIT]; /* indexes of hosts, in random order */
 	unsigned victim;                   /* the follower whose link is down */
@@ -58,6 +60,7 @@ drills_draw(struct options *options, uint64_t seed)
 	options->cache = 1024;
 	options->clients = 4;
 	options->readers = 1;
+	options->pipeline = 1;
 	options->operations = 100;
 	options->duration_ms = 10000;
 	options->think_us = 2000 * options->duration_ms / options->operations;
@@ -169,14 +172,16 @@ check_undisturbed(struct drills *drills, const char *fault)
 /* ---- a killed leader is replaced quickly, by the only candidate ---- */
 
 /* Noticing, the pre-vote, both phases and the start take nine hops, six syncs and three turns of
- * the executor.  Allow twice that, and two turns of voters. */
+ * the executor.  Allow twice that, and a round of turns: all voters may have stalled lately. */
 static uint64_t
 failover_bound_us(const struct world *world)
 {
 	const struct options *options = &world->options;
+	uint64_t turn_us = 1000 * (options->heartbeat_ms / FAILOVER_TURNS_PER_HEARTBEAT + 3) +
+	                   2 * hop_us(world);
 
 	return 2 * (9 * hop_us(world) + 6 * options->sync_us + 3 * options->apply_us) +
-	       2000 * options->heartbeat_ms / FAILOVER_TURNS_PER_HEARTBEAT;
+	       options->members * turn_us;
 }
 
 static void
@@ -219,12 +224,40 @@ await_successor(struct drills *drills)
 		world->statistics.drill_kills++;
 		world_trace(world, NULL, "the failover took %lu us", (unsigned long)took_us);
 		after(drills, random_below(&drills->random, 200000), restart_killed);
-	} else if (took_us > failover_bound_us(world)) {
+	} else if (took_us > failover_bound_us(world) + drills->allowance_us) {
 		world_fail(world, "failover", "%s was killed %lu us ago and has no successor",
 		           drills->leader->name, (unsigned long)took_us);
 	} else {
 		after(drills, POLL_US, await_successor);
 	}
+}
+
+static void
+release_followers(struct world *world, void *argument, uint64_t link)
+{
+	(void)argument;
+	network_block(world->network, (unsigned)(link / MEMBERS_LIMIT),
+	              (unsigned)(link % MEMBERS_LIMIT), false);
+}
+
+/* Hold back messages between the followers for several turns, so that their requests cross.  A
+ * refused candidate may then have to ask again. */
+static void
+delay_followers(struct drills *drills)
+{
+	struct world *world = drills->world;
+
+	for (unsigned from = 0; from < world->options.members; from++) {
+		for (unsigned to = 0; to < world->options.members; to++) {
+			if (from == drills->leader->index || to == drills->leader->index)
+				continue;
+			network_block(world->network, from, to, true);
+			world_schedule(world, random_below(&drills->random, DELAY_US),
+			               release_followers, NULL,
+			               (uint64_t)from * MEMBERS_LIMIT + to);
+		}
+	}
+	drills->allowance_us = 2 * (uint64_t)DELAY_US + 1000 * world->options.heartbeat_ms;
 }
 
 /* Where a quorum remains, a follower may die too.  It may be the one whose turn is first. */
@@ -236,6 +269,9 @@ begin_kill(struct drills *drills)
 	host_crash(drills->leader, false);
 	if (minority(world) > 1 && random_below(&drills->random, 2) == 0)
 		host_crash(world->hosts[drills->followers[0]], false);
+	drills->allowance_us = 0;
+	if (random_below(&drills->random, 2) == 0)
+		delay_followers(drills);
 	after(drills, POLL_US, await_successor);
 }
 
@@ -254,7 +290,7 @@ static void
 begin_reset(struct drills *drills)
 {
 	network_reset(drills->world->network, drills->leader->index, -1);
-	after(drills, 2 * failover_bound_us(drills->world), end_reset);
+	after(drills, failover_bound_us(drills->world), end_reset);
 }
 
 /* ---- a leader outlasts links that fail in turn ---- */

@@ -355,6 +355,7 @@ code_reads(struct coder *coder, struct reads *reads)
  * Left out are the clock's marks that time may overtake at any moment (who was heard when), what
  * only scopes with full disks and transfers would use, and the generator.  Deferred replication is
  * off: it only delays messages, which the search does anyway.
+ * `failover` stays empty: it only decides when pre-votes are asked for and granted.
  */
 void
 code_core(struct coder *coder, struct paxos *paxos)

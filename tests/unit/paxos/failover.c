@@ -178,6 +178,7 @@ of_two_crossing_requests_the_better_candidate_wins(void **state)
 	follow(&world, 5);
 	lose(&world, 5, 0);
 	assert_true(grants(&world, 2)); /* equal logs, and the higher id */
+	assert_int_equal(MESSAGE_LAST, alone_sent(&world, MESSAGE_PREVOTE, 3)->flags);
 	answer(&world, 3, MESSAGE_GRANTED);
 	answer(&world, 4, MESSAGE_GRANTED);
 	assert_int_equal(ROLE_FOLLOWER, alone_view(&world).role);
@@ -195,6 +196,28 @@ of_two_crossing_requests_the_better_candidate_wins(void **state)
 		2);
 	lose(&world, 5, 0);
 	assert_false(grants(&world, 2)); /* the shorter log */
+	world_fini(&world);
+}
+
+static void
+a_candidate_that_withdraws_frees_its_supporter(void **state)
+{
+	struct world world;
+
+	(void)state;
+	follow(&world, 3);
+	lose(&world, 3, 0);
+	assert_true(grants(&world, 4));
+	assert_false(grants(&world, 5));
+	alone_forget(&world);
+	alone_receive(&world,
+	              (struct paxos_message){.type = MESSAGE_PREVOTE,
+	                                     .from = 4,
+	                                     .ballot = {1, 2, 4},
+	                                     .flags = MESSAGE_LAST},
+	              0);
+	assert_true(has_granted(&world, 5));
+	assert_false(grants(&world, 4));
 	world_fini(&world);
 }
 
@@ -224,26 +247,45 @@ a_grant_is_withdrawn_when_the_leader_is_heard(void **state)
 }
 
 static void
-a_voter_with_a_full_or_stalled_disk_only_grants(void **state)
+a_voter_with_a_full_disk_only_grants(void **state)
 {
-	const struct paxos_event troubles[] = {
-		{.type = EVENT_NO_SPACE, .no_space = true},
-		{.type = EVENT_LOW_SPACE, .low_space = true},
-		{.type = EVENT_STALLED, .stalled.journal_ms = 1000},
-	};
 	struct world world;
 
 	(void)state;
-	for (unsigned i = 0; i < sizeof troubles / sizeof *troubles; i++) {
-		follow(&world, 5);
-		step(&world, troubles[i]);
-		lose(&world, 5, 0);
-		assert_false(is_asking(&world));
-		wait_ms(&world, TIMEOUT_MS - 1);
-		assert_false(is_asking(&world));
-		assert_true(grants(&world, 2));
-		world_fini(&world);
-	}
+	follow(&world, 5);
+	step(&world, (struct paxos_event){.type = EVENT_NO_SPACE, .no_space = true});
+	lose(&world, 5, 0);
+	assert_false(is_asking(&world));
+	wait_ms(&world, TIMEOUT_MS - 1);
+	assert_false(is_asking(&world));
+	assert_true(grants(&world, 2));
+	world_fini(&world);
+}
+
+/* Member 1 would have the first turn after member 5. */
+static void
+assert_goes_last(struct world *world)
+{
+	lose(world, 5, 0);
+	wait_ms(world, 4 * TURN_MS - 1);
+	assert_false(is_asking(world));
+	wait_ms(world, 1);
+	assert_true(is_asking(world));
+	world_fini(world);
+}
+
+static void
+a_voter_with_little_space_or_a_recent_stall_goes_last(void **state)
+{
+	struct world world;
+
+	(void)state;
+	follow(&world, 5);
+	step(&world, (struct paxos_event){.type = EVENT_LOW_SPACE, .low_space = true});
+	assert_goes_last(&world);
+	follow(&world, 5);
+	step(&world, (struct paxos_event){.type = EVENT_STALLED, .stalled.journal_ms = 1000});
+	assert_goes_last(&world);
 }
 
 static void
@@ -262,12 +304,7 @@ a_voter_that_is_far_behind_goes_last(void **state)
 		world.now_ms += 50;
 		alone_receive(&world, ahead, 0);
 	}
-	lose(&world, 5, 0);
-	wait_ms(&world, 4 * TURN_MS - 1);
-	assert_false(is_asking(&world));
-	wait_ms(&world, 1);
-	assert_true(is_asking(&world));
-	world_fini(&world);
+	assert_goes_last(&world);
 }
 
 static void
@@ -295,8 +332,10 @@ main(void)
 		cmocka_unit_test(a_voter_supports_one_candidate_until_the_timeout),
 		cmocka_unit_test(a_request_that_came_just_before_the_reset_is_granted_then),
 		cmocka_unit_test(of_two_crossing_requests_the_better_candidate_wins),
+		cmocka_unit_test(a_candidate_that_withdraws_frees_its_supporter),
 		cmocka_unit_test(a_grant_is_withdrawn_when_the_leader_is_heard),
-		cmocka_unit_test(a_voter_with_a_full_or_stalled_disk_only_grants),
+		cmocka_unit_test(a_voter_with_a_full_disk_only_grants),
+		cmocka_unit_test(a_voter_with_little_space_or_a_recent_stall_goes_last),
 		cmocka_unit_test(a_voter_that_is_far_behind_goes_last),
 		cmocka_unit_test(a_leader_sends_a_heartbeat_on_a_new_link),
 	};
