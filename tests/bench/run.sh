@@ -41,20 +41,30 @@ memory_mib() {
 	awk '/^VmRSS/ { printf "%.1f", $2 / 1024 }' "/proc/${MEMBER_PID[$1]}/status"
 }
 
-# The longest time without a successful write when the leader is killed.
+# Timeouts that have grown under load are back to normal after ten seconds.
+rest() {
+	sleep 10
+}
+
+load() {
+	"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" bench write --outstanding 256 --connections 8 --seconds "$BENCH_SECONDS" >/dev/null
+}
+
+# measure_gap TITLE COMMAND: the longest time without a successful write when the leader is killed after COMMAND.
 measure_gap() {
 	local leader
 	for ((run = 0; run < 5; run++)); do
-		"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" bench gap --seconds 5 --json >"$ENSEMBLE_DIR/gap.$run" 2>&1 &
-		sleep 2
+		"$2" || exit 1
+		"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" bench gap --seconds 4 --json >"$ENSEMBLE_DIR/gap.$run" 2>&1 &
+		sleep 1
 		leader=$(ensemble_leader)
 		member_kill "$leader"
-		wait $! || { cat "$ENSEMBLE_DIR/gap.$run"; exit 1; }
+		wait $! || { cat "$ENSEMBLE_DIR/gap.$run" >&2; exit 1; }
 		field longest_gap_ms "$ENSEMBLE_DIR/gap.$run"
 		member_start "$leader"
 		ensemble_agrees 30 || exit 1
 	done >"$ENSEMBLE_DIR/gaps"
-	printf 'leader killed: longest gap %s ms (median of 5: %s)\n' \
+	printf 'leader killed %s: longest gap %s ms (median of 5: %s)\n' "$1" \
 		"$(median <"$ENSEMBLE_DIR/gaps")" "$(tr '\n' ' ' <"$ENSEMBLE_DIR/gaps")"
 }
 
@@ -75,5 +85,6 @@ measure 'mixed, 64 outstanding' mixed --outstanding 64 --connections 8
 echo
 "$SYNOD_BIN/synod" -q -e "$ENDPOINTS" bench discovery || exit 1
 echo
-measure_gap
+measure_gap 'when idle' rest
+measure_gap 'after load' load
 echo "afterwards: $(memory_mib a), $(memory_mib b), $(memory_mib c) MiB resident"

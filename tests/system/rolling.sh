@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A rolling restart: whichever member is stopped in good order, clients of all members go on writing.  An
-# election takes ten seconds and more here, so that only a leader that hands over first leaves no gap.
+# election timeout is ten seconds and more here, so that waiting for one shows as a gap.
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -39,6 +39,7 @@ for name in a b c "$(ensemble_leader)" "$(ensemble_leader)"; do
 	# It goes when the next leader has all that it needs, and not before.
 	if [ "$leader" = "$name" ]; then
 		handed_over=$((handed_over + 1))
+		grep -q 'leadership transferred to another member' "$ENSEMBLE_DIR/$name.log" || fail "$name did not hand over"
 		[ "$(grep -c 'leadership transferred to another member' "$ENSEMBLE_DIR/$name.log")" = "$(grep -c 'transferring leadership' "$ENSEMBLE_DIR/$name.log")" ] ||
 			fail "$name did not wait for its successor"
 	fi

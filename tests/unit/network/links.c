@@ -30,6 +30,8 @@ struct set {
 	unsigned up_count[MEMBERS + 1];
 	unsigned down_count[MEMBERS + 1];
 	int down_error[MEMBERS + 1];
+	uint64_t probed; /* the member that is probed when its link goes down */
+	unsigned unreachable_count;
 	unsigned frame_count[MEMBERS + 1]; /* by sender */
 	size_t frame_bytes[MEMBERS + 1];
 	uint8_t last_type;
@@ -102,6 +104,18 @@ on_down(void *owner, uint64_t member, int error)
 
 	set->down_count[member]++;
 	set->down_error[member] = error;
+	if (member == set->probed)
+		links_probe(set->links, member, error);
+}
+
+static void
+on_unreachable(void *owner, uint64_t member, unsigned took_ms)
+{
+	struct set *set = owner;
+
+	(void)took_ms;
+	assert_int_equal(set->probed, member);
+	set->unreachable_count++;
 }
 
 static int
@@ -146,6 +160,7 @@ set_open(uint64_t id)
 		.on_hello = on_hello,
 		.on_up = on_up,
 		.on_down = on_down,
+		.on_unreachable = on_unreachable,
 		.on_frame = on_frame,
 		.on_copier = on_copier,
 	};
@@ -340,6 +355,57 @@ a_link_that_broke_is_dialled_again(void **state)
 	assert_int_equal(2, sets[1].up_count[3]);
 	assert_int_equal(2, sets[3].up_count[1]);
 	assert_int_equal(1, sets[2].up_count[3]);
+}
+
+/* Member 3 usually dials.  Here it has no address for member 1, so only a probe can help. */
+static void
+a_probe_restores_the_link_to_a_live_member(void **state)
+{
+	(void)state;
+	open_all();
+	run_until(all_up());
+	sets[1].probed = 3;
+	sets[3].identity.members[0].address[0] = '\0';
+	for (unsigned i = 1; i <= 3; i++) {
+		struct connection *connection = links_connection(sets[3].links, 1);
+		uint64_t reset_ms = now_ms();
+
+		stream_close(connection->stream);
+		connection_release(connection);
+		run_until(sets[1].up_count[3] > i && is_up(1, 3));
+		assert_true(now_ms() < reset_ms + LINKS_LONELY_MS);
+	}
+	assert_int_equal(0, sets[1].unreachable_count);
+}
+
+static void
+a_probe_reports_a_member_that_is_gone(void **state)
+{
+	(void)state;
+	open_all();
+	run_until(all_up());
+	sets[1].probed = sets[3].probed = 2;
+	set_close(2);
+	run_until(sets[1].unreachable_count == 1 && sets[3].unreachable_count == 1);
+}
+
+static void
+a_member_that_refuses_a_probe_is_not_gone(void **state)
+{
+	struct connection *connection;
+	uint64_t end_ms;
+
+	(void)state;
+	open_all();
+	run_until(all_up());
+	sets[3].probed = 1;
+	sets[1].hello_answer = SYNOD_WRONG_DISK;
+	connection = links_connection(sets[1].links, 3);
+	stream_close(connection->stream);
+	connection_release(connection);
+	end_ms = now_ms() + 200;
+	run_until(sets[3].down_count[1] == 1 && now_ms() > end_ms);
+	assert_int_equal(0, sets[3].unreachable_count);
 }
 
 static void
@@ -802,6 +868,9 @@ main(void)
 		test(frames_arrive_with_their_sender),
 		test(what_is_sent_on_a_link_that_is_down_is_dropped),
 		test(a_link_that_broke_is_dialled_again),
+		test(a_probe_restores_the_link_to_a_live_member),
+		test(a_probe_reports_a_member_that_is_gone),
+		test(a_member_that_refuses_a_probe_is_not_gone),
 		test(a_member_that_comes_back_is_linked_again),
 		test(quiet_links_stay_up),
 		test(lets_in_who_greets_properly),
