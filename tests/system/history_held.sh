@@ -36,3 +36,11 @@ mv "$ENSEMBLE_DIR/c.log" "$ENSEMBLE_DIR/c.before"
 member_start c
 until_true histories_are_equal
 ! has "$ENSEMBLE_DIR/c.log" "$REBUILT" || fail "a clean stop has left held history"
+
+# The database of a killed member can be recovered, although the tool does not rebuild its history.
+until_true is_rebuilt_after_kill
+for name in a b c; do member_kill "$name"; done
+"$SYNOD_BIN/synodd" --recover --yes --data "$ENSEMBLE_DIR/c" >"$ENSEMBLE_DIR/recover.log" 2>&1 || fail "--recover failed"
+member_start c
+until_true synod -e "${MEMBER_CLIENTS[c]}" put /after recovery
+synod -e "${MEMBER_CLIENTS[c]}" log -r / | grep -q /after || fail "the recovered member has no history"
