@@ -50,6 +50,7 @@
 #define UPLINK_LISTEN_MS      2000  /* ping interval while there are watches */
 #define UPLINK_QUIET_MS       3500  /* the same for a quiet member that reports unasked */
 #define UPLINK_AWAY_MS        2000  /* leave a member that has had no leader for this long */
+#define UPLINK_LEADER_MS      500   /* followers replace a leader that is silent for this long */
 #define UPLINK_STAY_MS        64000 /* at most; see should_switch() */
 #define UPLINK_DOUBLINGS_MAX  3     /* doublings */
 #define UPLINK_LATE_TIMES     32    /* timeouts grow by this many times the timer lateness */
@@ -119,6 +120,7 @@ struct uplink {
 	uint64_t pinged_us;        /* 0: no PING is unanswered */
 	uint64_t ping_number;
 	uint64_t next_ping_us;    /* see pings_regularly() */
+	bool hedges_early;        /* set by the owner after a planned move to the leader */
 	bool gets_away_notice;    /* the member will send a PONG when it has lost the leader */
 	uint64_t away_ms;         /* time without a leader, from the last PONG */
 	unsigned away_count;      /* members left for that reason since one had a leader */

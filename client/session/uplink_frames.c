@@ -113,6 +113,7 @@ uplink_go_up(struct uplink *uplink, uint64_t now_us)
 	uplink->up_since_us = now_us;
 	uplink->away_ms = 0;
 	uplink->gets_away_notice = false;
+	uplink->hedges_early = false;
 	uplink->members_version = 0;
 	uplink->next_ping_us = now_us; /* find out whether it has a leader */
 	uplink->was_useful = false;

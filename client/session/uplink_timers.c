@@ -90,10 +90,18 @@ hedge_delay_us(const struct uplink *uplink, uint64_t limit_us, uint64_t since_us
 	return uplink_bounded_us(uplink, limit_us, since_us, 4);
 }
 
+/* A writer that has moved to the leader should not wait longer for a silent one than it would have
+ * waited for the election at a follower. */
 static uint64_t
 silence_hedge_delay_us(const struct uplink *uplink)
 {
-	return hedge_delay_us(uplink, uplink->silence_ms * UINT64_C(500), quiet_since_us(uplink));
+	uint64_t limit_us = uplink->silence_ms * UINT64_C(500);
+	uint64_t early_us =
+		UPLINK_LEADER_MS * UINT64_C(1000) + 2 * meter_get(&uplink->meter->round_trip_us);
+
+	if (uplink->hedges_early && early_us < limit_us)
+		limit_us = early_us;
+	return hedge_delay_us(uplink, limit_us, quiet_since_us(uplink));
 }
 
 /* How long the member may be quiet before it is pinged. */

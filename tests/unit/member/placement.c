@@ -378,6 +378,24 @@ writer_follows_the_leader_without_noticing(void **state)
 }
 
 static void
+writer_soon_leaves_a_leader_that_falls_silent(void **state)
+{
+	struct user *user = open_at_follower();
+	uint64_t start_ms;
+
+	(void)state;
+	write_until_at(user, 0, 500);
+	stage->members[0].is_asleep = true;
+	start_ms = now_ms();
+	write_data(user);
+	while (member_of(user) == 0)
+		stage_run(stage, 10);
+	assert_in_range(now_ms() - start_ms, UPLINK_LEADER_MS, UPLINK_LEADER_MS + 100);
+	await_idle(user);
+	stage->members[0].is_asleep = false;
+}
+
+static void
 readers_watchers_and_occasional_writers_stay(void **state)
 {
 	struct user *reader = open_at_follower(), *watcher = open_at_follower();
@@ -686,6 +704,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(writer_follows_the_leader_without_noticing),
+		TEST(writer_soon_leaves_a_leader_that_falls_silent),
 		TEST(readers_watchers_and_occasional_writers_stay),
 		TEST(writer_moves_only_where_its_user_allows),
 		TEST(writer_finds_a_leader_that_advertises_another_address),
