@@ -4,6 +4,7 @@
 #include "server/paxos/core.h"
 #include "server/paxos/proposer.h"
 #include "shared/base/check.h"
+#include "shared/base/planted.h"
 
 /* The most bytes under way to one voter: it may be far behind, and its disk slow. */
 #define FLIGHT_BYTES_MAX (8u << 20)
@@ -16,16 +17,18 @@ flights_clear(struct voter *voter)
 	voter->flight_bytes = 0;
 }
 
+/* A long round trip has more messages in flight than there are rows: they share the newest. */
 static void
 flight_push(struct voter *voter, uint64_t last, size_t bytes)
 {
-	uint32_t at = (voter->flight_head + voter->flight_count) & (FLIGHTS_MAX - 1);
+	bool is_full = voter->flight_count == FLIGHTS_MAX;
+	uint32_t at;
 
-	CHECK(voter->flight_count < FLIGHTS_MAX);
-
+	if (!is_full)
+		voter->flight_count++;
+	at = (voter->flight_head + voter->flight_count - 1) & (FLIGHTS_MAX - 1);
 	voter->flights[at].last = last;
-	voter->flights[at].bytes = bytes;
-	voter->flight_count++;
+	voter->flights[at].bytes = bytes + (is_full ? voter->flights[at].bytes : 0);
 	voter->flight_bytes += bytes;
 }
 
@@ -139,8 +142,9 @@ is_held_back(const struct paxos *paxos, const struct voter *voter)
 		return voter->flight_count > 0; /* one page at a time */
 	if (voter->deferral.first != 0 && voter->next >= voter->deferral.first)
 		return true;
-	return voter->next > paxos->log.length || voter->flight_count >= FLIGHTS_MAX ||
-	       voter->flight_bytes >= FLIGHT_BYTES_MAX;
+	if (PLANTED(FLIGHTS_COUNTED) && voter->flight_count == FLIGHTS_MAX)
+		return true;
+	return voter->next > paxos->log.length || voter->flight_bytes >= FLIGHT_BYTES_MAX;
 }
 
 void

@@ -605,7 +605,7 @@ draw_sites(struct options *options, struct random *random)
 	options->election_ms = 5 * options->heartbeat_ms;
 	options->call_timeout_ms = options->session_timeout_ms = 10000;
 	options->window = options->cache = 1024;
-	options->in_flight_bits = 8;
+	options->in_flight_bits = 10;
 	options->segment_bytes = options->wide == WIDE_LEADER_SITE ? 16384 : 262144;
 	options->delay_us = ONE_OF(20, 100, 500);
 	options->jitter_us = ONE_OF(0, 100, 1000);

@@ -1,10 +1,12 @@
 /*
- * The write window follows the round trip.  The members move apart; one client then streams large
- * writes, first alone and then beside another client's occasional small one.  On long links the
- * stream keeps its rate.  On thin links its queue does not count as distance.
+ * The write window follows the round trip.  The members move apart, and one client streams large
+ * writes, first alone and then beside another's occasional small one.  It must keep its rate.  On
+ * thin links its queue must not count as distance; there the leader must first replicate a quick
+ * series of small writes, however many are in flight.
  */
 #include "client/synod.h"
 #include "server/member/state.h"
+#include "server/paxos/core.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/network.h"
@@ -15,7 +17,11 @@
 #define LARGE_BYTES      8000
 #define OUTSTANDING      16
 
-#define SETTLE_US        (6 * SECOND_US) /* the distance is learned, earlier writes are forgotten */
+#define SERIES_AT_US     (6 * SECOND_US) /* earlier single writes no longer limit the window */
+#define SERIES_COUNT     380
+#define SERIES_EVERY_US  200
+
+#define SETTLE_US        (7 * SECOND_US) /* the distance is learned, earlier writes are forgotten */
 #define RAMP_US          (3 * SECOND_US / 2)
 #define ALONE_US         (4 * SECOND_US)
 #define SMALL_EVERY_US   SECOND_US
@@ -27,7 +33,6 @@ struct check_window {
 	uint64_t small_us; /* when the last small write was sent */
 	unsigned outstanding;
 	uint64_t counts[2]; /* of large writes: alone, and beside small ones */
-	bool is_streaming;
 };
 
 /* 0: the stream is alone; 1: it is beside small writes; 2: it is over; -1: it is not measured. */
@@ -78,6 +83,49 @@ on_large(void *context, const struct synod_result *result)
 		put(check, 0, LARGE_BYTES, on_large);
 }
 
+/* A leader whose table of flights is full keeps sending, and keeps counting the bytes. */
+static void
+check_flights(struct world *world, const struct host *leader)
+{
+	const struct paxos *paxos = leader->member->paxos;
+
+	for (unsigned i = 0; i < paxos->proposer.fed_count; i++) {
+		const struct voter *voter = &paxos->proposer.voters[i];
+		size_t bytes = 0;
+
+		if (voter->flight_count < FLIGHTS_MAX || voter->deferral.first != 0)
+			continue;
+		world->statistics.full_flights++;
+		for (unsigned k = 0; k < FLIGHTS_MAX; k++)
+			bytes += voter->flights[k].bytes;
+		if (voter->next <= paxos->log.length || bytes != voter->flight_bytes)
+			world_fail(world, "window",
+			           "%s withholds or miscounts values with %zu bytes in flight",
+			           leader->name, voter->flight_bytes);
+	}
+}
+
+static void
+send_series(struct world *world, void *argument, uint64_t left)
+{
+	const struct host *leader = sites_leader(world);
+
+	if (leader != NULL)
+		check_flights(world, leader);
+	put(argument, CLIENTS_LIMIT - 1, 1, on_small);
+	if (left > 1)
+		world_schedule(world, SERIES_EVERY_US, send_series, argument, left - 1);
+}
+
+/* The writes start one by one.  A single batch would leave the links empty between rounds. */
+static void
+start_large(struct world *world, void *argument, uint64_t left)
+{
+	put(argument, 0, LARGE_BYTES, on_large);
+	if (left > 1)
+		world_schedule(world, ROUND_TRIP_US / OUTSTANDING, start_large, argument, left - 1);
+}
+
 static void
 check_distances(struct world *world)
 {
@@ -89,8 +137,9 @@ check_distances(struct world *world)
 
 		if (us > most_us)
 			world_fail(world, "window",
-			           "%s takes a round trip of %lu ms for one of %lu ms", host->name,
-			           (unsigned long)ROUND_TRIP_US / 1000, (unsigned long)us / 1000);
+			           "%s mistakes a round trip of %lu ms for one of %lu ms",
+			           host->name, (unsigned long)ROUND_TRIP_US / 1000,
+			           (unsigned long)us / 1000);
 	}
 }
 
@@ -118,6 +167,10 @@ begin(struct world *world)
 	world_trace(world, NULL, "the members move apart");
 	network_set_distance(world->network, ROUND_TRIP_US / 2,
 	                     world->options.wide == WIDE_THIN_LINKS ? THIN_BYTES_PER_S : 0);
+	/* The series also enlarges the window, which would hide a stream's loss of rate. */
+	if (world->options.wide == WIDE_THIN_LINKS)
+		world_schedule(world, SERIES_AT_US, send_series, check, SERIES_COUNT);
+	world_schedule(world, SETTLE_US, start_large, check, OUTSTANDING);
 	return check;
 }
 
@@ -131,9 +184,6 @@ check_window_advance(struct world *world, void **state)
 	if (world->now_us < check->begun_us + SETTLE_US)
 		return false;
 	check_distances(world);
-	for (unsigned i = 0; i < OUTSTANDING && !check->is_streaming; i++)
-		put(check, 0, LARGE_BYTES, on_large);
-	check->is_streaming = true;
 	if (period == 1 && world->now_us >= check->small_us + SMALL_EVERY_US) {
 		check->small_us = world->now_us;
 		put(check, CLIENTS_LIMIT - 1, 1, on_small);

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 #include <unistd.h>
 
+#include "server/paxos/log.h"
 #include "server/paxos/proposer.h"
 #include "tests/unit/paxos/alone.h"
 
@@ -125,8 +126,10 @@ what_was_sent_after_the_heartbeat_may_still_be_under_way(void **state)
 }
 
 static void
-accepts_under_way_are_bounded_and_go_on_when_some_land(void **state)
+accepts_beyond_the_table_are_sent_and_their_bytes_counted(void **state)
 {
+	const struct voter *voter;
+	size_t bytes = 0;
 	struct world world;
 
 	(void)state;
@@ -134,12 +137,14 @@ accepts_under_way_are_bounded_and_go_on_when_some_land(void **state)
 	serve(&world);
 	for (int i = 0; i < 300; i++)
 		propose(&world, 1);
-	assert_int_equal(count_sent(&world, MESSAGE_ACCEPT), FLIGHTS_MAX);
-	alone_forget(&world);
-	answer(&world, 1, 11, 257, 0);
-	/* Ten have landed; what waits travels together. */
-	assert_int_equal(count_sent(&world, MESSAGE_ACCEPT), 1);
-	assert_int_equal(alone_sent(&world, MESSAGE_ACCEPT, 2)->entry_count, 44);
+	assert_int_equal(count_sent(&world, MESSAGE_ACCEPT), 300);
+	voter = proposer_voter(world_member(&world, 1)->paxos, 2);
+	for (uint64_t slot = 12; slot <= 301; slot++)
+		bytes += log_cost(paxos_entry(world_member(&world, 1)->paxos, slot));
+	answer(&world, 1, 11, 301, 0);
+	assert_int_equal(voter->flight_bytes, bytes);
+	answer(&world, 1, 301, 301, 0);
+	assert_int_equal(voter->flight_bytes, 0);
 	world_fini(&world);
 }
 
@@ -245,7 +250,7 @@ main(void)
 		cmocka_unit_test(a_slow_disk_is_not_taken_for_a_lost_message),
 		cmocka_unit_test(what_was_lost_before_an_answered_heartbeat_is_sent_again),
 		cmocka_unit_test(what_was_sent_after_the_heartbeat_may_still_be_under_way),
-		cmocka_unit_test(accepts_under_way_are_bounded_and_go_on_when_some_land),
+		cmocka_unit_test(accepts_beyond_the_table_are_sent_and_their_bytes_counted),
 		cmocka_unit_test(a_voter_without_space_is_sent_nothing),
 		cmocka_unit_test(a_watched_voter_is_told_at_once_what_is_chosen),
 		cmocka_unit_test(an_advance_of_chosen_is_told_in_time),
