@@ -323,6 +323,8 @@ flap(struct drills *drills)
 	struct world *world = drills->world;
 	unsigned cut = minority(world) - 1, others = (unsigned)world->options.members - 1 - cut;
 
+	CHECK(others > 0);
+
 	if (!check_undisturbed(drills, "links had flapped"))
 		return;
 	if (drills->flaps_left-- == 0) {
@@ -466,12 +468,25 @@ await_steady(struct drills *drills)
 		after(drills, STEADY_POLL_US, await_steady);
 }
 
+/* Drills need a healthy ensemble, which options from the command line may rule out. */
+static bool
+has_other_faults(struct options *options)
+{
+	for (unsigned i = 0; i < OPTION_COUNT; i++)
+		if (strncmp(option_infos[i].name, "f_", 2) == 0 && *options_at(options, i) > 0)
+			return true;
+	return options->spike || options->drop || options->corrupt || options->reorder ||
+	       options->replay || options->laden_ms || options->put_back ||
+	       options->change_every_ms || options->newcomer || options->sites;
+}
+
 struct drills *
 drills_new(struct world *world)
 {
 	struct drills *drills;
 
-	if (world->options.drills % (1U << DRILL_KINDS) == 0 || world->options.members < 3)
+	if (world->options.drills % (1U << DRILL_KINDS) == 0 || world->options.members < 3 ||
+	    has_other_faults(&world->options))
 		return NULL;
 	drills = check_calloc(1, sizeof *drills);
 	drills->world = world;
