@@ -501,6 +501,8 @@ on_ping(struct entry *entry, const struct frame *frame)
 	const struct greeting_news news = present_news(entry->clients);
 
 	entry->wants_away_notice |= asks_for_away_notice(frame);
+	if (news.away_ms < AWAY_NOTICE_MS) /* the leader may be lost again before the next tick */
+		entry->clients->notices.is_away = false;
 	if (options->handler->on_ping != NULL)
 		options->handler->on_ping(options->owner, &entry->client, frame->body);
 	return greeting_answer_ping(entry->client.connection, frame, &news);

@@ -7,13 +7,14 @@ SRC_sim := $(wildcard tests/sim/*.c tests/sim/check/*.c tests/sim/workload/*.c)
 STATIC_sim = $(if $(strip $(CFLAGS_libraries)),,$(foreach name,sqlite3 xxhash,$(if $(wildcard $(addsuffix /lib$(name).a,\
              /usr/lib /usr/lib64 /usr/lib/*-linux-gnu /usr/local/lib)),-l:lib$(name).a)))
 
-# Observed by check/check_expiry.c.
-WRAPPED_expiry := sessions_add sessions_renew sessions_expire keepalives_on_client
+# Observed by check/check_expiry.c and check/check_notice.c.
+WRAPPED_sessions := sessions_add sessions_renew sessions_expire keepalives_on_client \
+                    greeting_answer_ping greeting_tell_news clients_tick
 
 $(B)/synod-sim: $(call objects,$(SRC_sim)) $(call objects,$(wildcard tests/support/*_memory*.c) tests/support/agenda.c) \
                 $(call archives,discovery client $(SERVER_LAYERS))
 	$(call say,LD   $@)
-	$(Q)$(CC) $(REAL_LDFLAGS) $(addprefix -Wl$(comma)--wrap=,namespace_apply apply_batch $(WRAPPED_expiry) malloc calloc realloc free) -o $@ $(call group,$^) $(STATIC_sim) $(LIBS_client) $(LIBS_server) $(LIBS_shared)
+	$(Q)$(CC) $(REAL_LDFLAGS) $(addprefix -Wl$(comma)--wrap=,namespace_apply apply_batch $(WRAPPED_sessions) malloc calloc realloc free) -o $@ $(call group,$^) $(STATIC_sim) $(LIBS_client) $(LIBS_server) $(LIBS_shared)
 
 # make sim                     1,000 seeds and the saved cases
 # make sim SEED=17             one seed, with its trace

@@ -166,7 +166,6 @@ check_survivors(struct leader *leader)
 	}
 }
 
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names */
 __typeof__(sessions_add) __real_sessions_add, __wrap_sessions_add;
 __typeof__(sessions_renew) __real_sessions_renew, __wrap_sessions_renew;
 __typeof__(sessions_expire) __real_sessions_expire, __wrap_sessions_expire;
@@ -234,4 +233,3 @@ __wrap_keepalives_on_client(void *owner, struct client *client, uint64_t number,
 		           "%s drops the only keepalive of session %lu", leader->host->name,
 		           (unsigned long)client->session);
 }
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
