@@ -5,6 +5,7 @@
 #   BENCH_SESSIONS (10000)     BENCH_TIMEOUT_MS  of each session (10000)     BENCH_SECONDS  of the CPU measurement (10)
 #   BENCH_KILL  leader, follower or none (leader)                            BENCH_SECURE  TLS and access control (no)
 #
+# The clients run on the same machine, and need more CPU time than the members.
 # There are three voters, and as many learners as the survivors need to stay below 17,000 connections each.
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
@@ -64,8 +65,11 @@ read_counters() {
 }
 
 await_sessions() {
-	local began=$SECONDS
-	while read_counters && ((opened + failed < BENCH_SESSIONS)); do sleep 0.2; done
+	local began=$SECONDS polls=0
+	while read_counters && ((opened + failed < BENCH_SESSIONS)); do
+		sleep 0.2
+		((++polls % 50)) || echo "$opened sessions are open" >&2
+	done
 	echo "$opened sessions with a timeout of $BENCH_TIMEOUT_MS ms on ${#MEMBER_PID[@]} members, opened in $((SECONDS - began)) s"
 	((failed == 0)) || { echo "$failed sessions could not be opened" >&2 && return 1; }
 }
@@ -114,7 +118,7 @@ synod put /sessions ''
 empty_cpu=$(cpu_rate 2)
 empty_kib=$(resident_kib)
 coproc CLIENTS { exec "$ENSEMBLE_DIR/clients" "$ENDPOINTS" "$BENCH_SESSIONS" "$BENCH_TIMEOUT_MS"; }
-clients_pid=$CLIENTS_PID
+clients_pid=$!
 trap '{ kill_own TERM "$clients_pid"; wait "$clients_pid" || true; } 2>/dev/null; ensemble_cleanup' EXIT
 await_sessions
 measure_idle
