@@ -159,6 +159,7 @@ fill_options(const struct config *config, struct member_options *options)
 			{
 				.cache_nodes = (unsigned)config->cache_nodes,
 				.cache_bytes = config->cache_bytes,
+				.write_buffer_bytes = config->write_buffer_bytes,
 				.change_count_max = config->history_changes,
 				.change_bytes_max = config->history_bytes,
 				.change_age_ms_max = config->history_age_ms,

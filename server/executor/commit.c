@@ -1,6 +1,9 @@
 /* Decides when to commit the database, commits it, and schedules WAL checkpoints. */
+#include <malloc.h>
+
 #include "server/base/log.h"
 #include "server/executor/internal.h"
+#include "server/namespace/deferred/sweep.h"
 #include "server/namespace/history_limit.h"
 #include "shared/base/error.h"
 
@@ -9,6 +12,9 @@
 
 /* The target duration of a commit.  All requests wait while it runs. */
 #define COMMIT_MS 12
+
+/* The write buffer is emptied once no row has entered it for this many commit intervals. */
+#define DRAIN_AFTER_INTERVALS 100
 
 /* An attempt that finds the disk full loses everything applied since the last commit. */
 void
@@ -45,13 +51,55 @@ commit_on_checkpoint(struct executor *executor, int error)
 		executor->checkpointed = executor->copying.settled;
 }
 
+static enum sweep_mode
+sweep_mode_at(const struct executor *executor, uint64_t now_ms)
+{
+	uint64_t wait_ms = (uint64_t)executor->options.commit_interval_ms * DRAIN_AFTER_INTERVALS;
+
+	if (executor->is_space_low)
+		return SWEEP_NO_SPACE;
+	if (executor->lacks_deferring_space)
+		return SWEEP_LOW_SPACE;
+	return now_ms >= executor->deferred_ms + wait_ms ? SWEEP_DRAIN : SWEEP_EXCESS;
+}
+
+/* glibc keeps the memory of small allocations until it is asked to return it. */
+static void
+release_free_memory(void)
+{
+#ifdef __GLIBC__
+	malloc_trim(0);
+#endif
+}
+
+static int
+write_back(struct executor *executor)
+{
+	struct namespace *namespace = executor->namespace;
+	uint64_t now_ms = clock_now_ms(executor->options.clock);
+	bool had_deferred = namespace_has_deferred(namespace);
+	int error;
+
+	executor->lacks_deferring_space =
+		database_free_bytes(executor->database) < namespace_deferring_space(namespace);
+	error = namespace_sweep(namespace, sweep_mode_at(executor, now_ms));
+	if (had_deferred && !namespace_has_deferred(namespace) &&
+	    executor->options.mode != ACTOR_MANUAL)
+		release_free_memory();
+	if (namespace_deferred_total(namespace) != executor->deferred_total) {
+		executor->deferred_total = namespace_deferred_total(namespace);
+		executor->deferred_ms = now_ms;
+	}
+	return error == SYNOD_OK ? namespace_write_back(namespace) : error;
+}
+
 static void
 try_to_commit(struct executor *executor)
 {
 	int error;
 
 	stall_begin(&executor->meter);
-	error = namespace_write_back(executor->namespace);
+	error = write_back(executor);
 	stall_end(&executor->meter, STALL_WRITE_BACK);
 	if (error) {
 		recover_from_error(executor, error, "cannot write to the database");
@@ -134,12 +182,21 @@ commit_if_large(struct executor *executor)
 		commit_now(executor);
 }
 
+static bool
+is_draining(const struct executor *executor, uint64_t now_ms)
+{
+	enum sweep_mode mode = sweep_mode_at(executor, now_ms);
+
+	return namespace_has_deferred(executor->namespace) &&
+	       (mode == SWEEP_DRAIN || mode == SWEEP_LOW_SPACE);
+}
+
 void
 commit_if_due(struct executor *executor, uint64_t now_ms)
 {
 	if (!executor->is_down && !copying_hold_commits(&executor->copying) &&
 	    (namespace_is_dirty(executor->namespace) || executor->wants_checkpoint ||
-	     database_is_shrinking(executor->database)) &&
+	     database_is_shrinking(executor->database) || is_draining(executor, now_ms)) &&
 	    now_ms >= executor->committed_ms + executor->commit_wait_ms)
 		commit_now(executor);
 }

@@ -74,7 +74,10 @@ struct executor {
 	/* Committing. */
 	uint64_t committed_ms;   /* when the last attempt ended */
 	unsigned commit_wait_ms; /* the delay before the next attempt */
-	unsigned commit_nodes;   /* this many changed nodes trigger a commit */
+	uint64_t deferred_total; /* rows that had been deferred at the last commit, */
+	uint64_t deferred_ms;    /* and when that number last changed */
+	bool lacks_deferring_space;
+	unsigned commit_nodes; /* this many changed nodes trigger a commit */
 	struct copying copying;
 	struct actor_item copied_item;
 	atomic_bool is_copied_posted;

@@ -18,7 +18,8 @@ struct node {
 	uint64_t child_bytes; /* data size of its children; kept only below a quota */
 	uint64_t large;       /* id of the data in schema_large.sql; 0: inline */
 	bool exists;          /* false: deleted, and kept until its row is deleted too */
-	bool has_row;
+	bool has_row;         /* in the table, or deferred */
+	bool has_indexed_row; /* which no deferred row may override */
 	bool is_dirty;
 	bool has_new_data; /* not yet written to its row */
 	uint16_t path_size;

@@ -268,11 +268,15 @@ cuts_make_way(struct namespace *namespace, struct slice path)
 {
 	uint64_t horizon = 0;
 	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_NODE_RENAME);
+	int error;
 
 	if (namespace->cuts.count > 0)
 		horizon = cuts_horizon(namespace, path_parent(path));
 	if (horizon == 0)
 		return SYNOD_OK;
+	error = deferred_flush(namespace, path_parent(path), path_name(path));
+	if (error != SYNOD_OK)
+		return error;
 	bind_text(statement, 1, path_parent(path));
 	bind_text(statement, 2, path_name(path));
 	bind_u64(statement, 3, horizon);

@@ -11,6 +11,7 @@
 #include "server/namespace/collect.h"
 #include "server/namespace/counts.h"
 #include "server/namespace/cut.h"
+#include "server/namespace/deferred/sweep.h"
 #include "server/namespace/kv/budget.h"
 #include "server/namespace/listings.h"
 #include "server/namespace/member.h"
@@ -26,6 +27,8 @@
 #define SCHEMA_FORMAT 2
 /* With large values: nobody who does not know of them shall take their nodes for empty ones. */
 #define SCHEMA_FORMAT_LARGE 3
+/* While there are deferred rows, the table `node` alone is out of date. */
+#define SCHEMA_FORMAT_DEFERRED 4
 
 static const char schema[] =
 #include "schema.sql.h"
@@ -47,6 +50,10 @@ static const char schema_acls[] =
 #include "schema_acls.sql.h"
 	;
 
+static const char schema_deferred[] =
+#include "schema_deferred.sql.h"
+	;
+
 static const struct namespace_options defaults = {
 	.cache_nodes = NAMESPACE_CACHE_NODES,
 	.cache_bytes = NAMESPACE_CACHE_BYTES,
@@ -56,6 +63,8 @@ static const struct namespace_options defaults = {
 	.commit_operations = 20000,
 	.commit_nodes = 2000,
 	.row_bytes = 850, /* SQLite has up to 999 in one page, numbers included */
+	.write_buffer_bytes = NAMESPACE_WRITE_BUFFER,
+	.defer_nodes = 10000,
 	.hold_turnover_ms = HOLD_TURNOVER_MS,
 	.hold_ms = HOLD_MS,
 	.chunk_bytes = 16384,
@@ -84,6 +93,8 @@ set_options(struct namespace_options *options, const struct namespace_options *g
 	OR_DEFAULT(options, commit_operations);
 	OR_DEFAULT(options, commit_nodes);
 	OR_DEFAULT(options, row_bytes);
+	OR_DEFAULT(options, write_buffer_bytes);
+	OR_DEFAULT(options, defer_nodes);
 	OR_DEFAULT(options, hold_turnover_ms);
 	OR_DEFAULT(options, hold_ms);
 	OR_DEFAULT(options, chunk_bytes);
@@ -167,13 +178,21 @@ meta_read(struct namespace *namespace)
 		return fault_corrupt(namespace, "the database table \"meta\" is empty");
 	uint64_t format = column_u64(statement, 0);
 
-	if (format < SCHEMA_FORMAT || format > SCHEMA_FORMAT_LARGE) {
+	if (format < SCHEMA_FORMAT || format > SCHEMA_FORMAT_DEFERRED) {
 		statement_reset(namespace, STATEMENT_META_READ);
-		return fault_format(namespace, format > SCHEMA_FORMAT_LARGE);
+		return fault_format(namespace, format > SCHEMA_FORMAT_DEFERRED);
 	}
 	meta_of_row(namespace, statement);
 	statement_reset(namespace, STATEMENT_META_READ);
 	return SYNOD_OK;
+}
+
+static uint64_t
+format_of(const struct namespace *namespace)
+{
+	if (namespace_has_deferred(namespace))
+		return SCHEMA_FORMAT_DEFERRED;
+	return namespace->level > 0 ? SCHEMA_FORMAT_LARGE : SCHEMA_FORMAT;
 }
 
 static int
@@ -181,20 +200,11 @@ meta_write(struct namespace *namespace)
 {
 	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_META_WRITE);
 	const uint64_t columns[] = {
-		namespace->level > 0 ? SCHEMA_FORMAT_LARGE : SCHEMA_FORMAT,
-		namespace->applied,
-		namespace->revision,
-		namespace->uptime_ms,
-		namespace->ballot.epoch,
-		namespace->ballot.round,
-		namespace->ballot.member,
-		namespace->nodes,
-		namespace->hash.low,
-		namespace->hash.high,
-		namespace->history.open.id,
-		namespace->history.from,
-		namespace->history.count,
-		namespace->history.bytes,
+		format_of(namespace),     namespace->applied,         namespace->revision,
+		namespace->uptime_ms,     namespace->ballot.epoch,    namespace->ballot.round,
+		namespace->ballot.member, namespace->nodes,           namespace->hash.low,
+		namespace->hash.high,     namespace->history.open.id, namespace->history.from,
+		namespace->history.count, namespace->history.bytes,
 	};
 
 	for (unsigned i = 0; i < sizeof columns / sizeof columns[0]; i++)
@@ -202,11 +212,27 @@ meta_write(struct namespace *namespace)
 	return statement_run(namespace, STATEMENT_META_WRITE);
 }
 
+/* A read-only database of an earlier version stays without the table. */
+static int
+open_deferred(struct namespace *namespace)
+{
+	bool has_log;
+	int error = has_table(namespace, "deferred_log", &has_log);
+
+	if (error == SYNOD_OK && has_log)
+		return deferred_load(namespace);
+	if (error != SYNOD_OK || sqlite3_db_readonly(namespace->db, "main") == 1)
+		return error;
+	return run_sql(namespace, "extending the schema", schema_deferred);
+}
+
 static int
 load(struct namespace *namespace)
 {
 	int error = meta_read(namespace);
 
+	if (error == SYNOD_OK)
+		error = open_deferred(namespace);
 	if (error == SYNOD_OK)
 		error = cuts_load(namespace);
 	if (error == SYNOD_OK)
@@ -266,7 +292,8 @@ open_database(struct namespace *namespace)
 	 * and slot 1 holds no command but LEADER_START. */
 	namespace->revision = 1;
 	nodes_plant(namespace);
-	return namespace_write_back(namespace);
+	error = open_deferred(namespace);
+	return error == SYNOD_OK ? namespace_write_back(namespace) : error;
 }
 
 int
@@ -283,6 +310,7 @@ namespace_open(struct namespace **result, sqlite3 *db, const struct namespace_op
 	set_options(&namespace->options, options);
 	cache_init(&namespace->cache, namespace->options.cache_nodes,
 	           namespace->options.cache_bytes);
+	deferred_init(&namespace->deferred);
 	namespace->next_due_ms = UINT64_MAX;
 	error = open_database(namespace);
 	if (error != SYNOD_OK) {
@@ -299,6 +327,7 @@ namespace_close(struct namespace *namespace)
 {
 	if (namespace == NULL)
 		return;
+	deferred_fini(namespace);
 	statements_finalize(namespace);
 	cache_fini(&namespace->cache);
 	sessions_fini(&namespace->sessions);
@@ -328,6 +357,8 @@ namespace_write_back(struct namespace *namespace)
 	if (error == SYNOD_OK)
 		error = nodes_trim(namespace);
 	if (error == SYNOD_OK)
+		error = deferred_log_write(namespace, &namespace->deferred.log);
+	if (error == SYNOD_OK)
 		error = sessions_write_back(namespace);
 	if (error == SYNOD_OK)
 		error = history_write_back(namespace);
@@ -345,9 +376,20 @@ namespace_write_back(struct namespace *namespace)
 	return error;
 }
 
+int
+namespace_flush_deferred(struct namespace *namespace)
+{
+	char sql[48];
+	int error = sweep_all(namespace);
+
+	snprintf(sql, sizeof sql, "UPDATE meta SET format = %u", (unsigned)format_of(namespace));
+	return error == SYNOD_OK ? run_sql(namespace, "updating the format", sql) : error;
+}
+
 void
 namespace_committed(struct namespace *namespace)
 {
+	sweep_on_commit(namespace);
 	namespace->committed = namespace->written;
 	namespace->is_level_new = false;
 	namespace->operations = 0;
@@ -361,13 +403,13 @@ namespace_wants_commit(const struct namespace *namespace)
 	return namespace->is_level_new || held_wants_commit(namespace) ||
 	       namespace->operations >= namespace->options.commit_operations ||
 	       namespace->long_bytes + namespace->cache.dirty_bytes >= COMMIT_BYTES ||
-	       namespace->cache.dirty_count >= namespace->options.commit_nodes;
+	       namespace_changed_nodes(namespace) >= namespace->options.commit_nodes;
 }
 
 unsigned
 namespace_changed_nodes(const struct namespace *namespace)
 {
-	return (unsigned)namespace->cache.dirty_count;
+	return (unsigned)namespace->cache.dirty_count + namespace->deferred.added_rows;
 }
 
 bool

@@ -39,6 +39,7 @@ struct namespace;
 
 #define NAMESPACE_CACHE_NODES     65536
 #define NAMESPACE_CACHE_BYTES     (8u << 20)
+#define NAMESPACE_WRITE_BUFFER    (64u << 20)
 #define NAMESPACE_HISTORY_CHANGES 100000
 #define NAMESPACE_HISTORY_BYTES   (64u << 20)
 #define NAMESPACE_HISTORY_AGE_MS  3600000
@@ -56,6 +57,8 @@ struct namespace_options {
 	unsigned commit_operations; /* namespace_wants_commit() after this many; default 20,000 */
 	unsigned commit_nodes;      /* or with so many nodes to write back; default 2,000 */
 	size_t row_bytes;           /* beyond this, with the path, data stands apart; default 850 */
+	size_t write_buffer_bytes;  /* of deferred rows: deferred/deferred.h */
+	uint64_t defer_nodes;       /* a smaller namespace defers no rows; default 10,000 */
 	/* See history/holding.h: */
 	size_t hold_bytes;         /* the largest history that may be held; default: none */
 	uint64_t hold_turnover_ms; /* hold while the history is replaced within this time, */
@@ -198,6 +201,10 @@ void namespace_each_lease_rule(const struct namespace *namespace,
  * commits the transaction (database_commit) and calls namespace_committed(). */
 int namespace_write_back(struct namespace *namespace);
 void namespace_committed(struct namespace *namespace);
+
+/* Move every deferred row into the table `node`, for readers that use SQL.  Nothing may have been
+ * applied since the last namespace_write_back(). */
+int namespace_flush_deferred(struct namespace *namespace);
 
 /* Enough has gathered that a commit should not wait for the time to come. */
 bool namespace_wants_commit(const struct namespace *namespace);

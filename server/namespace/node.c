@@ -32,14 +32,11 @@
 
 /* ---- rows ---- */
 
-/* The root is the child of nobody, under no name. */
-static void
-bind_key(sqlite3_stmt *statement, struct slice path)
+/* The root has an empty parent and an empty name. */
+static struct slice
+parent_column(struct slice path)
 {
-	bool is_root = path_is_root(path);
-
-	bind_text(statement, 1, is_root ? slice_of("") : path_parent(path));
-	bind_text(statement, 2, path_name(path));
+	return path_is_root(path) ? slice_of("") : path_parent(path);
 }
 
 void
@@ -85,32 +82,18 @@ node_of_row(sqlite3_stmt *statement, int first, struct node_stat *stat, struct s
 	stat->acl_summary = acl_summary_of(stat->acl);
 }
 
-static void
-bind_node(sqlite3_stmt *statement, const struct node *node)
+static struct node_row
+row_of_node(const struct node *node)
 {
-	const struct node_stat *stat = &node->stat;
-
-	bind_u64(statement, 3, stat->created);
-	bind_u64(statement, 4, stat->modified);
-	bind_u64(statement, 5, stat->children_modified);
-	bind_u64(statement, 6, stat->version);
-	bind_u64(statement, 7, stat->children_version);
-	bind_u64(statement, 8, stat->access_version);
-	bind_u64(statement, 9, stat->created_ms);
-	bind_u64(statement, 10, stat->modified_ms);
-	bind_u64(statement, 11, stat->owner);
-	bind_u64(statement, 12, stat->children);
-	bind_u64(statement, 13, stat->sequence);
-	bind_u64(statement, 14, stat->kind);
-	bind_u64(statement, 15, stat->ttl_ms);
-	bind_u64(statement, 16, stat->token);
-	bind_u64(statement, 17, stat->mode);
-	bind_u64(statement, 18, stat->expires_ms);
-	bind_bytes(statement, 19, node->large ? (struct slice){NULL, 0} : node_data(node));
-	bind_u64(statement, 20, node->era);
-	bind_u64(statement, 21, node->child_bytes);
-	bind_u64(statement, 22, node->large);
-	bind_u64(statement, 23, stat->acl);
+	return (struct node_row){
+		.parent = parent_column(node_path(node)),
+		.name = path_name(node_path(node)),
+		.stat = node->stat,
+		.data = node->large ? (struct slice){NULL, 0} : node_data(node),
+		.era = node->era,
+		.child_bytes = node->child_bytes,
+		.large = node->large,
+	};
 }
 
 /* Have the data where it belongs, before the row says so.  With the row it goes by a trigger. */
@@ -140,22 +123,21 @@ write_large(struct namespace *namespace, struct node *node)
 static int
 write_row(struct namespace *namespace, struct node *node)
 {
-	enum statement which = STATEMENT_NODE_DELETE;
-	sqlite3_stmt *statement;
-	int error;
+	bool was_indexed = node->has_indexed_row && !PLANTED(INDEXED_ROW_OVERRIDDEN);
+	bool has_row = node->has_row;
+	int error = write_large(namespace, node);
+	struct node_row row = row_of_node(node);
 
-	if (!node->exists && !node->has_row)
-		return SYNOD_OK;
-	error = write_large(namespace, node);
 	if (error != SYNOD_OK)
 		return error;
-	if (node->exists)
-		which = node->has_row ? STATEMENT_NODE_UPDATE : STATEMENT_NODE_INSERT;
-	statement = statement_of(namespace, which);
-	bind_key(statement, node_path(node));
-	if (node->exists)
-		bind_node(statement, node);
-	return statement_run(namespace, which);
+	if (!node->exists)
+		return has_row ? node_row_delete(namespace, row.parent, row.name) : SYNOD_OK;
+	node->has_indexed_row = !deferred_is_eligible(&row);
+	if (!was_indexed && !node->has_indexed_row && deferred_offer(namespace))
+		return deferred_add(namespace, &row, has_row);
+	if (has_row)
+		error = deferred_drop(namespace, row.parent, row.name, &has_row);
+	return error == SYNOD_OK ? node_row_write(namespace, &row, has_row) : error;
 }
 
 /* In the order of the paths, so that rows which share a page are written together. */
@@ -284,39 +266,56 @@ hash_of_node(const struct node *node)
 	return node_hash_of(node_path(node), &node->stat, node->data_hash);
 }
 
+/* Add the node of ROW to the cache.  Return NULL if a cut hides it. */
+static struct node *
+cache_row(struct namespace *namespace, struct slice path, const struct node_row *row)
+{
+	struct node *node;
+
+	if (!path_is_root(path) && cuts_hide(namespace, row->parent, row->era) &&
+	    !PLANTED(HIDDEN_ROW_SHOWS))
+		return NULL;
+	node = cache_add(&namespace->cache, path);
+	node->stat = row->stat;
+	node->stat.acl_summary = acl_summary_of(row->stat.acl);
+	cache_set_data(&namespace->cache, node, row->data);
+	node->has_new_data = false;
+	node->era = row->era;
+	node->child_bytes = row->child_bytes;
+	node->large = row->large;
+	node->exists = true;
+	node->has_row = true;
+	node->has_indexed_row = !deferred_is_eligible(row);
+	node->hash = hash_of_node(node);
+	return node;
+}
+
 /* NULL when there is no row, or it is hidden. */
 static int
 load(struct namespace *namespace, struct slice path, struct node **result)
 {
-	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_NODE_READ);
-	struct slice data;
-	struct node *node;
+	struct node_row row = {.parent = parent_column(path), .name = path_name(path)};
+	sqlite3_stmt *statement;
 	bool has_row;
 	int error;
 
 	*result = NULL;
-	bind_key(statement, path);
+	if (deferred_find(namespace, row.parent, row.name, &row)) {
+		*result = cache_row(namespace, path, &row);
+		return SYNOD_OK;
+	}
+	statement = statement_of(namespace, STATEMENT_NODE_READ);
+	bind_text(statement, 1, row.parent);
+	bind_text(statement, 2, row.name);
 	error = statement_step(namespace, STATEMENT_NODE_READ, &has_row);
 	if (error != SYNOD_OK || !has_row)
 		return error;
-	if (!path_is_root(path) &&
-	    cuts_hide(namespace, path_parent(path), column_u64(statement, NODE_ERA)) &&
-	    !PLANTED(HIDDEN_ROW_SHOWS)) {
-		statement_reset(namespace, STATEMENT_NODE_READ);
-		return SYNOD_OK;
-	}
-	node = cache_add(&namespace->cache, path);
-	node_of_row(statement, 0, &node->stat, &data);
-	cache_set_data(&namespace->cache, node, data);
-	node->has_new_data = false;
-	node->era = column_u64(statement, NODE_ERA);
-	node->child_bytes = column_u64(statement, NODE_CHILD_BYTES);
-	node->large = column_u64(statement, NODE_LARGE);
-	node->exists = true;
-	node->has_row = true;
-	node->hash = hash_of_node(node);
+	node_of_row(statement, 0, &row.stat, &row.data);
+	row.era = column_u64(statement, NODE_ERA);
+	row.child_bytes = column_u64(statement, NODE_CHILD_BYTES);
+	row.large = column_u64(statement, NODE_LARGE);
+	*result = cache_row(namespace, path, &row);
 	statement_reset(namespace, STATEMENT_NODE_READ);
-	*result = node;
 	return SYNOD_OK;
 }
 

@@ -55,16 +55,15 @@ forget_row(void *context, const struct cut *cut, sqlite3_stmt *row, uint64_t ord
 static int
 delete_rows(struct namespace *namespace, const struct purge *purge)
 {
-	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_NODE_DELETE);
 	struct cursor keys;
 	int error = SYNOD_OK;
 
 	CHECK(!purge->keys.failed);
 	cursor_init(&keys, buffer_slice(&purge->keys));
 	for (uint64_t i = 0; i < purge->count && error == SYNOD_OK; i++) {
-		bind_text(statement, 1, cursor_string(&keys));
-		bind_text(statement, 2, cursor_string(&keys));
-		error = statement_run(namespace, STATEMENT_NODE_DELETE);
+		struct slice parent = cursor_string(&keys);
+
+		error = node_row_delete(namespace, parent, cursor_string(&keys));
 	}
 	return error;
 }

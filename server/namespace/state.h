@@ -15,6 +15,7 @@
 #include "server/namespace/configuration.h"
 #include "server/namespace/counts.h"
 #include "server/namespace/cut.h"
+#include "server/namespace/deferred/deferred.h"
 #include "server/namespace/history/held.h"
 #include "server/namespace/kv/results.h"
 #include "server/namespace/listings.h"
@@ -68,6 +69,7 @@ struct namespace
 	struct buffer deleted_records; /* for check_tree_settle() */
 
 	struct node_cache cache;
+	struct deferred deferred;
 	struct cut_table cuts;
 	struct quota_table quotas;
 	struct settings_cache settings;

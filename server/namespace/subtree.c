@@ -129,6 +129,6 @@ namespace_each_owned(struct namespace *namespace, uint64_t owner, item_function 
 
 	if (error != SYNOD_OK)
 		return error;
-	owned_select(namespace, owner, (struct slice){NULL, 0}, -1);
+	owned_select(namespace, owner, (struct slice){NULL, 0});
 	return each_row(namespace, STATEMENT_OWNED, each, context, &go_on);
 }

@@ -746,6 +746,8 @@ fill_options(struct host *host, struct member_options *options)
 	options->namespace.cut_nodes = drawn->cut_nodes;
 	options->namespace.purge_nodes = drawn->purge_nodes;
 	options->namespace.count_nodes = drawn->count_nodes;
+	options->namespace.write_buffer_bytes = drawn->write_buffer_bytes;
+	options->namespace.defer_nodes = drawn->write_buffer_bytes ? 1 : 0;
 	options->namespace.page_bytes = drawn->page_bytes;
 	options->namespace.row_bytes = drawn->row_bytes ? drawn->row_bytes + host->index % 2 : 0;
 }

@@ -448,6 +448,9 @@ static void
 draw_rows(struct options *options, struct random *random)
 {
 	options->row_bytes = ONE_OF(0, 1, 2, 100);
+	/* Rows with large values are not deferred.  The index of the buffer takes 1 or 2 KB. */
+	if (options->row_bytes == 0 || options->row_bytes == 100)
+		options->write_buffer_bytes = ONE_OF(0, 1500, 3000, 100000);
 }
 
 /* In half of the seeds with living clients, listings have pages of one or a few children, and some

@@ -133,6 +133,7 @@ undo_savepoint(struct namespace *namespace)
 	undo->lock_holders = namespace->counts.lock_holders;
 	undo->lock_waiters = namespace->counts.lock_waiters;
 	undo->has_savepoint = true;
+	deferred_savepoint(&namespace->deferred);
 	error = tell_cache(namespace, HOLD_PAGES);
 	return error == SYNOD_OK ? statement_run(namespace, STATEMENT_SAVEPOINT) : error;
 }
@@ -142,6 +143,7 @@ release_savepoint(struct namespace *namespace)
 {
 	int error = statement_run(namespace, STATEMENT_SAVEPOINT_RELEASE);
 
+	deferred_release(&namespace->deferred);
 	return error == SYNOD_OK ? tell_cache(namespace, HOLD_NO_PAGES) : error;
 }
 
@@ -172,6 +174,7 @@ roll_back_rows(struct namespace *namespace)
 {
 	int error = statement_run(namespace, STATEMENT_SAVEPOINT_ROLLBACK);
 
+	deferred_roll_back(&namespace->deferred);
 	if (error == SYNOD_OK)
 		error = release_savepoint(namespace);
 	cache_discard(&namespace->cache);

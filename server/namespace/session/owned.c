@@ -24,7 +24,7 @@
 #define BATCH 256
 
 sqlite3_stmt *
-owned_select(struct namespace *namespace, uint64_t owner, struct slice after, int64_t limit)
+owned_select(struct namespace *namespace, uint64_t owner, struct slice after)
 {
 	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_OWNED);
 	bool is_start = after.size == 0 || path_is_root(after);
@@ -32,7 +32,6 @@ owned_select(struct namespace *namespace, uint64_t owner, struct slice after, in
 	bind_u64(statement, 1, owner);
 	bind_text(statement, 2, is_start ? slice_of("") : path_parent(after));
 	bind_text(statement, 3, is_start ? slice_of("") : path_name(after));
-	bind_u64(statement, 4, (uint64_t)limit);
 	return statement;
 }
 
@@ -51,16 +50,17 @@ static int
 gather_batch(struct namespace *namespace, uint64_t owner, struct buffer *last, struct buffer *paths,
              uint32_t *count, bool *more)
 {
-	sqlite3_stmt *statement = owned_select(namespace, owner, buffer_slice(last), BATCH);
+	sqlite3_stmt *statement = owned_select(namespace, owner, buffer_slice(last));
 	struct buffer *path = &namespace->name;
 	uint32_t looks = 0;
 	bool has_row;
-	int error;
+	int error = SYNOD_OK;
 
 	buffer_clear(paths);
 	buffer_clear(path);
 	*count = 0;
-	while ((error = statement_step(namespace, STATEMENT_OWNED, &has_row)) == SYNOD_OK &&
+	while (looks < BATCH &&
+	       (error = statement_step(namespace, STATEMENT_OWNED, &has_row)) == SYNOD_OK &&
 	       has_row) {
 		looks++;
 		buffer_clear(path);
@@ -70,6 +70,7 @@ gather_batch(struct namespace *namespace, uint64_t owner, struct buffer *last, s
 		pack_string(paths, buffer_slice(path));
 		++*count;
 	}
+	statement_reset(namespace, STATEMENT_OWNED);
 	*more = looks == BATCH;
 	buffer_clear(last);
 	buffer_append(last, path->bytes, path->size);
@@ -174,7 +175,7 @@ owned_contenders(struct namespace *namespace, const struct session *owner, uint6
 	if (error != SYNOD_OK)
 		return error;
 	*count = 0;
-	owned_select(namespace, owner->id, (struct slice){NULL, 0}, -1);
+	owned_select(namespace, owner->id, (struct slice){NULL, 0});
 	while ((error = statement_step(namespace, STATEMENT_OWNED, &has_row)) == SYNOD_OK &&
 	       has_row)
 		*count += column_u64(statement, 2 + NODE_KIND) == NODE_CONTENDER &&
@@ -222,7 +223,7 @@ gather_page(struct namespace *namespace, const struct operation *operation, uint
             bool *more)
 {
 	uint64_t limit = operation->limit > 0 ? operation->limit : OWNED_LIMIT_MAX;
-	sqlite3_stmt *statement = owned_select(namespace, operation->owner, operation->after, -1);
+	sqlite3_stmt *statement = owned_select(namespace, operation->owner, operation->after);
 	struct buffer *items = &namespace->items;
 	int error;
 

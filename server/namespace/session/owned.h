@@ -16,10 +16,9 @@ int owned_delete(struct namespace *namespace, const struct session *owner, enum 
 /* Count the locks that OWNER contends for, except those that cuts hide. */
 int owned_contenders(struct namespace *namespace, const struct session *owner, uint64_t *count);
 /*
- * Bind and return STATEMENT_OWNED for at most LIMIT (-1: all) nodes of OWNER after the path AFTER,
- * or from the start, ordered by parent and name.  The cache must have been written back.
+ * Bind and return STATEMENT_OWNED for the nodes of OWNER after the path AFTER, or from the start,
+ * ordered by parent and name.  The cache must have been written back.
  */
-sqlite3_stmt *owned_select(struct namespace *namespace, uint64_t owner, struct slice after,
-                           int64_t limit);
+sqlite3_stmt *owned_select(struct namespace *namespace, uint64_t owner, struct slice after);
 
 #endif

@@ -17,6 +17,12 @@ static const char *const texts[STATEMENT_COUNT] = {
 #undef STATEMENT
 };
 
+static const char *const merged_texts[STATEMENT_COUNT] = {
+#define MERGED(name, sql) [STATEMENT_##name] = sql,
+#include "server/namespace/sql/merged.def"
+#undef MERGED
+};
+
 static const char *const names[STATEMENT_COUNT] = {
 #define STATEMENT(name, sql) [STATEMENT_##name] = #name,
 #include "server/namespace/sql/statements.def"
@@ -80,12 +86,30 @@ statements_finalize(struct namespace *namespace)
 		sqlite3_finalize(namespace->statements[i]);
 }
 
+void
+statements_forget_merged(struct namespace *namespace)
+{
+	for (unsigned i = 0; i < STATEMENT_COUNT; i++) {
+		if (merged_texts[i] == NULL)
+			continue;
+		sqlite3_finalize(namespace->statements[i]);
+		namespace->statements[i] = NULL;
+	}
+}
+
+static bool
+is_merged(const struct namespace *namespace, enum statement statement)
+{
+	return namespace->deferred.is_merging && merged_texts[statement] != NULL;
+}
+
 /* In a database without the column `acl`, which ends NODE_COLUMNS, read 0 in its place. */
 static int
 prepare(struct namespace *namespace, enum statement statement)
 {
 	static const char with_column[] = "child_bytes, acl", without[] = "child_bytes,   0";
-	const char *text = text_of(statement);
+	const char *text =
+		is_merged(namespace, statement) ? merged_texts[statement] : text_of(statement);
 	const char *column = namespace->acls->lacks_schema ? strstr(text, with_column) : NULL;
 	char *copy = NULL;
 	int code;
@@ -134,7 +158,13 @@ step(struct namespace *namespace, enum statement statement)
 		prepared = statement_of(namespace, statement); /* it has nothing to bind */
 		code = namespace->unprepared[statement];
 	}
-	return prepared ? sqlite3_step(prepared) : code;
+	if (!prepared)
+		return code;
+	do
+		code = sqlite3_step(prepared);
+	while (code == SQLITE_ROW && is_merged(namespace, statement) &&
+	       sqlite3_column_int(prepared, sqlite3_column_count(prepared) - 1) != 0);
+	return code;
 }
 
 int

@@ -23,6 +23,8 @@ struct slice column_bytes(sqlite3_stmt *statement, int index); /* the same; NULL
 
 sqlite3_stmt *statement_of(struct namespace *namespace, enum statement statement);
 void statements_finalize(struct namespace *namespace);
+/* Finalize the statements that have two forms (merged.def), before the other form is to be used. */
+void statements_forget_merged(struct namespace *namespace);
 
 /*
  * Step to the next row and set *HAS_ROW.  After the last row, or on a fault, reset the statement.

@@ -282,6 +282,28 @@ describe(sqlite3 *db, const struct backup_facts *facts)
 	return result == SQLITE_OK ? sqlite3_exec(db, sql, NULL, NULL, NULL) : result;
 }
 
+/* The views of a backup read only the table `node`. */
+static int
+flush_deferred(sqlite3 *db, const char *path, char *why)
+{
+	char reason[BACKUP_WHY_SIZE] = "";
+	struct namespace *namespace;
+	int64_t has_chunks;
+	int result = backup_number(db, "SELECT EXISTS (SELECT 1 FROM deferred_log)", &has_chunks);
+
+	if (result != SQLITE_OK || !has_chunks)
+		return result == SQLITE_OK ? SYNOD_OK : backup_fault(db, path, result, why);
+	int error = namespace_open(&namespace, db, NULL, reason);
+
+	if (!error)
+		error = namespace_flush_deferred(namespace);
+	if (error)
+		snprintf(why, BACKUP_WHY_SIZE, "%s: %.300s", path,
+		         namespace ? namespace_why(namespace) : reason);
+	namespace_close(namespace);
+	return error;
+}
+
 int
 backup_complete(const char *path, struct backup_facts *facts, char *why)
 {
@@ -301,6 +323,8 @@ backup_complete_in(const char *path, const char *vfs, struct backup_facts *facts
 	    sqlite3_exec(db, "COMMIT; PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF; BEGIN", NULL,
 	                 NULL, NULL) != SQLITE_OK)
 		error = backup_fault(db, path, sqlite3_errcode(db), why);
+	if (!error)
+		error = flush_deferred(db, path, why);
 	if (!error) {
 		int result = describe(db, facts);
 

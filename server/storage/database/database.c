@@ -180,6 +180,12 @@ free_bytes(const struct database *database, uint64_t *all)
 	return (uint64_t)status.f_bavail * status.f_frsize;
 }
 
+uint64_t
+database_free_bytes(const struct database *database)
+{
+	return free_bytes(database, NULL);
+}
+
 /* The log's file keeps its blocks when the log is reset, so it has room even on a full disk. */
 static uint64_t
 unused_log_bytes(const struct database *database)

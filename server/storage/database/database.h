@@ -84,6 +84,8 @@ bool database_is_shrinking(const struct database *database);
 void database_save_room(struct database *database, bool is_tight);
 bool database_is_tight(const struct database *database);
 
+uint64_t
+database_free_bytes(const struct database *database); /* on its disk; UINT64_MAX: unknown */
 uint64_t database_bytes(const struct database *database);
 uint64_t database_pages(const struct database *database); /* as of the open transaction */
 

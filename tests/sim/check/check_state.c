@@ -4,6 +4,7 @@
 
 #include "server/member/state.h"
 #include "server/namespace/change.h"
+#include "server/namespace/deferred/sweep.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/check/check_holding.h"
@@ -66,6 +67,7 @@ check_state_on_run(struct check_state *check, struct host *host)
 		return;
 	}
 	check->world->statistics.hash_comparisons++;
+	check->world->statistics.deferred_states += namespace_has_deferred(namespace);
 	if (known->low != hash.low || known->high != hash.high)
 		world_fail(check->world, "state", "%s has another state after slot %lu", host->name,
 		           (unsigned long)applied);

@@ -15,6 +15,7 @@
 #include "server/executor/executor.h"
 #include "server/executor/ordered.h"
 #include "server/executor/status.h"
+#include "server/namespace/deferred/sweep.h"
 #include "server/namespace/history/holding.h"
 #include "server/namespace/level.h"
 #include "server/paxos/ballot.h"
@@ -1671,6 +1672,33 @@ the_held_history_survives_a_rollback_and_holds_the_journal_back(void **state)
 	fixture_free(fixture);
 }
 
+static void
+deferred_rows_reach_their_table_some_seconds_after_the_last_write(void **state)
+{
+	struct fixture *fixture = fixture_new();
+	struct command level = level_command(2);
+	const struct namespace *namespace;
+
+	(void)state;
+	stop(fixture);
+	fixture->options.defer_nodes = 1;
+	start(fixture);
+	namespace = executor_namespace(fixture->executor);
+	feed_open(fixture, NULL);
+	feed_entry(fixture, entry_of(&level), NULL);
+	for (unsigned i = 0; i < 4; i++) {
+		feed_put(fixture, "/a", "value", NULL);
+		tick_after(fixture, 100);
+	}
+	tick_after(fixture, 5000);
+	assert_true(namespace_has_deferred(namespace));
+	for (unsigned i = 0; i < 3; i++)
+		tick_after(fixture, 5000);
+	assert_false(namespace_has_deferred(namespace));
+	assert_int_equal(fixture->fatal_count, 0);
+	fixture_free(fixture);
+}
+
 int
 main(void)
 {
@@ -1716,6 +1744,7 @@ main(void)
 		cmocka_unit_test(there_is_no_scan_of_what_is_not_applied_yet),
 		cmocka_unit_test(a_checkpoint_carries_the_hash_of_its_own_slot),
 		cmocka_unit_test(status_tells_the_hash_at_what_is_applied),
+		cmocka_unit_test(deferred_rows_reach_their_table_some_seconds_after_the_last_write),
 		cmocka_unit_test(idle_time_is_used_to_read_every_page),
 		cmocka_unit_test(alone_a_member_serves_what_is_whole),
 		cmocka_unit_test(what_idle_time_finds_damaged_stays_in_use),

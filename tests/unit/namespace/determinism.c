@@ -1,8 +1,9 @@
 /*
  * The same commands give the same answers, hashes and rows, whatever the size of
  * the cache, whenever it is committed, and across restarts; and whether subtrees are
- * deleted at once or in slices.
+ * deleted at once or in slices, and whether rows are deferred.
  */
+#include "server/namespace/deferred/sweep.h"
 #include "server/namespace/hash.h"
 #include "server/namespace/level.h"
 #include "tests/unit/namespace/random.h"
@@ -210,7 +211,7 @@ add_other(struct stream *stream)
 static void
 stream_init(struct stream *stream, uint64_t seed, unsigned level)
 {
-	struct command command = level_command(1);
+	struct command command = level_command(level > 0 ? level : 1);
 
 	memset(stream, 0, sizeof *stream);
 	stream->chance.random.state = seed;
@@ -553,10 +554,86 @@ nobody_sees_that_subtrees_go_in_slices(void **state)
 	assert_in_range(cuts_max, 4, COMMANDS);
 }
 
+/* ---- deferred or in place ---- */
+
+static void
+open_deferring(struct fixture *fixture, uint64_t seed)
+{
+	open_bare(fixture, seed % 2 == 0 ? 2 : 20);
+	namespace_close(fixture->namespace);
+	fixture->options.row_bytes = 400;
+	fixture->options.write_buffer_bytes = 3000u << seed % 4;
+	fixture->options.defer_nodes = 1;
+	execute(fixture->db, "ROLLBACK");
+	open_namespace(fixture);
+}
+
+static void
+commit_or_crash(struct fixture *fixture, struct chance *chance)
+{
+	if (chance_one_in(chance, 10)) {
+		enum sweep_mode mode = chance_one_in(chance, 20) ? SWEEP_DRAIN : SWEEP_EXCESS;
+
+		assert_int_equal(namespace_sweep(fixture->namespace, mode), SYNOD_OK);
+		commit(fixture);
+	}
+	if (chance_one_in(chance, 50))
+		assert_hash_is_true(fixture);
+	if (chance_one_in(chance, 100))
+		crash(fixture);
+	if (chance_one_in(chance, 10))
+		sweep_start_deferring(fixture->namespace);
+}
+
+static void
+compare_with_deferred(uint64_t seed)
+{
+	static struct view views[COMMANDS];
+	static struct state_hash hashes[COMMANDS];
+	static struct stream stream;
+	struct chance chance = {.random.state = seed};
+	struct fixture direct, deferring;
+	unsigned with_deferred = 0;
+
+	stream_init(&stream, seed, 2);
+	open_deferring(&direct, seed);
+	while (direct.slot < stream.count) {
+		look(&direct, &stream, &views[direct.slot]);
+		hashes[direct.slot - 1] = namespace_hash(direct.namespace);
+	}
+	open_deferring(&deferring, seed);
+	while (deferring.slot < stream.count) {
+		uint64_t index = deferring.slot;
+		struct view view;
+
+		look(&deferring, &stream, &view);
+		assert_memory_equal(&view, &views[index], sizeof view);
+		assert_true(hash_equal(namespace_hash(deferring.namespace), hashes[index]));
+		with_deferred += deferring.namespace->deferred.set.by_key.count > 0;
+		commit_or_crash(&deferring, &chance);
+	}
+	assert_true(with_deferred > COMMANDS / 4);
+	assert_int_equal(namespace_deferred_total(direct.namespace), 0);
+	assert_int_equal(sweep_all(deferring.namespace), SYNOD_OK);
+	assert_same_rows(&direct, &deferring);
+	stream_fini(&stream);
+	fixture_close(&direct);
+	fixture_close(&deferring);
+}
+
+static void
+deferred_rows_change_no_response_and_no_hash(void **state)
+{
+	(void)state;
+	for (uint64_t seed = 1; seed <= 6; seed++)
+		compare_with_deferred(seed);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(deferred_rows_change_no_response_and_no_hash),
 		cmocka_unit_test(nobody_sees_that_subtrees_go_in_slices),
 		cmocka_unit_test(same_commands_same_answers_hashes_and_rows),
 	};

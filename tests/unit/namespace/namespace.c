@@ -147,7 +147,7 @@ refuses_a_schema_of_another_version(void **state)
 	execute(fixture.db, "UPDATE meta SET format = 1");
 	assert_int_equal(namespace_open(&fixture.namespace, fixture.db, NULL, why), SYNOD_CORRUPT);
 	assert_string_equal(why, "the database has an unsupported schema version");
-	execute(fixture.db, "UPDATE meta SET format = 4");
+	execute(fixture.db, "UPDATE meta SET format = 5");
 	assert_int_equal(namespace_open(&fixture.namespace, fixture.db, NULL, why),
 	                 SYNOD_WRONG_PROTOCOL); /* and does not make it anew */
 	assert_non_null(strstr(why, "newer version"));

@@ -4,6 +4,8 @@
 
 #include <sys/stat.h>
 
+#include "server/namespace/deferred/sweep.h"
+#include "server/namespace/level.h"
 #include "server/storage/backup/backup.h"
 #include "server/storage/backup/restore.h"
 #include "server/storage/database/database.h"
@@ -252,6 +254,26 @@ a_new_ensemble_begins_with_all_but_the_sessions(void **state)
 }
 
 static void
+its_views_show_rows_that_were_deferred(void **state)
+{
+	struct command command = level_command(2);
+	struct fixture fixture;
+
+	(void)state;
+	fixture_open_with(&fixture, other, NULL);
+	assert_int_equal(apply(&fixture, &command), SYNOD_OK);
+	sweep_start_deferring(fixture.namespace);
+	assert_int_equal(put(&fixture, "/late", "value"), SYNOD_OK);
+	commit(&fixture);
+	assert_true(namespace_has_deferred(fixture.namespace));
+	fixture_close(&fixture);
+	assert_int_equal(backup_complete(other, &facts, why), SYNOD_OK);
+	assert_int_equal(backup_verify(other, &facts, why), SYNOD_OK);
+	assert_text(other, "SELECT data FROM nodes WHERE path = '/late'", "value");
+	assert_text(other, "SELECT count(*) FROM deferred_log", "0");
+}
+
+static void
 every_member_begins_with_the_same(void **state)
 {
 	uint64_t first, second;
@@ -422,6 +444,7 @@ main(void)
 		TEST(one_that_was_altered_is_refused),
 		TEST(no_flipped_bit_passes_for_another_state),
 		TEST(a_new_ensemble_begins_with_all_but_the_sessions),
+		TEST(its_views_show_rows_that_were_deferred),
 		TEST(every_member_begins_with_the_same),
 		TEST(a_subtree_that_was_deleted_goes_on_going),
 		TEST(lock_passes_to_the_waiting_lease_with_a_new_token),
