@@ -17,6 +17,9 @@
  * them.  Nobody else can run a listed strand, since its counter is above zero, so
  * the list needs no lock.  The same holds for a claimed actor: its own thread runs
  * it only when `is_woken` says so.
+ *
+ * Only its own thread may take an actor's stop item, or that thread would never end.
+ * So actor_stop() first forbids new claims and waits for the current one.
  */
 #include "shared/base/actor.h"
 
@@ -49,7 +52,8 @@ struct actor {
 	pthread_t thread;
 	struct actor_item stop_item; /* ACTOR_THREAD: the last item ever */
 	bool is_last_seen;           /* the thread's own */
-	bool is_stopped;
+	atomic_bool is_stopped;
+	atomic_uint claims; /* threads that have claimed it, or are trying to */
 	/* ACTOR_MANUAL: whoever posts is counted, since the actor may be run, and be over, before
 	 * it has called `wake`. */
 	void (*wake)(void *context);
@@ -275,21 +279,37 @@ actor_post(struct actor *actor, struct actor_item *item)
 		run(actor);
 }
 
+/* The claiming thread's last access: actor_stop() may be waiting for it. */
+static void
+end_claim(struct actor *actor)
+{
+	atomic_fetch_sub(&actor->claims, 1);
+}
+
 void
 actor_offer(struct actor *actor, struct actor_item *item)
 {
 	if (actor->mode != ACTOR_THREAD || gathering == NULL || !gathering->may_claim ||
-	    gathering->claimed != NULL)
+	    gathering->claimed != NULL) {
+		actor_post(actor, item);
+		return;
+	}
+	atomic_fetch_add(&actor->claims, 1);
+	if (atomic_load(&actor->is_stopped))
 		actor_post(actor, item);
 	else if (push(actor, item) == 0)
 		gathering->claimed = actor;
+	if (gathering->claimed == NULL)
+		end_claim(actor);
 }
 
 void
 actor_release_claim(struct actor_gathering *strands)
 {
-	if (strands->claimed != NULL)
-		wake_thread(strands->claimed);
+	if (strands->claimed == NULL)
+		return;
+	wake_thread(strands->claimed);
+	end_claim(strands->claimed);
 	strands->claimed = NULL;
 }
 
@@ -305,6 +325,7 @@ actor_run_claimed(struct actor *actor)
 		strands.claimed = NULL;
 		if (run_round(actor))
 			wake_thread(actor);
+		end_claim(actor);
 		after_claimed = NULL;
 		gathering = &strands;
 		while (actor_run_gathered(&strands))
@@ -380,10 +401,11 @@ actor_stop(struct actor *actor)
 {
 	struct timespec pause = {0, STOP_POLL_NS};
 
-	if (actor->is_stopped)
+	if (atomic_exchange(&actor->is_stopped, true))
 		return;
-	actor->is_stopped = true;
 	if (actor->mode == ACTOR_THREAD) {
+		while (atomic_load(&actor->claims) > 0)
+			nanosleep(&pause, NULL);
 		actor_post(actor, &actor->stop_item);
 		CHECK(pthread_join(actor->thread, NULL) == 0);
 		return;

@@ -43,7 +43,7 @@ struct worker {
 	struct actor_item *finished; /* for on_idle() to report */
 	unsigned next_number;        /* not atomic, so that a sanitizer sees an overlap */
 	atomic_uint entered, count, count_on_poller;
-	atomic_bool is_blocked;
+	atomic_bool is_blocked, has_entered_on_poller, is_stopping, is_stopped;
 };
 
 static struct poller *poller;
@@ -80,6 +80,7 @@ on_worker_item(void *owner, struct actor_item *item)
 
 	CHECK(!poller_is_inside(poller));
 	CHECK(number == 0 || number == ++worker->next_number);
+	worker->has_entered_on_poller = is_on_poller_thread();
 	worker->entered++;
 	while (worker->is_blocked)
 		usleep(1000);
@@ -254,6 +255,70 @@ items_keep_their_order_while_actors_change_threads(void **state)
 	wait_until(applier.count == REQUESTS && is_idle());
 }
 
+static void *
+stop_applier(void *argument)
+{
+	applier.is_stopping = true;
+	actor_stop(applier.actor);
+	applier.is_stopped = true;
+	return argument;
+}
+
+/* Leave the applier blocked on a thread of the poller. */
+static void
+claim_applier(void)
+{
+	for (unsigned i = 0; i < PATIENCE_MS; i++) {
+		unsigned entered = applier.entered;
+
+		applier.is_blocked = true;
+		submit(STEP_APPLY, 0);
+		wait_until(applier.entered > entered);
+		if (applier.has_entered_on_poller)
+			return;
+		applier.is_blocked = false;
+		wait_until(is_idle());
+	}
+	fail();
+}
+
+static void
+a_claimed_actor_can_be_stopped(void **state)
+{
+	pthread_t thread;
+
+	(void)state;
+	claim_applier();
+	assert_int_equal(pthread_create(&thread, NULL, stop_applier, NULL), 0);
+	wait_until(applier.is_stopping);
+	usleep(20000); /* makes it likely that actor_stop() is waiting */
+	assert_false(applier.is_stopped);
+	applier.is_blocked = false;
+	wait_until(applier.is_stopped);
+	pthread_join(thread, NULL);
+}
+
+/* Its owner is already using and freeing what the handler would use. */
+static void
+a_stopped_actor_is_not_claimed(void **state)
+{
+	static struct request late = {.item.kind = STEP_APPLY, .task.run = on_task};
+	unsigned entered;
+
+	(void)state;
+	claim_applier();
+	applier.is_blocked = false;
+	wait_until(is_idle());
+	actor_stop(applier.actor);
+	entered = applier.entered;
+	applier.is_blocked = true;
+	usleep(20000); /* makes it likely that the standby is waiting again */
+	poller_post(poller, &late.task);
+	wait_until(actor_backlog(applier.actor) == 1);
+	usleep(20000);
+	assert_int_equal(applier.entered, entered);
+}
+
 int
 main(void)
 {
@@ -268,6 +333,8 @@ main(void)
 			a_blocked_applier_stops_neither_the_strand_nor_the_writer, start, stop),
 		cmocka_unit_test_setup_teardown(items_keep_their_order_while_actors_change_threads,
 	                                        start, stop),
+		cmocka_unit_test_setup_teardown(a_claimed_actor_can_be_stopped, start, stop),
+		cmocka_unit_test_setup_teardown(a_stopped_actor_is_not_claimed, start, stop),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
