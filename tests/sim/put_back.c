@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "server/member/state.h"
+#include "server/paxos/pace.h"
 #include "shared/base/check.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/faults.h"
@@ -23,6 +24,9 @@
 /* Everybody has heard and written down what was said before, at the second attempt if need be. */
 #define SPREAD_US (4 * SECOND_US)
 #define AGAIN_US  SECOND_US
+/* A power failure resets no link.  The others dial again only after a silence, and each of their
+ * dials may take two more; all of these can be extended PACE_MAX times. */
+#define NOTICE_US (UINT64_C(1000) * 4 * PACE_MAX * LINKS_SILENCE_MS)
 
 struct put_back {
 	struct world *world;
@@ -232,12 +236,24 @@ put_back_on_message(const struct host *host, const struct paxos_message *message
 		           paxos_message_name(message->type));
 }
 
-void
-put_back_at_end(const struct put_back *put_back)
+static bool
+is_unnoticed(const struct put_back *put_back)
 {
 	const struct host *host = put_back->host;
 
-	if (host && host->is_wiped && !host->is_quarantined)
+	return host && host->is_wiped && !host->is_quarantined;
+}
+
+bool
+put_back_is_pending(const struct put_back *put_back, uint64_t since_us)
+{
+	return is_unnoticed(put_back) && put_back->world->now_us < since_us + NOTICE_US;
+}
+
+void
+put_back_at_end(const struct put_back *put_back)
+{
+	if (is_unnoticed(put_back))
 		world_fail(put_back->world, "outsider",
-		           "%s has not noticed that its disk was put back", host->name);
+		           "%s has not noticed that its disk was put back", put_back->host->name);
 }

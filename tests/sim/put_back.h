@@ -15,6 +15,9 @@ void put_back_begin(struct put_back *put_back);
 
 /* HOST, which has lost its disk or has an older one, sends MESSAGE: it must not take part. */
 void put_back_on_message(const struct host *host, const struct paxos_message *message);
+/* Return true if the member has not noticed yet, and may still be waiting for its links, which
+ * have been free of faults since SINCE_US. */
+bool put_back_is_pending(const struct put_back *put_back, uint64_t since_us);
 /* Everything has come to its end: the member has noticed. */
 void put_back_at_end(const struct put_back *put_back);
 

@@ -214,6 +214,8 @@ advance(struct run *run)
 			stuck(run, "no read was answered");
 		return true;
 	case PHASE_CONVERGE:
+		if (put_back_is_pending(world->put_back, run->since_us))
+			return true;
 		if (world->backup != NULL && !world->backup->is_complete)
 			why = "no backup could be taken";
 		else if (living_has_settled(world->living, &why) && check_state_is_equal(world))
