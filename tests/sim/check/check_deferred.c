@@ -146,14 +146,26 @@ inspect_leader(struct check_deferred *check, const struct host *host)
 
 /* ---- a follower ---- */
 
+/* A link that is being closed, after a corrupt frame say, is up until the next housekeeping. */
+static bool
+can_send(const struct member *member, member_id to)
+{
+	struct connection *connection = links_connection(member->links, to);
+	bool is_open = connection != NULL && !connection->is_closing;
+
+	if (connection != NULL)
+		connection_release(connection);
+	return is_open;
+}
+
 static void
 inspect_follower(struct check_deferred *check, const struct host *host)
 {
 	struct ballot *ballot = &check->members[host->index].deferrable_at;
 	const struct member *member = host->member;
 
-	if (!ballot_equal(*ballot, member->view.ballot) ||
-	    !links_is_up(member->links, ballot->member) || ballot->epoch != member->view.epoch)
+	if (!ballot_equal(*ballot, member->view.ballot) || !can_send(member, ballot->member) ||
+	    ballot->epoch != member->view.epoch)
 		*ballot = BALLOT_NONE;
 	if (!ballot_is_none(*ballot) && member->requests.watcher_count > 0)
 		world_fail(check->world, "deferred",
