@@ -257,6 +257,8 @@ replicate_on_heartbeat_answer(struct paxos *paxos, struct voter *voter,
 	bool is_accepted = ballot_equal(message->accepted, paxos->proposer.ballot);
 	uint64_t agreed = message->previous;
 
+	if (!is_accepted && voter->matched > 0)
+		return; /* an answer from before it accepted our log */
 	voter->no_space = (message->flags & MESSAGE_NO_SPACE) != 0;
 	voter->low_space = (message->flags & MESSAGE_LOW_SPACE) != 0;
 	voter->is_eager = (message->flags & MESSAGE_EAGER) != 0;
@@ -264,8 +266,6 @@ replicate_on_heartbeat_answer(struct paxos *paxos, struct voter *voter,
 		return;
 	if (is_accepted)
 		replicate_on_matched(paxos, voter, message->length, update);
-	else if (voter->matched > 0)
-		return; /* an answer from before it accepted our log */
 	/* A snapshot has brought it further than we have sent. */
 	if (voter->is_behind && agreed >= voter->next)
 		rewind_to(paxos, voter, agreed, update);

@@ -164,6 +164,26 @@ a_voter_without_space_is_sent_nothing(void **state)
 	world_fini(&world);
 }
 
+static void
+an_outdated_answer_says_nothing_about_space(void **state)
+{
+	struct world world;
+
+	(void)state;
+	alone_begin(&world, &options);
+	serve(&world);
+	answer(&world, 1, 1, 1, MESSAGE_NO_SPACE);
+	alone_receive(&world,
+	              (struct paxos_message){.type = MESSAGE_HEARTBEAT_ANSWER,
+	                                     .from = 2,
+	                                     .ballot = {1, 1, 1},
+	                                     .sequence = 1},
+	              0);
+	propose(&world, 3);
+	assert_int_equal(count_sent(&world, MESSAGE_ACCEPT), 0);
+	world_fini(&world);
+}
+
 /* Not while more is on its way, which tells it too. */
 static void
 a_watched_voter_is_told_at_once_what_is_chosen(void **state)
@@ -252,6 +272,7 @@ main(void)
 		cmocka_unit_test(what_was_sent_after_the_heartbeat_may_still_be_under_way),
 		cmocka_unit_test(accepts_beyond_the_table_are_sent_and_their_bytes_counted),
 		cmocka_unit_test(a_voter_without_space_is_sent_nothing),
+		cmocka_unit_test(an_outdated_answer_says_nothing_about_space),
 		cmocka_unit_test(a_watched_voter_is_told_at_once_what_is_chosen),
 		cmocka_unit_test(an_advance_of_chosen_is_told_in_time),
 		cmocka_unit_test(old_entries_come_from_the_journal_one_load_at_a_time),
