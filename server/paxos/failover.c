@@ -164,16 +164,19 @@ is_better_candidate(const struct paxos *paxos, const struct paxos_message *prevo
 	return prevote->from > paxos->options.self;
 }
 
-/* Free the voters that support this member, or the votes could stay split until the timeout. */
+/*
+ * Free the voters that support this member, or the votes could stay split until the timeout.  The
+ * better candidate is told too: it has kept the refused request, and may yet give way itself.
+ */
 static void
-withdraw(struct paxos *paxos, member_id winner, struct paxos_update *update)
+withdraw(struct paxos *paxos, struct paxos_update *update)
 {
 	const struct proposer *proposer = &paxos->proposer;
 
 	for (unsigned i = 0; i < proposer->voter_count && !PLANTED(FAILOVER_SPLIT); i++) {
 		member_id member = proposer->voters[i].member;
 
-		if (i != proposer->self && member != winner)
+		if (i != proposer->self)
 			paxos_send(paxos, MESSAGE_PREVOTE, member, paxos->election.prevote, update)
 				->flags = MESSAGE_LAST;
 	}
@@ -205,7 +208,7 @@ support(struct paxos *paxos, const struct paxos_message *prevote, struct paxos_u
 	if (paxos->election.is_prevoting && !is_better_candidate(paxos, prevote))
 		return false;
 	if (paxos->election.is_prevoting)
-		withdraw(paxos, prevote->from, update);
+		withdraw(paxos, update);
 	failover->supported = prevote->from;
 	failover->has_turn = false;
 	election_stand_back(paxos);

@@ -179,6 +179,8 @@ of_two_crossing_requests_the_better_candidate_wins(void **state)
 	lose(&world, 5, 0);
 	assert_true(grants(&world, 2)); /* equal logs, and the higher id */
 	assert_int_equal(MESSAGE_LAST, alone_sent(&world, MESSAGE_PREVOTE, 3)->flags);
+	assert_non_null(alone_sent(&world, MESSAGE_PREVOTE, 2));
+	assert_int_equal(MESSAGE_LAST, alone_sent(&world, MESSAGE_PREVOTE, 2)->flags);
 	answer(&world, 3, MESSAGE_GRANTED);
 	answer(&world, 4, MESSAGE_GRANTED);
 	assert_int_equal(ROLE_FOLLOWER, alone_view(&world).role);
