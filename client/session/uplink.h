@@ -20,8 +20,8 @@
  * Partitions.  A member may respond while it is cut off from the others, and its watchers would get
  * no events.  PONG reports this, and the uplink moves to the next member.  If all report it, there
  * is no quorum: the uplink then stays twice as long with each member after every round.  Members
- * from 0.3.0 on report it unasked once a PING has requested that, so they are pinged only when they
- * have been quiet for longer than the default interval of keepalives.
+ * from 0.3.0 on report it unasked once a PING has requested that, so they are pinged only when one
+ * direction has been quiet for longer than the default interval of keepalives.
  *
  * Cluster id.  An address learnt from members must show the known id or is skipped, because it may
  * lead elsewhere from this host.  An address given by the user may lead to a new ensemble once no
@@ -114,6 +114,7 @@ struct uplink {
 	uint64_t up_since_us;
 	uint64_t down_since_us; /* the last member of the ensemble was lost then */
 	uint64_t heard_us;
+	uint64_t sent_us;
 	uint64_t waiting_since_us; /* for an answer; 0: for none */
 	bool is_listening;         /* set by the owner: events may arrive */
 	uint64_t expiry_us;        /* set by the owner: when a session or lease expires; 0: never */

@@ -319,6 +319,7 @@ uplink_flush(struct uplink *uplink, uint64_t now_us)
 		meter_add(&uplink->meter->sent_bytes, uplink->output.size);
 		connection_write(uplink->connection, buffer_slice(&uplink->output));
 		connection_flush(uplink->connection);
+		uplink->sent_us = now_us;
 	}
 	buffer_clear(&uplink->output);
 }

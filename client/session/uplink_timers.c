@@ -123,11 +123,23 @@ pings_regularly(const struct uplink *uplink)
 	return (uplink->is_listening && !uplink->gets_away_notice) || uplink->away_ms != 0;
 }
 
+/* When a PING is due even if frames keep arriving.  A watcher without a session may send nothing
+ * else, and the member closes a connection on which it receives nothing. */
+static uint64_t
+regular_ping_us(const struct uplink *uplink)
+{
+	if (pings_regularly(uplink))
+		return uplink->next_ping_us;
+	if (!uplink->is_listening || PLANTED(QUIET_WATCHER_STAYS))
+		return UINT64_MAX;
+	return uplink->sent_us + UPLINK_QUIET_MS * UINT64_C(1000);
+}
+
 static bool
 is_ping_due(const struct uplink *uplink, uint64_t now_us)
 {
 	return now_us - quiet_since_us(uplink) >= ping_after_us(uplink) ||
-	       (pings_regularly(uplink) && now_us >= uplink->next_ping_us);
+	       now_us >= regular_ping_us(uplink);
 }
 
 static void
@@ -232,8 +244,7 @@ next_silence_check_us(const struct uplink *uplink)
 
 	if (uplink->pinged_us != 0)
 		return quiet_since_us(uplink) + uplink_silence_us(uplink);
-	return pings_regularly(uplink) && uplink->next_ping_us < next_us ? uplink->next_ping_us
-	                                                                 : next_us;
+	return regular_ping_us(uplink) < next_us ? regular_ping_us(uplink) : next_us;
 }
 
 uint64_t

@@ -75,6 +75,22 @@ a_watcher_without_a_session_pings_a_quiet_member(void **state)
 	assert_in_range(pings_in_a_minute(), 16, 18);
 }
 
+/* The member would otherwise close its connection as idle. */
+static void
+a_watcher_without_a_session_pings_a_member_that_keeps_sending(void **state)
+{
+	uint64_t before;
+
+	(void)state;
+	open_watcher(2, false);
+	before = setting->synod->session->uplink.ping_number;
+	for (unsigned ms = 0; ms < MINUTE_MS; ms += 1000) {
+		fake_member_tell_ended(setting->members[0], 999);
+		fake_world_run_for(setting->world, 1000);
+	}
+	assert_in_range(setting->synod->session->uplink.ping_number - before, 16, 18);
+}
+
 static void
 a_watcher_pings_a_released_member_every_two_seconds(void **state)
 {
@@ -131,6 +147,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_watcher_with_a_session_sends_only_keepalives),
 		TEST(a_watcher_without_a_session_pings_a_quiet_member),
+		TEST(a_watcher_without_a_session_pings_a_member_that_keeps_sending),
 		TEST(a_watcher_pings_a_released_member_every_two_seconds),
 		TEST(keepalives_leave_on_boundaries_of_the_wall_clock_and_never_later),
 		TEST(an_unanswered_keepalive_is_not_repeated_early),
