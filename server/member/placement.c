@@ -18,6 +18,9 @@
 #define REPEAT_MAX_MS 32000
 #define LOOKS_MAX     256 /* clients of one group that are examined in a tick */
 
+/* The default of limit_watches.  A lower limit is one that clients are expected to reach. */
+#define AMPLE_WATCHES 1000000
+
 /* Budgets are in thousandths of a hint. */
 #define HINT_COST 1000
 /* The next member has to check the client's password or token, which may be slow. */
@@ -240,11 +243,27 @@ struct choice {
 	enum move_reason reason;
 };
 
+/* Each member has its own limits, so the next one might refuse to restore the client's watches. */
+static bool
+might_lose_watches(const struct client *client)
+{
+	return client->watch_count > 0 &&
+	       payers_are_limited(&client->payers, LIMIT_WATCHES, AMPLE_WATCHES);
+}
+
+/* Writers with a limit on requests would share the leader's allowance instead of all members'. */
+static bool
+belongs_at_leader(const struct placed *placed)
+{
+	return placed->profile.is_writer && !might_lose_watches(placed->client) &&
+	       !payers_are_limited(&placed->client->payers, LIMIT_REQUESTS, UINT64_MAX);
+}
+
 static struct choice
 choose(struct member *member, const struct placed *placed)
 {
 	const struct placement_profile *profile = &placed->profile;
-	const struct target *leader = profile->is_writer ? find_leader(member) : NULL;
+	const struct target *leader = belongs_at_leader(placed) ? find_leader(member) : NULL;
 	bool is_away = is_visitor(member, profile);
 	struct load *near;
 
@@ -256,7 +275,7 @@ choose(struct member *member, const struct placed *placed)
 		return (struct choice){near, MOVE_TO_SITE};
 	if (leader != NULL && is_away)
 		return (struct choice){leader->load, MOVE_TO_LEADER};
-	if (member->placement->excess == 0 ||
+	if (member->placement->excess == 0 || might_lose_watches(placed->client) ||
 	    member->now_ms < placed->client->connection->opened_ms + SETTLE_MS ||
 	    (profile->is_writer && (member->view.role == ROLE_LEADER || is_away)))
 		return (struct choice){0};

@@ -359,6 +359,18 @@ payers_give(const struct payers *payers, enum limit limit)
 	give(payers->user, limit);
 }
 
+static bool
+is_limited(const struct payer *payer, enum limit limit, uint64_t bound)
+{
+	return payer != NULL && payer->may[limit] != 0 && payer->may[limit] < bound;
+}
+
+bool
+payers_are_limited(const struct payers *payers, enum limit limit, uint64_t bound)
+{
+	return is_limited(payers->address, limit, bound) || is_limited(payers->user, limit, bound);
+}
+
 /* ---- sessions ---- */
 
 static struct session *

@@ -60,6 +60,8 @@ void payers_give(const struct payers *payers, enum limit limit);
 bool payers_ask(const struct payers *payers, uint64_t now_ms, char *why);
 /* Return true if payers_ask() would succeed, without counting a request. */
 bool payers_may_ask(const struct payers *payers, uint64_t now_ms);
+/* Return true if one of them has a LIMIT, and it is below BOUND. */
+bool payers_are_limited(const struct payers *payers, enum limit limit, uint64_t bound);
 
 /* SESSION, which PAYERS have taken, has begun: it is theirs until it ends, whatever becomes of the
  * connection.  Once more does no harm: what was taken for it is given back. */

@@ -320,7 +320,7 @@ set_up(void **state)
 {
 	(void)state;
 	stage = stage_new(3);
-	stage_run(stage, 1000); /* until the ensemble has its id */
+	stage_run(stage, 1000);                   /* until the ensemble has its id */
 	fake_world_set_delay(stage->world, 2000); /* few writes fill a period */
 	return 0;
 }
@@ -503,6 +503,42 @@ crowded_leader_gets_no_writers(void **state)
 	assert_int_equal(user->refusals, 0);
 	close_last_user();
 	write_until_at(user, 0, 500);
+}
+
+/* Make the clients of member 1 those of a user with the limits TEXT. */
+static void
+limit_clients(const char *text)
+{
+	struct clients *clients = stage->members[1].member->clients;
+	struct buffer list = BUFFER_EMPTY;
+
+	pack_array(&list, 1);
+	pack_array(&list, 2);
+	pack_string(&list, slice_of("app"));
+	pack_binary(&list, slice_of(text));
+	limits_set_users(clients_limits(clients), buffer_slice(&list));
+	buffer_fini(&list);
+	for (struct client *client = clients_first(clients); client != NULL; client = client->next)
+		assert_true(client->is_gone || clients_become(clients, client, "app", NULL));
+}
+
+static void
+writer_stays_if_the_limits_of_the_leader_could_affect_it(void **state)
+{
+	struct user *user = open_at_follower();
+
+	(void)state;
+	limit_clients("requests=1000");
+	write_for(user, 700);
+	assert_undisturbed(user, 0);
+	user->events = user->written;
+	watch_data(user);
+	limit_clients("watches=10");
+	write_for(user, 700);
+	assert_undisturbed(user, 0);
+	limit_clients("watches=1000000");
+	write_for(user, 700);
+	assert_undisturbed(user, 1);
 }
 
 static void
@@ -711,6 +747,7 @@ main(void)
 		TEST(unreachable_leader_is_tried_ever_more_rarely),
 		TEST(failed_move_is_not_tried_again_at_once),
 		TEST(crowded_leader_gets_no_writers),
+		TEST(writer_stays_if_the_limits_of_the_leader_could_affect_it),
 		TEST(member_that_hangs_during_a_move_delays_calls_only_briefly),
 		TEST(watch_gets_each_change_once_across_moves),
 		TEST(one_shot_watch_moves_along_unless_it_awaits_a_creation),
