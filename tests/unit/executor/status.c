@@ -198,7 +198,7 @@ read_row(struct cursor *cursor)
 {
 	struct told row;
 
-	assert_int_equal(cursor_array(cursor), 10);
+	assert_int_equal(cursor_array(cursor), 11);
 	row.id = cursor_u64(cursor);
 	copy(row.name, sizeof row.name, cursor_string(cursor));
 	copy(row.peer, sizeof row.peer, cursor_string(cursor));
@@ -209,6 +209,7 @@ read_row(struct cursor *cursor)
 	assert_int_equal(cursor_u64(cursor), STANDING_VOTER);
 	assert_int_equal(cursor_u64(cursor), STANDING_VOTER);
 	row.lag = cursor_u64(cursor);
+	assert_int_equal(cursor_string(cursor).size, 0); /* no site */
 	cursor_leave(cursor);
 	return row;
 }
