@@ -57,7 +57,8 @@ sweep_mode_at(const struct executor *executor, uint64_t now_ms)
 	uint64_t wait_ms = (uint64_t)executor->options.commit_interval_ms * DRAIN_AFTER_INTERVALS;
 
 	if (executor->is_space_low)
-		return SWEEP_NO_SPACE;
+		return namespace_sweep_frees_space(executor->namespace) ? SWEEP_LOW_SPACE
+		                                                        : SWEEP_NO_SPACE;
 	if (executor->lacks_deferring_space)
 		return SWEEP_LOW_SPACE;
 	return now_ms >= executor->deferred_ms + wait_ms ? SWEEP_DRAIN : SWEEP_EXCESS;

@@ -27,6 +27,14 @@ namespace_deferring_space(const struct namespace *namespace)
 }
 
 bool
+namespace_sweep_frees_space(const struct namespace *namespace)
+{
+	const struct deferred *deferred = &namespace->deferred;
+
+	return deferred->set.entry_bytes <= deferred->log.bytes / 8;
+}
+
+bool
 namespace_has_deferred(const struct namespace *namespace)
 {
 	const struct deferred *deferred = &namespace->deferred;

@@ -16,6 +16,8 @@ int namespace_sweep(struct namespace *namespace, enum sweep_mode mode);
 
 /* The free disk space that deferring needs: for the log, and for sweeping the buffer afterwards. */
 uint64_t namespace_deferring_space(const struct namespace *namespace);
+/* Return true if emptying the buffer frees far more space in its log than the rows will take. */
+bool namespace_sweep_frees_space(const struct namespace *namespace);
 /* Return true if the buffer or its log holds anything. */
 bool namespace_has_deferred(const struct namespace *namespace);
 /* The number of rows deferred since the namespace was opened. */

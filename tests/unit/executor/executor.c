@@ -1699,6 +1699,36 @@ deferred_rows_reach_their_table_some_seconds_after_the_last_write(void **state)
 	fixture_free(fixture);
 }
 
+static void
+on_a_full_disk_one_deferred_row_does_not_keep_a_long_log(void **state)
+{
+	struct fixture *fixture = fixture_new();
+	struct command level = level_command(2);
+	const struct namespace *namespace;
+	char value[801] = "";
+
+	(void)state;
+	stop(fixture);
+	fixture->options.defer_nodes = 1;
+	fixture->options.write_buffer_bytes = 1u << 20;
+	start(fixture);
+	namespace = executor_namespace(fixture->executor);
+	feed_open(fixture, NULL);
+	feed_entry(fixture, entry_of(&level), NULL);
+	memset(value, 'v', sizeof value - 1);
+	for (unsigned i = 0; i < 40; i++) {
+		feed_put(fixture, i < 4 ? "/old" : "/hot", value, NULL);
+		tick_after(fixture, 100);
+	}
+	assert_true(namespace_has_deferred(namespace));
+	executor_set_low_space(fixture->executor, true);
+	for (unsigned i = 0; i < 5; i++)
+		tick_after(fixture, 100);
+	assert_false(namespace_has_deferred(namespace));
+	assert_int_equal(fixture->fatal_count, 0);
+	fixture_free(fixture);
+}
+
 int
 main(void)
 {
@@ -1745,6 +1775,7 @@ main(void)
 		cmocka_unit_test(a_checkpoint_carries_the_hash_of_its_own_slot),
 		cmocka_unit_test(status_tells_the_hash_at_what_is_applied),
 		cmocka_unit_test(deferred_rows_reach_their_table_some_seconds_after_the_last_write),
+		cmocka_unit_test(on_a_full_disk_one_deferred_row_does_not_keep_a_long_log),
 		cmocka_unit_test(idle_time_is_used_to_read_every_page),
 		cmocka_unit_test(alone_a_member_serves_what_is_whole),
 		cmocka_unit_test(what_idle_time_finds_damaged_stays_in_use),
