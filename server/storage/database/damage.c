@@ -164,6 +164,15 @@ log_node(void *context, const char *path)
 		log_error("the data of node %s is damaged", path);
 }
 
+/* The log of namespace/deferred/log.h.  Databases of earlier versions have none. */
+static bool
+is_deferred_log_damaged(sqlite3 *db)
+{
+	int result = sqlite3_exec(db, "SELECT records FROM deferred_log", NULL, NULL, NULL);
+
+	return (result & 0xff) == SQLITE_CORRUPT;
+}
+
 void
 damage_log(sqlite3 *db)
 {
@@ -176,7 +185,10 @@ damage_log(sqlite3 *db)
 	if (count > NODES_TOLD_MAX)
 		log_error("the data of %lu more nodes is damaged",
 		          (unsigned long)(count - NODES_TOLD_MAX));
-	if (count == 0)
+	if (is_deferred_log_damaged(db))
+		log_error(
+			"the write buffer is damaged: the latest changes of any node may be lost");
+	else if (count == 0)
 		log_warning("no node is affected: the damaged page holds history or sessions, or "
 		            "is unused");
 }

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/base/log.h"
 #include "server/storage/database/damage.h"
 #include "server/storage/database/database.h"
 #include "server/storage/database/pages.h"
@@ -585,12 +586,12 @@ fill_nodes(void)
 }
 
 static off_t
-find_page(const char *condition)
+find_page_of(const char *table, const char *condition)
 {
 	sqlite3_stmt *statement;
 	char sql[200];
 
-	snprintf(sql, sizeof sql, "SELECT max(pageno) FROM dbstat WHERE name = 'node' AND %s",
+	snprintf(sql, sizeof sql, "SELECT max(pageno) FROM dbstat WHERE name = '%s' AND %s", table,
 	         condition);
 	assert_int_equal(sqlite3_prepare_v2(database_handle(database), sql, -1, &statement, NULL),
 	                 SQLITE_OK);
@@ -609,8 +610,8 @@ the_nodes_that_have_suffered_are_named(void **state)
 
 	(void)state;
 	fill_nodes();
-	leaf = find_page("pagetype = 'leaf' AND ncell = 3");
-	overflow = find_page("pagetype = 'overflow'");
+	leaf = find_page_of("node", "pagetype = 'leaf' AND ncell = 3");
+	overflow = find_page_of("node", "pagetype = 'overflow'");
 	database_close(database);
 	flip(path, leaf * PAGES_SIZE - 1000);
 	flip(path, overflow * PAGES_SIZE - 1000);
@@ -620,6 +621,34 @@ the_nodes_that_have_suffered_are_named(void **state)
 	assert_string_equal(paths, "/long /a/0001 /a/0995 /a/0996 /a/0997 /a/0998 ");
 	/* They are still damage for everybody else. */
 	assert_int_equal(try("SELECT sum(length(hex(data))) FROM node"), SQLITE_CORRUPT);
+}
+
+static void
+damage_to_deferred_rows_is_not_called_harmless(void **state)
+{
+	char messages[112], text[1000] = "";
+	FILE *file;
+	off_t page;
+
+	(void)state;
+	run("CREATE TABLE deferred_log(id INTEGER PRIMARY KEY, records BLOB);"
+	    "INSERT INTO deferred_log VALUES (1, zeroblob(60000))");
+	fill_nodes();
+	page = find_page_of("deferred_log", "pagetype = 'overflow'");
+	database_close(database);
+	flip(path, page * PAGES_SIZE - 1000);
+	assert_int_equal(database_open(path, NULL, &database, why), SYNOD_OK);
+	snprintf(messages, sizeof messages, "%s/messages", directory);
+	assert_int_equal(log_open(messages, "test", LOG_LEVEL_INFO), SYNOD_OK);
+	damage_log(database_handle(database));
+	log_close();
+	file = fopen(messages, "r");
+	assert_non_null(file);
+	assert_true(fread(text, 1, sizeof text - 1, file) > 0);
+	fclose(file);
+	assert_int_equal(unlink(messages), 0);
+	assert_non_null(strstr(text, "the write buffer is damaged"));
+	assert_null(strstr(text, "no node is affected"));
 }
 
 /* ---- scrubbing ---- */
@@ -755,6 +784,7 @@ main(void)
 		TEST(a_transaction_reads_what_it_has_written_to_the_log),
 		TEST(a_commit_without_room_fails_and_changes_nothing),
 		TEST(the_nodes_that_have_suffered_are_named),
+		TEST(damage_to_deferred_rows_is_not_called_harmless),
 		TEST(the_whole_file_is_read_once_a_week),
 		TEST(after_damage_the_next_pass_comes_a_day_later),
 		TEST(a_page_that_is_newer_in_the_log_is_not_damaged),
