@@ -170,6 +170,9 @@ check_state_is_equal(struct world *world)
 			return false;
 		if (!executor_namespace(host->member->executor))
 			return false;
+		/* It can catch up from the log before its snapshot has arrived. */
+		if (executor_is_corrupt(host->member->executor))
+			return false;
 		hosts[count++] = host;
 		if (namespace_applied(executor_namespace(host->member->executor)) !=
 		    namespace_applied(executor_namespace(hosts[0]->member->executor)))
