@@ -82,12 +82,13 @@ model_digest(const struct cache_user *user, uint64_t revision)
 
 /* ---- the model ---- */
 
-/* Whether one update may combine several revisions. */
+/* Whether one update may combine several revisions.  A probe advances the cache but not its watch,
+ * which may have to resume from the last change that it delivered. */
 static bool
 may_skip(const struct cache_user *user)
 {
 	return user->reported == NULL || guest_name(user->client->host) != NULL ||
-	       user->client->living->chronicle->kept_from > user->revision + 1;
+	       user->client->living->chronicle->kept_from > user->changed + 1;
 }
 
 static void
@@ -111,6 +112,8 @@ advance_model(struct cache_user *user, uint64_t revision)
 		replay_change(&user->model, change);
 		last = change->revision;
 	}
+	if (last != 0)
+		user->changed = last;
 	user->revision = revision;
 }
 

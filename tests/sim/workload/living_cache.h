@@ -20,6 +20,7 @@ struct cache_user {
 	struct replay_state model;       /* the subtree at `revision` */
 	size_t next_change;              /* in the chronicle */
 	uint64_t revision;               /* the newest that the cache has shown */
+	uint64_t changed;                /* the subtree's last change up to `revision` */
 	struct synod_snapshot *reported; /* by the last update; NULL: the cache has no data */
 	uint64_t reported_digest;
 };
