@@ -87,7 +87,7 @@ leader_site_can_lead(const struct member *member)
 	       member->shutdown.deadline_ms == 0 &&
 	       (!lacks_space || PLANTED(LEADER_SITE_TO_UNFIT)) &&
 	       member->disk.corrupt_slot <= member->view.base && !snapshots_lacks_slots(member) &&
-	       watchdog_blocked_ms(member) == 0 &&
+	       !executor_is_corrupt(member->executor) && watchdog_blocked_ms(member) == 0 &&
 	       paxos_behind_ms(member->paxos, member->now_ms) < timeout_ms(member);
 }
 

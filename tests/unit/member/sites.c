@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/executor/internal.h"
 #include "server/member/leader_site.h"
 #include "server/member/peers.h"
 #include "server/member/request/turns.h"
@@ -207,6 +208,24 @@ an_operators_transfer_holds_until_the_setting_changes(void **state)
 }
 
 static void
+a_member_with_a_corrupt_database_does_not_offer_to_lead(void **state)
+{
+	struct stage *stage = stage_new(3);
+	struct member *member;
+
+	(void)state;
+	restart_in(stage, 2, "west");
+	member = stage->members[2].member;
+	assert_int_equal(prefer(stage, "west"), SYNOD_OK);
+	stage_run(stage, 500);
+	assert_true(leader_site_can_lead(member));
+	member->executor->is_corrupt = true;
+	assert_false(leader_site_can_lead(member));
+	member->executor->is_corrupt = false;
+	stage_free(stage);
+}
+
+static void
 a_transfer_without_a_target_prefers_the_site(void **state)
 {
 	struct stage *stage = stage_new(3);
@@ -251,6 +270,7 @@ main(void)
 		cmocka_unit_test(a_reported_site_is_validated_and_may_be_absent),
 		cmocka_unit_test(the_window_grows_only_between_distant_members),
 		cmocka_unit_test(an_operators_transfer_holds_until_the_setting_changes),
+		cmocka_unit_test(a_member_with_a_corrupt_database_does_not_offer_to_lead),
 		cmocka_unit_test(a_transfer_without_a_target_prefers_the_site),
 		cmocka_unit_test(a_voter_that_lags_does_not_get_leadership),
 	};
