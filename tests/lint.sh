@@ -35,7 +35,7 @@ declare -A may_include=(
 	[shared/tls]='shared/base shared/protocol shared/net'
 	[shared/zookeeper]='shared/base shared/protocol'
 	[client]=''
-	[client/base]=$shared
+	[client/base]="client $shared"
 	[client/json]="client $shared"
 	[client/session]=$library
 	[client/api]="client/session $library"
@@ -82,6 +82,9 @@ check_layer() {
 		;;
 	server/namespace/rule_set.h | server/gateway/consul/record_format.h | server/gateway/consul/typed_objects.h)
 		[[ $file != server/gateway/catalog/* && $file != server/gateway/rest/services.c ]] || return # rules and formats only
+		;;
+	server/network/link_transport.h | server/storage/sqlite_setup.h)
+		[ "$file" != server/main.c ] || return # set-up of the whole process
 		;;
 	synod.h) [ "$file" != client/discovery.h ] || return ;; # beside it, where it is installed too
 	*/*) ;;
