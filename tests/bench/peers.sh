@@ -17,8 +17,8 @@ cd "$(dirname "$0")/../.." || exit 1
 ENSEMBLE_SECURE=no # the published results are those of an open ensemble
 SYSTEMS=(synod zookeeper etcd zookeeper-leader)
 round=0
-synod_warmup=0.3 # seconds of each turn; the other systems always have 0.3
-synod_idle=0     # seconds after each turn
+synod_warmup=0.3  # seconds of each turn; the other systems always have 0.3
+suspends_synod=no # during the turns of the other systems
 
 start_etcd() {
 	local clients members all='' name
@@ -84,17 +84,22 @@ settle() {
 	done
 }
 
+signal_synod() {
+	kill "-$1" "${MEMBER_PID[a]}" "${MEMBER_PID[b]}" "${MEMBER_PID[c]}"
+}
+
 # measure TITLE WORKLOAD SECONDS OUTSTANDING CONNECTIONS NODES: prints each system's median turn, and Synod's ratio to it.
 measure() {
 	local title=$1 system median own
 	shift
 	for ((round = 0; round < BENCH_RUNS; round++)); do
 		for system in "${SYSTEMS[@]}"; do
+			[ "$suspends_synod" = no ] || signal_synod "$([ "$system" = synod ] && echo CONT || echo STOP)"
 			settle
 			run "$system" "$@" >>"$PEERS_DIR/$system.turns" || { echo "$title: $system failed" >&2; exit 1; }
-			[ "$system" != synod ] || sleep "$synod_idle"
 		done
 	done
+	signal_synod CONT
 	echo "$title"
 	for system in "${SYSTEMS[@]}"; do
 		median=$(sort -n "$PEERS_DIR/$system.turns" | sed -n "$(((BENCH_RUNS + 1) / 2))p")
@@ -137,10 +142,10 @@ measure 'writes, 256 in flight' write "$BENCH_SECONDS" 256 8 1000
 measure 'linearizable reads, 64 in flight' read "$BENCH_SECONDS" 64 8 1000
 measure 'local reads, 64 in flight' local "$BENCH_SECONDS" 64 8 1000
 
-# Synod's write buffer would absorb a short turn, and is emptied after 10 idle seconds.  So each turn first brings it to its steady
-# state, and the next system waits until it is empty.
+# Synod's write buffer would absorb a short turn, and would be emptied at the cost of the next system.  So each turn first brings it
+# to its steady state, and the members are suspended in between.
 steady_turns() {
-	local synod_warmup=15 synod_idle=11
+	local synod_warmup=15 suspends_synod=yes
 	measure "$@"
 }
 
