@@ -37,15 +37,14 @@ ANN = Login(certificate="ann")
 
 
 def difference(found, expected):
-    """Describe the first difference between two values briefly."""
+    """Describe the first ten differences between two values briefly."""
     if isinstance(found, dict) and isinstance(expected, dict):
-        for key in [*expected, *found]:
-            if key not in found:
-                return f"{key} is missing"
-            if key not in expected:
-                return f"{key} is unexpected"
-            if found[key] != expected[key]:
-                return f"{key}: {difference(found[key], expected[key])}"
+        differences = [f"{key} is missing" if key not in found else
+                       f"{key} is unexpected" if key not in expected else
+                       f"{key}: {difference(found[key], expected[key])}"
+                       for key in {**expected, **found}
+                       if key not in found or key not in expected or found[key] != expected[key]]
+        return "; ".join(differences[:10])
     return f"found {found!r:.600}, expected {expected!r:.600}"
 
 
