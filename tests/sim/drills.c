@@ -332,6 +332,7 @@ flap(struct drills *drills)
 		finish(drills);
 		return;
 	}
+	/* NOLINTNEXTLINE(clang-analyzer-core.DivideZero): checked above */
 	drills->victim = drills->followers[cut + drills->flaps_left % others];
 	network_reject(world->network, drills->leader->index, drills->victim, true);
 	after(drills, random_between(&drills->random, 1000, 120000), mend_link);
