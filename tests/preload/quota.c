@@ -1,6 +1,7 @@
 /*
  * A quota that can be used up: preloaded, it refuses with EDQUOT every write that would make a file
  * below $QUOTA_DIRECTORY longer, for as long as there is a file "$QUOTA_DIRECTORY.used-up".
+ * SQLite's WAL counts as empty, because how much of it is reusable depends on the last checkpoint.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -22,8 +23,9 @@ is_used_up(const char *directory)
 }
 
 static bool
-is_below(int fd, const char *directory)
+would_grow(int fd, off_t end, const char *directory)
 {
+	struct stat status;
 	char link[64], path[512];
 	ssize_t size;
 
@@ -32,7 +34,10 @@ is_below(int fd, const char *directory)
 	if (size < 0)
 		return false;
 	path[size] = '\0';
-	return strncmp(path, directory, strlen(directory)) == 0 && path[strlen(directory)] == '/';
+	if (strncmp(path, directory, strlen(directory)) != 0 || path[strlen(directory)] != '/')
+		return false;
+	return strcmp(strrchr(path, '/'), "/namespace.db-wal") == 0 ||
+	       (fstat(fd, &status) == 0 && end > status.st_size);
 }
 
 /* Would FD be longer than it is, with something up to END? */
@@ -40,10 +45,8 @@ static bool
 refuses(int fd, off_t end)
 {
 	const char *directory = getenv("QUOTA_DIRECTORY");
-	struct stat status;
 
-	return directory && is_used_up(directory) && fstat(fd, &status) == 0 &&
-	       end > status.st_size && is_below(fd, directory);
+	return directory && is_used_up(directory) && would_grow(fd, end, directory);
 }
 
 ssize_t
