@@ -13,6 +13,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/sim/chronicle.h"
+#include "tests/sim/oracle.h"
 #include "tests/sim/run.h"
 #include "tests/sim/workload/living.h"
 #include "tests/sim/workload/zookeeper.h"
@@ -107,8 +108,11 @@ __wrap_namespace_apply(struct namespace *namespace, uint64_t slot, struct slice 
 {
 	struct world *world = run_world();
 	size_t cuts = namespace->cuts.count;
-	int error = __real_namespace_apply(namespace, slot, value, applied, result);
+	int error;
 
+	if (world != NULL)
+		oracle_before_command(world, namespace);
+	error = __real_namespace_apply(namespace, slot, value, applied, result);
 	if (world != NULL && namespace->cuts.count > cuts)
 		world->statistics.cuts++;
 

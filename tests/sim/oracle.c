@@ -1,6 +1,7 @@
 /* What the world knows: hands messages and states to the checkers, and counts. */
 #include "tests/sim/oracle.h"
 #include "server/executor/internal.h"
+#include "server/member/state.h"
 #include "tests/sim/run.h"
 
 #include <stdlib.h>
@@ -167,6 +168,16 @@ oracle_on_executor_run(struct oracle *oracle, struct host *host)
 		chronicle_on_run(oracle->world->living->chronicle, host);
 	if (oracle->own)
 		check_own_on_executor_run(oracle->own, host);
+}
+
+void
+oracle_before_command(struct world *world, const struct namespace *namespace)
+{
+	struct host *host = world->running;
+
+	if (world->options.living > 0 && host != NULL && host->member != NULL &&
+	    is_followed(host) && executor_namespace(host->member->executor) == namespace)
+		chronicle_on_run(world->living->chronicle, host);
 }
 
 /* The linker substitutes this for the executor's apply_batch() (rules.mk).  Responses and events

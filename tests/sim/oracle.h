@@ -118,4 +118,8 @@ struct check_expiry *oracle_expiry(struct oracle *oracle);
 /* check_hung.c: a member whose disk hangs reports it and sheds its clients. */
 void check_hung_on_hang(struct host *member);
 
+/* Record the changes so far: their events still leave if the next command loses the database. */
+struct namespace;
+void oracle_before_command(struct world *world, const struct namespace *namespace);
+
 #endif
