@@ -323,6 +323,8 @@ release_parts(struct member *member)
 	keeper_free(member->keeper);
 	verifier_free(member->verifier);
 	actor_free(member->actor);
+	if (member->ticks.resume_timer)
+		transport_timer_free(member->ticks.resume_timer);
 	flusher_flush(&member->flusher);
 	zookeeper_listener_free(member->zookeeper);
 	if (member->lock)
@@ -354,6 +356,36 @@ wait_closed(struct member *member, uint64_t limit_ms)
 			nanosleep(&pause, NULL);
 		}
 	}
+}
+
+static void
+resume_strand(void *context)
+{
+	struct member *member = context;
+
+	actor_resume(member->actor);
+}
+
+static void
+hand_over_strand(void *context)
+{
+	struct member *member = context;
+
+	transport_timer_set(member->ticks.resume_timer, 0);
+}
+
+/*
+ * The executor and the journal writer run the strand when they post to it.  Clients can keep it
+ * busy for many seconds, during which that worker would do nothing and be reported as hung.
+ */
+static void
+limit_posters(struct member *member)
+{
+	struct transport *transport = member->options.clients_transport;
+
+	member->ticks.resume_timer = transport->ops->timer_new(transport, resume_strand, member);
+	CHECK(member->ticks.resume_timer);
+	actor_set_hand_over(member->actor, hand_over_strand, member);
 }
 
 /* ---- the public interface ---- */
@@ -409,6 +441,8 @@ member_new(const struct member_options *options, struct member **result, char *w
 	member->actor = actor_new("member", options->manual ? ACTOR_MANUAL : ACTOR_STRAND,
 	                          &member_handler, member);
 	CHECK(member->actor);
+	if (!options->manual)
+		limit_posters(member);
 	member->paxos = start_paxos(member, &opened);
 	free(opened.recovered.tail); /* the core has the entries now */
 	paxos_view(member->paxos, &member->view);

@@ -39,6 +39,7 @@
 
 struct member_ticks {
 	struct timer *timer;
+	struct timer *resume_timer; /* moves a busy strand to the transport's thread */
 	struct actor_item item;
 	atomic_bool is_posted;
 	uint64_t armed_ms;        /* when the timer fires; 0: it is not set */

@@ -41,6 +41,9 @@
 /* About so many items are handled before on_idle has its turn, even if more keep coming. */
 #define BATCH_MAX 256
 
+/* A poster runs this many rounds of a strand that has a way to hand it over. */
+#define POSTER_ROUNDS_MAX 4
+
 struct actor {
 	_Atomic(struct actor_item *) inbox; /* newest first */
 	atomic_uint pending;
@@ -59,6 +62,8 @@ struct actor {
 	void (*wake)(void *context);
 	void *wake_context;
 	atomic_uint posting;
+	void (*hand_over)(void *context); /* ACTOR_STRAND; may be NULL */
+	void *hand_over_context;
 	struct actor *next; /* ACTOR_STRAND: among those that a thread has gathered */
 };
 
@@ -146,8 +151,12 @@ run_round(struct actor *actor)
 static void
 run(struct actor *actor)
 {
-	while (run_round(actor))
-		;
+	for (unsigned rounds = 1; run_round(actor); rounds++) {
+		if (actor->hand_over != NULL && rounds == POSTER_ROUNDS_MAX) {
+			actor->hand_over(actor->hand_over_context);
+			return;
+		}
+	}
 }
 
 static void *
@@ -361,6 +370,15 @@ actor_resume(struct actor *actor)
 		list(gathering, actor);
 	else
 		run(actor);
+}
+
+void
+actor_set_hand_over(struct actor *actor, void (*hand_over)(void *context), void *context)
+{
+	CHECK(actor->mode == ACTOR_STRAND);
+
+	actor->hand_over = hand_over;
+	actor->hand_over_context = context;
 }
 
 bool

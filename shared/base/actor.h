@@ -57,6 +57,13 @@ bool actor_enqueue(struct actor *actor, struct actor_item *item);
 void actor_resume(struct actor *actor);
 
 /*
+ * Limit how long a poster runs a strand that other threads keep busy, because the poster has work
+ * of its own.  After a few rounds it calls HAND_OVER, which must have a gathering thread call
+ * actor_resume() once.  Set it before anything is posted.
+ */
+void actor_set_hand_over(struct actor *actor, void (*hand_over)(void *context), void *context);
+
+/*
  * Gathering, for the thread of a loop: the strands that it wakes while it goes
  * through what has happened wait in a list, so that each runs once for all of it.
  *

@@ -358,10 +358,70 @@ an_enqueued_item_waits_for_whoever_resumes_the_strand(void **state)
 	actor_free(world.actor);
 }
 
+struct busy {
+	struct actor *actor;
+	unsigned rounds_left;
+	unsigned hand_overs;
+	struct actor_item item;
+};
+
+static void
+busy_on_item(void *owner, struct actor_item *item)
+{
+	(void)item;
+	((struct busy *)owner)->rounds_left--;
+}
+
+/* An item arrives during every round, as it does when other threads keep posting. */
+static void
+busy_on_idle(void *owner)
+{
+	struct busy *busy = owner;
+
+	if (busy->rounds_left > 0)
+		actor_post(busy->actor, &busy->item);
+}
+
+static void
+count_hand_over(void *context)
+{
+	((struct busy *)context)->hand_overs++;
+}
+
+static void
+a_poster_hands_a_busy_strand_over(void **state)
+{
+	static const struct actor_handler busy_handler = {busy_on_item, busy_on_idle};
+	struct actor_gathering strands = {0};
+	struct busy busy = {.rounds_left = 2};
+
+	(void)state;
+	busy.actor = actor_new("busy", ACTOR_STRAND, &busy_handler, &busy);
+	actor_set_hand_over(busy.actor, count_hand_over, &busy);
+	actor_post(busy.actor, &busy.item);
+	assert_int_equal(busy.rounds_left, 0);
+	assert_int_equal(busy.hand_overs, 0);
+
+	busy.rounds_left = 1000;
+	actor_post(busy.actor, &busy.item);
+	assert_in_range(busy.rounds_left, 990, 999);
+	assert_int_equal(busy.hand_overs, 1);
+
+	actor_gather(&strands);
+	actor_resume(busy.actor);
+	while (actor_run_gathered(&strands))
+		continue;
+	actor_gather(NULL);
+	assert_int_equal(busy.rounds_left, 0);
+	assert_int_equal(busy.hand_overs, 1);
+	actor_free(busy.actor);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_poster_hands_a_busy_strand_over),
 		cmocka_unit_test(an_enqueued_item_waits_for_whoever_resumes_the_strand),
 		cmocka_unit_test(a_strand_handles_each_posters_items_in_order_one_at_a_time),
 		cmocka_unit_test(a_thread_handles_each_posters_items_in_order_one_at_a_time),
