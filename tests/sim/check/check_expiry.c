@@ -25,6 +25,7 @@ struct deadline {
 
 struct leader {
 	struct host *host;
+	uint64_t incarnation;      /* of the host: its clock may begin again with the next one */
 	uint64_t late_ms;          /* of the last late renewal; 0: none */
 	uint64_t serving_since_ms; /* identifies the leadership in which that happened */
 	struct deadline *deadlines;
@@ -64,6 +65,11 @@ running_leader(void)
 		return NULL;
 	leader = &oracle_expiry(world->oracle)->leaders[world->running->index];
 	leader->host = world->running;
+	if (leader->incarnation != leader->host->incarnation) {
+		leader->incarnation = leader->host->incarnation;
+		leader->late_ms = 0;
+		leader->count = 0;
+	}
 	return leader;
 }
 
