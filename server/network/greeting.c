@@ -6,6 +6,7 @@
 
 #include "server/base/log.h"
 #include "shared/base/error.h"
+#include "shared/tls/tls_member.h"
 
 const struct member_identity *
 greeting_member(const struct identity *identity, member_id id)
@@ -136,24 +137,46 @@ greeting_check(const struct frame *frame, enum hello_role role, const struct ide
 }
 
 int
-greeting_prove(const struct connection *connection, const struct identity *identity,
-               const struct hello *hello, char *why)
+greeting_prove_member(const struct connection *connection, const struct identity *identity,
+                      const struct member_identity *member, char *why)
 {
-	const struct member_identity *member = greeting_member(identity, hello->member_id);
-	char name[MEMBER_NAME_MAX + 1];
+	struct tls_member others[MEMBERS_MAX];
+	struct tls_claim claim = {.member = {member->name, member->address}, .others = others};
+	char reason[128];
 	struct proof proof;
 
-	/* One that came later than what is known here says itself who it is. */
-	snprintf(name, sizeof name, "%.*s", (int)hello->name.size, (const char *)hello->name.bytes);
-	if (member != NULL)
-		snprintf(name, sizeof name, "%s", member->name);
-	if (connection_may_be(connection, name))
+	if (connection_may_be(connection, member->name))
+		return SYNOD_OK;
+	for (unsigned i = 0; i < identity->member_count; i++) {
+		const struct member_identity *other = &identity->members[i];
+
+		/* A member that has left keeps its name, but another one may have its host now. */
+		if (other->address[0] != '\0')
+			others[claim.other_count++] = (struct tls_member){
+				other->name, other->part != PART_OUTSIDER ? other->address : ""};
+	}
+	if (tls_member_check_stream(connection->stream, &claim, reason, sizeof reason))
 		return SYNOD_OK;
 	connection_proof(connection, &proof);
 	snprintf(why, GREETING_WHY_MAX,
 	         "the peer's certificate is for '%.63s', but it identifies itself as member '%s'",
-	         proof.name, name);
+	         proof.name, member->name);
+	if (reason[0] != '\0')
+		snprintf(why + strlen(why), GREETING_WHY_MAX - strlen(why), ": %s", reason);
 	return SYNOD_UNTRUSTED;
+}
+
+int
+greeting_prove(const struct connection *connection, const struct identity *identity,
+               const struct hello *hello, char *why)
+{
+	const struct member_identity *member = greeting_member(identity, hello->member_id);
+	struct member_identity later = {0};
+
+	/* One that came later than what is known here says itself who it is. */
+	snprintf(later.name, sizeof later.name, "%.*s", (int)hello->name.size,
+	         (const char *)hello->name.bytes);
+	return greeting_prove_member(connection, identity, member != NULL ? member : &later, why);
 }
 
 int

@@ -28,10 +28,14 @@ void greeting_append(struct buffer *out, enum hello_role role, const struct iden
 int greeting_check(const struct frame *frame, enum hello_role role, const struct identity *identity,
                    struct hello *hello, char *why);
 
-/* The member whose HELLO it was must also have a certificate of its name, where certificates are
- * asked for.  SYNOD_OK, or UNTRUSTED with words in WHY. */
+/* The member that sent HELLO must also have its own certificate (shared/tls/tls_member.h), where
+ * certificates are required.  Returns SYNOD_OK, or UNTRUSTED with the reason in WHY. */
 int greeting_prove(const struct connection *connection, const struct identity *identity,
                    const struct hello *hello, char *why);
+
+/* Do the same for a MEMBER of IDENTITY. */
+int greeting_prove_member(const struct connection *connection, const struct identity *identity,
+                          const struct member_identity *member, char *why);
 
 /* The member of the configuration with that id, NULL if there is none. */
 const struct member_identity *greeting_member(const struct identity *identity, member_id id);

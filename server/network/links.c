@@ -34,6 +34,8 @@ struct peer {
 	bool is_written; /* since the last flush */
 	bool is_logged;  /* its refusal */
 	bool is_probe;   /* that has been neither answered nor given up */
+	/* It comes from a later epoch, so its certificate was checked against its own word only. */
+	bool is_provisional;
 	uint64_t pinged_ms;
 	uint64_t timed_ping; /* whose answer is awaited; 0: none is */
 	uint64_t timed_us;   /* when it left */
@@ -286,6 +288,35 @@ write_hello(struct peer *peer)
 	peer->has_sent = true;
 }
 
+/* Return the member with this id if a configuration has named it, otherwise NULL. */
+static const struct member_identity *
+configured_member(const struct links *links, member_id id)
+{
+	const struct member_identity *member = greeting_member(links->options.identity, id);
+
+	return member != NULL && member->address[0] != '\0' ? member : NULL;
+}
+
+/* Check the certificate of a provisional peer again once its name and address are known.  Returns
+ * false if the link was closed. */
+static bool
+confirm(struct peer *peer)
+{
+	struct links *links = peer->links;
+	const struct member_identity *member =
+		peer->is_provisional ? configured_member(links, peer->member) : NULL;
+	char why[GREETING_WHY_MAX];
+
+	if (member == NULL || up_peer(links, peer->member) != peer)
+		return true;
+	peer->is_provisional = false;
+	if (greeting_prove_member(peer->connection, links->options.identity, member, why) ==
+	    SYNOD_OK)
+		return true;
+	links_refuse(links, peer->member, SYNOD_UNTRUSTED, why);
+	return false;
+}
+
 /* The newest connection of a pair wins: the older one may be dead without our knowing. */
 static void
 link_up(struct links *links, struct link *link, struct peer *peer)
@@ -301,6 +332,7 @@ link_up(struct links *links, struct link *link, struct peer *peer)
 		link->dialling = NULL;
 	peer->member = link->member;
 	peer->connection->is_up = true;
+	peer->is_provisional = configured_member(links, link->member) == NULL;
 	if (old != NULL) {
 		link_down(links, link, SYNOD_CLOSED);
 		connection_close(old->connection);
@@ -441,6 +473,8 @@ on_frame(struct connection *connection, const struct frame *frame)
 		on_hello(peer, frame);
 		return SYNOD_OK;
 	}
+	if (!confirm(peer))
+		return SYNOD_OK;
 	switch (frame->type) {
 	case FRAME_HELLO: return SYNOD_BAD_MESSAGE;
 	case FRAME_PING:

@@ -3,6 +3,7 @@
 #define SHARED_TLS_ENGINE_H
 
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include "shared/base/buffer.h"
 #include "shared/net/address.h"
@@ -57,7 +58,16 @@ bool tls_is_revoked(struct tls *tls, X509 *certificate, bool is_member);
  * issued it, otherwise notBefore.  Returns false without memory. */
 bool tls_identify(X509 *certificate, struct certificate_id *id);
 
+/* ---- tls_member.c ---- */
+
+/* Inside.  Like tls_member_check_stream(), for CERTIFICATE. */
+struct tls_claim;
+bool tls_member_check(X509 *certificate, const struct tls_claim *claim, char *why, size_t size);
+
 /* ---- tls_words.c ---- */
+
+/* Inside.  Write a subject alternative name as text.  Returns false if it has no text form. */
+bool tls_format_name(const GENERAL_NAME *name, char *text, size_t size);
 
 /* Inside.  Why the handshake, or later the connection, failed, unless there is a verdict. */
 void tls_explain(char *text, size_t size);

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 
 #include <openssl/err.h>
@@ -328,7 +329,8 @@ tls_facts_name_member(const struct tls_facts *facts, const char *name)
 	for (const char *at = facts->hosts; *at != '\0'; at += strspn(at, ", ")) {
 		size_t length = strcspn(at, ", ");
 
-		if (length == size && memcmp(at, name, size) == 0)
+		if (length >= size && strncasecmp(at, name, size) == 0 &&
+		    (length == size || at[size] == '.'))
 			return true;
 		at += length;
 	}

@@ -15,6 +15,9 @@
 #include "shared/protocol/revocation.h"
 #include "shared/tls/tls.h"
 
+/* The name of a members' CA that `synod init` has created starts with this. */
+#define TLS_MEMBERS_CA_PREFIX "Synod members "
+
 enum tls_use {
 	TLS_USE_AUTHORITY,
 	TLS_USE_MEMBER,
@@ -53,7 +56,8 @@ struct tls_facts {
 /* The first certificate in FILE. */
 int tls_look(const char *file, struct tls_facts *facts, char *why);
 
-/* Return true if the subject or one of the hosts in FACTS is the member's NAME. */
+/* Return true if the subject, one of the hosts in FACTS or the first label of a host is the
+ * member's NAME.  This is a guess for warnings: shared/tls/tls_member.h has the exact rules. */
 bool tls_facts_name_member(const struct tls_facts *facts, const char *name);
 
 #endif

@@ -24,6 +24,7 @@
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 #include "shared/net/connection.h"
+#include "shared/tls/tls_member.h"
 
 #define TLS_RECORD_HANDSHAKE 0x16 /* the first byte of a ClientHello */
 #define TLS_RECORD_ALERT     0x15
@@ -756,23 +757,33 @@ transport_tls_certificate(struct stream *base, char text[CERTIFICATE_ID_SIZE])
 	pthread_mutex_unlock(&stream->mutex);
 }
 
-/* Member names are single labels, which no public CA issues as host names. */
-static bool
-is_for(X509 *certificate, const char *name)
+bool
+tls_member_check_stream(struct stream *base, const struct tls_claim *claim, char *why, size_t size)
 {
-	char subject[PROOF_NAME_SIZE] = "";
+	struct tls_stream *stream = (struct tls_stream *)base;
+	X509 *certificate;
+	bool is_match = false;
 
-	tls_common_name(X509_get_subject_name(certificate), subject, sizeof subject);
-	return strcmp(subject, name) == 0 ||
-	       X509_check_host(certificate, name, 0,
-	                       X509_CHECK_FLAG_NO_WILDCARDS | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT,
-	                       NULL) == 1;
+	why[0] = '\0';
+	if (base->ops != &tls_ops)
+		return false;
+	pthread_mutex_lock(&stream->mutex);
+	if (stream->state == TLS_OPEN && tls_enter()) {
+		certificate = SSL_get0_peer_certificate(stream->ssl);
+		is_match = certificate != NULL && tls_member_check(certificate, claim, why, size);
+		ERR_clear_error();
+		tls_leave();
+	}
+	pthread_mutex_unlock(&stream->mutex);
+	return is_match;
 }
 
+/* Only the common name counts here.  The other names need tls_member_check_stream(). */
 static bool
 tls_may_be(struct stream *base, const char *name)
 {
 	struct tls_stream *stream = (struct tls_stream *)base;
+	char subject[PROOF_NAME_SIZE] = "";
 	X509 *certificate;
 	bool may_be;
 
@@ -780,7 +791,10 @@ tls_may_be(struct stream *base, const char *name)
 	may_be = stream->state == TLS_PLAIN;
 	if (stream->state == TLS_OPEN && tls_enter()) {
 		certificate = SSL_get0_peer_certificate(stream->ssl);
-		may_be = certificate != NULL && is_for(certificate, name);
+		if (certificate != NULL)
+			tls_common_name(X509_get_subject_name(certificate), subject,
+			                sizeof subject);
+		may_be = subject[0] != '\0' && strcmp(subject, name) == 0;
 		ERR_clear_error();
 		tls_leave();
 	}

@@ -58,8 +58,8 @@ tls_common_name(const X509_NAME *name, char *text, size_t size)
 }
 
 /* One of the names that CERTIFICATE is for. */
-static bool
-format_name(const GENERAL_NAME *name, char *text, size_t size)
+bool
+tls_format_name(const GENERAL_NAME *name, char *text, size_t size)
 {
 	const ASN1_STRING *value;
 
@@ -85,9 +85,9 @@ tls_hosts(X509 *certificate, char *text, size_t size)
 
 	text[0] = '\0';
 	for (int i = 0; i < sk_GENERAL_NAME_num(names) && used < size; i++) {
-		char name[80];
+		char name[ADDRESS_HOST_MAX + 1];
 
-		if (format_name(sk_GENERAL_NAME_value(names, i), name, sizeof name))
+		if (tls_format_name(sk_GENERAL_NAME_value(names, i), name, sizeof name))
 			used += (size_t)snprintf(text + used, size - used, "%s%s",
 			                         used > 0 ? ", " : "", name);
 	}
@@ -103,7 +103,7 @@ tls_name(X509 *certificate, char *text, size_t size)
 		return;
 	names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
 	for (int i = 0; i < sk_GENERAL_NAME_num(names) && text[0] == '\0'; i++)
-		format_name(sk_GENERAL_NAME_value(names, i), text, size);
+		tls_format_name(sk_GENERAL_NAME_value(names, i), text, size);
 	GENERAL_NAMES_free(names);
 }
 

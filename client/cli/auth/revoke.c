@@ -15,6 +15,7 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
 #include "shared/base/error.h"
+#include "shared/tls/tls_member.h"
 
 #define ATTEMPT_MS      1000
 #define DAY_S           86400
@@ -113,9 +114,29 @@ is_member_revoked(const struct revoke_list *list, const char *directory, const c
 	return is_revoked;
 }
 
+/* Return true if MEMBER could be using the certificate in FILE. */
+static bool
+is_used_by(const char *file, const struct synod_members *members, const struct synod_member *member)
+{
+	struct tls_member *others = must_calloc(members->member_count, sizeof *others);
+	struct tls_claim claim = {.others = others, .other_count = members->member_count};
+	bool is_used;
+
+	for (size_t i = 0; i < members->member_count; i++) {
+		const struct synod_member *other = &members->members[i];
+
+		others[i] = (struct tls_member){
+			other->name, other->peer_address != NULL ? other->peer_address : ""};
+	}
+	claim.member = others[member - members->members];
+	is_used = tls_member_check_file(file, &claim);
+	free(others);
+	return is_used;
+}
+
 static int
 check_voters(const struct synod_members *members, const struct revoke_list *list,
-             const char *directory, const struct tls_facts *facts)
+             const char *directory, const char *file)
 {
 	unsigned voters = 0, remaining = 0;
 	const char *target = NULL;
@@ -127,7 +148,7 @@ check_voters(const struct synod_members *members, const struct revoke_list *list
 		if (member->standing != SYNOD_VOTER && member->standing != 0)
 			continue;
 		voters++;
-		if (tls_facts_name_member(facts, member->name))
+		if (is_used_by(file, members, member))
 			target = member->name;
 		else if (member->reachable && !is_member_revoked(list, directory, member->name))
 			remaining++;
@@ -144,8 +165,7 @@ check_voters(const struct synod_members *members, const struct revoke_list *list
 
 /* The linearizable read comes first: it makes sure that the member that answers is up to date. */
 static int
-check_quorum_now(struct cli *cli, const char *directory, const struct tls_facts *facts,
-                 bool *has_revocations)
+check_quorum_now(struct cli *cli, const char *directory, const char *file, bool *has_revocations)
 {
 	struct synod_members *members = NULL;
 	struct revoke_list list;
@@ -153,8 +173,7 @@ check_quorum_now(struct cli *cli, const char *directory, const struct tls_facts 
 
 	if (error == SYNOD_OK)
 		error = synod_members(cli->synod, cli_timeout_ms(cli), &members);
-	code = error == SYNOD_OK ? check_voters(members, &list, directory, facts)
-	                         : fail(cli, error);
+	code = error == SYNOD_OK ? check_voters(members, &list, directory, file) : fail(cli, error);
 	*has_revocations = list.count > 0;
 	synod_members_free(members);
 	revoke_list_fini(&list);
@@ -164,15 +183,15 @@ check_quorum_now(struct cli *cli, const char *directory, const struct tls_facts 
 /* A voter whose certificate is not in DIRECTORY shows that it was revoked only by losing its links,
  * so the check is repeated once those of every earlier revocation are closed. */
 static int
-check_quorum(struct cli *cli, const char *directory, const struct tls_facts *facts)
+check_quorum(struct cli *cli, const char *directory, const char *file)
 {
 	bool has_revocations;
-	int code = check_quorum_now(cli, directory, facts, &has_revocations);
+	int code = check_quorum_now(cli, directory, file, &has_revocations);
 
 	if (code != 0 || !has_revocations)
 		return code;
 	monotonic_sleep_ms(LINKS_CLOSED_MS);
-	return check_quorum_now(cli, directory, facts, &has_revocations);
+	return check_quorum_now(cli, directory, file, &has_revocations);
 }
 
 /* ---- writing ---- */
@@ -299,21 +318,21 @@ record(struct cli *cli, const struct tls_facts *facts, bool is_by_name)
 	return 0;
 }
 
-int
-revoke_run(struct cli *cli, const char *directory, const char *name)
+/* PATH is the latest certificate of NAME, if NAME is not a file. */
+static int
+check_and_record(struct cli *cli, const char *directory, const char *name, const char *path)
 {
-	char *path = authority_certificate(directory, name);
 	char why[TLS_WHY_SIZE] =
 		"no certificate has this name in this directory; give the directory that "
 		"`synod init` created with --dir";
 	bool is_by_name = access(path, F_OK) == 0, is_forced = cli->options.given[OPTION_FORCE];
+	const char *file = is_by_name ? path : name;
 	struct tls_facts facts;
 	struct stat status;
 	int error = SYNOD_NOT_FOUND, code;
 
 	if (is_by_name || (stat(name, &status) == 0 && S_ISREG(status.st_mode)))
-		error = tls_look(is_by_name ? path : name, &facts, why);
-	free(path);
+		error = tls_look(file, &facts, why);
 	if (error != SYNOD_OK)
 		return cli_refuse(name, error, why,
 		                  "`synod cert ls` lists the names; you can also give a "
@@ -328,6 +347,16 @@ revoke_run(struct cli *cli, const char *directory, const char *name)
 		                  "ask another administrator to revoke it, or use --force");
 	code = cli_open(cli);
 	if (code == 0 && !is_forced && facts.use == TLS_USE_MEMBER)
-		code = check_quorum(cli, directory, &facts);
+		code = check_quorum(cli, directory, file);
 	return code == 0 ? record(cli, &facts, is_by_name) : code;
+}
+
+int
+revoke_run(struct cli *cli, const char *directory, const char *name)
+{
+	char *path = authority_certificate(directory, name);
+	int code = check_and_record(cli, directory, name, path);
+
+	free(path);
+	return code;
 }
