@@ -209,7 +209,8 @@ _synod_argument()
 	"completion 0") _synod_words bash zsh fish ;;
 	"member 0") _synod_words list transfer add replace remove promote demote move ;;
 	"user 0") _synod_words ls add passwd token tokens revoke remove ;;
-	"role 0") _synod_words ls add remove ;;
+	"role 0") _synod_words ls add remove preset ;;
+	"role 1") [[ ${arguments[0]} != preset ]] || _synod_words service prometheus dns ;;
 	"access 0") _synod_words show check grant revoke enable disable ;;
 	"acl 0") _synod_words get set digest ;;
 	"acl 1") [[ ${arguments[0]} == digest ]] || _synod_paths ;;

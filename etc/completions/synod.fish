@@ -88,7 +88,9 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
         case 'user 0'
             __synod_words ls add passwd token tokens revoke remove
         case 'role 0'
-            __synod_words ls add remove
+            __synod_words ls add remove preset
+        case 'role 1'
+            test "$argv[3]" != preset; or __synod_words service prometheus dns
         case 'access 0'
             __synod_words show check grant revoke enable disable
         case 'acl 0'

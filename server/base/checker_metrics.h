@@ -14,7 +14,7 @@ struct checker_metrics {
 	atomic_uint_fast64_t failed_probes;
 	atomic_uint_fast64_t writes;
 	atomic_uint_fast64_t failed_writes;
-	_Atomic(const char *) problem; /* a static text, or NULL if the checker works */
+	_Atomic(const char *) problem; /* set only through gateway_problem.h */
 };
 
 extern struct checker_metrics checker_metrics;

@@ -24,6 +24,10 @@ run_on 'a b c' 'Passwords and tokens'
 run 'Passwords and tokens'
 printed '\<ann\>'
 
+run 'Ready-made roles'
+"${web[@]}" -q service add web --id web-1 --port 80
+exits 1 "${web[@]}" service add db --id db-1 --port 80
+
 run Permissions
 synod -q put -p /app/config/secrets hidden
 synod -q put /app/config/colour blue

@@ -11,6 +11,7 @@
 #include "client/cli/util/table.h"
 #include "client/cli/util/words.h"
 #include "shared/base/error.h"
+#include "shared/protocol/login.h"
 #include "shared/protocol/path.h"
 
 static void
@@ -83,8 +84,6 @@ access_disable(struct cli *cli)
 
 /* ---- rules ---- */
 
-#define DNS_USER "dns" /* built in: the DNS gateway of every member */
-
 struct grant {
 	const char *subject;
 	const char *path;
@@ -119,25 +118,15 @@ check_path(const char *path, const char *hint)
 	return code;
 }
 
-static struct rule *
-find_rule(const struct rights *rights, const char *path, const char *subject)
-{
-	for (size_t i = 0; i < rights->rule_count; i++)
-		if (rights->rules[i].path && strcmp(rights->rules[i].path, path) == 0 &&
-		    strcmp(rights->rules[i].subject, subject) == 0)
-			return &rights->rules[i];
-	return NULL;
-}
-
 static int
 plan_grant(struct cli *cli, struct rights *rights, void *context)
 {
 	struct grant *grant = context;
 	struct administration before = rights_before(cli, rights);
-	struct rule *rule = find_rule(rights, grant->path, grant->subject);
+	struct rule *rule = rights_find_rule(rights, grant->path, grant->subject);
 	char text[ACCESS_TEXT_SIZE];
 
-	grant->is_known = strcmp(grant->subject, DNS_USER) == 0 ||
+	grant->is_known = strcmp(grant->subject, LOGIN_USER_DNS) == 0 ||
 	                  rights_find_person(rights, grant->subject) ||
 	                  rights_is_role(rights, grant->subject) ||
 	                  !access_name_is_good(slice_of(grant->subject), NULL);
@@ -194,7 +183,7 @@ static int
 plan_revoke(struct cli *cli, struct rights *rights, void *context)
 {
 	const struct grant *grant = context;
-	struct rule *rule = find_rule(rights, grant->path, grant->subject);
+	struct rule *rule = rights_find_rule(rights, grant->path, grant->subject);
 	struct administration before;
 
 	if (!rule)

@@ -5,6 +5,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "client/cli/auth/people.h"
+#include "client/cli/auth/presets.h"
 #include "client/cli/auth/rights.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
@@ -18,8 +20,8 @@
 
 /* ---- names ---- */
 
-static int
-check_name(const char *name)
+int
+people_check_name(const char *name)
 {
 	const char *why;
 
@@ -143,7 +145,7 @@ set_password(struct cli *cli, bool is_new, const char *done)
 {
 	struct secret_change change = {.name = cli->words[1], .is_new = is_new};
 	char *password = NULL, *stored = NULL, *text;
-	int code = check_name(change.name);
+	int code = people_check_name(change.name);
 	bool sees_others = true;
 
 	if (cli->options.given[OPTION_TTL])
@@ -222,7 +224,7 @@ user_token(struct cli *cli)
 		.note = cli->words[2],
 		.ttl_ms = cli->options.number[OPTION_TTL],
 	};
-	int code = check_name(change.user);
+	int code = people_check_name(change.user);
 
 	secret_draw(token);
 	if (code == 0)
@@ -465,33 +467,39 @@ struct role_change {
 	const char *user; /* NULL: all of the role */
 };
 
+int
+people_plan_role(struct cli *cli, struct rights *rights, const char *role, const char *user)
+{
+	char *self = rights_self(cli, rights); /* whom a certificate may name, and no node */
+	bool is_self = self && strcmp(self, role) == 0;
+
+	free(self);
+	if (is_self || rights_find_person(rights, role))
+		return refuse_same_name(role, "user");
+	if (rights_is_role(rights, user))
+		return cli_refuse(user, SYNOD_BAD_ARGUMENT, "this is a role, not a user",
+		                  "roles cannot be nested: add each user to the role");
+	rights_put(rights, must_format("%s/%s/%s", ACCESS_ROLES_PATH, role, user), NULL, 0);
+	return 0;
+}
+
 static int
 plan_role_add(struct cli *cli, struct rights *rights, void *context)
 {
 	const struct role_change *change = context;
-	char *self = rights_self(cli, rights); /* whom a certificate may name, and no node */
-	bool is_self = self && strcmp(self, change->role) == 0;
 
-	free(self);
-	if (is_self || rights_find_person(rights, change->role))
-		return refuse_same_name(change->role, "user");
-	if (rights_is_role(rights, change->user))
-		return cli_refuse(change->user, SYNOD_BAD_ARGUMENT, "this is a role, not a user",
-		                  "roles cannot be nested: add each user to the role");
-	rights_put(rights, must_format("%s/%s/%s", ACCESS_ROLES_PATH, change->role, change->user),
-	           NULL, 0);
-	return 0;
+	return people_plan_role(cli, rights, change->role, change->user);
 }
 
 static int
 role_add(struct cli *cli)
 {
 	struct role_change change = {cli->words[1], cli->words[2]};
-	int code = check_name(change.role);
+	int code = people_check_name(change.role);
 	char *text;
 
 	if (code == 0)
-		code = check_name(change.user);
+		code = people_check_name(change.user);
 	if (code == 0)
 		code = rights_change(cli, plan_role_add, &change);
 	text = must_format("%s has the role %s", change.user, change.role);
@@ -607,8 +615,13 @@ command_role(struct cli *cli)
 		{"ls", "", 0, 0, role_list},
 		{"add", " ROLE USER", 2, 2, role_add},
 		{"remove", " ROLE [USER]", 1, 2, role_remove},
+		{"preset", " service NAME [USER] | prometheus [USER] | dns", 1, 3, presets_run},
 		{0},
 	};
 
+	if (cli->options.given[OPTION_RESOLVE] &&
+	    (strcmp(cli->words[0], "preset") != 0 || cli->word_count < 2 ||
+	     strcmp(cli->words[1], "service") != 0))
+		return cli_usage(cli, "--resolve applies only to `role preset service`");
 	return words_run(cli, words);
 }

@@ -96,6 +96,16 @@ rights_find_person(const struct rights *rights, const char *name)
 	return NULL;
 }
 
+struct rule *
+rights_find_rule(const struct rights *rights, const char *path, const char *subject)
+{
+	for (size_t i = 0; i < rights->rule_count; i++)
+		if (rights->rules[i].path && strcmp(rights->rules[i].path, path) == 0 &&
+		    strcmp(rights->rules[i].subject, subject) == 0)
+			return &rights->rules[i];
+	return NULL;
+}
+
 static struct person *
 find_or_add_person(struct rights *rights, const char *name)
 {
@@ -330,8 +340,8 @@ rights_may_have_certificates(const struct cli *cli)
 	return is_so;
 }
 
-static bool
-has_role(const struct rights *rights, const char *user, const char *role)
+bool
+rights_has_role(const struct rights *rights, const char *user, const char *role)
 {
 	for (size_t i = 0; i < rights->membership_count; i++) {
 		const struct membership *membership = &rights->memberships[i];
@@ -352,7 +362,7 @@ rights_administers(const struct rights *rights, const char *user)
 		if (rule->path && strcmp(rule->path, "/") == 0 && (rule->rights & ACCESS_ADMIN) &&
 		    (strcmp(rule->subject, user) == 0 ||
 		     strcmp(rule->subject, ACCESS_EVERYONE) == 0 ||
-		     has_role(rights, user, rule->subject)))
+		     rights_has_role(rights, user, rule->subject)))
 			return true;
 	}
 	return false;

@@ -79,6 +79,8 @@ struct administration rights_before(const struct cli *cli, const struct rights *
 int rights_check(const struct cli *cli, const struct rights *rights, struct administration before);
 
 bool rights_is_role(const struct rights *rights, const char *name);
+bool rights_has_role(const struct rights *rights, const char *user, const char *role);
+struct rule *rights_find_rule(const struct rights *rights, const char *path, const char *subject);
 struct person *rights_find_person(const struct rights *rights, const char *name);
 
 /* One who administers "/" and can log in; NULL: nobody does. */

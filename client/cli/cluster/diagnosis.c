@@ -21,12 +21,22 @@
 #define ROOM_FOR_FILES  256
 #define SPACE_LOW_BYTES ((uint64_t)256 << 20) /* four times what members keep in reserve */
 
+void
+diagnosis_add(struct diagnosis *diagnosis, const char *subject, const char *check, const char *next,
+              const char *found)
+{
+	diagnosis->findings =
+		must_resize(diagnosis->findings, diagnosis->count + 1, sizeof *diagnosis->findings);
+	diagnosis->findings[diagnosis->count++] = (struct finding){
+		must_copy(subject), check, must_copy(found), next ? must_copy(next) : NULL};
+	diagnosis->wrong_count += next != NULL;
+}
+
 /* NEXT: what to do; NULL: this is fine. */
 __attribute__((format(printf, 5, 6))) static void
 add(struct diagnosis *diagnosis, const char *subject, const char *check, const char *next,
     const char *format, ...)
 {
-	struct finding *finding;
 	va_list arguments;
 	char *found = NULL;
 
@@ -34,11 +44,8 @@ add(struct diagnosis *diagnosis, const char *subject, const char *check, const c
 	if (vasprintf(&found, format, arguments) < 0)
 		found = NULL;
 	va_end(arguments);
-	diagnosis->findings =
-		must_resize(diagnosis->findings, diagnosis->count + 1, sizeof *diagnosis->findings);
-	finding = &diagnosis->findings[diagnosis->count++];
-	*finding = (struct finding){must_copy(subject), check, must(found), next};
-	diagnosis->wrong_count += next != NULL;
+	diagnosis_add(diagnosis, subject, check, next, must(found));
+	free(found);
 }
 
 void
@@ -47,6 +54,7 @@ diagnosis_fini(struct diagnosis *diagnosis)
 	for (size_t i = 0; i < diagnosis->count; i++) {
 		free(diagnosis->findings[i].subject);
 		free(diagnosis->findings[i].found);
+		free(diagnosis->findings[i].next);
 	}
 	free(diagnosis->findings);
 	*diagnosis = (struct diagnosis){0};
@@ -198,6 +206,8 @@ diagnose_ensemble(struct diagnosis *diagnosis, const struct synod_status *status
 static const char *
 name_of(const struct synod_member_status *member)
 {
+	if (member->error && member->endpoint && member->endpoint[0])
+		return member->endpoint;
 	return member->name && member->name[0] ? member->name : member->endpoint;
 }
 
@@ -210,6 +220,9 @@ judge_health(struct diagnosis *diagnosis, const struct synod_member_status *memb
 	if (verdict_is_foreign(verdict, member) && verdict_is_idle(verdict, member, why))
 		add(diagnosis, member->name, "health",
 		    "stop this member, or remove its address from the endpoints", "%s", why);
+	else if (member->problem && strstr(member->problem, "`synod role preset dns`"))
+		add(diagnosis, member->name, "roles", "run `synod role preset dns`", "%.*s",
+		    (int)strcspn(member->problem, ";"), member->problem);
 	else if (member->problem && member->problem[0])
 		add(diagnosis, member->name, "health", "see synodd(8) for how to fix this problem",
 		    "%s", member->problem);
@@ -288,6 +301,7 @@ judge_silence(struct diagnosis *diagnosis, const struct synod_member_status *mem
 {
 	const char *why =
 		member->problem && member->problem[0] ? member->problem : error_text(member->error);
+	bool is_named = member->name && member->name[0];
 
 	if (verdict_is_refusal(member->error))
 		add(diagnosis, name_of(member), "health", error_hint(member->error),
@@ -306,7 +320,8 @@ judge_silence(struct diagnosis *diagnosis, const struct synod_member_status *mem
 	else
 		add(diagnosis, name_of(member), "health",
 		    "start synodd on that host; if it is running, check its log and the network",
-		    "does not respond: %s", why);
+		    "does not respond: %s%s%s", why, is_named ? "; this is member " : "",
+		    is_named ? member->name : "");
 }
 
 static void

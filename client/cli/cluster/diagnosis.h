@@ -9,7 +9,7 @@ struct finding {
 	char *subject;     /* "ensemble", a member, a process, a file: owned */
 	const char *check; /* what was looked at, in a word */
 	char *found;       /* owned */
-	const char *next;  /* what to do about it; NULL: it is fine */
+	char *next;        /* owned: what to do about it; NULL: it is fine */
 };
 
 struct diagnosis {
@@ -17,6 +17,9 @@ struct diagnosis {
 	size_t count, wrong_count;
 };
 
+/* Append a finding.  CHECK must be static; the other texts are copied. */
+void diagnosis_add(struct diagnosis *diagnosis, const char *subject, const char *check,
+                   const char *next, const char *found);
 void diagnosis_fini(struct diagnosis *diagnosis);
 
 /* When the members were asked, on this machine's clock, in milliseconds since 1970. */

@@ -6,6 +6,8 @@
 #include "client/base/credentials.h"
 #include "client/cli/cli.h"
 #include "client/cli/cluster/diagnosis.h"
+#include "client/cli/cluster/role_check.h"
+#include "client/cli/cluster/roll_call.h"
 #include "client/cli/cluster/status.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
@@ -79,30 +81,6 @@ ask(struct cli *cli, struct synod_status **status, struct verdict *verdict, stru
 	return 0;
 }
 
-static bool
-has_answered(const struct synod_status *status, uint64_t member_id)
-{
-	for (size_t i = 0; i < status->member_count; i++)
-		if (!status->members[i].error && status->members[i].member_id == member_id)
-			return true;
-	return false;
-}
-
-/* Then an address without an answer is one that somebody has left. */
-static bool
-have_all_answered(struct cli *cli, const struct synod_status *status)
-{
-	struct synod_members *members = NULL;
-	bool result = synod_members(cli->synod, (unsigned)cli->options.number[OPTION_TIMEOUT],
-	                            &members) == SYNOD_OK;
-
-	for (size_t i = 0; result && i < members->member_count; i++)
-		result = members->members[i].standing == SYNOD_INVITED ||
-		         has_answered(status, members->members[i].id);
-	synod_members_free(members);
-	return result;
-}
-
 static void
 print_json(const struct diagnosis *diagnosis)
 {
@@ -137,8 +115,11 @@ print_finding(const struct cli *cli, const struct finding *finding)
 	printf(": %s: ", finding->check);
 	cli_print_name(finding->found);
 	putchar('\n');
-	if (finding->next)
-		printf("      %s\n", finding->next);
+	if (finding->next) {
+		fputs("      ", stdout);
+		cli_print_name(finding->next);
+		putchar('\n');
+	}
 }
 
 static void
@@ -157,6 +138,7 @@ command_doctor(struct cli *cli)
 	struct diagnosis diagnosis = {0};
 	struct synod_status *status = NULL;
 	struct here *here = must_calloc(1, sizeof *here);
+	struct roll_call roll_call = {0};
 	struct verdict verdict;
 	struct moment asked;
 	int code = cli_open_with(cli, &options);
@@ -166,8 +148,11 @@ command_doctor(struct cli *cli)
 	if (code == 0) {
 		here_look(here);
 		diagnose_ensemble(&diagnosis, status, &verdict);
-		diagnose_members(&diagnosis, status, &verdict, &asked,
-		                 have_all_answered(cli, status));
+		roll_call_take(cli, status, &verdict, &roll_call);
+		diagnose_members(&diagnosis, &roll_call.status, &verdict, &asked,
+		                 roll_call.have_all_responded);
+		if (verdict.has_quorum && verdict.leader && verdict.foreign == 0)
+			role_check_run(cli, &diagnosis);
 		look_at_credentials(cli, &diagnosis, asked.end_ms / 1000);
 		diagnose_here(&diagnosis, here);
 		if (cli->json)
@@ -178,6 +163,7 @@ command_doctor(struct cli *cli)
 		       : diagnosis.wrong_count > 0            ? EXIT_ERROR
 		                                              : EXIT_DONE;
 	}
+	roll_call_fini(&roll_call);
 	synod_status_free(status);
 	diagnosis_fini(&diagnosis);
 	free(here);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "client/cli/cluster/place.h"
+#include "client/cli/cluster/roll_call.h"
 #include "client/cli/cluster/status.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/monotonic.h"
@@ -20,11 +21,10 @@
 /* ---- status as a table ---- */
 
 static const struct table_column status_columns[] = {
-	{"NAME", false},    {"ROLE", false},     {"LEADER", false},
-	{"BALLOT", false},  {"REVISION", true},  {"APPLIED", true},
-	{"LAG", true},      {"HASH", false},     {"DB", true},
-	{"JOURNAL", true},  {"FSYNC-P99", true}, {"CLIENTS", true},
-	{"SESSIONS", true}, {"UPTIME", true},    {"STALL", false},
+	{"NAME", false},    {"ROLE", false},   {"LEADER", false},   {"BALLOT", false},
+	{"REVISION", true}, {"APPLIED", true}, {"LAG", true},       {"HASH", false},
+	{"DB", true},       {"JOURNAL", true}, {"FSYNC-P99", true}, {"CLIENTS", true},
+	{"SESSIONS", true}, {"UPTIME", true},  {"STALL", false},    {"VERSION", false},
 	{"SITE", false}, /* only if a member has one */
 };
 #define STATUS_COLUMN_COUNT (sizeof status_columns / sizeof status_columns[0])
@@ -77,6 +77,39 @@ add_load(struct table *table, const struct synod_member_status *member)
 		          member->stalls[0].cause);
 	else
 		table_add(table, "-");
+}
+
+/* Members report their software as "synod VERSION". */
+static const char *
+version_of(const struct synod_member_status *member)
+{
+	static const char prefix[] = "synod ";
+	const char *software = table_or_dash(member->software);
+
+	return strncmp(software, prefix, sizeof prefix - 1) == 0 ? software + sizeof prefix - 1
+	                                                         : software;
+}
+
+/* Name the members that did not respond, and that the ensemble reaches or not (IS_CONNECTED). */
+static void
+print_absent(const struct cli *cli, const struct roll_call *roll_call, bool is_connected,
+             const char *title)
+{
+	bool has_any = false;
+
+	for (size_t i = 0; i < roll_call->absent_count; i++) {
+		const struct synod_member *member = roll_call->absent[i];
+
+		if (member->reachable != is_connected)
+			continue;
+		printf("%s%s", has_any ? "" : cli_red(cli), has_any ? ", " : title);
+		cli_print_name(member->name);
+		if (member->standing == SYNOD_LEARNER)
+			fputs(" (learner)", stdout);
+		has_any = true;
+	}
+	if (has_any)
+		puts(cli_plain(cli));
 }
 
 static void
@@ -196,9 +229,10 @@ has_sites(const struct synod_status *status)
 }
 
 static void
-print_status(const struct cli *cli, const struct synod_status *status,
+print_status(const struct cli *cli, const struct roll_call *roll_call,
              const struct verdict *verdict)
 {
+	const struct synod_status *status = &roll_call->status;
 	bool shows_sites = has_sites(status);
 	struct table table;
 
@@ -212,6 +246,7 @@ print_status(const struct cli *cli, const struct synod_status *status,
 		}
 		add_place(&table, member, verdict);
 		add_load(&table, member);
+		table_add(&table, "%s", version_of(member));
 		if (shows_sites)
 			table_add(&table, "%s", table_or_dash(member->details->site));
 	}
@@ -220,6 +255,9 @@ print_status(const struct cli *cli, const struct synod_status *status,
 	print_zookeeper_ports(status);
 	print_problems(cli, status, verdict);
 	print_openness(cli, status);
+	print_absent(cli, roll_call, false, "members down: ");
+	print_absent(cli, roll_call, true,
+	             "connected to the ensemble, but not responding to this client: ");
 	if (verdict->reachable == 0)
 		print_nobody(cli, status);
 	else
@@ -330,31 +368,10 @@ status_ask(struct cli *cli, struct synod_status **status, struct verdict *verdic
 	}
 }
 
-/* Give the rows of members that did not answer the names that the others know for their addresses.
- * Returns the list that holds those names, or NULL. */
-static struct synod_members *
-name_unreachable(struct cli *cli, struct synod_status *status, const struct verdict *verdict)
-{
-	struct synod_members *members = NULL;
-
-	for (size_t i = 0; i < status->member_count && verdict->reachable > 0; i++) {
-		struct synod_member_status *row = &status->members[i];
-
-		if (!row->error)
-			continue;
-		if (members == NULL && synod_members(cli->synod, LIST_MS, &members) != SYNOD_OK)
-			return NULL;
-		for (size_t k = 0; k < members->member_count; k++)
-			if (strcmp(members->members[k].client_address, row->endpoint) == 0)
-				row->name = members->members[k].name;
-	}
-	return members;
-}
-
 int
 command_status(struct cli *cli)
 {
-	struct synod_members *members;
+	struct roll_call roll_call;
 	struct synod_status *status = NULL;
 	struct verdict verdict;
 	int code = cli_open(cli);
@@ -363,13 +380,13 @@ command_status(struct cli *cli)
 		code = status_ask(cli, &status, &verdict);
 	if (code)
 		return code;
-	members = name_unreachable(cli, status, &verdict);
+	roll_call_take(cli, status, &verdict, &roll_call);
 	if (cli->json)
-		print_status_json(status, &verdict);
+		print_status_json(&roll_call.status, &verdict);
 	else
-		print_status(cli, status, &verdict);
+		print_status(cli, &roll_call, &verdict);
 	code = exit_code_of(cli, &verdict);
-	synod_members_free(members);
+	roll_call_fini(&roll_call);
 	synod_status_free(status);
 	return code;
 }

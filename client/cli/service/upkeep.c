@@ -13,6 +13,7 @@
 #include "shared/base/error.h"
 
 /* How long leaving may take while the ensemble is away, unless --timeout says otherwise. */
+#define HINT_SIZE     200
 #define LEAVE_MS      3000
 #define AWAY_AFTER_MS 1600
 /* A displaced copy usually exits, and until the handover ends, an ended command stays in service.
@@ -199,15 +200,30 @@ tell_pending(struct upkeep *upkeep, int error)
 		synod_error_text(error), synod_error_name(error));
 }
 
+/* Return what to do about ERROR: HINT, or a static text. */
+static const char *
+advise(const struct upkeep *upkeep, int error, char hint[HINT_SIZE])
+{
+	if (error != SYNOD_DENIED || strstr(upkeep->why, "permission") == NULL ||
+	    strstr(upkeep->why, "the ACL ") != NULL)
+		return synod_error_hint(error);
+	snprintf(hint, HINT_SIZE,
+	         "an administrator can allow this with `synod role preset service %s USER`",
+	         upkeep->offer->service);
+	return hint;
+}
+
 /* The ensemble answers, and will not have it: then waiting alone may not help. */
 static void
 tell_refusal(const struct upkeep *upkeep, int error)
 {
+	char hint[HINT_SIZE];
+
 	cli_warn(upkeep->subject,
 	         "not registered yet: %s%s%s (%s); retrying\n"
 	         "  %s",
 	         synod_error_text(error), upkeep->why[0] ? ": " : "", upkeep->why,
-	         synod_error_name(error), synod_error_hint(error));
+	         synod_error_name(error), advise(upkeep, error, hint));
 }
 
 /* Once, when it takes so long that people begin to wonder. */
@@ -241,6 +257,7 @@ tell_end(const struct upkeep *upkeep, enum synod_service_status status, int erro
 {
 	bool stops = !upkeep->has_command || upkeep->cli->options.given[OPTION_STOP_WHEN_LOST];
 	const char *follows = stops ? "exits" : "keeps running unregistered";
+	char hint[HINT_SIZE];
 
 	if (status == SYNOD_SERVICE_TAKEN_OVER)
 		cli_warn(upkeep->subject,
@@ -260,7 +277,7 @@ tell_end(const struct upkeep *upkeep, enum synod_service_status status, int erro
 		         "refused: %s%s%s (%s); this process %s\n"
 		         "  %s",
 		         synod_error_text(error), upkeep->why[0] ? ": " : "", upkeep->why,
-		         synod_error_name(error), follows, synod_error_hint(error));
+		         synod_error_name(error), follows, advise(upkeep, error, hint));
 	else
 		cli_warn(upkeep->subject,
 		         "draining: another client took this instance out of service; it receives "

@@ -228,6 +228,12 @@ acl_refuses(const struct catalog_grant *grant, unsigned rights, const char *serv
 }
 
 bool
+catalog_acl_hides_all(const struct catalog_grant *grant)
+{
+	return acl_refuses(grant, READING, NULL);
+}
+
+bool
 catalog_acl_hides(const struct catalog_grant *grant, const struct catalog_instance *instance)
 {
 	return (instance->is_restricted && !grant->bypasses_acls) ||

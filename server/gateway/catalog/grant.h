@@ -25,6 +25,9 @@ const struct catalog_grant *catalog_grant_of(const struct catalog_view *view, co
 bool catalog_permits(const struct catalog_grant *grant, unsigned rights, const char *service,
                      const char *name);
 
+/* Return true if the ACL of /services hides every service from the user. */
+bool catalog_acl_hides_all(const struct catalog_grant *grant);
+
 /* Return true if an ACL hides INSTANCE from the user.  The next two functions include this. */
 bool catalog_acl_hides(const struct catalog_grant *grant, const struct catalog_instance *instance);
 

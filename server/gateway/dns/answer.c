@@ -13,7 +13,7 @@
 #include "shared/net/naming.h"
 #include "shared/protocol/login.h"
 
-#define RIGHTS     (ACCESS_READ | ACCESS_WATCH)
+#define RIGHTS     DNS_RIGHTS
 #define WARNING_MS 60000 /* the minimum interval between warnings about denied lookups */
 
 /* ---- selecting instances ---- */
@@ -156,8 +156,8 @@ log_denial(struct dns *dns, const struct catalog_grant *grant, const char *servi
 		return;
 	dns->next_warning_ms = dns->loop.now_ms + WARNING_MS;
 	catalog_explain_denial(grant, RIGHTS, service, reason, sizeof reason);
-	log_warning("DNS cannot answer for service %s: %s; to allow it, run `synod access "
-	            "grant " LOGIN_USER_DNS " read,watch /services`",
+	log_warning("DNS cannot answer for service %s: %s; to allow all services, run `synod role "
+	            "preset dns`",
 	            service, reason);
 }
 

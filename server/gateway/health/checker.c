@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "server/base/checker_metrics.h"
+#include "server/base/gateway_problem.h"
 #include "server/base/log.h"
 #include "server/gateway/health/admission.h"
 #include "server/gateway/health/assignment.h"
@@ -161,7 +162,7 @@ publish(const struct checker *checker)
 {
 	const char *problem = find_problem(checker);
 
-	if (atomic_exchange(&checker_metrics.problem, problem) != problem) {
+	if (gateway_problem_set(GATEWAY_PROBLEM_CHECKS, problem)) {
 		if (problem != NULL)
 			log_error("%s", problem);
 		else
@@ -336,5 +337,5 @@ checker_close(struct checker *checker)
 {
 	event_loop_stop(&checker->loop);
 	checker_free(checker);
-	atomic_store(&checker_metrics.problem, NULL);
+	gateway_problem_set(GATEWAY_PROBLEM_CHECKS, NULL);
 }

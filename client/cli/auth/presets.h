@@ -1,0 +1,22 @@
+/* Ready-made roles.  They are ordinary roles and rules, so members of 0.2.0 enforce them too. */
+#ifndef CLIENT_CLI_PRESETS_H
+#define CLIENT_CLI_PRESETS_H
+
+#include "client/cli/cli.h"
+#include "shared/protocol/access.h"
+
+#define PRESET_SERVICES_PATH   "/services"
+#define PRESET_SERVICE_PREFIX  "service:" /* followed by the name of the service */
+#define PRESET_PROMETHEUS_ROLE "synod:prometheus"
+#define PRESET_DNS_ROLE        "synod:dns"
+#define PRESET_PROMETHEUS_USER "prometheus" /* the default */
+
+#define PRESET_RESOLVING       (ACCESS_READ | ACCESS_WATCH)
+#define PRESET_REGISTERING     (PRESET_RESOLVING | ACCESS_WRITE | ACCESS_CREATE | ACCESS_DELETE)
+
+bool presets_is_service(const char *name);
+
+/* Run `synod role preset`.  Returns the exit code. */
+int presets_run(struct cli *cli);
+
+#endif
