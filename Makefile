@@ -15,6 +15,7 @@ INCLUDEDIR ?= $(PREFIX)/include
 DATADIR    ?= $(PREFIX)/share
 MANDIR     ?= $(DATADIR)/man
 UNITDIR    ?= $(PREFIX)/lib/systemd/system
+USERSDIR   ?= $(PREFIX)/lib/sysusers.d
 SYSCONFDIR ?= $(if $(filter /usr /usr/local,$(PREFIX)),/etc,$(PREFIX)/etc)
 DOCDIR     ?= $(DATADIR)/doc/synod
 # Where Debian's Python looks for modules; of others it is the version's site-packages.
@@ -159,8 +160,9 @@ NEEDS_clients := $(NEEDS_patroni) $(ZOOKEEPER_C) default-jdk-headless=javac npm=
                  clickhouse-common=file:/var/lib/dpkg/info/clickhouse-common.list
 NEEDS_pc      := pkg-config=pkg-config
 NEEDS_wheel   := python3=python3
-NEEDS_install := git=git mypy=mypy python3-pip=python:pip
+NEEDS_install := git=git mypy=mypy python3-pip=python:pip systemd=systemd-analyze
 NEEDS_package := dpkg-dev=dpkg-shlibdeps
+NEEDS_lintian := lintian=lintian
 NEEDS_lint    := clang-format=clang-format shellcheck=shellcheck mandoc=mandoc clang-tidy=clang-tidy \
                  flake8=flake8 mypy=mypy $(ZOOKEEPER_C)
 
@@ -180,6 +182,7 @@ $(eval $(call dependency_rule,pc,deps-test))
 $(eval $(call dependency_rule,wheel,deps-build))
 $(eval $(call dependency_rule,install,deps-pc))
 $(eval $(call dependency_rule,package,deps-pc))
+$(eval $(call dependency_rule,lintian,deps-package))
 $(eval $(call dependency_rule,fuzz,deps-test))
 $(eval $(call dependency_rule,lint,deps-test))
 
@@ -561,6 +564,9 @@ EXAMPLE_FOLDERS    := $(sort $(dir $(filter $(wildcard examples/*/*/*),$(INSTALL
 PYTHON_FILES       := $(patsubst client/python/%,%,$(call tree,client/python/synod,*.py)) synod/py.typed
 DOCUMENTS  := $(wildcard docs/*.md) docs/openapi.json docs/console.png
 MONITORING := etc/grafana/synod.json etc/prometheus/synod.rules.yml
+UNITS      := synodd.service synod-backup.service synod-backup.timer
+FILL_PATHS  = sed -e 's|@BINDIR@|$(BINDIR)|' -e 's|@SBINDIR@|$(SBINDIR)|' -e 's|@SYSCONFDIR@|$(SYSCONFDIR)|' \
+                  -e 's|@DOCDIR@|$(DOCDIR)|' -e 's|@USERSDIR@|$(USERSDIR)|'
 
 # Also what an earlier version installed, which was the single file synod.py, and what Python has compiled.
 REMOVE_PYTHON = rm -rf $(addprefix $(DESTDIR)$(PYTHONDIR)/,synod synod.py __pycache__/synod.*.pyc)
@@ -590,8 +596,13 @@ install: all install-library ## install under PREFIX (and DESTDIR)
 	for file in $(PYTHON_FILES); do install -D -m 644 client/python/$$file $(DESTDIR)$(PYTHONDIR)/$$file || exit 1; done
 	install -d $(DESTDIR)$(PYTHONDIR)/synod/_native
 	ln -s $(LIBDIR)/libsynod.so.$(VERSION) $(DESTDIR)$(PYTHONDIR)/synod/_native/libsynod.so.$(SOVERSION)
-	sed -e 's|@SBINDIR@|$(SBINDIR)|' -e 's|@SYSCONFDIR@|$(SYSCONFDIR)|' etc/systemd/synodd.service \
-		>$(DESTDIR)$(UNITDIR)/synodd.service
+	for unit in $(UNITS); do $(FILL_PATHS) etc/systemd/$$unit >$(DESTDIR)$(UNITDIR)/$$unit && \
+		chmod 644 $(DESTDIR)$(UNITDIR)/$$unit || exit 1; done
+	$(FILL_PATHS) etc/systemd/synodd-setup.sh >$(DESTDIR)$(SBINDIR)/synodd-setup
+	chmod 755 $(DESTDIR)$(SBINDIR)/synodd-setup
+	install -D -m 644 etc/systemd/synod.sysusers $(DESTDIR)$(USERSDIR)/synod.conf
+	if [ -z "$(DESTDIR)" ] && [ "$$(id -u)" = 0 ] && [ -d /run/systemd/system ] && \
+		[ -n "$(filter /usr /usr/local,$(PREFIX))" ]; then systemd-sysusers $(USERSDIR)/synod.conf; fi
 	for page in $(MAN_PAGES); do \
 		section=$${page##*.}; install -D -m 644 $$page $(DESTDIR)$(MANDIR)/man$$section/$${page##*/} || exit 1; \
 	done
@@ -616,7 +627,8 @@ uninstall: $(B)/man/libsynod.3 ## remove the installed files, except configurati
 	rm -f $(DESTDIR)$(SBINDIR)/synodd $(DESTDIR)$(BINDIR)/synod $(DESTDIR)$(LIBDIR)/libsynod.a \
 		$(DESTDIR)$(LIBDIR)/libsynod.so $(DESTDIR)$(LIBDIR)/libsynod.so.$(SOVERSION) \
 		$(DESTDIR)$(LIBDIR)/libsynod.so.$(VERSION) $(DESTDIR)$(LIBDIR)/pkgconfig/synod.pc \
-		$(PUBLIC_HEADERS:client/%=$(DESTDIR)$(INCLUDEDIR)/synod/%) $(DESTDIR)$(UNITDIR)/synodd.service \
+		$(PUBLIC_HEADERS:client/%=$(DESTDIR)$(INCLUDEDIR)/synod/%) $(UNITS:%=$(DESTDIR)$(UNITDIR)/%) \
+		$(DESTDIR)$(SBINDIR)/synodd-setup $(DESTDIR)$(USERSDIR)/synod.conf \
 		$(DESTDIR)$(DATADIR)/bash-completion/completions/synod \
 		$(DESTDIR)$(DATADIR)/zsh/site-functions/_synod \
 		$(DESTDIR)$(DATADIR)/fish/vendor_completions.d/synod.fish $(DESTDIR)$(SYSCONFDIR)/synod.conf.new \
@@ -639,6 +651,10 @@ package: deps-package all ## Debian packages of server, tools, library and heade
 		DESTDIR=$(abspath $(BUILD))/package/root >$(BUILD)/package/install.log
 	$(Q)etc/debian/build.sh $(abspath $(BUILD))/package/root $(abspath $(BUILD))/package $(VERSION) $(SOVERSION)
 	$(Q)rm -rf $(BUILD)/package/root
+
+.PHONY: lintian
+lintian: deps-lintian package ## check the Debian packages against Debian's policy
+	lintian --fail-on error,warning $(BUILD)/package/*.deb
 
 .PHONY: wheel
 wheel: deps-wheel shared-library ## wheel and sdist of the Python package in build/wheel

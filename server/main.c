@@ -12,14 +12,17 @@
 #include "server/base/log.h"
 #include "server/config/config.h"
 #include "server/encryption.h"
+#include "server/first_start.h"
 #include "server/gateways.h"
 #include "server/hint.h"
 #include "server/key.h"
+#include "server/local_credentials.h"
 #include "server/member/member.h"
 #include "server/member/startup/founding.h"
 #include "server/member/startup/joining.h"
 #include "server/member/startup/recovery.h"
 #include "server/network/link_transport.h"
+#include "server/notify.h"
 #include "server/process.h"
 #include "server/recover.h"
 #include "server/storage/sqlite_setup.h"
@@ -36,10 +39,13 @@
 
 /* After a failed write, an operator must check the disk before the member restarts.  A supervisor
  * that retries failed starts (status 1) sets this variable to get a distinct exit status. */
-#define FATAL_STATUS  "SYNODD_FATAL_STATUS"
+#define FATAL_STATUS "SYNODD_FATAL_STATUS"
 
-#define FATAL_LIMIT_S 2
-#define FLUSH_MS      1000
+/* The exit status for what another attempt cannot fix. */
+#define STATUS_BAD_CONFIG 2
+
+#define FATAL_LIMIT_S     2
+#define FLUSH_MS          1000
 
 /* A link changes to direct receiving after so many receives, which is beyond its handshake. */
 #define DIRECT_AFTER 8
@@ -59,6 +65,7 @@ say_last_words(const char *text)
 	char line[1024];
 
 	alarm(FATAL_LIMIT_S); /* exit even if writing blocks */
+	notify_failure(text);
 	log_last_words(text);
 	if (is_log_in_file) {
 		snprintf(line, sizeof line, "synodd: %s\n", text);
@@ -180,15 +187,20 @@ wait_for_the_end(const sigset_t *signals, struct encryption *encryption)
 		int received = encryption->members != NULL ? sigtimedwait(signals, NULL, &tick)
 		                                           : sigwaitinfo(signals, NULL);
 
-		if (received == SIGHUP && atomic_exchange(&wants_restart, false))
+		if (received == SIGHUP && atomic_exchange(&wants_restart, false)) {
+			notify_starting("Finishing the restore");
 			return true;
+		}
 		if (received == SIGHUP) {
+			notify_reloading();
 			log_reopen();
 			trail_reopen(trail);
-		}
-		if (received == SIGHUP || received < 0) {
-			encryption_tick(encryption, received == SIGHUP);
-		} else if (received > 0) {
+			encryption_tick(encryption, true);
+			notify_ready();
+		} else if (received < 0) {
+			encryption_tick(encryption, false);
+		} else {
+			notify_stopping();
 			log_info("stopping: %s", strsignal(received));
 			return false;
 		}
@@ -202,6 +214,7 @@ fail_to_start(int error, const char *why, const char *hint)
 	char text[1024];
 
 	log_error("cannot start: %s (%s)", why, error_name(error));
+	notify_failure(why[0] ? why : error_text(error));
 	log_flush(FLUSH_MS);
 	snprintf(text, sizeof text, "synodd: %s\n  %s\n", why[0] ? why : error_text(error), hint);
 	process_say(text);
@@ -387,17 +400,71 @@ log_start(const struct config *config, const struct member *member)
 		hint_at_loopback(zookeeper, "zookeeper");
 }
 
+/* Open the data directory and start the member.  Return 0, or the exit status after a report. */
+static int
+open_member(const struct config *config, const struct member_options *options,
+            struct member **member)
+{
+	char why[MEMBER_WHY_SIZE] = "";
+	const char *next_step;
+	int error;
+
+	if (recovery_is_interrupted(options))
+		return fail_to_start(SYNOD_CORRUPT,
+		                     "a recovery was interrupted in this data directory",
+		                     "run `synodd --recover` again to resume it");
+	next_step = first_start_check(config, options, why);
+	if (next_step != NULL) {
+		fail_to_start(SYNOD_BAD_CONFIG, why, next_step);
+		return STATUS_BAD_CONFIG;
+	}
+	error = member_new(options, member, why);
+	if (error)
+		return fail_to_start(error, why, hint_for_start(error, why, config));
+	if (first_start_finish(options, why))
+		return 0;
+	member_stop(*member);
+	member_free(*member);
+	return fail_to_start(SYNOD_IO, why, "create its directory, writable by this user");
+}
+
+/* Serve clients until a signal arrives.  Return 0, or the exit status after a report. */
+static int
+serve(const struct config *config, const struct member_options *options,
+      const struct member *member, struct network *network, const sigset_t *signals,
+      bool *is_restarting)
+{
+	struct gateways gateways;
+	char why[MEMBER_WHY_SIZE] = "";
+	int error;
+
+	log_start(config, member);
+	if (key_keep(config->data, options->key, why, sizeof why))
+		log_warning("%s: without the access key, administrators who are locked out cannot "
+		            "regain access",
+		            why);
+	local_credentials_write(config, member_clients_address(member));
+	error = open_gateways(config, member, options->connections_max, network, &gateways, why);
+	if (error == SYNOD_OK) {
+		notify_ready();
+		*is_restarting = wait_for_the_end(signals, &network->encryption);
+	} else {
+		fail_to_start(error, why, hint_for_start(error, why, config));
+	}
+	gateways_close(&gateways);
+	return error == SYNOD_OK ? 0 : 1;
+}
+
 static int
 run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 {
 	struct member_options options;
 	struct invitation invitation = {.config = config};
 	struct network network;
-	struct member *member;
-	struct gateways gateways;
+	struct member *member = NULL;
 	char why[MEMBER_WHY_SIZE] = "";
 	char key[KEY_TEXT_SIZE];
-	int error;
+	int error, status;
 
 	key_draw(key);
 	fill_options(config, &options);
@@ -413,6 +480,12 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 	options.is_closed = &has_access_control;
 	options.feature_level = &feature_level;
 	options.readiness = &readiness;
+	if (config->join != NULL && !config->recovers) {
+		options.join = join;
+		options.join_context = &invitation;
+	}
+	if (!config->recovers)
+		first_start_begin(&options);
 	awaits_access_control = config->owner[0] != '\0';
 	options.awaits_access_control = &awaits_access_control;
 	error = open_network(&network, config, &options, why);
@@ -425,39 +498,22 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 		close_network(&network);
 		return error;
 	}
-	if (recovery_is_interrupted(&options)) {
-		close_network(&network);
-		return fail_to_start(SYNOD_CORRUPT,
-		                     "a recovery was interrupted in this data directory",
-		                     "run `synodd --recover` again to resume it");
-	}
 	invitation.transport = network.encryption.joining;
-	if (config->join != NULL) {
-		options.join = join;
-		options.join_context = &invitation;
+	status = open_member(config, &options, &member);
+	if (status == 0) {
+		if (!config->prepares)
+			status = serve(config, &options, member, &network, signals, is_restarting);
+		member_stop(member);
+		member_free(member);
 	}
-	error = member_new(&options, &member, why);
-	if (error) {
-		close_network(&network);
-		return fail_to_start(error, why, hint_for_start(error, why, config));
-	}
-	log_start(config, member);
-	if (key_keep(config->data, key, why, sizeof why))
-		log_warning("%s: without the access key, administrators who are locked out cannot "
-		            "regain access",
-		            why);
-	error = open_gateways(config, member, options.connections_max, &network, &gateways, why);
-	if (error == SYNOD_OK)
-		*is_restarting = wait_for_the_end(signals, &network.encryption);
-	else
-		fail_to_start(error, why, hint_for_start(error, why, config));
-	gateways_close(&gateways);
-	member_stop(member);
-	member_free(member);
 	close_network(&network);
-	if (error == SYNOD_OK && !*is_restarting)
+	if (status == 0 && config->prepares)
+		log_info("the data directory %s is prepared: start the member without --prepare, "
+		         "--restore or --join",
+		         config->data);
+	else if (status == 0 && !*is_restarting)
 		log_info("stopped");
-	return error == SYNOD_OK ? 0 : 1;
+	return status;
 }
 
 static int
@@ -484,6 +540,7 @@ start(const struct config *config)
 {
 	bool is_restarting = false;
 	unsigned wanted, found;
+	char why[256];
 	sigset_t signals;
 	int status;
 
@@ -493,7 +550,8 @@ start(const struct config *config)
 		fprintf(stderr, "synodd: cannot initialize libsodium\n");
 		return 1;
 	}
-	if ((config->recovers || config->restore) && !process_become_owner(config->data)) {
+	if ((config->recovers || config->restore || config->prepares) &&
+	    !process_become_owner(config->data)) {
 		fprintf(stderr, "synodd: cannot switch to the user that owns %s: %s\n",
 		        config->data, strerror(errno));
 		return 1;
@@ -508,9 +566,11 @@ start(const struct config *config)
 		        config->log_file, strerror(errno));
 		return 1;
 	}
+	if (!notify_open(&readiness, why, sizeof why))
+		return fail_to_start(SYNOD_BAD_CONFIG, why,
+		                     "unset NOTIFY_SOCKET to run without it");
+	notify_starting("Opening the data directory");
 	if (!process_has_room_for_threads(&wanted, &found)) {
-		char why[128];
-
 		snprintf(why, sizeof why,
 		         "this process can create only %u more threads, but a member needs %u",
 		         found, wanted);
@@ -620,7 +680,7 @@ main(int argc, char **argv)
 	if (error) {
 		complain("", why);
 		fputs("  see `synodd --help` and synod.conf(5)\n", stderr);
-		return 2;
+		return STATUS_BAD_CONFIG;
 	}
 	if (config.recovers)
 		recover_prepare(&config);
@@ -630,5 +690,7 @@ main(int argc, char **argv)
 	case CONFIG_CHECK: return check(&config);
 	case CONFIG_RUN: break;
 	}
-	return start(&config);
+	int status = start(&config);
+	notify_close();
+	return status;
 }

@@ -150,14 +150,17 @@ process_has_room_for_threads(unsigned *wanted, unsigned *found)
 
 /* The directory may stand in one that is closed to its owner, as those of systemd's dynamic users
  * do in /var/lib/private, and the backup in one of root's.  Without this it goes as far as it can.
- */
+ * Ports below 1024 stay available too, as they are to the service. */
 static void
 keep_reading(void)
 {
 	struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
 	struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3] = {{0}};
+	struct __user_cap_data_struct held[_LINUX_CAPABILITY_U32S_3] = {{0}};
 
+	syscall(SYS_capget, &header, held);
 	sets[0].permitted = 1u << CAP_DAC_READ_SEARCH;
+	sets[0].permitted |= held[0].permitted & 1u << CAP_NET_BIND_SERVICE;
 	sets[0].effective = sets[0].permitted;
 	if (syscall(SYS_capset, &header, sets) != 0)
 		log_debug("cannot keep the capability to read all files");

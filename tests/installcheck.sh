@@ -75,17 +75,14 @@ kill -TERM "$pid"
 wait "$pid" || { echo "synodd ended with status $?"; exit 1; }
 pid=
 
-# The unit's own command, as systemd runs it: another user, a data directory that is a link to a private
-# one, and nothing else that could be written.
+# The unit's own command, as systemd runs it: another user, its own directories, and nothing else that
+# could be written.
 as_the_unit() {
 	local command user=61184
 	command=$(sed -n 's/^ExecStart=//p' "$root/lib/systemd/system/synodd.service")
 	mount -t tmpfs -o mode=755 tmpfs /var/lib
 	mount -t tmpfs -o mode=755 tmpfs /var/log
-	mkdir -p /var/lib/private/synod /var/log/synod
-	chmod 700 /var/lib/private/synod /var/log/synod
-	chown "$user:$user" /var/lib/private/synod /var/log/synod
-	ln -s private/synod /var/lib/synod
+	install -d -m 700 -o "$user" -g "$user" /var/lib/synod /var/log/synod
 	mount --bind / / && mount -o remount,bind,ro /
 	ip link set lo up
 	mount --bind "$place/root/opt" /opt

@@ -29,7 +29,11 @@ use_packages() {
 	dpkg -i /packages/*.deb
 	cd /root
 	man -w 1 synod && man -w 8 synodd && man -w 5 synod.conf && man -w 3 synod_put
-	systemd-analyze verify --man=no /lib/systemd/system/synodd.service
+	man -w 8 synodd-setup
+	test -s /usr/share/doc/synod/deployment.md
+	systemd-analyze verify --man=no /lib/systemd/system/synod{d.service,-backup.*} 2>/root/findings
+	! grep synod /root/findings || fail "systemd does not understand the units"
+	[ "$(stat -c %U /var/lib/synod)" = synod ]
 	synodd -n -f /etc/synod.conf
 
 	# shellcheck disable=SC2046 # words are meant
@@ -97,3 +101,4 @@ export -f make_machine
 unshare -mn bash -euc make_machine >"$place/log" 2>&1 || { cat "$place/log"; exit 1; }
 [ "$(cat "$place/left")" = /var/lib/synod ] || fail "removal left: $(cat "$place/left")"
 echo "packages: passed"
+bash tests/systemd/run.sh "$BUILD/package" || [ $? = 77 ]

@@ -3,21 +3,32 @@
 # would add is the few lines of control files here.
 #
 #     build.sh ROOT OUT VERSION SOVERSION
+#
+# DEBFULLNAME and DEBEMAIL name the maintainer.  Without them, the packages say that they have none.
 set -eu
+umask 022
 root=$1 out=$2 version=$3 soversion=$4
 architecture=$(dpkg --print-architecture)
 libdir=$(cd "$root" && echo usr/lib/*-linux-*)
 library=libsynod$soversion
+maintainer="${DEBFULLNAME:-Unofficial build} <${DEBEMAIL:-no-maintainer@synod.invalid}>"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir -p "$work/debian" "$out"
 rm -f "$out"/*.deb
 printf 'Source: synod\n\nPackage: synod\nArchitecture: any\n' >"$work/debian/control"
 
-# package NAME SECTION DEPENDS SUMMARY PATH...: PATHs are taken out of ROOT.  Libraries that its programs
-# are linked with are found by dpkg-shlibdeps; DEPENDS comes on top.
+# Debian's format, with one entry that points to the project's own list of changes.
+changelog() {
+	local seconds=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date -r CHANGELOG.md +%s)}
+	printf 'synod (%s) unstable; urgency=medium\n\n  * Release %s. NEWS.gz lists the changes.\n\n -- %s  %s\n' \
+		"$version" "$version" "$maintainer" "$(date -uR -d "@$seconds")"
+}
+
+# package NAME SECTION DEPENDS DESCRIPTION PATH...: PATHs are taken out of ROOT.  Libraries that its programs
+# are linked with are found by dpkg-shlibdeps; DEPENDS comes on top.  The first line of DESCRIPTION is the summary.
 package() {
-	local name=$1 section=$2 depends=$3 summary=$4 tree=$work/$1 path found binaries=()
+	local name=$1 section=$2 depends=$3 description=$4 tree=$work/$1 path found binaries=()
 	shift 4
 	for path in "$@"; do
 		mkdir -p "$tree/$(dirname "$path")"
@@ -26,9 +37,9 @@ package() {
 	while IFS= read -r found; do
 		[ "$(head -c 4 "$found" | tail -c 3)" != ELF ] || binaries+=("$found")
 	done < <(find "$tree" -type f -perm /111)
-	find "$tree" -name '*.a' -exec strip --strip-debug --enable-deterministic-archives {} +
+	find "$tree" -name '*.a' -exec strip --strip-debug -R .comment --enable-deterministic-archives {} +
 	if [ "${#binaries[@]}" != 0 ]; then
-		strip --strip-unneeded "${binaries[@]}"
+		strip --strip-unneeded -R .comment "${binaries[@]}"
 		found=$(cd "$work" && dpkg-shlibdeps -O --ignore-missing-info "${binaries[@]}" 2>"$work/log") || {
 			cat "$work/log" >&2
 			exit 1
@@ -36,24 +47,33 @@ package() {
 		found=${found#shlibs:Depends=}
 		depends=$found${depends:+, $depends}
 	fi
-	install -D -m 644 LICENSE "$tree/usr/share/doc/$name/copyright"
-	gzip -9n <CHANGELOG.md >"$tree/usr/share/doc/$name/changelog.gz"
+	install -D -m 644 etc/debian/copyright "$tree/usr/share/doc/$name/copyright"
+	changelog | gzip -9n >"$tree/usr/share/doc/$name/changelog.gz"
+	gzip -9n <CHANGELOG.md >"$tree/usr/share/doc/$name/NEWS.gz"
 	find "$tree/usr/share/man" -type f ! -name '*.gz' -exec gzip -9n {} + 2>/dev/null || true
 	mkdir -p "$tree/DEBIAN"
 	cat >"$tree/DEBIAN/control" <<-END
 		Package: $name
+		Source: synod
 		Version: $version
 		Architecture: $architecture
-		Maintainer: Synod <synod@localhost>
+		Maintainer: $maintainer
 		Section: $section
 		Priority: optional
 		Installed-Size: $(du -sk "$tree" | cut -f1)
 		${depends:+Depends: $depends}
-		Description: $summary
+		Description: ${description%%$'\n'*}
 		 Synod is a coordination and service-discovery service: an ensemble of servers
 		 agrees on one namespace of small nodes, with locks, elections and watches.
+		 .
+		$(tail -n +2 <<<"$description" | fmt -w 78 | sed 's/^/ /')
 	END
 	sed -i '/^$/d' "$tree/DEBIAN/control"
+}
+
+# field PACKAGE TEXT: adds a field to the control file.
+field() {
+	sed -i "/^Description:/i $2" "$work/$1/DEBIAN/control"
 }
 
 finish() {
@@ -69,7 +89,9 @@ cd "$(dirname "$0")/../.."
 
 pages=()
 [ ! -d "$root/usr/share/man/man3" ] || pages=(usr/share/man/man3)
-package libsynod-dev libdevel "$library (= $version)" "headers and static library of Synod's clients" \
+package libsynod-dev libdevel "$library (= $version)" "client library of Synod - development files
+This package contains the C and C++ headers, the static library, the files for pkg-config and CMake, manual pages
+and examples." \
 	usr/include/synod "$libdir/libsynod.a" "$libdir/libsynod.so" "$libdir/pkgconfig" "$libdir/cmake" \
 	usr/share/doc/synod/examples ${pages[@]+"${pages[@]}"}
 sed -i "s/^Depends: .*/&, libcjson-dev, libmsgpack-dev, libxxhash-dev, libssl-dev/" "$work/libsynod-dev/DEBIAN/control"
@@ -77,13 +99,18 @@ sed -i "s/^Depends: .*/&, libcjson-dev, libmsgpack-dev, libxxhash-dev, libssl-de
 # Checks of URLs load this one when the first is made, so that the linker does not know of it.
 curl="libcurl4 | libcurl3-gnutls"
 
-package "$library" libs "$curl" "client library of Synod" \
+package "$library" libs "$curl" "client library of Synod
+This package contains the shared library." \
 	"$libdir/libsynod.so.$soversion" "$libdir/libsynod.so.$version"
+field "$library" "Multi-Arch: same"
 echo "activate-noawait ldconfig" >"$work/$library/DEBIAN/triggers"
 echo "libsynod $soversion $library (>= $version)" >"$work/$library/DEBIAN/shlibs"
 
+# Debian wants relative links within /usr.
+ln -sf "../../../../${libdir##*/}/libsynod.so.$version" "$root/usr/lib/python3/dist-packages/synod/_native/libsynod.so.$soversion"
 # The package calls functions of the library that may change in any release.
-package python3-synod python "python3 (>= 3.9), $library (= $version)" "Python package of Synod's clients" \
+package python3-synod python "python3 (>= 3.9), $library (= $version)" "client library of Synod for Python 3
+This package contains the module synod, with blocking and asyncio clients and helpers for tests." \
 	usr/lib/python3/dist-packages/synod
 # What root's Python has compiled of it is in no list of files.
 cat >"$work/python3-synod/DEBIAN/prerm" <<'END'
@@ -93,29 +120,21 @@ find /usr/lib/python3/dist-packages/synod -name __pycache__ -prune -exec rm -rf 
 END
 chmod 755 "$work/python3-synod/DEBIAN/prerm"
 
-package synod-server net "$curl, ca-certificates" "server of Synod, one member of an ensemble" \
-	usr/sbin/synodd usr/share/man/man5 usr/share/man/man8 lib/systemd/system/synodd.service etc/synod.conf
+# The backup service runs the synod command, which must understand the server's data.  Reloading needs /bin/kill.
+package synod-server net "$curl, ca-certificates, procps, systemd | systemd-sysusers, synod (= $version)" \
+	"coordination and service discovery - server
+This package contains synodd, which runs one member of an ensemble, and the systemd units for the member and for
+scheduled backups. The units are not enabled on installation." \
+	usr/sbin usr/share/man/man5 usr/share/man/man8 usr/lib/sysusers.d lib/systemd etc/synod.conf
 echo /etc/synod.conf >"$work/synod-server/DEBIAN/conffiles"
-cat >"$work/synod-server/DEBIAN/postinst" <<'END'
-#!/bin/sh
-# A new member is configured before it is started: systemctl enable --now synodd
-set -e
-if [ "$1" = configure ] && [ -d /run/systemd/system ]; then
-	systemctl daemon-reload || true
-	[ -z "$2" ] || systemctl try-restart synodd.service || true
-fi
-END
-cat >"$work/synod-server/DEBIAN/prerm" <<'END'
-#!/bin/sh
-set -e
-if [ "$1" = remove ] && [ -d /run/systemd/system ]; then
-	systemctl disable --now synodd.service || true
-fi
-END
-chmod 755 "$work/synod-server/DEBIAN/postinst" "$work/synod-server/DEBIAN/prerm"
+for script in postinst prerm postrm; do
+	install -m 755 "etc/debian/synod-server.$script" "$work/synod-server/DEBIAN/$script"
+done
 
 rest=()
 while IFS= read -r path; do rest+=("$path"); done < <(cd "$root" && find . \( -type f -o -type l \) -printf '%P\n')
-package synod net "$curl" "command line of Synod" "${rest[@]}"
+package synod net "$curl" "coordination and service discovery - command-line client
+This package contains the synod command, its shell completions and the manual." "${rest[@]}"
+field synod "Suggests: synod-server, sqlite3"
 
 for name in libsynod-dev "$library" python3-synod synod-server synod; do finish "$name"; done

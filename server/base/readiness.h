@@ -25,6 +25,9 @@ struct readiness {
 	atomic_bool is_shedding;
 	/* Why only the ZooKeeper port serves no clients, as a static text; or NULL. */
 	_Atomic(const char *) zookeeper_problem;
+	/* "leader", "follower" or "learner"; NULL without contact with a leader. */
+	_Atomic(const char *) role;
+	atomic_uint ticks; /* advances while the member's strand runs */
 };
 
 /* Describe STATE for logs and error messages. */

@@ -37,6 +37,7 @@ config_init(struct config *config)
 #define YES           997
 #define JOIN          996
 #define TOKEN         995
+#define PREPARE       994
 
 /* Abbreviations that earlier releases accepted, and that later settings made ambiguous. */
 static const struct option abbreviations[] = {
@@ -44,6 +45,7 @@ static const struct option abbreviations[] = {
 	{"d", required_argument, NULL, FIRST_SETTING + SETTING_data},
 	{"da", required_argument, NULL, FIRST_SETTING + SETTING_data},
 	{"dat", required_argument, NULL, FIRST_SETTING + SETTING_data},
+	{"p", required_argument, NULL, FIRST_SETTING + SETTING_peers},
 	{"ch", no_argument, NULL, 'n'},
 	{"che", no_argument, NULL, 'n'},
 	{"chec", no_argument, NULL, 'n'},
@@ -51,8 +53,8 @@ static const struct option abbreviations[] = {
 #define ABBREVIATION_COUNT (sizeof abbreviations / sizeof abbreviations[0])
 
 struct command_line {
-	/* The settings, the abbreviations, ten other options, and the end. */
-	struct option options[SETTING_COUNT + ABBREVIATION_COUNT + 11];
+	/* The settings, the abbreviations, eleven other options, and the end. */
+	struct option options[SETTING_COUNT + ABBREVIATION_COUNT + 12];
 	char names[SETTING_COUNT][32];
 };
 
@@ -79,6 +81,7 @@ command_line_init(struct command_line *line)
 	line->options[count++] = (struct option){"yes", no_argument, NULL, YES};
 	line->options[count++] = (struct option){"join", required_argument, NULL, JOIN};
 	line->options[count++] = (struct option){"token", required_argument, NULL, TOKEN};
+	line->options[count++] = (struct option){"prepare", no_argument, NULL, PREPARE};
 	line->options[count++] = (struct option){"help", no_argument, NULL, 'h'};
 	line->options[count++] = (struct option){"version", no_argument, NULL, 'V'};
 	for (size_t i = 0; i < ABBREVIATION_COUNT; i++)
@@ -165,6 +168,7 @@ walk(struct config *config, int argc, char **argv, bool is_for_settings, const c
 		case YES: config->is_confirmed = true; break;
 		case JOIN: config->join = optarg; break;
 		case TOKEN: config->token = optarg; break;
+		case PREPARE: config->prepares = true; break;
 		case 'h': config->action = CONFIG_HELP; return SYNOD_OK;
 		case 'V': config->action = CONFIG_VERSION; return SYNOD_OK;
 		default: return bad_option(found, argv, why);
@@ -190,6 +194,7 @@ config_parse_arguments(struct config *config, int argc, char **argv, char *why)
 		return error;
 	if (file)
 		error = config_parse_file(config, file, why);
+	memcpy(config->data_in_file, config->data, sizeof config->data_in_file);
 	if (error == SYNOD_OK)
 		error = walk(config, argc, argv, true, &file, why);
 	if (error == SYNOD_OK)
@@ -434,6 +439,11 @@ config_finish(struct config *config, char *why)
 {
 	int error = check_joining(config, why);
 
+	if (error == SYNOD_OK && config->prepares && config->recovers) {
+		snprintf(why, CONFIG_WHY_SIZE,
+		         "--prepare cannot be used with --recover, which exits by itself");
+		error = SYNOD_BAD_CONFIG;
+	}
 	if (error == SYNOD_OK)
 		error = finish_members(config, why);
 	if (error == SYNOD_OK)
@@ -463,7 +473,8 @@ config_print_help(FILE *out)
 	command_line_init(&line);
 	fputs("synodd, a member of a Synod ensemble\n"
 	      "\n"
-	      "usage: synodd [-f FILE] [-n] [-d] [--restore FILE] [--SETTING VALUE ...]\n"
+	      "usage: synodd [-f FILE] [-n] [-d] [--restore FILE] [--prepare] [--SETTING VALUE "
+	      "...]\n"
 	      "       synodd --recover [-n] [--yes] [-f FILE] [--data DIR]\n"
 	      "       synodd --join HOST:PORT,... --token TOKEN --name NAME [--SETTING VALUE ...]\n"
 	      "\n"
@@ -476,6 +487,8 @@ config_print_help(FILE *out)
 	      "                      one-member ensemble; -n only reports, --yes skips the prompt\n"
 	      "  --join HOST:PORT,...  join an existing ensemble, given its client addresses\n"
 	      "  --token TOKEN       the join token that `synod member add` printed\n"
+	      "  --prepare           create the data directory, also with --restore or --join,\n"
+	      "                      and exit, so that a service can start the member\n"
 	      "  -h, --help          print this help\n"
 	      "  -V, --version       print the version\n"
 	      "\n"

@@ -46,9 +46,11 @@ struct config {
 	bool is_dry_run;     /* only say what that is: recover_prepare() */
 	const char *join;    /* --join: where members of an ensemble listen for clients, or NULL */
 	const char *token;   /* --token: of the invitation to it, or NULL */
+	bool prepares;       /* --prepare: exit once the data directory exists */
 	bool is_foreground;  /* -d: the log goes to standard error, whatever log_file says */
 
-	char directory[CONFIG_PATH_MAX + 1]; /* of the file that is being read; "": none is */
+	char directory[CONFIG_PATH_MAX + 1];    /* of the file that is being read; "": none is */
+	char data_in_file[CONFIG_PATH_MAX + 1]; /* data, before the command line overrides it */
 
 	/*
 	 * The settings, as the rows of settings.def have them.  Texts are empty where nothing

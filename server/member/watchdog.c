@@ -101,6 +101,16 @@ log_change(const struct member *member, enum readiness_state state, bool is_shed
 		            (unsigned long)watchdog_blocked_ms(member));
 }
 
+static const char *
+role_in_quorum(const struct member *member)
+{
+	if (member->view.leader == 0 || paxos_away_ms(member->paxos, member->now_ms) > 0)
+		return NULL;
+	if (member->view.role == ROLE_LEADER)
+		return "leader";
+	return member->view.is_voter ? "follower" : "learner";
+}
+
 void
 watchdog_tick(struct member *member)
 {
@@ -119,6 +129,8 @@ watchdog_tick(struct member *member)
 	if (published != NULL) {
 		atomic_store(&published->state, (int)state);
 		atomic_store(&published->is_shedding, watchdog->is_shedding);
+		atomic_store(&published->role, role_in_quorum(member));
+		atomic_fetch_add(&published->ticks, 1);
 	}
 	if (is_blocked(state) && !was_blocked)
 		watchdog->blocked_since_ms = member->now_ms;

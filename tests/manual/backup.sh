@@ -6,20 +6,18 @@ synod -q put -p /app/setting before
 
 run 'Taking a backup'
 run 'Taking a backup'
+on a run 'Scheduled backups'
+printed '^synod-.*\.db$'
+run 'Scheduled backups'
+printed '^verified: '
 run 'Verifying a backup'
 run 'Inspecting a backup'
 printed '^/app/setting\|0\|before$'
 synod -q put /app/setting after
 
 run_on 'a b c' 'Restoring a backup'
-for name in a b c; do
-	on "$name" foreground 'Restoring a backup' 2
-done
+run_on 'a b c' 'Restoring a backup'
 run 'Restoring a backup'
-for name in a b c; do
-	on "$name" interrupt
-	on "$name" again 'Restoring a backup' 4
-done
 expect '^before$' synod get /app/setting
 expect '^revision [0-9]{15} ' synod put /app/setting restored
 synod status --wait 60 >"$OUTPUT"

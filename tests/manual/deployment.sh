@@ -10,17 +10,15 @@ is_removed() {
 	synod member list --json | jq -e "all(.name != \"$1\")"
 }
 
-# join_as NAME STATE: steps 2 to 5 of "Replacing a member", with the join token that the last block printed.
+# join_as NAME HOST STATE: steps 2 to 4 of "Replacing a member", with the join token that the last block printed.
 join_as() {
 	local token
 	token=$(sed -n 's/^synodd .*--token \([0-9a-f]*\).*/\1/p' "$OUTPUT")
-	on "$1" again '2. Install the files on each member' 1
-	on "$1" foreground 'Replacing a member' 2 "s/TOKEN/$token/"
-	eventually member_is "$1" "$2"
-	again 'Replacing a member' 3
-	printed "^$1 .* $2 "
-	on "$1" interrupt
-	on "$1" again 'Replacing a member' 4
+	again 'Replacing a member' 2 "s,ensemble/d,ensemble/$1,; s/10.0.0.4/$2/"
+	on "$1" again 'Replacing a member' 3 "s/TOKEN/$token/"
+	eventually member_is "$1" "$3"
+	again 'Replacing a member' 4
+	printed "^$1 .* $3 "
 }
 
 has_exited() {
@@ -42,13 +40,13 @@ synod -q put /kept value
 member_kill b
 rm -r machines/b
 run 'Replacing a member'
-join_as d voter
+join_as d 10.0.0.4 voter
 eventually is_removed b
 run 'Replacing a member'
 expect '^value$' synod -e 10.0.0.4:7400 get /kept --consistency local
 
 run 'Adding a member'
-join_as e learner
+join_as e 10.0.0.5 learner
 synod -e 10.0.0.1:7400,10.0.0.5:7400 status --wait 60 >"$OUTPUT"
 run 'Promoting and demoting a member'
 member_is e learner

@@ -19,8 +19,10 @@
 # `<!-- not run: REASON -->`.
 #
 # A machine is a directory that replaces /etc, /var/lib and /var/log in the blocks' paths.  `systemctl` is a
-# function that runs the commands of etc/systemd/synodd.service there.
+# function that runs the commands of the units in etc/systemd there, and `ssh` one that selects the machine.
+# tests/systemd/run.sh uses a real systemd.
 set -eu -o pipefail
+shopt -s lastpipe # `tar | ssh` starts a member of this shell
 : "${SYNOD_BIN:?names the directory of synodd and synod}"
 SYNOD_BIN=$(realpath "$SYNOD_BIN")
 # shellcheck source=tests/support/ensemble.sh
@@ -112,8 +114,8 @@ select_block() {
 # Maps the system paths in standard input to the current machine.
 relocate() {
 	local root=$ENSEMBLE_DIR/machines/$MACHINE
-	mkdir -p "$root"/{etc,var/lib,var/log/synod}
-	sed -E -e "s,/(etc|var/lib|var/log)/synod,$root&,g" -e "s/^member=.*/member=$MACHINE/"
+	mkdir -p "$root"/{etc,run/synod,var/lib/synod-{service,backups},var/log/synod}
+	sed -E -e "s,/(etc|run|var/lib|var/log)/synod,$root&,g" -e "s/^member=.*/member=$MACHINE/"
 }
 
 # load_block [SED]: sets BLOCK to the selected block, and OUTPUT to a new file.
@@ -182,17 +184,38 @@ interrupt() {
 	member_stop "$MACHINE"
 }
 
+# unit_lines UNIT KEY
+unit_lines() {
+	sed -n -e 's,@S\?BINDIR@/,,; s,@SYSCONFDIR@,/etc,' -e "s/^$2=//p" "$TOP/etc/systemd/$1.service" | relocate
+}
+
 unit_command() {
-	sed -n -e 's,@SBINDIR@/,,; s,@SYSCONFDIR@,/etc,' -e "s/^$1=//p" "$TOP/etc/systemd/synodd.service" | relocate
+	echo "env $(unit_lines "$1" Environment | xargs) bash -c 'exec $(unit_lines "$1" ExecStart)'"
+}
+
+# ssh root@10.0.0.N COMMAND...: on machine a for 1, b for 2, and so on.
+ssh() {
+	local names=(- a b c d e f)
+	on "${names[${1##*.}]}" "${@:2}"
+}
+
+# The real script, for the current user.  Its --start would leave the member outside this shell.
+synodd-setup() {
+	local script
+	script=$(sed -e "s,@SBINDIR@,$SYNOD_BIN,; s,@SYSCONFDIR@,/etc,; s/^user=.*/user=$(id -un)/" \
+		"$TOP/etc/systemd/synodd-setup.sh" | relocate)
+	sh -c "$script" synodd-setup "${@: -1}"
+	[ "$1" != --start ] || systemctl enable --now synodd
 }
 
 systemctl() {
 	case $* in
 	'start synodd' | 'enable --now synodd')
 		! member_runs "$MACHINE" || fail "the member is already running"
-		eval "$(unit_command ExecStartPre)" >>"$ENSEMBLE_DIR/member-$MACHINE.log" 2>&1
-		start_member "$(unit_command ExecStart)"
+		start_member "$(unit_command synodd)"
 		;;
+	'enable --now synod-backup.timer') ;;
+	'start synod-backup') eval "$(unit_command synod-backup)" ;;
 	'stop synodd') ! member_runs "$MACHINE" || member_stop "$MACHINE" ;;
 	'restart synodd')
 		systemctl stop synodd
@@ -267,9 +290,8 @@ deploy() {
 	local page=$PAGE
 	open_page deployment
 	run '1. Generate certificates and configuration files'
-	run_on 'a b c' '2. Install the files on each member'
-	run_on 'a b c' '3. Start the members'
-	run '4. Check the ensemble'
+	run '2. Install the files on each member'
+	run '3. Check the ensemble'
 	eventually synod stat /synod/access/closed
 	open_page "$page"
 }

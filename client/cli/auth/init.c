@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/cli/auth/authority.h"
+#include "client/cli/auth/unit_config.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 
@@ -13,6 +14,7 @@ struct founding {
 	struct place_of_member members[AUTHORITY_MEMBERS_MAX];
 	unsigned count;
 	char *peers, *endpoints;
+	bool is_for_systemd;
 };
 
 static char *
@@ -41,6 +43,8 @@ write_all(const struct founding *founding, const char *directory, unsigned days)
 	for (unsigned i = 0; i < founding->count && code == 0; i++)
 		code = authority_add_member(directory, &founding->members[i], founding->peers,
 		                            days);
+	for (unsigned i = 0; i < founding->count && code == 0 && founding->is_for_systemd; i++)
+		code = unit_config_convert(directory, founding->members[i].name);
 	if (code == 0)
 		code = authority_add_client(directory, ADMINISTRATOR, founding->endpoints, days);
 	return code;
@@ -72,13 +76,31 @@ print_json(const struct founding *founding, const char *directory)
 }
 
 static void
+print_setup(const struct founding *founding, const char *place)
+{
+	printf("# Install the packages on each member's machine.  Then set it up and start it:\n");
+	for (unsigned i = 0; i < founding->count; i++) {
+		const char *host = founding->members[i].host;
+		bool has_brackets = host[0] == '[';
+
+		printf("tar -C %s/%s -cf - . | ssh root@%.*s synodd-setup --start -\n", place,
+		       founding->members[i].name, (int)strlen(host) - 2 * has_brackets,
+		       host + has_brackets);
+	}
+}
+
+static void
 print_steps(const struct founding *founding, const char *directory)
 {
 	char *place = authority_quote(directory);
 
-	printf("# Start each member; its directory can be copied to another machine:\n");
-	for (unsigned i = 0; i < founding->count; i++)
-		printf("synodd -f %s/%s/synod.conf\n", place, founding->members[i].name);
+	if (founding->is_for_systemd) {
+		print_setup(founding, place);
+	} else {
+		printf("# Start each member; its directory can be copied to another machine:\n");
+		for (unsigned i = 0; i < founding->count; i++)
+			printf("synodd -f %s/%s/synod.conf\n", place, founding->members[i].name);
+	}
 	printf("# Then, as the administrator:\n"
 	       "export SYNOD_CREDENTIALS=%s/%s/credentials\n"
 	       "synod status\n"
@@ -94,7 +116,7 @@ command_init(struct cli *cli)
 	const char *members = cli->options.text[OPTION_MEMBER];
 	unsigned days = cli->options.given[OPTION_DAYS] ? (unsigned)cli->options.number[OPTION_DAYS]
 	                                                : AUTHORITY_DAYS;
-	struct founding founding = {0};
+	struct founding founding = {.is_for_systemd = cli->options.given[OPTION_SYSTEMD]};
 	char *directory;
 	int code;
 

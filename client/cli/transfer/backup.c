@@ -7,10 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "client/cli/cli.h"
+#include "client/cli/transfer/backup_series.h"
 #include "client/cli/transfer/backup_stream.h"
+#include "client/cli/util/files.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/progress.h"
@@ -30,6 +33,7 @@ struct writing {
 	struct cli *cli;
 	const char *name; /* for messages */
 	struct backup_target target;
+	uint64_t keep; /* --keep, with which NAME is a directory; else 0 */
 	char *part;
 	int file;
 	int system_error; /* with which writing ended */
@@ -75,6 +79,16 @@ fail_to_write(const char *name, int system_error)
 	return code;
 }
 
+/* Another run may have finished, and renamed the file, between our open() and flock(). */
+static bool
+is_still_part(const struct writing *writing)
+{
+	struct stat opened, named;
+
+	return fstat(writing->file, &opened) == 0 && stat(writing->part, &named) == 0 &&
+	       opened.st_dev == named.st_dev && opened.st_ino == named.st_ino;
+}
+
 static int
 open_part(struct writing *writing)
 {
@@ -82,7 +96,7 @@ open_part(struct writing *writing)
 	writing->file = open(writing->part, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (writing->file < 0)
 		return fail_to_write(writing->part, errno);
-	if (flock(writing->file, LOCK_EX | LOCK_NB) != 0)
+	if (flock(writing->file, LOCK_EX | LOCK_NB) != 0 || !is_still_part(writing))
 		return cli_refuse(writing->part, SYNOD_LOCKED,
 		                  "another `synod backup` is writing this file",
 		                  "wait for it to finish, or choose another file name");
@@ -233,8 +247,15 @@ finish(struct writing *writing, struct backup_facts *facts)
 	char why[BACKUP_WHY_SIZE] = "";
 	int error = backup_complete(writing->part, facts, why);
 
+	/* Older backups are deleted in favor of this one, so it must be known to restore. */
+	if (!error && writing->keep > 0)
+		error = restore_try(writing->part, clock_wall_ms(clock_real()), facts, why);
 	if (error)
 		return fail_file(error, why);
+	if (writing->keep > 0) {
+		free(writing->target.path);
+		writing->target.path = backup_series_path(writing->name, facts->revision);
+	}
 	if (!writing->target.path)
 		return send_to_stream(writing);
 	if (fsync(writing->file) != 0 || rename(writing->part, writing->target.path) != 0)
@@ -242,8 +263,10 @@ finish(struct writing *writing, struct backup_facts *facts)
 	return sync_parent(writing->target.path);
 }
 
+/* FILE is the name that --keep has chosen, or NULL. */
 static void
-report(const struct cli *cli, const char *what, const struct backup_facts *facts, double seconds)
+report(const struct cli *cli, const char *what, const char *file, const struct backup_facts *facts,
+       double seconds)
 {
 	char count[UNIT_TEXT_SIZE];
 
@@ -256,11 +279,15 @@ report(const struct cli *cli, const char *what, const struct backup_facts *facts
 		json_number(&json, "leases", facts->leases);
 		json_string(&json, "state_hash", facts->state_hash);
 		json_real(&json, "seconds", seconds);
+		if (file)
+			json_string(&json, "file", file);
 		json_end(&json, '}');
 	} else if (!cli->quiet) {
 		printf("%s: %s node%s at revision %llu, state hash %s, in %.1f s\n", what,
 		       format_count(count, facts->nodes), plural(facts->nodes),
 		       (unsigned long long)facts->revision, facts->state_hash, seconds);
+		if (file)
+			printf("verified: %s\n", strrchr(file, '/') + 1);
 	}
 }
 
@@ -277,7 +304,7 @@ verify_file(struct cli *cli, const char *path)
 	progress_end(&progress);
 	if (error)
 		return fail_file(error, why);
-	report(cli, "whole", &facts, progress_seconds(&progress));
+	report(cli, "whole", NULL, &facts, progress_seconds(&progress));
 	return 0;
 }
 
@@ -314,19 +341,47 @@ write_backup(struct writing *writing)
 	if (writing->file >= 0)
 		close(writing->file);
 	if (code == 0)
-		report(writing->cli, "written", &facts, progress_seconds(&writing->progress));
+		report(writing->cli, "written", writing->keep > 0 ? writing->target.path : NULL,
+		       &facts, progress_seconds(&writing->progress));
+	if (code == 0 && writing->keep > 0)
+		code = backup_series_prune(writing->cli, writing->name, writing->target.path,
+		                           facts.revision, writing->keep);
 	return code; /* the name of the part stays for the signals */
+}
+
+/* Every run fills the same partial file, so runs exclude each other and killed ones leave one. */
+static int
+open_series(struct writing *writing)
+{
+	const struct options *options = &writing->cli->options;
+	struct stat status;
+
+	writing->keep = options->number[OPTION_KEEP];
+	if (writing->keep == 0)
+		return cli_usage(writing->cli, "--keep must be at least 1");
+	if (options->given[OPTION_VERIFY] || options->given[OPTION_FORCE] ||
+	    options->given[OPTION_AT_LEAST])
+		return cli_usage(writing->cli,
+		                 "--keep cannot be used with --verify, --force or --at-least");
+	if (stat(writing->name, &status) != 0 || !S_ISDIR(status.st_mode))
+		return cli_refuse(writing->name, SYNOD_IO, "--keep needs an existing directory",
+		                  "create it, or mount its file system");
+	writing->target.path = files_join(writing->name, "synod.db");
+	return 0;
 }
 
 int
 command_backup(struct cli *cli)
 {
-	struct writing writing = {.cli = cli, .name = cli->words[0], .file = -1};
+	struct writing writing = {
+		.cli = cli, .name = cli->words[0], .file = -1, .target.stream = -1};
+	bool is_series = cli->options.given[OPTION_KEEP];
 
-	if (cli->options.given[OPTION_VERIFY])
+	if (cli->options.given[OPTION_VERIFY] && !is_series)
 		return strcmp(writing.name, "-") == 0 ? verify_standard_input(cli)
 		                                      : verify_file(cli, writing.name);
-	int code = backup_target_open(cli, writing.name, &writing.target);
+	int code = is_series ? open_series(&writing)
+	                     : backup_target_open(cli, writing.name, &writing.target);
 	if (code == 0)
 		code = cli_open(cli);
 	if (code == 0)

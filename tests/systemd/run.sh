@@ -1,0 +1,278 @@
+#!/usr/bin/env bash
+# The Debian packages in PACKAGES under a real systemd, on four hosts (hosts.sh).  The commands that set up, back up
+# and restore the ensemble are the code blocks of the installed manual.
+#
+#     tests/systemd/run.sh PACKAGES
+set -eu -o pipefail
+PACKAGES=$(realpath "${1:?names the directory of the packages}")
+SCRIPT=$(realpath "$0")
+cd "$(dirname "$0")/../.."
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+# shellcheck source=tests/systemd/hosts.sh
+. tests/systemd/hosts.sh
+
+if [ $# = 1 ]; then
+	need_tool /lib/systemd/systemd systemd
+	need_tool dig bind9-dnsutils
+	if [ "$(id -u)" != 0 ] || ! unshare --mount --net --cgroup true 2>/dev/null || [ ! -w "$(own_cgroup)" ]; then
+		skip "running systemd needs root, namespaces and a writable control group of version 2"
+	fi
+	place=$(mktemp -d)
+	trap 'rmdir "$place"' EXIT
+	unshare --mount --net bash "$SCRIPT" "$PACKAGES" "$place"
+	exit
+fi
+
+ADMIN=10.0.0.9 A=10.0.0.1 B=10.0.0.2 C=10.0.0.3
+MEMBERS=("$A" "$B" "$C")
+hosts_init "$2"
+LOG=$HOSTS_DIR/log
+exec 3>&1 >"$LOG" 2>&1 </dev/null
+
+finish() {
+	local status=$? host
+	exec >&3 2>&3
+	if [ "$status" != 0 ]; then
+		for host in "${!HOST_INIT[@]}"; do on "$host" journalctl -n 12 --no-pager -o cat | sed "s/^/$host: /" || true; done
+		tail -n 25 "$LOG"
+		echo "systemd: FAILED"
+	fi
+	hosts_cleanup 2>/dev/null
+}
+trap finish EXIT
+
+step() {
+	echo "==== $*"
+	echo "systemd: $SECONDS s: $*" >&3
+}
+
+fail() {
+	echo "$*"
+	exit 1
+}
+
+fails() {
+	! "$@" || fail "this should have failed: $*"
+}
+
+# prints REGEX COMMAND...
+prints() {
+	local output
+	output=$("${@:2}") && echo "$output" && grep -qE -- "$1" <<<"$output"
+}
+
+eventually() {
+	local deadline=$((SECONDS + 60))
+	until "$@"; do
+		[ "$SECONDS" -lt "$deadline" ] || fail "still false after 60 s: $*"
+		sleep 0.2
+	done
+}
+
+# property HOST UNIT NAME
+property() {
+	on "$1" systemctl show --value -p "$3" "$2"
+}
+
+# block PAGE HEADING [N]: prints the Nth shell block of a section of the manual.
+block() {
+	awk -v wanted="$2" -v number="${3:-1}" '
+		/^ *```/ { inside = !inside; if (inside && heading == wanted && /sh$/) count++; next }
+		inside && heading == wanted && count == number { sub(/^ +/, ""); print; found = 1 }
+		!inside && /^#+ / { heading = $0; sub(/^#+ /, "", heading) }
+		END { exit !found }' "$MANUAL/$1.md"
+}
+
+# follow HOST PAGE HEADING [N]: runs that block there.
+follow() {
+	local commands
+	commands=$(block "${@:2}")
+	COMMAND_COUNT=$((COMMAND_COUNT + $(wc -l <<<"$commands")))
+	on "$1" env SYNOD_CREDENTIALS=/root/ensemble/admin/credentials DEBIAN_FRONTEND=noninteractive \
+		bash -eu -o pipefail -c "$commands"
+}
+
+synod() {
+	on "$ADMIN" synod --credentials ensemble/admin/credentials "$@"
+}
+
+# A line of the form `COMMAND | ssh root@HOST COMMAND`.
+run_over_ssh() {
+	local remote=${1#*| ssh root@}
+	COMMAND_COUNT=$((COMMAND_COUNT + 1))
+	on "$ADMIN" sh -c "${1%%|*}" | on "${remote%% *}" sh -c "${remote#* }"
+}
+
+backups() {
+	on "$A" ls /var/lib/synod-backups
+}
+
+install_packages() {
+	local host
+	step "install the packages"
+	MANUAL=$PWD/docs COMMAND_COUNT=0
+	for host in "$ADMIN" "${MEMBERS[@]}"; do
+		host_create "$host"
+		cp "$PACKAGES"/synod_*.deb "$PACKAGES"/synod-server_*.deb "$(host_root "$host")/root/"
+		follow "$host" deployment Installing
+		fails on "$host" systemctl is-active synodd
+	done
+	MANUAL=$(host_root "$ADMIN")/usr/share/doc/synod
+}
+
+create_ensemble() {
+	local lines
+	step "a secured ensemble in ten commands; the first member starts without a quorum"
+	follow "$ADMIN" deployment '1. Generate certificates and configuration files'
+	mapfile -t lines < <(block deployment '2. Install the files on each member')
+	run_over_ssh "${lines[0]}"
+	prints '^running$' property "$A" synodd SubState
+	prints '^Not serving: ' property "$A" synodd StatusText
+	run_over_ssh "${lines[1]}"
+	run_over_ssh "${lines[2]}"
+	follow "$ADMIN" deployment '3. Check the ensemble'
+	[ "$COMMAND_COUNT" -le 10 ] || fail "the manual needs $COMMAND_COUNT commands"
+	eventually prints '^Serving as (leader|follower)$' property "$A" synodd StatusText
+	synod put /setting before
+	synod stat /synod/access/closed
+	fails on "$ADMIN" synod -e "$A:7400" --timeout 1 get /setting
+	fails on "$A" setpriv --reuid=nobody --regid=nogroup --clear-groups cat /etc/synod/a.key
+	prints '^synod$' on "$A" ps -o user= -p "$(property "$A" synodd MainPID)"
+	on "$A" cmp /etc/synod.conf - <"$(host_root "$ADMIN")/root/ensemble/a/synod.conf"
+}
+
+served_certificate() {
+	on "$ADMIN" sh -c "openssl s_client -connect $A:7480 </dev/null 2>/dev/null | openssl x509" || true
+}
+
+reload_and_port_53() {
+	local process renewed
+	step "port 53, and reloading certificates"
+	on "$A" sh -c "echo 'dns = $A:53' >>/etc/synod.conf; systemctl restart synodd"
+	prints 'status: ' on "$ADMIN" dig "@$A" synod SOA
+	process=$(property "$A" synodd MainPID)
+	synod cert renew --dir ensemble a
+	run_over_ssh "tar -C ensemble/a -cf - . | ssh root@$A synodd-setup -"
+	on "$A" systemctl reload synodd
+	renewed=$(on "$ADMIN" openssl x509 -in ensemble/a/a.crt)
+	eventually prints "^$(sed -n 2p <<<"$renewed" | tr + .)$" served_certificate
+	on "$A" sh -c 'echo damaged >/etc/synod/a.crt'
+	fails on "$A" systemctl reload synodd
+	[ "$(served_certificate)" = "$renewed" ]
+	run_over_ssh "tar -C ensemble/a -cf - . | ssh root@$A synodd-setup -"
+	on "$A" systemctl reload synodd
+	on "$A" grep '^dns = ' /etc/synod.conf
+	prints "^$process$" property "$A" synodd MainPID
+}
+
+has_other_backup_than() {
+	[ "$(backups | grep -c '\.db$')" = 1 ] && [ "$(backups)" != "$1" ]
+}
+
+scheduled_backups() {
+	local first kept
+	step "the timer takes a backup and deletes the older one; a failure is visible and deletes nothing"
+	follow "$A" backup 'Scheduled backups'
+	first=$(backups)
+	synod put /setting scheduled
+	on "$A" sh -c 'cd /etc/systemd/system && mkdir synod-backup.service.d synod-backup.timer.d &&
+		printf "[Unit]\nStartLimitIntervalSec=0\n[Service]\nEnvironment=BACKUP_KEEP=1\n" >synod-backup.service.d/override.conf &&
+		printf "[Timer]\nOnCalendar=\nOnCalendar=*:*:*\nRandomizedDelaySec=0\nAccuracySec=1ms\n" >synod-backup.timer.d/override.conf &&
+		systemctl daemon-reload && systemctl restart synod-backup.timer'
+	eventually has_other_backup_than "$first"
+	on "$A" systemctl disable --now synod-backup.timer
+	eventually prints '^inactive$' property "$A" synod-backup ActiveState
+	kept=$(backups)
+	synod put /setting after
+	on "$A" sh -c 'systemctl stop synodd; systemctl reset-failed'
+	fails on "$A" systemctl start synod-backup
+	prints synod-backup.service on "$A" systemctl --failed
+	[ "$(backups)" = "$kept" ]
+}
+
+refuses_to_start() {
+	fails on "$1" systemctl start synodd
+	prints '^refusing to create an empty ensemble' property "$1" synodd StatusText
+	prints '^failed$' property "$1" synodd ActiveState
+	fails on "$1" test -e /var/lib/synod/promise.a
+}
+
+restore() {
+	local host
+	step "restore the scheduled backup, with a reboot and a damaged file on the way"
+	for host in "${MEMBERS[@]}"; do
+		follow "$host" backup 'Restoring a backup' 1
+		install -m 600 "$(host_root "$A")"/var/lib/synod-backups/*.db "$(host_root "$host")/root/synod.db"
+	done
+	host_crash "$B"
+	host_boot "$B"
+	prints '^failed$' property "$B" synodd ActiveState
+	refuses_to_start "$B"
+	# As on a new machine.
+	on "$C" sh -c 'rm /var/lib/synod-service/started; head -c 5000 synod.db >cut.db'
+	fails on "$C" synodd -f /etc/synod.conf --prepare --restore cut.db
+	refuses_to_start "$C"
+	for host in "${MEMBERS[@]}"; do follow "$host" backup 'Restoring a backup' 2; done
+	follow "$ADMIN" backup 'Restoring a backup' 3
+	prints '^scheduled$' synod get /setting
+	synod put /setting restored
+	synod status --wait 60
+	for host in "${MEMBERS[@]}"; do
+		[ -z "$(on "$host" find /var/lib/synod/ ! -user synod)" ]
+		prints '^0$' property "$host" synodd NRestarts
+	done
+}
+
+watchdog_and_recovery() {
+	local process number
+	step "the watchdog spares a member without a quorum, and restarts one that hangs"
+	on "$A" sh -c 'cd /etc/systemd/system && mkdir synodd.service.d &&
+		printf "[Service]\nWatchdogSec=3\nRestartSec=0\nLimitCORE=0\n" >synodd.service.d/override.conf &&
+		systemctl daemon-reload && systemctl restart synodd'
+	synod status --wait 60
+	process=$(property "$A" synodd MainPID)
+	host_crash "$B"
+	host_crash "$C"
+	eventually prints '^Not serving: .*no contact with a leader' property "$A" synodd StatusText
+	sleep 4 # longer than the watchdog waits
+	prints "^$process$" property "$A" synodd MainPID
+	on "$A" kill -STOP "$process"
+	eventually prints '^1$' property "$A" synodd NRestarts
+	eventually prints '^running$' property "$A" synodd SubState
+
+	step "recover from the loss of the majority"
+	for number in 1 2; do follow "$A" backup 'Recovering from the loss of a majority' "$number"; done
+	cp -a "$(host_root "$ADMIN")/root/ensemble" "$(host_root "$A")/root/"
+	follow "$A" backup 'Recovering from the loss of a majority' 3
+	prints '^restored$' synod -e "$A:7400" get /setting
+	on "$A" systemctl stop synodd
+	prints '^success$' property "$A" synodd Result
+}
+
+# That unit had a dynamic user, whose data systemd keeps in /var/lib/private.
+upgrade_from_dynamic_user() {
+	local unit
+	step "upgrade from the unit of 0.2.0"
+	unit=$(git show c0e265d:etc/systemd/synodd.service 2>/dev/null) ||
+		{ skip_part "the unit of 0.2.0 is not in this repository's history" >&3; return; }
+	sed 's,@SBINDIR@,/usr/sbin,; s,@SYSCONFDIR@,/etc,' <<<"$unit" | on "$ADMIN" tee /lib/systemd/system/synodd.service
+	on "$ADMIN" sh -c 'rmdir /var/lib/synod && systemctl daemon-reload && systemctl enable --now synodd'
+	on "$ADMIN" sh -c 'synod status --wait 60 && synod put /old data && test -L /var/lib/synod'
+	on "$ADMIN" sh -c 'dpkg -i synod-server_*.deb'
+	prints '^data$' on "$ADMIN" synod get /old
+	prints '^directory synod$' on "$ADMIN" stat -c '%F %U' /var/lib/synod
+	on "$ADMIN" systemctl start synod-backup
+	on "$ADMIN" dpkg -r synod-server
+	fails on "$ADMIN" pgrep -x synodd
+	[ -z "$(on "$ADMIN" find /etc/systemd/system -name 'synod*')" ]
+}
+
+install_packages
+create_ensemble
+reload_and_port_53
+scheduled_backups
+restore
+watchdog_and_recovery
+upgrade_from_dynamic_user
+step passed
