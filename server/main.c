@@ -242,16 +242,6 @@ struct invitation {
 	struct transport *transport;
 };
 
-/* Signals are blocked, and taken only once the member runs. */
-static bool
-is_to_stop(void)
-{
-	sigset_t pending;
-
-	return sigpending(&pending) == 0 &&
-	       (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
-}
-
 static int
 join(void *context, const uint8_t *disk_id, struct configuration *configuration, char *why)
 {
@@ -263,7 +253,7 @@ join(void *context, const uint8_t *disk_id, struct configuration *configuration,
 		.name = invitation->config->name,
 		.token = invitation->config->token,
 		.software = SOFTWARE,
-		.is_given_up = is_to_stop,
+		.is_given_up = process_is_asked_to_stop,
 	};
 
 	if (joining.token == NULL) {

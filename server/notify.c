@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/process.h"
 
 #define US_PER_S     UINT64_C(1000000)
 #define INTERVAL_US  UINT64_C(500000)
@@ -124,10 +125,11 @@ report_progress(void)
 	if (progress == manager.progress)
 		return;
 	manager.progress = progress;
-	if (!manager.was_ready) {
+	/* An extension would also postpone the end of `systemctl stop`.  SIGKILL is safe. */
+	if (!manager.was_ready && !process_is_asked_to_stop()) {
 		snprintf(message, sizeof message, "EXTEND_TIMEOUT_USEC=%" PRIu64, EXTENSION_US);
 		send_message(message);
-	} else if (manager.watchdog_us > 0) {
+	} else if (manager.was_ready && manager.watchdog_us > 0) {
 		send_message("WATCHDOG=1");
 	}
 }

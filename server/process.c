@@ -92,6 +92,15 @@ process_prepare(sigset_t *signals)
 	umask(077);
 }
 
+bool
+process_is_asked_to_stop(void)
+{
+	sigset_t pending;
+
+	return sigpending(&pending) == 0 &&
+	       (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
+}
+
 unsigned
 process_room_for_clients(unsigned wanted, unsigned long *files)
 {

@@ -13,6 +13,9 @@
  */
 void process_prepare(sigset_t *signals);
 
+/* Is SIGTERM or SIGINT pending?  They are taken only once the member runs.  Any thread. */
+bool process_is_asked_to_stop(void);
+
 /*
  * Allow as many open files as the system lets us have.  Returns how many of WANTED
  * clients there is room for, at least 1: the rest is for the disk, the other members,

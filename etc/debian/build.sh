@@ -120,8 +120,9 @@ find /usr/lib/python3/dist-packages/synod -name __pycache__ -prune -exec rm -rf 
 END
 chmod 755 "$work/python3-synod/DEBIAN/prerm"
 
+sysusers="systemd | systemd-standalone-sysusers | systemd-sysusers"
 # The backup service runs the synod command, which must understand the server's data.  Reloading needs /bin/kill.
-package synod-server net "$curl, ca-certificates, procps, systemd | systemd-sysusers, synod (= $version)" \
+package synod-server net "$curl, ca-certificates, procps, $sysusers, synod (= $version)" \
 	"coordination and service discovery - server
 This package contains synodd, which runs one member of an ensemble, and the systemd units for the member and for
 scheduled backups. The units are not enabled on installation." \

@@ -93,6 +93,7 @@ install_files() {
 	else
 		[ "$force" = no ] || [ ! -e "$config" ] || cp -p "$config" "$config.old"
 		replace "$stage/synod.conf" "$config"
+		grep 'warning: ' "$stage/check" >&2 || true
 	fi
 }
 

@@ -116,6 +116,23 @@ def start_timeout_is_extended_only_during_progress():
         assert "READY=1" not in service.seen
 
 
+def stop_during_a_long_start_ends_the_extensions():
+    os.mkdir(f"{DIRECTORY}/slow")
+    os.mkfifo(f"{DIRECTORY}/slow/promise.a")
+    with Service("slow", f"@{DIRECTORY}", SYNODD_START_MARKER=f"{DIRECTORY}/marker") as service:
+        def is_extended_after_progress():
+            assert service.falls_silent()
+            with service.frozen():  # interrupts the main thread's open(), which takes CPU time
+                pass
+            return bool(list(service.receive(0.6)))
+
+        service.expect("STATUS=Opening")
+        assert any(is_extended_after_progress() for _ in range(5))
+        service.process.terminate()
+        assert not is_extended_after_progress()
+        assert service.process.poll() is None
+
+
 def failed_start_leaves_its_reason_as_one_field():
     open(f"{DIRECTORY}/file", "w").close()
     with Service("file/x\nREADY=1\n", f"@{DIRECTORY}", "--listen", "127.0.0.1:0") as service:
@@ -133,5 +150,6 @@ def watchdog_of_another_process_is_not_fed():
 member_reports_its_life_cycle()
 member_without_quorum_is_ready_and_alive()
 start_timeout_is_extended_only_during_progress()
+stop_during_a_long_start_ends_the_extensions()
 failed_start_leaves_its_reason_as_one_field()
 watchdog_of_another_process_is_not_fed()

@@ -205,6 +205,10 @@ restore() {
 		follow "$host" backup 'Restoring a backup' 1
 		install -m 600 "$(host_root "$A")"/var/lib/synod-backups/*.db "$(host_root "$host")/root/synod.db"
 	done
+	# A restore in the foreground switches to the directory's owner, and can still use port 53.
+	on "$A" install -d -o synod /var/lib/trial
+	on "$A" systemd-run -u trial -p Type=notify synodd --data /var/lib/trial --restore /root/synod.db --dns 127.0.0.1:53
+	on "$A" systemctl stop trial
 	host_crash "$B"
 	host_boot "$B"
 	prints '^failed$' property "$B" synodd ActiveState
@@ -251,18 +255,39 @@ watchdog_and_recovery() {
 }
 
 # That unit had a dynamic user, whose data systemd keeps in /var/lib/private.
-upgrade_from_dynamic_user() {
-	local unit
-	step "upgrade from the unit of 0.2.0"
-	unit=$(git show c0e265d:etc/systemd/synodd.service 2>/dev/null) ||
-		{ skip_part "the unit of 0.2.0 is not in this repository's history" >&3; return; }
-	sed 's,@SBINDIR@,/usr/sbin,; s,@SYSCONFDIR@,/etc,' <<<"$unit" | on "$ADMIN" tee /lib/systemd/system/synodd.service
-	on "$ADMIN" sh -c 'rmdir /var/lib/synod && systemctl daemon-reload && systemctl enable --now synodd'
+start_old_unit() {
+	git show c0e265d:etc/systemd/synodd.service | sed 's,@SBINDIR@,/usr/sbin,; s,@SYSCONFDIR@,/etc,' |
+		on "$ADMIN" tee /lib/systemd/system/synodd.service
+	on "$ADMIN" sh -c 'rm -rf /var/lib/synod /var/lib/synod-service && systemctl daemon-reload && systemctl enable --now synodd'
 	on "$ADMIN" sh -c 'synod status --wait 60 && synod put /old data && test -L /var/lib/synod'
+}
+
+upgrade_from_dynamic_user() {
+	git cat-file -e c0e265d 2>/dev/null ||
+		{ skip_part "the unit of 0.2.0 is not in this repository's history" >&3; return; }
+	step "upgrade from the unit of 0.2.0"
+	start_old_unit
 	on "$ADMIN" sh -c 'dpkg -i synod-server_*.deb'
 	prints '^data$' on "$ADMIN" synod get /old
 	prints '^directory synod$' on "$ADMIN" stat -c '%F %U' /var/lib/synod
 	on "$ADMIN" systemctl start synod-backup
+	on "$ADMIN" systemctl stop synodd
+
+	step "the same with a disk that is mounted in /var/lib/private"
+	on "$ADMIN" sh -c 'mkdir /var/lib/private/synod && mount -t tmpfs tmpfs /var/lib/private/synod'
+	start_old_unit
+	on "$ADMIN" sh -c 'dpkg -i synod-server_*.deb'
+	prints '^data$' on "$ADMIN" synod get /old
+	# As after `make install`, which prepares nothing.  The first attempt removes the link, and then fails.
+	on "$ADMIN" sh -c 'systemctl stop synodd; rm -r /etc/systemd/system/synodd.service.d /var/lib/synod-service/started'
+	on "$ADMIN" systemctl daemon-reload
+	fails on "$ADMIN" systemctl restart synodd
+	fails on "$ADMIN" systemctl restart synodd
+	eventually prints 'still in /var/lib/private/synod: move' on "$ADMIN" journalctl -o cat -n 20
+	on "$ADMIN" sh -c 'mount --bind /var/lib/private/synod /var/lib/synod && umount /var/lib/private/synod'
+	on "$ADMIN" systemctl restart synodd
+	prints '^data$' on "$ADMIN" synod get /old
+
 	on "$ADMIN" dpkg -r synod-server
 	fails on "$ADMIN" pgrep -x synodd
 	[ -z "$(on "$ADMIN" find /etc/systemd/system -name 'synod*')" ]
