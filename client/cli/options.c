@@ -230,6 +230,19 @@ describe_problem(struct options *options, option_set allowed, int value, char **
 	}
 }
 
+/* Only global options may precede the command: say so if the unknown one is a command's. */
+static void
+describe_misplaced(struct options *options)
+{
+	const char *name = options->unknown;
+
+	for (int i = 0; i < OPTION_COUNT && name[0] != '\0'; i++)
+		if (name[1] == '\0' ? rows[i].letter == name[0] : strcmp(rows[i].word, name) == 0)
+			snprintf(options->problem, sizeof options->problem,
+			         "'%s%s' is not a global option: put it after the command",
+			         name[1] == '\0' ? "-" : "--", name);
+}
+
 int
 options_parse(struct options *options, int argc, char **argv, option_set allowed,
               option_set released, bool stop_at_word)
@@ -243,6 +256,8 @@ options_parse(struct options *options, int argc, char **argv, option_set allowed
 	while ((value = getopt_long(argc, argv, tables.letters, tables.words, NULL)) != -1) {
 		if (value == '?' || value == ':') {
 			describe_problem(options, allowed, value, argv);
+			if (stop_at_word)
+				describe_misplaced(options);
 			return -1;
 		}
 		if (!option_take(options, option_of(value), optarg))

@@ -257,8 +257,8 @@ check_joining(const struct config *config, char *why)
 		wrong = "--token is truncated or invalid: copy the whole command that `synod "
 			"member add` printed";
 	else if (config->peers[0] != '\0')
-		wrong = "--join cannot be used with peers, which creates a new ensemble: remove "
-			"one of them";
+		wrong = "--join cannot be used with peers, which creates a new ensemble: to join, "
+			"remove the peers setting";
 	else if (config->restore != NULL)
 		wrong = "--join cannot be used with --restore, which creates a new ensemble: "
 			"remove one of them";

@@ -58,6 +58,10 @@ guesses() {
 	refuses 2 "unknown option '--prefix'; did you mean 'synod dump'" get --prefix /a
 	refuses 2 "unknown option '-R'; did you mean 'synod tree'" ls -R /a
 	refuses 2 "unknown or ambiguous option '--nothing'" get --nothing /a
+	refuses 2 "'--consistency' is not a global option: put it after the command" --consistency local ls /
+	refuses 2 "'-l' is not a global option" -l ls /
+	refuses 2 "unknown or ambiguous option '--nothing'" --nothing ls /
+	refuses 2 "/dev/zero: .*more than 64 MiB, and a node holds at most 1 MiB" put /a -f /dev/zero
 	refuses 2 '^synod: nobody: no such member' member transfer nobody
 }
 

@@ -11,6 +11,7 @@
 #include "shared/base/error.h"
 #include "shared/net/naming.h"
 #include "shared/protocol/login.h"
+#include "shared/protocol/path.h"
 
 struct preset {
 	char *role;
@@ -123,16 +124,31 @@ refuse_loss(const char *user, const char *path, unsigned had, unsigned lost)
 	return code;
 }
 
+static bool
+has_wider_rule_above(const struct rights *rights, const char *path, unsigned given)
+{
+	for (size_t i = 0; i < rights->rule_count; i++) {
+		const struct rule *rule = &rights->rules[i];
+
+		if ((rule->rights & ~given) != 0 && (rule->rights & ACCESS_ADMIN) == 0 &&
+		    strcmp(rule->path, path) != 0 &&
+		    path_is_within(slice_of(path), slice_of(rule->path)))
+			return true;
+	}
+	return false;
+}
+
 /* Only the nearest rule counts, so a new one with GIVEN at PATH can also take permissions away. */
 static int
-check_loss(struct cli *cli, const char *user, const char *path, unsigned given)
+check_loss(struct cli *cli, const struct rights *rights, const char *user, const char *path,
+           unsigned given)
 {
 	struct synod_access *access = NULL;
 	unsigned had;
 	bool is_kept;
 	int error;
 
-	if (cli->options.given[OPTION_FORCE])
+	if (cli->options.given[OPTION_FORCE] || !has_wider_rule_above(rights, path, given))
 		return 0;
 	error = rights_ask(cli, path, user, &access);
 	if (error != SYNOD_OK)
@@ -159,14 +175,14 @@ plan_rule(struct cli *cli, struct rights *rights, const struct preset *preset, c
 		rule->rights |= given;
 		given = rule->rights;
 	} else {
-		code = check_loss(cli, preset->user, path, given);
+		code = check_loss(cli, rights, preset->user, path, given);
 		rights_put(rights, rights_rule_path(path, NULL), path, 0);
 	}
 	for (size_t i = 0; i < rights->membership_count && rule == NULL && code == 0; i++) {
 		const struct membership *holder = &rights->memberships[i];
 
 		if (holder->user != NULL && strcmp(holder->role, preset->role) == 0)
-			code = check_loss(cli, holder->user, path, given);
+			code = check_loss(cli, rights, holder->user, path, given);
 	}
 	rights_put(rights, rights_rule_path(path, preset->role), access_format(given, text), 0);
 	return code;
@@ -187,7 +203,7 @@ plan_preset(struct cli *cli, struct rights *rights, void *context)
 		const struct rule *rule = &rights->rules[i];
 
 		if (strcmp(rule->subject, preset->role) == 0)
-			code = check_loss(cli, preset->user, rule->path, rule->rights);
+			code = check_loss(cli, rights, preset->user, rule->path, rule->rights);
 	}
 	return code;
 }

@@ -181,6 +181,21 @@ warn_of_endpoints(const char *name, const char *endpoints, const char *address)
 			endpoints);
 }
 
+/* Return true if the configuration in FILE creates an ensemble, as that of a first member does. */
+static bool
+has_peers(const char *file)
+{
+	FILE *lines = fopen(file, "re");
+	char line[COMMAND_SIZE], equals;
+	bool is_found = false;
+
+	while (lines != NULL && !is_found && fgets(line, sizeof line, lines) != NULL)
+		is_found = sscanf(line, " peers %c", &equals) == 1 && equals == '=';
+	if (lines != NULL)
+		fclose(lines);
+	return is_found;
+}
+
 /* The command names a file, which may be in another directory, or not have been made yet. */
 static void
 warn_of_certificate(const struct cli *cli, const char *name, const char *address)
@@ -192,8 +207,16 @@ warn_of_certificate(const struct cli *cli, const char *name, const char *address
 			name,
 			"the new member needs a certificate: run `synod cert issue --member "
 			"%s=%.*s:7400` in the directory that `synod init` created, unless you have "
-			"done so, and copy the new directory %s to its machine",
+			"done so, and copy the new directory %s to its machine; if a former member "
+		        "had "
+			"this name, use `cert renew` instead of `cert issue`",
 			name, (int)(strrchr(address, ':') - address), address, name);
+	else if (has_peers(file) && !cli->quiet)
+		cli_warn(name,
+		         "%s is that of a former member: remove its peers setting, use an empty "
+		         "data "
+		         "directory, and run `synod cert renew %s` if its certificate was revoked",
+		         file, name);
 	free(file);
 }
 

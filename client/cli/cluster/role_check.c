@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "client/base/credentials.h"
 #include "client/cli/auth/authority.h"
@@ -48,14 +49,20 @@ add_user(struct role_check *check, const char *name)
 	check->users[check->user_count++] = must_copy(name);
 }
 
-/* Return the directory two levels above the caller's certificate, or NULL. */
+/* Return the directory of `synod init` if the caller's certificate is in it, or else NULL. */
 static char *
 find_init_directory(const struct cli *cli)
 {
-	char *path = realpath(cli_credentials(cli)->certificate, NULL);
+	char *path = realpath(cli_credentials(cli)->certificate, NULL), *authority;
 
 	for (int i = 0; i < 2 && path != NULL && strrchr(path, '/') != NULL; i++)
 		*strrchr(path, '/') = '\0';
+	authority = path != NULL ? must_format("%s/authority", path) : NULL;
+	if (authority != NULL && access(authority, F_OK) != 0) {
+		free(path);
+		path = NULL;
+	}
+	free(authority);
 	return path;
 }
 
@@ -200,15 +207,31 @@ require_prometheus(struct role_check *check, const char *user, unsigned wanted)
 	               "alerts cannot name services, and /v1/sd is refused");
 }
 
+/* Rules at one path add up, so an intact rule of the role needs no request, which is slow. */
+static bool
+is_intact(const struct rights *rights, const char *role, unsigned wanted, const char *path)
+{
+	const struct rule *rule = rights_find_rule(rights, path, role);
+
+	return rule != NULL && (wanted & ~rule->rights) == 0;
+}
+
 static void
 check_holder(struct role_check *check, const char *user, const char *role)
 {
 	const size_t size = sizeof PRESET_SERVICE_PREFIX - 1;
 
-	if (strcmp(role, PRESET_PROMETHEUS_ROLE) == 0)
-		require_prometheus(check, user, PRESET_RESOLVING);
-	else if (strncmp(role, PRESET_SERVICE_PREFIX, size) == 0 && presets_is_service(role + size))
-		require_service(check, user, role + size);
+	if (strcmp(role, PRESET_PROMETHEUS_ROLE) == 0) {
+		if (!is_intact(&check->rights, role, PRESET_RESOLVING, PRESET_SERVICES_PATH))
+			require_prometheus(check, user, PRESET_RESOLVING);
+	} else if (strncmp(role, PRESET_SERVICE_PREFIX, size) == 0 &&
+	           presets_is_service(role + size)) {
+		char *path = must_format("%s/%s", PRESET_SERVICES_PATH, role + size);
+
+		if (!is_intact(&check->rights, role, PRESET_REGISTERING, path))
+			require_service(check, user, role + size);
+		free(path);
+	}
 }
 
 static bool

@@ -113,6 +113,22 @@ print_absent(const struct cli *cli, const struct roll_call *roll_call, bool is_c
 }
 
 static void
+print_former_addresses(const struct roll_call *roll_call)
+{
+	for (size_t i = 0; i < roll_call->status.member_count && roll_call->have_all_responded;
+	     i++) {
+		const struct synod_member_status *row = &roll_call->status.members[i];
+
+		if (row->error == SYNOD_OK || row->error == SYNOD_RETRY ||
+		    verdict_is_refusal(row->error) || row->name[0] != '\0')
+			continue;
+		fputs("all members respond at other addresses: remove ", stdout);
+		cli_print_name(row->endpoint);
+		puts(" from the endpoints");
+	}
+}
+
+static void
 print_nobody(const struct cli *cli, const struct synod_status *status)
 {
 	int refusal = verdict_refusal(status);
@@ -255,6 +271,7 @@ print_status(const struct cli *cli, const struct roll_call *roll_call,
 	print_zookeeper_ports(status);
 	print_problems(cli, status, verdict);
 	print_openness(cli, status);
+	print_former_addresses(roll_call);
 	print_absent(cli, roll_call, false, "members down: ");
 	print_absent(cli, roll_call, true,
 	             "connected to the ensemble, but not responding to this client: ");

@@ -13,6 +13,9 @@
  * endless pipe from filling the memory. */
 #define STREAM_SIZE_MAX (64u << 20)
 
+static const struct synod_result too_large = {
+	.message = "the input has more than 64 MiB, and a node holds at most 1 MiB"};
+
 int
 value_read_stream(const struct cli *cli, FILE *file, const char *name, struct value *value)
 {
@@ -24,7 +27,7 @@ value_read_stream(const struct cli *cli, FILE *file, const char *name, struct va
 		value->size += fread(value->bytes + value->size, 1, capacity - value->size, file);
 		if (value->size > STREAM_SIZE_MAX) {
 			free(value->bytes);
-			return cli_fail(cli, name, SYNOD_TOO_LARGE, NULL);
+			return cli_fail(cli, name, SYNOD_TOO_LARGE, &too_large);
 		}
 	} while (!feof(file) && !ferror(file));
 	if (ferror(file)) {
