@@ -204,8 +204,9 @@ _synod_argument()
 {
 	case "$command $1" in
 	" 0" | "help 0") _synod_offer _synod_commands ;;
-	"cert 0") _synod_words issue renew revoke ls show ;;
-	"init 0" | "cert 1") _synod_files ;;
+	"cert 0") _synod_words issue renew revoke rotate ls show ;;
+	"init 0") _synod_files ;;
+	"cert 1") if [[ ${arguments[0]} == rotate ]]; then _synod_words start switch finish cancel; else _synod_files; fi ;;
 	"completion 0") _synod_words bash zsh fish ;;
 	"member 0") _synod_words list transfer add replace remove promote demote move ;;
 	"user 0") _synod_words ls add passwd token tokens revoke remove ;;

@@ -80,7 +80,9 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
         case ' 0' 'help 0'
             __synod_commands
         case 'cert 0'
-            __synod_words issue renew revoke ls show
+            __synod_words issue renew revoke rotate ls show
+        case 'cert 1'
+            test "$argv[3]" = rotate; and __synod_words start switch finish cancel; or __fish_complete_path $argv[5]
         case 'completion 0'
             __synod_words bash zsh fish
         case 'member 0'
@@ -117,7 +119,7 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
             contains -- "$argv[3]" add brake; or $synod ls -- "/services/$argv[4]" 2>/dev/null
         case 'service 3'
             test "$argv[3]" != report; or __synod_words passing warning critical
-        case 'init 0' 'cert 1' 'txn 0' 'backup 0' 'import 0' 'export 1'
+        case 'init 0' 'txn 0' 'backup 0' 'import 0' 'export 1'
             __fish_complete_path $argv[5]
         case 'import 1' 'export 0' 'quota 1'
             __synod_paths $argv[5..-1]

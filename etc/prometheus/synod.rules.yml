@@ -66,6 +66,14 @@ groups:
           summary: "the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           next: "Run `synod cert renew` and copy the new certificate to the member. No restart is needed."
 
+      # A new or renewed CA has to reach every client, which can take months.
+      - alert: SynodCAExpires
+        expr: min by (job) (synod_ca_expiry_timestamp_seconds) - time() < 180 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "a CA of {{ $labels.job }} expires in {{ $value | humanizeDuration }}"
+          next: "Run `synod cert ls`, then `synod cert renew authority` or `synod cert rotate start`, and install the files on all members and clients."
+
       - alert: SynodClockDiffers
         expr: abs(synod_member_clock_seconds - timestamp(synod_member_clock_seconds)) > 5
         for: 2m

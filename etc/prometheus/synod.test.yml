@@ -21,6 +21,7 @@ tests:
       - {series: 'synod_member_round_trip_seconds{job="synod", instance="a", member="b"}', values: '0.0005x40'}
       - {series: 'synod_member_certificate_ends{job="synod", instance="a"}', values: '2592000x40'}
       - {series: 'synod_member_certificate_ends{job="synod", instance="b"}', values: '0x40'}
+      - {series: 'synod_ca_expiry_timestamp_seconds{job="synod", instance="a"}', values: '15638400x40'}
       - {series: 'synod_member_clock_seconds{job="synod", instance="a"}', values: '0.9+15x40'}
       - {series: 'synod_has_problem{job="synod", instance="a"}', values: '0x40'}
     alert_rule_test:
@@ -31,6 +32,7 @@ tests:
       - {eval_time: 10m, alertname: SynodSlowSyncs}
       - {eval_time: 10m, alertname: SynodStalls}
       - {eval_time: 10m, alertname: SynodCertificateEnds}
+      - {eval_time: 10m, alertname: SynodCAExpires}
       - {eval_time: 10m, alertname: SynodClockDiffers}
       - {eval_time: 10m, alertname: SynodSlowLink}
       - {eval_time: 10m, alertname: SynodInstancesSuspect}
@@ -59,6 +61,8 @@ tests:
       - {series: 'synod_member_suspects{job="synod", instance="a", service="/services/web"}', values: '3x40'}
       - {series: 'synod_member_suspects{job="synod", instance="b", service="/services/web"}', values: '3x40'}
       - {series: 'synod_member_certificate_ends{job="synod", instance="b"}', values: '87000x40'}
+      - {series: 'synod_ca_expiry_timestamp_seconds{job="synod", instance="a"}', values: '315360000x40'}
+      - {series: 'synod_ca_expiry_timestamp_seconds{job="synod", instance="b"}', values: '15466200x40'}
       - {series: 'synod_member_clock_seconds{job="synod", instance="a"}', values: '0.9+15x40'}
       - {series: 'synod_member_clock_seconds{job="synod", instance="b"}', values: '90+15x40'}
       - {series: 'synod_checks_protected{job="synod", instance="a"}', values: '4x40'}
@@ -116,6 +120,13 @@ tests:
             exp_annotations:
               summary: the certificate of b expires in 1d 0h 0m 0s
               next: "Run `synod cert renew` and copy the new certificate to the member. No restart is needed."
+      - eval_time: 10m
+        alertname: SynodCAExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod}
+            exp_annotations:
+              summary: a CA of synod expires in 179d 0h 0m 0s
+              next: "Run `synod cert ls`, then `synod cert renew authority` or `synod cert rotate start`, and install the files on all members and clients."
       - eval_time: 10m
         alertname: SynodClockDiffers
         exp_alerts:

@@ -37,11 +37,12 @@ struct tls {
 	struct trace traces[FILE_COUNT];
 	SSL_CTX *context;
 	struct tls_authorities *authorities; /* NULL: members are not told from others */
-	int64_t end_s;
+	int64_t end_s, ca_end_s;
 	struct tls_expiry expiry;
 	struct revocation *revoked;
 	size_t revoked_count;
 	atomic_uint revoked_revision;
+	atomic_uint trust_revision;
 	struct tls_known known;
 };
 
@@ -445,7 +446,12 @@ load(struct tls *tls, char *why)
 		authorities = old;
 		tls_first_expiry(&files, &tls->expiry);
 		tls->end_s = first_end(&files);
+		tls->ca_end_s = tls_first_ca_end_s(&files);
 		tls_known_clear(&tls->known);
+		if (old != NULL && !tls_authorities_cover(tls->authorities, old)) {
+			atomic_fetch_add(&tls->trust_revision, 1);
+			atomic_fetch_add(&tls->revoked_revision, 1);
+		}
 	}
 	pthread_mutex_unlock(&tls->mutex);
 	tls_authorities_free(authorities);
@@ -547,6 +553,17 @@ tls_end_s(struct tls *tls)
 	return end_s;
 }
 
+int64_t
+tls_ca_end_s(struct tls *tls)
+{
+	int64_t end_s;
+
+	pthread_mutex_lock(&tls->mutex);
+	end_s = tls->ca_end_s;
+	pthread_mutex_unlock(&tls->mutex);
+	return end_s;
+}
+
 void
 tls_expiry(struct tls *tls, struct tls_expiry *expiry)
 {
@@ -595,6 +612,39 @@ tls_is_own_of_member(struct tls *tls, char *why)
 	ERR_clear_error();
 	tls_leave();
 	return is_member;
+}
+
+unsigned
+tls_trust_revision(struct tls *tls)
+{
+	return atomic_load(&tls->trust_revision);
+}
+
+/* Expiry ends no open connection, so validity periods are not checked. */
+bool
+tls_still_trusts(struct tls *tls, SSL *ssl, bool was_member)
+{
+	X509 *peer = SSL_get0_peer_certificate(ssl);
+	X509_STORE_CTX *store;
+	SSL_CTX *context;
+	bool is_member = false, is_trusted = false;
+
+	if (peer == NULL)
+		return true;
+	pthread_mutex_lock(&tls->mutex);
+	context = tls->context;
+	SSL_CTX_up_ref(context);
+	pthread_mutex_unlock(&tls->mutex);
+	store = X509_STORE_CTX_new();
+	if (store != NULL && X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(context), peer,
+	                                         SSL_get_peer_cert_chain(ssl)) == 1) {
+		X509_STORE_CTX_set_flags(store, X509_V_FLAG_NO_CHECK_TIME);
+		is_trusted = verify(tls, store, &is_member) && is_member == was_member;
+	}
+	X509_STORE_CTX_free(store);
+	SSL_CTX_free(context);
+	ERR_clear_error();
+	return is_trusted;
 }
 
 bool

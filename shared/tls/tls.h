@@ -3,7 +3,8 @@
  *
  * All is read from files in PEM, again whenever somebody asks for it, and as a whole:
  * where anything is wrong with the new files, the old ones go on to count.  Each
- * connection keeps what it began with.  shared/tls/transport_tls.h puts it to use.
+ * connection keeps what it began with, unless a member stops trusting the peer's CA.
+ * shared/tls/transport_tls.h puts it to use.
  *
  * OpenSSL may be the host program's, too.  Nothing global of it is changed; its
  * clean-up at exit, which a host may have asked for, waits until no thread of ours is
@@ -74,6 +75,8 @@ bool tls_is_outdated(struct tls *tls);
 /* When the own certificate, or one that it needs, ends: seconds since 1970; 0: there is none. */
 int64_t tls_end_s(struct tls *tls);
 void tls_expiry(struct tls *tls, struct tls_expiry *expiry);
+/* Return when the first CA in any of the files expires, or 0 if there is none. */
+int64_t tls_ca_end_s(struct tls *tls);
 
 /* Check that members with these same files accept the own certificate as a member's.  If they do
  * not, return false with the reason in WHY (TLS_WHY_SIZE). */
@@ -82,7 +85,7 @@ bool tls_is_own_of_member(struct tls *tls, char *why);
 /* Replace the list of revoked certificates with a copy of this prepared one.  Returns false without
  * memory. */
 bool tls_revoke(struct tls *tls, const struct revocation *revocations, size_t count);
-/* Another number after each call of it. */
+/* Another number after each call of it, and after a reload that has removed a CA. */
 unsigned tls_revoked_revision(struct tls *tls);
 
 #endif

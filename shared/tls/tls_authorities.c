@@ -196,6 +196,28 @@ tls_authorities_role(const struct tls_authorities *authorities, STACK_OF(X509) *
 	return TLS_ROLE_NONE;
 }
 
+static bool
+has_anchor(const struct tls_authorities *authorities, const struct anchor *wanted)
+{
+	for (int i = 0; i < authorities->count; i++) {
+		const struct anchor *anchor = &authorities->anchors[i];
+
+		if (anchor->role == wanted->role && anchor->is_parent == wanted->is_parent &&
+		    are_same_ca(anchor->certificate, wanted->certificate))
+			return true;
+	}
+	return false;
+}
+
+bool
+tls_authorities_cover(const struct tls_authorities *next, const struct tls_authorities *previous)
+{
+	for (int i = 0; i < previous->count; i++)
+		if (!has_anchor(next, &previous->anchors[i]))
+			return false;
+	return true;
+}
+
 /* ---- expiry ---- */
 
 static int64_t
@@ -234,14 +256,29 @@ consider_file(struct tls_expiry *expiry, STACK_OF(X509) * file, enum tls_source 
 			consider(expiry, sk_X509_value(file, i), source);
 }
 
-/* CAs come first: if a certificate expires together with its CA, renewing it does not help. */
-void
-tls_first_expiry(const struct tls_files *files, struct tls_expiry *expiry)
+static void
+consider_cas(const struct tls_files *files, struct tls_expiry *expiry)
 {
 	*expiry = (struct tls_expiry){0};
 	consider_file(expiry, files->members, TLS_SOURCE_MEMBERS);
 	consider_file(expiry, files->authority, TLS_SOURCE_AUTHORITY);
 	consider_file(expiry, files->chain, TLS_SOURCE_CHAIN);
+}
+
+int64_t
+tls_first_ca_end_s(const struct tls_files *files)
+{
+	struct tls_expiry expiry;
+
+	consider_cas(files, &expiry);
+	return expiry.end_s;
+}
+
+/* CAs come first: if a certificate expires together with its CA, renewing it does not help. */
+void
+tls_first_expiry(const struct tls_files *files, struct tls_expiry *expiry)
+{
+	consider_cas(files, expiry);
 	if (files->certificate != NULL)
 		consider(expiry, files->certificate, TLS_SOURCE_OWN);
 }

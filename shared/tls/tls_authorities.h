@@ -33,8 +33,15 @@ void tls_authorities_free(struct tls_authorities *authorities); /* accepts NULL 
 enum tls_role tls_authorities_role(const struct tls_authorities *authorities,
                                    STACK_OF(X509) * chain);
 
+/* Return true if NEXT trusts every CA of PREVIOUS in the same way. */
+bool tls_authorities_cover(const struct tls_authorities *next,
+                           const struct tls_authorities *previous);
+
 /* Find the certificate in FILES that expires first.  One that has a renewed copy with the same
  * subject and key in the same file does not count. */
 void tls_first_expiry(const struct tls_files *files, struct tls_expiry *expiry);
+
+/* Do the same for the CAs only.  Returns its expiry time, or 0 if there are none. */
+int64_t tls_first_ca_end_s(const struct tls_files *files);
 
 #endif

@@ -52,6 +52,12 @@ SSL *tls_engine_new(struct tls *tls, bool is_dialled, const struct address *host
 /* Inside.  Is CERTIFICATE revoked? */
 bool tls_is_revoked(struct tls *tls, X509 *certificate, bool is_member);
 
+/* Return a number that changes when a reload has removed a CA of members or of clients. */
+unsigned tls_trust_revision(struct tls *tls);
+
+/* Inside.  Return true if the CAs that are loaded now accept the peer of SSL in the same role. */
+bool tls_still_trusts(struct tls *tls, SSL *ssl, bool was_member);
+
 /* ---- tls_issue.c ---- */
 
 /* Inside.  Fill ID for CERTIFICATE.  The time of issue is that in the serial number if Synod has

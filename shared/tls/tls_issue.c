@@ -322,6 +322,26 @@ tls_look(const char *file, struct tls_facts *facts, char *why)
 }
 
 bool
+tls_file_contains(const char *file, const uint8_t fingerprint[TLS_FINGERPRINT_SIZE])
+{
+	STACK_OF(X509) *certificates = NULL;
+	char why[TLS_WHY_SIZE];
+	struct certificate_id id;
+	bool is_found = false;
+
+	if (!tls_enter())
+		return false;
+	if (tls_certificates_read(file, &certificates, why) == SYNOD_OK)
+		for (int i = 0; i < sk_X509_num(certificates) && !is_found; i++)
+			is_found = tls_identify(sk_X509_value(certificates, i), &id) &&
+			           memcmp(id.fingerprint, fingerprint, sizeof id.fingerprint) == 0;
+	sk_X509_pop_free(certificates, X509_free);
+	ERR_clear_error();
+	tls_leave();
+	return is_found;
+}
+
+bool
 tls_facts_name_member(const struct tls_facts *facts, const char *name)
 {
 	size_t size = strlen(name);

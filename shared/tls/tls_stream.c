@@ -96,6 +96,7 @@ make_engine(struct tls_stream *stream)
 
 	pthread_once(&once, make_method);
 	stream->checked_revision = tls_revoked_revision(options->tls);
+	stream->trust_revision = tls_trust_revision(options->tls);
 	stream->ssl = tls_engine_new(options->tls, stream->is_dialled,
 	                             checks_host ? &stream->host : NULL, &stream->verdict);
 	if (stream->ssl != NULL && options->allows_nameless)
@@ -204,8 +205,24 @@ fail_by_engine(struct tls_stream *stream, int result)
 	fail(stream, stream->cipher.failed ? SYNOD_NO_MEMORY : SYNOD_UNTRUSTED, reason);
 }
 
+/* Locked, inside. */
+static bool
+has_lost_trust(struct tls_stream *stream)
+{
+	struct tls *tls = stream->transport->options.tls;
+	unsigned revision = tls_trust_revision(tls);
+
+	if (stream->state == TLS_OPEN && !stream->is_distrusted &&
+	    revision != stream->trust_revision) {
+		stream->trust_revision = revision;
+		stream->is_distrusted =
+			!tls_still_trusts(tls, stream->ssl, stream->verdict.is_member);
+	}
+	return stream->is_distrusted;
+}
+
 /* Locked, inside.  The chain was checked in the handshake; since then the peer's own certificate
- * may have been revoked. */
+ * may have been revoked, or its CA removed. */
 static bool
 has_been_revoked(struct tls_stream *stream)
 {
@@ -217,6 +234,8 @@ has_been_revoked(struct tls_stream *stream)
 		return false;
 	certificate = SSL_get0_peer_certificate(stream->ssl);
 	if (certificate != NULL && tls_is_revoked(tls, certificate, stream->verdict.is_member))
+		return true;
+	if (!stream->transport->options.keeps_distrusted && has_lost_trust(stream))
 		return true;
 	stream->checked_revision = revision;
 	return false;
@@ -755,6 +774,24 @@ transport_tls_certificate(struct stream *base, char text[CERTIFICATE_ID_SIZE])
 		tls_leave();
 	}
 	pthread_mutex_unlock(&stream->mutex);
+}
+
+bool
+transport_tls_is_distrusted(struct stream *base)
+{
+	struct tls_stream *stream = (struct tls_stream *)base;
+	bool is_distrusted;
+
+	if (base->ops != &tls_ops || tls_trust_revision(stream->transport->options.tls) == 0)
+		return false;
+	pthread_mutex_lock(&stream->mutex);
+	if (tls_enter()) {
+		has_lost_trust(stream);
+		tls_leave();
+	}
+	is_distrusted = stream->is_distrusted;
+	pthread_mutex_unlock(&stream->mutex);
+	return is_distrusted;
 }
 
 bool

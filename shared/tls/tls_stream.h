@@ -49,6 +49,8 @@ struct tls_stream {
 	SSL *ssl;
 	struct tls_verdict verdict;
 	unsigned checked_revision; /* of the revocations that did not cover the peer */
+	unsigned trust_revision;   /* of the CAs that last accepted the peer */
+	bool is_distrusted;        /* its CA has been removed since the handshake */
 	struct address host;       /* the dialled address */
 	bool is_dialled;
 	enum tls_state state;

@@ -34,6 +34,9 @@ struct transport_tls_options {
 	/* Open streams of a revoked certificate go on until transport_tls_review().  Otherwise no
 	 * more data passes from the moment of the revocation. */
 	bool revokes_on_review;
+	/* The reader closes streams whose CA has been removed: see transport_tls_is_distrusted().
+	 * Otherwise they end like those of a revoked certificate. */
+	bool keeps_distrusted;
 	/* The text for a peer that uses plain text; at most 120 bytes, for released clients. */
 	const char *refusal;
 	/* For other protocols: the bytes to send instead of a REFUSED frame. */
@@ -46,6 +49,9 @@ struct transport *transport_tls_new(const struct transport_tls_options *options)
 /* Write the struct certificate_id of the peer's certificate as text.  TEXT is empty if the peer has
  * shown none, or BASE belongs to another kind of transport. */
 void transport_tls_certificate(struct stream *base, char text[CERTIFICATE_ID_SIZE]);
+
+/* Return true if the CA of the peer's certificate has been removed since the handshake. */
+bool transport_tls_is_distrusted(struct stream *base);
 
 /* Close the streams whose certificate has been revoked since the last call. */
 void transport_tls_review(struct transport *transport);

@@ -9,12 +9,25 @@ take 'The credentials file'
 echo "$BLOCK" >ann/documented
 expect '^value$' synod --credentials ann/documented get /app
 
+run 'Listing certificates'
+printed '^authority/clients  *authority '
+
 cp a/a.crt old.crt
 run 'Expiry and renewal'
 exits 1 cmp a/a.crt old.crt
 on a run 'Expiry and renewal'
 run 'Renewing the CAs'
 expect '^value$' synod --credentials ann/credentials -e 10.0.0.1:7400 get /app
+
+run 'Rotating the CAs'
+run_on 'a b c' 'Rotating the CAs'
+for _ in switch finish; do
+	run 'Rotating the CAs'
+	for name in a b c; do on "$name" again 'Rotating the CAs' 2; done
+done
+run 'Rotating the CAs'
+printed '^c  *new  *new  *ready$'
+expect '^value$' synod --credentials ann/credentials get /app
 
 run Revocation
 printed ^/synod/revoked/

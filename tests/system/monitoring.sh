@@ -46,6 +46,8 @@ figures_exist() {
 	# A year from now, less the moment that has passed.
 	awk -v now="$EPOCHSECONDS" '$1 == "synod_member_certificate_ends" { days = ($2 - now) / 86400 }
 		END { exit !(days > 360 && days < 367) }' "$out/metrics"
+	awk -v now="$EPOCHSECONDS" '$1 == "synod_ca_expiry_timestamp_seconds" { days = ($2 - now) / 86400 }
+		END { exit !(days > 3645 && days < 3651) }' "$out/metrics"
 	[ "$(awk '$1 == "synod_disk_reserve_bytes" { print $2 }' "$out/metrics")" = 67108864 ]
 }
 

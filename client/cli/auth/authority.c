@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,14 +13,18 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "client/cli/auth/issued.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
+#include "shared/base/array.h"
 #include "shared/base/error.h"
 #include "shared/net/endpoints.h"
 
 #define DAY_S       86400
 #define AUTHORITY_S (INT64_C(3650) * DAY_S)
 #define SKEW_S      DAY_S /* clocks of other machines may be so late */
+
+const char *const authority_cas[AUTHORITY_CA_COUNT] = {"members", "clients"};
 
 /* ---- members as they are named ---- */
 
@@ -117,16 +122,30 @@ authority_read_members(const struct cli *cli, const char *text,
 
 /* ---- files ---- */
 
-static int
-make_directory(const char *path)
+int
+authority_make_directory(const char *path)
 {
 	return mkdir(path, 0700) == 0 || errno == EEXIST ? 0 : cli_fail_system(path, errno);
 }
 
+/* The steps of a CA rotation rely on the order in which files reach the disk. */
+static void
+sync_parent(const char *path)
+{
+	char *copy = must_copy(path);
+	int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (fd >= 0) {
+		fsync(fd);
+		close(fd);
+	}
+	free(copy);
+}
+
 /* The file is replaced by a rename, so that a reader never sees half of it.  A
  * symbolic link stays: the file that it points to is replaced. */
-static int
-write_file(const char *path, const void *bytes, size_t size)
+int
+authority_write_file(const char *path, const void *bytes, size_t size)
 {
 	char *resolved = realpath(path, NULL);
 	const char *target = resolved != NULL ? resolved : path;
@@ -142,6 +161,8 @@ write_file(const char *path, const void *bytes, size_t size)
 		if (fd < 0 || write(fd, bytes, size) != (ssize_t)size || fsync(fd) != 0 ||
 		    rename(draft, target) != 0)
 			code = cli_fail_system(path, errno != 0 ? errno : EIO);
+		else
+			sync_parent(target);
 	}
 	if (fd >= 0)
 		close(fd);
@@ -150,8 +171,8 @@ write_file(const char *path, const void *bytes, size_t size)
 	return code;
 }
 
-static int
-copy_file(const char *from, const char *to)
+int
+authority_copy_file(const char *from, const char *to)
 {
 	uint8_t *bytes;
 	size_t size;
@@ -159,7 +180,9 @@ copy_file(const char *from, const char *to)
 
 	if (files_read(from, 1, &bytes, &size) != FILES_READ)
 		return cli_fail_system(from, errno != 0 ? errno : EIO);
-	code = write_file(to, bytes, size);
+	code = authority_write_file(to, bytes, size);
+	if (size > 0)
+		explicit_bzero(bytes, size); /* it may be a key */
 	free(bytes);
 	return code;
 }
@@ -182,6 +205,44 @@ char *
 authority_certificate(const char *directory, const char *name)
 {
 	return must_format("%s/%s/%s.crt", directory, name, name);
+}
+
+static int
+compare_names(const void *a, const void *b)
+{
+	return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+char **
+authority_names(const char *directory)
+{
+	DIR *entries = opendir(directory);
+	struct dirent *entry;
+	size_t count = 0, capacity = 0;
+	char **names = NULL;
+
+	ARRAY_RESERVE(names, capacity, 1);
+	while (entries != NULL && (entry = readdir(entries)) != NULL) {
+		char *path = authority_certificate(directory, entry->d_name);
+
+		ARRAY_RESERVE(names, capacity, count + 2);
+		if (entry->d_name[0] != '.' && access(path, F_OK) == 0)
+			names[count++] = must_copy(entry->d_name);
+		free(path);
+	}
+	if (entries != NULL)
+		closedir(entries);
+	qsort(names, count, sizeof *names, compare_names);
+	names[count] = NULL;
+	return names;
+}
+
+void
+authority_names_free(char **names)
+{
+	for (size_t i = 0; names[i] != NULL; i++)
+		free(names[i]);
+	free(names);
 }
 
 char *
@@ -207,9 +268,28 @@ authority_quote(const char *path)
 
 /* ---- issuing ---- */
 
+int64_t
+authority_end_s(unsigned days)
+{
+	return time(NULL) + (int64_t)days * DAY_S;
+}
+
+const char *
+authority_role_of(const char *ca_name)
+{
+	for (size_t i = 0; i < AUTHORITY_CA_COUNT; i++) {
+		char prefix[32];
+		int length = snprintf(prefix, sizeof prefix, "Synod %s ", authority_cas[i]);
+
+		if (strncmp(ca_name, prefix, (size_t)length) == 0)
+			return authority_cas[i];
+	}
+	return NULL;
+}
+
 /* PATH.crt, and PATH.key unless ORDER has one. */
 static int
-issue(const struct tls_order *order, const char *path)
+issue(const char *directory, const struct tls_order *order, const char *path)
 {
 	struct buffer certificate = BUFFER_EMPTY, key = BUFFER_EMPTY;
 	char *certificate_path = must_format("%s.crt", path);
@@ -221,10 +301,14 @@ issue(const struct tls_order *order, const char *path)
 		code = cli_refuse(order->name, error, why,
 		                  "certificates must be issued in the directory that `synod init` "
 		                  "created, by the user that owns it; see --dir");
-	if (code == 0 && order->key == NULL)
-		code = write_file(key_path, key.bytes, key.size);
 	if (code == 0)
-		code = write_file(certificate_path, certificate.bytes, certificate.size);
+		issued_record(directory, certificate_path); /* an earlier release kept no copy */
+	if (code == 0 && order->key == NULL)
+		code = authority_write_file(key_path, key.bytes, key.size);
+	if (code == 0)
+		code = authority_write_file(certificate_path, certificate.bytes, certificate.size);
+	if (code == 0)
+		issued_record(directory, certificate_path);
 	if (key.size > 0)
 		explicit_bzero(key.bytes, key.size);
 	buffer_fini(&certificate);
@@ -234,18 +318,26 @@ issue(const struct tls_order *order, const char *path)
 	return code;
 }
 
-static int
-found_one(const char *directory, const char *whose, unsigned mark)
+int
+authority_create_ca(const char *directory, const char *whose, unsigned mark, const char *stem)
 {
 	char *name = must_format("Synod %s %06x", whose, mark);
-	char *path = must_format("%s/authority/%s", directory, whose);
 	const struct tls_order order = {.use = TLS_USE_AUTHORITY,
 	                                .name = name,
 	                                .begin_s = time(NULL) - SKEW_S,
 	                                .end_s = time(NULL) + AUTHORITY_S};
-	int code = issue(&order, path);
+	int code = issue(directory, &order, stem);
 
 	free(name);
+	return code;
+}
+
+static int
+found_one(const char *directory, const char *whose, unsigned mark)
+{
+	char *path = must_format("%s/authority/%s", directory, whose);
+	int code = authority_create_ca(directory, whose, mark, path);
+
 	free(path);
 	return code;
 }
@@ -255,14 +347,14 @@ authority_found(const char *directory)
 {
 	char *path = must_format("%s/authority", directory);
 	unsigned mark = 0;
-	int code = make_directory(directory);
+	int code = authority_make_directory(directory);
 
 	if (code == 0 && !is_empty(directory))
 		code = cli_refuse(directory, SYNOD_EXISTS, "the directory is not empty",
 		                  "choose a new directory; use `synod cert` to add to one that "
 		                  "`synod init` created");
 	if (code == 0)
-		code = make_directory(path);
+		code = authority_make_directory(path);
 	/* Ensembles are told apart by it, where a certificate is refused. */
 	if (code == 0 && getrandom(&mark, 3, 0) != 3)
 		code = cli_fail_system("getrandom", errno);
@@ -276,8 +368,7 @@ authority_found(const char *directory)
 
 /* NAME with its certificate by the authority WHOSE, and that of members to know them by. */
 static int
-add(const char *directory, const char *name, const char *whose, struct tls_order order,
-    unsigned days)
+add(const char *directory, const char *name, const char *whose, struct tls_order order, bool is_new)
 {
 	char *place = must_format("%s/%s", directory, name);
 	char *path = must_format("%s/%s", place, name);
@@ -291,24 +382,26 @@ add(const char *directory, const char *name, const char *whose, struct tls_order
 	order.authority = authority;
 	order.authority_key = authority_key;
 	order.begin_s = time(NULL) - SKEW_S;
-	order.end_s = time(NULL) + (int64_t)days * DAY_S;
 	if (strcmp(name, "authority") == 0)
 		code = cli_refuse(name, SYNOD_EXISTS, "this name is reserved for the CA directory",
+		                  "choose another name");
+	else if (strcmp(name, "members") == 0 ||
+	         (order.use == TLS_USE_MEMBER && strcmp(name, "clients") == 0))
+		code = cli_refuse(name, SYNOD_EXISTS, "this name is reserved for the CA's file",
 		                  "choose another name");
 	else if (access(authority_key, R_OK) != 0)
 		code = cli_refuse(directory, SYNOD_NOT_FOUND, "no CA found in this directory",
 		                  "use --dir to give the directory that `synod init` created");
-	else if (order.key == NULL && mkdir(place, 0700) != 0)
-		code = errno == EEXIST
-		               ? cli_refuse(
-					 place, SYNOD_EXISTS,
-					 "a certificate with this name already exists",
-					 "renew it with `synod cert renew`, or choose another name")
-		               : cli_fail_system(place, errno);
+	else if (is_new && mkdir(place, 0700) != 0)
+		code = errno == EEXIST ? cli_refuse(place, SYNOD_EXISTS,
+		                                    "a certificate with this name already exists",
+		                                    "extend it with `synod cert renew`, or use "
+		                                    "--force to replace it and its key")
+		                       : cli_fail_system(place, errno);
 	if (code == 0)
-		code = issue(&order, path);
+		code = issue(directory, &order, path);
 	if (code == 0)
-		code = copy_file(members, copy);
+		code = authority_copy_file(members, copy);
 	free(place);
 	free(path);
 	free(authority);
@@ -350,21 +443,22 @@ configuration_of(const struct place_of_member *member, const char *peers)
 	return text;
 }
 
-int
-authority_add_member(const char *directory, const struct place_of_member *member, const char *peers,
-                     unsigned days)
+static int
+write_member(const char *directory, const struct place_of_member *member, const char *peers,
+             unsigned days, bool is_new)
 {
-	const struct tls_order order = {.use = TLS_USE_MEMBER, .hosts = member->host};
+	const struct tls_order order = {
+		.use = TLS_USE_MEMBER, .hosts = member->host, .end_s = authority_end_s(days)};
 	char *clients = must_format("%s/authority/clients.crt", directory);
 	char *copy = must_format("%s/%s/clients.crt", directory, member->name);
 	char *file = must_format("%s/%s/synod.conf", directory, member->name);
 	char *text = configuration_of(member, peers);
-	int code = add(directory, member->name, "members", order, days);
+	int code = add(directory, member->name, "members", order, is_new);
 
 	if (code == 0)
-		code = copy_file(clients, copy);
+		code = authority_copy_file(clients, copy);
 	if (code == 0)
-		code = write_file(file, text, strlen(text));
+		code = authority_write_file(file, text, strlen(text));
 	free(clients);
 	free(copy);
 	free(file);
@@ -372,12 +466,32 @@ authority_add_member(const char *directory, const struct place_of_member *member
 	return code;
 }
 
-/* ---- clients ---- */
+int
+authority_add_member(const char *directory, const struct place_of_member *member, const char *peers,
+                     unsigned days)
+{
+	return write_member(directory, member, peers, days, true);
+}
 
 int
-authority_add_client(const char *directory, const char *name, const char *endpoints, unsigned days)
+authority_replace_member(const char *directory, const struct place_of_member *member, unsigned days)
 {
-	const struct tls_order order = {.use = TLS_USE_CLIENT};
+	char *file = must_format("%s/%s/synod.conf", directory, member->name);
+	char *old = must_format("%s.old", file);
+	int code = access(file, F_OK) == 0 ? authority_copy_file(file, old) : 0;
+
+	free(file);
+	free(old);
+	return code == 0 ? write_member(directory, member, NULL, days, false) : code;
+}
+
+/* ---- clients ---- */
+
+static int
+write_client(const char *directory, const char *name, const char *endpoints, unsigned days,
+             bool is_new)
+{
+	const struct tls_order order = {.use = TLS_USE_CLIENT, .end_s = authority_end_s(days)};
 	char *file = must_format("%s/%s/credentials", directory, name);
 	char *text = must_format("# Credentials of '%s'. Use synod --credentials FILE, or "
 	                         "SYNOD_CREDENTIALS=FILE for any client.\n"
@@ -386,19 +500,32 @@ authority_add_client(const char *directory, const char *name, const char *endpoi
 	                         "certificate = %s.crt\n"
 	                         "key = %s.key\n",
 	                         name, endpoints, name, name);
-	int code = add(directory, name, "clients", order, days);
+	int code = add(directory, name, "clients", order, is_new);
 
 	if (code == 0)
-		code = write_file(file, text, strlen(text));
+		code = authority_write_file(file, text, strlen(text));
 	free(file);
 	free(text);
 	return code;
 }
 
+int
+authority_add_client(const char *directory, const char *name, const char *endpoints, unsigned days)
+{
+	return write_client(directory, name, endpoints, days, true);
+}
+
+int
+authority_replace_client(const char *directory, const char *name, const char *endpoints,
+                         unsigned days)
+{
+	return write_client(directory, name, endpoints, days, false);
+}
+
 /* ---- renewing ---- */
 
 int
-authority_renew(const char *directory, const char *name, const char *host, unsigned days)
+authority_renew(const char *directory, const char *name, const char *host, int64_t end_s)
 {
 	char *path = authority_certificate(directory, name);
 	char *key = must_format("%s/%s/%s.key", directory, name, name);
@@ -413,11 +540,13 @@ authority_renew(const char *directory, const char *name, const char *host, unsig
 		                  "this is a client certificate, which has no address",
 		                  "use `synod cert renew NAME` without --member");
 	} else {
-		struct tls_order order = {
-			.use = facts.use, .hosts = host != NULL ? host : facts.hosts, .key = key};
+		struct tls_order order = {.use = facts.use,
+		                          .hosts = host != NULL ? host : facts.hosts,
+		                          .key = key,
+		                          .end_s = end_s};
 
 		code = add(directory, name, facts.use == TLS_USE_MEMBER ? "members" : "clients",
-		           order, days);
+		           order, false);
 	}
 	free(path);
 	free(key);
@@ -446,24 +575,37 @@ authority_renew_ca(const char *directory, const char *whose)
 		                  "this CA was not created by `synod init`",
 		                  "renew it with the tool that created it");
 	else
-		code = issue(&order, path);
+		code = issue(directory, &order, path);
 	free(path);
 	free(certificate);
 	free(key);
 	return code;
 }
 
-int
-authority_copy_ca(const char *directory, const char *whose, const char *name)
+static int
+copy_ca(const char *directory, const char *whose, const char *name, bool prints_path)
 {
 	char *from = must_format("%s/authority/%s.crt", directory, whose);
 	char *to = must_format("%s/%s/%s.crt", directory, name, whose);
 	bool is_needed = strcmp(name, whose) != 0 && access(to, F_OK) == 0;
-	int code = is_needed ? copy_file(from, to) : 0;
+	int code = is_needed ? authority_copy_file(from, to) : 0;
 
-	if (is_needed && code == 0)
+	if (is_needed && code == 0 && prints_path)
 		puts(to);
 	free(from);
 	free(to);
+	return code;
+}
+
+int
+authority_distribute_cas(const char *directory, bool prints_paths)
+{
+	char **names = authority_names(directory);
+	int code = 0;
+
+	for (size_t i = 0; names[i] != NULL; i++)
+		for (size_t k = 0; k < AUTHORITY_CA_COUNT && code == 0; k++)
+			code = copy_ca(directory, authority_cas[k], names[i], prints_paths);
+	authority_names_free(names);
 	return code;
 }

@@ -3,6 +3,7 @@
  *
  *     authority/members.crt members.key    vouches for members
  *     authority/clients.crt clients.key    vouches for clients
+ *     authority/issued/ rotation/          see issued.h and rotation.h
  *     NAME/                                all that a member, or a client, needs to start:
  *         NAME.crt NAME.key members.crt    in either
  *         synod.conf clients.crt           a member's
@@ -19,6 +20,13 @@
 
 #define AUTHORITY_MEMBERS_MAX 7 /* that vote */
 #define AUTHORITY_DAYS        365
+
+enum {
+	AUTHORITY_MEMBERS_CA,
+	AUTHORITY_CLIENTS_CA,
+	AUTHORITY_CA_COUNT
+};
+extern const char *const authority_cas[AUTHORITY_CA_COUNT]; /* "members" and "clients" */
 
 /* A member as --member names it. */
 struct place_of_member {
@@ -44,17 +52,39 @@ int authority_add_member(const char *directory, const struct place_of_member *me
 int authority_add_client(const char *directory, const char *name, const char *endpoints,
                          unsigned days);
 
+/* Do the same with a new key, for a name that already has a directory.  A member's configuration
+ * becomes that of one that joins, and the previous one is kept as synod.conf.old. */
+int authority_replace_member(const char *directory, const struct place_of_member *member,
+                             unsigned days);
+int authority_replace_client(const char *directory, const char *name, const char *endpoints,
+                             unsigned days);
+
 /* Certificates with another end, for the same key.  HOST: where a member is reached from now on;
  * NULL: where it was. */
-int authority_renew(const char *directory, const char *name, const char *host, unsigned days);
+int authority_renew(const char *directory, const char *name, const char *host, int64_t end_s);
 
 /* Give the CA of "members" or "clients" a new certificate.  Its name and key stay, so the
  * certificates that it has issued remain valid. */
 int authority_renew_ca(const char *directory, const char *whose);
-/* Update the copy of that certificate in the directory of NAME, if there is one, and print its
- * path.
- */
-int authority_copy_ca(const char *directory, const char *whose, const char *name);
+/* Create a CA for WHOSE in STEM.crt and STEM.key.  MARK makes its name unique. */
+int authority_create_ca(const char *directory, const char *whose, unsigned mark, const char *stem);
+/* Update the copies of the CAs' certificates in the directories of all members and clients. */
+int authority_distribute_cas(const char *directory, bool prints_paths);
+
+/* Create a private directory unless it exists; replace a file atomically and durably. */
+int authority_make_directory(const char *path);
+int authority_write_file(const char *path, const void *bytes, size_t size);
+int authority_copy_file(const char *from, const char *to);
+
+/* Return the time DAYS from now. */
+int64_t authority_end_s(unsigned days);
+
+/* Return "members" or "clients" if CA_NAME is that of a CA that Synod has created, else NULL. */
+const char *authority_role_of(const char *ca_name);
+
+/* Return the sorted names that have a certificate in DIRECTORY, followed by NULL. */
+char **authority_names(const char *directory);
+void authority_names_free(char **names);
 
 /* "DIRECTORY/NAME/NAME.crt", to be freed. */
 char *authority_certificate(const char *directory, const char *name);

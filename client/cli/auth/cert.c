@@ -1,6 +1,6 @@
 /* `synod cert`: certificates of the directory that `synod init` made. */
-#include <dirent.h>
-#include <inttypes.h>
+#include "client/cli/auth/cert.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,19 +9,14 @@
 
 #include "client/base/credentials.h"
 #include "client/cli/auth/authority.h"
-#include "client/cli/auth/revoke.h"
+#include "client/cli/auth/issued.h"
+#include "client/cli/auth/rotation.h"
 #include "client/cli/util/files.h"
-#include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
-#include "client/cli/util/table.h"
 #include "shared/base/error.h"
 #include "shared/protocol/access.h"
 
-#define DAY_S       86400
-#define SOON_S      (30 * DAY_S)
-#define NAMES_MAX   4096
-#define FINGERPRINT (2 * TLS_FINGERPRINT_SIZE + 1)
-#define ASK_MS      1000 /* unless --timeout says otherwise: an ensemble may not have begun yet */
+#define ASK_MS 1000 /* unless --timeout says otherwise: an ensemble may not have begun yet */
 
 static const char *
 directory_of(const struct cli *cli)
@@ -29,18 +24,11 @@ directory_of(const struct cli *cli)
 	return cli->options.given[OPTION_DIR] ? cli->options.text[OPTION_DIR] : ".";
 }
 
-static unsigned
-days_of(const struct cli *cli)
+unsigned
+cert_days(const struct cli *cli)
 {
 	return cli->options.given[OPTION_DAYS] ? (unsigned)cli->options.number[OPTION_DAYS]
 	                                       : AUTHORITY_DAYS;
-}
-
-static void
-write_hex(const uint8_t fingerprint[TLS_FINGERPRINT_SIZE], char text[FINGERPRINT])
-{
-	for (unsigned i = 0; i < TLS_FINGERPRINT_SIZE; i++)
-		snprintf(text + 2 * i, 3, "%02x", fingerprint[i]);
 }
 
 /* ---- issue ---- */
@@ -65,6 +53,54 @@ endpoints_of(const struct cli *cli, const char *directory)
 }
 
 static void update_endpoints(struct cli *cli, const char *directory, char **endpoints);
+static int open_briefly(struct cli *cli, const char *directory);
+static struct synod_members *find_members(struct cli *cli, const char *directory);
+
+/* Return true if the ensemble says that no member with this NAME is running or expected back. */
+static bool
+is_free_member_name(struct cli *cli, const char *directory, const char *name)
+{
+	struct synod_members *members = find_members(cli, directory);
+	bool is_free = members != NULL;
+
+	for (size_t i = 0; is_free && i < members->member_count; i++) {
+		const struct synod_member *member = &members->members[i];
+
+		is_free = strcmp(member->name, name) != 0 || member->standing == SYNOD_GONE ||
+		          member->standing == SYNOD_INVITED;
+	}
+	synod_members_free(members);
+	return is_free;
+}
+
+/* Return true if NAME has a certificate for USE that a new one may replace. */
+static bool
+may_replace(struct cli *cli, const char *directory, const char *name, enum tls_use use)
+{
+	char *path = authority_certificate(directory, name);
+	char why[TLS_WHY_SIZE], fingerprint[ISSUED_HEX_SIZE];
+	struct revoke_list revoked = {0};
+	bool is_forced = cli->options.given[OPTION_FORCE], is_valid, is_allowed;
+	struct tls_facts facts;
+	int error = tls_look(path, &facts, why);
+
+	free(path);
+	if (error != SYNOD_OK || facts.use != use)
+		return false;
+	if (open_briefly(cli, directory) == SYNOD_OK && cli->synod != NULL)
+		revoke_list_read(cli->synod, &revoked);
+	is_valid = facts.end_s > time(NULL) && !revoke_list_covers(&revoked, &facts);
+	revoke_list_fini(&revoked);
+	is_allowed = is_forced || (use == TLS_USE_MEMBER ? is_free_member_name(cli, directory, name)
+	                                                 : !is_valid);
+	issued_format_fingerprint(facts.fingerprint, fingerprint);
+	if (is_allowed && is_valid && !cli->quiet)
+		cli_warn(name,
+		         "the previous certificate stays valid until you run `synod cert revoke "
+		         "%.*s`",
+		         ISSUED_ID_DIGITS, fingerprint);
+	return is_allowed;
+}
 
 static int
 issue_member(struct cli *cli, const char *directory)
@@ -75,7 +111,9 @@ issue_member(struct cli *cli, const char *directory)
 	int code = count == 0 ? EXIT_USAGE : 0;
 
 	for (unsigned i = 0; i < count && code == 0; i++)
-		code = authority_add_member(directory, &members[i], NULL, days_of(cli));
+		code = may_replace(cli, directory, members[i].name, TLS_USE_MEMBER)
+		               ? authority_replace_member(directory, &members[i], cert_days(cli))
+		               : authority_add_member(directory, &members[i], NULL, cert_days(cli));
 	if (code)
 		return code;
 	place = authority_quote(directory);
@@ -114,7 +152,9 @@ issue(struct cli *cli, const char *directory, const char *name)
 	endpoints = endpoints_of(cli, directory);
 	if (!cli->options.given[OPTION_ENDPOINTS])
 		update_endpoints(cli, directory, &endpoints);
-	code = authority_add_client(directory, name, endpoints, days_of(cli));
+	code = may_replace(cli, directory, name, TLS_USE_CLIENT)
+	               ? authority_replace_client(directory, name, endpoints, cert_days(cli))
+	               : authority_add_client(directory, name, endpoints, cert_days(cli));
 	path = must_format("%s/%s/credentials", directory, name);
 	quoted = authority_quote(path);
 	if (code == 0)
@@ -128,61 +168,24 @@ issue(struct cli *cli, const char *directory, const char *name)
 /* ---- all that there are ---- */
 
 static int
-compare_names(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
-/* The names of those with a certificate; returns how many, with a NULL behind them. */
-static size_t
-find_names(const char *directory, char **names)
-{
-	DIR *entries = opendir(directory);
-	struct dirent *entry;
-	size_t count = 0;
-
-	while (entries != NULL && count < NAMES_MAX && (entry = readdir(entries)) != NULL) {
-		char *path = authority_certificate(directory, entry->d_name);
-
-		if (entry->d_name[0] != '.' && access(path, F_OK) == 0)
-			names[count++] = must_copy(entry->d_name);
-		free(path);
-	}
-	if (entries != NULL)
-		closedir(entries);
-	qsort(names, count, sizeof *names, compare_names);
-	return count;
-}
-
-static int
 for_all(struct cli *cli, const char *directory,
         int (*visit)(struct cli *cli, const char *directory, const char *name, void *context),
         void *context)
 {
-	char **names = must_calloc(NAMES_MAX, sizeof *names);
-	size_t count = find_names(directory, names);
+	char **names = authority_names(directory);
 	int code = 0;
 
-	if (count == 0)
+	if (names[0] == NULL)
 		code = cli_refuse(directory, SYNOD_NOT_FOUND,
 		                  "no certificates found in this directory",
 		                  "use --dir to give the directory that `synod init` created");
-	for (size_t i = 0; i < count; i++) {
-		if (code == 0)
-			code = visit(cli, directory, names[i], context);
-		free(names[i]);
-	}
-	free(names);
+	for (size_t i = 0; names[i] != NULL && code == 0; i++)
+		code = visit(cli, directory, names[i], context);
+	authority_names_free(names);
 	return code;
 }
 
 /* ---- what the ensemble believes no more ---- */
-
-struct revoked {
-	bool has_asked;
-	unsigned renewed_count;
-	struct revoke_list list;
-};
 
 /* Credentials without a word on encryption lead to no ensemble that has certificates. */
 static bool
@@ -197,16 +200,31 @@ has_ensemble(const char *file)
 	return result;
 }
 
+char *
+cert_fallback_credentials(const struct cli *cli, const char *directory)
+{
+	char *file = must_format("%s/admin/credentials", directory);
+
+	if (cli->options.text[OPTION_CREDENTIALS] == NULL && getenv("SYNOD_CREDENTIALS") == NULL &&
+	    access(file, R_OK) == 0)
+		return file;
+	free(file);
+	return NULL;
+}
+
 /* As whoever asks, or else as the administrator whom `synod init` has made. */
 static int
 open_briefly(struct cli *cli, const char *directory)
 {
-	struct synod_options options = cli_synod_options(cli);
-	char *file = must_format("%s/admin/credentials", directory);
+	struct synod_options options;
+	char *file;
 	int error = SYNOD_OK;
 
-	if (options.credentials == NULL && getenv("SYNOD_CREDENTIALS") == NULL &&
-	    access(file, R_OK) == 0)
+	if (cli->synod != NULL)
+		return SYNOD_OK;
+	options = cli_synod_options(cli);
+	file = cert_fallback_credentials(cli, directory);
+	if (file != NULL)
 		options.credentials = file;
 	options.endpoints = cli->options.text[OPTION_ENDPOINTS]; /* or those of the credentials */
 	if (!cli->options.given[OPTION_TIMEOUT])
@@ -217,9 +235,8 @@ open_briefly(struct cli *cli, const char *directory)
 	return error;
 }
 
-/* Once, when there is a certificate that it is about. */
-static void
-find_revoked(struct cli *cli, struct revoked *revoked)
+void
+cert_find_revoked(struct cli *cli, struct revoked *revoked)
 {
 	char problem[512] = "";
 	int error = SYNOD_OK;
@@ -245,18 +262,16 @@ is_revoked(const struct revoked *revoked, const struct tls_facts *facts)
 
 /* ---- endpoints after a change of members ---- */
 
-/* Return true if the synod.conf of some member in DIRECTORY has TEXT, or, with IS_LACKING, does
- * not.
- */
+/* Return true if FILE of some member in DIRECTORY has TEXT, or, with IS_LACKING, does not. */
 static bool
-some_configuration(const char *directory, const char *text, bool is_lacking)
+some_configuration(const char *directory, const char *file, const char *text, bool is_lacking)
 {
-	char **names = must_calloc(NAMES_MAX, sizeof *names);
-	size_t count = find_names(directory, names), size;
+	char **names = authority_names(directory);
 	bool is_found = false;
+	size_t size;
 
-	for (size_t i = 0; i < count; i++) {
-		char *path = must_format("%s/%s/synod.conf", directory, names[i]);
+	for (size_t i = 0; names[i] != NULL; i++) {
+		char *path = must_format("%s/%s/%s", directory, names[i], file);
 		uint8_t *bytes;
 
 		if (files_read(path, 1, &bytes, &size) == FILES_READ) {
@@ -266,17 +281,30 @@ some_configuration(const char *directory, const char *text, bool is_lacking)
 			free(bytes);
 		}
 		free(path);
-		free(names[i]);
 	}
-	free(names);
+	authority_names_free(names);
 	return is_found;
+}
+
+/* Return the members, or NULL if the ensemble does not respond at once. */
+static struct synod_members *
+find_members(struct cli *cli, const char *directory)
+{
+	unsigned timeout_ms = cli->options.given[OPTION_TIMEOUT] ? cli_timeout_ms(cli) : ASK_MS;
+	struct synod_members *members = NULL;
+
+	if (open_briefly(cli, directory) != SYNOD_OK || cli->synod == NULL ||
+	    synod_members(cli->synod, timeout_ms, &members) != SYNOD_OK)
+		return NULL;
+	return members;
 }
 
 static bool
 is_former_member(const char *directory, const struct synod_members *members, const char *address)
 {
 	char *line = must_format("\nclients = \"%s\"", address);
-	bool is_former = some_configuration(directory, line, false);
+	bool is_former = some_configuration(directory, "synod.conf", line, false) ||
+	                 some_configuration(directory, "synod.conf.old", line, false);
 
 	for (size_t i = 0; i < members->member_count; i++)
 		if (members->members[i].client_address != NULL &&
@@ -314,11 +342,9 @@ update_endpoints(struct cli *cli, const char *directory, char **endpoints)
 	bool is_outdated = false;
 	char *copy, *rest;
 
-	if (!some_configuration(directory, "\npeers = ", true) || /* no member has joined */
-	    open_briefly(cli, directory) != SYNOD_OK || cli->synod == NULL ||
-	    synod_members(cli->synod,
-	                  cli->options.given[OPTION_TIMEOUT] ? cli_timeout_ms(cli) : ASK_MS,
-	                  &members) != SYNOD_OK)
+	if (some_configuration(directory, "synod.conf", "\npeers = ", true)) /* one has joined */
+		members = find_members(cli, directory);
+	if (members == NULL)
 		return;
 	rest = copy = must_copy(*endpoints);
 	while (rest != NULL && !is_outdated)
@@ -340,12 +366,27 @@ static int
 renew(struct cli *cli, const char *directory, const char *name, const char *host)
 {
 	char *path = authority_certificate(directory, name);
-	int code = authority_renew(directory, name, host, days_of(cli));
+	int code = authority_renew(directory, name, host, authority_end_s(cert_days(cli)));
 
 	if (code == 0)
 		puts(path);
 	free(path);
 	return code;
+}
+
+/* Return true if a rotation has left the certificate behind with a CA that no longer issues. */
+static bool
+is_from_former_ca(const char *directory, const struct tls_facts *facts)
+{
+	const char *whose = authority_role_of(facts->issuer);
+	char *path = must_format("%s/authority/%s.crt", directory, whose != NULL ? whose : "");
+	char why[TLS_WHY_SIZE];
+	struct tls_facts ca;
+	bool is_former = whose != NULL && tls_look(path, &ca, why) == SYNOD_OK &&
+	                 strcmp(ca.name, facts->issuer) != 0;
+
+	free(path);
+	return is_former;
 }
 
 /* Who was shut out stays out, unless he is named. */
@@ -360,58 +401,47 @@ renew_if_soon(struct cli *cli, const char *directory, const char *name, void *co
 	free(path);
 	if (error != SYNOD_OK)
 		return cli_refuse(name, error, why, "replace this file, or remove it");
-	if (facts.end_s - time(NULL) >= SOON_S)
+	if (facts.end_s - time(NULL) >= CERT_SOON_S || is_from_former_ca(directory, &facts))
 		return 0;
-	find_revoked(cli, context);
+	cert_find_revoked(cli, context);
 	if (is_revoked(context, &facts))
 		return 0;
 	((struct revoked *)context)->renewed_count++;
 	return renew(cli, directory, name, NULL);
 }
 
-static const char *const ca_names[] = {"members", "clients"};
-
-#define CA_COUNT (sizeof ca_names / sizeof *ca_names)
-
 /* No certificate lasts longer than its CA, so a renewal falls short during the CA's last year. */
 static void
 warn_of_expiring_cas(const char *directory)
 {
-	for (size_t i = 0; i < CA_COUNT; i++) {
-		char *path = must_format("%s/authority/%s.crt", directory, ca_names[i]);
+	for (size_t i = 0; i < AUTHORITY_CA_COUNT; i++) {
+		char *path = must_format("%s/authority/%s.crt", directory, authority_cas[i]);
 		char why[TLS_WHY_SIZE];
 		struct tls_facts facts;
 
 		if (tls_look(path, &facts, why) == SYNOD_OK &&
-		    facts.end_s - time(NULL) < (int64_t)AUTHORITY_DAYS * DAY_S)
-			cli_warn(path,
-			         "this CA expires within a year: run `synod cert renew authority`");
+		    facts.end_s - time(NULL) < (int64_t)AUTHORITY_DAYS * CERT_DAY_S)
+			cli_warn(path, "this CA expires within a year: run `synod cert renew "
+			               "authority` or `synod cert rotate start`");
 		free(path);
 	}
 }
 
 static int
-copy_cas(struct cli *cli, const char *directory, const char *name, void *context)
-{
-	int code = 0;
-
-	(void)cli;
-	(void)context;
-	for (size_t i = 0; i < CA_COUNT && code == 0; i++)
-		code = authority_copy_ca(directory, ca_names[i], name);
-	return code;
-}
-
-static int
 renew_cas(struct cli *cli, const char *directory)
 {
-	int code = 0;
+	struct rotation rotation;
+	int code;
 
 	if (cli->options.given[OPTION_DAYS])
 		return cli_usage(cli, "CAs are always renewed for 10 years: omit --days");
-	for (size_t i = 0; i < CA_COUNT && code == 0; i++)
-		code = authority_renew_ca(directory, ca_names[i]);
-	return code == 0 ? for_all(cli, directory, copy_cas, NULL) : code;
+	code = rotation_read(directory, &rotation);
+	if (code == 0 && rotation_is_running(&rotation))
+		return cli_refuse(directory, SYNOD_CONFLICT, "the CAs are being rotated",
+		                  "finish or cancel that first; see `synod cert rotate`");
+	for (size_t i = 0; i < AUTHORITY_CA_COUNT && code == 0; i++)
+		code = authority_renew_ca(directory, authority_cas[i]);
+	return code == 0 ? authority_distribute_cas(directory, true) : code;
 }
 
 static int
@@ -437,141 +467,6 @@ renew_members(struct cli *cli, const char *directory)
 
 	for (unsigned i = 0; i < count && code == 0; i++)
 		code = renew(cli, directory, members[i].name, members[i].host);
-	return code;
-}
-
-/* ---- ls and show ---- */
-
-static const char *
-word_for(enum tls_use use)
-{
-	return use == TLS_USE_MEMBER ? "member" : use == TLS_USE_CLIENT ? "client" : "authority";
-}
-
-static void
-format_day(int64_t at_s, char text[16])
-{
-	time_t at = at_s;
-	struct tm parts;
-
-	if (gmtime_r(&at, &parts) == NULL || strftime(text, 16, "%Y-%m-%d", &parts) == 0)
-		snprintf(text, 16, "?");
-}
-
-struct view {
-	struct table table;
-	struct revoked revoked;
-};
-
-static void
-show_json(const struct view *view, const struct tls_facts *facts)
-{
-	char fingerprint[FINGERPRINT];
-	struct json_writer json = json_begin('{');
-
-	write_hex(facts->fingerprint, fingerprint);
-	json_string(&json, "name", facts->name);
-	json_string(&json, "use", word_for(facts->use));
-	json_string(&json, "issuer", facts->issuer);
-	json_string(&json, "hosts", facts->hosts);
-	json_number(&json, "begins", (uint64_t)facts->begin_s);
-	json_number(&json, "ends", (uint64_t)facts->end_s);
-	json_string(&json, "fingerprint", fingerprint);
-	if (view->revoked.list.is_known)
-		json_bool(&json, "revoked", is_revoked(&view->revoked, facts));
-	json_end(&json, '}');
-}
-
-static const char *
-state_of(const struct view *view, const struct tls_facts *facts)
-{
-	int64_t left_s = facts->end_s - time(NULL);
-
-	if (is_revoked(&view->revoked, facts))
-		return "revoked";
-	return left_s <= 0 ? "ended" : left_s < SOON_S ? "soon" : "-";
-}
-
-static void
-add_row(struct view *view, const struct tls_facts *facts)
-{
-	struct table *table = &view->table;
-	char day[16], fingerprint[FINGERPRINT];
-
-	format_day(facts->end_s, day);
-	write_hex(facts->fingerprint, fingerprint);
-	table_add(table, "%s", facts->name[0] ? facts->name : "-");
-	table_add(table, "%s", word_for(facts->use));
-	table_add(table, "%s", day);
-	table_add(table, "%s", state_of(view, facts));
-	table_add(table, "%.16s", fingerprint);
-	table_add(table, "%s", table_or_dash(facts->hosts));
-}
-
-static const struct table_column columns[] = {
-	{"NAME", false}, {"FOR", false},         {"ENDS", false},
-	{"", false},     {"FINGERPRINT", false}, {"HOSTS", false},
-};
-
-static int
-show_file(struct cli *cli, const char *file, struct view *view)
-{
-	char why[TLS_WHY_SIZE];
-	struct tls_facts facts;
-	int error = tls_look(file, &facts, why);
-
-	if (error != SYNOD_OK)
-		return cli_refuse(file, error, why, "give a certificate file in PEM format");
-	find_revoked(cli, &view->revoked);
-	if (cli->json)
-		show_json(view, &facts);
-	else
-		add_row(view, &facts);
-	return 0;
-}
-
-static int
-show_name(struct cli *cli, const char *directory, const char *name, void *context)
-{
-	char *path = authority_certificate(directory, name);
-	int code = show_file(cli, path, context);
-
-	free(path);
-	return code;
-}
-
-/* Only in the table: programs that read --json expect members and clients. */
-static void
-show_cas(const char *directory, struct view *view)
-{
-	for (size_t i = 0; i < CA_COUNT; i++) {
-		char *path = must_format("%s/authority/%s.crt", directory, ca_names[i]);
-		char why[TLS_WHY_SIZE];
-		struct tls_facts facts;
-
-		if (tls_look(path, &facts, why) == SYNOD_OK) {
-			snprintf(facts.name, sizeof facts.name, "authority/%s", ca_names[i]);
-			add_row(view, &facts);
-		}
-		free(path);
-	}
-}
-
-static int
-show(struct cli *cli, const char *directory, const char *file)
-{
-	struct view view = {.revoked = {.has_asked = false}};
-	int code;
-
-	table_init(&view.table, columns, sizeof columns / sizeof *columns);
-	code = file != NULL ? show_file(cli, file, &view)
-	                    : for_all(cli, directory, show_name, &view);
-	if (code == 0 && !cli->json && file == NULL)
-		show_cas(directory, &view);
-	if (code == 0 && !cli->json)
-		table_print(&view.table, stdout, cli_bold(cli), cli_plain(cli));
-	table_fini(&view.table);
-	revoke_list_fini(&view.revoked.list);
 	return code;
 }
 
@@ -601,11 +496,13 @@ command_cert(struct cli *cli)
 	if (strcmp(what, "revoke") == 0 && name != NULL)
 		return revoke_run(cli, directory, name);
 	if (strcmp(what, "ls") == 0 && name == NULL)
-		return show(cli, directory, NULL);
+		return cert_list(cli, directory);
 	if (strcmp(what, "show") == 0 && name != NULL)
-		return show(cli, directory, name);
+		return cert_show(cli, directory, name);
+	if (strcmp(what, "rotate") == 0)
+		return cert_rotate(cli, directory, name);
 	return cli_usage(cli,
 	                 "unknown subcommand '%s'; expected issue [NAME], renew [NAME], revoke "
-	                 "NAME, ls or show FILE",
+	                 "NAME, rotate [STEP], ls or show FILE",
 	                 what);
 }

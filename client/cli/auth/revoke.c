@@ -11,6 +11,7 @@
 
 #include "client/base/credentials.h"
 #include "client/cli/auth/authority.h"
+#include "client/cli/auth/issued.h"
 #include "client/cli/util/denied.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
@@ -25,6 +26,24 @@
 
 /* ---- the list ---- */
 
+static void
+add_node(struct revoke_list *list, const struct synod_node *node)
+{
+	struct revocation *revocation = &list->revocations[list->count];
+	struct revoked_name *entry = &list->names[list->name_count];
+
+	if (!revocation_parse(slice_of(node->path), (struct slice){node->data, node->size},
+	                      revocation))
+		return;
+	list->count++;
+	if (revocation->name[0] != '\0')
+		return;
+	list->name_count++;
+	memcpy(entry->fingerprint, revocation->id.fingerprint, sizeof entry->fingerprint);
+	if (node->size > 0 && node->size < sizeof entry->name)
+		memcpy(entry->name, node->data, node->size);
+}
+
 int
 revoke_list_read(struct synod *synod, struct revoke_list *list)
 {
@@ -35,13 +54,9 @@ revoke_list_read(struct synod *synod, struct revoke_list *list)
 	*list = (struct revoke_list){.is_known = error == SYNOD_OK};
 	if (error == SYNOD_OK) {
 		list->revocations = must_calloc(result->child_count + 1, sizeof *list->revocations);
-		for (size_t i = 0; i < result->child_count; i++) {
-			const struct synod_node *child = &result->children[i];
-
-			list->count += revocation_parse(slice_of(child->path),
-			                                (struct slice){child->data, child->size},
-			                                &list->revocations[list->count]);
-		}
+		list->names = must_calloc(result->child_count + 1, sizeof *list->names);
+		for (size_t i = 0; i < result->child_count; i++)
+			add_node(list, &result->children[i]);
 		list->count = revocations_prepare(list->revocations, list->count);
 	}
 	synod_result_free(result);
@@ -70,6 +85,7 @@ void
 revoke_list_fini(struct revoke_list *list)
 {
 	free(list->revocations);
+	free(list->names);
 	*list = (struct revoke_list){0};
 }
 
@@ -318,21 +334,35 @@ record(struct cli *cli, const struct tls_facts *facts, bool is_by_name)
 	return 0;
 }
 
-/* PATH is the latest certificate of NAME, if NAME is not a file. */
+/* Return the file of the certificate that NAME stands for, or NULL.  The caller frees it. */
+static char *
+find_certificate(const char *directory, const char *name, bool *is_by_name)
+{
+	char *path = authority_certificate(directory, name);
+	struct stat status;
+
+	*is_by_name = access(path, F_OK) == 0;
+	if (*is_by_name)
+		return path;
+	free(path);
+	if (stat(name, &status) == 0 && S_ISREG(status.st_mode))
+		return must_copy(name);
+	path = issued_find_name(directory, name);
+	*is_by_name = path != NULL;
+	return path != NULL ? path : issued_find_fingerprint(directory, name);
+}
+
 static int
-check_and_record(struct cli *cli, const char *directory, const char *name, const char *path)
+check_and_record(struct cli *cli, const char *directory, const char *name, const char *file,
+                 bool is_by_name)
 {
 	char why[TLS_WHY_SIZE] =
 		"no certificate has this name in this directory; give the directory that "
 		"`synod init` created with --dir";
-	bool is_by_name = access(path, F_OK) == 0, is_forced = cli->options.given[OPTION_FORCE];
-	const char *file = is_by_name ? path : name;
+	bool is_forced = cli->options.given[OPTION_FORCE];
 	struct tls_facts facts;
-	struct stat status;
-	int error = SYNOD_NOT_FOUND, code;
+	int error = file != NULL ? tls_look(file, &facts, why) : SYNOD_NOT_FOUND, code;
 
-	if (is_by_name || (stat(name, &status) == 0 && S_ISREG(status.st_mode)))
-		error = tls_look(file, &facts, why);
 	if (error != SYNOD_OK)
 		return cli_refuse(name, error, why,
 		                  "`synod cert ls` lists the names; you can also give a "
@@ -354,9 +384,10 @@ check_and_record(struct cli *cli, const char *directory, const char *name, const
 int
 revoke_run(struct cli *cli, const char *directory, const char *name)
 {
-	char *path = authority_certificate(directory, name);
-	int code = check_and_record(cli, directory, name, path);
+	bool is_by_name;
+	char *file = find_certificate(directory, name, &is_by_name);
+	int code = check_and_record(cli, directory, name, file, is_by_name);
 
-	free(path);
+	free(file);
 	return code;
 }

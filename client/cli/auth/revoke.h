@@ -5,9 +5,17 @@
 #include "client/cli/cli.h"
 #include "shared/tls/tls_issue.h"
 
+/* The name that was recorded with a revoked certificate. */
+struct revoked_name {
+	uint8_t fingerprint[REVOCATION_SIZE];
+	char name[REVOCATION_NAME_SIZE];
+};
+
 struct revoke_list {
 	struct revocation *revocations;
 	size_t count;
+	struct revoked_name *names;
+	size_t name_count;
 	bool is_known; /* the ensemble has a list, and it was read */
 };
 
@@ -18,7 +26,8 @@ bool revoke_list_covers(const struct revoke_list *list, const struct tls_facts *
 void revoke_list_fini(struct revoke_list *list);
 
 /* Run `synod cert revoke NAME`.  NAME is a client or a member in DIRECTORY, all of whose
- * certificates are revoked, or the file of one certificate.  Returns the exit code. */
+ * certificates are revoked, or the file or fingerprint of one certificate.  Returns the exit code.
+ */
 int revoke_run(struct cli *cli, const char *directory, const char *name);
 
 #endif

@@ -10,6 +10,7 @@
 #include "server/gateway/http/server.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/tls/transport_tls.h"
 
 /* Pipelined input that is buffered while an earlier request is being handled. */
 #define READ_AHEAD_MAX 65536
@@ -18,6 +19,7 @@
 
 #define READ_TIMEOUT_MS 30000 /* for a header; for a body, plus 1 ms per byte received */
 #define IDLE_MS         90000 /* between two requests */
+#define DISTRUSTED_MS   5000  /* the same, after the client's CA has been removed */
 #define HEARTBEAT_MS    15000 /* on an idle event stream */
 #define PROBE_MS        250   /* from a half-close to the first probe */
 
@@ -75,6 +77,8 @@ begin_exchange(struct http_connection *connection, size_t size)
 	unsigned status = make_exchange(connection, size, &why);
 	struct exchange *exchange = connection->exchange;
 
+	if (transport_tls_is_distrusted(connection->stream))
+		exchange->head.is_last = true;
 	if (status != 0) {
 		reject(connection, status, why, "nothing was changed");
 	} else if (exchange->head.body_size > BODY_SIZE_MAX) {
@@ -424,11 +428,29 @@ probe(struct http_connection *connection, uint64_t now_ms)
 	stream_flush(connection->stream);
 }
 
+/* The client may have a new certificate by now, and would use it for its next connection.  So the
+ * connection ends between two requests, where an HTTP client cannot mistake that for a failure. */
+static void
+drain_distrusted(struct http_connection *connection, uint64_t waited_ms)
+{
+	if (connection->state == HTTP_SENDING_EVENTS)
+		stream_close(connection->stream);
+	else if (connection->state == HTTP_READING_BODY || connection->state == HTTP_HANDLING)
+		connection->exchange->head.is_last = true;
+	else if (connection->state == HTTP_READING_HEAD && !has_begun_request(connection) &&
+	         waited_ms > DISTRUSTED_MS)
+		http_connection_on_answered(connection, true);
+}
+
 void
 http_connection_tick(struct http_connection *connection, uint64_t now_ms)
 {
 	uint64_t waited_ms = now_ms - connection->since_ms;
 
+	if (!connection->is_gone && transport_tls_is_distrusted(connection->stream)) {
+		drain_distrusted(connection, waited_ms);
+		waited_ms = now_ms - connection->since_ms;
+	}
 	if (connection->is_gone)
 		return;
 	switch (connection->state) {

@@ -215,6 +215,7 @@ open_tls(struct http_server *server)
 		.tls = server->tls.tls,
 		.allows_plain = server->tls.allows_plain,
 		.allows_nameless = true,
+		.keeps_distrusted = true,
 		.answer = server->tls_required_response,
 	};
 

@@ -10,10 +10,12 @@
 
 #include "server/base/checker_metrics.h"
 #include "server/base/resources.h"
+#include "server/gateway/http/server.h"
 #include "server/gateway/http/worker_pool.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
 #include "shared/protocol/op.h"
+#include "shared/tls/tls.h"
 
 #define STATUS_TIMEOUT_MS 250
 #define LOGIN_TIMEOUT_MS  3000 /* the response is an error without the member's status */
@@ -92,6 +94,14 @@ disk_free_bytes(const struct gateway_options *options)
 	if (options->data == NULL || statvfs(options->data, &disk) != 0)
 		return NAN;
 	return (double)disk.f_bavail * (double)disk.f_frsize;
+}
+
+static double
+ca_expiry_seconds(const struct exchange *exchange)
+{
+	struct tls *tls = exchange->user->server->tls.tls;
+
+	return tls != NULL ? (double)tls_ca_end_s(tls) : NAN;
 }
 
 /* ---- requests, by protocol and operation ---- */

@@ -1,0 +1,36 @@
+/* What the files of `synod cert` share. */
+#ifndef CLIENT_CLI_CERT_H
+#define CLIENT_CLI_CERT_H
+
+#include "client/cli/auth/revoke.h"
+
+#define CERT_DAY_S  INT64_C(86400)
+#define CERT_SOON_S (30 * CERT_DAY_S)
+
+/* ---- cert.c ---- */
+
+/* Return --days, or the default. */
+unsigned cert_days(const struct cli *cli);
+
+/* Return the credentials file of DIRECTORY's administrator if the user has named no credentials,
+ * otherwise NULL.  The caller frees it. */
+char *cert_fallback_credentials(const struct cli *cli, const char *directory);
+
+struct revoked {
+	bool has_asked;
+	unsigned renewed_count;
+	struct revoke_list list;
+};
+
+/* Read the revocations on the first call.  Warns if the ensemble does not respond at once. */
+void cert_find_revoked(struct cli *cli, struct revoked *revoked);
+
+/* ---- cert_list.c and cert_rotate.c: each returns the exit code ---- */
+
+int cert_list(struct cli *cli, const char *directory);
+int cert_show(struct cli *cli, const char *directory, const char *file);
+
+/* STEP is NULL to show the progress. */
+int cert_rotate(struct cli *cli, const char *directory, const char *step);
+
+#endif
