@@ -15,15 +15,16 @@ printed '^authority/clients  *authority '
 cp a/a.crt old.crt
 run 'Expiry and renewal'
 exits 1 cmp a/a.crt old.crt
-on a run 'Expiry and renewal'
+run 'Expiry and renewal'
+cmp a/a.crt "$(on a relocate <<</etc/synod/a.crt)"
 run 'Renewing the CAs'
 expect '^value$' synod --credentials ann/credentials -e 10.0.0.1:7400 get /app
 
 run 'Rotating the CAs'
-run_on 'a b c' 'Rotating the CAs'
+run 'Rotating the CAs'
 for _ in switch finish; do
 	run 'Rotating the CAs'
-	for name in a b c; do on "$name" again 'Rotating the CAs' 2; done
+	again 'Rotating the CAs' 2
 done
 run 'Rotating the CAs'
 printed '^c  *new  *new  *ready$'
