@@ -5,7 +5,7 @@ umask 077
 config=@SYSCONFDIR@/synod.conf
 certificates=@SYSCONFDIR@/synod
 data=/var/lib/synod
-user=synod
+user=synod group=synod
 PATH=@SBINDIR@:$PATH
 
 usage() {
@@ -75,7 +75,7 @@ choose_config() {
 
 # replace FILE TARGET: by a rename, because a running member reloads changed files.
 replace() {
-	install -m 640 -g "$user" "$1" "$2.tmp"
+	install -m 640 -g "$group" "$1" "$2.tmp"
 	sync "$2.tmp"
 	mv "$2.tmp" "$2"
 	echo "installed $2"
@@ -83,8 +83,8 @@ replace() {
 
 install_files() {
 	id "$user" >/dev/null 2>&1 || systemd-sysusers @USERSDIR@/synod.conf
-	install -d -m 750 -g "$user" "$certificates"
-	[ -e "$data" ] || install -d -m 700 -o "$user" -g "$user" "$data"
+	install -d -m 750 -g "$group" "$certificates"
+	[ -e "$data" ] || install -d -m 700 -o "$user" -g "$group" "$data"
 	for file in "$stage"/synod/*; do
 		[ ! -f "$file" ] || replace "$file" "$certificates/${file##*/}"
 	done

@@ -202,7 +202,7 @@ ssh() {
 # The real script, for the current user.  Its --start would leave the member outside this shell.
 synodd-setup() {
 	local script
-	script=$(sed -e "s,@SBINDIR@,$SYNOD_BIN,; s,@SYSCONFDIR@,/etc,; s/^user=.*/user=$(id -un)/" \
+	script=$(sed -e "s,@SBINDIR@,$SYNOD_BIN,; s,@SYSCONFDIR@,/etc,; s/^user=.*/user=$(id -un) group=$(id -g)/" \
 		"$TOP/etc/systemd/synodd-setup.sh" | relocate)
 	sh -c "$script" synodd-setup "${@: -1}"
 	[ "$1" != --start ] || systemctl enable --now synodd

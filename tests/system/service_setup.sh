@@ -4,11 +4,13 @@
 set -eu -o pipefail
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 ENSEMBLE_DIR=$(mktemp -d)
 trap ensemble_cleanup EXIT
 trap 'echo "failed in line $LINENO"; cat "$ENSEMBLE_DIR/output"' ERR
 PATH=$SYNOD_BIN:$PATH
-sed -e "s,@SBINDIR@,$SYNOD_BIN,; s,@SYSCONFDIR@,$ENSEMBLE_DIR/etc,; s/^user=.*/user=$(id -un)/" \
+sed -e "s,@SBINDIR@,$SYNOD_BIN,; s,@SYSCONFDIR@,$ENSEMBLE_DIR/etc,; s/^user=.*/user=$(id -un) group=$(id -g)/" \
 	-e "s,^data=.*,data=$ENSEMBLE_DIR/data," etc/systemd/synodd-setup.sh >"$ENSEMBLE_DIR/setup"
 cd "$ENSEMBLE_DIR"
 mkdir etc backups
@@ -89,6 +91,15 @@ echo "a failed backup adds and deletes nothing"
 ls backups >listed
 refused 1 'LOCKED' flock backups/synod.db.part synod backup --keep 1 backups
 refused 1 'File too large' bash -c 'trap "" XFSZ; ulimit -f 8; exec synod backup --keep 1 backups'
+if unshare --mount true 2>/dev/null; then
+	# The copy for the trial restore outgrows SQLite's cache, and has no room.
+	for value in {1..6}; do head -c 1000000 /dev/urandom | synod -q put "/large$value" -f /dev/stdin; done
+	mkdir small
+	refused 1 'trial restore' env -u SQLITE_TMPDIR TMPDIR="$PWD/small" unshare --mount \
+		sh -c 'mount -t tmpfs -o size=64k tmpfs small && exec synod backup --keep 1 backups'
+else
+	skip_part "a failing trial restore needs a mount namespace"
+fi
 diff listed <(ls backups)
 
 echo "the service refuses an emptied directory, also after a failed restore or join on a new machine"

@@ -93,6 +93,7 @@ static int
 open_part(struct writing *writing)
 {
 	writing->part = must_format("%s" PART, writing->target.path);
+	unfinished = writing->part; /* which owns the name, also after a failure */
 	writing->file = open(writing->part, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (writing->file < 0)
 		return fail_to_write(writing->part, errno);
