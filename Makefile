@@ -208,7 +208,7 @@ $(B)/obj/%.o: %.c | deps-build
 	$(Q)$(CC) $(REAL_CPPFLAGS) $(REAL_CFLAGS) -MMD -MP -c -o $@ $<
 
 $(B)/obj/server/main.o: Makefile # which has the version
-$(B)/obj/server/gateway/rest/console.o: $(wildcard server/gateway/rest/console/*)
+$(B)/obj/server/gateway/rest/console.o: $(call tree,server/gateway/rest/console,*.*)
 $(B)/obj/server/gateway/rest/openapi.o: docs/openapi.json
 $(B)/obj/client/cli/completion.o: $(wildcard etc/completions/*)
 
@@ -228,7 +228,7 @@ $(B)/synodd: $(B)/obj/server/main.o $(call archives,$(SERVER_LAYERS) gateway jso
 # The same code as libsynod.a, in which the gateways also see client/local.h and the service records.
 SERVER_VISIBLE := !*.c handle_open_local handle_call lease_renew_call record_* check_kind_* check_definition_* \
                   check_node_name check_result* instance_record_* instance_update instance_register_from \
-                  instance_default_id http_url_parse http_status_health http_transfer_* libcurl libcurl_load
+                  instance_default_id filter_copy http_url_parse http_status_health http_transfer_* libcurl libcurl_load
 $(B)/obj/libsynod-server.o: $(B)/libsynod.a Makefile
 	$(Q)objcopy --wildcard $(SERVER_VISIBLE:%='--globalize-symbol=%') $(B)/obj/libsynod.o $@
 

@@ -1,251 +1,371 @@
-"""The console in a real browser: python3 console.py BROWSER http://HOST:PORT SYNOD [DIRECTORY for pictures]"""
-import base64
+"""The console in a real browser, on the state of console_fixture.py.
+
+    python3 console.py BROWSER HTTP_OF_A HTTP_OF_B PID_OF_A PID_OF_B PID_OF_C
+
+Member a accepts tokens and passwords, and member b requires a client certificate.  The last test kills member a.
+"""
 import http.server
 import json
 import os
-import shutil
-import subprocess
+import signal
 import sys
-import tempfile
 import threading
 import time
-import urllib.request
 
-PROGRAM, ADDRESS, SYNOD = sys.argv[1:4]
-PICTURES = sys.argv[4] if len(sys.argv) > 4 else None
+import web
+from browser import Browser
+from console_fixture import MARKUP, PASSWORD, new_token, synod
 
-
-class Browser:
-    """One page, spoken with over two pipes (the DevTools protocol).  WHO, a name and a password, logs in when asked."""
-
-    def __init__(self, who=None):
-        self.who = who
-        to_browser, self.out = os.pipe()
-        self.into, from_browser = os.pipe()
-
-        def take_pipes():
-            # Copies first: either end may have one of the two numbers.
-            ends = os.dup(to_browser), os.dup(from_browser)
-            os.dup2(ends[0], 3)
-            os.dup2(ends[1], 4)
-
-        # A new profile keeps the developer's own out of the test; Chromium refuses remote debugging without one.
-        self.profile = tempfile.mkdtemp(prefix="synod-browser-")
-        options = ["--headless", "--user-data-dir=" + self.profile, "--remote-debugging-pipe", "--window-size=1300,900",
-                   "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update",
-                   "--disable-sync", "--disable-quic", "--disable-extensions", "--password-store=basic"]
-        if os.geteuid() == 0:
-            options.append("--no-sandbox")  # Chromium does not start as root with its sandbox
-        self.process = subprocess.Popen([PROGRAM, *options], close_fds=False, preexec_fn=take_pipes)
-        os.close(to_browser)
-        os.close(from_browser)
-        self.number, self.session, self.rest, self.faults = 0, None, b"", []
-        target = self.ask("Target.createTarget", url="about:blank")["targetId"]
-        self.session = self.ask("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
-        for part in "Page", "Runtime", "Log":
-            self.ask(part + ".enable")
-        if who:
-            self.ask("Fetch.enable", handleAuthRequests=True)
-
-    def tell(self, method, **parameters):
-        self.number += 1
-        os.write(self.out, json.dumps({"id": self.number, "sessionId": self.session, "method": method,
-                                       "params": parameters}).encode() + b"\0")
-
-    def react(self, event, parameters):
-        if event == "Page.javascriptDialogOpening":
-            self.tell("Page.handleJavaScriptDialog", accept=True)
-        elif event == "Fetch.requestPaused":
-            self.tell("Fetch.continueRequest", requestId=parameters["requestId"])
-        elif event == "Fetch.authRequired":
-            self.tell("Fetch.continueWithAuth", requestId=parameters["requestId"], authChallengeResponse={
-                "response": "ProvideCredentials", "username": self.who[0], "password": self.who[1]})
-        elif event in ("Runtime.exceptionThrown", "Log.entryAdded"):
-            self.faults.append(parameters)
-
-    def ask(self, method, **parameters):
-        self.number += 1
-        number = self.number
-        message = {"id": number, "method": method, "params": parameters}
-        if self.session:
-            message["sessionId"] = self.session
-        os.write(self.out, json.dumps(message).encode() + b"\0")
-        while True:
-            while b"\0" not in self.rest:
-                piece = os.read(self.into, 1 << 20)
-                assert piece, "the browser has ended"
-                self.rest += piece
-            text, self.rest = self.rest.split(b"\0", 1)
-            answer = json.loads(text)
-            if answer.get("id") == number:
-                assert "error" not in answer, answer
-                return answer["result"]
-            self.react(answer.get("method"), answer.get("params"))
-
-    def value(self, expression):
-        result = self.ask("Runtime.evaluate", expression=expression, awaitPromise=True, returnByValue=True)
-        assert "exceptionDetails" not in result, result
-        return result["result"].get("value")
-
-    def wait(self, expression):
-        for _ in range(600):
-            if self.value(expression):
-                return
-            time.sleep(0.05)
-        raise AssertionError(expression + "\n" + self.value("document.body.innerText"))
-
-    # As soon as it is there: a page that is shown anew has none for a moment.
-    def press(self, text):
-        self.wait("(b => b && (b.click(), true))([...document.querySelectorAll('button')]"
-                  ".find((b) => b.innerText === %s))" % json.dumps(text))
-
-    def show(self, page, text):
-        self.ask("Page.navigate", url=ADDRESS + "/" + page)
-        self.wait("document.querySelector('main')?.innerText.includes(%s)" % json.dumps(text))
-        if PICTURES:
-            picture = self.ask("Page.captureScreenshot")["data"]
-            name = "".join(c if c.isalnum() else "-" for c in page) + ".png"
-            with open(os.path.join(PICTURES, name), "wb") as file:
-                file.write(base64.b64decode(picture))
-
-    def end(self):
-        self.process.terminate()
-        self.process.wait()
-        shutil.rmtree(self.profile, ignore_errors=True)
+PROGRAM, HTTP_A, HTTP_B = sys.argv[1:4]
+PID_A, PID_B, PID_C = map(int, sys.argv[4:7])
+PICTURES = os.environ.get("PICTURES")
+ADMIN = web.Client(HTTP_A, "admin")
+FITS = "document.documentElement.scrollWidth <= innerWidth"
+UNNAMED = """[...document.querySelectorAll("input, textarea, button, a")].filter((e) => e.checkVisibility() &&
+    !(e.ariaLabel || e.labels?.length || e.innerText.trim())).length"""
 
 
-def synod(*words):
-    return subprocess.run([SYNOD, *words], stdout=subprocess.PIPE, check=True).stdout.decode()
+def picture(name):
+    if not PICTURES:
+        return
+    for scheme, width in ("light", 1300), ("dark", 1300), ("light", 390):
+        browser.use_scheme(scheme)
+        browser.resize(width, 900)
+        browser.save_picture(os.path.join(PICTURES, f"{name}-{scheme if width > 390 else 'narrow'}.png"))
+    browser.resize(1300, 900)
+
+
+def show(fragment, *texts, absent=()):
+    browser.value(f"""new Promise((resolve) => {{
+        if (location.hash === {json.dumps(fragment)}) return resolve();
+        addEventListener("hashchange", () => resolve(), {{ once: true }});
+        location.hash = {json.dumps(fragment)};
+    }})""")
+    browser.see(*texts, absent=("Loading…", *absent))
+
+
+def log_in(token):
+    browser.fill("Token", token)
+    browser.key("Enter")
+
+
+def news(text):
+    browser.see(text, where="#news")
+
+
+def call(module, expression):
+    return browser.value(f"import('./console/core/{module}.js').then((m) => {expression})")
+
+
+def token_login_keeps_the_requested_page():
+    browser.ask("Fetch.enable", handleAuthRequests=True)
+    browser.load(f"https://{HTTP_A}/#/members")
+    browser.see("Log in with token")
+    picture("login")
+    log_in("wrong")
+    browser.wait("document.querySelector('#news.bad')?.innerText")
+    log_in(new_token("admin"))
+    browser.see("3 of 3 members reachable")
+    assert browser.password_dialogs == 0
+    browser.ask("Fetch.disable")
+    browser.load(f"https://{HTTP_A}/#/members")
+    browser.see("admin", "Member a", where="#who")
+
+
+def overview_charts_the_load_and_explains_failures():
+    show("#/", "The ensemble is healthy", "Database: disk full", "Malformed record", "nearly full", "10,067 instances")
+    deadline = time.monotonic() + int(os.environ.get("CHART_SECONDS", 0))
+
+    def has_measured():
+        for _ in range(1 + int(time.monotonic() * 7) % 9):
+            ADMIN.ok("PUT", "/v1/tree/load", "x")
+        rate, latency = (browser.text(f".legend[data-key={name}] strong") for name in ("member", "p99"))
+        return rate not in ("–", "0") and latency.endswith("s") and time.monotonic() > deadline
+
+    web.wait_until(has_measured, "the charts show the writes", 180)
+    assert browser.value("document.querySelector('.chart .line').getAttribute('d')").startswith("M")
+
+
+def every_page_fits_a_narrow_screen_and_labels_its_controls():
+    lease = ADMIN.ok("GET", "/v1/locks/leader")["contenders"][0]["session"]
+    for name, fragment, *texts in (
+            ("overview", "#/", "Latency"), ("members", "#/members", "Leader: "),
+            ("services", "#/services", "1–50 of 63", "2 malformed"),
+            ("service", "#/services/fleet", "1–50 of 10,000"), ("failing", "#/services/api", "Drained: kernel upgrade"),
+            ("instance", "#/services/api/api-1", "This instance is critical", "disk full", "payments"),
+            ("root", "#/nodes/", "shop"), ("large", "#/nodes/services/fleet", "fleet-00049"),
+            ("long-name", "#/nodes/100%", "long-name-"), ("node", "#/nodes/shop/config", '"size": 20'),
+            ("history", "#/history/shop/config", "version 1"), ("changes", "#/changes", "Watching for changes"),
+            ("locks", "#/locks", "waiting #2", "scheduler-1"), ("sessions", "#/sessions", "lease"),
+            ("session", f"#/sessions/{lease}", "/leader/", "Expires in"), ("users", "#/users", "shoppers", "laptop"),
+            ("permissions", "#/permissions", "/shop/private"), ("quotas", "#/quotas", "121 of 130")):
+        show(fragment, *texts)
+        assert browser.value(UNNAMED) == 0 and browser.value(FITS), name
+        assert browser.count("main *") < 2000, name
+        picture(name)
+        browser.resize(390, 900)
+        assert browser.value(FITS), name
+        browser.resize(1300, 900)
+
+
+def services_are_searched_and_filtered_by_keyboard():
+    show("#/services", "job-00")
+    browser.key("/")
+    browser.ask("Input.insertText", text="rack=r399")
+    browser.see("fleet", absent=("job-00",))
+    browser.press("fleet")
+    browser.press("Next")
+    browser.see("51–100 of 10,000", "fleet-00049")
+    assert browser.value("document.activeElement.innerText") == "Next"
+    browser.press("canary")
+    browser.see("fleet-09007", absent=("Next",))
+    assert browser.count("tbody tr") == 10 and browser.value("location.hash") == "#/services/fleet?tag=canary"
+    browser.focus("a", "fleet-05007")
+    ADMIN.ok("PUT", "/v1/drains/fleet/fleet-09007", {"reason": "moves to the top"})
+    browser.see("moves to the top")
+    assert browser.value("document.activeElement.innerText") == "fleet-05007"
+
+
+def instances_say_why_they_fail():
+    show("#/services/web?state=malformed", "broken", "portless", "Malformed record: ", absent=("good",))
+    assert "passing" not in browser.text("tbody")
+    show("#/services/api/api-2", "This instance is passing")
+    assert "connection refused by db-1" in browser.text("td[data-key='Last failure']")
+    browser.dialog_text = MARKUP
+    browser.press("Drain")
+    browser.see("This instance is draining", "Drained: " + MARKUP)
+    browser.press("End drain")
+    browser.see("This instance is passing")
+    show("#/services/web/broken", "This instance is malformed")
+    browser.press("Deregister")
+    browser.see("This instance is not registered", "removed")
+    # Nothing listens on port 1 of the test's own loopback interface.
+    ADMIN.ok("PUT", "/v1/services/probed/one", {"port": 1, "checks": [
+        {"kind": "tcp", "target": "127.0.0.1:1", "interval_ms": 1000}, {"kind": "ttl", "ttl_ms": 600000}]})
+    show("#/services/probed/one", "refused", "no result yet")
+    ADMIN.ok("DELETE", "/v1/services/probed/one")
+
+
+def user_text_stays_text():
+    show("#/nodes/shop", MARKUP)
+    browser.press(MARKUP)
+    browser.see("</pre><script>document.title='gone'</script>\\u202e")
+    assert browser.count("img") == 0 and browser.value("document.title").endswith("Synod")
+    show("#/nodes/shop/binary", "Binary data", "Download", absent=("Edit",))
+    for fragment in "#/nodes/../sessions/1", "#/nodes/%2e%2e%2fsessions", "#/constructor":
+        show(fragment, "no such page")
+    browser.press("Skip to content")
+    assert browser.value("document.activeElement.id + location.hash") == "main#/constructor"
+
+
+def nodes_are_edited_without_lost_updates():
+    show("#/nodes/shop/config", '"id": 12345678901234567890', '"idle": []')
+    show("#/history/shop/config", "version 1")
+    assert [browser.text(".change ." + kind).split() for kind in ("removed", "added")] == [
+        ["-", '"size":', "10,"], ["+", '"size":', "20,"]]
+    show("#/nodes/lines", "one\ntwo")
+    browser.press("Edit")
+    browser.fill("Data", "three\nfour")
+    browser.press("Save")
+    browser.see("three\nfour", absent=("Cancel",))
+    assert ADMIN.ok("GET", "/v1/tree/lines") == b"three\r\nfour"
+    assert browser.value("document.activeElement.innerText") == "Edit"
+    browser.key("Enter")
+    browser.fill("Data", "mine")
+    ADMIN.ok("PUT", "/v1/tree/lines", "theirs")
+    browser.see("theirs")
+    browser.press("Save")
+    news("the node has changed")
+    assert browser.value("document.querySelector('textarea').value") == "mine"
+    assert ADMIN.ok("GET", "/v1/tree/lines") == b"theirs"
+
+
+def children_are_paged_created_and_deleted():
+    show("#/nodes/many", "049", absent=("050",))
+    browser.press("Next")
+    browser.see("050", "099", absent=("049",))
+    browser.fill("Name starts with", "110")
+    browser.see("110", absent=("111", "099"))
+    browser.fill("New child", "new #1?")
+    browser.key("Enter")
+    browser.see("many / new #1?", "Empty.")
+    show("#/nodes/many", "049")
+    browser.press("Delete node")
+    browser.wait("location.hash === '#/nodes/'")
+    assert ADMIN.status("GET", "/v1/tree/many") == 404
+
+
+def ending_a_lease_passes_its_lock_on():
+    show("#/nodes/shop/locks/import", "holding", "waiting #2", "lease")
+    browser.press(browser.text("td[data-key=Owner]"))
+    browser.press("End lease")
+    browser.see("has ended")
+    show("#/locks?only=contended", "worker-2", "waiting #1", absent=("worker-1", "waiting #2", "scheduler-1"))
+
+
+def rules_and_quotas_are_changed():
+    show("#/permissions?search=/reports", "No rules")
+    browser.fill("User or role", "bob")
+    browser.fill("Path", "/reports")
+    browser.key("Enter")
+    browser.see("/reports", "Remove", where="table")
+    assert ADMIN.ok("GET", "/v1/access/reports?user=bob")["rights"] == ["read"]
+    browser.press("Remove")
+    browser.see("No rules")
+    browser.fill("User", "bob")
+    browser.key("Tab")
+    browser.ask("Input.insertText", text="/shop/colour")
+    browser.key("Enter")
+    browser.see("bob at /shop/colour", "shoppers")
+    show("#/quotas?search=/reports", "No quota matches")
+    browser.fill("Path", "/reports")
+    browser.fill("Data limit", "1.5M")
+    browser.key("Enter")
+    browser.see("of 1.5 MiB")
+    browser.press("Remove")
+    browser.see("No quota matches")
+
+
+def computations_are_exact():
+    assert call("json", r"""m.indentJson('{"a":"\\"{,","a":[{},[1]]}')""") == (
+        '{\n  "a": "\\"{,",\n  "a": [\n    {},\n    [\n      1\n    ]\n  ]\n}')
+    assert call("diff", "m.diffLines('a\\nb\\nc\\nd', 'a\\nc\\nx\\nd').map((line) => line.join(''))") == [
+        " a", "-b", " c", "+x", " d"]
+    assert call("api", """m.parseJson('{"id":9007199254740993}').id""") == "9007199254740993"
+
+    def reading(ms, member, fast, total):
+        lines = [f'synod_request_duration_seconds_bucket{{door="native",operation="get",le="{bound}"}} {count}'
+                 for bound, count in (("0.001", fast), ("0.003", total), ("+Inf", total))]
+        text = "\n".join([f"synod_member_id {member}", *lines])
+        return f"m.parseReading({json.dumps(text)}, {ms})"
+
+    before = reading(0, 1, 10, 10)
+    sample = call("traffic", f"m.sampleBetween({before}, {reading(2000, 1, 60, 110)})")
+    assert (sample["member"], sample["p50"], round(sample["p99"], 6)) == (50, 0.001, 0.00296), sample
+    for after in reading(2000, 2, 60, 110), reading(2000, 1, 1, 1), reading(60000, 1, 60, 110):
+        assert "member" not in call("traffic", f"m.sampleBetween({before}, {after})")
+
+
+def a_narrow_user_lands_on_their_own_paths():
+    show("#/", "Overview")
+    browser.press("Log out")
+    browser.fill("User", "bob")
+    browser.fill("Password", PASSWORD)
+    browser.key("Enter")
+    browser.see("Your access", "/shop", "Database: disk full", absent=("private", "fleet", "Loading…"))
+    assert "Users" not in browser.text("nav") and browser.value("sessionStorage.length") == 0
+    picture("narrow-user")
+    show("#/nodes/", "Permission denied", "/shop")
+    show("#/nodes/shop/colour", "blue", absent=("Edit", "Delete node", "Create child"))
+    show("#/locks", "/shop/locks/import", absent=("/leader",))
+    show("#/quotas", "/shop", absent=("/many", "Remove"))
+    show("#/users", "Permission denied")
+    show("#/changes/shop", "Watching for changes")
+    for rights in "none", "read,watch":
+        synod("access", "grant", "bob", rights, "/shop/colour")
+    browser.see("were missed")
+    synod("set", "/shop/colour", "yellow")
+    browser.see("yellow")
+    synod("access", "revoke", "shoppers", "/shop")
+    browser.see("The watch has ended", "permissions on /shop")
+
+
+def a_revoked_token_ends_the_login():
+    token = new_token("admin")
+    browser.press("Log out")
+    log_in(token)
+    browser.see("admin", where="#who")
+    show("#/nodes/shop/colour", "yellow")
+    synod("user", "revoke", token)
+    browser.see("You were logged out", absent=("yellow",))
+    assert browser.value("sessionStorage.length") == 0
 
 
 class Proxy(http.server.BaseHTTPRequestHandler):
-    """Has the console below /ensemble/."""
+    """Serves member b's console below /ensemble/, with the certificate that a headless browser cannot choose."""
 
     def do_GET(self):
-        assert self.path.startswith("/ensemble/"), self.path
-        with urllib.request.urlopen(ADDRESS + self.path[len("/ensemble"):]) as answer:
-            self.send_response(answer.status)
-            self.send_header("Content-Type", answer.headers["Content-Type"])
-            self.end_headers()
-            self.wfile.write(answer.read())
+        status, headers, data = web.Client(HTTP_B, "admin").request("GET", self.path[len("/ensemble"):])
+        self.send_response(status if self.path.startswith("/ensemble/") else 404)
+        self.send_header("Content-Type", headers["Content-Type"])
+        self.end_headers()
+        self.wfile.write(data)
 
     def log_message(self, *words):
         pass
 
 
-NAME = "<img src=x onerror=alert(1)>"
-synod("set", "-p", "/shop/colour", "blue")
-synod("set", "/shop/colour", "green")
-synod("set", "/shop/" + NAME, "</textarea><script>document.title='gone'</script>")
-synod("set", "-p", "/100%/" + "long-name-" * 25, "")
-synod("set", "/lines", "one\r\ntwo")
-for i in range(250):
-    synod("create", "-p", "/many/%03d" % i)
-browser = Browser()
-try:
-    browser.show("#/members", "Leader: ")
-    proxy = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy)
-    threading.Thread(target=proxy.serve_forever, daemon=True).start()
-    browser.ask("Page.navigate", url="http://127.0.0.1:%d/ensemble/" % proxy.server_port)
-    browser.wait("document.querySelector('main')?.innerText.includes('Leader: ')")
-    proxy.shutdown()
-    browser.show("#/nodes/shop", NAME)
-    browser.value("[...document.querySelectorAll('td a')].find((a) => a.innerText.includes('img')).click()")
-    browser.wait("document.querySelector('textarea')?.value.startsWith('</textarea>')")
-    assert browser.value("document.images.length") == 0 and "gone" not in browser.value("document.title")
+def a_certificate_needs_no_login_and_a_proxy_may_add_a_prefix():
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as proxy:
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        browser.load(f"http://127.0.0.1:{proxy.server_port}/ensemble/#/members")
+        browser.see("Leader: ")
+        browser.see("admin", "Member b", "Switch user", where="#who")
+        browser.load(f"https://{HTTP_A}/#/services/api")
+        proxy.shutdown()
 
-    # Written, refused where somebody was faster, and what it was before.
-    browser.show("#/nodes/shop/colour", "persistent")
-    browser.wait("document.querySelector('textarea')?.value === 'green'")
-    save = "document.querySelector('textarea').value = '%s'; document.querySelector('form').requestSubmit()"
-    browser.value(save % "red")
-    browser.wait("document.querySelector('#news').innerText === 'Saved.'")
-    assert synod("get", "/shop/colour").strip() == "red"
-    shown = "document.querySelector('main').innerText.includes('version %d,') && document.querySelector('textarea')?.value === '%s'"
-    browser.wait(shown % (2, "red"))
-    browser.value("document.querySelector('form button').focus()")  # who has no mouse stays where he is
-    browser.value(save % "pink")
-    browser.wait(shown % (3, "pink") + " && document.activeElement.innerText === 'Save'")
-    synod("set", "/shop/colour", "white")
-    browser.value(save % "black")
-    browser.wait("document.querySelector('#news').innerText.includes('a condition failed')")
-    assert synod("get", "/shop/colour").strip() == "white"
-    browser.value("document.querySelector('details').open = true")
-    browser.wait("document.querySelectorAll('.added').length === 5")
 
-    browser.show("#/nodes/lines", "persistent")
-    browser.wait("document.querySelector('textarea')?.value === 'one\\ntwo'")
-    browser.value(save % "three\\nfour")
-    browser.wait("document.querySelector('textarea')?.value === 'three\\nfour'")
-    browser.wait("document.querySelector('#news').innerText === 'Saved.'")
-    assert synod("get", "/lines").startswith("three\r\nfour")
+def without_access_control_there_is_no_login():
+    synod("access", "disable")
+    browser.see("Access control is off", where="#who")
+    browser.see("api-1")
+    synod("access", "enable")
+    browser.see("Log in with token", absent=("api-1",))
 
-    # A long name leaves room for what stands beside it; the address was typed by hand, as the next one.
-    browser.show("#/nodes/100%", "1 child,")
-    assert browser.value("document.querySelector('.scroll').scrollWidth <= document.querySelector('.scroll').clientWidth")
-    browser.value("document.querySelector('.skip').click()")
-    assert browser.value("document.activeElement.id + location.hash") == "main#/nodes/100%"
-    browser.show("#/", "Leader: ")
 
-    browser.show("#/nodes/many", "199")
-    browser.press("Show more")
-    browser.wait("document.querySelector('main').innerText.includes('249')")
-    browser.press("Delete node")
-    browser.wait("location.hash === '#/nodes/'")
-    assert "many" not in synod("ls", "/")
-
-    browser.show("#/changes", "Watching for changes")
-    synod("set", "/shop/colour", "yellow")
-    browser.wait("document.querySelector('tbody')?.innerText.includes('yellow')")
-    browser.show("#/locks", "no locks")
-    browser.show("#/sessions", "session")
-    browser.show("#/services", "No services")
-    synod("put", "-p", "/services/web/good", '{"address": "10.0.0.1", "port": 80}')
-    synod("put", "/services/web/broken", "{")
-    browser.show("#/services/web", "Malformed records (not listed): 1")
-    browser.show("#/services", "1 of 2 not passing, 1 malformed")
-    for path, body in (("services/api/api-1", {"port": 8080, "checks": [{"kind": "ttl", "name": "Worker", "ttl_ms": 600000}]}),
-                       ("services/api/api-2", {"port": 8081, "checks": [{"kind": "external", "status": "passing"}]}),
-                       ("reports/api/api-1", {"status": "critical", "output": "<b>disk full</b>"}),
-                       ("drains/api/api-2", {"reason": "kernel upgrade"})):
-        urllib.request.urlopen(urllib.request.Request(f"{ADDRESS}/v1/{path}", json.dumps(body).encode(), method="PUT")).close()
-    browser.show("#/services/api", "<b>disk full</b>")
-    browser.wait("document.querySelector('main').innerText.includes('kernel upgrade')")
-    unnamed = "[...document.querySelectorAll('input, textarea, button')].filter((e) => !e.ariaLabel && !e.innerText).length"
-    browser.show("#/nodes/shop/colour", "persistent")
-    assert browser.value(unnamed) == 0
-    assert all("412" in json.dumps(fault) for fault in browser.faults), browser.faults
-finally:
-    browser.end()
-
-# In a closed ensemble each sees what he may, and is offered only what he may do.
-for name, right, path in ("ann", "admin", "/"), ("bob", "read,watch", "/shop"):
-    subprocess.run([SYNOD, "user", "add", name], input=b"correct horse", stdout=subprocess.DEVNULL, check=True)
-    synod("access", "grant", name, right, path)
-synod("access", "enable")
-os.environ.update(SYNOD_USER="ann", SYNOD_PASSWORD="correct horse")
-controls = "[...document.querySelectorAll('main button, textarea:not([readonly])')].map((e) => e.innerText || e.ariaLabel).join()"
-for name, all_controls in ("bob", ""), ("ann", "Data,Save,Create child,Delete node"):
-    # The first look at a password takes long where much else is done, and the page waits for ten seconds only.
-    subprocess.run([SYNOD, "--timeout", "120", "get", "/shop/colour"], env=dict(os.environ, SYNOD_USER=name),
-                   stdout=subprocess.DEVNULL, check=True)
-    browser = Browser((name, "correct horse"))
+def data_without_a_quorum_is_never_shown_as_current():
+    log_in(new_token("admin"))
+    browser.see("api-1", absent=("Not current",))
+    for pid in PID_B, PID_C:
+        os.kill(pid, signal.SIGSTOP)
     try:
-        browser.show("#/members", "Leader: ")
-        browser.wait("document.querySelector('#who').innerText === '%s'" % name)
-        browser.show("#/nodes/shop/colour", "persistent")
-        browser.wait("document.querySelector('textarea')?.value === 'yellow'")
-        assert browser.value(controls) == all_controls, browser.value(controls)
-        browser.show("#/nodes/", "Permission denied" if name == "bob" else "shop")
-        if name == "bob":  # who may not know for a while is told that he has missed something
-            browser.show("#/changes/shop", "Watching for changes")
-            for right in "none", "read,watch":
-                synod("access", "grant", "bob", right, "/shop/colour")
-                synod("set", "/shop/colour", "yellow")
-            browser.wait("document.querySelector('main').innerText.includes('were missed')")
-            # A watch that loses the permission on its own path ends, and the page shows why.
-            synod("access", "grant", "bob", "none", "/shop")
-            browser.wait("document.querySelector('main .bad')?.innerText.includes('permissions on /shop')")
+        browser.see("No quorum", where="#banner")
+        assert browser.count(".live:not(.stale)") == 0
+        show("#/nodes/shop/colour", "yellow", "Not current")
+        show("#/", "The ensemble is unavailable", "unreachable", "disk full", "Not current")
+        picture("no-quorum")
     finally:
-        browser.end()
-print("console ok")
+        for pid in PID_B, PID_C:
+            os.kill(pid, signal.SIGCONT)
+    browser.see(where="body", absent=("No quorum", "Not current", "unavailable"))
+
+
+def a_lost_member_is_reported():
+    os.kill(PID_A, signal.SIGKILL)
+    browser.see("Lost contact with member a", where="#banner")
+    assert browser.count(".live:not(.stale)") == 0 and "last updated at" in browser.text()
+    picture("lost")
+
+
+# Each test begins where the previous one has left the browser.
+TESTS = (
+    token_login_keeps_the_requested_page,
+    overview_charts_the_load_and_explains_failures,
+    every_page_fits_a_narrow_screen_and_labels_its_controls,
+    services_are_searched_and_filtered_by_keyboard,
+    instances_say_why_they_fail,
+    user_text_stays_text,
+    nodes_are_edited_without_lost_updates,
+    children_are_paged_created_and_deleted,
+    ending_a_lease_passes_its_lock_on,
+    rules_and_quotas_are_changed,
+    computations_are_exact,
+    a_narrow_user_lands_on_their_own_paths,
+    a_revoked_token_ends_the_login,
+    a_certificate_needs_no_login_and_a_proxy_may_add_a_prefix,
+    without_access_control_there_is_no_login,
+    data_without_a_quorum_is_never_shown_as_current,
+    a_lost_member_is_reported,
+)
+
+browser = Browser(PROGRAM)
+try:
+    for test in TESTS:
+        start = time.monotonic()
+        test()
+        # Refused requests are expected.  Exceptions and violations of the Content-Security-Policy are not.
+        assert all(fault.get("entry", {}).get("source") in ("network", "recommendation") for fault in browser.faults), (
+            browser.faults)
+        print(f"{test.__name__} ok, {time.monotonic() - start:.1f} s", flush=True)
+finally:
+    browser.close()

@@ -128,8 +128,9 @@ class Trial:
 
 ORDER = """grantLease keepLease takeLock getLock listLocks getOwned listSessions releaseLock endLease
     grantLease endSession putNode putNode getNode putAcl getAcl getLog watch runTransaction createNode deleteNode
-    registerInstance reportCheck listServices getService getTargets resolveService drainInstance undrainInstance
-    deregisterInstance getStatus getMembers getAccess getOpenapi getMetrics isAlive isReady""".split()
+    putRule listRules deleteRule putQuota listQuotas deleteQuota listUsers getPermissions
+    registerInstance reportCheck listInventory getInventory listServices getService getTargets resolveService
+    drainInstance undrainInstance deregisterInstance getStatus getMembers getAccess getOpenapi getMetrics isAlive isReady""".split()
 
 
 def main():

@@ -1,16 +1,21 @@
 #!/usr/bin/env bash
-# The console, in a browser.  Without one on this machine there is nothing to see; .ci/run installs it.
+# The console and its routes, in a browser, with 10,000 instances.  .ci/run installs the browser.
+#
+#     PICTURES=DIRECTORY     also save screenshots of every page: light, dark and narrow
+#     CHART_SECONDS=120      write for this long first, to fill the charts
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
-ENSEMBLE_SECURE=no # the browser has no client certificate
 
 browser=$(command -v chromium-headless-shell chromium chromium-browser google-chrome | head -n 1)
 [ -n "$browser" ] || need_tool chromium
-http=127.0.0.1:$(free_port)
-MEMBER_OPTIONS=(--http "$http")
-ensemble_start one
-export SYNOD_ENDPOINTS=$ENDPOINTS
-python3 tests/programs/console.py "$browser" "http://$http" "$SYNOD_BIN/synod" "${PICTURES:-}"
+ENSEMBLE_GATEWAYS=yes
+MEMBER_EXTRA[a]="--tls-passwords on" # b and c require a client certificate
+ensemble_start a b c
+export SYNOD_ENDPOINTS=$ENDPOINTS ENSEMBLE_PKI PATH=$SYNOD_BIN:$PATH
+python3 -B tests/programs/console_fixture.py "${MEMBER_HTTP[a]}"
+python3 -B tests/programs/console_routes.py "${MEMBER_HTTP[a]}"
+python3 -B tests/programs/console.py "$browser" "${MEMBER_HTTP[a]}" "${MEMBER_HTTP[b]}" \
+	"${MEMBER_PID[a]}" "${MEMBER_PID[b]}" "${MEMBER_PID[c]}"

@@ -9,6 +9,7 @@
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/show.h"
 #include "client/cli/util/units.h"
+#include "client/json/quota.h"
 #include "shared/protocol/path.h"
 #include "shared/protocol/quota.h"
 
@@ -22,22 +23,6 @@ static const struct table_column columns[] = {
 	{"QUOTA", false}, {"NODES", true}, {"OF", true},     {"BYTES", true},
 	{"OF", true},     {"USED", true},  {"STATE", false},
 };
-
-static void
-write_quota_json(struct json_writer *json, const struct synod_quota *quota)
-{
-	json_open(json, NULL, '{');
-	json_string(json, "path", quota->path);
-	json_number(json, "nodes", quota->nodes);
-	if (quota->nodes_max != SYNOD_UNLIMITED)
-		json_number(json, "nodes_max", quota->nodes_max);
-	json_number(json, "bytes", quota->bytes);
-	if (quota->bytes_max != SYNOD_UNLIMITED)
-		json_number(json, "bytes_max", quota->bytes_max);
-	json_number(json, "soft_percent", quota->soft_percent);
-	json_bool(json, "counting", quota->is_counting);
-	json_close(json, '}');
-}
 
 /* The larger of both shares. */
 static double
@@ -94,7 +79,7 @@ print_quotas(const struct cli *cli, const struct synod_result *result, const cha
 		if (path && strcmp(quota->path, path) != 0)
 			continue;
 		if (cli->json)
-			write_quota_json(&json, quota);
+			json_quota(&json, quota);
 		else
 			add_row(&table, quota);
 	}

@@ -337,6 +337,15 @@ catalog_each_permitted_service(const struct catalog_view *view, const struct cat
 	}
 }
 
+void
+catalog_each_permission(const struct catalog_grant *grant,
+                        void (*visit)(void *context, struct slice path, unsigned rights),
+                        void *context)
+{
+	rule_set_each_difference(grant->rules->set, slice_of(grant->user), slice_of("/"), visit,
+	                         context);
+}
+
 uint64_t
 catalog_grant_hash(const struct catalog_grant *grant)
 {

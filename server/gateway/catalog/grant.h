@@ -52,6 +52,12 @@ void catalog_each_permitted_service(const struct catalog_view *view,
                                     const struct catalog_grant *grant, unsigned rights,
                                     catalog_service_visitor *visit, void *context);
 
+/* Report the user's permissions at the root, and at each path of the whole tree where they differ
+ * from those at its parent.  The paths are valid as long as the grant. */
+void catalog_each_permission(const struct catalog_grant *grant,
+                             void (*visit)(void *context, struct slice path, unsigned rights),
+                             void *context);
+
 /* Return the revision of the last change of the rules or roles.  It is the same on every member. */
 uint64_t catalog_rules_revision(const struct catalog_view *view);
 

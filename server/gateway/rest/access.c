@@ -1,4 +1,4 @@
-/* /v1/access: the current user and their permissions on a path. */
+/* /v1/access: the permissions of a user on a path, and the rules that grant them. */
 #include <string.h>
 
 #include "server/gateway/http/worker_pool.h"
@@ -8,8 +8,8 @@
 
 #define ACCESS_TIMEOUT_MS 5000
 
-static void
-write_permissions(struct json_writer *json, uint64_t rights)
+void
+access_write_rights(struct json_writer *json, uint64_t rights)
 {
 	char text[ACCESS_TEXT_SIZE];
 	char *rest = text, *word;
@@ -21,12 +21,27 @@ write_permissions(struct json_writer *json, uint64_t rights)
 	json_close(json, ']');
 }
 
+static void
+write_rules(struct json_writer *json, const struct synod_access *access)
+{
+	json_open(json, "rules", '[');
+	for (size_t i = 0; i < access->rule_count; i++) {
+		json_open(json, NULL, '{');
+		json_string(json, "path", access->rules[i].path);
+		json_string(json, "subject", access->rules[i].subject);
+		access_write_rights(json, access->rules[i].rights);
+		json_close(json, '}');
+	}
+	json_close(json, ']');
+}
+
 static int
 write_access(const struct exchange *exchange, struct json_writer *json)
 {
 	struct synod *synod = exchange->user->client.synod;
 	struct synod_access *access;
-	int error = synod_access(synod, request_path(exchange), NULL, ACCESS_TIMEOUT_MS, &access);
+	int error = synod_access(synod, request_path(exchange),
+	                         exchange_parameter(exchange, "user"), ACCESS_TIMEOUT_MS, &access);
 
 	if (error != SYNOD_OK)
 		return error;
@@ -34,7 +49,9 @@ write_access(const struct exchange *exchange, struct json_writer *json)
 	json_string(json, "path", request_path(exchange));
 	json_string(json, "user", access->user);
 	json_bool(json, "closed", access->closed);
-	write_permissions(json, access->closed ? access->rights : ACCESS_ALL);
+	access_write_rights(json, access->closed ? access->rights : ACCESS_ALL);
+	if (exchange_has(exchange, "user"))
+		write_rules(json, access);
 	json_close(json, '}');
 	synod_access_free(access);
 	return SYNOD_OK;

@@ -1,18 +1,37 @@
 /* Serves the console's embedded files. */
+#include <string.h>
+
 #include "server/gateway/rest/asset.h"
 #include "server/gateway/rest/rest.h"
 
-ASSET(page, "server/gateway/rest/console/index.html")
-ASSET(script, "server/gateway/rest/console/console.js")
-ASSET(style, "server/gateway/rest/console/console.css")
+#define FOLDER      "server/gateway/rest/console/"
+#define SCRIPT_TYPE "text/javascript; charset=utf-8"
 
-/* The policy forbids content from other origins, and framing by other pages. */
+ASSET(page, FOLDER "index.html")
+ASSET(style, FOLDER "console.css")
+#define MODULE(folder, name) ASSET(folder##_##name, FOLDER #folder "/" #name ".js")
+#include "server/gateway/rest/console_modules.def"
+ASSET(script, FOLDER "console.js")
+
+static const struct {
+	const char *path;
+	const uint8_t *begin, *end;
+} modules[] = {
+	{"/console.js", asset_script, asset_script_end},
+#define MODULE(folder, name)                                                                       \
+	{"/" #folder "/" #name ".js", asset_##folder##_##name, asset_##folder##_##name##_end},
+#include "server/gateway/rest/console_modules.def"
+};
+
+/* The policy forbids other origins, inline code, parsing strings as HTML, and framing. */
 static void
 send_asset(struct exchange *exchange, const char *type, struct slice page)
 {
-	exchange_field(exchange, "Content-Security-Policy",
-	               "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'; "
-	               "base-uri 'none'; form-action 'self'");
+	exchange_field(
+		exchange, "Content-Security-Policy",
+		"default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
+		"img-src data:; frame-ancestors 'none'; base-uri 'none'; form-action 'none'; "
+		"require-trusted-types-for 'script'; trusted-types 'none'");
 	exchange_field(exchange, "Referrer-Policy", "no-referrer");
 	exchange_field(exchange, "Cache-Control", "no-cache");
 	exchange_answer(exchange, 200, type, page);
@@ -24,10 +43,25 @@ page_get(struct exchange *exchange)
 	send_asset(exchange, "text/html; charset=utf-8", ASSET_SLICE(page));
 }
 
+/* Modules import each other by relative URLs, so all of them are served below /console. */
 void
 script_get(struct exchange *exchange)
 {
-	send_asset(exchange, "text/javascript; charset=utf-8", ASSET_SLICE(script));
+	send_asset(exchange, SCRIPT_TYPE, slice_of("import \"./console/console.js\";\n"));
+}
+
+void
+module_get(struct exchange *exchange)
+{
+	for (size_t i = 0; i < sizeof modules / sizeof modules[0]; i++) {
+		if (strcmp(exchange->path, modules[i].path) != 0)
+			continue;
+		send_asset(exchange, SCRIPT_TYPE,
+		           (struct slice){modules[i].begin,
+		                          (size_t)(modules[i].end - modules[i].begin)});
+		return;
+	}
+	exchange_refuse(exchange, 404, "the console has no such file", "the console is at /");
 }
 
 void

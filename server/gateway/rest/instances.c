@@ -6,8 +6,7 @@
 #include "client/discovery/instance/instance_update.h"
 #include "client/discovery/record.h"
 #include "server/gateway/health/admission.h"
-#include "server/gateway/http/json.h"
-#include "server/gateway/http/parameters.h"
+#include "server/gateway/rest/request_body.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 
@@ -57,27 +56,6 @@ read_path(struct instance_request *request)
 	return SYNOD_BAD_PATH;
 }
 
-/* Parse the body, an object with some of the space-separated FIELDS.  An empty body is {}. */
-static int
-read_body(struct instance_request *request, const char *fields)
-{
-	struct slice text = buffer_slice(&request->exchange->body);
-	char why[JSON_WHY_SIZE];
-
-	request->body = json_read(text.size > 0 ? text : slice_of("{}"), why);
-	if (request->body == NULL)
-		return invalid(request, "the body", why);
-	if (!cJSON_IsObject(request->body))
-		return invalid(request, "the body", "not a JSON object");
-	for (const cJSON *field = request->body->child; field != NULL; field = field->next) {
-		if (!is_listed(fields, field->string))
-			return invalid(request, field->string, "unknown field");
-		if (cJSON_GetObjectItemCaseSensitive(request->body, field->string) != field)
-			return invalid(request, field->string, "repeated field");
-	}
-	return SYNOD_OK;
-}
-
 /* Leave *TEXT unchanged if the body has no FIELD. */
 static int
 read_string(struct instance_request *request, const char *field, const char **text)
@@ -91,34 +69,21 @@ read_string(struct instance_request *request, const char *field, const char **te
 }
 
 static void
-on_updated(void *context, const struct synod_result *result)
-{
-	struct exchange *exchange = context;
-	struct json_writer json = {0};
-
-	if (result->error != SYNOD_OK) {
-		exchange_fail(exchange, result->error, result->message);
-		return;
-	}
-	json_open(&json, NULL, '{');
-	json_number(&json, "revision", result->revision);
-	json_close(&json, '}');
-	exchange_answer_json(exchange, 200, &json);
-}
-
-static void
 handle(struct exchange *exchange, const char *fields, instance_action *action)
 {
 	struct instance_request request = {.exchange = exchange, .synod = exchange_synod(exchange)};
 	int error = read_path(&request);
 
 	request.options = (struct synod_update_options){
-		.call = {.done = on_updated, .context = exchange},
+		.call = {.done = request_on_updated, .context = exchange},
 		.message = request.why,
 		.message_size = sizeof request.why,
 	};
-	if (error == SYNOD_OK)
-		error = read_body(&request, fields);
+	if (error == SYNOD_OK) {
+		request.body =
+			request_body_parse(exchange, fields, request.why, sizeof request.why);
+		error = request.body != NULL ? SYNOD_OK : SYNOD_BAD_ARGUMENT;
+	}
 	if (error == SYNOD_OK)
 		error = request.synod != NULL ? action(&request) : SYNOD_NO_MEMORY;
 	if (error != SYNOD_OK)

@@ -9,6 +9,7 @@
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/protocol/path.h"
 
 #define LOCKS_MAX    10000 /* per response */
 #define LISTING_MAX  1000
@@ -208,11 +209,52 @@ on_gone(struct exchange *exchange)
 	failure_set(&scan->failure, SYNOD_CANCELLED, NULL);
 }
 
+static const char *
+start_of(const struct exchange *exchange)
+{
+	const char *below = exchange_parameter(exchange, "below");
+
+	return below != NULL ? below : "/";
+}
+
+/* The scan may start at a lock. */
+static void
+on_start(void *context, const struct synod_result *result)
+{
+	struct lock_scan *scan = context;
+	struct synod_stat stat = result->node.stat;
+
+	stat.acl_summary = 0; /* a refusal to list this node is an error */
+	scan->in_flight--;
+	if (result->error == SYNOD_OK)
+		push_node(scan, "/", start_of(scan->exchange) + 1, &stat);
+	else if (result->error != SYNOD_NOT_FOUND)
+		failure_set(&scan->failure, result->error, result->message);
+	scan_continue(scan);
+}
+
+static void
+scan_start(struct lock_scan *scan)
+{
+	struct synod *synod = exchange_synod(scan->exchange);
+	const struct synod_read_options options = {.call = {.done = on_start, .context = scan},
+	                                           .consistency = SYNOD_LOCAL};
+	const char *path = start_of(scan->exchange), *why = NULL;
+	int error = path_check(slice_of(path), &why);
+
+	if (error == SYNOD_OK)
+		error = synod != NULL ? synod_stat(synod, path, &options, NULL) : SYNOD_NO_MEMORY;
+	failure_set(&scan->failure, error, why);
+	if (error == SYNOD_OK)
+		scan->in_flight++;
+	else
+		scan_finish(scan);
+}
+
 /* The size of the tree is not known in advance, so the scan runs on a worker. */
 void
 locks_get(struct exchange *exchange)
 {
-	const struct synod_stat root = {0};
 	struct lock_scan *scan;
 
 	if (exchange->job == NULL) {
@@ -223,8 +265,7 @@ locks_get(struct exchange *exchange)
 	scan->exchange = exchange;
 	exchange->work = scan;
 	exchange->on_gone = on_gone;
-	push_node(scan, "/", "", &root);
-	scan_continue(scan);
+	scan_start(scan);
 }
 
 /* ---- one lock ---- */

@@ -75,6 +75,33 @@ request_has_failed(struct exchange *exchange, const struct synod_result *result)
 	return true;
 }
 
+void
+request_on_updated(void *context, const struct synod_result *result)
+{
+	struct exchange *exchange = context;
+	struct json_writer json = {0};
+
+	if (result->error != SYNOD_OK) {
+		exchange_fail(exchange, result->error, result->message);
+		return;
+	}
+	json_open(&json, NULL, '{');
+	json_number(&json, "revision", result->revision);
+	json_close(&json, '}');
+	exchange_answer_json(exchange, 200, &json);
+}
+
+bool
+request_check_short_path(struct exchange *exchange)
+{
+	const char *why = NULL;
+
+	if (path_check_short(slice_of(request_path(exchange)), &why) == SYNOD_OK)
+		return true;
+	exchange_fail(exchange, SYNOD_BAD_PATH, why);
+	return false;
+}
+
 bool
 request_read_options(struct exchange *exchange, struct synod_read_options *options)
 {

@@ -41,6 +41,15 @@ void request_fail(struct exchange *exchange, int error, const char *message);
 /* If RESULT is an error, respond with it and return true. */
 bool request_has_failed(struct exchange *exchange, const struct synod_result *result);
 
+/* A synod_done whose context is an exchange: respond with the revision of a write, or its error. */
+void request_on_updated(void *context, const struct synod_result *result);
+
+/* Can the request's path have rules and a quota?  Return false after responding with an error. */
+bool request_check_short_path(struct exchange *exchange);
+
+/* Write "rights": [...]. */
+void access_write_rights(struct json_writer *json, uint64_t rights);
+
 /* Write "changes": [...]. */
 void changes_write(struct json_writer *json, const struct synod_change *changes, size_t count);
 

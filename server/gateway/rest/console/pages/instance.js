@@ -1,0 +1,176 @@
+// One instance: why it is in its state, its checks with their last failures, its metadata and its past.
+import { request } from "../core/api.js";
+import { read } from "../core/connection.js";
+import { duration, endpoint, time } from "../core/format.js";
+import { historyReader } from "../core/history.js";
+import { instanceEvents } from "../core/instance_events.js";
+import { apiUrl, joinPath } from "../core/paths.js";
+import { may } from "../core/rights.js";
+import { actionButton, dangerButton } from "../ui/actions.js";
+import {
+  badge,
+  chips,
+  dim,
+  facts,
+  heading,
+  link,
+  make,
+  nodeLink,
+  notice,
+  remark,
+  section,
+  text,
+  toolbar,
+} from "../ui/dom.js";
+import { checkOutput, hasNoResult, protectionNotice, reasons, serviceLink, stateBadge, toneOf } from "../ui/health.js";
+import { live } from "../ui/live.js";
+import { ownerLink } from "../ui/owner.js";
+import { table } from "../ui/table.js";
+
+const CHANGES_READ = 200;
+const EVENTS_SHOWN = 30;
+
+/** @typedef {import("../core/types.js").Check} Check */
+/** @typedef {import("../core/types.js").ServiceRecord} ServiceRecord */
+/** @typedef {import("../core/instance_events.js").InstanceEvent} InstanceEvent */
+
+/**
+ * @param {string} path  /SERVICE/ID
+ * @param {ServiceRecord} record
+ */
+function actions(path, { id, instance }) {
+  const node = joinPath("/services", path);
+  /** @type {(route: string, method: string, done: string, body?: string) => Promise<string>} */
+  const send = (route, method, done, body) => request(apiUrl(route, path), { method, body }).then(() => done);
+  const drain = async () => {
+    const reason = prompt(`Lookups will no longer return ${id}. Reason for the drain:`);
+    return reason === null
+      ? undefined
+      : send("/v1/drains", "PUT", "Drained.", JSON.stringify(reason ? { reason } : {}));
+  };
+  return toolbar(
+    instance &&
+      may("write", node) &&
+      (instance.state === "draining"
+        ? actionButton("End drain", () => send("/v1/drains", "DELETE", "The drain has ended."))
+        : actionButton("Drain", drain)),
+    may("delete", node) &&
+      dangerButton("Deregister", `Deregister ${id}?`, () => send("/v1/services", "DELETE", "Deregistered.")),
+  );
+}
+
+/**
+ * @param {Check} check
+ * @param {InstanceEvent[]} events
+ */
+function lastFailure(check, events) {
+  if (check.status !== "passing" && !hasNoResult(check)) return dim("failing now");
+  const failure = events.find((event) => event.check === check.id && event.status !== "passing");
+  return failure
+    ? [text(failure.output || failure.status), make("br"), dim(time(failure.ms))]
+    : dim("none in the retained history");
+}
+
+/**
+ * @param {Check[]} rows
+ * @param {InstanceEvent[]} events
+ */
+const checkTable = (rows, events) =>
+  table(
+    { label: "Health checks", rows, key: (check) => check.id, empty: "The ensemble runs no checks for this instance." },
+    [
+      ["Check", (check) => [text(check.name || check.id), check.notes && [make("br"), dim(text(check.notes))]]],
+      ["Kind", (check) => (check.ttl_ms ? `${check.kind} ${duration(check.ttl_ms)}` : check.kind), "fixed"],
+      ["Status", (check) => stateBadge(hasNoResult(check) ? "starting" : check.status), "fixed"],
+      ["Since", (check) => time(check.since_ms)],
+      ["Output", (check) => make("bdi", { class: "output" }, checkOutput(check))],
+      ["Last failure", (check) => lastFailure(check, events)],
+      ["Deregisters after", (check) => check.deregister_after_ms > 0 && duration(check.deregister_after_ms), "fixed"],
+    ],
+  );
+
+/** @param {InstanceEvent[]} events */
+const eventTable = (events) =>
+  table(
+    {
+      label: "Status changes",
+      rows: events.slice(0, EVENTS_SHOWN),
+      key: (event) => `${event.revision} ${event.check}`,
+      empty: "None in the retained history.",
+    },
+    [
+      ["Revision", (event) => event.revision, "number"],
+      ["Time", (event) => time(event.ms), "fixed"],
+      ["Subject", (event) => (event.check ? ["Check ", text(event.name || event.check)] : "Instance")],
+      [
+        "Status",
+        ({ status }) =>
+          badge(
+            status === "removed" || status === "registered"
+              ? "neutral"
+              : toneOf(/** @type {Check["status"]} */ (status)),
+            text(status),
+          ),
+        "fixed",
+      ],
+      ["Reason", (event) => text(event.output), "wide"],
+    ],
+  );
+
+/**
+ * @param {string} path
+ * @param {ServiceRecord} record
+ * @param {InstanceEvent[]} events
+ */
+function describe(path, record, events) {
+  const { instance } = record,
+    metadata = Object.entries(instance?.metadata ?? {});
+  return [
+    make(
+      "div",
+      { class: "notice summary " + toneOf(record.state) },
+      make("strong", {}, `This instance is ${record.state}`),
+      reasons(record).map((reason) => make("p", {}, reason)),
+    ),
+    facts([
+      ["Address", instance && text(endpoint(instance))],
+      ["Weight", instance?.weight],
+      ["Zone", instance?.zone && text(instance.zone)],
+      ["Version", instance?.version && text(instance.version)],
+      ["Tags", instance && instance.tags.length > 0 && chips(instance.tags)],
+      ["Owner", instance && ownerLink(instance.owner)],
+      ["Record", nodeLink(joinPath("/services", path))],
+    ]),
+    actions(path, record),
+    instance && section("Health checks", checkTable(instance.checks, events)),
+    metadata.length > 0 &&
+      section(
+        "Metadata",
+        table({ label: "Metadata", rows: metadata, key: ([name]) => name }, [
+          ["Name", ([name]) => text(name)],
+          ["Value", ([, value]) => text(value), "wide"],
+        ]),
+      ),
+  ];
+}
+
+/** @param {import("../core/paths.js").Route} route */
+export function instancePage({ parts: [name, ...rest], path }) {
+  const id = rest.join("/"),
+    readHistory = historyReader(joinPath("/services", path));
+  const load = async () => {
+    /** @type {import("../core/types.js").RecordList} */
+    const {
+      service,
+      records: [record],
+    } = await read(apiUrl("/v1/inventory", name), { id });
+    const { changes, withheld } = await readHistory(0, CHANGES_READ),
+      events = instanceEvents(changes);
+    return [
+      protectionNotice(service),
+      record ? describe(path, record, events) : notice("neutral", "This instance is not registered."),
+      section("Status changes", eventTable(events), withheld && remark(text(withheld))),
+    ];
+  };
+  return [heading(link("#/services", "Services"), " / ", serviceLink(name), " / ", text(id)), live(load)];
+}

@@ -1,0 +1,146 @@
+// The user's own permissions.  Administrators also see and change the rules, and check another user's permissions.
+import { request, requestJson } from "../core/api.js";
+import { connection, read } from "../core/connection.js";
+import { apiUrl, joinPath } from "../core/paths.js";
+import { isAdministrator, RIGHTS, rootsWith } from "../core/rights.js";
+import { actionForm, dangerButton, field, input, pathInput } from "../ui/actions.js";
+import { badge, code, heading, make, nodeLink, notice, remark, section, text, toolbar } from "../ui/dom.js";
+import { Filters } from "../ui/filters.js";
+import { grantTable, rightChips } from "../ui/grants.js";
+import { live } from "../ui/live.js";
+import { table } from "../ui/table.js";
+
+/** @typedef {import("../core/types.js").Rule} Rule */
+
+/** @type {import("../ui/table.js").Column<Rule>[]} */
+const RULE_COLUMNS = [
+  ["Path", (rule) => nodeLink(rule.path)],
+  ["User or role", (rule) => text(rule.subject)],
+  [
+    "Permissions",
+    (rule) => (rule.malformed ? badge("bad", "malformed: grants nothing") : rightChips(rule.rights)),
+    "wide",
+  ],
+];
+
+/** @param {Rule} rule */
+const keyOf = (rule) => `${rule.subject} ${rule.path}`;
+
+/** @param {Rule} rule */
+const removeButton = ({ path, subject }) =>
+  path !== "/" &&
+  dangerButton("Remove", `Remove the rule for ${subject} at ${path}?`, async () => {
+    await request(apiUrl("/v1/rules", path), { method: "DELETE", query: { subject } });
+    return "The rule is removed.";
+  });
+
+/**
+ * With the filter "subject", list the rules that apply to that user or role.
+ * @param {Filters} filters
+ */
+async function loadRules(filters) {
+  const subject = filters.get("subject");
+  let { rules } = /** @type {{rules: Rule[]}} */ (await read("/v1/rules"));
+  if (subject) {
+    const { roles } = /** @type {{roles: {name: string, users: string[]}[]}} */ (await read("/v1/users"));
+    const names = [
+      subject,
+      "everyone",
+      ...roles.filter((role) => role.users.includes(subject)).map((role) => role.name),
+    ];
+    rules = rules.filter((rule) => names.includes(rule.subject));
+  }
+  rules.sort((a, b) => (a.path === b.path ? 0 : a.path < b.path ? -1 : 1));
+  const { rows, pager } = filters.select(rules, (rule) => [rule.path, rule.subject, rule.rights]);
+  return [
+    subject && toolbar(filters.toggle("subject", subject, ["Rules that apply to ", text(subject)])),
+    table({ label: "Rules", rows, key: keyOf, empty: "No rules." }, [
+      ...RULE_COLUMNS,
+      ["Action", removeButton, "fixed"],
+    ]),
+    pager,
+  ];
+}
+
+function grantSection() {
+  const subject = input({ required: true }),
+    path = pathInput();
+  const boxes = RIGHTS.map((right) => make("input", { type: "checkbox", value: right, checked: right === "read" }));
+  const grant = async () => {
+    const rights = boxes.filter((box) => box.checked).map((box) => box.value);
+    await request(apiUrl("/v1/rules", path.value), {
+      method: "PUT",
+      query: { subject: subject.value },
+      body: JSON.stringify({ rights }),
+    });
+    return `${subject.value} now has ${rights.join(", ") || "no permission"} at ${joinPath(path.value)}.`;
+  };
+  return section(
+    "Set a rule",
+    actionForm(
+      "Set rule",
+      grant,
+      field("User or role", subject),
+      field("Path", path),
+      make(
+        "fieldset",
+        {},
+        make("legend", {}, "Permissions"),
+        boxes.map((box) => make("label", {}, box, box.value)),
+      ),
+    ),
+    remark(
+      "It replaces the subject's rule at that path, and applies to the whole subtree. Change the rules for / with ",
+      code("synod access"),
+      ".",
+    ),
+  );
+}
+
+function checkSection() {
+  const user = input({ required: true }),
+    path = pathInput();
+  let asked = { user: "", path: "" };
+  const load = async () => {
+    const { user: name, path: at } = asked;
+    if (!name) return null;
+    /** @type {{rights: string[], rules: Rule[]}} */
+    const { rights, rules } = await requestJson(apiUrl("/v1/access", at), { query: { user: name } });
+    return [
+      notice("neutral", text(name), " at ", text(at), ": ", rightChips(rights)),
+      table({ label: "Rules that apply", rows: rules, key: keyOf, empty: "No rule applies." }, RULE_COLUMNS),
+    ];
+  };
+  return section(
+    "Check a user's permissions",
+    actionForm(
+      "Check",
+      async () => {
+        apiUrl("/v1/access", path.value); // throws if the path is invalid
+        asked = { user: user.value, path: joinPath(path.value) };
+        return undefined;
+      },
+      field("User", user),
+      field("Path", path),
+    ),
+    live(load),
+  );
+}
+
+/** @param {import("../core/paths.js").Route} route */
+export function permissionsPage(route) {
+  const filters = new Filters(route);
+  return [
+    heading("Permissions"),
+    !connection.identity?.closed &&
+      notice("warn", "Access control is disabled: every client has full access, and the rules have no effect."),
+    isAdministrator()
+      ? [toolbar(filters.searchBox("Search rules")), live(() => loadRules(filters), { intervalMs: 5000 })]
+      : section(
+          "Your permissions",
+          live(async () => grantTable()),
+          remark("Permissions apply to the whole subtree, unless a deeper rule or a node's ACL restricts them."),
+        ),
+    rootsWith("admin").roots.length > 0 && [grantSection(), checkSection()],
+  ];
+}

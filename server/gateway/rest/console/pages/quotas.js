@@ -1,0 +1,83 @@
+// Quotas with their usage.  Administrators also set and remove them.
+import { request } from "../core/api.js";
+import { parseSize } from "../core/format.js";
+import { apiUrl } from "../core/paths.js";
+import { isAdministrator, rootsWith } from "../core/rights.js";
+import { actionForm, dangerButton, field, input, pathInput } from "../ui/actions.js";
+import { heading, remark, section, toolbar } from "../ui/dom.js";
+import { Filters } from "../ui/filters.js";
+import { live } from "../ui/live.js";
+import { loadQuotas, QUOTA_COLUMNS } from "../ui/quota.js";
+import { table } from "../ui/table.js";
+
+/** @param {import("../core/types.js").Quota} quota */
+const removeButton = ({ path }) =>
+  isAdministrator() &&
+  dangerButton("Remove", `Remove the quota of ${path}?`, () =>
+    request(apiUrl("/v1/quotas", path), { method: "DELETE" }).then(() => "The quota is removed."),
+  );
+
+/** @param {Filters} filters */
+async function load(filters) {
+  const quotas = await loadQuotas(),
+    { rows, pager } = filters.select(quotas, (quota) => [quota.path]),
+    { roots, more } = rootsWith("read");
+  return [
+    table(
+      {
+        label: "Quotas",
+        rows,
+        key: (quota) => quota.path,
+        empty: quotas.length === 0 ? "There are no quotas." : "No quota matches.",
+      },
+      [...QUOTA_COLUMNS, ["Action", removeButton, "fixed"]],
+    ),
+    pager,
+    !isAdministrator() &&
+      remark(
+        more
+          ? `Only the quotas in your first ${roots.length} paths are listed.`
+          : "Only the quotas at paths that you may read are listed.",
+      ),
+  ];
+}
+
+function setSection() {
+  const path = pathInput(),
+    bytes = input({ placeholder: "64M" });
+  const nodes = input({ type: "number", min: 0 }),
+    soft = input({ type: "number", min: 10, max: 100, value: 80, required: true });
+  const set = async () => {
+    const limits = {
+      nodes_max: nodes.value ? Number(nodes.value) : undefined,
+      bytes_max: bytes.value ? parseSize(bytes.value) : undefined,
+      soft_percent: Number(soft.value),
+    };
+    if (Number.isNaN(limits.bytes_max)) throw new Error("The data limit must be a size, such as 500000, 64M or 2G.");
+    await request(apiUrl("/v1/quotas", path.value), { method: "PUT", body: JSON.stringify(limits) });
+    return "The quota is set.";
+  };
+  return section(
+    "Set a quota",
+    actionForm(
+      "Set quota",
+      set,
+      field("Path", path),
+      field("Node limit", nodes),
+      field("Data limit", bytes),
+      field("Warn at (%)", soft),
+    ),
+    remark("It replaces the path's quota. An empty field means no limit."),
+  );
+}
+
+/** @param {import("../core/paths.js").Route} route */
+export function quotasPage(route) {
+  const filters = new Filters(route);
+  return [
+    heading("Quotas"),
+    toolbar(filters.searchBox("Search paths")),
+    live(() => load(filters)),
+    isAdministrator() && setSection(),
+  ];
+}

@@ -1,0 +1,64 @@
+// Shows the data of nodes: as text, as formatted JSON, or as the difference between two versions.
+import { diffLines } from "../core/diff.js";
+import { plural } from "../core/format.js";
+import { indentedTokens, indentJson, isJson } from "../core/json.js";
+import { make, remark } from "./dom.js";
+
+const COLOURED_SIZE_MAX = 32768;
+const CONTEXT_LINES = 3;
+const DIFF_LINES_MAX = 400;
+
+/** @param {import("./dom.js").Content} content */
+const block = (content) => make("pre", { tabindex: 0 }, content);
+
+/** @param {string} data */
+export const plainView = (data) => block(data.replaceAll("\r\n", "\n"));
+
+/** @param {string} data  valid JSON */
+export function jsonView(data) {
+  if (data.length > COLOURED_SIZE_MAX) return block(indentJson(data));
+  return block(
+    indentedTokens(data).map((token, i, tokens) => {
+      if (token[0] === '"') return make("bdi", { class: tokens[i + 1] === ":" ? "json-key" : "json-string" }, token);
+      return /^[-\w]/.test(token) ? make("span", { class: "json-literal" }, token) : token;
+    }),
+  );
+}
+
+/**
+ * JSON is compared in its indented form, unless only its white space has changed.
+ * @param {string} a
+ * @param {string} b
+ */
+function comparable(a, b) {
+  const indented = [indentJson(a), indentJson(b)];
+  return indented[0] === indented[1] && (isJson(a) || isJson(b)) ? [a, b] : indented;
+}
+
+/**
+ * @param {string} before
+ * @param {string} after
+ */
+export function diffView(before, after) {
+  if (before === after) return remark(after === "" ? "No data." : "The data is unchanged.");
+  const [a, b] = comparable(before, after),
+    lines = diffLines(a, b),
+    shown = [];
+  let skipped = 0;
+  for (const [i, [sign, line]] of lines.entries()) {
+    const isNearChange =
+      shown.length < DIFF_LINES_MAX &&
+      lines.slice(Math.max(0, i - CONTEXT_LINES), i + CONTEXT_LINES + 1).some(([other]) => other !== " ");
+    if (!isNearChange) {
+      skipped++;
+      continue;
+    }
+    if (skipped > 0) shown.push(make("div", { class: "dim" }, `  … ${plural(skipped, "unchanged line")}`));
+    skipped = 0;
+    shown.push(
+      make("div", { class: sign === "+" ? "added" : sign === "-" ? "removed" : undefined }, `${sign} ${line}`),
+    );
+  }
+  const rest = plural(skipped, shown.length < DIFF_LINES_MAX ? "unchanged line" : "more line");
+  return block([shown, skipped > 0 && make("div", { class: "dim" }, `  … ${rest}`)]);
+}

@@ -1,0 +1,148 @@
+// The states of services and instances, and the reasons for them.
+import { duration, number } from "../core/format.js";
+import { joinPath, pageUrl } from "../core/paths.js";
+import { bar } from "./chart.js";
+import { badge, dim, excerpt, link, make, notice, text } from "./dom.js";
+
+/** @typedef {import("./dom.js").Content} Content */
+/** @typedef {import("../core/types.js").Check} Check */
+/** @typedef {import("../core/types.js").Counts} Counts */
+/** @typedef {import("../core/types.js").Service} Service */
+/** @typedef {import("../core/types.js").ServiceRecord} ServiceRecord */
+/** @typedef {import("../core/types.js").State} State */
+
+/**
+ * The most urgent first.
+ * @type {Map<State, import("./dom.js").Tone>}
+ */
+const TONES = new Map([
+  ["critical", "bad"],
+  ["malformed", "bad"],
+  ["suspect", "bad"],
+  ["warning", "warn"],
+  ["starting", "neutral"],
+  ["draining", "neutral"],
+  ["passing", "good"],
+]);
+const STATES = [...TONES.keys()];
+
+/** @type {State[]} */
+export const FAILING = ["critical", "malformed", "suspect", "warning"];
+
+/** @param {State} state */
+export const toneOf = (state) => TONES.get(state) ?? "bad";
+
+/**
+ * @param {Counts} counts
+ * @param {State[]} states
+ */
+export const countOf = (counts, states = STATES) => states.reduce((sum, state) => sum + counts[state], 0);
+
+/** @param {State} state */
+export const stateBadge = (state) => badge(toneOf(state), state);
+
+/** @param {Counts} counts */
+export const countBadges = (counts) =>
+  countOf(counts) === 0
+    ? dim("no instances")
+    : STATES.map((state) => counts[state] > 0 && [badge(toneOf(state), `${number(counts[state])} ${state}`), " "]);
+
+/** @param {Counts} counts */
+export const countBar = (counts) =>
+  bar(
+    STATES.map((state) => [toneOf(state), counts[state]]),
+    countOf(counts),
+  );
+
+/**
+ * @param {import("./filters.js").Filters} filters
+ * @param {Counts} counts
+ */
+export const stateToggles = (filters, counts) =>
+  STATES.filter((state) => counts[state] > 0 || filters.get("state") === state).map((state) =>
+    filters.toggle("state", state, [
+      make("span", { class: "dot " + toneOf(state) }),
+      `${number(counts[state])} ${state}`,
+    ]),
+  );
+
+/**
+ * @param {string} service
+ * @param {string} id
+ */
+export const serviceLink = (service, id = "") => link(pageUrl("services", joinPath(service, id)), text(id || service));
+
+/** @param {Pick<Check, "source" | "status">} check */
+export const hasNoResult = (check) => check.source === "initial" && check.status === "critical";
+
+/** @param {Check} check */
+export function checkOutput(check) {
+  if (hasNoResult(check)) return "no result yet";
+  if (check.output) return check.output;
+  if (check.source === "expiry") return `no report within ${duration(check.ttl_ms)}`;
+  return check.status === "passing" ? "" : `${check.status}, without a reason`;
+}
+
+/**
+ * @param {import("../core/types.js").Instance} instance
+ * @returns {Content[]}
+ */
+function checkReasons({ checks, state, owner }) {
+  if (checks.length === 0 && state !== "passing" && state !== "draining") {
+    return [
+      owner
+        ? `Its own process reports ${state}. That process runs the checks; see its log for the reason.`
+        : `The record was written with the state ${state}, and has no checks.`,
+    ];
+  }
+  const rank = (/** @type {Check} */ check) => STATES.indexOf(hasNoResult(check) ? "starting" : check.status);
+  return checks
+    .filter((check) => check.status !== "passing")
+    .sort((a, b) => rank(a) - rank(b))
+    .map((check) => [
+      make("strong", {}, excerpt(check.name || check.id, 60)),
+      ": ",
+      excerpt(checkOutput(check), 240),
+      check.protected && " (kept in service by mass-expiry protection)",
+    ]);
+}
+
+/**
+ * Every reason for which RECORD is not passing, the most important first.
+ * @param {ServiceRecord} record
+ * @returns {Content[]}
+ */
+export function reasons({ state, instance, error, in_consul }) {
+  if (!instance) {
+    return [
+      [
+        "Malformed record: ",
+        text(error?.replace(/^the record: /, "") ?? ""),
+        in_consul ? ". Only Consul's API lists it." : ". Lookups skip it.",
+      ],
+    ];
+  }
+  return [
+    state === "suspect" && "Its session or lease has expired: the process has died or cannot reach the ensemble.",
+    instance.state === "draining" &&
+      (instance.maintenance ? ["Drained: ", excerpt(instance.maintenance, 240)] : "Drained without a reason."),
+    ...checkReasons(instance),
+  ].filter(Boolean);
+}
+
+/**
+ * The main reason for RECORD, and how many others there are.
+ * @param {ServiceRecord} record
+ */
+export function mainReason(record) {
+  const [first, ...others] = reasons(record);
+  return [first, others.length > 0 && dim(` and ${others.length} more`)];
+}
+
+/** @param {Service} service */
+export const protectionNotice = (service) =>
+  service.protected &&
+  notice(
+    "warn",
+    "Mass-expiry protection is active: too many instances expired or failed at once, so lookups still return them.",
+  );

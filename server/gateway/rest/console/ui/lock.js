@@ -1,0 +1,48 @@
+// The holders and the queue of locks.
+import { badge, dim, excerpt, nodeLink } from "./dom.js";
+import { ownerColumns } from "./owner.js";
+import { table } from "./table.js";
+
+/** @typedef {import("../core/types.js").Lock} Lock */
+/** @typedef {{lock: Lock, contender?: import("../core/types.js").Contender, position: number}} LockRow */
+
+/**
+ * One row for each holder and then each waiter, or one for a free lock.
+ * @param {Lock} lock
+ * @returns {LockRow[]}
+ */
+export function lockRows(lock) {
+  const holders = lock.contenders.filter(({ holds }) => holds),
+    waiters = lock.contenders.filter(({ holds }) => !holds);
+  if (lock.contenders.length === 0) return [{ lock, position: 0 }];
+  return holders
+    .map((contender) => ({ lock, contender, position: 0 }))
+    .concat(waiters.map((contender, i) => ({ lock, contender, position: i + 1 })));
+}
+
+/** @param {LockRow} row */
+const state = ({ contender, position }) =>
+  !contender
+    ? badge("neutral", "free")
+    : contender.holds
+      ? badge("good", "holding")
+      : badge("warn", `waiting #${position}`);
+
+/** @param {LockRow} row */
+const mode = ({ lock, contender }) =>
+  contender?.mode === "semaphore" ? `semaphore of ${lock.holders_max}` : contender?.mode;
+
+/**
+ * @param {LockRow[]} rows
+ * @param {Awaited<ReturnType<import("./owner.js").ownerLookup>>} ownerOf
+ * @param {string} empty
+ */
+export const lockTable = (rows, ownerOf, empty) =>
+  table({ label: "Holders and waiters", rows, key: (row) => `${row.contender?.session} ${row.lock.lock}`, empty }, [
+    ["Lock", (row) => rows[rows.indexOf(row) - 1]?.lock !== row.lock && nodeLink(row.lock.lock)],
+    ["State", state, "fixed"],
+    ["Value", ({ contender }) => (contender?.value_base64 ? dim("binary") : excerpt(contender?.value ?? "", 200))],
+    ["Mode", mode, "fixed"],
+    ["Token", ({ contender }) => contender?.token || null, "number"],
+    ...ownerColumns("Owner", (/** @type {LockRow} */ { contender }) => contender && ownerOf(contender.session)),
+  ]);

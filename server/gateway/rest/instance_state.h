@@ -1,0 +1,36 @@
+/* The state that an operator sees for a record of the catalog, and the search in records. */
+#ifndef SERVER_GATEWAY_REST_INSTANCE_STATE_H
+#define SERVER_GATEWAY_REST_INSTANCE_STATE_H
+
+#include "server/gateway/catalog/entry.h"
+#include "shared/base/json_writer.h"
+
+/* Every record has exactly one state.  The most urgent comes first. */
+enum instance_state {
+	INSTANCE_CRITICAL,
+	INSTANCE_MALFORMED,
+	INSTANCE_SUSPECT,
+	INSTANCE_WARNING,
+	INSTANCE_STARTING,
+	INSTANCE_DRAINING,
+	INSTANCE_PASSING,
+	INSTANCE_STATES,
+};
+
+enum instance_state instance_state_of(const struct catalog_instance *entry);
+
+/* Parse comma-separated names of states into a set of bits.  Return false for another word. */
+bool instance_states_parse(const char *text, unsigned *states);
+
+/* Write "counts": {STATE: COUNT, ...}. */
+void instance_counts_write(struct json_writer *json, const size_t counts[INSTANCE_STATES]);
+
+/* Write the ID and the state of ENTRY, and either the instance or why it is malformed. */
+void instance_state_write(struct json_writer *json, const char *key,
+                          const struct catalog_instance *entry);
+
+/* Return true if WORD occurs in a field of ENTRY, in any letter case.  NAME=TEXT also matches the
+ * metadata NAME if its value contains TEXT. */
+bool instance_contains(const struct catalog_instance *entry, const char *word);
+
+#endif

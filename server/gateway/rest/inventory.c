@@ -1,0 +1,361 @@
+/*
+ * /v1/inventory: services and their records for operators, searched and paged, the most urgent
+ * first.  Counts, tags and zones cover only the records that the user may read.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/gateway/catalog/document.h"
+#include "server/gateway/catalog/request.h"
+#include "server/gateway/rest/inventory_query.h"
+#include "server/gateway/rest/rest.h"
+#include "shared/base/array.h"
+#include "shared/base/check.h"
+
+#define NAMES_MAX 50 /* distinct tags or zones of one service */
+
+/* A service or a record that passes the filters. */
+struct match {
+	const void *row;
+	enum instance_state state;
+};
+
+struct inventory {
+	struct catalog_document document;
+	const struct catalog_grant *grant;
+	struct inventory_query query;
+	char *name; /* of the requested service; NULL: all services */
+	uint64_t revision;
+	bool is_stale;
+
+	struct match *matches; /* by name */
+	size_t match_count, match_capacity;
+	size_t counts[INSTANCE_STATES]; /* of all services, whatever the filters say */
+	size_t service_count;
+};
+
+/* ---- the summary of a service ---- */
+
+/* Sorted and distinct. */
+struct names {
+	const char *items[NAMES_MAX];
+	size_t count;
+};
+
+struct summary {
+	const struct inventory *inventory;
+	size_t counts[INSTANCE_STATES];
+	const struct catalog_instance *worst; /* the first in the most urgent state */
+	enum instance_state state;            /* of `worst` */
+	bool has_match, is_protected;
+	struct names *tags, *zones; /* NULL: not wanted */
+};
+
+static void
+names_add(struct names *names, const char *name)
+{
+	size_t at = 0;
+
+	if (name[0] == '\0' || names->count == NAMES_MAX)
+		return;
+	while (at < names->count && strcmp(names->items[at], name) < 0)
+		at++;
+	if (at < names->count && strcmp(names->items[at], name) == 0)
+		return;
+	for (size_t i = names->count++; i > at; i--)
+		names->items[i] = names->items[i - 1];
+	names->items[at] = name;
+}
+
+static void
+names_write(struct json_writer *json, const char *key, const struct names *names)
+{
+	json_open(json, key, '[');
+	for (size_t i = 0; i < names->count; i++)
+		json_string(json, NULL, names->items[i]);
+	json_close(json, ']');
+}
+
+static void
+add_details(struct summary *summary, const struct synod_instance *instance)
+{
+	for (size_t i = 0; i < instance->tag_count; i++)
+		names_add(summary->tags, instance->tags[i]);
+	names_add(summary->zones, instance->zone);
+	for (size_t i = 0; i < instance->check_count; i++)
+		summary->is_protected |= instance->checks[i].is_protected;
+}
+
+static bool
+add_to_summary(void *context, const struct catalog_instance *entry)
+{
+	struct summary *summary = context;
+	const struct inventory *inventory = summary->inventory;
+	enum instance_state state = instance_state_of(entry);
+
+	if (!catalog_permits_instance(inventory->grant, ACCESS_READ, entry))
+		return true;
+	summary->counts[state]++;
+	if (summary->worst == NULL || state < summary->state) {
+		summary->worst = entry;
+		summary->state = state;
+	}
+	if (summary->tags == NULL)
+		summary->has_match =
+			summary->has_match ||
+			inventory_query_matches(&inventory->query, entry->service, entry);
+	else if (entry->is_valid)
+		add_details(summary, &entry->instance);
+	return true;
+}
+
+/* Write the fields that describe the service NAME as a whole.  It need not exist. */
+static void
+write_summary(const struct inventory *inventory, const char *name, struct json_writer *json)
+{
+	const struct catalog_service *service = catalog_get_service(inventory->document.view, name);
+	struct names tags = {0}, zones = {0};
+	struct summary summary = {.inventory = inventory, .tags = &tags, .zones = &zones};
+
+	if (service != NULL) {
+		catalog_each_instance(inventory->document.view, name, add_to_summary, &summary);
+		summary.is_protected |= catalog_brake_holds(service);
+	}
+	json_string(json, "name", name);
+	instance_counts_write(json, summary.counts);
+	json_bool(json, "protected", summary.is_protected);
+	names_write(json, "tags", &tags);
+	names_write(json, "zones", &zones);
+	if (summary.worst != NULL && summary.state != INSTANCE_PASSING)
+		instance_state_write(json, "worst", summary.worst);
+}
+
+/* ---- pages ---- */
+
+static void
+add_match(struct inventory *inventory, const void *row, enum instance_state state)
+{
+	ARRAY_RESERVE(inventory->matches, inventory->match_capacity, inventory->match_count + 1);
+	inventory->matches[inventory->match_count++] = (struct match){row, state};
+}
+
+/* Add the requested page of the matches, ordered by state and then by name. */
+static void
+add_page(struct inventory *inventory)
+{
+	uint64_t index = 0;
+
+	for (unsigned state = 0; state < INSTANCE_STATES; state++)
+		for (size_t i = 0; i < inventory->match_count; i++)
+			if (inventory->matches[i].state == state &&
+			    inventory_query_includes(&inventory->query, index++))
+				catalog_document_add(&inventory->document,
+				                     inventory->matches[i].row);
+}
+
+static void
+begin_page(const struct inventory *inventory, struct json_writer *json)
+{
+	json_open(json, NULL, '{');
+	json_number(json, "revision", inventory->revision);
+	json_bool(json, "stale", inventory->is_stale);
+	json_number(json, "matching", inventory->match_count);
+}
+
+static void
+end_page(const struct catalog_document *document, struct json_writer *json)
+{
+	(void)document;
+	json_close(json, ']');
+	json_close(json, '}');
+}
+
+static void
+free_inventory(struct catalog_document *document)
+{
+	struct inventory *inventory = (struct inventory *)document;
+
+	inventory_query_fini(&inventory->query);
+	free(inventory->matches);
+	free(inventory->name);
+	free(inventory);
+}
+
+/* ---- all services ---- */
+
+static bool
+collect_service(void *context, const struct catalog_service *service)
+{
+	struct inventory *inventory = context;
+	struct summary summary = {.inventory = inventory, .state = INSTANCE_PASSING};
+
+	if (!catalog_document_afford(&inventory->document, service->instances + 1))
+		return false;
+	catalog_each_instance(inventory->document.view, service->name, add_to_summary, &summary);
+	inventory->service_count++;
+	for (unsigned state = 0; state < INSTANCE_STATES; state++)
+		inventory->counts[state] += summary.counts[state];
+	if (summary.worst != NULL ? summary.has_match
+	                          : inventory_query_matches_empty(&inventory->query, service->name))
+		add_match(inventory, service, summary.state);
+	return true;
+}
+
+static void
+collect_services(struct catalog_document *document)
+{
+	struct inventory *inventory = (struct inventory *)document;
+
+	inventory->match_count = inventory->service_count = 0;
+	memset(inventory->counts, 0, sizeof inventory->counts);
+	catalog_each_permitted_service(document->view, inventory->grant, ACCESS_READ,
+	                               collect_service, inventory);
+	add_page(inventory);
+}
+
+static void
+begin_services(const struct catalog_document *document, struct json_writer *json)
+{
+	const struct inventory *inventory = (const struct inventory *)document;
+
+	begin_page(inventory, json);
+	json_number(json, "total", inventory->service_count);
+	instance_counts_write(json, inventory->counts);
+	json_open(json, "services", '[');
+}
+
+static void
+write_service(const struct catalog_document *document, const void *row, struct json_writer *json)
+{
+	const struct catalog_service *service = row;
+
+	json_open(json, NULL, '{');
+	write_summary((const struct inventory *)document, service->name, json);
+	json_close(json, '}');
+}
+
+static const struct catalog_document_type services_type = {
+	.collect = collect_services,
+	.begin = begin_services,
+	.write = write_service,
+	.end = end_page,
+	.free = free_inventory,
+};
+
+/* ---- one service ---- */
+
+static bool
+collect_record(void *context, const struct catalog_instance *entry)
+{
+	struct inventory *inventory = context;
+
+	if (catalog_permits_instance(inventory->grant, ACCESS_READ, entry) &&
+	    inventory_query_matches(&inventory->query, "", entry))
+		add_match(inventory, entry, instance_state_of(entry));
+	return true;
+}
+
+static void
+collect_records(struct catalog_document *document)
+{
+	struct inventory *inventory = (struct inventory *)document;
+	const struct catalog_service *service =
+		catalog_get_service(document->view, inventory->name);
+
+	inventory->match_count = 0;
+	if (service == NULL || !catalog_document_afford(document, service->instances))
+		return;
+	catalog_each_instance(document->view, service->name, collect_record, inventory);
+	add_page(inventory);
+}
+
+static void
+begin_records(const struct catalog_document *document, struct json_writer *json)
+{
+	const struct inventory *inventory = (const struct inventory *)document;
+
+	begin_page(inventory, json);
+	json_open(json, "service", '{');
+	write_summary(inventory, inventory->name, json);
+	json_close(json, '}');
+	json_open(json, "records", '[');
+}
+
+static void
+write_record(const struct catalog_document *document, const void *row, struct json_writer *json)
+{
+	(void)document;
+	instance_state_write(json, NULL, row);
+}
+
+static const struct catalog_document_type records_type = {
+	.collect = collect_records,
+	.begin = begin_records,
+	.write = write_record,
+	.end = end_page,
+	.free = free_inventory,
+};
+
+/* ---- requests ---- */
+
+static bool
+check_access(struct exchange *exchange, const struct catalog_grant *grant, const char *name)
+{
+	char why[FAILURE_SIZE];
+
+	if (name != NULL ? catalog_permits(grant, ACCESS_READ, name, NULL)
+	                 : catalog_permits_some(grant, ACCESS_READ))
+		return true;
+	catalog_explain_denial(grant, ACCESS_READ, name, why, sizeof why);
+	exchange_fail(exchange, SYNOD_DENIED, why);
+	return false;
+}
+
+static void
+on_access(struct exchange *exchange, const struct catalog_access *access, void *context)
+{
+	struct inventory *inventory = context;
+
+	if (access == NULL || !check_access(exchange, access->grant, inventory->name)) {
+		free_inventory(&inventory->document);
+		return;
+	}
+	inventory->document.type = inventory->name != NULL ? &records_type : &services_type;
+	inventory->document.view = access->view;
+	inventory->document.is_slow = inventory->query.word_count > 0;
+	inventory->grant = access->grant;
+	inventory->revision = access->revision;
+	inventory->is_stale = catalog_index_is_stale(exchange->user->client.options.catalog);
+	catalog_document_send(exchange, &inventory->document);
+}
+
+static void
+start(struct exchange *exchange, const char *name)
+{
+	struct inventory *inventory = check_calloc(1, sizeof *inventory);
+	struct synod_read_options options = {0};
+
+	inventory->name = name != NULL ? check_strdup(name) : NULL;
+	if (request_read_options(exchange, &options) &&
+	    inventory_query_read(exchange, &inventory->query))
+		catalog_request_start(exchange, options.consistency, on_access, inventory);
+	else
+		free_inventory(&inventory->document);
+}
+
+void
+inventory_get(struct exchange *exchange)
+{
+	start(exchange, NULL);
+}
+
+void
+inventory_service_get(struct exchange *exchange)
+{
+	const char *name = exchange->path + (exchange->path[0] == '/');
+
+	if (strchr(name, '/') != NULL)
+		exchange_fail(exchange, SYNOD_BAD_PATH, "the name of a service cannot contain '/'");
+	else
+		start(exchange, name);
+}

@@ -1,0 +1,38 @@
+/* Rejects bodies that are not an object, or that have unknown or repeated fields. */
+#include "server/gateway/rest/request_body.h"
+
+#include <stdio.h>
+
+#include "server/gateway/http/parameters.h"
+
+/* Return what is wrong with BODY and set *NAME to where it is, or return NULL. */
+static const char *
+find_problem(const cJSON *body, const char *fields, const char **name)
+{
+	if (!cJSON_IsObject(body))
+		return "not a JSON object";
+	for (const cJSON *field = body->child; field != NULL; field = field->next) {
+		*name = field->string;
+		if (!is_listed(fields, field->string))
+			return "unknown field";
+		if (cJSON_GetObjectItemCaseSensitive(body, field->string) != field)
+			return "repeated field";
+	}
+	return NULL;
+}
+
+cJSON *
+request_body_parse(const struct exchange *exchange, const char *fields, char *why, size_t why_size)
+{
+	struct slice text = buffer_slice(&exchange->body);
+	char syntax[JSON_WHY_SIZE];
+	cJSON *body = json_read(text.size > 0 ? text : slice_of("{}"), syntax);
+	const char *name = "the body";
+	const char *problem = body != NULL ? find_problem(body, fields, &name) : syntax;
+
+	if (problem == NULL)
+		return body;
+	snprintf(why, why_size, "%.100s: %s", name, problem);
+	cJSON_Delete(body);
+	return NULL;
+}

@@ -1,0 +1,150 @@
+"""Drives one page of a headless Chromium through the DevTools protocol, over two pipes."""
+import base64
+import json
+import os
+import shutil
+import subprocess
+import tempfile
+import time
+
+KEYS = {"Enter": (13, "\r"), "Tab": (9, ""), "/": (191, "/")}
+
+
+class Browser:
+    """`faults` collects exceptions and log entries, and `password_dialogs` counts the browser's own login dialogs."""
+
+    def __init__(self, program):
+        to_browser, self.out = os.pipe()
+        self.into, from_browser = os.pipe()
+
+        def take_pipes():
+            # Copies first: either end may have one of the two numbers.
+            ends = os.dup(to_browser), os.dup(from_browser)
+            os.dup2(ends[0], 3)
+            os.dup2(ends[1], 4)
+
+        # A new profile keeps the developer's own out of the test; Chromium refuses remote debugging without one.
+        self.profile = tempfile.mkdtemp(prefix="synod-browser-")
+        self.log = tempfile.TemporaryFile("w+", errors="replace")
+        options = ["--headless", "--user-data-dir=" + self.profile, "--remote-debugging-pipe", "--disable-gpu",
+                   "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
+                   "--disable-quic", "--disable-extensions", "--password-store=basic"]
+        if os.geteuid() == 0:
+            options.append("--no-sandbox")  # Chromium does not start as root with its sandbox
+        self.process = subprocess.Popen([program, *options], close_fds=False, preexec_fn=take_pipes,
+                                        stderr=self.log)
+        os.close(to_browser)
+        os.close(from_browser)
+        self.number, self.session, self.rest = 0, None, b""
+        self.faults, self.password_dialogs, self.dialog_text = [], 0, ""
+        target = self.ask("Target.createTarget", url="about:blank")["targetId"]
+        self.session = self.ask("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
+        for part in "Page", "Runtime", "Log":
+            self.ask(part + ".enable")
+        self.ask("Security.setIgnoreCertificateErrors", ignore=True)  # the test's own CA is not installed
+        self.resize(1300, 900)
+
+    def close(self):
+        self.process.terminate()
+        self.process.wait()
+        shutil.rmtree(self.profile, ignore_errors=True)
+
+    def read_log(self):
+        self.log.seek(0)
+        return self.log.read()[-3000:]
+
+    def tell(self, method, **parameters):
+        self.number += 1
+        message = {"id": self.number, "method": method, "params": parameters}
+        if self.session:
+            message["sessionId"] = self.session
+        os.write(self.out, json.dumps(message).encode() + b"\0")
+        return self.number
+
+    def react(self, event, parameters):
+        if event == "Page.javascriptDialogOpening":
+            self.tell("Page.handleJavaScriptDialog", accept=True, promptText=self.dialog_text)
+        elif event == "Fetch.requestPaused":
+            self.tell("Fetch.continueRequest", requestId=parameters["requestId"])
+        elif event == "Fetch.authRequired":
+            self.password_dialogs += 1
+            self.tell("Fetch.continueWithAuth", requestId=parameters["requestId"],
+                      authChallengeResponse={"response": "CancelAuth"})
+        elif event in ("Runtime.exceptionThrown", "Log.entryAdded"):
+            self.faults.append(parameters)
+
+    def ask(self, method, **parameters):
+        number = self.tell(method, **parameters)
+        while True:
+            while b"\0" not in self.rest:
+                piece = os.read(self.into, 1 << 20)
+                assert piece, "the browser has ended: " + self.read_log()
+                self.rest += piece
+            text, self.rest = self.rest.split(b"\0", 1)
+            answer = json.loads(text)
+            if answer.get("id") == number:
+                assert "error" not in answer, answer
+                return answer["result"]
+            self.react(answer.get("method"), answer.get("params"))
+
+    def value(self, expression):
+        result = self.ask("Runtime.evaluate", expression=expression, awaitPromise=True, returnByValue=True)
+        assert "exceptionDetails" not in result, result
+        return result["result"].get("value")
+
+    def wait(self, expression):
+        deadline = time.monotonic() + 60
+        while not self.value(expression):
+            assert time.monotonic() < deadline, f"{expression}\n{self.text('body')}\n{self.faults[-3:]}"
+            time.sleep(0.08)
+
+    def text(self, selector="main"):
+        return self.value(f"document.querySelector({json.dumps(selector)})?.innerText ?? ''")
+
+    def count(self, selector):
+        return self.value(f"document.querySelectorAll({json.dumps(selector)}).length")
+
+    def see(self, *texts, where="main", absent=()):
+        """Wait until the element `where` shows all of `texts` and none of `absent`."""
+        self.wait(f"((text) => text !== undefined && {json.dumps(texts)}.every((part) => text.includes(part)) && "
+                  f"!{json.dumps(absent)}.some((part) => text.includes(part)))"
+                  f"(document.querySelector({json.dumps(where)})?.innerText)")
+
+    def load(self, url):
+        """Load a new document, also if only the fragment differs."""
+        self.value("window.isOld = true")
+        is_same_document = "loaderId" not in self.ask("Page.navigate", url=url)
+        if is_same_document:
+            self.ask("Page.reload")
+        self.wait("!window.isOld && document.readyState === 'complete'")
+
+    def key(self, name):
+        code, text = KEYS[name]
+        self.ask("Input.dispatchKeyEvent", type="keyDown", key=name, windowsVirtualKeyCode=code, text=text)
+        self.ask("Input.dispatchKeyEvent", type="keyUp", key=name, windowsVirtualKeyCode=code)
+
+    def focus(self, selector, name):
+        """Focus the first visible element that matches `selector` and has this text or label."""
+        self.wait(f"((found) => found && (found.focus(), document.activeElement === found))("
+                  f"[...document.querySelectorAll({json.dumps(selector)})].find((e) => e.checkVisibility() && "
+                  f"(e.ariaLabel ?? e.labels?.[0]?.innerText ?? e.innerText).trim() === {json.dumps(name)}))")
+
+    def press(self, name):
+        """Activate a button or a link with the keyboard."""
+        self.focus("button, a", name)
+        self.key("Enter")
+
+    def fill(self, label, text):
+        self.focus("input, textarea", label)
+        self.value("document.activeElement.select()")
+        self.ask("Input.insertText", text=text)
+
+    def resize(self, width, height):
+        self.ask("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)
+
+    def use_scheme(self, scheme):
+        self.ask("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
+
+    def save_picture(self, path):
+        with open(path, "wb") as file:
+            file.write(base64.b64decode(self.ask("Page.captureScreenshot")["data"]))

@@ -1,0 +1,148 @@
+"""The routes that the console needs, on the state of console_fixture.py: python3 console_routes.py HOST:PORT"""
+import json
+import pathlib
+import sys
+
+import web
+from console_fixture import FLEET, new_token, synod
+from http_description import Description
+
+CLIENT = web.Client(sys.argv[1], None)
+DESCRIPTION = Description(CLIENT.request("GET", "/v1/openapi.json")[2])
+TOKENS = {user: new_token(user) for user in ("admin", "bob", "lead")}
+
+
+def ask(user, method, target, body=None, status=200):
+    """Check the response against the OpenAPI description, and return its JSON."""
+    def attempt():
+        result = CLIENT.request(method, target, body, {"Authorization": "Bearer " + TOKENS[user]} if user else {})
+        return result[0] != 503 and result
+
+    result = web.wait_until(attempt, target + " is served")
+    assert result[0] == status, (user, method, target, result)
+    DESCRIPTION.check(method, target, *result)
+    return json.loads(result[2])
+
+
+def get(user, target, status=200):
+    return ask(user, "GET", target, status=status)
+
+
+def ids(target, user="admin"):
+    return [record["id"] for record in get(user, "/v1/inventory/" + target)["records"]]
+
+
+def names(query, user="admin"):
+    return [service["name"] for service in get(user, "/v1/inventory" + query)["services"]]
+
+
+def every_file_is_served_under_the_policy():
+    folder = pathlib.Path("server/gateway/rest/console")
+    files = {"/": folder / "index.html", "/console.css": folder / "console.css"}
+    files.update({f"/console/{path.relative_to(folder)}": path for path in folder.rglob("*.js")})
+    connection = CLIENT.keep_alive()
+    for target, path in files.items():
+        status, headers, data = web.exchange(connection, "GET", target)
+        assert (status, data) == (200, path.read_bytes()), target + " is not served: see console_modules.def"
+        assert "default-src 'none'" in headers["Content-Security-Policy"]
+        assert "unsafe" not in headers["Content-Security-Policy"]
+    assert [CLIENT.status("GET", path) for path in ("/console.js", "/console", "/console/x.js")] == [200, 404, 404]
+
+
+def inventory_puts_the_most_urgent_first():
+    services = get("admin", "/v1/inventory?limit=3")
+    assert [service["name"] for service in services["services"]] == ["api", "web", "fleet"]
+    assert (services["total"], services["matching"], sum(services["counts"].values())) == (63, 63, FLEET + 67)
+    assert services["services"][0]["worst"]["instance"]["checks"][0]["output"] == "disk full"
+    assert names("?offset=61") == ["job-58", "job-59"] and names("?offset=9999999999999999999") == []
+    assert ids("fleet?limit=2") == ["fleet-09001", "fleet-00000"] and len(ids("fleet?limit=0")) == FLEET
+    assert ids("api") == ["api-1", "api-3", "api-2", "hidden"] and ids("missing") == []
+
+
+def inventory_searches_and_filters():
+    assert names("?state=malformed,starting") == ["web", "fleet"] and names("?tag=blue") == ["web"]
+    assert names("?search=API+disk") == ["api"] and names("?search=web+disk") == []
+    assert ids("fleet?search=10.1.39.250:8080") == ["fleet-09999"] == ids("fleet?id=fleet-09999")
+    assert len(ids("fleet?search=rack%3Dr399")) == 25
+    assert len(ids("fleet?tag=canary&zone=west")) == 10 and ids("fleet?tag=canary&zone=east") == []
+    for query in "?state=well", "?state=", "?offset=-1", "?search=" + "a+" * 9, "/api/api-1":
+        get("admin", "/v1/inventory" + query, 400)
+
+
+def malformed_records_have_a_reason_and_no_health():
+    records = get("admin", "/v1/inventory/web?state=malformed")["records"]
+    assert [set(record) for record in records] == [{"id", "state", "error", "in_consul"}] * 2
+    assert "JSON" in records[0]["error"] and "port" in records[1]["error"], records
+    for path, data, reason in (("odd/large", " " * 200000, "64 KiB"),
+                               ("not%20valid/one", '{"address": "10.0.0.1", "port": 80}', "name of the service")):
+        ask("admin", "PUT", f"/v1/tree/services/{path}?parents", data, 201)
+        service = path.split("/")[0]
+        assert reason in get("admin", "/v1/inventory/" + service)["records"][0]["error"]
+        ask("admin", "DELETE", f"/v1/tree/services/{service}?recurse")
+
+
+def a_user_learns_nothing_about_hidden_paths():
+    assert names("", "bob") == ["api"] and names("?search=secret-tag", "bob") == []
+    for target in "/v1/inventory", "/v1/inventory/api", "/v1/permissions":
+        text = json.dumps(get("bob", target))
+        assert not any(word in text for word in ("hidden", "secret-tag", "private")), text
+    assert sum(get("bob", "/v1/inventory")["counts"].values()) == 3
+    assert get("bob", "/v1/permissions")["paths"] == [{"path": "/services/api", "rights": ["read"]},
+                                                      {"path": "/shop", "rights": ["read", "watch"]}]
+    assert get(None, "/v1/permissions")["paths"] == []
+    assert [lock["lock"] for lock in get("bob", "/v1/locks?below=/shop")] == ["/shop/locks/import"]
+    assert len(get("bob", "/v1/locks?below=/shop/locks/import")[0]["contenders"]) == 3
+    assert get("bob", "/v1/locks?below=/shop/missing") == [] and get("bob", "/v1/locks?below=shop", 400)
+    assert [quota["path"] for quota in get("bob", "/v1/quotas/shop")["quotas"]] == ["/shop"]
+    for target in ("/v1/inventory/web", "/v1/inventory/missing", "/v1/users", "/v1/rules", "/v1/quotas/many",
+                   "/v1/locks?below=/leader", "/v1/access/shop?user=admin"):
+        get("bob", target, 403)
+        get(None, target, 401)
+    get(None, "/v1/inventory", 401)
+
+
+def users_are_listed_without_secrets():
+    accounts = get("admin", "/v1/users")
+    assert {"name": "bob", "has_password": True} in accounts["users"]
+    assert {"name": "shoppers", "users": ["bob"]} in accounts["roles"]
+    assert {(token["user"], token["note"]) for token in accounts["tokens"]} == {(user, "laptop") for user in TOKENS}
+    assert not any(secret in json.dumps(accounts) for secret in [*TOKENS.values(), "argon2"])
+    assert get("admin", "/v1/access/shop/colour?user=bob")["rules"][0]["subject"] == "shoppers"
+
+
+def only_administrators_change_rules():
+    ask("admin", "PUT", "/v1/rules/team?subject=lead", {"rights": ["admin"]})
+    ask("lead", "PUT", "/v1/rules/team/app?subject=bob", {"rights": ["read", "lock"]})
+    assert json.loads(synod("access", "check", "bob", "/team/app", "--json"))["rights"] == "read,lock"
+    for user, path in ("lead", "/shop"), ("bob", "/team/app"):
+        assert path in ask(user, "PUT", f"/v1/rules{path}?subject=bob", {"rights": ["admin"]}, 403)["message"]
+        ask(user, "DELETE", f"/v1/rules{path}?subject=bob", status=403)
+    ask("lead", "DELETE", "/v1/rules/team/app?subject=bob")
+    ask("lead", "DELETE", "/v1/rules/team/app?subject=bob", status=404)
+    ask("admin", "DELETE", "/v1/rules/?subject=admin", status=400)
+    for target, body in (("/?subject=admin", {"rights": []}), ("/team", {"rights": []}), ("/team?subject=bob", {}),
+                         ("/team?subject=a/b", {"rights": []}), ("/team?subject=bob", {"rights": ["fly"]})):
+        ask("admin", "PUT", "/v1/rules" + target, body, 400)
+    synod("put", "-p", "/synod/access/rules/wrong-key/bob", "read")
+    assert [rule["rights"] for rule in get("admin", "/v1/rules")["rules"] if rule["malformed"]] == [[]]
+    ask("admin", "DELETE", "/v1/tree/synod/access/rules/wrong-key?recurse")
+
+
+def only_administrators_change_quotas():
+    ask("lead", "PUT", "/v1/quotas/team", {"nodes_max": 1}, 403)
+    ask("admin", "PUT", "/v1/quotas/team", {"nodes_max": 1, "soft_percent": 50})
+    [quota] = get("lead", "/v1/quotas/team")["quotas"]
+    assert (quota["nodes_max"], quota["soft_percent"]) == (1, 50) and "bytes_max" not in quota
+    for body in {}, {"nodes_max": -1}, {"nodes_max": 1.5}, {"nodes": 1}, {"bytes_max": 1, "soft_percent": 101}:
+        ask("admin", "PUT", "/v1/quotas/team", body, 400)
+    ask("lead", "DELETE", "/v1/quotas/team", status=403)
+    ask("admin", "DELETE", "/v1/quotas/team")
+    ask("admin", "DELETE", "/v1/quotas/team", status=404)
+
+
+for test in (every_file_is_served_under_the_policy, inventory_puts_the_most_urgent_first,
+             inventory_searches_and_filters, malformed_records_have_a_reason_and_no_health,
+             a_user_learns_nothing_about_hidden_paths, users_are_listed_without_secrets,
+             only_administrators_change_rules, only_administrators_change_quotas):
+    test()
+    print(test.__name__, "ok", flush=True)
