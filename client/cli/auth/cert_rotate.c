@@ -282,7 +282,7 @@ static const char *const next_steps[] = {
 		"from here.  Then run `synod cert rotate switch`",
 	[ROTATION_SWITCHED] =
 		"install the new certificates on every member and client; clients cannot be "
-                "checked "
+		"checked "
 		"from here, and must trust the new CA before a member gets its certificate.  Then "
 		"run `synod cert rotate finish`",
 	[ROTATION_FINISHED] =
