@@ -8,6 +8,7 @@ import http.server
 import json
 import os
 import signal
+import subprocess
 import sys
 import threading
 import time
@@ -146,6 +147,30 @@ def instances_say_why_they_fail():
     ADMIN.ok("DELETE", "/v1/services/probed/one")
 
 
+def an_instance_of_a_program_is_drained_for_good_and_becomes_suspect():
+    program = subprocess.Popen(["synod", "register", "own", "--id", "one", "--address", "10.0.0.1", "--port", "80",
+                                "--check", "cmd:exit 1", "--session-timeout", "2"], stderr=subprocess.DEVNULL)
+    try:
+        show("#/services/own/one", "This instance is warning", "Its own process reports warning")
+        browser.press("Drain")
+        browser.see("Drained: ", absent=("End drain",))
+        assert "cannot be undone" in browser.question
+        program.kill()
+        browser.see("its session or lease has expired")
+    finally:
+        program.kill()
+        program.wait()
+
+
+def large_values_are_shortened_and_compared_on_request():
+    for marker in "old", "new":
+        ADMIN.ok("PUT", "/v1/tree/large", [{"key": marker if key == 9000 else key} for key in range(10000)])
+    show("#/nodes/large", "Only the first 65,536 characters")
+    show("#/history/large", "Show the difference", absent=('"new"',))
+    browser.press("Show the difference")
+    browser.see('-     "key": "old"', '+     "key": "new"', "unchanged lines")
+
+
 def user_text_stays_text():
     show("#/nodes/shop", MARKUP)
     browser.press(MARKUP)
@@ -282,14 +307,23 @@ def a_revoked_token_ends_the_login():
 
 
 class Proxy(http.server.BaseHTTPRequestHandler):
-    """Serves member b's console below /ensemble/, with the certificate that a headless browser cannot choose."""
+    """Serves member b's console below /ensemble/.
+
+    A headless browser cannot choose a client certificate, so a cookie stands for it: a browser omits both or neither.
+    """
 
     def do_GET(self):
-        status, headers, data = web.Client(HTTP_B, "admin").request("GET", self.path[len("/ensemble"):])
+        user = "admin" if self.headers["Cookie"] or self.path == "/ensemble/" else None
+        login = {name: value for name, value in self.headers.items() if name == "Authorization"}
+        target = self.path[len("/ensemble"):]
+        status, headers, data = web.Client(HTTP_B, user).request(self.command, target, None, login)
         self.send_response(status if self.path.startswith("/ensemble/") else 404)
         self.send_header("Content-Type", headers["Content-Type"])
+        self.send_header("Set-Cookie", "certificate=admin; Path=/ensemble/")
         self.end_headers()
         self.wfile.write(data)
+
+    do_HEAD = do_GET
 
     def log_message(self, *words):
         pass
@@ -300,9 +334,25 @@ def a_certificate_needs_no_login_and_a_proxy_may_add_a_prefix():
         threading.Thread(target=proxy.serve_forever, daemon=True).start()
         browser.load(f"http://127.0.0.1:{proxy.server_port}/ensemble/#/members")
         browser.see("Leader: ")
-        browser.see("admin", "Member b", "Switch user", where="#who")
+        browser.see("admin", "Member b", where="#who")
+        browser.press("Switch user")
+        log_in(new_token("bob"))
+        browser.see("Your access", "/services/api")
+        browser.press("Log out")
+        browser.see("admin", where="#who")
         browser.load(f"https://{HTTP_A}/#/services/api")
         proxy.shutdown()
+
+
+def an_anonymous_client_sees_what_everyone_may_read():
+    synod("access", "grant", "everyone", "read", "/lines")
+    browser.ask("Fetch.enable", handleAuthRequests=True)
+    browser.see("Overview", where="nav")
+    show("#/", "You are not logged in", "/lines")
+    show("#/services/api", "Permission denied")
+    assert browser.password_dialogs == 0
+    browser.ask("Fetch.disable")
+    synod("access", "revoke", "everyone", "/lines")
 
 
 def without_access_control_there_is_no_login():
@@ -322,7 +372,7 @@ def data_without_a_quorum_is_never_shown_as_current():
         browser.see("No quorum", where="#banner")
         assert browser.count(".live:not(.stale)") == 0
         show("#/nodes/shop/colour", "yellow", "Not current")
-        show("#/", "The ensemble is unavailable", "unreachable", "disk full", "Not current")
+        show("#/", "The ensemble is unavailable", "Member b: unreachable", "disk full", "Not current")
         picture("no-quorum")
     finally:
         for pid in PID_B, PID_C:
@@ -344,6 +394,8 @@ TESTS = (
     every_page_fits_a_narrow_screen_and_labels_its_controls,
     services_are_searched_and_filtered_by_keyboard,
     instances_say_why_they_fail,
+    an_instance_of_a_program_is_drained_for_good_and_becomes_suspect,
+    large_values_are_shortened_and_compared_on_request,
     user_text_stays_text,
     nodes_are_edited_without_lost_updates,
     children_are_paged_created_and_deleted,
@@ -353,6 +405,7 @@ TESTS = (
     a_narrow_user_lands_on_their_own_paths,
     a_revoked_token_ends_the_login,
     a_certificate_needs_no_login_and_a_proxy_may_add_a_prefix,
+    an_anonymous_client_sees_what_everyone_may_read,
     without_access_control_there_is_no_login,
     data_without_a_quorum_is_never_shown_as_current,
     a_lost_member_is_reported,

@@ -38,7 +38,7 @@ def create_services(admin):
     put_all(admin, [(f"/services/job-{number:02}/worker", valid % "batch") for number in range(60)] + [
         ("/services/web/good", valid % "blue"), ("/services/web/broken", "{"),
         ("/services/web/portless", '{"address": "10.0.0.2", "state": "passing"}'),
-        ("/services/api/hidden", valid % "secret-tag")])
+        ("/services/api/hidden", valid % "internal")])
     for name, state in ("api-1", "critical"), ("api-2", "passing"), ("api-3", "passing"):
         admin.ok("PUT", "/v1/services/api/" + name, {
             "address": "10.0.2." + name[-1], "port": 8443, "zone": "east", "version": "1.9.0", "tags": ["https"],

@@ -82,10 +82,10 @@ def malformed_records_have_a_reason_and_no_health():
 
 
 def a_user_learns_nothing_about_hidden_paths():
-    assert names("", "bob") == ["api"] and names("?search=secret-tag", "bob") == []
+    assert names("", "bob") == ["api"] and names("?search=internal", "bob") == []
     for target in "/v1/inventory", "/v1/inventory/api", "/v1/permissions":
         text = json.dumps(get("bob", target))
-        assert not any(word in text for word in ("hidden", "secret-tag", "private")), text
+        assert not any(word in text for word in ("hidden", "internal", "private")), text
     assert sum(get("bob", "/v1/inventory")["counts"].values()) == 3
     assert get("bob", "/v1/permissions")["paths"] == [{"path": "/services/api", "rights": ["read"]},
                                                       {"path": "/shop", "rights": ["read", "watch"]}]

@@ -83,7 +83,9 @@ export async function request(path, { query = {}, method = "GET", body, headers,
   }).catch(() => Promise.reject(noResponse(method)));
   if (response.ok) return response;
   const error = await response.json().catch(() => null); // a proxy's error is not JSON
-  const hint = error?.hint && response.status !== 401 && response.status !== 403 ? ": " + error.hint : "";
+  // A hint adds nothing to a message that has details, and those about logins are for the command line.
+  const needsHint = error?.hint && !error.message.includes(": ") && response.status !== 401 && response.status !== 403;
+  const hint = needsHint ? ": " + error.hint : "";
   throw new ApiError(
     error?.error ?? "HTTP",
     (error?.message ?? `HTTP status ${response.status}`) + hint,

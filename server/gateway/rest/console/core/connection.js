@@ -22,8 +22,8 @@ export const connection = {
 
 /** @type {(() => void)[]} */
 const listeners = [];
-let timer = 0,
-  turn = 0;
+let timer = 0;
+let turn = 0;
 /** @type {Promise<boolean> | undefined} */
 let acceptsOmitted;
 

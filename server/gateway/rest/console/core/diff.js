@@ -47,8 +47,8 @@ function align(a, b) {
 export function diffLines(before, after) {
   const [a, b] = [before, after].map((text) => (text === "" ? [] : text.split("\n")));
   const shorter = Math.min(a.length, b.length);
-  let head = 0,
-    tail = 0;
+  let head = 0;
+  let tail = 0;
   while (head < shorter && a[head] === b[head]) head++;
   while (head + tail < shorter && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
   return marked(" ", a.slice(0, head)).concat(

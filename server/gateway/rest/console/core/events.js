@@ -36,11 +36,11 @@ async function* readEvents(response, onBytes) {
  * @param {Listener} listener
  */
 export function followEvents(path, query, listener) {
-  let attempt = new AbortController(),
-    isStopped = false,
-    wasOpen = false,
-    lastId = "",
-    watchdog = 0;
+  let attempt = new AbortController();
+  let isStopped = false;
+  let wasOpen = false;
+  let lastId = "";
+  let watchdog = 0;
   const stop = () => {
     isStopped = true;
     clearTimeout(watchdog);

@@ -11,8 +11,8 @@ import { apiUrl } from "./paths.js";
  */
 export function historyReader(path) {
   const url = apiUrl("/v1/log", path);
-  let cachedFor = "",
-    cached = /** @type {Change[]} */ ([]);
+  let cachedFor = "";
+  let cached = /** @type {Change[]} */ ([]);
   return async (/** @type {number} */ offset, /** @type {number} */ count) => {
     const { changes: all, withheld } = /** @type {{changes: Change[], withheld?: string}} */ (
       await read(url, { limit: 0 })

@@ -69,8 +69,8 @@ function statusesAfter(change) {
  * @returns {InstanceEvent[]}  newest first
  */
 export function instanceEvents(changes) {
-  const last = new Map(),
-    events = [];
+  const last = new Map();
+  const events = [];
   for (const change of [...changes].reverse()) {
     if (change.kind === "created") last.clear();
     for (const event of statusesAfter(change).reverse()) {

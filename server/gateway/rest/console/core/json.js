@@ -20,13 +20,13 @@ export function isJson(text) {
  * @param {string} text
  */
 export function indentedTokens(text) {
-  const tokens = text.match(TOKEN) ?? [],
-    result = [];
+  const tokens = text.match(TOKEN) ?? [];
+  const result = [];
   let depth = 0;
   for (const [i, token] of tokens.entries()) {
-    const previous = tokens[i - 1],
-      isFirst = previous === "{" || previous === "[",
-      isEnd = token === "}" || token === "]";
+    const previous = tokens[i - 1];
+    const isFirst = previous === "{" || previous === "[";
+    const isEnd = token === "}" || token === "]";
     depth += Number(isFirst) - Number(isEnd);
     if (isFirst !== isEnd || previous === ",") result.push("\n" + "  ".repeat(Math.min(depth, DEPTH_MAX)));
     else if (previous === ":") result.push(" ");

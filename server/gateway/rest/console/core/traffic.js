@@ -67,8 +67,8 @@ function quantile(buckets, share) {
   const rank = share * (buckets.at(-1)?.[1] ?? 0);
   if (rank === 0) return undefined;
   const index = buckets.findIndex(([, count]) => count >= rank);
-  const [low, below] = buckets[index - 1] ?? [0, 0],
-    [high, count] = buckets[index];
+  const [low, below] = buckets[index - 1] ?? [0, 0];
+  const [high, count] = buckets[index];
   return high === Infinity ? low : low + ((high - low) * (rank - below)) / (count - below);
 }
 

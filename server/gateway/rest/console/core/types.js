@@ -44,7 +44,7 @@
  */
 
 /**
- * @typedef {{endpoint: string, name: ?string, reachable: boolean, error: ?string, role: string, site: string,
+ * @typedef {{endpoint: string, name: string, reachable: boolean, role: string, site: string,
  *   applied: Id, lag: number, state_hash: string, database_bytes: number, journal_bytes: number, sync_p99_us: number,
  *   clients: number, sessions: number, nodes: number, lock_holders: number, lock_waiters: number, uptime_ms: number,
  *   software: string, problem: string, takes_no_part: ?string, in_other_ensemble: boolean, certificate_ends: number,

@@ -42,11 +42,11 @@ function describe({ state, endReason, hasGap, isPaused }) {
 export function changesPage(route) {
   /** @type {Watch} */
   const watch = { state: "connecting", endReason: "", hasGap: false, isPaused: false };
-  const status = make("div", { role: "status" }, describe(watch)),
-    list = make("div");
-  let rows = /** @type {Row[]} */ ([]),
-    count = 0,
-    drawn = 0;
+  const status = make("div", { role: "status" }, describe(watch));
+  const list = make("div");
+  let rows = /** @type {Row[]} */ ([]);
+  let count = 0;
+  let drawn = 0;
   const pause = make(
     "button",
     {

@@ -1,11 +1,13 @@
 // The retained changes of a node, each as the difference to the version before it.
-import { historyReader } from "../core/history.js";
 import { size } from "../core/format.js";
+import { historyReader } from "../core/history.js";
 import { diffView, plainView } from "../ui/data.js";
 import { badge, dim, make, remark, text } from "../ui/dom.js";
 import { Filters } from "../ui/filters.js";
-import { live } from "../ui/live.js";
+import { live, refreshPage } from "../ui/live.js";
 import { nodeHeading } from "../ui/node_heading.js";
+
+const EAGER_SIZE_MAX = 65536; // larger versions are compared on request
 
 /** @typedef {import("../core/types.js").Change} Change */
 
@@ -27,9 +29,9 @@ function difference(change, previous) {
 
 /**
  * @param {Change} change
- * @param {Change | undefined} previous
+ * @param {import("../ui/dom.js").Content} content
  */
-const entry = (change, previous) =>
+const entry = (change, content) =>
   make(
     "article",
     { class: "change", "data-key": `${change.revision} ${change.kind} ${change.version}` },
@@ -41,18 +43,29 @@ const entry = (change, previous) =>
       " ",
       dim(`version ${change.version}`, change.cause !== "request" && `, ${change.cause}`),
     ),
-    difference(change, previous),
+    content,
   );
 
 /** @param {import("../core/paths.js").Route} route */
 export function historyPage(route) {
-  const filters = new Filters(route, 10),
-    readHistory = historyReader(route.path);
+  const filters = new Filters(route, 10);
+  const readHistory = historyReader(route.path);
+  const requested = new Set();
+  /** @type {(change: Change, previous?: Change) => import("../ui/dom.js").Content} */
+  const body = (change, previous) => {
+    const isLarge = Math.max(change.data?.length ?? 0, previous?.data?.length ?? 0) > EAGER_SIZE_MAX;
+    if (!isLarge || change.kind === "deleted" || requested.has(change.revision)) return difference(change, previous);
+    const request = () => {
+      requested.add(change.revision);
+      refreshPage();
+    };
+    return make("button", { onclick: request }, "Show the difference");
+  };
   const load = async () => {
     const { changes, total, withheld } = await readHistory(filters.offset, filters.pageSize + 1);
     return [
       total === 0 && remark("The retained history has no change of this node."),
-      changes.slice(0, filters.pageSize).map((change, i) => entry(change, changes[i + 1])),
+      changes.slice(0, filters.pageSize).map((change, i) => entry(change, body(change, changes[i + 1]))),
       filters.pager(total),
       withheld && remark(text(withheld)),
     ];

@@ -1,5 +1,5 @@
 // One instance: why it is in its state, its checks with their last failures, its metadata and its past.
-import { request } from "../core/api.js";
+import { ignoring, request } from "../core/api.js";
 import { read } from "../core/connection.js";
 import { duration, endpoint, time } from "../core/format.js";
 import { historyReader } from "../core/history.js";
@@ -37,23 +37,26 @@ const EVENTS_SHOWN = 30;
 /**
  * @param {string} path  /SERVICE/ID
  * @param {ServiceRecord} record
+ * @param {boolean} hasProgram  the session of a program owns the record, so a drain cannot be ended
  */
-function actions(path, { id, instance }) {
+function actions(path, { id, instance }, hasProgram) {
   const node = joinPath("/services", path);
   /** @type {(route: string, method: string, done: string, body?: string) => Promise<string>} */
   const send = (route, method, done, body) => request(apiUrl(route, path), { method, body }).then(() => done);
   const drain = async () => {
-    const reason = prompt(`Lookups will no longer return ${id}. Reason for the drain:`);
-    return reason === null
-      ? undefined
-      : send("/v1/drains", "PUT", "Drained.", JSON.stringify(reason ? { reason } : {}));
+    const warning = hasProgram ? " This tells its program to exit, and cannot be undone." : "";
+    const reason = prompt(`Lookups will no longer return ${id}.${warning} Reason for the drain:`);
+    if (reason === null) return undefined;
+    return send("/v1/drains", "PUT", "Drained.", JSON.stringify(reason ? { reason } : {}));
   };
+  const mayDrain = instance && may("write", node);
+  const isDraining = instance?.state === "draining";
   return toolbar(
-    instance &&
-      may("write", node) &&
-      (instance.state === "draining"
-        ? actionButton("End drain", () => send("/v1/drains", "DELETE", "The drain has ended."))
-        : actionButton("Drain", drain)),
+    mayDrain && !isDraining && actionButton("Drain", drain),
+    mayDrain &&
+      isDraining &&
+      !hasProgram &&
+      actionButton("End drain", () => send("/v1/drains", "DELETE", "The drain has ended.")),
     may("delete", node) &&
       dangerButton("Deregister", `Deregister ${id}?`, () => send("/v1/services", "DELETE", "Deregistered.")),
   );
@@ -122,9 +125,10 @@ const eventTable = (events) =>
  * @param {ServiceRecord} record
  * @param {InstanceEvent[]} events
  */
-function describe(path, record, events) {
-  const { instance } = record,
-    metadata = Object.entries(instance?.metadata ?? {});
+async function describe(path, record, events) {
+  const { instance } = record;
+  const metadata = Object.entries(instance?.metadata ?? {});
+  const node = await read(apiUrl("/v1/tree/services", path), { stat: true }).catch(ignoring("NOT_FOUND"));
   return [
     make(
       "div",
@@ -141,7 +145,7 @@ function describe(path, record, events) {
       ["Owner", instance && ownerLink(instance.owner)],
       ["Record", nodeLink(joinPath("/services", path))],
     ]),
-    actions(path, record),
+    actions(path, record, ["ephemeral", "suspect"].includes(node?.stat.kind)),
     instance && section("Health checks", checkTable(instance.checks, events)),
     metadata.length > 0 &&
       section(
@@ -156,19 +160,17 @@ function describe(path, record, events) {
 
 /** @param {import("../core/paths.js").Route} route */
 export function instancePage({ parts: [name, ...rest], path }) {
-  const id = rest.join("/"),
-    readHistory = historyReader(joinPath("/services", path));
+  const id = rest.join("/");
+  const readHistory = historyReader(joinPath("/services", path));
   const load = async () => {
     /** @type {import("../core/types.js").RecordList} */
-    const {
-      service,
-      records: [record],
-    } = await read(apiUrl("/v1/inventory", name), { id });
-    const { changes, withheld } = await readHistory(0, CHANGES_READ),
-      events = instanceEvents(changes);
+    const { service, records } = await read(apiUrl("/v1/inventory", name), { id });
+    const [record] = records;
+    const { changes, withheld } = await readHistory(0, CHANGES_READ);
+    const events = instanceEvents(changes);
     return [
       protectionNotice(service),
-      record ? describe(path, record, events) : notice("neutral", "This instance is not registered."),
+      record ? await describe(path, record, events) : notice("neutral", "This instance is not registered."),
       section("Status changes", eventTable(events), withheld && remark(text(withheld))),
     ];
   };

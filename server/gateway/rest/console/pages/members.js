@@ -1,8 +1,7 @@
 // The status of every member.
-import { requestJson } from "../core/api.js";
 import { duration, latency, number, size } from "../core/format.js";
 import { badge, code, heading, remark, text } from "../ui/dom.js";
-import { ensembleSummary, loadStatus, memberName, memberProblems } from "../ui/ensemble.js";
+import { ensembleSummary, loadStatus, memberProblems } from "../ui/ensemble.js";
 import { live } from "../ui/live.js";
 import { table } from "../ui/table.js";
 
@@ -18,16 +17,11 @@ const role = (member) =>
     : badge(memberProblems(member).length > 0 ? "warn" : member.role === "leader" ? "good" : "neutral", member.role);
 
 async function load() {
-  const [status, list] = await Promise.all([
-    loadStatus(),
-    /** @type {Promise<{name: string, state: string}[]>} */ (requestJson("/v1/members")),
-  ]);
-  const invited = list.filter(({ state }) => state === "invited").map(({ name }) => name);
-  const rows = status.members.sort((a, b) => memberName(a).localeCompare(memberName(b)));
+  const status = await loadStatus();
   return [
     ensembleSummary(status),
-    table({ label: "Member status", rows, key: (member) => member.endpoint }, [
-      ["Name", (member) => text(memberName(member)), "fixed"],
+    table({ label: "Member status", rows: status.members, key: (member) => `${member.name} ${member.endpoint}` }, [
+      ["Name", (member) => text(member.name), "fixed"],
       ["Role", role, "fixed"],
       ["Site", ifUp((member) => text(member.site)), "fixed"],
       ["Applied", ifUp((member) => member.applied), "number"],
@@ -40,7 +34,7 @@ async function load() {
       ["Uptime", ifUp((member) => duration(member.uptime_ms)), "number"],
       ["Version", ifUp((member) => member.software.replace(/^synod /, "")), "fixed"],
     ]),
-    invited.length > 0 && remark("Invited, but not joined yet: ", text(invited.join(", "))),
+    status.invited.length > 0 && remark("Invited, but not joined yet: ", text(status.invited.join(", "))),
   ];
 }
 

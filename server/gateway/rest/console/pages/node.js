@@ -108,14 +108,14 @@ function explainFailure(path, error) {
 
 /** @param {import("../core/paths.js").Route} route */
 export function nodePage(route) {
-  const { path } = route,
-    filters = new Filters(route),
-    data = new NodeData(path),
-    loadChildren = childrenLoader(path, filters);
-  const isRoot = path === "/",
-    create = createForm(path),
-    search = toolbar(filters.searchBox("Name starts with", "prefix"));
-  const children = make("section", { hidden: true }, make("h2", {}, "Children"), search);
+  const { path } = route;
+  const filters = new Filters(route);
+  const data = new NodeData(path);
+  const loadChildren = childrenLoader(path, filters);
+  const isRoot = path === "/";
+  const create = createForm(path);
+  const search = toolbar(filters.searchBox("Name starts with", "prefix"));
+  const children = make("section", { class: "children", hidden: true }, make("h2", {}, "Children"), search);
   const loadStat = async () => /** @type {Stat} */ ((await read(apiUrl("/v1/tree", path), { stat: true })).stat);
   const canHaveChildren = (/** @type {Stat} */ stat) =>
     stat.kind !== "lock" && stat.kind !== "contender" && !stat.owner;
@@ -128,7 +128,6 @@ export function nodePage(route) {
       ];
       children.hidden = !canHaveChildren(stat);
       create.hidden = children.hidden || !mayChange("create", path);
-      search.hidden = stat.children <= 10 && filters.get("prefix") === "";
       return [
         content,
         !isRoot && mayChange("delete", path) && make("div", { class: "corner" }, deleteButton(path, stat)),

@@ -39,8 +39,8 @@ const tile = (href, title, value, detail) =>
 
 /** Without a leader, the members' numbers are not known to be current. */
 async function loadEnsemble() {
-  const status = await loadStatus(),
-    up = status.members.filter((member) => member.reachable);
+  const status = await loadStatus();
+  const up = status.members.filter((member) => member.reachable);
   const leader = status.has_quorum ? up.find((member) => member.name === status.leader) : undefined;
   return [
     ensembleSummary(status),

@@ -63,8 +63,8 @@ async function loadRules(filters) {
 }
 
 function grantSection() {
-  const subject = input({ required: true }),
-    path = pathInput();
+  const subject = input({ required: true });
+  const path = pathInput();
   const boxes = RIGHTS.map((right) => make("input", { type: "checkbox", value: right, checked: right === "read" }));
   const grant = async () => {
     const rights = boxes.filter((box) => box.checked).map((box) => box.value);
@@ -98,8 +98,8 @@ function grantSection() {
 }
 
 function checkSection() {
-  const user = input({ required: true }),
-    path = pathInput();
+  const user = input({ required: true });
+  const path = pathInput();
   let asked = { user: "", path: "" };
   const load = async () => {
     const { user: name, path: at } = asked;

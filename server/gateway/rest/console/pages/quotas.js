@@ -19,9 +19,9 @@ const removeButton = ({ path }) =>
 
 /** @param {Filters} filters */
 async function load(filters) {
-  const quotas = await loadQuotas(),
-    { rows, pager } = filters.select(quotas, (quota) => [quota.path]),
-    { roots, more } = rootsWith("read");
+  const quotas = await loadQuotas();
+  const { rows, pager } = filters.select(quotas, (quota) => [quota.path]);
+  const { roots, more } = rootsWith("read");
   return [
     table(
       {
@@ -43,10 +43,10 @@ async function load(filters) {
 }
 
 function setSection() {
-  const path = pathInput(),
-    bytes = input({ placeholder: "64M" });
-  const nodes = input({ type: "number", min: 0 }),
-    soft = input({ type: "number", min: 10, max: 100, value: 80, required: true });
+  const path = pathInput();
+  const bytes = input({ placeholder: "64M" });
+  const nodes = input({ type: "number", min: 0 });
+  const soft = input({ type: "number", min: 10, max: 100, value: 80, required: true });
   const set = async () => {
     const limits = {
       nodes_max: nodes.value ? Number(nodes.value) : undefined,

@@ -53,8 +53,8 @@ async function load(name, filters) {
 
 /** @param {import("../core/paths.js").Route} route */
 export function servicePage(route) {
-  const filters = new Filters(route),
-    [name] = route.parts;
+  const filters = new Filters(route);
+  const [name] = route.parts;
   return [
     heading(link("#/services", "Services"), " / ", text(name)),
     toolbar(filters.searchBox("Search IDs, addresses, tags and metadata")),

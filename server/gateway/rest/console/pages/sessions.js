@@ -15,8 +15,8 @@ import { table } from "../ui/table.js";
 
 /** @param {Filters} filters */
 async function loadList(filters) {
-  const owners = await loadOwners(),
-    kind = filters.get("kind");
+  const owners = await loadOwners();
+  const kind = filters.get("kind");
   const ofKind = (/** @type {string} */ name) => owners.filter((owner) => owner.kind === name);
   const { rows, pager } = filters.select(kind ? ofKind(kind) : owners, ownerText);
   return [
@@ -41,8 +41,8 @@ export function sessionsPage(route) {
  * @param {Filters} filters
  */
 async function loadOne(id, filters) {
-  const url = apiUrl("/v1/sessions", id),
-    owner = (await loadOwners()).find((other) => String(other.id) === id);
+  const url = apiUrl("/v1/sessions", id);
+  const owner = (await loadOwners()).find((other) => String(other.id) === id);
   /** @type {?{nodes: string[], more: boolean}} */
   const owned = owner ? await requestJson(url).catch(ignoring("NO_LEASE")) : null;
   if (!owner || !owned)
@@ -70,7 +70,7 @@ async function loadOne(id, filters) {
 
 /** @param {Route} route */
 export function sessionPage(route) {
-  const filters = new Filters(route),
-    [id] = route.parts;
+  const filters = new Filters(route);
+  const [id] = route.parts;
   return [heading(link("#/sessions", "Sessions and leases"), " / ", text(id)), live(() => loadOne(id, filters))];
 }

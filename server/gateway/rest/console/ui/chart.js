@@ -3,8 +3,8 @@ import { duration } from "../core/format.js";
 import { make, makeSvg } from "./dom.js";
 
 const WINDOW_MIN_MS = 20000; // the window grows with the samples
-const WIDTH = 600,
-  HEIGHT = 100;
+const WIDTH = 600;
+const HEIGHT = 100;
 
 /** @typedef {import("../core/traffic.js").Sample} Sample */
 /** @typedef {[keyof Sample, string]} Series  a field of the samples, and its label */

@@ -5,6 +5,7 @@ import { indentedTokens, indentJson, isJson } from "../core/json.js";
 import { make, remark } from "./dom.js";
 
 const COLOURED_SIZE_MAX = 32768;
+const SHOWN_SIZE_MAX = 65536; // a browser takes seconds to lay out a megabyte
 const CONTEXT_LINES = 3;
 const DIFF_LINES_MAX = 400;
 
@@ -12,11 +13,14 @@ const DIFF_LINES_MAX = 400;
 const block = (content) => make("pre", { tabindex: 0 }, content);
 
 /** @param {string} data */
-export const plainView = (data) => block(data.replaceAll("\r\n", "\n"));
+export const plainView = (data) => [
+  block(data.slice(0, SHOWN_SIZE_MAX).replaceAll("\r\n", "\n")),
+  data.length > SHOWN_SIZE_MAX && remark(`Only the first ${plural(SHOWN_SIZE_MAX, "character")} are shown.`),
+];
 
 /** @param {string} data  valid JSON */
 export function jsonView(data) {
-  if (data.length > COLOURED_SIZE_MAX) return block(indentJson(data));
+  if (data.length > COLOURED_SIZE_MAX) return plainView(indentedTokens(data).join(""));
   return block(
     indentedTokens(data).map((token, i, tokens) => {
       if (token[0] === '"') return make("bdi", { class: tokens[i + 1] === ":" ? "json-key" : "json-string" }, token);
@@ -41,9 +45,9 @@ function comparable(a, b) {
  */
 export function diffView(before, after) {
   if (before === after) return remark(after === "" ? "No data." : "The data is unchanged.");
-  const [a, b] = comparable(before, after),
-    lines = diffLines(a, b),
-    shown = [];
+  const [a, b] = comparable(before, after);
+  const lines = diffLines(a, b);
+  const shown = [];
   let skipped = 0;
   for (const [i, [sign, line]] of lines.entries()) {
     const isNearChange =

@@ -8,18 +8,35 @@ const CERTIFICATE_WARNING_MS = 30 * 86400e3;
 /** @typedef {import("../core/types.js").Member} Member */
 /** @typedef {import("../core/types.js").Status} Status */
 
-/** @returns {Promise<Status>} */
-export const loadStatus = () => requestJson("/v1/status");
-
-/** @param {Member} member */
-export const memberName = (member) => member.name || member.endpoint;
+/**
+ * A member that does not respond has no name in the status, and no row if its client address is unknown.  The
+ * membership has both.
+ * @returns {Promise<Status & {invited: string[]}>}
+ */
+export async function loadStatus() {
+  /** @type {[Status, {name: string, state: ?string, client_address: string, peer_address: string}[]]} */
+  const [status, membership] = await Promise.all([requestJson("/v1/status"), requestJson("/v1/members")]);
+  const up = status.members.filter((member) => member.reachable);
+  const down = membership
+    .filter(({ name, state }) => state !== "invited" && !up.some((member) => member.name === name))
+    .map(({ name, client_address, peer_address }) => ({
+      name,
+      endpoint: client_address || peer_address,
+      reachable: false,
+    }));
+  return {
+    ...status,
+    members: up.concat(/** @type {Member[]} */ (down)).sort((a, b) => a.name.localeCompare(b.name)),
+    invited: membership.filter(({ state }) => state === "invited").map(({ name }) => name),
+  };
+}
 
 /**
  * @param {Member} member
  * @returns {string[]}
  */
 export function memberProblems(member) {
-  if (!member.reachable) return [`unreachable at ${member.endpoint} (${member.error})`];
+  if (!member.reachable) return [`unreachable at ${member.endpoint}`];
   const remainingMs = member.certificate_ends * 1000 - member.clock_ms;
   const expiry =
     remainingMs > 0 ? `its certificate expires in ${duration(remainingMs)}` : "its certificate has expired";
@@ -46,7 +63,7 @@ function verdict(status, hasProblems) {
 /** @param {Status} status */
 export function ensembleSummary(status) {
   const problems = status.members.flatMap((member) =>
-    memberProblems(member).map((problem) => make("li", {}, "Member ", text(memberName(member)), ": ", text(problem))),
+    memberProblems(member).map((problem) => make("li", {}, "Member ", text(member.name), ": ", text(problem))),
   );
   const [tone, title] = verdict(status, problems.length > 0);
   const reachable = status.members.filter((member) => member.reachable).length;
@@ -63,7 +80,7 @@ export function ensembleSummary(status) {
         status.leader &&
         (status.more_may_fail > 0
           ? `It tolerates the failure of ${plural(status.more_may_fail, "voter")}.`
-          : "The failure of a voter stops it."),
+          : "It cannot tolerate the failure of a voter."),
       status.hashes_agree === false && " State hashes differ at the same slot: see docs/troubleshooting.md.",
     ),
     problems.length > 0 && make("ul", {}, problems),

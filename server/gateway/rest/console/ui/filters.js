@@ -96,8 +96,8 @@ export class Filters {
    * @param {number} total
    */
   pager(total) {
-    const { offset, pageSize } = this,
-      end = Math.min(total, offset + pageSize);
+    const { offset, pageSize } = this;
+    const end = Math.min(total, offset + pageSize);
     if (offset === 0 && total <= pageSize) return null;
     const previous = Math.max(0, Math.min(offset, total) - pageSize);
     const bar = toolbar(

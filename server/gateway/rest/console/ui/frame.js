@@ -8,9 +8,9 @@ import { morph } from "./morph.js";
 
 /** @returns {[string, string | false][]}  the title of each page, and its URL if it is of use to this user */
 function pages() {
-  const mayRead = rootsWith("read").roots.length > 0,
-    hasRights = grants().length > 0,
-    [watched] = rootsWith("watch").roots;
+  const mayRead = rootsWith("read").roots.length > 0;
+  const hasRights = grants().length > 0;
+  const [watched] = rootsWith("watch").roots;
   if (!connection.identity || (isAnonymous() && !hasRights)) return [];
   return [
     ["Overview", "#/"],

@@ -62,9 +62,9 @@ export class Live {
 
   async refresh() {
     if (!regions.has(this)) return;
-    const turn = ++this.#turn,
-      begunMs = Date.now(),
-      hadQuorum = connection.state === "current";
+    const turn = ++this.#turn;
+    const begunMs = Date.now();
+    const hadQuorum = connection.state === "current";
     let delayMs = INTERVAL_MS;
     clearTimeout(this.#timer);
     try {

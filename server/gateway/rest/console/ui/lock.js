@@ -12,8 +12,8 @@ import { table } from "./table.js";
  * @returns {LockRow[]}
  */
 export function lockRows(lock) {
-  const holders = lock.contenders.filter(({ holds }) => holds),
-    waiters = lock.contenders.filter(({ holds }) => !holds);
+  const holders = lock.contenders.filter(({ holds }) => holds);
+  const waiters = lock.contenders.filter(({ holds }) => !holds);
   if (lock.contenders.length === 0) return [{ lock, position: 0 }];
   return holders
     .map((contender) => ({ lock, contender, position: 0 }))

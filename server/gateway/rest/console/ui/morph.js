@@ -37,17 +37,17 @@ function morphNode(target, source) {
  * @param {Element} source
  */
 export function morph(target, source) {
-  const wanted = [...source.childNodes],
-    wantedKeys = new Set(wanted.map(keyOf));
-  const keyed = new Map(),
-    unkeyed = [];
+  const wanted = [...source.childNodes];
+  const wantedKeys = new Set(wanted.map(keyOf));
+  const keyed = new Map();
+  const unkeyed = [];
   for (const child of [...target.childNodes]) {
     if (keyOf(child) === null) unkeyed.push(child);
     else if (wantedKeys.has(keyOf(child))) keyed.set(keyOf(child), child);
     else child.remove();
   }
-  let next = target.firstChild,
-    position = 0;
+  let next = target.firstChild;
+  let position = 0;
   for (const child of wanted) {
     const old = keyOf(child) === null ? unkeyed[position++] : keyed.get(keyOf(child));
     const isReused = old?.nodeName === child.nodeName;

@@ -47,16 +47,16 @@ async function exactChild(path, name) {
  * @param {import("./filters.js").Filters} filters
  */
 export function childrenLoader(path, filters) {
-  let cursors = /** @type {string[]} */ ([]),
-    prefix = ""; // the last name of each earlier page
+  let cursors = /** @type {string[]} */ ([]);
+  let prefix = ""; // the last name of each earlier page
   const turnTo = (/** @type {string[]} */ others) => {
     cursors = others;
     refreshPage();
   };
   return async () => {
     if (prefix !== filters.get("prefix")) [cursors, prefix] = [[], filters.get("prefix")];
-    const earlier = cursors,
-      first = earlier.length === 0 ? await exactChild(path, prefix) : [];
+    const earlier = cursors;
+    const first = earlier.length === 0 ? await exactChild(path, prefix) : [];
     const page = /** @type {{children: Child[], more: boolean}} */ (
       await read(apiUrl("/v1/tree", path), {
         list: true,
@@ -66,8 +66,8 @@ export function childrenLoader(path, filters) {
       })
     );
     const rows = first.concat(page.children.filter(({ name }) => name.startsWith(prefix)));
-    const last = page.children.at(-1)?.name,
-      hasMore = page.more && last !== undefined && last.startsWith(prefix);
+    const last = page.children.at(-1)?.name;
+    const hasMore = page.more && last !== undefined && last.startsWith(prefix);
     return [
       childTable(path, rows, prefix ? "No child's name starts with this text." : "No children."),
       (hasMore || earlier.length > 0) &&

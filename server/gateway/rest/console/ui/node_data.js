@@ -43,8 +43,8 @@ async function download(path, data) {
  * @param {() => void} close
  */
 function editorForm(path, data, close) {
-  const original = data.text ?? "",
-    usesCrLf = original.includes("\r\n"); // a textarea normalizes line endings
+  const original = data.text ?? "";
+  const usesCrLf = original.includes("\r\n"); // a textarea normalizes line endings
   const area = make("textarea", {
     "aria-label": "Data",
     spellcheck: "false",
@@ -103,8 +103,8 @@ export class NodeData {
    */
   async load(stat, mayWrite) {
     if (this.#data?.tag !== `"${stat.modified}"`) this.#data = await loadData(this.#path);
-    const data = this.#data,
-      hasJson = data.text !== null && isJson(data.text);
+    const data = this.#data;
+    const hasJson = data.text !== null && isJson(data.text);
     const edit = (/** @type {string} */ label) =>
       mayWrite && data.text !== null && make("button", { "data-key": "edit", onclick: () => this.#edit(data) }, label);
     if (!stat.has_data) return toolbar(edit("Add data"));
