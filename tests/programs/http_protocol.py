@@ -150,6 +150,8 @@ def refusals_for_size_name_the_limit():
                     ("POST", "/v1/txn", transaction)):
         status, _, body = ADMIN.request(*request)
         assert status == 413 and (b"1 MiB" in body or b"1048576" in body), (request[:2], status, body)
+    status, _, body = ADMIN.request("PUT", "/v1/tree/big", None, {"Content-Length": 2**22 + 1})
+    assert status == 413 and b"4 MiB" in body and b"1 MiB" in body, (status, body)
 
 
 def consul_transactions_have_up_to_128_steps():

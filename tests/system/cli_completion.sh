@@ -100,6 +100,13 @@ every_name() {
 	done
 }
 
+# The second word of some commands depends on the first.
+second_words() {
+	completes $'synod role pre\tpro\t' 'synod role preset prometheus '
+	completes $'synod cert rot\tsw\t' 'synod cert rotate switch '
+	completes "synod cert show $completions/synod.fi"$'\t' "synod cert show $completions/synod.fish "
+}
+
 bash_completes() {
 	shell_start 'bash --norc --noprofile -i'
 	printf '%s\r' 'source <(synod completion bash)' \
@@ -115,6 +122,7 @@ bash_completes() {
 	completes $'synod get /twins/\\$\t' 'synod get /twins/\$\(touch\ ran\)'
 	completes $'synod service rem\ten\t' 'synod service remove ended '
 	completes $'synod quota rem\t/on\t' 'synod quota remove /only'
+	second_words
 	every_name closed
 	shell_end
 }
@@ -126,6 +134,7 @@ zsh_completes() {
 
 	completes $'synod get /on\t' 'synod get /only'
 	completes $'synod service rem\ten\t' 'synod service remove ended '
+	second_words
 	every_name open
 	shell_end
 }
@@ -151,6 +160,7 @@ fish_completes() {
 	completes $'synod get /on\t' 'synod get /only '
 	completes $'synod service rem\ten\t' 'synod service remove ended '
 	completes $'synod --js\tmem\ttr\t' 'synod --json member transfer '
+	second_words
 	every_name closed
 	shell_end
 }
