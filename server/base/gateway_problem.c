@@ -24,3 +24,14 @@ gateway_problem_set(enum gateway_problem_source source, const char *text)
 	pthread_mutex_unlock(&mutex);
 	return is_changed;
 }
+
+const char *
+gateway_problem_get(enum gateway_problem_source source)
+{
+	const char *text;
+
+	pthread_mutex_lock(&mutex);
+	text = problems[source];
+	pthread_mutex_unlock(&mutex);
+	return text;
+}

@@ -15,4 +15,7 @@ enum gateway_problem_source {
  * change.  Any thread may call it. */
 bool gateway_problem_set(enum gateway_problem_source source, const char *text);
 
+/* Return the problem of SOURCE, or NULL. */
+const char *gateway_problem_get(enum gateway_problem_source source);
+
 #endif

@@ -26,7 +26,7 @@ spawn_as() {
 advises() {
 	synod doctor --json >"$out/doctor" || true
 	jq -e 'any(.findings[]; .check == "roles")' "$out/doctor" &&
-		[ "$(jq -r '[.findings[] | select(.check == "roles") | .next // empty | split("`")[1]] | unique[]' "$out/doctor")" = \
+		[ "$(jq -r '[.findings[] | select(.check == "roles") | .next // .advice // empty | split("`")[1]] | unique[]' "$out/doctor")" = \
 			"$(printf '%s\n' "$@")" ]
 }
 
@@ -34,9 +34,16 @@ expect_advice() {
 	(until_true advises "$@") || fail "not '$*' but $(cat "$out/doctor")"
 }
 
-# follow_advice COMMAND: the doctor prints it, and running it as printed solves the problem.
+# has_failures true|false: whether the last report fails for a role.  Disks and clocks can also set the exit status.
+has_failures() {
+	jq -e --argjson expected "$1" '.wrong == ([.findings[] | select(.fine | not)] | length) and
+		any(.findings[]; .check == "roles" and (.fine | not)) == $expected' "$out/doctor" >/dev/null
+}
+
+# follow_advice COMMAND: the doctor prints it in a note, and running it as printed solves the problem.
 follow_advice() {
 	expect_advice "$1"
+	has_failures false || fail "a guess fails the doctor: $(cat "$out/doctor")"
 	eval "$1" >/dev/null
 	expect_advice
 }
@@ -45,10 +52,26 @@ denied() {
 	as_user "$1" refuses 1 DENIED "${@:2}"
 }
 
-echo "DNS: the members notice the missing role before any query"
+# reports MEMBER PATTERN: the member's own problem matches.
+reports() {
+	synod --json status | jq -e --arg name "$1" --arg pattern "$2" \
+		'.members[] | select(.name == $name) | .problem // "" | test($pattern)' >/dev/null
+}
+
+echo "DNS: a missing role is a note, and a problem only at a member that has received a lookup"
 expect_advice
 synod -q access revoke dns /services
-follow_advice 'synod role preset dns'
+expect_advice 'synod role preset dns'
+has_failures false
+{ synod doctor || true; } | grep -A 1 '^note  user dns: roles: ' | grep -q 'synod role preset dns'
+! { synod doctor -q || true; } | grep roles || fail "-q prints a note"
+dns_becomes a web.service SERVFAIL
+until_true reports a 'preset dns'
+reports b '^$'
+expect_advice 'synod role preset dns'
+has_failures true
+synod -q role preset dns
+expect_advice
 dns_becomes a web.service NXDOMAIN
 
 echo "synod run: the first registration also creates /services"
@@ -134,6 +157,12 @@ synod user token mail >/dev/null
 follow_advice 'synod role preset service mail'
 synod -q role remove service:mail mail
 follow_advice 'synod role preset service mail'
+
+echo "DNS: an ACL that hides all services has its own remedy"
+synod -q acl set /services world:anyone:cdwa
+expect_advice 'synod acl set'
+synod -q acl set /services world:anyone:cdrwa
+expect_advice
 
 echo "doctor: no alarm about rules of one's own, a revoked certificate, or what it may not see"
 ensemble_user db read /services/db

@@ -28,8 +28,16 @@ diagnosis_add(struct diagnosis *diagnosis, const char *subject, const char *chec
 	diagnosis->findings =
 		must_resize(diagnosis->findings, diagnosis->count + 1, sizeof *diagnosis->findings);
 	diagnosis->findings[diagnosis->count++] = (struct finding){
-		must_copy(subject), check, must_copy(found), next ? must_copy(next) : NULL};
+		must_copy(subject), check, must_copy(found), next ? must_copy(next) : NULL, NULL};
 	diagnosis->wrong_count += next != NULL;
+}
+
+void
+diagnosis_advise(struct diagnosis *diagnosis, const char *subject, const char *check,
+                 const char *advice, const char *found)
+{
+	diagnosis_add(diagnosis, subject, check, NULL, found);
+	diagnosis->findings[diagnosis->count - 1].advice = must_copy(advice);
 }
 
 /* NEXT: what to do; NULL: this is fine. */
@@ -55,6 +63,7 @@ diagnosis_fini(struct diagnosis *diagnosis)
 		free(diagnosis->findings[i].subject);
 		free(diagnosis->findings[i].found);
 		free(diagnosis->findings[i].next);
+		free(diagnosis->findings[i].advice);
 	}
 	free(diagnosis->findings);
 	*diagnosis = (struct diagnosis){0};
@@ -211,6 +220,18 @@ name_of(const struct synod_member_status *member)
 	return member->name && member->name[0] ? member->name : member->endpoint;
 }
 
+/* Return the action at the end of PROBLEM if that concerns the permissions of DNS, or NULL. */
+static const char *
+action_for_dns(const char *problem)
+{
+	static const char prefix[] = "DNS cannot answer: ";
+	const char *end = problem != NULL && strncmp(problem, prefix, sizeof prefix - 1) == 0
+	                          ? strstr(problem, "; ")
+	                          : NULL;
+
+	return end != NULL ? end + 2 : NULL;
+}
+
 static void
 judge_health(struct diagnosis *diagnosis, const struct synod_member_status *member,
              const struct verdict *verdict)
@@ -220,8 +241,8 @@ judge_health(struct diagnosis *diagnosis, const struct synod_member_status *memb
 	if (verdict_is_foreign(verdict, member) && verdict_is_idle(verdict, member, why))
 		add(diagnosis, member->name, "health",
 		    "stop this member, or remove its address from the endpoints", "%s", why);
-	else if (member->problem && strstr(member->problem, "`synod role preset dns`"))
-		add(diagnosis, member->name, "roles", "run `synod role preset dns`", "%.*s",
+	else if (action_for_dns(member->problem) != NULL)
+		add(diagnosis, member->name, "roles", action_for_dns(member->problem), "%.*s",
 		    (int)strcspn(member->problem, ";"), member->problem);
 	else if (member->problem && member->problem[0])
 		add(diagnosis, member->name, "health", "see synodd(8) for how to fix this problem",

@@ -10,6 +10,7 @@ struct finding {
 	const char *check; /* what was looked at, in a word */
 	char *found;       /* owned */
 	char *next;        /* owned: what to do about it; NULL: it is fine */
+	char *advice;      /* owned: what may be worth doing although it is fine; or NULL */
 };
 
 struct diagnosis {
@@ -20,6 +21,9 @@ struct diagnosis {
 /* Append a finding.  CHECK must be static; the other texts are copied. */
 void diagnosis_add(struct diagnosis *diagnosis, const char *subject, const char *check,
                    const char *next, const char *found);
+/* Append a finding that is no failure, because the operator may have intended it. */
+void diagnosis_advise(struct diagnosis *diagnosis, const char *subject, const char *check,
+                      const char *advice, const char *found);
 void diagnosis_fini(struct diagnosis *diagnosis);
 
 /* When the members were asked, on this machine's clock, in milliseconds since 1970. */

@@ -97,6 +97,8 @@ print_json(const struct diagnosis *diagnosis)
 		json_bool(&json, "fine", !finding->next);
 		json_string(&json, "found", finding->found);
 		json_string(&json, "next", finding->next);
+		if (finding->advice)
+			json_string(&json, "advice", finding->advice);
 		json_close(&json, '}');
 	}
 	json_close(&json, ']');
@@ -107,17 +109,19 @@ print_json(const struct diagnosis *diagnosis)
 static void
 print_finding(const struct cli *cli, const struct finding *finding)
 {
+	const char *action = finding->next ? finding->next : finding->advice;
+
 	if (finding->next)
 		printf("%sFAIL%s  ", cli_red(cli), cli_plain(cli));
 	else
-		fputs("ok    ", stdout);
+		fputs(finding->advice ? "note  " : "ok    ", stdout);
 	cli_print_name(finding->subject);
 	printf(": %s: ", finding->check);
 	cli_print_name(finding->found);
 	putchar('\n');
-	if (finding->next) {
+	if (action) {
 		fputs("      ", stdout);
-		cli_print_name(finding->next);
+		cli_print_name(action);
 		putchar('\n');
 	}
 }

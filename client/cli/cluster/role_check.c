@@ -1,10 +1,11 @@
 /*
- * Finds services and Prometheus servers that lack their ready-made role (auth/presets.h).
+ * Finds services, Prometheus servers and DNS without their ready-made role (auth/presets.h).
  *
  * The ensemble does not know what a user is meant for, so a finding needs evidence: a ready-made
  * role that has lost its rule, a user named after Prometheus, or a user named after an existing
  * service that no rule lets another user register.  A rule of the operator's own always counts as a
- * decision.  The members report a missing role for DNS themselves.
+ * decision.  The evidence is no proof, so the findings are advice and leave the exit code alone.
+ * The members themselves report DNS lookups that fail.
  */
 #include "client/cli/cluster/role_check.h"
 
@@ -21,6 +22,7 @@
 #include "client/cli/auth/rights.h"
 #include "client/cli/util/memory.h"
 #include "shared/base/error.h"
+#include "shared/protocol/login.h"
 #include "shared/protocol/path.h"
 
 #define CHECK_NAME      "roles"
@@ -114,19 +116,32 @@ find_missing(struct role_check *check, const char *subject, unsigned wanted, con
 	return missing;
 }
 
-/* Return true if a rule at or below PATH names USER or one of the user's roles. */
+/* Return true if a rule at or below PATH names SUBJECT, and gives it at least WANTED. */
 static bool
-has_rule_within(const struct rights *rights, const char *user, const char *path)
+names_within(const struct rights *rights, const char *subject, const char *path, unsigned wanted)
 {
 	for (size_t i = 0; i < rights->rule_count; i++) {
 		const struct rule *rule = &rights->rules[i];
 
-		if (path_is_within(slice_of(rule->path), slice_of(path)) &&
-		    (strcmp(rule->subject, user) == 0 ||
-		     rights_has_role(rights, user, rule->subject)))
+		if (strcmp(rule->subject, subject) == 0 && (wanted & ~rule->rights) == 0 &&
+		    path_is_within(slice_of(rule->path), slice_of(path)))
 			return true;
 	}
 	return false;
+}
+
+/* Return true if a rule at or below PATH names USER or one of the user's roles. */
+static bool
+has_rule_within(const struct rights *rights, const char *user, const char *path)
+{
+	for (size_t i = 0; i < rights->membership_count; i++) {
+		const struct membership *holder = &rights->memberships[i];
+
+		if (holder->user != NULL && strcmp(holder->user, user) == 0 &&
+		    names_within(rights, holder->role, path, 0))
+			return true;
+	}
+	return names_within(rights, user, path, 0);
 }
 
 static bool
@@ -148,12 +163,11 @@ has_registrar(const struct rights *rights, const char *path)
 		const struct rule *rule = &rights->rules[i];
 		struct slice place = slice_of(rule->path);
 
-		if (rights_is_role(rights, rule->subject) && !has_holder(rights, rule->subject))
-			continue;
 		if ((rule->rights & (ACCESS_CREATE | ACCESS_ADMIN)) != 0 &&
 		    !(path_is_root(place) && (rule->rights & ACCESS_ADMIN) != 0) &&
 		    (path_is_within(slice_of(path), place) ||
-		     path_is_within(place, slice_of(path))))
+		     path_is_within(place, slice_of(path))) &&
+		    (!rights_is_role(rights, rule->subject) || has_holder(rights, rule->subject)))
 			return true;
 	}
 	return false;
@@ -179,7 +193,7 @@ require(struct role_check *check, const char *user, unsigned wanted, const char 
 	next = must_format("run `synod role preset %s%s%s`", preset, is_default ? "" : " ",
 	                   is_default ? "" : quoted);
 	found = must_format("lacks %s on %s: %s", access_format(missing, text), path, consequence);
-	diagnosis_add(check->diagnosis, subject, CHECK_NAME, next, found);
+	diagnosis_advise(check->diagnosis, subject, CHECK_NAME, next, found);
 	free(quoted);
 	free(subject);
 	free(next);
@@ -294,15 +308,55 @@ check_user(struct role_check *check, const char *user)
 		note_unused(check, user);
 }
 
+/* Return true if a rule for / lets the user of DNS resolve services. */
+static bool
+root_admits_dns(const struct rights *rights)
+{
+	for (size_t i = 0; i < rights->rule_count; i++) {
+		const struct rule *rule = &rights->rules[i];
+
+		if (strcmp(rule->path, "/") == 0 &&
+		    ((rule->rights & ACCESS_ADMIN) != 0 ||
+		     (PRESET_RESOLVING & ~rule->rights) == 0) &&
+		    (strcmp(rule->subject, ACCESS_EVERYONE) == 0 ||
+		     strcmp(rule->subject, LOGIN_USER_DNS) == 0 ||
+		     rights_has_role(rights, LOGIN_USER_DNS, rule->subject)))
+			return true;
+	}
+	return false;
+}
+
+/* A member's status does not say whether it serves DNS. */
+static void
+check_dns(struct role_check *check)
+{
+	const struct rights *rights = &check->rights;
+
+	for (size_t i = 0; i < check->diagnosis->count; i++)
+		if (check->diagnosis->findings[i].next != NULL &&
+		    strcmp(check->diagnosis->findings[i].check, CHECK_NAME) == 0)
+			return; /* a member has reported it */
+	if (!has_rule_within(rights, LOGIN_USER_DNS, PRESET_SERVICES_PATH) &&
+	    !names_within(rights, ACCESS_EVERYONE, PRESET_SERVICES_PATH, PRESET_RESOLVING) &&
+	    !root_admits_dns(rights))
+		diagnosis_advise(check->diagnosis, "user " LOGIN_USER_DNS, CHECK_NAME,
+		                 "if you use DNS, run `synod role preset dns`",
+		                 "may not read any service: DNS lookups would fail");
+}
+
 /* A user may need no permission, for example to read the status, so that alone is no problem. */
 static void
 summarize(struct role_check *check, bool has_problems)
 {
 	char *found = NULL;
 
-	if (check->error != SYNOD_OK)
+	if (check->error != SYNOD_OK) {
 		found = must_format("could not be checked: %s", error_text(check->error));
-	else if (check->unused != NULL)
+		diagnosis_advise(check->diagnosis, "ensemble", CHECK_NAME, "try again", found);
+		free(found);
+		return;
+	}
+	if (check->unused != NULL)
 		found = must_format("users without a rule or role: %s%s; for a service, run `synod "
 		                    "role preset service NAME`",
 		                    check->unused,
@@ -310,8 +364,7 @@ summarize(struct role_check *check, bool has_problems)
 	else if (!has_problems)
 		found = must_copy("no known user lacks a role");
 	if (found != NULL)
-		diagnosis_add(check->diagnosis, "ensemble", CHECK_NAME,
-		              check->error != SYNOD_OK ? "try again" : NULL, found);
+		diagnosis_add(check->diagnosis, "ensemble", CHECK_NAME, NULL, found);
 	free(found);
 }
 
@@ -319,7 +372,7 @@ static void
 check_all(struct role_check *check)
 {
 	const struct rights *rights = &check->rights;
-	size_t wrong_count = check->diagnosis->wrong_count;
+	size_t count = check->diagnosis->count;
 
 	for (size_t i = 0; i < rights->person_count; i++)
 		if (rights->people[i].has_password || rights->people[i].token_count > 0)
@@ -331,7 +384,8 @@ check_all(struct role_check *check)
 			             rights->memberships[i].role);
 	for (size_t i = 0; i < check->user_count; i++)
 		check_user(check, check->users[i]);
-	summarize(check, check->diagnosis->wrong_count > wrong_count);
+	check_dns(check);
+	summarize(check, check->diagnosis->count > count);
 }
 
 void
@@ -348,8 +402,8 @@ role_check_run(struct cli *cli, struct diagnosis *diagnosis)
 		if (rights_read(cli, &check.rights) == 0)
 			check_all(&check);
 		else
-			diagnosis_add(diagnosis, "ensemble", CHECK_NAME, "try again",
-			              "the rules could not be read");
+			diagnosis_advise(diagnosis, "ensemble", CHECK_NAME, "try again",
+			                 "the rules could not be read");
 	} else if (error != SYNOD_OK && error != SYNOD_UNSUPPORTED) {
 		check.error = error;
 		summarize(&check, false);

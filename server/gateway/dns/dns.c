@@ -17,13 +17,12 @@
 static void
 run_once(struct dns *dns)
 {
-	bool is_idle = dns->connections == NULL && dns->rules_subscription != NULL;
+	bool is_idle = dns->connections == NULL;
 
 	event_loop_turn(&dns->loop, dns->is_readable ? 0 : is_idle ? -1 : TICK_MS);
 	dns_udp_read(dns);
 	if (dns->loop.now_ms >= dns->ticked_ms + TICK_MS) {
 		dns->ticked_ms = dns->loop.now_ms;
-		dns_follow_permissions(dns);
 		if (dns->loop.now_ms > CONNECTION_IDLE_MS)
 			dns_tcp_close_idle(dns, dns->loop.now_ms - CONNECTION_IDLE_MS);
 	}
@@ -40,7 +39,6 @@ run(void *context)
 		run_once(dns);
 	dns->loop.transport->ops->listener_close(dns->listener);
 	dns_end_lookups(dns);
-	dns_forget_permissions(dns);
 	dns_tcp_close_idle(dns, UINT64_MAX);
 	while (dns->connections != NULL || !dns->is_listener_closed) {
 		event_loop_turn(&dns->loop, TICK_MS);

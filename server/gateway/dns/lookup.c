@@ -71,23 +71,14 @@ respond(struct dns_request *request, const struct catalog_view *view)
 }
 
 static void
-ignore_update(void *context, const struct catalog_update *update)
-{
-	(void)context;
-	(void)update;
-}
-
-static void
 on_view(void *context, int error, const struct catalog_view *view)
 {
 	struct dns_request *request = context;
 	struct dns *dns = request->dns;
 	struct dns_connection *connection = request->peer.connection;
-	const struct catalog_subscription_options none = {
-		.loop = &dns->loop, .service = "", .on_update = ignore_update};
 
-	if (error == SYNOD_OK && dns->subscription == NULL)
-		dns->subscription = catalog_subscribe(dns->options.catalog, &none);
+	if (error == SYNOD_OK)
+		dns_follow_permissions(dns);
 	LIST_REMOVE(request, link);
 	dns->request_count--;
 	respond(request, view);
@@ -127,8 +118,7 @@ dns_end_lookups(struct dns *dns)
 		on_view(request, SYNOD_CLOSED, NULL);
 		request = next;
 	}
-	catalog_unsubscribe(dns->subscription);
-	dns->subscription = NULL;
+	dns_forget_permissions(dns);
 }
 
 /* The other members are making progress without this one, so its database is out of date.

@@ -39,8 +39,7 @@ struct dns {
 	/* From the first lookup on, it keeps the index loaded: loading a large one takes too long.
 	 */
 	struct catalog_subscription *subscription;
-	struct catalog_subscription *rules_subscription; /* see permissions.c */
-	LIST_HEAD(, dns_request) requests;               /* that wait for the index */
+	LIST_HEAD(, dns_request) requests; /* that wait for the index */
 	size_t request_count;
 	uint64_t ticked_ms;
 	uint64_t next_warning_ms;
@@ -64,7 +63,7 @@ void dns_answer(struct dns *dns, struct dns_query *query, const struct catalog_v
 
 #define DNS_RIGHTS (ACCESS_READ | ACCESS_WATCH) /* that a lookup needs on a service */
 
-/* Start to follow the access rules if access control is enabled by now.  Call it periodically. */
+/* Open dns->subscription, unless it exists; close it. */
 void dns_follow_permissions(struct dns *dns);
 void dns_forget_permissions(struct dns *dns);
 
