@@ -5,6 +5,7 @@
  *
  * States are compared by digest: the sum of a hash of each node.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "shared/base/check.h"
@@ -65,18 +66,21 @@ snapshot_digest(const struct synod_snapshot *snapshot)
 }
 
 static uint64_t
+replayed_digest(const struct cache_user *user, const struct replayed *node, uint64_t revision)
+{
+	if (!node->exists || !permits(user, node->path, revision))
+		return 0;
+	return digest_of(node->path, (uint64_t[]){node->created, node->modified, node->version,
+	                                          node->owner, node->data_hash});
+}
+
+static uint64_t
 model_digest(const struct cache_user *user, uint64_t revision)
 {
 	uint64_t digest = 0;
 
-	for (size_t i = 0; i < user->model.count; i++) {
-		const struct replayed *node = &user->model.nodes[i];
-
-		if (node->exists && permits(user, node->path, revision))
-			digest += digest_of(node->path, (uint64_t[]){node->created, node->modified,
-			                                             node->version, node->owner,
-			                                             node->data_hash});
-	}
+	for (size_t i = 0; i < user->model.count; i++)
+		digest += replayed_digest(user, &user->model.nodes[i], revision);
 	return digest;
 }
 
@@ -117,6 +121,25 @@ advance_model(struct cache_user *user, uint64_t revision)
 	user->revision = revision;
 }
 
+static void
+fail_state(const struct cache_user *user, const struct synod_snapshot *snapshot, uint64_t revision)
+{
+	char why[256] = "the snapshot has a node that never existed";
+
+	for (size_t i = 0; i < user->model.count; i++) {
+		const struct replayed *node = &user->model.nodes[i];
+		uint64_t shown = node_digest(synod_snapshot_get(snapshot, node->path));
+		uint64_t wanted = replayed_digest(user, node, revision);
+
+		if (shown != wanted)
+			snprintf(why, sizeof why, "%s is %s", node->path,
+			         shown == 0    ? "missing"
+			         : wanted == 0 ? "shown although it is deleted or hidden"
+			                       : "not as it was at that revision");
+	}
+	fail(user, why, revision);
+}
+
 /* Return the digest of SNAPSHOT. */
 static uint64_t
 check_state(struct cache_user *user, const struct synod_snapshot *snapshot)
@@ -129,7 +152,7 @@ check_state(struct cache_user *user, const struct synod_snapshot *snapshot)
 		fail(user, "the revision went back", revision);
 	advance_model(user, revision);
 	if (digest != model_digest(user, revision))
-		fail(user, "the snapshot is not the state of its revision", revision);
+		fail_state(user, snapshot, revision);
 	return digest;
 }
 
