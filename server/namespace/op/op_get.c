@@ -1,26 +1,38 @@
 /* GET, STAT and CHECK: one node, as it is. */
 #include "server/namespace/access/access.h"
 #include "server/namespace/cache.h"
+#include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
 
-/* Append the stat of NODE.  From feature level 2 on it counts the children that the user may read,
- * also where rules hide others. */
+/* From feature level 2 on a stat counts the children that the user may read, also where rules hide
+ * others.  That count is the current one even if STAT is from a snapshot, which does not record
+ * which children were hidden. */
 int
-operation_show_stat(struct namespace *namespace, struct buffer *out, const struct node *node)
+operation_show_stat_at(struct namespace *namespace, struct buffer *out, struct slice path,
+                       const struct node_stat *stat)
 {
-	struct node_stat shown = node->stat;
+	struct node_stat shown = *stat;
+	struct node *node = NULL;
 	uint64_t hidden = 0;
 	int error = SYNOD_OK;
 
-	namespace_mask(namespace, namespace->user, node_path(node), &shown);
-	if (namespace->level >= 2 && shown.children != node->stat.children) {
-		error = access_count_hidden(namespace, node_path(node), &hidden);
+	namespace_mask(namespace, namespace->user, path, &shown);
+	if (namespace->level >= 2 && shown.children != stat->children)
+		error = node_find(namespace, path, &node);
+	if (node != NULL) {
+		error = access_count_hidden(namespace, path, &hidden);
 		shown.children = node->stat.children - hidden;
 	}
 	stat_encode(out, &shown);
 	return error;
+}
+
+int
+operation_show_stat(struct namespace *namespace, struct buffer *out, const struct node *node)
+{
+	return operation_show_stat_at(namespace, out, node_path(node), &node->stat);
 }
 
 int

@@ -158,20 +158,22 @@ may_read_data(const struct namespace *namespace, const struct scan *scan)
 	                                                         scan->snapshot->revision + 1));
 }
 
-static void
+static int
 pack_child(struct namespace *namespace, const struct operation *operation, const struct scan *scan)
 {
 	struct buffer *out = &namespace->items;
 	bool with_data = (operation->flags & OP_WITH_DATA) != 0 && may_read_data(namespace, scan);
+	int error = SYNOD_OK;
 
 	pack_array(out, 3);
 	pack_string(out, scan->name);
 	if ((operation->flags & OP_WITH_STAT) != 0)
-		access_show_stat(namespace, out, scan->path, &scan->stat);
+		error = operation_show_stat_at(namespace, out, scan->path, &scan->stat);
 	else
 		pack_nil(out);
 	pack_binary(out,
 	            with_data ? access_show_data(scan->path, scan->data) : (struct slice){NULL, 0});
+	return error;
 }
 
 static uint64_t
@@ -210,7 +212,9 @@ gather(struct namespace *namespace, const struct operation *operation,
 		error = next_child(namespace, operation, &scan, more);
 		if (error != SYNOD_OK || !*more || *count == page_limit(operation))
 			break;
-		pack_child(namespace, operation, &scan);
+		error = pack_child(namespace, operation, &scan);
+		if (error != SYNOD_OK)
+			break;
 		if (items->size > namespace->options.page_bytes && *count > 0) {
 			items->size = before;
 			break;
@@ -221,15 +225,18 @@ gather(struct namespace *namespace, const struct operation *operation,
 	return error;
 }
 
-static void
+static int
 answer_page(struct namespace *namespace, const struct operation *operation, struct buffer *out,
             const struct node_stat *parent, uint32_t count, bool more)
 {
+	int error;
+
 	pack_array(out, 3);
-	access_show_stat(namespace, out, operation->path, parent);
+	error = operation_show_stat_at(namespace, out, operation->path, parent);
 	pack_array(out, count);
 	pack_raw(out, buffer_slice(&namespace->items));
 	pack_bool(out, more);
+	return error;
 }
 
 /* A new permission must not reveal what a snapshot has saved from before it was granted. */
@@ -297,9 +304,10 @@ op_list(struct namespace *namespace, const struct operation *operation, struct a
 	error = nodes_write_back(namespace);
 	if (error == SYNOD_OK)
 		error = gather(namespace, operation, snapshot, &count, &more);
+	if (error == SYNOD_OK)
+		error = answer_page(namespace, operation, answer->result, &parent, count, more);
 	if (error != SYNOD_OK)
 		return error;
-	answer_page(namespace, operation, answer->result, &parent, count, more);
 	update_snapshot(namespace, operation, snapshot, &parent, count, more);
 	return SYNOD_OK;
 }

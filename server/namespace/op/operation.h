@@ -73,6 +73,9 @@ int create_with_parents(struct namespace *namespace, struct slice path, struct s
 
 /* Append the stat of NODE as GET and STAT show it.  Returns SYNOD_OK, or a fault. */
 int operation_show_stat(struct namespace *namespace, struct buffer *out, const struct node *node);
+/* The same for a STAT that a listing has read for PATH. */
+int operation_show_stat_at(struct namespace *namespace, struct buffer *out, struct slice path,
+                           const struct node_stat *stat);
 /* "[stat, data]": the result of GET, and `previous`. */
 void answer_node(const struct namespace *namespace, struct buffer *out, const struct node *node);
 /* Save the current state of NODE in namespace->previous if OPERATION asks for it. */

@@ -265,6 +265,38 @@ hidden_nodes_show_in_neither_the_notice_nor_the_count_of_children(void **state)
 	fixture_close(&fixture);
 }
 
+/* Programs that walk a tree do not list a node whose count is 0. */
+static void
+a_listing_counts_the_readable_children_beside_hidden_ones(void **state)
+{
+	const struct operation list = {
+		.op = OP_LIST, .flags = OP_WITH_STAT, .path = slice_of("/app")};
+	struct node_stat parent, child;
+	struct fixture fixture;
+	struct cursor cursor;
+
+	(void)state;
+	open_at_level(&fixture, 2);
+	put(&fixture, "/app/dir/one", "1");
+	put(&fixture, "/app/dir/two", "2");
+	put(&fixture, "/app/dir/hidden", "3");
+	put(&fixture, "/app/hidden", "4");
+	grant(&fixture, "/app/dir/hidden", "alice", "none");
+	grant(&fixture, "/app/hidden", "alice", "none");
+	fixture.user = "alice";
+	assert_int_equal(read_operation(&fixture, &list, NULL), SYNOD_OK);
+	cursor_init(&cursor, buffer_slice(&fixture.result));
+	assert_int_equal(cursor_array(&cursor), 3);
+	stat_decode(&cursor, &parent);
+	assert_int_equal(cursor_array(&cursor), 1);
+	assert_int_equal(cursor_array(&cursor), 3);
+	assert_true(slice_equal(cursor_string(&cursor), slice_of("dir")));
+	stat_decode(&cursor, &child);
+	assert_int_equal(parent.children, 1);
+	assert_int_equal(child.children, 2);
+	fixture_close(&fixture);
+}
+
 int
 main(void)
 {
@@ -277,6 +309,7 @@ main(void)
 		cmocka_unit_test(withheld_history_is_reported),
 		cmocka_unit_test(a_change_that_the_list_has_dropped_still_withholds_history),
 		cmocka_unit_test(hidden_nodes_show_in_neither_the_notice_nor_the_count_of_children),
+		cmocka_unit_test(a_listing_counts_the_readable_children_beside_hidden_ones),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
