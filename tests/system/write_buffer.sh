@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Rows in the write buffer survive a kill, and are part of snapshots, backups and a recovered database.
+# Rows in the write buffer survive a kill, a full disk and a hung disk, as does the held history.
+# The rows are part of snapshots, backups and a recovered database.
 set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -47,19 +48,86 @@ is_journal_trimmed() {
 	[ ! -e "$ENSEMBLE_DIR/c/journal/00000001.seg" ] || { scatter --existing && false; }
 }
 
+# Starts c on a disk that is full while the file $ENSEMBLE_DIR/c.used-up exists, and hangs while $out/hangs does.
+start_on_faulty_disk() {
+	QUOTA_DIRECTORY=$ENSEMBLE_DIR/c HANG_FILE=$out/hangs LD_PRELOAD="$out/hang.so $out/quota.so" \
+		ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 member_start c
+}
+
+# is_failing_with_buffers FILE: true if the fault has begun while c has deferred rows and held history.
+is_failing_with_buffers() {
+	ensemble_agrees 60 && scatter --existing && ensemble_agrees 60 || return
+	: >"$ENSEMBLE_DIR/c.log"
+	echo /namespace.db >"$1"
+	has_deferred c && [ "$(sql "$out/namespace.db" 'SELECT count(*) > 0 FROM change_outline')" = 1 ] && return
+	rm "$1"
+	return 1
+}
+
+# begin_fault FILE MESSAGE: the single write leaves most of the held history in place.
+begin_fault() {
+	until_true is_failing_with_buffers "$1"
+	synod -q -e "${MEMBER_CLIENTS[a]}" --timeout 60 put /bench/acknowledged "$2"
+	until_true has "$ENSEMBLE_DIR/c.log" "$2"
+	until_true list a "$out/expected"
+}
+
+save_history() {
+	synod -e "${MEMBER_CLIENTS[$1]}" log -r /bench --json >"$out/$1.history"
+}
+
+# check_recovered WHEN: a client would leave c for another member if c did not serve yet.
+check_recovered() {
+	until_true ensemble_agrees 60
+	check c "$out/expected" "$1"
+	until_true save_history a
+	until_true save_history c
+	cmp "$out"/{a,c}.history || fail "c has another history $1"
+	ensemble_status | grep -q 'state hashes of . agree' || fail "the state hashes do not agree $1"
+}
+
+# crash_during_fault FILE
+crash_during_fault() {
+	local name
+	for name in a b c; do member_kill "$name"; done
+	rm "$1"
+	member_start a
+	member_start b
+	start_on_faulty_disk
+}
+
 # With so short a history, members also hold it in memory.
 MEMBER_OPTIONS+=(--write-buffer-bytes 2M --history-changes 100 --segment-bytes 1M --journal-keep 1M)
 ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR/out
 mkdir "$out"
+for library in hang quota; do
+	"${CC:-cc}" -D_GNU_SOURCE -shared -fPIC -o "$out/$library.so" "tests/preload/$library.c" -ldl
+done
+member_stop c
+start_on_faulty_disk
 until_true scatter
 
+begin_fault "$ENSEMBLE_DIR/c.used-up" 'disk full'
+rm "$ENSEMBLE_DIR/c.used-up"
+check_recovered "after a full disk"
+
+begin_fault "$ENSEMBLE_DIR/c.used-up" 'disk full'
+crash_during_fault "$ENSEMBLE_DIR/c.used-up"
+check_recovered "after a kill on a full disk"
+
+begin_fault "$out/hangs" 'database does not respond'
+crash_during_fault "$out/hangs"
+check_recovered "after a kill on a hung disk"
+
+# The backup is of the database that has had the faults.
 until_true is_killed_with_deferred
-until_true synod -q backup --force "$out/backup"
+member_start c
+until_true ensemble_agrees 60
+until_true synod -q -e "${MEMBER_CLIENTS[c]}" backup --force "$out/backup"
 until_true list a "$out/at_backup"
 [ "$(grep -o '"version"' "$out/at_backup" | wc -l)" -ge 10000 ] || fail "the listing is incomplete"
-member_start c
 check c "$out/at_backup" "after a kill"
 synod -q backup --verify "$out/backup"
 [ "$(sql "$out/backup" 'SELECT count(*) FROM deferred_log')" = 0 ] || fail "the backup has deferred rows"
