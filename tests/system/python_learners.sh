@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Caches, candidates and shared registrations through a learner; the arguments for placement.
+# Caches, candidates and shared registrations through a learner; planned moves and their arguments.
 set -eu
 # shellcheck source=tests/support/pytest.sh
 . tests/support/pytest.sh
