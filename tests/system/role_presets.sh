@@ -68,6 +68,8 @@ has_failures false
 dns_becomes a web.service SERVFAIL
 until_true reports a 'preset dns'
 reports b '^$'
+until_true member_curl a admin '/readyz?verbose' -f -o "$out/ready"
+[ "$(grep -F '[!]' "$out/ready" | cut -d : -f 1,2)" = '[!] dns: DNS cannot answer' ] || fail "$(cat "$out/ready")"
 expect_advice 'synod role preset dns'
 has_failures true
 synod -q role preset dns

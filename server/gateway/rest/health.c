@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/base/checker_metrics.h"
+#include "server/base/gateway_problem.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
 
@@ -30,13 +30,16 @@ static void
 describe_warnings(const struct user_context *user, char *text, size_t size)
 {
 	const struct readiness *readiness = user->client.options.readiness;
-	const char *checks = atomic_load(&checker_metrics.problem);
+	const char *checks = gateway_problem_get(GATEWAY_PROBLEM_CHECKS);
+	const char *dns = gateway_problem_get(GATEWAY_PROBLEM_DNS);
 	const char *zookeeper =
 		readiness != NULL ? atomic_load(&readiness->zookeeper_problem) : NULL;
 
 	text[0] = '\0';
 	if (checks != NULL)
 		snprintf(text, size, "[!] health checks: %s\n", checks);
+	if (dns != NULL)
+		snprintf(text + strlen(text), size - strlen(text), "[!] dns: %s\n", dns);
 	if (zookeeper != NULL)
 		snprintf(text + strlen(text), size - strlen(text), "[!] zookeeper: %s\n",
 		         zookeeper);
@@ -46,7 +49,7 @@ static void
 on_committed(void *context, const struct synod_result *result)
 {
 	struct exchange *exchange = context;
-	char text[1000], checks[400];
+	char text[1000], checks[600];
 
 	describe_warnings(exchange->user, checks, sizeof checks);
 	rest_state(exchange->user)->readiness_probes[exchange_has(exchange, "verbose")] = NULL;
