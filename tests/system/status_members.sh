@@ -22,11 +22,11 @@ shows() {
 	synod "${@:4}" status >"$out/table" || code=$?
 	[ "$code" = "$1" ] &&
 		[ "$(awk '$2 == "unreachable" { print $1 "=-" } $2 ~ /^(leader|follower|candidate|learner)$/ { print $1 "=" $NF }' \
-			"$out/table" | sort | xargs)" = "$2" ] &&
+			"$out/table" | sort ${UNIQUE:+-u} | xargs)" = "$2" ] &&
 		[ "$(sed -n 's/^members down: //p' "$out/table")" = "$3" ] &&
 		[ "$(synod "${@:4}" --json status |
 			jq -r '.members[] | "\(.name)=\(if .reachable then .software | ltrimstr("synod ") else "-" end)"' |
-			sort | xargs)" = "$2" ]
+			sort ${UNIQUE:+-u} | xargs)" = "$2" ]
 }
 
 expect() {
@@ -51,7 +51,8 @@ member_kill b
 member_kill c
 expect 7 'a=0.1.0 b=- c=-' 'b, c'
 echo "a member that was given by another name, or not at all"
-expect 7 'a=0.1.0 b=- b=- c=-' 'b, c' -e "${MEMBER_CLIENTS[a]},localhost:${MEMBER_CLIENTS[b]##*:}"
+# b has a second row if the client has learnt its address in time.
+UNIQUE=yes expect 7 'a=0.1.0 b=- c=-' 'b, c' -e "${MEMBER_CLIENTS[a]},localhost:${MEMBER_CLIENTS[b]##*:}"
 
 echo "a learner that listens on every address, and one that has not joined yet"
 member_stop a
