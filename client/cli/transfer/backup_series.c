@@ -84,7 +84,6 @@ backup_series_prune(const struct cli *cli, const char *directory, const char *ne
 {
 	struct dirent **entries;
 	int count = scandir(directory, &entries, is_backup, newest_first);
-	uint64_t kept = 1;
 	int code = 0;
 
 	if (count < 0)
@@ -94,7 +93,7 @@ backup_series_prune(const struct cli *cli, const char *directory, const char *ne
 	for (int i = 0; i < count; i++) {
 		char *path = files_join(directory, entries[i]->d_name);
 
-		if (code == 0 && strcmp(path, newest) != 0 && ++kept > keep)
+		if (code == 0 && (uint64_t)i >= keep && strcmp(path, newest) != 0)
 			code = delete_backup(cli, path);
 		free(path);
 		free(entries[i]);

@@ -16,9 +16,10 @@
 char *backup_series_path(const char *directory, uint64_t revision);
 
 /*
- * Delete the oldest backups in DIRECTORY until KEEP are left, including the one at NEWEST, which
- * has REVISION and always stays.  If another has a higher revision, the ensemble may have lost its
- * data: delete nothing and fail.  Return 0, or an exit code after a message.
+ * Delete the backups in DIRECTORY except the latest KEEP and the one at NEWEST, which has REVISION.
+ * Runs that overlap agree on the latest, so they cannot delete each other's.  If a backup has a
+ * higher revision, the ensemble may have lost its data: delete nothing and fail.  Return 0, or an
+ * exit code after a message.
  */
 int backup_series_prune(const struct cli *cli, const char *directory, const char *newest,
                         uint64_t revision, uint64_t keep);
