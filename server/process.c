@@ -175,7 +175,8 @@ keep_reading(void)
 		log_debug("cannot keep the capability to read all files");
 }
 
-/* What is made in somebody's directory is his: the nearest that is there decides. */
+/* The owner of the promise file, or else of the nearest directory that exists.  A file of root's
+ * does not count: the directory's owner could put one there to keep the process privileged. */
 static bool
 find_owner(const char *data, struct stat *status)
 {
@@ -183,12 +184,14 @@ find_owner(const char *data, struct stat *status)
 	char *end;
 
 	snprintf(path, sizeof path, "%s/promise.a", data);
-	while (stat(path, status) != 0) {
+	if (lstat(path, status) == 0 && status->st_uid != 0)
+		return true;
+	do {
 		end = strrchr(path, '/');
 		if (end == NULL || end == path)
 			return stat(end == NULL ? "." : "/", status) == 0;
 		*end = '\0';
-	}
+	} while (stat(path, status) != 0);
 	return true;
 }
 

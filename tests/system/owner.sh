@@ -49,3 +49,13 @@ stop
 run 1234
 "$SYNOD_BIN/synod" -e "$ENDPOINTS" get /much-7 | cmp - "$ENSEMBLE_DIR/much" || fail "what was written is not there"
 stop
+
+# Links in the user's directory do not let --prepare write with root's permissions.
+install -d -m 700 "$ENSEMBLE_DIR/closed"
+touch "$ENSEMBLE_DIR/closed/file"
+setpriv --reuid 1234 --regid 1234 --clear-groups env -C "$ENSEMBLE_DIR/his" \
+	sh -c 'mkdir links && ln -s ../../closed/file links/promise.a && ln -s ../../closed/created links/lock'
+! "$SYNOD_BIN/synodd" --prepare --data "$ENSEMBLE_DIR/his/links" --listen 127.0.0.1:0 --clients 127.0.0.1:0 \
+	2>"$ENSEMBLE_DIR/links.log" || fail "--prepare accepted the links"
+[ ! -e "$ENSEMBLE_DIR/closed/created" ] || fail "--prepare followed a link as root"
+grep -q 'cannot write to the directory' "$ENSEMBLE_DIR/links.log" || fail "--prepare failed for another reason"
