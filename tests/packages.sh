@@ -33,7 +33,7 @@ use_packages() {
 	test -s /usr/share/doc/synod/deployment.md
 	systemd-analyze verify --man=no /lib/systemd/system/synod{d.service,-backup.*} 2>/root/findings
 	! grep synod /root/findings || fail "systemd does not understand the units"
-	[ "$(stat -c %U /var/lib/synod)" = synod ]
+	[ "$(stat -c %U /var/lib/synod /var/log/synod | xargs)" = 'synod synod' ]
 	synodd -n -f /etc/synod.conf
 
 	# shellcheck disable=SC2046 # words are meant

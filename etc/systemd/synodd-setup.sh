@@ -5,6 +5,7 @@ umask 077
 config=@SYSCONFDIR@/synod.conf
 certificates=@SYSCONFDIR@/synod
 data=/var/lib/synod
+logs=/var/log/synod
 user=synod group=synod
 PATH=@SBINDIR@:$PATH
 
@@ -54,6 +55,21 @@ stage_files() {
 		fail "the files are not valid; nothing was changed" "$(cat "$stage/check")"
 }
 
+# check_data FILE: the unit ignores the data directory that FILE names, and would start empty without its member.
+check_data() {
+	[ -f "$1" ] && [ ! -e "$data/promise.a" ] || return 0
+	named=$(setting data "$1")
+	# shellcheck disable=SC2016 # the variable is synodd's
+	case $named in
+	'') return 0 ;;
+	/*) ;;
+	*) named=${1%/*}/${named#'${SYNOD_CONFIG_DIR}'/} ;;
+	esac
+	[ ! -e "$named/promise.a" ] ||
+		fail "the member has data in ${named#"$stage"/archive/}, but the service uses $data; nothing was changed" \
+			"stop the member, and move the contents of its data directory to $data on this machine"
+}
+
 # A configuration with settings belongs to the operator.  It stays, so it must use the files that are installed.
 choose_config() {
 	keeps_config=no
@@ -84,7 +100,10 @@ replace() {
 install_files() {
 	id "$user" >/dev/null 2>&1 || systemd-sysusers @USERSDIR@/synod.conf
 	install -d -m 750 -g "$group" "$certificates"
-	[ -e "$data" ] || install -d -m 700 -o "$user" -g "$group" "$data"
+	# systemd creates these at the first start, but `synodd --prepare` needs them earlier.
+	for directory in "$data" "$logs"; do
+		[ -e "$directory" ] || [ -L "$directory" ] || install -d -m 700 -o "$user" -g "$group" "$directory"
+	done
 	for file in "$stage"/synod/*; do
 		[ ! -f "$file" ] || replace "$file" "$certificates/${file##*/}"
 	done
@@ -114,6 +133,8 @@ stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 trap 'exit 1' HUP INT TERM
 stage_files
+check_data "$source/synod.conf"
+check_data "$config"
 choose_config
 install_files
 [ "$start" = no ] || systemctl enable --now synodd

@@ -11,7 +11,8 @@ trap ensemble_cleanup EXIT
 trap 'echo "failed in line $LINENO"; cat "$ENSEMBLE_DIR/output"' ERR
 PATH=$SYNOD_BIN:$PATH
 sed -e "s,@SBINDIR@,$SYNOD_BIN,; s,@SYSCONFDIR@,$ENSEMBLE_DIR/etc,; s/^user=.*/user=$(id -un) group=$(id -g)/" \
-	-e "s,^data=.*,data=$ENSEMBLE_DIR/data," etc/systemd/synodd-setup.sh >"$ENSEMBLE_DIR/setup"
+	-e "s,^data=.*,data=$ENSEMBLE_DIR/data,; s,^logs=.*,logs=$ENSEMBLE_DIR/logs," \
+	etc/systemd/synodd-setup.sh >"$ENSEMBLE_DIR/setup"
 cd "$ENSEMBLE_DIR"
 mkdir etc backups
 
@@ -63,6 +64,15 @@ refused 1 'not valid' sh setup --force damaged
 refused 1 'no synod.conf' sh setup other/admin
 refused 1 'not a tar archive' sh setup - <other/a/a.crt
 refused 2 usage sh setup other/a other/b
+
+echo "nor if the member has run with another data directory, which the service would ignore"
+cp -a other/a used
+synodd -f used/synod.conf --listen 127.0.0.1:0 --clients 127.0.0.1:0 --prepare 2>output
+refused 1 'has data in used/data,' sh setup --force used
+tar -C used -cf - . | refused 1 'has data in data,' sh setup -
+sed -i "s,^data = .*,data = $PWD/used/data," etc/synod.conf
+refused 1 "has data in $PWD/used/data," sh setup --force ensemble/a
+cp before/synod.conf etc/
 diff -r before etc
 tar -C ensemble/a -cf - . | sh setup --force - >output
 cmp before/synod.conf etc/synod.conf.old
@@ -83,6 +93,13 @@ for value in 1 2 3; do
 	taken+=("$(synod backup --keep 2 backups --json | jq -r .file)")
 done
 diff <(ls backups) <(printf '%s\n' "${foreign[@]}" "${taken[1]#*/}" "${taken[2]#*/}" | sort)
+
+echo "it keeps the backup of a later run, which may be about to delete this run's"
+mkdir overlap
+later=overlap/synod-29990101T000000Z-r${taken[2]##*-r}
+cp "${taken[2]}" "$later"
+own=$(synod backup --keep 1 overlap --json | jq -r .file)
+ls "$later" "$own" >output
 refused 2 'at least 1' synod backup --keep 0 backups
 refused 2 'cannot be used with' synod backup --keep 1 --verify backups
 refused 1 'existing directory' synod backup --keep 1 missing
@@ -112,7 +129,7 @@ refused 2 'did not finish' "${SERVICE[@]}"
 rm -r data
 refused 1 'needs the --token' synodd --data data --name d --prepare --join 127.0.0.1:1
 refused 2 'did not finish' "${SERVICE[@]}"
-prepare --restore "${taken[1]}"
+prepare --restore "${taken[1]}" --audit logs/audit.log
 start_service
 [ "$(synod get /value)" = 2 ]
 member_stop a

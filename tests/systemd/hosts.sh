@@ -1,12 +1,13 @@
-# Hosts that run systemd as PID 1, made of namespaces: sourced, as root of a new mount and network namespace.
+# Hosts that run systemd as PID 1, made of namespaces: sourced, after tests/support/skip.sh.
 # shellcheck shell=bash
 #
-#     hosts_init DIRECTORY     create the bridge; DIRECTORY will hold the hosts' disks
+#     hosts_isolate COMMAND... run COMMAND in new namespaces and a new control group, clean up, and exit
+#     hosts_are_isolated       true in that COMMAND, which may use the rest
+#     hosts_init               create the bridge, or skip the script if this machine cannot boot a host
 #     host_create ADDRESS      create a host and boot it
 #     host_crash ADDRESS       kill all of its processes
 #     host_boot ADDRESS        boot it again
 #     on ADDRESS COMMAND...    run a command there as root, in /root
-#     hosts_cleanup
 #
 # A host's disk is an overlay of this machine's, so nothing is written through.  It starts no unit but the journal,
 # has no devices, cannot change kernel settings, and is connected only to the other hosts.
@@ -20,24 +21,50 @@ own_cgroup() {
 	[ -n "$mount" ] && echo "$mount$(sed -n 's/^0:://p' /proc/self/cgroup)"
 }
 
-hosts_init() {
-	HOSTS_DIR=$1
-	HOSTS_CGROUP=$(own_cgroup)/synod-test-$$
-	mkdir "$HOSTS_CGROUP"
+# COMMAND is PID 1 of its namespace, so every host ends with it, and it ends with this process.
+hosts_isolate() {
+	local parent namespaces=(unshare --mount --net --pid --mount-proc --fork --kill-child)
+	if [ "$(id -u)" != 0 ] || ! "${namespaces[@]}" true 2>/dev/null || ! parent=$(own_cgroup) ||
+		! HOSTS_CGROUP=$(mktemp -d "$parent/synod-test-XXXXXX" 2>/dev/null); then
+		skip "running systemd needs root, namespaces and a writable control group of version 2"
+	fi
+	trap hosts_cleanup EXIT
+	HOSTS_DIR=$(mktemp -d)
+	export HOSTS_CGROUP HOSTS_DIR
+	setpriv --pdeathsig KILL "${namespaces[@]}" "$@" &
+	wait "$!"
+	exit
+}
+
+hosts_are_isolated() {
+	[ $$ = 1 ] && [ -n "${HOSTS_CGROUP:-}" ]
+}
+
+try_host() {
 	mount -t tmpfs tmpfs "$HOSTS_DIR"
 	mount -t tmpfs tmpfs /run
 	ip link add bridge0 type bridge
 	ip link set bridge0 up
+	host_create 10.0.0.254
+	host_crash 10.0.0.254
+}
+
+# The trial runs in the background because `set -e` has no effect within a condition.
+hosts_init() {
+	try_host &
+	wait "$!" || skip "this machine cannot boot systemd in namespaces"
 }
 
 host_root() {
 	echo "$HOSTS_DIR/$1/root"
 }
 
-# In the new host's root directory: remove what would start with it, and what makes installing slow or partial.
+# In the new host's root directory: remove what would start with it, what makes installing slow or partial, and any
+# member that this machine has.
 strip_host() {
 	rm -rf /etc/systemd/system/* /lib/systemd/system/*.wants /lib/systemd/system-generators/* /etc/dpkg/dpkg.cfg.d/* \
-		/usr/sbin/policy-rc.d /var/lib/man-db/auto-update /var/lib/apt/lists/* /etc/fstab /var/log/journal
+		/usr/sbin/policy-rc.d /var/lib/man-db/auto-update /var/lib/apt/lists/* /etc/fstab /var/log/journal \
+		/etc/synod /var/{lib,log}/{,private/}synod*
 	mkdir /lib/systemd/system/sysinit.target.wants
 	ln -s ../systemd-journald.service /lib/systemd/system/sysinit.target.wants/
 	tr -d - <<<"$1" >/etc/machine-id
@@ -105,7 +132,7 @@ on() {
 # Control groups can be removed only when their last process has gone.
 remove_cgroups() {
 	for _ in {1..100}; do
-		find "$1" -depth -type d -exec rmdir {} + 2>/dev/null && return
+		find "$1" -depth -type d -exec rmdir {} + 2>/dev/null && return 0
 		sleep 0.1
 	done
 	return 1
@@ -120,6 +147,6 @@ host_crash() {
 hosts_cleanup() {
 	local process
 	for process in $(jobs -pr); do kill -KILL "$process" 2>/dev/null || true; done
-	wait
 	remove_cgroups "$HOSTS_CGROUP"
+	rmdir "$HOSTS_DIR"
 }

@@ -4,7 +4,8 @@
 #
 #     tests/systemd/run.sh PACKAGES
 set -eu -o pipefail
-PACKAGES=$(realpath "${1:?names the directory of the packages}")
+[ $# = 1 ] || { echo "usage: $0 DIRECTORY-OF-PACKAGES" >&2; exit 2; }
+PACKAGES=$(realpath "$1")
 SCRIPT=$(realpath "$0")
 cd "$(dirname "$0")/../.."
 # shellcheck source=tests/support/skip.sh
@@ -12,21 +13,15 @@ cd "$(dirname "$0")/../.."
 # shellcheck source=tests/systemd/hosts.sh
 . tests/systemd/hosts.sh
 
-if [ $# = 1 ]; then
+if ! hosts_are_isolated; then
 	need_tool /lib/systemd/systemd systemd
 	need_tool dig bind9-dnsutils
-	if [ "$(id -u)" != 0 ] || ! unshare --mount --net --cgroup true 2>/dev/null || [ ! -w "$(own_cgroup)" ]; then
-		skip "running systemd needs root, namespaces and a writable control group of version 2"
-	fi
-	place=$(mktemp -d)
-	trap 'rmdir "$place"' EXIT
-	unshare --mount --net bash "$SCRIPT" "$PACKAGES" "$place"
-	exit
+	hosts_isolate bash "$SCRIPT" "$PACKAGES"
 fi
 
 ADMIN=10.0.0.9 A=10.0.0.1 B=10.0.0.2 C=10.0.0.3
 MEMBERS=("$A" "$B" "$C")
-hosts_init "$2"
+hosts_init
 LOG=$HOSTS_DIR/log
 exec 3>&1 >"$LOG" 2>&1 </dev/null
 
@@ -38,7 +33,6 @@ finish() {
 		tail -n 25 "$LOG"
 		echo "systemd: FAILED"
 	fi
-	hosts_cleanup 2>/dev/null
 }
 trap finish EXIT
 
@@ -273,8 +267,14 @@ upgrade_from_dynamic_user() {
 	on "$ADMIN" systemctl start synod-backup
 	on "$ADMIN" systemctl stop synodd
 
+	step "the same while its disk is not mounted, or its directory is missing"
+	start_old_unit
+	on "$ADMIN" sh -c 'systemctl stop synodd && rm -r /var/lib/private/synod && dpkg -i synod-server_*.deb'
+	on "$ADMIN" mkdir /var/lib/private/synod
+	refuses_to_start "$ADMIN"
+
 	step "the same with a disk that is mounted in /var/lib/private"
-	on "$ADMIN" sh -c 'mkdir /var/lib/private/synod && mount -t tmpfs tmpfs /var/lib/private/synod'
+	on "$ADMIN" sh -c 'mkdir /disk /var/lib/private/synod && mount --bind /disk /var/lib/private/synod'
 	start_old_unit
 	on "$ADMIN" sh -c 'dpkg -i synod-server_*.deb'
 	prints '^data$' on "$ADMIN" synod get /old
