@@ -160,7 +160,8 @@ NEEDS_clients := $(NEEDS_patroni) $(ZOOKEEPER_C) default-jdk-headless=javac npm=
                  clickhouse-common=file:/var/lib/dpkg/info/clickhouse-common.list
 NEEDS_pc      := pkg-config=pkg-config
 NEEDS_wheel   := python3=python3
-NEEDS_install := git=git mypy=mypy python3-pip=python:pip systemd=systemd-analyze procps=pgrep openssl=openssl
+NEEDS_install := git=git mypy=mypy python3-pip=python:pip systemd=systemd-analyze procps=pgrep openssl=openssl \
+                 ca-certificates=file:/usr/sbin/update-ca-certificates
 NEEDS_package := dpkg-dev=dpkg-shlibdeps
 NEEDS_lintian := lintian=lintian
 NEEDS_lint    := clang-format=clang-format shellcheck=shellcheck mandoc=mandoc clang-tidy=clang-tidy \
