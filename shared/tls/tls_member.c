@@ -148,8 +148,6 @@ find_host_owner(X509 *certificate, const struct tls_claim *claim)
 static bool
 is_for_host(X509 *certificate, const struct tls_member *member)
 {
-	if (is_issued_by_synod(certificate))
-		return false;
 	return member->address[0] == '\0' ? has_dns_name(certificate, is_any_host, NULL)
 	                                  : has_host_of(certificate, member);
 }
@@ -162,17 +160,19 @@ tls_member_check(X509 *certificate, const struct tls_claim *claim, char *why, si
 	why[0] = '\0';
 	if (member->name[0] == '\0')
 		return false;
-	if (has_common_name(certificate, is_same_text, member->name) ||
-	    (has_member_name(certificate, member->name) &&
-	     find_host_owner(certificate, claim) == NULL))
+	if (has_common_name(certificate, is_same_text, member->name))
+		return true;
+	if (is_issued_by_synod(certificate))
+		return false;
+	if (has_member_name(certificate, member->name) &&
+	    find_host_owner(certificate, claim) == NULL)
 		return true;
 	/* A CA may change the case of a member's name when it writes it as a DNS name. */
 	if (!has_dns_name(certificate, is_same_host, member->name) &&
 	    !is_for_host(certificate, member)) {
-		if (!is_issued_by_synod(certificate))
-			snprintf(why, size,
-			         "it needs that name or the member's host name; wildcards and IP "
-			         "addresses do not count");
+		snprintf(why, size,
+		         "it needs that name or the member's host name; wildcards and IP "
+		         "addresses do not count");
 		return false;
 	}
 	rival = find_rival(certificate, claim);

@@ -11,8 +11,8 @@
  *
  * Wildcards and IP addresses never identify a member: the first match several hosts, and the second
  * pass from one host to another.  Members that share a host need the first case, unless they also
- * share the port: then one replaces the other.  Certificates that `synod cert` has issued always
- * need the first case, so that a replaced member cannot pass for its successor on the same host.
+ * share the port: then one replaces the other.  Certificates that `synod cert` has issued count by
+ * their common name only, so that no member passes for another one on the same host.
  *
  * The addresses in a claim must come from the configuration, or from a member that has already been
  * identified.  An address that the peer announces in its handshake, or connects from, proves

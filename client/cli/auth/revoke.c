@@ -130,24 +130,15 @@ is_member_revoked(const struct revoke_list *list, const char *directory, const c
 	return is_revoked;
 }
 
-/* Return true if MEMBER could be using the certificate in FILE. */
+/* Return true if MEMBER could be using the certificate in FILE.  Other members that it matches are
+ * ignored: they may have come after the member's links were opened, or have left since. */
 static bool
-is_used_by(const char *file, const struct synod_members *members, const struct synod_member *member)
+is_used_by(const char *file, const struct synod_member *member)
 {
-	struct tls_member *others = must_calloc(members->member_count, sizeof *others);
-	struct tls_claim claim = {.others = others, .other_count = members->member_count};
-	bool is_used;
+	const struct tls_claim claim = {
+		.member = {member->name, member->peer_address != NULL ? member->peer_address : ""}};
 
-	for (size_t i = 0; i < members->member_count; i++) {
-		const struct synod_member *other = &members->members[i];
-
-		others[i] = (struct tls_member){
-			other->name, other->peer_address != NULL ? other->peer_address : ""};
-	}
-	claim.member = others[member - members->members];
-	is_used = tls_member_check_file(file, &claim);
-	free(others);
-	return is_used;
+	return tls_member_check_file(file, &claim);
 }
 
 static int
@@ -164,7 +155,7 @@ check_voters(const struct synod_members *members, const struct revoke_list *list
 		if (member->standing != SYNOD_VOTER && member->standing != 0)
 			continue;
 		voters++;
-		if (is_used_by(file, members, member))
+		if (is_used_by(file, member))
 			target = member->name;
 		else if (member->reachable && !is_member_revoked(list, directory, member->name))
 			remaining++;

@@ -177,6 +177,10 @@ synods_own_certificates_count_by_name_only(void **state)
 	assert_false(passes_for((struct tls_member){"new", ""}));
 	issue("own", "a", "one.example");
 	assert_string_equal("a", matches());
+	issue("own", "a", "b"); /* on a host that is named like another member */
+	assert_string_equal("a", matches());
+	issue("own", "removed", "B");
+	assert_string_equal("", matches());
 }
 
 int
