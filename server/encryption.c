@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "server/base/log.h"
+#include "server/network/greeting.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/tls/tls_issue.h"
@@ -144,6 +145,29 @@ is_of_another_ca(const struct config *config, char *text, size_t size)
 	return is_refused;
 }
 
+/* The data directory has the current addresses, and peers has only the first ones.  A member that
+ * has yet to join knows neither. */
+static bool
+has_own_certificate(const struct config *config)
+{
+	struct tls_member others[MEMBERS_MAX];
+	struct member_identity self = {0};
+	struct identity identity;
+	struct tls_claim claim;
+	char why[MEMBER_WHY_SIZE];
+
+	if (identity_look(disk_real(), config->data, &identity, why) != SYNOD_OK) {
+		identity = (struct identity){.self = config->self,
+		                             .member_count = config->member_count};
+		memcpy(identity.members, config->members, sizeof config->members);
+	}
+	if (greeting_member(&identity, identity.self) != NULL)
+		self = *greeting_member(&identity, identity.self);
+	snprintf(self.name, sizeof self.name, "%s", config->name);
+	claim = greeting_claim(&identity, &self, others);
+	return tls_member_check_file(config->tls_certificate, &claim);
+}
+
 bool
 encryption_is_of_another(const struct config *config, char *text, size_t size)
 {
@@ -153,7 +177,7 @@ encryption_is_of_another(const struct config *config, char *text, size_t size)
 	if (config->tls == CONFIG_TLS_OFF ||
 	    tls_look(config->tls_certificate, &facts, why) != SYNOD_OK)
 		return false;
-	if (tls_facts_name_member(&facts, config->name))
+	if (has_own_certificate(config))
 		return is_of_another_ca(config, text, size);
 	snprintf(text, size,
 	         "%s is issued to \"%s\": other members will reject it for member \"%s\"",
@@ -179,6 +203,9 @@ read_again(struct encryption *encryption)
 	else
 		log_error("cannot reload the certificates, keeping the old ones: %s", why);
 	encryption->warned_s = 0;
+	/* A connection from a removed CA would otherwise end at its next request, which ZooKeeper
+	 * clients do not retry. */
+	transport_tls_review(encryption->zookeeper);
 }
 
 static void

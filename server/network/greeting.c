@@ -6,7 +6,6 @@
 
 #include "server/base/log.h"
 #include "shared/base/error.h"
-#include "shared/tls/tls_member.h"
 
 const struct member_identity *
 greeting_member(const struct identity *identity, member_id id)
@@ -136,17 +135,12 @@ greeting_check(const struct frame *frame, enum hello_role role, const struct ide
 	return error;
 }
 
-int
-greeting_prove_member(const struct connection *connection, const struct identity *identity,
-                      const struct member_identity *member, char *why)
+struct tls_claim
+greeting_claim(const struct identity *identity, const struct member_identity *member,
+               struct tls_member others[MEMBERS_MAX])
 {
-	struct tls_member others[MEMBERS_MAX];
 	struct tls_claim claim = {.member = {member->name, member->address}, .others = others};
-	char reason[128];
-	struct proof proof;
 
-	if (connection_may_be(connection, member->name))
-		return SYNOD_OK;
 	for (unsigned i = 0; i < identity->member_count; i++) {
 		const struct member_identity *other = &identity->members[i];
 
@@ -155,6 +149,20 @@ greeting_prove_member(const struct connection *connection, const struct identity
 			others[claim.other_count++] = (struct tls_member){
 				other->name, other->part != PART_OUTSIDER ? other->address : ""};
 	}
+	return claim;
+}
+
+int
+greeting_prove_member(const struct connection *connection, const struct identity *identity,
+                      const struct member_identity *member, char *why)
+{
+	struct tls_member others[MEMBERS_MAX];
+	const struct tls_claim claim = greeting_claim(identity, member, others);
+	char reason[128];
+	struct proof proof;
+
+	if (connection_may_be(connection, member->name))
+		return SYNOD_OK;
 	if (tls_member_check_stream(connection->stream, &claim, reason, sizeof reason))
 		return SYNOD_OK;
 	connection_proof(connection, &proof);

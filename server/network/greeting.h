@@ -8,6 +8,7 @@
 #include "server/paxos/durable.h"
 #include "server/storage/identity.h"
 #include "shared/net/connection.h"
+#include "shared/tls/tls_member.h"
 
 #define GREETING_WHY_MAX 256
 
@@ -36,6 +37,11 @@ int greeting_prove(const struct connection *connection, const struct identity *i
 /* Do the same for a MEMBER of IDENTITY. */
 int greeting_prove_member(const struct connection *connection, const struct identity *identity,
                           const struct member_identity *member, char *why);
+
+/* Return what the certificate of MEMBER must support.  The result points to all three arguments. */
+struct tls_claim greeting_claim(const struct identity *identity,
+                                const struct member_identity *member,
+                                struct tls_member others[MEMBERS_MAX]);
 
 /* The member of the configuration with that id, NULL if there is none. */
 const struct member_identity *greeting_member(const struct identity *identity, member_id id);

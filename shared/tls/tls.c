@@ -37,8 +37,8 @@ struct tls {
 	struct trace traces[FILE_COUNT];
 	SSL_CTX *context;
 	struct tls_authorities *authorities; /* NULL: members are not told from others */
-	int64_t end_s, ca_end_s;
-	struct tls_expiry expiry;
+	int64_t end_s;
+	struct tls_expiry expiry, ca_expiry;
 	struct revocation *revoked;
 	size_t revoked_count;
 	atomic_uint revoked_revision;
@@ -141,11 +141,16 @@ tls_is_revoked(struct tls *tls, X509 *certificate, bool is_member)
 	return is_revoked;
 }
 
+static SSL *
+engine_of(X509_STORE_CTX *store)
+{
+	return X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
+}
+
 static struct tls_verdict *
 verdict_of(X509_STORE_CTX *store)
 {
-	return SSL_get_app_data(
-		X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+	return SSL_get_app_data(engine_of(store));
 }
 
 static int
@@ -200,8 +205,7 @@ take_time(STACK_OF(X509) * chain, struct tls_known_row *row)
 static void
 accept_own_key_at_any_host(X509_STORE_CTX *store)
 {
-	X509 *own = SSL_get_certificate(
-		X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+	X509 *own = SSL_get_certificate(engine_of(store));
 	X509_VERIFY_PARAM *parameters = X509_STORE_CTX_get0_param(store);
 
 	if (own == NULL || EVP_PKEY_eq(X509_get0_pubkey(own),
@@ -272,7 +276,8 @@ judge(X509_STORE_CTX *store, void *context)
 		return 0;
 	verdict->is_member = row.is_member;
 	pthread_mutex_lock(&tls->mutex);
-	if (has_key)
+	/* A handshake that began before a reload was verified with the previous CAs. */
+	if (has_key && SSL_get_SSL_CTX(engine_of(store)) == tls->context)
 		tls_known_add(&tls->known, generation, &row);
 	pthread_mutex_unlock(&tls->mutex);
 	return 1;
@@ -446,7 +451,7 @@ load(struct tls *tls, char *why)
 		authorities = old;
 		tls_first_expiry(&files, &tls->expiry);
 		tls->end_s = first_end(&files);
-		tls->ca_end_s = tls_first_ca_end_s(&files);
+		tls_first_ca_expiry(&files, &tls->ca_expiry);
 		tls_known_clear(&tls->known);
 		if (old != NULL && !tls_authorities_cover(tls->authorities, old)) {
 			atomic_fetch_add(&tls->trust_revision, 1);
@@ -553,15 +558,12 @@ tls_end_s(struct tls *tls)
 	return end_s;
 }
 
-int64_t
-tls_ca_end_s(struct tls *tls)
+void
+tls_ca_expiry(struct tls *tls, struct tls_expiry *expiry)
 {
-	int64_t end_s;
-
 	pthread_mutex_lock(&tls->mutex);
-	end_s = tls->ca_end_s;
+	*expiry = tls->ca_expiry;
 	pthread_mutex_unlock(&tls->mutex);
-	return end_s;
 }
 
 void

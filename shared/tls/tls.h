@@ -75,8 +75,8 @@ bool tls_is_outdated(struct tls *tls);
 /* When the own certificate, or one that it needs, ends: seconds since 1970; 0: there is none. */
 int64_t tls_end_s(struct tls *tls);
 void tls_expiry(struct tls *tls, struct tls_expiry *expiry);
-/* Return when the first CA in any of the files expires, or 0 if there is none. */
-int64_t tls_ca_end_s(struct tls *tls);
+/* Do the same for the CAs only.  end_s is 0 if there are none. */
+void tls_ca_expiry(struct tls *tls, struct tls_expiry *expiry);
 
 /* Check that members with these same files accept the own certificate as a member's.  If they do
  * not, return false with the reason in WHY (TLS_WHY_SIZE). */

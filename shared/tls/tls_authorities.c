@@ -256,8 +256,8 @@ consider_file(struct tls_expiry *expiry, STACK_OF(X509) * file, enum tls_source 
 			consider(expiry, sk_X509_value(file, i), source);
 }
 
-static void
-consider_cas(const struct tls_files *files, struct tls_expiry *expiry)
+void
+tls_first_ca_expiry(const struct tls_files *files, struct tls_expiry *expiry)
 {
 	*expiry = (struct tls_expiry){0};
 	consider_file(expiry, files->members, TLS_SOURCE_MEMBERS);
@@ -265,20 +265,11 @@ consider_cas(const struct tls_files *files, struct tls_expiry *expiry)
 	consider_file(expiry, files->chain, TLS_SOURCE_CHAIN);
 }
 
-int64_t
-tls_first_ca_end_s(const struct tls_files *files)
-{
-	struct tls_expiry expiry;
-
-	consider_cas(files, &expiry);
-	return expiry.end_s;
-}
-
 /* CAs come first: if a certificate expires together with its CA, renewing it does not help. */
 void
 tls_first_expiry(const struct tls_files *files, struct tls_expiry *expiry)
 {
-	consider_cas(files, expiry);
+	tls_first_ca_expiry(files, expiry);
 	if (files->certificate != NULL)
 		consider(expiry, files->certificate, TLS_SOURCE_OWN);
 }

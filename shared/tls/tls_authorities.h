@@ -41,7 +41,7 @@ bool tls_authorities_cover(const struct tls_authorities *next,
  * subject and key in the same file does not count. */
 void tls_first_expiry(const struct tls_files *files, struct tls_expiry *expiry);
 
-/* Do the same for the CAs only.  Returns its expiry time, or 0 if there are none. */
-int64_t tls_first_ca_end_s(const struct tls_files *files);
+/* Do the same for the CAs only. */
+void tls_first_ca_expiry(const struct tls_files *files, struct tls_expiry *expiry);
 
 #endif

@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 #include <time.h>
 
 #include <openssl/err.h>
@@ -339,20 +338,4 @@ tls_file_contains(const char *file, const uint8_t fingerprint[TLS_FINGERPRINT_SI
 	ERR_clear_error();
 	tls_leave();
 	return is_found;
-}
-
-bool
-tls_facts_name_member(const struct tls_facts *facts, const char *name)
-{
-	size_t size = strlen(name);
-
-	for (const char *at = facts->hosts; *at != '\0'; at += strspn(at, ", ")) {
-		size_t length = strcspn(at, ", ");
-
-		if (length >= size && strncasecmp(at, name, size) == 0 &&
-		    (length == size || at[size] == '.'))
-			return true;
-		at += length;
-	}
-	return strcmp(facts->name, name) == 0;
 }

@@ -59,8 +59,4 @@ int tls_look(const char *file, struct tls_facts *facts, char *why);
 /* Return true if one of the certificates in FILE has this fingerprint. */
 bool tls_file_contains(const char *file, const uint8_t fingerprint[TLS_FINGERPRINT_SIZE]);
 
-/* Return true if the subject, one of the hosts in FACTS or the first label of a host is the
- * member's NAME.  This is a guess for warnings: shared/tls/tls_member.h has the exact rules. */
-bool tls_facts_name_member(const struct tls_facts *facts, const char *name);
-
 #endif

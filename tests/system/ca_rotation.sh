@@ -10,8 +10,12 @@ set -eu
 need_tool curl curl
 need_tool openssl openssl
 need_tool python3 python3
-ENSEMBLE_GATEWAYS=yes
-MEMBER_OPTIONS=(--segment-bytes 1M --tls-passwords on)
+/usr/bin/python3 -c 'import kazoo' 2>/dev/null || {
+	fail_in_ci "kazoo is not installed (package: python3-kazoo)"
+	skip "kazoo is not installed (package: python3-kazoo)"
+}
+ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes
+MEMBER_OPTIONS=(--segment-bytes 1M --tls-passwords on --zookeeper-timeout-max-ms 3600000)
 ensemble_start a b c
 out=$ENSEMBLE_DIR
 live=$ENSEMBLE_PKI # the files that members and clients use
@@ -19,11 +23,11 @@ office=$out/office # the administrator's directory
 
 cert() { synod --timeout 60 cert "$@" --dir "$office"; }
 
-# too_early PATTERN STEP: the step is refused and changes nothing.
+# too_early PATTERN STEP [EXIT_CODE]: the step is refused and changes nothing.
 too_early() {
 	local before
 	before=$(find "$office" -type f -exec cksum {} + | sort)
-	refuses 1 "$1" --timeout 60 cert rotate "$2" --dir "$office" --wait 0
+	refuses "${3:-1}" "$1" --timeout 60 cert rotate "$2" --dir "$office" --wait 0
 	[ "$before" = "$(find "$office" -type f -exec cksum {} + | sort)" ] || fail "a refused step changed files"
 }
 
@@ -38,12 +42,30 @@ put_in_place() {
 	done <"$out/$1"
 }
 
+# with_damaged_key COMMAND...: runs it while the key of a new CA is the wrong one.
+with_damaged_key() {
+	local key=$office/authority/rotation/new-clients.key
+	mv "$key" "$out/saved.key"
+	cp "$office/ann/ann.key" "$key"
+	"$@"
+	mv "$out/saved.key" "$key"
+}
+
 # Every client completes a few more writes.
 writes_go_on() {
 	local goal=$(($(cat "$out/progress") + 3))
 	has_reached() { ! member_runs load || [ "$(cat "$out/progress")" -ge "$goal" ]; }
 	until_true has_reached
 	member_runs load || fail "a request failed: $(cat "$out/load")"
+}
+
+# zookeeper_client CHECK HOSTS CERTIFICATE_STEM: starts it, and waits until it is connected.
+zookeeper_client() {
+	/usr/bin/python3 -B tests/zookeeper/rotation.py "$1" "$2" "$live/web/members.crt" "$3" >"$out/zookeeper-$1" 2>&1 &
+	MEMBER_PID[zookeeper-$1]=$!
+	is_settled() { has "$out/zookeeper-$1" '^connected' || ! member_runs "zookeeper-$1"; }
+	until_true is_settled "$1"
+	has "$out/zookeeper-$1" '^connected' || fail "$(cat "$out/zookeeper-$1")"
 }
 
 is_ready() { cert rotate --json | grep -q "\"name\":\"$1\",\"ready\":true"; }
@@ -75,6 +97,7 @@ PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=client/python SYNOD_LIBRARY=$SYNOD_BIN/libs
 	"library=$live/tom=$ENDPOINTS" "http=$live/web=${MEMBER_HTTP[a]}" "keep-alive=$live/web=${MEMBER_HTTP[b]}" \
 	"keep-alive=$live/web=${MEMBER_HTTP[d]}" >"$out/load" 2>&1 &
 MEMBER_PID[load]=$!
+zookeeper_client kazoo "$(ensemble_zookeeper)" "$live/web/web"
 writes_go_on
 
 # Step 1, also after a cancelled attempt.
@@ -98,6 +121,7 @@ put_in_place started d
 cert rotate --wait 60
 too_early 'your own credentials do not trust the new CA' switch
 put_in_place started admin
+with_damaged_key too_early 'new-clients.key' switch 2
 as_user ann refuses 1 DENIED --timeout 60 cert rotate switch --force --dir "$office"
 writes_go_on
 
@@ -124,7 +148,12 @@ has "$out/said" '^synod: removed: not a member of the ensemble'
 has "$out/said" '^synod: gone: this client has no certificate from the new CA'
 [ "$(end_of "$office/brief/brief.crt")" = "$(end_of "$live/brief/brief.crt")" ]
 cp "$office/a/a.crt" "$out/a.crt"
+# A failed issue leaves the name free, and a switch that was interrupted before the last key can be repeated.
+cp "$office/ann/ann.key" "$office/authority/clients.key"
+exits 2 cert issue late
+cp "$out/old/authority/clients.key" "$office/authority/clients.key"
 cert rotate switch | cmp - "$out/switched"
+cmp "$office/authority/clients.key" "$office/authority/rotation/new-clients.key"
 cert rotate start
 cmp "$office/a/a.crt" "$out/a.crt"
 refuses 4 'cannot be cancelled' cert rotate cancel --dir "$office"
@@ -147,20 +176,25 @@ refuses 1 'is revoked' --credentials "$live/eve/credentials" --timeout 60 get /a
 member_runs events || fail "a connection was closed while its CA was still trusted"
 
 # Step 3.
+with_damaged_key too_early 'new-clients.key' finish 2
 cert rotate finish >"$out/finished"
 cert rotate finish | cmp - "$out/finished"
 exits 1 cert rotate --wait 0
+zookeeper_client idle "${MEMBER_ZOOKEEPER[a]}" "$out/stale/ann"
 put_in_place finished 'a|b|c|d|admin|ann|bob|web|eve'
 cert rotate --wait 60
 deadline=$((SECONDS + 30)) # less than the timeout of an idle connection
 until_true has_ended events
 until_true has_ended idle
+until_true has_ended zookeeper-idle
 [ "$SECONDS" -lt "$deadline" ] || fail "connections from the old CA stayed open"
 until_true has "$out/watch" 'does not trust the CA of the local certificate'
 writes_go_on
 kill_own TERM "${MEMBER_PID[load]}" "${MEMBER_PID[watch]}"
 wait "${MEMBER_PID[load]}" || fail "a request failed: $(cat "$out/load")"
 cat "$out/load"
+kill_own TERM "${MEMBER_PID[zookeeper-kazoo]}"
+wait "${MEMBER_PID[zookeeper-kazoo]}" || fail "kazoo failed: $(cat "$out/zookeeper-kazoo")"
 
 # Certificates from the old CAs are refused, by members and by clients.
 for name in a b c d; do

@@ -64,6 +64,18 @@ synod status --wait 60
 until_true synod stat /synod/access/closed
 ! has 0.log 'will reject' || fail "a valid certificate caused a warning"
 
+# is_warned NAME FILE DIRECTORY PEERS: the check of this configuration expects the certificate to be rejected.
+is_warned() {
+	"$SYNOD_BIN/synodd" -n --name "$1" --data "$3" --peers "$4" --tls on --tls-members members.crt \
+		--tls-certificate "$2.crt" --tls-key "$2.key" >check.txt 2>&1 || fail "$(cat check.txt)"
+	has check.txt 'will reject'
+}
+exits 1 is_warned a pod1 new a=synod-1.synod.svc:7401,b=synod-2.synod.svc:7401
+is_warned a pod2 new a=synod-1.synod.svc:7401,b=synod-2.synod.svc:7401
+is_warned synod-1 both new "$peers"
+is_warned synod-3 stranger new synod-3=synod-3.synod.svc:7401
+exits 1 is_warned synod-1 pod1 data-1 synod-1=before-a-move.example:7401
+
 # Another member's certificate, one for two members, and one for the IP address are refused.
 member_stop 2
 for wrong in pod1 both number; do
@@ -75,8 +87,10 @@ for wrong in pod1 both number; do
 	member_stop 2
 done
 
-# The quorum check of a revocation knows whose certificate it is.
+# The quorum check of a revocation knows whose certificate it is, also if another member is invited to that host.
+synod -q --timeout 60 member add guest synod-1.synod.svc:7402
 refuses 1 'synod-1: the quorum needs this voter' --timeout 60 cert revoke pod1.crt
+synod -q --timeout 60 member remove guest
 
 # A member joins while synod-2 is down.
 read -ra command <<<"$(synod -q --timeout 60 member add synod-3 synod-3.synod.svc:7401)"

@@ -5,6 +5,9 @@ set -eu
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+need_tool openssl openssl
 
 # finds CODE PATTERN: this is wrong, as soon as the others have a leader again, and advice follows.
 finds() {
@@ -63,3 +66,15 @@ export SYNOD_CREDENTIALS=$out/closed/admin/credentials
 synod status --wait 30 >/dev/null
 finds 1 'd: certificate: expires in 9 days'
 finds 1 '.*/admin.crt: certificate: expires in 9 days'
+
+# A CA is reported 180 days ahead, also if the own certificate expires before it.
+trust_ca_for_days() {
+	openssl req -x509 -config /dev/null -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=other -days "$1" \
+		-keyout "$out/other.key" -out "$out/other.crt" 2>/dev/null
+	cat "$out/closed/authority/members.crt" "$out/other.crt" >"$out/closed/admin/members.crt"
+}
+trust_ca_for_days 179
+finds 1 '.*/members.crt: certificate: CA "other" expires in 17[89] days'
+trust_ca_for_days 182
+finds 1 '.*/admin.crt: certificate: expires in 9 days'
+! has "$out/found" 'CA "other"' || fail "$(cat "$out/found")"

@@ -21,18 +21,31 @@ until_true reports_former_address
 ! has "$out/status" 'members down' || fail "$(cat "$out/status")"
 
 command=$(synod member add c "127.0.0.1:$(free_port)" 2>"$out/advice")
-has "$out/advice" 'c/synod.conf is that of a former member: remove its peers setting.*synod cert renew c' ||
+has "$out/advice" 'c/synod.conf .* former member, because it has a peers setting.*synod cert issue --member c=127.0.0.1:' ||
 	fail "$(cat "$out/advice")"
 read -ra words <<<"$command"
 exits 2 "$SYNOD_BIN/synodd" "${words[@]:1}" -n 2>"$out/refused"
 has "$out/refused" 'to join, remove the peers setting'
 
-sed -i '/^peers/d' c/synod.conf
 rm -r "$out/c"
-synod cert renew c >/dev/null
+synod --timeout 60 cert issue --member "c=${MEMBER_CLIENTS[c]}" >/dev/null
 MEMBER_JOIN[c]=$command
 member_start c
 is_voter() {
 	synod --json member list | jq -e '.[] | select(.name == "c") | .state == "voter" and .reachable'
 }
 until_true is_voter
+
+# advice_for HOST: what `member add` says about the directory of a member that had joined.
+advice_for() {
+	synod --timeout 60 member add d "$1:$(free_port)" --learner 2>"$out/advice" >/dev/null
+	synod -q --timeout 60 member remove d
+}
+synod -q cert issue --member d=127.0.0.1:9 >/dev/null
+advice_for 127.0.0.1
+! has "$out/advice" 'cert issue' || fail "$(cat "$out/advice")"
+advice_for 127.0.0.2
+has "$out/advice" 'for another host: replace it with .synod cert issue --member d=127.0.0.2:' || fail "$(cat "$out/advice")"
+synod -q --timeout 60 cert revoke d >/dev/null
+advice_for 127.0.0.1
+has "$out/advice" 'is revoked: replace it with .synod cert issue --member d=' || fail "$(cat "$out/advice")"

@@ -287,6 +287,20 @@ authority_role_of(const char *ca_name)
 	return NULL;
 }
 
+bool
+authority_is_from_former_ca(const char *directory, const struct tls_facts *facts)
+{
+	const char *whose = authority_role_of(facts->issuer);
+	char *path = must_format("%s/authority/%s.crt", directory, whose != NULL ? whose : "");
+	char why[TLS_WHY_SIZE];
+	struct tls_facts ca;
+	bool is_former = whose != NULL && tls_look(path, &ca, why) == SYNOD_OK &&
+	                 strcmp(ca.name, facts->issuer) != 0;
+
+	free(path);
+	return is_former;
+}
+
 /* PATH.crt, and PATH.key unless ORDER has one. */
 static int
 issue(const char *directory, const struct tls_order *order, const char *path)
@@ -398,8 +412,11 @@ add(const char *directory, const char *name, const char *whose, struct tls_order
 		                                    "extend it with `synod cert renew`, or use "
 		                                    "--force to replace it and its key")
 		                       : cli_fail_system(place, errno);
-	if (code == 0)
+	if (code == 0) {
 		code = issue(directory, &order, path);
+		if (code != 0 && is_new)
+			rmdir(place); /* or the name could never be issued */
+	}
 	if (code == 0)
 		code = authority_copy_file(members, copy);
 	free(place);

@@ -82,6 +82,9 @@ int64_t authority_end_s(unsigned days);
 /* Return "members" or "clients" if CA_NAME is that of a CA that Synod has created, else NULL. */
 const char *authority_role_of(const char *ca_name);
 
+/* Return true if a rotation has left the certificate behind with a CA that no longer issues. */
+bool authority_is_from_former_ca(const char *directory, const struct tls_facts *facts);
+
 /* Return the sorted names that have a certificate in DIRECTORY, followed by NULL. */
 char **authority_names(const char *directory);
 void authority_names_free(char **names);

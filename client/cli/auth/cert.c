@@ -374,21 +374,6 @@ renew(struct cli *cli, const char *directory, const char *name, const char *host
 	return code;
 }
 
-/* Return true if a rotation has left the certificate behind with a CA that no longer issues. */
-static bool
-is_from_former_ca(const char *directory, const struct tls_facts *facts)
-{
-	const char *whose = authority_role_of(facts->issuer);
-	char *path = must_format("%s/authority/%s.crt", directory, whose != NULL ? whose : "");
-	char why[TLS_WHY_SIZE];
-	struct tls_facts ca;
-	bool is_former = whose != NULL && tls_look(path, &ca, why) == SYNOD_OK &&
-	                 strcmp(ca.name, facts->issuer) != 0;
-
-	free(path);
-	return is_former;
-}
-
 /* Who was shut out stays out, unless he is named. */
 static int
 renew_if_soon(struct cli *cli, const char *directory, const char *name, void *context)
@@ -401,7 +386,8 @@ renew_if_soon(struct cli *cli, const char *directory, const char *name, void *co
 	free(path);
 	if (error != SYNOD_OK)
 		return cli_refuse(name, error, why, "replace this file, or remove it");
-	if (facts.end_s - time(NULL) >= CERT_SOON_S || is_from_former_ca(directory, &facts))
+	if (facts.end_s - time(NULL) >= CERT_SOON_S ||
+	    authority_is_from_former_ca(directory, &facts))
 		return 0;
 	cert_find_revoked(cli, context);
 	if (is_revoked(context, &facts))

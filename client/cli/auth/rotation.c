@@ -211,6 +211,33 @@ write_bundles(const struct rotation *rotation, const char *first, const char *se
 	return code;
 }
 
+/* The new keys overwrite those in use, so a damaged one would leave its CA without any key. */
+static int
+check_new_keys(const struct rotation *rotation)
+{
+	const char *hint = rotation->step == ROTATION_STARTED
+	                           ? "run `synod cert rotate cancel` and start again"
+	                           : RESTORE_HINT;
+	int code = 0;
+
+	for (size_t i = 0; i < AUTHORITY_CA_COUNT && code == 0; i++) {
+		char *certificate = stored_path(rotation, "new", i, ".crt");
+		char *key = stored_path(rotation, "new", i, ".key");
+		const struct tls_options files = {
+			.certificate = certificate, .key = key, .authority = certificate};
+		char why[TLS_WHY_SIZE];
+		struct tls *tls;
+		int error = tls_new(&files, &tls, why);
+
+		if (error != SYNOD_OK)
+			code = cli_refuse("new CA", error, why, hint);
+		tls_release(tls);
+		free(certificate);
+		free(key);
+	}
+	return code;
+}
+
 static int
 use_new_keys(const struct rotation *rotation)
 {
@@ -332,7 +359,9 @@ rotation_switch(struct rotation *rotation)
 
 	CHECK(rotation_is_running(rotation));
 
-	code = record_step(rotation, ROTATION_SWITCHED);
+	code = check_new_keys(rotation);
+	if (code == 0)
+		code = record_step(rotation, ROTATION_SWITCHED);
 	if (code == 0)
 		code = write_bundles(rotation, "new", "old");
 	if (code == 0)
@@ -349,6 +378,8 @@ rotation_finish(struct rotation *rotation)
 	CHECK(rotation->step >= ROTATION_SWITCHED);
 
 	if (rotation->step == ROTATION_SWITCHED)
+		code = check_new_keys(rotation);
+	if (code == 0 && rotation->step == ROTATION_SWITCHED)
 		code = use_new_keys(rotation);
 	if (code == 0)
 		code = record_step(rotation, ROTATION_FINISHED);

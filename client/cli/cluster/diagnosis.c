@@ -14,7 +14,8 @@
 #include "shared/base/error.h"
 
 #define DAY_S           86400
-#define SOON_S          (30 * DAY_S) /* as `synod cert renew` has it */
+#define SOON_S          (30 * DAY_S)  /* as `synod cert renew` has it */
+#define CA_SOON_S       (180 * DAY_S) /* as the alert SynodCAExpires has it */
 #define SYNC_SLOW_US    50000
 #define STALL_LONG_US   1000000
 #define CLOCK_APART_MS  1000
@@ -425,7 +426,7 @@ diagnose_ca(struct diagnosis *diagnosis, const char *file, const char *name, int
 
 	if (left_s <= 0)
 		add(diagnosis, file, "certificate", next, "CA \"%s\" has expired", name);
-	else if (left_s < SOON_S)
+	else if (left_s < CA_SOON_S)
 		add(diagnosis, file, "certificate", next, "CA \"%s\" expires in %" PRId64 " day%s",
 		    name, left_s / DAY_S, plural((uint64_t)(left_s / DAY_S)));
 }

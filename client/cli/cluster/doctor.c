@@ -29,9 +29,9 @@ look_at_cas(const struct credentials *credentials, struct diagnosis *diagnosis, 
 
 	if (!credentials_encrypt(credentials) || tls_new(&files, &tls, why) != SYNOD_OK)
 		return;
-	tls_expiry(tls, &expiry);
+	tls_ca_expiry(tls, &expiry);
 	tls_release(tls);
-	if (expiry.source != TLS_SOURCE_OWN)
+	if (expiry.end_s != 0)
 		diagnose_ca(diagnosis,
 		            expiry.source == TLS_SOURCE_CHAIN ? files.certificate : files.authority,
 		            expiry.name, expiry.end_s, now_s);

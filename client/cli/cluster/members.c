@@ -7,6 +7,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "client/cli/auth/new_member.h"
 #include "client/cli/auth/rights.h"
 #include "client/cli/cli.h"
 #include "client/cli/cluster/place.h"
@@ -181,45 +182,6 @@ warn_of_endpoints(const char *name, const char *endpoints, const char *address)
 			endpoints);
 }
 
-/* Return true if the configuration in FILE creates an ensemble, as that of a first member does. */
-static bool
-has_peers(const char *file)
-{
-	FILE *lines = fopen(file, "re");
-	char line[COMMAND_SIZE], equals;
-	bool is_found = false;
-
-	while (lines != NULL && !is_found && fgets(line, sizeof line, lines) != NULL)
-		is_found = sscanf(line, " peers %c", &equals) == 1 && equals == '=';
-	if (lines != NULL)
-		fclose(lines);
-	return is_found;
-}
-
-/* The command names a file, which may be in another directory, or not have been made yet. */
-static void
-warn_of_certificate(const struct cli *cli, const char *name, const char *address)
-{
-	char *file = must_format("%s/synod.conf", name);
-
-	if (access(file, F_OK) != 0 && !cli->quiet)
-		cli_warn(
-			name,
-			"the new member needs a certificate: run `synod cert issue --member "
-			"%s=%.*s:7400` in the directory that `synod init` created, unless you have "
-			"done so, and copy the new directory %s to its machine; if a former member "
-		        "had "
-			"this name, use `cert renew` instead of `cert issue`",
-			name, (int)(strrchr(address, ':') - address), address, name);
-	else if (has_peers(file) && !cli->quiet)
-		cli_warn(name,
-		         "%s is that of a former member: remove its peers setting, use an empty "
-		         "data "
-		         "directory, and run `synod cert renew %s` if its certificate was revoked",
-		         file, name);
-	free(file);
-}
-
 /* What is to be run on the new machine.  Beside others on one machine it takes any free port for
  * clients, who are told. */
 static void
@@ -232,7 +194,7 @@ write_command(const struct cli *cli, const struct synod_members *members, const 
 	write_endpoints(cli, members, address, endpoints, sizeof endpoints);
 	warn_of_endpoints(name, endpoints, address);
 	if (rights_may_have_certificates(cli)) {
-		warn_of_certificate(cli, name, address);
+		new_member_advise(cli, name, address);
 		snprintf(command, COMMAND_SIZE, "synodd -f %s/synod.conf --join %s --token %s",
 		         name, endpoints, token);
 		return;

@@ -100,8 +100,12 @@ static double
 ca_expiry_seconds(const struct exchange *exchange)
 {
 	struct tls *tls = exchange->user->server->tls.tls;
+	struct tls_expiry expiry;
 
-	return tls != NULL ? (double)tls_ca_end_s(tls) : NAN;
+	if (tls == NULL)
+		return NAN;
+	tls_ca_expiry(tls, &expiry);
+	return (double)expiry.end_s;
 }
 
 /* ---- requests, by protocol and operation ---- */

@@ -26,7 +26,7 @@ struct end {
 	struct stream *stream;
 	char text[256]; /* that arrived */
 	size_t size;
-	bool is_closed;
+	bool is_open, is_closed;
 	int error;
 	char reason[400];
 	struct end *other; /* what arrives here goes there byte by byte */
@@ -35,7 +35,10 @@ struct end {
 static void
 on_open(void *context)
 {
-	stream_receive(((struct end *)context)->stream);
+	struct end *end = context;
+
+	end->is_open = true;
+	stream_receive(end->stream);
 }
 
 static void
@@ -536,6 +539,34 @@ last_words_do_not_wait_for_the_silent(void **state)
 	part(&meeting);
 }
 
+static void
+a_handshake_across_a_reload_does_not_keep_a_removed_ca_trusted(void **state)
+{
+	struct tls_order ca = {.use = TLS_USE_AUTHORITY,
+	                       .name = "old CA",
+	                       .begin_s = time(NULL) - DAY_S,
+	                       .end_s = time(NULL) + DAY_S};
+	struct tls *server, *client;
+	struct meeting meeting;
+	char why[TLS_WHY_SIZE];
+
+	(void)state;
+	(void)certificates_path("");
+	certificates_make("trusted", ca, NULL);
+	server = with_dates("from-old", -DAY_S, DAY_S, TLS_USE_MEMBER, "trusted");
+	client = certificates_use("b", "trusted", NULL);
+	meet(&meeting, tls_retain(server), tls_retain(client));
+	assert_true(fake_world_run_until(world, &meeting.dialled.is_open, WAIT_MS));
+	ca.name = "new CA";
+	certificates_make("trusted", ca, NULL);
+	assert_int_equal(SYNOD_OK, tls_reload(client, why));
+	fake_world_run_for(world, 100);
+	assert_string_equal("hello", meeting.accepted.text);
+	part(&meeting);
+
+	assert_refused(server, client, "", "not a trusted CA");
+}
+
 int
 main(void)
 {
@@ -563,6 +594,8 @@ main(void)
 		cmocka_unit_test_setup_teardown(no_data_reaches_a_revoked_peer_before_the_review,
 	                                        begin, end),
 		cmocka_unit_test_setup_teardown(last_words_do_not_wait_for_the_silent, begin, end),
+		cmocka_unit_test_setup_teardown(
+			a_handshake_across_a_reload_does_not_keep_a_removed_ca_trusted, begin, end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
