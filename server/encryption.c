@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "server/base/log.h"
-#include "server/network/greeting.h"
+#include "server/member/startup/own_certificate.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/tls/tls_issue.h"
@@ -150,10 +150,7 @@ is_of_another_ca(const struct config *config, char *text, size_t size)
 static bool
 has_own_certificate(const struct config *config)
 {
-	struct tls_member others[MEMBERS_MAX];
-	struct member_identity self = {0};
 	struct identity identity;
-	struct tls_claim claim;
 	char why[MEMBER_WHY_SIZE];
 
 	if (identity_look(disk_real(), config->data, &identity, why) != SYNOD_OK) {
@@ -161,11 +158,7 @@ has_own_certificate(const struct config *config)
 		                             .member_count = config->member_count};
 		memcpy(identity.members, config->members, sizeof config->members);
 	}
-	if (greeting_member(&identity, identity.self) != NULL)
-		self = *greeting_member(&identity, identity.self);
-	snprintf(self.name, sizeof self.name, "%s", config->name);
-	claim = greeting_claim(&identity, &self, others);
-	return tls_member_check_file(config->tls_certificate, &claim);
+	return own_certificate_is_accepted(config->tls_certificate, config->name, &identity);
 }
 
 bool
