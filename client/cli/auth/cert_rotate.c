@@ -282,12 +282,11 @@ static const char *const next_steps[] = {
 		"from here.  Then run `synod cert rotate switch`",
 	[ROTATION_SWITCHED] =
 		"install the new certificates on every member and client; clients cannot be "
-		"checked "
-		"from here, and must trust the new CA before a member gets its certificate.  Then "
-		"run `synod cert rotate finish`",
+		"checked from here, and must trust the new CA before a member gets its "
+		"certificate.  Then run `synod cert rotate finish`",
 	[ROTATION_FINISHED] =
-		"install members.crt and clients.crt on every member, which then disconnects any "
-		"client that still has an old certificate, and members.crt on every client",
+		("install members.crt and clients.crt on every member, which then disconnects any "
+                 "client that still has an old certificate, and members.crt on every client"),
 };
 
 static int
