@@ -1357,9 +1357,9 @@ SYNOD_API int synod_queue_take(struct synod *synod, const char *path, unsigned t
 /* ---- tree caches ---- */
 
 /*
- * A tree cache keeps a local copy of a subtree, which need not exist yet.  The copy is always the
- * state of exactly one revision, also across reconnections and failovers.  It holds what the user
- * may read and watch; a node whose ACL forbids reading has no data.
+ * A tree cache is a local copy of a subtree, which need not exist yet, at exactly one revision even
+ * across failovers.  It holds what the user may read and watch; a node whose ACL forbids reading
+ * has no data.  Above 16 MiB it is loaded by listing, which misses nodes below an unreadable one.
  */
 struct synod_cache;
 

@@ -145,7 +145,7 @@ read_page(const struct page *page, const struct synod_result *result)
 	if (result->error == SYNOD_OK)
 		return page->limit > 0 ? read_children(page, result)
 		                       : read_node(cache, page->path, &result->node);
-	/* A watch also omits what is below a node that the user may not read. */
+	/* Readable nodes below one that the user may not read cannot be found by listing. */
 	if (result->error == SYNOD_NOT_FOUND ||
 	    (result->error == SYNOD_DENIED && strcmp(page->path, cache->path) != 0))
 		return true;

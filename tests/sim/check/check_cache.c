@@ -19,7 +19,7 @@ fail(const struct cache_user *user, const char *why, uint64_t revision)
 {
 	const struct living *living = user->client->living;
 
-	if (!living->chronicle->has_gap)
+	if (!living->chronicle->has_gap && !user->is_incomplete)
 		world_fail(living->world, "cache", "%s, cache %lu of %s, revision %lu: %s",
 		           user->client->host->name, (unsigned long)user->serial, user->path,
 		           (unsigned long)revision, why);
@@ -121,22 +121,49 @@ advance_model(struct cache_user *user, uint64_t revision)
 	user->revision = revision;
 }
 
+/* A documented limit: a first load by listing cannot pass a node that the user may not read. */
+static bool
+is_unreachable(const struct cache_user *user, const char *path, uint64_t revision)
+{
+	char above[CHRONICLE_PATH];
+	char *slash;
+
+	if (!user->began_with_walk || user->reported != NULL)
+		return false;
+	snprintf(above, sizeof above, "%s", path);
+	while ((slash = strrchr(above, '/')) != NULL && slash > above + strlen(user->path)) {
+		*slash = '\0';
+		if (!guest_permits(user->client->living, user->client->host, ACCESS_READ, above,
+		                   revision))
+			return true;
+	}
+	return false;
+}
+
 static void
-fail_state(const struct cache_user *user, const struct synod_snapshot *snapshot, uint64_t revision)
+fail_state(struct cache_user *user, const struct synod_snapshot *snapshot, uint64_t revision)
 {
 	char why[256] = "the snapshot has a node that never existed";
+	unsigned wrong = 0, unreachable = 0;
 
 	for (size_t i = 0; i < user->model.count; i++) {
 		const struct replayed *node = &user->model.nodes[i];
 		uint64_t shown = node_digest(synod_snapshot_get(snapshot, node->path));
 		uint64_t wanted = replayed_digest(user, node, revision);
 
-		if (shown != wanted)
-			snprintf(why, sizeof why, "%s is %s", node->path,
-			         shown == 0    ? "missing"
-			         : wanted == 0 ? "shown although it is deleted or hidden"
-			                       : "not as it was at that revision");
+		if (shown == wanted)
+			continue;
+		if (wanted != 0 && is_unreachable(user, node->path, revision)) {
+			unreachable++;
+			continue;
+		}
+		wrong++;
+		snprintf(why, sizeof why, "%s is %s", node->path,
+		         shown == 0    ? "missing"
+		         : wanted == 0 ? "shown although it is deleted or hidden"
+		                       : "not as it was at that revision");
 	}
+	user->is_incomplete |= wrong == 0 && unreachable > 0;
 	fail(user, why, revision);
 }
 

@@ -73,6 +73,7 @@ open_cache(struct living_client *client, struct cache_user *user)
 	}
 	/* No simulated subtree is large enough to need a walk. */
 	user->cache->feed.must_walk = random_below(random, 3) == 0;
+	user->began_with_walk = user->cache->feed.must_walk;
 	world->statistics.caches++;
 	world->statistics.cache_walks += user->cache->feed.must_walk;
 	world_trace(world, client->host, "cache %lu of %s: bytes_max=%lu allow_stale=%lu walk=%d",

@@ -16,7 +16,9 @@ struct cache_user {
 	struct synod_cache *cache; /* NULL: this slot is free */
 	uint64_t bytes_max;        /* 0: the default */
 	unsigned waits;            /* in progress */
+	bool began_with_walk;
 	/* check_cache.c */
+	bool is_incomplete;              /* see is_unreachable(); it is checked no further */
 	struct replay_state model;       /* the subtree at `revision` */
 	size_t next_change;              /* in the chronicle */
 	uint64_t revision;               /* the newest that the cache has shown */
