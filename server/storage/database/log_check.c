@@ -146,6 +146,20 @@ find_first_page(const struct log *log, uint64_t first, uint64_t broken, uint64_t
 	return page;
 }
 
+/* Only committed frames can have been copied.  Damage may have hidden the commit mark: in the
+ * frame BROKEN if no other follows it, or in a header that is all zeroes. */
+static bool
+may_have_commit(const struct log *log, uint64_t first, uint64_t broken, uint64_t end)
+{
+	uint8_t header[FRAME_HEADER_BYTES];
+
+	for (uint64_t i = first; i < end; i++)
+		if (!read_frame(log, i, header, sizeof header) || number_at(header) == 0 ||
+		    number_at(header + 4) != 0)
+			return true;
+	return end <= broken + 1;
+}
+
 /* Is PAGE in one of the frames from FIRST to END as it is in WRITTEN? */
 static bool
 has_frame_with(const struct log *log, uint32_t page, const uint8_t *written, uint64_t first,
@@ -190,7 +204,7 @@ log_has_lost_frames(sqlite3 *db)
 		return false;
 	uint64_t first = count_taken(&log, sound);
 	uint32_t page = find_first_page(&log, first, sound, &end);
-	return page > 0 &&
+	return page > 0 && may_have_commit(&log, first, sound, end) &&
 	       read_at(log.main, written, sizeof written, (uint64_t)(page - 1) * PAGES_SIZE) &&
 	       is_hidden(&log, page, written, first) &&
 	       has_frame_with(&log, page, written, first, end);

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "server/base/log.h"
@@ -364,6 +365,27 @@ a_log_that_lost_frames_before_a_checkpoint_is_shorter(void **state)
 	flip(log_path, 32 + 300 * (24 + PAGES_SIZE) + 2000);
 	assert_int_equal(database_open(path, NULL, &database, why), SYNOD_OK);
 	run("SELECT CASE WHEN max(data) < 'z' THEN 1 ELSE abs(-9223372036854775808) END FROM t");
+}
+
+/* A page that returns to its content in the main file must not look as if it had been copied. */
+static void
+a_torn_transaction_that_was_never_committed_is_not_damage(void **state)
+{
+	struct stat committed;
+
+	(void)state;
+	fill_protected();
+	run("UPDATE t SET data = printf('%.*c', 900, 'y') WHERE id < 1000");
+	run("COMMIT; PRAGMA wal_checkpoint(TRUNCATE)");
+	run("UPDATE t SET data = printf('%.*c', 900, 'z') WHERE id < 1000");
+	assert_int_equal(stat(log_path, &committed), 0);
+	run("PRAGMA cache_size=3; BEGIN");
+	run("UPDATE t SET data = printf('%.*c', 900, 'y') WHERE id < 1000");
+	keep_files();
+	flip(log_path, committed.st_size + 20 * (24 + PAGES_SIZE) + 2000);
+	assert_int_equal(database_open(path, NULL, &database, why), SYNOD_OK);
+	run("SELECT CASE WHEN min(data) > 'z' THEN 1 ELSE abs(-9223372036854775808) END FROM t"
+	    " WHERE id < 1000");
 }
 
 /* Rows at random, so that some pages are written to the log twice before the commit. */
@@ -778,6 +800,7 @@ main(void)
 		TEST(damage_in_the_log_reaches_neither_readers_nor_the_database),
 		TEST(a_log_that_lost_frames_after_a_checkpoint_is_damage),
 		TEST(a_log_that_lost_frames_before_a_checkpoint_is_shorter),
+		TEST(a_torn_transaction_that_was_never_committed_is_not_damage),
 		TEST(a_log_whose_frames_were_never_finished_is_damage),
 		TEST(a_commit_that_failed_is_no_damage),
 		TEST(a_commit_is_written_in_a_few_large_pieces),
