@@ -354,15 +354,20 @@ rights_has_role(const struct rights *rights, const char *user, const char *role)
 }
 
 bool
+rights_rule_applies(const struct rights *rights, const struct rule *rule, const char *user)
+{
+	return strcmp(rule->subject, user) == 0 || strcmp(rule->subject, ACCESS_EVERYONE) == 0 ||
+	       rights_has_role(rights, user, rule->subject);
+}
+
+bool
 rights_administers(const struct rights *rights, const char *user)
 {
 	for (size_t i = 0; i < rights->rule_count; i++) {
 		const struct rule *rule = &rights->rules[i];
 
 		if (rule->path && strcmp(rule->path, "/") == 0 && (rule->rights & ACCESS_ADMIN) &&
-		    (strcmp(rule->subject, user) == 0 ||
-		     strcmp(rule->subject, ACCESS_EVERYONE) == 0 ||
-		     rights_has_role(rights, user, rule->subject)))
+		    rights_rule_applies(rights, rule, user))
 			return true;
 	}
 	return false;

@@ -80,6 +80,8 @@ int rights_check(const struct cli *cli, const struct rights *rights, struct admi
 
 bool rights_is_role(const struct rights *rights, const char *name);
 bool rights_has_role(const struct rights *rights, const char *user, const char *role);
+/* Return true if RULE is for USER, for one of its roles or for everyone. */
+bool rights_rule_applies(const struct rights *rights, const struct rule *rule, const char *user);
 struct rule *rights_find_rule(const struct rights *rights, const char *path, const char *subject);
 struct person *rights_find_person(const struct rights *rights, const char *name);
 

@@ -318,9 +318,7 @@ root_admits_dns(const struct rights *rights)
 		if (strcmp(rule->path, "/") == 0 &&
 		    ((rule->rights & ACCESS_ADMIN) != 0 ||
 		     (PRESET_RESOLVING & ~rule->rights) == 0) &&
-		    (strcmp(rule->subject, ACCESS_EVERYONE) == 0 ||
-		     strcmp(rule->subject, LOGIN_USER_DNS) == 0 ||
-		     rights_has_role(rights, LOGIN_USER_DNS, rule->subject)))
+		    rights_rule_applies(rights, rule, LOGIN_USER_DNS))
 			return true;
 	}
 	return false;
