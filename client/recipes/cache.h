@@ -37,6 +37,7 @@ struct cache_feed {
 	struct cache_tree draft;
 	struct cache_tree touched;  /* paths that events changed since the last publication */
 	uint64_t revision;          /* every change up to here is in the draft */
+	uint64_t checked_revision;  /* publish no draft older than its permission check */
 	uint64_t partial;           /* a revision of which only a part may be there; 0: none */
 	uint64_t state_mark;        /* the revision of an incomplete state, plus 1; 0: none */
 	struct cache_tree unlisted; /* walking: paths whose children are still to be listed */

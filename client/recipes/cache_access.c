@@ -5,6 +5,9 @@
  * where the user also has the watch permission.  Any other node would stay in the cache as it was
  * loaded, so the permissions of all loaded nodes are checked before they are published.  If the
  * permissions change later, the watch delivers a new state.
+ *
+ * The check sees a later revision than the state.  In between, a node that could only be read may
+ * have become unreadable, which does not affect the watch; any other change causes a new state.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +16,7 @@
 #include "shared/protocol/kv_key.h"
 
 #define BATCH_MAX 512
+#define NEEDED    (SYNOD_MAY_READ | SYNOD_MAY_WATCH)
 
 struct access_check {
 	struct synod_cache *cache;
@@ -47,8 +51,10 @@ request_batch(struct access_check *check)
 {
 	const struct synod_read_options options = {
 		.call = {.done = on_checked, .context = check},
-		.consistency =
-			check->cache->options.allow_stale != 0 ? SYNOD_LOCAL : SYNOD_LINEARIZABLE,
+		.consistency = check->cache->options.allow_stale != 0 ? SYNOD_AT_LEAST
+	                                                              : SYNOD_LINEARIZABLE,
+		.at_least =
+			check->cache->options.allow_stale != 0 ? check->cache->feed.revision : 0,
 	};
 	struct synod_transaction transaction = {.then_operations = check->operations};
 
@@ -64,6 +70,9 @@ read_permissions(struct access_check *check, const struct synod_result *result)
 {
 	struct synod_cache *cache = check->cache;
 
+	/* After a reconnection, this read can overtake the watch and its new state. */
+	if (cache->options.allow_stale != 0 && result->revision > cache->feed.checked_revision)
+		cache->feed.checked_revision = result->revision;
 	for (size_t i = 0; i < result->result_count && check->next != NULL; i++) {
 		const struct synod_result *access = &result->results[i];
 		const char *path = check->next->path;
@@ -72,7 +81,7 @@ read_permissions(struct access_check *check, const struct synod_result *result)
 
 		if (access->error != SYNOD_OK)
 			return access->error;
-		if ((access->permissions & (SYNOD_MAY_READ | SYNOD_MAY_WATCH)) == SYNOD_MAY_READ &&
+		if ((access->permissions & NEEDED) != NEEDED &&
 		    !cache_tree_remove(&cache->feed.draft, path))
 			return SYNOD_NO_MEMORY;
 		check->next = administers_all ? NULL : cache_tree_next(&check->loaded, check->next);

@@ -21,6 +21,7 @@ discard_draft(struct cache_feed *feed)
 	feed->attempt++;
 	feed->reads = 0;
 	feed->revision = 0;
+	feed->checked_revision = 0;
 	feed->partial = 0;
 	feed->state_mark = 0;
 	feed->is_probing = false;
@@ -139,7 +140,7 @@ complete_revision(struct synod_cache *cache, uint64_t revision)
 	feed->partial = 0;
 	if (!check_size(cache, &feed->draft) || !check_access(cache))
 		return false;
-	if (feed->phase == CACHE_WALKING && feed->reads > 0)
+	if (feed->phase == CACHE_WALKING && (feed->reads > 0 || revision < feed->checked_revision))
 		return check_size(cache, &feed->touched);
 	if (!check_stored(cache,
 	                  cache_publish(cache, revision, feed->phase != CACHE_LIVE) == SYNOD_OK))
@@ -252,6 +253,8 @@ void
 cache_feed_on_checked(struct synod_cache *cache)
 {
 	cache->feed.reads--;
+	if (cache->feed.revision < cache->feed.checked_revision)
+		request_probe(cache); /* quicker than the next mark */
 	cache_feed_advance(cache, cache->feed.revision);
 	send_probe(cache);
 }

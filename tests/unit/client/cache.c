@@ -262,6 +262,35 @@ a_node_without_the_watch_permission_is_left_out(void **state)
 }
 
 static void
+a_node_that_becomes_unreadable_during_the_load_is_left_out(void **state)
+{
+	(void)state;
+	write_one(0, "x");
+	world_pass(0);
+	world_send_state(false);
+	world.is_unwatched_hidden = true;
+	world_settle();
+	assert_int_equal(snapshot_error(), SYNOD_OK);
+	assert_int_equal(status_now().nodes, 1);
+}
+
+static void
+a_local_permission_check_waits_for_the_watch_to_reach_its_revision(void **state)
+{
+	tear_down(state);
+	open_cache(1, (struct synod_cache_options){.allow_stale = 1});
+	world_pass(0);
+	write_one(0, "x");
+	world_send_state(false);
+	world_begin_revision();
+	world_serve(SYNOD_OK, NULL);
+	assert_int_equal(snapshot_error(), SYNOD_RETRY);
+	send_event((struct synod_event){.kind = SYNOD_EVENT_MARK, .revision = world.revision});
+	assert_int_equal(snapshot_error(), SYNOD_OK);
+	assert_int_equal(status_now().revision, world.revision);
+}
+
+static void
 a_restore_is_delivered_as_a_difference(void **state)
 {
 	uint64_t backup;
@@ -580,6 +609,8 @@ main(void)
 		TEST(each_revision_of_an_event_is_one_update),
 		TEST(a_part_of_a_revision_is_not_visible),
 		TEST(a_node_without_the_watch_permission_is_left_out),
+		TEST(a_node_that_becomes_unreadable_during_the_load_is_left_out),
+		TEST(a_local_permission_check_waits_for_the_watch_to_reach_its_revision),
 		TEST(a_restore_is_delivered_as_a_difference),
 		TEST(a_wait_for_a_revision_outside_the_subtree_needs_no_mark),
 		TEST(a_wait_ends_on_timeout_cancellation_and_close),

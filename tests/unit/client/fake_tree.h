@@ -81,7 +81,8 @@ static struct {
 	int problem;       /* of synod_problem() */
 	bool is_too_large; /* a watch cannot deliver a state */
 	bool is_old;       /* the member has no read transactions, and there is no UNWATCHED */
-	unsigned depth;    /* of callbacks */
+	bool is_unwatched_hidden; /* the user has since lost the read permission for UNWATCHED */
+	unsigned depth;           /* of callbacks */
 } world;
 
 static unsigned
@@ -312,8 +313,10 @@ fill_permissions(const struct fake_read *read, struct synod_result *result)
 		return;
 	}
 	for (size_t i = 0; i < read->access_count; i++)
-		results[i].permissions =
-			SYNOD_MAY_READ | (i + 1 != read->unwatched ? SYNOD_MAY_WATCH : 0);
+		results[i].permissions = SYNOD_MAY_READ | SYNOD_MAY_WATCH;
+	if (read->unwatched != 0)
+		results[read->unwatched - 1].permissions =
+			world.is_unwatched_hidden ? 0 : SYNOD_MAY_READ;
 	result->results = results;
 	result->result_count = read->access_count;
 }
@@ -448,8 +451,10 @@ synod_read_txn(struct synod *synod, const struct synod_transaction *transaction,
 	(void)synod;
 	(void)result;
 	assert_true(world.read_count < READS_MAX);
-	assert_int_equal(options->consistency,
-	                 world.watch.options.allow_stale != 0 ? SYNOD_LOCAL : SYNOD_LINEARIZABLE);
+	assert_int_equal(options->consistency, world.watch.options.allow_stale != 0
+	                                               ? SYNOD_AT_LEAST
+	                                               : SYNOD_LINEARIZABLE);
+	assert_int_equal(options->at_least != 0, world.watch.options.allow_stale != 0);
 	*read = (struct fake_read){.options = *options, .access_count = transaction->then_count};
 	for (size_t i = 0; i < transaction->then_count; i++) {
 		assert_int_equal(transaction->then_operations[i].op, SYNOD_OP_ACCESS);
