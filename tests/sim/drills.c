@@ -38,7 +38,7 @@ struct drills {
 void
 drills_draw(struct options *options, uint64_t seed)
 {
-	struct random random = random_for(seed, 'R');
+	struct random random = random_for(seed, 'F');
 
 	if (options->members < 3 || options->put_back || options->change_every_ms > 0 ||
 	    options->newcomer > 0 || options->laden_ms > 0 || options->f_hang > 0 ||
