@@ -66,6 +66,18 @@ is_damaged(const struct member *member)
 	return member->disk.corrupt_slot > member->view.base;
 }
 
+/*
+ * Until a value is chosen in a new epoch, this may be the only member that has applied the STOP.
+ * The others stop voting in the old epoch once they hear of the new one.  If the last slots were
+ * only in this database and it became corrupt, no member could complete the old epoch.
+ */
+static bool
+is_epoch_unconfirmed(const struct member *member)
+{
+	return member->view.chosen <= member->identity.begin && !member->disk.is_full &&
+	       !is_damaged(member);
+}
+
 void
 trimming_tick(struct member *member)
 {
@@ -74,7 +86,7 @@ trimming_tick(struct member *member)
 	executor_set_journal_damaged(member->executor, is_damaged(member));
 	/* Members of the first release can neither read a journal that was trimmed nor take a
 	 * snapshot. */
-	if (member->level == 0 || is_awaited(member))
+	if (member->level == 0 || is_awaited(member) || is_epoch_unconfirmed(member))
 		return;
 	if (PLANTED(TRIMMED_TOO_EARLY))
 		settled = member->applied;

@@ -145,12 +145,51 @@ nothing_goes_that_a_member_on_its_way_back_will_need(void **state)
 	stage_free(stage);
 }
 
+static bool
+has_entered_second_epoch(void *context)
+{
+	const struct member *member = context;
+
+	return member->view.epoch > 1;
+}
+
+static void
+the_end_of_an_epoch_is_kept_until_the_next_has_chosen_a_value(void **state)
+{
+	const struct operation demotion = {
+		.op = OP_MEMBER_CHANGE, .member = slice_of("c"), .aim = STANDING_LEARNER};
+	struct stage *stage = frugal_stage(3);
+	struct member *leader = stage->members[0].member;
+	struct caller caller;
+	uint64_t base;
+
+	(void)state;
+	overwrite(stage, 60);
+	caller_open(&caller, stage, 0);
+	caller_open_session(&caller, 60000);
+	caller_request(&caller, &demotion);
+	assert_true(stage_run_until(stage, 5000, has_entered_second_epoch, leader));
+	stage_part_first(stage, true);
+	base = leader->view.base;
+	executor_request_checkpoint(leader->executor);
+	stage_run(stage, 5000);
+	assert_int_equal(leader->view.chosen, leader->identity.begin);
+	assert_int_equal(executor_checkpointed(leader->executor), leader->identity.begin);
+	assert_int_equal(leader->view.base, base);
+	stage_part_first(stage, false);
+	stage_run(stage, 5000);
+	assert_true(leader->view.base > base);
+	caller_close(&caller);
+	stage_free(stage);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_what_the_database_may_lose_is_kept),
 		cmocka_unit_test(nothing_goes_that_a_member_on_its_way_back_will_need),
+		cmocka_unit_test(the_end_of_an_epoch_is_kept_until_the_next_has_chosen_a_value),
 		cmocka_unit_test(who_was_away_for_longer_than_is_kept_comes_back),
 	};
 
