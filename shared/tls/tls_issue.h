@@ -15,6 +15,8 @@
 #include "shared/protocol/revocation.h"
 #include "shared/tls/tls.h"
 
+#define TLS_HOSTS_SIZE 512
+
 /* The name of a members' CA that `synod init` has created starts with this. */
 #define TLS_MEMBERS_CA_PREFIX "Synod members "
 
@@ -45,7 +47,7 @@ int tls_issue(const struct tls_order *order, struct buffer *certificate, struct 
 struct tls_facts {
 	char name[128];
 	char issuer[128];
-	char hosts[512];
+	char hosts[TLS_HOSTS_SIZE];
 	enum tls_use use;
 	int64_t begin_s, end_s;
 	uint8_t fingerprint[TLS_FINGERPRINT_SIZE];

@@ -86,6 +86,41 @@ read_member(char *word, struct place_of_member *member)
 	return NULL;
 }
 
+/* Append the hosts of --san to those of MEMBER.  Return false after a usage error. */
+static bool
+read_hosts(const struct cli *cli, struct place_of_member *member)
+{
+	const char *rest = cli->options.text[OPTION_SAN];
+	size_t used = (size_t)snprintf(member->hosts, sizeof member->hosts, "%s", member->host);
+
+	while (rest != NULL) {
+		int size = (int)strcspn(rest, ",");
+		char *address = must_format("%.*s:1", size, rest);
+		bool is_host =
+			naming_check_address(address) == NULL && !naming_host_is_any(address);
+
+		free(address);
+		if (!is_host) {
+			cli_usage(cli,
+			          "--san: '%.*s' must be a host name, an IPv4 address or an [IPv6] "
+			          "address, without a port",
+			          size, rest);
+			return false;
+		}
+		/* A renewal reads the hosts back in this form, into a buffer of the same size. */
+		used += (size_t)snprintf(member->hosts + used, sizeof member->hosts - used,
+		                         ", %.*s", size, rest);
+		if (used >= sizeof member->hosts) {
+			cli_usage(cli,
+			          "--san: the hosts of a certificate can have at most %zu bytes",
+			          sizeof member->hosts - 1);
+			return false;
+		}
+		rest = rest[size] != '\0' ? rest + size + 1 : NULL;
+	}
+	return true;
+}
+
 unsigned
 authority_read_members(const struct cli *cli, const char *text,
                        struct place_of_member members[AUTHORITY_MEMBERS_MAX])
@@ -109,7 +144,7 @@ authority_read_members(const struct cli *cli, const char *text,
 		if (wrong != NULL)
 			cli_usage(cli, "--member: '%s': %s", whole, wrong);
 		free(whole);
-		if (wrong != NULL) {
+		if (wrong != NULL || !read_hosts(cli, &members[count])) {
 			free(copy);
 			return 0;
 		}
@@ -465,7 +500,7 @@ write_member(const char *directory, const struct place_of_member *member, const 
              unsigned days, bool is_new)
 {
 	const struct tls_order order = {
-		.use = TLS_USE_MEMBER, .hosts = member->host, .end_s = authority_end_s(days)};
+		.use = TLS_USE_MEMBER, .hosts = member->hosts, .end_s = authority_end_s(days)};
 	char *clients = must_format("%s/authority/clients.crt", directory);
 	char *copy = must_format("%s/%s/clients.crt", directory, member->name);
 	char *file = must_format("%s/%s/synod.conf", directory, member->name);

@@ -34,6 +34,7 @@ struct place_of_member {
 	char host[MEMBER_ADDRESS_MAX + 1]; /* with the brackets of IPv6 */
 	unsigned port;                     /* for clients */
 	unsigned peer_port;
+	char hosts[TLS_HOSTS_SIZE]; /* for its certificate: `host`, then those of --san */
 };
 
 /* Read "NAME=HOST:PORT,...", and choose ports between members.  Returns how many there are, or 0

@@ -452,7 +452,7 @@ renew_members(struct cli *cli, const char *directory)
 	int code = count == 0 ? EXIT_USAGE : 0;
 
 	for (unsigned i = 0; i < count && code == 0; i++)
-		code = renew(cli, directory, members[i].name, members[i].host);
+		code = renew(cli, directory, members[i].name, members[i].hosts);
 	return code;
 }
 
@@ -468,6 +468,8 @@ command_cert(struct cli *cli)
 	if (cli->options.given[OPTION_DAYS] &&
 	    (cli->options.number[OPTION_DAYS] == 0 || cli->options.number[OPTION_DAYS] > 3650))
 		return cli_usage(cli, "--days must be between 1 and 3650");
+	if (cli->options.given[OPTION_SAN] && !cli->options.given[OPTION_MEMBER])
+		return cli_usage(cli, "--san requires --member NAME=HOST:PORT");
 	if (strcmp(what, "renew") == 0 && name != NULL && strcmp(name, "authority") == 0)
 		return renew_cas(cli, directory);
 	if ((strcmp(what, "issue") == 0 || strcmp(what, "renew") == 0) && !cli->quiet)

@@ -60,6 +60,7 @@ find_certificate_problem(const struct cli *cli, const char *name, const char *ad
 		return "its certificate is revoked";
 	if (authority_is_from_former_ca(".", &facts))
 		return "its certificate is from a former CA";
+	facts.hosts[strcspn(facts.hosts, ",")] = '\0'; /* the others are those of --san */
 	if (address_parse(address, &peer) == SYNOD_OK && strcasecmp(peer.host, facts.hosts) != 0)
 		return "its certificate is for another host";
 	return NULL;
