@@ -54,6 +54,15 @@ names_another_directory(const struct config *config)
 	       named.st_dev != used.st_dev || named.st_ino != used.st_ino;
 }
 
+bool
+first_start_has_history(const struct member_options *options)
+{
+	char pending[STARTUP_PATH_SIZE];
+
+	startup_path(options, PENDING, pending);
+	return may_exist(pending) || (marker_path() != NULL && may_exist(marker_path()));
+}
+
 const char *
 first_start_check(const struct config *config, const struct member_options *options, char *why)
 {
@@ -74,11 +83,9 @@ first_start_check(const struct config *config, const struct member_options *opti
 		            why);
 		why[0] = '\0';
 	}
-	if (!founds)
+	if (!founds || options->rejoin != NULL || !first_start_has_history(options))
 		return NULL;
 	startup_path(options, PENDING, pending);
-	if (!may_exist(pending) && !may_exist(marker_path()))
-		return NULL;
 	snprintf(why, MEMBER_WHY_SIZE,
 	         "refusing to create an empty ensemble: %.600s contains no member, but %s",
 	         options->data,

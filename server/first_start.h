@@ -7,6 +7,7 @@
  *   - the marker exists, so the service has had a member before; or
  *   - DATA/first-start-pending exists, which a --restore or --join leaves if it does not finish; or
  *   - the configuration file names another directory, where a restore by hand would have gone.
+ * With `rejoin`, the first two do not stop the member: it may rejoin, but still founds nothing.
  */
 #ifndef SERVER_FIRST_START_H
 #define SERVER_FIRST_START_H
@@ -18,6 +19,9 @@
  * (MEMBER_WHY_SIZE bytes). */
 const char *first_start_check(const struct config *config, const struct member_options *options,
                               char *why);
+
+/* Return true if one of the two markers exists. */
+bool first_start_has_history(const struct member_options *options);
 
 /* Call this before member_new(). */
 void first_start_begin(const struct member_options *options);

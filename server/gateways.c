@@ -180,6 +180,8 @@ gateways_open(struct gateways *gateways, const struct config *config,
               const struct gateway_options *options, char *why, size_t size)
 {
 	struct gateway_options complete = *options;
+	bool is_waiting =
+		options->readiness != NULL && options->readiness->state == READINESS_EMPTY;
 	size_t count = 0;
 	int error;
 
@@ -200,7 +202,8 @@ gateways_open(struct gateways *gateways, const struct config *config,
 		         "cannot start the catalog index: out of threads or descriptors");
 	complete.catalog = gateways->catalog;
 	for (size_t i = 0; i < TABLE_SIZE && error == SYNOD_OK; i++)
-		error = table[i].open(config, &complete, &gateways->running[i], why, size);
+		if (!is_waiting || table[i].open == open_http)
+			error = table[i].open(config, &complete, &gateways->running[i], why, size);
 	return error;
 }
 

@@ -13,7 +13,8 @@ struct gateways {
 };
 
 /* Start the gateways that CONFIG enables; `counters` of OPTIONS is ignored.  On failure, write the
- * reason to WHY.  Call gateways_close() in either case. */
+ * reason to WHY.  Call gateways_close() in either case.  While there is no member yet
+ * (READINESS_EMPTY), only HTTP starts, for the health probes. */
 int gateways_open(struct gateways *gateways, const struct config *config,
                   const struct gateway_options *options, char *why, size_t size);
 void gateways_close(struct gateways *gateways);

@@ -25,6 +25,7 @@
 #include "server/notify.h"
 #include "server/process.h"
 #include "server/recover.h"
+#include "server/rejoin.h"
 #include "server/storage/sqlite_setup.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -57,6 +58,7 @@ static atomic_bool has_access_control;
 static atomic_uint feature_level;
 static struct readiness readiness;
 static atomic_bool awaits_access_control;
+static uint8_t rejoin_key[REJOIN_KEY_SIZE];
 
 /* Write TEXT to the log, even if the log thread is blocked, and to stderr if the log is a file. */
 static void
@@ -175,6 +177,16 @@ fill_options(const struct config *config, struct member_options *options)
 	memcpy(options->peers, config->members, sizeof options->peers);
 }
 
+static void
+reload(struct encryption *encryption)
+{
+	notify_reloading();
+	log_reopen();
+	trail_reopen(trail);
+	encryption_tick(encryption, true);
+	notify_ready();
+}
+
 /* Wait for SIGTERM or SIGINT.  SIGHUP reopens the log and the audit log, and reloads certificates.
  * All signals are blocked in every thread and taken here, so that no handler ever runs.  Return
  * true if the member wants to be restarted instead. */
@@ -192,11 +204,7 @@ wait_for_the_end(const sigset_t *signals, struct encryption *encryption)
 			return true;
 		}
 		if (received == SIGHUP) {
-			notify_reloading();
-			log_reopen();
-			trail_reopen(trail);
-			encryption_tick(encryption, true);
-			notify_ready();
+			reload(encryption);
 		} else if (received < 0) {
 			encryption_tick(encryption, false);
 		} else {
@@ -240,6 +248,11 @@ room_for_clients(const struct config *config)
 struct invitation {
 	const struct config *config;
 	struct transport *transport;
+	/* For rejoining. */
+	const struct member_options *options;
+	struct network *network;
+	const sigset_t *signals;
+	bool is_stopping;
 };
 
 static int
@@ -282,15 +295,16 @@ add_zookeeper_metrics(const void *member, struct buffer *text)
 	member_zookeeper_metrics(member, text);
 }
 
+/* MEMBER is NULL while the process waits to rejoin. */
 static int
 open_gateways(const struct config *config, const struct member *member, unsigned connections_max,
               const struct network *network, struct gateways *gateways, char *why)
 {
 	struct gateway_options options = {
-		.member = member_clients_address(member),
+		.member = member != NULL ? member_clients_address(member) : config->clients,
 		.name = config->name,
 		.advertise = config->advertise,
-		.peers = member_peers_address(member),
+		.peers = member != NULL ? member_peers_address(member) : config->listen,
 		.transport = network->clients,
 		.tls = network->encryption.clients,
 		.connections_max = connections_max,
@@ -298,7 +312,7 @@ open_gateways(const struct config *config, const struct member *member, unsigned
 		.data = config->data,
 		.space_reserve_bytes = config->space_reserve_bytes,
 		.tallies = &tallies,
-		.add_metrics = add_zookeeper_metrics,
+		.add_metrics = member != NULL ? add_zookeeper_metrics : NULL,
 		.metrics_context = member,
 		.has_access_control = &has_access_control,
 		.feature_level = &feature_level,
@@ -313,6 +327,70 @@ open_gateways(const struct config *config, const struct member *member, unsigned
 		options.key = config->tls_key[0] ? config->tls_key : NULL;
 	}
 	return gateways_open(gateways, config, &options, why, MEMBER_WHY_SIZE);
+}
+
+/* ---- rejoining ---- */
+
+static bool
+pause_for_signals(void *context, unsigned ms)
+{
+	struct invitation *invitation = context;
+	const struct timespec pause = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000L};
+	int received = sigtimedwait(invitation->signals, NULL, &pause);
+
+	if (received == SIGHUP) {
+		reload(&invitation->network->encryption);
+	} else if (received < 0) {
+		encryption_tick(&invitation->network->encryption, false);
+	} else {
+		notify_stopping();
+		log_info("stopping: %s", strsignal(received));
+		invitation->is_stopping = true;
+	}
+	return !invitation->is_stopping;
+}
+
+static int
+rejoin(void *context, const uint8_t *disk_id, struct configuration *configuration, char *why)
+{
+	struct invitation *invitation = context;
+	const struct member_options *options = invitation->options;
+	const struct rejoin waiting = {
+		.config = invitation->config,
+		.options = options,
+		.transport = invitation->transport,
+		.key = options->rejoin_key,
+		.has_history = first_start_has_history(options),
+		.pause = pause_for_signals,
+		.context = invitation,
+	};
+	struct gateways gateways;
+	int error;
+
+	readiness.state = READINESS_EMPTY;
+	error = open_gateways(invitation->config, NULL, options->connections_max,
+	                      invitation->network, &gateways, why);
+	if (error == SYNOD_OK)
+		error = rejoin_wait(&waiting, disk_id, configuration, why);
+	gateways_close(&gateways);
+	readiness.state = READINESS_NO_LEADER;
+	return error;
+}
+
+/* --prepare is the operator's way to found an ensemble whatever the others say. */
+static void
+choose_joining(const struct config *config, struct invitation *invitation,
+               struct member_options *options)
+{
+	options->accepts_rejoins = config->rejoin;
+	options->rejoin_key = rejoin_has_secret(config) ? rejoin_key : NULL;
+	options->join_context = invitation;
+	if (config->recovers)
+		return;
+	if (config->join != NULL)
+		options->join = join;
+	else if (config->rejoin && !config->prepares)
+		options->rejoin = rejoin;
 }
 
 /* ---- running ---- */
@@ -390,11 +468,13 @@ log_start(const struct config *config, const struct member *member)
 		hint_at_loopback(zookeeper, "zookeeper");
 }
 
-/* Open the data directory and start the member.  Return 0, or the exit status after a report. */
+/* Open the data directory and start the member.  Return 0, or the exit status after a report.
+ * *MEMBER stays NULL if a signal has ended the wait to rejoin. */
 static int
-open_member(const struct config *config, const struct member_options *options,
-            struct member **member)
+open_member(const struct invitation *invitation, struct member **member)
 {
+	const struct config *config = invitation->config;
+	const struct member_options *options = invitation->options;
 	char why[MEMBER_WHY_SIZE] = "";
 	const char *next_step;
 	int error;
@@ -409,6 +489,8 @@ open_member(const struct config *config, const struct member_options *options,
 		return STATUS_BAD_CONFIG;
 	}
 	error = member_new(options, member, why);
+	if (invitation->is_stopping)
+		return 0;
 	if (error)
 		return fail_to_start(error, why, hint_for_start(error, why, config));
 	if (first_start_finish(options, why))
@@ -449,8 +531,9 @@ static int
 run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 {
 	struct member_options options;
-	struct invitation invitation = {.config = config};
 	struct network network;
+	struct invitation invitation = {
+		.config = config, .options = &options, .network = &network, .signals = signals};
 	struct member *member = NULL;
 	char why[MEMBER_WHY_SIZE] = "";
 	char key[KEY_TEXT_SIZE];
@@ -470,10 +553,7 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 	options.is_closed = &has_access_control;
 	options.feature_level = &feature_level;
 	options.readiness = &readiness;
-	if (config->join != NULL && !config->recovers) {
-		options.join = join;
-		options.join_context = &invitation;
-	}
+	choose_joining(config, &invitation, &options);
 	if (!config->recovers)
 		first_start_begin(&options);
 	awaits_access_control = config->owner[0] != '\0';
@@ -489,8 +569,8 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 		return error;
 	}
 	invitation.transport = network.encryption.joining;
-	status = open_member(config, &options, &member);
-	if (status == 0) {
+	status = open_member(&invitation, &member);
+	if (status == 0 && member != NULL) {
 		if (!config->prepares)
 			status = serve(config, &options, member, &network, signals, is_restarting);
 		member_stop(member);
@@ -525,12 +605,23 @@ open_trail(const struct config *config)
 	return error;
 }
 
+/* Print a message that may contain untrusted text. */
+static void
+complain(const char *what, const char *why)
+{
+	char text[CONFIG_WHY_SIZE + FOUNDING_TEXT_SIZE + MEMBER_WHY_SIZE];
+
+	snprintf(text, sizeof text, "%s%s", what, why);
+	log_defuse(text);
+	fprintf(stderr, "synodd: %s\n", text);
+}
+
 static int
 start(const struct config *config)
 {
 	bool is_restarting = false;
 	unsigned wanted, found;
-	char why[256];
+	char why[MEMBER_WHY_SIZE];
 	sigset_t signals;
 	int status;
 
@@ -539,6 +630,10 @@ start(const struct config *config)
 	if (sodium_init() < 0) {
 		fprintf(stderr, "synodd: cannot initialize libsodium\n");
 		return 1;
+	}
+	if (rejoin_has_secret(config) && rejoin_read_key(config, rejoin_key, why) != SYNOD_OK) {
+		complain("", why);
+		return STATUS_BAD_CONFIG;
 	}
 	if ((config->recovers || config->restore || config->prepares) &&
 	    !process_become_owner(config->data)) {
@@ -584,17 +679,6 @@ start(const struct config *config)
 	return status;
 }
 
-/* Print a message that may contain untrusted text. */
-static void
-complain(const char *what, const char *why)
-{
-	char text[CONFIG_WHY_SIZE + FOUNDING_TEXT_SIZE + MEMBER_WHY_SIZE];
-
-	snprintf(text, sizeof text, "%s%s", what, why);
-	log_defuse(text);
-	fprintf(stderr, "synodd: %s\n", text);
-}
-
 /* Warn if the directory of FILE, the value of SETTING, is missing: the member would not start. */
 static void
 check_directory_of(const char *setting, const char *file)
@@ -628,7 +712,8 @@ check(const struct config *config)
 
 	for (unsigned i = 0; i < config->warning_count; i++)
 		complain("warning: ", config->warnings[i]);
-	if (encryption_check(config, why) != SYNOD_OK) {
+	if (encryption_check(config, why) != SYNOD_OK ||
+	    (rejoin_has_secret(config) && rejoin_read_key(config, rejoin_key, why) != SYNOD_OK)) {
 		complain("", why);
 		return 1;
 	}
@@ -644,7 +729,7 @@ check(const struct config *config)
 		founding = founding_judge(&identity, &options, text);
 	else if (error != SYNOD_NOT_FOUND)
 		complain("warning: the data directory cannot be checked: ", why);
-	else if (options.peer_count == 0 && options.join == NULL)
+	else if (options.peer_count == 0 && options.join == NULL && !config->rejoin)
 		complain("warning: the data directory is new and peers is not set: start the "
 		         "member with the command that `synod member add` prints",
 		         "");

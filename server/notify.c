@@ -46,6 +46,7 @@ static struct {
 	bool was_ready;
 	uint64_t progress;        /* as of the last sign of life */
 	char status[STATUS_SIZE]; /* as last delivered while running */
+	char reason[STATUS_SIZE]; /* for READINESS_EMPTY */
 } manager = {.socket = -1, .mutex = PTHREAD_MUTEX_INITIALIZER, .closing = PTHREAD_COND_INITIALIZER};
 
 static uint64_t
@@ -89,6 +90,8 @@ describe_member(char status[STATUS_SIZE])
 		state = READINESS_NO_LEADER;
 	if (state == READINESS_OK)
 		snprintf(status, STATUS_SIZE, "Serving as %s", role);
+	else if (state == READINESS_EMPTY && manager.reason[0] != '\0')
+		snprintf(status, STATUS_SIZE, "Not serving: %.490s", manager.reason);
 	else
 		snprintf(status, STATUS_SIZE, "Not serving: %s", readiness_text(state));
 }
@@ -264,6 +267,19 @@ void
 notify_ready(void)
 {
 	enter(PHASE_RUNNING, "", NULL);
+}
+
+void
+notify_waiting(const char *reason)
+{
+	if (manager.socket < 0)
+		return;
+	pthread_mutex_lock(&manager.mutex);
+	snprintf(manager.reason, sizeof manager.reason, "%s", reason);
+	bool is_running = manager.phase == PHASE_RUNNING;
+	pthread_mutex_unlock(&manager.mutex);
+	if (!is_running)
+		notify_ready();
 }
 
 void

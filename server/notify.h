@@ -30,6 +30,8 @@ void notify_close(void);
 /* The main thread begins to open the data directory, or to close and reopen it. */
 void notify_starting(const char *status);
 void notify_ready(void);
+/* Be ready, although there is no member yet for REASON (server/rejoin.h). */
+void notify_waiting(const char *reason);
 void notify_reloading(void);
 void notify_stopping(void);
 

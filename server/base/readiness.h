@@ -17,12 +17,15 @@ enum readiness_state {
 	READINESS_DATABASE_HUNG,
 	READINESS_BEHIND,
 	READINESS_REFUSED,
+	READINESS_EMPTY, /* there is no member yet: server/rejoin.h */
 };
 
 struct readiness {
 	atomic_int state; /* enum readiness_state */
 	/* The member is blocked and other members may do better, so clients are sent away. */
 	atomic_bool is_shedding;
+	/* It has joined by itself and is not yet the voter that it is to be. */
+	atomic_bool awaits_vote;
 	/* Why only the ZooKeeper port serves no clients, as a static text; or NULL. */
 	_Atomic(const char *) zookeeper_problem;
 	/* "leader", "follower" or "learner"; NULL without contact with a leader. */
@@ -44,6 +47,9 @@ readiness_text(enum readiness_state state)
 	case READINESS_DATABASE_HUNG: return "the member's database does not respond";
 	case READINESS_BEHIND: return "the member does not keep up with the leader's writes";
 	case READINESS_REFUSED: return "the member is new, and a member in its peers refuses it";
+	case READINESS_EMPTY:
+		return "the data directory is empty, and the member is waiting to join or found an "
+		       "ensemble: its log says why";
 	}
 	return "the member is in an unknown state";
 }

@@ -297,7 +297,7 @@ finish_members(struct config *config, char *why)
 		if (strcmp(config->members[i].name, config->name) == 0)
 			config->self = config->members[i].id;
 	}
-	if (!config->self) {
+	if (!config->self && !config->rejoin) {
 		snprintf(why, CONFIG_WHY_SIZE,
 		         "name \"%s\" is not in peers \"%.300s\": correct name or peers",
 		         config->name, config->peers);
@@ -317,7 +317,7 @@ check_addresses(struct config *config, char *why)
 {
 	const char *peer_address = config->listen;
 
-	if (!peer_address[0])
+	if (!peer_address[0] && config->self != 0)
 		peer_address = config->members[config->self - 1].address;
 	if (config->join == NULL && strcmp(config->clients, peer_address) == 0 &&
 	    !naming_port_is_free(config->clients)) {
@@ -399,6 +399,53 @@ check_tls(struct config *config, char *why)
 	return SYNOD_BAD_CONFIG;
 }
 
+/* The default: each host in peers, with the port of clients. */
+static int
+derive_rejoin_endpoints(struct config *config, char *why)
+{
+	const char *port = strrchr(config->clients, ':');
+	char *list = config->rejoin_endpoints;
+
+	for (unsigned i = 0; i < config->member_count; i++) {
+		const char *address = config->members[i].address;
+		int host_size = (int)(strrchr(address, ':') - address);
+		size_t used = strlen(list);
+
+		for (unsigned k = 0; k < i; k++) {
+			if (strncmp(config->members[k].address, address, (size_t)host_size + 1) !=
+			    0)
+				continue;
+			snprintf(why, CONFIG_WHY_SIZE,
+			         "rejoin needs rejoin_endpoints, the client addresses of the "
+			         "members, "
+			         "because %s and %s share a host",
+			         config->members[k].name, config->members[i].name);
+			return SYNOD_BAD_CONFIG;
+		}
+		snprintf(list + used, sizeof config->rejoin_endpoints - used, "%s%.*s%s",
+		         i > 0 ? "," : "", host_size, address, port);
+	}
+	return SYNOD_OK;
+}
+
+static int
+finish_rejoin(struct config *config, char *why)
+{
+	bool is_listed = config->rejoin_endpoints[0] != '\0';
+	const char *missing = NULL;
+
+	if (!config->rejoin)
+		return SYNOD_OK;
+	if (config->tls == CONFIG_TLS_OFF && config->rejoin_secret_file[0] == '\0')
+		missing = "tls or rejoin_secret_file, to authenticate the members";
+	else if (!is_listed && (config->peers[0] == '\0' || naming_port_is_free(config->clients)))
+		missing = "rejoin_endpoints, the client addresses of the members";
+	if (missing == NULL)
+		return is_listed ? SYNOD_OK : derive_rejoin_endpoints(config, why);
+	snprintf(why, CONFIG_WHY_SIZE, "rejoin needs %s", missing);
+	return SYNOD_BAD_CONFIG;
+}
+
 static int
 check_datacenter(const struct config *config, char *why)
 {
@@ -454,6 +501,8 @@ config_finish(struct config *config, char *why)
 		error = check_owner(config, why);
 	if (error == SYNOD_OK)
 		error = check_tls(config, why);
+	if (error == SYNOD_OK)
+		error = finish_rejoin(config, why);
 	if (error == SYNOD_OK)
 		error = check_datacenter(config, why);
 	if (error == SYNOD_OK)

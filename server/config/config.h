@@ -58,21 +58,22 @@ struct config {
 	 * address in the configuration in force (which peers is only the first of), log_file for
 	 * standard error, http for HTTP on loopback if clients is there too ("off": nowhere).
 	 */
-#define FIELD_NAME(key)     char key[MEMBER_NAME_MAX + 1];
-#define FIELD_PATH(key)     char key[CONFIG_PATH_MAX + 1];
-#define FIELD_FILE(key)     char key[CONFIG_PATH_MAX + 1];
-#define FIELD_SWITCH(key)   bool key;
-#define FIELD_TLS(key)      enum config_tls key;
-#define FIELD_PEERS(key)    char key[CONFIG_PEERS_MAX + 1];
-#define FIELD_ADDRESS(key)  char key[MEMBER_ADDRESS_MAX + 1];
-#define FIELD_DOOR(key)     char key[MEMBER_ADDRESS_MAX + 1];
-#define FIELD_USER(key)     char key[ACCESS_NAME_MAX + 1];
-#define FIELD_DIGEST(key)   char key[CONFIG_DIGEST_MAX + 1];
-#define FIELD_LEVEL(key)    enum log_level key;
-#define FIELD_COUNT(key)    uint64_t key;
-#define FIELD_SIZE(key)     uint64_t key;
-#define FIELD_NETWORKS(key) struct ip_networks key;
-#define SETTING(key, kind)  FIELD_##kind(key)
+#define FIELD_NAME(key)      char key[MEMBER_NAME_MAX + 1];
+#define FIELD_PATH(key)      char key[CONFIG_PATH_MAX + 1];
+#define FIELD_FILE(key)      char key[CONFIG_PATH_MAX + 1];
+#define FIELD_SWITCH(key)    bool key;
+#define FIELD_TLS(key)       enum config_tls key;
+#define FIELD_PEERS(key)     char key[CONFIG_PEERS_MAX + 1];
+#define FIELD_ENDPOINTS(key) char key[CONFIG_PEERS_MAX + 1];
+#define FIELD_ADDRESS(key)   char key[MEMBER_ADDRESS_MAX + 1];
+#define FIELD_DOOR(key)      char key[MEMBER_ADDRESS_MAX + 1];
+#define FIELD_USER(key)      char key[ACCESS_NAME_MAX + 1];
+#define FIELD_DIGEST(key)    char key[CONFIG_DIGEST_MAX + 1];
+#define FIELD_LEVEL(key)     enum log_level key;
+#define FIELD_COUNT(key)     uint64_t key;
+#define FIELD_SIZE(key)      uint64_t key;
+#define FIELD_NETWORKS(key)  struct ip_networks key;
+#define SETTING(key, kind)   FIELD_##kind(key)
 #include "server/config/settings.def"
 #undef SETTING
 
@@ -80,7 +81,7 @@ struct config {
 	 * that order: every member arrives at the same ids, however its list is written. */
 	struct member_identity members[PAXOS_VOTERS_MAX];
 	unsigned member_count;
-	member_id self;
+	member_id self; /* 0: not among them, which only rejoin allows */
 
 	/* Valid, and yet probably not what was meant: for the log. */
 	char warnings[CONFIG_WARNINGS_MAX][CONFIG_WHY_SIZE];

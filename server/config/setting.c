@@ -15,6 +15,7 @@
 #include "server/storage/space.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/net/endpoints.h"
 #include "shared/net/naming.h"
 
 /* clang-format off */
@@ -144,6 +145,25 @@ set_networks(struct ip_networks *field, const char *value, const char *where, ch
 	return SYNOD_BAD_CONFIG;
 }
 
+static int
+set_endpoints(char *field, const char *value, const char *where, char *why)
+{
+	char wrong[CONFIG_WHY_SIZE / 2] = "too long";
+	struct endpoints endpoints;
+
+	if (strlen(value) <= CONFIG_PEERS_MAX) {
+		if (endpoints_init(&endpoints, value) == SYNOD_OK) {
+			endpoints_fini(&endpoints);
+			snprintf(field, CONFIG_PEERS_MAX + 1, "%s", value);
+			return SYNOD_OK;
+		}
+		endpoints_explain(value, wrong, sizeof wrong);
+	}
+	snprintf(why, CONFIG_WHY_SIZE, "%s: %s", where,
+	         wrong[0] != '\0' ? wrong : "must be a list of HOST:PORT");
+	return SYNOD_BAD_CONFIG;
+}
+
 /* The message does not quote the value: it may be a password that was not hashed. */
 static int
 set_digest(char *field, const char *value, const char *where, char *why)
@@ -180,6 +200,7 @@ setting_set(struct config *config, const struct setting *setting, const char *va
 	case KIND_USER: return set_text(field, ACCESS_NAME_MAX + 1, value, value_user, where, why);
 	case KIND_DIGEST: return set_digest(field, value, where, why);
 	case KIND_PEERS: return set_peers(config, value, where, why);
+	case KIND_ENDPOINTS: return set_endpoints(field, value, where, why);
 	case KIND_NETWORKS: return set_networks(field, value, where, why);
 	case KIND_LEVEL:
 		if (log_level_from_name(value, field) == SYNOD_OK)

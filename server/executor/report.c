@@ -121,13 +121,24 @@ copy_text(char *to, size_t size, struct slice from)
 	to[length] = '\0';
 }
 
+static bool
+has_left(const struct namespace *namespace, uint64_t id)
+{
+	const struct configuration *configuration = namespace_configuration(namespace);
+
+	return id < configuration->next_id &&
+	       configuration_find((struct configuration *)configuration, id) == NULL;
+}
+
 static void
 scan_member(void *context, const struct command *recorded)
 {
-	struct scan_item *scan = context;
+	const struct scan_context *scanning = context;
+	struct scan_item *scan = scanning->item;
 	struct scan_member *member;
 
-	if (scan->member_count == MEMBERS_MAX)
+	/* Members that have left keep their records, which would crowd out the present ones. */
+	if (scan->member_count == MEMBERS_MAX || has_left(scanning->namespace, recorded->member))
 		return;
 	member = &scan->members[scan->member_count++];
 	member->id = recorded->member;
@@ -152,7 +163,8 @@ report_scan(struct executor *executor, struct scan_item *item)
 	error = namespace_each_session(executor->namespace, scan_session,
 	                               &(struct scan_context){item, executor->namespace});
 	if (!error)
-		error = namespace_each_member(executor->namespace, scan_member, item);
+		error = namespace_each_member(executor->namespace, scan_member,
+		                              &(struct scan_context){item, executor->namespace});
 	if (error) {
 		recover_from_error(executor, error, "cannot read sessions and members");
 		scan_free(item); /* as above */

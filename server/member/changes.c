@@ -35,6 +35,8 @@
 #define READY_HEARD_MS 1000
 /* A learner must have applied what was chosen so long ago, or up to twice as long. */
 #define MARK_MS 1000
+/* A longer gap between two ticks is a pause of this member, not an absence of the others. */
+#define TICK_GAP_MAX_MS 250
 
 struct changes {
 	struct configuration configuration; /* applied here; version 0: none is recorded */
@@ -44,6 +46,8 @@ struct changes {
 	uint64_t applied[MEMBERS_MAX]; /* as identity.members, and as they told this leader */
 	/* What was chosen when it was looked last, and before that. */
 	uint64_t marked_ms, mark, older_mark;
+	uint64_t absent_ms[MEMBERS_MAX]; /* as identity.members: for how long there is no link */
+	uint64_t ticked_ms;
 };
 
 struct changes *
@@ -90,6 +94,15 @@ changes_has_others(const struct member *member, enum part part)
 			return true;
 	}
 	return false;
+}
+
+bool
+changes_awaits_vote(const struct member *member)
+{
+	const struct configured *self =
+		configuration_find(&member->changes->configuration, member->identity.self);
+
+	return !member->view.is_voter && (self == NULL || self->aim == STANDING_VOTER);
 }
 
 /* ---- following ---- */
@@ -173,6 +186,7 @@ take_members(struct member *member, const struct identity *next)
 	pledges_on_members(member, next);
 	levels_on_members(member, next);
 	changes_move_rows(member, next, member->changes->applied, sizeof(uint64_t));
+	changes_move_rows(member, next, member->changes->absent_ms, sizeof(uint64_t));
 	identity->member_count = next->member_count;
 	memcpy(identity->members, next->members, sizeof next->members);
 	identity->epoch = next->epoch;
@@ -262,6 +276,33 @@ changes_on_refused(struct member *member, uint64_t peer, int error)
 	snprintf(why, sizeof why, "member %s refused the connection: %s: %s", other->name,
 	         error_text(error), error_hint(error));
 	member_fatal(member, error, why);
+}
+
+/* ---- absences ---- */
+
+static void
+measure_absences(struct member *member)
+{
+	struct changes *changes = member->changes;
+	uint64_t gap_ms = member->now_ms - changes->ticked_ms;
+
+	changes->ticked_ms = member->now_ms;
+	for (unsigned i = 0; i < member->identity.member_count; i++) {
+		if (links_is_up(member->links, member->identity.members[i].id))
+			changes->absent_ms[i] = 0;
+		else
+			changes->absent_ms[i] +=
+				gap_ms < TICK_GAP_MAX_MS ? gap_ms : TICK_GAP_MAX_MS;
+	}
+}
+
+uint64_t
+changes_absent_ms(const struct member *member, uint64_t id)
+{
+	if (id == member->identity.self || member_find(member, id) == NULL ||
+	    links_is_up(member->links, id))
+		return 0;
+	return member->changes->absent_ms[member_index(member, id)];
 }
 
 /* ---- leading ---- */
@@ -451,6 +492,7 @@ changes_tick(struct member *member)
 	struct progress progress;
 
 	mark_chosen(member);
+	measure_absences(member);
 	if (member->view.is_released && !member->membership.is_released) {
 		char why[256];
 

@@ -21,6 +21,9 @@ const struct configuration *changes_configuration(const struct member *member);
 /* Return true if there is another voter or, with PART_LEARNER, any other member. */
 bool changes_has_others(const struct member *member, enum part part);
 
+/* Return true if this member is a learner that is to vote, or that does not know yet. */
+bool changes_awaits_vote(const struct member *member);
+
 struct paxos_configuration changes_of_core(const struct identity *identity);
 
 /* Call when CONFIGURATION has been applied. */
@@ -39,6 +42,9 @@ void changes_on_refused(struct member *member, uint64_t peer, int error);
 
 /* On the leader: return NOT_READY if REQUEST would leave too few working voters, else SYNOD_OK. */
 int changes_check(const struct member *member, const struct request *request);
+
+/* Return for how long this member has had no link with member ID; 0 if it does not know ID yet. */
+uint64_t changes_absent_ms(const struct member *member, uint64_t id);
 
 /* Observe a message from another member. */
 void changes_note(struct member *member, uint64_t from, const struct paxos_message *message);

@@ -98,7 +98,15 @@ struct member_options {
 	 */
 	int (*join)(void *context, const uint8_t *disk_id, struct configuration *configuration,
 	            char *why);
-	void *join_context;
+	/*
+	 * Used like `join` if that and `restore` are NULL (startup/rejoining.h).  A configuration
+	 * of version 0 means that there is no ensemble yet, and that this member is to found it.
+	 */
+	int (*rejoin)(void *context, const uint8_t *disk_id, struct configuration *configuration,
+	              char *why);
+	void *join_context; /* of both */
+	bool accepts_rejoins;
+	const uint8_t *rejoin_key; /* of REJOIN_KEY_SIZE bytes; NULL: only certificates count */
 
 	/*
 	 * The initial configuration: for a new data directory, or to correct that of a member that

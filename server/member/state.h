@@ -7,6 +7,7 @@
 #include "server/executor/executor.h"
 #include "server/member/loads.h"
 #include "server/member/member.h"
+#include "server/member/request/rejoins.h"
 #include "server/member/request/slow.h"
 #include "server/member/session/bindings.h"
 #include "server/member/session/endings.h"
@@ -104,6 +105,7 @@ struct member_requests {
 	struct pending *pool;      /* freed requests, for reuse */
 	unsigned pool_count;
 	struct slow slow;
+	struct rejoins rejoins;
 };
 
 enum logged_access {

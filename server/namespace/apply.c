@@ -192,7 +192,7 @@ apply_client(struct namespace *namespace, const struct command *command, struct 
 		return session_command_open(namespace, command, answer, applied);
 	if (command->op == OP_SESSION_RESUME && namespace_level(namespace) >= 2)
 		return session_command_resume(namespace, command, answer, applied);
-	if (command->op == OP_JOIN)
+	if (command->op == OP_JOIN || (command->op == OP_REJOIN && namespace_level(namespace) >= 2))
 		return configuration_run(namespace, command, answer);
 	if (op_class(command->op) != OP_CLASS_WRITE && command->op != OP_REFUSED)
 		return answer_error(answer, SYNOD_UNSUPPORTED, "not a write");

@@ -14,6 +14,9 @@
  * quorum, with everything that is due at once: configuration_next().
  *
  * An id is used once.  Whoever comes with another disk is another member.
+ *
+ * A name belongs to one member, except between a REJOIN and the next STOP, which removes the former
+ * member and makes its successor a learner.  Meanwhile the name means the successor.
  */
 #ifndef SERVER_NAMESPACE_CONFIGURATION_H
 #define SERVER_NAMESPACE_CONFIGURATION_H
@@ -74,6 +77,12 @@ int configuration_change(struct configuration *configuration, const struct opera
 /* JOIN: from now on the disk is the member's. */
 int configuration_join(struct configuration *configuration, const struct operation *operation,
                        const char **why);
+/*
+ * REJOIN, which the caller has authenticated: the disk takes the place of the member with that name
+ * and id, under a new id.  If that member is only invited, this is a JOIN without a token.
+ */
+int configuration_rejoin(struct configuration *configuration, const struct operation *operation,
+                         const char **why);
 
 /*
  * NEXT is the configuration with everything that is due: who has joined becomes a learner,

@@ -1,9 +1,11 @@
 /* The configuration: what people may ask for, and what becomes of it. */
 #include <string.h>
 
+#include "server/namespace/command.h"
 #include "server/namespace/configuration.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 struct configured *
 configuration_find(struct configuration *configuration, uint64_t id)
@@ -17,9 +19,9 @@ configuration_find(struct configuration *configuration, uint64_t id)
 struct configured *
 configuration_named(struct configuration *configuration, struct slice name)
 {
-	for (unsigned i = 0; i < configuration->count; i++)
-		if (slice_equal(name, slice_of(configuration->members[i].name)))
-			return &configuration->members[i];
+	for (unsigned i = configuration->count; i > 0; i--)
+		if (slice_equal(name, slice_of(configuration->members[i - 1].name)))
+			return &configuration->members[i - 1];
 	return NULL;
 }
 
@@ -308,6 +310,88 @@ configuration_join(struct configuration *configuration, const struct operation *
 		if (memcmp(member->disk_id, operation->disk.bytes, DISK_ID_SIZE) == 0)
 			return SYNOD_OK; /* asked again */
 		return refuse(why, SYNOD_JOINED, NULL);
+	}
+	member->has_disk_id = true;
+	memcpy(member->disk_id, operation->disk.bytes, DISK_ID_SIZE);
+	configuration->version++;
+	return SYNOD_OK;
+}
+
+/* ---- rejoining ---- */
+
+static int
+check_succession(const struct configuration *configuration, const struct configured *former,
+                 const char **why)
+{
+	/* A STOP that makes it a learner with its present disk may be in flight. */
+	if (former->standing == STANDING_INVITED)
+		return refuse(why, SYNOD_CHANGING,
+		              "another data directory is joining under this name");
+	if (is_replaced(configuration, former->id))
+		return refuse(why, SYNOD_CHANGING,
+		              "this member is being replaced by `synod member replace`");
+	if (former->standing == STANDING_VOTER && former->aim == STANDING_VOTER &&
+	    count_lasting(configuration) == 1)
+		return refuse(why, SYNOD_LAST_VOTER, NULL);
+	if (configuration->count >= CONFIGURED_MAX)
+		return refuse(
+			why, SYNOD_LIMIT,
+			"rejoining needs a free place, and the ensemble has 15 members: remove "
+			"this member and add it again");
+	if (configuration->next_id >= RECORD_LEVEL)
+		return refuse(why, SYNOD_LIMIT, "the ensemble has used up its member ids");
+	return SYNOD_OK;
+}
+
+/* The former member leaves at once.  It cannot vote any more, so no quorum gets harder to reach. */
+static struct configured *
+add_successor(struct configuration *configuration, struct configured *former)
+{
+	struct configured *successor;
+
+	if (PLANTED(REJOIN_KEEPS_ID))
+		return former;
+	successor = &configuration->members[configuration->count++];
+	*successor = (struct configured){
+		.id = configuration->next_id++,
+		.standing = STANDING_INVITED,
+		.aim = PLANTED(REJOIN_PROMOTES_LEARNER) ? STANDING_VOTER : former->aim,
+		.replaces = former->replaces,
+	};
+	memcpy(successor->name, former->name, sizeof successor->name);
+	memcpy(successor->address, former->address, sizeof successor->address);
+	if (!PLANTED(REJOIN_KEEPS_FORMER))
+		former->aim = STANDING_GONE;
+	former->replaces = 0;
+	return successor;
+}
+
+int
+configuration_rejoin(struct configuration *configuration, const struct operation *operation,
+                     const char **why)
+{
+	struct configured *member = configuration_named(configuration, operation->member);
+
+	if (operation->disk.size != DISK_ID_SIZE)
+		return refuse(why, SYNOD_BAD_ARGUMENT, "the join request has no valid disk id");
+	if (member == NULL || member->aim == STANDING_GONE)
+		return refuse(why, SYNOD_NO_MEMBER,
+		              "the ensemble has no member with this name: run `synod member add`");
+	if (member->has_disk_id && !PLANTED(REJOIN_NOT_IDEMPOTENT) &&
+	    memcmp(member->disk_id, operation->disk.bytes, DISK_ID_SIZE) == 0)
+		return member->standing != STANDING_VOTER ? SYNOD_OK
+		                                          : refuse(why, SYNOD_WRONG_DISK,
+		                                                   "this data directory is an old "
+		                                                   "copy of a voter's: empty it");
+	/* A delayed request must not displace a member that has joined since. */
+	if (member->id != operation->member_id)
+		return refuse(why, SYNOD_CHANGING, "the member with this name has just changed");
+	if (!is_only_invited(member)) {
+		int error = check_succession(configuration, member, why);
+
+		if (error != SYNOD_OK)
+			return error;
+		member = add_successor(configuration, member);
 	}
 	member->has_disk_id = true;
 	memcpy(member->disk_id, operation->disk.bytes, DISK_ID_SIZE);

@@ -97,11 +97,13 @@ configuration_run(struct namespace *namespace, const struct command *command, st
 		error = configuration_add(&changed, &operation, &id, &why);
 	else if (error == SYNOD_OK && command->op == OP_MEMBER_CHANGE)
 		error = configuration_change(&changed, &operation, &why);
+	else if (error == SYNOD_OK && command->op == OP_REJOIN)
+		error = configuration_rejoin(&changed, &operation, &why);
 	else if (error == SYNOD_OK)
 		error = configuration_join(&changed, &operation, &why);
 	if (error != SYNOD_OK)
 		return answer_error(answer, error, why);
-	if (command->op == OP_JOIN)
+	if (command->op == OP_JOIN || command->op == OP_REJOIN)
 		answer_configuration(answer->result, &changed);
 	else
 		pack_array(answer->result, command->op == OP_MEMBER_ADD ? 1 : 0);

@@ -13,7 +13,7 @@ int configuration_found(struct namespace *namespace, const struct command *comma
                         struct answer *answer);
 /* Switch to the membership NEXT after a STOP.  Returns SYNOD_OK, or a fault. */
 int configuration_follow(struct namespace *namespace, struct slice next);
-/* Apply MEMBER_ADD, MEMBER_CHANGE or JOIN. */
+/* Apply MEMBER_ADD, MEMBER_CHANGE, JOIN or REJOIN. */
 int configuration_run(struct namespace *namespace, const struct command *command,
                       struct answer *answer);
 

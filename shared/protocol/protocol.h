@@ -229,6 +229,7 @@ struct operation {
 
 	/* Members. */
 	struct slice member;   /* a member's name; absent: any */
+	uint64_t member_id;    /* that MEMBER is expected to have */
 	struct slice address;  /* where its peers reach it */
 	struct slice replaced; /* the name of the voter in whose place it is to come */
 	struct slice disk;     /* the id of the disk that it joins with */

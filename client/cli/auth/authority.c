@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "client/cli/auth/issued.h"
+#include "client/cli/auth/rejoin_config.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
 #include "shared/base/array.h"
@@ -509,6 +510,8 @@ write_member(const char *directory, const struct place_of_member *member, const 
 
 	if (code == 0)
 		code = authority_copy_file(clients, copy);
+	if (code == 0)
+		code = rejoin_config_append(directory, &text);
 	if (code == 0)
 		code = authority_write_file(file, text, strlen(text));
 	free(clients);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/cli/auth/authority.h"
+#include "client/cli/auth/rejoin_config.h"
 #include "client/cli/auth/unit_config.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
@@ -15,6 +16,7 @@ struct founding {
 	unsigned count;
 	char *peers, *endpoints;
 	bool is_for_systemd;
+	bool rejoins;
 };
 
 static char *
@@ -40,6 +42,8 @@ write_all(const struct founding *founding, const char *directory, unsigned days)
 {
 	int code = authority_found(directory);
 
+	if (code == 0 && founding->rejoins)
+		code = rejoin_config_enable(directory, founding->endpoints);
 	for (unsigned i = 0; i < founding->count && code == 0; i++)
 		code = authority_add_member(directory, &founding->members[i], founding->peers,
 		                            days);
@@ -116,7 +120,8 @@ command_init(struct cli *cli)
 	const char *members = cli->options.text[OPTION_MEMBER];
 	unsigned days = cli->options.given[OPTION_DAYS] ? (unsigned)cli->options.number[OPTION_DAYS]
 	                                                : AUTHORITY_DAYS;
-	struct founding founding = {.is_for_systemd = cli->options.given[OPTION_SYSTEMD]};
+	struct founding founding = {.is_for_systemd = cli->options.given[OPTION_SYSTEMD],
+	                            .rejoins = cli->options.given[OPTION_REJOIN]};
 	char *directory;
 	int code;
 

@@ -91,12 +91,21 @@ readyz_get(struct exchange *exchange)
 	struct synod_write_options options = {.call = {.done = on_committed,
 	                                               .context = exchange,
 	                                               .timeout_ms = READY_TIMEOUT_MS}};
+	const struct readiness *readiness = exchange->user->client.options.readiness;
 	enum readiness_state state = readiness_of(exchange->user);
 	int error = SYNOD_NO_MEMORY;
 
 	/* The write alone would not show this: other members may commit it. */
 	if (state != READINESS_OK) {
 		respond_not_ready(exchange, state);
+		return;
+	}
+	/* A rolling restart must not stop the next voter yet. */
+	if (readiness != NULL && atomic_load(&readiness->awaits_vote)) {
+		exchange_answer(
+			exchange, 503, "text/plain; charset=utf-8",
+			slice_of("[+] process\n[-] vote: the member is still catching up as a "
+		                 "learner\nnot ready\n"));
 		return;
 	}
 	if (*first != NULL) {

@@ -138,6 +138,7 @@ is_noted(const struct member *member, const struct operation *operation)
 	case OP_MEMBER_ADD:
 	case OP_MEMBER_CHANGE:
 	case OP_JOIN:
+	case OP_REJOIN:
 	case OP_TRANSFER:
 	case OP_REVISION_RAISE:
 	case OP_SESSION_RESUME:

@@ -359,6 +359,7 @@ relies_on_local_state(const struct member *member, const struct request *request
 {
 	switch (request->op) {
 	case OP_BACKUP:
+	case OP_REJOIN:
 	case OP_SESSIONS: return true;
 	case OP_SESSION_OPEN: /* the session would not be tied to the certificate */
 		return member->level < 2;

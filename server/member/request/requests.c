@@ -17,6 +17,7 @@
 #include "server/member/request/origin.h"
 #include "server/member/request/pending.h"
 #include "server/member/request/reads.h"
+#include "server/member/request/rejoins.h"
 #include "server/member/request/slow.h"
 #include "server/member/request/turns.h"
 #include "server/member/request/watch_shares.h"
@@ -190,6 +191,8 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 				  "their versions; a permanently failed member can be replaced");
 		return;
 	}
+	if (request->op == OP_REJOIN && !rejoins_admit(member, pending, request))
+		return;
 	if (pending->origin != 0) {
 		carry_out_forwarded(member, pending, request);
 		return;
@@ -494,6 +497,10 @@ on_request(void *owner, struct client *client, const struct request *arrived)
 	if (client->is_logging_in) {
 		clients_answer_error(client, request.xid, SYNOD_RETRY,
 		                     "a LOGIN is in progress: wait for its response");
+		return;
+	}
+	if (request.op == OP_PRESENCE) { /* founding depends on it, so nothing may defer it */
+		rejoins_answer_presence(member, client, &request);
 		return;
 	}
 	deferral = logins_defer(member, client, &request);

@@ -55,35 +55,6 @@ refuse_to_restore(const struct member_options *options, char *why)
 	return SYNOD_BAD_ARGUMENT;
 }
 
-/* Take the place that an existing ensemble has reserved for this member. */
-static int
-join_ensemble(struct member *member, char *why)
-{
-	const struct member_options *options = &member->options;
-	struct identity *identity = &member->identity;
-	struct configuration configuration;
-	const struct configured *self;
-	int error =
-		joining_disk_id(options->disk, options->data, options->clock, identity->disk_id);
-
-	if (error) {
-		snprintf(why, MEMBER_WHY_SIZE, "%s: cannot write to the directory (%s)",
-		         options->data, options->disk->ops->why(options->disk));
-		return error;
-	}
-	error = options->join(options->join_context, identity->disk_id, &configuration, why);
-	if (error)
-		return error;
-	self = configuration_named(&configuration, slice_of(options->name));
-	CHECK(self != NULL);
-	identity->self = self->id;
-	memcpy(identity->cluster_id, configuration.cluster_id, CLUSTER_ID_SIZE);
-	identity_follow(identity, &configuration);
-	log_info("joined the ensemble as a learner: id=%lu epoch=%lu", (unsigned long)self->id,
-	         (unsigned long)configuration.epoch);
-	return SYNOD_OK;
-}
-
 /* Become one of the configured initial members, with a new random disk id. */
 static int
 found_ensemble(struct member *member, char *why)
@@ -103,13 +74,46 @@ found_ensemble(struct member *member, char *why)
 	return founding_identity(options, &fresh, &member->identity, why);
 }
 
+/* Take the place that an existing ensemble has reserved for this member. */
+static int
+join_ensemble(struct member *member, char *why)
+{
+	const struct member_options *options = &member->options;
+	struct identity *identity = &member->identity;
+	struct configuration configuration;
+	const struct configured *self;
+	int error =
+		joining_disk_id(options->disk, options->data, options->clock, identity->disk_id);
+
+	if (error) {
+		snprintf(why, MEMBER_WHY_SIZE, "%s: cannot write to the directory (%s)",
+		         options->data, options->disk->ops->why(options->disk));
+		return error;
+	}
+	error = (options->join ? options->join : options->rejoin)(
+		options->join_context, identity->disk_id, &configuration, why);
+	if (error)
+		return error;
+	if (configuration.version == 0)
+		return found_ensemble(member, why);
+	self = configuration_named(&configuration, slice_of(options->name));
+	CHECK(self != NULL);
+	identity->self = self->id;
+	memcpy(identity->cluster_id, configuration.cluster_id, CLUSTER_ID_SIZE);
+	identity_follow(identity, &configuration);
+	log_info("joined the ensemble as a learner: id=%lu epoch=%lu", (unsigned long)self->id,
+	         (unsigned long)configuration.epoch);
+	return SYNOD_OK;
+}
+
 static int
 format(struct member *member, struct opened *opened, char *why)
 {
 	const struct member_options *options = &member->options;
+	bool joins = options->join || (options->rejoin && !options->restore);
 	int error;
 
-	error = options->join ? SYNOD_OK : found_ensemble(member, why);
+	error = joins ? SYNOD_OK : found_ensemble(member, why);
 	if (!error)
 		error = check_is_new(options->disk, options->data, why);
 	if (error == SYNOD_CORRUPT && options->restore)
@@ -124,7 +128,7 @@ format(struct member *member, struct opened *opened, char *why)
 		         options->data, options->disk->ops->why(options->disk));
 		return error;
 	}
-	if (options->join)
+	if (joins)
 		error = join_ensemble(member, why);
 	else if (options->restore)
 		error = restoring_prepare(member, why);

@@ -26,7 +26,7 @@ enum {
 };
 
 struct asking {
-	struct question question;
+	struct question *question;
 	struct clock *clock;
 	struct actor_item ask_item;
 	struct actor_item late_item;
@@ -49,9 +49,9 @@ on_item(void *owner, struct actor_item *item)
 	if (connection_is_item(item))
 		connection_on_item(item, clock_now_ms(asking->clock));
 	else if (item->kind == ITEM_ASK)
-		question_ask(&asking->question, ANSWER_MS, clock_now_ms(asking->clock));
+		question_ask(asking->question, ANSWER_MS, clock_now_ms(asking->clock));
 	else
-		question_settle(&asking->question, SYNOD_TIMEOUT, error_text(SYNOD_TIMEOUT));
+		question_settle(asking->question, SYNOD_TIMEOUT, error_text(SYNOD_TIMEOUT));
 }
 
 static void
@@ -62,28 +62,30 @@ pause_ms(unsigned ms)
 	nanosleep(&pause, NULL);
 }
 
-/* Put the question, and wait until its connection is gone. */
-static void
-ask(struct asking *asking)
+void
+joining_put(struct question *question, struct clock *clock)
 {
 	static const struct actor_handler handler = {on_item, NULL};
-	struct actor *actor = actor_new("joining", ACTOR_STRAND, &handler, asking);
-	uint64_t late_ms = clock_now_ms(asking->clock) + ANSWER_MS;
+	struct asking asking = {.question = question, .clock = clock};
+	uint64_t late_ms = clock_now_ms(clock) + ANSWER_MS;
 	bool is_late = false;
 
-	CHECK(actor != NULL);
-	asking->question.actor = actor;
-	asking->ask_item.kind = ITEM_ASK;
-	asking->late_item.kind = ITEM_LATE;
-	actor_post(actor, &asking->ask_item);
-	while (!atomic_load(&asking->is_over)) {
-		if (!is_late && clock_now_ms(asking->clock) >= late_ms) {
+	question->actor = actor_new("joining", ACTOR_STRAND, &handler, &asking);
+	CHECK(question->actor != NULL);
+	question->on_end = on_end;
+	question->context = &asking;
+	asking.ask_item.kind = ITEM_ASK;
+	asking.late_item.kind = ITEM_LATE;
+	actor_post(question->actor, &asking.ask_item);
+	while (!atomic_load(&asking.is_over)) {
+		if (!is_late && clock_now_ms(clock) >= late_ms) {
 			is_late = true;
-			actor_post(actor, &asking->late_item);
+			actor_post(question->actor, &asking.late_item);
 		}
 		pause_ms(LOOK_MS);
 	}
-	actor_free(actor);
+	actor_free(question->actor);
+	question->context = NULL;
 }
 
 /* ---- all members, in turn ---- */
@@ -151,34 +153,30 @@ is_admitted(struct configuration *configuration, const char *name)
 static int
 ask_one(struct round *round, unsigned index)
 {
-	struct asking asking = {
-		.clock = round->joining->clock,
-		.question = {.transport = round->joining->transport,
-	                     .address = endpoints_at(&round->endpoints, index),
-	                     .hello = buffer_slice(&round->hello),
-	                     .op = OP_JOIN,
-	                     .body = buffer_slice(&round->body),
-	                     .on_end = on_end},
+	struct question question = {
+		.transport = round->joining->transport,
+		.address = endpoints_at(&round->endpoints, index),
+		.hello = buffer_slice(&round->hello),
+		.op = OP_JOIN,
+		.body = buffer_slice(&round->body),
 	};
 	int error;
 
-	asking.question.context = &asking;
-	ask(&asking);
-	error = asking.question.error;
+	joining_put(&question, round->joining->clock);
+	error = question.error;
 	if (error == SYNOD_OK)
-		error = configuration_decode(asking.question.result, round->configuration);
+		error = configuration_decode(question.result, round->configuration);
 	else
 		snprintf(round->texts[index], sizeof round->texts[index], "%.127s",
-		         asking.question.text[0] ? asking.question.text : error_text(error));
+		         question.text[0] ? question.text : error_text(error));
 	if (error == SYNOD_OK && !is_admitted(round->configuration, round->joining->name)) {
 		error = SYNOD_RETRY;
 		snprintf(round->texts[index], sizeof round->texts[index],
 		         "the join is registered and is waiting for a majority of the voters");
 	}
 	round->asked = index + 1;
-	round->problems[index] =
-		(struct endpoint_problem){asking.question.address, round->texts[index]};
-	question_fini(&asking.question);
+	round->problems[index] = (struct endpoint_problem){question.address, round->texts[index]};
+	question_fini(&question);
 	return error;
 }
 

@@ -37,6 +37,11 @@ struct joining {
 int joining_ask(const struct joining *joining, const uint8_t disk_id[DISK_ID_SIZE],
                 struct configuration *configuration, char *why);
 
+struct question;
+
+/* Ask QUESTION, which needs no actor or handler, and block until it is settled. */
+void joining_put(struct question *question, struct clock *clock);
+
 /* The id in DATA/joining, made if there is none.  SYNOD_OK, NO_SPACE or IO. */
 int joining_disk_id(struct disk *disk, const char *data, struct clock *clock,
                     uint8_t disk_id[DISK_ID_SIZE]);

@@ -12,6 +12,7 @@
 #include "server/member/startup/identity.h"
 #include "server/member/startup/joining.h"
 #include "server/member/startup/journal.h"
+#include "server/member/startup/rejoining.h"
 #include "server/member/state.h"
 #include "server/storage/database/damage.h"
 #include "shared/base/error.h"
@@ -171,6 +172,8 @@ startup_open(struct member *member, struct opened *opened, char *why)
 		member->has_others = changes_has_others(member, PART_LEARNER);
 	if (!error)
 		error = joining_forget(disk, options->data);
+	if (!error)
+		error = rejoining_forget(options);
 	if (!error)
 		error = restoring_resume(member, why);
 	if (!error)

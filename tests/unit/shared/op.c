@@ -98,7 +98,7 @@ print_result(FILE *out, unsigned op)
 {
 	if (op == OP_STATUS)
 		fputs(" [see below](#members-and-status) |\n", out);
-	else if (op == OP_JOIN)
+	else if (op_row(op)->result == RESULT_CONFIGURATION)
 		fputs(" internal |\n", out);
 	else
 		fprintf(out, " `%s` |\n", forms[op_row(op)->result]);
