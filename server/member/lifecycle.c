@@ -8,6 +8,7 @@
 
 #include "server/auth/access_setup.h"
 #include "server/base/log.h"
+#include "server/member/addresses.h"
 #include "server/member/changes.h"
 #include "server/member/checkpoints.h"
 #include "server/member/feed.h"
@@ -52,7 +53,6 @@ start_network(struct member *member, char *why)
 		.actor = member->actor,
 		.identity = &member->identity,
 		.pledge = pledges_of(member, member_index(member, member->identity.self)),
-		.listen_address = options->listen,
 		.software = member->software,
 		.silence_ms = options->link_silence_ms,
 		.clock = options->clock,
@@ -79,9 +79,7 @@ start_network(struct member *member, char *why)
 	};
 	int error;
 
-	if (!links.listen_address)
-		links.listen_address = member_find(member, member->identity.self)->address;
-	error = links_new(&links, member->now_ms, &member->links, why);
+	error = addresses_open_links(member, &links, why);
 	if (error)
 		return error;
 	error = clients_new(&clients, member->now_ms, &member->clients, why);
@@ -94,7 +92,8 @@ start_network(struct member *member, char *why)
 		         sizeof member->membership.client_addresses[self], "%s",
 		         options->advertise ? options->advertise
 		                            : clients_address(member->clients));
-		bootstrap_listen(member);
+		if (addresses_own(member) == member->identity.members[self].address)
+			bootstrap_listen(member);
 	}
 	return error;
 }
@@ -316,6 +315,7 @@ release_parts(struct member *member)
 	changes_free(member);
 	snapshots_free(member);
 	links_free(member->links);
+	free(member->addresses);
 	clients_free(member->clients);
 	executor_free(member->executor);
 	recorder_free(member->recorder);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "server/base/log.h"
+#include "server/member/addresses.h"
 #include "server/member/changes.h"
 #include "server/member/checkpoints.h"
 #include "server/member/feed.h"
@@ -387,6 +388,7 @@ housekeep(struct member *member)
 	levels_tick(member);
 	log_access_mode(member);
 	changes_tick(member);
+	addresses_tick(member);
 	snapshots_tick(member);
 	report_stalls(member);
 	watchdog_tick(member);

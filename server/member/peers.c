@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "server/base/log.h"
+#include "server/member/addresses.h"
 #include "server/member/changes.h"
 #include "server/member/checkpoints.h"
 #include "server/member/levels.h"
@@ -216,7 +217,8 @@ propose_facts(struct member *member)
 		};
 
 		if (!known->has_disk_id || !address[0] || known->part == PART_OUTSIDER ||
-		    (row && strcmp(row->client_address, address) == 0))
+		    (row && strcmp(row->client_address, address) == 0 &&
+		     strcmp(row->peer_address, known->address) == 0))
 			continue;
 		proposals_add_command(member, &command);
 		if (!row && member->leadership.scan->member_count < MEMBERS_MAX)
@@ -224,6 +226,7 @@ propose_facts(struct member *member)
 			               ->members[member->leadership.scan->member_count++];
 		if (row) {
 			row->id = known->id;
+			memcpy(row->peer_address, known->address, sizeof row->peer_address);
 			snprintf(row->client_address, sizeof row->client_address, "%s", address);
 		}
 	}
@@ -246,11 +249,12 @@ send_facts(struct member *member, uint64_t peer)
 	unsigned self = member_index(member, member->identity.self);
 
 	buffer_clear(&member->scratch);
-	pack_array(&member->scratch, 3 + SITES_FACT_COUNT);
+	pack_array(&member->scratch, 3 + SITES_FACT_COUNT + ADDRESSES_FACT_COUNT);
 	pack_string(&member->scratch, slice_of(member->membership.client_addresses[self]));
-	pack_string(&member->scratch, slice_of(member->identity.members[self].address));
+	pack_string(&member->scratch, slice_of(addresses_own(member)));
 	pack_bool(&member->scratch, watchdog_blocked_ms(member) > 0);
 	sites_encode_facts(member, &member->scratch);
+	addresses_encode_facts(member, peer, &member->scratch);
 	links_send(member->links, peer, FRAME_FACTS, buffer_slice(&member->scratch));
 }
 
@@ -321,6 +325,7 @@ on_facts(struct member *member, uint64_t from, struct slice body)
 	struct cursor cursor;
 	struct fields fields;
 	struct slice text, peer_address;
+	bool needs_answer;
 
 	cursor_init(&cursor, body);
 	fields = fields_enter(&cursor, 1);
@@ -332,6 +337,9 @@ on_facts(struct member *member, uint64_t from, struct slice body)
 		return SYNOD_BAD_MESSAGE;
 	if (peer_address.size > 0)
 		memcpy(facts.address, peer_address.bytes, peer_address.size);
+	if (!addresses_decode_facts(&fields, &facts))
+		return SYNOD_BAD_MESSAGE;
+	needs_answer = addresses_on_facts(member, from, &facts);
 	if (strcmp(facts.site, sites_of(member, from)) != 0)
 		member->membership.version++;
 	member->membership.peer_facts[member_index(member, from)] = facts;
@@ -340,6 +348,8 @@ on_facts(struct member *member, uint64_t from, struct slice body)
 		member->membership.version++;
 	memcpy(address, text.bytes, text.size);
 	address[text.size] = '\0';
+	if (needs_answer)
+		send_facts(member, from);
 	propose_facts(member);
 	return SYNOD_OK;
 }

@@ -23,6 +23,7 @@
 #include <string.h>
 
 #include "server/base/log.h"
+#include "server/member/addresses.h"
 #include "server/member/changes.h"
 #include "server/member/levels.h"
 #include "server/member/request/about.h"
@@ -267,8 +268,9 @@ begin(struct member *member, unsigned index)
 {
 	struct snapshots *snapshots = member->snapshots;
 	const struct member_identity *sender = &member->identity.members[index];
-	struct identity identity = member->identity;
+	struct identity identity;
 
+	address_book_trusted(addresses_book(member), &member->identity, &identity);
 	snprintf(identity.members[index].address, sizeof identity.members[index].address, "%s",
 	         address_of(member, index));
 	snapshots->from = index;

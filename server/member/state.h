@@ -88,6 +88,11 @@ struct member_membership {
 		char address[MEMBER_ADDRESS_MAX + 1]; /* for members; empty: not reported */
 		char site[MEMBER_NAME_MAX + 1];       /* kept while the link is down */
 		struct site_report report;
+		struct peer_move {
+			char from[MEMBER_ADDRESS_MAX + 1]; /* to ADDRESS; empty: it is not moving */
+			bool is_certified;   /* its certificate is valid for ADDRESS */
+			bool certifies_ours; /* it says the same of this member's move */
+		} move;
 	} peer_facts[MEMBERS_MAX]; /* reported on the current link */
 	uint64_t version; /* starts at 1, and grows when the list that clients see changes */
 	struct site_report report; /* this member's own, as last sent */
@@ -191,6 +196,7 @@ struct member {
 	struct expiry *expiry;
 	struct feed *feed;
 	struct changes *changes;
+	struct addresses *addresses;
 	struct snapshots *snapshots;
 	struct pledges *pledges;
 	struct levels *levels;

@@ -53,12 +53,14 @@ enum command_type {
  *   RECORD_CONFIGURATION  disk_id: who belongs to the ensemble, see configuration.h.  As a
  *                    command the first one only, from feature level 1 on
  *   RECORD_REVISION_OFFSET  see revision.h.  It is never a command
+ *   RECORD_ADDRESSES  see readdress.h.  It is only a command
  */
 #define RECORD_LEVEL           (UINT64_C(1) << 32)
 #define RECORD_ENSEMBLE        (RECORD_LEVEL + 1)
 #define RECORD_RESTORED        (RECORD_LEVEL + 2)
 #define RECORD_CONFIGURATION   (RECORD_LEVEL + 3)
 #define RECORD_REVISION_OFFSET (RECORD_LEVEL + 8)
+#define RECORD_ADDRESSES       (RECORD_LEVEL + 16)
 
 /* A ballot, without depending on server/paxos. */
 struct command_ballot {

@@ -6,6 +6,7 @@
 #include "server/namespace/level.h"
 #include "server/namespace/member.h"
 #include "server/namespace/op/operation.h"
+#include "server/namespace/readdress.h"
 #include "server/namespace/revision.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
@@ -126,6 +127,8 @@ member_record(struct namespace *namespace, const struct command *command, struct
 
 	if (command->member == RECORD_CONFIGURATION && namespace->level > 0)
 		return configuration_found(namespace, command, answer);
+	if (command->member == RECORD_ADDRESSES && namespace->level >= 2)
+		return readdress_apply(namespace, command, answer);
 	if (!is_recordable(command))
 		return answer_error(answer, SYNOD_BAD_ARGUMENT,
 		                    "a field of the member record is too long");

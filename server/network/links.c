@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "server/base/log.h"
+#include "server/network/address_book.h"
 #include "server/network/greeting.h"
 #include "server/network/listening.h"
 #include "shared/base/check.h"
@@ -59,6 +60,11 @@ struct link {
 	member_id occupant; /* another member that answered at its address; 0: none has */
 	bool wants_probe;
 	uint64_t probe_ms; /* not before */
+
+	char dialled[MEMBER_ADDRESS_MAX + 1];  /* last; empty: none since the link was last up */
+	char occupied[MEMBER_ADDRESS_MAX + 1]; /* where OCCUPANT answered */
+	uint64_t fallback_ms;                  /* no less likely address is dialled before */
+	unsigned fallback_count;
 };
 
 struct links {
@@ -310,8 +316,8 @@ confirm(struct peer *peer)
 	if (member == NULL || up_peer(links, peer->member) != peer)
 		return true;
 	peer->is_provisional = false;
-	if (greeting_prove_member(peer->connection, links->options.identity, member, why) ==
-	    SYNOD_OK)
+	if (address_book_prove(links->options.book, peer->connection, links->options.identity,
+	                       member, why) == SYNOD_OK)
 		return true;
 	links_refuse(links, peer->member, SYNOD_UNTRUSTED, why);
 	return false;
@@ -339,6 +345,8 @@ link_up(struct links *links, struct link *link, struct peer *peer)
 	}
 	link->current = peer;
 	link->wants_probe = false;
+	if (link->dialling == NULL)
+		link->dialled[0] = '\0';
 	if (link->dialling != NULL)
 		link->dialling->is_probe = false;
 	if (peer->is_dialled)
@@ -364,8 +372,10 @@ check_purpose(struct peer *peer, const struct hello *hello, char *why)
 			greeting_member(links->options.identity, hello->member_id);
 		struct link *link = find_link(links, peer->member);
 
-		if (link != NULL)
+		if (link != NULL) {
 			link->occupant = hello->member_id;
+			memcpy(link->occupied, link->dialled, sizeof link->occupied);
+		}
 		snprintf(why, GREETING_WHY_MAX, "found member '%s' at the address of member '%s'",
 		         found != NULL ? found->name : "?", wanted != NULL ? wanted->name : "?");
 		return SYNOD_WRONG_MEMBER;
@@ -386,6 +396,20 @@ give_away(struct peer *peer, member_id member)
 	links->options.handler->on_copier(links->options.owner, member, connection);
 }
 
+static int
+prove(const struct peer *peer, const struct hello *hello, char *why)
+{
+	const struct links_options *options = &peer->links->options;
+	const struct member_identity *member = greeting_member(options->identity, hello->member_id);
+	struct identity trusted;
+
+	if (member != NULL)
+		return address_book_prove(options->book, peer->connection, options->identity,
+		                          member, why);
+	address_book_trusted(options->book, options->identity, &trusted);
+	return greeting_prove(peer->connection, &trusted, hello, why);
+}
+
 static void
 on_hello(struct peer *peer, const struct frame *frame)
 {
@@ -398,7 +422,7 @@ on_hello(struct peer *peer, const struct frame *frame)
 	if (error == SYNOD_WRONG_CLUSTER && links->options.handler->on_foreign_hello != NULL)
 		links->options.handler->on_foreign_hello(links->options.owner, &hello);
 	if (error == SYNOD_OK)
-		error = greeting_prove(peer->connection, links->options.identity, &hello, why);
+		error = prove(peer, &hello, why);
 	if (error == SYNOD_OK)
 		error = check_purpose(peer, &hello, why);
 	if (error != SYNOD_OK) {
@@ -525,7 +549,7 @@ on_stream(void *owner, struct stream *stream, uint64_t now_ms)
 }
 
 static void
-dial(struct links *links, struct link *link, uint64_t now_ms)
+dial(struct links *links, struct link *link, const char *address, uint64_t now_ms)
 {
 	const struct member_identity *member =
 		greeting_member(links->options.identity, link->member);
@@ -539,12 +563,13 @@ dial(struct links *links, struct link *link, uint64_t now_ms)
 	if (link->wants_probe)
 		link->probe_ms = now_ms + BACKOFF_MIN_MS;
 	link->wants_probe = false;
-	error = connection_dial(links->options.transport, member->address,
-	                        links->options.silence_ms, links->options.actor, &peer_handler,
-	                        links, FRAME_PEER_MAX, now_ms, &peer->connection);
+	snprintf(link->dialled, sizeof link->dialled, "%s", address);
+	error = connection_dial(links->options.transport, address, links->options.silence_ms,
+	                        links->options.actor, &peer_handler, links, FRAME_PEER_MAX, now_ms,
+	                        &peer->connection);
 	if (error != SYNOD_OK) {
 		log_warning("cannot connect to member %s: %s address=%s", member->name,
-		            error_text(error), member->address);
+		            error_text(error), address);
 		peer_free(peer);
 		plan_dial(links, link);
 		return;
@@ -627,57 +652,92 @@ tick_stranger(struct peer *peer, uint64_t now_ms)
 	return UINT64_MAX;
 }
 
-/* Is the address of LINK's member, WANTED, probably that of OTHER now? */
+/* Is ADDRESS, at which LINK's member is looked for, probably that of OTHER now? */
 static bool
-has_taken_address(struct links *links, const struct link *link,
-                  const struct member_identity *wanted, const struct member_identity *other)
+has_taken_address(struct links *links, const struct link *link, const char *address,
+                  const struct member_identity *other)
 {
 	const struct link *other_link = find_link(links, other->id);
-	bool is_same = strcmp(other->address, wanted->address) == 0;
+	const char *candidates[ADDRESS_CANDIDATES_MAX];
+	bool is_same;
 
+	address_book_candidates(links->options.book, other, candidates);
+	is_same = strcmp(candidates[0], address) == 0;
 	if (other_link == NULL)
 		return is_same && other->id == links->options.identity->self;
 	if (other_link->current != NULL)
-		return is_same || link->occupant == other->id;
+		return is_same ||
+		       (link->occupant == other->id && strcmp(link->occupied, address) == 0);
 	/* A replacement has the higher id.  It is expected there until the old member answers. */
-	return is_same && other->id > wanted->id && other->part != PART_OUTSIDER &&
-	       other_link->occupant != wanted->id;
+	return is_same && other->id > link->member && other->part != PART_OUTSIDER &&
+	       other_link->occupant != link->member;
 }
 
 static bool
-is_address_taken(struct links *links, const struct link *link, const struct member_identity *wanted)
+is_address_taken(struct links *links, const struct link *link, const char *address)
 {
 	const struct identity *identity = links->options.identity;
 
 	for (unsigned i = 0; i < identity->member_count; i++)
-		if (identity->members[i].id != wanted->id &&
-		    has_taken_address(links, link, wanted, &identity->members[i]))
+		if (identity->members[i].id != link->member &&
+		    has_taken_address(links, link, address, &identity->members[i]))
 			return true;
 	return false;
 }
 
-/* Each pair has one that dials, and another one that does if that does not help.  Where members of
- * later epochs are, nobody knows here. */
+/* Where members of later epochs are, nobody knows here. */
 static bool
-is_dialler(struct links *links, const struct link *link, uint64_t now_ms)
+is_worth_dialling(struct links *links, const struct link *link, const char *address)
+{
+	return address[0] != '\0' && !is_address_taken(links, link, address);
+}
+
+/* Return the address for the next dial of LINK, or NULL. */
+static const char *
+choose_address(struct links *links, struct link *link, uint64_t now_ms)
 {
 	const struct member_identity *other =
 		greeting_member(links->options.identity, link->member);
+	const char *candidates[ADDRESS_CANDIDATES_MAX], *first, *fallback;
+	unsigned count;
 
-	if (other == NULL || other->address[0] == '\0' || is_address_taken(links, link, other))
-		return false;
+	if (other == NULL)
+		return NULL;
+	count = address_book_candidates(links->options.book, other, candidates);
+	first = is_worth_dialling(links, link, candidates[0]) ? candidates[0] : NULL;
+	if (count == 1 || link->wants_probe || now_ms < link->fallback_ms ||
+	    (first != NULL && link->dialled[0] == '\0'))
+		return first;
+	link->fallback_ms = now_ms + LINKS_FALLBACK_MS;
+	fallback = candidates[1 + link->fallback_count++ % (count - 1)];
+	return is_worth_dialling(links, link, fallback) ? fallback : first;
+}
+
+/* Each pair has one that dials, and another one that does if that does not help.  After an edit of
+ * addresses, perhaps only one of them knows where the other is. */
+static bool
+is_dialler(struct links *links, const struct link *link, uint64_t now_ms)
+{
+	const struct address_book *book = links->options.book;
+	bool is_eager = links->is_eager || (book != NULL && book->edit_count > 0);
+
 	return link->member < links->options.identity->self || link->wants_probe ||
-	       now_ms >= link->down_ms + (links->is_eager ? LINKS_EAGER_MS : LINKS_LONELY_MS);
+	       now_ms >= link->down_ms + (is_eager ? LINKS_EAGER_MS : LINKS_LONELY_MS);
 }
 
 static uint64_t
 tick_link(struct links *links, struct link *link, uint64_t now_ms)
 {
+	const char *address;
+
 	if (link->current != NULL || link->dialling != NULL || !is_dialler(links, link, now_ms))
 		return UINT64_MAX;
 	if (now_ms < link->dial_ms)
 		return link->dial_ms;
-	dial(links, link, now_ms);
+	address = choose_address(links, link, now_ms);
+	if (address == NULL)
+		return UINT64_MAX;
+	dial(links, link, address, now_ms);
 	return link->dialling == NULL ? link->dial_ms : UINT64_MAX;
 }
 
@@ -832,6 +892,13 @@ void
 links_set_eager(struct links *links, bool is_eager)
 {
 	links->is_eager = is_eager;
+}
+
+void
+links_on_addresses(struct links *links)
+{
+	for (unsigned i = 0; i < links->link_count; i++)
+		links->links[i].occupant = 0;
 }
 
 const char *

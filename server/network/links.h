@@ -12,6 +12,9 @@
  * silent for SILENCE (default 1,000 ms) is closed at both ends and dialled again.  A new connection
  * of a pair replaces the old one.
  *
+ * A member with several possible addresses (address_book.h) is dialled at the most likely one, and
+ * every LINKS_FALLBACK_MS at another one, so that an address that does not answer costs little.
+ *
  * A reset alone does not show that a process has ended, so the owner can ask for a probe: one dial
  * without back-off, whichever end usually dials.  A live member answers it, and the link is back.
  *
@@ -25,6 +28,7 @@
 #include "shared/base/clock.h"
 #include "shared/net/connection.h"
 
+struct address_book;
 struct links;
 
 struct links_handler {
@@ -50,15 +54,18 @@ struct links_handler {
 	void (*on_copier)(void *owner, uint64_t member, struct connection *connection);
 };
 
-#define LINKS_SILENCE_MS 1000
-#define LINKS_LONELY_MS  5000
-#define LINKS_EAGER_MS   1000
-#define LINKS_MEASURE_MS 1000
+#define LINKS_SILENCE_MS  1000
+#define LINKS_LONELY_MS   5000
+#define LINKS_EAGER_MS    1000
+#define LINKS_MEASURE_MS  1000
+
+#define LINKS_FALLBACK_MS 3000
 
 struct links_options {
 	struct transport *transport;
 	struct actor *actor;
 	const struct identity *identity; /* not copied; the member keeps it current */
+	const struct address_book *book; /* likewise; may be NULL */
 	/* What this member's disk holds, as greetings say it; not copied either.  NULL: unsaid. */
 	const struct durable_state *pledge;
 	const char *listen_address; /* this member's own address in the configuration, or another
@@ -119,6 +126,9 @@ int links_listen_also(struct links *links, const char *address);
 /* While IS_EAGER, dial every member after LINKS_EAGER_MS instead of LINKS_LONELY_MS: only the
  * dialling end learns that the other belongs to another ensemble. */
 void links_set_eager(struct links *links, bool is_eager);
+
+/* Call when the address book has changed. */
+void links_on_addresses(struct links *links);
 
 /* Dial, ping, close what is silent.  Returns the time of the next call, at most 50 ms ahead. */
 uint64_t links_tick(struct links *links, uint64_t now_ms);

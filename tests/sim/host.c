@@ -14,6 +14,7 @@
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 #include "tests/sim/changes.h"
+#include "tests/sim/check/check_addresses.h"
 #include "tests/sim/check/check_restore.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/moves.h"
@@ -715,6 +716,8 @@ fill_options(struct host *host, struct member_options *options)
 		options->join = changes_join;
 		options->join_context = host;
 	}
+	if (host->world->addresses != NULL)
+		check_addresses_configure(host->world->addresses, host, options);
 	options->heartbeat_ms = (unsigned)drawn->heartbeat_ms;
 	options->election_timeout_min_ms = (unsigned)drawn->election_ms;
 	options->election_timeout_max_ms = (unsigned)drawn->election_ms * 2;

@@ -8,6 +8,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/frame.h"
+#include "tests/sim/check/check_addresses.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/workload/living.h"
 #include "tests/sim/workload/zookeeper.h"
@@ -270,6 +271,10 @@ find(struct place *place, const char *address)
 	unsigned number = 0, port = 0;
 	struct host *host;
 
+	host = place->world->addresses ? check_addresses_host(place->world->addresses, address)
+	                               : NULL;
+	if (host != NULL)
+		return &host->place;
 	if (sscanf(address, "10.0.0.%u:%u", &number, &port) != 2 || number == 0)
 		return NULL;
 	host = place->world->hosts[number - 1];

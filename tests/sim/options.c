@@ -618,6 +618,16 @@ draw_sites(struct options *options, struct random *random)
 	options->f_wipe = options->f_rot = options->f_lose = options->f_misdirect = 0;
 }
 
+static void
+draw_renumbering(struct options *options, uint64_t seed)
+{
+	struct random random = random_for(seed, 4001);
+
+	options->renumber = options->members > 1 && options->living == 0 &&
+	                    options->wide == WIDE_NONE && options->drills == 0 &&
+	                    !options->put_back && random_below(&random, 4) == 0;
+}
+
 void
 options_draw(struct options *options, uint64_t seed)
 {
@@ -685,6 +695,7 @@ options_draw(struct options *options, uint64_t seed)
 	drills_draw(options, seed);
 	draw_moves(options, &move_random);
 	draw_sites(options, &site_random);
+	draw_renumbering(options, seed);
 	leave_a_leader(options);
 	fit_demand(options);
 	fit_bursts(options);

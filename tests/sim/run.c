@@ -12,6 +12,7 @@
 #include "shared/base/error.h"
 #include "tests/sim/backup_fetch.h"
 #include "tests/sim/changes.h"
+#include "tests/sim/check/check_addresses.h"
 #include "tests/sim/check/check_placement.h"
 #include "tests/sim/check/check_restore.h"
 #include "tests/sim/disk.h"
@@ -78,6 +79,7 @@ enum phase {
 	PHASE_CONVERGE,
 	PHASE_RESTORE,
 	PHASE_SITES,
+	PHASE_ADDRESSES,
 	PHASE_DONE,
 };
 
@@ -235,6 +237,7 @@ advance(struct run *run)
 		return world->options.wide == WIDE_LEADER_SITE
 		               ? !check_leader_site_advance(world, &run->scenario)
 		               : !check_window_advance(world, &run->scenario);
+	case PHASE_ADDRESSES: return !check_addresses_advance(world->addresses);
 	default: return false;
 	}
 }
@@ -293,6 +296,7 @@ empty(struct world *world)
 		host_free(world->hosts[i]);
 	backup_fetch_free(world->backup);
 	check_restore_free(world->restore);
+	free(world->addresses);
 	living_free(world->living);
 	put_back_free(world->put_back);
 	free(world->drills);
@@ -338,6 +342,19 @@ run_sites(struct run *run)
 	go(run);
 	run->world.is_over = true;
 	free(run->scenario);
+}
+
+/* The scenario has its own time limits. */
+static void
+change_addresses(struct run *run)
+{
+	run->world.addresses = check_addresses_begin(&run->world);
+	if (run->world.addresses == NULL)
+		return;
+	run->world.is_over = false;
+	enter(run, PHASE_ADDRESSES, 0);
+	go(run);
+	run->world.is_over = true;
 }
 
 static void
@@ -396,6 +413,8 @@ run_seed(uint64_t seed, const struct options *options, bool is_tracing, bool rep
 		restore_backup(run);
 	if (!world->has_failed && sites_has_scenario(world))
 		run_sites(run);
+	if (!world->has_failed && world->restore == NULL)
+		change_addresses(run);
 	if (world->has_failed && report)
 		tell(world);
 	memset(result, 0, sizeof *result);

@@ -61,13 +61,14 @@ struct world {
 	struct living *living;
 	struct zookeeper *zookeeper; /* NULL: the seed has no ZooKeeper clients */
 	struct put_back *put_back;
-	struct drills *drills;         /* NULL: the seed has none */
-	struct backup_fetch *backup;   /* NULL: the seed takes none */
-	struct check_restore *restore; /* not NULL once the first ensemble is gone */
-	unsigned other_faults;         /* injected so far, hung disks apart */
-	unsigned damaged_count;        /* disks that have lost what was synced */
-	unsigned wiped_count;          /* of these, all of it */
-	bool has_forgotten;            /* some of them so that nobody can know */
+	struct drills *drills;             /* NULL: the seed has none */
+	struct backup_fetch *backup;       /* NULL: the seed takes none */
+	struct check_restore *restore;     /* not NULL once the first ensemble is gone */
+	struct check_addresses *addresses; /* not NULL once the peer addresses change */
+	unsigned other_faults;             /* injected so far, hung disks apart */
+	unsigned damaged_count;            /* disks that have lost what was synced */
+	unsigned wiped_count;              /* of these, all of it */
+	bool has_forgotten;                /* some of them so that nobody can know */
 
 	/* Where to go when the process that runs is to vanish. */
 	sigjmp_buf escape;

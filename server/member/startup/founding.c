@@ -52,6 +52,15 @@ is_same_list(const struct identity *identity, const struct member_options *optio
 	return memcmp(in_force, configured, sizeof in_force) == 0;
 }
 
+static bool
+names_only_members(const struct identity *identity, const struct member_options *options)
+{
+	for (unsigned i = 0; i < options->peer_count; i++)
+		if (find_name(identity, options->peers[i].name) == NULL)
+			return false;
+	return true;
+}
+
 enum founding
 founding_judge(const struct identity *identity, const struct member_options *options, char *text)
 {
@@ -90,6 +99,16 @@ founding_judge(const struct identity *identity, const struct member_options *opt
 		         "startup: %s; previous peers: %s",
 		         configured, in_force);
 		return FOUNDING_CORRECTED;
+	}
+	if (names_only_members(identity, options)) {
+		snprintf(text, FOUNDING_TEXT_SIZE,
+		         "the configured peers differ from the membership: a member whose address "
+		         "has "
+		         "changed moves there when it starts with this list; if that is not "
+		         "intended, "
+		         "set peers to the current list; current: %s; configured: %s",
+		         in_force, configured);
+		return FOUNDING_SETTLED;
 	}
 	snprintf(text, FOUNDING_TEXT_SIZE,
 	         "the configured peers are ignored: this member already belongs to an ensemble, "

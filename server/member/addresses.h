@@ -1,0 +1,45 @@
+/*
+ * Peer addresses that the operator changes in the `peers` setting.
+ *
+ * An entry of `peers` is an edit if it differs from the agreed address and has not had its effect
+ * yet (server/storage/used_peers.h).  So an entry that `synod member move` has overtaken is none.
+ *
+ *   1. A member dials the others at their edited addresses (server/network/address_book.h).  If its
+ *      own entry is an edit, it listens there and announces the move in FACTS.
+ *   2. The leader records the announced moves (server/namespace/readdress.h).  A member's address
+ *      changes only at its own request, and only if its certificate is valid for the new one.
+ *   3. An edit ends when the agreed address becomes the same, or is changed to another one.
+ *
+ * Addresses never decide who a peer is; the ensemble, member and disk ids and the certificate do.
+ */
+#ifndef SERVER_MEMBER_ADDRESSES_H
+#define SERVER_MEMBER_ADDRESSES_H
+
+#include "server/network/address_book.h"
+#include "server/network/links.h"
+#include "shared/protocol/fields.h"
+
+#define ADDRESSES_FACT_COUNT 2
+
+struct member;
+struct peer_facts;
+
+/* Find the edits, and create member->links from OPTIONS at the address that follows from them.
+ * Results are those of links_new().  The caller frees member->addresses. */
+int addresses_open_links(struct member *member, struct links_options *options, char *why);
+
+const struct address_book *addresses_book(const struct member *member);
+/* Return the address at which the other members should reach this one. */
+const char *addresses_own(const struct member *member);
+
+/* Append the last ADDRESSES_FACT_COUNT fields of the FACTS for PEER to OUT. */
+void addresses_encode_facts(const struct member *member, uint64_t peer, struct buffer *out);
+/* Read these fields into FACTS, which has the peer address.  Returns false if they are malformed.
+ */
+bool addresses_decode_facts(struct fields *fields, struct peer_facts *facts);
+/* Call before FACTS replace those of PEER.  Returns true if PEER must be sent new FACTS. */
+bool addresses_on_facts(struct member *member, uint64_t peer, struct peer_facts *facts);
+
+void addresses_tick(struct member *member);
+
+#endif

@@ -1,0 +1,34 @@
+/*
+ * DATA/peers: for each name, the last entry of the `peers` setting that has had its effect.  It
+ * tells an entry that the operator has edited from one that the membership has overtaken.
+ *
+ *   offset size
+ *        0    8  magic "SYNODPRS"
+ *        8  496  31 pairs: XXH3-64 of the name and of the address; the newest first, then zeroes
+ *      504    8  XXH3-64 of bytes 0-503
+ *
+ * The file is one sector, written in place.  Safety does not depend on it.
+ */
+#ifndef SERVER_STORAGE_USED_PEERS_H
+#define SERVER_STORAGE_USED_PEERS_H
+
+#include "server/storage/disk.h"
+
+#define USED_PEERS_MAX 31
+
+struct used_peers {
+	struct used_peer {
+		uint64_t name, address;
+	} entries[USED_PEERS_MAX];
+};
+
+/* Return false, with USED empty, if the file is missing, unreadable or damaged. */
+bool used_peers_read(struct disk *disk, const char *directory, struct used_peers *used);
+/* The file is durable when this returns SYNOD_OK. */
+int used_peers_write(struct disk *disk, const char *directory, const struct used_peers *used);
+
+bool used_peers_has(const struct used_peers *used, const char *name, const char *address);
+/* Replace the entry for NAME or, if there is none, the oldest one. */
+void used_peers_add(struct used_peers *used, const char *name, const char *address);
+
+#endif
