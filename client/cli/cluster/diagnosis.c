@@ -84,7 +84,8 @@ judge_quorum(struct diagnosis *diagnosis, const struct verdict *verdict, int ref
 		    "no member can be reached");
 	else if (!verdict->has_quorum)
 		add(diagnosis, "ensemble", "quorum",
-		    "start the members that are down; if a majority is permanently lost, see "
+		    "start the members that are down, with the new addresses in peers if those "
+		    "have changed; if a majority is permanently lost, see "
 		    "--recover in synodd(8)",
 		    "%" PRIu64 " of %" PRIu64 " voters are active: writes cannot be accepted",
 		    verdict->taking_part, verdict->voters);

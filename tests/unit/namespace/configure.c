@@ -1,6 +1,7 @@
 /* The configuration in the state: recorded once, kept across restarts, changed by requests and by
  * STOP. */
 #include "server/namespace/level.h"
+#include "server/namespace/readdress.h"
 #include "tests/unit/namespace/batch.h"
 
 static const uint8_t secret[TOKEN_HASH_SIZE] = {5};
@@ -194,12 +195,64 @@ an_epoch_that_does_not_follow_stops_the_member(void **state)
 	fixture_close(&fixture);
 }
 
+/* Propose addresses for members a and b, as a leader that knows VERSION. */
+static int
+readdress(struct fixture *fixture, uint64_t version, const char *a, const char *b)
+{
+	struct configuration present = *namespace_configuration(fixture->namespace), next = present;
+	struct buffer packed = BUFFER_EMPTY;
+	struct command command = {
+		.type = COMMAND_MEMBER,
+		.member = RECORD_ADDRESSES,
+		.name = slice_of("addresses"),
+		.peer_address = slice_of(""),
+		.client_address = slice_of(""),
+	};
+	int error;
+
+	present.version = version;
+	strcpy(next.members[0].address, a);
+	strcpy(next.members[1].address, b);
+	readdress_encode(&packed, &present, &next);
+	command.disk_id = buffer_slice(&packed);
+	error = apply(fixture, &command);
+	buffer_fini(&packed);
+	return error;
+}
+
+static void
+addresses_change_together_or_not_at_all(void **state)
+{
+	const struct command level = level_command(2);
+	const struct configuration *configuration;
+	struct fixture fixture;
+
+	(void)state;
+	open_founded(&fixture);
+	assert_int_equal(add(&fixture), SYNOD_OK);
+	configuration = namespace_configuration(fixture.namespace);
+	readdress(&fixture, 2, "x:7401", "y:7401"); /* below level 2 */
+	assert_int_equal(apply(&fixture, &level), SYNOD_OK);
+	assert_int_equal(readdress(&fixture, 1, "x:7401", "y:7401"), SYNOD_BAD_ARGUMENT);
+	assert_int_equal(readdress(&fixture, 2, "x:7401", "no port"), SYNOD_BAD_ARGUMENT);
+	assert_int_equal(readdress(&fixture, 2, "b:7401", "b:7401"), SYNOD_IS_MEMBER);
+	assert_int_equal(configuration->version, 2);
+	assert_string_equal(configuration->members[0].address, "a:7401");
+
+	assert_int_equal(readdress(&fixture, 2, "b:7401", "a:7401"), SYNOD_OK);
+	assert_int_equal(configuration->version, 3);
+	assert_string_equal(configuration->members[0].address, "b:7401");
+	assert_string_equal(configuration->members[1].address, "a:7401");
+	fixture_close(&fixture);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_members_cannot_be_changed_before_everybody_knows_how),
 		cmocka_unit_test(the_founders_are_recorded_once),
+		cmocka_unit_test(addresses_change_together_or_not_at_all),
 		cmocka_unit_test(changes_are_kept_across_restarts_and_hashed),
 		cmocka_unit_test(whoever_joins_hears_who_is_there_but_no_token),
 		cmocka_unit_test(an_epoch_that_does_not_follow_stops_the_member),
