@@ -1511,6 +1511,10 @@ struct synod_member_details {
 	/* The current limit on writes that the member has proposed or forwarded and not answered.
 	 */
 	uint64_t write_window_bytes;
+	uint64_t level_supported; /* the highest feature level; 0 from members before 0.3.0 */
+	uint64_t level_held;      /* 1: an operator holds the feature level; see `synod upgrade` */
+	/* The members that are down or do not support level_supported, for people; empty: none. */
+	const char *level_blockers;
 };
 
 struct synod_member_status {

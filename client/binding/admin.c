@@ -45,10 +45,19 @@ static void
 put_status(struct buffer *out, const struct synod_member_status *status)
 {
 	const char *const texts[] = {
-		status->endpoint, status->name,          status->role,
-		status->leader,   status->ballot,        status->state_hash,
-		status->software, status->problem,       status->cluster_id,
-		status->outside,  status->details->site, status->details->leader_site,
+		status->endpoint,
+		status->name,
+		status->role,
+		status->leader,
+		status->ballot,
+		status->state_hash,
+		status->software,
+		status->problem,
+		status->cluster_id,
+		status->outside,
+		status->details->site,
+		status->details->leader_site,
+		status->details->level_blockers,
 	};
 	const uint64_t numbers[] = {
 		status->member_id,
@@ -76,6 +85,8 @@ put_status(struct buffer *out, const struct synod_member_status *status)
 		status->details->zookeeper_clients,
 		status->details->acl_nodes,
 		status->details->write_window_bytes,
+		status->details->level_supported,
+		status->details->level_held,
 		status->sync_p99_us,
 		status->uptime_ms,
 		status->details->blocked_ms,

@@ -6,6 +6,7 @@
 
 #include "client/base/credentials.h"
 #include "client/cli/cli.h"
+#include "client/cli/cluster/upgrade.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/progress.h"
@@ -120,10 +121,15 @@ fail_argument(const struct cli *cli, const char *subject, const char *why)
 	return code;
 }
 
-/* The generic hint for SYNOD_DENIED concerns access rules. */
+/* The generic hint for SYNOD_DENIED concerns access rules, and that for SYNOD_UNSUPPORTED old
+ * members. */
 static const char *
-hint_for(int error, const char *why)
+hint_for(const struct cli *cli, int error, const char *why)
 {
+	const char *held = error == SYNOD_UNSUPPORTED ? upgrade_hint(cli) : NULL;
+
+	if (held != NULL)
+		return held;
 	if (error == SYNOD_DENIED && strncmp(why, "the ACL ", 8) == 0)
 		return "set SYNOD_DIGEST to USER:PASSWORD of a digest that the node's ACL names, "
 		       "or "
@@ -162,7 +168,7 @@ cli_fail(const struct cli *cli, const char *subject, int error, const struct syn
 		fputs(": ", stderr);
 		escape_print(stderr, why, strlen(why), ESCAPE_LINE);
 	}
-	fprintf(stderr, " (%s)\n  %s", error_name(error), hint_for(error, why));
+	fprintf(stderr, " (%s)\n  %s", error_name(error), hint_for(cli, error, why));
 	if (error == SYNOD_WRONG_LOGIN && credentials_password_has_markup(cli_credentials(cli)))
 		fputs("; the password was sent with its quotes or # comment, because it is always "
 		      "taken literally",

@@ -209,6 +209,7 @@ _synod_argument()
 	"cert 1") if [[ ${arguments[0]} == rotate ]]; then _synod_words start switch finish cancel; else _synod_files; fi ;;
 	"completion 0") _synod_words bash zsh fish ;;
 	"member 0") _synod_words list transfer add replace remove promote demote move ;;
+	"upgrade 0") _synod_words status hold finalize release ;;
 	"user 0") _synod_words ls add passwd token tokens revoke remove ;;
 	"role 0") _synod_words ls add remove preset ;;
 	"role 1") [[ ${arguments[0]} != preset ]] || _synod_words service prometheus dns ;;

@@ -87,6 +87,8 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
             __synod_words bash zsh fish
         case 'member 0'
             __synod_words list transfer add replace remove promote demote move
+        case 'upgrade 0'
+            __synod_words status hold finalize release
         case 'user 0'
             __synod_words ls add passwd token tokens revoke remove
         case 'role 0'

@@ -55,6 +55,7 @@ struct progress_item {
 	uint64_t uptime_ms;
 	uint64_t next_due_ms; /* namespace_next_due_ms() */
 	unsigned level;       /* the feature level at `applied` */
+	bool is_level_held;   /* at `applied` */
 	bool is_restricted;   /* access control is enabled */
 	enum ensemble_naming naming;
 	uint8_t ensemble_id[CLUSTER_ID_SIZE];

@@ -137,6 +137,9 @@ status_encode(struct buffer *out, const struct status_half *half, struct namespa
 		.site = slice_of(half->site),
 		.leader_site = slice_of(settings_leader_site(namespace)),
 		.write_window_bytes = half->write_window_bytes,
+		.level_supported = LEVEL_NEWEST,
+		.level_held = settings_is_level_held(namespace),
+		.level_blockers = slice_of(half->level_blockers),
 	};
 
 	namespace_cache_use(namespace, &status.cache_lookups, &status.cache_hits);

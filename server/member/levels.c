@@ -12,6 +12,8 @@
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/base/planted.h"
+#include "shared/protocol/upgrade_hold.h"
 
 /* A proposal that came to nothing is made again after this long. */
 #define PROPOSE_AGAIN_MS 5000
@@ -19,6 +21,9 @@
 struct levels {
 	unsigned known[MEMBERS_MAX]; /* as identity.members */
 	uint64_t again_ms;
+	uint64_t hold_slot; /* of the last write proposed here that may have placed a hold */
+	bool has_hold;
+	bool is_readiness_logged; /* during this hold */
 };
 
 struct levels *
@@ -126,6 +131,71 @@ levels_on_naming(struct member *member, enum ensemble_naming naming, const uint8
 	identity->has_ensemble_id = true;
 }
 
+void
+levels_on_hold(struct member *member, bool has_hold)
+{
+	struct levels *levels = member->levels;
+
+	if (has_hold == levels->has_hold)
+		return;
+	levels->has_hold = has_hold;
+	levels->is_readiness_logged = false;
+	if (has_hold)
+		log_info("the feature level is held until `synod upgrade finalize`: level=%u",
+		         member->level);
+	else
+		log_info("the feature level is no longer held: level=%u", member->level);
+}
+
+/* An ensemble without an id was just restored by this version, and no earlier one can open its
+ * data.  A hold from the backup must not keep it at a level that it cannot roll back to. */
+bool
+levels_is_held(const struct member *member)
+{
+	if (PLANTED(HOLD_ENDS_AT_FAILOVER) && member->leadership.leader_changes > 1)
+		return false;
+	return member->levels->has_hold && member->identity.has_ensemble_id;
+}
+
+/* No raise may follow a hold in the log, so note a write that may place one.  The name in any other
+ * write only delays the raise until that write is applied. */
+static void
+note_hold_write(struct member *member, const struct request *request)
+{
+	if (member->level < LEVEL_NEWEST && member_leads(member) && request->body.size > 0 &&
+	    memmem(request->body.bytes, request->body.size, UPGRADE_HOLD_NAME,
+	           sizeof UPGRADE_HOLD_NAME - 1) != NULL)
+		member->levels->hold_slot = member->view.length + proposals_count(member) + 1;
+}
+
+/* A write that was refused or lost leaves hold_slot beyond the end of the log. */
+static bool
+is_hold_in_flight(const struct member *member)
+{
+	return member->highest_applied < member->levels->hold_slot &&
+	       member->highest_applied < member->view.length + proposals_count(member) &&
+	       !PLANTED(RAISE_OVERTAKES_HOLD);
+}
+
+void
+levels_name_blockers(const struct member *member, char *text, size_t size)
+{
+	size_t used = 0;
+
+	text[0] = '\0';
+	for (unsigned i = 0; i < member->identity.member_count && used < size; i++) {
+		const struct member_identity *other = &member->identity.members[i];
+		bool is_linked = links_is_up(member->links, other->id);
+
+		if (other->id == member->identity.self || other->part == PART_OUTSIDER ||
+		    (is_linked && levels_of(member, i) >= LEVEL_NEWEST))
+			continue;
+		used += (size_t)snprintf(text + used, size - used, "%s%s is %s",
+		                         used > 0 ? ", " : "", other->name,
+		                         is_linked ? "too old" : "down");
+	}
+}
+
 /*
  * Is every voter linked, and knows LEVEL?  What one said on an earlier link does not
  * count: it may come back as an older version.  Without ARE_ALL_AWAITED those that are
@@ -151,11 +221,21 @@ everybody_knows(const struct member *member, unsigned level, bool are_all_awaite
 static unsigned
 common_level(const struct member *member, bool are_all_awaited)
 {
-	unsigned level = LEVEL_NEWEST;
+	unsigned level =
+		member->options.level_limit > 0 ? member->options.level_limit : LEVEL_NEWEST;
 
 	while (level > 0 && !everybody_knows(member, level, are_all_awaited))
 		level--;
 	return level;
+}
+
+/* Return the level that the ensemble is to reach now. */
+static unsigned
+next_level(const struct member *member)
+{
+	/* In a new ensemble no member can have an older state, so absent ones are not awaited. */
+	return levels_is_held(member) ? member->level
+	                              : common_level(member, member->identity.has_ensemble_id);
 }
 
 /* An id of its own, so that no other ensemble with the same peers is taken for this one. */
@@ -217,8 +297,7 @@ gives_up_who_is_away(const struct member *member, const struct request *request)
 static bool
 is_level_rising(const struct member *member)
 {
-	return member->now_ms < member->levels->again_ms ||
-	       common_level(member, member->identity.has_ensemble_id) > 0;
+	return member->now_ms < member->levels->again_ms || next_level(member) > 0;
 }
 
 /* A level below NEEDED may only mean that this member has not applied the log yet, as while it
@@ -239,8 +318,7 @@ check_below_level_2(const struct member *member)
 {
 	if (!member_leads(member))
 		return check_at_follower(member, 2);
-	return common_level(member, member->identity.has_ensemble_id) >= 2 ? SYNOD_RETRY
-	                                                                   : SYNOD_UNSUPPORTED;
+	return next_level(member) >= 2 ? SYNOD_RETRY : SYNOD_UNSUPPORTED;
 }
 
 /* Is REQUEST a write that level 0 refuses because of its path or arguments? */
@@ -275,6 +353,7 @@ levels_check(struct member *member, const struct request *request)
 {
 	bool needs_level = (op_row(request->op)->traits & OP_OF_LEVEL_1) != 0;
 
+	note_hold_write(member, request);
 	if ((op_row(request->op)->traits & OP_OF_LEVEL_2) != 0 && member->level < 2)
 		return check_below_level_2(member);
 	/* A new ensemble is about to reach level 2: do not refuse what it will accept then. */
@@ -291,11 +370,44 @@ levels_check(struct member *member, const struct request *request)
 		return SYNOD_RETRY;
 	if (!needs_level)
 		return SYNOD_OK;
-	if (!gives_up_who_is_away(member, request) || !everybody_knows(member, 1, false))
+	if (levels_is_held(member) || !gives_up_who_is_away(member, request) ||
+	    !everybody_knows(member, 1, false))
 		return SYNOD_UNSUPPORTED;
+	if (is_hold_in_flight(member))
+		return SYNOD_RETRY;
 	member->levels->again_ms = member->now_ms + PROPOSE_AGAIN_MS;
 	propose(member, 1, "every available member");
 	return SYNOD_RETRY;
+}
+
+const char *
+levels_refusal(const struct member *member, const struct request *request)
+{
+	bool needs_level_2 = (op_row(request->op)->traits & OP_OF_LEVEL_2) != 0;
+
+	if (!levels_is_held(member))
+		return needs_level_2
+		               ? "every member must run synod 0.3.0 first"
+		               : "every member must run synod 0.2.0 first: `synod status` shows "
+		                 "their versions; a permanently failed member can be replaced";
+	if (needs_level_2)
+		return "this needs feature level 2, but the level is held: run `synod upgrade "
+		       "finalize` once every member runs synod 0.3.0";
+	return "membership changes need feature level 1, but level 0 is held: run `synod upgrade "
+	       "finalize`, or `synod upgrade release` if a member is permanently lost";
+}
+
+static void
+log_readiness(struct member *member)
+{
+	unsigned supported = common_level(member, true);
+
+	if (member->levels->is_readiness_logged || supported <= member->level)
+		return;
+	member->levels->is_readiness_logged = true;
+	log_info("every member supports feature level %u, but level %u is held: `synod upgrade "
+	         "finalize` raises it",
+	         supported, member->level);
 }
 
 void
@@ -309,8 +421,11 @@ levels_tick(struct member *member)
 		return;
 	if (member->level == LEVEL_NEWEST && !is_new)
 		return;
-	/* In a new ensemble nobody can have an older state. */
-	next = common_level(member, !is_new);
+	if (levels_is_held(member))
+		log_readiness(member);
+	if (is_hold_in_flight(member))
+		return;
+	next = next_level(member);
 	/* Members of level 0 cannot apply the record that names the ensemble. */
 	if (next <= member->level && (!is_new || member->level == 0))
 		return;

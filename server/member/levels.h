@@ -26,6 +26,14 @@ void levels_raise(struct member *member, unsigned level);
 /* Call before the entries of a Paxos update are written or sent. */
 void levels_on_persist(struct member *member);
 
+/* Record whether the applied state has a hold on the level (shared/protocol/upgrade_hold.h). */
+void levels_on_hold(struct member *member, bool has_hold);
+
+bool levels_is_held(const struct member *member);
+
+/* Write the members that are down or older than this one to TEXT: "b is down, c is too old". */
+void levels_name_blockers(const struct member *member, char *text, size_t size);
+
 /* Record the ensemble id that the namespace holds. */
 void levels_on_naming(struct member *member, enum ensemble_naming naming, const uint8_t *id);
 
@@ -35,8 +43,12 @@ void levels_on_naming(struct member *member, enum ensemble_naming naming, const 
  */
 int levels_check(struct member *member, const struct request *request);
 
+/* Explain why levels_check() has returned UNSUPPORTED for REQUEST. */
+const char *levels_refusal(const struct member *member, const struct request *request);
+
 /*
- * On the leader, propose the next level once all members support it, and the id of a new ensemble.
+ * On the leader, propose the next level once all members support it, unless the level is held, and
+ * the id of a new ensemble.
  */
 void levels_tick(struct member *member);
 

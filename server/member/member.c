@@ -222,6 +222,8 @@ on_progress(struct member *member, struct progress_item *item)
 	expiry_on_progress(member, item);
 	if (item->level > member->level)
 		member->level = item->level;
+	if (item->applied >= member->highest_applied) /* else the state was rewound */
+		levels_on_hold(member, item->is_level_held);
 	if (item->applied > 0) { /* else the database is closed */
 		member->access.is_enabled = item->is_restricted;
 		leader_site_set(member, item->leader_site);

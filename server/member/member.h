@@ -147,6 +147,7 @@ struct member_options {
 	unsigned defer_ms;      /* default PAXOS_DEFER_MS */
 	unsigned in_flight_max; /* a power of two */
 	unsigned placement_slack;
+	unsigned level_limit; /* propose no higher feature level, as an earlier release */
 	size_t watch_output_max;
 	unsigned keepalives_max;    /* that are not yet answered */
 	unsigned late_renewals;     /* in a second, that postpone expiry */

@@ -20,6 +20,10 @@
  * went back to an older version never meets a command that means something else
  * to it.
  *
+ * An operator can hold the level (shared/protocol/upgrade_hold.h), so an ensemble may
+ * run this version at an earlier level for a long time and then go back.  Nothing that
+ * a member stores at a level may be unreadable for the release of that level.
+ *
  * Whatever depends on the level asks namespace->level when the command is applied.
  * One level is enough for all that is new in a release.
  */

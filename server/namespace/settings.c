@@ -6,6 +6,32 @@
 #include "server/namespace/node.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
+#include "shared/protocol/path.h"
+#include "shared/protocol/upgrade_hold.h"
+
+/* Other kinds of node disappear without an operation, which settings_note() would miss. */
+static int
+load_holds(struct namespace *namespace)
+{
+	for (unsigned level = 0; level < 2; level++) {
+		struct node *node;
+		int error = node_find(namespace, slice_of(upgrade_hold_path(level)), &node);
+
+		if (error != SYNOD_OK)
+			return error;
+		namespace->settings.has_hold[level] =
+			node != NULL && node->stat.kind == NODE_PERSISTENT;
+	}
+	return SYNOD_OK;
+}
+
+static bool
+may_change_hold(const struct operation *operation)
+{
+	return path_is_reserved(operation->path)
+	               ? path_is_within(slice_of(UPGRADE_HOLD_PATH), operation->path)
+	               : slice_equal(operation->path, slice_of(UPGRADE_HOLD_LEVEL_0_PATH));
+}
 
 int
 settings_load(struct namespace *namespace)
@@ -27,13 +53,14 @@ settings_load(struct namespace *namespace)
 		else if (i == SETTING_LEADER_SITE)
 			memcpy(cache->leader_site, node_data(node).bytes, node_data(node).size);
 	}
-	return SYNOD_OK;
+	return load_holds(namespace);
 }
 
 void
 settings_note(struct namespace *namespace, const struct operation *operation)
 {
-	if (path_is_setting(operation->path) && op_class(operation->op) == OP_CLASS_WRITE) {
+	if (op_class(operation->op) == OP_CLASS_WRITE &&
+	    (path_is_setting(operation->path) || may_change_hold(operation))) {
 		namespace->settings.is_stale = true;
 	}
 }
@@ -48,4 +75,10 @@ const char *
 settings_leader_site(const struct namespace *namespace)
 {
 	return namespace->settings.leader_site;
+}
+
+bool
+settings_is_level_held(const struct namespace *namespace)
+{
+	return namespace->settings.has_hold[namespace->level > 0];
 }

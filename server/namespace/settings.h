@@ -9,6 +9,7 @@ struct settings_cache {
 	bool is_stale; /* the present command may have changed a setting */
 	uint64_t values[ENSEMBLE_SETTING_COUNT];
 	char leader_site[SETTING_NAME_MAX + 1];
+	bool has_hold[2]; /* of feature level 0, and of later levels */
 };
 
 /* Read the settings when the database is opened.  Returns SYNOD_OK, or a fault. */
@@ -20,5 +21,8 @@ int settings_settle(struct namespace *namespace);
 
 /* The preferred site of the leader; empty if there is none. */
 const char *settings_leader_site(const struct namespace *namespace);
+
+/* Return true if the feature level is held: see shared/protocol/upgrade_hold.h. */
+bool settings_is_level_held(const struct namespace *namespace);
 
 #endif

@@ -1,20 +1,25 @@
 # Runs the code blocks of docs/upgrades.md; see harness.sh.
 # shellcheck shell=bash
 
-# The members restart with the same version; tests/system/upgrade.sh covers the older releases.
+# The members restart with the same version; tests/system/upgrade.sh and lifecycle_rollback_*.sh cover the releases.
 deploy
 synod -q put /kept value
 
 run 'Before you upgrade'
 synod -q backup --verify before-upgrade.db
+run 'Before you upgrade'
 run_on 'a b c' 'Before you upgrade'
 run_on 'a b c' 'Rolling upgrade'
-# `synod status` fails during an election, and shows no version for a member that is silent for 2 s.
-shows_version() {
-	try 'Rolling upgrade' 2 && grep -E '^c synod [0-9.]+ level [0-9]+$' "$OUTPUT"
-}
-eventually shows_version
+run 'Rolling upgrade'
+printed '^feature level [0-9]+ is held'
 expect '^value$' synod get /kept
 
+# It refuses until the restarted members have connected to each other.
+eventually try Finalizing 1
+printed '^feature level [0-9]+ is not held'
+synod -q upgrade hold
+run 'Rolling back'
+printed '^feature level [0-9]+ is not held'
+
 # The table of feature levels ends with the current one.
-grep -A 1 "^| $(sed -n 's/^c .* level //p' "$OUTPUT") | " "$TOP/docs/upgrades.md" | tail -n 1 | grep -qx ''
+grep -A 1 "^| $(synod --json upgrade | jq .level) | " "$TOP/docs/upgrades.md" | tail -n 1 | grep -qx ''

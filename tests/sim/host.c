@@ -16,6 +16,7 @@
 #include "tests/sim/changes.h"
 #include "tests/sim/check/check_addresses.h"
 #include "tests/sim/check/check_restore.h"
+#include "tests/sim/check/check_upgrade.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/moves.h"
 #include "tests/sim/network.h"
@@ -733,6 +734,7 @@ fill_options(struct host *host, struct member_options *options)
 	options->late_renewals = drawn->expiry_grace_ms != 0 ? 1 : 0;
 	options->expiry_grace_ms = (unsigned)drawn->expiry_grace_ms;
 	options->placement_slack = 1;
+	options->level_limit = check_upgrade_level_limit(host->world);
 	if (drawn->client_sites)
 		options->site = moves_site_of(host);
 	options->snapshot_lag = drawn->snapshot_lag;

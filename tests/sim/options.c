@@ -628,6 +628,16 @@ draw_renumbering(struct options *options, uint64_t seed)
 	                    !options->put_back && random_below(&random, 4) == 0;
 }
 
+static void
+draw_upgrade(struct options *options, uint64_t seed)
+{
+	struct random random = random_for(seed, 4000);
+
+	options->upgrade = options->living == 0 && options->zookeeper == 0 && options->sites == 0 &&
+	                   options->drills == 0 && !options->put_back && !options->placement &&
+	                   !options->renumber && random_below(&random, 2) == 0;
+}
+
 void
 options_draw(struct options *options, uint64_t seed)
 {
@@ -696,6 +706,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_moves(options, &move_random);
 	draw_sites(options, &site_random);
 	draw_renumbering(options, seed);
+	draw_upgrade(options, seed);
 	leave_a_leader(options);
 	fit_demand(options);
 	fit_bursts(options);
@@ -707,7 +718,7 @@ options_draw_beyond(struct options *options, uint64_t seed)
 	struct random stream = random_for(seed, 'b'), *random = &stream;
 
 	options->beyond = ONE_OF(1, 2);
-	options->living = options->guests = 0;
+	options->living = options->guests = options->upgrade = 0;
 	options->zookeeper = options->ordered_reads = 0;
 	options->laden_ms = 0; /* there nothing else may go wrong */
 	options->services = 0;

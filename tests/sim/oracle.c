@@ -2,6 +2,7 @@
 #include "tests/sim/oracle.h"
 #include "server/executor/internal.h"
 #include "server/member/state.h"
+#include "tests/sim/check/check_upgrade.h"
 #include "tests/sim/run.h"
 
 #include <stdlib.h>
@@ -154,6 +155,7 @@ oracle_on_run(struct oracle *oracle, struct host *host)
 	check_chosen_on_run(oracle->chosen, host);
 	check_leader_on_run(oracle->leader, host);
 	check_deaf_on_run(oracle->deaf);
+	check_upgrade_on_run(host);
 	if (oracle->own)
 		check_own_on_run(oracle->own, host);
 }
@@ -164,6 +166,7 @@ oracle_on_executor_run(struct oracle *oracle, struct host *host)
 	if (!is_followed(host))
 		return;
 	check_state_on_run(oracle->state, host);
+	check_upgrade_on_executor_run(host);
 	if (oracle->world->options.living > 0)
 		chronicle_on_run(oracle->world->living->chronicle, host);
 	if (oracle->own)

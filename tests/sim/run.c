@@ -15,6 +15,7 @@
 #include "tests/sim/check/check_addresses.h"
 #include "tests/sim/check/check_placement.h"
 #include "tests/sim/check/check_restore.h"
+#include "tests/sim/check/check_upgrade.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/drills.h"
 #include "tests/sim/faults.h"
@@ -220,6 +221,8 @@ advance(struct run *run)
 			return true;
 		if (world->backup != NULL && !world->backup->is_complete)
 			why = "no backup could be taken";
+		else if (!check_upgrade_is_done(world))
+			why = "the feature level did not rise after the hold was released";
 		else if (living_has_settled(world->living, &why) && check_state_is_equal(world))
 			return false;
 		if (is_late)
@@ -261,6 +264,7 @@ begin_faults(struct world *world, void *argument, uint64_t number)
 	changes_begin(world);
 	moves_begin(world);
 	sites_begin(world);
+	check_upgrade_begin(world);
 }
 
 static void

@@ -65,6 +65,7 @@ struct world {
 	struct backup_fetch *backup;       /* NULL: the seed takes none */
 	struct check_restore *restore;     /* not NULL once the first ensemble is gone */
 	struct check_addresses *addresses; /* not NULL once the peer addresses change */
+	unsigned upgrade_step;             /* enum upgrade_step */
 	unsigned other_faults;             /* injected so far, hung disks apart */
 	unsigned damaged_count;            /* disks that have lost what was synced */
 	unsigned wiped_count;              /* of these, all of it */

@@ -9,6 +9,7 @@
 #include "client/cli/cluster/role_check.h"
 #include "client/cli/cluster/roll_call.h"
 #include "client/cli/cluster/status.h"
+#include "client/cli/cluster/upgrade.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "shared/base/error.h"
@@ -152,6 +153,7 @@ command_doctor(struct cli *cli)
 	if (code == 0) {
 		here_look(here);
 		diagnose_ensemble(&diagnosis, status, &verdict);
+		upgrade_diagnose(&diagnosis, status);
 		roll_call_take(cli, status, &verdict, &roll_call);
 		diagnose_members(&diagnosis, &roll_call.status, &verdict, &asked,
 		                 roll_call.have_all_responded);

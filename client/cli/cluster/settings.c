@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/cli/cluster/upgrade.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/show.h"
 #include "shared/protocol/ensemble_settings.h"
@@ -17,10 +18,15 @@ static const struct table_column columns[] = {
 static int
 fail_settings(const struct cli *cli, const char *name, int error, const struct synod_result *result)
 {
-	if (error == SYNOD_UNSUPPORTED || error == SYNOD_RESERVED)
-		return cli_refuse(name, error, "settings need synod 0.3.0 on every member",
-		                  "upgrade the older members; `synod doctor` shows their versions");
-	return cli_fail(cli, name, error, result);
+	const char *hint;
+
+	if (error != SYNOD_UNSUPPORTED && error != SYNOD_RESERVED)
+		return cli_fail(cli, name, error, result);
+	hint = upgrade_hint(cli);
+	if (hint != NULL)
+		return cli_refuse(name, error, "settings need feature level 2", hint);
+	return cli_refuse(name, error, "settings need synod 0.3.0 on every member",
+	                  "upgrade the older members; `synod doctor` shows their versions");
 }
 
 struct setting_value {

@@ -8,6 +8,7 @@
 #include "client/cli/cluster/place.h"
 #include "client/cli/cluster/roll_call.h"
 #include "client/cli/cluster/status.h"
+#include "client/cli/cluster/upgrade.h"
 #include "client/cli/util/json.h"
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/table.h"
@@ -269,6 +270,7 @@ print_status(const struct cli *cli, const struct roll_call *roll_call,
 	table_print(&table, stdout, cli_bold(cli), cli_plain(cli));
 	table_fini(&table);
 	print_zookeeper_ports(status);
+	upgrade_print_summary(status);
 	print_problems(cli, status, verdict);
 	print_openness(cli, status);
 	print_former_addresses(roll_call);

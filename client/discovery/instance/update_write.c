@@ -300,7 +300,8 @@ on_written(void *context, const struct synod_result *result)
 		message = result->results[result->failed_index].message;
 	if (error == SYNOD_UNSUPPORTED)
 		message = "the ensemble runs checks only once every member has version 0.3.0: "
-			  "upgrade the remaining members";
+			  "upgrade the remaining members, and run `synod upgrade finalize` if the "
+		          "feature level is held";
 	if (error == SYNOD_OK) {
 		update->revision = result->revision;
 		update_revoke_unused(update);

@@ -20,7 +20,7 @@ __all__ = ["Access", "AccessRule", "DatabaseCopy", "Invitation", "Member", "Memb
 _STATES = ("", "removed", "invited", "learner", "voter")
 _TARGET_STATES = {"removed": 1, "learner": 3, "voter": 4}
 
-_STATUS_COUNTS = struct.Struct("=25Q")
+_STATUS_COUNTS = struct.Struct("=27Q")
 _STATUS_REST = struct.Struct("=6Q")
 _MEMBER = struct.Struct("=5Q?")
 _OWNER = struct.Struct("=3Q??")
@@ -60,6 +60,7 @@ class MemberStatus(NamedTuple):
     external_address: str
     site: str  # the label of the member's location, or ""
     leader_site: str  # the preferred site of the leader, or ""
+    level_blockers: str  # the members that are down or do not support level_supported, or ""
     id: int
     epoch: int
     chosen: int
@@ -85,6 +86,8 @@ class MemberStatus(NamedTuple):
     zookeeper_clients: int
     acl_nodes: int
     write_window_bytes: int
+    level_supported: int  # the highest feature level; 0 from members before 0.3.0
+    level_held: int  # 1 if an operator holds the feature level
     sync_p99: float
     uptime: float
     blocked: float  # how long the member has been unable to make progress
@@ -150,7 +153,7 @@ class DatabaseCopy(NamedTuple):
 
 def _read_status(reader: Reader) -> MemberStatus:
     code = reader.u32()
-    texts = [reader.text() for _ in range(12)]
+    texts = [reader.text() for _ in range(13)]
     counts = reader.numbers(_STATUS_COUNTS)
     sync_us, uptime_ms, blocked_ms, clock_ms, expires, access = reader.numbers(_STATUS_REST)
     status = MemberStatus._make((

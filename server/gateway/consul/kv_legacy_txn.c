@@ -329,12 +329,12 @@ refusal_of(const struct kv_op *op)
 {
 	if (op->verb == KV_DELETE_TREE || op->verb == KV_GET_TREE)
 		return "a transaction that writes can have get-tree and delete-tree once every "
-		       "member "
-		       "runs synod 0.3.0";
+		       "member runs synod 0.3.0; if the feature level is held, run `synod upgrade "
+		       "finalize`";
 	if (op->is_unstorable && op->verb <= KV_LOCK)
 		return "until every member runs synod 0.3.0, a key must be a valid node path "
-		       "outside "
-		       "services/, consul/ and synod/";
+		       "outside services/, consul/ and synod/; if the feature level is held, run "
+		       "`synod upgrade finalize`";
 	return NULL;
 }
 

@@ -10,7 +10,9 @@
 
 #include "server/gateway/consul/consul.h"
 
-#define LEGACY_UPGRADE_HINT "needs version 0.3.0 on every member: finish the upgrade"
+#define LEGACY_UPGRADE_HINT                                                                        \
+	"needs version 0.3.0 on every member: finish the upgrade, with `synod upgrade finalize` "  \
+	"if the feature level is held"
 
 /* Return true while the ensemble is below feature level 2. */
 bool legacy_is_required(const struct gateway_options *options);

@@ -12,6 +12,7 @@
 #include "server/member/feed.h"
 #include "server/member/leader_site.h"
 #include "server/member/leadership.h"
+#include "server/member/levels.h"
 #include "server/member/peers.h"
 #include "server/member/request/logins.h"
 #include "server/member/request/pending.h"
@@ -175,6 +176,7 @@ status_half_of(struct member *member)
 	half->voters = changes_voters(member);
 	half->role = half->view.is_learner ? ROLE_LEARNER : (uint8_t)half->view.role;
 	fill_members(member, half);
+	levels_name_blockers(member, half->level_blockers, sizeof half->level_blockers);
 	for (unsigned i = 0; i < half->member_count; i++)
 		reachable += peers_is_working(member, i) &&
 		             member->identity.members[i].part == PART_VOTER;

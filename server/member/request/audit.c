@@ -11,6 +11,7 @@
 #include "shared/protocol/kv_key.h"
 #include "shared/protocol/kv_message.h"
 #include "shared/protocol/path.h"
+#include "shared/protocol/upgrade_hold.h"
 
 /* Of names that nobody has checked. */
 #define TEXT_MAX 256
@@ -21,7 +22,8 @@
 #define ALWAYS  ' '
 
 /* Whoever writes there changes what others may do. */
-static const char *const places[] = {ACCESS_PATH, "/synod/quotas", REVOCATIONS_PATH, SETTINGS_PATH};
+static const char *const places[] = {ACCESS_PATH, "/synod/quotas", REVOCATIONS_PATH, SETTINGS_PATH,
+                                     UPGRADE_HOLD_LEVEL_0_PATH};
 
 static void
 append_text(struct json_writer *out, const char *key, struct slice text)

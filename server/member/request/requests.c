@@ -182,13 +182,8 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 	int error = levels_check(member, request);
 
 	if (error) {
-		pending_fail(
-			member, pending, error,
-			error == SYNOD_RETRY ? NULL
-			: (op_row(request->op)->traits & OP_OF_LEVEL_2) != 0
-				? "every member must run synod 0.3.0 first"
-				: "every member must run synod 0.2.0 first: `synod status` shows "
-				  "their versions; a permanently failed member can be replaced");
+		pending_fail(member, pending, error,
+		             error == SYNOD_RETRY ? NULL : levels_refusal(member, request));
 		return;
 	}
 	if (request->op == OP_REJOIN && !rejoins_admit(member, pending, request))

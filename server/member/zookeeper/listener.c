@@ -6,6 +6,7 @@
 
 #include "server/auth/access_setup.h"
 #include "server/member/feed.h"
+#include "server/member/levels.h"
 #include "server/member/state.h"
 #include "server/member/zookeeper/commands.h"
 #include "shared/base/check.h"
@@ -13,8 +14,14 @@
 
 #define REQUIRED_LEVEL 2
 
-static const char level_too_low[] =
-	"ZooKeeper clients are refused until every member runs synod 0.3.0 or later";
+static const char *
+level_too_low(const struct member *member)
+{
+	if (levels_is_held(member))
+		return "ZooKeeper clients are refused while the feature level is held: run `synod "
+		       "upgrade finalize`";
+	return "ZooKeeper clients are refused until every member runs synod 0.3.0 or later";
+}
 
 const char *
 zookeeper_listener_refusal(const struct member *member)
@@ -25,7 +32,7 @@ zookeeper_listener_refusal(const struct member *member)
 		return readiness_text(READINESS_NO_LEADER);
 	if (access_setup_is_pending(member->options.awaits_access_control))
 		return readiness_text(READINESS_NO_ACCESS_CONTROL);
-	return member->level < REQUIRED_LEVEL ? level_too_low : NULL;
+	return member->level < REQUIRED_LEVEL ? level_too_low(member) : NULL;
 }
 
 const char *
@@ -36,7 +43,7 @@ zookeeper_listener_problem(const struct member *member)
 	if (member->zookeeper == NULL)
 		return NULL;
 	if (member->level < REQUIRED_LEVEL)
-		return level_too_low;
+		return level_too_low(member);
 	if (member->access.is_enabled && options->user == NULL && !options->verifies_certificates)
 		return "access control refuses all ZooKeeper clients: set zookeeper_user, or tls "
 		       "and tls_clients";

@@ -1,0 +1,374 @@
+/* `synod upgrade`: show, hold and finalize the feature level.  See upgrade_hold.h for the hold. */
+#include "client/cli/cluster/upgrade.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/cli/cluster/status.h"
+#include "client/cli/util/json.h"
+#include "client/cli/util/memory.h"
+#include "client/cli/util/monotonic.h"
+#include "shared/base/error.h"
+#include "shared/protocol/upgrade_hold.h"
+
+#define HINT_TIMEOUT_MS 1000
+#define WAIT_PAUSE_MS   50
+#define BLOCKERS_SIZE   2048
+
+#define HOLD_DATA       "The feature level is held; see `synod upgrade --help`.\n"
+
+struct upgrade {
+	uint64_t level;  /* the highest that a member has applied */
+	uint64_t lowest; /* the lowest */
+	uint64_t target; /* the highest that a member supports; 0: all are older than 0.3.0 */
+	uint64_t revision;
+	bool is_held;
+	char blockers[BLOCKERS_SIZE]; /* "b is down, c is too old"; empty: none */
+};
+
+/* ---- the state ---- */
+
+/* The newest version knows best what the others lack, and among equals the leader decides. */
+static bool
+is_better_witness(const struct synod_member_status *member, const struct synod_member_status *than)
+{
+	if (than == NULL)
+		return true;
+	if (member->details->level_supported != than->details->level_supported)
+		return member->details->level_supported > than->details->level_supported;
+	if (strcmp(than->role, "leader") == 0)
+		return false;
+	return strcmp(member->role, "leader") == 0 || member->applied > than->applied;
+}
+
+/* Members before 0.3.0 do not report blockers. */
+static void
+name_old_members(const struct synod_status *status, char blockers[BLOCKERS_SIZE])
+{
+	size_t used = 0;
+
+	for (size_t i = 0; i < status->member_count && used < BLOCKERS_SIZE; i++) {
+		const struct synod_member_status *member = &status->members[i];
+
+		used += (size_t)snprintf(blockers + used, BLOCKERS_SIZE - used, "%s%s %s",
+		                         used > 0 ? ", " : "",
+		                         member->error ? member->endpoint : member->name,
+		                         member->error ? "does not respond" : "is too old");
+	}
+}
+
+static void
+upgrade_of(const struct synod_status *status, struct upgrade *upgrade)
+{
+	const struct synod_member_status *witness = NULL;
+
+	*upgrade = (struct upgrade){.lowest = UINT64_MAX};
+	for (size_t i = 0; i < status->member_count; i++) {
+		const struct synod_member_status *member = &status->members[i];
+
+		if (member->error || member->details == NULL)
+			continue;
+		if (member->level > upgrade->level)
+			upgrade->level = member->level;
+		if (member->level < upgrade->lowest)
+			upgrade->lowest = member->level;
+		if (member->revision > upgrade->revision)
+			upgrade->revision = member->revision;
+		if (is_better_witness(member, witness))
+			witness = member;
+	}
+	if (witness == NULL || witness->details->level_supported == 0) {
+		name_old_members(status, upgrade->blockers);
+		return;
+	}
+	upgrade->target = witness->details->level_supported;
+	upgrade->is_held = witness->details->level_held != 0;
+	snprintf(upgrade->blockers, BLOCKERS_SIZE, "%s", witness->details->level_blockers);
+}
+
+/* Return a sentence about UPGRADE.  The caller frees it. */
+static char *
+describe(const struct upgrade *upgrade)
+{
+	const char *held = upgrade->is_held ? "held" : "not held";
+
+	if (upgrade->target <= upgrade->level)
+		return must_format("feature level %" PRIu64 " is %s; no member that responded "
+		                   "supports a higher one",
+		                   upgrade->level, held);
+	if (upgrade->blockers[0] != '\0')
+		return must_format("feature level %" PRIu64 " is %s; level %" PRIu64
+		                   " needs every member: %s",
+		                   upgrade->level, held, upgrade->target, upgrade->blockers);
+	return must_format("feature level %" PRIu64 " is %s; every member supports level %" PRIu64
+	                   "%s",
+	                   upgrade->level, held, upgrade->target,
+	                   upgrade->is_held ? ": `synod upgrade finalize` raises it" : "");
+}
+
+static void
+print_sentence(const struct upgrade *upgrade)
+{
+	char *text = describe(upgrade);
+
+	cli_print_name(text);
+	putchar('\n');
+	free(text);
+}
+
+void
+upgrade_print_summary(const struct synod_status *status)
+{
+	struct upgrade upgrade;
+
+	upgrade_of(status, &upgrade);
+	if (upgrade.is_held || (upgrade.target > upgrade.level && upgrade.blockers[0] != '\0'))
+		print_sentence(&upgrade);
+}
+
+void
+upgrade_diagnose(struct diagnosis *diagnosis, const struct synod_status *status)
+{
+	struct upgrade upgrade;
+	char *text;
+
+	upgrade_of(status, &upgrade);
+	if (!upgrade.is_held)
+		return;
+	text = describe(&upgrade);
+	diagnosis_advise(diagnosis, "ensemble", "upgrade",
+	                 "new features stay off during a hold: run `synod upgrade finalize` when "
+	                 "every member is upgraded and you no longer need to roll back",
+	                 text);
+	free(text);
+}
+
+const char *
+upgrade_hint(const struct cli *cli)
+{
+	struct synod_status *status = NULL;
+	struct upgrade upgrade;
+
+	if (cli->synod == NULL || synod_status(cli->synod, HINT_TIMEOUT_MS, &status) != SYNOD_OK)
+		return NULL;
+	upgrade_of(status, &upgrade);
+	synod_status_free(status);
+	if (!upgrade.is_held || upgrade.target <= upgrade.level)
+		return NULL;
+	return "the feature level is held: upgrade every member, then run `synod upgrade "
+	       "finalize`, after which no rollback is possible";
+}
+
+/* ---- asking the ensemble ---- */
+
+static int
+ask_members(struct cli *cli, struct upgrade *upgrade)
+{
+	struct synod_status *status = NULL;
+	struct verdict verdict;
+	int code = status_ask(cli, &status, &verdict);
+
+	if (code != 0)
+		return code;
+	upgrade_of(status, upgrade);
+	if (verdict.foreign > 0)
+		code = cli_refuse("upgrade", SYNOD_WRONG_CLUSTER,
+		                  "the endpoints belong to different ensembles",
+		                  "`synod status --json` shows each member's cluster_id");
+	else if (verdict.reachable == 0)
+		code = cli_fail(cli, "upgrade",
+		                verdict_refusal(status) ? verdict_refusal(status) : SYNOD_NO_QUORUM,
+		                NULL);
+	synod_status_free(status);
+	return code;
+}
+
+/* Ask until a member has REVISION and all that respond have LEVEL. */
+static int
+await_members(struct cli *cli, uint64_t revision, uint64_t level, struct upgrade *upgrade)
+{
+	uint64_t end_ns = cli_deadline_ns(cli);
+
+	for (;;) {
+		int code = ask_members(cli, upgrade);
+
+		if (code != 0 || (upgrade->revision >= revision && upgrade->lowest >= level))
+			return code;
+		if (monotonic_ns() >= end_ns)
+			return cli_refuse(
+				"upgrade", SYNOD_TIMEOUT,
+				"the change was accepted, but has not reached every member",
+				"`synod upgrade` shows its progress");
+		monotonic_sleep_ms(WAIT_PAUSE_MS);
+	}
+}
+
+/* Old members do not report the hold, so read its node.  A user who may not read it gets what the
+ * members report, unless NEEDS_ADMIN. */
+static int
+look(struct cli *cli, bool needs_admin, struct upgrade *upgrade)
+{
+	struct synod_result *result = NULL;
+	int error, code = ask_members(cli, upgrade);
+
+	if (code != 0)
+		return code;
+	error = synod_stat(cli->synod, upgrade_hold_path(upgrade->level), NULL, &result);
+	if (error == SYNOD_OK || error == SYNOD_NOT_FOUND)
+		upgrade->is_held = error == SYNOD_OK && result->node.stat.kind == SYNOD_PERSISTENT;
+	else if (error != SYNOD_DENIED || needs_admin || upgrade->target == 0)
+		code = cli_fail(cli, "upgrade", error, result);
+	synod_result_free(result);
+	return code;
+}
+
+static int
+report(const struct cli *cli, const struct upgrade *upgrade)
+{
+	if (cli->json) {
+		struct json_writer json = json_begin('{');
+
+		json_number(&json, "level", upgrade->level);
+		json_number(&json, "level_supported",
+		            upgrade->target > upgrade->level ? upgrade->target : upgrade->level);
+		json_bool(&json, "held", upgrade->is_held);
+		json_string(&json, "blockers", upgrade->blockers);
+		json_end(&json, '}');
+	} else if (!cli->quiet) {
+		print_sentence(upgrade);
+	}
+	return 0;
+}
+
+/* ---- the subcommands ---- */
+
+static int
+show(struct cli *cli)
+{
+	struct upgrade upgrade;
+	int code = look(cli, false, &upgrade);
+
+	return code != 0 ? code : report(cli, &upgrade);
+}
+
+/* Write the node that holds LEVEL, and read the level at which that has happened into UPGRADE. */
+static int
+place_hold(struct cli *cli, uint64_t level, struct upgrade *upgrade)
+{
+	const struct synod_write_options options = {.make_parents = true};
+	struct synod_result *result = NULL;
+	int error = synod_put(cli->synod, upgrade_hold_path(level), HOLD_DATA, sizeof HOLD_DATA - 1,
+	                      &options, &result);
+	int code = error != SYNOD_OK ? cli_fail(cli, "upgrade hold", error, result)
+	                             : await_members(cli, result->revision, 0, upgrade);
+
+	synod_result_free(result);
+	return code;
+}
+
+static int
+hold(struct cli *cli)
+{
+	struct upgrade upgrade;
+	uint64_t level;
+	int code = ask_members(cli, &upgrade);
+
+	if (code != 0)
+		return code;
+	level = upgrade.level;
+	code = place_hold(cli, level, &upgrade);
+	if (code != 0)
+		return code;
+	if (upgrade.level != level)
+		return cli_refuse("upgrade hold", SYNOD_CONFLICT,
+		                  "the feature level rose before the hold took effect",
+		                  "the earlier version can no longer be a member; `synod upgrade` "
+		                  "shows the level");
+	upgrade.is_held = true;
+	return report(cli, &upgrade);
+}
+
+/* Also delete a hold of level 0, which a restore leaves behind. */
+static int
+remove_hold(struct cli *cli, uint64_t level)
+{
+	static const char *const paths[] = {UPGRADE_HOLD_LEVEL_0_PATH, UPGRADE_HOLD_PATH};
+	int code = 0;
+
+	for (int i = level > 0; i >= 0 && code == 0; i--) {
+		struct synod_result *result = NULL;
+		int error = synod_delete(cli->synod, paths[i], NULL, &result);
+
+		if (error != SYNOD_OK && error != SYNOD_NOT_FOUND)
+			code = cli_fail(cli, "upgrade", error, result);
+		synod_result_free(result);
+	}
+	return code;
+}
+
+static int
+release(struct cli *cli)
+{
+	struct upgrade upgrade;
+	int code = ask_members(cli, &upgrade);
+
+	if (code == 0)
+		code = remove_hold(cli, upgrade.level);
+	return code != 0 ? code : show(cli);
+}
+
+static int
+refuse_to_finalize(const struct upgrade *upgrade)
+{
+	char *what = must_format("the feature level stays at %" PRIu64 ": %s", upgrade->level,
+	                         upgrade->blockers);
+	int code = cli_refuse("upgrade finalize", SYNOD_NOT_READY, what,
+	                      "start or upgrade these members, or replace one that is lost, and "
+	                      "try again");
+
+	free(what);
+	return code;
+}
+
+/* The leader raises the level when the hold is gone, after it has checked the members itself. */
+static int
+finalize(struct cli *cli)
+{
+	struct upgrade upgrade;
+	int code = look(cli, true, &upgrade);
+
+	if (code != 0)
+		return code;
+	if (!upgrade.is_held && upgrade.target != 0 && upgrade.level >= upgrade.target)
+		return report(cli, &upgrade);
+	if (upgrade.blockers[0] != '\0')
+		return refuse_to_finalize(&upgrade);
+	code = remove_hold(cli, upgrade.level);
+	if (code == 0)
+		code = await_members(cli, 0, upgrade.target, &upgrade);
+	upgrade.is_held = false;
+	return code != 0 ? code : report(cli, &upgrade);
+}
+
+int
+command_upgrade(struct cli *cli)
+{
+	static const struct {
+		const char *name;
+		int (*run)(struct cli *cli);
+	} subcommands[] = {
+		{"status", show}, {"hold", hold}, {"finalize", finalize}, {"release", release}};
+	const char *name = cli->word_count > 0 ? cli->words[0] : "status";
+
+	for (size_t i = 0; i < sizeof subcommands / sizeof subcommands[0]; i++) {
+		if (strcmp(name, subcommands[i].name) == 0) {
+			int code = cli_open(cli);
+
+			return code != 0 ? code : subcommands[i].run(cli);
+		}
+	}
+	return cli_usage(cli, "unknown subcommand '%s'; expected status, hold, finalize or release",
+	                 name);
+}

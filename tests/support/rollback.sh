@@ -1,0 +1,69 @@
+# A held upgrade, its rollback and its finalization on the state of the life-cycle matrix.  Sourced after lifecycle.sh.
+# shellcheck shell=bash
+#
+# The script starts the members with the release, and sets OLD_BIN, OLD_VERSION, OLD_LEVEL and `out`.
+
+# The commands of the current version, also while SYNOD_BIN names the release.
+new_synod() {
+	"$CURRENT/synod" "$@"
+}
+
+# upgrade_is LEVEL HELD [BLOCKERS]
+upgrade_is() {
+	new_synod --json upgrade | jq -e ".level == $1 and .held == $2 and .blockers == \"${3:-}\""
+}
+
+# new_refuses PATTERN ARGUMENT...
+new_refuses() {
+	! new_synod "${@:2}" >"$out/refused" 2>&1 || fail "not refused: ${*:2}"
+	has "$out/refused" "$1" || fail "not '$1' but $(cat "$out/refused")"
+}
+
+# Many scattered writes at a high rate: at level 2 they would go to the write buffer and to held history.
+write_heavily() {
+	new_synod -q bench write --prefix /bench --nodes 10000 --size 100 --seconds 1 --warmup 0 >/dev/null
+	state write_bulk 4
+	state delete_bulk
+}
+
+# A rolling downgrade.  The first member is killed, so the release must also recover what the new version left unfinished.
+roll_back() {
+	local name
+	new_synod dump /bench >"$out/before"
+	[ -s "$out/before" ] || fail "the heavy writes have left no data"
+	SYNOD_BIN=$OLD_BIN
+	for name in "$@"; do
+		new_synod -q put /unfinished "$name"
+		if [ "$name" = "$1" ]; then kill_members "$name"; else stop_members "$name"; fi
+		MEMBER_VERSION[$name]=$OLD_VERSION
+		start_members "$name"
+		agree
+	done
+	for name in "$@"; do
+		new_synod -e "${MEMBER_CLIENTS[$name]}" dump /bench | cmp - "$out/before" || fail "$name has other data"
+		new_synod --json status | jq -e ".members[] | select(.name == \"$name\") | .software == \"synod $OLD_VERSION\""
+	done >/dev/null
+	! grep -i 'corrupt\|rebuild' "$ENSEMBLE_DIR"/*.log || fail "a member could not read its data"
+}
+
+# Finalize, and see that the release no longer starts on the data of member a.
+finalize() {
+	kill_members c
+	members_changed
+	until_true upgrade_is "$OLD_LEVEL" true "c is down"
+	new_refuses "stays at $OLD_LEVEL: c is down" upgrade finalize
+	start_members c
+	agree
+	until_true upgrade_is "$OLD_LEVEL" true
+	new_synod upgrade finalize
+	level_is_current || fail "finalize has returned before the level rose"
+	new_synod --json upgrade finalize | jq -e '.held == false and .level == .level_supported'
+	new_synod -q settings reset container_linger_ms
+
+	stop_members a
+	SYNOD_BIN=$OLD_BIN member_start a
+	until_true eval '! member_runs a'
+	! wait "${MEMBER_PID[a]}" || fail "the release has run on a finalized member"
+	tail -n 3 "$ENSEMBLE_DIR/a.log" | grep 'written by synod\|newer' || fail "the release has failed for another reason"
+	start_members a
+}
