@@ -223,7 +223,7 @@ readdress(struct fixture *fixture, uint64_t version, const char *a, const char *
 static void
 addresses_change_together_or_not_at_all(void **state)
 {
-	const struct command level = level_command(2);
+	struct command level = level_command(2);
 	const struct configuration *configuration;
 	struct fixture fixture;
 
