@@ -227,8 +227,8 @@ $(B)/synodd: $(B)/obj/server/main.o $(call archives,$(SERVER_LAYERS) gateway jso
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_server) $(LIBS_client) $(LIBS_shared)
 
 # The same code as libsynod.a, in which the gateways also see client/local.h and the service records.
-SERVER_VISIBLE := !*.c handle_open_local handle_call lease_renew_call record_* check_kind_* check_definition_* \
-                  check_node_name check_result* instance_record_* instance_update instance_register_from \
+SERVER_VISIBLE := !*.c handle_open_local handle_call lease_renew_call lease_grant_call record_* check_kind_* \
+                  check_definition_* check_node_name check_result* instance_record_* instance_update instance_register_from \
                   instance_default_id filter_copy http_url_parse http_status_health http_transfer_* libcurl libcurl_load
 $(B)/obj/libsynod-server.o: $(B)/libsynod.a Makefile
 	$(Q)objcopy --wildcard $(SERVER_VISIBLE:%='--globalize-symbol=%') $(B)/obj/libsynod.o $@

@@ -81,13 +81,14 @@ enum synod_check_source {
 	SYNOD_SOURCE_REPORT = 1,  /* a client */
 	SYNOD_SOURCE_PROBE = 2,   /* a member that ran the check */
 	SYNOD_SOURCE_EXPIRY = 3,  /* no report arrived within the TTL */
+	SYNOD_SOURCE_SELF = 4,    /* the instance's own process: see struct synod_check */
 };
 
 /* Return "http", "ttl", "probe", "expiry" and so on.  The strings are static and never NULL. */
 SYNOD_API const char *synod_check_kind_name(enum synod_check_kind kind);
 SYNOD_API const char *synod_check_source_name(enum synod_check_source source);
 
-/* The latest result of a check that the ensemble runs.  No string is NULL. */
+/* The latest result of a check.  No string is NULL. */
 struct synod_check_result {
 	const char *id;
 	const char *name;
@@ -121,8 +122,9 @@ struct synod_instance {
 	uint64_t owner;   /* session or lease; 0: none */
 	uint64_t created; /* revisions */
 	uint64_t modified;
-	const struct synod_check_result *checks; /* those that the ensemble runs */
-	const char *maintenance;                 /* the reason for a drain; NULL: none was given */
+	/* Those that the ensemble runs, or those of the instance's own checks that do not pass. */
+	const struct synod_check_result *checks;
+	const char *maintenance; /* the reason for a drain; NULL: none was given */
 	uint64_t check_count;
 	uint64_t reserved[3 - 2 * sizeof(void *) / 8]; /* the same size with 32-bit pointers */
 };

@@ -226,7 +226,10 @@ struct synod_extra_options {
 	 * credentials file; "": none. */
 	const char *site;
 	uint64_t moves; /* enum synod_moves */
-	uint64_t reserved[14];
+	/* The name that operators see for the handle's sessions and leases: at most 128 bytes of
+	 * printable UTF-8.  NULL: $SYNOD_CLIENT_NAME, or else "PROGRAM[PID]@HOST"; "": none. */
+	const char *client_name;
+	uintptr_t reserved[14 * 8 / sizeof(void *) - 1];
 };
 
 struct synod_options {
@@ -494,13 +497,18 @@ struct synod_stat {
 	uint64_t reserved[3];
 };
 
+struct synod_owner;
+
 struct synod_node {
 	const char *path; /* in a listing: the child's name */
 	const void *data; /* NULL if absent or not requested; followed by a zero byte */
 	size_t size;
 	struct synod_stat stat;
 	bool has_stat;
-	uint64_t reserved[2];
+	/* With with_owner: the node's session or lease, without its remaining time.  NULL if it has
+	 * none, or the member is older than 0.3.0. */
+	const struct synod_owner *owner;
+	uintptr_t reserved[2 * 8 / sizeof(void *) - 1];
 };
 
 enum synod_change_kind {
@@ -759,7 +767,10 @@ struct synod_read_options {
 	uint64_t limit;    /* list, log; 0: everything (fetched in pages of one revision) */
 	synod_on_notification *watch; /* get, stat, list: leave a one-shot watch; NULL: none */
 	void *watch_context;
-	uint64_t reserved[4];
+	/* get, stat, and list with with_stat, outside transactions: not 0 sets each node's owner.
+	 */
+	uint64_t with_owner;
+	uint64_t reserved[3];
 };
 
 /* Read a node's data and stat.  Errors include SYNOD_NOT_FOUND and SYNOD_BAD_PATH. */
@@ -1029,7 +1040,16 @@ struct synod_owner {
 	uint64_t timeout_ms;
 	uint64_t remaining_ms; /* time until expiry; only the leader knows it */
 	bool has_remaining;
-	uint64_t reserved[4];
+	/* The client behind it.  A field is 0 or NULL if it is unknown or the caller may not see
+	 * it. The user is also NULL for an anonymous client. */
+	uint64_t opened_ms; /* Unix time */
+	const char *user;
+	const char *
+		address; /* the IP address that it last connected from, or granted the lease from */
+	const char *client_name;
+#if UINTPTR_MAX == UINT32_MAX
+	uint32_t reserved[3]; /* the same size with 32-bit pointers */
+#endif
 };
 
 struct synod_owners {

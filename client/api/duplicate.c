@@ -15,6 +15,7 @@ copy_node(struct arena *arena, const struct synod_node *node)
 
 	copy.path = copy_text(arena, node->path);
 	copy.data = arena_copy(arena, (struct slice){node->data, node->size});
+	copy.owner = NULL; /* recipes do not ask for it */
 	return copy;
 }
 

@@ -1,4 +1,5 @@
 /* The handle: opening, closing, and what can be asked of it at any time. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -110,6 +111,7 @@ open_session(struct synod *synod, const struct synod_options *options,
 	                    !synod->login_has_key,
 		.may_move_anywhere = preferences->moves == SYNOD_MOVES_ANY,
 		.site = preferences->site,
+		.client_name = preferences->client_name,
 		.wants_acl_changes = synod->wants_acl_changes,
 		.digest = slice_of(credentials->digest),
 		.resume = key,
@@ -270,6 +272,9 @@ open_with_trust(struct synod *synod, const struct environment *environment,
 	if (error == SYNOD_OK && local == NULL)
 		error = preferences_find(options->extra, credentials, &synod->preferences, why);
 	if (error == SYNOD_OK)
+		error = preferences_find_name(options->extra, environment->client_name,
+		                              synod->preferences.client_name, why);
+	if (error == SYNOD_OK)
 		error = identify(synod, options, credentials, local != NULL && local->vouches, why);
 	if (error == SYNOD_OK)
 		error = trust_use(credentials, &synod->transport, &synod->trust, why);
@@ -396,14 +401,16 @@ int
 handle_open_local(const struct synod_options *options, const struct local_options *local,
                   struct synod **synod)
 {
+	char name[CLIENT_NAME_MAX + 1];
 	struct environment environment = {
-		.clock = clock_real(), .mode = ACTOR_STRAND, .local = local};
+		.clock = clock_real(), .mode = ACTOR_STRAND, .local = local, .client_name = name};
 	bool has_own_loop = options != NULL && options->own_loop;
 	int error;
 
 	if (synod == NULL)
 		return SYNOD_BAD_ARGUMENT;
 	*synod = NULL;
+	preferences_default_name(program_invocation_short_name, name);
 	if (has_own_loop && local == NULL)
 		return handle_open(&environment, options, synod);
 	environment.transport = transport_use();

@@ -43,6 +43,7 @@ struct environment {
 	struct clock *clock;
 	enum actor_mode mode; /* ACTOR_MANUAL: only calls with a callback; run session->actor */
 	const struct local_options *local; /* NULL: all members are reached over `transport` */
+	const char *client_name;           /* the default; NULL: none */
 };
 
 int handle_open(const struct environment *environment, const struct synod_options *options,

@@ -163,6 +163,7 @@ encode_read(struct call *call, const char *path, const struct synod_read_options
 		return pages_request(call->pages, &call->body, why);
 	}
 	operation.path = slice_of(path);
+	operation.with_owner = options->with_owner != 0;
 	return request_read(&call->body, &operation, why);
 }
 

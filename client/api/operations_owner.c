@@ -1,14 +1,18 @@
 /* The calls on owners and locks: leases, other sessions, contending. */
 #include "client/api/submit.h"
+#include "client/lease_grant.h"
 #include "client/session/request.h"
 #include "shared/base/error.h"
+#include "shared/protocol/client_info.h"
 
 static const struct synod_call blocking;
 
 int
-synod_lease_grant(struct synod *synod, uint64_t ttl_ms, const struct synod_call *how,
-                  struct synod_result **result)
+lease_grant_call(struct synod *synod, uint64_t ttl_ms, const char *name, const char *address,
+                 const struct synod_call *how, struct synod_result **result)
 {
+	struct buffer client = BUFFER_EMPTY;
+	struct client_info info;
 	const char *why = NULL;
 	struct call *call;
 	int error;
@@ -18,8 +22,22 @@ synod_lease_grant(struct synod *synod, uint64_t ttl_ms, const struct synod_call 
 	error = submit_begin(synod, how, OP_LEASE_GRANT, result, &call);
 	if (error != SYNOD_OK)
 		return error;
-	error = request_lease_grant(&call->body, ttl_ms, &why);
+	info.name = slice_of(name != NULL ? name : synod->preferences.client_name);
+	info.address = slice_of(address != NULL ? address : "");
+	if (info.name.size > 0 || info.address.size > 0)
+		client_info_encode(&client, &info);
+	error = client.failed
+	                ? SYNOD_NO_MEMORY
+	                : request_lease_grant(&call->body, ttl_ms, buffer_slice(&client), &why);
+	buffer_fini(&client);
 	return submit(synod, call, how, error, why, result);
+}
+
+int
+synod_lease_grant(struct synod *synod, uint64_t ttl_ms, const struct synod_call *how,
+                  struct synod_result **result)
+{
+	return lease_grant_call(synod, ttl_ms, NULL, NULL, how, result);
 }
 
 static int

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "client/api/query.h"
+#include "client/session/owner_codec.h"
 #include "shared/base/error.h"
 #include "shared/protocol/fields.h"
 
@@ -10,6 +11,7 @@
 /* The public structure first. */
 struct owners_block {
 	struct synod_owners owners;
+	struct arena arena; /* the texts */
 	bool is_of_leader;
 	bool more;
 };
@@ -19,26 +21,12 @@ synod_owners_free(struct synod_owners *owners)
 {
 	if (owners == NULL)
 		return;
+	arena_fini(&((struct owners_block *)owners)->arena);
 	free(owners->owners);
 	free(owners);
 }
 
 /* ---- answers ---- */
-
-static void
-read_owner(struct cursor *cursor, struct synod_owner *owner)
-{
-	struct fields fields = fields_enter(cursor, 3);
-
-	*owner = (struct synod_owner){.id = field_u64(&fields)};
-	owner->is_lease = fields_next(&fields) && cursor_bool(cursor);
-	owner->timeout_ms = field_u64(&fields);
-	if (fields_next(&fields) && !cursor_nil(cursor)) {
-		owner->has_remaining = true;
-		owner->remaining_ms = cursor_u64(cursor);
-	}
-	fields_leave(&fields);
-}
 
 static uint64_t
 last_id(const struct owners_block *block)
@@ -64,13 +52,13 @@ read_owners(struct cursor *cursor, struct owners_block *block)
 	for (uint32_t i = 0; i < count && !cursor->failed; i++) {
 		uint64_t last = last_id(block);
 
-		read_owner(cursor, &larger[had + i]);
+		owner_codec_decode(&block->arena, cursor, &larger[had + i]);
 		if (larger[had + i].id <= last)
 			return SYNOD_BAD_MESSAGE; /* ascending, so that pages come to an end */
 		block->owners.owner_count++;
 	}
 	cursor_leave(cursor);
-	return SYNOD_OK;
+	return block->arena.has_failed ? SYNOD_NO_MEMORY : SYNOD_OK;
 }
 
 static int

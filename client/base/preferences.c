@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/utsname.h>
+#include <unistd.h>
 
 #include "shared/net/naming.h"
 
@@ -83,4 +85,35 @@ preferences_find(const struct synod_extra_options *options, const struct credent
 		preferences->moves =
 			preferences->site[0] != '\0' ? SYNOD_MOVES_ANY : SYNOD_MOVES_NAMED;
 	return error;
+}
+
+void
+preferences_default_name(const char *program, char name[CLIENT_NAME_MAX + 1])
+{
+	struct utsname system = {0};
+	char text[2 * CLIENT_NAME_MAX];
+
+	uname(&system);
+	snprintf(text, sizeof text, "%.48s[%ld]@%.64s", program, (long)getpid(), system.nodename);
+	client_name_clean(slice_of(text), name);
+}
+
+int
+preferences_find_name(const struct synod_extra_options *options, const char *otherwise,
+                      char name[CLIENT_NAME_MAX + 1], char *why)
+{
+	const char *text = options != NULL && options->client_name != NULL
+	                           ? options->client_name
+	                           : variable_or("SYNOD_CLIENT_NAME", otherwise);
+
+	if (text == NULL)
+		text = "";
+	if (!client_name_is_valid(slice_of(text))) {
+		snprintf(why, CREDENTIALS_WHY_SIZE,
+		         "invalid client name: it must be at most %d bytes of printable UTF-8",
+		         CLIENT_NAME_MAX);
+		return SYNOD_BAD_CONFIG;
+	}
+	memcpy(name, text, strlen(text) + 1);
+	return SYNOD_OK;
 }

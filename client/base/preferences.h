@@ -1,14 +1,16 @@
-/* Which members a client prefers: its site, and where planned moves may take it. */
+/* What a client says about itself: its name, its site, and where planned moves may take it. */
 #ifndef CLIENT_BASE_PREFERENCES_H
 #define CLIENT_BASE_PREFERENCES_H
 
 #include "client/base/credentials.h"
 #include "client/synod.h"
+#include "shared/protocol/client_info.h"
 #include "shared/protocol/placement.h"
 
 struct preferences {
-	char site[PLACEMENT_SITE_MAX + 1]; /* empty: none */
-	enum synod_moves moves;            /* not SYNOD_MOVES_DEFAULT */
+	char site[PLACEMENT_SITE_MAX + 1];     /* empty: none */
+	enum synod_moves moves;                /* not SYNOD_MOVES_DEFAULT */
+	char client_name[CLIENT_NAME_MAX + 1]; /* empty: none */
 };
 
 /* Return the value for WORD, which is "off", "named" or "any"; or else SYNOD_MOVES_DEFAULT. */
@@ -22,5 +24,13 @@ enum synod_moves preferences_parse_moves(const char *word);
 int preferences_find(const struct synod_extra_options *options,
                      const struct credentials *credentials, struct preferences *preferences,
                      char *why);
+
+/* Write "PROGRAM[PID]@HOST" for this process to NAME. */
+void preferences_default_name(const char *program, char name[CLIENT_NAME_MAX + 1]);
+
+/* Take the client's name from OPTIONS (may be NULL), else from the environment, else OTHERWISE (may
+ * be NULL).  Returns as preferences_find(). */
+int preferences_find_name(const struct synod_extra_options *options, const char *otherwise,
+                          char name[CLIENT_NAME_MAX + 1], char *why);
 
 #endif

@@ -176,15 +176,8 @@ query_owners(struct binding_work *work)
 	if (error != SYNOD_OK)
 		return error;
 	binding_put_u32(out, (uint32_t)owners->owner_count);
-	for (size_t i = 0; i < owners->owner_count; i++) {
-		const struct synod_owner *owner = &owners->owners[i];
-
-		binding_put_u64(out, owner->id);
-		binding_put_u64(out, owner->timeout_ms);
-		binding_put_u64(out, owner->remaining_ms);
-		binding_put_bool(out, owner->is_lease);
-		binding_put_bool(out, owner->has_remaining);
-	}
+	for (size_t i = 0; i < owners->owner_count; i++)
+		binding_put_owner(out, &owners->owners[i]);
 	synod_owners_free(owners);
 	return SYNOD_OK;
 }

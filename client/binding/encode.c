@@ -55,19 +55,36 @@ put_stat(struct buffer *out, const struct synod_stat *stat)
 }
 
 void
+binding_put_owner(struct buffer *out, const struct synod_owner *owner)
+{
+	binding_put_u64(out, owner->id);
+	binding_put_u64(out, owner->timeout_ms);
+	binding_put_u64(out, owner->remaining_ms);
+	binding_put_bool(out, owner->is_lease);
+	binding_put_bool(out, owner->has_remaining);
+	binding_put_u64(out, owner->opened_ms);
+	binding_put_text(out, owner->user);
+	binding_put_text(out, owner->address);
+	binding_put_text(out, owner->client_name);
+}
+
+void
 binding_put_node(struct buffer *out, const struct synod_node *node)
 {
 	size_t path_size = node->path != NULL ? strlen(node->path) : 0;
+	uint8_t parts = !node->has_stat ? 0 : node->owner == NULL ? 1 : 2;
 
 	binding_put_u32(out, node->path != NULL ? (uint32_t)path_size : ABSENT);
 	binding_put_u32(out, node->data != NULL ? (uint32_t)node->size : ABSENT);
-	binding_put_bool(out, node->has_stat);
+	buffer_append(out, &parts, sizeof parts);
 	if (node->has_stat)
 		put_stat(out, &node->stat);
 	if (node->path != NULL)
 		buffer_append(out, node->path, path_size);
 	if (node->data != NULL)
 		buffer_append(out, node->data, node->size);
+	if (parts == 2)
+		binding_put_owner(out, node->owner);
 }
 
 void

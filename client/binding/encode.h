@@ -5,7 +5,10 @@
  *   stat          u64 created, modified, children_modified, version, children_version,
  *                 access_version, created_ms, modified_ms, owner, data_size, children, sequence;
  *                 u8 has_data; u64 kind, ttl_ms, token, mode, acl_summary
- *   node          i32 size of the path, i32 size of the data, u8 has_stat; [stat]; path; data
+ *   owner         u64 id, timeout_ms, remaining_ms; u8 is_lease, has_remaining; u64 opened_ms;
+ *                 text user, address, client_name
+ *   node          i32 size of the path, i32 size of the data, u8 parts (0, 1: a stat, 2: also an
+ *                 owner); [stat]; path; data; [owner]
  *   change        u64 revision, ordinal, kind, version, owner, cause, previous_owner, acl_summary;
  *                 text path; bytes data
  *   quota         text path; u64 nodes, nodes_max, bytes, bytes_max, soft_percent; u8 is_counting
@@ -28,6 +31,7 @@ void binding_put_u32(struct buffer *out, uint32_t value);
 void binding_put_u64(struct buffer *out, uint64_t value);
 void binding_put_bytes(struct buffer *out, const void *bytes, size_t size); /* NULL: absent */
 void binding_put_text(struct buffer *out, const char *text);                /* NULL: absent */
+void binding_put_owner(struct buffer *out, const struct synod_owner *owner);
 void binding_put_node(struct buffer *out, const struct synod_node *node);
 void binding_put_change(struct buffer *out, const struct synod_change *change);
 void binding_put_result(struct buffer *out, const struct synod_result *result);

@@ -83,6 +83,7 @@ extra_from_options(const struct cli *cli)
 	const char *moves = cli->options.text[OPTION_MOVES];
 
 	extra.site = cli->options.text[OPTION_SITE];
+	extra.client_name = cli->options.text[OPTION_CLIENT_NAME];
 	extra.moves = moves ? preferences_parse_moves(moves) : SYNOD_MOVES_DEFAULT;
 	return &extra;
 }
@@ -230,6 +231,10 @@ check_preferences(const struct cli *cli)
 	if (cli->options.given[OPTION_MOVES] && extra->moves == SYNOD_MOVES_DEFAULT)
 		return cli_refuse("--moves", SYNOD_BAD_ARGUMENT, "invalid value",
 		                  "use off, named or any");
+	if (preferences_find_name(extra, NULL, preferences.client_name, why) != SYNOD_OK)
+		return cli_refuse(extra->client_name ? "--client-name" : "SYNOD_CLIENT_NAME",
+		                  SYNOD_BAD_ARGUMENT, why,
+		                  "shorten it, and remove control characters");
 	if (preferences_find(extra, cli_credentials(cli), &preferences, why) == SYNOD_OK)
 		return 0;
 	return cli_refuse("placement", SYNOD_BAD_ARGUMENT, why,

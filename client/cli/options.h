@@ -20,7 +20,7 @@ _Static_assert(OPTION_COUNT <= 128, "a set of options is 128 bits");
 
 #define OPTION_BIT(name) ((option_set)1 << OPTION_##name)
 /* Global options that make no abbreviation of another option ambiguous. */
-#define OPTIONS_GLOBAL_LATE (OPTION_BIT(SITE) | OPTION_BIT(MOVES))
+#define OPTIONS_GLOBAL_LATE (OPTION_BIT(SITE) | OPTION_BIT(MOVES) | OPTION_BIT(CLIENT_NAME))
 #define OPTIONS_GLOBAL                                                                             \
 	(OPTION_BIT(ENDPOINTS) | OPTION_BIT(CREDENTIALS) | OPTION_BIT(TIMEOUT) |                   \
 	 OPTION_BIT(JSON) | OPTION_BIT(COLOR) | OPTION_BIT(QUIET) | OPTION_BIT(VERBOSE) |          \

@@ -18,6 +18,24 @@ struct result_deleter {
 };
 using result = std::unique_ptr<synod_result, result_deleter>;
 
+/* A session or lease and its client, as in struct synod_owner.  Unknown texts are empty. */
+struct owner_info {
+	std::uint64_t id;
+	bool is_lease;
+	std::uint64_t opened_ms;
+	std::string user;
+	std::string address;
+	std::string client_name;
+
+	explicit owner_info(const synod_owner &from)
+		: id(from.id), is_lease(from.is_lease), opened_ms(from.opened_ms),
+		  user(from.user != nullptr ? from.user : ""),
+		  address(from.address != nullptr ? from.address : ""),
+		  client_name(from.client_name != nullptr ? from.client_name : "")
+	{
+	}
+};
+
 /* A node as it was at REVISION; no data is not empty data. */
 struct node {
 	std::string path; /* in a listing: the child's name */
@@ -65,6 +83,19 @@ public:
 		if (got->error == SYNOD_NOT_FOUND)
 			return std::nullopt;
 		return node(got->node, got->revision);
+	}
+
+	/* The session or lease that owns the node, or nothing if it has none or that is unknown. */
+	std::optional<owner_info> owner_of(const std::string &path, synod_read_options options = {}) const
+	{
+		options.with_owner = 1;
+		result got = call(path, SYNOD_OK, [&](synod_result **to) {
+			return synod_stat(native(), path.c_str(), &options, to);
+		});
+
+		if (got->node.owner == nullptr)
+			return std::nullopt;
+		return owner_info(*got->node.owner);
 	}
 
 	/* The children, with their data unless OPTIONS say otherwise. */

@@ -9,6 +9,9 @@
 #include "client/discovery/instance/check_result.h"
 #include "client/discovery/instance/json_text.h"
 #include "client/discovery/record_curator.h"
+#include "client/discovery/record_failures.h"
+
+_Static_assert(FAILURES_MAX <= INSTANCE_CHECKS_MAX, "both are read into one array");
 
 static int
 malformed(char *why, const char *field, const char *what)
@@ -214,6 +217,8 @@ read_results(struct synod_instance *instance, const cJSON *object,
 	instance->checks = checks;
 	instance->check_count =
 		check_results_read(cJSON_GetObjectItemCaseSensitive(object, "checks"), checks);
+	if (instance->check_count == 0 && instance->health != SYNOD_PASSING)
+		instance->check_count = record_failures_read(object, checks);
 	if (instance->health == SYNOD_DRAINING)
 		instance->maintenance = cJSON_GetStringValue(
 			cJSON_GetObjectItemCaseSensitive(object, "maintenance"));

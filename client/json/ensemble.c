@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "client/json/client.h"
 #include "shared/base/error.h"
 
 static void
@@ -153,4 +154,5 @@ json_owner(struct json_writer *json, const struct synod_owner *owner)
 	json_number(json, "timeout_ms", owner->timeout_ms);
 	if (owner->has_remaining)
 		json_number(json, "remaining_ms", owner->remaining_ms);
+	json_client(json, owner);
 }

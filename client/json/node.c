@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/json/client.h"
 #include "shared/base/utf8.h"
 #include "shared/protocol/op.h"
 
@@ -98,6 +99,11 @@ json_stat(struct json_writer *json, const struct synod_node *node)
 	write_kind(json, stat);
 	if (stat->acl_summary != 0)
 		json_bool(json, "has_acl", true);
+	if (node->owner != NULL) {
+		json_open(json, "client", '{');
+		json_client(json, node->owner);
+		json_close(json, '}');
+	}
 	json_close(json, '}');
 }
 
@@ -174,6 +180,8 @@ json_lock(struct json_writer *json, const char *path, const struct synod_stat *l
 		json_string(json, "mode", contender_mode_name(lock, &contender->stat));
 		json_number(json, "token", contender->stat.token);
 		json_number(json, "session", contender->stat.owner);
+		json_number(json, "created_ms", contender->stat.created_ms);
+		json_client(json, contender->owner);
 		json_data(json, "value", contender->data, contender->size);
 		json_close(json, '}');
 	}

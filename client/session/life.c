@@ -13,6 +13,7 @@
 #include "client/session/session.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
+#include "shared/protocol/client_info.h"
 #include "shared/protocol/fields.h"
 
 #define MARGIN_MIN_MS  100
@@ -186,14 +187,21 @@ write_open(struct session *session)
 		.timeout_ms = session->options.session_timeout_ms,
 		.secret = {session->secret, session->secret_size},
 	};
+	const char *name = session->options.client_name;
+	struct buffer client = BUFFER_EMPTY;
 
 	if (session->resumed_id != 0) {
 		operation.op = OP_SESSION_RESUME;
 		operation.owner = session->resumed_id;
 	}
+	if (operation.op != OP_SESSION_ATTACH && name != NULL && name[0] != '\0')
+		client_info_encode(&client, &(struct client_info){.name = slice_of(name)});
+	if (!client.failed)
+		operation.client = buffer_slice(&client);
 	session->attach_call.op = operation.op;
 	buffer_clear(&session->attach_call.body);
 	request_body_encode(&session->attach_call.body, &operation);
+	buffer_fini(&client);
 }
 
 static bool

@@ -41,6 +41,7 @@ pages_new(uint8_t op, const char *path, const struct synod_read_options *options
 	pages->limit = options->limit;
 	pages->first.op = op;
 	pages->first.flags = request_read_flags(op, options);
+	pages->first.with_owner = options->with_owner != 0;
 	pages->first.path = slice_of(pages->path);
 	if (pages->after != NULL)
 		pages->first.after = slice_of(pages->after);

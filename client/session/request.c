@@ -520,9 +520,9 @@ request_withdraw(struct buffer *out, const char *path, uint64_t lease, uint64_t 
 }
 
 int
-request_lease_grant(struct buffer *out, uint64_t ttl_ms, const char **why)
+request_lease_grant(struct buffer *out, uint64_t ttl_ms, struct slice client, const char **why)
 {
-	const struct operation grant = {.op = OP_LEASE_GRANT, .ttl_ms = ttl_ms};
+	const struct operation grant = {.op = OP_LEASE_GRANT, .ttl_ms = ttl_ms, .client = client};
 	size_t begin = out->size;
 
 	request_body_encode(out, &grant);

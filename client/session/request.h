@@ -23,7 +23,7 @@ int request_contend(struct buffer *out, const char *path,
                     const struct synod_contend_options *options, const char **why);
 int request_withdraw(struct buffer *out, const char *path, uint64_t lease, uint64_t token,
                      const char **why);
-int request_lease_grant(struct buffer *out, uint64_t ttl_ms, const char **why);
+int request_lease_grant(struct buffer *out, uint64_t ttl_ms, struct slice client, const char **why);
 int request_revoke(struct buffer *out, uint64_t id, bool is_session, const char **why);
 int request_revision_raise(struct buffer *out, uint64_t at_least, const char **why);
 int request_member_add(struct buffer *out, const char *name, const char *address,

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/session/acl_codec.h"
+#include "client/session/owner_codec.h"
 #include "shared/base/array.h"
 #include "shared/protocol/fields.h"
 
@@ -103,6 +104,29 @@ set_data(struct arena *arena, struct slice data, const void **to, size_t *size)
 	*size = data.size;
 }
 
+static bool
+is_array(const struct cursor *cursor)
+{
+	uint8_t code = cursor->at < cursor->end ? *cursor->at : 0;
+
+	return (code >= 0x90 && code <= 0x9f) || code == 0xdc || code == 0xdd;
+}
+
+static void
+read_optional_owner(struct arena *arena, struct fields *fields, struct synod_node *node)
+{
+	struct synod_owner *owner;
+
+	if (!fields_next(fields))
+		return;
+	owner = is_array(fields->cursor) ? arena_alloc(arena, sizeof *owner) : NULL;
+	if (owner != NULL)
+		owner_codec_decode(arena, fields->cursor, owner);
+	else
+		cursor_skip(fields->cursor, 1);
+	node->owner = owner;
+}
+
 static void
 read_get(struct arena *arena, struct cursor *cursor, struct synod_node *node)
 {
@@ -111,6 +135,7 @@ read_get(struct arena *arena, struct cursor *cursor, struct synod_node *node)
 	fields_next(&fields);
 	read_stat(cursor, node);
 	set_data(arena, field_binary(&fields), &node->data, &node->size);
+	read_optional_owner(arena, &fields, node);
 	fields_leave(&fields);
 }
 
@@ -186,6 +211,7 @@ read_child(struct arena *arena, struct cursor *cursor, struct synod_node *child)
 	child->path = arena_copy(arena, field_string(&fields));
 	read_optional_stat(&fields, child);
 	set_data(arena, field_binary(&fields), &child->data, &child->size);
+	read_optional_owner(arena, &fields, child);
 	fields_leave(&fields);
 }
 
@@ -457,6 +483,7 @@ read_simple(struct arena *arena, uint8_t op, struct cursor *cursor, struct synod
 		fields = fields_enter(cursor, 1);
 		fields_next(&fields);
 		read_stat(cursor, &result->node);
+		read_optional_owner(arena, &fields, &result->node);
 		fields_leave(&fields);
 		break;
 	case RESULT_CHILDREN: read_list_inside(arena, cursor, result); break;

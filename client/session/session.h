@@ -77,6 +77,7 @@ struct session_options {
 	bool stays; /* with the endpoints that were given: others would not believe its key */
 	bool may_move, may_move_anywhere; /* see enum synod_moves */
 	const char *site;                 /* may be empty; read by session_new() only */
+	const char *client_name;          /* may be NULL or empty; outlives the session */
 	bool wants_acl_changes;           /* see struct local_options */
 	struct slice digest;              /* USER:PASSWORD, or empty; read by session_new() only */
 	const struct synod_session_key *resume; /* or NULL; likewise */

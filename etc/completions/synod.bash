@@ -159,7 +159,7 @@ _synod_files()
 _synod_takes()
 {
 	case "$1" in
-	-e | --endpoints | --timeout | --color | --site | --moves | \< | \>) return 0 ;;
+	-e | --endpoints | --timeout | --color | --client-name | --site | --moves | \< | \>) return 0 ;;
 	esac
 	[[ $command && $(synod "$command" --help 2>/dev/null) == *" $1 "[[:upper:]]* ]]
 }

@@ -3,6 +3,8 @@
 #include "server/executor/login_lookup.h"
 #include "server/executor/status.h"
 #include "server/namespace/revision.h"
+#include "server/namespace/session/client_record.h"
+#include "server/namespace/session/session.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
@@ -102,6 +104,19 @@ look_up_login(struct executor *executor, struct pending *pending)
 	return fault;
 }
 
+/* The body is the hash of the secret, followed by the client's address. */
+static int
+attach(struct executor *executor, struct pending *pending, int *error)
+{
+	struct slice hash = {pending->body, SECRET_HASH_SIZE};
+	struct slice address = {pending->body + hash.size, pending->body_size - hash.size};
+
+	pending->has_moved =
+		namespace_session_has_moved(executor->namespace, pending->session, address);
+	return namespace_attach(executor->namespace, pending->session, hash, pending_user(pending),
+	                        error, &executor->result);
+}
+
 static int
 read_one(struct executor *executor, struct pending *pending, int *error, uint64_t *revision)
 {
@@ -135,9 +150,7 @@ read_one(struct executor *executor, struct pending *pending, int *error, uint64_
 	case OP_TRANSFER: pack_array(&executor->result, 0); return SYNOD_OK;
 	case OP_BACKUP: *error = read_backup(executor, pending, revision); return SYNOD_OK;
 	case OP_LOGIN: return look_up_login(executor, pending);
-	case OP_SESSION_ATTACH:
-		return namespace_attach(namespace, pending->session, body, pending_user(pending),
-		                        error, &executor->result);
+	case OP_SESSION_ATTACH: return attach(executor, pending, error);
 	case OP_WATCH:
 		return watches_start(executor->watches, namespace, pending, error, revision,
 		                     &executor->result);

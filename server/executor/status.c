@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "server/namespace/acl/view.h"
+#include "server/namespace/session/owner_view.h"
 #include "server/namespace/settings.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -282,19 +283,17 @@ add_session(void *context, uint64_t session, uint64_t generation, uint64_t timeo
 	struct page *page = context;
 
 	(void)generation;
+	(void)timeout_ms;
 	if (session <= page->after ||
 	    (!page->is_of_all &&
 	     !slice_equal(namespace_owner(page->namespace, session), page->user)))
 		return;
-	if (page->count == page->limit) {
+	if (page->count == page->limit || page->rows.size > LIST_PAGE_SIZE_MAX) {
 		page->more = true;
 		return;
 	}
 	page->count++;
-	pack_array(&page->rows, 3);
-	pack_u64(&page->rows, session);
-	pack_bool(&page->rows, namespace_is_lease(page->namespace, session));
-	pack_u64(&page->rows, timeout_ms);
+	namespace_show_owner(page->namespace, &page->rows, session, page->user, page->is_of_all);
 }
 
 void

@@ -47,7 +47,9 @@ open_handle(const struct member_client *client, bool is_blocking, struct synod *
 		.token = identity->token,
 		.origin = identity->source,
 	};
+	const struct synod_extra_options extra = {.client_name = "synodd gateway"};
 	const struct synod_options options = {
+		.extra = &extra,
 		.login = &login,
 		.endpoints = client->options.member,
 		.session_timeout_ms = client->session_timeout_ms,

@@ -12,6 +12,7 @@
 #include "server/namespace/revision.h"
 #include "server/namespace/safety.h"
 #include "server/namespace/session/answers.h"
+#include "server/namespace/session/client_record.h"
 #include "server/namespace/session/lease.h"
 #include "server/namespace/session/lock.h"
 #include "server/namespace/session/resume.h"
@@ -192,6 +193,8 @@ apply_client(struct namespace *namespace, const struct command *command, struct 
 		return session_command_open(namespace, command, answer, applied);
 	if (command->op == OP_SESSION_RESUME && namespace_level(namespace) >= 2)
 		return session_command_resume(namespace, command, answer, applied);
+	if (command->op == OP_SESSION_LOCATE && namespace_level(namespace) >= 2)
+		return session_command_locate(namespace, command, answer);
 	if (command->op == OP_JOIN || (command->op == OP_REJOIN && namespace_level(namespace) >= 2))
 		return configuration_run(namespace, command, answer);
 	if (op_class(command->op) != OP_CLASS_WRITE && command->op != OP_REFUSED)

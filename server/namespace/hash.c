@@ -7,6 +7,7 @@
 #include "server/namespace/hash.h"
 #include "server/namespace/member.h"
 #include "server/namespace/node.h"
+#include "server/namespace/session/client_record.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/sql/statement.h"
 #include "shared/base/check.h"
@@ -101,6 +102,8 @@ namespace_hash_rows(struct namespace *namespace, struct state_hash *hash)
 	int error = add_nodes(namespace, hash);
 	if (error == SYNOD_OK)
 		error = add_sessions(namespace, hash);
+	if (error == SYNOD_OK)
+		error = client_records_hash(namespace, hash);
 	if (error == SYNOD_OK)
 		error = records_each(namespace, add_member, hash);
 	cuts_hash(namespace, hash);

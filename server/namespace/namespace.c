@@ -50,6 +50,10 @@ static const char schema_acls[] =
 #include "schema_acls.sql.h"
 	;
 
+static const char schema_clients[] =
+#include "schema_clients.sql.h"
+	;
+
 static const char schema_deferred[] =
 #include "schema_deferred.sql.h"
 	;
@@ -226,6 +230,19 @@ open_deferred(struct namespace *namespace)
 	return run_sql(namespace, "extending the schema", schema_deferred);
 }
 
+/* A read-only database of an earlier version stays without the table. */
+static int
+open_clients(struct namespace *namespace)
+{
+	bool *exists = &namespace->sessions.has_client_table;
+	int error = has_table(namespace, "session_client", exists);
+
+	if (error != SYNOD_OK || *exists || sqlite3_db_readonly(namespace->db, "main") == 1)
+		return error;
+	*exists = true;
+	return run_sql(namespace, "extending the schema", schema_clients);
+}
+
 static int
 load(struct namespace *namespace)
 {
@@ -282,6 +299,8 @@ open_database(struct namespace *namespace)
 		!has_acls && sqlite3_db_readonly(namespace->db, "main") == 1;
 	if (error == SYNOD_OK && !has_acls && !namespace->acls->lacks_schema)
 		error = run_sql(namespace, "extending the schema", schema_acls);
+	if (error == SYNOD_OK)
+		error = open_clients(namespace);
 	if (error != SYNOD_OK)
 		return error;
 	if (is_old)

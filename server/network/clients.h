@@ -58,6 +58,8 @@ struct client {
 	bool is_gateway;               /* it has logged in with this member's key */
 	bool is_zookeeper;             /* it came to the ZooKeeper port */
 	bool is_logging_in;            /* and nothing else is taken; the member's */
+	/* See server/member/session/location.h. */
+	bool has_moved, is_locating;
 	/* Its watches that were asked for and have not begun: answers of later writes wait for
 	 * them. */
 	atomic_uint starting;

@@ -63,7 +63,8 @@ pending_answer(struct pending *pending, int error, uint64_t revision, uint64_t s
 		pack_nil(scratch);
 	frame_end(scratch, begin);
 	CHECK(!scratch->failed);
-	connection_write(pending->connection, buffer_slice(scratch));
+	if (!pending->is_silent)
+		connection_write(pending->connection, buffer_slice(scratch));
 }
 
 void
@@ -77,5 +78,6 @@ pending_write(struct pending *pending, struct slice packed, struct buffer *scrat
 	pack_raw(scratch, packed);
 	frame_end(scratch, begin);
 	CHECK(!scratch->failed);
-	connection_write(pending->connection, buffer_slice(scratch));
+	if (!pending->is_silent)
+		connection_write(pending->connection, buffer_slice(scratch));
 }

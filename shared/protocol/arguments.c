@@ -173,7 +173,8 @@ required_count(const struct op_row *row)
 {
 	uint32_t count = 0;
 
-	while (row->arguments[count].name != NULL && row->arguments[count].kind != ARGUMENT_ADDED)
+	while (row->arguments[count].name != NULL && row->arguments[count].kind != ARGUMENT_ADDED &&
+	       row->arguments[count].kind != ARGUMENT_LATER_BYTES)
 		count++;
 	return count;
 }
@@ -186,7 +187,7 @@ request_body_encode(struct buffer *out, const struct operation *operation)
 	CHECK(row->word == NULL);
 	CHECK((row->traits & OP_OWN_BODY) == 0);
 
-	pack_array(out, arguments_count(row));
+	pack_array(out, arguments_present(row, operation));
 	arguments_encode(out, row, operation);
 }
 

@@ -54,5 +54,5 @@ bool
 op_is_logged(unsigned op)
 {
 	return op_class(op) == OP_CLASS_WRITE || op == OP_SESSION_OPEN || op == OP_JOIN ||
-	       op == OP_SESSION_RESUME || op == OP_REJOIN;
+	       op == OP_SESSION_RESUME || op == OP_REJOIN || op == OP_SESSION_LOCATE;
 }

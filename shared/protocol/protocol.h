@@ -48,6 +48,8 @@
  *   change     [revision, ordinal, path, change kind, version, owner, cause, data or nil,
  *               previous owner, ACL summary]
  *              The ACL summary (shared/protocol/acl.h) is left out when it is 0.
+ *   owner      [id, is lease, timeout_ms, remaining_ms or nil, opened_ms, user, address, name]
+ *              It follows a node only if the read has WITH_OWNER and the node has an owner.
  *
  * Kinds of nodes.  Ephemeral ones belong to the session of the request, leased
  * ones to LEASE: they go with it, and have no children.  A container goes some
@@ -226,6 +228,8 @@ struct operation {
 	struct slice secret; /* of a session; in commands its hash */
 	struct slice user;   /* whose session it is; said by the member that the client asked */
 	struct slice key;    /* of a member's data directory, see LOGIN above */
+	struct slice client; /* its name and address: shared/protocol/client_info.h */
+	uint64_t with_owner; /* not 0: a read also describes the owner of each node */
 
 	/* Members. */
 	struct slice member;   /* a member's name; absent: any */

@@ -149,9 +149,11 @@ def instances_say_why_they_fail():
 
 def an_instance_of_a_program_is_drained_for_good_and_becomes_suspect():
     program = subprocess.Popen(["synod", "register", "own", "--id", "one", "--address", "10.0.0.1", "--port", "80",
-                                "--check", "cmd:exit 1", "--session-timeout", "2"], stderr=subprocess.DEVNULL)
+                                "--check", "cmd:echo slow disk; exit 1", "--session-timeout", "2",
+                                "--client-name", MARKUP], stderr=subprocess.DEVNULL)
     try:
-        show("#/services/own/one", "This instance is warning", "Its own process reports warning")
+        show("#/services/own/one", "This instance is warning", "slow disk", MARKUP, "Client address")
+        picture("own-check")
         browser.press("Drain")
         browser.see("Drained: ", absent=("End drain",))
         assert "cannot be undone" in browser.question
@@ -221,7 +223,7 @@ def children_are_paged_created_and_deleted():
 
 
 def ending_a_lease_passes_its_lock_on():
-    show("#/nodes/shop/locks/import", "holding", "waiting #2", "lease")
+    show("#/nodes/shop/locks/import", "holding", "waiting #2", "import.py on worker-1", "127.0.0.1")
     browser.press(browser.text("td[data-key=Owner]"))
     browser.press("End lease")
     browser.see("has ended")

@@ -58,7 +58,7 @@ def create_nodes(admin):
     admin.ok("PUT", "/v1/tree/shop/binary", b"\xff\xfe")
     for lock, holders in ("/shop/locks/import", ["worker-1", "worker-2", "worker-3"]), ("/leader", ["scheduler-1"]):
         for value in holders:
-            lease = admin.ok("POST", "/v1/leases?ttl=3600")["id"]
+            lease = admin.ok("POST", f"/v1/leases?ttl=3600&name=import.py%20on%20{value}")["id"]
             admin.ok("PUT", f"/v1/locks{urllib.parse.quote(lock)}?lease={lease}&wait=0.01", value)
 
 

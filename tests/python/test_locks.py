@@ -316,3 +316,19 @@ def test_the_examples_sell_each_item_once(ensemble, client):
     output = "".join(shop.communicate(timeout=WAIT)[0] for shop in shops)
     assert [shop.returncode for shop in shops] == [0, 0]
     assert output.count("sold one") == 10 and client.get("/example/shop/stock").data == b"0"
+
+
+def test_a_contender_shows_its_client(ensemble, client, path):
+    named = ensemble.client(client_name="nightly é")
+    with named.lock(path) as lock:
+        assert client.stat(lock.contender).owner is None
+        owner = client.stat(lock.contender, owner=True).owner
+        assert (owner.id, owner.address, owner.client_name) == (named.session, "127.0.0.1", "nightly é")
+        assert owner.user is not None and owner.age >= 0
+        assert client.list(path, owner=True)[0].owner.client_name == "nightly é"
+        assert client.get(lock.contender, owner=True).owner.opened == owner.opened
+        assert {other.id: other.client_name for other in client.owners()}[owner.id] == "nightly é"
+    with client.lock(path) as lock:
+        assert f"[{os.getpid()}]@" in client.stat(lock.contender, owner=True).owner.client_name
+    with pytest.raises(synod.Error, match="client name"):
+        ensemble.client(client_name="x" * 129)

@@ -7,6 +7,7 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/show.h"
+#include "client/cli/util/show_client.h"
 
 #define VALUE_WIDTH 40
 
@@ -19,7 +20,7 @@ struct survey {
 
 static const struct table_column columns[] = {
 	{"LOCK", false},   {"STATE", false},     {"MODE", false},  {"TOKEN", true},
-	{"SESSION", true}, {"CONTENDER", false}, {"VALUE", false},
+	{"SESSION", true}, {"CONTENDER", false}, {"VALUE", false}, CLIENT_COLUMNS,
 };
 
 static void
@@ -39,6 +40,7 @@ add_contender(struct survey *survey, const char *path, const struct synod_stat *
 	table_add(&survey->table, "%" PRIu64, stat->owner);
 	table_add(&survey->table, "%s", contender->path);
 	table_add(&survey->table, "%s", value);
+	client_cells(&survey->table, contender->owner);
 	free(value);
 }
 
@@ -64,7 +66,8 @@ static int
 visit(struct survey *survey, const char *path, const struct synod_stat *stat, bool is_top)
 {
 	struct synod_read_options options = {.with_stat = true,
-	                                     .with_data = stat->kind == SYNOD_LOCK};
+	                                     .with_data = stat->kind == SYNOD_LOCK,
+	                                     .with_owner = stat->kind == SYNOD_LOCK};
 	struct synod_result *result = NULL;
 	int code = 0;
 	int error = synod_list(survey->cli->synod, path, &options, &result);

@@ -10,6 +10,7 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/show.h"
+#include "client/cli/util/show_client.h"
 #include "client/cli/util/units.h"
 #include "client/cli/util/value.h"
 
@@ -109,6 +110,7 @@ command_stat(struct cli *cli)
 		code = cli_open(cli);
 	if (code)
 		return code;
+	options.with_owner = true;
 	error = synod_stat(cli->synod, path, &options, &result);
 	if (error)
 		code = cli_fail(cli, path, error, result);
@@ -117,6 +119,8 @@ command_stat(struct cli *cli)
 	else {
 		show_stat(path, &result->node);
 		show_owner(cli, &result->node);
+		if (result->node.stat.owner != 0)
+			show_client("owner_", result->node.owner);
 	}
 	synod_result_free(result);
 	return code;

@@ -6,6 +6,7 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/outlet.h"
 #include "client/cli/util/show.h"
+#include "client/cli/util/show_client.h"
 #include "client/cli/util/signals.h"
 #include "client/cli/util/units.h"
 #include "client/json/ensemble.h"
@@ -73,6 +74,7 @@ add_owner_row(struct table *table, const struct synod_owner *owner)
 		table_add(table, "%.3f", (double)owner->remaining_ms / 1000);
 	else
 		table_add(table, "-");
+	client_cells(table, owner);
 }
 
 static void
@@ -80,7 +82,7 @@ print_owners(const struct cli *cli, const struct owner_kind *kind,
              const struct synod_owners *owners)
 {
 	static const struct table_column columns[] = {
-		{"ID", true}, {"TIMEOUT-S", true}, {"REMAINING-S", true}};
+		{"ID", true}, {"TIMEOUT-S", true}, {"REMAINING-S", true}, CLIENT_COLUMNS};
 	struct json_writer json = json_begin('[');
 	struct table table;
 
@@ -119,6 +121,9 @@ print_owner(const struct synod_owner *owner, const struct synod_result *owned)
 	printf("timeout_ms: %" PRIu64 "\n", owner->timeout_ms);
 	if (owner->has_remaining)
 		printf("remaining_ms: %" PRIu64 "\n", owner->remaining_ms);
+	show_client("", owner);
+	if (owned == NULL)
+		return;
 	printf("nodes: %zu\n", owned->child_count);
 	for (size_t i = 0; i < owned->child_count; i++) {
 		fputs("  ", stdout);
@@ -133,7 +138,8 @@ print_owner_json(const struct synod_owner *owner, const struct synod_result *own
 	struct json_writer json = json_begin('{');
 
 	json_owner(&json, owner);
-	json_child_names(&json, "nodes", owned);
+	if (owned != NULL)
+		json_child_names(&json, "nodes", owned);
 	json_end(&json, '}');
 }
 
@@ -154,9 +160,9 @@ show_owned(struct cli *cli, const char *subject, const struct synod_owner *owner
 	return code;
 }
 
-/* Show what owns the node at PATH, with all that it owns. */
+/* Show what owns NODE at PATH, with all that it owns unless it belongs to another user. */
 static int
-show_owner_of(struct cli *cli, const char *path, uint64_t id)
+show_owner_of(struct cli *cli, const char *path, const struct synod_node *node)
 {
 	struct synod_owners *owners = NULL;
 	const struct synod_owner *owner;
@@ -164,8 +170,13 @@ show_owner_of(struct cli *cli, const char *path, uint64_t id)
 
 	if (code)
 		return code;
-	owner = find_owner(owners, id);
-	code = owner ? show_owned(cli, path, owner) : cli_fail(cli, path, SYNOD_NO_LEASE, NULL);
+	owner = find_owner(owners, node->stat.owner);
+	if (owner)
+		code = show_owned(cli, path, owner);
+	else if (node->owner)
+		(cli->json ? print_owner_json : print_owner)(node->owner, NULL);
+	else
+		code = cli_fail(cli, path, SYNOD_NO_LEASE, NULL);
 	synod_owners_free(owners);
 	return code;
 }
@@ -357,11 +368,12 @@ command_who(struct cli *cli)
 
 	if (code)
 		return code;
-	error = synod_stat(cli->synod, path, NULL, &result);
+	error = synod_stat(cli->synod, path, &(struct synod_read_options){.with_owner = true},
+	                   &result);
 	if (error)
 		code = cli_fail(cli, path, error, result);
 	else if (result->node.stat.owner)
-		code = show_owner_of(cli, path, result->node.stat.owner);
+		code = show_owner_of(cli, path, &result->node);
 	else if (cli->json)
 		puts("null");
 	else

@@ -15,7 +15,7 @@
 
 #define EXACT_INTEGER_MAX 9007199254740992.0 /* 2^53 */
 
-static const char *const source_names[] = {"initial", "report", "probe", "expiry"};
+static const char *const source_names[] = {"initial", "report", "probe", "expiry", "self"};
 
 #define SOURCE_COUNT (sizeof source_names / sizeof source_names[0])
 
@@ -82,7 +82,7 @@ read_result(const cJSON *object, struct synod_check_result *result)
 
 	while (source < SOURCE_COUNT && strcmp(source_name, source_names[source]) != 0)
 		source++;
-	if (source == SOURCE_COUNT ||
+	if (source >= SYNOD_SOURCE_SELF ||
 	    (status != SYNOD_PASSING && status != SYNOD_WARNING && status != SYNOD_CRITICAL))
 		return false;
 	*result = (struct synod_check_result){

@@ -10,6 +10,7 @@
 
 #include "client/discovery/instance/instance_error.h"
 #include "client/discovery/instance/update_state.h"
+#include "client/lease_grant.h"
 #include "client/lease_renew.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/path.h"
@@ -135,7 +136,9 @@ grant(struct lease_step *step)
 		end_step(update, SYNOD_OK, NULL);
 		return;
 	}
-	error = synod_lease_grant(update->synod, check->ttl_ms, &call, NULL);
+	error = lease_grant_call(update->synod, check->ttl_ms,
+	                         update->options.origin != NULL ? "TTL check" : NULL,
+	                         update->options.origin, &call, NULL);
 	if (error != SYNOD_OK)
 		end_step(update, error, NULL);
 }

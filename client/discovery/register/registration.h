@@ -38,6 +38,7 @@
 
 #include "client/discovery/health/check.h"
 #include "client/discovery/record.h"
+#include "client/discovery/register/reasons.h"
 #include "client/discovery/register/registration_async.h"
 #include "client/discovery/register/sharing.h"
 #include "client/recipes/monitor.h"
@@ -173,6 +174,7 @@ struct synod_service {
 	size_t check_count;
 	unsigned has_verdict; /* a bit for each check */
 	enum synod_health verdicts[CHECKS_MAX];
+	struct reasons reasons;
 	STAILQ_HEAD(verdict_list, verdict) untold;
 	bool is_reaping; /* a thread waits for the checks' end, */
 	bool is_reaped;  /* and has seen it */

@@ -5,6 +5,7 @@
 
 #include "client/discovery/health/check_run.h"
 #include "client/discovery/register/registration.h"
+#include "shared/base/clock.h"
 #include "shared/base/planted.h"
 
 /* So often it is seen whether checks have ended that nobody waits for. */
@@ -77,6 +78,8 @@ registration_write(struct synod_service *service, struct buffer *text)
 		buffer_clear(text);
 		record_write(&record, text);
 	}
+	if (service->check_count > 0)
+		reasons_write(&service->reasons, text, clock_now_ms(clock_real()));
 	sharing_append(text, registration_sharing(service, record.instance.health));
 	if (record.instance.health == SYNOD_DRAINING)
 		remember_draining(service, text);
@@ -110,6 +113,7 @@ on_verdict(void *context, size_t check, enum synod_health health, const char *wh
 	monitor_lock(&service->monitor);
 	service->verdicts[check] = health;
 	service->has_verdict |= 1u << check;
+	reasons_take(&service->reasons, check, health, why, clock_wall_ms(clock_real()));
 	if (verdict != NULL)
 		STAILQ_INSERT_TAIL(&service->untold, verdict, link);
 	monitor_unlock(&service->monitor);
@@ -130,6 +134,21 @@ take_verdict(struct synod_service *service, bool *is_released)
 	return verdict;
 }
 
+/* Setting the timer replaces an earlier request for it, which a check's thread may have just made.
+ */
+static void
+wake_for_reasons(struct synod_service *service, unsigned wait_ms)
+{
+	bool has_news;
+
+	synod_hook_after(service->verdict_hook, wait_ms);
+	monitor_lock(&service->monitor);
+	has_news = !STAILQ_EMPTY(&service->untold) || service->is_reaping || service->is_reaped;
+	monitor_unlock(&service->monitor);
+	if (has_news)
+		synod_hook_after(service->verdict_hook, 0);
+}
+
 void
 registration_on_verdicts(void *context)
 {
@@ -137,6 +156,7 @@ registration_on_verdicts(void *context)
 	const struct synod_service_options *options = &service->options;
 	struct verdict *verdict;
 	bool is_released, is_reaping, is_reaped;
+	unsigned wait_ms = 0;
 
 	while ((verdict = take_verdict(service, &is_released)) != NULL) {
 		if (options->on_check != NULL && !is_released)
@@ -145,11 +165,16 @@ registration_on_verdicts(void *context)
 		free(verdict);
 	}
 	monitor_lock(&service->monitor);
-	if (registration_health(service) != service->written_health)
+	if (service->reasons.has_changed)
+		wait_ms = reasons_wait_ms(&service->reasons, clock_now_ms(clock_real()));
+	if (registration_health(service) != service->written_health ||
+	    (service->reasons.has_changed && wait_ms == 0))
 		service->is_dirty = true;
 	is_reaping = service->is_reaping;
 	is_reaped = service->is_reaped;
 	monitor_unlock(&service->monitor);
+	if (wait_ms > 0)
+		wake_for_reasons(service, wait_ms);
 	registration_go_on(service);
 	if (is_reaping)
 		synod_hook_after(service->verdict_hook, REAPED_LOOK_MS);
@@ -168,6 +193,10 @@ registration_start_checks(struct synod_service *service, const struct synod_chec
 
 	if (service->check_count == 0)
 		return SYNOD_OK;
+	monitor_lock(&service->monitor);
+	for (size_t i = 0; i < service->check_count; i++)
+		service->reasons.checks[i].kind = checks[i].kind;
+	monitor_unlock(&service->monitor);
 	error = checks_start(checks, service->check_count, on_verdict, service, &started);
 	if (error != SYNOD_OK) {
 		synod_hook_remove(service->verdict_hook);

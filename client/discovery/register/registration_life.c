@@ -276,6 +276,7 @@ on_written(struct synod_service *service, const struct answer *answer)
 	default:
 		if (is_uncertain(answer->error))
 			service->may_be_ours = true;
+		reasons_on_error(&service->reasons, answer->error);
 		fail(service, answer->error);
 		if (is_uncertain(answer->error))
 			return; /* what was seen may have come after it: on_nothing() */
@@ -436,6 +437,7 @@ on_updated(struct synod_service *service, const struct answer *answer)
 	case SYNOD_NOT_FOUND: registration_lose(service, answer->error); break;
 	default:
 		service->is_dirty = !PLANTED(WISH_FORGOTTEN);
+		reasons_on_error(&service->reasons, answer->error);
 		if (is_final(answer->error))
 			registration_finish(service, SYNOD_SERVICE_REFUSED, answer->error);
 		else

@@ -162,7 +162,7 @@ class ClientCore:
                  resume: "Optional[tuple[int, bytes]]" = None, *, credentials: Optional[FileName] = None,
                  tls: Optional[Tls] = None, access_key: Optional[FileName] = None,
                  on_loss: Optional[Callable[[Change], object]] = None, site: Optional[Text] = None,
-                 moves: Optional[str] = None) -> None:
+                 moves: Optional[str] = None, client_name: Optional[Text] = None) -> None:
         self._check_callback(on_state, "on_state")
         self._check_callback(on_loss, "on_loss")
         self._state_listeners = [on_state] if on_state is not None else []
@@ -185,7 +185,8 @@ class ClientCore:
         if resume is not None:
             options.resume = ctypes.pointer(_key_structure(resume))
         options.extra = ctypes.pointer(_structures.ExtraOptions(
-            optional_text(site, "site"), 0 if moves is None else _arguments.choice(_MOVES, moves, "moves")))
+            optional_text(site, "site"), 0 if moves is None else _arguments.choice(_MOVES, moves, "moves"),
+            optional_text(client_name, "client_name")))
         self._open_client(options)
 
     def _open_client(self, options: _structures.Options) -> None:

@@ -169,8 +169,10 @@ def write_options(timeout: Optional[float] = None, when: Optional[When] = (), gu
 
 
 def read_options(consistency: str = "linearizable", timeout: Optional[float] = None,
-                 at_least: Optional[int] = None) -> ReadOptions:
+                 at_least: Optional[int] = None, owner: bool = False) -> ReadOptions:
     options = ReadOptions()
+    if owner:
+        options.with_owner = 1
     if at_least is not None:
         if consistency not in _CONSISTENCY[:2]:
             raise ValueError("at_least cannot be combined with the consistency %r" % consistency)

@@ -5,7 +5,7 @@ import struct
 from typing import NamedTuple, Optional
 
 from ._decoding import Reader, word
-from .values import AclEntry, Change, Node, Stat
+from .values import AclEntry, Change, Node, Owner, Stat
 
 ACL_PERMISSIONS = {"c": 4, "d": 8, "r": 1, "w": 2, "a": 16}
 
@@ -15,7 +15,8 @@ _PERMISSIONS = ("read", "write", "create", "delete", "lock", "watch", "admin")
 
 _UNKNOWN_STALENESS_MS = 10 * 365 * 86_400_000
 
-_NODE = struct.Struct("=ii?")
+_NODE = struct.Struct("=iiB")
+_OWNER = struct.Struct("=3Q??Q")
 _STAT = struct.Struct("=12Q?5Q")
 _CHANGE = struct.Struct("=8Q")
 _QUOTA = struct.Struct("=5Q?")
@@ -64,11 +65,22 @@ def _read_stat(reader: Reader) -> Stat:
     return stat
 
 
+def read_owner(reader: Reader) -> Owner:
+    id, ttl_ms, remaining_ms, is_lease, has_remaining, opened_ms = reader.numbers(_OWNER)
+    owner = Owner(id, bool(is_lease), ttl_ms / 1000, remaining_ms / 1000 if has_remaining else None)
+    owner.user, owner.address, owner.client_name = (reader.optional_text() for _ in range(3))
+    owner.opened = opened_ms / 1000 if opened_ms else None
+    return owner
+
+
 def read_node(reader: Reader, revision: int) -> Node:
-    path_size, data_size, has_stat = reader.numbers(_NODE)
-    stat = _read_stat(reader) if has_stat else None
+    path_size, data_size, parts = reader.numbers(_NODE)
+    stat = _read_stat(reader) if parts else None
     path = reader.take(path_size) or b""
-    return Node(path.decode("utf-8", "surrogateescape"), reader.take(data_size), stat, revision)
+    node = Node(path.decode("utf-8", "surrogateescape"), reader.take(data_size), stat, revision)
+    if parts == 2:
+        node.owner = read_owner(reader)
+    return node
 
 
 def read_change(reader: Reader) -> Change:

@@ -31,7 +31,8 @@ class SessionKey(ctypes.Structure):
 
 class ExtraOptions(ctypes.Structure):
     c_name = "synod_extra_options"
-    _fields_ = [("site", c_char_p), ("moves", c_uint64), reserved(14)]
+    _fields_ = [("site", c_char_p), ("moves", c_uint64), ("client_name", c_char_p),
+                ("reserved", c_size_t * (14 * 8 // ctypes.sizeof(c_void_p) - 1))]
 
 
 class Options(ctypes.Structure):
@@ -82,4 +83,5 @@ class ReadOptions(ctypes.Structure):
     c_name = "synod_read_options"
     _fields_ = [("call", Call), ("consistency", c_uint), ("at_least", c_uint64), ("with_stat", c_bool),
                 ("with_data", c_bool), ("recursive", c_bool), ("after", c_char_p), ("from", c_uint64),
-                ("limit", c_uint64), ("watch", c_void_p), ("watch_context", c_void_p), reserved(4)]
+                ("limit", c_uint64), ("watch", c_void_p), ("watch_context", c_void_p), ("with_owner", c_uint64),
+                reserved(3)]

@@ -12,8 +12,9 @@ from ._blocking import BlockingBase
 from ._decoding import Reader, word
 from ._handle import Request
 from ._library import constructor
-from ._results import permission_names, read_result, result_revision
+from ._results import permission_names, read_owner, read_result, result_revision
 from .errors import Error, error_for
+from .values import Owner
 
 __all__ = ["Access", "AccessRule", "DatabaseCopy", "Invitation", "Member", "MemberStatus", "Owner", "Stall"]
 
@@ -23,7 +24,6 @@ _TARGET_STATES = {"removed": 1, "learner": 3, "voter": 4}
 _STATUS_COUNTS = struct.Struct("=27Q")
 _STATUS_REST = struct.Struct("=6Q")
 _MEMBER = struct.Struct("=5Q?")
-_OWNER = struct.Struct("=3Q??")
 
 _status = constructor("status", c_char_p, c_uint)
 _members = constructor("members", c_uint)
@@ -113,14 +113,6 @@ class Member(NamedTuple):
     lag: int  # from the leader: chosen slots that are not yet durable there
 
 
-class Owner(NamedTuple):
-    """A session or a lease."""
-    id: int
-    is_lease: bool
-    timeout: float  # or the TTL
-    remaining: Optional[float]  # only the leader knows it
-
-
 class AccessRule(NamedTuple):
     """A rule that grants permissions at and below `path`."""
     path: str
@@ -172,11 +164,6 @@ def _read_member(reader: Reader) -> Member:
                   word(_STATES, target_state), matched, lag)
 
 
-def _read_owner(reader: Reader) -> Owner:
-    id, ttl_ms, remaining_ms, is_lease, has_remaining = reader.numbers(_OWNER)
-    return Owner(id, bool(is_lease), ttl_ms / 1000, remaining_ms / 1000 if has_remaining else None)
-
-
 def _read_permissions(reader: Reader) -> "frozenset[str]":
     return permission_names(reader.u64())
 
@@ -199,7 +186,7 @@ def members_request(timeout: Optional[float]) -> "Request[list[Member]]":
 
 def owners_request(timeout: Optional[float]) -> "Request[list[Owner]]":
     return Request(_owners, (timeout_ms(timeout),), "owners",
-                   lambda record: [_read_owner(record) for _ in range(record.u32())])
+                   lambda record: [read_owner(record) for _ in range(record.u32())])
 
 
 def access_request(path: Text, user: Optional[Text], timeout: Optional[float]) -> Request[Access]:

@@ -48,4 +48,5 @@ class Client(
     on_loss          called with a Change when a node of this session is deleted by a request or taken over
     site             prefer the members of this site; default: $SYNOD_SITE or the credentials file
     moves            where planned moves may lead: "off", "named" (the endpoints) or "any"; default: $SYNOD_MOVES
+    client_name      what operators see for its session and leases; default: $SYNOD_CLIENT_NAME or PROGRAM[PID]@HOST
     """

@@ -20,7 +20,7 @@ __all__ = ["Check", "CheckResult", "Instance"]
 HEALTH = ("passing", "warning", "starting", "critical", "draining")
 
 _CHECK_KINDS = ("", "http", "tcp", "", "", "grpc", "ttl", "external")
-_CHECK_SOURCES = ("initial", "report", "probe", "expiry")
+_CHECK_SOURCES = ("initial", "report", "probe", "expiry", "self")
 _INSTANCE_NUMBERS = struct.Struct("=6IB3Q")
 _CHECK_NUMBERS = struct.Struct("=3IBQ")
 
@@ -68,7 +68,7 @@ class CheckResult(NamedTuple):
     kind: str
     status: str  # "passing", "warning" or "critical"
     output: str
-    source: str  # "initial", "report", "probe" or "expiry"
+    source: str  # "initial", "report", "probe", "expiry", or "self" for a check that the instance runs
     since: float  # Unix time of the last status change
     is_protected: bool
 

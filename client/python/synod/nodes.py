@@ -18,7 +18,7 @@ class NodesMixin(BlockingBase):
     checkers reject the options that do not apply."""
 
     def get(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
-            at_least: Optional[int] = None) -> Node:
+            at_least: Optional[int] = None, owner: bool = False) -> Node:
         """Return the node at PATH with its data.  Raises NotFound.
 
         All reads take these options:
@@ -27,13 +27,17 @@ class NodesMixin(BlockingBase):
                      "local": the member's own state, also without a quorum; see Node.staleness
                      "ordered": includes this client's earlier writes, and none of its later ones
         at_least     a revision: read from any member that has reached it
-        timeout      None: the client's"""
-        return self._run_request(requests.read("get", path, read_options(consistency, timeout, at_least), result_node))
+        timeout      None: the client's
+
+        With OWNER, get(), stat() and list() describe the session or lease of each node in Node.owner."""
+        options = read_options(consistency, timeout, at_least, owner)
+        return self._run_request(requests.read("get", path, options, result_node))
 
     def stat(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
-             at_least: Optional[int] = None) -> Node:
+             at_least: Optional[int] = None, owner: bool = False) -> Node:
         """Return the node without its data.  Raises NotFound."""
-        return self._run_request(requests.read("stat", path, read_options(consistency, timeout, at_least), result_node))
+        options = read_options(consistency, timeout, at_least, owner)
+        return self._run_request(requests.read("stat", path, options, result_node))
 
     def exists(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
                at_least: Optional[int] = None) -> bool:
@@ -47,11 +51,11 @@ class NodesMixin(BlockingBase):
 
     def list(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
              after: Optional[Text] = None, limit: Optional[int] = None, data: bool = True,
-             at_least: Optional[int] = None) -> Listing:
+             at_least: Optional[int] = None, owner: bool = False) -> Listing:
         """Return the children of a node at one revision, sorted by name.  The `path` of each is its name.
 
         AFTER and LIMIT select a page: at most LIMIT children with greater names."""
-        options = page_options(read_options(consistency, timeout, at_least), after, limit, data)
+        options = page_options(read_options(consistency, timeout, at_least, owner), after, limit, data)
         return self._run_request(requests.read("list", path, options, requests.listing))
 
     def names(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,

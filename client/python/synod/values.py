@@ -1,5 +1,6 @@
 """Nodes, changes and the other values that several subjects return."""
 
+import time
 from typing import NamedTuple, Optional
 
 __all__ = ["AclEntry", "Change", "History", "Listing", "Node", "QuotaUsage", "Stat", "Written"]
@@ -30,6 +31,28 @@ class Stat(_StatFields):
     acl_summary: int = 0  # 0: the node has the default ACL
 
 
+class _OwnerFields(NamedTuple):
+    id: int
+    is_lease: bool
+    timeout: float  # or the TTL
+    remaining: Optional[float]  # only the leader knows it
+
+
+class Owner(_OwnerFields):
+    """A session or a lease, and the client behind it.
+
+    The attributes from `user` on are not part of the tuple.  Each is None if it is unknown or hidden from the caller."""
+    user: Optional[str] = None  # also None for an anonymous client
+    address: Optional[str] = None  # an IP address
+    client_name: Optional[str] = None
+    opened: Optional[float] = None  # Unix time
+
+    @property
+    def age(self) -> Optional[float]:
+        """The seconds since it was opened."""
+        return None if self.opened is None else max(0.0, time.time() - self.opened)
+
+
 class _NodeFields(NamedTuple):
     path: str  # in a listing: the child's name
     data: Optional[bytes]
@@ -42,6 +65,7 @@ class Node(_NodeFields):
 
     After a local read, `staleness` bounds the age of the member's state in seconds.  It is not part of the tuple."""
     staleness: float = 0.0
+    owner: Optional[Owner] = None  # after a read with owner=True; likewise not part of the tuple
 
 
 class AclEntry(NamedTuple):

@@ -248,6 +248,19 @@ add_legacy_check(struct draft *draft)
 			 });
 }
 
+/* Return why the first of the worst of the instance's own checks fails, or else its state. */
+static const char *
+state_output(const struct draft *draft)
+{
+	const struct synod_instance *instance = &draft->entry.instance;
+
+	for (size_t i = 0; draft->entry.is_valid && i < instance->check_count; i++)
+		if (instance->checks[i].status == instance->health &&
+		    instance->checks[i].output[0] != '\0')
+			return instance->checks[i].output;
+	return text_or(draft->json, "state", "");
+}
+
 /* A program that registers through libsynod reports its own state, as with a TTL check. */
 static void
 add_state_check(struct draft *draft)
@@ -261,7 +274,7 @@ add_state_check(struct draft *draft)
 				 .id = draft->check_id,
 				 .name = draft->check_name,
 				 .notes = "",
-				 .output = text_or(draft->json, "state", ""),
+				 .output = state_output(draft),
 				 .kind = "ttl",
 				 .status = status_of((int)instance->health),
 				 .is_derived = true,

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/gateway/http/lease_grant.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/legacy_limits.h"
@@ -296,8 +297,7 @@ static void
 grant(struct service_update *update)
 {
 	struct synod_call call = {.done = on_granted, .context = update};
-	int error = synod_lease_grant(update->exchange->user->client.synod, ttl_of(update->record),
-	                              &call, NULL);
+	int error = exchange_grant_lease(update->exchange, ttl_of(update->record), NULL, &call);
 
 	if (error != SYNOD_OK)
 		fail(update, error, NULL);

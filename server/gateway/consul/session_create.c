@@ -15,6 +15,7 @@
 #include "server/gateway/consul/agent_lookup.h"
 #include "server/gateway/consul/session.h"
 #include "server/gateway/consul/session_bindings.h"
+#include "server/gateway/http/lease_grant.h"
 #include "shared/base/check.h"
 
 /* What the ID and the ID of the lock-delay lease add to a description. */
@@ -130,12 +131,10 @@ on_granted(void *context, const struct synod_result *result)
 static void
 grant(struct creation *creation, uint64_t ttl_ms, synod_done *done)
 {
-	struct synod *synod = exchange_synod(creation->exchange);
+	const char *name = cJSON_GetStringValue(cJSON_GetObjectItem(creation->session, "Name"));
 	const struct synod_call call = {.done = done, .context = creation};
 
-	has_failed(creation,
-	           synod != NULL ? synod_lease_grant(synod, ttl_ms, &call, NULL) : SYNOD_CLOSED,
-	           NULL);
+	has_failed(creation, exchange_grant_lease(creation->exchange, ttl_ms, name, &call), NULL);
 }
 
 static void

@@ -649,6 +649,20 @@ answer_error(struct exchange *exchange, unsigned status, const char *name, const
 	exchange_answer_json(exchange, status, &body);
 }
 
+/* A Basic challenge opens the browser's password dialog, which is wrong for a request with a token
+ * and for a script that has its own login form. */
+static const char *
+challenge_of(const struct head *head)
+{
+	struct slice scheme = head_field(head, "Authorization");
+
+	if (scheme.size > strlen("Bearer "))
+		scheme.size = strlen("Bearer ");
+	if (slice_is_word(scheme, "Bearer ") || head_count(head, "X-Requested-With") > 0)
+		return "Bearer realm=\"synod\"";
+	return "Basic realm=\"synod\", charset=\"UTF-8\"";
+}
+
 unsigned
 exchange_status(struct exchange *exchange, int error)
 {
@@ -659,8 +673,7 @@ exchange_status(struct exchange *exchange, int error)
 	if (error == SYNOD_DENIED && user_context_is_anonymous(exchange->user))
 		status = 401;
 	if (status == 401)
-		exchange_field(exchange, "WWW-Authenticate",
-		               "Basic realm=\"synod\", charset=\"UTF-8\"");
+		exchange_field(exchange, "WWW-Authenticate", challenge_of(&exchange->head));
 	return status;
 }
 

@@ -1,5 +1,6 @@
 /* /v1/status and /v1/members. */
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "client/json/ensemble.h"
@@ -42,13 +43,11 @@ status_check_access(const struct exchange *exchange, struct synod_status *status
 
 /* A new handle learns of the other members shortly after it connects, so retry until it has. */
 static int
-query_all_members(struct synod *synod, struct synod_status **status)
+query_all_members(struct synod *synod, struct synod_members **members, struct synod_status **status)
 {
-	struct synod_members *members = NULL;
-	int error = synod_members(synod, STATUS_TIMEOUT_MS, &members);
-	size_t count = error == SYNOD_OK ? members->member_count : 0;
+	int error = synod_members(synod, STATUS_TIMEOUT_MS, members);
+	size_t count = error == SYNOD_OK ? (*members)->member_count : 0;
 
-	synod_members_free(members);
 	error = synod_status(synod, STATUS_TIMEOUT_MS, status);
 	for (unsigned i = 0; i < DISCOVERY_TRIES && error == SYNOD_OK; i++) {
 		if ((*status)->member_count >= count)
@@ -93,9 +92,19 @@ retry_plain(const struct exchange *exchange, const struct synod_member_status *m
 	return status;
 }
 
+/* A member that does not respond cannot report its name, so find it by its client address. */
+static void
+name_silent_member(struct synod_member_status *row, const struct synod_members *members)
+{
+	for (size_t i = 0; row->error != SYNOD_OK && members != NULL && i < members->member_count;
+	     i++)
+		if (strcmp(members->members[i].client_address, row->endpoint) == 0)
+			row->name = members->members[i].name;
+}
+
 static void
 write_merged_status(const struct exchange *exchange, struct json_writer *json,
-                    const struct synod_status *status)
+                    const struct synod_members *members, const struct synod_status *status)
 {
 	size_t count = status->member_count;
 	struct synod_status merged = {check_calloc(count + 1, sizeof *merged.members), count};
@@ -106,6 +115,7 @@ write_merged_status(const struct exchange *exchange, struct json_writer *json,
 		retried[i] = retry_plain(exchange, &status->members[i]);
 		merged.members[i] =
 			retried[i] != NULL ? retried[i]->members[0] : status->members[i];
+		name_silent_member(&merged.members[i], members);
 	}
 	verdict_of(&merged, &verdict);
 	json_status(json, &merged, &verdict, STATUS_FORMAT_HTTP);
@@ -119,16 +129,18 @@ static int
 write_status(const struct exchange *exchange, struct json_writer *json)
 {
 	struct synod *synod = exchange->user->client.synod;
+	struct synod_members *members = NULL;
 	struct synod_status *status;
-	int error = query_all_members(synod, &status);
+	int error = query_all_members(synod, &members, &status);
 
 	if (error == SYNOD_OK)
 		error = status_check_access(exchange, status);
-	if (error != SYNOD_OK)
-		return error;
-	write_merged_status(exchange, json, status);
-	synod_status_free(status);
-	return SYNOD_OK;
+	if (error == SYNOD_OK) {
+		write_merged_status(exchange, json, members, status);
+		synod_status_free(status);
+	}
+	synod_members_free(members);
+	return error;
 }
 
 void

@@ -1,9 +1,11 @@
 /* /v1/leases: grants and renews leases.  sessions.c revokes them. */
 #include <stdio.h>
 
+#include "server/gateway/http/lease_grant.h"
 #include "server/gateway/http/lease_renewal.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
+#include "shared/protocol/client_info.h"
 #include "shared/protocol/protocol.h"
 
 static void
@@ -42,15 +44,19 @@ read_ttl(struct exchange *exchange, uint64_t *ttl_ms)
 void
 leases_post(struct exchange *exchange)
 {
-	struct synod *synod = exchange_synod(exchange);
+	const char *name = exchange_parameter(exchange, "name");
 	struct synod_call call = {.done = on_granted, .context = exchange};
 	uint64_t ttl_ms;
-	int error = SYNOD_NO_MEMORY;
+	int error;
 
 	if (!read_ttl(exchange, &ttl_ms))
 		return;
-	if (synod != NULL)
-		error = synod_lease_grant(synod, ttl_ms, &call, NULL);
+	if (name != NULL && !client_name_is_valid(slice_of(name))) {
+		exchange_refuse(exchange, 400, "name must be at most 128 bytes of printable UTF-8",
+		                "without it, the lease is named after the User-Agent header");
+		return;
+	}
+	error = exchange_grant_lease(exchange, ttl_ms, name, &call);
 	if (error != SYNOD_OK)
 		exchange_fail(exchange, error, NULL);
 }

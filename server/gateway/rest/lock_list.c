@@ -175,6 +175,7 @@ list_children(struct lock_scan *scan, struct scan_node *node)
 		.consistency = SYNOD_LOCAL,
 		.with_stat = true,
 		.with_data = is_lock,
+		.with_owner = is_lock,
 		.after = node->after,
 		.limit = is_lock ? 0 : LISTING_MAX,
 	};
@@ -296,7 +297,8 @@ lock_get(struct exchange *exchange)
 	struct synod *synod = exchange_synod(exchange);
 	struct synod_read_options options = {.call = {.done = on_contenders, .context = exchange},
 	                                     .with_stat = true,
-	                                     .with_data = true};
+	                                     .with_data = true,
+	                                     .with_owner = true};
 	int error = SYNOD_NO_MEMORY;
 
 	if (!request_read_options(exchange, &options))

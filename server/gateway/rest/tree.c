@@ -266,6 +266,7 @@ tree_get(struct exchange *exchange)
 		return;
 	} else if (exchange_has(exchange, "stat")) {
 		options.call.done = on_stat;
+		options.with_owner = true;
 		error = synod_stat(synod, request_path(exchange), &options, NULL);
 	} else {
 		error = synod_get(synod, request_path(exchange), &options, NULL);

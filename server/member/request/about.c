@@ -314,19 +314,22 @@ complete_rows(struct member *member, struct cursor *rows)
 	pack_array(out, count);
 	for (uint32_t i = 0; i < count; i++) {
 		uint64_t session, remaining_ms;
+		uint32_t field_count = cursor_array(rows);
 
-		cursor_array(rows);
 		session = cursor_u64(rows);
-		pack_array(out, 4);
+		pack_array(out, field_count);
 		pack_u64(out, session);
 		pack_bool(out, cursor_bool(rows));
 		pack_u64(out, cursor_u64(rows));
-		cursor_leave(rows);
+		cursor_skip(rows, 1);
 		if (is_leader &&
 		    sessions_remaining(member->sessions, session, member->now_ms, &remaining_ms))
 			pack_u64(out, remaining_ms);
 		else
 			pack_nil(out);
+		for (uint32_t k = 4; k < field_count; k++)
+			pack_raw(out, cursor_raw(rows));
+		cursor_leave(rows);
 	}
 	cursor_leave(rows);
 }

@@ -110,6 +110,19 @@ origin_peer_host(const struct client *client, char text[ADDRESS_HOST_MAX + 1])
 	memcpy(text, host.text, sizeof host.text);
 }
 
+void
+origin_client_host(const struct member *member, const struct client *client, struct slice supplied,
+                   char text[ADDRESS_HOST_MAX + 1])
+{
+	bool is_direct;
+	struct host host = host_of(member, client, supplied, &is_direct);
+
+	if (host.text[0] == '\0') /* a false claim does not hide the client */
+		origin_peer_host(client, text);
+	else
+		memcpy(text, host.text, sizeof host.text);
+}
+
 /* Return this member's address for peers.  A member that was removed has none. */
 static const char *
 own_address(const struct member *member)

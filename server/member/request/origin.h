@@ -20,4 +20,8 @@ void origin_stamp(struct member *member, const struct client *client, struct req
 /* Write the numeric host of CLIENT's connection in canonical form; empty if it has none. */
 void origin_peer_host(const struct client *client, char text[ADDRESS_HOST_MAX + 1]);
 
+/* The same, but a gateway may name its own client in SUPPLIED. */
+void origin_client_host(const struct member *member, const struct client *client,
+                        struct slice supplied, char text[ADDRESS_HOST_MAX + 1]);
+
 #endif

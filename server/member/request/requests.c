@@ -2,6 +2,7 @@
 #include "server/member/request/requests.h"
 
 #include <sodium.h>
+#include <string.h>
 
 #include "server/member/changes.h"
 #include "server/member/feed.h"
@@ -22,6 +23,7 @@
 #include "server/member/request/turns.h"
 #include "server/member/request/watch_shares.h"
 #include "server/member/session/keepalives.h"
+#include "server/member/session/location.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -192,7 +194,8 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 		carry_out_forwarded(member, pending, request);
 		return;
 	}
-	if (op_class(request->op) == OP_CLASS_WRITE && pending->session == 0) {
+	if ((op_class(request->op) == OP_CLASS_WRITE || request->op == OP_SESSION_LOCATE) &&
+	    pending->session == 0) {
 		pending_fail(member, pending, SYNOD_SESSION_ENDED, NO_SESSION);
 		return;
 	}
@@ -207,6 +210,7 @@ requests_carry_out(struct member *member, struct pending *pending, struct reques
 		             "the session secret must be 16 to 64 bytes long");
 		return;
 	}
+	location_stamp(member, pending->client, request);
 	if (request->op == OP_REGISTER)
 		origin_stamp(member, pending->client, request);
 	if (request->op == OP_LEASE_GRANT && member->level >= 2)
@@ -400,7 +404,10 @@ static void
 take_attach(struct member *member, struct pending *pending, const struct request *request)
 {
 	struct operation attach;
-	uint8_t hash[32];
+	struct {
+		uint8_t hash[32];
+		char host[ADDRESS_HOST_MAX + 1];
+	} body;
 
 	if (request_body_decode(OP_SESSION_ATTACH, request->body, &attach, NULL)) {
 		pending_fail(member, pending, SYNOD_BAD_MESSAGE,
@@ -408,11 +415,12 @@ take_attach(struct member *member, struct pending *pending, const struct request
 		return;
 	}
 	pending->session = attach.owner;
-	if (hash_secret(attach.secret, hash)) {
+	if (hash_secret(attach.secret, body.hash)) {
 		pending_fail(member, pending, SYNOD_WRONG_SECRET, NULL);
 		return;
 	}
-	pending_set_body(member, pending, hash, sizeof hash);
+	origin_peer_host(pending->client, body.host);
+	pending_set_body(member, pending, &body, sizeof body.hash + strlen(body.host));
 	reads_add(member, pending);
 }
 
@@ -460,6 +468,7 @@ requests_settle(struct member *member, struct pending *pending)
 		payers_give(&client->payers, LIMIT_WATCHES);
 	}
 	watch_shares_settle(member, pending);
+	location_settle(pending);
 	if (!pending->is_paid_for)
 		return;
 	if (pending->op == OP_WATCH && is_done && !client->is_gone)
@@ -543,6 +552,14 @@ on_request(void *owner, struct client *client, const struct request *arrived)
 }
 
 static void
+on_keepalive(void *owner, struct client *client, uint64_t number, const uint64_t *leases,
+             unsigned lease_count)
+{
+	location_on_keepalive(owner, client);
+	keepalives_on_client(owner, client, number, leases, lease_count);
+}
+
+static void
 on_login(void *owner, const struct client *client, int error, const char *why)
 {
 	audit_login(owner, client, "", NULL, error, why);
@@ -586,7 +603,7 @@ members_news(void *owner)
 
 const struct clients_handler requests_handler = {
 	.on_request = on_request,
-	.on_keepalive = keepalives_on_client,
+	.on_keepalive = on_keepalive,
 	.on_login = on_login,
 	.on_gone = on_gone,
 	.on_ping = placement_on_ping,

@@ -3,6 +3,7 @@
 #include "server/namespace/cache.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
+#include "server/namespace/session/owner_view.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
 
@@ -40,12 +41,16 @@ op_get(struct namespace *namespace, const struct operation *operation, struct an
 {
 	struct node *node;
 	int error = operation_target(namespace, operation, answer, &node);
+	bool has_owner;
 
 	if (node == NULL)
 		return error;
-	pack_array(answer->result, 2);
+	has_owner = owner_view_is_wanted(namespace, operation, &node->stat);
+	pack_array(answer->result, has_owner ? 3 : 2);
 	error = operation_show_stat(namespace, answer->result, node);
 	pack_binary(answer->result, access_show_data(node_path(node), node_data(node)));
+	if (has_owner)
+		owner_view_show(namespace, answer->result, node_path(node), &node->stat);
 	return error;
 }
 
@@ -56,8 +61,12 @@ op_stat(struct namespace *namespace, const struct operation *operation, struct a
 	int error = operation_target(namespace, operation, answer, &node);
 
 	if (node != NULL) {
-		pack_array(answer->result, 1);
+		bool has_owner = owner_view_is_wanted(namespace, operation, &node->stat);
+
+		pack_array(answer->result, has_owner ? 2 : 1);
 		error = operation_show_stat(namespace, answer->result, node);
+		if (has_owner)
+			owner_view_show(namespace, answer->result, node_path(node), &node->stat);
 	}
 	return error;
 }

@@ -7,6 +7,7 @@
 #include "server/namespace/listings.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
+#include "server/namespace/session/owner_view.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
@@ -163,9 +164,11 @@ pack_child(struct namespace *namespace, const struct operation *operation, const
 {
 	struct buffer *out = &namespace->items;
 	bool with_data = (operation->flags & OP_WITH_DATA) != 0 && may_read_data(namespace, scan);
+	bool has_owner = (operation->flags & OP_WITH_STAT) != 0 &&
+	                 owner_view_is_wanted(namespace, operation, &scan->stat);
 	int error = SYNOD_OK;
 
-	pack_array(out, 3);
+	pack_array(out, has_owner ? 4 : 3);
 	pack_string(out, scan->name);
 	if ((operation->flags & OP_WITH_STAT) != 0)
 		error = operation_show_stat_at(namespace, out, scan->path, &scan->stat);
@@ -173,6 +176,8 @@ pack_child(struct namespace *namespace, const struct operation *operation, const
 		pack_nil(out);
 	pack_binary(out,
 	            with_data ? access_show_data(scan->path, scan->data) : (struct slice){NULL, 0});
+	if (has_owner)
+		owner_view_show(namespace, out, scan->path, &scan->stat);
 	return error;
 }
 

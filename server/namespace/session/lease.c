@@ -3,6 +3,7 @@
 #include "server/namespace/access/denial.h"
 #include "server/namespace/acl/check.h"
 #include "server/namespace/op/operation.h"
+#include "server/namespace/session/client_record.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/session/session_command.h"
 #include "server/namespace/state.h"
@@ -56,6 +57,7 @@ lease_command_grant(struct namespace *namespace, const struct command *command,
 	if (namespace->sessions.by_id.count >= LEASES_MAX)
 		return answer_error(answer, SYNOD_LIMIT, "too many sessions and leases");
 	lease = lease_open(namespace, namespace->slot, grant.ttl_ms);
+	client_record_set(namespace, lease, grant.client);
 	applied->session_opened = lease->id;
 	applied->timeout_ms = grant.ttl_ms;
 	pack_array(answer->result, 2);

@@ -5,6 +5,7 @@
 
 #include "server/namespace/op/operation.h"
 #include "server/namespace/session/answers.h"
+#include "server/namespace/session/client_record.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/session/session_command.h"
 #include "server/namespace/state.h"
@@ -108,6 +109,7 @@ session_command_resume(struct namespace *namespace, const struct command *comman
 		                    "the session has been resumed too often: open a new one");
 	if (!PLANTED(RESUME_REUSES_SEQ))
 		fence(namespace, session, resume.timeout_ms);
+	client_record_set(namespace, session, resume.client);
 	applied->session_opened = session->id;
 	applied->timeout_ms = session->timeout_ms;
 	session_describe(answer->result, session,

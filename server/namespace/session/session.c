@@ -7,6 +7,7 @@
 #include "server/namespace/hash.h"
 #include "server/namespace/op/undo.h"
 #include "server/namespace/session/answers.h"
+#include "server/namespace/session/client_record.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
@@ -19,6 +20,7 @@ static void
 session_free(struct session *session)
 {
 	buffer_fini(&session->answers);
+	free(session->client);
 	free(session->user);
 	free(session);
 }
@@ -107,8 +109,8 @@ session_begin_change(struct namespace *namespace, struct session *session)
 	hash_subtract(&namespace->hash, session->hash);
 }
 
-static void
-mark_dirty(struct session_table *sessions, struct session *session)
+void
+session_mark_dirty(struct session_table *sessions, struct session *session)
 {
 	if (session->dirty_index != SIZE_MAX)
 		return;
@@ -135,7 +137,7 @@ session_end_change(struct namespace *namespace, struct session *session)
 {
 	session->hash = session_hash_of(session);
 	hash_add(&namespace->hash, session->hash);
-	mark_dirty(&namespace->sessions, session);
+	session_mark_dirty(&namespace->sessions, session);
 }
 
 struct slice
@@ -231,6 +233,8 @@ session_end(struct namespace *namespace, struct session *session)
 		bind_u64(statement_of(namespace, STATEMENT_USER_DELETE), 1, session->id);
 		error = statement_run(namespace, STATEMENT_USER_DELETE);
 	}
+	if (error == SYNOD_OK)
+		error = client_record_delete(namespace, session);
 	if (error != SYNOD_OK)
 		return error;
 	bind_u64(statement_of(namespace, STATEMENT_SESSION_DELETE), 1, session->id);
@@ -294,6 +298,8 @@ sessions_write_back(struct namespace *namespace)
 
 		if (error == SYNOD_OK)
 			error = write_user(namespace, sessions->dirty[i]);
+		if (error == SYNOD_OK)
+			error = client_record_write(namespace, sessions->dirty[i]);
 		if (error != SYNOD_OK)
 			return error;
 	}
@@ -407,6 +413,8 @@ sessions_load(struct namespace *namespace)
 
 	if (error == SYNOD_OK)
 		error = load_users(namespace);
+	if (error == SYNOD_OK)
+		error = client_records_load(namespace);
 	return error == SYNOD_OK ? load_owners(namespace) : error;
 }
 

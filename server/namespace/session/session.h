@@ -26,6 +26,11 @@ struct session {
 	bool has_user_row;
 	uint8_t user_size;  /* of the user name (shared/protocol/access.h); 0: anonymous */
 	uint8_t login_size; /* of the name and its credential: struct access_login */
+	/* See client_record.h. */
+	bool has_client_row;
+	bool is_client_dirty;
+	uint8_t client_size;
+	uint8_t *client; /* NULL: unknown */
 	uint8_t *user;
 	uint64_t judged; /* the applied slot when the credential was last checked */
 };
@@ -38,6 +43,7 @@ struct session_table {
 	struct session **dirty;
 	size_t dirty_count;
 	size_t dirty_capacity;
+	bool has_client_table;
 };
 
 /* Decode the current row of SESSION_EACH.  The caller frees session->answers. */
@@ -65,6 +71,8 @@ void session_count_owned(struct namespace *namespace, const struct node_stat *st
 /* Call these before and after every change to a session's fields. */
 void session_begin_change(struct namespace *namespace, struct session *session);
 void session_end_change(struct namespace *namespace, struct session *session);
+/* Have the rows of SESSION written with the next commit. */
+void session_mark_dirty(struct session_table *sessions, struct session *session);
 struct state_hash session_hash_of(const struct session *session);
 
 #endif

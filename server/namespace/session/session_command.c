@@ -2,6 +2,7 @@
 #include <sodium.h>
 
 #include "server/namespace/op/operation.h"
+#include "server/namespace/session/client_record.h"
 #include "server/namespace/session/owned.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/session/session_command.h"
@@ -55,6 +56,7 @@ session_command_open(struct namespace *namespace, const struct command *command,
 		session = session_open(namespace, namespace->slot,
 		                       session_clamp_timeout(open.timeout_ms), open.secret,
 		                       open.user);
+	client_record_set(namespace, session, open.client);
 	applied->session_opened = session->id;
 	applied->timeout_ms = session->timeout_ms;
 	session_describe(answer->result, session, session->seq);

@@ -184,7 +184,7 @@ locks_and_leases_are_as_ever(void **state)
 	assert_int_equal(request_withdraw(&body, "/a", 300, 7, &why), SYNOD_OK);
 	assert_recorded(buffer_slice(&body), "96 a2 '/a' 00 c0 90 07 cd 01 2c", "RELEASE");
 	buffer_clear(&body);
-	assert_int_equal(request_lease_grant(&body, 604800000, &why), SYNOD_OK);
+	assert_int_equal(request_lease_grant(&body, 604800000, (struct slice){0}, &why), SYNOD_OK);
 	assert_recorded(buffer_slice(&body), "91 ce 24 0c 84 00", "LEASE_GRANT");
 	buffer_clear(&body);
 	assert_int_equal(request_revoke(&body, 7, true, &why), SYNOD_OK);

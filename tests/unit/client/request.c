@@ -268,12 +268,15 @@ static void
 knows_the_bounds_of_leases(void **state)
 {
 	(void)state;
-	assert_int_equal(request_lease_grant(&body, LEASE_TTL_MIN_MS, &why), SYNOD_OK);
-	assert_int_equal(request_lease_grant(&body, LEASE_TTL_MAX_MS, &why), SYNOD_OK);
-	assert_int_equal(request_lease_grant(&body, LEASE_TTL_MIN_MS - 1, &why),
+	assert_int_equal(request_lease_grant(&body, LEASE_TTL_MIN_MS, (struct slice){0}, &why),
+	                 SYNOD_OK);
+	assert_int_equal(request_lease_grant(&body, LEASE_TTL_MAX_MS, (struct slice){0}, &why),
+	                 SYNOD_OK);
+	assert_int_equal(request_lease_grant(&body, LEASE_TTL_MIN_MS - 1, (struct slice){0}, &why),
 	                 SYNOD_BAD_ARGUMENT);
-	assert_int_equal(request_lease_grant(&body, LEASE_TTL_MAX_MS + UINT64_C(1), &why),
-	                 SYNOD_BAD_ARGUMENT);
+	assert_int_equal(
+		request_lease_grant(&body, LEASE_TTL_MAX_MS + UINT64_C(1), (struct slice){0}, &why),
+		SYNOD_BAD_ARGUMENT);
 	assert_int_equal(request_revoke(&body, 0, false, &why), SYNOD_BAD_ARGUMENT);
 	assert_int_equal(request_revoke(&body, 5, true, &why), SYNOD_OK);
 }

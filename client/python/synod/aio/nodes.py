@@ -15,15 +15,15 @@ class NodesMixin(AsyncBase):
     """The methods of Client for nodes.  See synod.Client for details."""
 
     async def get(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
-                  at_least: Optional[int] = None) -> Node:
+                  at_least: Optional[int] = None, owner: bool = False) -> Node:
         """Return the node at PATH with its data.  Raises NotFound.  See synod.Client for details."""
-        options = read_options(consistency, timeout, at_least)
+        options = read_options(consistency, timeout, at_least, owner)
         return await self._run_request(requests.read("get", path, options, result_node))
 
     async def stat(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
-                   at_least: Optional[int] = None) -> Node:
+                   at_least: Optional[int] = None, owner: bool = False) -> Node:
         """Return the node without its data.  Raises NotFound."""
-        options = read_options(consistency, timeout, at_least)
+        options = read_options(consistency, timeout, at_least, owner)
         return await self._run_request(requests.read("stat", path, options, result_node))
 
     async def exists(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
@@ -38,9 +38,9 @@ class NodesMixin(AsyncBase):
 
     async def list(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
                    after: Optional[Text] = None, limit: Optional[int] = None, data: bool = True,
-                   at_least: Optional[int] = None) -> Listing:
+                   at_least: Optional[int] = None, owner: bool = False) -> Listing:
         """Return the children of a node at one revision, sorted by name.  The `path` of each is its name."""
-        options = page_options(read_options(consistency, timeout, at_least), after, limit, data)
+        options = page_options(read_options(consistency, timeout, at_least, owner), after, limit, data)
         return await self._run_request(requests.read("list", path, options, requests.listing))
 
     async def names(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,

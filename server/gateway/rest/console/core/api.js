@@ -73,12 +73,14 @@ const noResponse = (method) =>
  * @param {Options} options
  */
 export async function request(path, { query = {}, method = "GET", body, headers, signal } = {}) {
+  const given = { ...(credentials.authorization ? { Authorization: credentials.authorization } : {}), ...headers };
   const response = await fetch("." + path + queryString(query), {
     method,
     body,
     cache: "no-store",
     credentials: credentials.omitsBrowser ? "omit" : "same-origin",
-    headers: { ...(credentials.authorization ? { Authorization: credentials.authorization } : {}), ...headers },
+    // With X-Requested-With, the member refuses a login without making the browser ask for a password.
+    headers: given.Authorization ? { ...given, "X-Requested-With": "console" } : given,
     signal: signal ?? timeout(TIMEOUT_MS),
   }).catch(() => Promise.reject(noResponse(method)));
   if (response.ok) return response;

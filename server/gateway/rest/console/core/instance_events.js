@@ -46,8 +46,8 @@ function statusesAfter(change) {
     ];
   if (change.cause === "expired") return [own("suspect", "its session or lease has expired")];
   if (!record) return [own("malformed")];
-  const checks = /** @type {any[]} */ (Array.isArray(record.checks) ? record.checks : []).filter((check) =>
-    stringOf(check?.id),
+  const checks = /** @type {any[]} */ ([record.checks, record.failed_checks].find(Array.isArray) ?? []).filter(
+    (check) => stringOf(check?.id),
   );
   return [
     own(stringOf(record.state) || "registered", stringOf(record.maintenance)),
@@ -74,7 +74,8 @@ export function instanceEvents(changes) {
   for (const change of [...changes].reverse()) {
     if (change.kind === "created") last.clear();
     for (const event of statusesAfter(change).reverse()) {
-      const status = `${event.status} ${event.output}`;
+      // An instance's own checks are absent while they pass, so only the time shows that one failed again.
+      const status = `${event.status} ${event.ms} ${event.output}`;
       if (last.get(event.check) !== status) events.push(event);
       last.set(event.check, status);
     }

@@ -27,17 +27,19 @@
 
 /**
  * @typedef {{modified: Id, version: number, created_ms: number, modified_ms: number, owner: Id, has_data: boolean,
- *   data_size: number, children: number, kind: string, ttl_ms?: number, has_acl?: boolean}} Stat
+ *   data_size: number, children: number, kind: string, ttl_ms?: number, has_acl?: boolean, client?: Client}} Stat
  */
 /**
  * @typedef {{revision: Id, kind: string, path: string, version: number, cause: string, previous_owner?: Id,
  *   data?: string, data_base64?: string}} Change
  */
 /**
- * @typedef {{holds: boolean, mode: string, token: Id, session: Id, value?: ?string, value_base64?: string}} Contender
+ * @typedef {Client & {holds: boolean, mode: string, token: Id, session: Id, value?: ?string, value_base64?: string}}
+ *   Contender
  */
 /** @typedef {{lock: string, holders_max: number, contenders: Contender[]}} Lock */
-/** @typedef {{id: Id, kind?: string, timeout_ms?: number, remaining_ms?: number}} Owner */
+/** @typedef {{user?: ?string, address?: ?string, client_name?: ?string, age_ms?: ?number}} Client */
+/** @typedef {Client & {id: Id, kind?: string, timeout_ms?: number, remaining_ms?: number}} Owner */
 /**
  * @typedef {{path: string, nodes: number, nodes_max?: number, bytes: number, bytes_max?: number, soft_percent: number,
  *   counting: boolean}} Quota

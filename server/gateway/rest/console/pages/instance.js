@@ -24,7 +24,7 @@ import {
 } from "../ui/dom.js";
 import { checkOutput, hasNoResult, protectionNotice, reasons, serviceLink, stateBadge, toneOf } from "../ui/health.js";
 import { live } from "../ui/live.js";
-import { ownerLink } from "../ui/owner.js";
+import { nodeOwnerFacts, ownerLink } from "../ui/owner.js";
 import { table } from "../ui/table.js";
 
 const CHANGES_READ = 200;
@@ -80,7 +80,12 @@ function lastFailure(check, events) {
  */
 const checkTable = (rows, events) =>
   table(
-    { label: "Health checks", rows, key: (check) => check.id, empty: "The ensemble runs no checks for this instance." },
+    {
+      label: "Health checks",
+      rows,
+      key: (check) => check.id,
+      empty: "The ensemble runs no checks for this instance. Its own checks are listed while they fail.",
+    },
     [
       ["Check", (check) => [text(check.name || check.id), check.notes && [make("br"), dim(text(check.notes))]]],
       ["Kind", (check) => (check.ttl_ms ? `${check.kind} ${duration(check.ttl_ms)}` : check.kind), "fixed"],
@@ -143,6 +148,7 @@ async function describe(path, record, events) {
       ["Version", instance?.version && text(instance.version)],
       ["Tags", instance && instance.tags.length > 0 && chips(instance.tags)],
       ["Owner", instance && ownerLink(instance.owner)],
+      ...nodeOwnerFacts(node?.stat),
       ["Record", nodeLink(joinPath("/services", path))],
     ]),
     actions(path, record, ["ephemeral", "suspect"].includes(node?.stat.kind)),

@@ -5,7 +5,7 @@ import { heading, remark, text, toolbar } from "../ui/dom.js";
 import { Filters } from "../ui/filters.js";
 import { live } from "../ui/live.js";
 import { lockRows, lockTable } from "../ui/lock.js";
-import { ownerLookup, ownerText } from "../ui/owner.js";
+import { contenderOwner, ownerText } from "../ui/owner.js";
 
 /**
  * @param {string} path
@@ -15,7 +15,6 @@ async function load(path, filters) {
   const { roots, more } = path !== "/" || may("read", "/") ? { roots: [path], more: false } : rootsWith("read");
   let locks = /** @type {import("../core/types.js").Lock[]} */ ([]);
   for (const below of roots) locks = locks.concat(await requestJson("/v1/locks", { query: { below } }));
-  const ownerOf = await ownerLookup();
   const shown =
     filters.get("only") === "contended"
       ? locks.filter(({ contenders }) => contenders.some(({ holds }) => !holds))
@@ -23,11 +22,11 @@ async function load(path, filters) {
   const { rows, pager } = filters.select(shown.flatMap(lockRows), ({ lock, contender }) => [
     lock.lock,
     contender?.value,
-    contender && ownerText(ownerOf(contender.session)),
+    contender && ownerText(contenderOwner(contender)),
   ]);
   return [
     locks.length > 0 && toolbar(filters.toggle("only", "contended", "Only locks with a queue")),
-    lockTable(rows, ownerOf, locks.length === 0 ? "There are no locks." : "No lock matches."),
+    lockTable(rows, locks.length === 0 ? "There are no locks." : "No lock matches."),
     pager,
     more &&
       remark(`Only your first ${roots.length} paths were searched. The overview links to the locks of each path.`),

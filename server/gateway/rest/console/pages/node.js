@@ -13,7 +13,7 @@ import { lockRows, lockTable } from "../ui/lock.js";
 import { childrenLoader } from "../ui/node_children.js";
 import { NodeData } from "../ui/node_data.js";
 import { nodeHeading } from "../ui/node_heading.js";
-import { ownerLink, ownerLookup } from "../ui/owner.js";
+import { nodeOwnerFacts, ownerLink } from "../ui/owner.js";
 
 /** @typedef {import("../core/types.js").Stat} Stat */
 
@@ -33,6 +33,7 @@ const describe = (stat) =>
     ["Size", stat.has_data && size(stat.data_size)],
     ["Children", stat.children > 0 && number(stat.children)],
     ["Owner", ownerLink(stat.owner)],
+    ...nodeOwnerFacts(stat),
     ["TTL", stat.ttl_ms !== undefined && duration(stat.ttl_ms)],
     ["ACL", stat.has_acl && "restricted"],
     ["Created", time(stat.created_ms)],
@@ -92,7 +93,7 @@ function jumpForm() {
  */
 async function loadLock(path, filters) {
   const { rows, pager } = filters.select(lockRows(await read(apiUrl("/v1/locks", path))), () => []);
-  return section("Holders and queue", lockTable(rows, await ownerLookup(), ""), pager);
+  return section("Holders and queue", lockTable(rows, ""), pager);
 }
 
 /**

@@ -91,7 +91,7 @@ function checkReasons({ checks, state, owner }) {
   if (checks.length === 0 && state !== "passing" && state !== "draining") {
     return [
       owner
-        ? `Its own process reports ${state}. That process runs the checks; see its log for the reason.`
+        ? `Its own process reports ${state} and gives no reason; see its log.`
         : `The record was written with the state ${state}, and has no checks.`,
     ];
   }

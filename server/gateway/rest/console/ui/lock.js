@@ -1,6 +1,6 @@
 // The holders and the queue of locks.
 import { badge, dim, excerpt, nodeLink } from "./dom.js";
-import { ownerColumns } from "./owner.js";
+import { contenderOwner, ownerColumns } from "./owner.js";
 import { table } from "./table.js";
 
 /** @typedef {import("../core/types.js").Lock} Lock */
@@ -34,15 +34,14 @@ const mode = ({ lock, contender }) =>
 
 /**
  * @param {LockRow[]} rows
- * @param {Awaited<ReturnType<import("./owner.js").ownerLookup>>} ownerOf
  * @param {string} empty
  */
-export const lockTable = (rows, ownerOf, empty) =>
+export const lockTable = (rows, empty) =>
   table({ label: "Holders and waiters", rows, key: (row) => `${row.contender?.session} ${row.lock.lock}`, empty }, [
     ["Lock", (row) => rows[rows.indexOf(row) - 1]?.lock !== row.lock && nodeLink(row.lock.lock)],
     ["State", state, "fixed"],
     ["Value", ({ contender }) => (contender?.value_base64 ? dim("binary") : excerpt(contender?.value ?? "", 200))],
     ["Mode", mode, "fixed"],
     ["Token", ({ contender }) => contender?.token || null, "number"],
-    ...ownerColumns("Owner", (/** @type {LockRow} */ { contender }) => contender && ownerOf(contender.session)),
+    ...ownerColumns("Owner", (/** @type {LockRow} */ { contender }) => contender && contenderOwner(contender)),
   ]);
