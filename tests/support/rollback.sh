@@ -1,5 +1,6 @@
 # A held upgrade, its rollback and its finalization on the state of the life-cycle matrix.  Sourced after lifecycle.sh.
 # shellcheck shell=bash
+# shellcheck disable=SC2154,SC2034,SC2004 # the variables belong to the script and to lifecycle.sh
 #
 # The script starts the members with the release, and sets OLD_BIN, OLD_VERSION, OLD_LEVEL and `out`.
 
