@@ -68,7 +68,7 @@ def holders_and_waiters_show_their_clients():
             assert client_of(owner(waiter["session"])) == client_of(waiter)
             assert client_of(json.loads(synod("locks", "--json"))[0]["contenders"][1]) == client_of(waiter)
             for listing in synod("locks"), synod("session", "ls"):
-                assert re.search(r" ann +127\.0\.0\.1 +\d\S* +cron <b> é$", listing, re.M), listing
+                assert re.search(r" ann +127\.0\.0\.1 +\d\S* +cron <b> é( +\"v\")?$", listing, re.M), listing
             assert "client_name: cron <b> é\n" in synod("session", "show", str(waiter["session"]))
 
 

@@ -327,7 +327,11 @@ def check_ensemble():
             if any(lock["lock"] == "/locks/held" for lock in locks):
                 break
             time.sleep(0.1)
-        assert locks == json.loads(command("locks", "--json")), locks
+        shown = json.loads(command("locks", "--json"))
+        for lock in locks + shown:
+            for contender in lock["contenders"]:
+                del contender["age_ms"]
+        assert locks == shown, locks
     finally:
         program.terminate()
         program.wait()

@@ -19,8 +19,8 @@ struct survey {
 };
 
 static const struct table_column columns[] = {
-	{"LOCK", false},   {"STATE", false},     {"MODE", false},  {"TOKEN", true},
-	{"SESSION", true}, {"CONTENDER", false}, {"VALUE", false}, CLIENT_COLUMNS,
+	{"LOCK", false},   {"STATE", false},     {"MODE", false}, {"TOKEN", true},
+	{"SESSION", true}, {"CONTENDER", false}, CLIENT_COLUMNS,  {"VALUE", false},
 };
 
 static void
@@ -39,8 +39,8 @@ add_contender(struct survey *survey, const char *path, const struct synod_stat *
 		table_add(&survey->table, "-");
 	table_add(&survey->table, "%" PRIu64, stat->owner);
 	table_add(&survey->table, "%s", contender->path);
-	table_add(&survey->table, "%s", value);
 	client_cells(&survey->table, contender->owner);
+	table_add(&survey->table, "%s", value);
 	free(value);
 }
 
