@@ -69,7 +69,8 @@ enable_access_control(struct synod *synod, const char *administrator)
 static int
 open_handle(const struct gateway_options *member, struct synod **synod)
 {
-	const struct local_options local = {.server = member->transport, .vouches = true};
+	const struct local_options local = {
+		.server = member->transport, .alias = member->advertise, .vouches = true};
 	const struct synod_options options = {
 		.endpoints = member->member,
 		.call_timeout_ms = CALL_TIMEOUT_MS,

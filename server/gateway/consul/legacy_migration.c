@@ -262,6 +262,7 @@ static int
 run_pass(struct legacy_migration *migration)
 {
 	const struct local_options local = {.server = migration->options.transport,
+	                                    .alias = migration->options.advertise,
 	                                    .vouches = true};
 	const struct synod_options options = {.endpoints = migration->options.member,
 	                                      .credentials = ""};
