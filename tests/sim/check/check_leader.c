@@ -94,6 +94,8 @@ check_leader_on_run(struct check_leader *check, struct host *host)
 {
 	const struct paxos *paxos = host->member->paxos;
 	uint64_t *since_us = &check->since_us[host->index], now_us = check->world->now_us;
+	/* A leader decides at its next heartbeat, and its clock may be slow. */
+	uint64_t heartbeat_us = paxos->options.heartbeat_ms * UINT64_C(1000);
 	uint64_t silence_ms = 0;
 
 	if (check->world->options.laden_ms > 0)
@@ -106,7 +108,7 @@ check_leader_on_run(struct check_leader *check, struct host *host)
 		*since_us = 0;
 	else if (*since_us == 0 || host->paused_until_us > *since_us)
 		*since_us = now_us;
-	else if (now_us - *since_us > PATIENCE_US)
+	else if (now_us - *since_us > PATIENCE_US + heartbeat_us)
 		world_fail(check->world, "leader",
 		           "%s leads, and no quorum has answered for %lu ms", host->name,
 		           (unsigned long)silence_ms);
