@@ -292,6 +292,35 @@ wait_longer(struct member *member)
 		snapshots->wait_ms = AGAIN_MAX_MS;
 }
 
+/* Without the state nobody can lead. */
+static void
+stand_back(struct member *member)
+{
+	struct paxos_event event = {.type = EVENT_STALLED, .stalled.namespace_ms = UINT32_MAX};
+
+	member_step(member, &event);
+}
+
+/*
+ * A leader with a corrupt database can send no snapshot.  If every other member needs one, all wait
+ * for each other.  Another member may still have the slots in its journal, without knowing that
+ * they are chosen, and can choose them again as the leader.
+ */
+static bool
+is_blocking_repair(const struct member *member)
+{
+	struct paxos_voter rows[PAXOS_MEMBERS_MAX];
+	unsigned count = paxos_voters(member->paxos, rows);
+
+	if (member->view.role != ROLE_LEADER || !executor_is_corrupt(member->executor))
+		return false;
+	for (unsigned i = 0; i < count; i++)
+		if (rows[i].member != member->identity.self && !rows[i].is_learner &&
+		    rows[i].matched >= member->view.base)
+			return false;
+	return count > 1;
+}
+
 void
 snapshots_on_fetched(struct member *member, struct fetched_item *item)
 {
@@ -304,6 +333,8 @@ snapshots_on_fetched(struct member *member, struct fetched_item *item)
 		            item->why);
 		snapshots->failures[snapshots->from]++;
 		wait_longer(member);
+		if (is_blocking_repair(member))
+			stand_back(member);
 	} else {
 		log_info("received and verified a snapshot from member %s: slot=%lu nodes=%lu "
 		         "seconds=%lu",
@@ -434,15 +465,6 @@ snapshots_on_installed(struct member *member, struct installed_item *item)
 	if (!item->error || item->error == SYNOD_NOT_FOUND)
 		end(snapshots);
 	free(item);
-}
-
-/* Without the state nobody can lead. */
-static void
-stand_back(struct member *member)
-{
-	struct paxos_event event = {.type = EVENT_STALLED, .stalled.namespace_ms = UINT32_MAX};
-
-	member_step(member, &event);
 }
 
 void

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/executor/internal.h"
 #include "server/member/snapshots.h"
 #include "server/storage/backup/backup_open.h"
 #include "server/storage/backup/snapshot.h"
@@ -443,6 +444,64 @@ a_damaged_range_of_the_journal_comes_from_others(void **state)
 	await(third_has_caught_up);
 }
 
+/* No snapshot can be transferred between these members. */
+static int
+set_up_in_memory(void **state)
+{
+	(void)state;
+	stage = stage_new(3);
+	stage->cache_entries = 16;
+	stage_stop(stage, 0);
+	assert_int_equal(stage_start(stage, 0), SYNOD_OK);
+	stage_run(stage, 2000);
+	caller_open(&caller, stage, 0);
+	caller_open_session(&caller, TIMEOUT_MS);
+	return 0;
+}
+
+static bool
+first_leads(void *context)
+{
+	(void)context;
+	return stage->members[0].member->view.role == ROLE_LEADER;
+}
+
+static bool
+second_has_applied(void *context)
+{
+	return stage->members[1].member->applied >= *(const uint64_t *)context;
+}
+
+/* The second member has every slot in its journal, but cannot tell that they are the leader's. */
+static void
+a_corrupt_leader_steps_down_when_all_others_need_its_snapshot(void **state)
+{
+	struct member *first = stage->members[0].member;
+	uint64_t applied;
+
+	(void)state;
+	stage_stop(stage, 2);
+	write_nodes(40, "new");
+	stage_run(stage, 500);
+	applied = first->applied;
+	forget_journal(0);
+	stage_stop(stage, 1);
+	assert_int_equal(stage_start(stage, 2), SYNOD_OK);
+	for (unsigned i = 0; i < 2; i++) {
+		stage_part_first(stage, true);
+		stage_run(stage, 2000);
+		stage_part_first(stage, false);
+		await(first_leads);
+	}
+	assert_int_equal(unlink("b/namespace.db"), 0);
+	assert_int_equal(stage_start(stage, 1), SYNOD_OK);
+	stage_run(stage, 2000);
+	assert_true(first_leads(NULL));
+	assert_false(second_has_applied(&applied));
+	first->executor->is_corrupt = true;
+	assert_true(stage_run_until(stage, 2 * PATIENCE_MS, second_has_applied, &applied));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int
@@ -458,6 +517,9 @@ main(void)
 		cmocka_unit_test_setup_teardown(a_damaged_range_of_the_journal_comes_from_others,
 	                                        set_up_whole, tear_down),
 		TEST(what_nobody_keeps_comes_with_a_database_and_the_journal_begins_behind_it),
+		cmocka_unit_test_setup_teardown(
+			a_corrupt_leader_steps_down_when_all_others_need_its_snapshot,
+			set_up_in_memory, tear_down),
 		TEST(a_start_goes_on_with_what_was_announced),
 		TEST(a_database_of_a_later_epoch_brings_its_members),
 		cmocka_unit_test_setup_teardown(snapshot_comes_from_members_that_joined_meanwhile,
