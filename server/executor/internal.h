@@ -119,6 +119,7 @@ struct executor {
 	/* The last progress report. */
 	uint64_t reported;
 	uint64_t reported_version; /* of the configuration */
+	bool must_report;          /* progress, even if no slot has been applied since */
 	uint64_t reported_offset;  /* the highest revision offset */
 	bool reported_lacks_room;
 };

@@ -41,8 +41,8 @@ report_progress(struct executor *executor)
 
 	if (applied > executor->floor)
 		executor->floor = applied;
-	if (applied == executor->reported && !executor->done && ended_watches.size == 0 &&
-	    executor->reported_lacks_room == executor->lacks_room &&
+	if (applied == executor->reported && !executor->must_report && !executor->done &&
+	    ended_watches.size == 0 && executor->reported_lacks_room == executor->lacks_room &&
 	    offset <= executor->reported_offset)
 		return;
 	item = check_calloc(1, sizeof *item + events_size);
@@ -78,6 +78,7 @@ report_progress(struct executor *executor)
 	executor->done = NULL;
 	executor->session_count = 0;
 	executor->reported = applied;
+	executor->must_report = false;
 	actor_post(executor->options.member, &item->item);
 }
 
@@ -89,6 +90,9 @@ report_rewound(struct executor *executor)
 	item->item.kind = EXECUTOR_ITEM_REWOUND;
 	item->applied = executor->reported;
 	item->generation = executor->generation;
+	/* A snapshot may bring a new level, ensemble id and access state, and no write may follow.
+	 */
+	executor->must_report = !executor->is_down;
 	item->configuration = new_configuration(executor);
 	actor_post(executor->options.member, &item->item);
 }
