@@ -28,8 +28,8 @@ ignore(void *context, const struct synod_result *result)
 
 /* Through whom to ask now, or NULL.  Whoever has asked for much waits for answers first: a queue
  * that grows faster than it is worked off would keep everybody out behind it. */
-static struct host *
-any_asker(struct world *world)
+struct host *
+changes_any_asker(struct world *world)
 {
 	struct host *client = world->hosts[MEMBERS_LIMIT + random_below(&world->change_random,
 	                                                                world->options.clients)];
@@ -62,7 +62,7 @@ change(struct world *world, struct host *client, unsigned member, int standing)
 static void
 next_change(struct world *world, void *argument, uint64_t number)
 {
-	struct host *client = any_asker(world);
+	struct host *client = changes_any_asker(world);
 
 	if (world->is_quiet)
 		return;
@@ -78,8 +78,8 @@ next_change(struct world *world, void *argument, uint64_t number)
 /* ---- what the members know ---- */
 
 /* The newest configuration that a member has; NULL: there is none yet. */
-static const struct configuration *
-newest(const struct world *world)
+const struct configuration *
+changes_newest(const struct world *world)
 {
 	const struct configuration *found = NULL;
 
@@ -115,7 +115,8 @@ has_newcomer(const struct world *world)
 unsigned
 changes_founders(const struct world *world)
 {
-	return (unsigned)world->options.members - has_newcomer(world);
+	return (unsigned)(world->options.members - world->options.rejoin_added) -
+	       has_newcomer(world);
 }
 
 bool
@@ -127,7 +128,7 @@ changes_is_newcomer(const struct host *host)
 bool
 changes_has_removed(const struct host *host)
 {
-	const struct configuration *configuration = newest(host->world);
+	const struct configuration *configuration = changes_newest(host->world);
 	const struct configured *row = find(configuration, host->name);
 
 	return configuration && (!row || row->standing == STANDING_GONE) &&
@@ -140,7 +141,7 @@ int
 changes_join(void *context, const uint8_t *disk_id, struct configuration *configuration, char *why)
 {
 	struct host *host = context;
-	const struct configuration *known = newest(host->world);
+	const struct configuration *known = changes_newest(host->world);
 	const struct configured *row = find(known, host->name);
 
 	memcpy(host->joining_disk, disk_id, DISK_ID_SIZE);
@@ -199,8 +200,8 @@ has_disk(const struct host *newcomer)
 static void
 bring_in(struct world *world, void *argument, uint64_t replaced)
 {
-	struct host *newcomer = argument, *client = any_asker(world);
-	const struct configured *row = find(newest(world), newcomer->name);
+	struct host *newcomer = argument, *client = changes_any_asker(world);
+	const struct configured *row = find(changes_newest(world), newcomer->name);
 
 	if (newcomer->has_joined)
 		return;
@@ -235,7 +236,7 @@ begin_joining(struct world *world, void *argument, uint64_t number)
 	struct host *lost = who_goes(world);
 	bool is_for_lost = world->options.newcomer == 2;
 
-	if (!newest(world)) {
+	if (!changes_newest(world)) {
 		world_schedule(world, AGAIN_US, begin_joining, argument, number);
 		return;
 	}
@@ -251,11 +252,11 @@ begin_joining(struct world *world, void *argument, uint64_t number)
 static void
 remove_one(struct world *world, void *argument, uint64_t number)
 {
-	struct host *client = any_asker(world);
+	struct host *client = changes_any_asker(world);
 
 	if (world->is_quiet)
 		return;
-	if (client && newest(world))
+	if (client && changes_newest(world))
 		change(world, client, (unsigned)number, SYNOD_GONE);
 	else
 		world_schedule(world, AGAIN_US, remove_one, argument, number);

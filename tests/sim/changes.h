@@ -14,6 +14,11 @@ struct configuration;
 
 void changes_begin(struct world *world);
 
+/* Return a client that can take another request now, or NULL. */
+struct host *changes_any_asker(struct world *world);
+/* Return the newest configuration that a running member has, or NULL. */
+const struct configuration *changes_newest(const struct world *world);
+
 /* How many members the ensemble begins with. */
 unsigned changes_founders(const struct world *world);
 bool changes_is_newcomer(const struct host *host);

@@ -21,6 +21,7 @@
 #include "tests/sim/moves.h"
 #include "tests/sim/network.h"
 #include "tests/sim/oracle.h"
+#include "tests/sim/rejoin.h"
 #include "tests/sim/sites.h"
 #include "tests/sim/workload/living.h"
 #include "tests/sim/workload/workload.h"
@@ -602,6 +603,8 @@ on_fatal(struct host *host)
 
 	world->statistics.fatals++;
 	log_write(LOG_LEVEL_ERROR, "stopped: %s", host->why);
+	if (world->rejoin != NULL && rejoin_on_fatal(host))
+		return;
 	if (changes_has_removed(host)) {
 		world->statistics.removed++;
 		host->is_quarantined = true;
@@ -817,6 +820,8 @@ on_refused_start(struct host *host, int error, const char *why)
 {
 	struct world *world = host->world;
 
+	if (world->rejoin != NULL && rejoin_on_refused_start(host))
+		return;
 	world->statistics.start_refused++;
 	world_trace(world, host, "does not start: %s: %s", error_text(error), why);
 	snprintf(host->why, sizeof host->why, "%s", why);
@@ -852,6 +857,8 @@ start_member(struct host *host)
 	if (host->has_database_fault)
 		damage_database(host);
 	fill_options(host, &options);
+	if (world->rejoin != NULL)
+		rejoin_fill_options(host, &options);
 	world->statistics.starts++;
 	if (host->was_started)
 		world->statistics.recoveries++;

@@ -359,6 +359,13 @@ network_unblock_all(struct network *network)
 			network->links[from][to].blocked = network->links[from][to].rejected = 0;
 }
 
+bool
+network_is_open(const struct network *network, unsigned a, unsigned b)
+{
+	return network->links[a][b].blocked == 0 && network->links[b][a].blocked == 0 &&
+	       network->links[a][b].rejected == 0;
+}
+
 void
 network_reject(struct network *network, unsigned a, unsigned b, bool is_rejected)
 {

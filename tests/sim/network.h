@@ -27,6 +27,8 @@ void network_free(struct network *network);
 void network_block(struct network *network, unsigned from, unsigned to, bool is_blocked);
 /* Reset the connections between A and B, and refuse new dials, as a firewall does (counted). */
 void network_reject(struct network *network, unsigned a, unsigned b, bool is_rejected);
+/* Return true if A and B can exchange messages. */
+bool network_is_open(const struct network *network, unsigned a, unsigned b);
 /* End all blocks and rejections. */
 void network_unblock_all(struct network *network);
 

@@ -6,6 +6,7 @@
 
 #include "shared/base/check.h"
 #include "tests/sim/drills.h"
+#include "tests/sim/rejoin.h"
 #include "tests/sim/sites.h"
 #include "tests/sim/workload/living.h"
 #include "tests/sim/world.h"
@@ -707,6 +708,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_sites(options, &site_random);
 	draw_renumbering(options, seed);
 	draw_upgrade(options, seed);
+	rejoin_draw(options, seed);
 	leave_a_leader(options);
 	fit_demand(options);
 	fit_bursts(options);
@@ -736,6 +738,7 @@ options_draw_beyond(struct options *options, uint64_t seed)
 	options->drills = 0;
 	options->placement = 0;
 	options->put_back = 0;
+	options->rejoin = options->rejoin_added = 0;
 	options->change_every_ms = options->newcomer = options->leaves = 0;
 	options->f_restore = options->beyond == 2 ? random_below(random, 8) : 0;
 }

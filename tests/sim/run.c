@@ -26,6 +26,7 @@
 #include "tests/sim/network.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/put_back.h"
+#include "tests/sim/rejoin.h"
 #include "tests/sim/sites.h"
 #include "tests/sim/workload/living.h"
 #include "tests/sim/workload/workload.h"
@@ -81,6 +82,7 @@ enum phase {
 	PHASE_RESTORE,
 	PHASE_SITES,
 	PHASE_ADDRESSES,
+	PHASE_REJOIN,
 	PHASE_DONE,
 };
 
@@ -193,11 +195,12 @@ advance(struct run *run)
 		return true;
 	case PHASE_DRAIN:
 		if (workload_is_done(world->workload) && living_is_idle(world->living) &&
-		    zookeeper_is_done(world->zookeeper) &&
+		    zookeeper_is_done(world->zookeeper) && rejoin_unsettled(world) == NULL &&
 		    world->now_us >= run->since_us + SETTLE_US(world)) {
 			await_placement(run);
 		} else if (is_late) {
-			stuck(run, "not every call has ended");
+			stuck(run, rejoin_unsettled(world) != NULL ? rejoin_unsettled(world)
+			                                           : "not every call has ended");
 		}
 		return true;
 	case PHASE_PLACE: await_placement(run); return true;
@@ -241,6 +244,7 @@ advance(struct run *run)
 		               ? !check_leader_site_advance(world, &run->scenario)
 		               : !check_window_advance(world, &run->scenario);
 	case PHASE_ADDRESSES: return !check_addresses_advance(world->addresses);
+	case PHASE_REJOIN: return !rejoin_advance_finale(world);
 	default: return false;
 	}
 }
@@ -278,6 +282,7 @@ populate(struct world *world)
 	world->living = living_new(world);
 	world->put_back = put_back_new(world);
 	world->backup = backup_fetch_new(world);
+	world->rejoin = rejoin_new(world);
 	for (unsigned i = 0; i < HOSTS_LIMIT; i++) {
 		world->hosts[i] = host_new(world, i, i < MEMBERS_LIMIT);
 		if (changes_is_newcomer(world->hosts[i]))
@@ -303,6 +308,7 @@ empty(struct world *world)
 	free(world->addresses);
 	living_free(world->living);
 	put_back_free(world->put_back);
+	rejoin_free(world->rejoin);
 	free(world->drills);
 	history_free(world->history);
 	workload_free(world->workload);
@@ -357,6 +363,15 @@ change_addresses(struct run *run)
 		return;
 	run->world.is_over = false;
 	enter(run, PHASE_ADDRESSES, 0);
+	go(run);
+	run->world.is_over = true;
+}
+
+static void
+end_with_rejoins(struct run *run)
+{
+	run->world.is_over = false;
+	enter(run, PHASE_REJOIN, CONVERGE_US);
 	go(run);
 	run->world.is_over = true;
 }
@@ -419,6 +434,8 @@ run_seed(uint64_t seed, const struct options *options, bool is_tracing, bool rep
 		run_sites(run);
 	if (!world->has_failed && world->restore == NULL)
 		change_addresses(run);
+	if (!world->has_failed && world->rejoin != NULL)
+		end_with_rejoins(run);
 	if (world->has_failed && report)
 		tell(world);
 	memset(result, 0, sizeof *result);

@@ -15,6 +15,7 @@
 #include "tests/support/random.h"
 
 #define MEMBERS_LIMIT 7
+#define IDS_LIMIT     32 /* a member that rejoins gets a new id */
 #define CLIENTS_LIMIT 17 /* the last one asks at the end */
 #define LIVING_LIMIT  6
 #define HOSTS_LIMIT   (MEMBERS_LIMIT + CLIENTS_LIMIT + LIVING_LIMIT)
@@ -61,6 +62,7 @@ struct world {
 	struct living *living;
 	struct zookeeper *zookeeper; /* NULL: the seed has no ZooKeeper clients */
 	struct put_back *put_back;
+	struct rejoin *rejoin;             /* NULL: the seed has no rejoining */
 	struct drills *drills;             /* NULL: the seed has none */
 	struct backup_fetch *backup;       /* NULL: the seed takes none */
 	struct check_restore *restore;     /* not NULL once the first ensemble is gone */

@@ -89,7 +89,8 @@ is_quorum_alone(const struct host *host)
 	if (!host->is_up || host->member == NULL)
 		return false;
 	configuration = &host->member->paxos->configuration;
-	return configuration->voter_count == 1 && configuration->voters[0] == host->index + 1;
+	return configuration->voter_count == 1 &&
+	       configuration->voters[0] == host->member->identity.self;
 }
 
 /* When the client must have left: where everything is late a member does not doubt for longer. */

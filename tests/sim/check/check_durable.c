@@ -28,7 +28,7 @@ struct told {
 struct check_durable {
 	struct world *world;
 	const struct check_epochs *epochs;
-	struct told told[MEMBERS_LIMIT];
+	struct told told[IDS_LIMIT]; /* by member id, from 1 */
 };
 
 struct check_durable *
@@ -89,7 +89,7 @@ note_own(struct told *told, const struct host *host)
 {
 	const struct paxos_view *view = &host->member->view;
 
-	if (view->accepted.member == host->index + 1)
+	if (view->accepted.member == host->member->identity.self)
 		note_report(told, view->accepted, view->durable_length);
 }
 
@@ -109,7 +109,7 @@ void
 check_durable_on_message(struct check_durable *check, struct host *host,
                          const struct paxos_message *message)
 {
-	struct told *told = &check->told[host->index];
+	struct told *told = &check->told[host->member->identity.self - 1];
 
 	note_own(told, host);
 	switch (message->type) {
@@ -139,7 +139,7 @@ forgive(struct told *told)
 void
 check_durable_on_start(struct check_durable *check, struct host *host)
 {
-	struct told *told = &check->told[host->index];
+	struct told *told = &check->told[host->member->identity.self - 1];
 	const struct paxos_view *view = &host->member->view;
 	int order = ballot_compare(view->accepted, told->accepted);
 
@@ -170,7 +170,7 @@ check_durable_on_start(struct check_durable *check, struct host *host)
 void
 check_durable_on_run(struct check_durable *check, struct host *host)
 {
-	struct told *told = &check->told[host->index];
+	struct told *told = &check->told[host->member->identity.self - 1];
 	const struct paxos_view *view = &host->member->view;
 
 	if (ballot_compare(view->ballot, told->seen) < 0)
@@ -204,7 +204,7 @@ is_held_by_quorum(const struct check_durable *check, struct ballot ballot, uint6
 	uint32_t voters = check_epochs_voters(check->epochs, ballot.epoch);
 	int balance = 0;
 
-	for (unsigned i = 0; i < MEMBERS_LIMIT; i++)
+	for (unsigned i = 0; i < IDS_LIMIT; i++)
 		if (voters & 1u << i)
 			balance += holds(&check->told[i], ballot, slot) ? 1 : -1;
 	return balance > 0;
@@ -213,7 +213,7 @@ is_held_by_quorum(const struct check_durable *check, struct ballot ballot, uint6
 bool
 check_durable_has_quorum(const struct check_durable *check, uint64_t slot)
 {
-	for (unsigned i = 0; i < check->world->options.members; i++)
+	for (unsigned i = 0; i < IDS_LIMIT; i++)
 		for (unsigned k = 0; k < BALLOTS_KEPT; k++)
 			if (check->told[i].reports[k].length >= slot &&
 			    is_held_by_quorum(check, check->told[i].reports[k].ballot, slot))

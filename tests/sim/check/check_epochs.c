@@ -69,7 +69,7 @@ check_epochs_on_message(struct check_epochs *check, const struct host *host,
 	uint64_t epoch = message->ballot.epoch;
 
 	if (is_of_voter(message->type) &&
-	    (check_epochs_voters(check, epoch) & 1u << host->index) == 0)
+	    (check_epochs_voters(check, epoch) & 1u << (host->member->identity.self - 1)) == 0)
 		world_fail(check->world, "epochs", "%s says %s in epoch %lu, where it has no vote",
 		           host->name, paxos_message_name(message->type), (unsigned long)epoch);
 }
