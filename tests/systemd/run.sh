@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The Debian packages in PACKAGES under a real systemd, on four hosts (hosts.sh).  The commands that set up, back up
+# The Debian packages in PACKAGES under a real systemd, on six hosts (hosts.sh).  The commands that set up, back up
 # and restore the ensemble are the code blocks of the installed manual.
 #
 #     tests/systemd/run.sh PACKAGES
@@ -15,12 +15,13 @@ cd "$(dirname "$0")/../.."
 
 if ! hosts_are_isolated; then
 	need_tool /lib/systemd/systemd systemd
+	need_tool jq jq
 	need_tool dig bind9-dnsutils
 	hosts_isolate bash "$SCRIPT" "$PACKAGES"
 fi
 
 ADMIN=10.0.0.9 A=10.0.0.1 B=10.0.0.2 C=10.0.0.3
-MEMBERS=("$A" "$B" "$C")
+MEMBERS=("$A" "$B" "$C") NEWCOMERS=(10.0.0.4 10.0.0.5)
 hosts_init
 LOG=$HOSTS_DIR/log
 exec 3>&1 >"$LOG" 2>&1 </dev/null
@@ -102,16 +103,18 @@ backups() {
 	on "$A" ls /var/lib/synod-backups
 }
 
+install_on() {
+	host_create "$1"
+	cp "$PACKAGES"/synod_*.deb "$PACKAGES"/synod-server_*.deb "$(host_root "$1")/root/"
+	follow "$1" deployment Installing
+	fails on "$1" systemctl is-active synodd
+}
+
 install_packages() {
 	local host
 	step "install the packages"
 	MANUAL=$PWD/docs COMMAND_COUNT=0
-	for host in "$ADMIN" "${MEMBERS[@]}"; do
-		host_create "$host"
-		cp "$PACKAGES"/synod_*.deb "$PACKAGES"/synod-server_*.deb "$(host_root "$host")/root/"
-		follow "$host" deployment Installing
-		fails on "$host" systemctl is-active synodd
-	done
+	for host in "$ADMIN" "${MEMBERS[@]}"; do install_on "$host"; done
 	MANUAL=$(host_root "$ADMIN")/usr/share/doc/synod
 }
 
@@ -134,6 +137,48 @@ create_ensemble() {
 	fails on "$A" setpriv --reuid=nobody --regid=nogroup --clear-groups cat /etc/synod/a.key
 	prints '^synod$' on "$A" ps -o user= -p "$(property "$A" synodd MainPID)"
 	on "$A" cmp /etc/synod.conf - <"$(host_root "$ADMIN")/root/ensemble/a/synod.conf"
+}
+
+# is_voter NAME [FORMER_ID]
+is_voter() {
+	synod --json member list | jq -e --arg name "$1" --argjson former "${2:-0}" \
+		'map(select(.name == $name)) | length == 1 and (.[0] | .state == "voter" and .reachable and .id > $former)'
+}
+
+rejoin() {
+	step "a member whose disk is wiped returns by itself"
+	follow "$C" rejoining 'After the loss of a disk'
+	eventually is_voter c 3
+	prints '^before$' synod -e "$C:7400" get /setting
+
+	step "without a quorum it waits, also after a reboot, and can be reloaded and stopped meanwhile"
+	on "$A" systemctl stop synodd
+	follow "$B" rejoining 'After the loss of a disk'
+	eventually prints '^Not serving: waiting for a quorum' property "$B" synodd StatusText
+	on "$B" sh -c 'systemctl reload synodd && systemctl stop synodd'
+	prints '^success$' property "$B" synodd Result
+	host_crash "$B"
+	host_boot "$B"
+	eventually prints '^Not serving: waiting for a quorum' property "$B" synodd StatusText
+	on "$A" systemctl start synodd
+	eventually is_voter b 4
+	prints '^0$' property "$B" synodd NRestarts
+}
+
+grow() {
+	local host line name
+	step "grow to five members without typing on the new machines"
+	for host in "${NEWCOMERS[@]}"; do install_on "$host"; done
+	while read -r -u 4 line; do
+		if [[ $line == *'| ssh '* ]]; then
+			run_over_ssh "$line"
+		else
+			on "$ADMIN" env SYNOD_CREDENTIALS=/root/ensemble/admin/credentials sh -c "$line"
+		fi
+	done 4< <(block rejoining 'Adding and removing members')
+	for name in d e; do eventually is_voter "$name"; done
+	for name in d e; do synod --timeout 60 member remove "$name"; done
+	for host in "${NEWCOMERS[@]}"; do host_crash "$host"; done
 }
 
 served_certificate() {
@@ -205,10 +250,12 @@ restore() {
 	on "$A" systemctl stop trial
 	host_crash "$B"
 	host_boot "$B"
-	prints '^failed$' property "$B" synodd ActiveState
+	eventually prints 'has existed before' property "$B" synodd StatusText
+	fails on "$B" test -e /var/lib/synod/promise.a
+	on "$B" sh -c 'systemctl stop synodd; sed -i "/^rejoin = on/d" /etc/synod.conf'
 	refuses_to_start "$B"
 	# As on a new machine.
-	on "$C" sh -c 'rm /var/lib/synod-service/started; head -c 5000 synod.db >cut.db'
+	on "$C" sh -c 'sed -i "/^rejoin = on/d" /etc/synod.conf; rm /var/lib/synod-service/started; head -c 5000 synod.db >cut.db'
 	fails on "$C" synodd -f /etc/synod.conf --prepare --restore cut.db
 	refuses_to_start "$C"
 	for host in "${MEMBERS[@]}"; do follow "$host" backup 'Restoring a backup' 2; done
@@ -295,6 +342,8 @@ upgrade_from_dynamic_user() {
 
 install_packages
 create_ensemble
+rejoin
+grow
 reload_and_port_53
 scheduled_backups
 restore
