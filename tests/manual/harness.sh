@@ -287,9 +287,10 @@ start_single_member() {
 
 # The ensemble of docs/deployment.md.
 deploy() {
-	local page=$PAGE
+	local page=$PAGE edit='s/ --rejoin//' # it delays the first start, and the other pages do not depend on it
+	[ "$page" != deployment ] || edit=
 	open_page deployment
-	run '1. Generate certificates and configuration files'
+	run '1. Generate certificates and configuration files' "$edit"
 	run '2. Install the files on each member'
 	run '3. Check the ensemble'
 	eventually synod stat /synod/access/closed

@@ -111,3 +111,22 @@ member_stop 3
 start 3 pod3
 synod status --wait 60
 [ "$(synod -e synod-2.synod.svc --timeout 60 get /joined)" = yes ]
+
+# With an empty disk, only the certificate for its host rejoins as synod-2, and only through a member that allows it.
+rejoin=(--rejoin on --rejoin-endpoints synod-0.synod.svc:7400)
+member_stop 2
+rm -r data-2
+start 2 pod2 "${rejoin[@]}"
+until_true has 2.log 'rejoin is off on this member'
+member_stop 2
+member_stop 0
+start 0 pod0 "${rejoin[@]}"
+synod --timeout 60 put -q /joined again
+for wrong in pod1 both; do
+	start 2 "$wrong" "${rejoin[@]}"
+	until_true has 2.log 'needs the certificate of the member with this name'
+	member_stop 2
+done
+start 2 pod2 "${rejoin[@]}"
+until_true has 2.log 'joined the ensemble as a learner'
+[ "$(synod -e synod-2.synod.svc --timeout 60 get /joined)" = again ]

@@ -418,6 +418,77 @@ what_no_configuration_can_be_is_refused(void **state)
 	assert_int_equal(decode_changed(&bad), SYNOD_BAD_MESSAGE);
 }
 
+static int
+rejoin(struct configuration *configuration, const char *name, uint64_t former, const uint8_t *from)
+{
+	const struct operation request = {.op = OP_REJOIN,
+	                                  .member = slice_of(name),
+	                                  .disk = {from, DISK_ID_SIZE},
+	                                  .member_id = former};
+	uint64_t version = configuration->version;
+	int error = configuration_rejoin(configuration, &request, &why);
+
+	assert_true(error == SYNOD_OK || configuration->version == version);
+	return error;
+}
+
+static void
+a_member_can_rejoin_any_number_of_times(void **state)
+{
+	struct configuration configuration = found(3);
+
+	(void)state;
+	for (uint64_t former = 3; former < 100; former++) {
+		const uint8_t empty[DISK_ID_SIZE] = {(uint8_t)former};
+
+		assert_int_equal(rejoin(&configuration, "c", former, empty), SYNOD_OK);
+		assert_int_equal(rejoin(&configuration, "c", former, empty), SYNOD_OK);
+		assert_true(follow(&configuration, true));
+		assert_int_equal(configuration.count, 3);
+		assert_int_equal(configuration.members[2].id, former + 1);
+		assert_int_equal(configuration.members[2].standing, STANDING_LEARNER);
+		assert_string_equal(configuration.members[2].address, "host-c:7401");
+		assert_true(follow(&configuration, true));
+		assert_int_equal(configuration.members[2].standing, STANDING_VOTER);
+		assert_int_equal(rejoin(&configuration, "c", former + 1, empty), SYNOD_WRONG_DISK);
+	}
+}
+
+static void
+a_delayed_rejoin_does_not_displace_a_later_one(void **state)
+{
+	struct configuration configuration = found(3);
+
+	(void)state;
+	assert_int_equal(rejoin(&configuration, "b", 2, disk), SYNOD_OK);
+	assert_int_equal(rejoin(&configuration, "b", 4, other_disk), SYNOD_CHANGING);
+	assert_true(follow(&configuration, false));
+	assert_int_equal(rejoin(&configuration, "b", 4, other_disk), SYNOD_OK);
+	assert_true(follow(&configuration, false));
+	assert_int_equal(rejoin(&configuration, "b", 2, disk), SYNOD_CHANGING);
+	assert_int_equal(configuration.members[2].id, 5);
+	assert_int_equal(configuration.members[2].aim, STANDING_VOTER);
+}
+
+static void
+rejoining_respects_the_operator_and_the_limits(void **state)
+{
+	struct configuration configuration = found(3);
+
+	(void)state;
+	assert_int_equal(aim(&configuration, "c", STANDING_GONE), SYNOD_OK);
+	assert_int_equal(rejoin(&configuration, "c", 3, disk), SYNOD_NO_MEMBER);
+	assert_true(follow(&configuration, true));
+	assert_int_equal(rejoin(&configuration, "c", 3, disk), SYNOD_NO_MEMBER);
+	assert_int_equal(add_with(&configuration, "d", "host-d:7401", 0, "b"), SYNOD_OK);
+	assert_int_equal(rejoin(&configuration, "b", 2, disk), SYNOD_CHANGING);
+
+	configuration = found(1);
+	assert_int_equal(rejoin(&configuration, "a", 1, disk), SYNOD_LAST_VOTER);
+	configuration = found(CONFIGURED_MAX);
+	assert_int_equal(rejoin(&configuration, "a", 1, disk), SYNOD_LIMIT);
+}
+
 int
 main(void)
 {
@@ -435,6 +506,9 @@ main(void)
 		cmocka_unit_test(a_mistake_in_an_invitation_is_taken_back_first),
 		cmocka_unit_test(names_and_addresses_are_good_and_used_once),
 		cmocka_unit_test(there_is_a_limit_to_voters_and_to_members),
+		cmocka_unit_test(a_member_can_rejoin_any_number_of_times),
+		cmocka_unit_test(a_delayed_rejoin_does_not_displace_a_later_one),
+		cmocka_unit_test(rejoining_respects_the_operator_and_the_limits),
 		cmocka_unit_test(comes_back_as_it_was_packed),
 		cmocka_unit_test(what_no_configuration_can_be_is_refused),
 	};
