@@ -434,7 +434,7 @@ rejoin_on_fatal(struct host *host)
 	return true;
 }
 
-/* A majority of the founders keeps its data, once anybody has voted. */
+/* A majority of the founders keeps its data, once any member has voted. */
 static bool
 may_lose_disk(const struct host *host)
 {
