@@ -41,7 +41,8 @@ class _OwnerFields(NamedTuple):
 class Owner(_OwnerFields):
     """A session or a lease, and the client behind it.
 
-    The attributes from `user` on are not part of the tuple.  Each is None if it is unknown or hidden from the caller."""
+    The attributes from `user` on are not part of the tuple.  Each is None if it is unknown or hidden from the caller.
+    """
     user: Optional[str] = None  # also None for an anonymous client
     address: Optional[str] = None  # an IP address
     client_name: Optional[str] = None

@@ -2,6 +2,7 @@
 #include "tests/sim/check/check_addresses.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/synod.h"
@@ -47,9 +48,10 @@ struct host *
 check_addresses_host(const struct check_addresses *check, const char *address)
 {
 	struct host *const *hosts = check->world->hosts;
-	unsigned port = 0;
+	size_t host_length = strspn(address, "0123456789.");
 
-	if (sscanf(address, "%*[0-9.]:%u", &port) != 1 || port != PEER_PORT)
+	if (host_length == 0 || address[host_length] != ':' ||
+	    strtoul(address + host_length + 1, NULL, 10) != PEER_PORT)
 		return NULL;
 	for (unsigned i = 0; i < check->world->options.members; i++)
 		if (strcmp(address, check->configured[i]) == 0 ||
