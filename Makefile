@@ -163,6 +163,9 @@ NEEDS_wheel   := python3=python3
 NEEDS_install := git=git mypy=mypy python3-pip=python:pip systemd=systemd-analyze procps=pgrep openssl=openssl \
                  ca-certificates=file:/usr/sbin/update-ca-certificates
 NEEDS_package := dpkg-dev=dpkg-shlibdeps
+NEEDS_image   := busybox=busybox libcurl4=file:/usr/share/doc/libcurl4/copyright \
+                 ca-certificates=file:/usr/sbin/update-ca-certificates
+NEEDS_containers := python3-dnslib=python:dnslib python3-yaml=python:yaml socat=socat procps=pgrep openssl=openssl
 NEEDS_lintian := lintian=lintian
 NEEDS_lint    := clang-format=clang-format shellcheck=shellcheck mandoc=mandoc clang-tidy=clang-tidy \
                  flake8=flake8 mypy=mypy $(ZOOKEEPER_C)
@@ -184,6 +187,8 @@ $(eval $(call dependency_rule,wheel,deps-build))
 $(eval $(call dependency_rule,install,deps-pc))
 $(eval $(call dependency_rule,package,deps-pc))
 $(eval $(call dependency_rule,lintian,deps-package))
+$(eval $(call dependency_rule,image,deps-build))
+$(eval $(call dependency_rule,containers,deps-test))
 $(eval $(call dependency_rule,fuzz,deps-test))
 $(eval $(call dependency_rule,lint,deps-test))
 
@@ -462,6 +467,19 @@ check-zookeeper-clients: programs deps-test $(CLIENT_FILES)/complete $(if $(filt
 	+$(Q)$(RUN_ENV) PATH="$(CLIENT_FILES)/usr/bin:$(CLIENT_FILES)/usr/sbin:$(VAULT_PREFIX)/bin:$$PATH" \
 		NODE_PATH=$(CLIENT_FILES)/node_modules tests/applications/all.sh "$(CLIENTS)" "$(CLIENT_SERVERS)" tests/zookeeper/programs/run.sh
 
+# Prometheus is only unpacked, because installing it would start it.
+CONTAINER_TOOLS := $(abspath $(BUILD))/programs/containers
+$(CONTAINER_TOOLS)/complete: | deps-containers
+	@command -v micromamba >/dev/null || { echo "micromamba is missing: it installs Kubernetes from conda-forge"; exit 1; }
+	$(Q)rm -rf $(@D)
+	$(Q)micromamba create -y -q -p $(@D) --override-channels -c conda-forge \
+		kubernetes-server=1.34 kubernetes-client=1.34 etcd docker-compose=5
+	$(Q)cd $(@D) && apt-get download -qq prometheus && dpkg-deb -x prometheus_*.deb .
+	$(Q)touch $@
+.PHONY: check-containers
+check-containers: deps-containers image-root $(CONTAINER_TOOLS)/complete ## test the image, the Compose file and the Kubernetes manifests (as root)
+	+$(Q)$(RUN_ENV) PATH="$(CONTAINER_TOOLS)/bin:$(CONTAINER_TOOLS)/usr/bin:$$PATH" tests/containers/run.sh
+
 # Members that are killed keep their counters: see tests/coverage/survivor.c.
 ifeq ($(FLAVOUR),coverage)
 $(B)/synodd: $(B)/obj/tests/coverage/survivor.o
@@ -657,6 +675,11 @@ package: deps-package all ## Debian packages of server, tools, library and heade
 lintian: deps-lintian package ## check the Debian packages against Debian's policy
 	lintian --fail-on error,warning $(BUILD)/package/*.deb
 
+.PHONY: image-root
+image-root: deps-image programs ## the file system of the container image in build/release/image-root
+	$(Q)rm -rf $(B)/image-root
+	$(Q)etc/container/image-root.sh $(B) $(B)/image-root
+
 .PHONY: wheel
 wheel: deps-wheel shared-library ## wheel and sdist of the Python package in build/wheel
 	$(Q)rm -rf $(BUILD)/wheel
@@ -685,4 +708,4 @@ help: ## list the targets
 
 -include tests/sim/rules.mk
 -include tests/sim/exhaustive/exhaustive.mk
--include $(shell find $(B) -name '*.d' 2>/dev/null)
+-include $(shell find $(B) -type f -name '*.d' 2>/dev/null)

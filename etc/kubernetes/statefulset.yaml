@@ -1,0 +1,98 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: synod
+  labels: {app.kubernetes.io/name: synod}
+spec:
+  serviceName: synod
+  replicas: 3
+  # No member is ready without a quorum, so none may wait for another to start.  Updates still go one at a time.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {app.kubernetes.io/name: synod, app.kubernetes.io/component: member}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: synod, app.kubernetes.io/component: member}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      # Members share a node only if there are fewer nodes than members.
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: synod, app.kubernetes.io/component: member}
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: synod, app.kubernetes.io/component: member}
+      containers:
+        - name: synod
+          image: synod
+          command: [synodd, -f, /config/synod.conf]
+          env:
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: DOMAIN, value: "synod.$(POD_NAMESPACE).svc"}
+            - {name: SERVICE, value: "synod-client.$(POD_NAMESPACE).svc"}
+            # `kubectl exec POD -- synod ...` uses the member's own certificate.
+            - {name: SYNODD_CREDENTIALS_FILE, value: /tmp/credentials}
+            - {name: SYNOD_CREDENTIALS, value: /tmp/credentials}
+          ports:
+            - {name: client, containerPort: 7400}
+            - {name: peer, containerPort: 7401}
+            - {name: https, containerPort: 7480}
+          # Allows 20 minutes to open or migrate the data.
+          startupProbe:
+            httpGet: {path: /livez, port: https, scheme: HTTPS}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 600
+          # Does not depend on the quorum, which a restart would not bring back.
+          livenessProbe:
+            httpGet: {path: /livez, port: https, scheme: HTTPS}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: https, scheme: HTTPS}
+            periodSeconds: 5
+            timeoutSeconds: 4
+            failureThreshold: 2
+          # No CPU limit: throttling delays heartbeats.
+          resources:
+            requests: {cpu: 250m, memory: 384Mi}
+            limits: {memory: 1Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          terminationMessagePolicy: FallbackToLogsOnError
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: config, mountPath: /config, readOnly: true}
+            - {name: tls, mountPath: /tls, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        - {name: config, configMap: {name: synod}}
+        # 288 is mode 0440.  Synod refuses a key that all users can read.
+        - {name: tls, secret: {secretName: synod-members, defaultMode: 288}}
+        - {name: tmp, emptyDir: {}}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 10Gi}

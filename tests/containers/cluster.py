@@ -1,0 +1,112 @@
+"""What a cluster has besides its control plane: nodes, a volume provisioner, DNS records and `kubectl exec`."""
+import collections
+import os
+import shutil
+import threading
+import time
+import traceback
+
+from control_plane import ControlPlane
+from kubelet import Pod
+
+DNS_DELAY = 2  # seconds for which answers are out of date, as those of a cache are
+
+# There is no kubelet for the API server to forward `exec` to.  Each pod leaves a script that enters its container.
+KUBECTL = """#!/bin/sh
+[ "$3" = exec ] || exec {kubectl} --warnings-as-errors "$@"
+shift 3
+if [ "$1" = -i ]; then shift; else exec </dev/null; fi
+target=$1
+shift 2
+exec sh "{directory}/exec/$target" "$@"
+"""
+
+
+class Cluster:
+    def __init__(self, directory, image, network):
+        self.directory, self.image, self.network = directory, image, network
+        self.api = ControlPlane(directory)
+        self.environment = {**os.environ, "KUBECONFIG": self.api.kubeconfig,
+                            "PATH": f"{directory}:{os.environ['PATH']}"}
+        self.errors = []
+        self._pods, self._threads = {}, []
+        self._zones = collections.deque()
+        self._closed = threading.Event()
+        (directory / "exec/job").mkdir(parents=True)
+        (directory / "kubectl").write_text(KUBECTL.format(kubectl=shutil.which("kubectl"), directory=directory))
+        (directory / "kubectl").chmod(0o755)
+        # The scheduler would put everything on the large node, if the manifests let it.
+        for name, cpus in (("large", 64), ("small-1", 1), ("small-2", 1)):
+            self.api.request("POST", "/api/v1/nodes", {
+                "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}},
+                "status": {"capacity": {"cpu": cpus, "memory": f"{cpus}Gi", "pods": 100}}})
+        self._spawn(self._run)
+
+    def close(self):
+        self._closed.set()
+        for thread in self._threads:
+            thread.join()
+        self.api.close()
+
+    def pods(self):
+        """Return the pods that have started and are not being deleted, by name."""
+        return {pod.name: pod for pod in list(self._pods.values()) if pod.container and not pod.deleted.is_set()}
+
+    @staticmethod
+    def resolver_options(namespace):
+        return f"search {namespace}.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n"
+
+    def _spawn(self, function):
+        def record_errors():
+            try:
+                function()
+            except Exception:
+                self.errors.append(traceback.format_exc())
+        self._threads.append(threading.Thread(target=record_errors, daemon=True))
+        self._threads[-1].start()
+
+    def _run(self):
+        try:
+            while not self._closed.wait(0.25):
+                self._provision()
+                self._sync_pods()
+                self._zones.append((time.monotonic() + DNS_DELAY, list(self._dns_records())))
+                while self._zones and self._zones[0][0] <= time.monotonic():
+                    self.network.records = self._zones.popleft()[1]
+        finally:
+            for pod in self._pods.values():
+                pod.deleted.set()
+
+    def _provision(self):
+        for claim in self.api.items("/api/v1/persistentvolumeclaims"):
+            path = self.directory / f"volume-{claim['metadata']['uid']}"
+            if path.exists():
+                continue
+            (path / "lost+found").mkdir(0o700, parents=True)
+            self.api.request("POST", "/api/v1/persistentvolumes", {"metadata": {"name": path.name}, "spec": {
+                "capacity": claim["spec"]["resources"]["requests"], "accessModes": claim["spec"]["accessModes"],
+                "claimRef": {key: claim["metadata"][key] for key in ("namespace", "name", "uid")},
+                "hostPath": {"path": str(path)}}})
+
+    def _sync_pods(self):
+        resources = {pod["metadata"]["uid"]: pod for pod in self.api.items("/api/v1/pods") if "nodeName" in pod["spec"]}
+        for uid in resources.keys() - self._pods.keys():
+            self._pods[uid] = Pod(self, resources[uid])
+            self._spawn(self._pods[uid].run)
+        for uid, pod in self._pods.items():
+            if uid not in resources or "deletionTimestamp" in resources[uid]["metadata"]:
+                pod.deleted.set()
+
+    def _dns_records(self):
+        """Without kube-proxy, the name of every Service resolves to its endpoints."""
+        for group in self.api.items("/apis/discovery.k8s.io/v1/endpointslices"):
+            metadata = group["metadata"]
+            service = f"{metadata['labels']['kubernetes.io/service-name']}.{metadata['namespace']}.svc.cluster.local"
+            for endpoint in group["endpoints"] or ():
+                if not endpoint["conditions"]["ready"]:
+                    continue
+                yield service, "A", endpoint["addresses"][0]
+                if host := endpoint.get("hostname"):
+                    yield f"{host}.{service}", "A", endpoint["addresses"][0]
+                    for port in group["ports"]:
+                        yield f"_{port['name']}._tcp.{service}", "SRV", f"0 1 {port['port']} {host}.{service}."

@@ -1,0 +1,75 @@
+"""The image's default command, and the Compose file."""
+import contextlib
+import json
+import os
+import subprocess
+
+from runtime import Container
+from support import SOURCE, attempt, code_blocks, run, until
+
+
+def test_default_command_serves_checks_health_and_keeps_its_data(image, network):
+    mounts = [(image.create_volume(), image.volume, False)]
+    member = Container(image, "single", network.attach(), image.command, mounts)
+    synod = [*member.exec_prefix(), "synod"]
+    run(*synod, "put", "/colour", "blue")
+    status = run(*member.exec_prefix(), "cat", "/proc/1/status")
+    assert "Name:\tsynodd" in status and "Uid:\t65532" in status and "CapEff:\t0000000000000000" in status
+    # An HTTP check needs libcurl, which is loaded at run time.
+    run(*synod, "service", "add", "web", "--address", member.address, "--port", "7480", "--check-interval", "1",
+        "--check", "http://single:7480/livez")
+    assert run(*synod, "resolve", "web", "--wait", "60", "--pick", "two-choices") == f"{member.address}:7480"
+    assert member.stop() == 0
+
+    member = Container(image, "single", network.attach(), image.command, mounts)
+    assert run("synod", "-e", member.address, "get", "/colour") == "blue"
+    assert until(lambda: attempt("curl", "-fs", f"http://{member.address}:7480/v1/tree/colour").stdout) == "blue"
+    assert member.stop() == 0
+
+
+@contextlib.contextmanager
+def compose_up(image, network, services, volumes):
+    containers, proxies = {}, []
+    network.records = []
+    for name, service in services.items():
+        address = network.attach()
+        network.records.append((name, "A", address))
+        mounts = [(volumes[volume["source"]], volume["target"], False) for volume in service["volumes"]]
+        containers[name] = Container(image, name, address, service["entrypoint"] + service["command"], mounts)
+        for port in service["ports"]:
+            assert port["host_ip"] == "127.0.0.1"
+            proxies.append(subprocess.Popen(["socat", f"TCP-LISTEN:{port['published']},bind=127.0.0.1,fork,reuseaddr",
+                                             f"TCP:{address}:{port['target']}"]))
+    for name, service in services.items():
+        until(lambda: is_healthy(containers[name], service))
+    yield containers
+    for proxy in proxies:
+        proxy.kill()
+        proxy.wait()
+    for container in containers.values():
+        assert container.stop() == 0
+        network.detach(container.address)
+
+
+def is_healthy(container, service):
+    return attempt(*container.exec_prefix(), *service["healthcheck"]["test"][1:]).returncode == 0
+
+
+def test_compose_serves_the_host_and_survives_new_addresses(image, network):
+    file = SOURCE / "etc/container/compose.yaml"
+    project = json.loads(run("docker-compose", "-f", file, "config", "--format=json"))
+    services = project["services"]
+    volumes = {name: image.create_volume() for name in project["volumes"]}
+    _, export, status = code_blocks("containers.md")["Docker Compose", 0].splitlines()
+    host = {**os.environ, "SYNOD_ENDPOINTS": export.partition("=")[2]}
+
+    with compose_up(image, network, services, volumes) as containers:
+        assert "unreachable" not in run(*status.split(), "--wait", "60", env=host)
+        run("synod", "put", "/colour", "blue", env=host)
+        assert run("curl", "-fsS", "http://localhost:7480/v1/tree/colour") == "blue"
+        assert run(*containers["synod-a"].exec_prefix(), "wget", "-qO-", "http://synod-b:7480/v1/tree/colour") == "blue"
+    with compose_up(image, network, services, volumes) as containers:
+        containers["synod-a"].stop()
+        assert run("synod", "get", "/colour", env=host) == "blue"
+        containers["synod-b"].stop()
+        until(lambda: not is_healthy(containers["synod-c"], services["synod-c"]))
