@@ -156,6 +156,7 @@ stage_start(struct stage *stage, unsigned index)
 		.link_silence_ms = 300,
 		.segment_bytes = 256 << 10,
 		.journal_keep = stage->journal_keep,
+		.level_limit = stage->level_limit,
 		.space_reserve = STAGE_RESERVE,
 		.cache_entries = stage->cache_entries,
 		.window_entries = stage->window_entries,
@@ -378,7 +379,8 @@ stage_restore(struct stage *stage, const char *backup)
 }
 
 static struct stage *
-make_stage(unsigned count, bool is_on_files, const struct stage_zookeeper *zookeeper)
+make_stage(unsigned count, bool is_on_files, const struct stage_zookeeper *zookeeper,
+           unsigned level_limit)
 {
 	struct stage *stage = check_calloc(1, sizeof *stage);
 
@@ -386,6 +388,7 @@ make_stage(unsigned count, bool is_on_files, const struct stage_zookeeper *zooke
 	stage->count = count;
 	stage->is_on_files = is_on_files;
 	stage->zookeeper = zookeeper;
+	stage->level_limit = level_limit;
 	stage->world = fake_world_new(1);
 	snprintf(stage->directory, sizeof stage->directory, "/tmp/synod-stage-XXXXXX");
 	CHECK(mkdtemp(stage->directory) != NULL);
@@ -401,19 +404,25 @@ make_stage(unsigned count, bool is_on_files, const struct stage_zookeeper *zooke
 struct stage *
 stage_new(unsigned count)
 {
-	return make_stage(count, false, NULL);
+	return make_stage(count, false, NULL, 0);
+}
+
+struct stage *
+stage_new_at_level(unsigned count, unsigned level)
+{
+	return make_stage(count, false, NULL, level);
 }
 
 struct stage *
 stage_new_on_files(unsigned count)
 {
-	return make_stage(count, true, NULL);
+	return make_stage(count, true, NULL, 0);
 }
 
 struct stage *
 stage_new_with_zookeeper(unsigned count, const struct stage_zookeeper *zookeeper)
 {
-	return make_stage(count, zookeeper->is_on_files, zookeeper);
+	return make_stage(count, zookeeper->is_on_files, zookeeper, 0);
 }
 
 void

@@ -48,7 +48,7 @@ struct stage {
 	char directory[64];
 	unsigned count;
 	/* Of the core, for members started from now on; 0: as usual. */
-	unsigned cache_entries, window_entries;
+	unsigned cache_entries, window_entries, level_limit;
 	uint64_t snapshot_lag, journal_keep;
 	const struct stage_zookeeper *zookeeper; /* NULL: members have no such port */
 	bool is_on_files;
@@ -58,6 +58,8 @@ struct stage {
 
 /* COUNT members, linked with each other, the first of which leads and serves. */
 struct stage *stage_new(unsigned count);
+/* The same, but no leader raises the feature level above LEVEL. */
+struct stage *stage_new_at_level(unsigned count, unsigned level);
 /* The same, with everything in the temporary directory: databases can be exchanged. */
 struct stage *stage_new_on_files(unsigned count);
 /* The same with a ZooKeeper port at each member's `zookeeper`.  ZOOKEEPER must outlive the stage.

@@ -1,0 +1,60 @@
+/* A hold on the feature level that races with the last member's upgrade. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <unistd.h>
+
+#include "server/base/log.h"
+#include "shared/base/error.h"
+#include "shared/protocol/upgrade_hold.h"
+#include "tests/support/stage.h"
+
+static void
+no_raise_follows_a_hold_that_is_not_applied_yet(void **state)
+{
+	struct stage *stage = stage_new_at_level(3, 1);
+	struct stage_member *leader = &stage->members[0];
+	struct caller caller;
+	uint64_t xid;
+
+	(void)state;
+	stage_run(stage, 6000); /* until the leader may propose another level */
+	caller_open(&caller, stage, 0);
+	caller_open_session(&caller, 30000);
+	xid = caller_write(&caller, OP_PUT, "/synod/access", "");
+	assert_int_equal(caller_result(&caller, xid), SYNOD_OK);
+
+	leader->is_executor_stuck = true;
+	xid = caller_write(&caller, OP_CREATE, UPGRADE_HOLD_PATH, "");
+	stage_run(stage, 50);
+	leader->member->options.level_limit = 0;
+	stage_run(stage, 200);
+	leader->is_executor_stuck = false;
+	assert_int_equal(caller_result(&caller, xid), SYNOD_OK);
+	stage_run(stage, 1000);
+	for (unsigned i = 0; i < 3; i++)
+		assert_int_equal(stage->members[i].member->level, 1);
+
+	xid = caller_write(&caller, OP_DELETE, UPGRADE_HOLD_PATH, NULL);
+	assert_int_equal(caller_result(&caller, xid), SYNOD_OK);
+	stage_run(stage, 1000);
+	for (unsigned i = 0; i < 3; i++)
+		assert_int_equal(stage->members[i].member->level, LEVEL_NEWEST);
+	caller_close(&caller);
+	stage_free(stage);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(no_raise_follows_a_hold_that_is_not_applied_yet),
+	};
+
+	alarm(120);
+	log_open("/dev/null", "stage", LOG_LEVEL_ERROR);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
