@@ -5,11 +5,11 @@
  * rounds.
  *
  *   - If one belongs to an ensemble, it sends REJOIN there.  Through the log, the ensemble removes
- *     the member of that name and adds this disk as a learner with a new id.  That takes a quorum
- * of the others, and no promise of the old disk counts for the new one.
+ *     the member of that name and adds this disk as a learner with a new id.  That takes a
+ *     quorum of the others, and no promise of the old disk counts for the new one.
  *   - It founds an ensemble only if, in one round, every endpoint answers PRESENCE_NEW and every
- *     founder is among them.  A majority is not enough: the founder that is missing may hold all
- * the data.  Founding then goes on as in bootstrap.h.
+ *     founder is among them.  A majority is not enough: the founder that is missing may hold
+ *     all the data.  Founding then goes on as in bootstrap.h.
  *   - Otherwise it waits.
  *
  * Members that were added later may hold the data while all founders are empty.  They keep dialling
