@@ -227,13 +227,14 @@ list_sessions(struct caller *caller, uint64_t after, uint64_t limit, struct list
 	listed->count = cursor_array(&cursor);
 	assert_true(listed->count <= 8);
 	for (unsigned i = 0; i < listed->count; i++) {
-		assert_int_equal(cursor_array(&cursor), 4);
+		assert_int_equal(cursor_array(&cursor), 8);
 		listed->rows[i].id = cursor_u64(&cursor);
 		listed->rows[i].is_lease = cursor_bool(&cursor);
 		listed->rows[i].timeout_ms = cursor_u64(&cursor);
 		listed->rows[i].has_remaining = !cursor_nil(&cursor);
 		if (listed->rows[i].has_remaining)
 			listed->rows[i].remaining_ms = cursor_u64(&cursor);
+		cursor_skip(&cursor, 4); /* the client behind it */
 		cursor_leave(&cursor);
 	}
 	cursor_leave(&cursor);
