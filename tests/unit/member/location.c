@@ -218,13 +218,15 @@ the_member_cleans_and_cuts_a_name(void **state)
 
 	(void)state;
 	open_from(&caller, stage, 1, "192.0.2.1:5000");
-	open_session(&caller, "a\033[2J\n\xff\xe2\x80\x8b\xc3\xa9");
+	open_session(&caller, "a\033[2J\n\x7f\xe2\x80\x8b\xc3\xa9");
 	assert_client(stage, caller.session, "a?[2J???\xc3\xa9", "192.0.2.1");
 	memset(name, 'x', CLIENT_NAME_MAX - 1);
 	memcpy(name + CLIENT_NAME_MAX - 1, "\xc3\xa9", 3);
 	lease = request_as(&caller, grant, name);
 	name[CLIENT_NAME_MAX - 1] = '\0';
 	assert_client(stage, lease, name, "192.0.2.1");
+	/* Invalid UTF-8 is not a string of the protocol, so the name is unknown. */
+	assert_client(stage, request_as(&caller, grant, "a\xff"), "", "192.0.2.1");
 	caller_close(&caller);
 	stage_free(stage);
 }
