@@ -6,8 +6,8 @@
 #include <time.h>
 
 #include "server/base/log.h"
+#include "server/config/own_entry.h"
 #include "server/member/startup/own_certificate.h"
-#include "server/storage/used_peers.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/tls/tls_issue.h"
@@ -146,16 +146,6 @@ is_of_another_ca(const struct config *config, char *text, size_t size)
 	return is_refused;
 }
 
-static bool
-is_own_entry_new(const struct config *config)
-{
-	struct used_peers used;
-
-	used_peers_read(disk_real(), config->data, &used);
-	return config->peers[0] != '\0' && config->self > 0 &&
-	       !used_peers_has(&used, config->name, config->members[config->self - 1].address);
-}
-
 /* The data directory has the agreed addresses, and peers may have older or newer ones.  A member
  * that has yet to join knows neither. */
 static bool
@@ -167,7 +157,7 @@ has_own_certificate(const struct config *config)
 	if (identity_look(disk_real(), config->data, &identity, why) == SYNOD_OK) {
 		if (own_certificate_is_accepted(config->tls_certificate, config->name, &identity))
 			return true;
-		if (!is_own_entry_new(config))
+		if (!own_entry_is_new(config))
 			return false;
 	}
 	identity = (struct identity){.self = config->self, .member_count = config->member_count};
