@@ -301,7 +301,7 @@ on_written(void *context, const struct synod_result *result)
 	if (error == SYNOD_UNSUPPORTED)
 		message = "the ensemble runs checks only once every member has version 0.3.0: "
 			  "upgrade the remaining members, and run `synod upgrade finalize` if the "
-		          "feature level is held";
+			  "feature level is held";
 	if (error == SYNOD_OK) {
 		update->revision = result->revision;
 		update_revoke_unused(update);
