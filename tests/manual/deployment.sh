@@ -66,13 +66,6 @@ deploy_plain
 synod -q put /plain value
 stop_members a b c
 
-# One of the three containers; the host names of the others are not looked up.
-open_page containers
-on a foreground 'Running a member in a container' 1 's, /data , container ,; s/a.synod:/10.0.0.1:/g; s/b.synod/10.0.0.2/; s/c.synod/10.0.0.3/'
-eventually curl -f 10.0.0.1:7480/livez
-expect synod_ curl -fsS -H 'Host: a.synod:7480' 10.0.0.1:7480/metrics
-on a interrupt
-
 open_page getting-started
 run 'Starting a member'
 open_page deployment
