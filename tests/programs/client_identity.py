@@ -83,7 +83,7 @@ def gateways_record_their_own_clients():
     assert client_of(owner(lease)) == ("ann", "127.0.0.6", "a?b" + "c" * 125)
     assert ANN.status("POST", "/v1/leases?ttl=60&name=" + "x" * 129) == 400
     with coming_from("127.0.0.7"):
-        ADMIN.ok("PUT", "/v1/session/create", {"Name": "patroni", "TTL": "600s"})
+        ADMIN.ok("PUT", "/v1/session/create", {"Name": "private", "TTL": "600s"}, {"User-Agent": "patroni"})
     with coming_from("127.0.0.8"):
         ADMIN.ok("PUT", "/v1/agent/service/register", {"Name": "ttl", "Port": 1,
                                                        "Check": {"TTL": "600s", "Status": "passing"}})

@@ -128,13 +128,13 @@ on_granted(void *context, const struct synod_result *result)
 	has_failed(creation, error, NULL);
 }
 
+/* The lease must not show the session's Name, which the ACL of the session's node may protect. */
 static void
 grant(struct creation *creation, uint64_t ttl_ms, synod_done *done)
 {
-	const char *name = cJSON_GetStringValue(cJSON_GetObjectItem(creation->session, "Name"));
 	const struct synod_call call = {.done = done, .context = creation};
 
-	has_failed(creation, exchange_grant_lease(creation->exchange, ttl_ms, name, &call), NULL);
+	has_failed(creation, exchange_grant_lease(creation->exchange, ttl_ms, NULL, &call), NULL);
 }
 
 static void
