@@ -149,7 +149,10 @@ def an_instance_says_why_its_own_check_fails():
             exit_with("2")
             first, = instance_in("critical")["checks"]
             assert (first["kind"], first["source"]) == ("command", "self") and "run " in first["output"], first
-            assert re.search(r"check-1 +command +critical +\d{4}-\S+ +exit code 2", synod("service", "show", "own"))
+            shown = subprocess.run(["synod", "service", "show", "own"], env=environment("admin"), check=True,
+                                   capture_output=True, text=True)
+            assert re.search(r"one: check-1 \(command\) has been critical since \d{4}-\S+: exit code 2", shown.stderr)
+            assert len(shown.stdout.splitlines()) == 3, shown  # the heading, the instance and the summary
             assert "exit code 2" in ADMIN.ok("GET", "/v1/health/checks/own")[0]["Output"]
 
             started = time.monotonic()

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "client/cli/cli.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/units.h"
 
@@ -53,5 +54,25 @@ check_table_add(struct table *table, const struct synod_instance *instance)
 		add_escaped(table, instance->maintenance);
 	}
 	for (size_t i = 0; i < instance->check_count; i++)
-		add_check(table, instance->id, &instance->checks[i]);
+		if (instance->checks[i].source != SYNOD_SOURCE_SELF)
+			add_check(table, instance->id, &instance->checks[i]);
+}
+
+void
+check_table_warn(const struct synod_instance *instance)
+{
+	for (size_t i = 0; i < instance->check_count; i++) {
+		const struct synod_check_result *check = &instance->checks[i];
+		char time[UNIT_TEXT_SIZE];
+		char *reason;
+
+		if (check->source != SYNOD_SOURCE_SELF)
+			continue;
+		reason = escape_line(check->output);
+		cli_warn(instance->id, "%s (%s) has been %s since %s: %s", check->id,
+		         synod_check_kind_name(check->kind), synod_health_name(check->status),
+		         check->since_ms != 0 ? format_time(time, check->since_ms) : "-",
+		         reason[0] != '\0' ? reason : "no reason given");
+		free(reason);
+	}
 }

@@ -306,6 +306,14 @@ print_checks(const struct cli *cli, const struct view *view)
 	table_fini(&table);
 }
 
+static void
+warn_of_own_checks(const struct view *view)
+{
+	for (size_t i = 0; i < view->list->child_count; i++)
+		if (view->sights[i].record)
+			check_table_warn(&view->sights[i].record->instance);
+}
+
 static size_t
 count_protected_checks(const struct view *view)
 {
@@ -350,6 +358,7 @@ print_view(const struct cli *cli, const struct view *view)
 		printf("no mass-expiry brake: instances are removed as soon as their session "
 		       "expires; enable it with `synod service brake %s %u`\n",
 		       view->service, view->brake_percent);
+	warn_of_own_checks(view);
 }
 
 static void
