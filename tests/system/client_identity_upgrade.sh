@@ -30,8 +30,8 @@ client_of() {
 	synod lease show "$1" --json | jq -c '[.address, .client_name, .age_ms != null]'
 }
 
-is_critical_for_released() {
-	"$RELEASED_0_2/synod" resolve web --health critical --json | grep -q '"critical"'
+has_reason() {
+	synod get /services/web/one | grep -q '"failed_checks"'
 }
 
 upgrade a
@@ -48,8 +48,10 @@ ensemble_agrees 60
 
 "$SYNOD_BIN/synod" register web --id one --port 80 --check 'cmd:echo broken; exit 2' &
 MEMBER_PID[registration]=$! # so that it ends with the script
-until_true is_critical_for_released
-synod service show web | grep -q 'check-1 .*critical .*broken'
+until_true has_reason
+# An instance is starting until its check has passed once.
+"$RELEASED_0_2/synod" resolve web --health starting --json | jq -e 'map([.id, .port, .state]) == [["one", 80, "starting"]]'
+synod service show web 2>&1 | grep -q 'check-1 .*critical .*broken'
 member_kill registration
 
 upgrade b
