@@ -48,6 +48,10 @@ new_refuses "level is held.*synod upgrade finalize" settings set container_linge
 
 event "heavy writes, a new member that needs a snapshot, and the death of all members"
 write_heavily
+# 0.2.0 cannot restore a backup that has both access control and sessions, even one of its own.
+synod -q access disable
+synod -q backup "$out/held-open.db"
+synod -q access enable
 stop_members a b c # a running member also has the end of the log in memory
 start_members a b c
 agree
@@ -72,15 +76,16 @@ finalize
 check
 grep '"user":"admin".*"action":"delete","path":"/synod/access/upgrade-hold","result":"OK"' "$out/audit"
 
-event "a restore by 0.2.0 of the backup taken during the hold"
+event "a restore by 0.2.0 of a backup taken during the hold"
 SYNOD_BIN=$OLD_BIN
 MEMBER_VERSION=([a]=0.2.0 [b]=0.2.0 [c]=0.2.0)
-"$OLD_BIN/synod" backup --verify "$out/held.db"
-restore "$out/held.db"
+"$OLD_BIN/synod" backup --verify "$out/held-open.db"
+restore "$out/held-open.db"
+synod -q access enable
 new_synod dump /bench | cmp - "$out/before"
 upgrade_is 1 true "a is too old, b is too old, c is too old"
 
-EVENT="a restore of that backup by the current version, which cannot be rolled back"
+EVENT="a restore of such a backup by the current version, which cannot be rolled back"
 SYNOD_BIN=$CURRENT
 MEMBER_VERSION=()
 restore "$out/held.db"
