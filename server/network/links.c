@@ -376,6 +376,12 @@ check_purpose(struct peer *peer, const struct hello *hello, char *why)
 			link->occupant = hello->member_id;
 			memcpy(link->occupied, link->dialled, sizeof link->occupied);
 		}
+		/* A removed member at its successor's address must be notified here: while it is
+		 * being dialled, it may never dial by itself. */
+		if (found == NULL && hello->epoch < links->options.identity->epoch &&
+		    links->options.handler->on_hello(links->options.owner, hello, why) ==
+		            SYNOD_REMOVED)
+			return SYNOD_REMOVED;
 		snprintf(why, GREETING_WHY_MAX, "found member '%s' at the address of member '%s'",
 		         found != NULL ? found->name : "?", wanted != NULL ? wanted->name : "?");
 		return SYNOD_WRONG_MEMBER;
