@@ -6,6 +6,7 @@
 #include "server/namespace/settings.h"
 #include "shared/base/error.h"
 #include "shared/protocol/upgrade_hold.h"
+#include "tests/sim/changes.h"
 
 #define OLD_LEVEL      1
 #define WRITE_EVERY_US SECOND_US
@@ -25,7 +26,8 @@ enter(struct world *world, enum upgrade_step step)
 			world->hosts[i]->member->options.level_limit = 0;
 }
 
-/* A member that is lost for good keeps the level down without any hold. */
+/* A member that is lost for good keeps the level down without any hold.  A newcomer is quarantined
+ * only until it is invited. */
 bool
 check_upgrade_is_done(const struct world *world)
 {
@@ -34,7 +36,8 @@ check_upgrade_is_done(const struct world *world)
 
 		if (host->member != NULL && host->member->level == LEVEL_NEWEST)
 			return true;
-		if (world->is_quiet && (host->is_wiped || host->is_quarantined))
+		if (world->is_quiet && !changes_is_newcomer(host) &&
+		    (host->is_wiped || host->is_quarantined))
 			return true;
 	}
 	return !world->options.upgrade;
