@@ -580,6 +580,8 @@ draw_rejections(struct options *options, uint64_t seed)
 static void
 draw_moves(struct options *options, struct random *random)
 {
+	uint64_t round_trip_ms = 2 * (options->delay_us + options->jitter_us) / 1000;
+
 	if (options->members < 2 || options->drills > 0)
 		return;
 	if (random_below(random, 3) == 0)
@@ -587,6 +589,10 @@ draw_moves(struct options *options, struct random *random)
 	options->client_sites = random_below(random, 4) == 0;
 	options->placement = options->living == 0 && !options->put_back && options->newcomer == 0 &&
 	                     options->laden_ms == 0 && random_below(random, 5) == 0;
+	/* A follower's last confirmation of the leader can be three round trips old.  With shorter
+	 * timeouts it is rarely healthy for long enough to be sent clients. */
+	if (options->placement && options->election_ms < 2 * round_trip_ms)
+		options->election_ms = 2 * round_trip_ms;
 }
 
 /* About a quarter of the seeds have a preferred site.  Some end with a scenario of several sites,
