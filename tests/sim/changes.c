@@ -203,7 +203,8 @@ bring_in(struct world *world, void *argument, uint64_t replaced)
 	struct host *newcomer = argument, *client = changes_any_asker(world);
 	const struct configured *row = find(changes_newest(world), newcomer->name);
 
-	if (newcomer->has_joined)
+	/* A restore makes it a founder. */
+	if (newcomer->has_joined || !changes_is_newcomer(newcomer))
 		return;
 	if (client && !row)
 		add(world, client, newcomer,
