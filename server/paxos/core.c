@@ -119,6 +119,7 @@ paxos_persist_promise(struct paxos *paxos, struct ballot ballot, struct paxos_up
 	CHECK(ballot_compare(ballot, paxos->promised) > 0);
 
 	paxos->promised = ballot;
+	paxos_note_round(paxos, ballot); /* the next own ballot must be above every promise */
 	persist = update_persist(update);
 	persist->type = PERSIST_PROMISE;
 	persist->ballot = ballot;
