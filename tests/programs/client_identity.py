@@ -32,6 +32,11 @@ def synod(*arguments, user="admin"):
                           text=True).stdout
 
 
+def on_terminal(command):
+    return subprocess.run(["script", "-qec", f"stty cols 300; synod {command}", os.devnull], env=environment("admin"),
+                          check=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True).stdout
+
+
 @contextlib.contextmanager
 def running(*arguments, user="ann", **variables):
     with subprocess.Popen(["synod", "-q", *arguments], env=environment(user, **variables)) as process:
@@ -67,7 +72,7 @@ def holders_and_waiters_show_their_clients():
             assert before_ms - 1 <= holder["opened_ms"] <= waiter["opened_ms"] and holder["age_ms"] >= 0
             assert client_of(owner(waiter["session"])) == client_of(waiter)
             assert client_of(json.loads(synod("locks", "--json"))[0]["contenders"][1]) == client_of(waiter)
-            for listing in synod("locks"), synod("session", "ls"):
+            for listing in synod("locks", "-l"), on_terminal("locks"), synod("session", "ls"):
                 assert re.search(r" ann +127\.0\.0\.1 +\d\S* +cron <b> é( +\"v\")?$", listing, re.M), listing
             assert "client_name: cron <b> é\n" in synod("session", "show", str(waiter["session"]))
 

@@ -254,6 +254,7 @@ elections() {
 	spawn b elect /leaders/x --value host-b -- sh -c '"$SYNOD_BIN/synod" locks /leaders/x'
 	until_true test_contenders /leaders/x 2
 	synod locks /leaders | grep -q ' holds .*"host-a"$'
+	[ "$(synod locks /leaders/x | awk '{ print NF, $7 }' | xargs)" = '7 VALUE 7 host-a 7 host-b' ] # as in every release
 	synod locks --json /leaders/x | grep -q '"lock":"/leaders/x","holders_max":1,"contenders":\[{'
 	kill -TERM "$a"
 	ends 143 "$a"

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/cli/util/escape.h"
 #include "client/cli/util/json.h"
@@ -16,9 +17,16 @@ struct survey {
 	struct table table;
 	struct json_writer json; /* printed only if the whole walk succeeds */
 	uint64_t count;
+	bool shows_clients;
 };
 
+/* Scripts rely on VALUE being the seventh column and the last. */
 static const struct table_column columns[] = {
+	{"LOCK", false},   {"STATE", false},     {"MODE", false},  {"TOKEN", true},
+	{"SESSION", true}, {"CONTENDER", false}, {"VALUE", false},
+};
+
+static const struct table_column long_columns[] = {
 	{"LOCK", false},   {"STATE", false},     {"MODE", false}, {"TOKEN", true},
 	{"SESSION", true}, {"CONTENDER", false}, CLIENT_COLUMNS,  {"VALUE", false},
 };
@@ -39,7 +47,8 @@ add_contender(struct survey *survey, const char *path, const struct synod_stat *
 		table_add(&survey->table, "-");
 	table_add(&survey->table, "%" PRIu64, stat->owner);
 	table_add(&survey->table, "%s", contender->path);
-	client_cells(&survey->table, contender->owner);
+	if (survey->shows_clients)
+		client_cells(&survey->table, contender->owner);
 	table_add(&survey->table, "%s", value);
 	free(value);
 }
@@ -117,7 +126,12 @@ command_locks(struct cli *cli)
 
 	if (code)
 		return code;
-	table_init(&survey.table, columns, sizeof columns / sizeof columns[0]);
+	survey.shows_clients = cli->options.given[OPTION_LONG] || isatty(STDOUT_FILENO);
+	if (survey.shows_clients)
+		table_init(&survey.table, long_columns,
+		           sizeof long_columns / sizeof long_columns[0]);
+	else
+		table_init(&survey.table, columns, sizeof columns / sizeof columns[0]);
 	survey.json = json_begin('[');
 	error = synod_stat(cli->synod, path, NULL, &result);
 	code = error ? cli_fail(cli, path, error, result)
