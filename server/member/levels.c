@@ -8,6 +8,7 @@
 #include "server/member/changes.h"
 #include "server/member/leadership.h"
 #include "server/member/proposals.h"
+#include "server/member/request/reads.h"
 #include "server/member/request/requests.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
@@ -21,7 +22,9 @@
 struct levels {
 	unsigned known[MEMBERS_MAX]; /* as identity.members */
 	uint64_t again_ms;
-	uint64_t hold_slot; /* of the last write proposed here that may have placed a hold */
+	uint64_t hold_slot;     /* of the last write proposed here that may have placed a hold */
+	unsigned pending_level; /* of the raise that waits for confirmation, or 0 */
+	bool pending_needs_all; /* that raise needs absent members too */
 	bool has_hold;
 	bool is_readiness_logged; /* during this hold */
 };
@@ -268,6 +271,37 @@ propose(struct member *member, unsigned level, const char *who)
 	proposals_add_command(member, &command);
 }
 
+void
+levels_on_confirmed(struct member *member, int error)
+{
+	struct levels *levels = member->levels;
+	unsigned level = levels->pending_level;
+
+	levels->pending_level = 0;
+	if (error != SYNOD_OK || !member_leads(member) || level <= member->level ||
+	    levels_is_held(member) || is_hold_in_flight(member) ||
+	    !everybody_knows(member, level, levels->pending_needs_all))
+		return;
+	levels->again_ms = member->now_ms + PROPOSE_AGAIN_MS;
+	propose(member, level,
+	        levels->pending_needs_all ? "every member" : "every available member");
+}
+
+/* A raise locks earlier releases out of a journal even if it is never chosen, and a deposed leader
+ * may have missed a hold.  So a quorum confirms the leader first. */
+static void
+begin_raise(struct member *member, unsigned level, bool needs_all)
+{
+	if (member->levels->pending_level != 0)
+		return;
+	member->levels->pending_level = level;
+	member->levels->pending_needs_all = needs_all;
+	if (changes_voters(member) == 1 || PLANTED(RAISE_UNCONFIRMED))
+		levels_on_confirmed(member, SYNOD_OK);
+	else
+		reads_confirm_raise(member);
+}
+
 /* Does REQUEST have the ensemble do without a member that is away? */
 static bool
 gives_up_who_is_away(const struct member *member, const struct request *request)
@@ -373,10 +407,7 @@ levels_check(struct member *member, const struct request *request)
 	if (levels_is_held(member) || !gives_up_who_is_away(member, request) ||
 	    !everybody_knows(member, 1, false))
 		return SYNOD_UNSUPPORTED;
-	if (is_hold_in_flight(member))
-		return SYNOD_RETRY;
-	member->levels->again_ms = member->now_ms + PROPOSE_AGAIN_MS;
-	propose(member, 1, "every available member");
+	begin_raise(member, 1, false);
 	return SYNOD_RETRY;
 }
 
@@ -429,9 +460,12 @@ levels_tick(struct member *member)
 	/* Members of level 0 cannot apply the record that names the ensemble. */
 	if (next <= member->level && (!is_new || member->level == 0))
 		return;
+	if (!is_new) {
+		begin_raise(member, next, true);
+		return;
+	}
 	member->levels->again_ms = member->now_ms + PROPOSE_AGAIN_MS;
 	if (next > member->level)
 		propose(member, next, "every member");
-	if (is_new)
-		name_ensemble(member);
+	name_ensemble(member);
 }

@@ -52,4 +52,7 @@ const char *levels_refusal(const struct member *member, const struct request *re
  */
 void levels_tick(struct member *member);
 
+/* Propose the raise that waited for a quorum to confirm this leader, unless ERROR is set. */
+void levels_on_confirmed(struct member *member, int error);
+
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/member/feed.h"
+#include "server/member/levels.h"
 #include "server/member/request/logins.h"
 #include "server/member/request/pending.h"
 #include "server/member/session/keepalives.h"
@@ -21,6 +22,7 @@ struct read_batch {
 	uint64_t id; /* the cookie of EVENT_READ */
 	struct pending *reads;
 	struct keepalive_batch *keepalives;
+	bool confirms_raise; /* of the feature level */
 };
 
 struct reads {
@@ -65,6 +67,20 @@ may_start_locally(const struct member *member, const struct pending *pending)
 	       !pending->client->is_gone && member->applied > 0;
 }
 
+static struct read_batch *
+gathered_batch(struct reads *reads)
+{
+	if (!reads->gathered)
+		reads->gathered = check_calloc(1, sizeof *reads->gathered);
+	return reads->gathered;
+}
+
+void
+reads_confirm_raise(struct member *member)
+{
+	gathered_batch(member->reads)->confirms_raise = true;
+}
+
 /* The newest is the first until the question is asked. */
 void
 reads_add(struct member *member, struct pending *pending)
@@ -77,9 +93,7 @@ reads_add(struct member *member, struct pending *pending)
 		return;
 	}
 	feed_expect_read(member, pending);
-	if (!reads->gathered)
-		reads->gathered = check_calloc(1, sizeof *reads->gathered);
-	pending->next = reads->gathered->reads;
+	pending->next = gathered_batch(reads)->reads;
 	reads->gathered->reads = pending;
 }
 
@@ -211,6 +225,8 @@ finish_batch(struct member *member, struct read_batch *batch, int error, uint64_
 	}
 	if (batch->keepalives)
 		keepalives_on_confirmed(member, batch->keepalives, error);
+	if (batch->confirms_raise)
+		levels_on_confirmed(member, error);
 	free(batch);
 }
 

@@ -21,6 +21,9 @@ uint64_t reads_stuck_ms(const struct member *member);
 /* Hold KEEPALIVES until a read index is confirmed, then call keepalives_on_confirmed(). */
 void reads_ask_for(struct member *member, struct keepalive_batch *keepalives);
 
+/* Request a read index at the end of this run, then call levels_on_confirmed(). */
+void reads_confirm_raise(struct member *member);
+
 void reads_on_answer(struct member *member);
 
 #endif
