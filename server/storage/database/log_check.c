@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/storage/database/pages.h"
+#include "shared/base/planted.h"
 
 /* https://www.sqlite.org/fileformat2.html#walformat: all numbers are big-endian. */
 #define HEADER_BYTES       32
@@ -187,6 +188,57 @@ is_hidden(const struct log *log, uint32_t page, const uint8_t *written, uint64_t
 	return end > 0 && !has_frame_with(log, page, written, end - 1, end);
 }
 
+/* ---- the applied slot ---- */
+
+/* https://www.sqlite.org/fileformat2.html#record_format, for the one row of `meta`.  The row has
+ * less than 128 bytes, so its size, rowid, header size and serial types take one byte each. */
+#define TABLE_LEAF     13
+#define META_COLUMNS   15
+#define APPLIED_COLUMN 2
+#define SERIAL_ONE     9
+
+/* Read `meta.applied` from PAGE.  Returns false if the page does not hold such a row. */
+static bool
+parse_applied(const uint8_t *page, uint64_t *applied)
+{
+	static const uint8_t sizes[SERIAL_ONE + 1] = {0, 1, 2, 3, 4, 6, 8, 8, 0, 0};
+	size_t cell = number_at(page + 8) >> 16, types = cell + 3, at = types + META_COLUMNS;
+
+	if (page[0] != TABLE_LEAF || number_at(page + 3) >> 16 != 1 || at > PAGES_SIZE ||
+	    page[cell + 1] != 1 || page[cell + 2] != 1 + META_COLUMNS)
+		return false;
+	for (unsigned column = 0; column <= APPLIED_COLUMN; column++) {
+		uint8_t type = page[types + column];
+
+		if (type > SERIAL_ONE || at + sizes[type] > PAGES_SIZE)
+			return false;
+		*applied = type == SERIAL_ONE;
+		for (unsigned i = 0; i < sizes[type]; i++)
+			*applied = *applied << 8 | page[at++];
+	}
+	return true;
+}
+
+/* Is the main file at an earlier slot than the recovered WAL?  Queries see only the latter. */
+static bool
+is_main_file_behind(sqlite3 *db, const struct log *log)
+{
+	static const char sql[] = "SELECT rootpage, applied FROM sqlite_schema, meta"
+				  " WHERE name = 'meta' AND rootpage > 1";
+	uint8_t page[PAGES_SIZE];
+	sqlite3_stmt *row = NULL;
+	uint64_t applied = 0;
+	bool is_behind = sqlite3_prepare_v2(db, sql, -1, &row, NULL) == SQLITE_OK &&
+	                 sqlite3_step(row) == SQLITE_ROW &&
+	                 read_at(log->main, page, sizeof page,
+	                         (uint64_t)(sqlite3_column_int64(row, 0) - 1) * PAGES_SIZE) &&
+	                 parse_applied(page, &applied) &&
+	                 applied < (uint64_t)sqlite3_column_int64(row, 1);
+
+	sqlite3_finalize(row);
+	return is_behind && !PLANTED(TORN_WAL_REFUSED);
+}
+
 bool
 log_has_lost_frames(sqlite3 *db)
 {
@@ -207,5 +259,5 @@ log_has_lost_frames(sqlite3 *db)
 	return page > 0 && may_have_commit(&log, first, sound, end) &&
 	       read_at(log.main, written, sizeof written, (uint64_t)(page - 1) * PAGES_SIZE) &&
 	       is_hidden(&log, page, written, first) &&
-	       has_frame_with(&log, page, written, first, end);
+	       has_frame_with(&log, page, written, first, end) && !is_main_file_behind(db, &log);
 }

@@ -11,7 +11,11 @@
  * Checkpoints write pages in the order of their numbers.  So it is enough to look at
  * the first table's page in the ignored frames: if the main file has it as one of them
  * does, and the frames before as something else, there was a checkpoint.  That table is
- * `meta`, whose one row never becomes again what it was.
+ * usually `meta`, whose one row never becomes again what it was.
+ *
+ * A power cut can produce the same picture: it may keep only the frame of another page that has
+ * returned to an earlier content, or a new frame header over an old page.  So nothing counts as
+ * lost while the main file is at an earlier slot than the recovered frames.
  */
 #ifndef SERVER_STORAGE_LOG_CHECK_H
 #define SERVER_STORAGE_LOG_CHECK_H

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/namespace/namespace.h"
 #include "server/storage/database/damage.h"
 #include "server/storage/database/database.h"
 #include "server/storage/database/pages.h"
@@ -386,6 +387,59 @@ a_torn_transaction_that_was_never_committed_is_not_damage(void **state)
 	assert_int_equal(database_open(path, NULL, &database, why), SYNOD_OK);
 	run("SELECT CASE WHEN min(data) > 'z' THEN 1 ELSE abs(-9223372036854775808) END FROM t"
 	    " WHERE id < 1000");
+}
+
+/* Each commit writes two frames: `meta`, and then the page of `a`. */
+static void
+commit_slot(uint64_t slot, int x)
+{
+	char sql[128];
+
+	snprintf(sql, sizeof sql,
+	         "BEGIN; UPDATE meta SET applied = %llu; UPDATE a SET x = %d; COMMIT",
+	         (unsigned long long)slot, x);
+	run(sql);
+}
+
+/* The page of `a` is in the ignored frames as in the main file, with or without a checkpoint. */
+static int
+open_with_torn_commit(uint64_t slot, bool is_checkpointed)
+{
+	run("COMMIT");
+	commit_slot(slot, 5);
+	run("PRAGMA wal_checkpoint(TRUNCATE)");
+	commit_slot(slot + 1, 6);
+	commit_slot(slot + 2, 5);
+	if (is_checkpointed)
+		run("PRAGMA wal_checkpoint(FULL)");
+	keep_files();
+	flip(log_path, 32 + 2 * (24 + PAGES_SIZE) + 2000);
+	return database_open(path, NULL, &database, why);
+}
+
+static void
+the_applied_slot_tells_a_torn_commit_from_lost_frames(void **state)
+{
+	static const uint64_t slots[] = {0,       1,       127,        32767,
+	                                 1 << 22, 1 << 30, 1ULL << 40, 1ULL << 60};
+
+	for (size_t i = 0; i < sizeof slots / sizeof *slots; i++) {
+		struct namespace_options options = {0};
+		struct namespace *namespace;
+
+		assert_int_equal(
+			namespace_open(&namespace, database_handle(database), &options, why),
+			SYNOD_OK);
+		namespace_close(namespace);
+		run("CREATE TABLE a(x); INSERT INTO a VALUES(4)");
+		assert_int_equal(database_commit(database), SYNOD_OK);
+		assert_int_equal(database_protect(database), SYNOD_OK);
+		assert_int_equal(open_with_torn_commit(slots[i], false), SYNOD_OK);
+		run("SELECT CASE WHEN x = 6 THEN 1 ELSE abs(-9223372036854775808) END FROM a");
+		assert_int_equal(open_with_torn_commit(slots[i], true), SYNOD_CORRUPT);
+		assert_int_equal(tear_down(state), 0);
+		assert_int_equal(set_up(state), 0);
+	}
 }
 
 /* Rows at random, so that some pages are written to the log twice before the commit. */
@@ -801,6 +855,7 @@ main(void)
 		TEST(a_log_that_lost_frames_after_a_checkpoint_is_damage),
 		TEST(a_log_that_lost_frames_before_a_checkpoint_is_shorter),
 		TEST(a_torn_transaction_that_was_never_committed_is_not_damage),
+		TEST(the_applied_slot_tells_a_torn_commit_from_lost_frames),
 		TEST(a_log_whose_frames_were_never_finished_is_damage),
 		TEST(a_commit_that_failed_is_no_damage),
 		TEST(a_commit_is_written_in_a_few_large_pieces),
