@@ -944,7 +944,7 @@ struct synod_watch_options {
 	uint64_t from;            /* the first revision to deliver; 0: from now on */
 	bool initial;             /* deliver the current state, then every later change */
 	bool with_data;           /* include the data of changes and nodes */
-	bool marks;               /* deliver progress marks, about every five seconds */
+	bool marks;               /* deliver progress marks, about every 5 s unless idle */
 	synod_on_event *on_event; /* NULL: synod_watch_next() */
 	void *context;
 	char *message; /* optional; receives the reason for SYNOD_BAD_PATH */

@@ -4,19 +4,25 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* The marks of a watch come more often than this. */
+#include "shared/base/planted.h"
+
+/* The marks of a watch come more often than this, but only while the revision advances. */
 #define SILENCE_MS 15000
 
 /* ---- the status ---- */
 
 /*
  * Held.  A handle without a session, or with one that has expired, does not tell when the
- * member that it is connected to has lost the others: then only silence does.
+ * member that it is connected to has lost the others: then only silence does.  An idle ensemble
+ * is silent too, so the handle must also report a problem.  A resolver whose handle is closed is
+ * already stale.
  */
 static bool
 is_silent(const struct synod_resolver *resolver, uint64_t now_ms)
 {
-	return !resolver->is_stale && now_ms > resolver->heard_ms + SILENCE_MS;
+	return !resolver->is_stale && now_ms > resolver->heard_ms + SILENCE_MS &&
+	       (synod_problem(resolver->synod, NULL, 0) != SYNOD_OK ||
+	        PLANTED(IDLE_RESOLVER_STALE));
 }
 
 void

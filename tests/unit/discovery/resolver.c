@@ -38,6 +38,17 @@ synod_list(struct synod *synod, const char *path, const struct synod_read_option
 	return fake_submit("list", path, &options->call, options->at_least);
 }
 
+static int handle_problem;
+
+int
+synod_problem(struct synod *synod, char *text, size_t size)
+{
+	(void)synod;
+	if (size > 0)
+		text[0] = '\0';
+	return handle_problem;
+}
+
 static uint64_t now_ms;
 
 static uint64_t
@@ -573,6 +584,7 @@ after_the_sessions_end_the_watch_says_whether_the_ensemble_is_there(void **state
 	fake_event(&(struct synod_event){.kind = SYNOD_EVENT_MARK, .revision = 40});
 	assert_false(status().is_stale);
 	assert_int_equal(told_count, 3);
+	handle_problem = SYNOD_NO_QUORUM;
 	now_ms += 10000;
 	assert_false(status().is_stale);
 	now_ms += 10000; /* no state tells it: silence does */
@@ -584,13 +596,17 @@ after_the_sessions_end_the_watch_says_whether_the_ensemble_is_there(void **state
  * not.
  */
 static void
-is_stale_when_a_connected_member_has_nothing_to_tell(void **state)
+silence_is_stale_only_while_the_handle_has_a_problem(void **state)
 {
 	(void)state;
 	begin();
 	fake_state(SYNOD_CONNECTED, 0, 0);
 	assert_false(status().is_stale);
 	now_ms += 20000;
+	handle_problem = SYNOD_OK; /* an idle ensemble sends no marks */
+	assert_false(status().is_stale);
+	assert_int_equal(status().age_ms, 0);
+	handle_problem = SYNOD_NO_QUORUM;
 	assert_true(status().is_stale);
 	fake_event(&(struct synod_event){.kind = SYNOD_EVENT_MARK, .revision = 40});
 	assert_false(status().is_stale);
@@ -1009,7 +1025,7 @@ main(void)
 		TEST(is_stale_while_the_ensemble_is_away_and_goes_on),
 		TEST(is_stale_until_it_has_heard_a_state),
 		TEST(after_the_sessions_end_the_watch_says_whether_the_ensemble_is_there),
-		TEST(is_stale_when_a_connected_member_has_nothing_to_tell),
+		TEST(silence_is_stale_only_while_the_handle_has_a_problem),
 		TEST(begins_again_when_the_watch_ends),
 		TEST(a_watch_that_was_replaced_is_not_listened_to),
 		TEST(a_state_too_large_for_a_watch_is_listed_in_pages),
