@@ -12,17 +12,21 @@
 /* ---- the status ---- */
 
 /*
- * Held.  A handle without a session, or with one that has expired, does not tell when the
- * member that it is connected to has lost the others: then only silence does.  An idle ensemble
- * is silent too, so the handle must also report a problem.  A resolver whose handle is closed is
- * already stale.
+ * Call with the monitor held.  A handle without a live session stays connected when its member
+ * loses the quorum, and only reports a problem.  Other problems may not affect the watch, so they
+ * count after a silence.  Silence alone does not count: an idle ensemble sends nothing.
  */
 static bool
 is_silent(const struct synod_resolver *resolver, uint64_t now_ms)
 {
-	return !resolver->is_stale && now_ms > resolver->heard_ms + SILENCE_MS &&
-	       (synod_problem(resolver->synod, NULL, 0) != SYNOD_OK ||
-	        PLANTED(IDLE_RESOLVER_STALE));
+	int problem;
+
+	if (resolver->is_stale) /* also once the handle is closed */
+		return false;
+	problem = synod_problem(resolver->synod, NULL, 0);
+	if (problem == SYNOD_OK && !PLANTED(IDLE_RESOLVER_STALE))
+		return false;
+	return problem == SYNOD_NO_QUORUM || now_ms > resolver->heard_ms + SILENCE_MS;
 }
 
 void

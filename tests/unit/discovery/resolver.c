@@ -584,7 +584,7 @@ after_the_sessions_end_the_watch_says_whether_the_ensemble_is_there(void **state
 	fake_event(&(struct synod_event){.kind = SYNOD_EVENT_MARK, .revision = 40});
 	assert_false(status().is_stale);
 	assert_int_equal(told_count, 3);
-	handle_problem = SYNOD_NO_QUORUM;
+	handle_problem = SYNOD_TIMEOUT;
 	now_ms += 10000;
 	assert_false(status().is_stale);
 	now_ms += 10000; /* no state tells it: silence does */
@@ -606,9 +606,22 @@ silence_is_stale_only_while_the_handle_has_a_problem(void **state)
 	handle_problem = SYNOD_OK; /* an idle ensemble sends no marks */
 	assert_false(status().is_stale);
 	assert_int_equal(status().age_ms, 0);
-	handle_problem = SYNOD_NO_QUORUM;
+	handle_problem = SYNOD_TIMEOUT;
 	assert_true(status().is_stale);
 	fake_event(&(struct synod_event){.kind = SYNOD_EVENT_MARK, .revision = 40});
+	assert_false(status().is_stale);
+}
+
+static void
+reconnecting_to_a_member_without_a_quorum_leaves_it_stale(void **state)
+{
+	(void)state;
+	begin();
+	handle_problem = SYNOD_NO_QUORUM;
+	fake_state(SYNOD_SUSPENDED, 0, 0);
+	fake_state(SYNOD_CONNECTED, 0, 0);
+	assert_true(status().is_stale);
+	handle_problem = SYNOD_OK;
 	assert_false(status().is_stale);
 }
 
@@ -1026,6 +1039,7 @@ main(void)
 		TEST(is_stale_until_it_has_heard_a_state),
 		TEST(after_the_sessions_end_the_watch_says_whether_the_ensemble_is_there),
 		TEST(silence_is_stale_only_while_the_handle_has_a_problem),
+		TEST(reconnecting_to_a_member_without_a_quorum_leaves_it_stale),
 		TEST(begins_again_when_the_watch_ends),
 		TEST(a_watch_that_was_replaced_is_not_listened_to),
 		TEST(a_state_too_large_for_a_watch_is_listed_in_pages),
