@@ -80,6 +80,7 @@ backlog_on_refusal(struct backlog *backlog, int error, uint64_t now_us, uint64_t
 	uint64_t pause;
 
 	backlog->trouble_error = error;
+	backlog->refused_us = now_us;
 	backlog->window = 1;
 	if (backlog->trouble_since_us == 0)
 		backlog->trouble_since_us = now_us;
@@ -91,6 +92,19 @@ backlog_on_refusal(struct backlog *backlog, int error, uint64_t now_us, uint64_t
 	if (pause > PAUSE_MAX_US)
 		pause = PAUSE_MAX_US;
 	backlog->retry_us = now_us + pause * 3 / 4 + chance % (pause / 2);
+}
+
+/* Long enough for the caller of a failed call to ask for the reason. */
+#define REFUSAL_KEPT_US 2000000
+
+void
+backlog_expire_refusals(struct backlog *backlog, uint64_t now_us)
+{
+	if (!TAILQ_EMPTY(&backlog->queue) || !TAILQ_EMPTY(&backlog->sent) ||
+	    now_us < backlog->refused_us + REFUSAL_KEPT_US)
+		return;
+	backlog->trouble_since_us = 0;
+	backlog->trouble_error = SYNOD_OK;
 }
 
 void

@@ -35,6 +35,7 @@ struct backlog {
 	struct window path;
 	uint64_t retry_us;         /* send everything again then; 0: no need */
 	uint64_t trouble_since_us; /* 0: none */
+	uint64_t refused_us;       /* of the last refusal */
 	int trouble_error; /* the last transient refusal; SYNOD_OK: none since the last success */
 };
 
@@ -66,5 +67,8 @@ void backlog_measure(struct backlog *backlog, const struct call *call, uint64_t 
 
 /* There is a new connection: no need to wait. */
 void backlog_on_connection(struct backlog *backlog);
+
+/* Forget old refusals whose calls have ended without a response, as by a timeout. */
+void backlog_expire_refusals(struct backlog *backlog, uint64_t now_us);
 
 #endif

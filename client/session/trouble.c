@@ -116,6 +116,8 @@ trouble_look(struct session *session)
 	char text[UPLINK_TEXT_MAX];
 
 	if (uplink->state == UPLINK_UP) {
+		for (unsigned i = 0; i < BACKLOG_COUNT; i++)
+			backlog_expire_refusals(&session->backlogs[i], session->now_us);
 		look_at_member(session);
 		return;
 	}
