@@ -36,14 +36,17 @@ prefer(struct world *world, const char *site, synod_done *done)
 static void
 expect_success(void *context, const struct synod_result *result)
 {
+	struct world *world = context;
+
+	world->is_setting_site = false;
 	if (result->error != SYNOD_OK)
-		world_fail(context, "site", "cannot set leader_site: %s",
-		           error_name(result->error));
+		world_fail(world, "site", "cannot set leader_site: %s", error_name(result->error));
 }
 
 void
 sites_prefer(struct world *world, const char *site)
 {
+	world->is_setting_site = true;
 	prefer(world, site, expect_success);
 }
 
