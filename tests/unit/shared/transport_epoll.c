@@ -158,8 +158,9 @@ reaches_a_name_whose_first_address_is_dead(void **state)
 	};
 	struct transport *before = transport;
 	unsigned port = 0;
-	int dead = listen_at("127.0.0.2", &port, 0);
+	/* Choose the port on 127.0.0.1, where concurrent tests occupy many. */
 	int alive = listen_at("127.0.0.1", &port, 8);
+	int dead = listen_at("127.0.0.2", &port, 0);
 	struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
 	int fillers[FILLERS];
 	struct end end = {0};
