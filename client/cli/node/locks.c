@@ -74,9 +74,10 @@ add_lock(struct survey *survey, const char *path, const struct synod_stat *lock,
 static int
 visit(struct survey *survey, const char *path, const struct synod_stat *stat, bool is_top)
 {
+	bool needs_owner = survey->shows_clients || survey->cli->json;
 	struct synod_read_options options = {.with_stat = true,
 	                                     .with_data = stat->kind == SYNOD_LOCK,
-	                                     .with_owner = stat->kind == SYNOD_LOCK};
+	                                     .with_owner = stat->kind == SYNOD_LOCK && needs_owner};
 	struct synod_result *result = NULL;
 	int code = 0;
 	int error = synod_list(survey->cli->synod, path, &options, &result);
