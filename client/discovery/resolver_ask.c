@@ -17,7 +17,7 @@
  * count after a silence.  Silence alone does not count: an idle ensemble sends nothing.
  */
 static bool
-is_silent(const struct synod_resolver *resolver, uint64_t now_ms)
+has_unreported_outage(const struct synod_resolver *resolver, uint64_t now_ms)
 {
 	int problem;
 
@@ -50,7 +50,7 @@ synod_resolver_status(struct synod_resolver *resolver, struct synod_resolver_sta
 	counts = &resolver->catalog.counts;
 	monitor_lock(&resolver->monitor);
 	status->revision = resolver->revision;
-	status->is_stale = resolver->is_stale || is_silent(resolver, now_ms);
+	status->is_stale = resolver->is_stale || has_unreported_outage(resolver, now_ms);
 	since_ms = resolver->is_stale ? resolver->stale_ms : resolver->heard_ms;
 	if (status->is_stale && now_ms > since_ms)
 		status->age_ms = now_ms - since_ms;

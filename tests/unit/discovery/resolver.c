@@ -108,6 +108,7 @@ set_up(void **state)
 	(void)state;
 	fake_reset();
 	now_ms = 1000000;
+	handle_problem = SYNOD_OK;
 	told_count = 0;
 	should_close = false;
 	resolver = NULL;
