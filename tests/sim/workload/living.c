@@ -444,6 +444,14 @@ living_has_settled(struct living *living, const char **why)
 	       check_cache_has_settled(living, why);
 }
 
+/* Clients poll only when they run, and one in login backoff may not have run since the stop. */
+static void
+drain_watches(struct living *living)
+{
+	for (unsigned i = 0; i < living->world->options.living; i++)
+		watch_poll(&living->clients[i]);
+}
+
 void
 living_check(struct living *living)
 {
@@ -455,6 +463,7 @@ living_check(struct living *living)
 		statistics->chronicle_gaps++;
 		return;
 	}
+	drain_watches(living);
 	check_guest(living);
 	check_login(living);
 	check_listings(living);
