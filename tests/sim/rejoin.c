@@ -36,6 +36,7 @@ struct joiner {
 	uint64_t asked_us;      /* of the last one */
 	uint64_t deaf_until_us; /* their responses are lost until then */
 	bool lacks_vote;        /* it counts against the minority that may have no data */
+	bool has_former_disk;   /* it runs as a removed member */
 	struct memory_copy *former_disk;
 	uint64_t former_id;
 	uint64_t id; /* with which it ran last on its present disk; 0: it has not */
@@ -346,6 +347,9 @@ is_settled(const struct host *host)
 {
 	const struct configured *row = row_of(host);
 
+	/* Members that replay their journals may still list the removed member as a voter. */
+	if (joiner_of(host)->has_former_disk)
+		return false;
 	return host->is_up && host->member != NULL && row != NULL &&
 	       row->id == host->member->identity.self && row->standing == role_of(host) &&
 	       row->aim == row->standing && host->member->level >= 2 &&
@@ -376,6 +380,7 @@ wipe(struct host *host, uint64_t down_us)
 		joiner->former_id = joiner->id;
 	}
 	sim_disk_wipe(host->disk);
+	joiner->has_former_disk = false;
 	joiner->id = 0;
 	joiner->lacks_vote = true;
 	world_schedule(host->world, down_us, start_event, host, host->incarnation);
@@ -410,6 +415,7 @@ bring_back_former(struct host *host)
 	sim_disk_put_back(host->disk, joiner->former_disk);
 	memory_copy_free(joiner->former_disk);
 	joiner->former_disk = NULL;
+	joiner->has_former_disk = true;
 	joiner->id = 0;
 	joiner->lacks_vote = true;
 	world_schedule(host->world, 1000, start_event, host, host->incarnation);
