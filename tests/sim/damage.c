@@ -134,6 +134,19 @@ sim_disk_rot_page(struct sim_disk *disk, struct random *random)
 	return true;
 }
 
+bool
+sim_disk_has_corrupt_page(struct sim_disk *disk)
+{
+	struct slice database = content_of(disk, "namespace.db");
+
+	if (database.size <= PAGES_SIZE || !pages_have_checksums(database.bytes))
+		return false;
+	for (size_t i = 0; i < database.size / PAGES_SIZE; i++)
+		if (!pages_is_sound(database.bytes + (i * PAGES_SIZE), i + 1))
+			return true;
+	return false;
+}
+
 /* The log's frames have checksums, and so have the pages of the database from feature level 1 on:
  * before that its header is changed, which is noticed.  Before the first checkpoint everything is
  * in the log. */

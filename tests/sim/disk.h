@@ -41,6 +41,8 @@ bool sim_disk_lose(struct sim_disk *disk, struct random *random);
 bool sim_disk_rot_database(struct sim_disk *disk, struct random *random);
 /* Change one bit of a database whose pages have checksums; a member may be using it. */
 bool sim_disk_rot_page(struct sim_disk *disk, struct random *random);
+/* Return true if a page of the database's main file has a wrong checksum. */
+bool sim_disk_has_corrupt_page(struct sim_disk *disk);
 /* Keep an image of everything, of a member that is down; and put it back. */
 void sim_disk_keep(struct sim_disk *disk);
 bool sim_disk_restore(struct sim_disk *disk);

@@ -38,6 +38,7 @@
 #define DRAIN_US         (120 * SECOND_US)
 #define PROGRESS_US      (60 * SECOND_US)
 #define CONVERGE_US      (60 * SECOND_US)
+#define SCRUB_US         (20 * SECOND_US)
 #define SITES_US         (300 * SECOND_US)
 
 static struct world *running;
@@ -171,6 +172,21 @@ await_placement(struct run *run)
 	}
 }
 
+/* The final comparison reads every row, so the scrub first gets time to find recent corruption. */
+static bool
+awaits_scrub(const struct run *run)
+{
+	const struct world *world = &run->world;
+
+	if (world->statistics.databases_damaged + world->statistics.pages_rotten == 0 ||
+	    world->now_us >= run->since_us + SCRUB_US)
+		return false;
+	for (unsigned i = 0; i < world->options.members; i++)
+		if (world->hosts[i]->is_up && sim_disk_has_corrupt_page(world->hosts[i]->disk))
+			return true;
+	return false;
+}
+
 /* What is to be done next; false when the seed is through. */
 static bool
 advance(struct run *run)
@@ -220,7 +236,7 @@ advance(struct run *run)
 			stuck(run, "no read was answered");
 		return true;
 	case PHASE_CONVERGE:
-		if (put_back_is_pending(world->put_back, run->since_us))
+		if (put_back_is_pending(world->put_back, run->since_us) || awaits_scrub(run))
 			return true;
 		if (world->backup != NULL && !world->backup->is_complete)
 			why = "no backup could be taken";
