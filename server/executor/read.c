@@ -54,8 +54,12 @@ read_backup(struct executor *executor, const struct pending *pending, uint64_t *
 		error = begin_backup(executor, backups, &backup.copy, now_ms);
 	if (error)
 		return error;
-	return backups_read(backups, backup.copy, backup.position, backup.held, now_ms, revision,
-	                    &executor->result);
+	error = backups_read(backups, backup.copy, backup.position, backup.held, now_ms, revision,
+	                     &executor->result);
+	/* The WAL may have a newer copy of the page.  The scrub checks that before a repair. */
+	if (error == SYNOD_CORRUPT)
+		scrub_request(&executor->scrub);
+	return error;
 }
 
 /* Authorize a request about the member.  The namespace authorizes requests about nodes. */

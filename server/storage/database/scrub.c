@@ -28,7 +28,7 @@ is_due(const struct scrub *scrub, const struct database *database, uint64_t wall
 		                  wall_ms);
 	if (scrub->again_ms != 0)
 		return wall_ms >= scrub->again_ms || scrub->again_ms - wall_ms > SCRUB_AGAIN_MS;
-	return database_checked_ms(database) == 0 ||
+	return scrub->is_requested || database_checked_ms(database) == 0 ||
 	       has_passed(database_checked_ms(database), interval_ms, wall_ms);
 }
 
@@ -79,12 +79,19 @@ finish_pass(struct scrub *scrub, struct database *database, uint64_t wall_ms)
 	*scrub = (struct scrub){
 		.interval_ms = scrub->interval_ms,
 		.again_ms = has_found ? wall_ms + SCRUB_AGAIN_MS : 0,
+		.is_requested = scrub->is_requested,
 	};
 	if (has_found)
 		return SYNOD_OK;
 	log_info("database scrub found no damage: pages=%lu seconds=%lu",
 	         (unsigned long)database_pages(database), (unsigned long)seconds);
 	return database_note_checked(database, wall_ms);
+}
+
+void
+scrub_request(struct scrub *scrub)
+{
+	scrub->is_requested = true;
 }
 
 int
@@ -96,8 +103,10 @@ scrub_step(struct scrub *scrub, struct database *database, uint64_t wall_ms, boo
 	*wants_commit = false;
 	if (!database_is_protected(database) || !is_due(scrub, database, wall_ms, is_idle))
 		return SYNOD_OK;
-	if (scrub->begun_ms == 0)
+	if (scrub->begun_ms == 0) {
 		scrub->begun_ms = wall_ms;
+		scrub->is_requested = false;
+	}
 	scrub->piece_ms = wall_ms;
 	int error = read_piece(database, scrub->position, &end);
 	if (error == SYNOD_CORRUPT && !is_certain(scrub, database)) {

@@ -36,7 +36,11 @@ struct scrub {
 	uint64_t again_ms;    /* not before, since damage was found; 0: none was */
 	bool is_in_doubt;     /* the piece is damaged in the file, and perhaps newer in the log */
 	bool has_found;
+	bool is_requested;
 };
+
+/* Start the next pass without waiting for the interval, unless the last one found corruption. */
+void scrub_request(struct scrub *scrub);
 
 /*
  * Read the next piece, if it is time.  WALL_MS: by the calendar.  IS_IDLE: nothing else is to be

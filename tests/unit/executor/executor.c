@@ -1625,22 +1625,50 @@ fixture_with_held_history(void)
 	return fixture;
 }
 
-static void
-a_copy_of_the_database_waits_for_the_held_history(void **state)
+/* Request the first piece of a backup, and return the response's error. */
+static int
+start_backup(struct fixture *fixture)
 {
-	struct fixture *fixture = fixture_with_held_history();
 	struct pending *pending = ask(fixture, &fixture->sink, OP_BACKUP, 1);
 	static const struct clock_ops clock_ops = {now_us, now_us, fill_with_ones};
 	struct buffer body = BUFFER_EMPTY;
 
-	(void)state;
 	fixture->clock.ops = &clock_ops; /* a copy has a random id */
 	request_body_encode(&body, &(struct operation){.op = OP_BACKUP});
 	pending->body = body.bytes;
 	pending->body_size = body.size;
 	executor_read(fixture->executor, pending);
 	run(fixture);
-	assert_int_equal(answered(fixture, 1).error, SYNOD_OK);
+	return answered(fixture, 1).error;
+}
+
+static void
+a_backup_that_finds_corruption_starts_the_repair(void **state)
+{
+	struct fixture *fixture = fixture_new_damaged(REPAIR_FROM_PEER);
+
+	(void)state;
+	assert_int_equal(database_note_checked(fixture->database, clock_wall_ms(&fixture->clock)),
+	                 SYNOD_OK);
+	assert_int_equal(database_commit(fixture->database), SYNOD_OK);
+	for (unsigned i = 0; i < 10; i++)
+		tick_after(fixture, 100);
+	assert_false(executor_is_corrupt(fixture->executor));
+	assert_int_equal(start_backup(fixture), SYNOD_CORRUPT);
+	for (unsigned i = 0; i < 10; i++)
+		tick_after(fixture, 100);
+	assert_true(executor_is_corrupt(fixture->executor));
+	check_that_the_rest_works(fixture, SYNOD_RETRY);
+	fixture_free(fixture);
+}
+
+static void
+a_copy_of_the_database_waits_for_the_held_history(void **state)
+{
+	struct fixture *fixture = fixture_with_held_history();
+
+	(void)state;
+	assert_int_equal(start_backup(fixture), SYNOD_OK);
 	assert_false(namespace_has_held(executor_namespace(fixture->executor)));
 	assert_false(namespace_is_dirty(executor_namespace(fixture->executor)));
 	fixture_free(fixture);
@@ -1780,6 +1808,7 @@ main(void)
 		cmocka_unit_test(alone_a_member_serves_what_is_whole),
 		cmocka_unit_test(what_idle_time_finds_damaged_stays_in_use),
 		cmocka_unit_test(what_a_read_finds_damaged_stays_in_use),
+		cmocka_unit_test(a_backup_that_finds_corruption_starts_the_repair),
 	};
 
 	alarm(120);

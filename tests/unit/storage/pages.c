@@ -776,6 +776,23 @@ the_whole_file_is_read_once_a_week(void **state)
 }
 
 static void
+a_request_during_a_pass_adds_exactly_one(void **state)
+{
+	struct scrub pass = {0};
+	bool wants_commit;
+
+	(void)state;
+	fill_protected();
+	wall_ms = NOON_MS;
+	assert_int_equal(scrub_step(&pass, database, wall_ms, true, &wants_commit), SYNOD_OK);
+	scrub_request(&pass);
+	for (unsigned i = 0; i < 3; i++) {
+		assert_int_equal(scrub(&pass), SYNOD_OK);
+		assert_int_equal(database_checked_ms(database) == wall_ms, i < 2);
+	}
+}
+
+static void
 after_damage_the_next_pass_comes_a_day_later(void **state)
 {
 	struct scrub pass = {0};
@@ -864,6 +881,7 @@ main(void)
 		TEST(the_nodes_that_have_suffered_are_named),
 		TEST(damage_to_deferred_rows_is_not_called_harmless),
 		TEST(the_whole_file_is_read_once_a_week),
+		TEST(a_request_during_a_pass_adds_exactly_one),
 		TEST(after_damage_the_next_pass_comes_a_day_later),
 		TEST(a_page_that_is_newer_in_the_log_is_not_damaged),
 		TEST(work_goes_first),
