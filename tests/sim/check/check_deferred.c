@@ -11,6 +11,7 @@
 #include "server/paxos/quorum.h"
 #include "shared/base/check.h"
 #include "tests/sim/oracle.h"
+#include "tests/support/network_memory.h"
 
 /* A slot, and when it was first seen in some state, on the leader's clock. */
 struct sighting {
@@ -146,12 +147,13 @@ inspect_leader(struct check_deferred *check, const struct host *host)
 
 /* ---- a follower ---- */
 
-/* A link that is being closed, after a corrupt frame say, is up until the next housekeeping. */
+/* A link that was reset or is being closed counts as up until the member has handled that. */
 static bool
 can_send(const struct member *member, member_id to)
 {
 	struct connection *connection = links_connection(member->links, to);
-	bool is_open = connection != NULL && !connection->is_closing;
+	bool is_open = connection != NULL && !connection->is_closing &&
+	               !((const struct memory_stream *)connection->stream)->has_ended;
 
 	if (connection != NULL)
 		connection_release(connection);
