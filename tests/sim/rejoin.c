@@ -210,6 +210,16 @@ start_event(struct world *world, void *argument, uint64_t incarnation)
 		host_start(host);
 }
 
+/* A founder that was wiped before any vote keeps its id.  Its earlier disk would be a rollback of
+ * that member, not the disk of a removed one. */
+static void
+discard_former_disk(struct joiner *joiner)
+{
+	memory_copy_free(joiner->former_disk);
+	joiner->former_disk = NULL;
+	joiner->former_id = 0;
+}
+
 /* Now and then a member is very slow to act on its decision. */
 static void
 act(struct host *host)
@@ -221,6 +231,8 @@ act(struct host *host)
 	world_trace(world, host, founds ? "decides to found the ensemble" : "is admitted");
 	if (founds && world->statistics.slots > 0)
 		world_fail(world, "rejoin", "%s founds a second ensemble", host->name);
+	if (founds)
+		discard_former_disk(joiner_of(host));
 	world->statistics.rejoins += !founds;
 	joiner_of(host)->is_decided = true;
 	world_schedule(world, random_below(random, random_below(random, 5) ? 1000 : 8 * SECOND_US),
