@@ -108,19 +108,21 @@ apply_end(struct journal_log *log, const struct journal_record *record)
 	struct journal_end end;
 
 	if (record->slot != log->length || !ballot_equal(record->ballot, log->accepted) ||
-	    !journal_end_decode(record, &end) || end.base < log->base || end.base > log->length)
+	    !journal_end_decode(record, &end) || end.base > log->length)
 		return false;
 	if (end.base > log->base)
 		journal_log_begin(log, end.base);
+	log->knows_base = true;
 	return true;
 }
 
 static bool
 apply_begin(struct journal_log *log, const struct journal_record *record)
 {
-	if (record->slot < log->base || !ballot_equal(record->ballot, log->accepted))
+	if (!ballot_equal(record->ballot, log->accepted))
 		return false;
-	journal_log_begin(log, record->slot);
+	if (record->slot >= log->base)
+		journal_log_begin(log, record->slot);
 	return true;
 }
 
@@ -216,6 +218,7 @@ journal_log_prepend(struct journal_log *log, const struct journal_log *earlier)
 		log->floor = earlier->floor;
 	if (earlier->base > log->base)
 		log->base = earlier->base;
+	log->knows_base = log->knows_base || earlier->knows_base;
 	if (count == 0)
 		return;
 	ARRAY_RESERVE(index->points, index->capacity, index->count + count);

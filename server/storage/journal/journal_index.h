@@ -46,6 +46,7 @@ struct journal_log {
 	uint64_t chain;  /* for the next record */
 	uint64_t base;   /* it begins behind this slot, by its own records; 0: they do not say */
 	uint64_t floor;  /* nothing up to this slot was read */
+	bool knows_base; /* an end mark has been read */
 	struct journal_index index;
 };
 

@@ -145,9 +145,12 @@ check_begin(struct recovery *recovery)
 	const struct journal_log *log = recovery->log;
 	uint32_t first = recovery->segments[recovery->segment_first];
 
+	/* The newest segment has no end mark if the crash came right after it was created.  A
+	 * snapshot raises the base without removing a segment, so this matters before any trim. */
+	while (journal->older > 0 && !log->knows_base)
+		journal_read_older(journal);
 	if (first == 1)
 		return SYNOD_OK;
-	/* The newest segment says nothing if the crash came right after it was made. */
 	while (journal->older > 0 && journal->origin > log->base && log->floor > log->base)
 		journal_read_older(journal);
 	if (journal->older > 0 && journal->origin <= log->base)

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <stdlib.h>
 
-#include "server/storage/journal/journal_format.h"
+#include "server/storage/journal/journal_internal.h"
 #include "shared/base/error.h"
 #include "tests/support/journal_fixture.h"
 #include "tests/support/random.h"
@@ -191,6 +191,48 @@ trimming_keeps_what_leaders_have_replaced_behind_the_slot(void **state)
 	assert_true(journal_base(fixture->journal) > 1000);
 }
 
+/* As after a snapshot: the base is 100, and no segment has been trimmed. */
+static void
+begin_after_snapshot(void)
+{
+	fixture_fill(fixture, 1, 6);
+	fixture_begin(fixture, 100);
+	assert_int_equal(fixture_commit(fixture), SYNOD_OK);
+}
+
+static void
+the_base_survives_a_crash_that_leaves_an_empty_segment(void **state)
+{
+	for (unsigned operation = 1; operation <= 60; operation++) {
+		tear_down(state);
+		set_up(state);
+		begin_after_snapshot();
+		memory_disk_power_off_at(fixture->disk, operation);
+		do
+			fixture_append(fixture, 6);
+		while (fixture_commit(fixture) == SYNOD_OK);
+		memory_disk_crash(fixture->disk, CRASH_LOSE);
+		assert_int_equal(fixture_open(fixture, fixture->committed.length), SYNOD_OK);
+		assert_int_equal(journal_base(fixture->journal), 100);
+		assert_int_equal(fixture->journal->batch.base, 100);
+	}
+}
+
+/* After such a crash, 0.2.0 wrote end marks without the base, and could trim to a lower one. */
+static void
+a_lower_base_in_later_records_is_ignored(void **state)
+{
+	(void)state;
+	begin_after_snapshot();
+	fixture->journal->log.base = fixture->journal->batch.base = 0;
+	fixture_fill(fixture, 2, 6);
+	journal_begin(fixture->journal, 6);
+	fixture_fill(fixture, 2, 6);
+	assert_int_equal(fixture_open(fixture, 0), SYNOD_OK);
+	assert_int_equal(journal_base(fixture->journal), 100);
+	assert_true(fixture_holds(fixture, &fixture->committed, 64, 1 << 20));
+}
+
 int
 main(void)
 {
@@ -202,6 +244,8 @@ main(void)
 		TEST(damage_in_them_is_found_when_they_are_read),
 		TEST(they_are_trimmed_without_being_read),
 		TEST(trimming_keeps_what_leaders_have_replaced_behind_the_slot),
+		TEST(the_base_survives_a_crash_that_leaves_an_empty_segment),
+		TEST(a_lower_base_in_later_records_is_ignored),
 	};
 #undef TEST
 	return cmocka_run_group_tests_name("storage/journal_older", tests, NULL, NULL);
