@@ -325,7 +325,15 @@ proof(const struct place *place, struct proof *proof)
 		snprintf(proof->name, sizeof proof->name, "%s", user);
 }
 
+/* An overloaded member runs rarely.  One write per read would build a backlog that TCP does not. */
+static bool
+coalesces(const struct place *place)
+{
+	return place->world->options.laden_ms > 0;
+}
+
 const struct place_rules network_rules = {
+	.coalesces = coalesces,
 	.proof = proof,
 	.find = find,
 	.delay_us = delay_us,

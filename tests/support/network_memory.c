@@ -212,11 +212,36 @@ end(struct memory_stream *stream, int error)
 	world_schedule(stream->place->world, 0, tell_closed, stream, 0);
 }
 
+/* Merge the data that has arrived into the first chunk. */
+static void
+coalesce(struct memory_stream *stream)
+{
+	uint64_t now_us = agenda_of(stream->place->world)->now_us;
+	struct chunk *first = stream->first, *next;
+
+	while (first->end_error == SYNOD_OK && (next = first->next) != NULL &&
+	       next->end_error == SYNOD_OK && next->at_us <= now_us &&
+	       first->size + next->size <= SYSTEM_BYTES) {
+		first = check_realloc(first, sizeof *first + first->size + next->size);
+		memcpy(first->bytes + first->size, next->bytes, next->size);
+		first->size += next->size;
+		first->next = next->next;
+		free(next);
+	}
+	stream->first = first;
+	if (first->next == NULL)
+		stream->end = &first->next;
+}
+
 static void
 hand_over(struct memory_stream *stream)
 {
-	struct chunk *chunk = stream->first;
+	const struct place_rules *rules = stream->place->rules;
+	struct chunk *chunk;
 
+	if (rules->coalesces != NULL && rules->coalesces(stream->place))
+		coalesce(stream);
+	chunk = stream->first;
 	stream->first = chunk->next;
 	if (!stream->first)
 		stream->end = &stream->first;

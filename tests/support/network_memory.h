@@ -82,6 +82,8 @@ struct place_rules {
 	uint64_t (*pause_us)(const struct place *place);
 	/* A timer that is set now rings so much later than it should.  May be NULL. */
 	uint64_t (*late_us)(const struct place *place);
+	/* Return true if a read gets all bytes that have arrived.  NULL: one write at a time. */
+	bool (*coalesces)(const struct place *place);
 	/* Who has dialled, as his certificate would say; NULL: nobody has any. */
 	void (*proof)(const struct place *place, struct proof *proof);
 	/* A handler of the process was called.  May be NULL. */
