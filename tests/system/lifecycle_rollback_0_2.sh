@@ -76,7 +76,14 @@ finalize
 check
 grep '"user":"admin".*"action":"delete","path":"/synod/access/upgrade-hold","result":"OK"' "$out/audit"
 
-event "a restore by 0.2.0 of a backup taken during the hold"
+event "a restore by the current version of a backup taken during the hold, which cannot be rolled back"
+restore "$out/held.db"
+state restored held
+until_true level_is_current
+new_synod --json upgrade release | jq -e '.held == false'
+
+# Last, because 0.2.0 does not keep the lineage: a client that connects gives up its leases.
+EVENT="a restore of such a backup by 0.2.0"
 SYNOD_BIN=$OLD_BIN
 MEMBER_VERSION=([a]=0.2.0 [b]=0.2.0 [c]=0.2.0)
 "$OLD_BIN/synod" backup --verify "$out/held-open.db"
@@ -84,13 +91,5 @@ restore "$out/held-open.db"
 synod -q access enable
 new_synod dump /bench | cmp - "$out/before"
 upgrade_is 1 true "a is too old, b is too old, c is too old"
-
-EVENT="a restore of such a backup by the current version, which cannot be rolled back"
-SYNOD_BIN=$CURRENT
-MEMBER_VERSION=()
-restore "$out/held.db"
-state restored held
-until_true level_is_current
-new_synod --json upgrade release | jq -e '.held == false'
 
 lifecycle_end
