@@ -441,6 +441,18 @@ log_readiness(struct member *member)
 	         supported, member->level);
 }
 
+/*
+ * The first proposal of the id precedes all client writes, but a repeated one may not.  After such
+ * a write the members go by the hash of their peers, and a later id would replace that at their
+ * next start.  A restored ensemble has no such fallback.
+ */
+static bool
+may_name_ensemble(const struct member *member)
+{
+	return member->levels->again_ms == 0 || member->restoring.origin.wall_ms != 0 ||
+	       (member->applied >= member->view.length && proposals_count(member) == 0);
+}
+
 void
 levels_tick(struct member *member)
 {
@@ -464,6 +476,8 @@ levels_tick(struct member *member)
 		begin_raise(member, next, true);
 		return;
 	}
+	if (!may_name_ensemble(member))
+		return;
 	member->levels->again_ms = member->now_ms + PROPOSE_AGAIN_MS;
 	if (next > member->level)
 		propose(member, next, "every member");
