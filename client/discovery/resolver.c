@@ -7,6 +7,9 @@
 
 #define LOAD_PERCENT 125
 
+/* The interval of check_staleness().  The feed's retries share the timer and are never later. */
+#define STALENESS_CHECK_MS 1000
+
 /* ---- memory ---- */
 
 static void
@@ -107,6 +110,8 @@ resolver_tell(struct synod_resolver *resolver)
 
 	monitor_lock(&resolver->monitor);
 	is_closed = resolver->is_closed;
+	if (!is_closed)
+		resolver->is_notified_current = !resolver_is_stale(resolver);
 	monitor_unlock(&resolver->monitor);
 	if (resolver->on_change != NULL && !is_closed)
 		resolver->on_change(resolver->context, resolver);
@@ -129,10 +134,31 @@ on_state(void *context, enum synod_state state, unsigned remaining_ms)
 		resolver_tell(resolver);
 }
 
+/* No callback reports a change of synod_problem(), on which the staleness depends. */
+static void
+check_staleness(struct synod_resolver *resolver)
+{
+	bool is_open;
+	bool has_changed;
+
+	monitor_lock(&resolver->monitor);
+	is_open = !resolver->is_closed && !resolver->is_orphan;
+	has_changed = is_open && resolver->is_notified_current == resolver_is_stale(resolver);
+	monitor_unlock(&resolver->monitor);
+	if (is_open)
+		synod_hook_after(resolver->hook, STALENESS_CHECK_MS);
+	if (has_changed)
+		resolver_tell(resolver);
+}
+
 static void
 on_time(void *context)
 {
-	resolver_feed_on_time(context);
+	struct synod_resolver *resolver = context;
+
+	if (resolver->on_change != NULL)
+		check_staleness(resolver);
+	resolver_feed_on_time(resolver);
 }
 
 /* The handle goes first.  Picks go on with what is known. */
@@ -279,6 +305,8 @@ resolver_open(struct synod *synod, const char *service,
 	resolver = *result;
 	resolver_refer(resolver); /* a callback may close it before this function returns */
 	error = attach(resolver);
+	if (error == SYNOD_OK && resolver->on_change != NULL)
+		synod_hook_after(resolver->hook, STALENESS_CHECK_MS);
 	if (error == SYNOD_OK)
 		error = resolver_feed_begin(resolver);
 	if (error != SYNOD_OK) {

@@ -68,6 +68,8 @@ struct synod_resolver {
 	uint64_t stale_ms; /* since when */
 	uint64_t heard_ms; /* when something came last */
 
+	bool is_notified_current; /* not stale at the last on_change */
+
 	/* The feed. */
 	bool is_in_state; /* the rest of it follows */
 	uint64_t state_revision;
@@ -108,6 +110,9 @@ bool resolver_fail(struct synod_resolver *resolver, int error, const char *messa
 
 /* Held.  Something was heard from the ensemble, or it is away.  True: that is news. */
 bool resolver_set_stale(struct synod_resolver *resolver, bool is_stale);
+
+/* Call with the monitor held.  The staleness that synod_resolver_status() reports. */
+bool resolver_is_stale(const struct synod_resolver *resolver);
 
 /* Not held; in a callback. */
 void resolver_tell(struct synod_resolver *resolver);

@@ -12,21 +12,22 @@
 /* ---- the status ---- */
 
 /*
- * Call with the monitor held.  A handle without a live session stays connected when its member
+ * A handle without a live session stays connected when its member
  * loses the quorum, and only reports a problem.  Other problems may not affect the watch, so they
  * count after a silence.  Silence alone does not count: an idle ensemble sends nothing.
  */
-static bool
-has_unreported_outage(const struct synod_resolver *resolver, uint64_t now_ms)
+bool
+resolver_is_stale(const struct synod_resolver *resolver)
 {
 	int problem;
 
 	if (resolver->is_stale) /* also once the handle is closed */
-		return false;
+		return true;
 	problem = synod_problem(resolver->synod, NULL, 0);
 	if (problem == SYNOD_OK && !PLANTED(IDLE_RESOLVER_STALE))
 		return false;
-	return problem == SYNOD_NO_QUORUM || now_ms > resolver->heard_ms + SILENCE_MS;
+	return problem == SYNOD_NO_QUORUM ||
+	       picker_now_ms(resolver->picker) > resolver->heard_ms + SILENCE_MS;
 }
 
 void
@@ -50,7 +51,7 @@ synod_resolver_status(struct synod_resolver *resolver, struct synod_resolver_sta
 	counts = &resolver->catalog.counts;
 	monitor_lock(&resolver->monitor);
 	status->revision = resolver->revision;
-	status->is_stale = resolver->is_stale || has_unreported_outage(resolver, now_ms);
+	status->is_stale = resolver_is_stale(resolver);
 	since_ms = resolver->is_stale ? resolver->stale_ms : resolver->heard_ms;
 	if (status->is_stale && now_ms > since_ms)
 		status->age_ms = now_ms - since_ms;

@@ -626,6 +626,46 @@ reconnecting_to_a_member_without_a_quorum_leaves_it_stale(void **state)
 	assert_false(status().is_stale);
 }
 
+/* Advance the clock and return the number of on_change calls. */
+static unsigned
+notifications_after(uint64_t delay_ms)
+{
+	unsigned before = told_count;
+
+	now_ms += delay_ms;
+	fake_time();
+	return told_count - before;
+}
+
+static void
+a_problem_of_the_handle_notifies_once_per_change_of_staleness(void **state)
+{
+	(void)state;
+	begin();
+	assert_int_equal(notifications_after(1000), 0);
+	handle_problem = SYNOD_NO_QUORUM;
+	assert_int_equal(notifications_after(1000), 1);
+	assert_int_equal(notifications_after(1000), 0);
+	handle_problem = SYNOD_OK;
+	assert_int_equal(notifications_after(1000), 1);
+	handle_problem = SYNOD_TIMEOUT;
+	assert_int_equal(notifications_after(1000), 0);
+	assert_int_equal(notifications_after(15000), 1);
+	fake_event(&(struct synod_event){.kind = SYNOD_EVENT_MARK, .revision = 40});
+	assert_int_equal(notifications_after(1000), 1);
+}
+
+static void
+a_staleness_notification_may_close_the_resolver(void **state)
+{
+	(void)state;
+	begin();
+	should_close = true;
+	handle_problem = SYNOD_NO_QUORUM;
+	assert_int_equal(notifications_after(1000), 1);
+	assert_null(resolver);
+}
+
 /* ---- when the watch cannot go on ---- */
 
 static void
@@ -1041,6 +1081,8 @@ main(void)
 		TEST(after_the_sessions_end_the_watch_says_whether_the_ensemble_is_there),
 		TEST(silence_is_stale_only_while_the_handle_has_a_problem),
 		TEST(reconnecting_to_a_member_without_a_quorum_leaves_it_stale),
+		TEST(a_problem_of_the_handle_notifies_once_per_change_of_staleness),
+		TEST(a_staleness_notification_may_close_the_resolver),
 		TEST(begins_again_when_the_watch_ends),
 		TEST(a_watch_that_was_replaced_is_not_listened_to),
 		TEST(a_state_too_large_for_a_watch_is_listed_in_pages),
