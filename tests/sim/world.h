@@ -42,10 +42,10 @@ struct world {
 	struct options options;
 	uint64_t trace_hash;
 	bool is_tracing;
-	bool is_quiet;        /* faults are over */
-	bool is_setting_site; /* the write of sites_prefer() has no response yet */
-	bool is_calm;         /* no new ones for now: put_back.c */
+	bool is_quiet; /* faults are over */
+	bool is_calm;  /* no new ones for now: put_back.c */
 	bool is_over;
+	bool is_setting_site; /* the write of sites_prefer() has no response yet */
 
 	struct random network_random;
 	struct random disk_random;

@@ -151,6 +151,7 @@ check_begin(struct recovery *recovery)
 		journal_read_older(journal);
 	if (first == 1)
 		return SYNOD_OK;
+	/* Read back until the remaining segments are known to reach the base. */
 	while (journal->older > 0 && journal->origin > log->base && log->floor > log->base)
 		journal_read_older(journal);
 	if (journal->older > 0 && journal->origin <= log->base)
