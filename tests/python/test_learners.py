@@ -1,4 +1,4 @@
-"""Caches, candidates and shared registrations whose only endpoint is a learner, with TLS and access control."""
+"""Caches, candidates, registrations and resolvers whose only endpoint is a learner, with TLS and access control."""
 
 import queue
 
@@ -80,3 +80,23 @@ def test_shared_instance_stays_until_its_last_process_ends(ensemble, learner, cl
         until(lambda: [instance.health for instance in resolver.instances()] == ["passing"])
     workers[0].close()
     until(lambda: not resolver.instances())
+
+
+def test_resolvers_without_a_session_report_the_loss_and_return_of_the_quorum(ensemble, learner, connect, name):
+    client, stale = connect(), {}
+    services = [name + "-a", name + "-b"]
+    client.put(f"/services/{services[0]}", "", parents=True)
+    ensemble.expire_session(client)  # such a client reports no further state changes
+
+    def open_resolver(service):
+        return client.resolver(service, on_change=lambda resolver: stale.update({service: resolver.status().is_stale}))
+
+    with open_resolver(services[0]), open_resolver(services[1]):
+        until(lambda: stale == dict.fromkeys(services, False))
+        voters = [member for member in ensemble.members if member is not learner]
+        for member in voters:
+            member.kill()
+        until(lambda: stale == dict.fromkeys(services, True))
+        for member in voters:
+            member.start()
+        until(lambda: stale == dict.fromkeys(services, False))
