@@ -7,6 +7,7 @@
 
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/base/planted.h"
 
 /* A buffer for partial frames larger than this is not kept. */
 #define PARTIAL_SIZE_KEPT 4096
@@ -271,6 +272,17 @@ read_frames(struct connection *connection, struct slice bytes, uint64_t now_ms)
 	}
 }
 
+static bool
+starts_with_frame(const struct connection *connection, struct slice bytes)
+{
+	struct frame frame;
+	size_t used;
+
+	return frame_parse(bytes, connection->body_max, &frame, &used) == SYNOD_OK;
+}
+
+/* A valid frame inside an overdue one distinguishes a corrupt length from a slow link.  The sender
+ * must be told: it does not time out while it receives events. */
 static void
 note_arrival(struct connection *connection, uint64_t now_ms)
 {
@@ -279,6 +291,9 @@ note_arrival(struct connection *connection, uint64_t now_ms)
 	if (connection->partial.size == 0 || took_ms < PARTIAL_MS ||
 	    connection->partial.size >= (took_ms - PARTIAL_MS) * PARTIAL_BYTES_PER_MS)
 		connection->arrived_ms = now_ms;
+	else if (starts_with_frame(connection, connection->arrived) &&
+	         !PLANTED(CORRUPT_LENGTH_IGNORED))
+		connection_refuse(connection, SYNOD_BAD_MESSAGE, NULL);
 }
 
 void

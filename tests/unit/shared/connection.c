@@ -315,7 +315,7 @@ static void
 what_a_frame_of_wrong_length_swallows_is_no_sign_of_life(void **state)
 {
 	struct world *w = *state;
-	struct buffer out = BUFFER_EMPTY, large = BUFFER_EMPTY;
+	struct buffer out = BUFFER_EMPTY;
 
 	append_frame(&out, FRAME_PONG, 4);
 	out.bytes[1] ^= 1; /* of its length */
@@ -327,10 +327,32 @@ what_a_frame_of_wrong_length_swallows_is_no_sign_of_life(void **state)
 	}
 	assert_int_equal(0, w->frame_count);
 	assert_in_range(w->connection->arrived_ms, 42, 5500);
+	assert_refused(w, SYNOD_BAD_MESSAGE);
 	buffer_fini(&out);
+}
 
-	/* While a large one that comes slowly is. */
-	buffer_clear(&w->connection->partial);
+static void
+an_overdue_frame_on_a_slow_link_is_delivered(void **state)
+{
+	struct world *w = *state;
+	struct buffer out = BUFFER_EMPTY;
+
+	append_frame(&out, FRAME_REQUEST, 3000 - FRAME_HEADER_SIZE);
+	for (size_t at = 0; at < out.size; at += 100) {
+		arrive(w, (struct slice){out.bytes + at, 100});
+		moment_ms += 1000;
+	}
+	assert_int_equal(1, w->frame_count);
+	assert_false(w->connection->is_closing);
+	buffer_fini(&out);
+}
+
+static void
+parts_of_a_large_frame_count_as_input(void **state)
+{
+	struct world *w = *state;
+	struct buffer large = BUFFER_EMPTY;
+
 	append_frame(&large, FRAME_REQUEST, BODY_MAX);
 	for (size_t at = 0; at < large.size - 2000; at += 2000) {
 		arrive(w, (struct slice){large.bytes + at, 2000});
@@ -742,6 +764,8 @@ main(void)
 		test(keeps_no_large_buffer_after_a_large_frame),
 		test(copies_no_more_than_the_frame_that_was_cut),
 		test(what_a_frame_of_wrong_length_swallows_is_no_sign_of_life),
+		test(an_overdue_frame_on_a_slow_link_is_delivered),
+		test(parts_of_a_large_frame_count_as_input),
 		test(refuses_garbage),
 		test(refuses_garbage_that_comes_byte_by_byte),
 		test(refuses_a_wrong_checksum),
