@@ -97,6 +97,17 @@ changes_newest(const struct world *world)
 	return found;
 }
 
+bool
+changes_are_pending(const struct world *world)
+{
+	const struct configuration *configuration = changes_newest(world);
+
+	for (unsigned i = 0; configuration != NULL && i < configuration->count; i++)
+		if (configuration->members[i].aim != configuration->members[i].standing)
+			return true;
+	return false;
+}
+
 static const struct configured *
 find(const struct configuration *configuration, const char *name)
 {

@@ -18,6 +18,8 @@ void changes_begin(struct world *world);
 struct host *changes_any_asker(struct world *world);
 /* Return the newest configuration that a running member has, or NULL. */
 const struct configuration *changes_newest(const struct world *world);
+/* Return true if an accepted membership change has not taken effect yet. */
+bool changes_are_pending(const struct world *world);
 
 /* How many members the ensemble begins with. */
 unsigned changes_founders(const struct world *world);

@@ -261,7 +261,7 @@ check_addresses_begin(struct world *world)
 	struct check_addresses *check;
 
 	if (!world->options.renumber || world->options.beyond > 0 || world->options.living > 0 ||
-	    !world->hosts[MEMBERS_LIMIT]->is_up || !is_whole(world))
+	    !world->hosts[MEMBERS_LIMIT]->is_up || !is_whole(world) || changes_are_pending(world))
 		return NULL;
 	check = check_calloc(1, sizeof *check);
 	check->world = world;
