@@ -147,6 +147,9 @@ pledges_on_hello(struct member *member, const struct hello *hello)
 	};
 	unsigned index = member_index(member, hello->member_id);
 
+	/* A snapshot connection carries no high-water mark, whatever its member supports. */
+	if (hello->role == HELLO_COPIER && !PLANTED(SNAPSHOT_STOPS_MARKS))
+		return;
 	member->pledges->hears[index] = pledge->is_known;
 	if (pledge->is_known)
 		learn(member, index, &said);

@@ -18,7 +18,7 @@ void put_back_on_message(const struct host *host, const struct paxos_message *me
 /* Return true if the member has not noticed yet, and may still be waiting for its links, which
  * have been free of faults since SINCE_US. */
 bool put_back_is_pending(const struct put_back *put_back, uint64_t since_us);
-/* Everything has come to its end: the member has noticed. */
+/* Everything has come to its end: the member has noticed, and all links carry high-water marks. */
 void put_back_at_end(const struct put_back *put_back);
 
 #endif

@@ -11,6 +11,7 @@
 
 #include "server/base/log.h"
 #include "server/executor/internal.h"
+#include "server/member/pledges.h"
 #include "server/member/snapshots.h"
 #include "server/storage/backup/backup_open.h"
 #include "server/storage/backup/snapshot.h"
@@ -164,6 +165,8 @@ a_lost_database_comes_from_another_member_while_writes_go_on(void **state)
 	write_nodes(20, "new");
 	await(third_has_caught_up);
 	assert_false(snapshots_lacks_slots(stage->members[2].member));
+	assert_true(pledges_hears(stage->members[0].member, 2));
+	assert_true(pledges_hears(stage->members[1].member, 2));
 	write_nodes(1, "later");
 	await(third_has_caught_up);
 }
