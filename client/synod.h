@@ -1133,7 +1133,7 @@ SYNOD_API int synod_contend(struct synod *synod, const char *path,
                             struct synod_result **result);
 
 /* Release the lock, or leave its queue.  TOKEN 0 matches any token.  Returns SYNOD_NOT_HELD if this
- * session does not contend. */
+ * session does not contend.  With a timeout of UINT_MAX it also waits out a full disk. */
 SYNOD_API int synod_withdraw(struct synod *synod, const char *path, uint64_t token,
                              const struct synod_call *call, struct synod_result **result);
 

@@ -1,5 +1,6 @@
 /* The requests of a session: sending, answering, repeating, timing out. */
 #include <inttypes.h>
+#include <limits.h>
 
 #include "client/session/pages.h"
 #include "client/session/request.h"
@@ -475,6 +476,16 @@ has_lost_its_place(const struct call *call, const struct response *response)
 	return call_is_ordered(call) && response->error == SYNOD_RETRY && response->revision != 0;
 }
 
+/* A lock relies on its release without a timeout being executed before any later write.  If a full
+ * journal ended it, the contender would stay for as long as the session. */
+static bool
+must_wait_for_space(const struct call *call, const struct response *response)
+{
+	return call->op == OP_RELEASE && call->timeout_ms == UINT_MAX &&
+	       response->error == SYNOD_NO_SPACE && is_refusal(response) &&
+	       !PLANTED(RELEASE_LOST_WHEN_FULL);
+}
+
 static void
 on_answer(struct session *session, struct call *call, const struct response *response)
 {
@@ -494,6 +505,7 @@ on_answer(struct session *session, struct call *call, const struct response *res
 	/* A second attempt that is refused says nothing of the first; and what keeps a number in
 	 * use must be taken in the end. */
 	if ((requests_is_transient(error) && !has_lost_its_place(call, response)) ||
+	    must_wait_for_space(call, response) ||
 	    (is_write(call) && (call->attempts > 1 || call->is_abandoned) &&
 	     is_refusal(response))) {
 		requests_on_refusal(session, backlog, error);

@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -383,6 +384,38 @@ a_number_is_used_up_in_the_end(void **state)
 	assert_written(2, "PUT /b");
 }
 
+static int
+release_on_a_full_disk(unsigned timeout_ms)
+{
+	struct reply release = {0}, put;
+	const struct synod_call call = {reply_on_done, &release, timeout_ms};
+
+	open_with_session();
+	fault(0, (struct fake_fault){
+			 OP_RELEASE, 3, FAKE_ANSWER, SYNOD_NO_SPACE, "full", {NULL, 0}, 0});
+	assert_int_equal(synod_withdraw(setting->synod, "/lock", 0, &call, NULL), SYNOD_OK);
+	setting_put(setting, "/b", 0, &put);
+	assert_int_equal(setting_await(setting, &put, 10000), SYNOD_OK);
+	assert_int_equal(release.done_count, 1);
+	assert_written(2, "PUT /b");
+	return release.error;
+}
+
+static void
+a_release_without_a_timeout_waits_for_space(void **state)
+{
+	(void)state;
+	assert_int_equal(release_on_a_full_disk(UINT_MAX), SYNOD_OK);
+	assert_written(1, "RELEASE /lock");
+}
+
+static void
+a_release_with_a_timeout_reports_a_full_disk(void **state)
+{
+	(void)state;
+	assert_int_equal(release_on_a_full_disk(5000), SYNOD_NO_SPACE);
+}
+
 static void
 does_not_repeat_a_write_whose_time_ran_out_but_keeps_the_order(void **state)
 {
@@ -753,6 +786,8 @@ main(void)
 		TEST(results_that_waited_are_told_when_the_handle_is_closed),
 		TEST(uses_up_the_number_of_a_write_that_was_refused_before_the_log),
 		TEST(a_number_is_used_up_in_the_end),
+		TEST(a_release_without_a_timeout_waits_for_space),
+		TEST(a_release_with_a_timeout_reports_a_full_disk),
 		TEST(does_not_repeat_a_write_whose_time_ran_out_but_keeps_the_order),
 		TEST(fetches_the_kept_answer_of_a_write_whose_time_ran_out_after_it_was_executed),
 		TEST(says_timeout_when_nobody_is_there),
