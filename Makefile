@@ -1,7 +1,7 @@
 # Synod: build, test, install.  `make help` prints every target.
 
 comma     := ,
-VERSION   := 0.3.0
+VERSION   := 0.4.0
 SOVERSION := 1
 FLAVOUR   ?= release
 BUILD     ?= build

@@ -12,6 +12,8 @@
  *                  what goes in masses goes in smaller slices, large subtrees too (cut.c);
  *                  leases contend for locks
  *     2    0.3.0   leases obey permissions; writes that only remove or revoke pass a full quota
+ *     3    0.4.0   every command has a budget; one rule for lifetimes; one holder per path;
+ *                  indirect deletion needs the permission to delete
  *
  * The leader proposes a higher level (RECORD_LEVEL in command.h) once every voter
  * is linked with it and has said in its HELLO that it knows that level.  Whoever
@@ -32,7 +34,7 @@
 
 #include "server/namespace/command.h"
 
-#define LEVEL_NEWEST       2 /* that this version knows */
+#define LEVEL_NEWEST       3 /* that this version knows */
 #define LEVEL_RELEASE_SIZE 16
 
 /* The release that brings LEVEL, which is known here: "0.2.0". */
