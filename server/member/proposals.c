@@ -7,6 +7,7 @@
 #include "server/member/request/pending.h"
 #include "server/member/state.h"
 #include "server/namespace/safety.h"
+#include "server/namespace/screen.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -174,6 +175,8 @@ proposals_add_write(struct member *member, struct pending *pending, const struct
 	/* The level of the journal: a new leader may not have applied the record yet. */
 	if (member->identity.level >= 2 && op_class(request->op) == OP_CLASS_WRITE)
 		command.identities = pending->identities;
+	if (!refusal && member->level < 3)
+		refusal = screen_write(command.op, command.body);
 	/* While somebody else is to lead who has room, what this disk held back will do. */
 	if (!member->disk.is_low)
 		member->proposals->reserve_used = 0;

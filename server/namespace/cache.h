@@ -13,7 +13,6 @@ struct node {
 	struct node_stat stat;
 	uint8_t *data;
 	size_t data_capacity;
-	uint64_t recorded;    /* the transaction that holds its undo image */
 	uint64_t era;         /* the newest cut above it at its creation: cut.c */
 	uint64_t child_bytes; /* data size of its children; kept only below a quota */
 	uint64_t large;       /* id of the data in schema_large.sql; 0: inline */

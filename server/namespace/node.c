@@ -422,6 +422,13 @@ node_lose_child(struct namespace *namespace, struct node *node)
 	node_end_change(namespace, node);
 }
 
+static void
+replace_data(struct namespace *namespace, struct node *node, struct slice data)
+{
+	undo_record_data(namespace, node);
+	cache_set_data(&namespace->cache, node, data);
+}
+
 static const struct node_life persistent;
 
 /* Bring an absent entry to life. */
@@ -445,7 +452,7 @@ appear(struct namespace *namespace, struct node *node, struct slice data,
 		.acl = life->acl,
 		.acl_summary = acl_summary_of(life->acl),
 	};
-	cache_set_data(&namespace->cache, node, data);
+	replace_data(namespace, node, data);
 	node->era = 0;
 	if (namespace->cuts.count > 0)
 		node->era = cuts_horizon(namespace, path_parent(node_path(node)));
@@ -513,7 +520,7 @@ node_set_check_bytes(struct namespace *namespace, struct node *node, uint64_t by
 static void
 write_data(struct namespace *namespace, struct node *node, struct slice data)
 {
-	cache_set_data(&namespace->cache, node, data);
+	replace_data(namespace, node, data);
 	node->stat.version++;
 	node->stat.modified = revision_of_command(namespace);
 	node->stat.modified_ms = namespace->wall_ms;
@@ -593,7 +600,7 @@ node_delete(struct namespace *namespace, struct node *parent, struct node *node)
 	               (struct slice){NULL, 0});
 	session_count_owned(namespace, &node->stat, -1);
 	node_begin_change(namespace, node);
-	cache_set_data(&namespace->cache, node, (struct slice){NULL, 0});
+	replace_data(namespace, node, (struct slice){NULL, 0});
 	node->exists = false;
 	namespace->nodes--;
 	node_end_change(namespace, node);

@@ -179,6 +179,7 @@ struct verdict {
 	const struct dialect *dialect;
 	int error;
 	const char *why;
+	bool refuses_as_of; /* its outcome would depend on the member's history */
 };
 
 static void
@@ -550,6 +551,10 @@ branch_read(struct verdict *verdict, inside_check *check, struct cursor *cursor,
 		if ((operation.flags & OP_WITH_WATCH) != 0)
 			refuse(verdict, SYNOD_BAD_ARGUMENT,
 			       "a read inside a transaction cannot leave a watch");
+		if (verdict->refuses_as_of && operation.op == OP_LIST && operation.as_of != 0)
+			refuse(verdict, SYNOD_BAD_ARGUMENT,
+			       "a listing in a transaction cannot have as_of: use a read-only "
+			       "transaction, or a condition");
 		conditions += operation.condition_count;
 	}
 	if (conditions > dialect->conditions_max)
@@ -559,10 +564,9 @@ branch_read(struct verdict *verdict, inside_check *check, struct cursor *cursor,
 }
 
 static int
-decode_transaction(const struct dialect *dialect, inside_check *check, struct slice body,
+decode_transaction(struct verdict verdict, inside_check *check, struct slice body,
                    struct transaction *transaction, const char **why)
 {
-	struct verdict verdict = {.dialect = dialect};
 	struct cursor cursor;
 	struct fields fields;
 
@@ -587,18 +591,22 @@ decode_transaction(const struct dialect *dialect, inside_check *check, struct sl
 int
 transaction_decode(struct slice body, struct transaction *transaction, const char **why)
 {
-	return decode_transaction(&newest, check_inside, body, transaction, why);
+	return decode_transaction((struct verdict){.dialect = &newest}, check_inside, body,
+	                          transaction, why);
 }
 
 int
 transaction_decode_at(unsigned level, struct slice body, struct transaction *transaction,
                       const char **why)
 {
-	return decode_transaction(dialect_of(level), check_inside, body, transaction, why);
+	const struct verdict verdict = {.dialect = dialect_of(level), .refuses_as_of = level >= 3};
+
+	return decode_transaction(verdict, check_inside, body, transaction, why);
 }
 
 int
 read_transaction_decode(struct slice body, struct transaction *transaction, const char **why)
 {
-	return decode_transaction(&newest, check_inside_read, body, transaction, why);
+	return decode_transaction((struct verdict){.dialect = &newest}, check_inside_read, body,
+	                          transaction, why);
 }

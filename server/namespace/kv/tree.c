@@ -138,7 +138,7 @@ delete_each(const struct deletion *deletion)
 	const struct kv_scan *scan = deletion->scan;
 	int error = SYNOD_OK;
 
-	if (scan->count == 0 || !kv_spend(scan->budget, deletion->nodes_left * KV_COST_DELETE))
+	if (!kv_spend(scan->budget, deletion->nodes_left * KV_COST_DELETE))
 		return SYNOD_OK;
 	for (size_t i = scan->count; i > 0 && error == SYNOD_OK; i--) {
 		struct kv_key key;
@@ -257,8 +257,9 @@ kv_delete_tree(struct kv_run *run, struct slice prefix)
 		error = kv_scan_run(namespace, &scan, run->answer);
 	if (error == SYNOD_OK && run->answer->error == SYNOD_OK && may_delete_each(run, &scan))
 		error = require_acls(run, &scan);
-	if (error == SYNOD_OK && run->answer->error == SYNOD_OK) {
-		namespace->safety.has_removal |= scan.count > 0;
+	/* Without keys the scan may have no range: the prefix can be longer than any path. */
+	if (error == SYNOD_OK && run->answer->error == SYNOD_OK && scan.count > 0) {
+		namespace->safety.has_removal = true;
 		error = delete_found(namespace, &scan);
 	}
 	kv_scan_fini(&scan);

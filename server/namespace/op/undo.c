@@ -3,7 +3,8 @@
  *
  * The image of every node is kept from before its first change; undoing puts the
  * images back, last one first, and marks the nodes dirty, so it does not matter
- * whether their rows were written back meanwhile.
+ * whether their rows were written back meanwhile.  A path has one image, however
+ * often its node leaves the cache, and data is copied only when it is replaced.
  *
  * The deletion of a subtree changes rows that are in no cache and may be many.
  * For it the cache is written back and an SQLite savepoint is set; undoing rolls
@@ -59,33 +60,53 @@ undo_begin(struct namespace *namespace)
 }
 
 static struct image *
-image_of(const struct node *node)
+find_image(const struct undo *undo, const struct node *node)
 {
-	struct slice data = node_data(node);
-	struct image *image = check_malloc(sizeof *image + node->path_size + data.size);
+	HASH_MAP_EACH_MATCH (entry, &undo->by_path, node->by_path.hash) {
+		struct image *image = HASH_ITEM(entry, struct image, by_path);
 
-	*image = (struct image){.stat = node->stat,
-	                        .era = node->era,
-	                        .child_bytes = node->child_bytes,
-	                        .exists = node->exists};
-	image->path_size = node->path_size;
-	image->data_size = data.size;
-	memcpy(image->bytes, node->path, node->path_size);
-	if (data.size > 0)
-		memcpy(image->bytes + node->path_size, data.bytes, data.size);
-	return image;
+		if (slice_equal((struct slice){image->path, image->path_size}, node_path(node)))
+			return image;
+	}
+	return NULL;
 }
 
 void
 undo_record(struct namespace *namespace, struct node *node)
 {
 	struct undo *undo = &namespace->undo;
+	struct image *image;
 
-	if (!undo->is_active || undo->has_savepoint || node->recorded == undo->number)
+	if (!undo->is_active || undo->has_savepoint || find_image(undo, node) != NULL)
 		return;
+	image = check_malloc(sizeof *image + node->path_size);
+	*image = (struct image){.stat = node->stat,
+	                        .era = node->era,
+	                        .child_bytes = node->child_bytes,
+	                        .exists = node->exists,
+	                        .path_size = node->path_size};
+	memcpy(image->path, node->path, node->path_size);
+	hash_map_insert(&undo->by_path, &image->by_path, node->by_path.hash);
 	ARRAY_RESERVE(undo->images, undo->image_capacity, undo->image_count + 1);
-	undo->images[undo->image_count++] = image_of(node);
-	node->recorded = undo->number;
+	undo->images[undo->image_count++] = image;
+}
+
+void
+undo_record_data(struct namespace *namespace, const struct node *node)
+{
+	const struct undo *undo = &namespace->undo;
+	struct slice data = node_data(node);
+	struct image *image;
+
+	if (!undo->is_active || undo->has_savepoint)
+		return;
+	image = find_image(undo, node);
+	CHECK(image != NULL);
+	if (!image->has_new_data && data.size > 0) {
+		image->data = check_malloc(data.size);
+		memcpy(image->data, data.bytes, data.size);
+	}
+	image->has_new_data = true;
 }
 
 void
@@ -148,9 +169,9 @@ release_savepoint(struct namespace *namespace)
 }
 
 static int
-put_back(struct namespace *namespace, const struct image *image)
+put_back(struct namespace *namespace, struct image *image)
 {
-	struct slice path = {image->bytes, image->path_size};
+	struct slice path = {image->path, image->path_size};
 	struct slice data = {NULL, 0};
 	struct node *node;
 	int error = node_find_entry(namespace, path, &node);
@@ -158,15 +179,19 @@ put_back(struct namespace *namespace, const struct image *image)
 	if (error != SYNOD_OK)
 		return error;
 	if (image->stat.has_data)
-		data = (struct slice){image->bytes + image->path_size, image->data_size};
+		data = image->data != NULL ? (struct slice){image->data, image->stat.data_size}
+		                           : slice_of("");
 	node_begin_change(namespace, node);
 	node->stat = image->stat;
 	node->era = image->era;
 	node->child_bytes = image->child_bytes;
-	cache_set_data(&namespace->cache, node, data);
+	if (image->has_new_data)
+		cache_set_data(&namespace->cache, node, data);
 	node->exists = image->exists;
 	node_end_change(namespace, node);
-	return SYNOD_OK;
+	free(image->data);
+	image->data = NULL;
+	return nodes_trim(namespace);
 }
 
 static int
@@ -178,8 +203,6 @@ roll_back_rows(struct namespace *namespace)
 	if (error == SYNOD_OK)
 		error = release_savepoint(namespace);
 	cache_discard(&namespace->cache);
-	if (namespace->access.notes != namespace->undo.access_notes)
-		access_note_below(namespace, slice_of(ACCESS_PATH));
 	namespace->counts.lock_holders = namespace->undo.lock_holders;
 	namespace->counts.lock_waiters = namespace->undo.lock_waiters;
 	if (error == SYNOD_OK)
@@ -227,8 +250,11 @@ roll_back_contenders(struct namespace *namespace)
 static void
 finish(struct undo *undo)
 {
-	for (size_t i = 0; i < undo->image_count; i++)
+	for (size_t i = 0; i < undo->image_count; i++) {
+		free(undo->images[i]->data);
 		free(undo->images[i]);
+	}
+	hash_map_fini(&undo->by_path);
 	undo->image_count = 0;
 	undo->contender_count = 0;
 	buffer_clear(&undo->saved_changes);
@@ -247,6 +273,9 @@ undo_rollback(struct namespace *namespace)
 		error = roll_back_rows(namespace);
 	for (size_t i = undo->image_count; i > 0 && error == SYNOD_OK; i--)
 		error = put_back(namespace, undo->images[i - 1]);
+	/* Rules that went with a changed node do not come back with its image. */
+	if (namespace->access.notes != undo->access_notes)
+		access_note_below(namespace, slice_of(ACCESS_PATH));
 	roll_back_history(namespace);
 	roll_back_contenders(namespace);
 	quotas_roll_back(namespace);

@@ -4,17 +4,20 @@
 
 #include "server/namespace/change.h"
 #include "server/namespace/namespace.h"
+#include "shared/base/hash_map.h"
 
 struct node;
 
 struct image {
+	struct hash_entry by_path;
 	struct node_stat stat;
 	uint64_t era;
 	uint64_t child_bytes;
+	uint8_t *data;     /* NULL: it had none, or the node still has it */
+	bool has_new_data; /* the node's data was replaced */
 	bool exists;
 	uint16_t path_size;
-	size_t data_size;
-	uint8_t bytes[]; /* path, then data */
+	uint8_t path[];
 };
 
 /* The change in a session's number of contenders. */
@@ -26,7 +29,8 @@ struct undo_contenders {
 struct undo {
 	bool is_active;
 	bool has_savepoint;
-	uint64_t number; /* of the transaction, in this process */
+	uint64_t number;         /* of the transaction, in this process */
+	struct hash_map by_path; /* of the images */
 	struct image **images;
 	size_t image_count;
 	size_t image_capacity;
@@ -47,6 +51,8 @@ struct undo {
 void undo_begin(struct namespace *namespace);
 /* Save the image of NODE before it changes. */
 void undo_record(struct namespace *namespace, struct node *node);
+/* Save the data of NODE, whose image is saved, before it is replaced. */
+void undo_record_data(struct namespace *namespace, const struct node *node);
 void undo_record_contender(struct namespace *namespace, uint64_t session, int step);
 /* Set an SQLite savepoint, before rows change without passing through the cache. */
 int undo_savepoint(struct namespace *namespace);

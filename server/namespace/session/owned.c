@@ -64,7 +64,8 @@ gather_batch(struct namespace *namespace, uint64_t owner, struct buffer *last, s
 	       has_row) {
 		looks++;
 		buffer_clear(path);
-		path_of_row(path, statement);
+		/* The row's own name: any number of hidden rows can have one path. */
+		path_join(path, column_text(statement, 0), column_text(statement, 1));
 		if (!is_there(namespace, statement))
 			continue;
 		pack_string(paths, buffer_slice(path));
