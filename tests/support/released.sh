@@ -4,6 +4,7 @@
 #
 #     released_build            builds 0.1.0 into the directory RELEASED
 #     released_build 0.2.0      builds 0.2.0 into the directory RELEASED_0_2
+#     released_build 0.3.0      builds 0.3.0 into the directory RELEASED_0_3
 #     released_directory 0.2.0  prints the directory of a release
 #
 # released_build returns false if the history does not contain the release.  Each release is built once, without
@@ -15,6 +16,7 @@
 declare -A RELEASED_COMMITS=(
 	[0.1.0]=9824e5ea014212546252eb4ee1c3f55d81bf4c18
 	[0.2.0]=c0e265de45926afe62c13267283c461aa9f48198
+	[0.3.0]=d1ad446f2534604a7b3c0797d0baf2a4a5f6c320
 )
 RELEASES=${SYNOD_RELEASES:-$(realpath -m "$B/../released")}
 
@@ -28,6 +30,7 @@ released_directory() {
 
 RELEASED=$(released_directory 0.1.0)
 RELEASED_0_2=$(released_directory 0.2.0)
+RELEASED_0_3=$(released_directory 0.3.0)
 RELEASED_COMMIT=${RELEASED_COMMITS[0.1.0]}
 
 # Several tests may need a release at the same time: the first one builds it.

@@ -21,8 +21,8 @@ upgrade() {
 	ensemble_agrees 60
 }
 
-is_at_level_2() {
-	ensemble_status --json | jq -e '[.members[].level] | min == 2'
+has_level_2() {
+	ensemble_status --json | jq -e '[.members[].level] | min >= 2'
 }
 
 # client_of LEASE
@@ -56,7 +56,7 @@ member_kill registration
 
 upgrade b
 upgrade c
-until_true is_at_level_2
+until_true has_level_2
 for lease in "${leases[@]}"; do
 	[ "$(client_of "$lease")" = '[null,null,false]' ]
 done

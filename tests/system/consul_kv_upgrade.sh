@@ -29,8 +29,8 @@ upgrade() {
 	until_true member_curl "$1" admin /readyz -f
 }
 
-is_at_level_2() {
-	member_curl a admin /v1/status -f | jq -e '[.members[].level] | min == 2'
+has_level_2() {
+	member_curl a admin /v1/status -f | jq -e '[.members[].level] | min >= 2'
 }
 
 run old
@@ -38,5 +38,5 @@ upgrade a
 run mixed
 upgrade b
 upgrade c
-until_true is_at_level_2
+until_true has_level_2
 run upgraded

@@ -33,8 +33,8 @@ upgrade() {
 	until_true member_curl b "" /readyz -f
 }
 
-is_at_level_2() {
-	member_curl a "" /v1/status -f | jq -e '[.members[].level] | min == 2'
+has_level_2() {
+	member_curl a "" /v1/status -f | jq -e '[.members[].level] | min >= 2'
 }
 
 # has_leases SECONDS: the sorted TTLs, without that of the check.
@@ -64,7 +64,7 @@ until_true has_ended "$checked"
 put a agent/service/deregister/web
 
 upgrade b
-until_true is_at_level_2
+until_true has_level_2
 for session in "$old" "$mixed"; do
 	put b "session/renew/$session"
 	put b "session/destroy/$session"

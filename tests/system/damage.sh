@@ -23,7 +23,7 @@ says() {
 }
 
 is_at_newest_level() {
-	[ "$(synod status --json | grep -o '"level":2' | wc -l)" = 3 ]
+	[ "$(synod status --json | grep -o '"level":3' | wc -l)" = 3 ]
 }
 
 # nothing_is_lost NAME: as that member itself has it.

@@ -28,8 +28,8 @@ upgrade() {
 	until_true member_curl "$1" "" /readyz -f
 }
 
-is_at_level_2() {
-	member_curl a "" /v1/status -f | jq -e '[.members[].level] | min == 2'
+has_level_2() {
+	member_curl a "" /v1/status -f | jq -e '[.members[].level] | min >= 2'
 }
 
 old=$(post b old)
@@ -40,7 +40,7 @@ mixed=$(post a mixed)
 
 upgrade b
 upgrade c
-until_true is_at_level_2
+until_true has_level_2
 new=$(post b new)
 [ "$(post c old)" = "$old" ]
 [ "$(post c mixed)" = "$mixed" ]

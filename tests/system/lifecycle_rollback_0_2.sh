@@ -31,14 +31,14 @@ upgrade a b
 until_true upgrade_is 1 true "c is too old"
 new_refuses "stays at 1: c is too old" upgrade finalize
 upgrade c
-until_true grep 'every member supports feature level 2, but level 1 is held' "$out"/[abc].log
+until_true grep 'every member supports feature level 3, but level 1 is held' "$out"/[abc].log
 
 as_user writer new_refuses DENIED upgrade finalize
 as_user writer new_refuses DENIED upgrade release
 as_user writer upgrade_is 1 true
 synod -q access revoke writer /
-synod status | grep '^feature level 1 is held; every member supports level 2'
-synod --json status | jq -e '[.members[] | .level == 1 and .level_held == 1 and .level_supported == 2] | all'
+synod status | grep '^feature level 1 is held; every member supports level 3'
+synod --json status | jq -e '[.members[] | .level == 1 and .level_held == 1 and .level_supported == 3] | all'
 synod doctor | grep '^note  ensemble: upgrade: feature level 1 is held'
 until_true eval 'member_curl a admin /metrics | grep -x "synod_member_level_held 1"'
 for name in a b c; do

@@ -114,7 +114,7 @@ done
 works "all new"
 load_end || fail "all new: clients were told something wrong"
 SYNOD_BIN=$current ensemble_status --timeout 30 --json >"$ENSEMBLE_DIR/status"
-[ "$(grep -o '"level":2' "$ENSEMBLE_DIR/status" | wc -l)" = 3 ] || fail "status does not show the new level"
+[ "$(grep -o '"level":3' "$ENSEMBLE_DIR/status" | wc -l)" = 3 ] || fail "status does not show the new level"
 for name in a b c; do
 	[ "$(checksum_bytes "$name")" = 8 ] || fail "the database of $name has no checksums"
 done

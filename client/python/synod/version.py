@@ -8,5 +8,5 @@ _version = text_function("synod_version")
 
 
 def library_version() -> str:
-    """Return the version of the libsynod that was loaded, such as "0.3.0"."""
+    """Return the version of the libsynod that was loaded, such as "0.4.0"."""
     return _version().decode()
