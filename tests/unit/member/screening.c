@@ -59,7 +59,7 @@ main(void)
 		cmocka_unit_test(an_overlong_prefix_delete_is_refused_only_below_level_3),
 	};
 
-	log_set_level(LOG_LEVEL_ERROR);
+	log_open("/dev/null", "stage", LOG_LEVEL_ERROR);
 	alarm(60);
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
