@@ -52,6 +52,7 @@ run_operation(struct namespace *namespace, const struct command *command, struct
 
 	if (error != SYNOD_OK)
 		return answer_error(answer, error, why);
+	meter_allow_refusal(namespace);
 	return quotas_run(namespace, &operation, answer);
 }
 
@@ -119,6 +120,7 @@ run_and_keep(struct namespace *namespace, struct session *session, const struct 
 	size_t start = answer->result->size;
 	int error = run_write(namespace, command, answer, applied);
 
+	error = meter_conclude(namespace, error, answer, start);
 	if (error != SYNOD_OK)
 		return error;
 	answer_finish(namespace, answer, start);
@@ -158,7 +160,10 @@ apply_write(struct namespace *namespace, const struct command *command, struct a
 
 	if (session == NULL || session->is_lease)
 		return answer_error(answer, SYNOD_SESSION_ENDED, NULL);
+	/* Each member remembers its own verdicts, so the lookups are not charged. */
+	namespace->meter.mode = METER_OFF;
 	error = session_judge(namespace, session, &is_orphan);
+	namespace->meter.mode = METER_COUNTING;
 	if (error != SYNOD_OK)
 		return error;
 	if (is_orphan && command->op != OP_SESSION_CLOSE)
@@ -242,8 +247,10 @@ begin(struct namespace *namespace, uint64_t slot)
 static int
 end(struct namespace *namespace)
 {
-	int error = locks_settle(namespace);
+	int error;
 
+	meter_begin_slice(namespace, METER_SLICE_SMALL);
+	error = locks_settle(namespace);
 	if (error == SYNOD_OK)
 		error = check_tree_settle(namespace);
 	if (error == SYNOD_OK)
@@ -252,6 +259,7 @@ end(struct namespace *namespace)
 		error = settings_settle(namespace);
 	if (error == SYNOD_OK)
 		error = access_refresh(namespace);
+	error = meter_end(namespace, error);
 	if (error == SYNOD_OK)
 		error = history_end_command(namespace);
 	if (error == SYNOD_OK)
@@ -282,8 +290,10 @@ namespace_apply(struct namespace *namespace, uint64_t slot, struct slice value,
 	struct answer answer = {.result = result};
 	struct command command;
 	size_t start = result->size;
-	int error = SYNOD_OK;
+	int error = meter_begin(namespace, namespace->level >= 3);
 
+	if (error != SYNOD_OK)
+		return meter_end(namespace, error);
 	begin(namespace, slot);
 	namespace->holding.command = value;
 	*applied = (struct applied){0};
@@ -294,8 +304,7 @@ namespace_apply(struct namespace *namespace, uint64_t slot, struct slice value,
 		namespace->session = command.type == COMMAND_CLIENT ? command.session : 0;
 		error = apply_command(namespace, &command, &answer, applied);
 	}
-	if (error == SYNOD_OK)
-		error = end(namespace);
+	error = error == SYNOD_OK ? end(namespace) : meter_end(namespace, error);
 	if (error != SYNOD_OK)
 		return error;
 	answer_finish(namespace, &answer, start);

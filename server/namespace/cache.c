@@ -11,7 +11,7 @@
 void
 cache_init(struct node_cache *cache, size_t count_max, size_t bytes_max)
 {
-	*cache = (struct node_cache){.count_max = count_max, .bytes_max = bytes_max};
+	*cache = (struct node_cache){.count_max = count_max, .bytes_max = bytes_max, .pin = 1};
 }
 
 static void
@@ -38,6 +38,7 @@ cache_discard(struct node_cache *cache)
 	cache->bytes = 0;
 	cache->dirty_count = 0;
 	cache->dirty_bytes = 0;
+	cache_unpin_all(cache);
 }
 
 void
@@ -50,7 +51,8 @@ cache_fini(struct node_cache *cache)
 bool
 cache_is_full(const struct node_cache *cache)
 {
-	return cache->nodes.count > cache->count_max || cache->bytes > cache->bytes_max;
+	return cache->nodes.count - cache->pinned_count > cache->count_max ||
+	       cache->bytes - cache->pinned_bytes > cache->bytes_max;
 }
 
 static void
@@ -103,6 +105,48 @@ node_bytes(const struct node *node)
 	return sizeof *node + node->path_size + node->data_capacity;
 }
 
+void
+cache_pin(struct node_cache *cache, struct node *node)
+{
+	if (node->pin == cache->pin)
+		return;
+	node->pin = cache->pin;
+	cache->pinned_count++;
+	cache->pinned_bytes += node_bytes(node);
+}
+
+static void
+unpin(struct node_cache *cache, struct node *node)
+{
+	if (node->pin != cache->pin)
+		return;
+	node->pin = 0;
+	cache->pinned_count--;
+	cache->pinned_bytes -= node_bytes(node);
+}
+
+void
+cache_unpin_all(struct node_cache *cache)
+{
+	cache->pin++;
+	cache->pinned_count = 0;
+	cache->pinned_bytes = 0;
+}
+
+struct node *
+cache_victim(struct node_cache *cache)
+{
+	CHECK(cache->nodes.count > cache->pinned_count);
+
+	while (cache->oldest->pin == cache->pin) {
+		struct node *node = cache->oldest;
+
+		unlink_by_use(cache, node);
+		link_newest(cache, node);
+	}
+	return cache->oldest;
+}
+
 struct node *
 cache_add(struct node_cache *cache, struct slice path)
 {
@@ -123,6 +167,7 @@ cache_remove(struct node_cache *cache, struct node *node)
 {
 	CHECK(!node->is_dirty);
 
+	unpin(cache, node);
 	hash_map_remove(&cache->nodes, &node->by_path);
 	unlink_by_use(cache, node);
 	cache->bytes -= node_bytes(node);
@@ -174,6 +219,7 @@ void
 cache_set_data(struct node_cache *cache, struct node *node, struct slice data)
 {
 	if (!fits(node, data.size)) {
+		unpin(cache, node);
 		free(node->data);
 		node->data = data.size > 0 ? check_malloc(data.size) : NULL;
 		cache->bytes += data.size;

@@ -13,6 +13,7 @@ struct node {
 	struct node_stat stat;
 	uint8_t *data;
 	size_t data_capacity;
+	uint64_t pin;         /* it is pinned while this equals that of the cache */
 	uint64_t era;         /* the newest cut above it at its creation: cut.c */
 	uint64_t child_bytes; /* data size of its children; kept only below a quota */
 	uint64_t large;       /* id of the data in schema_large.sql; 0: inline */
@@ -35,6 +36,8 @@ struct node_cache {
 	size_t dirty_count;
 	size_t dirty_capacity;
 	size_t dirty_bytes; /* of their data */
+	uint64_t pin;
+	size_t pinned_count, pinned_bytes;
 	uint64_t lookups, hits;
 };
 
@@ -50,6 +53,11 @@ void cache_set_data(struct node_cache *cache, struct node *node, struct slice da
 void cache_discard(struct node_cache *cache);                         /* everything, dirty or not */
 void cache_remove_below(struct node_cache *cache, struct slice path); /* none is dirty */
 bool cache_is_full(const struct node_cache *cache);
+/* A pinned node is not evicted, and does not count against the limits. */
+void cache_pin(struct node_cache *cache, struct node *node);
+void cache_unpin_all(struct node_cache *cache);
+/* Return the node to evict from a full cache. */
+struct node *cache_victim(struct node_cache *cache);
 
 size_t node_bytes(const struct node *node); /* as charged to the cache */
 struct slice node_path(const struct node *node);

@@ -52,6 +52,7 @@ history_append(struct namespace *namespace, enum change_kind kind, struct slice 
 		.acl_summary = stat->acl_summary,
 	};
 
+	meter_on_change(namespace, path.size, data.size);
 	change_encode(&history->changes, &change);
 	CHECK(!history->changes.failed);
 	held_note_change(namespace, &change, before);
@@ -166,7 +167,8 @@ close_chunk(struct namespace *namespace, bool may_wait)
 int
 history_relieve(struct namespace *namespace)
 {
-	if (namespace->history.changes.size < CHUNK_SIZE_MAX)
+	if (namespace->history.changes.size < CHUNK_SIZE_MAX ||
+	    (namespace->undo.is_active && !namespace->undo.has_savepoint))
 		return SYNOD_OK;
 	namespace->history.is_relieved = true;
 	namespace->history.start = 0;

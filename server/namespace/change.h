@@ -52,7 +52,7 @@ void history_append(struct namespace *namespace, enum change_kind kind, struct s
 void history_begin_command(struct namespace *namespace);
 /* Finish the command: close the chunk if it is full, and trim the history. */
 int history_end_command(struct namespace *namespace);
-/* Close a full chunk during a large command that will not be undone from memory. */
+/* Close a full chunk during a large command, unless it may be undone from memory. */
 int history_relieve(struct namespace *namespace);
 int history_load(struct namespace *namespace);
 int history_write_back(struct namespace *namespace);

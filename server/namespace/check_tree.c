@@ -13,6 +13,10 @@
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/path.h"
 
+/* A record knows only the size of its check nodes.  The meter estimates their number from it. */
+#define CHARGED_CHECK_BYTES 64
+#define CHARGED_CHECKS_MAX  64
+
 void
 check_tree_path(struct buffer *out, struct slice path)
 {
@@ -89,6 +93,19 @@ check_tree_set_count(struct namespace *namespace, struct slice directory, uint64
 
 /* ---- deleting with the record ---- */
 
+/* check_tree_settle() can neither fail nor stop, so the deletion of a record pays for it. */
+static void
+charge_checks(struct namespace *namespace, struct slice path, uint64_t bytes)
+{
+	uint64_t count = 1 + (bytes / CHARGED_CHECK_BYTES);
+
+	meter_charge(namespace, METER_COST_QUERY, 0);
+	meter_on_row(namespace, METER_COST_LOOKUP, path.size, bytes);
+	for (uint64_t i = 0; i < count && i < CHARGED_CHECKS_MAX; i++)
+		meter_on_row(namespace, METER_COST_ROW + METER_COST_LOOKUP + METER_COST_CHANGE,
+		             path.size, 0);
+}
+
 void
 check_tree_note_deletion(struct namespace *namespace, const struct node *node)
 {
@@ -100,6 +117,7 @@ check_tree_note_deletion(struct namespace *namespace, const struct node *node)
 		return;
 	if (PLANTED(CHECKS_OUTLIVE_RECORD) && namespace->cause != CAUSE_REQUEST)
 		return;
+	charge_checks(namespace, path, check_tree_bytes(path, &node->stat));
 	buffer_append(&namespace->deleted_records, path.bytes, path.size);
 	buffer_append(&namespace->deleted_records, &path.size,
 	              sizeof path.size); /* read backwards */
@@ -118,7 +136,7 @@ delete_instance(struct namespace *namespace, struct slice directory)
 {
 	struct buffer paths = BUFFER_EMPTY;
 	struct cursor cursor;
-	int error = namespace_each_node(namespace, directory, WATCH_CHILDREN, add_path, &paths);
+	int error = namespace_each_stat(namespace, directory, WATCH_CHILDREN, add_path, &paths);
 
 	CHECK(!paths.failed);
 	cursor_init(&cursor, buffer_slice(&paths));

@@ -7,8 +7,8 @@
  * found anew after each COLLECT.  It may be earlier, for a node that was written
  * again meanwhile; then the next COLLECT has nothing to do.
  *
- * A COLLECT also takes a slice of the rows that cuts have left (cut.c), and of those that quotas
- * have still to count (quotas.h).
+ * A COLLECT also takes a slice of the rows that cuts have left (cut.c), of those that quotas
+ * have still to count (quotas.h), and of the nodes of owners that have ended (ending.h).
  */
 #include "server/namespace/collect.h"
 #include "server/namespace/access/quotas.h"
@@ -19,6 +19,7 @@
 #include "server/namespace/op/operation.h"
 #include "server/namespace/revision.h"
 #include "server/namespace/session/brake.h"
+#include "server/namespace/session/ending.h"
 #include "server/namespace/session/lock_grant.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
@@ -185,7 +186,8 @@ collect_all(struct namespace *namespace, struct slice paths, uint32_t due, uint6
 
 	cursor_init(&cursor, paths);
 	namespace->cause = CAUSE_EXPIRED;
-	for (uint32_t i = 0; i < due && error == SYNOD_OK; i++)
+	meter_begin_slice(namespace, METER_SLICE_SMALL);
+	for (uint32_t i = 0; i < due && error == SYNOD_OK && !meter_slice_is_full(namespace); i++)
 		error = collect_one(namespace, &brake, cursor_string(&cursor), count);
 	namespace->cause = CAUSE_REQUEST;
 	brake_fini(&brake);
@@ -205,6 +207,8 @@ collect_run(struct namespace *namespace, struct answer *answer)
 	if (error == SYNOD_OK)
 		error = quotas_count(namespace);
 	if (error == SYNOD_OK)
+		error = ending_continue(namespace);
+	if (error == SYNOD_OK)
 		error = nodes_write_back(namespace);
 	if (error == SYNOD_OK)
 		error = gather_due(namespace, &paths, &due);
@@ -221,6 +225,8 @@ collect_run(struct namespace *namespace, struct answer *answer)
 uint64_t
 namespace_next_due_ms(const struct namespace *namespace)
 {
-	return namespace->cuts.count > 0 || quotas_are_counting(namespace) ? 0
-	                                                                   : namespace->next_due_ms;
+	return namespace->cuts.count > 0 || namespace->sessions.retired_count > 0 ||
+	                       quotas_are_counting(namespace)
+	               ? 0
+	               : namespace->next_due_ms;
 }

@@ -54,6 +54,9 @@
  * be larger by the least size to leave another. */
 #define CUTS_STEP 16
 
+/* So much data counts as one more node, because deleting a node by itself reads its value. */
+#define WEIGHT_BYTES 8192
+
 /* ---- the table ---- */
 
 static struct slice
@@ -297,6 +300,12 @@ cuts_least(const struct namespace *namespace)
 	return least + least * (cuts->count / CUTS_STEP);
 }
 
+uint64_t
+cuts_weight(const struct namespace *namespace, const struct state_item *item)
+{
+	return namespace->level < 3 ? 1 : 1 + item->stat.data_size / WEIGHT_BYTES;
+}
+
 int
 cut_count(struct namespace *namespace, const struct node *node, uint64_t *count, uint64_t *bytes)
 {
@@ -321,12 +330,17 @@ cut_count(struct namespace *namespace, const struct node *node, uint64_t *count,
 		bind_text(statement, 2, buffer_slice(&end));
 		while ((error = statement_step(namespace, STATEMENT_PARENTS, &has_row)) ==
 		               SYNOD_OK &&
-		       has_row)
-			if (!cuts_hide(namespace, column_text(statement, 0),
-			               column_u64(statement, 1))) {
+		       has_row) {
+			struct slice parent = column_text(statement, 0);
+
+			error = meter_on_row(namespace, METER_COST_INDEX, parent.size, 0);
+			if (error != SYNOD_OK)
+				break;
+			if (!cuts_hide(namespace, parent, column_u64(statement, 1))) {
 				*count += column_u64(statement, 2);
 				*bytes += column_u64(statement, 3);
 			}
+		}
 		if (error != SYNOD_OK)
 			break;
 		buffer_append(&first, "/", part == 0);
@@ -352,6 +366,7 @@ cut_off(struct namespace *namespace, struct slice path, uint64_t count, uint64_t
 	if (last != NULL && last->id >= id)
 		id = last->id + 1;
 	CHECK(id / CUTS_PER_SLOT == namespace->slot);
+	meter_charge(namespace, METER_COST_CUT, 0);
 	cache_remove_below(&namespace->cache, path);
 	locks_cut_off(namespace, path);
 	access_note_below(namespace, path);

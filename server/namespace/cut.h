@@ -53,6 +53,8 @@ int cuts_make_way(struct namespace *namespace, struct slice path);
 
 /* Return the number of descendants from which a subtree is deleted with a cut. */
 uint64_t cuts_least(const struct namespace *namespace);
+/* Return as how many of these ITEM counts. */
+uint64_t cuts_weight(const struct namespace *namespace, const struct state_item *item);
 /*
  * Count the descendants of NODE and, below a quota, the size of their data.  The cache must have
  * been written back.

@@ -76,6 +76,7 @@ static const struct namespace_options defaults = {
 	.cut_nodes = NAMESPACE_CUT_NODES,
 	.purge_nodes = NAMESPACE_PURGE_NODES,
 	.count_nodes = NAMESPACE_COUNT_NODES,
+	.work_max = METER_WORK_MAX,
 	.kv_work_max = KV_WORK_MAX,
 };
 
@@ -106,6 +107,7 @@ set_options(struct namespace_options *options, const struct namespace_options *g
 	OR_DEFAULT(options, cut_nodes);
 	OR_DEFAULT(options, purge_nodes);
 	OR_DEFAULT(options, count_nodes);
+	OR_DEFAULT(options, work_max);
 	OR_DEFAULT(options, kv_work_max);
 }
 
@@ -354,6 +356,7 @@ namespace_close(struct namespace *namespace)
 	counts_fini(&namespace->counts);
 	cuts_fini(&namespace->cuts);
 	quotas_fini(&namespace->quotas);
+	meter_fini(&namespace->meter);
 	undo_fini(&namespace->undo);
 	access_fini(&namespace->access);
 	acls_free(namespace->acls);

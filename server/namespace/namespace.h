@@ -68,7 +68,8 @@ struct namespace_options {
 	uint64_t cut_nodes;   /* a subtree with so many nodes below its top goes in slices, */
 	uint64_t purge_nodes; /* of so many; */
 	uint64_t count_nodes; /* quotas count so many at a time */
-	uint64_t kv_work_max; /* the budget of one KV request (kv/budget.h) */
+	uint64_t work_max;    /* the budget of one command (meter.h), */
+	uint64_t kv_work_max; /* and of one KV request below feature level 3 (kv/budget.h) */
 	size_t page_bytes;    /* of a listing; default LIST_PAGE_SIZE_MAX */
 };
 
@@ -244,6 +245,8 @@ void namespace_each_suspected(const struct namespace *namespace,
                               void *context);
 /* How often nodes were looked up in memory, and found there. */
 void namespace_cache_use(const struct namespace *namespace, uint64_t *lookups, uint64_t *hits);
+/* The sum of what the last command or read was charged (meter.h), to compare members. */
+uint64_t namespace_work(const struct namespace *namespace);
 struct state_hash namespace_hash(const struct namespace *namespace);
 
 /* Recompute the hash from the rows, after writing back: for tests and `synodd --verify`. */
@@ -303,7 +306,10 @@ int namespace_cut_concerns(struct namespace *namespace, uint64_t revision, struc
  */
 int namespace_each_node(struct namespace *namespace, struct slice path, uint8_t scope,
                         bool (*each)(void *context, const struct state_item *item), void *context);
-/* The same for what OWNER owns. */
+/* The same, faster for large values: an item's data may be empty, and its stat has the size. */
+int namespace_each_stat(struct namespace *namespace, struct slice path, uint8_t scope,
+                        bool (*each)(void *context, const struct state_item *item), void *context);
+/* Like namespace_each_node(), for what OWNER owns. */
 int namespace_each_owned(struct namespace *namespace, uint64_t owner,
                          bool (*each)(void *context, const struct state_item *item), void *context);
 

@@ -57,7 +57,9 @@ path_of_row(struct buffer *out, sqlite3_stmt *statement)
 void
 node_of_row(sqlite3_stmt *statement, int first, struct node_stat *stat, struct slice *data)
 {
-	*data = column_bytes(statement, first + NODE_DATA);
+	bool is_omitted = sqlite3_column_type(statement, first + NODE_DATA) == SQLITE_INTEGER;
+
+	*data = is_omitted ? slice_of("") : column_bytes(statement, first + NODE_DATA);
 	*stat = (struct node_stat){
 		.created = column_u64(statement, first),
 		.modified = column_u64(statement, first + 1),
@@ -76,7 +78,7 @@ node_of_row(sqlite3_stmt *statement, int first, struct node_stat *stat, struct s
 		.mode = column_u64(statement, first + 14),
 		.expires_ms = column_u64(statement, first + 15),
 		.has_data = data->bytes != NULL,
-		.data_size = data->size,
+		.data_size = is_omitted ? column_u64(statement, first + NODE_DATA) : data->size,
 		.acl = column_u64(statement, first + NODE_ACL),
 	};
 	stat->acl_summary = acl_summary_of(stat->acl);
@@ -211,13 +213,13 @@ nodes_trim(struct namespace *namespace)
 {
 	struct node_cache *cache = &namespace->cache;
 
-	while ((cache_is_full(cache) && cache->oldest != NULL) || has_much_to_write(cache)) {
+	while (cache_is_full(cache) || has_much_to_write(cache)) {
 		int error = SYNOD_OK;
 
-		if (cache->oldest->is_dirty || has_much_to_write(cache))
+		if (has_much_to_write(cache) || cache_victim(cache)->is_dirty)
 			error = write_back(namespace, count_share(cache));
 		else
-			cache_remove(cache, cache->oldest);
+			cache_remove(cache, cache_victim(cache));
 		if (error != SYNOD_OK)
 			return error;
 	}
@@ -322,12 +324,18 @@ load(struct namespace *namespace, struct slice path, struct node **result)
 int
 node_find(struct namespace *namespace, struct slice path, struct node **node)
 {
-	*node = cache_find(&namespace->cache, path);
-	if (*node == NULL)
-		return load(namespace, path, node);
-	if (!(*node)->exists)
+	struct node *cached = cache_find(&namespace->cache, path);
+	int error = SYNOD_OK;
+
+	if (cached == NULL)
+		error = load(namespace, path, node);
+	else
+		*node = cached->exists ? cached : NULL;
+	if (error == SYNOD_OK && !(PLANTED(METER_SKIPS_CACHED) && cached != NULL))
+		error = meter_on_lookup(namespace, path, *node);
+	if (error != SYNOD_OK)
 		*node = NULL;
-	return SYNOD_OK;
+	return error;
 }
 
 int

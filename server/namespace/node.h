@@ -7,10 +7,11 @@
 
 /*
  * Find the node at PATH, reading its row on a cache miss.  *NODE is NULL if the node does not
- * exist.  The pointer is valid until nodes_trim() or nodes_write_back().
+ * exist.  The pointer is valid until nodes_trim() or nodes_write_back().  The lookup is charged:
+ * see meter.h.
  */
 int node_find(struct namespace *namespace, struct slice path, struct node **node);
-/* The same, but return a cache entry with `exists` false for a missing node. */
+/* The same, but return a cache entry with `exists` false for a missing node, and charge nothing. */
 int node_find_entry(struct namespace *namespace, struct slice path, struct node **node);
 /* Find a node that is known to exist, and is not the root, with its parent. */
 int node_find_with_parent(struct namespace *namespace, struct slice path, struct node **node,

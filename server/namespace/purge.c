@@ -41,7 +41,7 @@ forget_row(void *context, const struct cut *cut, sqlite3_stmt *row, uint64_t ord
 	hash_subtract(&namespace->hash, node_hash_of(change.path, &stat, hash_of(data)));
 	counts_add(namespace, change.path, &stat, -1);
 	acls_release(namespace, change.path, &stat, cut->revision);
-	if (stat.owner != 0 && session_find(namespace, stat.owner) != NULL)
+	if (stat.owner != 0 && session_find_owner(namespace, stat.owner) != NULL)
 		session_count_owned(namespace, &stat, -1);
 	if (cut->chunk != 0 && !(PLANTED(PURGE_UNTOLD) && purge->count == 0))
 		change_encode(&purge->changes, &change);

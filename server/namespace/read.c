@@ -43,7 +43,11 @@ namespace_read_as(struct namespace *namespace, const struct requester *caller, u
 	namespace->identities = caller->identities;
 	namespace->session = caller->session;
 	*revision = namespace->revision;
-	fault = run_read(namespace, op, body, &answer);
+	fault = meter_begin(namespace, true);
+	meter_allow_refusal(namespace);
+	if (fault == SYNOD_OK)
+		fault = run_read(namespace, op, body, &answer);
+	fault = meter_end(namespace, meter_conclude(namespace, fault, &answer, start));
 	if (fault != SYNOD_OK)
 		return fault;
 	answer_finish(namespace, &answer, start);

@@ -19,6 +19,7 @@
 #include "server/namespace/history/held.h"
 #include "server/namespace/kv/results.h"
 #include "server/namespace/listings.h"
+#include "server/namespace/meter.h"
 #include "server/namespace/namespace.h"
 #include "server/namespace/op/undo.h"
 #include "server/namespace/safety.h"
@@ -66,6 +67,7 @@ struct namespace
 	enum change_cause cause;
 	uint64_t previous_owner; /* of the node that is being taken over, or becomes suspect */
 	struct safety safety;
+	struct meter meter;
 	struct buffer deleted_records; /* for check_tree_settle() */
 
 	struct node_cache cache;

@@ -22,9 +22,11 @@ set(struct buffer *buffer, struct slice text)
 int
 quota_begin(struct namespace *namespace, struct quota *quota)
 {
-	struct node *node;
-	int error = node_find(namespace, quota->limits.path, &node);
+	struct node *node = NULL;
+	int error = nodes_trim(namespace);
 
+	if (error == SYNOD_OK)
+		error = node_find(namespace, quota->limits.path, &node);
 	if (error != SYNOD_OK)
 		return error;
 	quota_add(namespace, quota, 0 - quota->use.nodes, 0 - quota->use.bytes);
@@ -139,7 +141,7 @@ count_part(struct namespace *namespace, struct quota *quota, uint64_t *left)
 		if (error != SYNOD_OK || !has_row)
 			break;
 		error = count_row(namespace, quota, statement);
-		--*left;
+		*left = meter_slice_is_full(namespace) ? 0 : *left - 1;
 	}
 	statement_reset(namespace, STATEMENT_QUOTA_ROWS);
 	buffer_fini(&start);
@@ -172,6 +174,7 @@ quotas_count(struct namespace *namespace)
 
 	if (!quotas_are_counting(namespace))
 		return SYNOD_OK;
+	meter_begin_slice(namespace, METER_SLICE_SMALL);
 	error = nodes_write_back(namespace);
 	while (left > 0 && error == SYNOD_OK && (quota = find_counting(namespace)) != NULL)
 		error = count_part(namespace, quota, &left);

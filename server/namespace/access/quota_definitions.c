@@ -25,6 +25,7 @@ each_definition(struct namespace *namespace, definition_function *each, struct a
 
 	if (error != SYNOD_OK)
 		return error;
+	statement_omit_values(statement, false);
 	bind_text(statement, 1, parent);
 	bind_text(statement, 2, slice_of(""));
 	while (answer->error == SYNOD_OK &&

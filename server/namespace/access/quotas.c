@@ -200,8 +200,6 @@ may_be_refused(struct namespace *namespace, const struct operation *operation)
 	if (operation->op == OP_DELETE || operation->op == OP_RELEASE ||
 	    op_class(operation->op) != OP_CLASS_WRITE)
 		return false;
-	if (operation->op == OP_KV_WRITE) /* it is a transaction, and judges itself */
-		return false;
 	if (path_is_reserved(operation->path) || namespace->safety.space != COMMAND_SPACE_AMPLE)
 		return true;
 	if (quotas->count == 0)
@@ -224,13 +222,16 @@ int
 quotas_run(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
 	size_t start = answer->result->size;
+	bool may_exceed_quota = may_be_refused(namespace, operation);
 	int error;
 
-	if (!may_be_refused(namespace, operation))
+	/* KV_WRITE is a transaction, and judges itself.  From level 3 on the meter may refuse any
+	 * write. */
+	if (operation->op == OP_KV_WRITE || (!may_exceed_quota && namespace->level < 3))
 		return operation_run(namespace, operation, answer);
 	undo_begin(namespace);
 	error = operation_run(namespace, operation, answer);
-	if (error == SYNOD_OK && answer->error == SYNOD_OK)
+	if (error == SYNOD_OK && answer->error == SYNOD_OK && may_exceed_quota)
 		error = quotas_judge(namespace, answer);
 	if (error != SYNOD_OK)
 		return error;

@@ -27,7 +27,7 @@
  *
  * Limits are checked at the end of a write or transaction.  It is refused if it increased a usage
  * that is now above its limit, so deleting and shrinking nodes always succeed.  A refused write is
- * undone like a transaction (undo.c); a write that cannot reach a limit keeps no undo images.
+ * undone like a transaction (undo.c).
  * Limits that a transaction sets apply from the next write on.  Taking an instance out of service
  * is exempt from the byte limit: see safety.h.
  *

@@ -93,6 +93,13 @@ make_decisions(struct access *access)
 		access->decisions = check_calloc(DECISIONS, sizeof *access->decisions);
 }
 
+static void
+count_in_ancestors(const struct access_place *place, int step)
+{
+	for (struct access_place *above = place->parent; above != NULL; above = above->parent)
+		above->descendants += (uint64_t)step;
+}
+
 /* The one of PATH, and all above it. */
 static struct access_place *
 make_place(struct access *access, struct slice path)
@@ -108,6 +115,7 @@ make_place(struct access *access, struct slice path)
 	if (!path_is_root(path)) {
 		place->parent = make_place(access, path_parent(path));
 		LIST_INSERT_HEAD(&place->parent->children, place, link);
+		count_in_ancestors(place, 1);
 	}
 	return place;
 }
@@ -143,6 +151,7 @@ remove_place(struct access *access, struct access_place *place)
 		hash_map_remove(&access->places, &place->by_path);
 		if (parent != NULL)
 			LIST_REMOVE(place, link);
+		count_in_ancestors(place, -1);
 		free_place(place);
 		place = parent;
 	}

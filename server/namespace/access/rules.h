@@ -25,7 +25,8 @@ struct access_place {
 	LIST_ENTRY(access_place) link; /* the parent's */
 	struct rule *rules;            /* by subject */
 	uint32_t count, capacity;
-	struct buffer key; /* the path of its node; empty: there is none */
+	uint64_t descendants; /* places below it */
+	struct buffer key;    /* the path of its node; empty: there is none */
 	uint16_t path_size;
 	uint8_t path[];
 };

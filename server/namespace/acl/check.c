@@ -148,6 +148,9 @@ require_in_range(struct namespace *namespace, struct slice path, const char *fir
 	bind_text(statement, 2, buffer_slice(&end));
 	while (error == SYNOD_OK && has_row && answer->error == SYNOD_OK) {
 		error = statement_step(namespace, STATEMENT_ACL_BELOW, &has_row);
+		if (has_row)
+			error = meter_on_row(namespace, METER_COST_INDEX,
+			                     column_text(statement, 1).size, 0);
 		if (has_row &&
 		    !cuts_hide(namespace, column_text(statement, 1), column_u64(statement, 2)))
 			require_in(namespace, column_u64(statement, 0),

@@ -1,6 +1,5 @@
 /*
- * Limits the work of one KV request.  It runs in one step of the executor, so the member applies
- * nothing else meanwhile.
+ * Limits the work of one KV request below feature level 3, where meter.h takes over.
  *
  * The costs depend only on the replicated state, and they decide whether a write is refused: after
  * a release, changing them needs a new feature level.

@@ -96,21 +96,18 @@ kv_session_terms(struct namespace *namespace, uint64_t lease, struct kv_session_
 
 /* ---- the end of a session ---- */
 
-/* Append the name of the key that the owned ITEM holds, if it is a holder. */
+/* Set NAME to the key that the node at PATH holds.  Return false if that is no holder. */
 static bool
-add_held_key(void *context, const struct state_item *item)
+key_of_holder(struct slice path, struct kv_text *name)
 {
 	const size_t size = sizeof KV_METADATA_PATH - 1;
-	struct slice lock = path_parent(item->path), metadata;
-	struct kv_text name;
+	struct slice lock = path_parent(path), metadata;
 
 	if (!path_is_within(lock, slice_of(KV_METADATA_PATH)))
-		return slice_compare(lock, slice_of(KV_METADATA_PATH "0")) < 0;
+		return false;
 	metadata = path_parent(lock);
-	if (metadata.size > size && slice_equal(path_name(lock), slice_of(KV_LOCK_NODE)) &&
-	    kv_node_to_key((struct slice){metadata.bytes + size, metadata.size - size}, &name))
-		pack_binary(context, kv_slice(&name));
-	return true;
+	return metadata.size > size && slice_equal(path_name(lock), slice_of(KV_LOCK_NODE)) &&
+	       kv_node_to_key((struct slice){metadata.bytes + size, metadata.size - size}, name);
 }
 
 static int
@@ -173,44 +170,21 @@ end_hold(struct namespace *namespace, struct slice name, uint64_t session,
 	return error == SYNOD_OK ? history_relieve(namespace) : error;
 }
 
-static int
-end_holds(struct namespace *namespace, struct slice names, const struct session *owner,
-          enum change_cause cause)
+int
+kv_on_holder_end(struct namespace *namespace, struct slice path, const struct session *owner,
+                 const struct kv_session_terms *terms, enum change_cause cause)
 {
 	struct slice user = namespace->user, identities = namespace->identities;
-	struct kv_session_terms terms;
-	struct cursor cursor;
+	struct kv_text name;
 	int error = access_refresh(namespace);
 
-	if (error == SYNOD_OK)
-		error = kv_session_terms(namespace, owner->id, &terms);
+	if (error != SYNOD_OK || !key_of_holder(path, &name))
+		return error;
 	namespace->user = session_user(owner); /* whose permissions decide what is pruned */
 	namespace->identities = (struct slice){NULL, 0};
-	cursor_init(&cursor, names);
-	while (error == SYNOD_OK && cursor.at < cursor.end)
-		error = end_hold(namespace, cursor_binary(&cursor), owner->id, &terms, cause);
+	error = end_hold(namespace, kv_slice(&name), owner->id, terms, cause);
 	namespace->user = user;
 	namespace->identities = identities;
-	return error;
-}
-
-int
-kv_on_owner_end(struct namespace *namespace, const struct session *owner, enum change_cause cause)
-{
-	struct buffer names = BUFFER_EMPTY;
-	struct node *root;
-	int error;
-
-	if (namespace->level < 2 || !owner->is_lease)
-		return SYNOD_OK;
-	error = node_find(namespace, slice_of(KV_METADATA_PATH), &root);
-	if (error != SYNOD_OK || root == NULL || root->stat.children == 0)
-		return error;
-	error = namespace_each_owned(namespace, owner->id, add_held_key, &names);
-	CHECK(!names.failed);
-	if (error == SYNOD_OK && names.size > 0)
-		error = end_holds(namespace, buffer_slice(&names), owner, cause);
-	buffer_fini(&names);
 	return error;
 }
 

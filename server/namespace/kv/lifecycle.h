@@ -20,10 +20,10 @@ struct kv_session_terms {
 /* Read the node of the Consul session that LEASE stands for. */
 int kv_session_terms(struct namespace *namespace, uint64_t lease, struct kv_session_terms *terms);
 
-/* OWNER is about to end with CAUSE: release or delete the keys that it holds, and start their lock
- * delay. */
-int kv_on_owner_end(struct namespace *namespace, const struct session *owner,
-                    enum change_cause cause);
+/* OWNER ends with CAUSE.  If its node at PATH holds a key, release or delete the key as TERMS say,
+ * and start its lock delay. */
+int kv_on_holder_end(struct namespace *namespace, struct slice path, const struct session *owner,
+                     const struct kv_session_terms *terms, enum change_cause cause);
 /* The native OPERATION has succeeded: remove the metadata of the keys that it deleted. */
 int kv_on_operation(struct namespace *namespace, const struct operation *operation);
 /* The node at PATH was deleted, with all below it if IS_RECURSIVE: remove their metadata. */

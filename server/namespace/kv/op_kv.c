@@ -28,7 +28,9 @@ each_operation(struct kv_run *run, verb_step *step)
 		struct kv_operation operation;
 
 		kv_operation_next(&operations, &operation);
-		error = step(run, &operation);
+		error = meter_on_ancestors(run->namespace, operation.key);
+		if (error == SYNOD_OK)
+			error = step(run, &operation);
 		if (run->budget.is_exceeded && run->answer->error == SYNOD_OK)
 			answer_error(run->answer, SYNOD_TOO_LARGE,
 			             "the request covers too many keys, and nothing was changed: "
@@ -44,7 +46,8 @@ execute(struct kv_run *run)
 {
 	int error;
 
-	run->budget.left = run->namespace->options.kv_work_max;
+	run->budget.left =
+		run->namespace->level < 3 ? run->namespace->options.kv_work_max : UINT64_MAX;
 	error = each_operation(run, kv_verb_precheck);
 	return error == SYNOD_OK && run->failures.size == 0 ? each_operation(run, kv_verb_run)
 	                                                    : error;

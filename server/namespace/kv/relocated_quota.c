@@ -35,7 +35,7 @@ judge(struct kv_run *run, const struct quota *quota, bool is_new)
 
 	kv_text_set(&path, slice_of(KV_RELOCATED_PATH));
 	kv_text_join(&path, (struct slice){governed.bytes + 1, governed.size - 1});
-	error = namespace_each_node(run->namespace, kv_slice(&path), WATCH_SUBTREE, add_usage,
+	error = namespace_each_stat(run->namespace, kv_slice(&path), WATCH_SUBTREE, add_usage,
 	                            &recount);
 	if (error == SYNOD_OK && ((is_new && recount.use.nodes > quota->limits.nodes) ||
 	                          recount.use.bytes > quota->limits.bytes))

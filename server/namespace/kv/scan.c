@@ -14,6 +14,7 @@
 #include "shared/base/error.h"
 
 #define ENTRY_OVERHEAD_BYTES 16 /* the least that an entry takes besides its name and value */
+#define FOUND_BYTES          80 /* what the meter charges for a struct kv_found, and for sorting it */
 
 struct walk {
 	struct namespace *namespace;
@@ -21,6 +22,8 @@ struct walk {
 	bool is_metadata; /* below KV_METADATA_PATH */
 	struct slice top; /* of the subtree that is being visited */
 	uint64_t index;
+	struct kv_text parent; /* the last one whose ACLs were checked, */
+	bool is_parent_shown;  /* and the result */
 };
 
 static bool
@@ -74,6 +77,7 @@ collect(struct walk *walk, struct slice name, const struct state_item *item)
 		scan->count == scan->count_max || size + name.size + value_size > scan->bytes_max;
 	if (scan->is_truncated)
 		return;
+	meter_charge(walk->namespace, 0, FOUND_BYTES + name.size + value_size);
 	ARRAY_RESERVE(scan->keys, scan->capacity, scan->count + 1);
 	scan->keys[scan->count++] = (struct kv_found){
 		.offset = scan->bytes.size,
@@ -90,20 +94,34 @@ collect(struct walk *walk, struct slice name, const struct state_item *item)
 }
 
 static bool
-acls_show(const struct walk *walk, const struct state_item *item)
+acls_show_children(struct walk *walk, struct slice parent)
 {
 	const struct requester caller = acl_caller(walk->namespace);
+
+	if (!acl_binds_caller(walk->namespace))
+		return true;
+	if (!slice_equal(parent, kv_slice(&walk->parent))) {
+		kv_text_set(&walk->parent, parent);
+		meter_on_ancestors(walk->namespace, parent);
+		walk->is_parent_shown = namespace_acl_view(walk->namespace, &caller, walk->top,
+		                                           parent, ACL_PRESENT) == ACL_VIEW_ALL;
+	}
+	return walk->is_parent_shown;
+}
+
+static bool
+acls_show(struct walk *walk, const struct state_item *item)
+{
 	bool is_shown = acl_permits(walk->namespace, item->stat.acl, ACL_READ) &&
 	                (item->path.size == walk->top.size ||
-	                 namespace_acl_view(walk->namespace, &caller, walk->top,
-	                                    path_parent(item->path), ACL_PRESENT) == ACL_VIEW_ALL);
+	                 acls_show_children(walk, path_parent(item->path)));
 
 	walk->scan->has_hidden_keys |= !is_shown;
 	return is_shown;
 }
 
 static bool
-is_listed(const struct walk *walk, const struct state_item *item, struct kv_text *name)
+is_listed(struct walk *walk, const struct state_item *item, struct kv_text *name)
 {
 	return kv_node_is_key(&item->stat) &&
 	       (walk->is_metadata ? kv_old_folder_to_key(item->path, name)
@@ -124,6 +142,7 @@ visit(void *context, const struct state_item *item)
 	bool is_key = is_listed(walk, item, &name);
 
 	scan->visited++;
+	scan->extra_weight += cuts_weight(walk->namespace, item) - 1;
 	kv_spend_on_visit(scan->budget, stat);
 	kv_raise(&walk->index, stat->modified);
 	kv_raise(&walk->index, stat->children_modified);
@@ -159,7 +178,7 @@ static int
 visit_subtree(struct walk *walk, const struct state_item *top)
 {
 	struct kv_scan *scan = walk->scan;
-	uint64_t visited = scan->visited, other_nodes = scan->other_nodes;
+	uint64_t weight = scan->visited + scan->extra_weight, other_nodes = scan->other_nodes;
 	size_t first = scan->count;
 	int error;
 
@@ -173,9 +192,10 @@ visit_subtree(struct walk *walk, const struct state_item *top)
 	kv_spend(scan->budget, KV_COST_SUBTREE);
 	error = nodes_trim(walk->namespace);
 	if (error == SYNOD_OK)
-		error = namespace_each_node(walk->namespace, top->path, WATCH_SUBTREE, visit, walk);
+		error = (scan->with_values ? namespace_each_node : namespace_each_stat)(
+			walk->namespace, top->path, WATCH_SUBTREE, visit, walk);
 	if (!walk->is_metadata && scan->other_nodes == other_nodes &&
-	    scan->visited - visited > cuts_least(walk->namespace)) {
+	    scan->visited + scan->extra_weight - weight > cuts_least(walk->namespace)) {
 		pack_string(&scan->subtrees, top->path);
 		for (size_t i = first; i < scan->count; i++)
 			scan->keys[i].is_in_subtree = true;
@@ -211,6 +231,7 @@ visit_longer_names(struct walk *walk, struct slice parent, struct slice name)
 	sqlite3_stmt *statement = statement_of(namespace, which);
 	int error = SYNOD_OK;
 
+	statement_omit_values(statement, !walk->scan->with_values);
 	bind_text(statement, 1, parent);
 	bind_text(statement, 2, name);
 	if (horizon != 0)
@@ -227,7 +248,10 @@ visit_longer_names(struct walk *walk, struct slice parent, struct slice name)
 		kv_text_join(&path, column_text(statement, 0));
 		item.path = kv_slice(&path);
 		node_of_row(statement, 1, &item.stat, &item.data);
-		error = visit_subtree(walk, &item);
+		error = meter_on_row(namespace, METER_COST_ROW, item.path.size,
+		                     walk->scan->with_values ? item.data.size : 0);
+		if (error == SYNOD_OK)
+			error = visit_subtree(walk, &item);
 	}
 	statement_reset(namespace, which);
 	return error;
@@ -369,7 +393,7 @@ kv_scan_run(struct namespace *namespace, struct kv_scan *scan, struct answer *an
 		return error;
 	error = scan_all(namespace, scan);
 	CHECK(!scan->subtrees.failed);
-	if (scan->budget->is_exceeded)
+	if (error != SYNOD_OK || scan->budget->is_exceeded)
 		scan->count = 0;
 	sort(scan);
 	return error;

@@ -36,6 +36,7 @@ struct kv_scan {
 	bool has_metadata; /* some of the keys may have flags or locks */
 
 	/* What decides whether subtrees can be deleted as a whole. */
+	uint64_t extra_weight;     /* of the visited nodes, beyond 1 each: see cuts_weight() */
 	uint64_t other_nodes;      /* visited nodes that are neither these keys nor their parents */
 	bool has_hidden_keys;      /* node ACLs have hidden keys with the prefix */
 	bool has_lasting_metadata; /* a lock delay, or a folder key of 0.2.0 */

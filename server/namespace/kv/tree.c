@@ -227,8 +227,8 @@ delete_found(struct namespace *namespace, const struct kv_scan *scan)
 
 	if (error != SYNOD_OK)
 		return error;
-	if (scan->count < cuts_least(namespace) || scan->has_lasting_metadata ||
-	    denial.error != SYNOD_OK)
+	if (scan->count + scan->extra_weight < cuts_least(namespace) ||
+	    scan->has_lasting_metadata || denial.error != SYNOD_OK)
 		return delete_each(&deletion);
 	if (scan->other_nodes == 0)
 		error = covers_parent(namespace, scan, &is_whole);

@@ -118,6 +118,8 @@ conditions_check(struct namespace *namespace, struct slice own, uint32_t count,
 		path = condition.path.bytes != NULL ? condition.path : own;
 		if (error == SYNOD_OK)
 			error = access_refresh(namespace);
+		if (error == SYNOD_OK)
+			error = meter_on_operation(namespace, path);
 		if (error == SYNOD_OK && !access_permits_condition(namespace, &condition, path)) {
 			explain_denial(namespace, &condition, path);
 			*verdict = SYNOD_DENIED;

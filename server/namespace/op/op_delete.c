@@ -123,8 +123,10 @@ delete_rows(struct namespace *namespace, struct slice path, uint64_t *count)
 
 /* Paths, each with its size behind it, so that they can be taken from the end. */
 struct paths {
+	const struct namespace *namespace;
 	struct buffer bytes;
 	uint64_t count;
+	uint64_t weight; /* of all but the first: see cuts_weight() */
 };
 
 static bool
@@ -134,7 +136,8 @@ add_path(void *context, const struct state_item *item)
 
 	buffer_append(&paths->bytes, item->path.bytes, item->path.size);
 	buffer_append(&paths->bytes, &item->path.size, sizeof item->path.size);
-	paths->count++;
+	if (paths->count++ > 0)
+		paths->weight += cuts_weight(paths->namespace, item);
 	return true;
 }
 
@@ -165,14 +168,24 @@ delete_one(struct namespace *namespace, struct slice path)
 	return node_delete(namespace, parent, node);
 }
 
-/* Backwards, so that children come before their parents.  The first is the top, which stays. */
+/* Delete the COUNT nodes below PATH, which hold BYTES below a quota. */
 static int
-delete_each(struct namespace *namespace, struct slice path)
+delete_or_cut(struct namespace *namespace, struct slice path, uint64_t count, uint64_t bytes)
 {
-	struct paths paths = {0};
-	int error = namespace_each_node(namespace, path, WATCH_SUBTREE, add_path, &paths);
+	struct paths paths = {.namespace = namespace};
+	uint64_t least = cuts_least(namespace);
+	int error = SYNOD_OK;
 
+	if (count < least)
+		error = namespace_each_stat(namespace, path, WATCH_SUBTREE, add_path, &paths);
 	CHECK(!paths.bytes.failed);
+	if (error == SYNOD_OK && (count >= least || paths.weight >= least)) {
+		buffer_fini(&paths.bytes);
+		error = undo_savepoint(namespace);
+		return error == SYNOD_OK ? cut_off(namespace, path, count, bytes) : error;
+	}
+	/* Backwards, so that children come before their parents.  The first is the top, which
+	 * stays. */
 	while (paths.count > 1 && error == SYNOD_OK)
 		error = delete_one(namespace, take_last(&paths));
 	buffer_fini(&paths.bytes);
@@ -186,7 +199,8 @@ delete_descendants(struct namespace *namespace, struct slice path, uint64_t *cou
 {
 	struct node *node;
 	uint64_t below = 0, bytes = 0;
-	int error = undo_savepoint(namespace);
+	/* Only the meter bounds the undo images of nodes that are deleted one by one. */
+	int error = namespace->level >= 3 ? nodes_write_back(namespace) : undo_savepoint(namespace);
 
 	if (error != SYNOD_OK)
 		return error;
@@ -200,8 +214,7 @@ delete_descendants(struct namespace *namespace, struct slice path, uint64_t *cou
 	if (error != SYNOD_OK)
 		return error;
 	*count += below;
-	return below >= cuts_least(namespace) ? cut_off(namespace, path, below, bytes)
-	                                      : delete_each(namespace, path);
+	return delete_or_cut(namespace, path, below, bytes);
 }
 
 /* The node itself, whose children are gone. */

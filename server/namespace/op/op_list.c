@@ -18,6 +18,8 @@
 /* What was asked about, while the history is searched for something that happened to it. */
 struct search {
 	struct slice parent;
+	uint64_t count; /* of the changes that were read, */
+	uint64_t bytes; /* and their size */
 	bool found;
 };
 
@@ -33,6 +35,8 @@ look_for_child(void *context, const struct change *change)
 {
 	struct search *search = context;
 
+	search->count++;
+	search->bytes += change->path.size + change->data.size;
 	search->found = is_child(change->path, search->parent) ||
 	                (change->kind != CHANGE_MODIFIED && !path_is_root(change->path) &&
 	                 is_child(path_parent(change->path), search->parent));
@@ -67,7 +71,11 @@ has_moved_on(struct namespace *namespace, const struct operation *operation,
 	                        &(struct history_range){.from = since + 1, .is_written = true},
 	                        look_for_child, &search);
 	*result = search.found;
-	return error;
+	if (error != SYNOD_OK || namespace->listings.is_standalone_read)
+		return error;
+	meter_charge(namespace, search.count * METER_COST_INDEX, 0);
+	return meter_on_row(namespace, METER_COST_QUERY, 0,
+	                    search.bytes + namespace->options.chunk_bytes);
 }
 
 /* The children in the order of their names: the current rows, merged with a snapshot's versions. */
@@ -142,6 +150,10 @@ next_child(struct namespace *namespace, const struct operation *operation, struc
 		path_join(room, operation->path, scan->name);
 		CHECK(!room->failed);
 		scan->path = buffer_slice(room);
+		error = meter_on_row(namespace, METER_COST_ROW, room->size,
+		                     (operation->flags & OP_WITH_DATA) != 0 ? scan->data.size : 0);
+		if (error != SYNOD_OK)
+			return error;
 	} while (is_newer_than_snapshot(scan) ||
 	         (!access_permits(namespace, ACCESS_READ, scan->path) &&
 	          !PLANTED(LISTING_UNGUARDED)));
@@ -207,6 +219,8 @@ gather(struct namespace *namespace, const struct operation *operation,
 
 	buffer_clear(items);
 	*count = 0;
+	meter_charge(namespace, METER_COST_QUERY, 0);
+	statement_omit_values(statement, (operation->flags & OP_WITH_DATA) == 0);
 	bind_text(statement, 1, operation->path);
 	bind_text(statement, 2, operation->after);
 	if (horizon != 0)

@@ -38,6 +38,10 @@ operation_run(struct namespace *namespace, const struct operation *operation, st
 	settings_note(namespace, operation);
 	error = nodes_trim(namespace);
 	if (error == SYNOD_OK)
+		error = access_refresh(namespace);
+	if (error == SYNOD_OK)
+		error = meter_on_operation(namespace, operation->path);
+	if (error == SYNOD_OK)
 		error = access_check(namespace, operation, answer);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK)
 		error = acl_check(namespace, operation, answer);

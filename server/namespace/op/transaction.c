@@ -14,8 +14,9 @@
 /* What stands around the results of the operations. */
 #define ENVELOPE_SIZE 64
 
-/* A small request can cause much work, with recursive deletes, missing parents or large values.  A
- * branch with more than TXN_OPERATIONS_LEGACY_MAX operations fails beyond these. */
+/* A small request can cause much work, with recursive deletes, missing parents or large values.  At
+ * feature level 2 a branch with more than TXN_OPERATIONS_LEGACY_MAX operations fails beyond these.
+ * From level 3 on, meter.h decides. */
 #define WORK_NODES_MAX 100000       /* created or deleted */
 #define WORK_BYTES_MAX (128U << 20) /* of the existing values that undoing may have to restore */
 
@@ -116,7 +117,7 @@ run_one(struct namespace *namespace, struct branch *branch, struct answer *answe
 	pack_array(answer->result, 2);
 	pack_u64(answer->result, SYNOD_OK);
 	operation_next(&branch->operations, &operation);
-	error = branch->count > TXN_OPERATIONS_LEGACY_MAX
+	error = namespace->level < 3 && branch->count > TXN_OPERATIONS_LEGACY_MAX
 	                ? run_measured(namespace, branch, &operation, answer)
 	                : operation_run(namespace, &operation, answer);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK &&
@@ -173,6 +174,7 @@ transaction_run(struct namespace *namespace, struct slice body, struct answer *a
 
 	if (error != SYNOD_OK)
 		return answer_error(answer, error, why);
+	meter_allow_refusal(namespace);
 	error = choose(namespace, &transaction, &branch, answer);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;

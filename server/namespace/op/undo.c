@@ -240,7 +240,8 @@ roll_back_contenders(struct namespace *namespace)
 	const struct undo *undo = &namespace->undo;
 
 	for (size_t i = 0; i < undo->contender_count; i++) {
-		struct session *session = session_find(namespace, undo->contenders[i].session);
+		struct session *session =
+			session_find_owner(namespace, undo->contenders[i].session);
 
 		CHECK(session != NULL);
 		session->contender_count -= (uint32_t)undo->contenders[i].step;
@@ -276,11 +277,13 @@ undo_rollback(struct namespace *namespace)
 	/* Rules that went with a changed node do not come back with its image. */
 	if (namespace->access.notes != undo->access_notes)
 		access_note_below(namespace, slice_of(ACCESS_PATH));
-	roll_back_history(namespace);
+	if (undo->image_count > 0 || undo->has_savepoint) {
+		roll_back_history(namespace);
+		locks_forget(namespace);
+	}
 	roll_back_contenders(namespace);
 	quotas_roll_back(namespace);
 	acls_roll_back(namespace);
-	locks_forget(namespace);
 	namespace->hash = undo->hash;
 	namespace->nodes = undo->nodes;
 	namespace->revision = undo->revision;
@@ -292,9 +295,12 @@ int
 undo_forget(struct namespace *namespace)
 {
 	struct undo *undo = &namespace->undo;
+	int error = meter_accept(namespace);
 
 	CHECK(undo->is_active);
 
+	if (error != SYNOD_OK)
+		return error;
 	undo->is_active = false;
 	finish(undo);
 	return undo->has_savepoint ? release_savepoint(namespace) : SYNOD_OK;

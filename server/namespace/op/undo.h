@@ -57,6 +57,7 @@ void undo_record_contender(struct namespace *namespace, uint64_t session, int st
 /* Set an SQLite savepoint, before rows change without passing through the cache. */
 int undo_savepoint(struct namespace *namespace);
 int undo_rollback(struct namespace *namespace);
+/* Keep the changes, or return METER_EXCEEDED and leave them to meter_conclude(). */
 int undo_forget(struct namespace *namespace);
 void undo_fini(struct undo *undo);
 

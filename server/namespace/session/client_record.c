@@ -188,7 +188,7 @@ client_records_load(struct namespace *namespace)
 	int error;
 
 	while ((error = next_row(namespace, &has_row, &id, &bytes)) == SYNOD_OK && has_row) {
-		struct session *session = session_find(namespace, id);
+		struct session *session = session_find_owner(namespace, id);
 		struct client_record record;
 
 		if (session == NULL || !decode(bytes, &record)) {

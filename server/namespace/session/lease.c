@@ -97,7 +97,10 @@ lease_command_revoke(struct namespace *namespace, const struct command *command,
 		return answer_error(answer, SYNOD_BAD_MESSAGE, NULL);
 	session = session_find(namespace, revoke.owner);
 	check_revocable(namespace, command, &revoke, session, answer);
+	meter_allow_refusal(namespace);
 	error = acl_require_revoking(namespace, revoke.owner, answer);
+	if (error == SYNOD_OK)
+		error = meter_accept(namespace);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;
 	error = session_command_end(namespace, session, CAUSE_REVOKED, applied, &count);

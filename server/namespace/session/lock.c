@@ -184,20 +184,17 @@ lock_find(struct namespace *namespace, struct slice path, struct lock **result)
 {
 	struct lock *lock = table_find(&namespace->locks, path);
 	struct node *node;
-	int error = SYNOD_OK;
+	/* Also if the index has the lock: every member must charge the same lookups. */
+	int error = lock_find_node(namespace, path, &node);
 
 	*result = NULL;
-	/* One that has contenders has a node: nothing to look up. */
-	if (lock == NULL || lock->count == 0) {
-		error = lock_find_node(namespace, path, &node);
-		if (error != SYNOD_OK || node == NULL)
-			return error;
-		if (lock == NULL)
-			lock = table_add(&namespace->locks, path);
-		if (!lock->is_loaded && node->stat.children > 0)
-			error = load_contenders(namespace, lock);
-		lock->is_loaded = true;
-	}
+	if (error != SYNOD_OK || node == NULL)
+		return error;
+	if (lock == NULL)
+		lock = table_add(&namespace->locks, path);
+	if (!lock->is_loaded && node->stat.children > 0)
+		error = load_contenders(namespace, lock);
+	lock->is_loaded = true;
 	*result = lock;
 	return error;
 }
@@ -328,10 +325,12 @@ locks_cut_off(struct namespace *namespace, struct slice path)
 static int
 settle_touched(struct namespace *namespace, struct lock *touched)
 {
-	struct lock *lock;
+	struct lock *lock = NULL;
 	struct node *node;
-	int error = lock_find(namespace, lock_path(touched), &lock);
+	int error = nodes_trim(namespace);
 
+	if (error == SYNOD_OK)
+		error = lock_find(namespace, lock_path(touched), &lock);
 	if (error == SYNOD_OK && lock != NULL)
 		error = lock_find_node(namespace, lock_path(lock), &node);
 	if (error == SYNOD_OK && lock != NULL && lock->count > 0)

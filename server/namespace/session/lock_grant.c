@@ -116,6 +116,14 @@ grant(struct namespace *namespace, struct lock *lock, struct contender *contende
 	return history_relieve(namespace);
 }
 
+/* When its slice is full, a command leaves further grants to the end of a short delay. */
+static bool
+must_pause(const struct namespace *namespace)
+{
+	return meter_slice_is_full(namespace) &&
+	       namespace->revision == revision_of_command(namespace);
+}
+
 /* The next ones in the order of their sequence, up to the first that has to wait. */
 static int
 grant_next(struct namespace *namespace, struct lock *lock, uint64_t limit)
@@ -131,6 +139,11 @@ grant_next(struct namespace *namespace, struct lock *lock, uint64_t limit)
 				break;
 			if (PLANTED(GRANT_OUT_OF_ORDER) && i == 0 && lock->count > 1)
 				continue;
+			if (must_pause(namespace))
+				return lock_delay(namespace,
+				                  (struct slice){(const uint8_t *)lock->path,
+				                                 lock->path_size},
+				                  1);
 			error = grant(namespace, lock, contender);
 		}
 		if (error != SYNOD_OK)

@@ -33,6 +33,7 @@ sessions_fini(struct session_table *sessions)
 	hash_map_fini(&sessions->by_id);
 	hash_map_fini(&sessions->by_secret);
 	free(sessions->dirty);
+	free(sessions->retired);
 }
 
 /* The first bytes of the secret's digest are already uniformly distributed. */
@@ -45,11 +46,46 @@ key_of_secret(const uint8_t *secret_hash)
 	return key;
 }
 
+bool
+session_is_retired(const struct session *session)
+{
+	return session->generation == 0;
+}
+
+enum change_cause
+session_end_cause(const struct session *session)
+{
+	return (enum change_cause)session->seq;
+}
+
+static void
+add_retired(struct session_table *sessions, struct session *session)
+{
+	size_t at = sessions->retired_count++;
+
+	ARRAY_RESERVE(sessions->retired, sessions->retired_capacity, sessions->retired_count);
+	for (; at > 0 && sessions->retired[at - 1]->id > session->id; at--)
+		sessions->retired[at] = sessions->retired[at - 1];
+	sessions->retired[at] = session;
+}
+
+static void
+remove_retired(struct session_table *sessions, const struct session *session)
+{
+	CHECK(sessions->retired[0] == session);
+
+	sessions->retired_count--;
+	memmove(sessions->retired, sessions->retired + 1,
+	        sessions->retired_count * sizeof *sessions->retired);
+}
+
 static void
 unlink_session(struct session_table *sessions, struct session *session)
 {
 	hash_map_remove(&sessions->by_id, &session->by_id);
-	if (!session->is_lease)
+	if (session_is_retired(session))
+		remove_retired(sessions, session);
+	else if (!session->is_lease)
 		hash_map_remove(&sessions->by_secret, &session->by_secret);
 }
 
@@ -57,13 +93,23 @@ static void
 insert(struct session_table *sessions, struct session *session)
 {
 	hash_map_insert(&sessions->by_id, &session->by_id, hash_integer(session->id));
-	if (!session->is_lease)
+	if (session_is_retired(session))
+		add_retired(sessions, session);
+	else if (!session->is_lease)
 		hash_map_insert(&sessions->by_secret, &session->by_secret,
 		                key_of_secret(session->secret_hash));
 }
 
 struct session *
 session_find(struct namespace *namespace, uint64_t id)
+{
+	struct session *session = session_find_owner(namespace, id);
+
+	return session != NULL && !session_is_retired(session) ? session : NULL;
+}
+
+struct session *
+session_find_owner(struct namespace *namespace, uint64_t id)
 {
 	return HASH_ITEM(hash_map_find(&namespace->sessions.by_id, hash_integer(id)),
 	                 struct session, by_id);
@@ -207,7 +253,7 @@ session_count_owned(struct namespace *namespace, const struct node_stat *stat, i
 
 	if (stat->owner == 0)
 		return;
-	session = session_find(namespace, stat->owner);
+	session = session_find_owner(namespace, stat->owner);
 	CHECK(session != NULL);
 	if (step > 0)
 		session->has_owned = true;
@@ -217,6 +263,18 @@ session_count_owned(struct namespace *namespace, const struct node_stat *stat, i
 		CHECK(session->contender_count > 0);
 	session->contender_count += (uint32_t)step;
 	undo_record_contender(namespace, session->id, step);
+}
+
+void
+session_retire(struct namespace *namespace, struct session *session, enum change_cause cause)
+{
+	unlink_session(&namespace->sessions, session);
+	session_begin_change(namespace, session);
+	answers_drop(session, session->seq);
+	session->generation = 0;
+	session->seq = session->acknowledged = cause;
+	session_end_change(namespace, session);
+	insert(&namespace->sessions, session);
 }
 
 int
@@ -364,7 +422,7 @@ load_users(struct namespace *namespace)
 
 	while ((error = statement_step(namespace, STATEMENT_USER_EACH, &has_row)) == SYNOD_OK &&
 	       has_row) {
-		struct session *session = session_find(namespace, column_u64(statement, 0));
+		struct session *session = session_find_owner(namespace, column_u64(statement, 0));
 
 		if (session == NULL)
 			continue;
@@ -384,7 +442,7 @@ load_owners(struct namespace *namespace)
 
 	while ((error = statement_step(namespace, STATEMENT_OWNERS, &has_row)) == SYNOD_OK &&
 	       has_row) {
-		struct session *session = session_find(namespace, column_u64(statement, 0));
+		struct session *session = session_find_owner(namespace, column_u64(statement, 0));
 
 		if (!PLANTED(HOLDERS_UNCOUNTED)) {
 			namespace->counts.lock_holders += column_u64(statement, 2);
@@ -440,7 +498,8 @@ namespace_each_session(struct namespace *namespace,
 	struct session **all = sorted(&namespace->sessions);
 
 	for (size_t i = 0; i < namespace->sessions.by_id.count; i++)
-		each(context, all[i]->id, all[i]->generation, all[i]->timeout_ms);
+		if (!session_is_retired(all[i]))
+			each(context, all[i]->id, all[i]->generation, all[i]->timeout_ms);
 	free(all);
 	return SYNOD_OK;
 }

@@ -43,6 +43,8 @@ struct session_table {
 	struct session **dirty;
 	size_t dirty_count;
 	size_t dirty_capacity;
+	struct session **retired; /* ascending by id; in `by_id` too */
+	size_t retired_count, retired_capacity;
 	bool has_client_table;
 };
 
@@ -54,6 +56,8 @@ int sessions_load(struct namespace *namespace);
 int sessions_write_back(struct namespace *namespace);
 /* Find a session or a lease. */
 struct session *session_find(struct namespace *namespace, uint64_t id);
+/* The same for the owner of a node, which may be retired. */
+struct session *session_find_owner(struct namespace *namespace, uint64_t id);
 struct session *session_find_by_secret(struct namespace *namespace, struct slice secret_hash);
 struct session *session_open(struct namespace *namespace, uint64_t id, uint64_t timeout_ms,
                              struct slice secret_hash, struct slice login);
@@ -66,6 +70,13 @@ struct slice session_user(const struct session *session);
 bool session_is_own(const struct namespace *namespace, const struct session *session);
 /* Remove SESSION.  Its nodes must have been deleted. */
 int session_end(struct namespace *namespace, struct session *session);
+/*
+ * End SESSION for all purposes but as the owner of its remaining nodes (ending.h).  The row of a
+ * retired session has the generation 0, no responses, and CAUSE in place of its sequence numbers.
+ */
+void session_retire(struct namespace *namespace, struct session *session, enum change_cause cause);
+bool session_is_retired(const struct session *session);
+enum change_cause session_end_cause(const struct session *session);
 /* Update the owner's counters after a node with STAT was created (STEP 1) or deleted (-1). */
 void session_count_owned(struct namespace *namespace, const struct node_stat *stat, int step);
 /* Call these before and after every change to a session's fields. */

@@ -3,7 +3,7 @@
 
 #include "server/namespace/op/operation.h"
 #include "server/namespace/session/client_record.h"
-#include "server/namespace/session/owned.h"
+#include "server/namespace/session/ending.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/session/session_command.h"
 #include "server/namespace/state.h"
@@ -67,15 +67,8 @@ int
 session_command_end(struct namespace *namespace, struct session *session, enum change_cause cause,
                     struct applied *applied, uint64_t *count)
 {
-	int error = SYNOD_OK;
-
-	*count = 0;
-	if (session->has_owned)
-		error = owned_delete(namespace, session, cause, count);
-	if (error != SYNOD_OK)
-		return error;
 	applied->session_ended = session->id;
-	return session_end(namespace, session);
+	return ending_begin(namespace, session, cause, count);
 }
 
 int

@@ -208,6 +208,19 @@ statement_reset(struct namespace *namespace, enum statement statement)
 }
 
 void
+statements_reset(struct namespace *namespace)
+{
+	for (unsigned i = 0; i < STATEMENT_COUNT; i++)
+		sqlite3_reset(namespace->statements[i]);
+}
+
+void
+statement_omit_values(sqlite3_stmt *statement, bool omits)
+{
+	bind_u64(statement, 9, omits);
+}
+
+void
 bind_u64(sqlite3_stmt *statement, int index, uint64_t number)
 {
 	int code = sqlite3_bind_int64(statement, index, (sqlite3_int64)number);

@@ -14,6 +14,12 @@ enum statement {
 /*
  * Bind a parameter by position.  Binding fails only when memory runs out, which stops the server.
  */
+/* End every query that is in progress. */
+void statements_reset(struct namespace *namespace);
+/* Have a statement with NODE_COLUMNS return only the size of each large value.  Like every binding
+ * this stays, so all users of such a statement call it, or none. */
+void statement_omit_values(sqlite3_stmt *statement, bool omits);
+
 void bind_u64(sqlite3_stmt *statement, int index, uint64_t number);
 void bind_text(sqlite3_stmt *statement, int index, struct slice text);   /* borrowed until reset */
 void bind_bytes(sqlite3_stmt *statement, int index, struct slice bytes); /* borrowed until reset */

@@ -185,9 +185,10 @@ the_work_of_a_large_transaction_is_limited(void **state)
 {
 	static char large[DATA_SIZE_MAX + 1];
 	struct fixture *fixture = *state;
+	struct command level = level_command(2);
 	struct batch batch = {0};
 
-	raise_level(fixture);
+	assert_int_equal(apply(fixture, &level), SYNOD_OK);
 	memset(large, 'x', DATA_SIZE_MAX);
 	put(fixture, "/a", large);
 	put(fixture, "/b", large);
