@@ -144,6 +144,9 @@ fill_options(const struct config *config, struct member_options *options)
 		.site = config->site,
 		.http = config->http[0] && strcmp(config->http, "off") != 0 ? config->http : NULL,
 		.software = SOFTWARE,
+		.program_id = process_program_id(),
+		.skip_slots = config->skip_slots,
+		.skip_count = config->skip_count,
 		.zookeeper = zookeeper_options_of(config),
 		.super_digest =
 			config->zookeeper_super_digest[0] ? config->zookeeper_super_digest : NULL,

@@ -230,3 +230,13 @@ process_say(const char *text)
 	    write(STDERR_FILENO, text, strlen(text)) < 0)
 		return; /* nobody is left to tell */
 }
+
+uint64_t
+process_program_id(void)
+{
+	struct stat status;
+
+	if (stat("/proc/self/exe", &status) != 0)
+		return 1;
+	return ((uint64_t)status.st_mtime << 32) + (uint64_t)status.st_size;
+}

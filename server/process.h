@@ -4,6 +4,7 @@
 
 #include <signal.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 /*
  * To be called first.  Closed standard descriptors are occupied, or the journal
@@ -44,6 +45,9 @@ bool process_become_owner(const char *data);
  * be written to, as in a container, it goes into DATA.  Before there are threads.
  */
 void process_place_temporary_files(const char *data);
+
+/* Return a number other than 0 that changes with the size and time of the executable. */
+uint64_t process_program_id(void);
 
 /* Say TEXT on standard error, unless that would have to wait. */
 void process_say(const char *text);

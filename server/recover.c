@@ -99,6 +99,64 @@ say_what_is_there(const struct member_options *options, const struct recovery *r
 		tell(stdout, "This member cannot start normally: %s\n", recovery->refusal);
 }
 
+/* ---- commands that crash ---- */
+
+static void
+report_crashes(const struct member_options *options, const struct recovery *recovery)
+{
+	for (unsigned i = 0; i < recovery->crash_count; i++) {
+		const struct recovery_crash *crash = &recovery->crashes[i];
+
+		if (!recovery_skips(options, crash->slot))
+			tell(stdout,
+			     "A process died while applying slot %lu (%s).  If the recovery dies "
+			     "too, see --skip-slot in synodd(8).\n",
+			     (unsigned long)crash->slot, crash->command);
+	}
+}
+
+static void
+report_skipped(const struct member_options *options, const struct recovery *recovery)
+{
+	for (unsigned i = 0; i < recovery->crash_count; i++) {
+		const struct recovery_crash *crash = &recovery->crashes[i];
+
+		if (recovery_skips(options, crash->slot))
+			tell(stdout, "  - the command in slot %lu (%s), which may have been acknowledged %s\n",
+			     (unsigned long)crash->slot, crash->command,
+			     crash->was_applied ? "because THIS MEMBER HAS APPLIED IT BEFORE"
+			                        : "if any member ever applied it");
+	}
+}
+
+/* A mistyped number must not discard another write. */
+static bool
+may_skip(const struct recovery *recovery, uint64_t slot)
+{
+	for (unsigned i = 0; i < recovery->crash_count; i++)
+		if (recovery->crashes[i].slot == slot)
+			return true;
+	tell(stderr,
+	     "synodd: cannot skip slot %lu: this member has not crashed there, or has applied it "
+	     "since; nothing was changed\n", (unsigned long)slot);
+	return false;
+}
+
+/* A paused member could resume at any time, and serve the old ensemble beside the new one. */
+static bool
+are_others_stopped(const struct identity *identity, const struct recovery_others *others)
+{
+	for (unsigned i = 0; i < identity->member_count; i++) {
+		if (!others->answers[i])
+			continue;
+		tell(stderr,
+		     "synodd: cannot skip a slot while member %s is running: stop all members "
+		     "first; nothing was changed\n", identity->members[i].name);
+		return false;
+	}
+	return true;
+}
+
 /* ---- what would be lost ---- */
 
 /* What another member is known to have had, and this one lacks. */
@@ -119,7 +177,7 @@ say_known_loss(const struct recovery *recovery, unsigned i)
 }
 
 static void
-say_losses(const struct recovery *recovery)
+say_losses(const struct member_options *options, const struct recovery *recovery)
 {
 	time_t seconds = (time_t)(recovery->wall_ms / 1000);
 	char newest[64] = "its last known write";
@@ -128,6 +186,7 @@ say_losses(const struct recovery *recovery)
 	if (seconds > 0 && gmtime_r(&seconds, &parts))
 		strftime(newest, sizeof newest, "%Y-%m-%d %H:%M:%S UTC", &parts);
 	puts("\nWhat would be lost:");
+	report_skipped(options, recovery);
 	for (unsigned i = 0; i < recovery->identity.member_count; i++)
 		say_known_loss(recovery, i);
 	if (recovery->last < recovery->held.length)
@@ -173,6 +232,8 @@ look_for_majority(const struct member_options *options, const struct recovery *r
 		                   "majority; nothing was changed");
 	}
 	say_who_answers(&recovery->identity, &others);
+	if (options->skip_count > 0)
+		return are_others_stopped(&recovery->identity, &others) ? 0 : 1;
 	if (!others.are_majority)
 		return 0;
 	tell(stderr,
@@ -236,14 +297,18 @@ is_agreed(const struct config *config, const struct member_options *options,
 	bool is_alone = recovery->identity.member_count == 1;
 
 	say_what_is_there(options, recovery);
+	report_crashes(options, recovery);
 	*status = 1;
-	if (is_alone && !recovery->refusal[0]) {
+	for (unsigned i = 0; i < options->skip_count; i++)
+		if (!may_skip(recovery, options->skip_slots[i]))
+			return false;
+	if (is_alone && !recovery->refusal[0] && options->skip_count == 0) {
 		fputs("synodd: this is already an ensemble of one: start it as usual, without "
 		      "--recover\n",
 		      stderr);
 		return false;
 	}
-	say_losses(recovery);
+	say_losses(options, recovery);
 	if (config->is_dry_run) {
 		*status = 0;
 		return false;

@@ -17,6 +17,7 @@ enum readiness_state {
 	READINESS_DATABASE_HUNG,
 	READINESS_BEHIND,
 	READINESS_REFUSED,
+	READINESS_CRASH_LOOP, /* server/executor/crash_loop.h */
 	READINESS_EMPTY, /* there is no member yet: server/rejoin.h */
 };
 
@@ -47,6 +48,8 @@ readiness_text(enum readiness_state state)
 	case READINESS_DATABASE_HUNG: return "the member's database does not respond";
 	case READINESS_BEHIND: return "the member does not keep up with the leader's writes";
 	case READINESS_REFUSED: return "the member is new, and a member in its peers refuses it";
+	case READINESS_CRASH_LOOP:
+		return "the member has paused after a crash loop: `synod status` names the command";
 	case READINESS_EMPTY:
 		return "the data directory is empty, and the member is waiting to join or found an "
 		       "ensemble: its log says why";

@@ -38,6 +38,7 @@ config_init(struct config *config)
 #define JOIN          996
 #define TOKEN         995
 #define PREPARE       994
+#define SKIP_SLOT 993
 
 /* Abbreviations that earlier releases accepted, and that later settings made ambiguous. */
 static const struct option abbreviations[] = {
@@ -53,8 +54,8 @@ static const struct option abbreviations[] = {
 #define ABBREVIATION_COUNT (sizeof abbreviations / sizeof abbreviations[0])
 
 struct command_line {
-	/* The settings, the abbreviations, eleven other options, and the end. */
-	struct option options[SETTING_COUNT + ABBREVIATION_COUNT + 12];
+	/* The settings, the abbreviations, twelve other options, and the end. */
+	struct option options[SETTING_COUNT + ABBREVIATION_COUNT + 13];
 	char names[SETTING_COUNT][32];
 };
 
@@ -79,6 +80,7 @@ command_line_init(struct command_line *line)
 	line->options[count++] = (struct option){"restore", required_argument, NULL, RESTORE};
 	line->options[count++] = (struct option){"recover", no_argument, NULL, RECOVER};
 	line->options[count++] = (struct option){"yes", no_argument, NULL, YES};
+	line->options[count++] = (struct option){"skip-slot", required_argument, NULL, SKIP_SLOT};
 	line->options[count++] = (struct option){"join", required_argument, NULL, JOIN};
 	line->options[count++] = (struct option){"token", required_argument, NULL, TOKEN};
 	line->options[count++] = (struct option){"prepare", no_argument, NULL, PREPARE};
@@ -128,6 +130,24 @@ has_eaten_an_option(char **argv)
 	return optarg != NULL && optarg == argv[optind - 1] && strncmp(optarg, "--", 2) == 0;
 }
 
+static bool
+add_skip_slot(struct config *config, const char *text, char *why)
+{
+	uint64_t slot = text[strspn(text, "0123456789")] == '\0' ? strtoull(text, NULL, 10) : 0;
+
+	if (slot == 0 || slot == UINT64_MAX) {
+		snprintf(why, CONFIG_WHY_SIZE, "--skip-slot: \"%.100s\" is not a slot number", text);
+	} else if (!config->recovers) {
+		snprintf(why, CONFIG_WHY_SIZE, "--skip-slot can only be used with --recover");
+	} else if (config->skip_count == CRASH_SLOTS_MAX) {
+		snprintf(why, CONFIG_WHY_SIZE, "--skip-slot can be given at most %d times", CRASH_SLOTS_MAX);
+	} else {
+		config->skip_slots[config->skip_count++] = slot;
+		return true;
+	}
+	return false;
+}
+
 /* One walk over the command line: either for what is done first (the file, -n, -d, --help), or
  * for the settings, which come after the file's. */
 static int
@@ -166,6 +186,10 @@ walk(struct config *config, int argc, char **argv, bool is_for_settings, const c
 		case RESTORE: config->restore = optarg; break;
 		case RECOVER: config->recovers = true; break;
 		case YES: config->is_confirmed = true; break;
+		case SKIP_SLOT:
+			if (is_for_settings && !add_skip_slot(config, optarg, why))
+				return SYNOD_BAD_ARGUMENT;
+			break;
 		case JOIN: config->join = optarg; break;
 		case TOKEN: config->token = optarg; break;
 		case PREPARE: config->prepares = true; break;
@@ -524,7 +548,7 @@ config_print_help(FILE *out)
 	      "\n"
 	      "usage: synodd [-f FILE] [-n] [-d] [--restore FILE] [--prepare] [--SETTING VALUE "
 	      "...]\n"
-	      "       synodd --recover [-n] [--yes] [-f FILE] [--data DIR]\n"
+	      "       synodd --recover [-n] [--yes] [--skip-slot SLOT] [-f FILE] [--data DIR]\n"
 	      "       synodd --join HOST:PORT,... --token TOKEN --name NAME [--SETTING VALUE ...]\n"
 	      "\n"
 	      "  -f, --config FILE   read settings from FILE; the command line overrides them\n"
@@ -534,6 +558,7 @@ config_print_help(FILE *out)
 	      "member)\n"
 	      "  --recover           after the permanent loss of a majority, turn DIR into a new\n"
 	      "                      one-member ensemble; -n only reports, --yes skips the prompt\n"
+	      "  --skip-slot SLOT    with --recover, discard a command that crashes every member\n"
 	      "  --join HOST:PORT,...  join an existing ensemble, given its client addresses\n"
 	      "  --token TOKEN       the join token that `synod member add` printed\n"
 	      "  --prepare           create the data directory, also with --restore or --join,\n"

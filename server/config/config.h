@@ -14,6 +14,7 @@
 #include "server/base/ip_network.h"
 #include "server/base/log.h"
 #include "server/paxos/paxos.h"
+#include "server/storage/crash_record.h"
 #include "server/storage/identity.h"
 #include "shared/protocol/access.h"
 
@@ -48,6 +49,9 @@ struct config {
 	const char *token;   /* --token: of the invitation to it, or NULL */
 	bool prepares;       /* --prepare: exit once the data directory exists */
 	bool is_foreground;  /* -d: the log goes to standard error, whatever log_file says */
+
+	uint64_t skip_slots[CRASH_SLOTS_MAX]; /* --skip-slot */
+	unsigned skip_count;
 
 	char directory[CONFIG_PATH_MAX + 1];    /* of the file that is being read; "": none is */
 	char data_in_file[CONFIG_PATH_MAX + 1]; /* data, before the command line overrides it */

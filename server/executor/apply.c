@@ -183,19 +183,31 @@ is_current(const struct executor *executor, const struct apply_item *item)
 	return !executor->has_failed && item->generation == executor->generation;
 }
 
+static void
+take_row(struct executor *executor, struct apply_item *item, uint32_t index)
+{
+	struct apply_row *row = &item->rows[index];
+	uint64_t slot = item->first + index;
+
+	atomic_fetch_sub(&executor->fed_bytes, row->entry->size);
+	if (is_current(executor, item))
+		ordered_before_apply(executor, row->entry);
+	if (!is_current(executor, item) || crash_loop_pauses(executor, slot, row->entry)) {
+		skip_row(executor, row);
+		return;
+	}
+	crash_record_set_running(&executor->crash_loop.record, slot);
+	apply_row(executor, slot, row);
+	crash_loop_note_progress(executor);
+}
+
 void
 apply_batch(struct executor *executor, struct apply_item *item)
 {
 	executor->promised = item->promised;
 	stall_begin(&executor->meter);
 	for (uint32_t i = 0; i < item->count; i++) {
-		atomic_fetch_sub(&executor->fed_bytes, item->rows[i].entry->size);
-		if (is_current(executor, item))
-			ordered_before_apply(executor, item->rows[i].entry);
-		if (is_current(executor, item))
-			apply_row(executor, item->first + i, &item->rows[i]);
-		else
-			skip_row(executor, &item->rows[i]);
+		take_row(executor, item, i);
 		stall_end(&executor->meter, STALL_COMMAND);
 	}
 	free(item);

@@ -36,6 +36,7 @@ on_tick(struct executor *executor)
 	}
 	if (executor->is_down && clock_now_ms(executor->options.clock) >= executor->reopen_ms)
 		recover_reopen(executor);
+	crash_loop_tick(executor);
 	commit_reclaim_space(executor);
 	held_history_tick(executor);
 	recover_scrub(executor);
@@ -150,6 +151,7 @@ executor_new(const struct executor_options *options)
 	apply_publish_access_mode(executor);
 	executor->lease_guard = lease_guard_new();
 	apply_update_lease_guard(executor, 0, 0);
+	crash_loop_open(executor);
 	return executor;
 }
 
@@ -340,6 +342,7 @@ executor_free(struct executor *executor)
 	actor_free(executor->actor);
 	flusher_flush(&executor->flusher);
 	recover_close_database(executor);
+	crash_record_close(&executor->crash_loop.record);
 	held_chunks_free(executor->held.detached);
 	ordered_fini(&executor->ordered);
 	watches_free(executor->watches);

@@ -10,6 +10,7 @@
 
 #include <stdatomic.h>
 
+#include "server/executor/crash_loop.h"
 #include "server/namespace/namespace.h"
 #include "server/namespace/session/resume.h"
 #include "server/network/pending.h"
@@ -163,6 +164,9 @@ struct executor_options {
 	size_t watch_output_max;     /* default WATCH_OUTPUT_MAX */
 	uint64_t scrub_interval_ms;  /* default SCRUB_INTERVAL_MS */
 	uint64_t log_pages;          /* see copying.h */
+	struct crash_loop_options crash_loop;
+	struct disk *disk; /* with DIRECTORY, for the crash record */
+	const char *directory;
 };
 
 struct executor *executor_new(const struct executor_options *options);
@@ -205,6 +209,8 @@ void executor_install(struct executor *executor, const struct snapshot_facts *fa
 uint64_t executor_checkpointed(const struct executor *executor);
 /* Any thread: return true if the database is corrupt, but in use until a snapshot arrives. */
 bool executor_is_corrupt(const struct executor *executor);
+/* Any thread: the slot before which a crash loop has paused the executor, or 0. */
+uint64_t executor_paused_slot(const struct executor *executor);
 /* While the journal is damaged, the change history does not rely on it. */
 void executor_set_journal_damaged(struct executor *executor, bool is_damaged);
 /* Make executor_checkpointed() reach the applied slot soon, or the start of the held history.

@@ -54,6 +54,7 @@ struct executor {
 	struct admissions admissions;
 	uint64_t logins_checked; /* the applied slot at the last check of the logins */
 	struct lease_guard *lease_guard;
+	struct crash_loop crash_loop;
 
 	/* Reading. */
 	struct pending *waiting, **waiting_end; /* for their slot, in order of arrival */

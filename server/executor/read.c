@@ -1,4 +1,6 @@
 /* Serves reads once their slot is applied, with fair queuing and backpressure. */
+#include <stdio.h>
+
 #include "server/executor/internal.h"
 #include "server/executor/login_lookup.h"
 #include "server/executor/status.h"
@@ -121,6 +123,17 @@ attach(struct executor *executor, struct pending *pending, int *error)
 	                        error, &executor->result);
 }
 
+static void
+read_status(struct executor *executor, struct pending *pending)
+{
+	struct status_half *half = (struct status_half *)pending->body;
+
+	if (executor_paused_slot(executor) != 0)
+		snprintf(half->problem, sizeof half->problem, "%s", executor->crash_loop.problem);
+	status_encode(&executor->result, half, executor->namespace, pending_user(pending),
+	              database_bytes(executor->database), watches_count(executor->watches));
+}
+
 static int
 read_one(struct executor *executor, struct pending *pending, int *error, uint64_t *revision)
 {
@@ -140,11 +153,7 @@ read_one(struct executor *executor, struct pending *pending, int *error, uint64_
 		return SYNOD_OK;
 	}
 	switch (pending->op) {
-	case OP_STATUS:
-		status_encode(&executor->result, (const struct status_half *)pending->body,
-		              namespace, pending_user(pending), database_bytes(executor->database),
-		              watches_count(executor->watches));
-		return SYNOD_OK;
+	case OP_STATUS: read_status(executor, pending); return SYNOD_OK;
 	case OP_MEMBERS:
 		return members_encode(&executor->result, (const struct status_half *)pending->body,
 		                      namespace);

@@ -201,6 +201,7 @@ recover_reopen(struct executor *executor)
 	commit_open_checkpointer(executor);
 	executor->is_down = false;
 	executor->reported = namespace_applied(executor->namespace);
+	crash_loop_note_progress(executor);
 	apply_check_logins(executor);
 	apply_publish_access_mode(executor);
 	lease_guard_invalidate(executor->lease_guard);

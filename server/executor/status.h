@@ -19,7 +19,7 @@ struct status_half {
 	char name[MEMBER_NAME_MAX + 1];
 	char leader[MEMBER_NAME_MAX + 1];
 	char site[MEMBER_NAME_MAX + 1];
-	char problem[128];
+	char problem[256];
 	char level_blockers[MEMBERS_MAX * (MEMBER_NAME_MAX + sizeof ", is too old ")];
 	char software[64];
 	char outside[MEMBER_ADDRESS_MAX + 1]; /* empty: reached from its own machine only */

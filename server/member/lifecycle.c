@@ -243,6 +243,11 @@ start_actors(struct member *member, struct opened *opened)
 		.commit_interval_ms = COMMIT_INTERVAL_MS,
 		.scrub_interval_ms = options->scrub_interval_ms,
 		.log_pages = log_pages(options),
+		.crash_loop.program_id = options->program_id,
+		.crash_loop.retry_ms = options->crash_retry_ms,
+		.crash_loop.never_retries = options->skip_count > 0,
+		.disk = options->disk,
+		.directory = options->data,
 	};
 
 	member->recorder = recorder_new(&recorder);

@@ -128,6 +128,12 @@ struct member_options {
 	/* The digest identity that bypasses node ACLs, as "NAME:HASH"; may be NULL. */
 	const char *super_digest;
 
+	/* Identifies the binary for crash loop protection (executor/crash_loop.h); 0 disables that. */
+	uint64_t program_id;
+	/* The slots that a recovery skips.  A running member pauses before them instead. */
+	const uint64_t *skip_slots;
+	unsigned skip_count;
+
 	/* Zero selects the default. */
 	unsigned heartbeat_ms;
 	unsigned election_timeout_min_ms;
@@ -147,6 +153,7 @@ struct member_options {
 	unsigned defer_ms;      /* default PAXOS_DEFER_MS */
 	unsigned in_flight_max; /* a power of two */
 	unsigned placement_slack;
+	unsigned crash_retry_ms;
 	unsigned level_limit; /* propose no higher feature level, as an earlier release */
 	size_t watch_output_max;
 	unsigned keepalives_max;    /* that are not yet answered */

@@ -203,10 +203,14 @@ is_far_behind(const struct member *member)
 static uint64_t
 least_slot(const struct member *member)
 {
+	uint64_t paused_slot = executor_paused_slot(member->executor);
+
 	if (member->view.snapshot_wanted != 0)
 		return member->view.snapshot_wanted;
 	if (snapshots_lacks_slots(member))
 		return last_missing(member);
+	if (paused_slot != 0)
+		return paused_slot;
 	if (executor_is_corrupt(member->executor))
 		return member->view.base; /* from there on the journal has the rest */
 	return member->applied + (member->view.chosen - member->applied) / 2;
@@ -257,6 +261,8 @@ reason(const struct member *member)
 		return "the journal starts at a later slot";
 	if (snapshots_lacks_slots(member))
 		return "the journal is corrupt after that slot";
+	if (executor_paused_slot(member->executor) != 0)
+		return "the next slot crashes this member";
 	if (executor_is_corrupt(member->executor))
 		return "is corrupt";
 	return member->view.snapshot_wanted != 0 ? "no member still has the following slots"
@@ -506,12 +512,13 @@ void
 snapshots_tick(struct member *member)
 {
 	struct snapshots *snapshots = member->snapshots;
-	bool is_wanted = snapshots_lacks_slots(member) || member->view.snapshot_wanted != 0 ||
+	bool cannot_apply = snapshots_lacks_slots(member) || executor_paused_slot(member->executor) != 0;
+	bool is_wanted = cannot_apply || member->view.snapshot_wanted != 0 ||
 	                 is_far_behind(member) || executor_is_corrupt(member->executor);
 	unsigned index;
 
 	copiers_tick(snapshots->copiers, member->now_ms);
-	if (snapshots_lacks_slots(member))
+	if (cannot_apply)
 		stand_back(member);
 	if (snapshots->is_fetching) {
 		fetcher_tick(snapshots->fetcher);

@@ -74,6 +74,8 @@ present_state(const struct member *member)
 
 	if (watchdog->database_silent_ms >= WATCHDOG_LIMIT_MS)
 		return READINESS_DATABASE_HUNG;
+	if (executor_paused_slot(member->executor) != 0 && !PLANTED(CRASH_LOOP_SERVES))
+		return READINESS_CRASH_LOOP;
 	if (watchdog->journal_silent_ms >= WATCHDOG_LIMIT_MS)
 		return READINESS_JOURNAL_HUNG;
 	if (bootstrap_refuser(member) != NULL)
@@ -90,6 +92,8 @@ present_state(const struct member *member)
 static void
 log_change(const struct member *member, enum readiness_state state, bool is_shedding)
 {
+	if (state == READINESS_CRASH_LOOP)
+		return; /* the executor has logged the details */
 	if (is_blocked(state))
 		log_warning("cannot make progress: %s; %s clients=%u applied=%lu",
 		            readiness_text(state),
@@ -121,7 +125,7 @@ watchdog_tick(struct member *member)
 
 	measure(member);
 	state = present_state(member);
-	watchdog->is_shedding = is_blocked(state) && changes_has_others(member, PART_VOTER) &&
+	watchdog->is_shedding = is_blocked(state) && (changes_has_others(member, PART_VOTER) || state == READINESS_CRASH_LOOP) &&
 	                        !PLANTED(BLOCKED_KEEPS_CLIENTS);
 	if (state != watchdog->state)
 		log_change(member, state, watchdog->is_shedding);
@@ -154,14 +158,19 @@ is_login_by_key(const struct request *request)
 }
 
 static bool
-is_served_while_shedding(enum readiness_state state, const struct request *request)
+is_served_while_shedding(const struct member *member, const struct request *request)
 {
+	enum readiness_state state = member->watchdog.state;
+
 	if (is_login_by_key(request))
 		return true;
 	if (state == READINESS_DATABASE_HUNG)
 		return false;
 	if (request->op == OP_STATUS || request->op == OP_MEMBERS)
 		return true;
+	/* If all members are affected, an operator must log in here to see the status. */
+	if (state == READINESS_CRASH_LOOP)
+		return request->op == OP_LOGIN && (member->view.leader == 0 || member->view.role == ROLE_LEADER);
 	/* The empty database of a refused founder is not an earlier state of the ensemble. */
 	return op_class(request->op) == OP_CLASS_READ &&
 	       request->consistency == CONSISTENCY_LOCAL && state != READINESS_REFUSED;
@@ -177,7 +186,7 @@ watchdog_intercept(struct member *member, struct pending *pending, const struct 
 		about_members_without_database(member, pending);
 		return true;
 	}
-	if (watchdog->is_shedding ? is_served_while_shedding(watchdog->state, request)
+	if (watchdog->is_shedding ? is_served_while_shedding(member, request)
 	                          : !is_hung || request->op != OP_STATUS)
 		return false;
 	pending_fail(member, pending, SYNOD_RETRY, readiness_text(watchdog->state));

@@ -6,7 +6,8 @@
  *   - the journal writer has finished nothing, not even its periodic tick; or
  *   - the executor has finished nothing, or the database has stayed closed; or
  *   - a slot that the leader reported as chosen has not been applied, whatever the cause;
- * or while it is a new founder that a listed member refuses (bootstrap.h).
+ * or while it is a new founder that a listed member refuses (bootstrap.h), or a crash loop has
+ * paused its executor (executor/crash_loop.h).
  *
  * Only time in which the strand runs counts: a gap between two checks counts as at most
  * WATCHDOG_STEP_MAX_MS.  A suspended process or an overloaded CPU is therefore not a hung disk.
@@ -15,7 +16,7 @@
  * On new connections it serves what helps to find another member or the cause, and local reads if
  * the database responds; every other request gets RETRY.  The only voter of an ensemble reports
  * that it is blocked but keeps its clients and their sessions, because no other member could serve
- * them.
+ * them.  After a crash loop, even the only voter sheds its clients, and local reads are refused.
  */
 #ifndef SERVER_MEMBER_WATCHDOG_H
 #define SERVER_MEMBER_WATCHDOG_H

@@ -59,6 +59,9 @@ struct disk_ops {
 	int (*reserve)(struct disk_file *file, uint64_t size);
 	int (*truncate)(struct disk_file *file, uint64_t size);
 	int (*sync)(struct disk_file *file); /* fdatasync */
+	/* Map the first SIZE bytes for writing, once, until the file is closed.  Returns NULL on
+	 * failure.  The operation itself may be NULL. */
+	void *(*map)(struct disk_file *file, size_t size);
 };
 
 /* Implementations embed these first. */

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -22,6 +23,8 @@
 struct real_file {
 	struct disk_file base;
 	int descriptor;
+	void *mapping; /* may be NULL */
+	size_t mapping_size;
 	char path[]; /* for messages */
 };
 
@@ -203,6 +206,7 @@ real_open(struct disk *disk, const char *path, unsigned flags, struct disk_file 
 	struct real_file *opened = check_malloc(sizeof *opened + path_size);
 	opened->base.ops = disk->ops;
 	opened->descriptor = descriptor;
+	opened->mapping = NULL;
 	memcpy(opened->path, path, path_size);
 	*file = &opened->base;
 	return SYNOD_OK;
@@ -213,6 +217,8 @@ real_close(struct disk_file *file)
 {
 	int error = SYNOD_OK;
 
+	if (real(file)->mapping != NULL)
+		munmap(real(file)->mapping, real(file)->mapping_size);
 	if (close(real(file)->descriptor) != 0)
 		error = failure("close", real(file)->path, errno);
 	free(file);
@@ -334,6 +340,16 @@ real_sync(struct disk_file *file)
 	return SYNOD_IO;
 }
 
+static void *
+real_map(struct disk_file *file, size_t size)
+{
+	void *mapping = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, real(file)->descriptor, 0);
+
+	real(file)->mapping = mapping != MAP_FAILED ? mapping : NULL;
+	real(file)->mapping_size = size;
+	return real(file)->mapping;
+}
+
 struct disk *
 disk_real(void)
 {
@@ -356,6 +372,7 @@ disk_real(void)
 		.reserve = real_reserve,
 		.truncate = real_truncate,
 		.sync = real_sync,
+		.map = real_map,
 	};
 	static struct disk disk = {.ops = &ops};
 

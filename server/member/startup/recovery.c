@@ -6,10 +6,9 @@
 #include <string.h>
 
 #include "server/member/pledges.h"
-#include "server/member/startup/replay.h"
+#include "server/member/startup/recovery_replay.h"
 #include "server/member/startup/startup.h"
 #include "server/member/state.h"
-#include "server/storage/backup/salvage.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
@@ -19,9 +18,6 @@
 #define SAVING       SAVED ".part"
 #define NAME_SIZE    256
 #define PATH_SIZE    (4096 + 2 * NAME_SIZE)
-
-#define READ_ENTRIES 1024
-#define READ_BYTES   (4u << 20)
 
 static const char *
 path_in(const struct member_options *options, const char *name, char *path)
@@ -58,7 +54,7 @@ is_member_file(const char *name)
 {
 	static const char *const starts[] = {"namespace.db", "promise.",  "pledges",
 	                                     "snapshot.",    "snapshot-", "restore-vote"};
-	static const char *const names[] = {"journal", "joining", "ballast", "access.key", SAVING};
+	static const char *const names[] = {"journal", "joining", "ballast", "access.key", SAVING, CRASH_RECORD_NAME};
 
 	for (size_t i = 0; i < sizeof starts / sizeof starts[0]; i++)
 		if (begins_with(name, starts[i]))
@@ -224,6 +220,7 @@ recovery_look(const struct member_options *options, struct recovery *recovery, c
 	recovery->applied = namespace_applied(opened.namespace);
 	recovery->last = last_slot(&opened);
 	recovery->wall_ms = newest_ms(&opened.recovered);
+	recovery_find_crashes(options, &opened, recovery);
 	memcpy(recovery->known, pledges_of(member, 0), sizeof recovery->known);
 	close_member(member, &opened, NULL);
 	if (recovery->last > 0)
@@ -248,48 +245,13 @@ recovery_compare(const struct durable_state *a, const struct durable_state *b)
 
 /* ---- saving ---- */
 
-struct adding {
-	struct journal *journal;
-	uint64_t last;
-	struct buffer result;
-};
-
-static int
-add_entries(void *context, struct namespace *namespace, bool *is_done)
-{
-	struct adding *adding = context;
-	uint64_t next = namespace_applied(namespace) + 1;
-	struct entry *entries[READ_ENTRIES];
-	struct applied applied;
-	uint32_t count;
-
-	*is_done = next > adding->last;
-	if (*is_done)
-		return SYNOD_OK;
-	int error = journal_read(adding->journal, next, READ_ENTRIES, READ_BYTES, entries, &count);
-	if (error)
-		return error;
-	for (uint32_t i = 0; i < count; i++) {
-		buffer_clear(&adding->result);
-		if (!error)
-			error = replay_entry(namespace, next + i, entries[i], &applied,
-			                     &adding->result);
-		entry_release(entries[i]);
-	}
-	return count > 0 ? error : SYNOD_CORRUPT;
-}
-
 static int
 save_opened(struct member *member, struct opened *opened, char *why)
 {
 	const struct member_options *options = &member->options;
-	struct adding adding = {.journal = opened->journal, .last = last_slot(opened)};
-	struct backup_facts facts;
 	char path[PATH_SIZE], saved[PATH_SIZE];
 
-	int error = salvage(options->disk, opened->database, options->vfs,
-	                    path_in(options, SAVING, path), add_entries, &adding, &facts, why);
-	buffer_fini(&adding.result);
+	int error = recovery_replay(options, opened, last_slot(opened), path_in(options, SAVING, path), why);
 	if (error) {
 		options->disk->ops->remove(options->disk, path); /* the disk may be full of it */
 		return error;

@@ -24,6 +24,7 @@
 #ifndef SERVER_MEMBER_RECOVERY_H
 #define SERVER_MEMBER_RECOVERY_H
 
+#include "server/executor/crash_loop.h"
 #include "server/member/member.h"
 #include "server/paxos/durable.h"
 
@@ -42,7 +43,17 @@ struct recovery {
 	struct durable_state known[MEMBERS_MAX];
 	/* A start would be refused, and why; "": it would not. */
 	char refusal[MEMBER_WHY_SIZE];
+	/* The slots after APPLIED at which a process has died.  Only these may be skipped. */
+	unsigned crash_count;
+	struct recovery_crash {
+		uint64_t slot;
+		bool was_applied; /* by an earlier process */
+		char command[CRASH_COMMAND_SIZE];
+	} crashes[CRASH_SLOTS_MAX];
 };
+
+/* Return true if SLOT is among options->skip_slots. */
+bool recovery_skips(const struct member_options *options, uint64_t slot);
 
 /*
  * Look at options->data, which no member may be using.  It is opened as for a start, which
