@@ -770,7 +770,8 @@ struct synod_read_options {
 	/* get, stat, and list with with_stat, outside transactions: not 0 sets each node's owner.
 	 */
 	uint64_t with_owner;
-	uint64_t reserved[3];
+	uint64_t from_ordinal; /* log: skip the changes of revision FROM with a lower ordinal */
+	uint64_t reserved[2];
 };
 
 /* Read a node's data and stat.  Errors include SYNOD_NOT_FOUND and SYNOD_BAD_PATH. */
@@ -786,8 +787,8 @@ SYNOD_API int synod_list(struct synod *synod, const char *path,
 
 /*
  * Read the changes of a node or subtree, oldest first.  Returns SYNOD_COMPACTED if FROM is no
- * longer kept.  If a limit ends the result inside a revision (`more`), discard that revision's
- * changes and continue from it.
+ * longer kept.  A limit can end the result inside a revision.  If `more` is set, continue with the
+ * last change's revision as FROM and its ordinal plus 1 as FROM_ORDINAL.
  *
  * A user without the admin permission on PATH sees changes only from the last change of their
  * permissions there.  If that withholds any, the result's `message` says so, also with SYNOD_OK.
