@@ -122,7 +122,9 @@ report_skipped(const struct member_options *options, const struct recovery *reco
 		const struct recovery_crash *crash = &recovery->crashes[i];
 
 		if (recovery_skips(options, crash->slot))
-			tell(stdout, "  - the command in slot %lu (%s), which may have been acknowledged %s\n",
+			tell(stdout,
+			     "  - the command in slot %lu (%s), which may have been acknowledged "
+			     "%s\n",
 			     (unsigned long)crash->slot, crash->command,
 			     crash->was_applied ? "because THIS MEMBER HAS APPLIED IT BEFORE"
 			                        : "if any member ever applied it");
@@ -138,7 +140,8 @@ may_skip(const struct recovery *recovery, uint64_t slot)
 			return true;
 	tell(stderr,
 	     "synodd: cannot skip slot %lu: this member has not crashed there, or has applied it "
-	     "since; nothing was changed\n", (unsigned long)slot);
+	     "since; nothing was changed\n",
+	     (unsigned long)slot);
 	return false;
 }
 
@@ -151,7 +154,8 @@ are_others_stopped(const struct identity *identity, const struct recovery_others
 			continue;
 		tell(stderr,
 		     "synodd: cannot skip a slot while member %s is running: stop all members "
-		     "first; nothing was changed\n", identity->members[i].name);
+		     "first; nothing was changed\n",
+		     identity->members[i].name);
 		return false;
 	}
 	return true;

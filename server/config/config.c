@@ -38,7 +38,7 @@ config_init(struct config *config)
 #define JOIN          996
 #define TOKEN         995
 #define PREPARE       994
-#define SKIP_SLOT 993
+#define SKIP_SLOT     993
 
 /* Abbreviations that earlier releases accepted, and that later settings made ambiguous. */
 static const struct option abbreviations[] = {
@@ -136,11 +136,13 @@ add_skip_slot(struct config *config, const char *text, char *why)
 	uint64_t slot = text[strspn(text, "0123456789")] == '\0' ? strtoull(text, NULL, 10) : 0;
 
 	if (slot == 0 || slot == UINT64_MAX) {
-		snprintf(why, CONFIG_WHY_SIZE, "--skip-slot: \"%.100s\" is not a slot number", text);
+		snprintf(why, CONFIG_WHY_SIZE, "--skip-slot: \"%.100s\" is not a slot number",
+		         text);
 	} else if (!config->recovers) {
 		snprintf(why, CONFIG_WHY_SIZE, "--skip-slot can only be used with --recover");
 	} else if (config->skip_count == CRASH_SLOTS_MAX) {
-		snprintf(why, CONFIG_WHY_SIZE, "--skip-slot can be given at most %d times", CRASH_SLOTS_MAX);
+		snprintf(why, CONFIG_WHY_SIZE, "--skip-slot can be given at most %d times",
+		         CRASH_SLOTS_MAX);
 	} else {
 		config->skip_slots[config->skip_count++] = slot;
 		return true;

@@ -128,7 +128,8 @@ struct member_options {
 	/* The digest identity that bypasses node ACLs, as "NAME:HASH"; may be NULL. */
 	const char *super_digest;
 
-	/* Identifies the binary for crash loop protection (executor/crash_loop.h); 0 disables that. */
+	/* Identifies the binary for crash loop protection (executor/crash_loop.h); 0 disables that.
+	 */
 	uint64_t program_id;
 	/* The slots that a recovery skips.  A running member pauses before them instead. */
 	const uint64_t *skip_slots;

@@ -512,7 +512,8 @@ void
 snapshots_tick(struct member *member)
 {
 	struct snapshots *snapshots = member->snapshots;
-	bool cannot_apply = snapshots_lacks_slots(member) || executor_paused_slot(member->executor) != 0;
+	bool cannot_apply =
+		snapshots_lacks_slots(member) || executor_paused_slot(member->executor) != 0;
 	bool is_wanted = cannot_apply || member->view.snapshot_wanted != 0 ||
 	                 is_far_behind(member) || executor_is_corrupt(member->executor);
 	unsigned index;

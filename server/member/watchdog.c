@@ -125,8 +125,10 @@ watchdog_tick(struct member *member)
 
 	measure(member);
 	state = present_state(member);
-	watchdog->is_shedding = is_blocked(state) && (changes_has_others(member, PART_VOTER) || state == READINESS_CRASH_LOOP) &&
-	                        !PLANTED(BLOCKED_KEEPS_CLIENTS);
+	watchdog->is_shedding =
+		is_blocked(state) &&
+		(changes_has_others(member, PART_VOTER) || state == READINESS_CRASH_LOOP) &&
+		!PLANTED(BLOCKED_KEEPS_CLIENTS);
 	if (state != watchdog->state)
 		log_change(member, state, watchdog->is_shedding);
 	watchdog->state = state;
@@ -170,7 +172,8 @@ is_served_while_shedding(const struct member *member, const struct request *requ
 		return true;
 	/* If all members are affected, an operator must log in here to see the status. */
 	if (state == READINESS_CRASH_LOOP)
-		return request->op == OP_LOGIN && (member->view.leader == 0 || member->view.role == ROLE_LEADER);
+		return request->op == OP_LOGIN &&
+		       (member->view.leader == 0 || member->view.role == ROLE_LEADER);
 	/* The empty database of a refused founder is not an earlier state of the ensemble. */
 	return op_class(request->op) == OP_CLASS_READ &&
 	       request->consistency == CONSISTENCY_LOCAL && state != READINESS_REFUSED;

@@ -343,7 +343,8 @@ real_sync(struct disk_file *file)
 static void *
 real_map(struct disk_file *file, size_t size)
 {
-	void *mapping = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, real(file)->descriptor, 0);
+	void *mapping =
+		mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, real(file)->descriptor, 0);
 
 	real(file)->mapping = mapping != MAP_FAILED ? mapping : NULL;
 	real(file)->mapping_size = size;

@@ -72,6 +72,28 @@ diagnosis_fini(struct diagnosis *diagnosis)
 
 /* ---- the ensemble ---- */
 
+#define NEXT_CRASH_LOOP                                                                            \
+	"wait for a snapshot from another member; if none has applied the slot, see CRASH LOOPS "  \
+	"in synodd(8)"
+
+static bool
+is_in_crash_loop(const struct synod_member_status *member)
+{
+	static const char prefix[] = "crash loop at slot ";
+
+	return !member->error && member->problem != NULL &&
+	       strncmp(member->problem, prefix, sizeof prefix - 1) == 0;
+}
+
+static bool
+has_crash_loop(const struct synod_status *status)
+{
+	for (size_t i = 0; i < status->member_count; i++)
+		if (is_in_crash_loop(&status->members[i]))
+			return true;
+	return false;
+}
+
 static void
 judge_quorum(struct diagnosis *diagnosis, const struct verdict *verdict, int refusal)
 {
@@ -192,7 +214,11 @@ void
 diagnose_ensemble(struct diagnosis *diagnosis, const struct synod_status *status,
                   const struct verdict *verdict)
 {
-	judge_quorum(diagnosis, verdict, verdict_refusal(status));
+	if (has_crash_loop(status) && (!verdict->has_quorum || !verdict->leader))
+		add(diagnosis, "ensemble", "quorum", NEXT_CRASH_LOOP,
+		    "too few voters are active: a command crashes the members that apply it");
+	else
+		judge_quorum(diagnosis, verdict, verdict_refusal(status));
 	if (verdict->foreign > 0)
 		add(diagnosis, "ensemble", "identity",
 		    "stop the members of the other ensemble, or remove their addresses from the "
@@ -243,6 +269,8 @@ judge_health(struct diagnosis *diagnosis, const struct synod_member_status *memb
 	if (verdict_is_foreign(verdict, member) && verdict_is_idle(verdict, member, why))
 		add(diagnosis, member->name, "health",
 		    "stop this member, or remove its address from the endpoints", "%s", why);
+	else if (is_in_crash_loop(member))
+		add(diagnosis, member->name, "health", NEXT_CRASH_LOOP, "%s", member->problem);
 	else if (action_for_dns(member->problem) != NULL)
 		add(diagnosis, member->name, "roles", action_for_dns(member->problem), "%.*s",
 		    (int)strcspn(member->problem, ";"), member->problem);

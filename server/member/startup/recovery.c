@@ -12,12 +12,12 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
-#define ASIDE        RECOVERY_ASIDE
-#define MOVING       ASIDE ".part"
-#define SAVED        RECOVERY_SAVED
-#define SAVING       SAVED ".part"
-#define NAME_SIZE    256
-#define PATH_SIZE    (4096 + 2 * NAME_SIZE)
+#define ASIDE     RECOVERY_ASIDE
+#define MOVING    ASIDE ".part"
+#define SAVED     RECOVERY_SAVED
+#define SAVING    SAVED ".part"
+#define NAME_SIZE 256
+#define PATH_SIZE (4096 + 2 * NAME_SIZE)
 
 static const char *
 path_in(const struct member_options *options, const char *name, char *path)
@@ -54,7 +54,8 @@ is_member_file(const char *name)
 {
 	static const char *const starts[] = {"namespace.db", "promise.",  "pledges",
 	                                     "snapshot.",    "snapshot-", "restore-vote"};
-	static const char *const names[] = {"journal", "joining", "ballast", "access.key", SAVING, CRASH_RECORD_NAME};
+	static const char *const names[] = {"journal",    "joining", "ballast",
+	                                    "access.key", SAVING,    CRASH_RECORD_NAME};
 
 	for (size_t i = 0; i < sizeof starts / sizeof starts[0]; i++)
 		if (begins_with(name, starts[i]))
@@ -251,7 +252,8 @@ save_opened(struct member *member, struct opened *opened, char *why)
 	const struct member_options *options = &member->options;
 	char path[PATH_SIZE], saved[PATH_SIZE];
 
-	int error = recovery_replay(options, opened, last_slot(opened), path_in(options, SAVING, path), why);
+	int error = recovery_replay(options, opened, last_slot(opened),
+	                            path_in(options, SAVING, path), why);
 	if (error) {
 		options->disk->ops->remove(options->disk, path); /* the disk may be full of it */
 		return error;

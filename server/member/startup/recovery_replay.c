@@ -51,7 +51,8 @@ recovery_find_crashes(const struct member_options *options, struct opened *opene
 		uint32_t count;
 
 		if (slot <= recovery->applied || slot > recovery->last ||
-		    journal_read(opened->journal, slot, 1, READ_BYTES, &entry, &count) != SYNOD_OK ||
+		    journal_read(opened->journal, slot, 1, READ_BYTES, &entry, &count) !=
+		            SYNOD_OK ||
 		    count == 0)
 			continue;
 		crash->slot = slot;
