@@ -94,6 +94,7 @@ struct exchange {
 	 * received the snapshot, which is as of `snapshot_revision`, or with an error. */
 	void (*resume)(struct exchange *exchange, int error, const char *why);
 	uint64_t snapshot_revision;
+	uint64_t resume_ordinal; /* the changes of the next revision below this have been sent */
 	/* Of a conditional write: the node was looked up first, and was last modified at this
 	 * revision (0: it does not exist). */
 	bool is_looked_up;
