@@ -684,6 +684,26 @@ fill_zookeeper_options(const struct host *host, struct member_zookeeper_options 
 	options->timeout_min_ms = SESSION_TIMEOUT_MIN_MS;
 }
 
+/* No outcome may depend on these settings.  Every third member keeps those of the seed. */
+static void
+vary_local_settings(const struct host *host, struct namespace_options *options)
+{
+	switch ((host->index + host->world->options.varied) % 3) {
+	case 1:
+		options->cache_nodes = options->cache_nodes < 1024 ? 1024 : 1;
+		options->change_count_max *= 2;
+		options->write_buffer_bytes *= 4;
+		break;
+	case 2:
+		options->cache_bytes = 2048;
+		options->change_count_max += options->change_count_max / 2;
+		options->write_buffer_bytes = options->write_buffer_bytes > 0 ? 0 : 3000;
+		options->defer_nodes = options->write_buffer_bytes > 0 ? 1 : 0;
+		break;
+	default: break;
+	}
+}
+
 static void
 fill_options(struct host *host, struct member_options *options)
 {
@@ -758,6 +778,8 @@ fill_options(struct host *host, struct member_options *options)
 	options->namespace.defer_nodes = drawn->write_buffer_bytes ? 1 : 0;
 	options->namespace.page_bytes = drawn->page_bytes;
 	options->namespace.row_bytes = drawn->row_bytes ? drawn->row_bytes + host->index % 2 : 0;
+	if (drawn->varied > 0)
+		vary_local_settings(host, &options->namespace);
 }
 
 /* As far as it is known. */

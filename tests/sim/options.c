@@ -699,6 +699,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_slices(options, &slice_random);
 	draw_rows(options, &row_random);
 	draw_holding(options, &row_random);
+	options->varied = random_below(&row_random, 4);
 	draw_load(options, &load_random);
 	draw_listings(options, &listing_random);
 	draw_reads_and_checks(options, &check_random);

@@ -48,8 +48,10 @@ uint64_t
 check_holding_common_from(const struct world *world, struct host *const *hosts, unsigned count)
 {
 	uint64_t from = 0;
+	bool has_one_limit = world->options.varied == 0 || world->options.history_changes == 0;
 
-	if (world->statistics.histories_cut + world->statistics.histories_not_adopted == 0)
+	if (has_one_limit &&
+	    world->statistics.histories_cut + world->statistics.histories_not_adopted == 0)
 		return 0;
 	for (unsigned i = 0; i < count; i++) {
 		uint64_t own =
