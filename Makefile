@@ -227,9 +227,14 @@ $(call objects,$(SRC_namespace)): $(SCHEMA)
 $(call objects,$(SRC_namespace)): REAL_CPPFLAGS += -I$(B)/gen
 
 # What speaks other protocols is a client of its member: it has the library, whose own names are hidden.
-$(B)/synodd: $(B)/obj/server/main.o $(call archives,$(SERVER_LAYERS) gateway json) $(B)/obj/libsynod-server.o
+$(B)/synodd $(B)/synodd-crashing: $(B)/obj/server/main.o $(call archives,$(SERVER_LAYERS) gateway json) $(B)/obj/libsynod-server.o
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_server) $(LIBS_client) $(LIBS_shared)
+
+# For tests only: a server in which certain writes crash.
+$(B)/synodd-crashing: $(B)/obj/tests/crash/injected.o
+$(B)/synodd-crashing: private REAL_LDFLAGS += -Wl,--wrap=op_put
+system suite-build: $(B)/synodd-crashing
 
 # The same code as libsynod.a, in which the gateways also see client/local.h and the service records.
 SERVER_VISIBLE := !*.c handle_open_local handle_call lease_renew_call lease_grant_call record_* check_kind_* \
@@ -412,6 +417,7 @@ CHOSEN_TESTS = $(if $(ONLY),$(or $(filter $(ONLY),$(ALL_TESTS)),$(error no test 
 CHOSEN_BUILD = deps-test $(addprefix $(B)/,$(filter $(SUITE),$(CHOSEN_TESTS))) \
                $(if $(filter system/% tests/system/%,$(CHOSEN_TESTS)),programs) \
                $(if $(filter tests/system/%,$(CHOSEN_TESTS)),libraries examples $(B)/abi/interface.so) \
+               $(if $(filter tests/system/crash_loop%,$(CHOSEN_TESTS)),$(B)/synodd-crashing) \
                $(if $(filter tests/sim/%,$(CHOSEN_TESTS)),$(B)/synod-sim)
 
 .PHONY: check
@@ -706,6 +712,7 @@ help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)$$/\1\t\2/p' $(filter-out %.d,$(MAKEFILE_LIST)) | while IFS="$$(printf '\t')" read -r name text; do \
 		printf '  %-16s %s\n' "$$name" "$$text"; done
 
+-include tests/bench/commands.mk
 -include tests/sim/rules.mk
 -include tests/sim/exhaustive/exhaustive.mk
 -include $(shell find $(B) -type f -name '*.d' 2>/dev/null)

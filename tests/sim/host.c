@@ -757,6 +757,8 @@ fill_options(struct host *host, struct member_options *options)
 	options->late_renewals = drawn->expiry_grace_ms != 0 ? 1 : 0;
 	options->expiry_grace_ms = (unsigned)drawn->expiry_grace_ms;
 	options->placement_slack = 1;
+	options->program_id = drawn->crash_retry_ms != 0;
+	options->crash_retry_ms = (unsigned)drawn->crash_retry_ms;
 	options->level_limit = check_upgrade_level_limit(host->world);
 	if (drawn->client_sites)
 		options->site = moves_site_of(host);
