@@ -172,7 +172,7 @@ static void
 look_up(struct member *member, struct pending *pending, const struct request *request)
 {
 	pending_set_body(member, pending, request->body.bytes, request->body.size);
-	if (member->view.leader != 0)
+	if (member->view.leader != 0 && member->watchdog.state != READINESS_CRASH_LOOP)
 		reads_add(member, pending);
 	else
 		logins_look_here(member, pending);
