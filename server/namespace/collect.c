@@ -15,6 +15,8 @@
 #include "server/namespace/cache.h"
 #include "server/namespace/cut.h"
 #include "server/namespace/kv/lifecycle.h"
+#include "server/namespace/kv/store.h"
+#include "server/namespace/lifetime.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/revision.h"
@@ -56,10 +58,18 @@ linger_ms_of(const struct namespace *namespace, const struct node_stat *stat)
 	return stat->kind == NODE_CONTAINER && setting != 0 ? setting : CONTAINER_LINGER_MS;
 }
 
+static bool
+is_kept_by_content(const struct namespace *namespace, const struct node_stat *stat)
+{
+	return lifetime_is_automatic(namespace, stat) &&
+	       ((stat->has_data && !PLANTED(COLLECT_IGNORES_DATA)) ||
+	        (stat->acl != 0 && !PLANTED(COLLECT_IGNORES_ACL)));
+}
+
 static void
 set_linger(const struct namespace *namespace, struct node_stat *stat)
 {
-	if (stat->children > 0 || stat->sequence == 0)
+	if (stat->children > 0 || stat->sequence == 0 || is_kept_by_content(namespace, stat))
 		stat->expires_ms = 0;
 	else if (stat->expires_ms == 0)
 		stat->expires_ms = due_after(namespace->uptime_ms, linger_ms_of(namespace, stat));
@@ -80,13 +90,18 @@ node_set_due(struct namespace *namespace, struct node *node)
 {
 	struct node_stat *stat = &node->stat;
 
+	lifetime_end_lock_if_idle(namespace, stat);
 	switch (stat->kind) {
+	case NODE_PERSISTENT:
+		if (stat->mode == NODE_IMPLICIT)
+			set_linger(namespace, stat);
+		break;
 	case NODE_TTL: set_ttl(namespace, stat); break;
 	case NODE_CONTAINER:
 	case NODE_SERVICE: set_linger(namespace, stat); break;
 	case NODE_SUSPECT: break;
 	case NODE_LOCK:
-		if (stat->delay_ms == 0)
+		if (stat->delay_ms == 0 && (stat->children == 0 || namespace->level < 3))
 			set_linger(namespace, stat);
 		break;
 	default: return;
@@ -148,6 +163,31 @@ gather_due(struct namespace *namespace, struct buffer *paths, uint32_t *count)
 	return error;
 }
 
+/* NODE keeps DUE_MS only if it is to be collected. */
+static void
+reschedule(struct namespace *namespace, struct node *node, uint64_t due_ms)
+{
+	node_begin_change(namespace, node);
+	node->stat.expires_ms = due_ms;
+	node_set_due(namespace, node);
+	node_end_change(namespace, node);
+}
+
+/* An implicit parent has been idle for as long as its last automatic child, so it is due at once.
+ */
+static int
+delete_due(struct namespace *namespace, struct slice path, struct node *parent, struct node *node)
+{
+	bool ends_parent = lifetime_is_automatic(namespace, &node->stat) &&
+	                   parent->stat.kind == NODE_PERSISTENT &&
+	                   parent->stat.mode == NODE_IMPLICIT && parent->stat.children == 1;
+	int error = node_delete(namespace, parent, node);
+
+	if (error == SYNOD_OK && ends_parent)
+		reschedule(namespace, parent, namespace->uptime_ms);
+	return error == SYNOD_OK ? kv_on_deleted(namespace, path, false) : error;
+}
+
 /* A lock may be due for the end of a delay only: then it stays, and those who wait are granted.  A
  * suspect may be held by the brake. */
 static int
@@ -166,15 +206,20 @@ collect_one(struct namespace *namespace, struct brake *brake, struct slice path,
 	if (error != SYNOD_OK)
 		return error;
 	CHECK(goes_by_itself(&node->stat));
-	if (node->stat.kind == NODE_LOCK && node->stat.delay_ms != 0)
+	if (node->stat.kind == NODE_LOCK && (node->stat.delay_ms != 0 || node->stat.children > 0))
 		return lock_on_due(namespace, node);
+	if (is_kept_by_content(namespace, &node->stat)) { /* scheduled below feature level 3 */
+		reschedule(namespace, node, 0);
+		return SYNOD_OK;
+	}
 	if (node->stat.kind == NODE_SUSPECT)
 		error = brake_judge(namespace, brake, path, parent, node, &stays);
+	if (error == SYNOD_OK && !stays)
+		error = kv_keep_if_held(namespace, node, &stays);
 	if (error != SYNOD_OK || stays)
 		return error;
 	++*count;
-	error = node_delete(namespace, parent, node);
-	return error == SYNOD_OK ? kv_on_deleted(namespace, path, false) : error;
+	return delete_due(namespace, path, parent, node);
 }
 
 static int

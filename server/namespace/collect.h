@@ -11,12 +11,14 @@ struct node;
 /*
  * A node's stat.expires_ms is its expiry time, in the ensemble's uptime:
  *   ttl        its last write plus its ttl; if it has children then, once they are deleted
- *   container, service
+ *   container, service, implicit node
  *              CONTAINER_LINGER_MS after its last child was deleted; not before it has had one.
  *              For a container, the setting container_linger_ms replaces that time
  *   suspect    stat.suspect_ms after its owner's end, which brake.c sets together with it
  *   lock       while its stat.delay_ms is not 0: the end of the delay after a holder expired,
- *              which lock.c sets together with it, and ends; else as a container
+ *              which lock.c sets together with it, and ends; with contenders: see lock_grant.c;
+ *              else as a container
+ * An automatic node with content has none: see lifetime.h.
  * Recompute it after every relevant change to NODE, before node_end_change().
  */
 void node_set_due(struct namespace *namespace, struct node *node);

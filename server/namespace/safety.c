@@ -1,6 +1,8 @@
 /* Recognizes the writes that a full disk or a quota must not block; safety.h has the rules. */
 #include "server/namespace/safety.h"
 
+#include <string.h>
+
 #include "server/namespace/access/access.h"
 #include "server/namespace/acl/table.h"
 #include "server/namespace/cache.h"
@@ -90,6 +92,30 @@ count_checks(struct slice record, const char *name, const char *value)
 	while ((found = next_field(&scanner, CHECK_FIELD_LEVEL, name)).bytes != NULL)
 		count += value == NULL || slice_equal(found, slice_of(value));
 	return count;
+}
+
+bool
+safety_record_deregisters(struct slice record)
+{
+	struct slice name = {NULL, 0};
+	int depth = 0;
+
+	for (size_t at = 0; at < record.size; at++) {
+		uint8_t letter = record.bytes[at];
+
+		depth += (letter == '{' || letter == '[') - (letter == '}' || letter == ']');
+		if (letter == '"')
+			name = scan_string(record, &at);
+		if (letter != ':')
+			continue;
+		/* Escapes could spell the same name. */
+		if (depth == CHECK_FIELD_LEVEL && name.size > 0 &&
+		    (slice_equal(name, slice_of("deregister_after_ms")) ||
+		     memchr(name.bytes, '\\', name.size) != NULL))
+			return true;
+		name.size = 0;
+	}
+	return false;
 }
 
 /* How far the instance with this RECORD is out of service.  The Consul gateway keeps the status of

@@ -75,4 +75,7 @@ bool safety_is_quota_exempt(const struct namespace *namespace);
 /* Set NO_SPACE in ANSWER if the disk has no room for the command.  Call it before undo_forget(). */
 void safety_judge(const struct namespace *namespace, struct answer *answer);
 
+/* Return true if the RECORD of an instance may have a check whose failure deletes it. */
+bool safety_record_deregisters(struct slice record);
+
 #endif

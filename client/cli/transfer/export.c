@@ -43,8 +43,6 @@ make_plan(struct export *export, size_t index)
 {
 	const struct snapshot_node *node = &export->snapshot.nodes[index];
 	struct plan *plan = &export->plans[index];
-	bool goes_when_empty =
-		node->stat.kind == SYNOD_CONTAINER || node->stat.kind == SYNOD_SERVICE;
 
 	plan->end = snapshot_end(&export->snapshot, index);
 	for (size_t i = index + 1; i < plan->end;) {
@@ -55,9 +53,9 @@ make_plan(struct export *export, size_t index)
 	}
 	if (strcmp(node->path, "/synod") == 0)
 		return plan->end; /* every ensemble has its own */
-	plan->is_kept = index == 0 ||
-	                (!node_file_is_living(&node->stat) &&
-	                 !(goes_when_empty && plan->children == 0 && node->stat.sequence > 0));
+	plan->is_kept =
+		index == 0 || (!node_file_is_living(&node->stat) &&
+	                       !(plan->children == 0 && node_file_goes_when_empty(&node->stat)));
 	export->left_out += !plan->is_kept;
 	return plan->end;
 }

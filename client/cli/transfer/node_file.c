@@ -21,13 +21,29 @@ static const enum synod_node_kind kinds[] = {
 	SYNOD_SERVICE,
 };
 
+static bool
+has_content(const struct synod_stat *stat)
+{
+	return stat->has_data || stat->acl_summary != 0;
+}
+
+bool
+node_file_goes_when_empty(const struct synod_stat *stat)
+{
+	bool is_automatic =
+		stat->kind == SYNOD_SERVICE || (stat->kind == SYNOD_PERSISTENT && stat->mode != 0);
+
+	return stat->sequence > 0 &&
+	       (stat->kind == SYNOD_CONTAINER || (is_automatic && !has_content(stat)));
+}
+
 bool
 node_file_is_living(const struct synod_stat *stat)
 {
 	switch (stat->kind) {
+	case SYNOD_LOCK: return !has_content(stat);
 	case SYNOD_EPHEMERAL:
 	case SYNOD_LEASED:
-	case SYNOD_LOCK:
 	case SYNOD_CONTENDER:
 	case SYNOD_SUSPECT: return true;
 	case SYNOD_PERSISTENT:
@@ -41,14 +57,15 @@ node_file_is_living(const struct synod_stat *stat)
 char *
 node_file_format(const struct synod_stat *stat, uint64_t children, const char *acl)
 {
+	enum synod_node_kind kind = stat->kind == SYNOD_LOCK ? SYNOD_PERSISTENT : stat->kind;
 	char *text = NULL;
 	size_t size = 0;
 	FILE *out;
 
-	if (stat->kind == SYNOD_PERSISTENT && stat->sequence <= children && acl == NULL)
+	if (kind == SYNOD_PERSISTENT && stat->sequence <= children && acl == NULL)
 		return NULL;
 	out = must(open_memstream(&text, &size));
-	fprintf(out, "kind: %s\n", node_kind_name(stat->kind));
+	fprintf(out, "kind: %s\n", node_kind_name(kind));
 	if (stat->kind == SYNOD_TTL)
 		fprintf(out, "ttl_ms: %" PRIu64 "\n", stat->ttl_ms);
 	if (stat->kind == SYNOD_SERVICE && stat->mode != BRAKE_PERCENT_DEFAULT)

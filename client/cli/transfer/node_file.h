@@ -27,6 +27,8 @@
 /* Whether the node lives as long as its owner, or is a lock, which whoever acquires it makes:
  * brought back from a file it would belong to nobody, and stay for ever. */
 bool node_file_is_living(const struct synod_stat *stat);
+/* Return true if the ensemble deletes the node once it has no children. */
+bool node_file_goes_when_empty(const struct synod_stat *stat);
 
 /* The text for a node of which CHILDREN children are kept, to be freed; NULL when its files show
  * all that there is.  ACL is NULL, or the lines of its ACL without the first key. */

@@ -49,6 +49,8 @@ show_stat(const char *path, const struct synod_node *node)
 		puts("has_acl: yes");
 	show_number("sequence", stat->sequence);
 	printf("kind: %s\n", node_kind_name(stat->kind));
+	if (stat->kind == SYNOD_PERSISTENT && stat->mode != 0)
+		puts("implicit: yes");
 	if (stat->kind == SYNOD_TTL || stat->kind == SYNOD_SUSPECT)
 		show_number("ttl_ms", stat->ttl_ms);
 	if (stat->kind == SYNOD_CONTENDER) {

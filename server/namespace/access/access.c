@@ -395,7 +395,7 @@ void
 namespace_mask(const struct namespace *namespace, struct slice user, struct slice path,
                struct node_stat *stat)
 {
-	if (check_tree_bytes(path, stat) != 0)
+	if (check_tree_bytes(path, stat) != 0 || stat->kind == NODE_LOCK)
 		stat->token = 0;
 	if (sees_children(namespace, user, path))
 		return;

@@ -1,4 +1,4 @@
-/* Decides which ACL permissions each operation needs. */
+/* Checks the permissions of the caller in node ACLs. */
 #include "server/namespace/acl/check.h"
 
 #include <string.h>
@@ -100,11 +100,9 @@ acl_require(struct namespace *namespace, struct slice path, unsigned permissions
 	return error;
 }
 
-/* Require PERMISSIONS on the node at PATH if it exists, otherwise CREATE on its nearest ancestor.
- */
-static int
-require_or_create(struct namespace *namespace, struct slice path, unsigned permissions,
-                  struct answer *answer)
+int
+acl_require_or_create(struct namespace *namespace, struct slice path, unsigned permissions,
+                      struct answer *answer)
 {
 	for (; namespace->acls->used_count > 0;
 	     path = path_parent(path), permissions = ACL_CREATE) {
@@ -117,12 +115,6 @@ require_or_create(struct namespace *namespace, struct slice path, unsigned permi
 			return acl_require(namespace, path, permissions, answer);
 	}
 	return SYNOD_OK;
-}
-
-int
-acl_require_put(struct namespace *namespace, struct slice path, struct answer *answer)
-{
-	return require_or_create(namespace, path, ACL_WRITE, answer);
 }
 
 /* ---- many nodes ---- */
@@ -217,99 +209,10 @@ acl_require_revoking(struct namespace *namespace, uint64_t owner, struct answer 
 	return error == SYNOD_OK ? check.error : error;
 }
 
-/* ---- operations ---- */
+/* ---- new ACLs ---- */
 
-static int
-check_create(struct namespace *namespace, const struct operation *operation, struct answer *answer)
-{
-	/* The prefix of a sequential name may end in a slash, and be the root. */
-	struct slice parent =
-		path_is_root(operation->path) ? operation->path : path_parent(operation->path);
-
-	return (operation->flags & OP_PARENTS) != 0
-	               ? require_or_create(namespace, parent, ACL_CREATE, answer)
-	               : acl_require(namespace, parent, ACL_CREATE, answer);
-}
-
-static bool
-changes_lifetime(const struct namespace *namespace, const struct operation *operation,
-                 const struct node_stat *stat)
-{
-	uint64_t owner = operation->kind == NODE_EPHEMERAL ? namespace->session
-	                 : operation->kind == NODE_LEASED  ? operation->lease
-	                                                   : 0;
-
-	if (operation->kind == NODE_PERSISTENT && !operation->sets_kind)
-		return false;
-	return stat->kind != operation->kind || stat->owner != owner ||
-	       (stat->kind == NODE_TTL && stat->ttl_ms != operation->ttl_ms);
-}
-
-/* A new kind or owner decides when the node is deleted, so it needs what revoking needs. */
-static int
-check_put(struct namespace *namespace, const struct operation *operation, struct answer *answer)
-{
-	struct slice path = operation->path;
-	struct node *node;
-	int error = node_find(namespace, path, &node);
-
-	if (error != SYNOD_OK)
-		return error;
-	if (node == NULL)
-		return operation->op == OP_REGISTER ? acl_require_put(namespace, path, answer)
-		                                    : check_create(namespace, operation, answer);
-	if (!changes_lifetime(namespace, operation, &node->stat))
-		return acl_require(namespace, path, ACL_WRITE, answer);
-	require_in(namespace, node->stat.acl, ACL_WRITE | ACL_DELETE, "of ", path, answer);
-	return acl_require(namespace, path_parent(path), ACL_DELETE, answer);
-}
-
-static int
-check_delete(struct namespace *namespace, const struct operation *operation, struct answer *answer)
-{
-	struct node *node = NULL;
-	int error = acl_require(namespace, path_parent(operation->path), ACL_DELETE, answer);
-
-	if (error == SYNOD_OK && (operation->flags & OP_RECURSIVE) != 0)
-		error = node_find(namespace, operation->path, &node);
-	if (error != SYNOD_OK || node == NULL || node->stat.children == 0)
-		return error;
-	return acl_require_clearing(namespace, operation->path, answer);
-}
-
-/* GET_ACL decides by itself, and the verbs of KV_READ and KV_WRITE do. */
-static int
-check_permissions(struct namespace *namespace, const struct operation *operation,
-                  struct answer *answer)
-{
-	struct slice path = operation->path;
-
-	switch (operation->op) {
-	case OP_GET:
-		return PLANTED(ACL_READ_UNCHECKED) ? SYNOD_OK
-		                                   : acl_require(namespace, path, ACL_READ, answer);
-	case OP_LIST:
-	case OP_LOG:
-	case OP_COUNT: return acl_require(namespace, path, ACL_READ, answer);
-	case OP_STAT: /* with conditions it is ZooKeeper's `check` */
-		return acl_require(namespace, path, operation->condition_count > 0 ? ACL_READ : 0,
-		                   answer);
-	case OP_SET: return acl_require(namespace, path, ACL_WRITE, answer);
-	case OP_SET_ACL: return acl_require(namespace, path, ACL_ADMIN, answer);
-	case OP_CREATE:
-	case OP_CREATE_ONCE: return check_create(namespace, operation, answer);
-	case OP_PUT:
-	case OP_REGISTER: return check_put(namespace, operation, answer);
-	case OP_DELETE: return check_delete(namespace, operation, answer);
-	case OP_ACQUIRE: return require_or_create(namespace, path, ACL_CREATE, answer);
-	case OP_RELEASE: /* a session may always leave, but any client can name a lease */
-		return acl_require(namespace, path, operation->lease != 0 ? ACL_DELETE : 0, answer);
-	default: return SYNOD_OK;
-	}
-}
-
-static void
-resolve(struct namespace *namespace, const struct operation *operation, struct answer *answer)
+void
+acl_prepare(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
 	struct buffer *resolved = &namespace->acls->resolved;
 	const char *why = NULL;
@@ -322,22 +225,6 @@ resolve(struct namespace *namespace, const struct operation *operation, struct a
 	else if (path_is_reserved(operation->path))
 		answer_error(answer, SYNOD_RESERVED, "nodes below /synod cannot have ACLs");
 	CHECK(!resolved->failed);
-}
-
-int
-acl_check(struct namespace *namespace, const struct operation *operation, struct answer *answer)
-{
-	int error;
-
-	if (operation->op == OP_SET_ACL || (operation->flags & OP_WITH_ACL) != 0)
-		resolve(namespace, operation, answer);
-	if (answer->error != SYNOD_OK || namespace->acls->used_count == 0)
-		return SYNOD_OK;
-	error = check_permissions(namespace, operation, answer);
-	if (error == SYNOD_OK && (operation->flags & OP_PREVIOUS) != 0 &&
-	    operation->op != OP_CREATE)
-		error = acl_require(namespace, operation->path, ACL_READ, answer);
-	return error;
 }
 
 uint64_t

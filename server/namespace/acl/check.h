@@ -23,22 +23,18 @@ const char *acl_denial(struct namespace *namespace, unsigned permissions, const 
 /* Require all of PERMISSIONS on the node at PATH. */
 int acl_require(struct namespace *namespace, struct slice path, unsigned permissions,
                 struct answer *answer);
-/* Require what writing the node at PATH needs, or else creating it with its missing ancestors. */
-int acl_require_put(struct namespace *namespace, struct slice path, struct answer *answer);
+/* The same if that node exists; otherwise require CREATE on its nearest ancestor. */
+int acl_require_or_create(struct namespace *namespace, struct slice path, unsigned permissions,
+                          struct answer *answer);
 /* Require what listing and deleting all nodes below PATH, one by one, would need. */
 int acl_require_clearing(struct namespace *namespace, struct slice path, struct answer *answer);
 /* Require what taking all its nodes from OWNER needs. */
 int acl_require_revoking(struct namespace *namespace, uint64_t owner, struct answer *answer);
 
-/*
- * Check OPERATION before it runs, in ZooKeeper's order: the ACL that it brings (SYNOD_BAD_ACL), the
- * existence of the node whose ACL counts, and the permission.  The ACL that it brings is left in
- * namespace->acls->resolved.
- */
-int acl_check(struct namespace *namespace, const struct operation *operation,
-              struct answer *answer);
-
-/* Count a use of the ACL that acl_check() has left, and return its number; or set SYNOD_LIMIT. */
+/* Leave the ACL that OPERATION brings in namespace->acls->resolved, or set SYNOD_BAD_ACL. */
+void acl_prepare(struct namespace *namespace, const struct operation *operation,
+                 struct answer *answer);
+/* Count a use of that ACL, and return its number; or set SYNOD_LIMIT. */
 uint64_t acl_retain_resolved(struct namespace *namespace, struct answer *answer);
 
 #endif

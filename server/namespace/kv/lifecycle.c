@@ -1,6 +1,7 @@
 /* Releases keys when their session ends, and removes the metadata of keys that are deleted. */
 #include "server/namespace/kv/lifecycle.h"
 
+#include "server/namespace/access/permission.h"
 #include "server/namespace/acl/check.h"
 #include "server/namespace/kv/store.h"
 #include "server/namespace/node.h"
@@ -145,8 +146,8 @@ release_or_erase(struct namespace *namespace, const struct kv_key *key, bool del
 	CHECK(node != NULL);
 	if (!acl_permits(namespace, node->stat.acl, ACL_WRITE))
 		return SYNOD_OK;
-	if (deletes && node->stat.children == 0 && node->stat.kind != NODE_LOCK)
-		error = acl_require(namespace, path_parent(path), ACL_DELETE, &denial);
+	if (deletes)
+		error = permission_check_erasing(namespace, key, &denial);
 	if (error != SYNOD_OK)
 		return error;
 	return deletes && denial.error == SYNOD_OK ? kv_erase(namespace, key)

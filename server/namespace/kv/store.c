@@ -4,8 +4,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "server/namespace/access/access.h"
-#include "server/namespace/acl/check.h"
+#include "server/namespace/access/permission.h"
+#include "server/namespace/kv/exclusion.h"
+#include "server/namespace/lifetime.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/revision.h"
@@ -60,14 +61,9 @@ remove_leaf(struct namespace *namespace, struct slice path)
 }
 
 static bool
-is_prunable(const struct namespace *namespace, const struct node *node)
+is_prunable(const struct node_stat *stat)
 {
-	struct slice path = node_path(node);
-
-	if (node->stat.has_data || node->stat.children > 0 || node->stat.kind != NODE_PERSISTENT ||
-	    node->stat.acl != 0)
-		return false;
-	return kv_path_is_internal(path) || access_permits(namespace, ACCESS_DELETE, path);
+	return stat->kind == NODE_PERSISTENT && stat->children == 0 && !lifetime_has_content(stat);
 }
 
 int
@@ -86,9 +82,9 @@ kv_prune(struct namespace *namespace, struct slice path)
 		error = node_find(namespace, path, &node);
 		if (error != SYNOD_OK || node == NULL)
 			continue;
-		if (!is_prunable(namespace, node))
+		if (!is_prunable(&node->stat))
 			break;
-		error = acl_require(namespace, path_parent(path), ACL_DELETE, &denial);
+		error = permission_check_pruning(namespace, path, &denial);
 		if (error != SYNOD_OK || denial.error != SYNOD_OK)
 			break;
 		error = remove_leaf(namespace, path);
@@ -157,6 +153,9 @@ remove_holder(struct namespace *namespace, const struct kv_text *metadata)
 		return error;
 	kv_holder_path(&path, node->stat.sequence - 1);
 	error = remove_leaf(namespace, kv_slice(&path));
+	if (error == SYNOD_OK && namespace->level >= 3)
+		error = lock_wake(namespace,
+		                  slice_of(metadata->bytes + sizeof KV_METADATA_PATH - 1));
 	if (error == SYNOD_OK)
 		error = kv_metadata_find(namespace, metadata, KV_DELAY, &path, &node);
 	if (error != SYNOD_OK || node == NULL || node->stat.kind == NODE_TTL)
@@ -253,31 +252,64 @@ kv_delay_is_active(struct namespace *namespace, const struct kv_key *key, bool *
 
 /* ---- keys ---- */
 
+static int
+make_persistent(struct namespace *namespace, struct node *node)
+{
+	enum change_cause cause = namespace->cause;
+	struct buffer value = BUFFER_EMPTY;
+	int error;
+
+	buffer_append(&value, node_data(node).bytes, node_data(node).size);
+	CHECK(!value.failed);
+	if (namespace->level >= 3)
+	namespace->cause = CAUSE_REQUEST; /* as in modify() */
+	error = node_take_over(namespace, node,
+	                       value.size > 0 ? buffer_slice(&value) : slice_of(""), &persistent);
+	namespace->cause = cause;
+	buffer_fini(&value);
+	return error;
+}
+
 /* Release 0.2.0 attached a key to the lease of a holder with the Behavior "delete", and such a node
  * cannot have children.  Detach NODE if it is one of these; the end of the session deletes it. */
 static int
 detach_if_held(struct namespace *namespace, struct node *node)
 {
-	struct buffer value = BUFFER_EMPTY;
-	struct kv_entry entry = {0};
-	struct kv_text metadata;
+	uint64_t session;
 	int error;
 
-	if (node->stat.kind != NODE_LEASED || !node->stat.has_data)
+	if (node->stat.kind != NODE_LEASED)
 		return SYNOD_OK;
-	if (path_is_within(node_path(node), slice_of(KV_METADATA_PATH)))
-		kv_text_set(&metadata, node_path(node));
-	else
-		kv_metadata_of(node_path(node), &metadata);
-	error = kv_metadata_load(namespace, &metadata, &entry);
-	if (error != SYNOD_OK || entry.session != node->stat.owner)
+	error = kv_holder_of(namespace, node, &session);
+	return error == SYNOD_OK && session == node->stat.owner ? make_persistent(namespace, node)
+	                                                        : error;
+}
+
+int
+kv_keep_if_held(struct namespace *namespace, struct node *node, bool *is_kept)
+{
+	uint64_t session = 0;
+	int error = SYNOD_OK;
+
+	if (namespace->level >= 3 && lifetime_is_limited(&node->stat))
+		error = kv_holder_of(namespace, node, &session);
+	*is_kept = error == SYNOD_OK && session != 0 && session != node->stat.owner;
+	return *is_kept ? make_persistent(namespace, node) : error;
+}
+
+int
+kv_check_lifetime(struct namespace *namespace, const struct kv_key *key, struct answer *answer)
+{
+	struct node *node = NULL;
+	int error = SYNOD_OK;
+
+	if (namespace->level >= 3 && key->has_node && key->entry.session == 0)
+		error = node_find(namespace, kv_slice(&key->node), &node);
+	if (error != SYNOD_OK || node == NULL || !lifetime_is_limited(&node->stat))
 		return error;
-	buffer_append(&value, node_data(node).bytes, node_data(node).size);
-	CHECK(!value.failed);
-	error = node_take_over(namespace, node,
-	                       value.size > 0 ? buffer_slice(&value) : slice_of(""), &persistent);
-	buffer_fini(&value);
-	return error;
+	return answer_error(answer, SYNOD_BAD_ARGUMENT,
+	                    "the key names a node that expires or belongs to a session or a lease, "
+	                    "so the value would be lost: delete the node, or use another key");
 }
 
 static int
@@ -319,6 +351,7 @@ kv_store_check(struct namespace *namespace, const struct kv_key *key, const stru
                struct answer *answer)
 {
 	struct node *node;
+	bool is_kept;
 	int error;
 
 	if (!key->is_storable)
@@ -335,6 +368,8 @@ kv_store_check(struct namespace *namespace, const struct kv_key *key, const stru
 		error = check_new_node(namespace, kv_slice(&key->node), answer);
 	else if (wanted->session != key->entry.session)
 		error = detach_if_held(namespace, node);
+	if (error == SYNOD_OK && node != NULL)
+		error = kv_keep_if_held(namespace, node, &is_kept);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK ||
 	    (wanted->flags == 0 && wanted->session == 0))
 		return error;

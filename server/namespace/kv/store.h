@@ -6,6 +6,12 @@
 
 struct answer;
 
+/* Consul's API cannot show lifetimes.  From feature level 3 on, set an error in ANSWER if the node
+ * of KEY has one, unless the key is held. */
+int kv_check_lifetime(struct namespace *namespace, const struct kv_key *key, struct answer *answer);
+/* Below that level a session could acquire such a node.  Make NODE persistent if it is one of
+ * these, so that its lock does not end with it. */
+int kv_keep_if_held(struct namespace *namespace, struct node *node, bool *is_kept);
 /* Set an error in ANSWER if KEY cannot become WANTED: see kv_store(). */
 int kv_store_check(struct namespace *namespace, const struct kv_key *key,
                    const struct kv_entry *wanted, struct answer *answer);

@@ -1,11 +1,10 @@
 /* The verbs of Consul's KV transactions that concern one key. */
 #include "server/namespace/kv/verbs.h"
 
-#include "server/namespace/access/consul_keys.h"
-#include "server/namespace/acl/check.h"
+#include "server/namespace/access/permission.h"
+#include "server/namespace/kv/exclusion.h"
 #include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/kv/store.h"
-#include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
@@ -34,69 +33,6 @@ fail(struct kv_run *run, const struct kv_key *key, enum kv_failure failure)
 	kv_entry_encode(&run->failures, &entry);
 	CHECK(!run->failures.failed);
 	return SYNOD_OK;
-}
-
-/* A key that cannot be stored is missing for every user. */
-static bool
-is_permitted(struct kv_run *run, const struct kv_key *key, unsigned rights)
-{
-	return !key->is_storable ||
-	       access_require_key(run->namespace, rights, kv_slice(&key->node), run->answer);
-}
-
-static unsigned
-rights_of(const struct kv_operation *operation, const struct kv_key *key)
-{
-	if (operation->verb >= KV_GET)
-		return ACCESS_READ;
-	if (operation->verb == KV_DELETE)
-		return ACCESS_DELETE;
-	return key->has_node || operation->verb == KV_UNLOCK ? ACCESS_WRITE
-	                                                     : ACCESS_WRITE | ACCESS_CREATE;
-}
-
-/* The node of a key with children stays, and only loses its data: see kv_erase(). */
-static int
-require_erasing(struct kv_run *run, const struct kv_key *key)
-{
-	struct slice path = kv_slice(&key->node);
-	struct node *node;
-	int error = node_find(run->namespace, path, &node);
-
-	if (error != SYNOD_OK)
-		return error;
-	if (node != NULL && (node->stat.children > 0 || node->stat.kind == NODE_LOCK))
-		return acl_require(run->namespace, path, ACL_WRITE, run->answer);
-	return acl_require(run->namespace, path_parent(path), ACL_DELETE, run->answer);
-}
-
-/* The end of a session with the Behavior "delete" deletes the keys that it holds. */
-static int
-require_locking(struct kv_run *run, const struct kv_operation *operation, const struct kv_key *key)
-{
-	struct kv_session_terms terms;
-	int error = kv_session_terms(run->namespace, operation->session, &terms);
-
-	return error == SYNOD_OK && terms.deletes ? require_erasing(run, key) : error;
-}
-
-/* Check the node ACLs as the native operation with the same effect would. */
-static int
-require_acls(struct kv_run *run, const struct kv_operation *operation, const struct kv_key *key)
-{
-	int error = SYNOD_OK;
-
-	if (!key->is_storable || !acl_binds_caller(run->namespace))
-		return SYNOD_OK;
-	if (operation->verb >= KV_GET)
-		return acl_require(run->namespace, kv_slice(&key->node), ACL_READ, run->answer);
-	if (operation->verb == KV_DELETE)
-		return require_erasing(run, key);
-	if (operation->verb == KV_LOCK)
-		error = require_locking(run, operation, key);
-	return error == SYNOD_OK
-	               ? acl_require_put(run->namespace, kv_slice(&key->node), run->answer)
-	               : error;
 }
 
 /* ---- writing ---- */
@@ -139,9 +75,11 @@ write_key(struct kv_run *run, const struct kv_operation *operation, struct kv_ke
 	                                .lock_index = lock_index,
 	                                .session = session};
 	struct slice value = {NULL, 0};
-	int error = key->exists ? kv_key_value(run->namespace, key, &value) : SYNOD_OK;
+	int error = kv_check_lifetime(run->namespace, key, run->answer);
 
-	if (error != SYNOD_OK)
+	if (error == SYNOD_OK && key->exists)
+		error = kv_key_value(run->namespace, key, &value);
+	if (error != SYNOD_OK || run->answer->error != SYNOD_OK)
 		return error;
 	if (!key->exists || wanted.flags != key->entry.flags || session != key->entry.session ||
 	    lock_index != key->entry.lock_index || !slice_equal(value, wanted.value)) {
@@ -162,19 +100,31 @@ run_set(struct kv_run *run, const struct kv_operation *operation, struct kv_key 
 	return write_key(run, operation, key, key->entry.session, 0);
 }
 
+static bool
+is_own_session(struct namespace *namespace, uint64_t id)
+{
+	const struct session *lease = session_find(namespace, id);
+
+	return lease != NULL && session_is_own(namespace, lease);
+}
+
 static int
 run_lock(struct kv_run *run, const struct kv_operation *operation, struct kv_key *key)
 {
-	const struct session *lease = session_find(run->namespace, operation->session);
+	enum kv_failure failure = KV_SUCCEEDED;
 	struct kv_session_terms terms;
 	int error = kv_session_terms(run->namespace, operation->session, &terms);
 
+	if (error == SYNOD_OK && key->entry.session == 0)
+		error = kv_check_native_lock(run->namespace, key, &failure);
 	if (error != SYNOD_OK)
 		return error;
-	if (!terms.exists || lease == NULL || !session_is_own(run->namespace, lease))
+	if (!terms.exists || !is_own_session(run->namespace, operation->session))
 		return fail(run, key, KV_NO_SESSION);
 	if (key->entry.session != 0 && key->entry.session != operation->session)
 		return fail(run, key, KV_WRONG_SESSION);
+	if (failure != KV_SUCCEEDED)
+		return fail(run, key, failure);
 	return write_key(run, operation, key, operation->session,
 	                 key->entry.lock_index + (key->entry.session == 0));
 }
@@ -184,7 +134,8 @@ run_unlock(struct kv_run *run, const struct kv_operation *operation, struct kv_k
 {
 	if (operation->session == 0)
 		return fail(run, key, KV_NO_SESSION);
-	if (key->entry.session != operation->session)
+	if (key->entry.session != operation->session ||
+	    (run->namespace->level >= 3 && !is_own_session(run->namespace, operation->session)))
 		return fail(run, key, KV_WRONG_SESSION);
 	return write_key(run, operation, key, 0, key->entry.lock_index);
 }
@@ -252,7 +203,8 @@ kv_verb_precheck(struct kv_run *run, const struct kv_operation *operation)
 	if (is_tree || (operation->key.size > 0 && operation->verb != KV_LOCK))
 		return SYNOD_OK;
 	error = kv_key_load(run->namespace, operation->key, &key);
-	if (error != SYNOD_OK || !is_permitted(run, &key, rights_of(operation, &key)))
+	if (error != SYNOD_OK ||
+	    !permission_precheck_key(run->namespace, operation, &key, run->answer))
 		return error;
 	if (operation->key.size == 0)
 		return fail(run, &key, KV_NO_KEY_NAME);
@@ -271,9 +223,8 @@ kv_verb_run(struct kv_run *run, const struct kv_operation *operation)
 	if (operation->verb == KV_DELETE_TREE)
 		return kv_delete_tree(run, operation->key);
 	error = kv_key_load(run->namespace, operation->key, &key);
-	if (error != SYNOD_OK || !is_permitted(run, &key, rights_of(operation, &key)))
-		return error;
-	error = require_acls(run, operation, &key);
+	if (error == SYNOD_OK)
+		error = permission_check_key(run->namespace, operation, &key, run->answer);
 	if (error != SYNOD_OK || run->answer->error != SYNOD_OK)
 		return error;
 	switch (operation->verb) {

@@ -1,6 +1,8 @@
 /* GET_ACL and SET_ACL. */
 #include "server/namespace/acl/check.h"
 #include "server/namespace/acl/table.h"
+#include "server/namespace/collect.h"
+#include "server/namespace/lifetime.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/revision.h"
@@ -54,6 +56,8 @@ op_set_acl(struct namespace *namespace, const struct operation *operation, struc
 	node->stat.acl = id;
 	node->stat.acl_summary = acl_summary_of(id);
 	node->stat.access_version++;
+	if (lifetime_is_automatic(namespace, &node->stat))
+		node_set_due(namespace, node);
 	node_end_change(namespace, node);
 	history_append(namespace, CHANGE_ACL, operation->path, &node->stat,
 	               (struct slice){NULL, 0});

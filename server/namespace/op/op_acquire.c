@@ -1,6 +1,8 @@
 /* ACQUIRE: a place in the queue for a lock, which is made if there is none. */
 #include "server/namespace/cache.h"
 #include "server/namespace/cut.h"
+#include "server/namespace/kv/exclusion.h"
+#include "server/namespace/lifetime.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/session/lock.h"
@@ -42,7 +44,8 @@ check_place(struct namespace *namespace, const struct operation *operation, stru
 	error = node_find(namespace, operation->path, &node);
 	if (error != SYNOD_OK)
 		return error;
-	if (node != NULL && node->stat.kind != NODE_LOCK)
+	if (node != NULL && node->stat.kind != NODE_LOCK &&
+	    !lifetime_can_become_lock(namespace, node))
 		return answer_error(answer, SYNOD_NOT_A_LOCK, NULL);
 	if (node != NULL)
 		return SYNOD_OK;
@@ -116,6 +119,21 @@ check_owner(struct namespace *namespace, uint64_t id, struct answer *answer)
 	return SYNOD_OK;
 }
 
+static int
+check_consul_lock(struct namespace *namespace, const struct operation *operation,
+                  struct answer *answer)
+{
+	uint64_t until_ms = 0;
+	int error = SYNOD_OK;
+
+	if ((operation->flags & OP_TRY) != 0)
+		error = kv_blocks_native_lock(namespace, operation->path, &until_ms);
+	if (error != SYNOD_OK || until_ms == 0)
+		return error;
+	return answer_error(answer, SYNOD_HELD,
+	                    "a Consul session holds the lock, or its lock delay has not ended");
+}
+
 /* *OWN: the place that a lease has already, or NULL. */
 static int
 check(struct namespace *namespace, const struct operation *operation, struct answer *answer,
@@ -140,7 +158,12 @@ check(struct namespace *namespace, const struct operation *operation, struct ans
 		return error;
 	if (*lock != NULL)
 		*own = lock_contender_of(*lock, owner);
-	return *own != NULL ? SYNOD_OK : check_owner(namespace, owner, answer);
+	if (*own != NULL)
+		return SYNOD_OK;
+	error = check_consul_lock(namespace, operation, answer);
+	if (error != SYNOD_OK || answer->error != SYNOD_OK)
+		return error;
+	return check_owner(namespace, owner, answer);
 }
 
 /* The lock and its node.  Without contenders it takes the limit of the first. */
@@ -154,8 +177,11 @@ make_lock(struct namespace *namespace, const struct operation *operation, struct
 	if (error == SYNOD_OK && *node == NULL)
 		error = create_with_parents(namespace, operation->path, (struct slice){NULL, 0},
 		                            &life, node);
-	if (error == SYNOD_OK && (*node)->stat.holders != life.holders) {
+	if (error == SYNOD_OK &&
+	    ((*node)->stat.kind != NODE_LOCK || (*node)->stat.holders != life.holders)) {
 		node_begin_change(namespace, *node);
+		if ((*node)->stat.kind != NODE_LOCK)
+			lifetime_begin_lock(&(*node)->stat);
 		(*node)->stat.holders = life.holders;
 		node_end_change(namespace, *node);
 	}

@@ -2,11 +2,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "server/namespace/access/access.h"
-#include "server/namespace/access/denial.h"
+#include "server/namespace/access/permission.h"
 #include "server/namespace/acl/check.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/cut.h"
+#include "server/namespace/lifetime.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
@@ -56,8 +56,12 @@ create_with_parents(struct namespace *namespace, struct slice path, struct slice
                     const struct node_life *life, struct node **node)
 {
 	struct slice missing[PATH_DEPTH_MAX + 1];
+	struct node_life parent_life = {.kind = NODE_PERSISTENT};
 	unsigned count = 0;
 
+	if (life != NULL && life->kind == NODE_LOCK &&
+	    lifetime_has_implicit_parents(namespace, path))
+		parent_life.mode = NODE_IMPLICIT;
 	/* Up to the first that is there; the root always is. */
 	for (;;) {
 		int error;
@@ -77,8 +81,8 @@ create_with_parents(struct namespace *namespace, struct slice path, struct slice
 		if (error != SYNOD_OK)
 			return error;
 		node_create(namespace, *node, missing[count],
-		            count == 0 ? data : (struct slice){NULL, 0}, count == 0 ? life : NULL,
-		            node);
+		            count == 0 ? data : (struct slice){NULL, 0},
+		            count == 0 ? life : &parent_life, node);
 	}
 	return SYNOD_OK;
 }
@@ -147,9 +151,8 @@ check_absent(struct namespace *namespace, const struct operation *operation, str
 	int error;
 
 	if ((operation->flags & OP_SEQUENTIAL) != 0 &&
-	    !access_permits(namespace, ACCESS_CREATE, path))
-		return answer_error(answer, SYNOD_DENIED,
-		                    denial_at(namespace, ACCESS_CREATE, operation->path, NULL));
+	    !permission_check_new(namespace, operation, path, answer))
+		return SYNOD_OK;
 	error = parent_check(namespace, operation, path, answer);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;

@@ -13,8 +13,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "server/namespace/access/access.h"
-#include "server/namespace/access/denial.h"
+#include "server/namespace/access/permission.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
@@ -84,9 +83,8 @@ repeat(struct namespace *namespace, const struct operation *operation, const str
 	buffer_append(name, operation->path.bytes, operation->path.size);
 	buffer_append(name, number.bytes, number.size);
 	CHECK(!name->failed);
-	if (!access_permits(namespace, ACCESS_CREATE, buffer_slice(name)))
-		return answer_error(answer, SYNOD_DENIED,
-		                    denial_at(namespace, ACCESS_CREATE, operation->path, NULL));
+	if (!permission_check_new(namespace, operation, buffer_slice(name), answer))
+		return SYNOD_OK;
 	pack_array(answer->result, 4);
 	pack_u64(answer->result, stat.version);
 	pack_string(answer->result, buffer_slice(name));

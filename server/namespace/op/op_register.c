@@ -7,6 +7,7 @@
  */
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/denial.h"
+#include "server/namespace/access/permission.h"
 #include "server/namespace/check_tree.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
@@ -162,9 +163,8 @@ check_new_record(struct namespace *namespace, const struct operation *operation,
 {
 	const struct operation with_parents = {.flags = OP_PARENTS};
 
-	if (!access_permits(namespace, ACCESS_CREATE, operation->path))
-		return answer_error(answer, SYNOD_DENIED,
-		                    denial_at(namespace, ACCESS_CREATE, operation->path, NULL));
+	if (!permission_check_new(namespace, operation, operation->path, answer))
+		return SYNOD_OK;
 	return parent_check(namespace, &with_parents, operation->path, answer);
 }
 

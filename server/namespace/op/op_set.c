@@ -1,6 +1,7 @@
 /* SET and PUT: the data of a node that exists, or of one that need not. */
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/denial.h"
+#include "server/namespace/access/permission.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
@@ -73,10 +74,9 @@ put_new(struct namespace *namespace, const struct operation *operation, struct a
 	struct node *node;
 	int error;
 
-	if (!access_permits(namespace, ACCESS_CREATE, operation->path) &&
-	    !path_is_reserved(operation->path))
-		return answer_error(answer, SYNOD_DENIED,
-		                    denial_at(namespace, ACCESS_CREATE, operation->path, NULL));
+	if (!path_is_reserved(operation->path) &&
+	    !permission_check_new(namespace, operation, operation->path, answer))
+		return SYNOD_OK;
 	error = parent_check(namespace, operation, operation->path, answer);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK)
 		error = operation_check(namespace, operation, answer);

@@ -3,8 +3,10 @@
 
 #include "server/namespace/access/access.h"
 #include "server/namespace/access/denial.h"
-#include "server/namespace/acl/check.h"
+#include "server/namespace/access/permission.h"
+#include "server/namespace/acl/view.h"
 #include "server/namespace/cache.h"
+#include "server/namespace/kv/exclusion.h"
 #include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
@@ -42,9 +44,9 @@ operation_run(struct namespace *namespace, const struct operation *operation, st
 	if (error == SYNOD_OK)
 		error = meter_on_operation(namespace, operation->path);
 	if (error == SYNOD_OK)
-		error = access_check(namespace, operation, answer);
+		error = permission_check(namespace, operation, answer);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK)
-		error = acl_check(namespace, operation, answer);
+		error = kv_protect_holder(namespace, operation, answer);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK)
 		error = safety_note(namespace, operation);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)

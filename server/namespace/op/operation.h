@@ -67,7 +67,7 @@ int operation_life(struct namespace *namespace, const struct operation *operatio
 /* Raise the sequence counter of NODE as OPERATION requests, from feature level 1 on. */
 void operation_count(struct namespace *namespace, const struct operation *operation,
                      struct node *node);
-/* Create PATH, which must be absent, and its missing ancestors as persistent nodes. */
+/* Create PATH, which must be absent, and its missing ancestors: see lifetime.h for a lock's. */
 int create_with_parents(struct namespace *namespace, struct slice path, struct slice data,
                         const struct node_life *life, struct node **node);
 

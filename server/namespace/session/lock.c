@@ -285,6 +285,19 @@ lock_lose(struct namespace *namespace, struct slice path, const struct node_stat
 	return SYNOD_OK;
 }
 
+int
+lock_wake(struct namespace *namespace, struct slice path)
+{
+	struct lock_table *locks = &namespace->locks;
+	struct lock *lock = table_find(locks, path);
+	struct node *node;
+	int error = lock_find_node(namespace, path, &node);
+
+	if (error == SYNOD_OK && node != NULL && node->stat.children > 0)
+		touch(locks, lock != NULL ? lock : table_add(locks, path));
+	return error;
+}
+
 void
 locks_forget(struct namespace *namespace)
 {

@@ -60,6 +60,8 @@ int lock_has_holder(struct namespace *namespace, struct slice path, uint64_t tok
  */
 int lock_lose(struct namespace *namespace, struct slice path, const struct node_stat *stat,
               enum change_cause cause);
+/* If the node at PATH is a lock with contenders, try to grant it at the end of the command. */
+int lock_wake(struct namespace *namespace, struct slice path);
 /* Drop the whole index after a transaction was undone. */
 void locks_forget(struct namespace *namespace);
 /* Drop the locks at and below PATH, whose rows were removed without lock_lose(). */

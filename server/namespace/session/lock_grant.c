@@ -4,12 +4,13 @@
  *
  * While it is, the lock's node has the delay in delay_ms and the end of it in
  * expires_ms.  Without one delay_ms is 0, and expires_ms is that of an empty
- * container.
+ * container or, while contenders wait for a Consul lock, the time to check that again.
  */
 #include "server/namespace/session/lock_grant.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/change.h"
 #include "server/namespace/collect.h"
+#include "server/namespace/kv/exclusion.h"
 #include "server/namespace/node.h"
 #include "server/namespace/revision.h"
 #include "server/namespace/session/lock.h"
@@ -156,15 +157,23 @@ grant_next(struct namespace *namespace, struct lock *lock, uint64_t limit)
 int
 lock_let_in(struct namespace *namespace, struct lock *lock, struct node *node)
 {
+	uint64_t due_ms = node->stat.expires_ms;
+	int error = SYNOD_OK;
+
 	if (is_delayed(namespace, node))
 		return SYNOD_OK;
-	if (node->stat.delay_ms != 0) {
+	if (lock->count > 0)
+		error = kv_blocks_native_lock(namespace, node_path(node), &due_ms);
+	if (error != SYNOD_OK)
+		return error;
+	if (node->stat.delay_ms != 0 || node->stat.expires_ms != due_ms) {
 		node_begin_change(namespace, node);
 		node->stat.delay_ms = 0;
+		node->stat.expires_ms = due_ms;
 		node_set_due(namespace, node);
 		node_end_change(namespace, node);
 	}
-	return grant_next(namespace, lock, node->stat.holders);
+	return due_ms == 0 ? grant_next(namespace, lock, node->stat.holders) : SYNOD_OK;
 }
 
 int

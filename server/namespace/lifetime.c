@@ -1,0 +1,81 @@
+/* Classifies nodes by what ends them, and converts between persistent nodes and locks. */
+#include "server/namespace/lifetime.h"
+
+#include "server/namespace/state.h"
+#include "shared/protocol/check_nodes.h"
+#include "shared/protocol/kv_key.h"
+#include "shared/protocol/path.h"
+
+/* In stat.token of a lock whose node a client created.  namespace_mask() hides it. */
+#define LOCK_WAS_PERSISTENT 1
+
+bool
+lifetime_is_automatic(const struct namespace *namespace, const struct node_stat *stat)
+{
+	if (namespace->level < 3)
+		return false;
+	switch (stat->kind) {
+	case NODE_SERVICE: return true;
+	case NODE_LOCK: return stat->token != LOCK_WAS_PERSISTENT;
+	case NODE_PERSISTENT: return stat->mode == NODE_IMPLICIT;
+	default: return false;
+	}
+}
+
+bool
+lifetime_is_limited(const struct node_stat *stat)
+{
+	return stat->kind != NODE_PERSISTENT && stat->kind != NODE_LOCK &&
+	       stat->kind != NODE_SERVICE;
+}
+
+/* The server relies on the kinds of the nodes in these subtrees. */
+static bool
+is_internal(struct slice path)
+{
+	return path_is_reserved(path) ||
+	       path_is_within(path, path_parent(slice_of(KV_METADATA_PATH)));
+}
+
+bool
+lifetime_has_implicit_parents(const struct namespace *namespace, struct slice path)
+{
+	return namespace->level >= 3 && !is_internal(path);
+}
+
+bool
+lifetime_can_become_lock(const struct namespace *namespace, const struct node *node)
+{
+	const struct node_stat *stat = &node->stat;
+	struct slice path = node_path(node);
+
+	/* Success would reveal that there is no hidden child. */
+	if (namespace->level < 3 || stat->kind != NODE_PERSISTENT || stat->children > 0 ||
+	    !access_sees_children(namespace, path))
+		return false;
+	/* The record of an instance has another use for stat.token: see check_tree.h. */
+	if (stat->mode == NODE_IMPLICIT)
+		return stat->token == 0;
+	return !is_internal(path) && !check_is_record_path(path);
+}
+
+void
+lifetime_begin_lock(struct node_stat *stat)
+{
+	stat->token = stat->mode == NODE_IMPLICIT ? 0 : LOCK_WAS_PERSISTENT;
+	stat->kind = NODE_LOCK;
+}
+
+void
+lifetime_end_lock_if_idle(const struct namespace *namespace, struct node_stat *stat)
+{
+	bool was_persistent = stat->token == LOCK_WAS_PERSISTENT;
+
+	if (namespace->level < 3 || stat->kind != NODE_LOCK || stat->children > 0 ||
+	    stat->delay_ms != 0 || !(was_persistent || lifetime_has_content(stat)))
+		return;
+	stat->kind = NODE_PERSISTENT;
+	stat->mode = was_persistent ? 0 : NODE_IMPLICIT;
+	stat->token = 0;
+	stat->expires_ms = 0;
+}
