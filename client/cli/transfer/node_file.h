@@ -24,8 +24,8 @@
 
 #define NODE_FILE_ACL_KEY "acl: "
 
-/* Whether the node lives as long as its owner, or is a lock, which whoever acquires it makes:
- * brought back from a file it would belong to nobody, and stay for ever. */
+/* Return true if the node ends with its owner, or is a lock without data or an ACL.  An import
+ * would make it permanent, so it is not exported. */
 bool node_file_is_living(const struct synod_stat *stat);
 /* Return true if the ensemble deletes the node once it has no children. */
 bool node_file_goes_when_empty(const struct synod_stat *stat);

@@ -2,6 +2,7 @@
 #include "server/namespace/session/ending.h"
 
 #include "server/namespace/kv/lifecycle.h"
+#include "server/namespace/kv/store.h"
 #include "server/namespace/node.h"
 #include "server/namespace/session/brake.h"
 #include "server/namespace/session/owned.h"
@@ -94,11 +95,15 @@ static int
 delete_or_suspect(struct namespace *namespace, struct slice path, const struct session *owner)
 {
 	struct node *node, *parent;
+	bool is_kept;
 	int error = node_find_with_parent(namespace, path, &node, &parent);
 
 	if (error != SYNOD_OK)
 		return error;
 	CHECK(node->stat.owner == owner->id);
+	error = kv_keep_if_held(namespace, node, &is_kept);
+	if (error != SYNOD_OK || is_kept)
+		return error;
 	if (brake_spares(namespace, parent, node)) {
 		brake_suspect(namespace, node, owner->timeout_ms);
 		return SYNOD_OK;
