@@ -23,6 +23,9 @@
 #define CHANGE_BYTES 256
 #define PATH_COPIES  5
 #define DATA_COPIES  3
+/* A longer path takes pages of its own in SQLite's table and indexes. */
+#define INLINE_PATH_MAX 512
+#define OVERFLOW_BYTES  6144
 
 static bool
 is_exceeded(const struct meter *meter)
@@ -263,5 +266,6 @@ int
 meter_on_change(struct namespace *namespace, size_t path_size, size_t data_size)
 {
 	return meter_charge(namespace, work_of(namespace, METER_COST_CHANGE, path_size, data_size),
-	                    CHANGE_BYTES + (PATH_COPIES * path_size) + (DATA_COPIES * data_size));
+	                    CHANGE_BYTES + (PATH_COPIES * path_size) + (DATA_COPIES * data_size) +
+	                            (path_size > INLINE_PATH_MAX ? OVERFLOW_BYTES : 0));
 }

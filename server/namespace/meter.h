@@ -31,14 +31,14 @@
 /* Units of work, besides those for the bytes of paths and values. */
 #define METER_COST_RULE   1    /* a path with access rules, below that of an operation */
 #define METER_COST_INDEX  3    /* an index entry */
-#define METER_COST_ROW    10   /* a row of a scan */
-#define METER_COST_LOOKUP 12   /* the first lookup of a path */
-#define METER_COST_CHANGE 20   /* a node that is created, written or deleted */
+#define METER_COST_ROW    13   /* a row of a scan */
+#define METER_COST_LOOKUP 8    /* the first lookup of a path */
+#define METER_COST_CHANGE 35   /* a node that is created, written or deleted */
 #define METER_COST_QUERY  40   /* the start of a scan */
 #define METER_COST_CUT    5000 /* a subtree tombstone */
 
 /* Slices, as fractions of the budget. */
-#define METER_SLICE_LARGE 2
+#define METER_SLICE_LARGE 4
 #define METER_SLICE_SMALL 8
 
 struct answer;

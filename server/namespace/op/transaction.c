@@ -131,8 +131,10 @@ static int
 run_all(struct namespace *namespace, struct branch *branch, struct answer *each, uint32_t *done)
 {
 	for (*done = 0; *done < branch->count; ++*done) {
-		int error = run_one(namespace, branch, each);
+		int error = undo_relieve(namespace);
 
+		if (error == SYNOD_OK)
+			error = run_one(namespace, branch, each);
 		if (error != SYNOD_OK || each->error != SYNOD_OK)
 			return error;
 	}

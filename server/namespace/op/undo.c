@@ -40,6 +40,8 @@
 #define HOLD_PAGES    "PRAGMA cache_spill=262144" /* 1 GiB */
 #define HOLD_NO_PAGES "PRAGMA cache_spill=1"      /* as in the beginning: the cache's size counts */
 
+#define IMAGES_MAX    25000 /* more than an ordinary transaction has */
+
 void
 undo_begin(struct namespace *namespace)
 {
@@ -157,6 +159,16 @@ undo_savepoint(struct namespace *namespace)
 	deferred_savepoint(&namespace->deferred);
 	error = tell_cache(namespace, HOLD_PAGES);
 	return error == SYNOD_OK ? statement_run(namespace, STATEMENT_SAVEPOINT) : error;
+}
+
+int
+undo_relieve(struct namespace *namespace)
+{
+	const struct undo *undo = &namespace->undo;
+
+	if (namespace->level < 3 || undo->has_savepoint || undo->image_count < IMAGES_MAX)
+		return SYNOD_OK;
+	return undo_savepoint(namespace);
 }
 
 static int

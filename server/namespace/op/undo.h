@@ -56,6 +56,8 @@ void undo_record_data(struct namespace *namespace, const struct node *node);
 void undo_record_contender(struct namespace *namespace, uint64_t session, int step);
 /* Set an SQLite savepoint, before rows change without passing through the cache. */
 int undo_savepoint(struct namespace *namespace);
+/* Set it once there are many images, because it is faster to roll back. */
+int undo_relieve(struct namespace *namespace);
 int undo_rollback(struct namespace *namespace);
 /* Keep the changes, or return METER_EXCEEDED and leave them to meter_conclude(). */
 int undo_forget(struct namespace *namespace);

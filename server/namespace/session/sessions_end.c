@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "server/namespace/change.h"
+#include "server/namespace/session/ending.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/session/session_command.h"
 #include "server/namespace/state.h"
@@ -35,6 +36,8 @@ namespace_end_sessions(struct namespace *namespace, uint64_t wall_ms)
 	namespace->slot = namespace->applied + 1;
 	namespace->wall_ms = wall_ms;
 	history_begin_command(namespace);
+	if (error == SYNOD_OK)
+		error = ending_continue(namespace); /* all of it: the meter is off */
 	for (size_t i = 0; i < list.count && error == SYNOD_OK; i++) {
 		struct session *session = session_find(namespace, list.ids[i]);
 		struct applied applied;

@@ -42,7 +42,8 @@ child_path(uint64_t number, const char *suffix)
 static void
 populate(struct fixture *fixture, unsigned count, const char *value)
 {
-	raise_level(fixture);
+	if (namespace_level(fixture->namespace) == 0)
+		raise_level(fixture);
 	for (unsigned i = 0; i < count; i++) {
 		fixture->acknowledged = fixture->seq;
 		assert_int_equal(put(fixture, child_path(2 * i, ""), value), SYNOD_OK);
@@ -217,9 +218,11 @@ a_transaction_does_not_use_a_snapshot(void **state)
 {
 	struct fixture *fixture = *state;
 	struct batch batch = {0};
+	struct command level = level_command(2); /* later ones reject the transaction */
 	struct operation operation;
 	struct reader reader;
 
+	assert_int_equal(apply(fixture, &level), SYNOD_OK);
 	populate(fixture, 10, large_value('a'));
 	reader = interrupted_listing(fixture);
 	operation = next_request(&reader);
