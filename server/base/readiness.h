@@ -31,6 +31,8 @@ struct readiness {
 	_Atomic(const char *) zookeeper_problem;
 	/* "leader", "follower" or "learner"; NULL without contact with a leader. */
 	_Atomic(const char *) role;
+	/* A copy of the state from before this slot must not be used: server/member/catch_up.h. */
+	atomic_uint_least64_t catch_up_slot;
 	atomic_uint ticks; /* advances while the member's strand runs */
 };
 

@@ -103,6 +103,8 @@ apply_check_logins(struct executor *executor)
 void
 apply_publish_access_mode(struct executor *executor)
 {
+	if (namespace_applied(executor->namespace) < executor->floor)
+		return;
 	if (executor->options.is_closed != NULL)
 		atomic_store(executor->options.is_closed, namespace_is_closed(executor->namespace));
 	if (executor->options.feature_level != NULL)
@@ -171,7 +173,10 @@ skip_row(struct executor *executor, struct apply_row *row)
 static void
 warn_of_quota(void *context, struct slice path, struct slice use)
 {
-	(void)context;
+	const bool *is_replayed = context;
+
+	if (*is_replayed)
+		return;
 	log_warning("quota is nearly exhausted path=%.*s use=\"%.*s\"", (int)path.size,
 	            (const char *)path.bytes, (int)use.size, (const char *)use.bytes);
 }
@@ -204,6 +209,8 @@ take_row(struct executor *executor, struct apply_item *item, uint32_t index)
 void
 apply_batch(struct executor *executor, struct apply_item *item)
 {
+	bool is_replayed = item->is_replayed;
+
 	executor->promised = item->promised;
 	stall_begin(&executor->meter);
 	for (uint32_t i = 0; i < item->count; i++) {
@@ -212,7 +219,7 @@ apply_batch(struct executor *executor, struct apply_item *item)
 	}
 	free(item);
 	if (!executor->is_down) {
-		namespace_take_warnings(executor->namespace, warn_of_quota, NULL);
+		namespace_take_warnings(executor->namespace, warn_of_quota, &is_replayed);
 		apply_publish_access_mode(executor);
 		apply_notify_member(executor);
 	}

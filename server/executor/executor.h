@@ -32,6 +32,7 @@ struct apply_item {
 	uint64_t first;
 	uint64_t generation;    /* of the feed: see struct rewound_item */
 	struct ballot promised; /* when these slots were known to be chosen, or later */
+	bool is_replayed;       /* the member is catching up, so these slots may be old */
 	uint32_t count;
 	uint32_t capacity;
 	struct apply_row {

@@ -127,7 +127,7 @@ place(struct executor *executor, const struct pending *pending)
 	if (executor->is_down || executor->has_failed)
 		return PLACE_NOT_YET;
 	applied = namespace_applied(executor->namespace);
-	if (applied < executor->floor)
+	if (applied < executor->floor || applied < pending->read_slot)
 		return PLACE_NOT_YET;
 	/* A session's id is the slot that opened it, which a follower may not have applied yet. */
 	if (!namespace_session_position(executor->namespace, pending->session, &position))

@@ -128,7 +128,7 @@ status_encode(struct buffer *out, const struct status_half *half, struct namespa
 		.level = namespace_level(namespace),
 		.certificate_ends = half->certificate_ends,
 		.clock_ms = half->clock_ms,
-		.access = namespace_is_closed(namespace) ? 2 : 1,
+		.access = namespace_is_closed(namespace) ? 2 : (half->is_replaying ? 0 : 1),
 		.leader_changes = half->leader_changes,
 		.watches = watches,
 		.blocked_ms = half->blocked_ms,
@@ -145,7 +145,8 @@ status_encode(struct buffer *out, const struct status_half *half, struct namespa
 
 	namespace_cache_use(namespace, &status.cache_lookups, &status.cache_hits);
 	namespace_locks(namespace, &status.lock_holders, &status.lock_waiters);
-	tell_suspects(namespace, user, &status.suspects);
+	if (!half->is_replaying)
+		tell_suspects(namespace, user, &status.suspects);
 	tell_round_trips(half, &status.round_trip_us);
 	snprintf(hash_text, sizeof hash_text, "%016llx%016llx", (unsigned long long)hash.high,
 	         (unsigned long long)hash.low);

@@ -23,6 +23,7 @@ struct status_half {
 	char level_blockers[MEMBERS_MAX * (MEMBER_NAME_MAX + sizeof ", is too old ")];
 	char software[64];
 	char outside[MEMBER_ADDRESS_MAX + 1]; /* empty: reached from its own machine only */
+	bool is_replaying;                    /* so its permissions may be obsolete */
 	uint64_t self;
 	uint8_t role; /* enum member_role */
 	uint64_t clients;

@@ -98,7 +98,8 @@ summarize(struct executor *executor, struct summary_item *item)
 void
 summary_fill(struct executor *executor, struct summary_item *item)
 {
-	if (executor->is_down || executor->has_failed)
+	if (executor->is_down || executor->has_failed ||
+	    namespace_applied(executor->namespace) < executor->floor)
 		item->error = SYNOD_RETRY;
 	else
 		summarize(executor, item);
