@@ -237,7 +237,7 @@ $(B)/synodd-crashing: private REAL_LDFLAGS += -Wl,--wrap=op_put
 system suite-build: $(B)/synodd-crashing
 
 # The same code as libsynod.a, in which the gateways also see client/local.h and the service records.
-SERVER_VISIBLE := !*.c handle_open_local handle_call lease_renew_call lease_grant_call record_* check_kind_* \
+SERVER_VISIBLE := !*.c handle_open_local handle_call lease_renew_call lease_grant_call watch_open_at record_* check_kind_* \
                   check_definition_* check_node_name check_result* instance_record_* instance_update instance_register_from \
                   instance_default_id filter_copy http_url_parse http_status_health http_transfer_* libcurl libcurl_load
 $(B)/obj/libsynod-server.o: $(B)/libsynod.a Makefile
