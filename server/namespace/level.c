@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/namespace/cache.h"
+#include "server/namespace/member.h"
 #include "server/namespace/node.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
@@ -39,14 +40,11 @@ level_command(unsigned level)
 	};
 }
 
-/* 0 if RECORD is none that names a level. */
+/* Return 0 if RECORD is malformed. */
 static unsigned
 level_of_record(const struct command *record)
 {
-	if (record->type != COMMAND_MEMBER || record->member != RECORD_LEVEL ||
-	    record->disk_id.size != 1)
-		return 0;
-	return record->disk_id.bytes[0];
+	return record->disk_id.size == 1 ? record->disk_id.bytes[0] : 0;
 }
 
 unsigned
@@ -57,7 +55,7 @@ level_of_value(struct slice value, char *release)
 
 	/* An array of eight that begins with its type. */
 	if (value.size < 2 || value.bytes[0] != 0x98 || value.bytes[1] != COMMAND_MEMBER ||
-	    command_decode(value, &command) != SYNOD_OK)
+	    command_decode(value, &command) != SYNOD_OK || command.member != RECORD_LEVEL)
 		return 0;
 	level = level_of_record(&command);
 	if (release != NULL && level > 0) {
@@ -83,15 +81,14 @@ level_take(struct namespace *namespace, const struct command *record)
 	return SYNOD_OK;
 }
 
-int
-level_reset_root_counter(struct namespace *namespace)
+/* From level 2 on, sequence numbers below the root start at 0, as in ZooKeeper.  If the root has
+ * had a child other than /synod its counter stays, so no number is used twice. */
+static int
+reset_root_counter(struct namespace *namespace)
 {
 	struct node *root;
-	int error;
+	int error = node_find(namespace, slice_of("/"), &root);
 
-	if (namespace->level < 2)
-		return SYNOD_OK;
-	error = node_find(namespace, slice_of("/"), &root);
 	if (error != SYNOD_OK)
 		return error;
 	CHECK(root != NULL);
@@ -103,11 +100,54 @@ level_reset_root_counter(struct namespace *namespace)
 	return SYNOD_OK;
 }
 
-bool
-level_is_superseded(const struct namespace *namespace, const struct command *record)
+/*
+ * A restore by 0.3.0 would delete RECORD_LATER_LEVEL and run this state by the rules of level 2.
+ * Its trial restore, which `synod backup --keep` needs, runs the same statements and must pass.
+ * Only synodd disables double-quoted strings, so only there does the trigger fail to compile, with
+ * its text in the error message.
+ */
+int
+level_write_guard(struct namespace *namespace)
 {
-	return namespace->level >= 2 && record->member == RECORD_LEVEL &&
-	       level_of_record(record) < namespace->level;
+	static const char sql[] =
+		"CREATE TRIGGER IF NOT EXISTS level_guard BEFORE DELETE ON member BEGIN"
+		" SELECT \"this backup needs synod 0.4.0 or later\"; END";
+	int code;
+
+	if (namespace->level < 3)
+		return SYNOD_OK;
+	code = sqlite3_exec(namespace->db, sql, NULL, NULL, NULL);
+	return code == SQLITE_OK ? SYNOD_OK : fault(namespace, "extending the schema", code);
+}
+
+static int
+write_level(struct namespace *namespace, const struct command *record)
+{
+	int error = records_write(namespace, record);
+
+	return error == SYNOD_OK && namespace->level == 2 ? reset_root_counter(namespace) : error;
+}
+
+static int
+write_later_level(struct namespace *namespace, const struct command *record)
+{
+	struct command second = level_command(2), later = *record;
+	int error = namespace->level < 2 ? write_level(namespace, &second) : SYNOD_OK;
+
+	later.member = RECORD_LATER_LEVEL;
+	if (error == SYNOD_OK)
+		error = records_write(namespace, &later);
+	return error == SYNOD_OK ? level_write_guard(namespace) : error;
+}
+
+int
+level_apply(struct namespace *namespace, const struct command *record)
+{
+	unsigned level = level_of_record(record);
+
+	if (namespace->level >= 2 && level < namespace->level)
+		return SYNOD_OK;
+	return level <= 2 ? write_level(namespace, record) : write_later_level(namespace, record);
 }
 
 unsigned

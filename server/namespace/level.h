@@ -28,6 +28,10 @@
  *
  * Whatever depends on the level asks namespace->level when the command is applied.
  * One level is enough for all that is new in a release.
+ *
+ * The `synod backup` of 0.3.0 refuses a database whose row RECORD_LEVEL is above 2, although it
+ * can verify the rows of level 3.  So that row stays at 2, and a higher level is stored in the row
+ * RECORD_LATER_LEVEL, which 0.3.0 ignores.  The command is RECORD_LEVEL for every level.
  */
 #ifndef SERVER_NAMESPACE_LEVEL_H
 #define SERVER_NAMESPACE_LEVEL_H
@@ -36,6 +40,7 @@
 
 #define LEVEL_NEWEST       3 /* that this version knows */
 #define LEVEL_RELEASE_SIZE 16
+#define RECORD_LATER_LEVEL (RECORD_LEVEL + 24) /* has the fields of RECORD_LEVEL */
 
 /* The release that brings LEVEL, which is known here: "0.2.0". */
 const char *level_release(unsigned level);
@@ -51,16 +56,14 @@ unsigned level_of_value(struct slice value, char *release);
 
 struct namespace;
 
-/* Return true if RECORD names a level below the current one.  A delayed proposal must not lower
- * the level, so such a record is ignored. */
-bool level_is_superseded(const struct namespace *namespace, const struct command *record);
+/* Apply a RECORD_LEVEL.  A delayed proposal must not lower the level, so it is ignored. */
+int level_apply(struct namespace *namespace, const struct command *record);
 
-/* Call after a RECORD_LEVEL was applied.  From level 2 on, sequence numbers below the root start at
- * 0, as in ZooKeeper.  If the root has had a child other than /synod its counter stays, so no
- * number is used twice. */
-int level_reset_root_counter(struct namespace *namespace);
+/* From level 3 on, create the trigger `level_guard`, which keeps synodd 0.3.0 from restoring a copy
+ * of this database.  While it exists, a member cannot delete rows from the table `member`. */
+int level_write_guard(struct namespace *namespace);
 
-/* Adopt a RECORD_LEVEL that was just written or loaded. */
+/* Adopt a RECORD_LEVEL or RECORD_LATER_LEVEL that was just written or loaded. */
 int level_take(struct namespace *namespace, const struct command *record);
 
 #endif

@@ -71,9 +71,10 @@ forget(struct namespace *namespace, uint64_t id)
 static int
 take(struct namespace *namespace, const struct command *record)
 {
-	if (record->member == RECORD_LEVEL)
+	if (record->member == RECORD_LEVEL || record->member == RECORD_LATER_LEVEL)
 		return level_take(namespace, record);
-	if (record->member == RECORD_REVISION_OFFSET && namespace->level >= 2)
+	if (record->member == RECORD_REVISION_OFFSET &&
+	    (namespace->level >= 2 || namespace->is_restored))
 		return revision_take_offset(namespace, record);
 	if (record->member == RECORD_CONFIGURATION && namespace->level > 0)
 		return configuration_take(namespace, record);
@@ -123,8 +124,6 @@ records_write(struct namespace *namespace, const struct command *record)
 int
 member_record(struct namespace *namespace, const struct command *command, struct answer *answer)
 {
-	int error;
-
 	if (command->member == RECORD_CONFIGURATION && namespace->level > 0)
 		return configuration_found(namespace, command, answer);
 	if (command->member == RECORD_ADDRESSES && namespace->level >= 2)
@@ -136,12 +135,8 @@ member_record(struct namespace *namespace, const struct command *command, struct
 	if (command->member == RECORD_ENSEMBLE && namespace->has_ensemble_id)
 		return answer_error(answer, SYNOD_EXISTS, NULL);
 	pack_array(answer->result, 0);
-	if (level_is_superseded(namespace, command))
-		return SYNOD_OK;
-	error = records_write(namespace, command);
-	if (error == SYNOD_OK && command->member == RECORD_LEVEL)
-		error = level_reset_root_counter(namespace);
-	return error;
+	return command->member == RECORD_LEVEL ? level_apply(namespace, command)
+	                                       : records_write(namespace, command);
 }
 
 int

@@ -2,7 +2,7 @@
  * Revisions and slots.
  *
  * The revision of a command is its slot plus a replicated offset.  The offset is 0 until
- * REVISION_RAISE increases it, and it never decreases, not even in a restore.
+ * REVISION_RAISE increases it, and it never decreases.  A restore sets it to its maximum.
  *
  *   revisions   stats, changes, the history, fencing tokens, responses, at_least, watch positions
  *   slots       Paxos, the journal, read indexes, snapshots, and the ids of sessions, leases and

@@ -19,7 +19,7 @@ run_on 'a b c' 'Restoring a backup'
 run_on 'a b c' 'Restoring a backup'
 run 'Restoring a backup'
 expect '^before$' synod get /app/setting
-expect '^revision [0-9]{15} ' synod put /app/setting restored
+expect '^revision [0-9]{16} ' synod put /app/setting restored
 synod status --wait 60 >"$OUTPUT"
 
 member_kill b

@@ -248,8 +248,12 @@ finish(struct writing *writing, struct backup_facts *facts)
 	char why[BACKUP_WHY_SIZE] = "";
 	int error = backup_complete(writing->part, facts, why);
 
+	if (!error && facts->is_newer)
+		cli_warn("backup",
+		         "the ensemble is newer than this command, so only the structure of "
+		         "the backup was checked: upgrade synod to verify its contents");
 	/* Older backups are deleted in favor of this one, so it must be known to restore. */
-	if (!error && writing->keep > 0)
+	if (!error && writing->keep > 0 && !facts->is_newer)
 		error = restore_try(writing->part, clock_wall_ms(clock_real()), facts, why);
 	if (error)
 		return fail_file(error, why);
@@ -288,7 +292,8 @@ report(const struct cli *cli, const char *what, const char *file, const struct b
 		       format_count(count, facts->nodes), plural(facts->nodes),
 		       (unsigned long long)facts->revision, facts->state_hash, seconds);
 		if (file)
-			printf("verified: %s\n", strrchr(file, '/') + 1);
+			printf("%s: %s\n", facts->is_newer ? "not verified" : "verified",
+			       strrchr(file, '/') + 1);
 	}
 }
 

@@ -108,11 +108,12 @@ load_vote(struct member *member, char *why)
 
 /* ---- preparing ---- */
 
-/* Members that began with different backups must refuse each other. */
+/* Members that began with different backups must refuse each other.  So must one that 0.3.0
+ * restored, even after its upgrade: it has other revisions, and its mark has another name. */
 static void
 tie_to_backup(struct identity *identity, const struct backup_facts *facts)
 {
-	struct member_identity mark = {.name = "restored"};
+	struct member_identity mark = {.name = "restored-raised"};
 	char founders[2 * CLUSTER_ID_SIZE + 1];
 
 	sodium_bin2hex(founders, sizeof founders, identity->cluster_id, CLUSTER_ID_SIZE);

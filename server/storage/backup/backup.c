@@ -12,6 +12,7 @@
 #include <xxhash.h>
 
 #include "server/namespace/disk_quota.h"
+#include "server/namespace/level.h"
 #include "server/namespace/namespace.h"
 #include "server/storage/backup/backup_open.h"
 #include "shared/base/check.h"
@@ -236,11 +237,43 @@ backup_check(sqlite3 *db, struct backup_facts *facts, char *reason)
 	return error ? error : check_rows(db, facts, reason);
 }
 
+/* Fill FACTS from the totals in DB if it has an unknown feature level; else return false. */
+static bool
+read_newer_facts(sqlite3 *db, struct backup_facts *facts)
+{
+	static const char sql[] =
+		"SELECT applied, revision, nodes, (SELECT count(*) FROM session WHERE NOT "
+		"is_lease),"
+		" (SELECT count(*) FROM session WHERE is_lease), hash_high, hash_low"
+		" FROM meta, member WHERE id IN (?1, ?2) AND disk_id > ?3";
+	static const uint8_t newest = LEVEL_NEWEST;
+	sqlite3_stmt *row = NULL;
+
+	facts->is_newer = sqlite3_prepare_v2(db, sql, -1, &row, NULL) == SQLITE_OK &&
+	                  sqlite3_bind_int64(row, 1, (int64_t)RECORD_LEVEL) == SQLITE_OK &&
+	                  sqlite3_bind_int64(row, 2, (int64_t)RECORD_LATER_LEVEL) == SQLITE_OK &&
+	                  sqlite3_bind_blob(row, 3, &newest, 1, SQLITE_STATIC) == SQLITE_OK &&
+	                  sqlite3_step(row) == SQLITE_ROW;
+	if (facts->is_newer) {
+		facts->applied = (uint64_t)sqlite3_column_int64(row, 0);
+		facts->revision = (uint64_t)sqlite3_column_int64(row, 1);
+		facts->nodes = (uint64_t)sqlite3_column_int64(row, 2);
+		facts->sessions = (uint64_t)sqlite3_column_int64(row, 3);
+		facts->leases = (uint64_t)sqlite3_column_int64(row, 4);
+		snprintf(facts->state_hash, sizeof facts->state_hash, "%016llx%016llx",
+		         (unsigned long long)sqlite3_column_int64(row, 5),
+		         (unsigned long long)sqlite3_column_int64(row, 6));
+	}
+	sqlite3_finalize(row);
+	return facts->is_newer;
+}
+
 static int
 check_database(sqlite3 *db, const char *path, struct backup_facts *facts, char *why)
 {
-	char reason[BACKUP_WHY_SIZE];
-	int error = backup_check(db, facts, reason);
+	char reason[BACKUP_WHY_SIZE] = "";
+	int error = read_newer_facts(db, facts) ? check_structure(db, reason)
+	                                        : backup_check(db, facts, reason);
 
 	if (error == SYNOD_CORRUPT)
 		return corrupt(path, reason, why);
@@ -323,7 +356,7 @@ backup_complete_in(const char *path, const char *vfs, struct backup_facts *facts
 	    sqlite3_exec(db, "COMMIT; PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF; BEGIN", NULL,
 	                 NULL, NULL) != SQLITE_OK)
 		error = backup_fault(db, path, sqlite3_errcode(db), why);
-	if (!error)
+	if (!error && !facts->is_newer)
 		error = flush_deferred(db, path, why);
 	if (!error) {
 		int result = describe(db, facts);
@@ -335,6 +368,14 @@ backup_complete_in(const char *path, const char *vfs, struct backup_facts *facts
 }
 
 /* ---- verifying one ---- */
+
+static int
+refuse_newer(const char *path, char *why)
+{
+	snprintf(why, BACKUP_WHY_SIZE,
+	         "%s comes from a newer version of synod. Use that version or a later one", path);
+	return SYNOD_WRONG_PROTOCOL;
+}
 
 static int
 check_format(sqlite3 *db, const char *path, char *why)
@@ -354,14 +395,7 @@ check_format(sqlite3 *db, const char *path, char *why)
 	result = backup_number(db, "SELECT format FROM backup", &format);
 	if (result != SQLITE_OK)
 		return backup_fault(db, path, SQLITE_CORRUPT, why);
-	if (format > FORMAT) {
-		snprintf(why, BACKUP_WHY_SIZE,
-		         "%s was written by a newer version of synod. Use that version or a later "
-		         "one",
-		         path);
-		return SYNOD_WRONG_PROTOCOL;
-	}
-	return SYNOD_OK;
+	return format > FORMAT ? refuse_newer(path, why) : SYNOD_OK;
 }
 
 static int
@@ -425,7 +459,8 @@ backup_verify_in(const char *path, const char *vfs, struct backup_facts *facts, 
 	if (!error)
 		error = check_database(db, path, facts, why);
 	if (!error)
-		error = check_seal(db, path, facts, why);
+		error = facts->is_newer ? refuse_newer(path, why)
+		                        : check_seal(db, path, facts, why);
 	sqlite3_close(db);
 	return error;
 }

@@ -8,12 +8,17 @@
  *                    hash of everything that the state hash does not cover
  *   views            nodes, owners and members, for people: synod(1) documents them
  *
+ * A backup can be made of a later feature level than this version knows, so that scheduled backups
+ * survive an upgrade of the members.  Its rows are then neither read nor flushed from the write
+ * buffer.  Later versions must restore such a file, and keep the columns that describe it.
+ *
  * Reading one changes nothing.  All functions return SYNOD_OK or an error, for which
  * WHY, of BACKUP_WHY_SIZE bytes, says what was wrong and what to do.
  */
 #ifndef SERVER_STORAGE_BACKUP_H
 #define SERVER_STORAGE_BACKUP_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define BACKUP_WHY_SIZE    512
@@ -27,6 +32,7 @@ struct backup_facts {
 	uint64_t sessions;
 	uint64_t leases;
 	char state_hash[BACKUP_HASH_SIZE];
+	bool is_newer; /* it has a feature level that this version does not know */
 };
 
 /* Make a backup of the copy of a database (copy.h) at PATH: check it whole, seal it, add the

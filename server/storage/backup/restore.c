@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "server/namespace/configuration.h"
+#include "server/namespace/level.h"
 #include "server/namespace/namespace.h"
 #include "server/namespace/revision.h"
 #include "server/namespace/session/sessions_end.h"
@@ -19,8 +20,8 @@
 
 /*
  * The first slot is the number of microseconds since 2020.  No ensemble sustains a million
- * commands a second, so its slots stay behind the clock.  They have 15 digits until 2051, and a
- * double (JSON) holds them exactly for centuries.
+ * commands a second, so its slots stay behind the clock.  With the offset added, a double (JSON)
+ * holds the revisions exactly until 2162.
  */
 #define ORIGIN_MS    UINT64_C(1577836800000)
 #define SLOTS_PER_MS 1000
@@ -157,13 +158,33 @@ format_lineage(const struct namespace *namespace, const struct restore_origin *o
 	sodium_bin2hex(hex, 2 * LINEAGE_SIZE + 1, id + LINEAGE_OFFSET, LINEAGE_SIZE);
 }
 
+/* Keep only the feature level, and record the restore and the new OFFSET. */
+static int
+replace_records(sqlite3 *db, const char *lineage, const char *state_hash, uint64_t offset)
+{
+	char sql[512];
+	int error;
+
+	snprintf(sql, sizeof sql,
+	         "DROP TRIGGER IF EXISTS level_guard;"
+	         "DELETE FROM member WHERE id NOT IN (%" PRIu64 ", %" PRIu64 ");"
+	         "INSERT INTO member VALUES (%" PRIu64 ", 'restoring', '', '%s', x'%s')",
+	         RECORD_LEVEL, RECORD_LATER_LEVEL, RECORD_RESTORED, lineage, state_hash);
+	error = run_sql(db, sql);
+	if (error || offset == 0 || PLANTED(RESTORE_DROPS_RAISE))
+		return error;
+	snprintf(sql, sizeof sql,
+	         "INSERT INTO member VALUES (%" PRIu64 ", '%" PRIu64 "', '', '', x'')",
+	         RECORD_REVISION_OFFSET, offset);
+	return run_sql(db, sql);
+}
+
 static int
 remove_old_ensemble(sqlite3 *db, const struct backup_facts *facts, char *why)
 {
 	struct namespace *namespace;
 	char lineage[2 * LINEAGE_SIZE + 1];
 	struct restore_origin origin;
-	char sql[512];
 	int error = database_error(db, restore_read_origin(db, &origin));
 
 	if (!error)
@@ -171,19 +192,20 @@ remove_old_ensemble(sqlite3 *db, const struct backup_facts *facts, char *why)
 	if (error)
 		return error;
 	uint64_t applied = namespace_applied(namespace);
-	uint64_t revision_offset = namespace_revision_offset(namespace);
+	uint64_t offset = PLANTED(RESTORE_BELOW_RAISE) ? namespace_revision_offset(namespace)
+	                                               : REVISION_RAISE_MAX;
 	format_lineage(namespace, &origin, lineage);
-	namespace_close(namespace);
-	snprintf(sql, sizeof sql,
-	         "DROP VIEW nodes; DROP VIEW owners; DROP VIEW members; DROP TABLE backup;"
-	         "PRAGMA application_id=0; "
-	         "DELETE FROM member WHERE id NOT IN (%" PRIu64 ", %" PRIu64 ");"
-	         "INSERT INTO member VALUES (%" PRIu64 ", 'restoring', '', '%s', x'%s')",
-	         RECORD_LEVEL, PLANTED(RESTORE_DROPS_RAISE) ? RECORD_LEVEL : RECORD_REVISION_OFFSET,
-	         RECORD_RESTORED, lineage, facts->state_hash);
-	error = run_sql(db, sql);
+	error = run_sql(db, "DROP VIEW nodes; DROP VIEW owners; DROP VIEW members;"
+	                    "DROP TABLE backup; PRAGMA application_id=0");
 	if (!error)
-		error = move_to(db, applied, revision_offset);
+		error = replace_records(db, lineage, facts->state_hash, offset);
+	if (!error)
+		error = level_write_guard(namespace);
+	if (error)
+		snprintf(why, BACKUP_WHY_SIZE, "%s", sqlite3_errmsg(db));
+	namespace_close(namespace);
+	if (!error)
+		error = move_to(db, applied, offset);
 	return error ? error : update_state_hash(db, why);
 }
 

@@ -1,7 +1,7 @@
 /*
  * Restore: turning a backup (backup.h) into the first database of a new ensemble.
  *
- * Revisions, fencing tokens and the ids of sessions and leases are slots.  The new ensemble must
+ * Slots give revisions, fencing tokens and the ids of sessions and leases.  The new ensemble must
  * begin above every slot that an earlier ensemble used, including one that was restored from the
  * same backup.  Only the clock can tell those apart, so the first slot is derived from the time of
  * the restore.  All members must use the same time, hence two steps:
@@ -9,8 +9,8 @@
  *   restore_prepare()  copies the backup and removes the old ensemble's members, id and history
  *   restore_finish()   moves to the first slot, and ends the sessions in that slot
  *
- * The offset between slots and revisions (server/namespace/revision.h) is kept, so revisions also
- * continue above those that REVISION_RAISE has led to.
+ * Revisions are slots plus an offset (server/namespace/revision.h).  A backup does not know the
+ * raises that followed it, so a restore sets the highest offset that any raise can lead to.
  *
  * The same backup and time give the same rows on every member.  The row RECORD_RESTORED of the
  * table member records the progress: its name is "restoring" or "restored", its peer address the

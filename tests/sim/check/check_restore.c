@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/member/feed.h"
 #include "server/member/state.h"
 #include "server/storage/backup/backup.h"
 #include "shared/base/check.h"
@@ -29,8 +30,7 @@ struct check_restore {
 	struct replay_state expected; /* at the backup's revision */
 	size_t expected_count;        /* of its nodes that a restore keeps */
 	unsigned round;
-	uint64_t highest_slot; /* of all earlier ensembles */
-	uint64_t offset;       /* from slots to revisions, in the backup */
+	uint64_t highest_revision; /* of all earlier ensembles, with raises after the backup */
 	/* This round. */
 	uint64_t first_slot;
 	struct state_hash first_hash;
@@ -82,9 +82,7 @@ check_restore_new(struct world *world)
 	struct check_restore *check = check_calloc(1, sizeof *check);
 	const struct chronicle *chronicle = world->living->chronicle;
 	size_t end = chronicle_find(chronicle, world->backup->revision + 1);
-	const struct commanded *last = chronicle_command_up_to(chronicle, world->backup->revision);
 
-	check->offset = last != NULL ? last->revision - last->slot : 0;
 	check->world = world;
 	check->random = random_for(world->seed, 'R');
 	for (size_t i = 0; i < end; i++)
@@ -108,11 +106,11 @@ check_restore_free(struct check_restore *check)
 static void
 check_new_token(struct check_restore *check, const char *path, uint64_t token, uint64_t saved_token)
 {
-	if (saved_token != 0 || token <= check->highest_slot + check->offset)
+	if (saved_token != 0 || token <= check->highest_revision)
 		world_fail(check->world, "restore",
 		           "%s has token %lu; it had %lu, and revisions up to %lu were used before",
 		           path, (unsigned long)token, (unsigned long)saved_token,
-		           (unsigned long)(check->highest_slot + check->offset));
+		           (unsigned long)check->highest_revision);
 }
 
 static bool
@@ -138,8 +136,7 @@ check_node(void *context, const struct state_item *item)
 		           check->host->name, path);
 	else if (item->stat.kind == NODE_CONTENDER && item->stat.token != node->token)
 		check_new_token(check, path, item->stat.token, node->token);
-	check->world->statistics.restore_grants +=
-		item->stat.token > check->highest_slot + check->offset;
+	check->world->statistics.restore_grants += item->stat.token > check->highest_revision;
 	return true;
 }
 
@@ -247,14 +244,21 @@ take_lock(struct world *world, void *argument, uint64_t number)
 	host_wake(client);
 }
 
+/* Count the slots that are not chosen yet too. */
+static uint64_t
+last_revision(const struct member *member)
+{
+	return feed_chosen_revision(member) - member->view.chosen + member->view.length;
+}
+
 static void
 destroy_ensemble(struct check_restore *check)
 {
 	for (unsigned i = 0; i < HOSTS_LIMIT; i++) {
 		struct host *host = check->world->hosts[i];
 
-		if (host->member != NULL && host->member->view.length > check->highest_slot)
-			check->highest_slot = host->member->view.length;
+		if (host->member != NULL && last_revision(host->member) > check->highest_revision)
+			check->highest_revision = last_revision(host->member);
 		host_crash(host, true);
 		host->is_quarantined = true; /* restarts that are still scheduled do nothing */
 		if (!host->is_member)

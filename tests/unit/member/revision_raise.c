@@ -259,7 +259,6 @@ a_restore_and_a_snapshot_keep_the_raise(void **state)
 	assert_true(restored > saved);
 
 	/* No journal has the slots before the restore, so the member needs a snapshot. */
-	raise_above(restored + 1000);
 	stage_stop(stage, 2);
 	assert_int_equal(unlink("c/namespace.db"), 0);
 	assert_int_equal(stage_start(stage, 2), SYNOD_OK);

@@ -337,6 +337,30 @@ numbers_below_an_unused_root_start_at_0_from_level_2_on(void **state)
 	fixture_close(&fixture);
 }
 
+static void
+level_3_is_the_same_state_with_or_without_level_2_before_it(void **state)
+{
+	struct fixture direct, stepwise;
+
+	(void)state;
+	fixture_open(&direct);
+	fixture_open(&stepwise);
+	assert_int_equal(raise_to(&direct, 3), SYNOD_OK);
+	assert_int_equal(raise_to(&direct, 2), SYNOD_OK); /* delayed */
+	assert_int_equal(raise_to(&direct, 3), SYNOD_OK); /* repeated */
+	for (unsigned level = 1; level <= 3; level++)
+		assert_int_equal(raise_to(&stepwise, level), SYNOD_OK);
+	commit(&direct);
+	namespace_close(direct.namespace);
+	execute(direct.db, "COMMIT");
+	open_namespace(&direct);
+	assert_int_equal(namespace_level(direct.namespace), 3);
+	assert_true(namespace_hash(direct.namespace).low == namespace_hash(stepwise.namespace).low);
+	assert_next_below_root(&direct, "/n-0000000000");
+	fixture_close(&direct);
+	fixture_close(&stepwise);
+}
+
 int
 main(void)
 {
@@ -351,6 +375,7 @@ main(void)
 		cmocka_unit_test(a_transaction_that_fails_puts_the_counter_back),
 		cmocka_unit_test(a_delayed_proposal_does_not_lower_the_level),
 		cmocka_unit_test(errors_keep_their_released_wording_below_level_2),
+		cmocka_unit_test(level_3_is_the_same_state_with_or_without_level_2_before_it),
 		cmocka_unit_test(numbers_below_an_unused_root_start_at_0_from_level_2_on),
 		cmocka_unit_test(no_other_value_raises_the_level),
 	};

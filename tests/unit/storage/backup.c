@@ -6,6 +6,7 @@
 
 #include "server/namespace/deferred/sweep.h"
 #include "server/namespace/level.h"
+#include "server/namespace/revision.h"
 #include "server/storage/backup/backup.h"
 #include "server/storage/backup/restore.h"
 #include "server/storage/database/database.h"
@@ -230,8 +231,9 @@ restore(uint64_t wall_ms, uint64_t *applied)
 	assert_true(hash_equal(hash, kept));
 	*applied = namespace_applied(namespace);
 	assert_int_equal(*applied, restore_first_slot(facts.applied, wall_ms));
-	assert_int_equal(namespace_revision(namespace), *applied);
-	assert_int_equal(namespace_history_from(namespace), *applied + 1);
+	assert_int_equal(namespace_revision(namespace), *applied + REVISION_RAISE_MAX);
+	assert_int_equal(namespace_applied_revision(namespace), namespace_revision(namespace));
+	assert_int_equal(namespace_history_from(namespace), namespace_revision(namespace) + 1);
 	assert_int_equal(namespace_sessions(namespace), 0);
 	assert_int_equal(namespace_ensemble(namespace, id), ENSEMBLE_UNNAMED);
 	namespace_close(namespace);
@@ -386,7 +388,7 @@ lock_passes_to_the_waiting_lease_with_a_new_token(void **state)
 	fixture = open_restored();
 	assert_int_equal(stat_of(&fixture, "/lock").children, 1);
 	assert_int_equal(token_of(&fixture, "/lock/0000000005"),
-	                 restore_first_slot(facts.applied, NOW_MS));
+	                 restore_first_slot(facts.applied, NOW_MS) + REVISION_RAISE_MAX);
 	assert_int_equal(apply(&fixture, &collect), SYNOD_OK);
 	assert_int_equal(fixture.namespace->cuts.count, 0);
 	assert_hash_is_true(&fixture);
@@ -409,6 +411,48 @@ large_values_are_in_it_and_restored(void **state)
 	fixture = open_restored();
 	assert_data(&fixture, "/a", "large");
 	assert_hash_is_true(&fixture);
+	fixture_close(&fixture);
+}
+
+static void
+store_level(unsigned level)
+{
+	char sql[96];
+
+	snprintf(sql, sizeof sql, "UPDATE member SET disk_id = x'%02x' WHERE id = %llu", level,
+	         (unsigned long long)RECORD_LATER_LEVEL);
+	change(sql);
+}
+
+/* The changed row also breaks the state hash, as the new tables of a later level would. */
+static void
+backup_of_an_unknown_level_is_restored_by_a_version_that_knows_it(void **state)
+{
+	struct command command = level_command(LEVEL_NEWEST);
+	struct fixture fixture = fixture_at_level(NULL);
+
+	(void)state;
+	assert_int_equal(apply(&fixture, &command), SYNOD_OK);
+	grant_lease(&fixture);
+	grant_lease(&fixture);
+	sweep_start_deferring(fixture.namespace);
+	assert_int_equal(put(&fixture, "/late", "value"), SYNOD_OK);
+	commit(&fixture);
+	assert_true(namespace_has_deferred(fixture.namespace));
+	fixture_close(&fixture);
+
+	store_level(LEVEL_NEWEST + 1);
+	assert_int_equal(backup_complete(path, &facts, why), SYNOD_OK);
+	assert_true(facts.is_newer);
+	assert_int_equal(facts.sessions, 1);
+	assert_int_equal(facts.leases, 2);
+	assert_refused(SYNOD_WRONG_PROTOCOL, "newer version");
+	assert_int_equal(restore_prepare(path, other, NULL, &facts, why), SYNOD_WRONG_PROTOCOL);
+
+	store_level(LEVEL_NEWEST);
+	fixture = open_restored();
+	assert_int_equal(namespace_level(fixture.namespace), LEVEL_NEWEST);
+	assert_data(&fixture, "/late", "value");
 	fixture_close(&fixture);
 }
 
@@ -449,6 +493,7 @@ main(void)
 		TEST(a_subtree_that_was_deleted_goes_on_going),
 		TEST(lock_passes_to_the_waiting_lease_with_a_new_token),
 		TEST(large_values_are_in_it_and_restored),
+		TEST(backup_of_an_unknown_level_is_restored_by_a_version_that_knows_it),
 		TEST(nothing_is_restored_from_damage),
 		TEST(first_slot_is_above_the_backup_and_above_earlier_restores),
 		TEST(trial_restore_finds_what_the_checksums_miss),

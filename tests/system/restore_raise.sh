@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# Fencing tokens grow through raises of the revision and restores in any order, also after a restore by 0.3.0.
+set -eu
+ENSEMBLE_SECURE=yes
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/cli.sh
+. tests/support/cli.sh
+# shellcheck source=tests/support/released.sh
+. tests/support/released.sh
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+released_build 0.3.0 || skip "the git history does not contain 0.3.0"
+
+token_grows() {
+	local token
+	token=$(synod lock /lock -- printenv SYNOD_LOCK_TOKEN)
+	[ "$token" -gt "$highest" ] || fail "token $token after $1 is not above $highest"
+	[ "$token" -lt $((1 << 53)) ] || fail "token $token after $1 is not exact in JSON"
+	highest=$token
+}
+
+raise() {
+	SYNOD_LIBRARY=$current/libsynod.so.1 PYTHONPATH=client/python "${SYNOD_PYTHON[@]}" -B -c "import synod
+with synod.Client() as client: client.raise_revision($1)"
+	token_grows "a raise to $1"
+}
+
+restore_member() {
+	[ -z "${MEMBER_PID[$1]}" ] || member_kill "$1"
+	rm -r "${ENSEMBLE_DIR:?}/$1"
+	member_start "$1" --restore "$ENSEMBLE_DIR/$2.db"
+}
+
+restore() {
+	member_kill b
+	restore_member a "$1"
+	restore_member b "$1"
+	until_true synod put /restored "$1"
+	token_grows "the restore of $1.db"
+}
+
+current=$SYNOD_BIN highest=0
+SYNOD_BIN=$RELEASED_0_3
+ensemble_start a b c
+export SYNOD_ENDPOINTS=$ENDPOINTS
+member_kill c
+token_grows "the start"
+synod -q backup "$ENSEMBLE_DIR/first.db"
+raise $((5 << 32))
+synod -q backup "$ENSEMBLE_DIR/low.db"
+raise $((1 << 52))
+synod -q backup "$ENSEMBLE_DIR/high.db"
+restore high
+
+# The two versions derive different revisions from one backup, so their restores must not form one ensemble.
+SYNOD_BIN=$current
+member_kill a
+member_start a
+restore_member c high
+until_true has "$ENSEMBLE_DIR/c.log" WRONG_CLUSTER
+member_kill c
+
+restore low
+restore first
+raise $((1 << 52))
+synod -q backup "$ENSEMBLE_DIR/restored.db"
+restore restored
+restore first
+echo "fencing tokens grow through raises and restores"
