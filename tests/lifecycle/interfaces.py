@@ -18,7 +18,7 @@ class Mismatch(Exception):
 
 class Member(NamedTuple):
     name: str
-    version: str  # "0.1.0", "0.2.0" or "current"
+    version: str  # a release such as "0.3.0", or "current"
     endpoint: str
     http: Optional[str]
     dns: Optional[str]

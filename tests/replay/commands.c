@@ -1,13 +1,13 @@
 /*
  * Write the log of an invented ensemble to standard output: what clients of any version may ask for
- * while a member of 0.1.0 takes part.  Each value stands behind its size, four bytes.
+ * at feature LEVEL, which is 0 or 2.  Each value stands behind its size, four bytes.
  *
- *     commands SEED COUNT
+ *     commands SEED COUNT LEVEL
  */
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "server/namespace/command.h"
+#include "server/namespace/level.h"
 #include "tests/support/invent.h"
 #include "tests/support/random.h"
 
@@ -15,6 +15,7 @@
 
 struct author {
 	struct random random;
+	unsigned level;
 	uint64_t slot, uptime_ms;
 	uint64_t sessions[SESSIONS], seqs[SESSIONS];
 	struct command_ballot ballot;
@@ -85,7 +86,7 @@ write_operation(struct author *author, unsigned which)
 		command.op = OP_TXN;
 	invent_body(&choices, command.op, &body);
 	command.body = buffer_slice(&body);
-	if (!is_of_later_level(command.op, command.body)) {
+	if (author->level == 2 || !is_of_later_level(command.op, command.body)) {
 		command.acknowledged = author->seqs[which]++;
 		command.seq = author->seqs[which];
 		write_value(author, &command);
@@ -148,9 +149,15 @@ main(int argc, char **argv)
 {
 	struct author author = {.uptime_ms = 1000, .ballot = {1, 1, 1}};
 
-	if (argc != 3)
+	if (argc != 4)
 		return 2;
 	author.random.state = strtoull(argv[1], NULL, 10);
+	author.level = (unsigned)strtoul(argv[3], NULL, 10);
+	if (author.level > 0) {
+		struct command raise = level_command(author.level);
+
+		write_value(&author, &raise);
+	}
 	for (unsigned i = 0; i < SESSIONS; i++)
 		open_session(&author, i);
 	while (author.slot < strtoull(argv[2], NULL, 10))

@@ -31,7 +31,6 @@ released_directory() {
 RELEASED=$(released_directory 0.1.0)
 RELEASED_0_2=$(released_directory 0.2.0)
 RELEASED_0_3=$(released_directory 0.3.0)
-RELEASED_COMMIT=${RELEASED_COMMITS[0.1.0]}
 
 # Several tests may need a release at the same time: the first one builds it.
 # shellcheck disable=SC2120 # the version is optional

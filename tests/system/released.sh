@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Programs of the first release, with the members of today: once with its headers and its libsynod.so.0, as
 # they were compiled then, and once from the same sources with today's headers and library.  Both do all
-# that tests/system/examples.sh asks of today's.
+# that tests/system/examples.sh asks of today's.  So do the examples, the library and the command of 0.3.0.
 set -eu
 : "${SYNOD_BIN:?names the directory of synodd, synod and libsynod.so}" "${CC:=cc}"
 # shellcheck source=tests/support/released.sh
@@ -12,16 +12,17 @@ set -eu
 . tests/support/sanitizer.sh
 ! is_sanitized || skip "it tests source and binary compatibility; examples.sh runs the examples under sanitizers"
 released_build || skip "the git history does not contain 0.1.0"
+released_build 0.3.0 || skip "the git history does not contain 0.3.0"
 work=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX")
 trap 'rm -rf "$work"' EXIT
-git archive "$RELEASED_COMMIT" examples | tar -x -C "$work"
 
-# stage NAME LIBRARY: the released programs with the headers and the library beside it.
+# stage NAME VERSION LIBRARY [COMMAND]: the examples of VERSION with LIBRARY and the headers beside it.
 stage() {
-	local bin=$work/$1 library=$2 source name
-	mkdir -p "$bin/examples"
-	ln -s "$SYNOD_BIN/synodd" "$SYNOD_BIN/synod" "$SYNOD_BIN/libsynod.so.1" "$bin"
-	for source in "$work"/examples/*.c; do
+	local bin=$work/$1 library=$3 source name
+	mkdir "$bin"
+	git archive "${RELEASED_COMMITS[$2]}" examples | tar -x -C "$bin"
+	ln -s "$SYNOD_BIN/synodd" "${4:-$SYNOD_BIN/synod}" "$SYNOD_BIN/libsynod.so.1" "$bin"
+	for source in "$bin"/examples/*.c; do
 		name=${source##*/}
 		"$CC" -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -pthread -I"${library%/*}/include" \
 			-o "$bin/examples/${name%.c}" "$source" "$library" -Wl,-rpath,"${library%/*}"
@@ -31,11 +32,14 @@ stage() {
 	SYNOD_BIN=$bin ENSEMBLE_SECURE=no bash tests/system/examples.sh
 }
 
-stage compiled "$RELEASED/libsynod.so.0" >"$work/compiled.out" 2>&1 &
+stage compiled 0.1.0 "$RELEASED/libsynod.so.0" >"$work/compiled.out" 2>&1 &
 compiled=$!
-stage sources "$SYNOD_BIN/libsynod.so.1" >"$work/sources.out" 2>&1 &
+stage sources 0.1.0 "$SYNOD_BIN/libsynod.so.1" >"$work/sources.out" 2>&1 &
 sources=$!
+stage previous 0.3.0 "$RELEASED_0_3/libsynod.so.1" "$RELEASED_0_3/synod" >"$work/previous.out" 2>&1 &
+previous=$!
 status=0
+wait "$previous" || { status=1; echo "the programs of 0.3.0:"; cat "$work/previous.out"; }
 wait "$compiled" || { status=1; echo "compiled with the released library:"; cat "$work/compiled.out"; }
 wait "$sources" || { status=1; echo "compiled anew:"; cat "$work/sources.out"; }
 [ "$status" != 0 ] || echo "the released programs do all they did, compiled then and compiled now"

@@ -40,8 +40,8 @@ for directory in tests/data/*/*.tar.gz; do
 	export SYNOD_ENDPOINTS=$ENDPOINTS
 	member_start a
 	ensemble_agrees 30 || fail "$directory: no start"
-	# The releases did not record an owner's client, so the keys that were added for it must have no value.
-	answers | grep -Ev '^owner_remaining_ms|^owner_(user|address|client_name|age): -$' >"$ENSEMBLE_DIR/answers" ||
+	# 0.1.0 did not record an owner's client, so the keys that were added for it must have no value.
+	answers | grep -Ev '^owner_(remaining_ms|age)|^owner_(user|address|client_name): -$' >"$ENSEMBLE_DIR/answers" ||
 		fail "$directory: no answer"
 	diff "$expected" "$ENSEMBLE_DIR/answers" || fail "$directory: other answers than the released programs gave"
 	# In the format of today, from the next start on.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Members of the first release and of this version make the same of the same log, to the bit, as long as both take
+# Members of 0.1.0 or 0.3.0 and of this version make the same of the same log, to the bit, as long as both take
 # part: or their states would part in the middle of an upgrade.  Each applies what clients may ask for then.
 set -eu
 : "${SYNOD_BIN:?names the build directory}" "${CC:=cc}"
@@ -11,6 +11,7 @@ set -eu
 . tests/support/sanitizer.sh
 ! is_sanitized || skip "it starts no member, and links with the archives of a build without sanitizers"
 released_build || skip "the git history does not contain 0.1.0"
+released_build 0.3.0 || skip "the git history does not contain 0.3.0"
 work=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX")
 trap 'rm -rf "$work"' EXIT
 
@@ -27,13 +28,15 @@ build() {
 build commands "$PWD" "$SYNOD_BIN" tests/replay/commands.c tests/support/invent.c
 build current "$PWD" "$SYNOD_BIN" tests/replay/apply.c
 cp tests/replay/apply.c "$work" # beside no header of today
-build released "${RELEASED%/build/release}" "$RELEASED" "$work/apply.c"
+build level-0 "${RELEASED%/build/release}" "$RELEASED" "$work/apply.c"
+build level-2 "${RELEASED_0_3%/build/release}" "$RELEASED_0_3" "$work/apply.c"
 
-for seed in {1..8}; do
-	"$work/commands" "$seed" 8000 >"$work/log"
-	"$work/released" <"$work/log" >"$work/expected"
+for seed in {1..12}; do
+	level=$((seed <= 8 ? 0 : 2))
+	"$work/commands" "$seed" 8000 "$level" >"$work/log"
+	"$work/level-$level" <"$work/log" >"$work/expected"
 	"$work/current" <"$work/log" >"$work/found"
-	[ "$(wc -l <"$work/expected")" = 8000 ] || { echo "seed $seed: the first release stops"; exit 1; }
+	[ "$(wc -l <"$work/expected")" = 8000 ] || { echo "seed $seed: the release stops"; exit 1; }
 	cmp -s "$work/expected" "$work/found" || {
 		echo "seed $seed: the first command of which this version makes something else (> this one):"
 		diff "$work/expected" "$work/found" >"$work/difference" || true
@@ -41,6 +44,6 @@ for seed in {1..8}; do
 		grep -m 1 '^>' "$work/difference"
 		exit 1
 	}
+	[ "$(grep -c ' OK ' "$work/found")" -gt 2000 ] || { echo "seed $seed: hardly any command succeeds"; exit 1; }
 done
-[ "$(grep -c ' OK ' "$work/found")" -gt 2000 ] || { echo "hardly any command succeeds"; exit 1; }
 echo "the same answers, changes and states"
