@@ -59,7 +59,7 @@ add_ancestor(struct quota_table *quotas, struct slice path, unsigned depth)
 {
 	struct quota_above *above = &quotas->above;
 	struct quota *quota =
-		(quotas->depths >> depth & 1) != 0 ? quota_table_find(quotas, path) : NULL;
+		quota_table_has_depth(quotas, depth) ? quota_table_find(quotas, path) : NULL;
 
 	if (quota != NULL)
 		above->quotas[above->count++] = quota;

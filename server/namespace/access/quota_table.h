@@ -38,4 +38,11 @@ int quotas_reload_definitions(struct namespace *namespace);
 /* Start the initial count of QUOTA with only the node at its path. */
 int quota_begin(struct namespace *namespace, struct quota *quota);
 
+/* Return true if some quota has a path of DEPTH components.  Nodes can be deeper than any quota. */
+static inline bool
+quota_table_has_depth(const struct quota_table *quotas, unsigned depth)
+{
+	return depth <= SHORT_PATH_DEPTH_MAX && (quotas->depths >> depth & 1) != 0;
+}
+
 #endif

@@ -188,7 +188,7 @@ generates_name(const struct quota_table *quotas, const struct operation *operati
 	bool is_contender = operation->op == OP_ACQUIRE;
 
 	return (is_contender || (operation->flags & OP_SEQUENTIAL) != 0) &&
-	       (quotas->depths >> (path_depth(operation->path) + is_contender) & 1) != 0;
+	       quota_table_has_depth(quotas, path_depth(operation->path) + is_contender);
 }
 
 static bool
