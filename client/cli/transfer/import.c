@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fts.h>
 #include <inttypes.h>
+#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -269,8 +270,10 @@ static int
 walk(struct import *import, char *directory, const char *top)
 {
 	char *roots[] = {directory, NULL};
-	int how = (import->follows ? FTS_LOGICAL : FTS_PHYSICAL | FTS_COMFOLLOW) | FTS_NOCHDIR;
-	FTS *fts = fts_open(roots, how, by_name);
+	int how = import->follows ? FTS_LOGICAL : FTS_PHYSICAL | FTS_COMFOLLOW;
+	/* Files beyond PATH_MAX can be reached only by changing the directory.  The library's
+	 * threads must keep theirs, because they may read credentials by a relative path. */
+	FTS *fts = fts_open(roots, unshare(CLONE_FS) == 0 ? how : how | FTS_NOCHDIR, by_name);
 	FTSENT *found = NULL;
 	int code = 0;
 
