@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "client/api/handle.h"
+#include "client/watch_resume.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path.h"
 
@@ -32,8 +33,8 @@ check_options(struct synod *synod, const char *path, const struct synod_watch_op
 }
 
 int
-synod_watch_open(struct synod *synod, const char *path, const struct synod_watch_options *options,
-                 struct synod_watch **result)
+watch_open_at(struct synod *synod, const char *path, const struct synod_watch_options *options,
+              uint64_t ordinal, struct synod_watch **result)
 {
 	static const uint8_t scopes[] = {WATCH_NODE, WATCH_CHILDREN, WATCH_SUBTREE};
 	static const struct synod_watch_options defaults;
@@ -60,9 +61,20 @@ synod_watch_open(struct synod *synod, const char *path, const struct synod_watch
 		return SYNOD_NO_MEMORY;
 	}
 	watch->synod = synod;
+	if (ordinal > 0) {
+		watch->position.partial_revision = options->from;
+		watch->position.partial_ordinal = ordinal - 1;
+	}
 	*result = watch; /* before anything can be told */
 	session_post(session, &watch->open_item);
 	return SYNOD_OK;
+}
+
+int
+synod_watch_open(struct synod *synod, const char *path, const struct synod_watch_options *options,
+                 struct synod_watch **result)
+{
+	return watch_open_at(synod, path, options, 0, result);
 }
 
 /* The first of the queue becomes the current one; true if the rest can be fetched now. */

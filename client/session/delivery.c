@@ -60,6 +60,9 @@ position_request(const struct position *position, struct watch_request *request)
 		request->flags &= ~(uint32_t)WATCH_INITIAL;
 		request->from = position->revision + (PLANTED(WATCH_RESUMES_LATE) ? 2 : 1);
 	}
+	/* Ask for the last change again: then an event ends the revision even if none follows. */
+	if (position->partial_revision != 0 && position->partial_revision == request->from)
+		request->ordinal = position->partial_ordinal;
 }
 
 /* ---- changes ---- */

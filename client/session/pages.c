@@ -45,8 +45,11 @@ pages_new(uint8_t op, const char *path, const struct synod_read_options *options
 	pages->first.path = slice_of(pages->path);
 	if (pages->after != NULL)
 		pages->first.after = slice_of(pages->after);
-	if (op == OP_LOG)
+	if (op == OP_LOG) {
 		pages->first.from = options->from;
+		pages->first.position =
+			options->from_ordinal + (options->from_ordinal < UINT64_MAX);
+	}
 	if (op == OP_OWNED)
 		pages->first.owner = options->from;
 	start(pages);
@@ -93,6 +96,35 @@ count_of(const struct pages *pages)
 	return pages->operation.op == OP_LOG ? result->change_count : result->child_count;
 }
 
+/*
+ * Move the request past the page that added the changes from index FIRST on.  A member before 0.4.0
+ * ignores the position and sends whole revisions, so drop the changes that precede it.  If that
+ * leaves none, the revision is complete.
+ */
+static void
+advance_log(struct pages *pages, size_t first)
+{
+	struct synod_result *result = &pages->outcome->result;
+	struct operation *next = &pages->operation;
+	size_t end = result->change_count;
+
+	result->change_count = first;
+	for (size_t i = first; i < end; i++) {
+		const struct synod_change change = result->changes[i];
+
+		if (change.revision < next->from ||
+		    (change.revision == next->from && change.ordinal + 1 < next->position))
+			continue;
+		result->changes[result->change_count++] = change;
+		next->from = change.revision;
+		next->position = change.ordinal + 2;
+	}
+	if (result->change_count == first && next->position > 1) {
+		next->from++;
+		next->position = 1;
+	}
+}
+
 /* Changes made after the first page was read belong to another revision than the result's. */
 static void
 cut_log(struct pages *pages)
@@ -115,9 +147,7 @@ set_next(struct pages *pages)
 {
 	const struct synod_result *result = &pages->outcome->result;
 
-	if (pages->operation.op == OP_LOG)
-		pages->operation.from = result->changes[result->change_count - 1].revision + 1;
-	else
+	if (pages->operation.op != OP_LOG)
 		pages->operation.after = slice_of(result->children[result->child_count - 1].path);
 	if (pages->operation.op == OP_LIST)
 		pages->operation.as_of = pages->revision;
@@ -129,6 +159,7 @@ pages_on_response(struct pages *pages, struct slice body, const struct response 
 {
 	struct synod_result *result = &pages->outcome->result;
 	size_t had = count_of(pages);
+	uint64_t from = pages->operation.from;
 
 	if (response->error == SYNOD_CONFLICT && !pages->is_first &&
 	    pages->restarts < PAGES_RESTARTS_MAX) {
@@ -146,11 +177,13 @@ pages_on_response(struct pages *pages, struct slice body, const struct response 
 		pages->revision = result->revision;
 	pages->is_first = false;
 	result->revision = pages->revision;
-	if (pages->operation.op == OP_LOG)
+	if (pages->operation.op == OP_LOG) {
+		advance_log(pages, had);
 		cut_log(pages);
+	}
 	if (!result->more || (pages->limit > 0 && count_of(pages) >= pages->limit))
 		return false;
-	if (count_of(pages) == had) {
+	if (count_of(pages) == had && pages->operation.from == from) {
 		outcome_fail(pages->outcome, SYNOD_BAD_MESSAGE, "paging made no progress");
 		return false;
 	}

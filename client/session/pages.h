@@ -3,10 +3,10 @@
  *
  * LIST: the second page on carries the revision of the first, and the member serves it
  * from a snapshot.  A member that has no such snapshot answers CONFLICT if the parent or a
- * child has changed since, and the listing starts again.  LOG: changes never change, and a member's
- * page ends where a revision ends, so the next one begins with the revision after that.  OWNED:
- * paths are in order, so a page goes on after the last path; what is created or deleted meanwhile
- * may be seen or not.  LIST and LOG are as of one revision.
+ * child has changed since, and the listing starts again.  LOG: changes never change, and the next
+ * page begins after the revision and ordinal of the last one.  OWNED: paths are in order, so a page
+ * goes on after the last path; what is created or deleted meanwhile may be seen or not.  LIST and
+ * LOG are as of one revision.
  */
 #ifndef CLIENT_SESSION_PAGES_H
 #define CLIENT_SESSION_PAGES_H

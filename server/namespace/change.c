@@ -33,6 +33,9 @@
 /* Chunks dropped by one call of namespace_limit_history() at most. */
 #define LIMIT_SLICE 256
 
+/* Fewer changes than this are skipped faster by decoding them than by searching. */
+#define SEEK_ORDINAL_MIN 1000
+
 void
 history_append(struct namespace *namespace, enum change_kind kind, struct slice path,
                const struct node_stat *stat, struct slice data)
@@ -470,6 +473,13 @@ struct reading {
 	bool go_on; /* until EACH has seen enough */
 };
 
+static bool
+is_before(const struct change *change, const struct history_range *range)
+{
+	return change->revision < range->from ||
+	       (change->revision == range->from && change->ordinal < range->ordinal);
+}
+
 static int
 each_in_chunk(struct namespace *namespace, struct slice packed, struct reading *reading)
 {
@@ -483,8 +493,7 @@ each_in_chunk(struct namespace *namespace, struct slice packed, struct reading *
 		change_decode(&cursor, &change);
 		if (cursor.failed)
 			return fault_corrupt(namespace, "a chunk of the change history is damaged");
-		if (change.revision > range->from ||
-		    (change.revision == range->from && change.ordinal >= range->ordinal))
+		if (!is_before(&change, range))
 			reading->go_on = reading->each(reading->context, &change);
 	}
 	return SYNOD_OK;
@@ -509,14 +518,50 @@ each_held(struct namespace *namespace, const struct held_chunk **next, uint64_t 
 	return error;
 }
 
+/* Advance *FIRST to the last row below END that begins before the start of RANGE.  Otherwise
+ * reading a large revision in parts would take quadratic time. */
+static int
+seek_chunk(struct namespace *namespace, const struct history_range *range, uint64_t *first,
+           uint64_t end)
+{
+	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_CHANGE_EACH);
+
+	if (end > namespace->history.open.id)
+		end = namespace->history.open.id;
+	while (range->ordinal >= SEEK_ORDINAL_MIN && *first + 1 < end) {
+		uint64_t middle = *first + ((end - *first) / 2);
+		struct change change = {0};
+		struct cursor cursor;
+		bool has_row;
+		int error;
+
+		bind_u64(statement, 1, range->from);
+		bind_u64(statement, 2, middle);
+		bind_u64(statement, 3, end);
+		error = statement_step(namespace, STATEMENT_CHANGE_EACH, &has_row);
+		if (error != SYNOD_OK)
+			return error;
+		if (has_row) {
+			cursor_init(&cursor, column_bytes(statement, 0));
+			change_decode(&cursor, &change);
+		}
+		if (has_row && is_before(&change, range))
+			*first = column_u64(statement, 1);
+		else
+			end = middle;
+		statement_reset(namespace, STATEMENT_CHANGE_EACH);
+	}
+	return SYNOD_OK;
+}
+
 /* Those that are written down or held, with ids from FIRST up to END, exclusive. */
 static int
 each_chunk(struct namespace *namespace, uint64_t first, uint64_t end, struct reading *reading)
 {
 	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_CHANGE_EACH);
+	int error = seek_chunk(namespace, &reading->range, &first, end);
 	const struct held_chunk *next = held_find(namespace, first, reading->range.from);
 	bool has_row = true;
-	int error = SYNOD_OK;
 
 	bind_u64(statement, 1, reading->range.from);
 	bind_u64(statement, 2, first);

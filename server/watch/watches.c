@@ -230,7 +230,7 @@ watches_start(struct watches *watches, struct namespace *namespace, const struct
 	} else if (from <= applied && from <= *revision) {
 		if (PLANTED(WATCH_OFF_BY_ONE) && from < applied)
 			from++;
-		queue_add(watches, watch, (struct position){from, 0});
+		queue_add(watches, watch, (struct position){from, request.ordinal});
 		/* If nothing of the past is for it, only a mark tells how far it has come. */
 		if (watch->subscriber->marked >= from)
 			watch->subscriber->marked = from - 1;

@@ -242,7 +242,9 @@ struct operation {
 
 	/* Backups. */
 	uint64_t copy;     /* whose next piece is wanted; 0: of a new one */
-	uint64_t position; /* of the piece: what the one before it said; UINT64_MAX: end it */
+	/* Of the piece: what the one before it said; UINT64_MAX: end it.  Of a log: 1 + the first
+	 * ordinal in revision FROM; 0: pages have whole revisions. */
+	uint64_t position;
 	uint64_t at_least; /* a new copy has this revision, or a later one; 0: the newest */
 	uint64_t held; /* XXH3-64 of what the asker has there; if the piece is the same, it comes
 	                  without its bytes */
@@ -440,6 +442,7 @@ struct watch_request {
 	uint8_t scope;
 	uint32_t flags;
 	uint64_t from;
+	uint64_t ordinal; /* the member may skip the changes of revision FROM below this */
 };
 
 /* An EVENT as it arrives.  Changes and nodes follow ITEMS: change_decode(), state_item_decode(). */

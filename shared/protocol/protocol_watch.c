@@ -7,12 +7,14 @@
 void
 watch_request_encode(struct buffer *out, const struct watch_request *watch)
 {
-	pack_array(out, 5);
+	pack_array(out, watch->ordinal != 0 ? 6 : 5);
 	pack_u64(out, watch->watch);
 	pack_string(out, watch->path);
 	pack_u64(out, watch->scope);
 	pack_u64(out, watch->flags);
 	pack_u64(out, watch->from);
+	if (watch->ordinal != 0)
+		pack_u64(out, watch->ordinal);
 }
 
 /* The first thing that is wrong with WATCH; NULL: nothing. */
@@ -54,6 +56,7 @@ watch_request_decode(struct slice body, struct watch_request *watch, const char 
 	watch->scope = (uint8_t)field_number(&fields, UINT8_MAX);
 	watch->flags = (uint32_t)field_number(&fields, UINT32_MAX);
 	watch->from = field_u64(&fields);
+	watch->ordinal = field_u64(&fields);
 	fields_leave(&fields);
 	if (cursor_finish(&cursor) != SYNOD_OK)
 		return SYNOD_BAD_MESSAGE;

@@ -50,10 +50,11 @@ def any_write(client: ClientCore, verb: str, path: Text, data: Optional[Data],
     return write(client, verb, path, data, options, decode)
 
 
-def history(path: Text, start: int, recursive: bool, limit: Optional[int], data: bool,
+def history(path: Text, start: int, start_ordinal: int, recursive: bool, limit: Optional[int], data: bool,
             options: ReadOptions) -> Request[History]:
     page_options(options, None, limit, data, False).recursive = recursive
     setattr(options, "from", _arguments.integer(start, "start"))
+    options.from_ordinal = _arguments.integer(start_ordinal, "start_ordinal")
     return read("log", path, options, _history)
 
 

@@ -84,4 +84,4 @@ class ReadOptions(ctypes.Structure):
     _fields_ = [("call", Call), ("consistency", c_uint), ("at_least", c_uint64), ("with_stat", c_bool),
                 ("with_data", c_bool), ("recursive", c_bool), ("after", c_char_p), ("from", c_uint64),
                 ("limit", c_uint64), ("watch", c_void_p), ("watch_context", c_void_p), ("with_owner", c_uint64),
-                reserved(3)]
+                ("from_ordinal", c_uint64), reserved(2)]

@@ -72,12 +72,12 @@ class NodesMixin(BlockingBase):
 
     def history(self, path: Text, consistency: str = "linearizable", timeout: Optional[float] = None, *,
                 start: int = 0, recursive: bool = False, limit: Optional[int] = None, data: bool = True,
-                at_least: Optional[int] = None) -> History:
+                at_least: Optional[int] = None, start_ordinal: int = 0) -> History:
         """Return the changes of a node or its subtree from the revision START, or all that are kept.
 
-        Raises Compacted if START is no longer kept."""
+        Skips the changes of that revision below START_ORDINAL.  Raises Compacted if START is no longer kept."""
         options = read_options(consistency, timeout, at_least)
-        return self._run_request(requests.history(path, start, recursive, limit, data, options))
+        return self._run_request(requests.history(path, start, start_ordinal, recursive, limit, data, options))
 
     def quotas(self, path: Text = "/", consistency: str = "linearizable", timeout: Optional[float] = None, *,
                at_least: Optional[int] = None) -> List[QuotaUsage]:

@@ -105,7 +105,7 @@ class History(list[Change]):
     """Changes up to `revision`, oldest first."""
     revision: int = 0
     oldest_revision: int = 0  # earlier changes are no longer kept
-    more: bool = False  # the limit ended it: discard the changes of the last revision, and continue from that
+    more: bool = False  # the limit ended it: continue at the last change's revision and its ordinal plus 1
     withheld: Optional[str] = None  # says so if the user's permissions hide older changes
 
 

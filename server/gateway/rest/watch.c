@@ -4,12 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/watch_resume.h"
 #include "server/gateway/http/worker_pool.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 
-/* A client with more unread bytes is disconnected, and resumes from its last event id. */
+/* With more unread bytes, changes pause the stream and a state ends it. */
 #define UNREAD_CHANGES_MAX (1u << 20)
 #define UNREAD_STATE_MAX   (24u << 20) /* a snapshot of up to 16 MiB arrives at once */
 
@@ -184,7 +185,8 @@ open_watch(struct exchange *exchange, uint64_t from, bool initial)
 	options.initial = initial;
 	options.marks = true;
 	if (synod != NULL)
-		error = synod_watch_open(synod, request_path(exchange), &options, &watch);
+		error = watch_open_at(synod, request_path(exchange), &options,
+		                      exchange->resume_ordinal, &watch);
 	if (error == SYNOD_OK) {
 		exchange->work = watch;
 		exchange->on_gone = on_gone;
@@ -192,7 +194,7 @@ open_watch(struct exchange *exchange, uint64_t from, bool initial)
 	return error;
 }
 
-/* Continue after the worker's snapshot, or end the stream if that failed. */
+/* Continue after the worker's snapshot or a pause, or end the stream if that failed. */
 static void
 resume_watch(struct exchange *exchange, int error, const char *why)
 {
@@ -213,6 +215,19 @@ delegate_snapshot(struct exchange *exchange)
 	worker_submit(exchange, write_snapshot);
 }
 
+/* Send TEXT, which encodes EVENT, when the client has caught up, and continue from the history.
+ * A client that had to reconnect instead might never get past a large revision. */
+static void
+pause_stream(struct exchange *exchange, const struct synod_event *event, struct buffer *text)
+{
+	exchange->snapshot_revision = event->revision - event->more;
+	exchange->resume_ordinal =
+		event->more ? event->changes[event->change_count - 1].ordinal + 1 : 0;
+	exchange->resume = resume_watch;
+	synod_watch_close(exchange->work);
+	exchange_answer_text(exchange, 200, EVENT_STREAM, text);
+}
+
 static void
 on_event(void *context, struct synod_watch *watch, const struct synod_event *event)
 {
@@ -230,8 +245,10 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 	write_event(&json, event);
 	is_written = exchange_write(exchange, json_slice(&json),
 	                            is_state ? UNREAD_STATE_MAX : UNREAD_CHANGES_MAX);
+	if (!is_written && event->kind == SYNOD_EVENT_CHANGES)
+		pause_stream(exchange, event, &json.text);
 	json_fini(&json);
-	if (is_written && event->kind != SYNOD_EVENT_END)
+	if (event->kind != SYNOD_EVENT_END && (is_written || !is_state))
 		return;
 	synod_watch_close(watch);
 	exchange_end(exchange);

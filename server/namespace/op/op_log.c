@@ -1,8 +1,8 @@
 /*
  * LOG: the changes of a node or a subtree from a revision on.
  *
- * A page ends where a revision ends, so that the next one starts at the revision
- * after its last.
+ * If the request has a position, the page can begin and end inside a revision.  Clients before
+ * 0.4.0 send none and continue with the next revision, so their pages have whole revisions.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,6 +13,7 @@
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
+#include "shared/base/planted.h"
 #include "shared/protocol/access.h"
 #include "shared/protocol/path.h"
 
@@ -23,7 +24,7 @@ struct page {
 	uint64_t limit;
 	uint32_t count;
 	uint64_t revision;    /* of the last change taken */
-	uint32_t whole_count; /* in the revisions before it */
+	uint32_t whole_count; /* before the last place at which the page can end */
 	size_t whole_size;
 	bool more;
 	bool is_too_large;
@@ -58,8 +59,7 @@ pack_change(struct page *page, const struct change *change, enum acl_view view)
 	page->count++;
 }
 
-/* Leave the revision that did not fit to the next page; if it is the only one, it must fit whole.
- */
+/* Leave the change or revision that did not fit to the next page, unless it is the only one. */
 static bool
 cut(struct page *page)
 {
@@ -81,7 +81,7 @@ take(void *context, const struct change *change)
 
 	if (view == ACL_VIEW_NOTHING)
 		return true;
-	if (change->revision != page->revision) {
+	if (change->revision != page->revision || page->operation->position != 0) {
 		page->whole_count = page->count;
 		page->whole_size = page->items->size;
 		page->revision = change->revision;
@@ -150,6 +150,28 @@ answer_page(struct buffer *out, uint32_t count, struct slice items, uint64_t old
 	pack_bool(out, more);
 }
 
+static int
+refuse_revision(struct answer *answer, uint64_t revision)
+{
+	char text[200];
+
+	snprintf(text, sizeof text,
+	         "the changes of revision %" PRIu64 " do not fit in one response: read them with a "
+	         "client of 0.4.0 or later, or continue from revision %" PRIu64,
+	         revision, revision + 1);
+	pack_string(answer->result, slice_of(text));
+	return answer_error(answer, SYNOD_TOO_LARGE, NULL);
+}
+
+/* Return the ordinal of the first wanted change of the first revision. */
+static uint64_t
+first_ordinal(const struct operation *operation)
+{
+	if (operation->from == 0 || operation->position <= 1)
+		return 0;
+	return PLANTED(LOG_PAGE_DROPS_REST) ? UINT64_MAX : operation->position - 1;
+}
+
 int
 op_log(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
@@ -163,6 +185,7 @@ op_log(struct namespace *namespace, const struct operation *operation, struct an
 	};
 	struct history_range range = {
 		.from = operation->from > oldest ? operation->from : oldest,
+		.ordinal = first_ordinal(operation),
 		.path = operation->path,
 	};
 	int error = operation_check(namespace, operation, answer);
@@ -185,8 +208,7 @@ op_log(struct namespace *namespace, const struct operation *operation, struct an
 	if (error != SYNOD_OK)
 		return error;
 	if (page.is_too_large)
-		return answer_error(answer, SYNOD_TOO_LARGE,
-		                    "the changes of the first revision do not fit in one answer");
+		return refuse_revision(answer, page.revision);
 	answer_page(answer->result, page.count, buffer_slice(page.items), oldest, page.more,
 	            is_withheld);
 	if (is_withheld)

@@ -41,6 +41,7 @@ struct workload {
 	struct client clients[CLIENTS_LIMIT];
 	bool is_stopped;
 	unsigned answers_due;
+	uint64_t page_revision, page_ordinal; /* where the last read of the history must begin */
 };
 
 /* What a callback needs; outlives its client's crash, not the world. */
@@ -452,12 +453,49 @@ workload_stop(struct workload *workload)
 }
 
 static void
+on_page(void *context, const struct synod_result *result)
+{
+	struct workload *workload = context;
+
+	workload->answers_due--;
+	if (result->error == SYNOD_COMPACTED)
+		return;
+	if (result->change_count != 1 || result->changes[0].revision != workload->page_revision ||
+	    result->changes[0].ordinal != workload->page_ordinal)
+		world_fail(workload->world, "history",
+		           "a page of the history does not continue inside its revision: %s",
+		           error_name(result->error));
+}
+
+/* Read the last change of HISTORY again that is not the first of its revision. */
+static void
+ask_page(struct client *client, const struct synod_result *history)
+{
+	struct workload *workload = client->workload;
+	struct synod_read_options read = {
+		.call = {.done = on_page, .context = workload}, .recursive = true, .limit = 1};
+	size_t count = history->change_count;
+
+	while (count > 0 && history->changes[count - 1].ordinal == 0)
+		count--;
+	if (count == 0)
+		return;
+	read.from = workload->page_revision = history->changes[count - 1].revision;
+	read.from_ordinal = workload->page_ordinal = history->changes[count - 1].ordinal;
+	workload->answers_due++;
+	CHECK(synod_log(client->host->handle, "/", &read, NULL) == SYNOD_OK);
+	host_wake(client->host);
+}
+
+static void
 on_log(void *context, const struct synod_result *result)
 {
 	struct client *client = context;
 	struct world *world = client->host->world;
 
 	client->workload->answers_due--;
+	if (result->error == SYNOD_OK)
+		ask_page(client, result);
 	if (result->error == SYNOD_OK && !result->more && result->oldest_revision <= 1)
 		history_take_changes(world->history, result);
 	else if (world->options.history_changes > 0 && result->error == SYNOD_OK)

@@ -84,8 +84,8 @@ pack_log(uint64_t first, unsigned ordinal, unsigned count, unsigned per_revision
 	pack_bool(&packed, more);
 }
 
-/* As a member answers: whole revisions, as many as LIMIT allows, at least one.  There are REVISIONS
- * of them from 10 on, with PER_REVISION changes each. */
+/* As a member before 0.4.0 answers: whole revisions, as many as LIMIT allows, at least one.  There
+ * are REVISIONS of them from 10 on, with PER_REVISION changes each. */
 static bool
 answer_as_a_member(unsigned revisions, unsigned per_revision, unsigned page_max)
 {
@@ -119,6 +119,30 @@ goes_on_with_a_log_after_the_last_whole_revision(void **state)
 	for (unsigned i = 0; i < 1050; i++) {
 		assert_int_equal(result->changes[i].revision, 10 + i / 7);
 		assert_int_equal(result->changes[i].ordinal, i % 7);
+	}
+}
+
+static void
+continues_inside_a_revision_also_after_failover_to_an_old_member(void **state)
+{
+	const struct synod_read_options options = {.from = 10, .from_ordinal = 2};
+	const struct synod_result *result;
+
+	(void)state;
+	pages = pages_new(OP_LOG, "/a", &options);
+	assert_int_equal(ask().position, 3);
+	pack_log(10, 2, 3, 7, true);
+	assert_true(answer(SYNOD_OK, 5000));
+	assert_int_equal(ask().from, 10);
+	assert_int_equal(ask().position, 6);
+	while (answer_as_a_member(3, 7, 7))
+		;
+	result = &pages->outcome->result;
+	assert_int_equal(result->error, SYNOD_OK);
+	assert_int_equal(result->change_count, 19);
+	for (unsigned i = 2; i < 21; i++) {
+		assert_int_equal(result->changes[i - 2].revision, 10 + i / 7);
+		assert_int_equal(result->changes[i - 2].ordinal, i % 7);
 	}
 }
 
@@ -184,6 +208,8 @@ does_not_ask_for_ever(void **state)
 	pack_log(10, 0, 2, 2, true);
 	assert_true(answer(SYNOD_OK, 50));
 	ask();
+	assert_true(answer(SYNOD_OK, 50)); /* an old member repeats the revision */
+	assert_int_equal(ask().from, 11);
 	assert_false(answer(SYNOD_OK, 50));
 	assert_int_equal(pages->outcome->result.error, SYNOD_BAD_MESSAGE);
 }
@@ -306,6 +332,7 @@ main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 	const struct CMUnitTest tests[] = {
 		TEST(goes_on_with_a_log_after_the_last_whole_revision),
+		TEST(continues_inside_a_revision_also_after_failover_to_an_old_member),
 		TEST(cuts_a_log_at_a_limit_that_lies_within_a_revision),
 		TEST(leaves_out_what_was_changed_after_the_first_page),
 		TEST(cuts_a_log_at_the_limit),

@@ -137,8 +137,23 @@ answers_compacted_where_history_was_trimmed(void **state)
 	fixture_close(&fixture);
 }
 
+/* Read the COUNT changes of revision operation.from, which is the last, in pages. */
 static void
-refuses_a_revision_that_fits_no_page(void **state)
+assert_pages_are_complete(struct fixture *fixture, struct operation operation, uint64_t count)
+{
+	struct history_page page = {.more = true};
+
+	for (operation.position = 1; page.more; operation.position += page.count) {
+		assert_int_equal(read_log(fixture, &operation, &page), SYNOD_OK);
+		assert_in_range(page.count, 1, operation.limit);
+		assert_int_equal(page.changes[(page.count - 1) % 64].ordinal,
+		                 operation.position + page.count - 2);
+	}
+	assert_int_equal(operation.position - 1, count);
+}
+
+static void
+large_revision_is_paged_by_position_or_refused(void **state)
 {
 	struct operation operation = {.op = OP_LOG, .path = slice_of("/a"), .flags = OP_RECURSIVE};
 	struct history_page page;
@@ -158,6 +173,8 @@ refuses_a_revision_that_fits_no_page(void **state)
 	write_node(&fixture, OP_DELETE, OP_RECURSIVE, "/a", NULL);
 	operation.from = fixture.slot;
 	assert_int_equal(read_log(&fixture, &operation, &page), SYNOD_TOO_LARGE);
+	for (operation.limit = 97; operation.limit < 20000; operation.limit *= 100)
+		assert_pages_are_complete(&fixture, operation, 10001);
 	fixture_close(&fixture);
 }
 
@@ -169,7 +186,7 @@ main(void)
 		cmocka_unit_test(tells_what_happened_in_a_subtree_in_order),
 		cmocka_unit_test(ends_pages_between_revisions),
 		cmocka_unit_test(answers_compacted_where_history_was_trimmed),
-		cmocka_unit_test(refuses_a_revision_that_fits_no_page),
+		cmocka_unit_test(large_revision_is_paged_by_position_or_refused),
 	};
 
 	alarm(120);

@@ -18,14 +18,12 @@ export function historyReader(path) {
       await read(url, { limit: 0 })
     );
     const end = Math.max(0, all.length - offset);
-    let start = Math.max(0, end - count);
-    // A read starts with a whole revision.
-    while (start > 0 && all[start - 1].revision === all[start]?.revision) start--;
-    const query = { data: true, from: all[start]?.revision, limit: end - start };
+    const start = Math.max(0, end - count);
+    const query = { data: true, from: all[start]?.revision, from_ordinal: all[start]?.ordinal, limit: end - start };
     if (JSON.stringify(query) !== cachedFor) {
       cached = end > start ? (await read(url, query)).changes.reverse() : [];
       cachedFor = JSON.stringify(query);
     }
-    return { changes: cached.slice(0, count), total: all.length, withheld };
+    return { changes: cached, total: all.length, withheld };
   };
 }

@@ -31,11 +31,11 @@
  */
 /**
  * @typedef {{revision: Id, kind: string, path: string, version: number, cause: string, previous_owner?: Id,
- *   data?: string, data_base64?: string}} Change
+ *   ordinal: number, data?: string, data_base64?: string}} Change
  */
 /**
- * @typedef {Client & {holds: boolean, mode: string, token: Id, session: Id, value?: ?string, value_base64?: string}}
- *   Contender
+ * @typedef {Client & {contender: string, holds: boolean, mode: string, token: Id, session: Id, value?: ?string,
+ *   value_base64?: string}} Contender
  */
 /** @typedef {{lock: string, holders_max: number, contenders: Contender[]}} Lock */
 /** @typedef {{user?: ?string, address?: ?string, client_name?: ?string, age_ms?: ?number}} Client */
