@@ -58,12 +58,25 @@ first_segment(struct slice text)
 
 /* ---- from keys to nodes ---- */
 
+bool
+kv_layout_allows(enum kv_layout layout, struct slice path)
+{
+	return (layout == KV_LAYOUT_LONG ? path_check : path_check_short)(path, NULL) == SYNOD_OK;
+}
+
+static size_t
+size_max(enum kv_layout layout)
+{
+	return layout == KV_LAYOUT_LONG ? PATH_SIZE_MAX : SHORT_PATH_SIZE_MAX;
+}
+
 static bool
-is_plain(struct slice segment, bool is_first)
+is_plain(enum kv_layout layout, struct slice segment, bool is_first)
 {
 	static const char *const names[] = {KV_FLAGS, KV_LOCK_NODE, KV_DELAY, KV_FOLDER};
 
-	if (path_check_short_component(segment, NULL) != SYNOD_OK)
+	if ((layout == KV_LAYOUT_SHORT && segment.size > SHORT_PATH_COMPONENT_MAX) ||
+	    path_check_component(segment, NULL) != SYNOD_OK)
 		return false;
 	for (size_t i = 0; !is_first && segment.bytes[0] == '!' && i < 4; i++)
 		if (slice_equal(segment, slice_of(names[i])))
@@ -80,13 +93,13 @@ is_relocated(struct slice segment)
 
 /* Compute the node of the plain segments of KEY that a slash follows, and return the rest. */
 static struct slice
-take_parents(struct slice key, struct kv_text *node)
+take_parents(enum kv_layout layout, struct slice key, struct kv_text *node)
 {
 	kv_text_set(node, slice_of("/"));
 	for (bool is_first = true;; is_first = false) {
 		struct slice segment = first_segment(key);
 
-		if (segment.size == key.size || !is_plain(segment, is_first))
+		if (segment.size == key.size || !is_plain(layout, segment, is_first))
 			return key;
 		if (is_first && is_relocated(segment))
 			kv_text_set(node, slice_of(KV_RELOCATED_PATH));
@@ -136,24 +149,30 @@ append_encoded(struct kv_text *node, struct slice rest)
 }
 
 bool
-kv_key_to_node(struct slice key, struct kv_text *node)
+kv_key_to_node_in(enum kv_layout layout, struct slice key, struct kv_text *node)
 {
+	unsigned depth_max = layout == KV_LAYOUT_LONG ? PATH_DEPTH_MAX : SHORT_PATH_DEPTH_MAX;
 	struct slice rest;
 	bool is_first, is_last_plain;
 
-	if (key.size == 0 || key.size > SHORT_PATH_SIZE_MAX)
+	if (key.size == 0 || key.size > size_max(layout))
 		return false;
-	rest = take_parents(key, node);
+	rest = take_parents(layout, key, node);
 	is_first = rest.size == key.size;
-	is_last_plain = is_plain(rest, is_first);
+	is_last_plain = is_plain(layout, rest, is_first);
 	if (is_first && (!is_last_plain || is_relocated(rest)))
 		kv_text_set(node, slice_of(KV_RELOCATED_PATH));
 	if (is_last_plain)
 		kv_text_join(node, rest);
 	else
 		append_encoded(node, rest);
-	return node->size <= SHORT_PATH_SIZE_MAX &&
-	       path_depth(kv_slice(node)) <= SHORT_PATH_DEPTH_MAX;
+	return node->size <= size_max(layout) && path_depth(kv_slice(node)) <= depth_max;
+}
+
+bool
+kv_key_to_node(struct slice key, struct kv_text *node)
+{
+	return kv_key_to_node_in(KV_LAYOUT_SHORT, key, node);
 }
 
 bool
@@ -162,7 +181,8 @@ kv_key_to_old_folder(struct slice key, struct kv_text *node)
 	struct kv_text parent;
 
 	if (key.size == 0 || key.bytes[key.size - 1] != '/' ||
-	    take_parents(key, &parent).size > 0 || kv_path_is_internal(kv_slice(&parent)))
+	    take_parents(KV_LAYOUT_SHORT, key, &parent).size > 0 ||
+	    kv_path_is_internal(kv_slice(&parent)))
 		return false;
 	kv_metadata_of(kv_slice(&parent), node);
 	kv_text_join(node, slice_of(KV_FOLDER));
@@ -225,12 +245,20 @@ strip(struct slice path, const char *ancestor)
 	return path.size > prefix.size ? skip(path, prefix.size) : slice_of("/");
 }
 
+static bool
+is_stored_at(enum kv_layout layout, const struct kv_text *key, struct slice node)
+{
+	struct kv_text path;
+
+	return kv_key_to_node_in(layout, kv_slice(key), &path) &&
+	       slice_equal(kv_slice(&path), node);
+}
+
 bool
-kv_node_to_key(struct slice node, struct kv_text *key)
+kv_node_to_key_in(enum kv_layout layout, struct slice node, struct kv_text *key)
 {
 	struct slice path = strip(node, KV_RELOCATED_PATH), rest = skip(path, 1);
 	bool may_be_encoded = path.size != node.size;
-	struct kv_text again;
 
 	kv_text_set(key, slice_of(""));
 	for (;; may_be_encoded = true) {
@@ -245,7 +273,13 @@ kv_node_to_key(struct slice node, struct kv_text *key)
 			break;
 		rest = skip(rest, segment.size + 1);
 	}
-	return kv_key_to_node(kv_slice(key), &again) && slice_equal(kv_slice(&again), node);
+	return is_stored_at(layout, key, node) || is_stored_at(KV_LAYOUT_SHORT, key, node);
+}
+
+bool
+kv_node_to_key(struct slice node, struct kv_text *key)
+{
+	return kv_node_to_key_in(KV_LAYOUT_SHORT, node, key);
 }
 
 bool
@@ -276,19 +310,44 @@ kv_governing_path(struct slice path)
 
 /* ---- prefixes ---- */
 
-bool
-kv_prefix_to_range(struct slice prefix, struct kv_range *range)
+static bool
+range_of(enum kv_layout layout, struct slice prefix, struct kv_range *range)
 {
-	if (prefix.size > SHORT_PATH_SIZE_MAX)
+	if (prefix.size > size_max(layout))
 		return false;
+	range->layout = layout;
 	range->name = prefix.size > 0 ? prefix : slice_of("");
-	range->name = take_parents(range->name, &range->parent);
+	range->name = take_parents(layout, range->name, &range->parent);
 	if (first_segment(range->name).size < range->name.size) {
 		range->name = slice_of(KV_FOLDER);
 		if (path_is_root(kv_slice(&range->parent)))
 			kv_text_set(&range->parent, slice_of(KV_RELOCATED_PATH));
 	}
-	return path_check_short(kv_slice(&range->parent), NULL) == SYNOD_OK;
+	return kv_layout_allows(layout, kv_slice(&range->parent));
+}
+
+bool
+kv_prefix_to_range(struct slice prefix, struct kv_range *range)
+{
+	return range_of(KV_LAYOUT_SHORT, prefix, range);
+}
+
+/* Hundreds of segments after a long one fit only in the short layout, which encodes them. */
+bool
+kv_prefix_to_range_in(enum kv_layout layout, struct slice prefix, struct kv_range *range)
+{
+	return range_of(layout, prefix, range) || range_of(KV_LAYOUT_SHORT, prefix, range);
+}
+
+bool
+kv_prefix_to_short_parent(struct slice prefix, const struct kv_range *range, struct kv_text *parent)
+{
+	struct kv_range other;
+
+	if (!range_of(KV_LAYOUT_SHORT, prefix, &other))
+		return false;
+	kv_text_set(parent, kv_slice(&other.parent));
+	return !slice_equal(kv_slice(parent), kv_slice(&range->parent));
 }
 
 bool
@@ -298,5 +357,5 @@ kv_range_exact_child(const struct kv_range *range, struct kv_text *child)
 	if (path_is_root(kv_slice(child)) && is_relocated(range->name))
 		kv_text_set(child, slice_of(KV_RELOCATED_PATH));
 	kv_text_join(child, range->name);
-	return range->name.size > 0 && path_check_short(kv_slice(child), NULL) == SYNOD_OK;
+	return range->name.size > 0 && kv_layout_allows(range->layout, kv_slice(child));
 }

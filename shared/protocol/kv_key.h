@@ -15,6 +15,10 @@
  * contain one of the four names after a slash, so none of its keys is mistaken for an encoded one.
  * It stored the key "a/b/" at /consul/keys/a/b/!folder, where such a key stays until it is deleted.
  *
+ * What is valid depends on the layout.  The short one has the limits of short paths (path.h), so it
+ * encodes a segment above 255 bytes.  The long one, from feature level 3 on, has those of all
+ * paths. A key that was stored in the short layout stays there until it is deleted.
+ *
  * What only Consul knows about the key at NODE is in the children of /consul/keys/NODE:
  *
  *     !flags    the key's Flags and, after a space, its CreateIndex if the node is older than the
@@ -55,9 +59,20 @@ void kv_text_set(struct kv_text *text, struct slice bytes);
 /* Append a slash, unless PATH is the root, and NAME. */
 void kv_text_join(struct kv_text *path, struct slice name);
 
+/* Functions without a layout argument use the short one. */
+enum kv_layout {
+	KV_LAYOUT_SHORT,
+	KV_LAYOUT_LONG
+};
+
+/* Return true if PATH is valid and within the limits of LAYOUT. */
+bool kv_layout_allows(enum kv_layout layout, struct slice path);
+
 /* Compute the node of KEY.  Return false if the key is empty or too long to be stored. */
 bool kv_key_to_node(struct slice key, struct kv_text *node);
-/* The inverse.  Return false if NODE is not where any key is stored. */
+bool kv_key_to_node_in(enum kv_layout layout, struct slice key, struct kv_text *node);
+/* The inverse.  Return false if neither LAYOUT nor the short one stores a key at NODE. */
+bool kv_node_to_key_in(enum kv_layout layout, struct slice node, struct kv_text *key);
 bool kv_node_to_key(struct slice node, struct kv_text *key);
 
 /* The same for the place at which 0.2.0 stored a key that ends with a slash. */
@@ -81,12 +96,18 @@ struct slice kv_governing_path(struct slice path);
  * KV_RELOCATED_PATH.
  */
 struct kv_range {
+	enum kv_layout layout;
 	struct kv_text parent;
 	struct slice name; /* points into the prefix, or is KV_FOLDER */
 };
 
 /* Return false if no key can start with PREFIX. */
 bool kv_prefix_to_range(struct slice prefix, struct kv_range *range);
+bool kv_prefix_to_range_in(enum kv_layout layout, struct slice prefix, struct kv_range *range);
+/* Return true if the short layout has keys with PREFIX outside RANGE, which is the prefix's.  They
+ * are below the child KV_FOLDER of PARENT. */
+bool kv_prefix_to_short_parent(struct slice prefix, const struct kv_range *range,
+                               struct kv_text *parent);
 /* Compute the child of the range's parent that is called `name`; false if there can be none. */
 bool kv_range_exact_child(const struct kv_range *range, struct kv_text *child);
 

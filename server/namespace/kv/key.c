@@ -113,15 +113,22 @@ locate(struct namespace *namespace, struct kv_key *key, struct node **node)
 	return node_find(namespace, kv_slice(&key->node), node);
 }
 
+enum kv_layout
+kv_layout_of(const struct namespace *namespace)
+{
+	return namespace->level >= 3 ? KV_LAYOUT_LONG : KV_LAYOUT_SHORT;
+}
+
 int
-kv_key_load(struct namespace *namespace, struct slice name, struct kv_key *key)
+kv_key_load_in(struct namespace *namespace, enum kv_layout layout, struct slice name,
+               struct kv_key *key)
 {
 	struct node *node = NULL;
 	int error = nodes_trim(namespace);
 
 	key->entry = (struct kv_entry){.key = name};
 	key->is_old_folder = false;
-	key->is_storable = kv_key_to_node(name, &key->node);
+	key->is_storable = kv_key_to_node_in(layout, name, &key->node);
 	if (error == SYNOD_OK && key->is_storable)
 		error = locate(namespace, key, &node);
 	key->has_node = error == SYNOD_OK && node != NULL;
@@ -132,6 +139,34 @@ kv_key_load(struct namespace *namespace, struct slice name, struct kv_key *key)
 	key->entry.created = node->stat.created;
 	key->entry.modified = node->stat.modified;
 	return kv_metadata_load(namespace, &key->metadata, &key->entry);
+}
+
+/* Return true if the short layout stores KEY, and at another NODE. */
+static bool
+has_short_node(const struct kv_key *key, struct kv_text *node)
+{
+	return key->entry.key.size > SHORT_PATH_COMPONENT_MAX &&
+	       kv_key_to_node(key->entry.key, node) &&
+	       (!key->is_storable || !slice_equal(kv_slice(node), kv_slice(&key->node)));
+}
+
+/* The node in the short layout takes precedence while it is a key or has a lock delay. */
+int
+kv_key_load(struct namespace *namespace, struct slice name, struct kv_key *key)
+{
+	struct kv_key old;
+	struct kv_text path;
+	struct node *delay = NULL;
+	int error = kv_key_load_in(namespace, KV_LAYOUT_SHORT, name, key);
+
+	if (error != SYNOD_OK || !has_short_node(key, &path))
+		return error;
+	error = kv_key_load_in(namespace, KV_LAYOUT_SHORT, name, &old);
+	if (error == SYNOD_OK)
+		error = kv_metadata_find(namespace, &old.metadata, KV_DELAY, &path, &delay);
+	if (error == SYNOD_OK && (old.exists || delay != NULL || !key->is_storable))
+		*key = old;
+	return error;
 }
 
 int
@@ -202,6 +237,7 @@ raise_by_metadata(struct namespace *namespace, const struct kv_key *key, uint64_
 int
 kv_key_index(struct namespace *namespace, const struct kv_key *key, uint64_t *index)
 {
+	struct kv_text old;
 	int error = SYNOD_OK;
 
 	*index = key->entry.modified;
@@ -209,6 +245,8 @@ kv_key_index(struct namespace *namespace, const struct kv_key *key, uint64_t *in
 		return SYNOD_OK;
 	if (!key->exists)
 		error = raise_by_node(namespace, kv_slice(&key->node), index);
+	if (error == SYNOD_OK && !key->exists && has_short_node(key, &old))
+		error = raise_by_node(namespace, kv_slice(&old), index);
 	if (error == SYNOD_OK && namespace->level < 2)
 		error = raise_by_metadata(namespace, key, index);
 	return error;

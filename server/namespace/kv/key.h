@@ -19,8 +19,14 @@ struct kv_key {
 /* Is a node with STAT a key?  A contender is not: deleting it would free a native lock. */
 bool kv_node_is_key(const struct node_stat *stat);
 
+/* Return the layout of new keys. */
+enum kv_layout kv_layout_of(const struct namespace *namespace);
+
 /* Read the key called NAME, which must outlive KEY. */
 int kv_key_load(struct namespace *namespace, struct slice name, struct kv_key *key);
+/* The same, but look only where LAYOUT stores it. */
+int kv_key_load_in(struct namespace *namespace, enum kv_layout layout, struct slice name,
+                   struct kv_key *key);
 /* Add the flags and the lock below METADATA to ENTRY. */
 int kv_metadata_load(struct namespace *namespace, const struct kv_text *metadata,
                      struct kv_entry *entry);
