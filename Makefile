@@ -418,6 +418,7 @@ CHOSEN_BUILD = deps-test $(addprefix $(B)/,$(filter $(SUITE),$(CHOSEN_TESTS))) \
                $(if $(filter system/% tests/system/%,$(CHOSEN_TESTS)),programs) \
                $(if $(filter tests/system/%,$(CHOSEN_TESTS)),libraries examples $(B)/abi/interface.so) \
                $(if $(filter tests/system/crash_loop%,$(CHOSEN_TESTS)),$(B)/synodd-crashing) \
+               $(if $(filter tests/property/%,$(CHOSEN_TESTS)),$(B)/synod-property) \
                $(if $(filter tests/sim/%,$(CHOSEN_TESTS)),$(B)/synod-sim)
 
 .PHONY: check
@@ -713,6 +714,7 @@ help: ## list the targets
 		printf '  %-16s %s\n' "$$name" "$$text"; done
 
 -include tests/bench/commands.mk
+-include tests/property/rules.mk
 -include tests/sim/rules.mk
 -include tests/sim/exhaustive/exhaustive.mk
 -include $(shell find $(B) -type f -name '*.d' 2>/dev/null)

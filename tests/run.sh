@@ -116,7 +116,7 @@ alone=()
 for name in "$@"; do
 	case $name in
 	tests/lint.sh) together=("$name" "${together[@]}") ;; # first, because it takes longest
-	unit/* | scenario | fuzz/* | synod-exhaustive) together+=("$name") ;;
+	unit/* | scenario | fuzz/* | synod-exhaustive | tests/property/*) together+=("$name") ;;
 	system/* | tests/system/*) apart+=("$name") ;;
 	*) alone+=("$name") ;;
 	esac
