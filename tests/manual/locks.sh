@@ -19,6 +19,9 @@ run 'Shared locks and semaphores'
 printed readers
 printed builds
 
+run 'Locking a node that has a value'
+expect '^paid$' synod get /orders/17
+
 run 'Fencing tokens'
 run 'Fencing tokens'
 printed '^exit status 6$'

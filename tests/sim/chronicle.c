@@ -66,7 +66,8 @@ take(void *context, const struct change *change)
 	struct chronicle *chronicle = taking->chronicle;
 	struct chronicled *to;
 
-	if (change->revision <= taking->after)
+	/* Watches do not report changes of ACLs by default. */
+	if (change->revision <= taking->after || change->kind == CHANGE_ACL)
 		return true;
 	if (chronicle->count == chronicle->capacity) {
 		chronicle->capacity = chronicle->capacity ? 2 * chronicle->capacity : 256;

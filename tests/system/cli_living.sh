@@ -294,7 +294,8 @@ bad_input() {
 	exits 1 synod put /plain <&- 2>"$out/closed"
 	has "$out/closed" 'standard input: Bad file descriptor'
 	[ "$(synod get /plain)" = x ]
-	refuses 4 NOT_A_LOCK lock /plain -- true
+	synod put -qp /parent/child x
+	refuses 4 NOT_A_LOCK lock /parent -- true
 	refuses 2 ': COMMAND is missing' lock /locks/a
 	refuses 2 'cannot be used together' lock --shared --holders 2 /locks/a -- true
 	refuses 2 'between 1 and 10000' lock --holders 0 /locks/a -- true

@@ -183,6 +183,7 @@ a_lock_is_acquired_once_and_released_by_its_holder(void **state)
 	assert_int_equal(synod_withdraw(synod, "/once", held->token, NULL, NULL), SYNOD_OK);
 	assert_int_equal(synod_withdraw(synod, "/once", held->token, NULL, NULL), SYNOD_NOT_HELD);
 	assert_int_equal(synod_put(synod, "/plain", "", 0, NULL, NULL), SYNOD_OK);
+	assert_int_equal(synod_put(synod, "/plain/child", "", 0, NULL, NULL), SYNOD_OK);
 	assert_int_equal(synod_contend(synod, "/plain", NULL, NULL), SYNOD_NOT_A_LOCK);
 	synod_result_free(held);
 	synod_close(other);

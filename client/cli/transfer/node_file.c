@@ -30,11 +30,8 @@ has_content(const struct synod_stat *stat)
 bool
 node_file_goes_when_empty(const struct synod_stat *stat)
 {
-	bool is_automatic =
-		stat->kind == SYNOD_SERVICE || (stat->kind == SYNOD_PERSISTENT && stat->mode != 0);
-
-	return stat->sequence > 0 &&
-	       (stat->kind == SYNOD_CONTAINER || (is_automatic && !has_content(stat)));
+	return stat->sequence > 0 && (stat->kind == SYNOD_CONTAINER ||
+	                              (stat->kind == SYNOD_SERVICE && !has_content(stat)));
 }
 
 bool

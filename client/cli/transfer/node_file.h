@@ -27,7 +27,7 @@
 /* Return true if the node ends with its owner, or is a lock without data or an ACL.  An import
  * would make it permanent, so it is not exported. */
 bool node_file_is_living(const struct synod_stat *stat);
-/* Return true if the ensemble deletes the node once it has no children. */
+/* Return true for a container or service that is deleted once it has no children. */
 bool node_file_goes_when_empty(const struct synod_stat *stat);
 
 /* The text for a node of which CHILDREN children are kept, to be freed; NULL when its files show

@@ -17,7 +17,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/kv_key.h"
-#include "tests/sim/workload/living.h"
+#include "tests/sim/workload/living_kv.h"
 
 /* A node, as the commands and the changes make it. */
 struct known {
@@ -460,6 +460,20 @@ check_brake_share(struct check_brake *check, const char *path)
 
 /* ---- the rows ---- */
 
+/* A node with contenders is a lock; without them, a lock with data or an ACL is persistent.  The
+ * changes do not show these conversions, which only the workload of keys causes. */
+static bool
+is_converted(const struct known *node, const struct node_stat *stat)
+{
+	if (strncmp(node->path, KEYS_ROOT, strlen(KEYS_ROOT)) != 0 &&
+	    strncmp(node->path, KEPT_ROOT, strlen(KEPT_ROOT)) != 0)
+		return false;
+	if (node->kind == SYNOD_PERSISTENT)
+		return stat->kind == NODE_LOCK && stat->children > 0;
+	return node->kind == SYNOD_LOCK && stat->kind == NODE_PERSISTENT && stat->children == 0 &&
+	       stat->version + stat->access_version > 0;
+}
+
 static bool
 check_row(void *context, const struct state_item *item)
 {
@@ -474,7 +488,7 @@ check_row(void *context, const struct state_item *item)
 	node = find(check, path);
 	if (!node)
 		return true; /* what was there from the beginning; the others see to the rest */
-	if (item->stat.kind != node->kind)
+	if (item->stat.kind != node->kind && !is_converted(node, &item->stat))
 		world_fail(check->living->world, "brake", "%s: a row of kind %d, and not %d", path,
 		           (int)item->stat.kind, (int)node->kind);
 	else if (node->kind == SYNOD_SERVICE && item->stat.mode != node->percent)

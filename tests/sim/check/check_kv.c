@@ -4,7 +4,8 @@
  * A key changes in the revision in which it gains or loses a holder.  After a session's end, nobody
  * acquires its keys during the lock delay.  A missing key has no flags and no lock.  A failed
  * transaction changes nothing, and no transaction removes a native contender.  A listing shows one
- * revision, and its index is not before the last change of a key.
+ * revision, and its index is not before the last change of a key.  A session and a native contender
+ * never hold one key together.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +19,7 @@ struct key {
 	uint64_t modified; /* 0: missing */
 	uint64_t changed;  /* also by its deletion */
 	uint64_t session, session_changed;
+	uint64_t native_holder;
 	bool has_flags, has_lock;
 	uint64_t free_at_ms;
 };
@@ -57,6 +59,18 @@ take_holder(struct check *check, struct key *key, const struct chronicled *chang
 }
 
 static void
+take_contender(struct check *check, struct key *key, const struct chronicled *change)
+{
+	if (change->kind == SYNOD_DELETED && change->owner == key->native_holder)
+		key->native_holder = 0;
+	if (change->kind != SYNOD_GRANTED)
+		return;
+	key->native_holder = change->owner;
+	if (change->uptime_most_ms < key->free_at_ms)
+		fail(check, "granted during the lock delay", change->path, change->revision);
+}
+
+static void
 take_change(struct check *check, const struct chronicled *change)
 {
 	const struct commanded *command =
@@ -76,6 +90,8 @@ take_change(struct check *check, const struct chronicled *change)
 		if (strcmp(change->path, sim_keys[i].node) == 0 && (is_key || key->modified != 0)) {
 			key->modified = is_key ? change->revision : 0;
 			key->changed = change->revision;
+		} else if (after(after(change->path, sim_keys[i].node), "/0") != NULL) {
+			take_contender(check, key, change);
 		} else if (after(name, "/" KV_LOCK_NODE "/") != NULL) {
 			take_holder(check, key, change);
 		} else if (after(name, "/" KV_LOCK_NODE) != NULL) {
@@ -94,6 +110,8 @@ check_revision(const struct check *check, uint64_t revision)
 
 		if (key->modified == 0 && (key->has_flags || key->has_lock))
 			fail(check, "a missing key has metadata", sim_keys[i].name, revision);
+		if (key->session != 0 && key->native_holder != 0)
+			fail(check, "a key has two holders", sim_keys[i].name, revision);
 		if (key->session_changed > key->changed)
 			fail(check, "the holder changed, but not the key", sim_keys[i].name,
 			     revision);
@@ -157,4 +175,5 @@ check_kv(struct living *living)
 			fail(&check, "the index decreased", KEYS_ROOT, listing->revision);
 	}
 	replay_until(&check, UINT64_MAX);
+	check_lifetimes(living);
 }

@@ -12,7 +12,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/access.h"
-#include "tests/sim/workload/living.h"
+#include "tests/sim/workload/living_kv.h"
 
 #define KEY_METADATA "/consul/keys"
 #define GUEST_ROOT   LIVING_ROOT "/guest"
@@ -263,6 +263,10 @@ guest_act(struct living_client *client)
 	}
 	if (client->living->closed_revision != 0 && random_below(&client->random, 4) == 0) {
 		owner_act_foreign_lease(client);
+		return;
+	}
+	if (client->living->world->options.l_kv > 0 && random_below(&client->random, 4) == 0) {
+		lifetime_act(client);
 		return;
 	}
 	if (client->secret.text[0] != '\0' && random_below(&client->random, 2)) {

@@ -86,14 +86,26 @@ delete_natively(struct living_client *client, const char *node)
 	ask_made(ask, synod_delete(client->host->handle, node, &options, NULL));
 }
 
-static void
-contend_natively(struct living_client *client, uint64_t lease)
+void
+kv_contend_natively(struct living_client *client, const char *path, uint64_t lease)
 {
 	struct ask *ask = ask_new(client, NULL);
-	const struct synod_contend_options options = {
-		.call = ask_call(ask), .value = "x", .size = 1, .try_only = true, .lease = lease};
+	const struct synod_contend_options options = {.call = ask_call(ask),
+	                                              .value = "x",
+	                                              .size = 1,
+	                                              .try_only = lease != 0,
+	                                              .lease = lease};
 
-	ask_made(ask, synod_contend(client->host->handle, KEYS_LOCK, &options, NULL));
+	ask_made(ask, synod_contend(client->host->handle, path, &options, NULL));
+}
+
+void
+kv_withdraw_natively(struct living_client *client, const char *path)
+{
+	struct ask *ask = ask_new(client, NULL);
+	const struct synod_call call = ask_call(ask);
+
+	ask_made(ask, synod_withdraw(client->host->handle, path, 0, &call, NULL));
 }
 
 static void
@@ -126,14 +138,21 @@ kv_act(struct living_client *client)
 {
 	const struct sim_key *key = &sim_keys[random_below(&client->random, KEY_COUNT)];
 	const struct kv_operation list = {.verb = KV_GET_TREE, .key = slice_of(PREFIX)};
-	uint64_t lease = owner_any_lease(client), kind = random_below(&client->random, 16);
+	uint64_t lease = owner_any_lease(client), kind = random_below(&client->random, 21);
+	const char *shared = sim_keys[KEY_COUNT - 1].node;
 
 	if (kind == 0)
 		delete_natively(client, key->node);
 	else if (kind == 1 && lease != 0)
-		contend_natively(client, lease);
+		kv_contend_natively(client, KEYS_LOCK, lease);
 	else if (kind < 5)
 		send_operations(ask_new(client, on_listed), &list, 1);
+	else if (kind == 5)
+		lifetime_act(client);
+	else if (kind == 6)
+		kv_contend_natively(client, shared, 0);
+	else if (kind < 10)
+		kv_withdraw_natively(client, shared);
 	else
 		write_key(client, key, lease);
 }

@@ -6,6 +6,7 @@
 
 #define KEYS_ROOT      LIVING_ROOT "/kv"
 #define KEYS_LOCK      KEYS_ROOT "/native" /* a native lock among the keys */
+#define KEPT_ROOT      LIVING_ROOT "/kept" /* locks with data or an ACL */
 #define KEY_COUNT      4
 #define KEY_DELAY_MS   1500
 #define KEY_NEVER_TEXT "never" /* the value that only failing transactions write */
@@ -21,5 +22,13 @@ struct key_listing {
 	uint64_t revision, index;
 	uint64_t modified[KEY_COUNT], session[KEY_COUNT];
 };
+
+/* With LEASE only if the lock is free; with 0 the session waits for it. */
+void kv_contend_natively(struct living_client *client, const char *path, uint64_t lease);
+void kv_withdraw_natively(struct living_client *client, const char *path);
+
+/* living_lifetime.c */
+void lifetime_act(struct living_client *client);
+void check_lifetimes(struct living *living);
 
 #endif
