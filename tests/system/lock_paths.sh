@@ -44,7 +44,7 @@ expect paid synod get /copy/17
 web bob DELETE "locks/orders/17?lease=$lease" -f >/dev/null
 expect true web ann PUT "kv/orders/17?acquire=$session" -d shipped
 expect false web bob PUT "kv/orders/17?release=$session" -d stolen
-expect 409 status bob PUT "locks/orders/17?lease=$lease&wait=0"
+expect 423 status bob PUT "locks/orders/17?lease=$lease&wait=0"
 exits 4 as_user worker synod lock --wait 0 /orders/17 -- true
 
 as_user worker spawn waiter lock --session-timeout 60 /orders/17 -- touch "$out/granted"

@@ -133,7 +133,7 @@ check_row(void *context, const struct state_item *item)
 		     check->living->chronicle->revision);
 	else if (node->owner != item->stat.owner || node->version != item->stat.version ||
 	         node->created != item->stat.created || node->modified != item->stat.modified ||
-	         node->token != item->stat.token)
+	         node->token != (item->stat.kind == NODE_LOCK ? 0 : item->stat.token))
 		fail(check, "a row is not what the changes say", path, item->stat.owner,
 		     check->living->chronicle->revision);
 	check->found++;
