@@ -319,7 +319,7 @@ set_kind(struct known *node, const struct commanded *command, uint64_t owner, bo
 	} else if (strncmp(node->path, "/idempotency/", strlen("/idempotency/")) == 0 ||
 	           strstr(node->path, "/" KV_DELAY) != NULL) {
 		node->kind = SYNOD_TTL;
-	} else if (owner != 0 && command->op == OP_KV_WRITE) {
+	} else if (is_new && owner != 0 && command->op == OP_KV_WRITE) {
 		node->kind = SYNOD_LEASED;
 	} else if (owner != 0 && node->owner == 0) {
 		node->kind = SYNOD_EPHEMERAL; /* in a transaction */
