@@ -99,7 +99,7 @@ kv_session_terms(struct namespace *namespace, uint64_t lease, struct kv_session_
 
 /* Set NAME to the key that the node at PATH holds.  Return false if that is no holder. */
 static bool
-key_of_holder(struct slice path, struct kv_text *name)
+key_of_holder(enum kv_layout layout, struct slice path, struct kv_text *name)
 {
 	const size_t size = sizeof KV_METADATA_PATH - 1;
 	struct slice lock = path_parent(path), metadata;
@@ -108,7 +108,8 @@ key_of_holder(struct slice path, struct kv_text *name)
 		return false;
 	metadata = path_parent(lock);
 	return metadata.size > size && slice_equal(path_name(lock), slice_of(KV_LOCK_NODE)) &&
-	       kv_node_to_key((struct slice){metadata.bytes + size, metadata.size - size}, name);
+	       kv_node_to_key_in(layout,
+	                         (struct slice){metadata.bytes + size, metadata.size - size}, name);
 }
 
 static int
@@ -179,7 +180,7 @@ kv_on_holder_end(struct namespace *namespace, struct slice path, const struct se
 	struct kv_text name;
 	int error = access_refresh(namespace);
 
-	if (error != SYNOD_OK || !key_of_holder(path, &name))
+	if (error != SYNOD_OK || !key_of_holder(kv_layout_of(namespace), path, &name))
 		return error;
 	namespace->user = session_user(owner); /* whose permissions decide what is pruned */
 	namespace->identities = (struct slice){NULL, 0};

@@ -110,7 +110,7 @@ put_node(struct namespace *namespace, struct slice path, struct slice data,
 		return modify(namespace, node, data);
 	error = parent_check(namespace, &with_parents, path, &answer);
 	if (error != SYNOD_OK || answer.error != SYNOD_OK ||
-	    path_check_short(path, NULL) != SYNOD_OK)
+	    !kv_layout_allows(kv_layout_of(namespace), path))
 		return error;
 	return create_with_parents(namespace, path, data, life, &node);
 }
@@ -338,7 +338,7 @@ check_metadata(struct namespace *namespace, const struct kv_key *key, bool is_he
 	kv_text_join(&path, slice_of(is_held ? KV_LOCK_NODE : KV_FLAGS));
 	if (is_held)
 		kv_holder_path(&path, 0);
-	if (path_check_short(kv_slice(&path), NULL) != SYNOD_OK)
+	if (!kv_layout_allows(kv_layout_of(namespace), kv_slice(&path)))
 		return answer_error(
 			answer, SYNOD_BAD_PATH,
 			"the key is too long, or has too many segments, to have flags or "
@@ -355,9 +355,13 @@ kv_store_check(struct namespace *namespace, const struct kv_key *key, const stru
 	int error;
 
 	if (!key->is_storable)
-		return answer_error(answer, SYNOD_BAD_PATH,
-		                    "the key is too long or has too many segments: the path of its "
-		                    "node can have 1024 bytes and 32 components");
+		return answer_error(
+			answer, SYNOD_BAD_PATH,
+			namespace->level >= 3
+				? "the key is too long or has too many segments: the path of its "
+				  "node can have 4096 bytes and 256 components"
+				: "the key is too long or has too many segments: the path of its "
+				  "node can have 1024 bytes and 32 components");
 	error = node_find(namespace, kv_slice(&key->node), &node);
 	if (error != SYNOD_OK)
 		return error;
