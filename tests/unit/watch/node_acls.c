@@ -162,7 +162,7 @@ a_new_identity_reveals_what_was_withheld(void **state)
 static void
 an_owner_sees_its_nodes_without_protected_data(void **state)
 {
-	struct watch_request owned = {1, slice_of("/"), WATCH_OWNED, WATCH_WITH_DATA, 0};
+	struct watch_request owned = {1, slice_of("/"), WATCH_OWNED, WATCH_WITH_DATA, 0, 0};
 	struct bench *bench = *state;
 
 	write_acl(bench, OP_CREATE, "/t", SECRET_ACL);

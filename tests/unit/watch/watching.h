@@ -453,7 +453,7 @@ static inline int
 watch_from(struct hall *hall, struct onlooker *onlooker, uint64_t number, const char *path,
            uint8_t scope, uint32_t flags, uint64_t from)
 {
-	struct watch_request request = {number, slice_of(path), scope, flags, from};
+	struct watch_request request = {number, slice_of(path), scope, flags, from, 0};
 	struct pending pending = {.op = OP_WATCH,
 	                          .connection = onlooker->sink.connection,
 	                          .client = &onlooker->client};
