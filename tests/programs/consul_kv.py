@@ -125,7 +125,7 @@ def bad_requests_are_refused():
             (("PUT", "/v1/txn", [op("set", "team/x"), op("get", "other")]), 403, "/other"),
             (("PUT", "/v1/kv/team/x?cas=0&acquire=a"), 400, "Conflicting flags: acquire=a&cas=0"),
             (("PUT", "/v1/kv/team/x?acquire=a"), 500, 'invalid session "a"'),
-            (("PUT", "/v1/kv/team/x" + "/y" * 40), 400, "too many segments"),
+            (("PUT", "/v1/kv/team/x" + "/y" * 260), 400, "too many segments"),
             (("DELETE", "/v1/kv/team?cas=1&recurse"), 400, "Conflicting flags")):
         found, _, body = A.request(*request)
         assert found == status and text in body.decode(), (request[:2], found, body)

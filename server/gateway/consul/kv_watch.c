@@ -11,20 +11,24 @@ set_watch(struct watch_spec *spec, size_t which, const struct kv_text *path, enu
 {
 	spec->path[which][0] = '\0';
 	spec->scope[which] = scope;
-	if (path_check_short(kv_slice(path), NULL) == SYNOD_OK)
+	if (path_check(kv_slice(path), NULL) == SYNOD_OK)
 		memcpy(spec->path[which], path->bytes, path->size + 1);
 }
 
 /* Folder keys of 0.2.0 are metadata nodes.  And below feature level 2, only metadata changes when a
- * session's end releases a key. */
+ * session's end releases a key.  Neither concerns keys with a long segment, but those can be in
+ * either layout. */
 static void
-watch_subtrees(struct watch_spec *spec, const struct kv_text *top)
+watch_subtrees(struct watch_spec *spec, const struct kv_range *range, const struct kv_text *top)
 {
-	struct kv_text metadata;
+	struct kv_text other;
 
-	kv_metadata_of(kv_slice(top), &metadata);
+	if (kv_prefix_to_short_parent(slice_of(spec->subject), range, &other))
+		kv_text_join(&other, slice_of(KV_FOLDER));
+	else
+		kv_metadata_of(kv_slice(top), &other);
 	set_watch(spec, 0, top, SYNOD_WATCH_SUBTREE);
-	set_watch(spec, 1, &metadata, SYNOD_WATCH_SUBTREE);
+	set_watch(spec, 1, &other, SYNOD_WATCH_SUBTREE);
 }
 
 /* ---- prefixes ---- */
@@ -39,7 +43,7 @@ is_relevant(const struct watch_spec *spec, const char *path)
 
 	if (strncmp(path, KV_METADATA_PATH "/", size + 1) == 0)
 		node = slice_of(path + size);
-	while (!kv_node_to_key(node, &key)) {
+	while (!kv_node_to_key_in(KV_LAYOUT_LONG, node, &key)) {
 		if (path_is_root(node))
 			return false;
 		node = path_parent(node);
@@ -54,10 +58,10 @@ narrow(struct watch_spec *spec)
 	struct kv_range range;
 	struct kv_text child;
 
-	if (!kv_prefix_to_range(slice_of(spec->subject), &range) ||
+	if (!kv_prefix_to_range_in(KV_LAYOUT_LONG, slice_of(spec->subject), &range) ||
 	    !kv_range_exact_child(&range, &child) || strcmp(spec->path[0], child.bytes) == 0)
 		return false;
-	watch_subtrees(spec, &child);
+	watch_subtrees(spec, &range, &child);
 	return true;
 }
 
@@ -66,12 +70,12 @@ watch_prefix(const char *prefix, struct watch_spec *spec)
 {
 	struct kv_range range;
 
-	if (!kv_prefix_to_range(slice_of(prefix), &range))
+	if (!kv_prefix_to_range_in(KV_LAYOUT_LONG, slice_of(prefix), &range))
 		return true; /* no key can match: wait for the timeout */
 	snprintf(spec->subject, sizeof spec->subject, "%s", prefix);
 	spec->is_relevant = is_relevant;
 	spec->narrow = narrow;
-	watch_subtrees(spec, &range.parent);
+	watch_subtrees(spec, &range, &range.parent);
 	return true;
 }
 
@@ -79,13 +83,19 @@ bool
 watch_keys(struct exchange *exchange, struct watch_spec *spec)
 {
 	const char *key = consul_path_suffix(exchange);
-	struct kv_text node, metadata;
+	struct kv_text node, long_node, metadata;
+	bool is_short = kv_key_to_node(slice_of(key), &node);
 
 	if (exchange_has(exchange, "recurse") || exchange_has(exchange, "keys"))
 		return watch_prefix(key, spec);
-	if (!kv_key_to_node(slice_of(key), &node))
+	if (is_short)
+		set_watch(spec, 0, &node, SYNOD_WATCH_NODE);
+	if (!kv_key_to_node_in(KV_LAYOUT_LONG, slice_of(key), &long_node))
 		return true;
-	set_watch(spec, 0, &node, SYNOD_WATCH_NODE);
+	if (!is_short || strcmp(node.bytes, long_node.bytes) != 0) {
+		set_watch(spec, 1, &long_node, SYNOD_WATCH_NODE);
+		return true;
+	}
 	if (kv_key_to_old_folder(slice_of(key), &metadata)) {
 		set_watch(spec, 1, &metadata, SYNOD_WATCH_SUBTREE);
 		return true;

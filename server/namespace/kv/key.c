@@ -157,7 +157,7 @@ kv_key_load(struct namespace *namespace, struct slice name, struct kv_key *key)
 	struct kv_key old;
 	struct kv_text path;
 	struct node *delay = NULL;
-	int error = kv_key_load_in(namespace, KV_LAYOUT_SHORT, name, key);
+	int error = kv_key_load_in(namespace, kv_layout_of(namespace), name, key);
 
 	if (error != SYNOD_OK || !has_short_node(key, &path))
 		return error;

@@ -85,6 +85,8 @@ collect(struct walk *walk, struct slice name, const struct state_item *item)
 		.value.size = value_size,
 		.created = item->stat.created,
 		.modified = item->stat.modified,
+		.layout = kv_layout_allows(KV_LAYOUT_SHORT, item->path) ? KV_LAYOUT_SHORT
+	                                                                : KV_LAYOUT_LONG,
 		.is_old_folder = walk->is_metadata,
 		.has_children = item->stat.children > 0 || item->stat.kind == NODE_LOCK,
 	};
@@ -124,8 +126,9 @@ static bool
 is_listed(struct walk *walk, const struct state_item *item, struct kv_text *name)
 {
 	return kv_node_is_key(&item->stat) &&
-	       (walk->is_metadata ? kv_old_folder_to_key(item->path, name)
-	                          : kv_node_to_key(item->path, name)) &&
+	       (walk->is_metadata
+	                ? kv_old_folder_to_key(item->path, name)
+	                : kv_node_to_key_in(kv_layout_of(walk->namespace), item->path, name)) &&
 	       starts_with(kv_slice(name), walk->scan->prefix) &&
 	       access_permits_key(walk->namespace, ACCESS_READ, item->path) &&
 	       acls_show(walk, item);
@@ -306,6 +309,31 @@ scan_below(struct namespace *namespace, struct kv_scan *scan, struct slice paren
 	return error;
 }
 
+/* Visit the keys that the short layout has encoded because the prefix has a long segment. */
+static int
+scan_short_layout(struct namespace *namespace, struct kv_scan *scan)
+{
+	struct walk keys = {.namespace = namespace, .scan = scan};
+	struct walk metadata = {.namespace = namespace, .scan = scan, .is_metadata = true};
+	struct slice folder = slice_of(KV_FOLDER);
+	struct kv_text parent, path;
+	size_t count = scan->count;
+	int error;
+
+	if (!kv_prefix_to_short_parent(scan->prefix, &scan->range, &parent))
+		return SYNOD_OK;
+	kv_metadata_of(kv_slice(&parent), &path);
+	error = visit_child(&keys, kv_slice(&parent), folder);
+	if (error == SYNOD_OK)
+		error = visit_child(&metadata, kv_slice(&path), folder);
+	kv_text_join(&parent, folder);
+	if (error == SYNOD_OK && keys.index == 0)
+		error = kv_index_of_missing(namespace, kv_slice(&parent), &keys.index);
+	kv_raise(&scan->index, keys.index);
+	scan->exceeds_range = scan->count > count;
+	return error;
+}
+
 static int
 scan_all(struct namespace *namespace, struct kv_scan *scan)
 {
@@ -315,6 +343,8 @@ scan_all(struct namespace *namespace, struct kv_scan *scan)
 
 	if (error == SYNOD_OK)
 		error = scan_below(namespace, scan, parent);
+	if (error == SYNOD_OK)
+		error = scan_short_layout(namespace, scan);
 	if (error != SYNOD_OK || !path_is_root(parent))
 		return error;
 	error = node_find(namespace, slice_of(KV_RELOCATED_PATH), &relocated);
@@ -325,13 +355,15 @@ scan_all(struct namespace *namespace, struct kv_scan *scan)
 
 /* ---- the result ---- */
 
-/* Of two nodes for one folder key, the old one counts. */
+/* Of two nodes for one key, the old one counts. */
 static int
 compare_found(const void *a, const void *b)
 {
 	const struct kv_found *left = a, *right = b;
 	int order = slice_compare(left->name, right->name);
 
+	if (order == 0)
+		order = left->layout - right->layout;
 	return order != 0 ? order : (int)right->is_old_folder - (int)left->is_old_folder;
 }
 
@@ -350,7 +382,9 @@ sort(struct kv_scan *scan)
 	if (scan->count > 1)
 		qsort(scan->keys, scan->count, sizeof *scan->keys, compare_found);
 	for (size_t i = 0; i < scan->count; i++)
-		if (kept == 0 || !slice_equal(scan->keys[kept - 1].name, scan->keys[i].name))
+		if (kept == 0 || !slice_equal(scan->keys[kept - 1].name, scan->keys[i].name) ||
+		    (scan->with_both_layouts &&
+		     scan->keys[kept - 1].layout != scan->keys[i].layout))
 			scan->keys[kept++] = scan->keys[i];
 	scan->count = kept;
 }
@@ -379,7 +413,7 @@ kv_scan_run(struct namespace *namespace, struct kv_scan *scan, struct answer *an
 	struct kv_text child;
 	int error;
 
-	if (!kv_prefix_to_range(scan->prefix, &scan->range))
+	if (!kv_prefix_to_range_in(kv_layout_of(namespace), scan->prefix, &scan->range))
 		return SYNOD_OK;
 	parent = kv_slice(&scan->range.parent);
 	scan->is_narrow = !access_permits_key(namespace, ACCESS_READ, parent);

@@ -11,6 +11,7 @@ struct kv_found {
 	size_t offset;            /* of the name and then the value, in kv_scan.bytes */
 	struct slice name, value; /* their addresses are set when the scan is complete */
 	uint64_t created, modified;
+	uint8_t layout; /* enum kv_layout: the first that stores the key at its node */
 	bool is_old_folder;
 	bool has_children;  /* or is a lock: deleting the key alone only clears the node's data */
 	bool is_in_subtree; /* one of kv_scan.subtrees */
@@ -20,6 +21,7 @@ struct kv_found {
 struct kv_scan {
 	struct slice prefix;
 	bool with_values;
+	bool with_both_layouts;      /* find a key twice if it has a node in each layout */
 	struct slice separator;      /* if not empty, cut each name after it */
 	size_t count_max, bytes_max; /* beyond these, stop collecting */
 	bool needs_index;            /* and scan on nevertheless */
@@ -31,6 +33,7 @@ struct kv_scan {
 	size_t count, capacity;
 	struct buffer bytes;
 	bool is_truncated;
+	bool exceeds_range; /* some keys are in the short layout, and not below range.parent */
 	uint64_t visited;  /* nodes */
 	uint64_t index;    /* the prefix's X-Consul-Index, which never decreases */
 	bool has_metadata; /* some of the keys may have flags or locks */

@@ -7,6 +7,7 @@
 #include "server/namespace/kv/verbs.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
+#include "server/namespace/op/undo.h"
 #include "server/namespace/state.h"
 #include "shared/base/error.h"
 
@@ -24,7 +25,8 @@ add_found(struct kv_run *run, const struct kv_scan *scan, const struct kv_found 
 		entry.created = found->created;
 		entry.modified = found->modified;
 	}
-	if (scan->with_values && scan->has_metadata && kv_key_to_node(found->name, &node)) {
+	if (scan->with_values && scan->has_metadata &&
+	    kv_key_to_node_in(found->layout, found->name, &node)) {
 		kv_metadata_of(kv_slice(&node), &metadata);
 		error = nodes_trim(run->namespace);
 		if (error == SYNOD_OK)
@@ -70,7 +72,7 @@ may_delete_prefix(struct kv_run *run, struct slice prefix)
 	struct kv_range range;
 	struct kv_text child;
 
-	if (!kv_prefix_to_range(prefix, &range))
+	if (!kv_prefix_to_range_in(kv_layout_of(run->namespace), prefix, &range))
 		return true;
 	if (!kv_range_exact_child(&range, &child))
 		child = range.parent;
@@ -85,7 +87,7 @@ may_delete_each(struct kv_run *run, const struct kv_scan *scan)
 	struct kv_text node;
 
 	for (size_t i = 0; i < scan->count; i++)
-		if (kv_key_to_node(scan->keys[i].name, &node) &&
+		if (kv_key_to_node_in(scan->keys[i].layout, scan->keys[i].name, &node) &&
 		    !access_require_key(run->namespace, ACCESS_DELETE, kv_slice(&node),
 		                        run->answer))
 			return false;
@@ -109,7 +111,7 @@ require_acls(struct kv_run *run, const struct kv_scan *scan)
 	     i++) {
 		struct kv_text node;
 
-		if (!kv_key_to_node(scan->keys[i].name, &node))
+		if (!kv_key_to_node_in(scan->keys[i].layout, scan->keys[i].name, &node))
 			continue;
 		error = nodes_trim(namespace);
 		if (error == SYNOD_OK)
@@ -145,7 +147,10 @@ delete_each(const struct deletion *deletion)
 
 		if (deletion->has_deleted_subtrees && scan->keys[i - 1].is_in_subtree)
 			continue;
-		error = kv_key_load(namespace, scan->keys[i - 1].name, &key);
+		error = undo_relieve(namespace);
+		if (error == SYNOD_OK)
+			error = kv_key_load_in(namespace, scan->keys[i - 1].layout,
+			                       scan->keys[i - 1].name, &key);
 		if (error == SYNOD_OK && key.exists)
 			error = kv_erase(namespace, &key);
 	}
@@ -230,7 +235,7 @@ delete_found(struct namespace *namespace, const struct kv_scan *scan)
 	if (scan->count + scan->extra_weight < cuts_least(namespace) ||
 	    scan->has_lasting_metadata || denial.error != SYNOD_OK)
 		return delete_each(&deletion);
-	if (scan->other_nodes == 0)
+	if (scan->other_nodes == 0 && !scan->exceeds_range)
 		error = covers_parent(namespace, scan, &is_whole);
 	if (is_whole)
 		error = acl_require(namespace, path_parent(parent), ACL_DELETE, &denial);
@@ -248,6 +253,7 @@ kv_delete_tree(struct kv_run *run, struct slice prefix)
 {
 	struct namespace *namespace = run->namespace;
 	struct kv_scan scan = {.prefix = prefix,
+	                       .with_both_layouts = true,
 	                       .count_max = SIZE_MAX,
 	                       .bytes_max = SIZE_MAX,
 	                       .budget = &run->budget};

@@ -192,12 +192,12 @@ delete_natively(struct model *model, size_t which)
 	bool is_recursive = random_below(&model->random, 2) == 0;
 	struct kv_text top, node;
 
-	assert_true(kv_key_to_node(slice_of(names[which]), &top));
+	assert_true(kv_key_to_node_in(KV_LAYOUT_LONG, slice_of(names[which]), &top));
 	if (write_node(&model->fixture, OP_DELETE, is_recursive ? OP_RECURSIVE : 0, top.bytes,
 	               NULL) != SYNOD_OK)
 		return;
 	for (size_t i = 0; i < KEYS; i++) {
-		assert_true(kv_key_to_node(slice_of(names[i]), &node));
+		assert_true(kv_key_to_node_in(KV_LAYOUT_LONG, slice_of(names[i]), &node));
 		if (!path_is_within(kv_slice(&node), kv_slice(&top)))
 			continue;
 		forget(&model->keys[i]);
