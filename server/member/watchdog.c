@@ -173,7 +173,7 @@ is_served_while_shedding(const struct member *member, const struct request *requ
 	/* If all members are affected, an operator must log in here to see the status. */
 	if (state == READINESS_CRASH_LOOP)
 		return request->op == OP_LOGIN &&
-		       (member->view.leader == 0 || member->view.role == ROLE_LEADER);
+		       (role_in_quorum(member) == NULL || member->view.role == ROLE_LEADER);
 	/* The empty database of a refused founder is not an earlier state of the ensemble. */
 	return op_class(request->op) == OP_CLASS_READ &&
 	       request->consistency == CONSISTENCY_LOCAL && state != READINESS_REFUSED;

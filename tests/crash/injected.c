@@ -1,6 +1,6 @@
 /*
  * Linked into synodd-crashing, a server for tests, with --wrap=op_put.  A PUT below /poison raises
- * the signal whose number is in the environment variable CRASH_SIGNAL, after it has changed the
+ * the signal in the environment variable CRASH_SIGNAL (ABRT or KILL), after it has changed the
  * namespace.  SIGKILL stands for the kernel's OOM kill.
  */
 #include <signal.h>
@@ -16,12 +16,16 @@ int
 __wrap_op_put(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
 	static const char prefix[] = "/poison/";
-	const char *number = getenv("CRASH_SIGNAL");
+	const char *name = getenv("CRASH_SIGNAL");
 	int error = __real_op_put(namespace, operation, answer);
 
-	if (number != NULL && operation->path.size >= sizeof prefix &&
-	    memcmp(operation->path.bytes, prefix, sizeof prefix - 1) == 0)
-		raise((int)strtol(number, NULL, 10));
+	if (name == NULL || operation->path.size < sizeof prefix ||
+	    memcmp(operation->path.bytes, prefix, sizeof prefix - 1) != 0)
+		return error;
+	if (strcmp(name, "ABRT") == 0)
+		abort();
+	if (strcmp(name, "KILL") == 0)
+		raise(SIGKILL);
 	return error;
 }
 /* NOLINTEND(bugprone-reserved-identifier) */

@@ -12,6 +12,7 @@
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "tests/sim/check/check_crash_loop.h"
 #include "tests/sim/chronicle.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/run.h"
@@ -112,6 +113,8 @@ __wrap_namespace_apply(struct namespace *namespace, uint64_t slot, struct slice 
 
 	if (world != NULL)
 		oracle_before_command(world, namespace);
+	if (world != NULL && world->crash_loop != NULL)
+		check_crash_loop_on_command(world->crash_loop, slot);
 	error = __real_namespace_apply(namespace, slot, value, applied, result);
 	if (world != NULL && namespace->cuts.count > cuts)
 		world->statistics.cuts++;

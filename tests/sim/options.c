@@ -636,6 +636,15 @@ draw_renumbering(struct options *options, uint64_t seed)
 }
 
 static void
+draw_crash_loop(struct options *options)
+{
+	if (options->living == 0 && options->zookeeper == 0 && options->wide == WIDE_NONE &&
+	    options->drills == 0 && !options->put_back && !options->renumber && !options->rejoin &&
+	    options->newcomer == 0)
+		options->crash_retry_ms = 20000;
+}
+
+static void
 draw_upgrade(struct options *options, uint64_t seed)
 {
 	struct random random = random_for(seed, 4000);
@@ -716,6 +725,7 @@ options_draw(struct options *options, uint64_t seed)
 	draw_renumbering(options, seed);
 	draw_upgrade(options, seed);
 	rejoin_draw(options, seed);
+	draw_crash_loop(options);
 	leave_a_leader(options);
 	fit_demand(options);
 	fit_bursts(options);
@@ -728,7 +738,7 @@ options_draw_beyond(struct options *options, uint64_t seed)
 
 	options->beyond = ONE_OF(1, 2);
 	options->living = options->guests = options->upgrade = 0;
-	options->zookeeper = options->ordered_reads = 0;
+	options->zookeeper = options->ordered_reads = options->crash_retry_ms = 0;
 	options->laden_ms = 0; /* there nothing else may go wrong */
 	options->services = 0;
 	options->history_changes = options->chunk_bytes = options->hold_ms = 0;

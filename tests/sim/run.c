@@ -13,6 +13,7 @@
 #include "tests/sim/backup_fetch.h"
 #include "tests/sim/changes.h"
 #include "tests/sim/check/check_addresses.h"
+#include "tests/sim/check/check_crash_loop.h"
 #include "tests/sim/check/check_placement.h"
 #include "tests/sim/check/check_restore.h"
 #include "tests/sim/check/check_upgrade.h"
@@ -84,6 +85,7 @@ enum phase {
 	PHASE_SITES,
 	PHASE_ADDRESSES,
 	PHASE_REJOIN,
+	PHASE_CRASH_LOOP,
 	PHASE_DONE,
 };
 
@@ -260,6 +262,7 @@ advance(struct run *run)
 		               ? !check_leader_site_advance(world, &run->scenario)
 		               : !check_window_advance(world, &run->scenario);
 	case PHASE_ADDRESSES: return !check_addresses_advance(world->addresses);
+	case PHASE_CRASH_LOOP: return !check_crash_loop_advance(world->crash_loop);
 	case PHASE_REJOIN: return !rejoin_advance_finale(world);
 	default: return false;
 	}
@@ -322,6 +325,7 @@ empty(struct world *world)
 	backup_fetch_free(world->backup);
 	check_restore_free(world->restore);
 	free(world->addresses);
+	free(world->crash_loop);
 	living_free(world->living);
 	put_back_free(world->put_back);
 	rejoin_free(world->rejoin);
@@ -338,8 +342,10 @@ go(struct run *run)
 {
 	struct world *world = &run->world;
 
-	if (sigsetjmp(world->escape, 0) != 0)
-		host_on_escape(world);
+	if (sigsetjmp(world->escape, 0) != 0) {
+		if (world->crash_loop == NULL || !check_crash_loop_on_escape(world->crash_loop))
+			host_on_escape(world);
+	}
 	while (world_step(world))
 		if ((world->statistics.events & 15) == 0 && !advance(run))
 			break;
@@ -379,6 +385,18 @@ change_addresses(struct run *run)
 		return;
 	run->world.is_over = false;
 	enter(run, PHASE_ADDRESSES, 0);
+	go(run);
+	run->world.is_over = true;
+}
+
+static void
+end_with_crash_loops(struct run *run)
+{
+	run->world.crash_loop = check_crash_loop_begin(&run->world);
+	if (run->world.crash_loop == NULL)
+		return;
+	run->world.is_over = false;
+	enter(run, PHASE_CRASH_LOOP, 0);
 	go(run);
 	run->world.is_over = true;
 }
@@ -452,6 +470,8 @@ run_seed(uint64_t seed, const struct options *options, bool is_tracing, bool rep
 		change_addresses(run);
 	if (!world->has_failed && world->rejoin != NULL)
 		end_with_rejoins(run);
+	if (!world->has_failed && world->restore == NULL)
+		end_with_crash_loops(run);
 	if (world->has_failed && report)
 		tell(world);
 	memset(result, 0, sizeof *result);

@@ -63,16 +63,17 @@ struct world {
 	struct living *living;
 	struct zookeeper *zookeeper; /* NULL: the seed has no ZooKeeper clients */
 	struct put_back *put_back;
-	struct rejoin *rejoin;             /* NULL: the seed has no rejoining */
-	struct drills *drills;             /* NULL: the seed has none */
-	struct backup_fetch *backup;       /* NULL: the seed takes none */
-	struct check_restore *restore;     /* not NULL once the first ensemble is gone */
-	struct check_addresses *addresses; /* not NULL once the peer addresses change */
-	unsigned upgrade_step;             /* enum upgrade_step */
-	unsigned other_faults;             /* injected so far, hung disks apart */
-	unsigned damaged_count;            /* disks that have lost what was synced */
-	unsigned wiped_count;              /* of these, all of it */
-	bool has_forgotten;                /* some of them so that nobody can know */
+	struct rejoin *rejoin;               /* NULL: the seed has no rejoining */
+	struct drills *drills;               /* NULL: the seed has none */
+	struct backup_fetch *backup;         /* NULL: the seed takes none */
+	struct check_restore *restore;       /* not NULL once the first ensemble is gone */
+	struct check_addresses *addresses;   /* not NULL once the peer addresses change */
+	struct check_crash_loop *crash_loop; /* not NULL once commands crash members */
+	unsigned upgrade_step;               /* enum upgrade_step */
+	unsigned other_faults;               /* injected so far, hung disks apart */
+	unsigned damaged_count;              /* disks that have lost what was synced */
+	unsigned wiped_count;                /* of these, all of it */
+	bool has_forgotten;                  /* some of them so that nobody can know */
 
 	/* Where to go when the process that runs is to vanish. */
 	sigjmp_buf escape;
