@@ -44,6 +44,8 @@ for seed in {1..12}; do
 		grep -m 1 '^>' "$work/difference"
 		exit 1
 	}
-	[ "$(grep -c ' OK ' "$work/found")" -gt 2000 ] || { echo "seed $seed: hardly any command succeeds"; exit 1; }
+	# At level 2, the generated ACLs deny many commands.
+	[ "$(grep -c ' OK ' "$work/found")" -gt $((level == 0 ? 2000 : 1000)) ] ||
+		{ echo "seed $seed: hardly any command succeeds"; exit 1; }
 done
 echo "the same answers, changes and states"
