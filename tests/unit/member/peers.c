@@ -126,6 +126,7 @@ a_member_that_comes_back_with_its_disk_catches_up(void **state)
 	assert_non_null(told);
 	assert_int_equal(told->error, SYNOD_OK);
 	assert_int_equal(stage_start(stage, 2), SYNOD_OK);
+	stage_run(stage, 1000); /* until then it refers such reads to other members */
 	caller_open(&other, stage, 2);
 	told = caller_await(&other, caller_read(&other, "/a", CONSISTENCY_AT_LEAST, told->revision),
 	                    4000);
@@ -242,6 +243,45 @@ a_follower_whose_state_differs_stops_once_it_hears_the_leaders_hash(void **state
 	assert_int_equal(follower->fatal_count, 1);
 	assert_int_equal(stage->members[0].fatal_count, 0);
 	assert_int_equal(stage->members[2].fatal_count, 0);
+	stage_free(stage);
+}
+
+static void
+a_lagging_member_compares_a_hash_that_arrived_early(void **state)
+{
+	struct stage *stage = stage_new(3);
+	struct stage_member *row = &stage->members[1];
+	struct progress_item item = {.checkpoint = {.low = 5, .high = 7}};
+
+	(void)state;
+	tell_hash(stage, 3, CHECKPOINT_SLOTS, 6); /* not the leader's */
+	for (unsigned i = 1; i <= 3 * CHECKPOINTS_KEPT; i++)
+		tell_hash(stage, 1, i * CHECKPOINT_SLOTS, i == 1 ? 5 : 6);
+	for (unsigned i = 1; i <= 2; i++) {
+		item.checkpoint_slot = i * CHECKPOINT_SLOTS;
+		checkpoints_on_progress(row->member, &item);
+		assert_int_equal(row->fatal_count, i - 1);
+	}
+	assert_non_null(strstr(row->why, "and a at slot 8192"));
+	stage_free(stage);
+}
+
+static void
+a_member_that_was_down_gets_the_hash_that_it_missed(void **state)
+{
+	struct stage *stage = stage_new(3);
+	struct progress_item item = {.checkpoint_slot = CHECKPOINT_SLOTS, .checkpoint = {1, 2}};
+
+	(void)state;
+	stage_stop(stage, 1);
+	checkpoints_on_progress(stage->members[0].member, &item);
+	stage_run(stage, 2000);
+	assert_int_equal(stage_start(stage, 1), SYNOD_OK);
+	item.checkpoint.high++;
+	checkpoints_on_progress(stage->members[1].member, &item);
+	stage_run(stage, 2000);
+	assert_int_equal(stage->members[1].fatal_error, SYNOD_CORRUPT);
+	assert_int_equal(stage->members[0].fatal_count, 0);
 	stage_free(stage);
 }
 
@@ -365,6 +405,8 @@ main(void)
 		cmocka_unit_test(a_member_that_comes_back_with_its_disk_catches_up),
 		cmocka_unit_test(a_state_other_than_the_leaders_is_fatal),
 		cmocka_unit_test(hashes_agree_at_checkpoints),
+		cmocka_unit_test(a_lagging_member_compares_a_hash_that_arrived_early),
+		cmocka_unit_test(a_member_that_was_down_gets_the_hash_that_it_missed),
 		cmocka_unit_test(
 			a_follower_whose_state_differs_stops_once_it_hears_the_leaders_hash),
 		cmocka_unit_test(facts_are_recorded_once_and_again_when_they_change),
