@@ -63,6 +63,8 @@ static void
 write_kind(struct json_writer *json, const struct synod_stat *stat)
 {
 	json_string(json, "kind", node_kind_name(stat->kind));
+	if (stat->kind == SYNOD_PERSISTENT && stat->mode != 0)
+		json_bool(json, "implicit", true);
 	if (stat->kind == SYNOD_TTL || stat->kind == SYNOD_SUSPECT)
 		json_number(json, "ttl_ms", stat->ttl_ms);
 	if (stat->kind == SYNOD_CONTENDER) {
@@ -155,36 +157,51 @@ json_operation_result(struct json_writer *json, const struct synod_operation *op
 	json_close(json, '}');
 }
 
+bool
+contender_holds(const struct synod_stat *contender)
+{
+	return contender->token != 0 || contender->kind == SYNOD_LEASED;
+}
+
 const char *
 contender_mode_name(const struct synod_stat *lock, const struct synod_stat *contender)
 {
 	if (contender->mode == 2)
 		return "shared";
-	return lock->mode > 1 ? "semaphore" : "exclusive";
+	return lock->mode > 1 && contender->kind != SYNOD_LEASED ? "semaphore" : "exclusive";
 }
 
 void
-json_lock(struct json_writer *json, const char *path, const struct synod_stat *lock,
-          const struct synod_result *contenders)
+json_lock_begin(struct json_writer *json, const char *path, const struct synod_stat *lock)
 {
 	json_open(json, NULL, '{');
 	json_string(json, "lock", path);
-	json_number(json, "holders_max", lock->mode);
+	json_number(json, "holders_max", lock->kind == SYNOD_LOCK ? lock->mode : 1);
 	json_open(json, "contenders", '[');
-	for (size_t i = 0; i < contenders->child_count; i++) {
-		const struct synod_node *contender = &contenders->children[i];
+}
 
-		json_open(json, NULL, '{');
-		json_string(json, "contender", contender->path);
-		json_bool(json, "holds", contender->stat.token != 0);
-		json_string(json, "mode", contender_mode_name(lock, &contender->stat));
-		json_number(json, "token", contender->stat.token);
-		json_number(json, "session", contender->stat.owner);
-		json_number(json, "created_ms", contender->stat.created_ms);
-		json_client(json, contender->owner);
-		json_data(json, "value", contender->data, contender->size);
-		json_close(json, '}');
-	}
+void
+json_contender(struct json_writer *json, const struct synod_stat *lock,
+               const struct synod_node *contender)
+{
+	json_open(json, NULL, '{');
+	json_string(json, "contender", contender->path);
+	json_bool(json, "holds", contender_holds(&contender->stat));
+	json_string(json, "mode", contender_mode_name(lock, &contender->stat));
+	json_number(json, "token", contender->stat.token);
+	json_number(json, "session", contender->stat.owner);
+	json_number(json, "created_ms", contender->stat.created_ms);
+	json_client(json, contender->owner);
+	json_data(json, "value", contender->data, contender->size);
+	json_close(json, '}');
+}
+
+void
+json_lock_end(struct json_writer *json, const struct synod_stat *lock,
+              const struct synod_result *contenders)
+{
+	for (size_t i = 0; i < contenders->child_count; i++)
+		json_contender(json, lock, &contenders->children[i]);
 	json_close(json, ']');
 	json_close(json, '}');
 }

@@ -25,9 +25,16 @@ void json_operation_result(struct json_writer *json, const struct synod_operatio
 /* Write the paths or names of the children in RESULT as an array of strings. */
 void json_child_names(struct json_writer *json, const char *key, const struct synod_result *result);
 
-/* Write the lock at PATH with the children in CONTENDERS, as an element or a whole document. */
-void json_lock(struct json_writer *json, const char *path, const struct synod_stat *lock,
-               const struct synod_result *contenders);
+/* Write the lock at PATH, as an element or a whole document: begin it, add its Consul holder if it
+ * has one, and end it with the children in CONTENDERS. */
+void json_lock_begin(struct json_writer *json, const char *path, const struct synod_stat *lock);
+void json_contender(struct json_writer *json, const struct synod_stat *lock,
+                    const struct synod_node *contender);
+void json_lock_end(struct json_writer *json, const struct synod_stat *lock,
+                   const struct synod_result *contenders);
+
+/* The holder of a Consul key (consul_lock.h) is a leased node, and has no token. */
+bool contender_holds(const struct synod_stat *contender);
 
 /* "exclusive", "shared" or "semaphore". */
 const char *contender_mode_name(const struct synod_stat *lock, const struct synod_stat *contender);

@@ -60,6 +60,8 @@ def create_nodes(admin):
         for value in holders:
             lease = admin.ok("POST", f"/v1/leases?ttl=3600&name=import.py%20on%20{value}")["id"]
             admin.ok("PUT", f"/v1/locks{urllib.parse.quote(lock)}?lease={lease}&wait=0.01", value)
+    session = admin.ok("PUT", "/v1/session/create", '{"TTL": "3600s"}')["ID"]
+    admin.ok("PUT", f"/v1/kv/service/db/primary?acquire={session}", "db-1")
 
 
 def create_users():

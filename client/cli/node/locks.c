@@ -9,6 +9,7 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/show.h"
 #include "client/cli/util/show_client.h"
+#include "client/json/consul_lock.h"
 
 #define VALUE_WIDTH 40
 
@@ -16,9 +17,12 @@ struct survey {
 	struct cli *cli;
 	struct table table;
 	struct json_writer json; /* printed only if the whole walk succeeds */
+	struct held_keys held_keys;
 	uint64_t count;
 	bool shows_clients;
 };
+
+static const struct synod_result no_contenders;
 
 /* Scripts rely on VALUE being the seventh column and the last. */
 static const struct table_column columns[] = {
@@ -39,7 +43,7 @@ add_contender(struct survey *survey, const char *path, const struct synod_stat *
 	char *value = escape_preview(contender->data, contender->size, VALUE_WIDTH);
 
 	table_add(&survey->table, "%s", path);
-	table_add(&survey->table, "%s", stat->token ? "holds" : "waits");
+	table_add(&survey->table, "%s", contender_holds(stat) ? "holds" : "waits");
 	table_add(&survey->table, "%s", contender_mode_name(lock, stat));
 	if (stat->token)
 		table_add(&survey->table, "%" PRIu64, stat->token);
@@ -53,21 +57,84 @@ add_contender(struct survey *survey, const char *path, const struct synod_stat *
 	free(value);
 }
 
+/* HOLDER is a Consul session, or NULL. */
 static void
 add_lock(struct survey *survey, const char *path, const struct synod_stat *lock,
-         const struct synod_result *contenders)
+         const struct synod_node *holder, const struct synod_result *contenders)
 {
 	survey->count++;
 	if (survey->cli->json) {
-		json_lock(&survey->json, path, lock, contenders);
+		json_lock_begin(&survey->json, path, lock);
+		if (holder != NULL)
+			json_contender(&survey->json, lock, holder);
+		json_lock_end(&survey->json, lock, contenders);
 		return;
 	}
+	if (holder != NULL)
+		add_contender(survey, path, lock, holder);
 	for (size_t i = 0; i < contenders->child_count; i++)
 		add_contender(survey, path, lock, &contenders->children[i]);
-	if (contenders->child_count == 0) {
+	if (holder == NULL && contenders->child_count == 0) {
 		table_add(&survey->table, "%s", path);
 		table_end_row(&survey->table, "free");
 	}
+}
+
+static int
+fail_unless_absent(struct survey *survey, const char *path, int error,
+                   const struct synod_result *result)
+{
+	return error && !consul_lock_is_absent(error) ? cli_fail(survey->cli, path, error, result)
+	                                              : 0;
+}
+
+static int
+find_held_keys(struct survey *survey, const char *metadata)
+{
+	const struct synod_read_options options = {.with_stat = true};
+	struct synod_result *result = NULL;
+	int error = synod_list(survey->cli->synod, metadata, &options, &result);
+	int code = fail_unless_absent(survey, metadata, error, result);
+
+	for (size_t i = 0; !error && code == 0 && i < result->child_count; i++) {
+		char *below;
+
+		if (!held_keys_visit(&survey->held_keys, metadata, &result->children[i]))
+			continue;
+		below = must_format("%s/%s", metadata, result->children[i].path);
+		code = find_held_keys(survey, below);
+		free(below);
+	}
+	synod_result_free(result);
+	return code;
+}
+
+/* Add the node at PATH if it is a lock, or a key that a Consul session holds. */
+static int
+add_node(struct survey *survey, const char *path, const struct synod_stat *stat,
+         const struct synod_result *contenders)
+{
+	const struct synod_read_options options = {.with_stat = true, .with_owner = true};
+	bool has_holder = contenders->child_count > 0 && contenders->children[0].stat.token != 0;
+	struct synod_result *key = NULL, *listing = NULL;
+	struct consul_lock lock;
+	struct kv_text metadata;
+	int code, error = SYNOD_NOT_FOUND;
+
+	consul_lock_path(path, &metadata);
+	if (!has_holder && held_keys_has(&survey->held_keys, path))
+		error = synod_get(survey->cli->synod, path, NULL, &key);
+	if (!error)
+		error = synod_list(survey->cli->synod, metadata.bytes, &options, &listing);
+	if (!error &&
+	    consul_lock_init(&lock, listing, (struct slice){key->node.data, key->node.size}))
+		add_lock(survey, path, stat, &lock.holder, contenders);
+	else if (stat->kind == SYNOD_LOCK)
+		add_lock(survey, path, stat, NULL, contenders);
+	code = fail_unless_absent(survey, path, error, listing != NULL ? listing : key);
+	synod_result_free(listing);
+	synod_result_free(key);
+	return code;
 }
 
 /* NODE at PATH, if it is a lock, and whatever locks are below it. */
@@ -87,17 +154,20 @@ visit(struct survey *survey, const char *path, const struct synod_stat *stat, bo
 	} else if (error && error != SYNOD_NOT_FOUND) {
 		code = cli_fail(survey->cli, path, error, result);
 	} else if (!error && stat->kind == SYNOD_LOCK) {
-		add_lock(survey, path, stat, result);
+		code = add_node(survey, path, stat, result);
 	} else if (!error) {
+		code = add_node(survey, path, stat, &no_contenders);
 		for (size_t i = 0; i < result->child_count && code == 0; i++) {
 			const struct synod_node *child = &result->children[i];
-			char *below;
+			char *below = must_format("%s/%s", strcmp(path, "/") == 0 ? "" : path,
+			                          child->path);
 
-			if (child->stat.kind != SYNOD_LOCK && child->stat.children == 0)
-				continue;
-			below = must_format("%s/%s", strcmp(path, "/") == 0 ? "" : path,
-			                    child->path);
-			code = visit(survey, below, &child->stat, false);
+			/* Rules can hide the number of children, and then this revision too. */
+			if (child->stat.kind != SYNOD_LOCK && child->stat.children == 0 &&
+			    child->stat.children_modified != 0)
+				code = add_node(survey, below, &child->stat, &no_contenders);
+			else if (strcmp(below, KV_METADATA_PATH) != 0)
+				code = visit(survey, below, &child->stat, false);
 			free(below);
 		}
 	}
@@ -122,6 +192,7 @@ command_locks(struct cli *cli)
 	struct survey survey = {.cli = cli};
 	struct synod_result *result = NULL;
 	const char *path = cli->word_count ? cli->words[0] : "/";
+	struct kv_text metadata;
 	int code = cli_open(cli);
 	int error;
 
@@ -134,11 +205,14 @@ command_locks(struct cli *cli)
 	else
 		table_init(&survey.table, columns, sizeof columns / sizeof columns[0]);
 	survey.json = json_begin('[');
+	kv_metadata_of(slice_of(path), &metadata);
 	error = synod_stat(cli->synod, path, NULL, &result);
-	code = error ? cli_fail(cli, path, error, result)
-	             : visit(&survey, path, &result->node.stat, true);
+	code = error ? cli_fail(cli, path, error, result) : find_held_keys(&survey, metadata.bytes);
+	if (code == 0)
+		code = visit(&survey, path, &result->node.stat, true);
 	if (code == 0)
 		print_survey(&survey);
+	held_keys_fini(&survey.held_keys);
 	json_fini(&survey.json);
 	synod_result_free(result);
 	table_fini(&survey.table);

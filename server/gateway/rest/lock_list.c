@@ -1,11 +1,11 @@
 /* GET /v1/locks: lists locks with their holders and waiters. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/json/consul_lock.h"
 #include "server/gateway/http/subtree_reader.h"
 #include "server/gateway/http/worker_pool.h"
-#include "server/gateway/rest/rest.h"
+#include "server/gateway/rest/lock_read.h"
 #include "shared/base/array.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -22,7 +22,8 @@ struct scan_node {
 	struct lock_scan *scan;
 	struct scan_node *next;
 	struct synod_stat stat;
-	char *after; /* the last child seen, or NULL */
+	bool is_lock; /* to be read as a lock; else its children are searched */
+	char *after;  /* the last child seen, or NULL */
 	char path[];
 };
 
@@ -36,11 +37,14 @@ struct lock_scan {
 	struct scan_node *pending; /* stack of nodes to visit */
 	unsigned in_flight;        /* listings */
 	struct failure failure;
+	struct held_keys held_keys;
+	bool has_held_keys; /* their search, which comes first, is complete */
 	struct lock *locks;
 	size_t count, capacity;
 };
 
 static void scan_continue(struct lock_scan *scan);
+static void scan_start(struct lock_scan *scan);
 
 static void
 free_node(struct scan_node *node)
@@ -50,15 +54,26 @@ free_node(struct scan_node *node)
 }
 
 static void
-push_node(struct lock_scan *scan, const char *parent, const char *name,
-          const struct synod_stat *stat)
+push_node(struct lock_scan *scan, const char *path, const struct synod_stat *stat, bool is_lock)
 {
-	size_t size = strlen(parent) + strlen(name) + 2;
+	size_t size = strlen(path) + 1;
 	struct scan_node *node = check_malloc(sizeof *node + size);
 
-	*node = (struct scan_node){.scan = scan, .next = scan->pending, .stat = *stat};
-	snprintf(node->path, size, "%s/%s", parent[1] != '\0' ? parent : "", name);
+	*node = (struct scan_node){
+		.scan = scan, .next = scan->pending, .stat = *stat, .is_lock = is_lock};
+	memcpy(node->path, path, size);
 	scan->pending = node;
+}
+
+/* A held key can also have locks below it. */
+static void
+consider(struct lock_scan *scan, const char *path, const struct synod_stat *stat,
+         bool needs_listing)
+{
+	if (stat->kind == SYNOD_LOCK || held_keys_has(&scan->held_keys, path))
+		push_node(scan, path, stat, true);
+	if (stat->kind != SYNOD_LOCK && needs_listing)
+		push_node(scan, path, stat, false);
 }
 
 /* Order paths component by component: a slash sorts before every character of a name. */
@@ -106,23 +121,36 @@ scan_finish(struct lock_scan *scan)
 		free(scan->locks[i].path);
 		buffer_fini(&scan->locks[i].text);
 	}
+	held_keys_fini(&scan->held_keys);
 	free(scan->locks);
 	free(scan);
 }
 
+/* A node that an ACL protects is left out, like a subtree that access rules hide. */
 static void
-add_lock(struct lock_scan *scan, const struct scan_node *node,
-         const struct synod_result *contenders)
+note_failure(const struct scan_node *node, int error, const char *why)
 {
-	struct json_writer json = {0};
-
-	if (scan->count == LOCKS_MAX) {
-		failure_set(&scan->failure, SYNOD_LIMIT, "cannot list more than 10,000 locks");
+	if (error == SYNOD_NOT_FOUND || error == SYNOD_NOT_A_LOCK ||
+	    (error == SYNOD_DENIED && (node->stat.acl_summary & SYNOD_ACL_READ) != 0) ||
+	    (!node->scan->has_held_keys && consul_lock_is_absent(error)))
 		return;
+	failure_set(&node->scan->failure, error, why);
+}
+
+static void
+on_lock(void *context, const struct synod_result *result, struct json_writer *json)
+{
+	struct scan_node *node = context;
+	struct lock_scan *scan = node->scan;
+
+	scan->in_flight--;
+	note_failure(node, result->error, result->message);
+	if (result->error == SYNOD_OK) {
+		ARRAY_RESERVE(scan->locks, scan->capacity, scan->count + 1);
+		scan->locks[scan->count++] = (struct lock){check_strdup(node->path), json->text};
 	}
-	ARRAY_RESERVE(scan->locks, scan->capacity, scan->count + 1);
-	json_lock(&json, node->path, &node->stat, contenders);
-	scan->locks[scan->count++] = (struct lock){check_strdup(node->path), json.text};
+	free_node(node);
+	scan_continue(scan);
 }
 
 /* The scan is depth-first, which keeps the stack small. */
@@ -137,9 +165,15 @@ push_children(struct lock_scan *scan, struct scan_node *node, const struct synod
 	}
 	for (size_t i = 0; i < result->child_count; i++) {
 		const struct synod_node *child = &result->children[i];
+		struct kv_text path;
 
-		if (child->stat.kind == SYNOD_LOCK || subtree_may_have_children(&child->stat))
-			push_node(scan, node->path, child->path, &child->stat);
+		kv_text_set(&path, slice_of(node->path));
+		kv_text_join(&path, slice_of(child->path));
+		if (!scan->has_held_keys && held_keys_visit(&scan->held_keys, node->path, child))
+			push_node(scan, path.bytes, &child->stat, false);
+		else if (scan->has_held_keys && strcmp(path.bytes, KV_METADATA_PATH) != 0)
+			consider(scan, path.bytes, &child->stat,
+			         subtree_may_have_children(&child->stat));
 	}
 }
 
@@ -148,57 +182,59 @@ on_listing(void *context, const struct synod_result *result)
 {
 	struct scan_node *node = context;
 	struct lock_scan *scan = node->scan;
-	bool is_lock = node->stat.kind == SYNOD_LOCK;
-	/* Like a subtree that access rules hide. */
-	bool is_hidden =
-		result->error == SYNOD_DENIED && (node->stat.acl_summary & SYNOD_ACL_READ) != 0;
 
 	scan->in_flight--;
-	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND && !is_hidden)
-		failure_set(&scan->failure, result->error, result->message);
-	else if (result->error == SYNOD_OK && is_lock)
-		add_lock(scan, node, result);
-	else if (result->error == SYNOD_OK)
+	note_failure(node, result->error, result->message);
+	if (result->error == SYNOD_OK)
 		push_children(scan, node, result);
-	if (is_lock || !result->more)
+	if (!result->more)
 		free_node(node);
 	scan_continue(scan);
 }
 
 static int
-list_children(struct lock_scan *scan, struct scan_node *node)
+visit(struct lock_scan *scan, struct scan_node *node)
 {
 	struct synod *synod = exchange_synod(scan->exchange);
-	bool is_lock = node->stat.kind == SYNOD_LOCK;
-	struct synod_read_options options = {
+	const struct synod_read_options options = {
 		.call = {.done = on_listing, .context = node},
 		.consistency = SYNOD_LOCAL,
 		.with_stat = true,
-		.with_data = is_lock,
-		.with_owner = is_lock,
 		.after = node->after,
-		.limit = is_lock ? 0 : LISTING_MAX,
+		.limit = LISTING_MAX,
 	};
 
+	if (node->is_lock)
+		return lock_read(synod, node->path,
+		                 &(struct synod_read_options){.consistency = SYNOD_LOCAL},
+		                 held_keys_has(&scan->held_keys, node->path), on_lock, node);
 	return synod != NULL ? synod_list(synod, node->path, &options, NULL) : SYNOD_NO_MEMORY;
 }
 
 static void
 scan_continue(struct lock_scan *scan)
 {
+	if (scan->count > LOCKS_MAX || scan->held_keys.count > LOCKS_MAX)
+		failure_set(&scan->failure, SYNOD_LIMIT, "cannot list more than 10,000 locks");
 	while (scan->failure.error == SYNOD_OK && scan->pending != NULL &&
 	       scan->in_flight < LISTINGS_MAX) {
 		struct scan_node *node = scan->pending;
+		int error;
 
 		scan->pending = node->next;
-		failure_set(&scan->failure, list_children(scan, node), NULL);
-		if (scan->failure.error == SYNOD_OK)
+		error = visit(scan, node);
+		note_failure(node, error, NULL);
+		if (error == SYNOD_OK)
 			scan->in_flight++;
 		else
 			free_node(node);
 	}
-	if (scan->in_flight == 0)
+	if (scan->in_flight > 0)
+		return;
+	if (scan->has_held_keys || scan->failure.error != SYNOD_OK)
 		scan_finish(scan);
+	else
+		scan_start(scan);
 }
 
 /* The scan ends when the listings in flight have completed. */
@@ -228,7 +264,7 @@ on_start(void *context, const struct synod_result *result)
 	stat.acl_summary = 0; /* a refusal to list this node is an error */
 	scan->in_flight--;
 	if (result->error == SYNOD_OK)
-		push_node(scan, "/", start_of(scan->exchange) + 1, &stat);
+		consider(scan, start_of(scan->exchange), &stat, true);
 	else if (result->error != SYNOD_NOT_FOUND)
 		failure_set(&scan->failure, result->error, result->message);
 	scan_continue(scan);
@@ -245,6 +281,7 @@ scan_start(struct lock_scan *scan)
 
 	if (error == SYNOD_OK)
 		error = synod != NULL ? synod_stat(synod, path, &options, NULL) : SYNOD_NO_MEMORY;
+	scan->has_held_keys = true;
 	failure_set(&scan->failure, error, why);
 	if (error == SYNOD_OK)
 		scan->in_flight++;
@@ -257,6 +294,7 @@ void
 locks_get(struct exchange *exchange)
 {
 	struct lock_scan *scan;
+	struct kv_text metadata;
 
 	if (exchange->job == NULL) {
 		worker_submit(exchange, locks_get);
@@ -266,45 +304,38 @@ locks_get(struct exchange *exchange)
 	scan->exchange = exchange;
 	exchange->work = scan;
 	exchange->on_gone = on_gone;
-	scan_start(scan);
+	if (path_check(slice_of(start_of(exchange)), NULL) == SYNOD_OK) {
+		kv_metadata_of(slice_of(start_of(exchange)), &metadata);
+		push_node(scan, metadata.bytes, &(struct synod_stat){0}, false);
+	}
+	scan_continue(scan);
 }
 
 /* ---- one lock ---- */
 
 static void
-on_contenders(void *context, const struct synod_result *result)
+on_single_lock(void *context, const struct synod_result *result, struct json_writer *json)
 {
 	struct exchange *exchange = context;
-	const struct synod_stat *stat = &result->node.stat;
-	struct json_writer json = {0};
 
 	if (result->error != SYNOD_OK) {
 		exchange_fail(exchange, result->error, result->message);
 		return;
 	}
-	if (stat->kind != SYNOD_LOCK) {
-		exchange_fail(exchange, SYNOD_NOT_A_LOCK, NULL);
-		return;
-	}
 	exchange_field_number(exchange, "Synod-Revision", result->revision);
-	json_lock(&json, request_path(exchange), stat, result);
-	exchange_answer_json(exchange, 200, &json);
+	exchange_answer_json(exchange, 200, json);
 }
 
 void
 lock_get(struct exchange *exchange)
 {
-	struct synod *synod = exchange_synod(exchange);
-	struct synod_read_options options = {.call = {.done = on_contenders, .context = exchange},
-	                                     .with_stat = true,
-	                                     .with_data = true,
-	                                     .with_owner = true};
-	int error = SYNOD_NO_MEMORY;
+	struct synod_read_options options = {0};
+	int error;
 
 	if (!request_read_options(exchange, &options))
 		return;
-	if (synod != NULL)
-		error = synod_list(synod, request_path(exchange), &options, NULL);
+	error = lock_read(exchange_synod(exchange), request_path(exchange), &options, true,
+	                  on_single_lock, exchange);
 	if (error != SYNOD_OK)
 		exchange_fail(exchange, error, NULL);
 }

@@ -62,7 +62,8 @@ a_lock_lists_holders_and_waiters(void **state)
 	(void)state;
 	contenders[0].owner = &(struct synod_owner){
 		.user = "ann", .address = "::1", .client_name = "job", .opened_ms = 4102444800000};
-	json_lock(&json, "/l", &lock, &result);
+	json_lock_begin(&json, "/l", &lock);
+	json_lock_end(&json, &lock, &result);
 	expect(&json, "{'lock':'/l','holders_max':2,'contenders':[{'contender':'1','holds':true,"
 	              "'mode':'semaphore','token':7,'session':3,'created_ms':0,'user':'ann',"
 	              "'address':'::1','client_name':'job','opened_ms':4102444800000,'age_ms':0,"

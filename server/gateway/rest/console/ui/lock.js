@@ -29,8 +29,10 @@ const state = ({ contender, position }) =>
       : badge("warn", `waiting #${position}`);
 
 /** @param {LockRow} row */
-const mode = ({ lock, contender }) =>
-  contender?.mode === "semaphore" ? `semaphore of ${lock.holders_max}` : contender?.mode;
+function mode({ lock, contender }) {
+  if (contender?.contender.startsWith("consul:")) return "exclusive (Consul)";
+  return contender?.mode === "semaphore" ? `semaphore of ${lock.holders_max}` : contender?.mode;
+}
 
 /**
  * @param {LockRow[]} rows
