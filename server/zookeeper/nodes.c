@@ -170,7 +170,7 @@ zk_root_on_census(struct zk_stream *stream, const struct response *response)
 }
 
 /* A leased node shows its lease as the owner: like an ephemeral node, it ends with its owner and
- * cannot have children. */
+ * cannot have children.  A suspect has lost its owner, but must not look persistent. */
 struct zk_stat
 zk_stat_read(const struct zk_stream *stream, struct cursor *cursor, bool is_root)
 {
@@ -185,7 +185,7 @@ zk_stat_read(const struct zk_stream *stream, struct cursor *cursor, bool is_root
 		.version = (int32_t)stat.version,
 		.cversion = (int32_t)(stat.children_version - (is_root ? ROOT_CVERSION_OFFSET : 0)),
 		.aversion = (int32_t)stat.access_version,
-		.ephemeral_owner = (int64_t)stat.owner,
+		.ephemeral_owner = stat.kind == NODE_SUSPECT ? INT64_MAX : (int64_t)stat.owner,
 		.data_length = (int32_t)stat.data_size,
 		.num_children = (int32_t)((int64_t)stat.children +
 	                                  (is_root ? stream->root_children_extra : 0)),
