@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 struct synod;
+struct synod_members;
 struct synod_options;
 struct synod_read_options;
 struct synod_result;
@@ -50,6 +51,11 @@ int handle_open_local(const struct synod_options *options, const struct local_op
  */
 int handle_call(struct synod *synod, uint8_t op, const char *path, const void *request, size_t size,
                 const struct synod_read_options *options, struct synod_result **result);
+
+/* For the CLI: like synod_members(), but the list reflects every change that was acknowledged
+ * before the call.  It needs a quorum.  TIMEOUT_MS applies to each endpoint that is tried. */
+int handle_current_members(struct synod *synod, unsigned timeout_ms,
+                           struct synod_members **members);
 
 /* What synod_fd() returns for such a handle with own_loop.  A recipe that has to wait then uses
  * the functions below instead of poll(). */

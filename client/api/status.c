@@ -360,6 +360,51 @@ synod_members(struct synod *synod, unsigned timeout_ms, struct synod_members **m
 	return error;
 }
 
+/* A member answers a linearizable read, even with a denial, only when it is up to date. */
+static int
+ask_current_members(struct synod *synod, struct answer *answer, unsigned timeout_ms)
+{
+	struct buffer body = BUFFER_EMPTY;
+	int error;
+
+	operation_encode(&body, &(struct operation){.op = OP_STAT, .path = slice_of("/")}, NULL);
+	error = body.failed ? SYNOD_NO_MEMORY
+	                    : query(synod, answer, 1, OP_STAT, buffer_slice(&body), timeout_ms);
+	if (error == SYNOD_OK && (answer->error == SYNOD_OK || answer->error == SYNOD_DENIED)) {
+		answer_fini(answer);
+		buffer_clear(&body);
+		pack_array(&body, 0);
+		error = query(synod, answer, 1, OP_MEMBERS, buffer_slice(&body), timeout_ms);
+	}
+	buffer_fini(&body);
+	return error;
+}
+
+int
+handle_current_members(struct synod *synod, unsigned timeout_ms, struct synod_members **members)
+{
+	struct members_block *block = NULL;
+	struct answer *answers;
+	unsigned count;
+	int error = query_begin(synod, members);
+
+	if (error != SYNOD_OK)
+		return error;
+	answers = answers_new(synod, &count);
+	error = answers != NULL ? SYNOD_OK : SYNOD_NO_MEMORY;
+	for (unsigned i = 0; i < count && error == SYNOD_OK && block == NULL; i++) {
+		error = ask_current_members(synod, &answers[i], query_timeout_ms(timeout_ms));
+		if (error == SYNOD_OK)
+			error = choose_members(&answers[i], 1, &block);
+	}
+	if (error == SYNOD_OK && block == NULL)
+		error = query_error(synod, answers, count);
+	answers_free(answers, count);
+	query_end(synod);
+	*members = block != NULL ? &block->members : NULL;
+	return error;
+}
+
 void
 synod_members_free(struct synod_members *members)
 {

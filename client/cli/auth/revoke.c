@@ -15,6 +15,7 @@
 #include "client/cli/util/denied.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
+#include "client/local.h"
 #include "shared/base/error.h"
 #include "shared/tls/tls_member.h"
 
@@ -170,7 +171,6 @@ check_voters(const struct synod_members *members, const struct revoke_list *list
 	                  "start the other voters or replace this member first, or use --force");
 }
 
-/* The linearizable read comes first: it makes sure that the member that answers is up to date. */
 static int
 check_quorum_now(struct cli *cli, const char *directory, const char *file, bool *has_revocations)
 {
@@ -179,7 +179,7 @@ check_quorum_now(struct cli *cli, const char *directory, const char *file, bool 
 	int error = revoke_list_read(cli->synod, &list), code;
 
 	if (error == SYNOD_OK)
-		error = synod_members(cli->synod, cli_timeout_ms(cli), &members);
+		error = handle_current_members(cli->synod, cli_timeout_ms(cli), &members);
 	code = error == SYNOD_OK ? check_voters(members, &list, directory, file) : fail(cli, error);
 	*has_revocations = list.count > 0;
 	synod_members_free(members);

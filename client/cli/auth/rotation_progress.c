@@ -8,6 +8,7 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/table.h"
+#include "client/local.h"
 #include "shared/base/error.h"
 #include "shared/tls/tls_probe.h"
 
@@ -60,7 +61,13 @@ rotation_progress_read(struct cli *cli, const struct rotation *rotation,
 	int error, code;
 
 	*progress = (struct rotation_progress){0};
-	error = synod_members(cli->synod, cli_timeout_ms(cli), &progress->members);
+	error = handle_current_members(cli->synod, PROBE_MS, &progress->members);
+	if (error != SYNOD_OK) { /* the rotation itself may be why there is no quorum */
+		error = synod_members(cli->synod, cli_timeout_ms(cli), &progress->members);
+		if (error == SYNOD_OK)
+			cli_warn("members",
+			         "no quorum has confirmed this list, so it may be out of date");
+	}
 	if (error != SYNOD_OK)
 		return cli_fail(cli, "members", error, NULL);
 	code = open_tls(rotation, credentials, &tls);

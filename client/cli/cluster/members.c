@@ -17,12 +17,14 @@
 #include "client/cli/util/monotonic.h"
 #include "client/cli/util/table.h"
 #include "client/json/ensemble.h"
+#include "client/local.h"
 #include "shared/base/error.h"
 
 #define TOKEN_BYTES   16
 #define TOKEN_SIZE    (2 * TOKEN_BYTES + 1)
 #define COMMAND_SIZE  4096
 #define WAIT_PAUSE_MS 50
+#define WAIT_QUERY_MS 3000
 
 static const char *
 or_dash(const char *text)
@@ -288,24 +290,24 @@ find_member(const struct synod_members *members, const char *name)
 	return NULL;
 }
 
-/* What the list says of a change to STANDING. */
-enum progress {
-	PROGRESS_UNSEEN, /* the list may be older than the change */
-	PROGRESS_SEEN,
-	PROGRESS_DONE,
-	PROGRESS_REVOKED, /* by another change */
-};
-
-static enum progress
-progress_of(const struct synod_member *member, uint64_t standing, enum progress before)
+/* Return SYNOD_OK if NAME has STANDING, SYNOD_RETRY if it is going to, SYNOD_CONFLICT if not, or
+ * the reason why there is no current member list. */
+static int
+check_progress(struct cli *cli, const char *name, uint64_t standing)
 {
+	struct synod_members *members = NULL;
+	const struct synod_member *member;
+	int error = handle_current_members(cli->synod, WAIT_QUERY_MS, &members);
+
+	if (error)
+		return error;
+	member = find_member(members, name);
 	if (member == NULL)
-		return standing == SYNOD_GONE ? PROGRESS_DONE : PROGRESS_REVOKED;
-	if (member->standing == standing)
-		return PROGRESS_DONE;
-	if (member->aim == standing)
-		return PROGRESS_SEEN;
-	return before == PROGRESS_SEEN ? PROGRESS_REVOKED : before;
+		error = standing == SYNOD_GONE ? SYNOD_OK : SYNOD_CONFLICT;
+	else if (member->standing != standing)
+		error = member->aim == standing ? SYNOD_RETRY : SYNOD_CONFLICT;
+	synod_members_free(members);
+	return error;
 }
 
 /* The ensemble follows as soon as it can: wait for it. */
@@ -313,19 +315,15 @@ static int
 wait_for(struct cli *cli, const char *name, uint64_t standing)
 {
 	uint64_t end_ns = cli_deadline_ns(cli);
-	enum progress progress = PROGRESS_UNSEEN;
 
 	for (;;) {
-		struct synod_members *members = NULL;
-		int code = ask_members(cli, &members);
+		int error = check_progress(cli, name, standing);
 
-		if (code)
-			return code;
-		progress = progress_of(find_member(members, name), standing, progress);
-		synod_members_free(members);
-		if (progress == PROGRESS_DONE)
+		if (error == SYNOD_OK)
 			return 0;
-		if (progress == PROGRESS_REVOKED)
+		if (error == SYNOD_DENIED || error == SYNOD_WRONG_LOGIN || error == SYNOD_CANCELLED)
+			return cli_fail(cli, "member list", error, NULL);
+		if (error == SYNOD_CONFLICT)
 			return cli_refuse(name, SYNOD_CONFLICT,
 			                  "another membership change has canceled this one",
 			                  "`synod member list` shows the current members");
