@@ -103,6 +103,11 @@ open_session(struct synod *synod, const struct synod_options *options,
 		.endpoints = &synod->endpoints,
 		.login = buffer_slice(&synod->login),
 		.login_has_key = synod->login_has_key,
+		/* A gateway's retries would count as failed logins of a caller that sent nothing.
+	         */
+		.is_rejection_final =
+			synod->network != NULL && options->login != NULL &&
+			(options->login->password != NULL || options->login->token != NULL),
 		/* A key is valid at one member.  The gateways' own loops, which show a member's
 	         * certificate too, must still be connected to it when it has no quorum. */
 		.stays = synod->login_has_key && (synod->trust == NULL || options->own_loop),

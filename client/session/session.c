@@ -350,6 +350,7 @@ init(struct session *session, const struct session_options *options)
 	session->uplink.endpoints = options->endpoints;
 	session->uplink.login = options->login;
 	session->uplink.login_has_key = options->login_has_key;
+	session->uplink.is_rejection_final = options->is_rejection_final;
 	session->uplink.meter = &session->meter;
 	session->uplink.silence_ms = silence_ms(options->session_timeout_ms);
 	session->uplink.route.uses_all = options->may_move_anywhere;

@@ -73,7 +73,7 @@ struct session_options {
 	enum actor_mode mode;
 	struct endpoints *endpoints;
 	struct slice login; /* see uplink.h */
-	bool login_has_key;
+	bool login_has_key, is_rejection_final;
 	bool stays; /* with the endpoints that were given: others would not believe its key */
 	bool may_move, may_move_anywhere; /* see enum synod_moves */
 	const char *site;                 /* may be empty; read by session_new() only */

@@ -79,7 +79,9 @@ try_next(struct uplink *uplink, uint64_t now_us)
 	         endpoints_is_retired(uplink->endpoints, uplink->index));
 	uplink->state = UPLINK_WAITING;
 	uplink->retry_us = now_us;
-	if (uplink->wrong_logins > 0 && uplink_is_rejected(uplink))
+	if (uplink->wrong_logins > 0 && uplink->is_rejection_final)
+		uplink->retry_us = UINT64_MAX;
+	else if (uplink->wrong_logins > 0 && uplink_is_rejected(uplink))
 		uplink->retry_us += backoff_us(uplink, uplink->wrong_logins, WRONG_PAUSE_MIN_US,
 		                               WRONG_PAUSE_MAX_US);
 	else if (uplink->failures % count == 0)
@@ -173,7 +175,8 @@ uplink_is_rejected(const struct uplink *uplink)
 	unsigned count = endpoints_count(uplink->endpoints);
 	uint64_t all = count >= 64 ? UINT64_MAX : (UINT64_C(1) << count) - 1;
 
-	if (uplink->is_revoked || (uplink->wrong_logins > 0 && !uplink->login_has_key))
+	if (uplink->is_revoked ||
+	    (uplink->wrong_logins > 0 && (!uplink->login_has_key || uplink->is_rejection_final)))
 		return true;
 	return (uplink->mismatches & all) == all;
 }

@@ -97,7 +97,8 @@ struct uplink {
 	struct slice login; /* a frame of login_write(); empty: none */
 	/* The last member that was tried calls the certificate revoked, so all others will. */
 	bool is_revoked;
-	bool login_has_key; /* so members may judge it differently */
+	bool login_has_key;      /* so members may judge it differently */
+	bool is_rejection_final; /* a rejected login is never tried again */
 
 	enum uplink_state state;
 	struct connection *connection; /* the present one; older ones may still be closing */

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <xxhash.h>
 
+#include "server/gateway/http/authentication.h"
 #include "server/gateway/http/lease_renewal.h"
 #include "server/gateway/http/server.h"
 #include "shared/base/check.h"
@@ -335,6 +336,9 @@ context_table_tick(struct context_table *table)
 		bool has_expired = now_ms >= user->expires_ms || now_ms >= user->used_ms + IDLE_MS;
 
 		user_context_tick(user);
+		/* A rejected handle stays rejected, so later requests need a new context. */
+		if (synod_problem(user->client.synod, NULL, 0) == SYNOD_WRONG_LOGIN)
+			authentication_failed(user);
 		if (has_expired && is_evictable(user))
 			evict(table, user);
 		user = next;
