@@ -108,6 +108,7 @@ gather_rows(struct member *member, uint64_t last)
 		count = FEED_ROWS_MAX;
 	item = apply_item_new(first, (uint32_t)count, member->feed->generation);
 	item->promised = member->view.ballot;
+	item->is_replayed = catch_up_is_replaying(member);
 	for (uint64_t i = 0; i < count && bytes < FEED_BYTES_MAX; i++) {
 		struct entry *entry = paxos_entry(member->paxos, first + i);
 
@@ -210,6 +211,12 @@ feed_read(struct member *member, struct pending *pending)
 	struct feed *feed = member->feed;
 
 	pending->chosen_us = member->now_us;
+	/* A member in a crash loop never catches up, and operators must log in to see its status.
+	 */
+	if (pending->client != NULL && pending->op != OP_UNWATCH &&
+	    member->watchdog.state != READINESS_CRASH_LOOP &&
+	    pending->read_slot < member->catch_up.slot)
+		pending->read_slot = member->catch_up.slot;
 	feed_expect_read(member, pending);
 	if (feed->wanted < member->view.chosen)
 		feed->wanted = member->view.chosen;
@@ -242,6 +249,7 @@ feed_on_loaded(struct member *member, struct loaded_item *item)
 		return;
 	apply = apply_item_new(item->first, item->count, member->feed->generation);
 	apply->promised = member->view.ballot;
+	apply->is_replayed = catch_up_is_replaying(member);
 	for (uint32_t i = 0; i < item->count && (item->first + i <= member->view.chosen ||
 	                                         PLANTED(FEED_BEYOND_CHOSEN));
 	     i++) {

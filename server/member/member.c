@@ -116,10 +116,12 @@ member_step(struct member *member, struct paxos_event *event)
 	event->now_ms = member->now_ms;
 	paxos_update_clear(&member->update);
 	chosen = member->view.chosen;
+	catch_up_before_step(member, event);
 	paxos_step(member->paxos, event, &member->update);
 	paxos_view(member->paxos, &member->view);
 	if (member->view.chosen > chosen)
 		member->chosen_ballot = member->view.ballot;
+	catch_up_after_step(member);
 	about_note_waits(member, chosen);
 	log_transitions(member);
 	levels_on_persist(member);
@@ -212,6 +214,15 @@ on_space(struct member *member, struct space_item *item)
 }
 
 static void
+note_access_mode(struct member *member, bool is_enabled)
+{
+	if (is_enabled == member->access.is_enabled)
+		return;
+	member->access.is_enabled = is_enabled;
+	peers_send_facts(member);
+}
+
+static void
 on_progress(struct member *member, struct progress_item *item)
 {
 	struct paxos_event event = {.type = EVENT_APPLIED, .applied = item->applied};
@@ -222,10 +233,9 @@ on_progress(struct member *member, struct progress_item *item)
 	expiry_on_progress(member, item);
 	if (item->level > member->level)
 		member->level = item->level;
-	if (item->applied >= member->highest_applied) /* else the state was rewound */
+	if (item->applied >= member->highest_applied) { /* else the state was rewound */
 		levels_on_hold(member, item->is_level_held);
-	if (item->applied > 0) { /* else the database is closed */
-		member->access.is_enabled = item->is_restricted;
+		note_access_mode(member, item->is_restricted);
 		leader_site_set(member, item->leader_site);
 	}
 	levels_on_naming(member, item->naming, item->ensemble_id);
@@ -359,6 +369,7 @@ log_access_mode(struct member *member)
 		member->access.is_enabled ? LOGGED_ACCESS_ENABLED : LOGGED_ACCESS_DISABLED;
 
 	if (member->view.leader == 0 || member->access.logged == access ||
+	    !member->catch_up.is_confirmed || catch_up_is_replaying(member) ||
 	    member->now_ms < member->startup.time_ms + ACCESS_LOG_DELAY_MS)
 		return;
 	if (access == LOGGED_ACCESS_DISABLED && address != NULL)

@@ -249,12 +249,13 @@ send_facts(struct member *member, uint64_t peer)
 	unsigned self = member_index(member, member->identity.self);
 
 	buffer_clear(&member->scratch);
-	pack_array(&member->scratch, 3 + SITES_FACT_COUNT + ADDRESSES_FACT_COUNT);
+	pack_array(&member->scratch, 4 + SITES_FACT_COUNT + ADDRESSES_FACT_COUNT);
 	pack_string(&member->scratch, slice_of(member->membership.client_addresses[self]));
 	pack_string(&member->scratch, slice_of(addresses_own(member)));
 	pack_bool(&member->scratch, watchdog_blocked_ms(member) > 0);
 	sites_encode_facts(member, &member->scratch);
 	addresses_encode_facts(member, peer, &member->scratch);
+	pack_bool(&member->scratch, member->access.is_enabled);
 	links_send(member->links, peer, FRAME_FACTS, buffer_slice(&member->scratch));
 }
 
@@ -339,6 +340,7 @@ on_facts(struct member *member, uint64_t from, struct slice body)
 		memcpy(facts.address, peer_address.bytes, peer_address.size);
 	if (!addresses_decode_facts(&fields, &facts))
 		return SYNOD_BAD_MESSAGE;
+	facts.has_access_control = fields_next(&fields) && cursor_bool(&cursor);
 	needs_answer = addresses_on_facts(member, from, &facts);
 	if (strcmp(facts.site, sites_of(member, from)) != 0)
 		member->membership.version++;

@@ -5,6 +5,7 @@
 #include "server/auth/allowances.h"
 #include "server/auth/verifier.h"
 #include "server/executor/executor.h"
+#include "server/member/catch_up.h"
 #include "server/member/loads.h"
 #include "server/member/member.h"
 #include "server/member/request/rejoins.h"
@@ -84,7 +85,7 @@ struct member_membership {
 	/* Both arrays are in the order of identity.members. */
 	char client_addresses[MEMBERS_MAX][MEMBER_ADDRESS_MAX + 1];
 	struct peer_facts {
-		bool is_blocked;
+		bool is_blocked, has_access_control;
 		char address[MEMBER_ADDRESS_MAX + 1]; /* for members; empty: not reported */
 		char site[MEMBER_NAME_MAX + 1];       /* kept while the link is down */
 		struct site_report report;
@@ -203,6 +204,7 @@ struct member {
 	struct checkpoints *checkpoints;
 	struct leader_site *leader_site;
 	struct placement *placement;
+	struct catch_up catch_up;
 	struct loads loads;
 	struct bindings bindings;
 	struct watchdog watchdog;

@@ -25,6 +25,7 @@ struct oracle {
 	struct check_leader *leader;
 	struct check_deaf *deaf;
 	struct check_expiry *expiry;
+	struct check_replay replays[MEMBERS_LIMIT];
 };
 
 struct oracle *
@@ -132,6 +133,8 @@ oracle_on_message(struct oracle *oracle, struct host *host, struct slice body)
 void
 oracle_on_start(struct oracle *oracle, struct host *host)
 {
+	oracle->replays[host->index] =
+		(struct check_replay){.version = host->member->identity.version};
 	if (oracle->world->restore != NULL)
 		check_restore_on_start(oracle->world->restore, host);
 	if (!is_followed(host))
@@ -208,6 +211,12 @@ struct check_expiry *
 oracle_expiry(struct oracle *oracle)
 {
 	return oracle->expiry;
+}
+
+struct check_replay *
+oracle_replay(const struct host *host)
+{
+	return &host->world->oracle->replays[host->index];
 }
 
 void

@@ -115,6 +115,14 @@ struct check_expiry *check_expiry_new(void);
 void check_expiry_free(struct check_expiry *check);
 struct check_expiry *oracle_expiry(struct oracle *oracle);
 
+/* check_replay.c: a member serves no client from a state that it only replays. */
+struct check_replay {
+	uint64_t version;        /* of the membership that it knew when it started */
+	uint64_t slot, heard_ms; /* of the first heartbeat since then, unless it led before */
+	bool has_led;
+};
+struct check_replay *oracle_replay(const struct host *host);
+
 /* check_hung.c: a member whose disk hangs reports it and sheds its clients. */
 void check_hung_on_hang(struct host *member);
 

@@ -14,6 +14,7 @@ struct dns_request {
 	struct dns_query query;
 	uint64_t since_us;
 	struct catalog_read *read;
+	uint64_t catch_up_slot; /* when it arrived */
 };
 
 static unsigned
@@ -79,6 +80,8 @@ on_view(void *context, int error, const struct catalog_view *view)
 
 	if (error == SYNOD_OK)
 		dns_follow_permissions(dns);
+	if (error == SYNOD_OK && request->catch_up_slot > dns->catch_up_slot)
+		dns->catch_up_slot = request->catch_up_slot;
 	LIST_REMOVE(request, link);
 	dns->request_count--;
 	respond(request, view);
@@ -86,13 +89,17 @@ on_view(void *context, int error, const struct catalog_view *view)
 		dns_tcp_release(connection);
 }
 
-/* The first lookup always waits, so that it sees the rules with which the member began to serve. */
+/* The first lookup waits for the member, and so do those during a replay: the index may have
+ * obsolete rules. */
 static void
 look_up(struct dns *dns, struct dns_request *request)
 {
-	const struct catalog_view *view =
-		dns->subscription != NULL ? catalog_index_view(dns->options.catalog) : NULL;
+	const struct readiness *readiness = dns->options.readiness;
+	const struct catalog_view *view = NULL;
 
+	request->catch_up_slot = readiness != NULL ? atomic_load(&readiness->catch_up_slot) : 0;
+	if (dns->subscription != NULL && request->catch_up_slot == dns->catch_up_slot)
+		view = catalog_index_view(dns->options.catalog);
 	if (view != NULL || dns->request_count == REQUESTS_MAX) {
 		respond(request, view);
 		catalog_view_release(view);

@@ -41,6 +41,7 @@ struct dns {
 	struct catalog_subscription *subscription;
 	LIST_HEAD(, dns_request) requests; /* that wait for the index */
 	size_t request_count;
+	uint64_t catch_up_slot; /* of struct readiness, which the index is known to have reached */
 	uint64_t ticked_ms;
 	uint64_t next_warning_ms;
 	struct buffer out;

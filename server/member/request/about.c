@@ -133,6 +133,8 @@ describe_problem(const struct member *member, char *text, size_t size)
 		problem = readiness_text(READINESS_NO_ACCESS_CONTROL);
 	if (problem == NULL && state == READINESS_BEHIND)
 		problem = readiness_text(state);
+	if (problem == NULL && catch_up_is_replaying(member))
+		problem = CATCHING_UP;
 	if (problem == NULL)
 		problem = zookeeper_listener_problem(member);
 	if (problem == NULL)
@@ -158,6 +160,7 @@ status_half_of(struct member *member)
 	snprintf(half->outside, sizeof half->outside, "%s", outside ? outside : "");
 	if (leader)
 		memcpy(half->leader, leader->name, sizeof half->leader);
+	half->is_replaying = catch_up_is_replaying(member);
 	half->stalls = member->stalls;
 	half->self = member->identity.self;
 	half->epoch = member->identity.epoch;
@@ -195,7 +198,7 @@ about_members_without_database(struct member *member, struct pending *pending)
 {
 	struct status_half *half;
 
-	if (member->access.is_enabled && pending_user(pending).size == 0) {
+	if (catch_up_requires_login(member) && pending_user(pending).size == 0) {
 		pending_fail(member, pending, SYNOD_DENIED, ACCESS_LOG_IN);
 		return;
 	}
@@ -245,7 +248,7 @@ transfer_to(struct member *member, struct pending *pending, struct slice body)
 static void
 take_transfer(struct member *member, struct pending *pending, const struct request *request)
 {
-	if (!member->access.is_enabled) {
+	if (!member->access.is_enabled && !catch_up_is_replaying(member)) {
 		transfer_to(member, pending, request->body);
 		return;
 	}
@@ -374,6 +377,12 @@ about_take(struct member *member, struct pending *pending, const struct request 
 	}
 	if (request->op == OP_BACKUP) {
 		take_backup(member, pending, request);
+		return;
+	}
+	/* The executor reports the status in any state, even one from before access control. */
+	if (catch_up_is_replaying(member) && catch_up_requires_login(member) &&
+	    pending_user(pending).size == 0) {
+		pending_fail(member, pending, SYNOD_DENIED, ACCESS_LOG_IN);
 		return;
 	}
 	pending->body = (uint8_t *)status_half_of(member);

@@ -25,10 +25,6 @@
 
 #define FAILURES_LOG_MS 1000
 
-/* How long a member that has just started waits for a leader before it relies on its own database
- * to say which credentials are revoked. */
-#define LEADER_WAIT_MS 3000
-
 /* ---- the end ---- */
 
 static void
@@ -339,34 +335,45 @@ logins_for_session(const struct member *member, const struct pending *pending,
 	return slice_of(text);
 }
 
-bool
-logins_may_be_revoked(const struct member *member, const struct client *client)
+static bool
+has_certificate(const struct client *client)
 {
 	char certificate[CERTIFICATE_ID_SIZE];
 
-	if (paxos_stale_ms(member->paxos, member->now_ms) != PAXOS_UNKNOWN_MS ||
-	    (member->view.leader == 0 &&
-	     member->now_ms >= member->startup.time_ms + LEADER_WAIT_MS))
-		return false;
 	certificate_of(client, certificate);
-	return certificate[0] != '\0' ||
-	       (client->admission != NULL && client->admission->has_secret);
+	return certificate[0] != '\0';
+}
+
+/* Return true if the member is about to learn whether access control is enabled.  If it finds no
+ * leader, operators need its status. */
+static bool
+awaits_access_mode(const struct member *member)
+{
+	return member->catch_up.began_obsolete && !member->catch_up.has_heard_leader &&
+	       !member->access.is_enabled &&
+	       (member->view.role == ROLE_LEADER ||
+	        member->now_ms < member->startup.time_ms + LEADER_WAIT_MS);
 }
 
 /* Could REQUEST succeed without waiting until this member has applied what the others have? */
 static bool
-relies_on_local_state(const struct member *member, const struct request *request)
+relies_on_local_state(const struct member *member, const struct client *client,
+                      const struct request *request)
 {
 	switch (request->op) {
 	case OP_BACKUP:
 	case OP_REJOIN:
-	case OP_SESSIONS: return true;
-	case OP_SESSION_OPEN: /* the session would not be tied to the certificate */
-		return member->level < 2;
+	case OP_SESSIONS:
+	case OP_TRANSFER: return true;
+	case OP_SESSION_OPEN: /* the session would not be tied to a certificate */
+		return member->level < 2 && has_certificate(client);
+	case OP_STATUS:
+	case OP_MEMBERS: return client->user[0] == '\0' && awaits_access_mode(member);
 	case OP_WATCH: return request->consistency == CONSISTENCY_LOCAL;
-	default:
+	default: /* an ordered read waits for the slot at which the connection got its session */
 		return op_class(request->op) == OP_CLASS_READ &&
-		       request->consistency != CONSISTENCY_LINEARIZABLE;
+		       request->consistency != CONSISTENCY_LINEARIZABLE &&
+		       (request->consistency != CONSISTENCY_ORDERED || client->session == 0);
 	}
 }
 
@@ -391,8 +398,13 @@ logins_defer(const struct member *member, const struct client *client,
 	if (access_setup_is_pending(member->options.awaits_access_control) &&
 	    !is_served_before_access_control(member, client, request->op))
 		return readiness_text(READINESS_NO_ACCESS_CONTROL);
-	if (relies_on_local_state(member, request) && logins_may_be_revoked(member, client))
-		return "this member has just started and does not yet know which credentials have "
-		       "been revoked";
+	if (member->watchdog.state == READINESS_CRASH_LOOP)
+		return NULL; /* the watchdog refuses all but the status, and says why */
+	if (catch_up_awaits_leader(member) && relies_on_local_state(member, client, request))
+		return CATCHING_UP;
+	/* These two use the local state without passing through the executor, where reads wait. */
+	if ((request->op == OP_REJOIN || request->op == OP_SESSION_OPEN) &&
+	    catch_up_is_replaying(member) && relies_on_local_state(member, client, request))
+		return CATCHING_UP;
 	return NULL;
 }

@@ -24,10 +24,6 @@ void logins_on_verified(struct member *member, struct verification *verification
 struct slice logins_for_session(const struct member *member, const struct pending *pending,
                                 char text[ACCESS_LOGIN_MAX + 1]);
 
-/* Return true if CLIENT has a certificate, a token or a password, and this member has not caught up
- * since it started.  A member that finds no leader stops waiting after a few seconds. */
-bool logins_may_be_revoked(const struct member *member, const struct client *client);
-
 /* Return the reason why REQUEST must be answered with SYNOD_RETRY for now, or NULL. */
 const char *logins_defer(const struct member *member, const struct client *client,
                          const struct request *request);

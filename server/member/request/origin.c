@@ -87,7 +87,7 @@ host_of(const struct member *member, const struct client *client, struct slice s
 
 		if (stream_is_in_process(stream))
 			return host;
-		if (!client->is_gateway && member->access.is_enabled)
+		if (!client->is_gateway && catch_up_requires_login(member))
 			return (struct host){0};
 		if (!host.is_loopback) {
 			*is_direct = false;

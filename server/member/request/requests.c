@@ -390,7 +390,7 @@ take_watch(struct member *member, struct pending *pending, const struct request 
 	note_watcher(member, pending->client);
 	pending->is_starting = true;
 	atomic_fetch_add(&pending->client->starting, 1);
-	if (begins_in_the_past(member, &watch) && !logins_may_be_revoked(member, pending->client)) {
+	if (begins_in_the_past(member, &watch) && !catch_up_awaits_leader(member)) {
 		pending->index =
 			watch.from - 1 > request->at_least ? watch.from - 1 : request->at_least;
 		feed_read(member, pending);

@@ -194,6 +194,7 @@ startup_open(struct member *member, struct opened *opened, char *why)
 		error = startup_follow_configuration(member, opened, why);
 	if (!error) {
 		member->has_others = changes_has_others(member, PART_LEARNER);
+		catch_up_init(member, opened);
 		error = open_pledges(member, opened, why);
 	}
 	if (!error)

@@ -131,7 +131,8 @@ check_client(struct member *member, struct client *client, const struct command_
 
 	if (row->audience == FOR_NOBODY)
 		return "it is not supported";
-	if (row->audience != FOR_EVERYONE && member->access.is_enabled && client->user[0] == '\0')
+	if (row->audience != FOR_EVERYONE && catch_up_requires_login(member) &&
+	    client->user[0] == '\0')
 		return "access control is enabled: use a client certificate, or set zookeeper_user";
 	if (!row->needs_summary)
 		return NULL;
@@ -174,6 +175,7 @@ zookeeper_command_start(struct member *member, struct stream *stream, const char
 	else if (!row->needs_summary)
 		respond(member, client, row, NULL);
 	else if (zookeeper_listener_refusal(member) != NULL ||
+	         (row->audience == FOR_ADMINISTRATORS && catch_up_awaits_leader(member)) ||
 	         member->watchdog.state == READINESS_DATABASE_HUNG)
 		zookeeper_stream_reply(stream, slice_of(NOT_SERVING));
 	else

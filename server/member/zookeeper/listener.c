@@ -17,6 +17,8 @@
 static const char *
 level_too_low(const struct member *member)
 {
+	if (!member->catch_up.is_confirmed)
+		return CATCHING_UP;
 	if (levels_is_held(member))
 		return "ZooKeeper clients are refused while the feature level is held: run `synod "
 		       "upgrade finalize`";
@@ -32,6 +34,8 @@ zookeeper_listener_refusal(const struct member *member)
 		return readiness_text(READINESS_NO_LEADER);
 	if (access_setup_is_pending(member->options.awaits_access_control))
 		return readiness_text(READINESS_NO_ACCESS_CONTROL);
+	if (catch_up_is_replaying(member))
+		return CATCHING_UP;
 	return member->level < REQUIRED_LEVEL ? level_too_low(member) : NULL;
 }
 
@@ -40,7 +44,7 @@ zookeeper_listener_problem(const struct member *member)
 {
 	const struct member_zookeeper_options *options = &member->options.zookeeper;
 
-	if (member->zookeeper == NULL)
+	if (member->zookeeper == NULL || catch_up_is_replaying(member))
 		return NULL;
 	if (member->level < REQUIRED_LEVEL)
 		return level_too_low(member);
