@@ -261,8 +261,7 @@ make_persistent(struct namespace *namespace, struct node *node)
 
 	buffer_append(&value, node_data(node).bytes, node_data(node).size);
 	CHECK(!value.failed);
-	if (namespace->level >= 3)
-	namespace->cause = CAUSE_REQUEST; /* as in modify() */
+	namespace->cause = namespace->level >= 3 ? CAUSE_REQUEST : cause; /* see modify() */
 	error = node_take_over(namespace, node,
 	                       value.size > 0 ? buffer_slice(&value) : slice_of(""), &persistent);
 	namespace->cause = cause;
