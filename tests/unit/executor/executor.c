@@ -1116,7 +1116,7 @@ static struct pending *
 ask_watch(struct fixture *fixture, struct sink *sink, uint64_t number, const char *path,
           uint64_t from, uint64_t xid)
 {
-	struct watch_request request = {number, slice_of(path), WATCH_SUBTREE, 0, from};
+	struct watch_request request = {number, slice_of(path), WATCH_SUBTREE, 0, from, 0};
 	struct pending *pending = ask(fixture, sink, OP_WATCH, xid);
 	struct buffer body = BUFFER_EMPTY;
 

@@ -204,7 +204,7 @@ steps_during_writes(struct caller *caller, const struct member *follower, unsign
 static void
 a_follower_applies_many_at_a_time_as_long_as_nobody_asks_it(void **state)
 {
-	struct watch_request watch = {1, slice_of("/a"), WATCH_NODE, 0, 0};
+	struct watch_request watch = {1, slice_of("/a"), WATCH_NODE, 0, 0, 0};
 	struct stage *stage = stage_new(3);
 	struct member *leader = stage->members[0].member, *follower = stage->members[2].member;
 	struct buffer body = BUFFER_EMPTY;

@@ -146,7 +146,7 @@ a_request_is_given_back_as_soon_as_another_leads(void **state)
 static uint64_t
 ask_watch_with(struct caller *caller, const char *path, uint32_t flags)
 {
-	struct watch_request watch = {1, slice_of(path), WATCH_NODE, flags, 0};
+	struct watch_request watch = {1, slice_of(path), WATCH_NODE, flags, 0, 0};
 	struct buffer body = BUFFER_EMPTY;
 	uint64_t xid;
 

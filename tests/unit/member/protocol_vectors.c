@@ -422,7 +422,7 @@ show_watches(struct party *a, struct party *b)
 {
 	comment(b, "WATCH of a node with INITIAL and WITH_DATA, and STAT with WITH_WATCH");
 	watch(b, (struct watch_request){1, slice_of("/app/x"), WATCH_NODE,
-	                                WATCH_INITIAL | WATCH_WITH_DATA, 0});
+	                                WATCH_INITIAL | WATCH_WITH_DATA, 0, 0});
 	ASK(b, .op = OP_STAT, .path = slice_of("/app/x"), .flags = OP_WITH_WATCH);
 	comment(a, "DELETE with RECURSIVE fires both");
 	ASK(a, .op = OP_DELETE, .path = slice_of("/app"), .flags = OP_RECURSIVE);
@@ -441,7 +441,8 @@ show_locks(struct party *a, struct party *b)
 	ASK(a, .op = OP_ACQUIRE, .path = lock, .data = slice_of("A"));
 	token = a->number;
 	ASK(b, .op = OP_ACQUIRE, .path = lock, .data = slice_of("B"));
-	watch(b, (struct watch_request){2, slice_of(b->contender), WATCH_NODE, 0, b->revision + 1});
+	watch(b,
+	      (struct watch_request){2, slice_of(b->contender), WATCH_NODE, 0, b->revision + 1, 0});
 	comment(a, "A releases it, which grants it to B; a write with A's token is then FENCED");
 	ASK(a, .op = OP_RELEASE, .path = lock, .token = token);
 	ask_if(a, (struct operation){.op = OP_PUT, .path = slice_of("/x")},
@@ -463,7 +464,7 @@ show_registration(struct party *a, struct party *b)
 	    .kind = NODE_SERVICE);
 	ask_if(a, put, NULL);
 	watch(b, (struct watch_request){3, slice_of("/services/web"), WATCH_CHILDREN,
-	                                WATCH_WITH_DATA, a->revision});
+	                                WATCH_WITH_DATA, a->revision, 0});
 	comment(a, "LEASE_GRANT, and KEEPALIVE for the session and the lease");
 	ASK(a, .op = OP_LEASE_GRANT, .ttl_ms = 60000);
 	lease = a->number;
@@ -482,7 +483,7 @@ show_acls(struct party *a, struct party *b)
 	(void)a;
 	comment(b, "B creates a node and watches it");
 	ASK(b, .op = OP_CREATE, .path = path);
-	watch(b, (struct watch_request){4, path, WATCH_NODE, 0, 0});
+	watch(b, (struct watch_request){4, path, WATCH_NODE, 0, 0, 0});
 	comment(b, "SET_ACL with [[16, \"world\", \"anyone\"]] removes READ, which ends the watch");
 	pack_array(&acl, 1);
 	pack_array(&acl, 3);

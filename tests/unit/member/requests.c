@@ -184,7 +184,7 @@ static uint64_t
 ask_watch_at_least(struct caller *caller, uint64_t number, const char *path, uint8_t scope,
                    uint64_t from, uint64_t at_least)
 {
-	struct watch_request watch = {number, slice_of(path), scope, 0, from};
+	struct watch_request watch = {number, slice_of(path), scope, 0, from, 0};
 	struct request request = {.op = OP_WATCH, .at_least = at_least};
 	struct buffer body = BUFFER_EMPTY;
 	uint64_t xid;

@@ -25,8 +25,8 @@ start(struct bench *bench, unsigned peer, struct watch_request request)
 static void
 watch_tree(struct bench *bench, unsigned peer, uint32_t flags, uint64_t from)
 {
-	struct watch_request request = {1, slice_of("/t"), WATCH_SUBTREE, flags | WATCH_WITH_DATA,
-	                                from};
+	struct watch_request request = {
+		1, slice_of("/t"), WATCH_SUBTREE, flags | WATCH_WITH_DATA, from, 0};
 
 	assert_int_equal(start(bench, peer, request), SYNOD_OK);
 }
@@ -130,7 +130,7 @@ acl_changes_are_sent_only_on_request(void **state)
 static void
 a_watch_of_an_unreadable_node_is_refused_or_ends(void **state)
 {
-	struct watch_request of_new = {1, slice_of("/new"), WATCH_NODE, WATCH_WITH_DATA, 0};
+	struct watch_request of_new = {1, slice_of("/new"), WATCH_NODE, WATCH_WITH_DATA, 0, 0};
 	struct bench *bench = *state;
 
 	put_node(bench, "/t", "0");
