@@ -10,18 +10,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 
 /* A key maps to a valid path and back, and each of its prefixes covers that path. */
 static void
-check_key(struct slice key)
+check_key(enum kv_layout layout, struct slice key)
 {
 	struct kv_text node, again;
 	struct kv_range range;
 
-	if (!kv_key_to_node(key, &node))
+	if (!kv_key_to_node_in(layout, key, &node))
 		return;
 	CHECK(path_check(kv_slice(&node), NULL) == SYNOD_OK);
 	CHECK(!path_is_reserved(kv_slice(&node)));
-	CHECK(kv_node_to_key(kv_slice(&node), &again));
+	CHECK(kv_node_to_key_in(layout, kv_slice(&node), &again));
 	CHECK(slice_equal(kv_slice(&again), key));
-	CHECK(kv_prefix_to_range((struct slice){key.bytes, key.size / 2}, &range));
+	CHECK(kv_prefix_to_range_in(layout, (struct slice){key.bytes, key.size / 2}, &range));
 	CHECK(path_is_within(kv_slice(&node), kv_slice(&range.parent)));
 }
 
@@ -53,9 +53,10 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	struct kv_page page;
 	struct kv_text key;
 
-	check_key(input);
+	check_key(KV_LAYOUT_SHORT, input);
+	check_key(KV_LAYOUT_LONG, input);
 	if (path_check(input, NULL) == SYNOD_OK) {
-		kv_node_to_key(input, &key);
+		kv_node_to_key_in(KV_LAYOUT_LONG, input, &key);
 		kv_old_folder_to_key(input, &key);
 	}
 	kv_request_decode(input, &request);

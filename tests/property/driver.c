@@ -97,13 +97,16 @@ driver_open_session(struct driver *driver)
 	client->seq = client->acknowledged = 0;
 }
 
-/* Replace the write by its refusal if a leader of this version would. */
+/* Replace the write by its refusal if a leader of this version would.  KV writes are screened only
+ * for the sake of 0.3.0: this version must survive them in an old log. */
 static uint8_t
 screen(const struct driver *driver, uint8_t op, struct buffer *body)
 {
+	const struct run_options *options = driver->options;
 	int refusal = SYNOD_OK;
 
-	if (driver->level < 3 && !driver->options->tests_released)
+	if (driver->level < 3 && !options->tests_released &&
+	    (op == OP_TXN || options->released != NULL))
 		refusal = screen_write(op, buffer_slice(body));
 	if (refusal == SYNOD_OK)
 		return op;

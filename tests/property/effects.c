@@ -90,9 +90,6 @@ on_key_write(const struct visit *visit, const struct kv_operation *verb, struct 
 {
 	struct requested *requested = &effects->requested;
 
-	/* A key that has been held since feature level 2 loses its lifetime instead. */
-	effects->writes_mortal_key |= is_mortal(requested->lifetime) && !effects->erases_key &&
-	                              requested->consul_holder == 0;
 	if (verb->verb == KV_LOCK && verb->session != requested->consul_holder) {
 		effects->takes_held_key |= requested->consul_holder != 0;
 		effects->gives_lifetime |= requested->value != 0 &&
@@ -115,6 +112,10 @@ on_verb(const struct visit *visit, const struct kv_operation *verb, const struct
 	    !(is_tree ? has_prefix(key, verb->key) : at->is_key && slice_equal(key, verb->key)))
 		return;
 	if (verb->verb < KV_DELETE) {
+		/* A key that has been held since feature level 2 loses its lifetime instead. */
+		effects->writes_mortal_key |= is_mortal(effects->requested.lifetime) &&
+		                              !effects->erases_key &&
+		                              at->requested.consul_holder == 0;
 		on_key_write(visit, verb, effects);
 		return;
 	}

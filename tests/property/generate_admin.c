@@ -56,7 +56,7 @@ void
 generate_setup(struct driver *driver)
 {
 	change_leader(driver);
-	raise_level(driver, driver->options->released != NULL ? 2 : driver->profile.level);
+	raise_level(driver, driver->profile.level);
 	if (!driver->profile.has_rules)
 		return;
 	grant(driver, slice_of("/"), ACCESS_EVERYONE, ACCESS_ALL & ~ACCESS_ADMIN);

@@ -15,7 +15,10 @@ draw_key(struct choice *choice, struct slice key, bool is_prefix, struct buffer 
 	case 0: out->size = 0; break;
 	case 1: out->size--; break;
 	case 2: buffer_append(out, "//%\n\xff", 5); break;
-	case 3: path_extend(out, around(choice, SHORT_PATH_SIZE_MAX), 0); break;
+	case 3:
+		path_extend(out, around(choice, ONE_OF(choice, SHORT_PATH_SIZE_MAX, PATH_SIZE_MAX)),
+		            0);
+		break;
 	default: buffer_append(out, "/", 1); break;
 	}
 }

@@ -106,6 +106,7 @@ draw_page(struct driver *driver, struct operation *operation)
 	operation->from = driver->revision > age ? driver->revision - age : 1;
 	operation->limit = one_in(choice, 32) ? around(choice, LIST_LIMIT_MAX) : choose(choice, 3);
 	operation->owner = ONE_OF(choice, driver->client->session, driver->client->lease);
+	operation->position = choose(choice, 3);
 	operation->with_owner = one_in(choice, 4);
 	if (one_in(choice, 3))
 		operation->as_of = operation->from;

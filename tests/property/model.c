@@ -43,13 +43,15 @@ model_init(struct model *model, const struct profile *profile, const struct grou
 	for (unsigned i = 0; i < model->path_count; i++) {
 		struct model_path *at = &model->paths[i];
 		struct slice path = buffer_slice(&profile->paths[i]);
-		bool is_valid = path_check(path, NULL) == SYNOD_OK;
+		/* At level 2, a key with a long name is stored elsewhere, and stays there. */
+		bool is_valid = (profile->level >= 3 ? path_check(path, NULL)
+		                                     : path_check_short(path, NULL)) == SYNOD_OK;
 		struct kv_text key;
 
 		at->path = path;
 		at->depth = path_depth(path);
 		at->is_checked = is_valid && !profile->edits_metadata && !ends_with_counter(path);
-		at->is_key = is_valid && kv_node_to_key(path, &key);
+		at->is_key = is_valid && kv_node_to_key_in(KV_LAYOUT_LONG, path, &key);
 		pack_raw(&at->key, at->is_key ? kv_slice(&key)
 		                              : (struct slice){path.bytes + 1, path.size - 1});
 	}

@@ -28,12 +28,13 @@ extend_to_limit(struct buffer *path, struct choice *choice)
 		ONE_OF(choice, 1, 1, path->size + 1 + SHORT_PATH_COMPONENT_MAX,
 	               SHORT_PATH_SIZE_MAX + 1 - sizeof(KV_METADATA_PATH "/!lock/0000000000"),
 	               SHORT_PATH_SIZE_MAX, SHORT_PATH_SIZE_MAX + 2,
+	               PATH_SIZE_MAX + 1 - sizeof(KV_METADATA_PATH "/!lock/0000000000"),
 	               PATH_SIZE_MAX - SEQUENCE_DIGITS_MAX, PATH_SIZE_MAX);
 	uint64_t depth =
 		ONE_OF(choice, 1, 1, 1, 1, 7, 7, SHORT_PATH_DEPTH_MAX - 4, SHORT_PATH_DEPTH_MAX);
 
 	if (one_in(choice, 16))
-		depth = ONE_OF(choice, 65, PATH_DEPTH_MAX);
+		depth = ONE_OF(choice, 65, PATH_DEPTH_MAX - 4, PATH_DEPTH_MAX);
 	size = around(choice, size);
 	path_extend(path, size, (unsigned)around(choice, depth));
 }

@@ -85,6 +85,7 @@ open_replica(const struct replica_settings *settings)
 	run_sql(replica, "PRAGMA cache_size=-16384; PRAGMA temp_store=MEMORY; PRAGMA "
 	                 "secure_delete=FAST; BEGIN");
 	open_namespace(replica);
+	run_sql(replica, "COMMIT; BEGIN");
 	return replica;
 }
 

@@ -149,8 +149,10 @@ start(struct driver *driver)
 {
 	const struct run_options *options = driver->options;
 
-	if (options->released != NULL)
+	if (options->released != NULL) {
 		driver->profile.replica_count = REPLICAS;
+		driver->profile.level = 2;
+	}
 	if (options->is_traced)
 		describe_profile(&driver->profile);
 	for (unsigned i = 0; i < driver->profile.replica_count; i++) {
