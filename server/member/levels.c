@@ -25,7 +25,7 @@ struct levels {
 	uint64_t hold_slot;     /* of the last write proposed here that may have placed a hold */
 	unsigned pending_level; /* of the raise that waits for confirmation, or 0 */
 	bool pending_needs_all; /* that raise needs absent members too */
-	bool has_hold;
+	bool has_hold, is_hold_logged;
 	bool is_readiness_logged; /* during this hold */
 };
 
@@ -143,7 +143,17 @@ levels_on_hold(struct member *member, bool has_hold)
 		return;
 	levels->has_hold = has_hold;
 	levels->is_readiness_logged = false;
-	if (has_hold)
+}
+
+static void
+log_hold(struct member *member)
+{
+	struct levels *levels = member->levels;
+
+	if (levels->has_hold == levels->is_hold_logged || catch_up_is_replaying(member))
+		return;
+	levels->is_hold_logged = levels->has_hold;
+	if (levels->has_hold)
 		log_info("the feature level is held until `synod upgrade finalize`: level=%u",
 		         member->level);
 	else
@@ -459,12 +469,13 @@ levels_tick(struct member *member)
 	bool is_new = !member->identity.has_ensemble_id;
 	unsigned next;
 
+	log_hold(member);
 	if (!member->view.is_serving || !member->leadership.has_sessions ||
 	    member->now_ms < member->levels->again_ms)
 		return;
 	if (member->level == LEVEL_NEWEST && !is_new)
 		return;
-	if (levels_is_held(member))
+	if (levels_is_held(member) && !catch_up_is_replaying(member))
 		log_readiness(member);
 	if (is_hold_in_flight(member))
 		return;

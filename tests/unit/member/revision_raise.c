@@ -79,7 +79,7 @@ put(const char *path)
 static uint64_t
 send_watch(uint64_t from)
 {
-	struct watch_request watch = {1, slice_of("/"), WATCH_SUBTREE, 0, from};
+	struct watch_request watch = {1, slice_of("/"), WATCH_SUBTREE, 0, from, 0};
 	struct buffer body = BUFFER_EMPTY;
 	uint64_t xid;
 
