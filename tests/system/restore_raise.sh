@@ -2,6 +2,7 @@
 # Fencing tokens grow through raises of the revision and restores in any order, also after a restore by 0.3.0.
 set -eu
 ENSEMBLE_SECURE=yes
+ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -67,4 +68,5 @@ raise $((1 << 52))
 synod -q backup "$ENSEMBLE_DIR/restored.db"
 restore restored
 restore first
+until_true eval "member_curl a admin /metrics | grep -Ex 'synod_member_revision [0-9]{16}'"
 echo "fencing tokens grow through raises and restores"

@@ -2,6 +2,8 @@
  * revision counts, because a transaction may delete a record and create it again. */
 #include "server/gateway/consul/session_bindings.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,12 +12,13 @@
 #include "shared/protocol/protocol.h"
 
 /* An integer below this is exact as a JSON number. */
-#define INTEGER_MAX 1e15
+#define INTEGER_MAX 9007199254740992.0 /* 2^53 */
 
 static uint64_t
 integer_of(const cJSON *json)
 {
-	double number = cJSON_GetNumberValue(json);
+	double number =
+		cJSON_IsRaw(json) ? strtod(json->valuestring, NULL) : cJSON_GetNumberValue(json);
 
 	return number >= 0 && number < INTEGER_MAX ? (uint64_t)number : 0;
 }
@@ -24,6 +27,17 @@ static uint64_t
 bound_at(const cJSON *session)
 {
 	return integer_of(cJSON_GetObjectItem(session, SESSION_BOUND_AT));
+}
+
+/* cJSON may round a number to 15 digits when it prints it, and a revision can have 16. */
+static void
+set_bound_at(cJSON *session, uint64_t revision)
+{
+	char text[24];
+
+	snprintf(text, sizeof text, "%" PRIu64, revision);
+	cJSON_DeleteItemFromObject(session, SESSION_BOUND_AT);
+	cJSON_AddRawToObject(session, SESSION_BOUND_AT, text);
 }
 
 /* Return 0 for a check that is not among the record's own, such as that of release 0.2.0. */
@@ -50,11 +64,8 @@ session_bind(cJSON *session, const struct catalog_instance *instance, const char
 	cJSON_AddItemToArray(binding,
 	                     cJSON_CreateNumber((double)status_since_ms(instance, check_id)));
 	cJSON_AddItemToArray(bindings, binding);
-	if (instance->instance.modified > bound_at(session)) {
-		cJSON_DeleteItemFromObject(session, SESSION_BOUND_AT);
-		cJSON_AddNumberToObject(session, SESSION_BOUND_AT,
-		                        (double)instance->instance.modified);
-	}
+	if (instance->instance.modified > bound_at(session))
+		set_bound_at(session, instance->instance.modified);
 }
 
 bool

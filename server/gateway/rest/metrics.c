@@ -42,8 +42,9 @@ add_metric(struct buffer *text, const char *name, const char *kind, const char *
 	if (isnan(value))
 		return;
 	add_metadata(text, name, kind, help);
-	snprintf(line, sizeof line, "synod_%s%s %.15g\n", name,
-	         strcmp(kind, "counter") == 0 ? "_total" : "", value);
+	/* A revision can have 16 digits; with as many, a fraction would show rounding errors. */
+	snprintf(line, sizeof line, "synod_%s%s %.*g\n", name,
+	         strcmp(kind, "counter") == 0 ? "_total" : "", value < 1e15 ? 15 : 16, value);
 	buffer_append(text, line, strlen(line));
 }
 

@@ -244,6 +244,32 @@ history_is_needed_only_after_a_change_of_status(void **state)
 	cJSON_Delete(session);
 }
 
+static void
+stored_binding_keeps_a_revision_of_16_digits(void **state)
+{
+	const uint64_t revision = UINT64_C(4724245202491651);
+	const struct catalog_instance *record = record_of("one", (struct write){revision, PASSING});
+	const struct synod_stat stat = {.owner = LEASE, .modified = revision + 1};
+	cJSON *session = cJSON_CreateObject(), *stored;
+	struct session_binding *binding;
+	struct hash_map table = {0};
+	char text[256];
+	size_t count;
+
+	(void)state;
+	session_bind(session, record, "c");
+	assert_true(cJSON_PrintPreallocated(session, text, sizeof text, false));
+	stored = cJSON_Parse(text);
+	binding = session_bindings_add(&table, stored, &stat, &count);
+	assert_int_equal(count, 1);
+	assert_int_equal(binding->revision, revision);
+	session_bindings_remove(&table, binding, count);
+	hash_map_fini(&table);
+	catalog_instance_release(record);
+	cJSON_Delete(stored);
+	cJSON_Delete(session);
+}
+
 int
 main(void)
 {
@@ -252,6 +278,7 @@ main(void)
 		cmocka_unit_test(invalid_requests_name_the_cause),
 		cmocka_unit_test(only_the_node_of_its_own_lease_is_a_session),
 		cmocka_unit_test(transitions_and_history_break_a_binding_alike),
+		cmocka_unit_test(stored_binding_keeps_a_revision_of_16_digits),
 		cmocka_unit_test(history_is_needed_only_after_a_change_of_status),
 	};
 
