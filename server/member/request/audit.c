@@ -113,7 +113,8 @@ note_keys(struct member *member, struct json_writer *note, const struct operatio
 		kv_operation_next(&request.operations, &verb);
 		if (verb.verb >= KV_GET)
 			continue;
-		if (verb.verb == KV_DELETE_TREE || !kv_key_to_node(verb.key, &path)) {
+		if (verb.verb == KV_DELETE_TREE ||
+		    !kv_key_to_node_in(KV_LAYOUT_LONG, verb.key, &path)) {
 			kv_text_set(&path, slice_of("/"));
 			kv_text_join(&path, verb.key);
 		}
