@@ -277,12 +277,6 @@ kv_node_to_key_in(enum kv_layout layout, struct slice node, struct kv_text *key)
 }
 
 bool
-kv_node_to_key(struct slice node, struct kv_text *key)
-{
-	return kv_node_to_key_in(KV_LAYOUT_SHORT, node, key);
-}
-
-bool
 kv_old_folder_to_key(struct slice node, struct kv_text *key)
 {
 	struct slice path = strip(node, KV_METADATA_PATH);
@@ -324,12 +318,6 @@ range_of(enum kv_layout layout, struct slice prefix, struct kv_range *range)
 			kv_text_set(&range->parent, slice_of(KV_RELOCATED_PATH));
 	}
 	return kv_layout_allows(layout, kv_slice(&range->parent));
-}
-
-bool
-kv_prefix_to_range(struct slice prefix, struct kv_range *range)
-{
-	return range_of(KV_LAYOUT_SHORT, prefix, range);
 }
 
 /* Hundreds of segments after a long one fit only in the short layout, which encodes them. */

@@ -73,7 +73,6 @@ bool kv_key_to_node(struct slice key, struct kv_text *node);
 bool kv_key_to_node_in(enum kv_layout layout, struct slice key, struct kv_text *node);
 /* The inverse.  Return false if neither LAYOUT nor the short one stores a key at NODE. */
 bool kv_node_to_key_in(enum kv_layout layout, struct slice node, struct kv_text *key);
-bool kv_node_to_key(struct slice node, struct kv_text *key);
 
 /* The same for the place at which 0.2.0 stored a key that ends with a slash. */
 bool kv_key_to_old_folder(struct slice key, struct kv_text *node);
@@ -102,7 +101,6 @@ struct kv_range {
 };
 
 /* Return false if no key can start with PREFIX. */
-bool kv_prefix_to_range(struct slice prefix, struct kv_range *range);
 bool kv_prefix_to_range_in(enum kv_layout layout, struct slice prefix, struct kv_range *range);
 /* Return true if the short layout has keys with PREFIX outside RANGE, which is the prefix's.  They
  * are below the child KV_FOLDER of PARENT. */

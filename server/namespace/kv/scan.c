@@ -219,9 +219,11 @@ visit_child(struct walk *walk, struct slice parent, struct slice name)
 		error = node_find(walk->namespace, kv_slice(&path), &node);
 	if (error != SYNOD_OK || node == NULL)
 		return error;
-	return visit_subtree(walk, &(struct state_item){.path = kv_slice(&path),
-	                                                .stat = node->stat,
-	                                                .data = node_data(node)});
+	error = visit_subtree(walk, &(struct state_item){.path = kv_slice(&path),
+	                                                 .stat = node->stat,
+	                                                 .data = node_data(node)});
+	walk->top = (struct slice){NULL, 0}; /* it pointed into `path` */
+	return error;
 }
 
 /* Visit the children of PARENT whose names start with NAME and are longer. */
