@@ -66,13 +66,15 @@ catch_up_init(struct member *member, const struct opened *opened)
 static bool
 must_catch_up(const struct member *member)
 {
+	uint64_t stale_ms = paxos_stale_ms(member->paxos, member->now_ms);
+
 	if (!member->catch_up.is_confirmed)
 		return true;
 	if (member->disk.is_full || member->disk.cannot_commit ||
 	    member->watchdog.journal_silent_ms >= JOURNAL_SILENT_MS)
 		return false;
-	return paxos_away_ms(member->paxos, member->now_ms) > 0 ||
-	       paxos_stale_ms(member->paxos, member->now_ms) >= WATCHDOG_LIMIT_MS;
+	return paxos_away_ms(member->paxos, member->now_ms) > 0 || stale_ms >= WATCHDOG_LIMIT_MS ||
+	       stale_ms > member->now_ms - member->catch_up.resumed_ms;
 }
 
 static void
@@ -96,14 +98,19 @@ catch_up_before_step(struct member *member, const struct paxos_event *event)
 	    (message->type != MESSAGE_HEARTBEAT && message->type != MESSAGE_ACCEPT &&
 	     message->type != MESSAGE_ACCEPT_SYNC))
 		return;
-	member->catch_up.has_heard_leader = true;
+	/* Paxos extends its timeouts after a pause, so paxos_away_ms() can miss one. */
+	if (member->now_ms > member->catch_up.heard_ms + paxos_patience_usual_ms(member->paxos))
+		member->catch_up.resumed_ms = member->now_ms;
+	member->catch_up.heard_ms = member->now_ms;
 	note_chosen(member, message->chosen);
 }
 
 void
 catch_up_after_step(struct member *member)
 {
-	if (!member->view.is_serving)
+	if (member->view.is_serving)
+		member->catch_up.heard_ms = member->now_ms;
+	else
 		note_chosen(member, member->view.chosen);
 	if (member->view.is_serving ||
 	    paxos_stale_ms(member->paxos, member->now_ms) != PAXOS_UNKNOWN_MS)

@@ -27,10 +27,11 @@ struct opened;
 struct paxos_event;
 
 struct catch_up {
-	uint64_t slot;         /* clients see no earlier state */
-	bool has_heard_leader; /* since the start */
-	bool is_confirmed;     /* it has been up to date since the start */
-	bool began_obsolete;   /* the database lacked a change of permissions or members */
+	uint64_t slot;       /* clients see no earlier state */
+	uint64_t heard_ms;   /* when it last heard a leader, or served as one; 0: never */
+	uint64_t resumed_ms; /* when the last long silence ended */
+	bool is_confirmed;   /* it has been up to date since the start */
+	bool began_obsolete; /* the database lacked a change of permissions or members */
 };
 
 void catch_up_init(struct member *member, const struct opened *opened);

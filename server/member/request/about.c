@@ -32,7 +32,8 @@ static const struct member_identity *
 current_leader(const struct member *member)
 {
 	bool is_outdated =
-		!member->view.is_voter && paxos_away_ms(member->paxos, member->now_ms) > 0;
+		(!member->view.is_voter || member->watchdog.state == READINESS_CRASH_LOOP) &&
+		paxos_away_ms(member->paxos, member->now_ms) > 0;
 
 	return is_outdated ? NULL : member_find(member, member->view.leader);
 }

@@ -349,7 +349,7 @@ has_certificate(const struct client *client)
 static bool
 awaits_access_mode(const struct member *member)
 {
-	return member->catch_up.began_obsolete && !member->catch_up.has_heard_leader &&
+	return member->catch_up.began_obsolete && member->catch_up.heard_ms == 0 &&
 	       !member->access.is_enabled &&
 	       (member->view.role == ROLE_LEADER ||
 	        member->now_ms < member->startup.time_ms + LEADER_WAIT_MS);

@@ -108,6 +108,7 @@ assert_replay_refuses(unsigned index, bool has_rules)
 	const struct watch_request watch = {
 		.watch = 1, .scope = WATCH_NODE, .path = slice_of("/secret"), .from = 1};
 	struct buffer body = BUFFER_EMPTY;
+	const struct told *listing;
 	uint64_t first;
 
 	stage->members[index].is_recorder_stuck = true;
@@ -121,13 +122,15 @@ assert_replay_refuses(unsigned index, bool has_rules)
 		watch_request_encode(&body, &watch);
 		caller_ask(&guest, (struct request){.op = OP_WATCH, .body = buffer_slice(&body)});
 		caller_request(&guest, &(struct operation){.op = OP_BACKUP, .at_least = 1});
-		caller_request(&guest, &(struct operation){.op = OP_SESSIONS});
 		caller_request(&guest, &(struct operation){.op = OP_STATUS});
 		caller_request(&guest, &(struct operation){.op = OP_MEMBERS});
 	}
-	stage_run(stage, 100);
+	/* An anonymous client may list sessions, but the current rules say which. */
+	listing = caller_await(&guest,
+	                       caller_request(&guest, &(struct operation){.op = OP_SESSIONS}), 100);
+	assert_true(listing == NULL || listing->error == SYNOD_RETRY);
 	stage->members[index].is_recorder_stuck = false;
-	for (uint64_t xid = first; xid <= guest.last_xid; xid++)
+	for (uint64_t xid = first; xid < guest.last_xid; xid++)
 		assert_refused(xid);
 	stage_run(stage, 1000);
 	assert_int_equal(outcome(read_secret()), SYNOD_DENIED);

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "server/base/log.h"
+#include "server/zookeeper/nodes.h"
 #include "shared/base/error.h"
 #include "shared/protocol/path_watch.h"
 #include "tests/support/zookeeper_rig.h"
@@ -618,10 +619,24 @@ an_idle_session_gives_its_buffers_back(void **state)
 #define NEW(test)       cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 #define CONNECTED(test) cmocka_unit_test_setup_teardown(test, set_up_session, tear_down)
 
+static void
+a_suspect_has_an_ephemeral_owner(void **state)
+{
+	struct buffer packed = BUFFER_EMPTY;
+	struct cursor cursor;
+
+	(void)state;
+	stat_encode(&packed, &(struct node_stat){.kind = NODE_SUSPECT});
+	cursor_init(&cursor, buffer_slice(&packed));
+	assert_int_equal(zk_stat_read(NULL, &cursor, false).ephemeral_owner, INT64_MAX);
+	buffer_fini(&packed);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_suspect_has_an_ephemeral_owner),
 		NEW(requests_behind_the_handshake_wait_for_the_session),
 		NEW(a_member_that_cannot_serve_closes_without_a_response),
 		NEW(an_election_during_a_resume_is_not_reported_as_expiry),
