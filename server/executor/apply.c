@@ -203,6 +203,9 @@ take_row(struct executor *executor, struct apply_item *item, uint32_t index)
 	}
 	crash_record_set_running(&executor->crash_loop.record, slot);
 	apply_row(executor, slot, row);
+	if (slot <= executor->crash_loop.record.table.isolate_until && is_current(executor, item) &&
+	    !executor->lacks_room)
+		commit_now(executor);
 	crash_loop_note_progress(executor);
 }
 

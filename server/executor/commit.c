@@ -166,11 +166,14 @@ void
 commit_now(struct executor *executor)
 {
 	unsigned nodes = namespace_changed_nodes(executor->namespace);
+	uint64_t slot = namespace_applied(executor->namespace);
 	uint64_t begun_us = clock_now_us(executor->options.clock);
 
 	if (atomic_exchange(&executor->wants_checkpoint, false))
 		database_want_checkpoint(executor->database);
+	crash_record_begin_commit(&executor->crash_loop.record, slot);
 	try_to_commit(executor);
+	crash_record_end_commit(&executor->crash_loop.record, slot);
 	size_next_commit(executor, nodes, clock_now_us(executor->options.clock) - begun_us);
 	executor->committed_ms = clock_now_ms(executor->options.clock);
 }

@@ -21,6 +21,8 @@ stop_process(struct executor *executor, int error, const char *what)
 	if (executor->has_failed)
 		return;
 	executor->has_failed = true;
+	/* A commit that fails with an error points to the disk, not to a command. */
+	crash_record_end_commit(&executor->crash_loop.record, UINT64_MAX);
 	snprintf(why, sizeof why,
 	         "%s: %s (%s); all writes are safe in the journal: fix the cause and restart the "
 	         "member",

@@ -65,6 +65,8 @@ load(struct disk_file *file, uint64_t program_id, struct crash_table *table)
 		*table = (struct crash_table){.magic = MAGIC};
 	if (table->running != 0)
 		count_crash(table);
+	if (table->open_commits >= 2)
+		table->isolate_until = table->commit_slot;
 	for (uint64_t i = 0; i < table->count; i++)
 		table->crashes[i].may_retry |= table->program_id != program_id;
 	table->program_id = program_id;
@@ -120,11 +122,37 @@ crash_record_set_applied(struct crash_record *record, uint64_t slot)
 	table->running = 0;
 	if (slot > table->highest_applied)
 		table->highest_applied = slot;
+	if (slot >= table->isolate_until)
+		table->isolate_until = 0;
 	table->count = 0;
 	for (uint64_t i = 0; i < count; i++)
 		if (table->crashes[i].slot > slot)
 			table->crashes[table->count++] = table->crashes[i];
 	save(record, table->count == count ? PROGRESS_SIZE : sizeof *table);
+}
+
+void
+crash_record_begin_commit(struct crash_record *record, uint64_t slot)
+{
+	struct crash_table *table = &record->table;
+
+	table->open_commits++;
+	if (slot > table->commit_slot)
+		table->commit_slot = slot;
+	save(record, PROGRESS_SIZE);
+}
+
+/* A commit of earlier slots does not clear the suspicion from later ones. */
+void
+crash_record_end_commit(struct crash_record *record, uint64_t slot)
+{
+	struct crash_table *table = &record->table;
+
+	if (slot >= table->commit_slot)
+		table->open_commits = 0;
+	else if (table->open_commits > 0)
+		table->open_commits--;
+	save(record, PROGRESS_SIZE);
 }
 
 void

@@ -25,6 +25,11 @@ struct crash {
 struct crash_table {
 	uint64_t running; /* 0: no slot is being applied */
 	uint64_t highest_applied;
+	uint64_t open_commits; /* commits that began and never ended */
+	uint64_t commit_slot;  /* the highest slot that a commit has included */
+	/* Two commits have crashed.  To find the cause, slots up to this one are committed
+	 * singly. */
+	uint64_t isolate_until;
 	uint64_t magic;
 	uint64_t program_id;
 	uint64_t count;
@@ -52,6 +57,9 @@ void crash_record_close(struct crash_record *record);
 void crash_record_set_running(struct crash_record *record, uint64_t slot);
 /* Record that the member's state includes SLOT, and forget the crashes up to it. */
 void crash_record_set_applied(struct crash_record *record, uint64_t slot);
+/* Call around a commit of the slots up to SLOT. */
+void crash_record_begin_commit(struct crash_record *record, uint64_t slot);
+void crash_record_end_commit(struct crash_record *record, uint64_t slot);
 /* Allow one more attempt at SLOT, which must be in the table. */
 void crash_record_allow_retry(struct crash_record *record, uint64_t slot);
 

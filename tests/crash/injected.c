@@ -1,13 +1,21 @@
 /*
- * Linked into synodd-crashing, a server for tests, with --wrap=op_put.  A PUT below /poison raises
- * the signal in the environment variable CRASH_SIGNAL (ABRT or KILL), after it has changed the
- * namespace.  SIGKILL stands for the kernel's OOM kill.
+ * Linked into synodd-crashing, a server for tests, with --wrap=op_put.  A PUT below /poison
+ * crashes after it has changed the namespace, as the environment variable CRASH_KIND says: ABRT,
+ * KILL (which stands for the kernel's OOM kill), or COMMIT (an abort in the next database commit).
  */
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "server/namespace/op/operation.h"
+#include "server/namespace/state.h"
+
+static int
+abort_commit(void *context)
+{
+	(void)context;
+	abort();
+}
 
 /* NOLINTBEGIN(bugprone-reserved-identifier): the linker prescribes these names */
 __typeof__(op_put) __real_op_put, __wrap_op_put;
@@ -16,7 +24,7 @@ int
 __wrap_op_put(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
 	static const char prefix[] = "/poison/";
-	const char *name = getenv("CRASH_SIGNAL");
+	const char *name = getenv("CRASH_KIND");
 	int error = __real_op_put(namespace, operation, answer);
 
 	if (name == NULL || operation->path.size < sizeof prefix ||
@@ -26,6 +34,8 @@ __wrap_op_put(struct namespace *namespace, const struct operation *operation, st
 		abort();
 	if (strcmp(name, "KILL") == 0)
 		raise(SIGKILL);
+	if (strcmp(name, "COMMIT") == 0)
+		sqlite3_commit_hook(namespace->db, abort_commit, NULL);
 	return error;
 }
 /* NOLINTEND(bugprone-reserved-identifier) */

@@ -2,22 +2,22 @@
 # shellcheck shell=bash
 
 ulimit -c 0
-declare -A CRASH_SIGNALS=() # by member; without one, it applies every command
+declare -A CRASH_KINDS=() # by member; without one, it applies every command
 declare -A CRASHES=()       # counted by supervise
 
 # crashing_start NAME
 crashing_start() {
 	mkdir -p "$ENSEMBLE_DIR/bin"
 	ln -sf "$SYNOD_BIN/synodd-crashing" "$ENSEMBLE_DIR/bin/synodd"
-	CRASH_SIGNAL=${CRASH_SIGNALS[$1]:-} SYNOD_BIN=$ENSEMBLE_DIR/bin member_start "$1"
+	CRASH_KIND=${CRASH_KINDS[$1]:-} SYNOD_BIN=$ENSEMBLE_DIR/bin member_start "$1"
 }
 
-# crash_with SIGNAL NAME...: restart these members, so that they die of SIGNAL at each such PUT.
+# crash_with KIND NAME...: restart these members, so that each such PUT crashes them in that way.
 crash_with() {
 	local name
 	for name in "${@:2}"; do
 		member_stop "$name"
-		CRASH_SIGNALS[$name]=$1 CRASHES[$name]=0
+		CRASH_KINDS[$name]=$1 CRASHES[$name]=0
 		crashing_start "$name"
 	done
 }
@@ -25,7 +25,7 @@ crash_with() {
 # supervise COMMAND...: restart the members that have died, as systemd would, and run COMMAND.
 supervise() {
 	local name
-	for name in "${!CRASH_SIGNALS[@]}"; do
+	for name in "${!CRASH_KINDS[@]}"; do
 		if [ -n "${MEMBER_PID[$name]}" ] && ! member_runs "$name"; then
 			CRASHES[$name]=$((CRASHES[$name] + 1))
 			crashing_start "$name"
@@ -53,7 +53,7 @@ are_paused() {
 recover() {
 	local status=0
 	member_command "$1"
-	CRASH_SIGNAL=KILL "$SYNOD_BIN/synodd-crashing" "${MEMBER_COMMAND[@]:1}" --recover "${@:4}" \
+	CRASH_KIND=KILL "$SYNOD_BIN/synodd-crashing" "${MEMBER_COMMAND[@]:1}" --recover "${@:4}" \
 		>"$ENSEMBLE_DIR/recovery" 2>&1 </dev/null || status=$?
 	if [ "$status" != "$2" ] || ! has "$ENSEMBLE_DIR/recovery" "$3"; then
 		fail "--recover ${*:4} ended with status $status: $(cat "$ENSEMBLE_DIR/recovery")"

@@ -34,7 +34,7 @@ until_true supervise are_paused 1
 have_crashed 1 a
 has "$out/status" 'crashes=3'
 member_stop a
-CRASH_SIGNALS=()
+CRASH_KINDS=()
 crashing_start a
 until_true has_value a /poison/first one
 synod put /between kept
@@ -65,5 +65,15 @@ crashing_start a
 ensemble_agrees 60
 [ "$(synod get /between) $(synod get /after)" = 'kept kept' ]
 [ -z "$(synod ls /poison)" ]
+
+# The crash comes only when the command's changes are committed.
+crash_with COMMIT a
+spawn third put /poison/third three --timeout 170
+until_true supervise are_paused 1
+kill_own KILL "$pid"
+has "$out/status" 'operation=PUT user=admin crashes=2 applied_before=yes'
+member_stop a
+member_start a
+until_true has_value a /poison/third three
 
 exits 2 "$SYNOD_BIN/synodd" -n --data "$out/a" --skip-slot 1

@@ -101,6 +101,25 @@ retry_is_used_up_by_a_crash_and_granted_to_a_new_program(void **state)
 }
 
 static void
+two_crashed_commits_isolate_their_slots(void **state)
+{
+	(void)state;
+	for (uint64_t slot = 8; slot <= 9; slot++) {
+		assert_int_equal(record.table.isolate_until, 0);
+		crash_record_begin_commit(&record, 3);
+		crash_record_end_commit(&record, 3);
+		crash_record_begin_commit(&record, slot);
+		restart(1);
+	}
+	assert_int_equal(record.table.isolate_until, 9);
+	crash_record_begin_commit(&record, 9);
+	crash_record_end_commit(&record, 9);
+	crash_record_set_applied(&record, 9);
+	restart(1);
+	assert_int_equal(record.table.isolate_until, 0);
+}
+
+static void
 full_table_still_counts_the_latest_slot(void **state)
 {
 	(void)state;
@@ -135,6 +154,7 @@ main(void)
 		TEST(crashes_count_per_slot_until_it_is_applied),
 		TEST(repeated_power_loss_counts_a_stale_slot_once),
 		TEST(retry_is_used_up_by_a_crash_and_granted_to_a_new_program),
+		TEST(two_crashed_commits_isolate_their_slots),
 		TEST(full_table_still_counts_the_latest_slot),
 		TEST(damaged_file_is_reset),
 	};
