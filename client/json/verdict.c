@@ -116,7 +116,7 @@ verdict_is_idle(const struct verdict *verdict, const struct synod_member_status 
 	if (!verdict->leader)
 		return false;
 	/* A refused founder is blocked too; that it knows no leader says more. */
-	if (blocked_ms(member) > 0 && (!leader || leader[0])) {
+	if (blocked_ms(member) > 0 && (!leader || leader[0] || is_leader(member))) {
 		snprintf(why, VERDICT_WHY_SIZE,
 		         "it has been unable to make progress for %" PRIu64 " s",
 		         blocked_ms(member) / 1000);
