@@ -6,13 +6,13 @@
 #include "client/synod.h"
 #include "server/member/state.h"
 #include "shared/base/check.h"
-#include "shared/base/error.h"
 #include "tests/sim/changes.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/sites.h"
 
 #define STEP_US      (120 * SECOND_US)
 #define PAUSED_US    (3 * SECOND_US)
+#define SHED_US      (2 * SECOND_US)
 #define ASK_EVERY_US SECOND_US
 
 enum step {
@@ -31,6 +31,7 @@ struct check_crash_loop {
 	bool is_affected[MEMBERS_LIMIT];
 	unsigned crashes[MEMBERS_LIMIT];
 	uint64_t crashed_us[MEMBERS_LIMIT];
+	uint64_t unpaused_us[MEMBERS_LIMIT]; /* when it was last seen not to be paused */
 	bool is_crashing;
 };
 
@@ -153,30 +154,31 @@ on_write(void *context, const struct synod_result *result)
 }
 
 static void
-on_read(void *context, const struct synod_result *result)
+send_write(struct check_crash_loop *check)
 {
-	struct check_crash_loop *check = context;
+	struct host *client = check->world->hosts[MEMBERS_LIMIT];
+	const struct synod_write_options options = {.call.done = on_write};
 
-	if (result->error == SYNOD_OK && check->step == STEP_PAUSED &&
-	    count_members(check).paused == check->world->options.members)
-		world_fail(check->world, "crash_loop", "a paused member has served a read");
+	check->ask_us = check->world->now_us + ASK_EVERY_US;
+	synod_put(client->handle, "/poison", "", 0, &options, NULL);
+	host_wake(client);
 }
 
 static void
-send_request(struct check_crash_loop *check)
+check_shedding(struct check_crash_loop *check)
 {
-	struct host *client = check->world->hosts[MEMBERS_LIMIT];
-	const struct synod_write_options write = {.call.done = on_write};
-	const struct synod_read_options read = {.call = {.done = on_read, .context = check},
-	                                        .consistency = SYNOD_LOCAL};
+	struct world *world = check->world;
 
-	check->ask_us = check->world->now_us + ASK_EVERY_US;
-	if (check->slot == 0)
-		synod_put(client->handle, "/poison", "", 0, &write, NULL);
-	else if (check->step == STEP_PAUSED &&
-	         count_members(check).paused == check->world->options.members)
-		synod_stat(client->handle, "/", &read, NULL);
-	host_wake(client);
+	for (unsigned i = 0; i < world->options.members; i++) {
+		const struct member *member = world->hosts[i]->member;
+
+		if (member == NULL || executor_paused_slot(member->executor) == 0)
+			check->unpaused_us[i] = world->now_us;
+		else if (world->now_us > check->unpaused_us[i] + SHED_US &&
+		         !member->watchdog.is_shedding)
+			world_fail(world, "crash_loop", "%s is paused but accepts clients",
+			           member->name);
+	}
 }
 
 struct check_crash_loop *
@@ -218,8 +220,9 @@ check_crash_loop_advance(struct check_crash_loop *check)
 		           check->step, counts.applied, counts.paused);
 	if ((check->step == STEP_ALL_CRASH || check->step == STEP_PAUSED) && counts.applied > 0)
 		world_fail(world, "crash_loop", "a member has skipped a command that crashes");
-	if (world->now_us >= check->ask_us)
-		send_request(check);
+	check_shedding(check);
+	if (check->slot == 0 && world->now_us >= check->ask_us)
+		send_write(check);
 	/* Without a leader, a learner may never reach the slot. */
 	if (check->step == STEP_ALL_CRASH &&
 	    (counts.paused == members || (counts.paused > 0 && passed_us > STEP_US / 8))) {
