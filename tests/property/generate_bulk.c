@@ -8,6 +8,7 @@
 #define DIRECTORIES     12 /* with values of 1 MiB, they exceed the default cache */
 #define BRANCH_SIZE_MAX (FRAME_CLIENT_MAX - 8192)
 #define CHURN_ROUNDS    300
+#define CHURN_DEPTH     24 /* the more tombstones there are, the more nodes a new one needs */
 
 /* Where round N goes, below a base path. */
 enum layout {
@@ -122,23 +123,33 @@ churn(struct driver *driver, struct slice base)
 	struct operation put = {.op = OP_PUT, .flags = OP_PARENTS, .kind = NODE_EPHEMERAL};
 	struct buffer path = BUFFER_EMPTY;
 
-	put.path = path_of_round(base, LAYOUT_SCATTERED, 0, &path);
+	pack_raw(&path, base);
+	path_extend(&path, 0, CHURN_DEPTH);
+	put.path = buffer_slice(&path);
 	for (unsigned i = 0; i < CHURN_ROUNDS; i++) {
 		driver_send_operation(driver, &put);
 		driver_send_operation(driver, &removal);
 	}
+	driver_send_operation(driver, &(struct operation){.op = OP_SESSION_CLOSE});
 	buffer_fini(&path);
+}
+
+/* Release 0.3.0 never finishes that close, so it cannot be compared. */
+static bool
+may_churn(const struct driver *driver)
+{
+	const struct run_options *options = driver->options;
+
+	return options->sizes == SIZES_MIXED && driver->profile.settings[0].cut_nodes == 1 &&
+	       (options->released == NULL || options->tests_released);
 }
 
 void
 act_bulk(struct driver *driver)
 {
-	const struct run_options *options = driver->options;
 	struct slice base = generate_path(driver)->path;
-	/* Release 0.3.0 cannot end a session afterwards. */
-	bool may_churn = options->released == NULL || options->tests_released;
 
-	if (one_in(driver->choice, 1000) && may_churn) {
+	if (one_in(driver->choice, 1000) && may_churn(driver)) {
 		churn(driver, driver->model.paths[0].path);
 		return;
 	}

@@ -52,9 +52,9 @@ static void
 add_random_path(struct profile *profile, struct choice *choice, bool is_long)
 {
 	unsigned parent = choose(choice, profile->path_count + 1);
-	struct slice name = slice_of(ONE_TEXT_OF(choice, "/a", "/b", "/b", "/c", "/ab", "/0",
-	                                         "/\xc3\xa9", "/0000000000", "/0000000001",
-	                                         "/" KV_LOCK_NODE, "/" KV_FOLDER));
+	struct slice name =
+		slice_of(ONE_TEXT_OF(choice, "/a", "/b", "/b", "/c", "/ab", "/0", "/\xc3\xa9",
+	                             "/0000000000", "/0000000001", "/!lock", "/!folder"));
 	struct buffer *path = add_path(profile, buffer_slice(&profile->paths[parent]));
 
 	if (is_long)

@@ -60,10 +60,15 @@ simulate() {
 	printf '%s\n' "${all[@]}" | sort -n | sed -n '2s/^\([0-9]*\) \(.*\)/\1 seeds (\2)/p'
 }
 
-# The first unit test that fails.
+# The property test of the state machine if it fails, else the first unit test that does.
 unit() {
 	local bug=$1 test
 	shift
+	if [[ " $*" == *' server/namespace/'* ]] && [ -x "$B/synod-property" ] &&
+		! PLANTED=$bug "$B/synod-property" --light --seeds 300 >>"$log" 2>&1; then
+		echo property
+		return
+	fi
 	for test in $(tests_of "$@"); do
 		if [ -x "$B/unit/$test" ] && ! PLANTED=$bug timeout 150 "$B/unit/$test" >>"$log" 2>&1; then
 			echo "$test"
