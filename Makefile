@@ -226,6 +226,11 @@ $(SCHEMA): $(B)/gen/%.sql.h: server/namespace/sql/%.sql
 $(call objects,$(SRC_namespace)): $(SCHEMA)
 $(call objects,$(SRC_namespace)): REAL_CPPFLAGS += -I$(B)/gen
 
+# Only these files of the namespace see what differs between members: server/namespace/local.h.
+NAMESPACE_LOCAL := deferred/% history/% sql/% acl/past acl/table acl/view change cut level meter namespace node row op/undo \
+                   access/rule_changes kv/op_kv_read kv/results op/op_list_series op/op_log
+$(call objects,$(filter-out $(NAMESPACE_LOCAL:%=server/namespace/%.c),$(SRC_namespace))): REAL_CPPFLAGS += -DREPLICATED_STATE_ONLY
+
 # What speaks other protocols is a client of its member: it has the library, whose own names are hidden.
 $(B)/synodd $(B)/synodd-crashing: $(B)/obj/server/main.o $(call archives,$(SERVER_LAYERS) gateway json) $(B)/obj/libsynod-server.o
 	$(call say,LD   $@)

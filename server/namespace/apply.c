@@ -275,9 +275,11 @@ static void
 set_clocks(struct namespace *namespace, const struct command *command)
 {
 	namespace->wall_ms = command->wall_ms;
+#ifdef SYNOD_PLANTED
 	if (PLANTED(LOCAL_STATE_IN_APPLY)) {
 		namespace->wall_ms += namespace_committed_slot(namespace) & 1;
 	}
+#endif
 	if (command->uptime_ms > namespace->uptime_ms) {
 		namespace->uptime_ms = command->uptime_ms;
 	}
@@ -295,7 +297,7 @@ namespace_apply(struct namespace *namespace, uint64_t slot, struct slice value,
 	if (error != SYNOD_OK)
 		return meter_end(namespace, error);
 	begin(namespace, slot);
-	namespace->holding.command = value;
+	history_note_command(namespace, value);
 	*applied = (struct applied){0};
 	if (command_decode(value, &command) != SYNOD_OK) {
 		answer_error(&answer, SYNOD_BAD_MESSAGE, NULL);

@@ -386,6 +386,12 @@ history_begin_command(struct namespace *namespace)
 	history->is_relieved = false;
 }
 
+void
+history_note_command(struct namespace *namespace, struct slice command)
+{
+	namespace->holding.command = command;
+}
+
 int
 history_end_command(struct namespace *namespace)
 {

@@ -50,6 +50,8 @@ struct history_rows {
 void history_append(struct namespace *namespace, enum change_kind kind, struct slice path,
                     const struct node_stat *stat, struct slice data);
 void history_begin_command(struct namespace *namespace);
+/* Held chunks refer to the values in the encoded COMMAND: see history/holding.h. */
+void history_note_command(struct namespace *namespace, struct slice command);
 /* Finish the command: close the chunk if it is full, and trim the history. */
 int history_end_command(struct namespace *namespace);
 /* Close a full chunk during a large command, unless it may be undone from memory. */
@@ -87,10 +89,12 @@ struct history_range {
  * Call EACH in order for every retained change in RANGE, and possibly others, until it returns
  * false.
  */
-int history_each_in(struct namespace *namespace, const struct history_range *range,
-                    bool (*each)(void *context, const struct change *change), void *context);
+MEMBER_LOCAL int history_each_in(struct namespace *namespace, const struct history_range *range,
+                                 bool (*each)(void *context, const struct change *change),
+                                 void *context);
 /* The same for all retained changes from revision FROM on. */
-int history_each(struct namespace *namespace, uint64_t from,
-                 bool (*each)(void *context, const struct change *change), void *context);
+MEMBER_LOCAL int history_each(struct namespace *namespace, uint64_t from,
+                              bool (*each)(void *context, const struct change *change),
+                              void *context);
 
 #endif

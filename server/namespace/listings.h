@@ -48,7 +48,6 @@ struct listings {
 	struct listing_snapshot *first; /* most recently used first */
 	size_t count;
 	size_t size_bytes;
-	bool is_standalone_read; /* a GET, STAT or LIST outside a transaction is running */
 };
 
 /* Open a snapshot of the children of PATH at REVISION, the current one, or share an equal one. */

@@ -331,6 +331,7 @@ namespace_open(struct namespace **result, sqlite3 *db, const struct namespace_op
 	set_options(&namespace->options, options);
 	cache_init(&namespace->cache, namespace->options.cache_nodes,
 	           namespace->options.cache_bytes);
+	namespace->locks.size_max = namespace->options.cache_nodes;
 	deferred_init(&namespace->deferred);
 	namespace->next_due_ms = UINT64_MAX;
 	error = open_database(namespace);

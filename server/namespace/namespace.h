@@ -32,6 +32,7 @@
 #include <sqlite3.h>
 
 #include "server/namespace/command.h"
+#include "server/namespace/local.h"
 
 #define SESSION_REPLY_BYTES_MAX (16u << 20)
 
@@ -49,20 +50,23 @@ struct namespace;
 
 /* Zero: the default, for the first five as above. */
 struct namespace_options {
-	unsigned cache_nodes;
-	size_t cache_bytes;         /* counts data, paths and overhead */
-	uint64_t change_count_max;  /* history kept: so many changes, */
-	uint64_t change_bytes_max;  /* so much data, */
-	uint64_t change_age_ms_max; /* so much uptime; whichever is reached first */
-	unsigned commit_operations; /* namespace_wants_commit() after this many; default 20,000 */
-	unsigned commit_nodes;      /* or with so many nodes to write back; default 2,000 */
-	size_t row_bytes;           /* beyond this, with the path, data stands apart; default 850 */
-	size_t write_buffer_bytes;  /* of deferred rows: deferred/deferred.h */
-	uint64_t defer_nodes;       /* a smaller namespace defers no rows; default 10,000 */
+	MEMBER_LOCAL unsigned cache_nodes;
+	MEMBER_LOCAL size_t cache_bytes;         /* counts data, paths and overhead */
+	MEMBER_LOCAL uint64_t change_count_max;  /* history kept: so many changes, */
+	MEMBER_LOCAL uint64_t change_bytes_max;  /* so much data, */
+	MEMBER_LOCAL uint64_t change_age_ms_max; /* so much uptime; whichever is reached first */
+	MEMBER_LOCAL unsigned
+		commit_operations; /* namespace_wants_commit() after this many; default 20,000 */
+	MEMBER_LOCAL unsigned commit_nodes; /* or with so many nodes to write back; default 2,000 */
+	MEMBER_LOCAL size_t
+		row_bytes; /* beyond this, with the path, data stands apart; default 850 */
+	MEMBER_LOCAL size_t write_buffer_bytes; /* of deferred rows: deferred/deferred.h */
+	MEMBER_LOCAL uint64_t defer_nodes; /* a smaller namespace defers no rows; default 10,000 */
 	/* See history/holding.h: */
-	size_t hold_bytes;         /* the largest history that may be held; default: none */
-	uint64_t hold_turnover_ms; /* hold while the history is replaced within this time, */
-	uint64_t hold_ms;          /* and write a chunk after this long */
+	MEMBER_LOCAL size_t hold_bytes; /* the largest history that may be held; default: none */
+	MEMBER_LOCAL uint64_t
+		hold_turnover_ms;      /* hold while the history is replaced within this time, */
+	MEMBER_LOCAL uint64_t hold_ms; /* and write a chunk after this long */
 	/* The same for all members, as above: */
 	size_t chunk_bytes;   /* a chunk of the history is full at this size; default 16 KiB */
 	uint64_t cut_nodes;   /* a subtree with so many nodes below its top goes in slices, */
@@ -178,10 +182,10 @@ void namespace_mask(const struct namespace *namespace, struct slice user, struct
                     struct node_stat *stat);
 /* The first revision whose changes at and below PATH USER may see.  Earlier permissions are not
  * recorded, so this follows the last change of permissions that may have affected USER there. */
-uint64_t namespace_told_from(const struct namespace *namespace, struct slice user,
-                             struct slice path);
+MEMBER_LOCAL uint64_t namespace_told_from(const struct namespace *namespace, struct slice user,
+                                          struct slice path);
 /* The revision of the last change of any permission, or a later one. */
-uint64_t namespace_ruled(const struct namespace *namespace);
+MEMBER_LOCAL uint64_t namespace_ruled(const struct namespace *namespace);
 /* A digest of the paths below PATH, down to DEPTH levels, at which rules give or take RIGHTS from
  * USER; 0 if there are none.  It depends on the rules only. */
 uint64_t namespace_visibility(const struct namespace *namespace, struct slice user, unsigned rights,
@@ -208,13 +212,14 @@ void namespace_committed(struct namespace *namespace);
 int namespace_flush_deferred(struct namespace *namespace);
 
 /* Enough has gathered that a commit should not wait for the time to come. */
-bool namespace_wants_commit(const struct namespace *namespace);
-unsigned namespace_changed_nodes(const struct namespace *namespace); /* to write back now */
+MEMBER_LOCAL bool namespace_wants_commit(const struct namespace *namespace);
+MEMBER_LOCAL unsigned
+namespace_changed_nodes(const struct namespace *namespace); /* to write back now */
 /* Something is applied and not committed. */
-bool namespace_is_dirty(const struct namespace *namespace);
+MEMBER_LOCAL bool namespace_is_dirty(const struct namespace *namespace);
 
 uint64_t namespace_applied(const struct namespace *namespace);
-uint64_t namespace_committed_slot(const struct namespace *namespace);
+MEMBER_LOCAL uint64_t namespace_committed_slot(const struct namespace *namespace);
 uint64_t namespace_revision(const struct namespace *namespace);
 unsigned namespace_level(const struct namespace *namespace); /* of features: level.h */
 
@@ -244,7 +249,8 @@ void namespace_each_suspected(const struct namespace *namespace,
                               void (*each)(void *context, struct slice service, uint64_t count),
                               void *context);
 /* How often nodes were looked up in memory, and found there. */
-void namespace_cache_use(const struct namespace *namespace, uint64_t *lookups, uint64_t *hits);
+MEMBER_LOCAL void namespace_cache_use(const struct namespace *namespace, uint64_t *lookups,
+                                      uint64_t *hits);
 /* The sum of what the last command or read was charged (meter.h), to compare members. */
 uint64_t namespace_work(const struct namespace *namespace);
 struct state_hash namespace_hash(const struct namespace *namespace);
@@ -273,29 +279,32 @@ uint64_t namespace_next_due_ms(const struct namespace *namespace);
  * (change_decode()); valid until the next call.  *IS_WHOLE is false if there were
  * too many to keep: then namespace_each_change() has them.
  */
-struct slice namespace_last_changes(const struct namespace *namespace, bool *is_whole);
+MEMBER_LOCAL struct slice namespace_last_changes(const struct namespace *namespace, bool *is_whole);
 
 /* The first revision of which every change is still kept. */
-uint64_t namespace_history_from(const struct namespace *namespace);
+MEMBER_LOCAL uint64_t namespace_history_from(const struct namespace *namespace);
 
 /* Call EACH for every kept change from revision FROM on, in order, until it returns false.  EACH
  * must not call the namespace. */
-int namespace_each_change(struct namespace *namespace, uint64_t from,
-                          bool (*each)(void *context, const struct change *change), void *context);
+MEMBER_LOCAL int namespace_each_change(struct namespace *namespace, uint64_t from,
+                                       bool (*each)(void *context, const struct change *change),
+                                       void *context);
 
 /* The same from the change ORDINAL of revision FROM on. */
-int namespace_each_change_at(struct namespace *namespace, uint64_t from, uint64_t ordinal,
-                             bool (*each)(void *context, const struct change *change),
-                             void *context);
+MEMBER_LOCAL int namespace_each_change_at(struct namespace *namespace, uint64_t from,
+                                          uint64_t ordinal,
+                                          bool (*each)(void *context, const struct change *change),
+                                          void *context);
 /*
  * A large subtree that was deleted: its changes are read like all others, but take
  * their time.  The first function leaves out those that are not written down yet.  The
  * second says whether there are any of REVISION for a watch of PATH in SCOPE, or of what
  * OWNER owns; perhaps also if there are none.
  */
-int namespace_each_written_change(struct namespace *namespace, uint64_t from,
-                                  bool (*each)(void *context, const struct change *change),
-                                  void *context);
+MEMBER_LOCAL int namespace_each_written_change(struct namespace *namespace, uint64_t from,
+                                               bool (*each)(void *context,
+                                                            const struct change *change),
+                                               void *context);
 int namespace_cut_concerns(struct namespace *namespace, uint64_t revision, struct slice path,
                            uint8_t scope, uint64_t owner, bool *result);
 

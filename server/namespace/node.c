@@ -226,6 +226,21 @@ nodes_trim(struct namespace *namespace)
 	return SYNOD_OK;
 }
 
+void
+node_evict(struct namespace *namespace, struct slice path)
+{
+	struct node *cached = cache_find(&namespace->cache, path);
+
+	if (cached != NULL)
+		cache_remove(&namespace->cache, cached);
+}
+
+void
+node_mark_dirty(struct namespace *namespace, struct node *node)
+{
+	cache_mark_dirty(&namespace->cache, node);
+}
+
 /* ---- finding ---- */
 
 struct state_hash

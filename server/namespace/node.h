@@ -77,6 +77,10 @@ struct state_hash node_hash_of(struct slice path, const struct node_stat *stat,
 int nodes_write_back(struct namespace *namespace);
 /* Evict nodes until the cache is within its limits.  This invalidates all node pointers. */
 int nodes_trim(struct namespace *namespace);
+/* Drop the node at PATH from the cache, which must have been written back. */
+void node_evict(struct namespace *namespace, struct slice path);
+/* Have NODE written back after a change that the state hash does not cover. */
+void node_mark_dirty(struct namespace *namespace, struct node *node);
 /* Update NODE after one of its children was deleted. */
 void node_lose_child(struct namespace *namespace, struct node *node);
 /* Raise the sequence counter of NODE to SEQUENCE.  The counter never decreases. */

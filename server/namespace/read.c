@@ -17,9 +17,9 @@ run_read(struct namespace *namespace, uint8_t op, struct slice body, struct answ
 	error = operation_decode(op, body, &operation, &why);
 	if (error != SYNOD_OK)
 		return answer_error(answer, error, why);
-	namespace->listings.is_standalone_read = op == OP_LIST || op == OP_GET || op == OP_STAT;
+	namespace->is_standalone_read = op == OP_LIST || op == OP_GET || op == OP_STAT;
 	error = operation_run(namespace, &operation, answer);
-	namespace->listings.is_standalone_read = false;
+	namespace->is_standalone_read = false;
 	return error;
 }
 

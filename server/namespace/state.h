@@ -32,31 +32,31 @@
 
 struct namespace
 {
-	sqlite3 *db;
+	MEMBER_LOCAL sqlite3 *db;
 	sqlite3_stmt *statements[STATEMENT_COUNT];
 	int unprepared[STATEMENT_COUNT]; /* the error of a failed prepare, until reported */
 	struct namespace_options options;
 	char why[WHY_SIZE];
 
 	uint64_t applied;
-	uint64_t written; /* the applied slot last written back */
-	uint64_t committed;
+	MEMBER_LOCAL uint64_t written; /* the applied slot last written back */
+	MEMBER_LOCAL uint64_t committed;
 	uint64_t revision;
 	uint64_t revision_offset; /* see revision.h */
 	uint64_t uptime_ms;
 	uint64_t nodes;
-	unsigned level;    /* the feature level: see level.h */
-	bool is_level_new; /* it has risen since the last commit */
-	bool has_members;  /* at least one member is recorded */
-	bool is_restored;  /* the ensemble was restored from a backup */
+	unsigned level;                 /* the feature level: see level.h */
+	MEMBER_LOCAL bool is_level_new; /* it has risen since the last commit */
+	bool has_members;               /* at least one member is recorded */
+	bool is_restored;               /* the ensemble was restored from a backup */
 	bool has_ensemble_id;
 	uint8_t ensemble_id[CLUSTER_ID_SIZE];
 	struct configuration configuration; /* version 0: none is recorded */
 	struct command_ballot ballot;
 	struct state_hash hash;
-	unsigned operations;  /* since the last commit */
-	size_t long_bytes;    /* of large values and history written since */
-	uint64_t next_due_ms; /* no node is due earlier; not part of the state */
+	unsigned operations;            /* since the last commit */
+	MEMBER_LOCAL size_t long_bytes; /* of large values and history written since */
+	uint64_t next_due_ms;           /* no node is due earlier; not part of the state */
 
 	/* The command that is being applied. */
 	uint64_t slot; /* not its revision: see revision_of_command() */
@@ -68,24 +68,25 @@ struct namespace
 	uint64_t previous_owner; /* of the node that is being taken over, or becomes suspect */
 	struct safety safety;
 	struct meter meter;
+	bool is_standalone_read;       /* a GET, STAT or LIST outside a transaction is running */
 	struct buffer deleted_records; /* for check_tree_settle() */
 
-	struct node_cache cache;
-	struct deferred deferred;
+	MEMBER_LOCAL struct node_cache cache;
+	MEMBER_LOCAL struct deferred deferred;
 	struct cut_table cuts;
 	struct quota_table quotas;
 	struct settings_cache settings;
 	struct session_table sessions;
-	struct history history;
-	struct history_rows history_rows;
-	struct holding holding;
+	MEMBER_LOCAL struct history history;
+	MEMBER_LOCAL struct history_rows history_rows;
+	MEMBER_LOCAL struct holding holding;
 	struct undo undo;
 	struct lock_table locks;
 	struct counts counts;
 	struct access access;
 	struct acl_table *acls;
-	struct listings listings;     /* not part of the state */
-	struct kv_results kv_results; /* the same */
+	MEMBER_LOCAL struct listings listings;     /* not part of the state */
+	MEMBER_LOCAL struct kv_results kv_results; /* the same */
 
 	/* Scratch buffers, reused from one command to the next. */
 	struct buffer items;    /* of a page */

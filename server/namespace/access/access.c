@@ -454,28 +454,6 @@ access_show_data(struct slice path, struct slice data)
 	return access_hides_data(path) ? (struct slice){NULL, 0} : data;
 }
 
-uint64_t
-namespace_told_from(const struct namespace *namespace, struct slice user, struct slice path)
-{
-	const struct access *access = &namespace->access;
-	uint64_t changed;
-	struct slice key;
-
-	if (access->since < namespace->history.from || PLANTED(HISTORY_UNGUARDED) ||
-	    namespace_permits(namespace, user, ACCESS_ADMIN, path))
-		return namespace->history.from;
-	changed = rule_changes_last(access, user, path);
-	if (consul_key_of(namespace, path, &key) && rule_changes_last(access, user, key) > changed)
-		changed = rule_changes_last(access, user, key);
-	return changed < namespace->history.from ? namespace->history.from : changed + 1;
-}
-
-uint64_t
-namespace_ruled(const struct namespace *namespace)
-{
-	return namespace->access.since;
-}
-
 /* ---- operations ---- */
 
 static int

@@ -6,6 +6,7 @@
 #include "server/namespace/acl/check.h"
 #include "server/namespace/acl/table.h"
 #include "server/namespace/kv/lifecycle.h"
+#include "server/namespace/kv/scan.h"
 #include "server/namespace/lifetime.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
@@ -212,6 +213,34 @@ permission_check_new(struct namespace *namespace, const struct operation *operat
 	return false;
 }
 
+/* Leaves the text for denial_last(). */
+static void
+explain_denial(struct namespace *namespace, const struct condition *condition, struct slice path)
+{
+	bool counts_children = condition->kind == CONDITION_CHILDREN ||
+	                       condition->kind == CONDITION_CHILDREN_VERSION;
+
+	if (counts_children && access_permits(namespace, ACCESS_READ, path))
+		denial_below(namespace, ACCESS_READ, path, NULL);
+	else if (access_permits(namespace, ACCESS_READ, path))
+		buffer_clear(&namespace->access.denial); /* no user may compare a password hash */
+	else
+		denial_at(namespace, ACCESS_READ, path, NULL);
+}
+
+int
+permission_check_condition(struct namespace *namespace, const struct condition *condition,
+                           struct slice path, struct answer *answer)
+{
+	if (!access_permits_condition(namespace, condition, path)) {
+		explain_denial(namespace, condition, path);
+		return answer_error(answer, SYNOD_DENIED, NULL);
+	}
+	/* All else that conditions compare is in the stat, which ACLs do not protect. */
+	return condition->kind == CONDITION_DATA ? acl_require(namespace, path, ACL_READ, answer)
+	                                         : SYNOD_OK;
+}
+
 /* ---- Consul's keys ---- */
 
 static unsigned
@@ -300,4 +329,61 @@ permission_check_pruning(struct namespace *namespace, struct slice path, struct 
 	if (!kv_path_is_internal(path) && !access_permits(namespace, ACCESS_DELETE, path))
 		return answer_error(answer, SYNOD_DENIED, NULL);
 	return acl_require(namespace, path_parent(path), ACL_DELETE, answer);
+}
+
+/* The user needs the permission on the whole subtree that the prefix names, whatever keys there are
+ * in it.  So a refusal does not reveal any. */
+bool
+permission_precheck_prefix(struct namespace *namespace, struct slice prefix, struct answer *answer)
+{
+	struct kv_range range;
+	struct kv_text child;
+
+	if (!kv_prefix_to_range_in(kv_layout_of(namespace), prefix, &range))
+		return true;
+	if (!kv_range_exact_child(&range, &child))
+		child = range.parent;
+	return access_require_keys_below(namespace, ACCESS_DELETE, kv_slice(&child), answer);
+}
+
+/* Keys such as "apple" match the prefix "app" without being below that node. */
+static bool
+may_delete_each(struct namespace *namespace, const struct kv_scan *scan, struct answer *answer)
+{
+	struct kv_text node;
+
+	for (size_t i = 0; i < scan->count; i++)
+		if (kv_key_to_node_in(scan->keys[i].layout, scan->keys[i].name, &node) &&
+		    !access_require_key(namespace, ACCESS_DELETE, kv_slice(&node), answer))
+			return false;
+	return true;
+}
+
+/* A key that an ACL hides or keeps makes the whole delete fail, so that none remains unnoticed. */
+int
+permission_check_prefix(struct namespace *namespace, const struct kv_scan *scan,
+                        struct answer *answer)
+{
+	int error = SYNOD_OK;
+
+	if (!may_delete_each(namespace, scan, answer) || !acl_binds_caller(namespace))
+		return SYNOD_OK;
+	if (scan->has_hidden_keys)
+		return answer_error(answer, SYNOD_DENIED,
+		                    acl_denial(namespace, ACL_READ, "of a node at or below ",
+		                               kv_slice(&scan->range.parent)));
+	for (size_t i = 0; i < scan->count && error == SYNOD_OK && answer->error == SYNOD_OK; i++) {
+		struct kv_text node;
+
+		if (!kv_key_to_node_in(scan->keys[i].layout, scan->keys[i].name, &node))
+			continue;
+		error = nodes_trim(namespace);
+		if (error == SYNOD_OK)
+			error = acl_require(namespace, path_parent(kv_slice(&node)), ACL_DELETE,
+			                    answer);
+		if (error == SYNOD_OK && scan->keys[i].has_children)
+			error = acl_require(namespace, kv_slice(&node), ACL_WRITE | ACL_DELETE,
+			                    answer);
+	}
+	return error;
 }

@@ -12,6 +12,7 @@
 #include "server/namespace/kv/key.h"
 
 struct answer;
+struct kv_scan;
 
 /*
  * Check a native OPERATION before it runs: first the rules, then in ZooKeeper's order the ACL that
@@ -22,6 +23,9 @@ int permission_check(struct namespace *namespace, const struct operation *operat
 /* OPERATION has found that it creates PATH.  Return false if that is denied. */
 bool permission_check_new(struct namespace *namespace, const struct operation *operation,
                           struct slice path, struct answer *answer);
+/* Check CONDITION on PATH.  denial_last() has the reason for a refusal. */
+int permission_check_condition(struct namespace *namespace, const struct condition *condition,
+                               struct slice path, struct answer *answer);
 
 /* Check one of Consul's verbs on KEY.  The first checks only the rules, and returns false if they
  * deny it. */
@@ -35,5 +39,10 @@ int permission_check_erasing(struct namespace *namespace, const struct kv_key *k
                              struct answer *answer);
 /* Check the deletion of the empty node at PATH after the last key below it. */
 int permission_check_pruning(struct namespace *namespace, struct slice path, struct answer *answer);
+/* Check a recursive delete: its PREFIX before the scan, and then the keys that SCAN has found. */
+bool permission_precheck_prefix(struct namespace *namespace, struct slice prefix,
+                                struct answer *answer);
+int permission_check_prefix(struct namespace *namespace, const struct kv_scan *scan,
+                            struct answer *answer);
 
 #endif

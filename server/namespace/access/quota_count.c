@@ -53,7 +53,7 @@ finish_parent(struct namespace *namespace, struct quota *quota)
 		error = node_find(namespace, buffer_slice(&quota->parent), &node);
 	if (node != NULL && node->child_bytes != quota->use.parent_bytes) {
 		node->child_bytes = quota->use.parent_bytes;
-		cache_mark_dirty(&namespace->cache, node);
+		node_mark_dirty(namespace, node);
 	}
 	quota->use.parent_bytes = 0;
 	return error;

@@ -10,8 +10,10 @@
 #include <string.h>
 
 #include "server/namespace/access/access.h"
+#include "server/namespace/access/consul_keys.h"
 #include "server/namespace/access/rules.h"
 #include "shared/base/check.h"
+#include "shared/base/planted.h"
 #include "shared/protocol/path.h"
 
 #define RULE_CHANGES_MAX 256
@@ -89,4 +91,26 @@ rule_changes_last(const struct access *access, struct slice user, struct slice p
 			return change->revision;
 	}
 	return access->unknown_until;
+}
+
+uint64_t
+namespace_told_from(const struct namespace *namespace, struct slice user, struct slice path)
+{
+	const struct access *access = &namespace->access;
+	uint64_t changed;
+	struct slice key;
+
+	if (access->since < namespace->history.from || PLANTED(HISTORY_UNGUARDED) ||
+	    namespace_permits(namespace, user, ACCESS_ADMIN, path))
+		return namespace->history.from;
+	changed = rule_changes_last(access, user, path);
+	if (consul_key_of(namespace, path, &key) && rule_changes_last(access, user, key) > changed)
+		changed = rule_changes_last(access, user, key);
+	return changed < namespace->history.from ? namespace->history.from : changed + 1;
+}
+
+uint64_t
+namespace_ruled(const struct namespace *namespace)
+{
+	return namespace->access.since;
 }

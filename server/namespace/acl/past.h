@@ -10,7 +10,7 @@
 #include "server/namespace/acl/table.h"
 
 /* Return the first revision whose changes a client can still receive. */
-uint64_t past_acls_from(const struct namespace *namespace);
+MEMBER_LOCAL uint64_t past_acls_from(const struct namespace *namespace);
 
 /* Note that the node at PATH with STAT had its ACL until REVISION. */
 void past_acls_add(struct acl_past *past, struct slice path, const struct node_stat *stat,
@@ -22,9 +22,9 @@ int past_acls_settle(struct namespace *namespace);
 int past_acls_load(struct namespace *namespace);
 
 /* Has any node at PATH lost an ACL? */
-int past_acls_exist(struct namespace *namespace, struct slice path, bool *exists);
+MEMBER_LOCAL int past_acls_exist(struct namespace *namespace, struct slice path, bool *exists);
 /* Does each ACL that the node at PATH has lost from revision SINCE on give READ to IDENTITIES? */
-int past_acls_permit(struct namespace *namespace, struct slice identities, struct slice path,
-                     uint64_t since, bool *is_permitted);
+MEMBER_LOCAL int past_acls_permit(struct namespace *namespace, struct slice identities,
+                                  struct slice path, uint64_t since, bool *is_permitted);
 
 #endif

@@ -4,20 +4,15 @@
  * They run here, and not in the gateway, so that each takes one round trip and one revision, and so
  * that the permissions on a key decide about its metadata nodes.  KV_WRITE needs feature level 2.
  */
-#include "server/namespace/kv/results.h"
-#include "server/namespace/kv/verbs.h"
+#include "server/namespace/kv/op_kv.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 
-#define RESULT_HEAD_BYTES 16
-
-typedef int verb_step(struct kv_run *run, const struct kv_operation *operation);
-
-static int
-each_operation(struct kv_run *run, verb_step *step)
+int
+kv_run_each(struct kv_run *run, kv_verb_step *step)
 {
 	struct cursor operations = run->request->operations;
 	int error = SYNOD_OK;
@@ -41,20 +36,19 @@ each_operation(struct kv_run *run, verb_step *step)
 }
 
 /* As in Consul, a failure does not stop the later operations, so that all failures are reported. */
-static int
-execute(struct kv_run *run)
+int
+kv_run_execute(struct kv_run *run)
 {
 	int error;
 
 	run->budget.left =
 		run->namespace->level < 3 ? run->namespace->options.kv_work_max : UINT64_MAX;
-	error = each_operation(run, kv_verb_precheck);
-	return error == SYNOD_OK && run->failures.size == 0 ? each_operation(run, kv_verb_run)
-	                                                    : error;
+	error = kv_run_each(run, kv_verb_precheck);
+	return error == SYNOD_OK && run->failures.size == 0 ? kv_run_each(run, kv_verb_run) : error;
 }
 
-static void
-answer_page(struct answer *answer, struct buffer *page)
+void
+kv_answer_page(struct answer *answer, struct buffer *page)
 {
 	CHECK(!page->failed);
 	pack_array(answer->result, 1);
@@ -62,86 +56,35 @@ answer_page(struct answer *answer, struct buffer *page)
 	buffer_fini(page);
 }
 
-static void
-answer_result(struct kv_run *run, bool with_entries)
+void
+kv_run_encode(const struct kv_run *run, bool with_entries, struct buffer *result)
 {
 	bool has_failed = run->failures.size > 0;
 	const struct kv_result head = {.index = run->index,
 	                               .is_truncated = run->is_truncated && !has_failed,
 	                               .can_write = run->namespace->level >= 2};
-	struct buffer result = BUFFER_EMPTY, page = BUFFER_EMPTY;
 	const struct buffer *entries = has_failed ? &run->failures : &run->entries;
 
-	kv_result_encode(&result, &head);
+	kv_result_encode(result, &head);
 	if (with_entries && !head.is_truncated)
-		buffer_append(&result, entries->bytes, entries->size);
-	CHECK(!result.failed);
-	kv_results_first_page(run->namespace, &result, &page);
-	buffer_fini(&result);
-	answer_page(run->answer, &page);
+		buffer_append(result, entries->bytes, entries->size);
+	CHECK(!result->failed);
 }
 
-static void
-run_fini(struct kv_run *run)
+void
+kv_run_fini(struct kv_run *run)
 {
 	buffer_fini(&run->entries);
 	buffer_fini(&run->failures);
 }
 
-/* Decode the request of OPERATION and check its conditions. */
-static int
-begin(struct namespace *namespace, const struct operation *operation, struct kv_request *request,
-      struct answer *answer)
+int
+kv_run_begin(struct namespace *namespace, const struct operation *operation,
+             struct kv_request *request, struct answer *answer)
 {
 	if (!kv_request_decode(operation->key, request))
 		return answer_error(answer, SYNOD_BAD_MESSAGE, "malformed KV request");
 	return operation_check(namespace, operation, answer);
-}
-
-/* ---- KV_READ ---- */
-
-static int
-refuse_write(struct kv_run *run, const struct kv_operation *operation)
-{
-	return operation->verb < KV_GET ? answer_error(run->answer, SYNOD_BAD_ARGUMENT,
-	                                               "a KV read cannot change keys")
-	                                : SYNOD_OK;
-}
-
-static int
-read_next_page(struct namespace *namespace, const struct kv_request *request, struct answer *answer)
-{
-	struct buffer page = BUFFER_EMPTY;
-
-	if (!kv_results_next_page(namespace, request, &page))
-		return answer_error(answer, SYNOD_NOT_FOUND,
-		                    "the member no longer has this result: read it again");
-	answer_page(answer, &page);
-	return SYNOD_OK;
-}
-
-int
-op_kv_read(struct namespace *namespace, const struct operation *operation, struct answer *answer)
-{
-	struct kv_request request;
-	struct kv_run run = {.namespace = namespace, .request = &request, .answer = answer};
-	int error = begin(namespace, operation, &request, answer);
-
-	if (error != SYNOD_OK || answer->error != SYNOD_OK)
-		return error;
-	if (request.result_id != 0)
-		return read_next_page(namespace, &request, answer);
-	run.count_max = request.limit > 0 ? request.limit : SIZE_MAX;
-	run.bytes_max =
-		request.limit > 0 ? KV_PAGE_SIZE_MAX - RESULT_HEAD_BYTES : KV_RESULT_SIZE_MAX;
-	run.needs_index = request.known_index > 0;
-	error = each_operation(&run, refuse_write);
-	if (error == SYNOD_OK)
-		error = execute(&run);
-	if (error == SYNOD_OK && answer->error == SYNOD_OK)
-		answer_result(&run, request.known_index == 0 || run.index > request.known_index);
-	run_fini(&run);
-	return error;
 }
 
 /* ---- KV_WRITE ---- */
@@ -158,7 +101,7 @@ write_atomically(struct kv_run *run)
 	namespace->safety.has_other = false;
 	namespace->safety.added_bytes = 0;
 	undo_begin(namespace);
-	error = execute(run);
+	error = kv_run_execute(run);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK && run->failures.size == 0) {
 		if (run->is_truncated)
 			answer_error(
@@ -175,6 +118,17 @@ write_atomically(struct kv_run *run)
 	return undo_forget(namespace);
 }
 
+static void
+answer_one_page(const struct kv_run *run)
+{
+	struct buffer result = BUFFER_EMPTY, page = BUFFER_EMPTY;
+
+	kv_run_encode(run, true, &result);
+	kv_page_encode(&page, &(struct kv_page){.bytes = buffer_slice(&result)});
+	buffer_fini(&result);
+	kv_answer_page(run->answer, &page);
+}
+
 int
 op_kv_write(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
@@ -183,19 +137,19 @@ op_kv_write(struct namespace *namespace, const struct operation *operation, stru
 	                     .request = &request,
 	                     .answer = answer,
 	                     .count_max = SIZE_MAX,
-	                     .bytes_max = KV_PAGE_SIZE_MAX - RESULT_HEAD_BYTES};
+	                     .bytes_max = KV_PAGE_SIZE_MAX - KV_RESULT_HEAD_BYTES};
 	int error;
 
 	if (namespace->level < 2)
 		return answer_error(answer, SYNOD_UNSUPPORTED, NULL);
-	error = begin(namespace, operation, &request, answer);
+	error = kv_run_begin(namespace, operation, &request, answer);
 	if (error != SYNOD_OK || answer->error != SYNOD_OK)
 		return error;
 	error = write_atomically(&run);
 	if (error == SYNOD_OK && answer->error == SYNOD_OK)
-		answer_result(&run, true);
+		answer_one_page(&run);
 	if (answer->error == SYNOD_OK && run.failures.size > 0)
 		answer->error = SYNOD_CONFLICT;
-	run_fini(&run);
+	kv_run_fini(&run);
 	return error;
 }

@@ -8,6 +8,7 @@
 #ifndef SERVER_NAMESPACE_KV_RESULTS_H
 #define SERVER_NAMESPACE_KV_RESULTS_H
 
+#include "server/namespace/local.h"
 #include "shared/protocol/kv_message.h"
 
 #define KV_RESULTS_BYTES_MAX (128U << 20)
@@ -22,10 +23,11 @@ struct kv_results {
 };
 
 /* Append the first page of RESULT to OUT.  If more pages follow, take over RESULT's memory. */
-void kv_results_first_page(struct namespace *namespace, struct buffer *result, struct buffer *out);
+MEMBER_LOCAL void kv_results_first_page(struct namespace *namespace, struct buffer *result,
+                                        struct buffer *out);
 /* Append the page that REQUEST asks for.  Return false if the caller has no such result. */
-bool kv_results_next_page(struct namespace *namespace, const struct kv_request *request,
-                          struct buffer *out);
+MEMBER_LOCAL bool kv_results_next_page(struct namespace *namespace,
+                                       const struct kv_request *request, struct buffer *out);
 void kv_results_fini(struct kv_results *results);
 
 #endif

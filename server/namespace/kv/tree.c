@@ -1,5 +1,5 @@
 /* The verbs of Consul's KV transactions that concern all keys with a prefix. */
-#include "server/namespace/access/consul_keys.h"
+#include "server/namespace/access/permission.h"
 #include "server/namespace/acl/check.h"
 #include "server/namespace/kv/lifecycle.h"
 #include "server/namespace/kv/scan.h"
@@ -63,66 +63,6 @@ kv_get_tree(struct kv_run *run, struct slice prefix)
 }
 
 /* ---- delete-tree ---- */
-
-/* The user needs the permission on the whole subtree that the prefix names, whatever keys there are
- * in it.  So a refusal does not reveal any. */
-static bool
-may_delete_prefix(struct kv_run *run, struct slice prefix)
-{
-	struct kv_range range;
-	struct kv_text child;
-
-	if (!kv_prefix_to_range_in(kv_layout_of(run->namespace), prefix, &range))
-		return true;
-	if (!kv_range_exact_child(&range, &child))
-		child = range.parent;
-	return access_require_keys_below(run->namespace, ACCESS_DELETE, kv_slice(&child),
-	                                 run->answer);
-}
-
-/* Keys such as "apple" match the prefix "app" without being below that node. */
-static bool
-may_delete_each(struct kv_run *run, const struct kv_scan *scan)
-{
-	struct kv_text node;
-
-	for (size_t i = 0; i < scan->count; i++)
-		if (kv_key_to_node_in(scan->keys[i].layout, scan->keys[i].name, &node) &&
-		    !access_require_key(run->namespace, ACCESS_DELETE, kv_slice(&node),
-		                        run->answer))
-			return false;
-	return true;
-}
-
-/* A key that an ACL hides or keeps makes the whole delete fail, so that none remains unnoticed. */
-static int
-require_acls(struct kv_run *run, const struct kv_scan *scan)
-{
-	struct namespace *namespace = run->namespace;
-	int error = SYNOD_OK;
-
-	if (!acl_binds_caller(namespace))
-		return SYNOD_OK;
-	if (scan->has_hidden_keys)
-		return answer_error(run->answer, SYNOD_DENIED,
-		                    acl_denial(namespace, ACL_READ, "of a node at or below ",
-		                               kv_slice(&scan->range.parent)));
-	for (size_t i = 0; i < scan->count && error == SYNOD_OK && run->answer->error == SYNOD_OK;
-	     i++) {
-		struct kv_text node;
-
-		if (!kv_key_to_node_in(scan->keys[i].layout, scan->keys[i].name, &node))
-			continue;
-		error = nodes_trim(namespace);
-		if (error == SYNOD_OK)
-			error = acl_require(namespace, path_parent(kv_slice(&node)), ACL_DELETE,
-			                    run->answer);
-		if (error == SYNOD_OK && scan->keys[i].has_children)
-			error = acl_require(namespace, kv_slice(&node), ACL_WRITE | ACL_DELETE,
-			                    run->answer);
-	}
-	return error;
-}
 
 /* A prefix delete in progress. */
 struct deletion {
@@ -259,10 +199,10 @@ kv_delete_tree(struct kv_run *run, struct slice prefix)
 	                       .budget = &run->budget};
 	int error = SYNOD_OK;
 
-	if (may_delete_prefix(run, prefix))
+	if (permission_precheck_prefix(namespace, prefix, run->answer))
 		error = kv_scan_run(namespace, &scan, run->answer);
-	if (error == SYNOD_OK && run->answer->error == SYNOD_OK && may_delete_each(run, &scan))
-		error = require_acls(run, &scan);
+	if (error == SYNOD_OK && run->answer->error == SYNOD_OK)
+		error = permission_check_prefix(namespace, &scan, run->answer);
 	/* Without keys the scan may have no range: the prefix can be longer than any path. */
 	if (error == SYNOD_OK && run->answer->error == SYNOD_OK && scan.count > 0) {
 		namespace->safety.has_removal = true;

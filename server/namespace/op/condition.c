@@ -1,7 +1,6 @@
 /* Conditions of operations and transactions. */
 #include "server/namespace/access/access.h"
-#include "server/namespace/access/denial.h"
-#include "server/namespace/acl/check.h"
+#include "server/namespace/access/permission.h"
 #include "server/namespace/cache.h"
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
@@ -83,21 +82,6 @@ holds(struct namespace *namespace, const struct condition *condition, struct sli
 	return error;
 }
 
-/* Leaves the text for denial_last(). */
-static void
-explain_denial(struct namespace *namespace, const struct condition *condition, struct slice path)
-{
-	bool counts_children = condition->kind == CONDITION_CHILDREN ||
-	                       condition->kind == CONDITION_CHILDREN_VERSION;
-
-	if (counts_children && access_permits(namespace, ACCESS_READ, path))
-		denial_below(namespace, ACCESS_READ, path, NULL);
-	else if (access_permits(namespace, ACCESS_READ, path))
-		buffer_clear(&namespace->access.denial); /* no user may compare a password hash */
-	else
-		denial_at(namespace, ACCESS_READ, path, NULL);
-}
-
 /* A guard that fails outweighs everything: whoever lost the lock must not get to any branch. */
 int
 conditions_check(struct namespace *namespace, struct slice own, uint32_t count,
@@ -120,14 +104,8 @@ conditions_check(struct namespace *namespace, struct slice own, uint32_t count,
 			error = access_refresh(namespace);
 		if (error == SYNOD_OK)
 			error = meter_on_operation(namespace, path);
-		if (error == SYNOD_OK && !access_permits_condition(namespace, &condition, path)) {
-			explain_denial(namespace, &condition, path);
-			*verdict = SYNOD_DENIED;
-			return SYNOD_OK;
-		}
-		/* All else that conditions compare is in the stat, which ACLs do not protect. */
-		if (error == SYNOD_OK && condition.kind == CONDITION_DATA)
-			error = acl_require(namespace, path, ACL_READ, &denial);
+		if (error == SYNOD_OK)
+			error = permission_check_condition(namespace, &condition, path, &denial);
 		if (denial.error != SYNOD_OK) {
 			*verdict = SYNOD_DENIED;
 			return error;

@@ -35,7 +35,6 @@ forget_row(struct namespace *namespace, sqlite3_stmt *statement, struct buffer *
 {
 	struct node_stat stat;
 	struct slice data;
-	struct node *cached;
 	int error;
 
 	buffer_clear(path);
@@ -48,9 +47,7 @@ forget_row(struct namespace *namespace, sqlite3_stmt *statement, struct buffer *
 	               (struct slice){NULL, 0});
 	session_count_owned(namespace, &stat, -1);
 	namespace->nodes--;
-	cached = cache_find(&namespace->cache, buffer_slice(path));
-	if (cached != NULL)
-		cache_remove(&namespace->cache, cached);
+	node_evict(namespace, buffer_slice(path));
 	if (stat.kind == NODE_CONTENDER) {
 		error = lock_lose(namespace, buffer_slice(path), &stat, namespace->cause);
 		if (error != SYNOD_OK)

@@ -1,12 +1,11 @@
 /* LIST: the children of a node in the order of their names, in pages of one revision. */
+#include "server/namespace/op/op_list.h"
 #include "server/namespace/access/access.h"
 #include "server/namespace/acl/check.h"
 #include "server/namespace/cache.h"
-#include "server/namespace/change.h"
 #include "server/namespace/cut.h"
 #include "server/namespace/listings.h"
 #include "server/namespace/node.h"
-#include "server/namespace/op/operation.h"
 #include "server/namespace/session/owner_view.h"
 #include "server/namespace/sql/statement.h"
 #include "server/namespace/state.h"
@@ -14,69 +13,6 @@
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 #include "shared/protocol/path.h"
-
-/* What was asked about, while the history is searched for something that happened to it. */
-struct search {
-	struct slice parent;
-	uint64_t count; /* of the changes that were read, */
-	uint64_t bytes; /* and their size */
-	bool found;
-};
-
-static bool
-is_child(struct slice path, struct slice parent)
-{
-	return !path_is_root(path) && slice_equal(path_parent(path), parent);
-}
-
-/* A child was written, or has other children than before: its stat is another. */
-static bool
-look_for_child(void *context, const struct change *change)
-{
-	struct search *search = context;
-
-	search->count++;
-	search->bytes += change->path.size + change->data.size;
-	search->found = is_child(change->path, search->parent) ||
-	                (change->kind != CHANGE_MODIFIED && !path_is_root(change->path) &&
-	                 is_child(path_parent(change->path), search->parent));
-	return !search->found;
-}
-
-/*
- * Is what a page shows no longer as it was at the revision of the first page?
- * Names depend on the parent alone; stat and data on every child, which the
- * history knows.  Where that has been trimmed the answer is yes, to be safe.
- */
-static int
-has_moved_on(struct namespace *namespace, const struct operation *operation,
-             const struct node_stat *parent, bool *result)
-{
-	struct search search = {.parent = operation->path};
-	uint64_t since = operation->as_of;
-	int error;
-
-	*result = false;
-	if (since == 0 || since == namespace->revision)
-		return SYNOD_OK;
-	*result = since > namespace->revision || parent->created > since ||
-	          parent->modified > since || parent->children_modified > since;
-	if (*result || (operation->flags & (OP_WITH_STAT | OP_WITH_DATA)) == 0)
-		return SYNOD_OK;
-	*result = since + 1 < namespace->history.from;
-	if (*result)
-		return SYNOD_OK;
-	/* Of a subtree that was cut off the top tells enough. */
-	error = history_each_in(namespace,
-	                        &(struct history_range){.from = since + 1, .is_written = true},
-	                        look_for_child, &search);
-	*result = search.found;
-	if (error != SYNOD_OK || namespace->listings.is_standalone_read)
-		return error;
-	meter_charge(namespace, search.count * METER_COST_INDEX, 0);
-	return meter_on_row(namespace, METER_COST_QUERY, 0,
-	                    search.bytes + namespace->options.chunk_bytes);
-}
 
 /* The children in the order of their names: the current rows, merged with a snapshot's versions. */
 struct scan {
@@ -244,89 +180,40 @@ gather(struct namespace *namespace, const struct operation *operation,
 	return error;
 }
 
-static int
-answer_page(struct namespace *namespace, const struct operation *operation, struct buffer *out,
-            const struct node_stat *parent, uint32_t count, bool more)
+int
+list_answer_page(struct namespace *namespace, const struct operation *operation,
+                 struct list_page *page, struct answer *answer)
 {
-	int error;
+	struct buffer *out = answer->result;
+	uint32_t count;
+	bool more;
+	int error = nodes_write_back(namespace);
 
+	if (error == SYNOD_OK)
+		error = gather(namespace, operation, page->snapshot, &count, &more);
+	if (error != SYNOD_OK)
+		return error;
+	page->is_continued = more && (count < page_limit(operation) || count == LIST_LIMIT_MAX);
 	pack_array(out, 3);
-	error = operation_show_stat_at(namespace, out, operation->path, parent);
+	error = operation_show_stat_at(namespace, out, operation->path, &page->parent);
 	pack_array(out, count);
 	pack_raw(out, buffer_slice(&namespace->items));
 	pack_bool(out, more);
 	return error;
 }
 
-/* A new permission must not reveal what a snapshot has saved from before it was granted. */
-static bool
-have_permissions_changed(const struct namespace *namespace, const struct operation *operation)
-{
-	return namespace->listings.is_standalone_read && operation->as_of != 0 &&
-	       namespace->access.since > operation->as_of &&
-	       !access_permits(namespace, ACCESS_ADMIN, operation->path) &&
-	       namespace_told_from(namespace, namespace->user, operation->path) >
-	               operation->as_of + 1 &&
-	       !PLANTED(LISTING_IGNORES_RULES);
-}
-
-/* Return the snapshot that an earlier page has opened, if its parent is still the same node. */
-static struct listing_snapshot *
-find_snapshot(struct namespace *namespace, const struct operation *operation,
-              const struct node_stat *parent)
-{
-	if (!namespace->listings.is_standalone_read || parent->created > operation->as_of)
-		return NULL;
-	return listings_find(&namespace->listings, operation->path, operation->as_of,
-	                     (operation->flags & OP_WITH_DATA) != 0);
-}
-
-/* Keep a snapshot while another page is expected: not if the caller's own limit ended this one. */
-static void
-update_snapshot(struct namespace *namespace, const struct operation *operation,
-                struct listing_snapshot *snapshot, const struct node_stat *parent, uint32_t count,
-                bool more)
-{
-	bool continues = more && (count < page_limit(operation) || count == LIST_LIMIT_MAX);
-	bool is_current = operation->as_of == 0 || operation->as_of == namespace->revision;
-
-	if (snapshot != NULL && !continues)
-		listings_release(&namespace->listings, snapshot);
-	else if (snapshot == NULL && continues && is_current &&
-	         namespace->listings.is_standalone_read)
-		listings_open(&namespace->listings, operation->path, namespace->revision,
-		              (operation->flags & OP_WITH_DATA) != 0, parent);
-}
-
 int
 op_list(struct namespace *namespace, const struct operation *operation, struct answer *answer)
 {
-	struct listing_snapshot *snapshot;
-	struct node_stat parent;
+	struct list_page page = {0};
 	struct node *node;
-	uint32_t count;
-	bool has_changed = false, more;
 	int error = operation_target(namespace, operation, answer, &node);
 
 	if (node == NULL)
 		return error;
-	snapshot = find_snapshot(namespace, operation, &node->stat);
-	parent = snapshot != NULL ? snapshot->parent : node->stat;
-	if (snapshot == NULL)
-		error = has_moved_on(namespace, operation, &parent, &has_changed);
-	if (error != SYNOD_OK)
-		return error;
-	if (has_changed || have_permissions_changed(namespace, operation) ||
-	    !acl_permits(namespace, parent.acl, ACL_READ))
-		return answer_error(answer, SYNOD_CONFLICT,
-		                    "the listing has changed since its first page");
-	error = nodes_write_back(namespace);
-	if (error == SYNOD_OK)
-		error = gather(namespace, operation, snapshot, &count, &more);
-	if (error == SYNOD_OK)
-		error = answer_page(namespace, operation, answer->result, &parent, count, more);
-	if (error != SYNOD_OK)
-		return error;
-	update_snapshot(namespace, operation, snapshot, &parent, count, more);
-	return SYNOD_OK;
+	page.parent = node->stat;
+	/* From feature level 3 on, a write with as_of does not decode. */
+	if (namespace->is_standalone_read || operation->as_of != 0)
+		return list_answer_series(namespace, operation, &page, answer);
+	return list_answer_page(namespace, operation, &page, answer);
 }

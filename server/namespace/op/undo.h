@@ -41,7 +41,7 @@ struct undo {
 	struct state_hash hash;
 	uint64_t nodes;
 	uint64_t revision;
-	struct history history;
+	MEMBER_LOCAL struct history history;
 	uint64_t access_notes;
 	/* The values at the savepoint: */
 	struct buffer saved_changes; /* the open chunk's content */

@@ -369,7 +369,7 @@ trim(struct namespace *namespace)
 {
 	struct lock_table *locks = &namespace->locks;
 
-	if (locks->by_path.count + locks->contender_count > namespace->options.cache_nodes)
+	if (locks->by_path.count + locks->contender_count > locks->size_max)
 		drop_all(locks);
 }
 

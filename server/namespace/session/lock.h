@@ -32,6 +32,7 @@ struct lock {
 struct lock_table {
 	struct hash_map by_path;
 	size_t contender_count; /* of all of them */
+	size_t size_max;        /* locks and contenders that stay indexed between commands */
 	struct lock **touched;
 	size_t touched_count, touched_capacity;
 };

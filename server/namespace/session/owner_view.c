@@ -44,8 +44,8 @@ bool
 owner_view_is_wanted(struct namespace *namespace, const struct operation *operation,
                      const struct node_stat *stat)
 {
-	return operation->with_owner != 0 && namespace->listings.is_standalone_read &&
-	       stat->owner != 0 && session_find(namespace, stat->owner) != NULL &&
+	return operation->with_owner != 0 && namespace->is_standalone_read && stat->owner != 0 &&
+	       session_find(namespace, stat->owner) != NULL &&
 	       acl_permits(namespace, stat->acl, ACL_READ);
 }
 

@@ -1,0 +1,61 @@
+/* KV_READ, whose result the member keeps while its pages are read. */
+#include "server/namespace/kv/op_kv.h"
+#include "server/namespace/kv/results.h"
+#include "server/namespace/op/operation.h"
+#include "shared/base/error.h"
+
+static int
+refuse_write(struct kv_run *run, const struct kv_operation *operation)
+{
+	return operation->verb < KV_GET ? answer_error(run->answer, SYNOD_BAD_ARGUMENT,
+	                                               "a KV read cannot change keys")
+	                                : SYNOD_OK;
+}
+
+static int
+read_next_page(struct namespace *namespace, const struct kv_request *request, struct answer *answer)
+{
+	struct buffer page = BUFFER_EMPTY;
+
+	if (!kv_results_next_page(namespace, request, &page))
+		return answer_error(answer, SYNOD_NOT_FOUND,
+		                    "the member no longer has this result: read it again");
+	kv_answer_page(answer, &page);
+	return SYNOD_OK;
+}
+
+static void
+answer_first_page(const struct kv_run *run, bool with_entries)
+{
+	struct buffer result = BUFFER_EMPTY, page = BUFFER_EMPTY;
+
+	kv_run_encode(run, with_entries, &result);
+	kv_results_first_page(run->namespace, &result, &page);
+	buffer_fini(&result);
+	kv_answer_page(run->answer, &page);
+}
+
+int
+op_kv_read(struct namespace *namespace, const struct operation *operation, struct answer *answer)
+{
+	struct kv_request request;
+	struct kv_run run = {.namespace = namespace, .request = &request, .answer = answer};
+	int error = kv_run_begin(namespace, operation, &request, answer);
+
+	if (error != SYNOD_OK || answer->error != SYNOD_OK)
+		return error;
+	if (request.result_id != 0)
+		return read_next_page(namespace, &request, answer);
+	run.count_max = request.limit > 0 ? request.limit : SIZE_MAX;
+	run.bytes_max =
+		request.limit > 0 ? KV_PAGE_SIZE_MAX - KV_RESULT_HEAD_BYTES : KV_RESULT_SIZE_MAX;
+	run.needs_index = request.known_index > 0;
+	error = kv_run_each(&run, refuse_write);
+	if (error == SYNOD_OK)
+		error = kv_run_execute(&run);
+	if (error == SYNOD_OK && answer->error == SYNOD_OK)
+		answer_first_page(&run,
+		                  request.known_index == 0 || run.index > request.known_index);
+	kv_run_fini(&run);
+	return error;
+}
