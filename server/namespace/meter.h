@@ -34,7 +34,7 @@
 #define METER_COST_ROW    13   /* a row of a scan */
 #define METER_COST_LOOKUP 8    /* the first lookup of a path */
 #define METER_COST_CHANGE 35   /* a node that is created, written or deleted */
-#define METER_COST_QUERY  40   /* the start of a scan */
+#define METER_COST_QUERY  24   /* the start of a scan */
 #define METER_COST_CUT    5000 /* a subtree tombstone */
 
 /* Slices, as fractions of the budget. */

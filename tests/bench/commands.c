@@ -202,13 +202,13 @@ run_on_flagged_keys(unsigned count, enum kv_verb verb)
 static int
 list_flagged_keys(void)
 {
-	return run_on_flagged_keys(150000, KV_GET_TREE);
+	return run_on_flagged_keys(83000, KV_GET_TREE);
 }
 
 static int
 delete_flagged_keys(void)
 {
-	return run_on_flagged_keys(50000, KV_DELETE_TREE);
+	return run_on_flagged_keys(39000, KV_DELETE_TREE);
 }
 
 static int
@@ -316,8 +316,8 @@ static const struct {
 	{"Consul: delete a folder of 750,000 keys", large_folder},
 	{"Consul: delete 150,000 keys by a partial name", many_keys},
 	{"Consul: delete 250,000 keys by a partial name", too_many_keys},
-	{"Consul: list 150,000 keys with flags", list_flagged_keys},
-	{"Consul: delete 50,000 keys with flags", delete_flagged_keys},
+	{"Consul: list 83,000 keys with flags", list_flagged_keys},
+	{"Consul: delete 39,000 keys with flags", delete_flagged_keys},
 	{"create 500,000 parents with short paths", short_paths},
 	{"create 90,000 parents with paths of 1 KB", middle_paths},
 	{"create 100,000 parents with paths of 4 KB", long_paths},

@@ -305,7 +305,7 @@ run_step(struct fixture *fixture, unsigned step)
 static void
 charges_are_as_recorded_whatever_is_cached(void **state)
 {
-	static const uint64_t recorded[] = {790865, 8550, 61335, 9270, 8741, 64209, 227882, 15090};
+	static const uint64_t recorded[] = {790865, 7750, 61335, 9270, 8741, 63825, 227850, 15090};
 	struct fixture *warm = *state, cold;
 
 	fixture_open(&cold);
