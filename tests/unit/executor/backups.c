@@ -85,6 +85,7 @@ a_follower_gives_what_was_written_through_the_leader(void **state)
 	(void)state;
 	caller_open(&leader, stage, 0);
 	caller_open(&follower, stage, 1);
+	stage_run(stage, 500); /* a follower refuses backups until it has caught up once */
 	write_much(&leader);
 	first = fetch(&follower, 0, 0, 0);
 	assert_int_equal(first.error, SYNOD_OK);
