@@ -1021,7 +1021,8 @@ SYNOD_API int synod_lease_let_go(struct synod *synod, uint64_t lease);
 /* Return how long a lease that this handle renews is still certain to exist, or 0. */
 SYNOD_API unsigned synod_lease_remaining_ms(struct synod *synod, uint64_t lease);
 
-/* End a lease, and delete its nodes in one revision; result->deleted counts them.  Returns
+/* End a lease, and delete its nodes in one revision; result->deleted counts them.  Beyond about
+ * 35,000 nodes or 24 MB, the rest go in later revisions and are not counted.  Returns
  * SYNOD_NO_LEASE if it does not exist. */
 SYNOD_API int synod_lease_revoke(struct synod *synod, uint64_t lease, const struct synod_call *call,
                                  struct synod_result **result);

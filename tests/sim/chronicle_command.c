@@ -118,6 +118,8 @@ __wrap_namespace_apply(struct namespace *namespace, uint64_t slot, struct slice 
 	error = __real_namespace_apply(namespace, slot, value, applied, result);
 	if (world != NULL && namespace->cuts.count > cuts)
 		world->statistics.cuts++;
+	if (error == SYNOD_OK && world != NULL)
+		oracle_after_command(world, namespace);
 
 	if (error == SYNOD_OK && world != NULL && world->options.living > 0 &&
 	    world->restore == NULL)

@@ -176,14 +176,25 @@ oracle_on_executor_run(struct oracle *oracle, struct host *host)
 		check_own_on_executor_run(oracle->own, host);
 }
 
+static bool
+is_followed_namespace(const struct host *host, const struct namespace *namespace)
+{
+	return host != NULL && host->member != NULL && is_followed(host) &&
+	       executor_namespace(host->member->executor) == namespace;
+}
+
 void
 oracle_before_command(struct world *world, const struct namespace *namespace)
 {
-	struct host *host = world->running;
+	if (world->options.living > 0 && is_followed_namespace(world->running, namespace))
+		chronicle_on_run(world->living->chronicle, world->running);
+}
 
-	if (world->options.living > 0 && host != NULL && host->member != NULL &&
-	    is_followed(host) && executor_namespace(host->member->executor) == namespace)
-		chronicle_on_run(world->living->chronicle, host);
+void
+oracle_after_command(struct world *world, const struct namespace *namespace)
+{
+	if (is_followed_namespace(world->running, namespace))
+		check_state_on_command(world->oracle->state, world->running, namespace);
 }
 
 /* The linker substitutes this for the executor's apply_batch() (rules.mk).  Responses and events

@@ -77,8 +77,11 @@ void check_own_at_end(struct check_own *check);
 
 /* check_state.c: equal state hashes at equal applied slots. */
 struct check_state;
+struct namespace;
 struct check_state *check_state_new(struct world *world);
 void check_state_free(struct check_state *check);
+void check_state_on_command(struct check_state *check, const struct host *host,
+                            const struct namespace *namespace);
 void check_state_on_run(struct check_state *check, struct host *host);
 /* All members have applied the same.  Then all that they hold is compared. */
 bool check_state_is_equal(struct world *world);
@@ -127,7 +130,7 @@ struct check_replay *oracle_replay(const struct host *host);
 void check_hung_on_hang(struct host *member);
 
 /* Record the changes so far: their events still leave if the next command loses the database. */
-struct namespace;
 void oracle_before_command(struct world *world, const struct namespace *namespace);
+void oracle_after_command(struct world *world, const struct namespace *namespace);
 
 #endif

@@ -11,9 +11,15 @@
 #include "tests/sim/oracle.h"
 #include "tests/support/recount.h"
 
+/* Zero: not known. */
+struct known_slot {
+	struct state_hash hash;
+	uint64_t work; /* what its command was charged, plus 1 */
+};
+
 struct check_state {
 	struct world *world;
-	struct state_hash *hashes; /* by slot; zero: not known */
+	struct known_slot *slots;
 	uint64_t capacity;
 };
 
@@ -29,24 +35,24 @@ check_state_new(struct world *world)
 void
 check_state_free(struct check_state *check)
 {
-	free(check->hashes);
+	free(check->slots);
 	free(check);
 }
 
-static struct state_hash *
-hash_at(struct check_state *check, uint64_t slot)
+static struct known_slot *
+known_at(struct check_state *check, uint64_t slot)
 {
 	if (slot >= check->capacity) {
 		uint64_t capacity = check->capacity ? check->capacity : 256;
 
 		while (capacity <= slot)
 			capacity *= 2;
-		check->hashes = check_realloc(check->hashes, capacity * sizeof *check->hashes);
+		check->slots = check_realloc(check->slots, capacity * sizeof *check->slots);
 		for (uint64_t i = check->capacity; i < capacity; i++)
-			check->hashes[i] = (struct state_hash){0, 0};
+			check->slots[i] = (struct known_slot){0};
 		check->capacity = capacity;
 	}
-	return &check->hashes[slot];
+	return &check->slots[slot];
 }
 
 void
@@ -61,7 +67,7 @@ check_state_on_run(struct check_state *check, struct host *host)
 	check_holding_on_run(host, namespace);
 	applied = namespace_applied(namespace);
 	hash = namespace_hash(namespace);
-	known = hash_at(check, applied);
+	known = &known_at(check, applied)->hash;
 	if (known->low == 0 && known->high == 0) {
 		*known = hash;
 		return;
@@ -71,6 +77,20 @@ check_state_on_run(struct check_state *check, struct host *host)
 	if (known->low != hash.low || known->high != hash.high)
 		world_fail(check->world, "state", "%s has another state after slot %lu", host->name,
 		           (unsigned long)applied);
+}
+
+/* Members that charge differently would refuse different requests near the budget. */
+void
+check_state_on_command(struct check_state *check, const struct host *host,
+                       const struct namespace *namespace)
+{
+	uint64_t slot = namespace_applied(namespace), work = namespace_work(namespace) + 1;
+	struct known_slot *known = known_at(check, slot);
+
+	if (namespace_level(namespace) >= 3 && known->work != 0 && known->work != work)
+		world_fail(check->world, "meter", "%s has charged another amount for slot %lu",
+		           host->name, (unsigned long)slot);
+	known->work = work;
 }
 
 /* ---- at the end ---- */
