@@ -241,7 +241,7 @@ struct operation {
 	uint64_t watch;        /* a watch's number */
 
 	/* Backups. */
-	uint64_t copy;     /* whose next piece is wanted; 0: of a new one */
+	uint64_t copy; /* whose next piece is wanted; 0: of a new one */
 	/* Of the piece: what the one before it said; UINT64_MAX: end it.  Of a log: 1 + the first
 	 * ordinal in revision FROM; 0: pages have whole revisions. */
 	uint64_t position;

@@ -350,7 +350,7 @@ def check_transactions():
 def check_mistakes():
     for method, path, body, status in (
             ("PUT", "/v1/kv/a//b", b"", 301),
-            ("PUT", "/v1/kv/" + "x" * 3000, b"", 400),
+            ("PUT", "/v1/kv/" + "x" * 4096, b"", 400),
             ("PUT", "/v1/kv/a?acquire=nobody", b"", 500),
             ("PUT", "/v1/kv/a?cas=x", b"", 500),
             ("GET", "/v1/kv/a?index=1&wait=soon", None, 400),

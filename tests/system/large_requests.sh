@@ -20,13 +20,13 @@ synod -q put -p "$deep" bottom
 [[ $(synod put "/long/${name}n" x 2>&1) == *"longer than 4096 bytes"* ]]
 [ "$(synod lock "/long/${name:0:3000}" -- echo held)" = held ]
 
-# Such nodes are not Consul's keys, and do not disturb the catalog.
+# Such nodes are Consul's keys too, and do not disturb the catalog.
 synod -q put -p "/services/${name:0:2000}/${name:0:2000}" '{"address": "h", "port": 1}'
 member_curl a admin /v1/catalog/services -f >/dev/null
 member_curl a admin /v1/kv/long/key -f -X PUT -d v >/dev/null
-[ "$(member_curl a admin '/v1/kv/long/?keys' -f | tr -d ' \n')" = '["long/key"]' ]
+[ "$(member_curl a admin '/v1/kv/long/?keys' -f | tr -d ' \n')" = "[\"long/key\",\"long/$name\"]" ]
 member_curl a admin '/v1/kv/long/?recurse' -f -X DELETE >/dev/null
-[ "$(synod get "/long/$name")" = value ]
+[ "$(member_curl a admin "/v1/tree/long/$name" -o /dev/null -w '%{http_code}')" = 404 ]
 
 synod -q put /many ''
 seq -f 'create /many/%.0f x' 10000 | synod -q txn >/dev/null

@@ -6,7 +6,7 @@ set -eu
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# compiles_in FILE EXPRESSION: with the flags that the Makefile gives server/namespace/FILE.c.
+# compiles_in FILE EXPRESSION: with the flags that the Makefile gives that source of the namespace.
 compiles_in() {
 	printf '#include "server/namespace/state.h"\nstatic inline uint64_t probe(struct namespace *n) { return %s; }\n' "$2" >"$work/probe.h"
 	env -u MAKEFLAGS -u B make -B DEPS=no BUILD="$work" FLAVOUR=release CFLAGS="-O0 -include $work/probe.h" \

@@ -34,9 +34,9 @@ struct kv_scan {
 	struct buffer bytes;
 	bool is_truncated;
 	bool exceeds_range; /* some keys are in the short layout, and not below range.parent */
-	uint64_t visited;  /* nodes */
-	uint64_t index;    /* the prefix's X-Consul-Index, which never decreases */
-	bool has_metadata; /* some of the keys may have flags or locks */
+	uint64_t visited;   /* nodes */
+	uint64_t index;     /* the prefix's X-Consul-Index, which never decreases */
+	bool has_metadata;  /* some of the keys may have flags or locks */
 
 	/* What decides whether subtrees can be deleted as a whole. */
 	uint64_t extra_weight;     /* of the visited nodes, beyond 1 each: see cuts_weight() */
