@@ -97,7 +97,7 @@ def every_page_fits_a_narrow_screen_and_labels_its_controls():
             ("root", "#/nodes/", "shop"), ("large", "#/nodes/services/fleet", "fleet-00049"),
             ("long-name", "#/nodes/100%", "long-name-"), ("node", "#/nodes/shop/config", '"size": 20'),
             ("history", "#/history/shop/config", "version 1"), ("changes", "#/changes", "Watching for changes"),
-            ("locks", "#/locks", "waiting #2", "scheduler-1", "exclusive (Consul)"), ("sessions", "#/sessions", "lease"),
+            ("locks", "#/locks", "waiting #2", "scheduler-1", "Consul"), ("sessions", "#/sessions", "lease"),
             ("session", f"#/sessions/{lease}", "/leader/", "Expires in"), ("users", "#/users", "shoppers", "laptop"),
             ("permissions", "#/permissions", "/shop/private"), ("quotas", "#/quotas", "121 of 130")):
         show(fragment, *texts)

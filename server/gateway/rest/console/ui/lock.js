@@ -30,7 +30,7 @@ const state = ({ contender, position }) =>
 
 /** @param {LockRow} row */
 function mode({ lock, contender }) {
-  if (contender?.contender.startsWith("consul:")) return "exclusive (Consul)";
+  if (contender?.contender.startsWith("consul:")) return "Consul";
   return contender?.mode === "semaphore" ? `semaphore of ${lock.holders_max}` : contender?.mode;
 }
 
