@@ -27,7 +27,7 @@ SYNOD_TOKEN=$token synod -q access enable --force
 
 # The gateway does not retry a revoked password for a client that has gone.
 echo other-password | SYNOD_TOKEN=$token synod -q user add job
-member_curl a - /v1/sessions -f -u job:other-password
+until_true member_curl a - /v1/sessions -f -u job:other-password
 SYNOD_TOKEN=$token synod -q user remove job
 retry_due=$((SECONDS + 14))
 

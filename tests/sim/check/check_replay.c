@@ -40,7 +40,8 @@ check_read(const struct host *host, const struct namespace *namespace,
 		world_fail(host->world, "replay",
 		           "%s serves a client at slot %lu while it replays up to slot %lu",
 		           host->name, (unsigned long)applied, (unsigned long)check->slot);
-	else if (namespace_configuration(namespace)->version < check->version)
+	else if (host->world->options.beyond == 0 &&
+	         namespace_configuration(namespace)->version < check->version)
 		world_fail(host->world, "replay",
 		           "%s serves a client at slot %lu, before the membership with which it "
 		           "started",
