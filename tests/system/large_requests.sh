@@ -20,6 +20,20 @@ synod -q put -p "$deep" bottom
 [[ $(synod put "/long/${name}n" x 2>&1) == *"longer than 4096 bytes"* ]]
 [ "$(synod lock "/long/${name:0:3000}" -- echo held)" = held ]
 
+# Names that no file can have survive an export.
+files=$ENSEMBLE_DIR/files
+synod -q put -p "/from/${name:0:256}/${name:0:3000}" inner
+synod -q put "/from/${name:0:255}" fits
+synod -q put "/from/.synod-=long-${name:0:240}" escaped
+synod -q export /from "$files"
+[ "$(cat "$files/${name:0:255}")" = fits ]
+synod -q import "$files" /to
+synod -q import --compare "$files" /from
+[ "$(synod ls /to)" = "$(synod ls /from)" ]
+[ "$(synod get "/to/${name:0:256}/${name:0:3000}")" = inner ]
+for file in "$files"/.synod-=long-*/.synod-=; do echo a/b >"$file"; done
+[[ $(synod import "$files" /damaged 2>&1) == *"does not hold a valid name"* ]]
+
 # Such nodes are Consul's keys too, and do not disturb the catalog.
 synod -q put -p "/services/${name:0:2000}/${name:0:2000}" '{"address": "h", "port": 1}'
 member_curl a admin /v1/catalog/services -f >/dev/null

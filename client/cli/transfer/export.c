@@ -151,13 +151,17 @@ static int
 export_directory(struct export *export, size_t index, int parent, const char *name,
                  const char *about)
 {
-	int directory =
-		open_directory(parent, name, mode_for(&export->snapshot.nodes[index], 0777));
-	int code;
+	const struct snapshot_node *node = &export->snapshot.nodes[index];
+	int directory = open_directory(parent, name, mode_for(node, 0777));
+	int code = 0;
 
 	if (directory < 0)
-		return cli_fail_system(export->snapshot.nodes[index].path, errno);
-	code = fill_directory(export, index, directory, about);
+		return cli_fail_system(node->path, errno);
+	if (files_has_long_name(name))
+		code = write_file(node, directory, FILES_LONG_NAME, snapshot_name(node),
+		                  strlen(snapshot_name(node)));
+	if (code == 0)
+		code = fill_directory(export, index, directory, about);
 	close(directory);
 	return code;
 }
@@ -173,7 +177,7 @@ export_node(struct export *export, size_t index, int parent)
 
 	export->nodes++;
 	progress_show(&export->progress, export->nodes, "nodes");
-	if (about || plan->children > 0 || !node->data)
+	if (about || plan->children > 0 || !node->data || files_has_long_name(name))
 		code = export_directory(export, index, parent, name, about);
 	else
 		code = export_data(export, parent, name, node);

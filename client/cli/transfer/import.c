@@ -120,10 +120,7 @@ static void
 count_from(FTS *fts, struct import_entry *entry)
 {
 	for (FTSENT *child = fts_children(fts, 0); child; child = child->fts_link) {
-		bool is_child = strcmp(child->fts_name, FILES_DATA_NAME) != 0 &&
-		                strcmp(child->fts_name, FILES_NODE_NAME) != 0;
-
-		if (is_child && entry->about.sequence > 0)
+		if (!files_is_metadata(child->fts_name) && entry->about.sequence > 0)
 			entry->about.sequence--;
 	}
 }
@@ -196,13 +193,21 @@ import_file(struct import *import, FTSENT *found, const char *path)
 
 /* ---- the walk ---- */
 
-/* The path of the node for FOUND, to be freed; a directory keeps its own in fts_pointer. */
+/* The path of the node for FOUND, to be freed; a directory keeps its own in fts_pointer.  NULL if
+ * its long name cannot be read. */
 static char *
-node_path(const FTSENT *found, const char *top)
+node_path(const struct import *import, const FTSENT *found, const char *top)
 {
+	char *name, *path;
+
 	if (found->fts_level == FTS_ROOTLEVEL)
 		return must_copy(top);
-	return files_join(found->fts_parent->fts_pointer, files_name_of_file(found->fts_name));
+	name = files_has_long_name(found->fts_name)
+	               ? files_read_long_name(found->fts_accpath, import->follows)
+	               : must_copy(files_name_of_file(found->fts_name));
+	path = name ? files_join(found->fts_parent->fts_pointer, name) : NULL;
+	free(name);
+	return path;
 }
 
 static void
@@ -210,25 +215,25 @@ visit_named(struct import *import, FTS *fts, FTSENT *found, const char *top)
 {
 	bool is_directory = found->fts_info == FTS_D;
 	const char *problem = NULL;
-	char *path;
+	char *path = NULL;
 
 	if (found->fts_level > FTS_ROOTLEVEL)
 		problem = files_name_problem(found->fts_name);
+	if (!problem && (path = node_path(import, found, top)) == NULL)
+		problem = "its file " FILES_LONG_NAME " is missing, or does not hold a valid name";
 	if (problem) {
 		stays_out(import, found->fts_path, problem, &import->bad_names);
 		if (is_directory)
 			fts_set(fts, found, FTS_SKIP);
 		return;
 	}
-	path = node_path(found, top);
 	if (is_directory) {
 		found->fts_pointer = path; /* until the walk leaves the directory */
 		import_directory(import, fts, found, path);
 		return;
 	}
 	/* Read together with its directory. */
-	if (strcmp(found->fts_name, FILES_DATA_NAME) != 0 &&
-	    strcmp(found->fts_name, FILES_NODE_NAME) != 0)
+	if (!files_is_metadata(found->fts_name))
 		import_file(import, found, path);
 	free(path);
 }

@@ -194,6 +194,20 @@ needs_a_file(const struct import_entry *directory, const struct synod_node *chil
 	return !node_file_is_living(&child->stat);
 }
 
+/* For a long name, the names of DIRECTORY have its hash. */
+static bool
+has_a_file(const struct import_entry *directory, const char *name)
+{
+	char *file = files_name_of_node(name);
+	const char *wanted = files_name_of_file(file);
+	bool has = directory->name_count > 0 &&
+	           bsearch(&wanted, directory->names, directory->name_count,
+	                   sizeof *directory->names, import_compare_names);
+
+	free(file);
+	return has;
+}
+
 static void
 list_done(void *context, const struct synod_result *result)
 {
@@ -208,9 +222,7 @@ list_done(void *context, const struct synod_result *result)
 
 		if (!needs_a_file(entry, &result->children[i]))
 			continue;
-		if (entry->name_count == 0 ||
-		    !bsearch(&name, entry->names, entry->name_count, sizeof *entry->names,
-		             import_compare_names)) {
+		if (!has_a_file(entry, name)) {
 			char *path = files_join(entry->path, name);
 
 			note_difference(call->import, path, "this node has no file");

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sodium.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +13,7 @@
 #include "client/cli/util/memory.h"
 #include "shared/base/array.h"
 #include "shared/base/utf8.h"
+#include "shared/protocol/path.h"
 
 #define NAME_SIZE_MAX 255
 
@@ -36,12 +38,25 @@ files_name_problem(const char *name)
 	return NULL;
 }
 
+static char *
+hashed_name(const char *name)
+{
+	uint8_t hash[crypto_generichash_BYTES];
+	char hex[2 * sizeof hash + 1];
+
+	crypto_generichash(hash, sizeof hash, (const uint8_t *)name, strlen(name), NULL, 0);
+	return must_format(FILES_LONG_PREFIX "%s",
+	                   sodium_bin2hex(hex, sizeof hex, hash, sizeof hash));
+}
+
 char *
 files_name_of_node(const char *name)
 {
 	bool is_taken = strcmp(name, FILES_DATA_NAME) == 0 || strcmp(name, FILES_NODE_NAME) == 0 ||
 	                strncmp(name, FILES_ESCAPE, strlen(FILES_ESCAPE)) == 0;
 
+	if (strlen(name) + (is_taken ? strlen(FILES_ESCAPE) : 0) > NAME_SIZE_MAX)
+		return hashed_name(name);
 	return must_format("%s%s", is_taken ? FILES_ESCAPE : "", name);
 }
 
@@ -50,6 +65,37 @@ files_name_of_file(const char *file)
 {
 	return strncmp(file, FILES_ESCAPE, strlen(FILES_ESCAPE)) == 0 ? file + strlen(FILES_ESCAPE)
 	                                                              : file;
+}
+
+bool
+files_has_long_name(const char *file)
+{
+	return strncmp(file, FILES_LONG_PREFIX, strlen(FILES_LONG_PREFIX)) == 0;
+}
+
+char *
+files_read_long_name(const char *directory, int follow)
+{
+	char *file = files_join(directory, FILES_LONG_NAME), *name = NULL;
+	uint8_t *bytes;
+	size_t size;
+
+	if (files_read(file, follow, &bytes, &size) == FILES_READ) {
+		while (size > 0 && (bytes[size - 1] == '\n' || bytes[size - 1] == '\r'))
+			size--;
+		if (path_check_component((struct slice){bytes, size}, NULL) == 0)
+			name = must_format("%.*s", (int)size, (const char *)bytes);
+	}
+	free(bytes);
+	free(file);
+	return name;
+}
+
+bool
+files_is_metadata(const char *file)
+{
+	return strcmp(file, FILES_DATA_NAME) == 0 || strcmp(file, FILES_NODE_NAME) == 0 ||
+	       strcmp(file, FILES_LONG_NAME) == 0;
 }
 
 char *

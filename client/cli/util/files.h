@@ -2,6 +2,7 @@
 #ifndef CLIENT_CLI_FILES_H
 #define CLIENT_CLI_FILES_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -12,7 +13,12 @@
 #define FILES_NODE_NAME ".synod-node"
 
 /* In front of the names of nodes that are called like one of these. */
-#define FILES_ESCAPE        ".synod-="
+#define FILES_ESCAPE ".synod-="
+
+/* A node whose name is too long for a file becomes a directory with this prefix and a hash.  Its
+ * name is in the file FILES_LONG_NAME there, which earlier releases report as invalid. */
+#define FILES_LONG_PREFIX   FILES_ESCAPE "long-"
+#define FILES_LONG_NAME     FILES_ESCAPE
 
 #define FILES_DATA_SIZE_MAX (1u << 20) /* what a node can hold */
 
@@ -23,6 +29,11 @@ const char *files_name_problem(const char *name);
  * FILE. */
 char *files_name_of_node(const char *name);
 const char *files_name_of_file(const char *file);
+bool files_has_long_name(const char *file);
+/* Return the long name in DIRECTORY, to be freed, or NULL if it is missing or invalid. */
+char *files_read_long_name(const char *directory, int follow);
+/* Return true if FILE describes the node of its directory, and is no child of it. */
+bool files_is_metadata(const char *file);
 
 /* PARENT/NAME, to be freed. */
 char *files_join(const char *parent, const char *name);
