@@ -11,9 +11,11 @@
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 
-#define DELAY_DEFAULT_MS 15000
-#define DELAY_MAX_MS     60000
-#define NS_PER_MS        1000000
+#define DELAY_DEFAULT_MS      15000
+#define DELAY_MAX_MS          60000
+#define NS_PER_MS             1000000
+
+#define PARSED_BYTES_PER_UNIT 8 /* of the meter: each use of a session parses its description */
 
 /* ---- the session's description ---- */
 
@@ -92,7 +94,7 @@ kv_session_terms(struct namespace *namespace, uint64_t lease, struct kv_session_
 	terms->exists = true;
 	terms->deletes = starts_with(value_after(node_data(node), "\"Behavior\":"), "\"delete\"");
 	terms->delay_ms = delay_ms_of(value_after(node_data(node), "\"LockDelay\":"));
-	return SYNOD_OK;
+	return meter_charge(namespace, node->stat.data_size / PARSED_BYTES_PER_UNIT, 0);
 }
 
 /* ---- the end of a session ---- */

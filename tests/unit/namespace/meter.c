@@ -145,6 +145,25 @@ searches_of_the_history_count(void **state)
 }
 
 static void
+each_use_of_a_large_consul_session_counts(void **state)
+{
+	static char description[8000];
+	struct fixture *fixture = *state;
+	uint64_t lease = grant_lease(fixture);
+	struct kv_operation locks[10];
+
+	memset(description, ' ', sizeof description - 1);
+	assert_int_equal(kv_describe_session(fixture, lease, description), SYNOD_OK);
+	for (unsigned i = 0; i < 10; i++)
+		locks[i] = (struct kv_operation){
+			.verb = KV_LOCK, .key = slice_of("k"), .session = lease};
+	lower_budget(fixture);
+	assert_int_equal(kv_send(fixture, OP_KV_WRITE, &(struct kv_request){.count = 10}, locks),
+	                 SYNOD_TOO_LARGE);
+	assert_int_equal(kv_one(fixture, locks[0]), SYNOD_OK);
+}
+
+static void
 a_rollback_after_a_grant_keeps_the_history(void **state)
 {
 	struct fixture *fixture = *state;
@@ -305,7 +324,7 @@ run_step(struct fixture *fixture, unsigned step)
 static void
 charges_are_as_recorded_whatever_is_cached(void **state)
 {
-	static const uint64_t recorded[] = {790865, 7750, 61335, 9270, 8741, 63825, 227850, 15090};
+	static const uint64_t recorded[] = {790865, 7750, 61335, 9270, 8765, 63825, 227850, 15090};
 	struct fixture *warm = *state, cold;
 
 	fixture_open(&cold);
@@ -331,6 +350,7 @@ main(void)
 		TEST(a_rollback_of_many_nodes_restores_them),
 		TEST(large_values_count_once_and_only_if_they_are_read),
 		TEST(searches_of_the_history_count),
+		TEST(each_use_of_a_large_consul_session_counts),
 		TEST(a_rollback_after_a_grant_keeps_the_history),
 		TEST(a_large_session_ends_at_once_and_loses_its_nodes_in_slices),
 		TEST(a_restore_finishes_the_end_of_a_session),
