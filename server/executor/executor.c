@@ -160,11 +160,10 @@ apply_item_new(uint64_t first, uint32_t capacity, uint64_t generation)
 {
 	struct apply_item *item = check_malloc(sizeof *item + capacity * sizeof item->rows[0]);
 
-	item->item.kind = ITEM_APPLY;
-	item->first = first;
-	item->generation = generation;
-	item->count = 0;
-	item->capacity = capacity;
+	*item = (struct apply_item){.item.kind = ITEM_APPLY,
+	                            .first = first,
+	                            .generation = generation,
+	                            .capacity = capacity};
 	return item;
 }
 
