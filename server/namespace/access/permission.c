@@ -343,7 +343,10 @@ permission_precheck_prefix(struct namespace *namespace, struct slice prefix, str
 		return true;
 	if (!kv_range_exact_child(&range, &child))
 		child = range.parent;
-	return access_require_keys_below(namespace, ACCESS_DELETE, kv_slice(&child), answer);
+	/* The scan finds only readable keys, and others must not remain unnoticed. */
+	return access_require_keys_below(namespace, ACCESS_DELETE, kv_slice(&child), answer) &&
+	       (namespace->level < 3 ||
+	        access_require_keys_below(namespace, ACCESS_READ, kv_slice(&child), answer));
 }
 
 /* Keys such as "apple" match the prefix "app" without being below that node. */

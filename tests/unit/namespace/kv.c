@@ -450,6 +450,26 @@ large_tree_is_deleted_with_a_tombstone(void **state)
 	assert_true(exists(fixture, "/trellis"));
 }
 
+static void
+prefix_delete_is_refused_if_it_would_leave_unreadable_keys(void **state)
+{
+	struct person root = {.name = "root"}, ann = {.name = "ann"};
+	struct fixture *fixture = *state;
+
+	set_level(fixture, 3);
+	close_ensemble(fixture, &root);
+	grant(fixture, "/app", "ann", "read,delete");
+	grant(fixture, "/app/secret", "ann", "delete");
+	put(fixture, "/app/open/key", "v");
+	put(fixture, "/app/secret/key", "v");
+	ann.session = open_session_of(fixture, "ann", 3);
+	become(fixture, &root, &ann);
+	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "app/", 0), SYNOD_DENIED);
+	assert_true(exists(fixture, "/app/open/key"));
+	assert_int_equal(kv_do(fixture, KV_DELETE_TREE, "app/open/", 0), SYNOD_OK);
+	assert_false(exists(fixture, "/app/open/key"));
+}
+
 /* ---- the work of one request ---- */
 
 #define BUDGET 1000
@@ -570,6 +590,7 @@ main(void)
 		TEST(full_disk_admits_only_deletes_and_releases),
 		TEST(pages_of_a_result_show_its_first_revision_to_its_user_only),
 		TEST(large_tree_is_deleted_with_a_tombstone),
+		TEST(prefix_delete_is_refused_if_it_would_leave_unreadable_keys),
 		TEST(prefix_delete_beyond_the_budget_changes_nothing),
 		TEST(listing_is_limited_by_what_it_visits),
 		TEST(recounts_for_a_quota_share_the_budget),
