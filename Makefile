@@ -91,7 +91,7 @@ endif
 say = $(if $(Q),@echo "  $(1)")
 
 # The files of folders and of their subfolders: $(call tree,FOLDERS,PATTERN).
-tree = $(wildcard $(foreach folder,$(1),$(folder)/$(2) $(folder)/*/$(2)))
+tree = $(wildcard $(foreach folder,$(1),$(folder)/$(2) $(folder)/*/$(2) $(folder)/*/*/$(2)))
 
 SRC_jute      := $(call tree,shared/zookeeper,*.c)
 SRC_shared    := $(filter-out $(SRC_jute),$(call tree,shared,*.c))
@@ -589,11 +589,11 @@ analyze: deps-lint $(SCHEMA) $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%) ## 
 # ---- installation ----
 
 MAN_PAGES := $(wildcard etc/man/*.[1358])
-INSTALLED_EXAMPLES := $(filter-out %.pyc,$(call tree,examples,*.*) $(wildcard examples/*/*/*.*))
+INSTALLED_EXAMPLES := $(filter-out %.pyc,$(call tree,examples,*.*))
 # Subfolders first, for rmdir.
 EXAMPLE_FOLDERS    := $(sort $(dir $(filter $(wildcard examples/*/*/*),$(INSTALLED_EXAMPLES)))) $(wildcard examples/*/)
 PYTHON_FILES       := $(patsubst client/python/%,%,$(call tree,client/python/synod,*.py)) synod/py.typed
-DOCUMENTS  := $(wildcard docs/*.md) docs/openapi.json docs/console.png
+DOCUMENTS  := $(wildcard docs/*.md) docs/openapi.json docs/operating/console.png
 MONITORING := etc/grafana/synod.json etc/prometheus/synod.rules.yml
 UNITS      := synodd.service synod-backup.service synod-backup.timer
 FILL_PATHS  = sed -e 's|@BINDIR@|$(BINDIR)|' -e 's|@SBINDIR@|$(SBINDIR)|' -e 's|@SYSCONFDIR@|$(SYSCONFDIR)|' \
@@ -643,7 +643,7 @@ install: all install-library ## install under PREFIX (and DESTDIR)
 		$(DESTDIR)$(DATADIR)/zsh/site-functions/_synod; fi
 	install -D -m 644 etc/completions/synod.fish $(DESTDIR)$(DATADIR)/fish/vendor_completions.d/synod.fish
 	for file in $(INSTALLED_EXAMPLES); do install -D -m 644 $$file $(DESTDIR)$(DOCDIR)/$$file || exit 1; done
-	install -m 644 $(DOCUMENTS) $(DESTDIR)$(DOCDIR)
+	for file in $(DOCUMENTS:docs/%=%); do install -D -m 644 docs/$$file $(DESTDIR)$(DOCDIR)/$$file || exit 1; done
 	install -d $(DESTDIR)$(DOCDIR)/monitoring
 	install -m 644 $(MONITORING) $(DESTDIR)$(DOCDIR)/monitoring
 	if [ ! -e $(DESTDIR)$(SYSCONFDIR)/synod.conf ]; then \
@@ -670,7 +670,7 @@ uninstall: $(B)/man/libsynod.3 ## remove the installed files, except configurati
 	rm -f $(addprefix $(DESTDIR)$(DOCDIR)/monitoring/,$(notdir $(MONITORING)))
 	rm -f $(CMAKE_FILES:%=$(DESTDIR)$(LIBDIR)/cmake/synod/%)
 	-rmdir $(DESTDIR)$(LIBDIR)/cmake/synod $(DESTDIR)$(INCLUDEDIR)/synod/cpp 2>/dev/null
-	-rmdir $(DESTDIR)$(INCLUDEDIR)/synod $(addprefix $(DESTDIR)$(DOCDIR)/,$(EXAMPLE_FOLDERS) examples) \
+	-rmdir $(DESTDIR)$(INCLUDEDIR)/synod $(addprefix $(DESTDIR)$(DOCDIR)/,$(EXAMPLE_FOLDERS) examples $(patsubst docs/%,%,$(wildcard docs/*/))) \
 		$(DESTDIR)$(DOCDIR)/monitoring $(DESTDIR)$(DOCDIR) 2>/dev/null
 
 # What `make install` puts into its places, divided into packages.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A project that carries Synod as a git dependency, built as docs/libraries.md says: its commands are run as they
+# A project that carries Synod as a git dependency, built as docs/using/libraries.md says: its commands are run as they
 # stand there, only from this repository.
 set -eu
 cd "$(dirname "$0")/.."
@@ -16,9 +16,9 @@ git rev-parse HEAD >/dev/null 2>&1 || {
 	exit 0
 }
 
-# documented LANGUAGE: the example in docs/libraries.md.
+# documented LANGUAGE: the example in docs/using/libraries.md.
 documented() {
-	sed -n '/^## Building the library with your project/,/^## /p' docs/libraries.md |
+	sed -n '/^## Building the library with your project/,/^## /p' docs/using/libraries.md |
 		sed -n "/^\`\`\`$1/,/^\`\`\`/p" | sed -e '/^```/d' -e "s|https://[^ ]*synod.git|$url|"
 }
 

@@ -167,7 +167,7 @@ check_version() {
 	newest=$(sed -n 's/.* releases\[\] = .*"\([0-9.]*\)"};/\1/p' server/namespace/level.c)
 	[ "$(printf '%s\n' "$newest" "$VERSION" | sort -V | tail -n 1)" = "$VERSION" ] ||
 		complain "server/namespace/level.c names release $newest, but this is $VERSION"
-	! grep -rE '(synod:|newTag: |image.version=")[0-9]+\.' etc/container etc/kubernetes docs/containers.md | grep -vF "$VERSION" ||
+	! grep -rE '(synod:|newTag: |image.version=")[0-9]+\.' etc/container etc/kubernetes docs/operating/containers.md | grep -vF "$VERSION" ||
 		complain "these lines name an image that is not of version $VERSION"
 	grep -q "^## $VERSION" CHANGELOG.md || complain "CHANGELOG.md has no section $VERSION"
 }

@@ -1,4 +1,4 @@
-# A three-member ensemble with TLS and access control.  docs/kubernetes.md describes how to create ensemble/.
+# A three-member ensemble with TLS and access control.  docs/operating/kubernetes.md describes how to create ensemble/.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: synod

@@ -2,8 +2,8 @@
  * ZooKeeper's client protocol as a filter over a stream.
  *
  * The filter turns a client's packets into native frames, and the member's frames into packets.
- * The member sees an ordinary client with its true address and certificate.  docs/design.md
- * describes the translation.
+ * The member sees an ordinary client with its true address and certificate.
+ * docs/internals/design.md describes the translation.
  *
  * All functions may be called from any thread.
  */

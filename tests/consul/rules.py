@@ -1,4 +1,4 @@
-"""The differences from Consul that are tolerated.  Each rule is a row of docs/consul-differences.md.
+"""The differences from Consul that are tolerated.  Each rule is a row of docs/compatibility/consul-differences.md.
 
 A rule's example is a sequence that shows the difference.  The test runs it, so a rule cannot outlive its cause.
 """
@@ -6,7 +6,7 @@ A rule's example is a sequence that shows the difference.  The test runs it, so 
 import re
 from typing import Callable, NamedTuple
 
-PAGE = "docs/consul-differences.md"
+PAGE = "docs/compatibility/consul-differences.md"
 
 
 class Rule(NamedTuple):

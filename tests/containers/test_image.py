@@ -60,7 +60,7 @@ def test_compose_serves_the_host_and_survives_new_addresses(image, network):
     project = json.loads(run("docker-compose", "-f", file, "config", "--format=json"))
     services = project["services"]
     volumes = {name: image.create_volume() for name in project["volumes"]}
-    _, export, status = code_blocks("containers.md")["Docker Compose", 0].splitlines()
+    _, export, status = code_blocks("operating/containers.md")["Docker Compose", 0].splitlines()
     host = {**os.environ, "SYNOD_ENDPOINTS": export.partition("=")[2]}
 
     with compose_up(image, network, services, volumes) as containers:

@@ -1,4 +1,4 @@
-"""Follows docs/kubernetes.md.  The tests share one installation, and each leaves three members that are ready."""
+"""Follows docs/operating/kubernetes.md.  The tests share one installation, and each leaves three members that are ready."""
 import base64
 import json
 import shutil
@@ -13,7 +13,7 @@ from cluster import Cluster
 from network import GATEWAY
 from support import SOURCE, attempt, code_blocks, run, until
 
-BLOCKS = code_blocks("kubernetes.md")
+BLOCKS = code_blocks("operating/kubernetes.md")
 NAMESPACE = "/api/v1/namespaces/synod"
 FOUNDERS = ["synod-0", "synod-1", "synod-2"]
 

@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/backup.md; see harness.sh.
+# Runs the code blocks of docs/operating/backup.md; see harness.sh.
 # shellcheck shell=bash
 
 deploy

@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/certificates.md; see harness.sh.
+# Runs the code blocks of docs/operating/certificates.md; see harness.sh.
 # shellcheck shell=bash
 
 deploy

@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/configuration.md; see harness.sh.
+# Runs the code blocks of docs/using/configuration.md; see harness.sh.
 # shellcheck shell=bash
 
 start_single_member

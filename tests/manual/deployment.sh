@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/deployment.md; see harness.sh.
+# Runs the code blocks of docs/operating/deployment.md; see harness.sh.
 # shellcheck shell=bash
 
 # member_is NAME STATE

@@ -86,7 +86,7 @@ open_page() {
 		/^#+ / { heading = $0; sub(/^#+ /, "", heading) }
 		/^(    |\t)/ && previous == "" { print "line " NR "\tindented\t" heading }
 		{ previous = $0 }
-	' "$TOP/docs/$1.md" >"$BLOCKS/index"
+	' "$TOP"/docs/*/"$1.md" >"$BLOCKS/index"
 }
 
 check_all_used() {
@@ -279,13 +279,13 @@ exits() {
 	[ "$status" = "$1" ] || fail "exit status $status instead of $1: ${*:2}"
 }
 
-# The member of docs/getting-started.md, with further options.
+# The member of docs/using/getting-started.md, with further options.
 start_single_member() {
 	start_member "synodd --data data $*"
 	synod status --wait 60 >/dev/null
 }
 
-# The ensemble of docs/deployment.md.
+# The ensemble of docs/operating/deployment.md.
 deploy() {
 	local page=$PAGE edit='s/ --rejoin//' # it delays the first start, and the other pages do not depend on it
 	[ "$page" != deployment ] || edit=
@@ -297,7 +297,7 @@ deploy() {
 	open_page "$page"
 }
 
-# The ensemble without TLS of docs/deployment.md.
+# The ensemble without TLS of docs/operating/deployment.md.
 deploy_plain() {
 	local page=$PAGE MACHINE=$MACHINE host=0
 	open_page deployment

@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/libraries.md; see harness.sh.
+# Runs the code blocks of docs/using/libraries.md; see harness.sh.
 # shellcheck shell=bash
 
 start_single_member

@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/limits.md; see harness.sh.
+# Runs the code blocks of docs/reference/limits.md; see harness.sh.
 # shellcheck shell=bash
 
 start_single_member

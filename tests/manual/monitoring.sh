@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/monitoring.md; see harness.sh.
+# Runs the code blocks of docs/operating/monitoring.md; see harness.sh.
 # shellcheck shell=bash
 # shellcheck disable=SC2016 # $ is the last line in sed
 
@@ -30,4 +30,4 @@ exits 3 synod stat /bench
 
 # The page lists exactly the alerts that are shipped.
 diff <(grep -o 'alert: Synod[A-Za-z]*' "$TOP/etc/prometheus/synod.rules.yml" | cut -c8- | sort) \
-	<(grep -o '^| .Synod[A-Za-z]*' "$TOP/docs/monitoring.md" | cut -c4- | sort)
+	<(grep -o '^| .Synod[A-Za-z]*' "$TOP/docs/operating/monitoring.md" | cut -c4- | sort)

@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/python.md; see harness.sh.
+# Runs the code blocks of docs/using/python.md; see harness.sh.
 # shellcheck shell=bash
 
 export SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=$TOP/client/python PYTHONPYCACHEPREFIX=$SYNOD_BIN/pycache

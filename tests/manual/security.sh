@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/security.md; see harness.sh.
+# Runs the code blocks of docs/operating/security.md; see harness.sh.
 # shellcheck shell=bash
 
 deploy_plain

@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/service-discovery.md; see harness.sh.
+# Runs the code blocks of docs/using/service-discovery.md; see harness.sh.
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # the page's blocks set variables
 

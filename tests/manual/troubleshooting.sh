@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/troubleshooting.md; see harness.sh.
+# Runs the code blocks of docs/operating/troubleshooting.md; see harness.sh.
 # shellcheck shell=bash
 
 deploy

@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/upgrades.md; see harness.sh.
+# Runs the code blocks of docs/operating/upgrades.md; see harness.sh.
 # shellcheck shell=bash
 
 # The members restart with the same version; tests/system/upgrade.sh and lifecycle_rollback_*.sh cover the releases.
@@ -22,4 +22,4 @@ run 'Rolling back'
 printed '^feature level [0-9]+ is not held'
 
 # The table of feature levels ends with the current one.
-grep -A 1 "^| $(synod --json upgrade | jq .level) | " "$TOP/docs/upgrades.md" | tail -n 1 | grep -qx ''
+grep -A 1 "^| $(synod --json upgrade | jq .level) | " "$TOP/docs/operating/upgrades.md" | tail -n 1 | grep -qx ''

@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/zookeeper.md; see harness.sh.
+# Runs the code blocks of docs/compatibility/zookeeper.md; see harness.sh.
 # shellcheck shell=bash
 
 export CLIENT_JVMFLAGS='-XX:TieredStopAtLevel=1 -XX:+UseSerialGC'

@@ -366,7 +366,7 @@ def check_mistakes():
             ("POST", "/v1/kv/a", b"", 405)):
         assert ask(method, path, body)[0] == status, (path, ask(method, path, body))
     status, _, answer = ask("PUT", "/v1/event/fire/deploy", b"")
-    assert status == 404 and "docs/consul.md" in str(answer), answer
+    assert status == 404 and "docs/compatibility/consul.md" in str(answer), answer
 
 
 check_keys()

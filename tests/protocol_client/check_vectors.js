@@ -1,4 +1,4 @@
-// Checks the codec against the test vectors and the error table.  Usage: node check_vectors.js docs/protocol.md
+// Checks the codec against the test vectors and the error table.  Usage: node check_vectors.js docs/reference/protocol.md
 'use strict';
 
 const assert = require('node:assert/strict');

@@ -1,5 +1,5 @@
 // A client of an ensemble: it stays connected to some member, and moves its session, watches and reads to the next one
-// ("Failover" in docs/protocol.md).
+// ("Failover" in docs/reference/protocol.md).
 'use strict';
 
 const { EventEmitter, once } = require('node:events');

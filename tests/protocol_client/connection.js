@@ -1,5 +1,5 @@
 // One connection to one member: TLS, HELLO, LOGIN, requests, and the rules for leaving the member
-// ("Connecting" and "Failover" in docs/protocol.md).
+// ("Connecting" and "Failover" in docs/reference/protocol.md).
 'use strict';
 
 const { EventEmitter } = require('node:events');

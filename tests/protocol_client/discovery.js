@@ -1,4 +1,4 @@
-// Tracks the instances of a service ("Discovering" in docs/protocol.md).
+// Tracks the instances of a service ("Discovering" in docs/reference/protocol.md).
 'use strict';
 
 const { EventEmitter } = require('node:events');

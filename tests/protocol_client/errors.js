@@ -1,4 +1,4 @@
-// Error numbers and their classes ("Errors" in docs/protocol.md).
+// Error numbers and their classes ("Errors" in docs/reference/protocol.md).
 'use strict';
 
 const Code = {

@@ -1,4 +1,4 @@
-// Encodes and decodes frames ("Frames" in docs/protocol.md).
+// Encodes and decodes frames ("Frames" in docs/reference/protocol.md).
 'use strict';
 
 const msgpack = require('./msgpack');

@@ -1,4 +1,4 @@
-// A lock with waiting and a fencing token ("Locks" in docs/protocol.md).
+// A lock with waiting and a fencing token ("Locks" in docs/reference/protocol.md).
 'use strict';
 
 const { EventEmitter, once } = require('node:events');

@@ -1,4 +1,4 @@
-// The numbers and positional arrays of docs/protocol.md that this client uses.
+// The numbers and positional arrays of docs/reference/protocol.md that this client uses.
 'use strict';
 
 const Frame = { HELLO: 1, REFUSED: 2, PING: 3, PONG: 4, REQUEST: 10, RESPONSE: 11, KEEPALIVE: 12, ALIVE: 13, EVENT: 14, ENDED: 15 };

@@ -1,4 +1,4 @@
-// Parses the record of a service instance ("Registration and discovery" in docs/protocol.md).
+// Parses the record of a service instance ("Registration and discovery" in docs/reference/protocol.md).
 'use strict';
 
 const { isIPv6 } = require('node:net');

@@ -1,4 +1,4 @@
-// Keeps one service instance registered ("Registering" in docs/protocol.md).  It does not share the instance with other processes.
+// Keeps one service instance registered ("Registering" in docs/reference/protocol.md).  It does not share the instance with other processes.
 'use strict';
 
 const { Code, errorClass, ignoring } = require('./errors');

@@ -1,4 +1,4 @@
-// A session: binding it to connections, keepalives, the safe deadline, and its end ("Sessions" in docs/protocol.md).
+// A session: binding it to connections, keepalives, the safe deadline, and its end ("Sessions" in docs/reference/protocol.md).
 'use strict';
 
 const { randomBytes } = require('node:crypto');

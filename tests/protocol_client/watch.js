@@ -1,4 +1,4 @@
-// A watch that continues on each new connection without a gap ("Watches" in docs/protocol.md).
+// A watch that continues on each new connection without a gap ("Watches" in docs/reference/protocol.md).
 'use strict';
 
 const { Backoff } = require('./backoff');

@@ -1,4 +1,4 @@
-// Numbers a session's writes and resends them until each has a final response ("Writing exactly once" in docs/protocol.md).
+// Numbers a session's writes and resends them until each has a final response ("Writing exactly once" in docs/reference/protocol.md).
 'use strict';
 
 const { Backoff } = require('./backoff');

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Synod responds as a real Consul does, except for the rows of docs/consul-differences.md.
+# Synod responds as a real Consul does, except for the rows of docs/compatibility/consul-differences.md.
 #
 #     DIFFERENTIAL="--area kv,txn --seed 100 --sequences 50"   options of tests/consul/main.py
 #     DIFFERENTIAL_SETUPS="open secured"                       what Consul is compared with; see the functions below

@@ -60,7 +60,7 @@ SYNOD_USER=bob SYNOD_PASSWORD='wrong horse' are_paused 0
 until_true are_paused 3
 supervise have_crashed 2 a b c
 
-# The procedure of docs/troubleshooting.md, and the mistakes that it must prevent.
+# The procedure of docs/operating/troubleshooting.md, and the mistakes that it must prevent.
 member_stop a
 member_stop b
 recover a 1 'has not crashed there' --yes --skip-slot $((SLOT + 1))

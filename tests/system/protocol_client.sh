@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# docs/protocol.md is enough to write a client: the one in tests/protocol_client follows that page alone and shares no code
+# docs/reference/protocol.md is enough to write a client: the one in tests/protocol_client follows that page alone and shares no code
 # with Synod.  It must match the page's test vectors, work with the `synod` command, and survive the loss of members.
 set -eu
 # shellcheck source=tests/support/ensemble.sh
@@ -45,7 +45,7 @@ run_scenarios() {
 	return 1
 }
 
-node tests/protocol_client/check_vectors.js docs/protocol.md
+node tests/protocol_client/check_vectors.js docs/reference/protocol.md
 
 (
 	ENSEMBLE_SECURE=no # for a connection without TLS

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Waiting for a learner that starts slowly: with the command from docs/upgrades.md, and with the test harness.
+# Waiting for a learner that starts slowly: with the command from docs/operating/upgrades.md, and with the test harness.
 set -eu
 ENSEMBLE_GATEWAYS=yes
 # shellcheck source=tests/support/ensemble.sh

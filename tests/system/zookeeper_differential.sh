@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Synod sends the same responses and events as Debian's ZooKeeper, except for the differences in docs/zookeeper.md.
+# Synod sends the same responses and events as Debian's ZooKeeper, except for the differences in docs/compatibility/zookeeper.md.
 #
 #     DIFFERENTIAL="--seed 100 --sequences 500"    options of tests/zookeeper/differential.py
 #     DIFFERENTIAL_SETUPS="open secured"           what ZooKeeper is compared with; see the functions below

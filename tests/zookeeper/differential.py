@@ -48,7 +48,7 @@ def is_in_place(calls, expected, actual):
 
 
 def is_documented(call, expected, actual):
-    """The differences of docs/zookeeper.md that a sequence can meet."""
+    """The differences of docs/compatibility/zookeeper.md that a sequence can meet."""
     if call in (("get_acl", "/zookeeper"), ("get_acl", "/zookeeper/quota")):
         return actual == (wire.OK, [(wire.READ, "world", "anyone")])
     if call[0] == "delete" and call[1] in generate.BAD_PATHS:

@@ -1,5 +1,6 @@
 /*
- * Consul's HTTP API.  consul.def lists the routes, and docs/consul.md the differences from Consul.
+ * Consul's HTTP API.  consul.def lists the routes, and docs/compatibility/consul.md the differences
+ * from Consul.
  *
  * Keys are nodes (kv.h), services are the records that libsynod uses (record_format.h), and
  * sessions are leases (session.h).  X-Consul-Index is the revision of the last relevant change;

@@ -233,8 +233,9 @@ route_request(struct exchange *exchange)
 		answer_methods(exchange, methods);
 	else
 		exchange_refuse(exchange, 404, "no such endpoint",
-		                "nodes are under /v1/tree; see docs/http.md for all endpoints, and "
-		                "docs/consul.md for the Consul API");
+		                "nodes are under /v1/tree; see docs/reference/http.md for all "
+		                "endpoints, and "
+		                "docs/compatibility/consul.md for the Consul API");
 }
 
 static void

@@ -1,4 +1,5 @@
-/* Synod's REST API: the route handlers, and what they share.  docs/http.md describes the API. */
+/* Synod's REST API: the route handlers, and what they share.  docs/reference/http.md describes the
+ * API. */
 #ifndef SERVER_GATEWAY_REST_REST_H
 #define SERVER_GATEWAY_REST_REST_H
 

@@ -416,6 +416,6 @@ txn_post(struct exchange *exchange)
 		error = synod_txn(synod, &txn->transaction, &options, NULL);
 	if (error == SYNOD_OK)
 		return;
-	exchange_fail(exchange, error, "see docs/http.md for the transaction format");
+	exchange_fail(exchange, error, "see docs/reference/http.md for the transaction format");
 	txn_free(txn);
 }

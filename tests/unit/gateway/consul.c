@@ -1,4 +1,5 @@
-/* Consul's API: durations, session IDs, and the route list in docs/consul-endpoints.md. */
+/* Consul's API: durations, session IDs, and the route list in
+ * docs/compatibility/consul-endpoints.md. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,7 +12,7 @@
 
 #include "server/gateway/consul/consul.h"
 
-#define PAGE        "docs/consul-endpoints.md"
+#define PAGE        "docs/compatibility/consul-endpoints.md"
 
 #define ROUTE_COUNT (sizeof routes / sizeof routes[0])
 /* The page describes these once, and names their group in each row. */

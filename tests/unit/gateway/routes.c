@@ -1,4 +1,4 @@
-/* docs/http.md names every route of the door, and every parameter. */
+/* docs/reference/http.md names every route of the door, and every parameter. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +10,7 @@
 
 #include "server/gateway/http/head.h"
 
-#define PAGE "docs/http.md"
+#define PAGE "docs/reference/http.md"
 
 static const struct {
 	unsigned methods;

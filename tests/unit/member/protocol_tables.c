@@ -1,4 +1,5 @@
-/* Checks the numbers in docs/protocol.md against the code.  unit/shared/op checks the operations.
+/* Checks the numbers in docs/reference/protocol.md against the code.  unit/shared/op checks the
+ * operations.
  */
 #include "tests/unit/shared/protocol_page.h"
 

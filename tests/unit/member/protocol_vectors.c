@@ -1,7 +1,7 @@
 /*
- * The test vectors of docs/protocol.md.  Two clients, which use the real encoders, talk to a real
- * member in a world with exact time.  The page must contain the transcript; if it does not, the
- * test prints the text to put there.
+ * The test vectors of docs/reference/protocol.md.  Two clients, which use the real encoders, talk
+ * to a real member in a world with exact time.  The page must contain the transcript; if it does
+ * not, the test prints the text to put there.
  */
 #include "tests/unit/shared/protocol_page.h"
 

@@ -1,4 +1,4 @@
-/* Runs every cell of the table of node kinds against operations in docs/nodes.md. */
+/* Runs every cell of the table of node kinds against operations in docs/reference/nodes.md. */
 #include "tests/unit/namespace/keys.h"
 
 #define HEADING                                                                                    \
@@ -147,7 +147,7 @@ format_row(const struct kind_row *row, char *line, size_t size)
 static void
 the_documented_table_matches_the_state_machine(void **state)
 {
-	FILE *page = fopen("docs/nodes.md", "r");
+	FILE *page = fopen("docs/reference/nodes.md", "r");
 	char documented[512] = "", observed[512];
 
 	(void)state;

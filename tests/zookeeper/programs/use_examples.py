@@ -9,7 +9,7 @@ from harness import read, run, start, until
 from server import JAVA
 
 EXAMPLES = SOURCES.parents[2] / "examples"
-JARS = ["curator-recipes", "curator-x-discovery", "jackson-core", "slf4j-nop"]  # as in docs/zookeeper.md
+JARS = ["curator-recipes", "curator-x-discovery", "jackson-core", "slf4j-nop"]  # as in docs/compatibility/zookeeper.md
 CLASS_PATH = ":".join([".", *(f"/usr/share/java/{name}.jar" for name in JARS)])
 
 # Records its turn, and whether another command is running, and then waits for permission to end.

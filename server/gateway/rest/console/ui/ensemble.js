@@ -81,7 +81,7 @@ export function ensembleSummary(status) {
         (status.more_may_fail > 0
           ? `It tolerates the failure of ${plural(status.more_may_fail, "voter")}.`
           : "It cannot tolerate the failure of a voter."),
-      status.hashes_agree === false && " State hashes differ at the same slot: see docs/troubleshooting.md.",
+      status.hashes_agree === false && " State hashes differ at the same slot: see docs/operating/troubleshooting.md.",
     ),
     problems.length > 0 && make("ul", {}, problems),
   );
