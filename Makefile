@@ -108,7 +108,7 @@ SRC_executor  := $(call tree,server/executor,*.c)
 SRC_member    := $(call tree,server/member,*.c)
 SRC_config    := $(call tree,server/config,*.c)
 SRC_gateway   := $(call tree,server/gateway,*.c)
-SRC_server    := $(filter-out server/main.c,$(wildcard server/*.c))
+SRC_daemon    := $(filter-out server/daemon/main.c,$(call tree,server/daemon,*.c))
 SRC_client    := $(call tree,client/base client/session client/api client/recipes,*.c)
 SRC_discovery := $(call tree,client/discovery,*.c)
 SRC_binding   := $(call tree,client/binding,*.c)
@@ -118,13 +118,13 @@ SRC_fakes     := $(wildcard tests/support/fake_*.c)
 SRC_support   := $(filter-out $(SRC_fakes),$(wildcard tests/support/*.c))
 
 LAYERS  := shared jute base paxos namespace storage zookeeper network watch auth worker executor member config \
-           gateway server client discovery binding json cli fakes support
+           gateway daemon client discovery binding json cli fakes support
 objects  = $(patsubst %.c,$(B)/obj/%.o,$(1))
 archive  = $(B)/lib/$(1).a
 archives = $(foreach layer,$(1),$(call archive,$(layer)))
 group    = -Wl,--start-group $(1) -Wl,--end-group
 
-SERVER_LAYERS := server config member executor worker auth watch network zookeeper storage namespace paxos base jute shared
+SERVER_LAYERS := daemon config member executor worker auth watch network zookeeper storage namespace paxos base jute shared
 
 .PHONY: all
 all: programs libraries ## build synodd, synod and libsynod into build/release
@@ -213,7 +213,7 @@ $(B)/obj/%.o: %.c | deps-build
 	$(call say,CC   $<)
 	$(Q)$(CC) $(REAL_CPPFLAGS) $(REAL_CFLAGS) -MMD -MP -c -o $@ $<
 
-$(B)/obj/server/main.o: Makefile # which has the version
+$(B)/obj/server/daemon/main.o: Makefile # which has the version
 $(B)/obj/server/gateway/rest/console.o: $(call tree,server/gateway/rest/console,*.*)
 $(B)/obj/server/gateway/rest/openapi.o: docs/openapi.json
 $(B)/obj/client/cli/completion.o: $(wildcard etc/completions/*)
@@ -232,7 +232,7 @@ NAMESPACE_LOCAL := deferred/% history/% sql/% acl/past acl/table acl/view change
 $(call objects,$(filter-out $(NAMESPACE_LOCAL:%=server/namespace/%.c),$(SRC_namespace))): REAL_CPPFLAGS += -DREPLICATED_STATE_ONLY
 
 # What speaks other protocols is a client of its member: it has the library, whose own names are hidden.
-$(B)/synodd $(B)/synodd-crashing: $(B)/obj/server/main.o $(call archives,$(SERVER_LAYERS) gateway json) $(B)/obj/libsynod-server.o
+$(B)/synodd $(B)/synodd-crashing: $(B)/obj/server/daemon/main.o $(call archives,$(SERVER_LAYERS) gateway json) $(B)/obj/libsynod-server.o
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_server) $(LIBS_client) $(LIBS_shared)
 

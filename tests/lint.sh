@@ -62,7 +62,7 @@ declare -A may_include=(
 	[server/gateway/http]=$gateway
 	[server/gateway/rest]="server/gateway/http server/gateway/catalog server/gateway/health $gateway"
 	[server/gateway/consul]="server/gateway/http server/gateway/catalog server/gateway/health $gateway"
-	[server]="server/gateway/http server/gateway/rest server/gateway/consul server/gateway/dns server/gateway
+	[server/daemon]="server/gateway/http server/gateway/rest server/gateway/consul server/gateway/dns server/gateway
 		server/gateway/catalog server/gateway/health server/config server/member server/auth server/zookeeper server/base $shared"
 )
 
@@ -84,7 +84,7 @@ check_layer() {
 		[[ $file != server/gateway/catalog/* && $file != server/gateway/rest/services.c ]] || return # rules and formats only
 		;;
 	server/network/link_transport.h | server/storage/sqlite_setup.h)
-		[ "$file" != server/main.c ] || return # set-up of the whole process
+		[ "$file" != server/daemon/main.c ] || return # set-up of the whole process
 		;;
 	synod.h) [ "$file" != client/discovery.h ] || return ;; # beside it, where it is installed too
 	*/*) ;;

@@ -18,7 +18,7 @@ enum readiness_state {
 	READINESS_BEHIND,
 	READINESS_REFUSED,
 	READINESS_CRASH_LOOP, /* server/executor/crash_loop.h */
-	READINESS_EMPTY,      /* there is no member yet: server/rejoin.h */
+	READINESS_EMPTY,      /* there is no member yet: server/daemon/rejoin.h */
 };
 
 struct readiness {

@@ -3,7 +3,7 @@
  *
  * A gateway translates another protocol into calls of libsynod, on a thread of its own.  It is a
  * client of its member, so limits, ordering and permissions are the same as for any other client.
- * server/gateways.c has the table of gateways.
+ * server/daemon/gateways.c has the table of gateways.
  */
 #ifndef SERVER_GATEWAY_GATEWAY_H
 #define SERVER_GATEWAY_GATEWAY_H

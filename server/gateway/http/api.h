@@ -1,7 +1,7 @@
 /*
  * An API on the HTTP server: a route table, request metrics, and state of its own.
  *
- * This is the header for code that implements routes.  server/gateways.c lists the APIs.
+ * This is the header for code that implements routes.  server/daemon/gateways.c lists the APIs.
  */
 #ifndef SERVER_GATEWAY_HTTP_API_H
 #define SERVER_GATEWAY_HTTP_API_H

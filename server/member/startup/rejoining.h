@@ -16,7 +16,7 @@
  * the founders, so an empty member listens for REJOINING_LISTEN_MS before it counts as new.  Any
  * sign of an ensemble is recorded in DATA/ensemble-exists, and rules out founding for good.
  *
- * This module decides; the caller supplies the network (server/rejoin.c, or the simulator).
+ * This module decides; the caller supplies the network (server/daemon/rejoin.c, or the simulator).
  */
 #ifndef SERVER_MEMBER_STARTUP_REJOINING_H
 #define SERVER_MEMBER_STARTUP_REJOINING_H

@@ -1,5 +1,5 @@
 /* Standard descriptors, signals and limits of the process. */
-#include "server/process.h"
+#include "server/daemon/process.h"
 
 #include <errno.h>
 #include <fcntl.h>

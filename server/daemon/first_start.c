@@ -1,5 +1,5 @@
 /* The markers that tell a first start from a start without the expected data. */
-#include "server/first_start.h"
+#include "server/daemon/first_start.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -14,8 +14,8 @@
  *
  * All functions belong to the main thread.
  */
-#ifndef SERVER_NOTIFY_H
-#define SERVER_NOTIFY_H
+#ifndef SERVER_DAEMON_NOTIFY_H
+#define SERVER_DAEMON_NOTIFY_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -30,7 +30,7 @@ void notify_close(void);
 /* The main thread begins to open the data directory, or to close and reopen it. */
 void notify_starting(const char *status);
 void notify_ready(void);
-/* Be ready, although there is no member yet for REASON (server/rejoin.h). */
+/* Be ready, although there is no member yet for REASON (server/daemon/rejoin.h). */
 void notify_waiting(const char *reason);
 void notify_reloading(void);
 void notify_stopping(void);

@@ -1,6 +1,6 @@
 /* What helps a member that could not be started, or that nobody will find. */
-#ifndef SERVER_HINT_H
-#define SERVER_HINT_H
+#ifndef SERVER_DAEMON_HINT_H
+#define SERVER_DAEMON_HINT_H
 
 struct config;
 

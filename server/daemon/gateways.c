@@ -1,5 +1,5 @@
 /* The table of gateways, and the settings that each one takes. */
-#include "server/gateways.h"
+#include "server/daemon/gateways.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Starts and stops all gateways of a member. */
-#ifndef SERVER_GATEWAYS_H
-#define SERVER_GATEWAYS_H
+#ifndef SERVER_DAEMON_GATEWAYS_H
+#define SERVER_DAEMON_GATEWAYS_H
 
 #include "server/gateway/gateway.h"
 

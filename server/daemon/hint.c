@@ -1,5 +1,5 @@
 /* What helps a member that could not be started, or that nobody will find. */
-#include "server/hint.h"
+#include "server/daemon/hint.h"
 
 #include <errno.h>
 #include <stdbool.h>

@@ -7,8 +7,8 @@
  *
  * All functions belong to the main thread.
  */
-#ifndef SERVER_ENCRYPTION_H
-#define SERVER_ENCRYPTION_H
+#ifndef SERVER_DAEMON_ENCRYPTION_H
+#define SERVER_DAEMON_ENCRYPTION_H
 
 #include "server/config/config.h"
 #include "server/member/member.h"

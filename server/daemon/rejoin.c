@@ -1,5 +1,5 @@
 /* Waits with an empty data directory until the member may join or found an ensemble. */
-#include "server/rejoin.h"
+#include "server/daemon/rejoin.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
+#include "server/daemon/notify.h"
 #include "server/member/startup/joining.h"
 #include "server/member/startup/waiting_ports.h"
-#include "server/notify.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/net/endpoints.h"

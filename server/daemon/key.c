@@ -1,5 +1,5 @@
 /* A member's key, drawn and written down. */
-#include "server/key.h"
+#include "server/daemon/key.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* The talk around a recovery: what a directory holds, what may be lost, and what to do next. */
-#include "server/recover.h"
+#include "server/daemon/recover.h"
 
 #include <signal.h>
 #include <stdarg.h>

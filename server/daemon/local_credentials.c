@@ -1,5 +1,5 @@
 /* Writes the credentials file that leads to this member. */
-#include "server/local_credentials.h"
+#include "server/daemon/local_credentials.h"
 
 #include <errno.h>
 #include <limits.h>

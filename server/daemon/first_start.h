@@ -9,8 +9,8 @@
  *   - the configuration file names another directory, where a restore by hand would have gone.
  * With `rejoin`, the first two do not stop the member: it may rejoin, but still founds nothing.
  */
-#ifndef SERVER_FIRST_START_H
-#define SERVER_FIRST_START_H
+#ifndef SERVER_DAEMON_FIRST_START_H
+#define SERVER_DAEMON_FIRST_START_H
 
 #include "server/config/config.h"
 #include "server/member/member.h"

@@ -4,8 +4,8 @@
  * Whoever can read it could change everything there anyway.  So it opens every door: to people who
  * have locked themselves out, and to the member's own HTTP and DNS.  It is in no backup.
  */
-#ifndef SERVER_KEY_H
-#define SERVER_KEY_H
+#ifndef SERVER_DAEMON_KEY_H
+#define SERVER_DAEMON_KEY_H
 
 #include <stddef.h>
 

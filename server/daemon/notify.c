@@ -1,5 +1,5 @@
 /* Readiness, status text and signs of life for the service manager. */
-#include "server/notify.h"
+#include "server/daemon/notify.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "server/base/log.h"
-#include "server/process.h"
+#include "server/daemon/process.h"
 
 #define US_PER_S     UINT64_C(1000000)
 #define INTERVAL_US  UINT64_C(500000)

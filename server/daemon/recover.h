@@ -1,6 +1,6 @@
 /* `synodd --recover`: what is said and asked before a new ensemble is made of what is left. */
-#ifndef SERVER_RECOVER_H
-#define SERVER_RECOVER_H
+#ifndef SERVER_DAEMON_RECOVER_H
+#define SERVER_DAEMON_RECOVER_H
 
 #include "server/config/config.h"
 #include "server/member/member.h"

@@ -4,8 +4,8 @@
  * The process counts as started while it waits.  Otherwise the first founder's start would block
  * the second's, and a supervisor would kill a member that only waits for a quorum.
  */
-#ifndef SERVER_REJOIN_H
-#define SERVER_REJOIN_H
+#ifndef SERVER_DAEMON_REJOIN_H
+#define SERVER_DAEMON_REJOIN_H
 
 #include "server/config/config.h"
 #include "server/member/member.h"

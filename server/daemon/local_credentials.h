@@ -3,8 +3,8 @@
  * written at every start to the path in SYNODD_CREDENTIALS_FILE, so it follows the configuration.
  * It contains no secret: it names the member's certificate and key or, without TLS, its access key.
  */
-#ifndef SERVER_LOCAL_CREDENTIALS_H
-#define SERVER_LOCAL_CREDENTIALS_H
+#ifndef SERVER_DAEMON_LOCAL_CREDENTIALS_H
+#define SERVER_DAEMON_LOCAL_CREDENTIALS_H
 
 #include "server/config/config.h"
 

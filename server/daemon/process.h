@@ -1,6 +1,6 @@
 /* What a member needs of its process: standard descriptors, signals, enough open files. */
-#ifndef SERVER_PROCESS_H
-#define SERVER_PROCESS_H
+#ifndef SERVER_DAEMON_PROCESS_H
+#define SERVER_DAEMON_PROCESS_H
 
 #include <signal.h>
 #include <stdbool.h>

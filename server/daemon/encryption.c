@@ -1,5 +1,5 @@
 /* Encryption: certificates and filters for a member's ports. */
-#include "server/encryption.h"
+#include "server/daemon/encryption.h"
 
 #include <stdio.h>
 #include <string.h>
