@@ -593,7 +593,7 @@ INSTALLED_EXAMPLES := $(filter-out %.pyc,$(call tree,examples,*.*))
 # Subfolders first, for rmdir.
 EXAMPLE_FOLDERS    := $(sort $(dir $(filter $(wildcard examples/*/*/*),$(INSTALLED_EXAMPLES)))) $(wildcard examples/*/)
 PYTHON_FILES       := $(patsubst client/python/%,%,$(call tree,client/python/synod,*.py)) synod/py.typed
-DOCUMENTS  := $(wildcard docs/*.md) docs/openapi.json docs/operating/console.png
+DOCUMENTS  := $(call tree,docs,*.*)
 MONITORING := etc/grafana/synod.json etc/prometheus/synod.rules.yml
 UNITS      := synodd.service synod-backup.service synod-backup.timer
 FILL_PATHS  = sed -e 's|@BINDIR@|$(BINDIR)|' -e 's|@SBINDIR@|$(SBINDIR)|' -e 's|@SYSCONFDIR@|$(SYSCONFDIR)|' \
