@@ -273,7 +273,7 @@ $(B)/libsynod.so.$(SOVERSION): $(call objects,$(SRC_client) $(SRC_discovery) $(S
 		-Wl,-Bsymbolic-functions $(filter %.o,$^) $(LIBS_client) $(LIBS_shared)
 
 # What programs compiled today rely on: the types of all functions, as the public headers have them.
-# tests/system/abi.sh compares every build with client/libsynod.abi.
+# tests/system/library/abi.sh compares every build with client/libsynod.abi.
 $(B)/abi/interface.so: $(B)/libsynod.so.$(SOVERSION) $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%)
 	@mkdir -p $(@D)
 	$(Q){ echo '#include <synod/discovery.h>'; nm -D --defined-only $< | \
@@ -353,11 +353,11 @@ UNIT_TESTS   := $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/*/*.c))
 STORIES      := $(wildcard tests/scenario/*.story)
 SCENARIO     := $(if $(wildcard tests/scenario/*.c),$(B)/scenario)
 FUZZ_TARGETS := $(patsubst tests/fuzz/%.c,%,$(filter-out tests/fuzz/replay.c,$(wildcard tests/fuzz/*.c)))
-SYSTEM_TESTS := $(patsubst tests/system/%.c,%,$(wildcard tests/system/*.c))
+SYSTEM_TESTS := $(patsubst tests/system/%.c,%,$(wildcard tests/system/*/*.c))
 # Scripts also run against the programs with ASan; the few that cannot report that they are skipped.
-SCRIPT_TESTS := $(if $(filter release asan,$(FLAVOUR)),$(wildcard tests/system/*.sh))
+SCRIPT_TESTS := $(if $(filter release asan,$(FLAVOUR)),$(wildcard tests/system/*/*.sh))
 ifeq ($(FLAVOUR),coverage)
-SCRIPT_TESTS := $(filter-out $(addprefix tests/system/,abi.sh released_state.sh symbols.sh valgrind.sh),$(wildcard tests/system/*.sh))
+SCRIPT_TESTS := $(filter-out $(addprefix tests/system/,library/abi.sh upgrade/released_state.sh library/symbols.sh library/valgrind.sh),$(wildcard tests/system/*/*.sh))
 endif
 
 $(call objects,$(wildcard tests/*/*.c tests/*/*/*.c)): | deps-test
@@ -416,18 +416,18 @@ RUN_ENV = B=$(B) SYNOD_BIN=$(abspath $(B)) VERSION=$(VERSION) MAKE_PROGRAM="$(MA
 .PHONY: suite-build
 suite-build: programs libraries examples $(B)/abi/interface.so $(addprefix $(B)/,$(SUITE))
 
-# ONLY="unit/storage/% tests/system/dns.sh" selects tests by name or pattern, and builds only what they need.
+# ONLY="unit/storage/% tests/system/discovery/dns.sh" selects tests by name or pattern, and builds only what they need.
 ALL_TESTS    = $(SUITE) $(if $(filter release,$(FLAVOUR)),tests/lint.sh) $(SCRIPT_TESTS)
 CHOSEN_TESTS = $(if $(ONLY),$(or $(filter $(ONLY),$(ALL_TESTS)),$(error no test matches ONLY="$(ONLY)")),$(ALL_TESTS))
 CHOSEN_BUILD = deps-test $(addprefix $(B)/,$(filter $(SUITE),$(CHOSEN_TESTS))) \
                $(if $(filter system/% tests/system/%,$(CHOSEN_TESTS)),programs) \
                $(if $(filter tests/system/%,$(CHOSEN_TESTS)),libraries examples $(B)/abi/interface.so) \
-               $(if $(filter tests/system/crash_loop%,$(CHOSEN_TESTS)),$(B)/synodd-crashing) \
+               $(if $(filter tests/system/storage/crash_loop%,$(CHOSEN_TESTS)),$(B)/synodd-crashing) \
                $(if $(filter tests/property/%,$(CHOSEN_TESTS)),$(B)/synod-property) \
                $(if $(filter tests/sim/%,$(CHOSEN_TESTS)),$(B)/synod-sim)
 
 .PHONY: check
-check: deps-test ## build and run every test, or ONLY="unit/storage/% tests/system/dns.sh"
+check: deps-test ## build and run every test, or ONLY="unit/storage/% tests/system/discovery/dns.sh"
 	+$(Q)$(MAKE) -k $(if $(ONLY),$(CHOSEN_BUILD),suite-build) || built=no; \
 	$(RUN_ENV) tests/run.sh $(CHOSEN_TESTS) && \
 	{ [ "$$built" != no ] || { echo "not everything could be built: see above"; exit 1; }; }
@@ -435,8 +435,8 @@ check: deps-test ## build and run every test, or ONLY="unit/storage/% tests/syst
 # Remove $(NEWEST) to get versions that were released since it was created.
 NEWEST       := $(abspath $(BUILD))/newest
 NEWEST_TESTS := unit/storage/% unit/network/% unit/shared/tls% unit/shared/transport% unit/shared/pack \
-                $(addprefix tests/system/,backup.sh certificate_authorities.sh damage.sh damage_alone.sh \
-                encryption.sh http_tls.sh restore.sh revocation.sh snapshots.sh)
+                $(addprefix tests/system/,backup/backup.sh tls/certificate_authorities.sh storage/damage.sh storage/damage_alone.sh \
+                tls/encryption.sh http/http_tls.sh backup/restore.sh tls/revocation.sh storage/snapshots.sh)
 $(NEWEST)/prefix/complete:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: it installs the libraries from conda-forge"; exit 1; }
 	$(Q)rm -rf $(NEWEST)

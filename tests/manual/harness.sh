@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs tests/manual/<page>.sh, which executes the code blocks of docs/<page>.md.  tests/system/manual.sh starts this
+# Runs tests/manual/<page>.sh, which executes the code blocks of docs/<page>.md.  tests/system/cli/manual.sh starts this
 # script in a new network namespace.
 #
 # Blocks are selected by the heading above them, in the order of the page:
@@ -28,7 +28,7 @@ SYNOD_BIN=$(realpath "$SYNOD_BIN")
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 
-[ -z "$(ip -o address)" ] || { echo "this needs a new network namespace: run tests/system/manual.sh"; exit 1; }
+[ -z "$(ip -o address)" ] || { echo "this needs a new network namespace: run tests/system/cli/manual.sh"; exit 1; }
 ip link set lo up
 for host in {1..6}; do
 	ip address add "10.0.0.$host/32" dev lo

@@ -1,7 +1,7 @@
 # Runs the code blocks of docs/operating/upgrades.md; see harness.sh.
 # shellcheck shell=bash
 
-# The members restart with the same version; tests/system/upgrade.sh and lifecycle_rollback_*.sh cover the releases.
+# The members restart with the same version; tests/system/upgrade/upgrade.sh and lifecycle_rollback_*.sh cover the releases.
 deploy
 synod -q put /kept value
 

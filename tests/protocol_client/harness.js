@@ -1,4 +1,4 @@
-// What the scenarios need from tests/system/protocol_client.sh: clients, the `synod` command, and control of the members.
+// What the scenarios need from tests/system/library/protocol_client.sh: clients, the `synod` command, and control of the members.
 // A line on standard output asks the script to act, and a line on standard input is its reply.
 'use strict';
 

@@ -245,7 +245,7 @@ def start(ensemble, program, *arguments, **environment):
 
 
 def test_the_released_programs_run(ensemble, client):
-    with start(ensemble, "tests/programs/python.py") as threads:
+    with start(ensemble, "tests/system/library/programs/python.py") as threads:
         try:
             until(lambda: threads.poll() is not None or
                   (client.exists("/progress/python") and int(client.get("/progress/python").data) > 5))
@@ -253,7 +253,7 @@ def test_the_released_programs_run(ensemble, client):
             assert threads.wait(WAIT) == 0
         finally:
             threads.kill()
-    for program in ("examples/quickstart.py", "tests/programs/everything.py"):
+    for program in ("examples/quickstart.py", "tests/system/python/everything.py"):
         with start(ensemble, program) as process:
             try:
                 assert process.wait(WAIT) == 0, program

@@ -35,6 +35,10 @@
 # shellcheck source=tests/support/sanitizer.sh
 . "${BASH_SOURCE[0]%/*}/sanitizer.sh"
 
+# Python drivers import the modules of this folder, and the raw ZooKeeper client.
+PYTHONPATH=${PYTHONPATH:+$PYTHONPATH:}$(cd "${BASH_SOURCE[0]%/*}/.." && echo "$PWD/support:$PWD/zookeeper")
+export PYTHONPATH
+
 # What somebody has set for an ensemble of his own does not count here.
 unset SYNOD_ENDPOINTS SYNOD_CREDENTIALS SYNOD_AUTHORITY SYNOD_CERTIFICATE SYNOD_KEY
 unset SYNOD_USER SYNOD_PASSWORD SYNOD_TOKEN SYNOD_ACCESS_KEY SYNOD_DIGEST SYNOD_SITE SYNOD_MOVES SYNOD_CLIENT_NAME

@@ -1,4 +1,4 @@
-# The life-cycle matrix: events that tests/system/lifecycle_*.sh run on one rich state.  Sourced, not run.
+# The life-cycle matrix: events that tests/system/lifecycle/*.sh run on one rich state.  Sourced, not run.
 # shellcheck shell=bash
 #
 #     lifecycle_start           three voters a, b, c and the learner l, with the state of tests/lifecycle/fixture.py

@@ -9,7 +9,7 @@
 
 # run_test PROGRAM ARGUMENT...: Debian's Python has kazoo and the PostgreSQL driver.
 run_test() {
-	PYTHONPATH=$PWD/tests/applications:$PWD/tests/zookeeper \
+	PYTHONPATH=$PWD/tests/applications:$PWD/tests/support:$PWD/tests/zookeeper \
 		/usr/bin/python3 -B "tests/zookeeper/programs/use_$1.py" "${@:2}"
 }
 

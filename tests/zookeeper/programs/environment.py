@@ -11,7 +11,7 @@ from kazoo.client import KazooClient
 from kazoo.retry import KazooRetry
 
 from harness import TIMEOUT_S, run, scratch_directory
-from server import ZooKeeper
+from zookeeper_server import ZooKeeper
 
 SOURCES = pathlib.Path(__file__).resolve().parent
 ATTEMPTS = 5

@@ -2,7 +2,7 @@
 
 from environment import SOURCES
 from harness import run
-from server import JAVA
+from zookeeper_server import JAVA
 
 JARS = ["zookeeper", "curator-recipes", "curator-x-discovery", "jackson-core", "slf4j-nop",
         "netty-resolver", "netty-codec", "netty-transport-native-unix-common"]  # for TLS; Debian's manifest lacks them

@@ -6,7 +6,7 @@ import re
 
 from environment import SOURCES, debian_version, main
 from harness import read, run, start, until
-from server import JAVA
+from zookeeper_server import JAVA
 
 EXAMPLES = SOURCES.parents[2] / "examples"
 JARS = ["curator-recipes", "curator-x-discovery", "jackson-core", "slf4j-nop"]  # as in docs/compatibility/zookeeper.md

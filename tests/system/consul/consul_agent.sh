@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# Consul's agent and catalog registrations, through any of three members.
+set -eu
+ENSEMBLE_GATEWAYS=yes
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+
+ensemble_start a b c
+export SYNOD_ENDPOINTS=$ENDPOINTS
+ensemble_user team read,write,create,delete /services/team
+ensemble_user neighbour read /services read,write,create /services/neighbour
+ensemble_user reader read /services
+
+run() {
+	python3 tests/system/consul/consul_agent.py "$1" "$SYNOD_BIN/synod" "$ENSEMBLE_PKI" \
+		"${MEMBER_HTTP[a]}" "${MEMBER_HTTP[b]}" "${MEMBER_HTTP[c]}"
+}
+
+run healthy
+member_kill a
+run without_a

@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# One Consul client's records and earlier requests do not change the meaning of another request.
+set -eu
+ENSEMBLE_GATEWAYS=yes
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+
+ensemble_start a b
+export SYNOD_ENDPOINTS=$ENDPOINTS
+ensemble_user red read,write,create,delete /services/red
+ensemble_user blue read,write,create,delete /services/blue
+
+run() {
+	python3 tests/system/consul/consul_isolation.py "$1" "$SYNOD_BIN/synod" "$ENSEMBLE_PKI" \
+		"${MEMBER_HTTP[a]}" "${MEMBER_HTTP[b]}"
+}
+
+run before_restart
+member_stop b
+member_start b
+ensemble_agrees 60
+run after_restart

@@ -1,0 +1,189 @@
+"""The parts of tests/system/consul/consul_kv.sh and consul_kv_upgrade.sh.
+
+    python3 consul_kv.py PART HOST:PORT HOST:PORT
+"""
+import base64
+import json
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import quote
+
+import web
+
+A, B = (web.Client(address, "team") for address in sys.argv[2:4])
+ADMIN_B = web.Client(sys.argv[3], "admin")
+FLAGS = 3304740253564472344
+
+
+def op(verb, key, value=b"", **fields):
+    return {"KV": {"Verb": verb, "Key": key, "Value": base64.b64encode(value).decode(), **fields}}
+
+
+def txn(client, *operations):
+    return [row["KV"] for row in client.ok("PUT", "/v1/txn", list(operations))["Results"]]
+
+
+def entry(client, key):
+    return client.ok("GET", "/v1/kv/" + key)[0]
+
+
+def index_of(client, target):
+    return int(client.request("GET", "/v1/kv/" + target)[1]["X-Consul-Index"])
+
+
+def session(client, **fields):
+    return client.ok("PUT", "/v1/session/create", {"TTL": "1h", "LockDelay": "0s", **fields})["ID"]
+
+
+def assert_wakes(client, target, change):
+    """A query on `target` waits until `change` is made. Return its status and body."""
+    index = index_of(client, target)
+    admin = web.Client(client.address, "admin")
+    watches = admin.metric("synod_member_watches")
+    with ThreadPoolExecutor() as pool:
+        query = pool.submit(client.request, "GET", f"/v1/kv/{target}{'&' if '?' in target else '?'}index={index}")
+        web.wait_until(lambda: admin.metric("synod_member_watches") >= watches + 2 or query.done(), "the query waits")
+        assert not query.done(), query.result()
+        change()
+        status, fields, body = query.result()
+    assert int(fields["X-Consul-Index"]) > index
+    web.wait_until(lambda: admin.metric("synod_member_watches") <= watches, "the query's watches are closed")
+    return status, json.loads(body) if body else None
+
+
+def unusual_keys_are_listed_in_order():
+    keys = sorted(["team/k", "team/k/", "team/k//x", "team/k/../y", "team/k/!flags", "team/k/" + "s" * 600,
+                   "team/k/a\nb", "team/k/a", "team/k/a/b", "team/k/a-b", "team/k/\u5927"], key=str.encode)
+    txn(A, *(op("set", key, key.encode(), Flags=FLAGS) for key in keys))
+    assert B.ok("GET", "/v1/kv/team/k?keys") == keys
+    assert [(row["Key"], base64.b64decode(row["Value"]).decode(), row["Flags"])
+            for row in txn(B, op("get-tree", "team/k"))] == [(key, key, FLAGS) for key in keys]
+    assert B.ok("GET", "/v1/kv/team/k/a?keys&seperator=/") == ["team/k/a", "team/k/a\nb", "team/k/a-b", "team/k/a/"]
+    assert B.ok("GET", "/v1/kv/" + quote("team/k/!flags") + "?raw") == b"team/k/!flags"
+    txn(A, op("delete-tree", "team/k/"))
+    assert B.ok("GET", "/v1/kv/team/k?keys") == ["team/k"]
+
+
+def keys_below_services_are_no_instances():
+    record = b'{"address": "10.0.0.1", "port": 80}'
+    assert assert_wakes(B, "services/web/?recurse", lambda: A.ok("PUT", "/v1/kv/services/web/one", record))[0] == 200
+    assert ADMIN_B.ok("GET", "/v1/catalog/service/web") == []
+    assert A.status("PUT", "/v1/kv/services/db/one", "x") == 403
+
+
+def index_works_for_cas_and_waits_beyond_the_history():
+    assert A.ok("PUT", "/v1/kv/team/cas?cas=0", "one")
+    index = index_of(B, "team/cas")
+    for turn in range(4):
+        txn(A, *(op("set", f"team/other/{i}", bytes([turn]) * 1000) for i in range(128)))
+    begin = time.monotonic()
+    assert index_of(B, f"team/cas?index={index}&wait=1s") == index
+    assert time.monotonic() - begin >= 0.9
+    assert A.ok("PUT", "/v1/kv/team/cas", "one") and index_of(B, "team/cas") == index
+    assert assert_wakes(B, "team/cas", lambda: A.ok("PUT", f"/v1/kv/team/cas?cas={index}", "two"))[0] == 200
+    assert A.ok("PUT", f"/v1/kv/team/cas?cas={index}", "three") is False
+    assert assert_wakes(B, "team/cas", lambda: A.ok("DELETE", "/v1/kv/team/cas"))[0] == 404
+    assert len(assert_wakes(B, "team/other/?keys", lambda: A.ok("DELETE", "/v1/kv/team/other/7"))[1]) == 127
+
+
+def end_of_a_session_releases_or_deletes_its_keys():
+    releasing, deleting, other = session(A, LockDelay="60s"), session(A, Behavior="delete"), session(A)
+    txn(A, *(op("lock", f"team/held/{i}", Session=releasing, Flags=FLAGS) for i in range(127)),
+        op("unlock", "team/held/0", Session=releasing))
+    txn(A, op("lock", "team/gone", Session=deleting), op("lock", "team/gone/", Session=deleting),
+        op("set", "team/gone/stays"))
+    _, [row] = assert_wakes(B, "team/held/1", lambda: A.ok("PUT", "/v1/session/destroy/" + releasing))
+    assert "Session" not in row and (row["LockIndex"], row["Flags"]) == (1, FLAGS)
+    assert B.ok("PUT", f"/v1/kv/team/held/1?acquire={other}") is False
+    assert B.ok("PUT", f"/v1/kv/team/held/0?acquire={other}") is True
+    A.ok("PUT", "/v1/session/destroy/" + deleting)
+    assert B.ok("GET", "/v1/kv/team/gone?keys") == ["team/gone/stays"]
+
+
+def large_results_are_complete():
+    for i in range(4):
+        A.ok("PUT", f"/v1/kv/team/large/{i}", bytes([i]) * 2**20)
+    for first in range(0, 640, 128):
+        txn(A, *(op("set", f"team/large/small/{i}") for i in range(first, first + 128)))
+    rows = assert_wakes(B, "team/large/?recurse", lambda: A.ok("DELETE", "/v1/kv/team/large/small/0"))[1]
+    assert len(rows) == 643 and base64.b64decode(rows[3]["Value"]) == b"\3" * 2**20
+    assert txn(B, op("get-tree", "team/large/")) == rows
+    assert A.ok("DELETE", "/v1/kv/team/large/small/?recurse") and len(B.ok("GET", "/v1/kv/team/large?keys")) == 4
+
+
+def bad_requests_are_refused():
+    large = b"x" * (2**20 + 1)
+    for request, status, text in (
+            (("PUT", "/v1/kv/team/x", large), 413, "too large"),
+            (("PUT", "/v1/txn", [op("set", "team/x", large)]), 413, "too large"),
+            (("PUT", "/v1/txn", [op("set", f"team/x{i}", large[:800000]) for i in range(3)]), 413, "too large"),
+            (("PUT", "/v1/txn", [op("get", "team/x")] * 129), 413, "too many operations"),
+            (("PUT", "/v1/txn", [op("set", "team/x", Flags=2**64)]), 400, "Flags"),
+            (("PUT", "/v1/txn", [op("set", "team/x"), {"Node": {"Verb": "set"}}]), 409, "only KV operations"),
+            (("PUT", "/v1/txn", [op("set", "team/x"), op("get", "team/y")]), 409, "doesn't exist"),
+            (("PUT", "/v1/txn", [op("set", "team/x"), op("get", "other")]), 403, "/other"),
+            (("PUT", "/v1/kv/team/x?cas=0&acquire=a"), 400, "Conflicting flags: acquire=a&cas=0"),
+            (("PUT", "/v1/kv/team/x?acquire=a"), 500, 'invalid session "a"'),
+            (("PUT", "/v1/kv/team/x" + "/y" * 260), 400, "too many segments"),
+            (("DELETE", "/v1/kv/team?cas=1&recurse"), 400, "Conflicting flags")):
+        found, _, body = A.request(*request)
+        assert found == status and text in body.decode(), (request[:2], found, body)
+    assert A.status("GET", "/v1/kv/team/x?recurse") == 404
+
+
+def store():
+    unusual_keys_are_listed_in_order()
+    keys_below_services_are_no_instances()
+    index_works_for_cas_and_waits_beyond_the_history()
+    end_of_a_session_releases_or_deletes_its_keys()
+    large_results_are_complete()
+    bad_requests_are_refused()
+
+
+# ---- the upgrade ----
+
+def hold(client, prefix):
+    for key, behavior in ("release", "release"), ("delete", "delete"):
+        holder = session(client, Behavior=behavior, LockDelay="60s")
+        assert client.ok("PUT", f"/v1/kv/{prefix}/{key}?acquire={holder}&flags={FLAGS}", key)
+    assert client.ok("PUT", f"/v1/kv/{prefix}/?flags=1", "folder")
+
+
+def old():
+    hold(A, "team/old")
+
+
+def mixed():
+    """Member A is new and B is old."""
+    hold(A, "team/mixed")
+    assert A.ok("GET", "/v1/kv/team/?recurse") == B.ok("GET", "/v1/kv/team/?recurse")
+    holder = session(A)
+    assert A.ok("PUT", f"/v1/kv/team/old/release?acquire={holder}") is False
+    txn(A, op("lock", "team/tmp/a", Session=holder), op("delete", "team/tmp//x"), op("set", "team/tmp/"))
+    _, [row] = assert_wakes(A, "team/tmp/a", lambda: B.ok("PUT", "/v1/session/destroy/" + holder))
+    assert "Session" not in row
+    assert A.ok("PUT", f"/v1/kv/team/tmp/a?cas={row['ModifyIndex']}", "x")
+    assert assert_wakes(A, "team/tmp/?keys", lambda: A.ok("DELETE", "/v1/kv/team/tmp/"))[1] == ["team/tmp/a"]
+    assert A.ok("DELETE", "/v1/kv/team/tmp?recurse") and B.status("GET", "/v1/kv/team/tmp/?keys") == 404
+    status, _, body = A.request("PUT", "/v1/txn", [op("set", "team/a//b")])
+    assert status >= 400 and b"0.3.0" in body, (status, body)
+
+
+def upgraded():
+    other = session(A)
+    for prefix in "team/old", "team/mixed":
+        folder, deleted, released = B.ok("GET", f"/v1/kv/{prefix}/?recurse")
+        assert (folder["Key"], folder["Flags"], released["Flags"]) == (prefix + "/", 1, FLAGS)
+        assert A.ok("PUT", f"/v1/kv/{prefix}/delete/below", "x")
+        for row in deleted, released:
+            assert A.ok("PUT", f"/v1/kv/{row['Key']}?acquire={other}") is False
+            A.ok("PUT", "/v1/session/destroy/" + row["Session"])
+            assert A.ok("PUT", f"/v1/kv/{row['Key']}?acquire={other}") is False  # the lock delay
+        assert entry(B, released["Key"])["ModifyIndex"] > released["ModifyIndex"]
+        rest = assert_wakes(B, prefix + "/?keys", lambda: A.ok("DELETE", "/v1/kv/" + folder["Key"]))[1]
+        assert rest == [prefix + "/delete/below", released["Key"]]
+    txn(A, op("set", "team/a//b"))
+
+
+{"store": store, "old": old, "mixed": mixed, "upgraded": upgraded}[sys.argv[1]]()

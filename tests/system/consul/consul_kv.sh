@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# Consul's KV store on three members, as a user whose only grants are on its keys.
+set -eu
+ENSEMBLE_GATEWAYS=yes
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/cli.sh
+. tests/support/cli.sh
+
+MEMBER_OPTIONS=(--history-changes 100)
+ensemble_start a b c
+export SYNOD_ENDPOINTS=$ENDPOINTS ENSEMBLE_PKI
+ensemble_user team read,write,create,delete,watch /team read,write,create,delete,watch /services/web
+member_stop a
+member_start a --audit "$ENSEMBLE_DIR/a.audit" --audit-writes on
+ensemble_agrees 60
+until_true member_curl a admin /readyz -f
+python3 -B tests/system/consul/consul_kv.py store "${MEMBER_HTTP[a]}" "${MEMBER_HTTP[b]}"
+
+# The audit log names each key, and tells a failed write from a successful one.
+until_true grep -q '"action":"put","path":"/team/cas","result":"OK"' "$ENSEMBLE_DIR/a.audit"
+until_true grep -q '"action":"put","path":"/team/cas","result":"CONFLICT"' "$ENSEMBLE_DIR/a.audit"

@@ -1,0 +1,42 @@
+#!/usr/bin/env bash
+# Keys, flags and locks of 0.2.0 keep working during and after a rolling upgrade, with the grants that it needed.
+set -eu
+ENSEMBLE_GATEWAYS=yes
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/cli.sh
+. tests/support/cli.sh
+# shellcheck source=tests/support/released.sh
+. tests/support/released.sh
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+
+released_build 0.2.0 || skip "the history does not contain 0.2.0"
+SYNOD_BIN=$RELEASED_0_2 ensemble_start a b c
+export SYNOD_ENDPOINTS=$ENDPOINTS ENSEMBLE_PKI
+use=read,write,create,delete,watch
+ensemble_user team $use /team $use /consul/keys $use /consul/sessions
+ensemble_agrees 60
+
+run() {
+	python3 -B tests/system/consul/consul_kv.py "$1" "${MEMBER_HTTP[a]}" "${MEMBER_HTTP[b]}"
+}
+
+upgrade() {
+	member_stop "$1"
+	member_start "$1"
+	ensemble_agrees 60
+	until_true member_curl "$1" admin /readyz -f
+}
+
+has_level_2() {
+	member_curl a admin /v1/status -f | jq -e '[.members[].level] | min >= 2'
+}
+
+run old
+upgrade a
+run mixed
+upgrade b
+upgrade c
+until_true has_level_2
+run upgraded

@@ -1,0 +1,27 @@
+#!/usr/bin/env bash
+# What all routes of the Consul API have in common: parameters, errors, redirects and the Host header; and the
+# routes with which a member describes itself.
+set -eu
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/cli.sh
+. tests/support/cli.sh
+
+ENSEMBLE_GATEWAYS=yes
+MEMBER_OPTIONS=(--datacenter north)
+ensemble_start a b
+export SYNOD_ENDPOINTS=$ENDPOINTS ENSEMBLE_PKI
+until_true synod quota set /unused --nodes 1 # needs the current feature level
+ensemble_user team read,write,create,delete /team
+echo 'correct horse' | synod -q user add team
+TOKEN=$(synod user token team)
+export TOKEN
+
+run() {
+	python3 -B tests/system/consul/consul_requests.py "${MEMBER_HTTP[a]}" "${MEMBER_DNS[a]}" "$1"
+}
+
+run with_quorum
+member_kill b
+run without_quorum
+member_stop a

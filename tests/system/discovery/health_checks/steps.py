@@ -1,0 +1,271 @@
+"""The steps of tests/system/discovery/health_checks.sh: steps.py PKI_DIRECTORY STEP [ARGUMENT...]."""
+import http.client
+import importlib.util
+import json
+import re
+import ssl
+import sys
+import time
+
+MEMBERS = {"a": "10.214.0.1", "b": "10.214.0.2", "c": "10.214.0.3"}
+TARGET = "10.214.0.254"
+WEB = f"http://{TARGET}:8080"
+POOL = [f"pool-{i}" for i in range(18)]
+
+context = ssl.create_default_context(cafile=f"{sys.argv[1]}/admin/members.crt")
+context.load_cert_chain(f"{sys.argv[1]}/admin/admin.crt", f"{sys.argv[1]}/admin/admin.key")
+connections = {}
+
+
+def request(method, path, body=None, member="b"):
+    if member not in connections:
+        connections[member] = http.client.HTTPSConnection(MEMBERS[member], 7480, context=context, timeout=60)
+    connections[member].request(method, path, None if body is None else json.dumps(body))
+    response = connections[member].getresponse()
+    return response.status, response.read().decode()
+
+
+def target(path):
+    connection = http.client.HTTPConnection(TARGET, 8080)
+    connection.request("GET", path)
+    return connection.getresponse().read()
+
+
+def seen():
+    return json.loads(target("/seen"))
+
+
+def until(what, condition):
+    deadline = time.monotonic() + 90
+    while not (result := condition()):
+        assert time.monotonic() < deadline, f"timed out waiting for: {what() if callable(what) else what}"
+        time.sleep(0.1)
+    return result
+
+
+def register(service, name, check, member="b"):
+    if check["kind"] != "ttl":
+        check = {"interval_ms": 1000, "timeout_ms": 30000, **check}
+    status, text = request("PUT", f"/v1/services/{service}/{name}",
+                           {"address": TARGET, "port": 80, "checks": [check]}, member)
+    assert status == 200, (service, status, text)
+
+
+def record(service, name="one"):
+    status, text = request("GET", f"/v1/tree/services/{service}/{name}")
+    return json.loads(text) if status == 200 else {"state": status, "checks": [{}]}
+
+
+def expect(service, status, output="", name="one", source="probe"):
+    def holds():
+        check = record(service, name)["checks"][0]
+        return check.get("status") == status and check["source"] == source and re.search(output, check["output"])
+    until(lambda: (service, status, output, record(service, name)), holds)
+
+
+def metric(member, name):
+    """/metrics omits the member's own metrics if the member takes more than 250 ms to report its status."""
+    def find():
+        return re.search(rf"^synod_{name} (\S+)$", request("GET", "/metrics", member=member)[1], re.M)
+    return float(until(f"the metric {name} of {member}", find)[1])
+
+
+def pool_revisions():
+    return [re.search(r'"modified":(\d+)', request("GET", f"/v1/tree/services/pool/{name}?stat")[1])[1]
+            for name in POOL]
+
+
+def await_probes(count, excluded=None):
+    """Wait until every check of the pool has been probed COUNT more times by members other than EXCLUDED."""
+    def counts():
+        paths = seen()
+        return [sum(n for host, n in paths[f"/status/{name}"]["from"].items() if host != MEMBERS.get(excluded))
+                for name in POOL]
+    before = counts()
+    until("probes of the pool", lambda: all(new >= old + count for old, new in zip(before, counts())))
+
+
+def await_no_writes():
+    """An overloaded machine can expire a checker's session, so one quiet period is enough."""
+    def is_quiet():
+        before = metric("b", "member_revision")
+        await_probes(2)
+        return metric("b", "member_revision") == before > 0
+    until("two intervals without a write", is_quiet)
+
+
+def url(text, **options):
+    return {"kind": "http", "target": text, **options}
+
+
+HTTP_CASES = {
+    "ok": (url(f"{WEB}/code/200?token=secret"), "passing", "^HTTP 200 OK$"),
+    "busy": (url(f"{WEB}/code/429"), "warning", "^HTTP 429 Too Many Requests$"),
+    "broken": (url(f"{WEB}/code/503?token=secret"), "critical", "^HTTP 503 Service Unavailable$"),
+    "refused": (url(f"http://{TARGET}:8082/"), "critical", "Connection refused"),
+    "hangs": (url(f"http://{TARGET}:8081/", timeout_ms=300), "critical", "timed out after 300 ms"),
+    "name": (url("http://target.test:8080/status/name"), "passing", "200"),
+    "name-hangs": (url("http://hangs.test/", timeout_ms=300), "critical", "resolving the host name timed out"),
+    "loopback": (url("http://localhost:8080/status/loopback"), "passing", "200"),
+    "head": (url(f"{WEB}/status/head", method="HEAD"), "passing", "200"),
+    "post": (url(f"{WEB}/status/post", method="POST", body="hello", headers={
+        "Host": "web.example", "X-Two": ["1", "2"], "Content-Length": "0"}), "passing", "200"),
+    "see-other": (url(f"{WEB}/redirect/303?/status/see-other", method="POST", body="x"), "passing", "200"),
+    "temporary": (url(f"{WEB}/redirect/307?/status/temporary", method="PUT", body="x"), "passing", "200"),
+    "to-tls": (url("http://target.test:8080/redirect/301?https://target.test:8443/status/to-tls"), "passing", "200"),
+    "from-tls": (url("https://target.test:8443/redirect/302?http://target.test:8080/status/elsewhere"),
+                 "critical", "without TLS"),
+    "elsewhere": (url(f"{WEB}/redirect/302?http://target.test:8080/status/elsewhere"), "critical", "another host"),
+    "circle": (url(f"{WEB}/redirect/302"), "critical", "more than 10"),
+    "unfollowed": (url(f"{WEB}/redirect/302?/status/x", disable_redirects=True), "critical", "^HTTP 302 Found$"),
+    "tls": (url("https://target.test:8443/status/tls"), "passing", "200"),
+    "wrong-name": (url(f"https://{TARGET}:8443/status/x"), "critical", "certificate .* another name"),
+    "server-name": (url(f"https://{TARGET}:8443/status/sni", tls_server_name="target.test"), "passing", "200"),
+    "unverified": (url(f"https://{TARGET}:8443/status/x", tls_skip_verify=True), "passing", "200"),
+    "member-read": (url(f"https://{MEMBERS['a']}:7480/livez"), "passing", "200"),
+    "member-write": (url(f"https://{MEMBERS['a']}:7480/v1/tree/x", method="PUT"), "critical", "403"),
+}
+TCP_CASES = {
+    "tcp": ({"kind": "tcp", "target": f"{TARGET}:8081"}, "passing", "accepted"),
+    "tcp-refused": ({"kind": "tcp", "target": f"{TARGET}:8082"}, "critical", "Connection refused"),
+    "tcp-tls": ({"kind": "tcp", "target": "target.test:8443", "use_tls": True}, "passing", "TLS"),
+    "tcp-no-tls": ({"kind": "tcp", "target": "target.test:8080", "use_tls": True}, "critical", "SSL"),
+}
+GRPC_CASES = {
+    "grpc": ({"kind": "grpc", "target": f"{TARGET}:9090"}, "passing", " SERVING"),
+    "grpc-down": ({"kind": "grpc", "target": f"{TARGET}:9090/down"}, "critical", "NOT_SERVING"),
+    "grpc-unknown": ({"kind": "grpc", "target": f"{TARGET}:9090/other"}, "critical", "NOT_FOUND"),
+    "grpc-no-tls": ({"kind": "grpc", "target": f"{TARGET}:9443"}, "critical", "^no gRPC response without TLS"),
+    "grpc-tls": ({"kind": "grpc", "target": "target.test:9443/up", "use_tls": True}, "passing", " SERVING"),
+    "grpc-at-http": ({"kind": "grpc", "target": f"{TARGET}:8080"}, "critical", ""),
+}
+
+
+def check_requests():
+    paths = seen()
+    post = paths["/status/post"]
+    assert (post["method"], post["body"]) == ("POST", "hello"), post
+    assert all(header in post["headers"] for header in (["Host", "web.example"], ["X-Two", "1"], ["X-Two", "2"])), post
+    assert paths["/status/head"]["method"] == "HEAD"
+    assert (paths["/status/see-other"]["method"], paths["/status/see-other"]["body"]) == ("GET", "")
+    assert (paths["/status/temporary"]["method"], paths["/status/temporary"]["body"]) == ("PUT", "x")
+    assert ["Host", f"{TARGET}:8443"] in paths["/status/sni"]["headers"]
+    assert "/status/elsewhere" not in paths
+    assert not paths["/status/tls"]["certificate"]
+
+
+def orphan():
+    """A record whose check has no definition, in an ensemble without any other check."""
+    check = {"id": "http", "kind": "http", "status": "passing", "source": "probe", "since_ms": 1}
+    status, text = request("PUT", "/v1/tree/services/orphan/one?parents",
+                           {"address": TARGET, "port": 80, "state": "passing", "checks": [check]})
+    assert status in (200, 201), text
+    expect("orphan", "critical", "no definition")
+
+
+def kinds():
+    cases = {**HTTP_CASES, **TCP_CASES, **(GRPC_CASES if importlib.util.find_spec("grpc") else {})}
+    register("stuck", "one", url(f"http://{TARGET}:8081/", timeout_ms=3600000))
+    register("stuck", "two", url("http://stuck.test/", timeout_ms=3600000))
+    register("ttl", "one", {"kind": "ttl", "ttl_ms": 1000, "status": "passing"})
+    register("reaped", "one", url(f"{WEB}/code/500", deregister_after_ms=1000))
+    for name in POOL:
+        register("pool", name, url(f"{WEB}/status/{name}"))
+    for service, (check, _, _) in cases.items():
+        register(service, "one", check)
+    for service, (_, status, output) in cases.items():
+        expect(service, status, output)
+    check_requests()
+    expect("ttl", "critical", "TTL expired", source="expiry")
+    until("deregistration", lambda: record("reaped")["state"] == 404)
+    for service in cases:
+        assert request("DELETE", f"/v1/services/{service}/one")[0] == 200
+    for name in POOL:
+        expect("pool", "passing", name=name)
+    await_no_writes()
+    until("every member has a share", lambda: all(metric(member, "checks_assigned") > 0 for member in MEMBERS))
+
+
+def set_pool(names, status):
+    for name in names:
+        target(f"/set/{name}/{status}")
+
+
+def recover_pool():
+    set_pool(POOL, 200)
+    for name in POOL:
+        expect("pool", "passing", name=name)
+
+
+def fail_pool():
+    """Return true if a majority failed within 2 s.  A failure is protected only if that took less than 3 s."""
+    set_pool(POOL, 500)
+    for name in POOL:
+        expect("pool", "critical", name=name)
+    times = sorted(record("pool", name)["checks"][0]["since_ms"] for name in POOL)
+    if times[len(POOL) // 2] - times[0] < 2000:
+        return True
+    recover_pool()
+    return False
+
+
+def bad_network():
+    """Member a cannot reach the target."""
+    before = pool_revisions()
+    until("votes", lambda: metric("a", "checks_unconfirmed") > 0)
+    await_no_writes()
+    assert pool_revisions() == before
+    until("a mass failure", fail_pool)
+    until("protection", lambda: all(record("pool", name)["checks"][0].get("protected") for name in POOL))
+    assert {record("pool", name)["state"] for name in POOL} == {"warning"}
+    recover_pool()
+
+
+def taken_over(member):
+    before = pool_revisions()
+    started = time.monotonic()
+    await_probes(1, excluded=member)
+    print(f"all checks were probed {time.monotonic() - started:.1f} s after the loss of {member}")
+    assert pool_revisions() == before
+
+
+def rejoined(member):
+    until(f"{member} takes its share", lambda: metric(member, "checks_assigned") > 0)
+    until(f"{member} has no votes", lambda: metric(member, "checks_unconfirmed") == 0)
+
+
+def before_restart():
+    register("ttl", "two", {"kind": "ttl", "ttl_ms": 2000, "status": "passing"})
+
+
+def pool_stays_up():
+    """Failures at c alone change nothing.  Members a and b abort a probe if the target takes 2 s to respond."""
+    def failures():
+        return sum(metric(member, "check_probe_failures_total") for member in "ab")
+    before = failures()
+    for name in POOL:
+        expect("pool", "passing", name=name)
+    await_probes(1, excluded="c")
+    states = {record("pool", name)["state"] for name in POOL}
+    assert states == {"passing"} or failures() > before, states
+    return states == {"passing"}
+
+
+def after_restart():
+    """The disks are nearly full, response bodies are stored, one probe runs at a time, and c has no libcurl."""
+    assert request("DELETE", "/v1/services/stuck/two")[0] == 200
+    expect("stuck", "critical", "check_connections|libcurl")
+    assert request("DELETE", "/v1/services/stuck/one")[0] == 200
+    expect("ttl", "critical", "TTL expired", name="two", source="expiry")
+    until("the problem", lambda: "libcurl" in request("GET", "/readyz?verbose", member="c")[1])
+    until("a round without an aborted probe", pool_stays_up)
+    set_pool(POOL[:6], 500)
+    for name in POOL[:6]:
+        expect("pool", "critical", "^HTTP 500 Internal Server Error: priv$|libcurl|check_connections", name=name)
+    assert any(record("pool", name)["checks"][0]["output"].endswith(": priv") for name in POOL[:6])
+    assert metric("a", "check_probes_total") <= 2 + 4 * metric("a", "member_uptime_seconds"), "check_rate"
+    set_pool(POOL[:1], 200)
+    expect("pool", "passing", name=POOL[0])
+
+
+globals()[sys.argv[2]](*sys.argv[3:])

@@ -1,0 +1,15 @@
+#!/usr/bin/env bash
+# Optional parameters and invalid requests of the REST, Consul and DNS gateways, with their exact responses.
+set -eu
+ENSEMBLE_SECURE=yes ENSEMBLE_GATEWAYS=yes
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/cli.sh
+. tests/support/cli.sh
+
+ensemble_start a
+export SYNOD_ENDPOINTS=$ENDPOINTS ENSEMBLE_PKI
+until_true synod quota set /unused --nodes 1 # needs the current feature level
+ensemble_user outsider read /other
+python3 -B tests/system/http/gateway_requests.py "${MEMBER_HTTP[a]}" "${MEMBER_DNS[a]}"
+member_stop a

@@ -1,0 +1,15 @@
+#!/usr/bin/env bash
+# The REST routes that register, report, drain and stream instances, with TLS, access control and a failover.
+set -eu
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+# shellcheck source=tests/support/cli.sh
+. tests/support/cli.sh
+
+ENSEMBLE_GATEWAYS=yes
+ensemble_start a b c
+export SYNOD_ENDPOINTS=$ENDPOINTS ENSEMBLE_PKI PATH=$SYNOD_BIN:$PATH
+until_true synod quota set /unused --nodes 1 # needs the current feature level
+ensemble_user team read,write,create,delete,watch /services/web
+ensemble_user reader read,watch /services/web
+python3 -B tests/system/http/http_instances.py "${MEMBER_PID[a]}" "${MEMBER_HTTP[a]}" "${MEMBER_HTTP[b]}" "${MEMBER_HTTP[c]}"

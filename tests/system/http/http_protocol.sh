@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# The HTTP server follows RFC 9110 and RFC 9112, with TLS and access control on.
+set -eu
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+
+ENSEMBLE_SECURE=yes
+MEMBER_HTTP[a]=127.0.0.1:$(free_port)
+MEMBER_OPTIONS=(--http "${MEMBER_HTTP[a]}") # without DNS, whose watches would be counted
+ensemble_start a
+ENSEMBLE_PKI=$ENSEMBLE_PKI python3 -B tests/system/http/http_protocol.py "${MEMBER_HTTP[a]}" "${MEMBER_PID[a]}"
+wait "${MEMBER_PID[a]}"

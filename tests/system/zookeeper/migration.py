@@ -1,0 +1,335 @@
+"""Tests of `synod import --from-zookeeper`; tests/system/zookeeper/zookeeper_import.sh starts the ensemble.
+
+All tests share one ZooKeeper and one ensemble.  The first imports the whole tree, and each other one has a subtree.
+"""
+
+import base64
+import contextlib
+import hashlib
+import itertools
+import json
+import os
+import pathlib
+import queue
+import select
+import signal
+import ssl
+import subprocess
+import tempfile
+import threading
+import time
+import unittest
+
+from kazoo.client import KazooClient, KazooState
+
+import wire
+from relay import Relay
+from zookeeper_server import ZooKeeper, free_port
+
+SYNOD = os.environ["SYNOD_BIN"] + "/synod"
+PKI = pathlib.Path(os.environ["ENSEMBLE_PKI"])
+TARGET = os.environ["SYNOD_ZOOKEEPER"]
+SUPER = "super:secret"
+WAIT_S = 100
+READ_ONLY = ((wire.READ, "world", "anyone"),)
+SERVER = ZooKeeper(properties={
+    "zookeeper.DigestAuthenticationProvider.superDigest": os.environ["SUPER_DIGEST"],
+    "zookeeper.authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"})
+
+
+def digest_acl(secret, permissions=wire.ALL):
+    hashed = base64.b64encode(hashlib.sha1(secret.encode()).digest()).decode()
+    return ((permissions, "digest", f"{secret.partition(':')[0]}:{hashed}"),)
+
+
+def run_at(address, *requests, secret=SUPER):
+    """Return the responses, from a new session."""
+    with wire.Client(address) as client:
+        if secret:
+            client.ok(wire.auth(secret))
+        responses = []
+        for start in range(0, len(requests), 200):
+            responses += client.pipeline(requests[start:start + 200])
+        client.call(wire.close_session())
+        return responses
+
+
+def read_at(address, *requests, **options):
+    """The same for reads, which are repeated if an election closes the connection."""
+    deadline = time.monotonic() + WAIT_S
+    while True:
+        try:
+            return run_at(address, *requests, **options)
+        except wire.Closed:
+            assert time.monotonic() < deadline, f"{address} closes every connection"
+            time.sleep(0.1)
+
+
+def synod(*arguments):
+    return subprocess.check_output([SYNOD, *arguments], text=True, timeout=WAIT_S).strip()
+
+
+def write(*requests):
+    responses = run_at(SERVER.address, *requests)
+    assert all(response.error == wire.OK for response in responses), responses
+    return [response.body for response in responses]
+
+
+def tree(address, root):
+    """Return {path: (data, ACL)}, without ephemeral nodes."""
+    nodes, level = {}, [root]
+    while level:
+        reads = (wire.get_data, wire.get_acl, wire.get_children)
+        responses = read_at(address, *(read(path) for path in level for read in reads))
+        paths, level = level, []
+        for path, data, acl, children in zip(paths, responses[0::3], responses[1::3], responses[2::3]):
+            if wire.NO_NODE in (data.error, acl.error, children.error) or data.body[1].owner:
+                continue
+            nodes[path] = (data.body[0], tuple(map(tuple, acl.body[0])))
+            level += [f"{path}/{name}" for name in children.body]
+    return nodes
+
+
+def wait_until(condition):
+    deadline = time.monotonic() + WAIT_S
+    while not condition():
+        assert time.monotonic() < deadline, "the condition did not become true"
+        time.sleep(0.1)
+
+
+def start_import(*arguments, source=None, secret=SUPER, user="admin"):
+    environment = {**os.environ, "SYNOD_SOURCE_AUTH": secret, "SYNOD_CREDENTIALS": f"{PKI}/{user}/credentials"}
+    command = [SYNOD, "import", "--json", "--from-zookeeper", source or SERVER.address, *arguments]
+    return subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
+
+
+def finish(process, status=0):
+    """Return the last report, with standard error in "errors" and the failed paths in "paths"."""
+    output, errors = process.communicate(timeout=WAIT_S)
+    assert process.returncode == status, (process.returncode, output, errors)
+    report = json.loads(output.splitlines()[-1]) if output else {}
+    return {**report, "errors": errors.decode(), "paths": sorted(node["path"] for node in report.get("failed", []))}
+
+
+def run_import(*arguments, status=0, **options):
+    return finish(start_import(*arguments, **options), status)
+
+
+@contextlib.contextmanager
+def following(*arguments, **options):
+    process = start_import("--follow", *arguments, **options)
+    try:
+        await_caught_up(process)
+        yield process
+    finally:
+        process.kill()
+        process.wait()
+
+
+def await_caught_up(process):
+    assert select.select([process.stdout], [], [], WAIT_S)[0], "the import did not catch up"
+    line = process.stdout.readline()
+    assert line and json.loads(line)["caught_up"], process.stderr.read()
+
+
+@contextlib.contextmanager
+def writer(root):
+    """Keep creating, changing and deleting nodes below ROOT."""
+    stop = threading.Event()
+
+    def run():
+        with wire.Client(SERVER.address) as client:
+            for i in itertools.count():
+                path = f"{root}/w{i % 7}"
+                client.pipeline([wire.create(path), wire.create(f"{path}/child"), wire.set_data(path, b"%d" % i),
+                                 wire.delete(f"{root}/w{i % 5}/child"), wire.delete(f"{root}/w{i % 5}")])
+                if stop.wait(0.01):
+                    return
+
+    thread = threading.Thread(target=run)
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
+
+
+class Migration(unittest.TestCase):
+    def assert_copied(self, root):
+        self.assertEqual(tree(TARGET, root), tree(SERVER.address, root))
+
+    def await_copied(self, root):
+        wait_until(lambda: tree(TARGET, root) == tree(SERVER.address, root))
+
+    def assert_same_next_name(self, prefix):
+        self.assertEqual([synod("create", "--sequential", prefix, "x")],
+                         write(wire.create(prefix, b"x", mode=wire.SEQUENTIAL)))
+
+    def test_a_whole_tree_is_copied_and_a_client_moves_over(self):
+        write(wire.create("/all", None), wire.create("/all/empty", b""), wire.create("/all/ü x", bytes(range(256))),
+              wire.create("/all/large", b"x" * 1000000), wire.create("/all/queue"),
+              *(wire.create("/all/queue/n-", mode=wire.SEQUENTIAL) for _ in range(5)),
+              wire.delete("/all/queue/n-0000000004"), wire.create("/all/container", mode=wire.CONTAINER),
+              wire.create("/all/ttl", mode=wire.TTL, ttl_ms=3600000),
+              wire.create("/all/private", b"secret", acl=digest_acl("ann:pw") + ((wire.READ, "ip", "10.0.0.0/8"),)),
+              wire.create("/all/private/child", b"c", acl=READ_ONLY))
+        write(*[wire.create("/once"), wire.delete("/once")] * 600)
+        relay = Relay(SERVER.address)
+        states = queue.Queue()
+        client = KazooClient(relay.address, timeout=40)
+        client.add_listener(states.put)
+        client.start(WAIT_S)
+        self.addCleanup(client.stop)
+        client.create("/all/queue/n-", ephemeral=True, sequence=True)
+
+        report = run_import(source=f"127.0.0.1:{free_port()},{SERVER.address}")
+        self.assertEqual((report["nodes"], report["ephemeral"], report["verified"]), (13, 1, True))
+        self.assertGreater(report["revision"], 1000 << 32)
+        self.assert_copied("/all")
+        self.assertEqual(read_at(TARGET, wire.get_data("/all/private"), secret=None)[0].error, wire.NO_AUTH)
+        again = run_import("--compare")
+        self.assertEqual((again["nodes"], again["verified"]), (13, True))
+        self.assert_same_next_name("/all/queue/n-")
+        self.assert_same_next_name("/n-")
+
+        client.get("/all/empty")
+        relay.target = TARGET
+        relay.cut()
+        while states.get(timeout=WAIT_S) != KazooState.LOST:
+            pass
+        self.assertEqual(client.retry(client.get, "/all/ü x")[0], bytes(range(256)))
+        self.assertGreater(client.last_zxid, 1000 << 32)
+
+    def test_an_interrupted_import_resumes_while_writers_run(self):
+        write(wire.create("/big"), *(wire.create(f"/big/n{i:04}", b"x" * 100) for i in range(1000)))
+        relay = Relay(SERVER.address)
+        relay.stall_after(150000)
+        with writer("/big"):
+            process = start_import("/big", source=relay.address)
+            self.assertTrue(relay.stalled.wait(WAIT_S))
+            process.kill()
+            process.communicate()
+            relay.cut()
+            self.assertIn("/big/n0001", tree(TARGET, "/big"))
+            write(wire.set_data("/big/n0000", b"changed"), wire.delete("/big/n0001"))
+            report = run_import("/big", source=relay.address)
+        self.assertGreater(report["created"], 0)
+        self.assertGreater(report["deleted"], 0)
+        self.assertTrue(run_import("/big", source=relay.address)["verified"])
+        self.assert_copied("/big")
+
+    def test_nodes_of_other_clients_are_kept(self):
+        write(wire.create("/mix"), *(wire.create(f"/mix/{name}", b"old") for name in ("taken", "edited", "gone")))
+        synod("put", "--parents", "/mix/taken", "mine")
+        synod("put", "/mix/other", "mine")
+        self.assertEqual(run_import("/mix", status=1)["paths"], ["/mix/taken"])
+        synod("put", "/mix/edited", "mine")
+        synod("put", "/mix/gone/mine", "mine")
+        write(wire.set_data("/mix/edited", b"new"), wire.delete("/mix/gone"))
+        before = tree(TARGET, "/mix")
+        self.assertEqual(run_import("/mix", "--compare", status=1)["paths"], ["/mix/edited", "/mix/taken"])
+        self.assertEqual(run_import("/mix", status=1)["paths"], ["/mix/edited", "/mix/taken"])
+        self.assertEqual(tree(TARGET, "/mix"), before)
+        self.assertEqual(run_import("/mix", "--overwrite")["updated"], 2)
+        self.assertEqual(tree(TARGET, "/mix"), {**before, **tree(SERVER.address, "/mix")})
+
+    def test_nodes_that_cannot_be_copied_are_reported_and_stay_closed(self):
+        long = "/bad/" + "l" * 5000
+        write(wire.create("/bad"), wire.create("/bad/open"), wire.create("/bad/private", acl=digest_acl("ann:pw")),
+              wire.create("/bad/private/child"), wire.create("/bad/masked", acl=digest_acl("ann:pw") + READ_ONLY),
+              wire.create("/bad/sasl", acl=((wire.ALL, "sasl", "kafka"),) + READ_ONLY), wire.create(long))
+        failed = [long, "/bad/masked", "/bad/private", "/bad/sasl"]
+        report = run_import("/bad", secret="", status=1)
+        self.assertEqual(report["paths"], failed)
+        self.assertTrue(all(f"{path}: not imported" in report["errors"] for path in failed[1:]), report)
+        self.assertEqual(set(tree(TARGET, "/bad")), {"/bad", "/bad/open"})
+
+        with tempfile.NamedTemporaryFile("w") as secrets:
+            secrets.write("bob:other\r\nann:pw\n")
+            secrets.flush()
+            report = run_import("/bad", "--source-auth", secrets.name, status=1)
+        self.assertEqual(report["paths"], [long, "/bad/sasl"])
+
+        # Without credentials the protected copies stay, but one that is now more open than its source goes.
+        write(wire.set_acl("/bad/open", digest_acl("ann:pw")))
+        self.assertEqual(run_import("/bad", secret="", status=1)["deleted"], 1)
+        copied = tree(TARGET, "/bad")
+        self.assertEqual(["/bad/open" in copied, "/bad/private/child" in copied], [False, True])
+
+        write(wire.create("/synod"), wire.create("/synod/x"))
+        self.assertIn("/synod: not imported", run_import("--compare", status=1)["errors"])
+
+    def test_other_users_copy_but_cannot_raise_the_revision(self):
+        write(wire.create("/own", acl=digest_acl("ann:pw")), wire.create("/own/x", b"x", acl=digest_acl("ann:pw")))
+        report = run_import("/own", secret="ann:pw", user="apps", status=1)
+        self.assertIn("raising the revision", report["errors"])
+        self.assert_copied("/own")
+
+    def test_follow_keeps_the_copy_current_across_a_lost_connection(self):
+        write(wire.create("/live"), wire.create("/live/a", b"1"), wire.create("/live/b"), wire.create("/live/b/c"),
+              wire.create("/live/locks"))
+        relay = Relay(SERVER.address)
+        with following("/live", source=relay.address) as process:
+            self.assert_copied("/live")
+            self.assertIn("another import", run_import("/live", source=relay.address, status=1)["errors"])
+            with writer("/live"):
+                write(wire.set_data("/live/a", None), wire.delete("/live/b/c"), wire.delete("/live/b"))
+                wait_until(lambda: "/live/b" not in tree(TARGET, "/live"))
+            self.await_copied("/live")
+            write(wire.set_acl("/live/a", digest_acl("ann:pw")))  # which has no event
+            self.await_copied("/live")
+
+            relay.stall_after(0)
+            write(wire.create("/live/unseen"), wire.delete("/live/a"))
+            relay.cut()
+            await_caught_up(process)
+            self.await_copied("/live")
+            write(wire.create("/live/locks/n-", mode=wire.EPHEMERAL_SEQUENTIAL))
+            write(wire.set_acl("/live/unseen", READ_ONLY))
+            process.send_signal(signal.SIGTERM)
+            self.assertTrue(finish(process)["verified"])
+        self.assert_copied("/live")
+        self.assert_same_next_name("/live/locks/n-")
+
+    def test_follow_works_without_recursive_watches(self):
+        write(wire.create("/old"))
+        known, unknown = (wire.pack_int(opcode) + wire.pack_buffer("/old") for opcode in (wire.ADD_WATCH, 99))
+        relay = Relay(SERVER.address, edit=lambda data: data.replace(known, unknown))
+        with following("/old", source=relay.address) as process:
+            write(wire.create("/old/new"))
+            self.await_copied("/old")
+            process.send_signal(signal.SIGTERM)
+            self.assertIn("repeated passes", finish(process)["errors"])
+
+    def test_tls_and_a_chroot(self):
+        write(wire.create("/root", b"r", acl=READ_ONLY), wire.create("/root/in"), wire.create("/root/out"))
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.maximum_version = ssl.TLSVersion.TLSv1_2
+        context.load_cert_chain(PKI / "a/a.crt", PKI / "a/a.key")
+        context.load_verify_locations(PKI / "a/clients.crt")
+        context.verify_mode = ssl.CERT_REQUIRED
+        source = Relay(SERVER.address, tls=context).address + "/root"
+        own = ("/in", "--source-cert", PKI / "apps/apps.crt", "--source-key", PKI / "apps/apps.key")
+        report = run_import(*own, "--source-ca", PKI / "a/clients.crt", "--timeout", "0.3", source=source, status=1)
+        self.assertIn("ZooKeeper", report["errors"])
+        self.assertEqual(tree(TARGET, "/root"), {})
+        run_import(*own, "--source-ca", PKI / "a/members.crt", source=source)
+        self.assertEqual(tree(TARGET, "/root"), {"/root": (b"r", READ_ONLY), "/root/in": (b"", wire.OPEN_ACL)})
+
+    def test_bad_input_is_refused(self):
+        for arguments in (["relative"], ["/a", "/b"], ["/zookeeper"], ["--compare", "--follow"], ["--skip-large"]):
+            run_import(*arguments, status=2)
+        run_import(source="127.0.0.1:99999", status=2)
+        self.assertIn("no such node", run_import("/missing", status=3)["errors"])
+        self.assertNotIn("hunter2", run_import(secret="hunter2", status=2)["errors"])
+        with tempfile.NamedTemporaryFile("w+") as other:
+            other.write("not a state file")
+            other.flush()
+            run_import("--state", other.name, status=2)
+            self.assertEqual(pathlib.Path(other.name).read_text(), "not a state file")
+
+
+if __name__ == "__main__":
+    with SERVER:
+        unittest.main(verbosity=2, warnings="ignore")

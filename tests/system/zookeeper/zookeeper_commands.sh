@@ -1,0 +1,41 @@
+#!/usr/bin/env bash
+# ZooKeeper's four-letter commands with true values, read by ZooKeeper's own tools; and a port that is taken.
+set -eu
+ENSEMBLE_ZOOKEEPER=yes ENSEMBLE_STEADY=yes
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+ENSEMBLE_SECURE=no # the tools connect in plain text; zookeeper_access.sh has TLS and access control
+# shellcheck source=tests/support/cli.sh
+. tests/support/cli.sh
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+
+MEMBER_OPTIONS=(--zookeeper-timeout-min-ms 5000 --zookeeper-timeout-max-ms 600000)
+ensemble_start a
+export SYNOD_ENDPOINTS=$ENDPOINTS
+out=$ENSEMBLE_DIR address=${MEMBER_ZOOKEEPER[a]}
+set -x
+python3 -B tests/system/zookeeper/commands.py "$address" "$SYNOD_BIN/synod" --timeout 60
+until_true has "$out/a.log" "started: .* zookeeper=$address "
+until_true has "$out/a.log" 'refused the four-letter command dump from .*: it would show paths that ACLs protect'
+exits 1 synod doctor --timeout 60 >"$out/doctor"
+has "$out/doctor" '^FAIL  ensemble: acls: 1 node has an ACL, but access control is disabled' || fail "$(cat "$out/doctor")"
+
+if /usr/bin/python3 -c 'import kazoo' 2>/dev/null; then
+	/usr/bin/python3 -c 'import sys, kazoo.client
+client = kazoo.client.KazooClient(sys.argv[1], timeout=60)
+client.start(60)
+assert client.server_version() == (3, 8, 0) and client.command(b"ruok") == "imok"' "$address"
+else
+	missing_tool kazoo python3-kazoo
+fi
+if have_tool /usr/share/zookeeper/bin/zkServer.sh zookeeper; then
+	printf '%s\n' "clientPort=${address##*:}" clientPortAddress=127.0.0.1 "dataDir=$out" >"$out/zoo.cfg"
+	shows_mode() { ZOO_LOG_DIR=$out /usr/share/zookeeper/bin/zkServer.sh status "$out/zoo.cfg" | grep -x 'Mode: standalone'; }
+	until_true shows_mode # it gives up after 5 s
+fi
+
+exits 1 "$SYNOD_BIN/synodd" --data "$out/second" --clients 127.0.0.1:0 --peers second=127.0.0.1:"$(free_port)" \
+	--http off --zookeeper "$address" 2>"$out/second.log"
+has "$out/second.log" "cannot listen for ZooKeeper clients at $address" || fail "$(cat "$out/second.log")"
+member_stop a
