@@ -17,10 +17,3 @@ $(B)/fuzz/property: $(B)/obj/tests/fuzz/property.o $(FUZZ_DRIVER) $(OBJECTS_prop
 .PHONY: property
 property: $(B)/synod-property ## test the state machine with generated commands: SEED=..., or COMMANDS=... FIRST=...
 	+$(Q)$< $(if $(SEED),--first $(SEED) --seeds 1,--first $(or $(FIRST),1) --commands $(or $(COMMANDS),1000000))
-
-sim-planted-run: $(B)/synod-property
-
-ifneq ($(filter release asan coverage,$(FLAVOUR)),)
-SCRIPT_TESTS += tests/property/check.sh $(if $(filter release,$(FLAVOUR)),tests/property/released.sh)
-suite-build: $(B)/synod-property
-endif

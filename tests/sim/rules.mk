@@ -12,7 +12,7 @@ WRAPPED_sessions := sessions_add sessions_renew sessions_expire keepalives_on_cl
                     greeting_answer_ping greeting_tell_news clients_tick
 
 $(B)/synod-sim: $(call objects,$(SRC_sim)) $(call objects,$(wildcard tests/support/*_memory*.c) tests/support/agenda.c) \
-                $(call archives,discovery client $(SERVER_LAYERS))
+                $(call archives,$(LIBRARY_LAYERS) $(SERVER_LAYERS))
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) $(addprefix -Wl$(comma)--wrap=,namespace_apply apply_batch paxos_step respond_result $(WRAPPED_sessions) malloc calloc realloc free) -o $@ $(call group,$^) $(STATIC_sim) $(LIBS_client) $(LIBS_server) $(LIBS_shared)
 
@@ -26,12 +26,4 @@ ifneq ($(SEED),)
 else
 	$(Q)for case in $(wildcard tests/sim/cases/*.case); do $(B)/synod-sim --case $$case || exit 1; done
 	$(Q)$(B)/synod-sim $(if $(TIME),--time $(TIME),--seeds $(or $(N),1000)) $(if $(FIRST),--first $(FIRST)) $(if $(BEYOND),--beyond)
-endif
-
-# A thousand seeds are part of make check, fewer of make asan.  Threads are not simulated, so there is
-# nothing in it for make tsan.
-ifneq ($(filter release asan,$(FLAVOUR)),)
-SCRIPT_TESTS += tests/sim/check.sh
-RUN_ENV += SIM_SEEDS=$(or $(N),$(if $(filter asan,$(FLAVOUR)),60,1000))
-suite-build: $(B)/synod-sim
 endif

@@ -76,7 +76,7 @@ block() {
 		/^ *```/ { inside = !inside; if (inside && heading == wanted && /sh$/) count++; next }
 		inside && heading == wanted && count == number { sub(/^ +/, ""); print; found = 1 }
 		!inside && /^#+ / { heading = $0; sub(/^#+ /, "", heading) }
-		END { exit !found }' "$MANUAL/$1.md"
+		END { exit !found }' "$MANUAL"/*/"$1.md"
 }
 
 # follow HOST PAGE HEADING [N]: runs that block there.

@@ -1,0 +1,48 @@
+# libsynod, its public headers and the examples.
+
+PUBLIC_HEADERS := client/synod.h client/discovery.h client/synod.hpp $(wildcard client/cpp/*.hpp)
+SRC_library    := $(foreach layer,$(LIBRARY_LAYERS) shared,$(SRC_$(layer)))
+
+.PHONY: libraries shared-library
+libraries: $(B)/libsynod.a $(B)/libsynod.so $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%) ## only the library
+shared-library: $(B)/libsynod.so ## only libsynod.so
+
+# One object in which only what the public headers declare is visible: our internal names cannot meet those of
+# the program that links it.
+$(B)/libsynod.a: $(call objects,$(SRC_library))
+	$(call say,AR   $@)
+	@mkdir -p $(B)/obj
+	$(Q)ld -r -o $(B)/obj/libsynod.o $^
+	$(Q)objcopy --localize-hidden $(B)/obj/libsynod.o
+	$(Q)rm -f $@ && ar rcsD $@ $(B)/obj/libsynod.o
+
+$(B)/libsynod.so: $(B)/libsynod.so.$(SOVERSION)
+	$(Q)ln -sf $(<F) $@
+# Only the shared library has client/binding, which the Python package calls.  It is not a public interface.
+# Calls between its own functions must not reach another libsynod in the same process, hence -Bsymbolic-functions.
+$(B)/libsynod.so.$(SOVERSION): $(call objects,$(SRC_library) $(SRC_binding)) client/libsynod.map
+	$(call say,LD   $@)
+	$(Q)$(CC) $(REAL_LDFLAGS) -shared -Wl,-soname,$(@F) -Wl,--version-script=client/libsynod.map -o $@ \
+		-Wl,-Bsymbolic-functions $(filter %.o,$^) $(LIBS_client) $(LIBS_shared)
+
+$(B)/include/synod/%: client/%
+	@mkdir -p $(@D)
+	$(Q)cp $< $@
+
+# The examples see what an application sees: the public headers and the library.
+EXAMPLES := $(patsubst examples/%.c,$(B)/examples/%,$(wildcard examples/*.c))
+$(B)/examples/%: examples/%.c $(B)/libsynod.a $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%)
+	@mkdir -p $(@D)
+	$(call say,LD   $@)
+	$(Q)$(CC) -I$(B)/include $(REAL_CFLAGS) $(REAL_LDFLAGS) -o $@ $< $(B)/libsynod.a $(LIBS_client) $(LIBS_shared)
+
+# The cover for C++, as strict as its users may be.
+CXX_EXAMPLES := $(patsubst examples/%.cc,$(B)/examples/%,$(wildcard examples/*.cc))
+$(CXX_EXAMPLES): $(B)/examples/%: examples/%.cc $(B)/libsynod.a $(PUBLIC_HEADERS:client/%=$(B)/include/synod/%) | deps-test
+	@mkdir -p $(@D)
+	$(call say,LD   $@)
+	$(Q)$(CXX) -std=c++17 -Wall -Wextra $(if $(filter 1,$(WERROR)),-Werror) -isystem $(B)/include \
+		$(FLAVOUR_CFLAGS_$(FLAVOUR)) $(REAL_LDFLAGS) -o $@ $< $(B)/libsynod.a $(LIBS_client) $(LIBS_shared)
+
+.PHONY: examples
+examples: $(EXAMPLES) $(CXX_EXAMPLES) ## build the example programs

@@ -1,0 +1,37 @@
+# Real Consul and ZooKeeper clients.
+
+NEEDS_patroni := patroni=patroni postgresql=pg_createcluster python3-psycopg2=python:psycopg2
+$(eval $(call dependency_rule,patroni,deps-all))
+NEEDS_clients := $(NEEDS_patroni) $(ZOOKEEPER_C) default-jdk-headless=javac npm=npm \
+                 libcurator-recipes-java=file:/usr/share/java/curator-recipes.jar \
+                 libcurator-discovery-java=file:/usr/share/java/curator-x-discovery.jar \
+                 clickhouse-common=file:/var/lib/dpkg/info/clickhouse-common.list
+$(eval $(call dependency_rule,clients,deps-all))
+
+# Patroni comes from Debian, and the other programs from conda-forge.  SERVERS=consul runs the control.
+PROGRAMS       ?= patroni vault opentofu nomad traefik
+SERVERS        ?= open secured
+CONDA_PROGRAMS := $(filter-out patroni,$(PROGRAMS)) $(filter consul,$(SERVERS))
+CONDA_PREFIXES := $(CONDA_PROGRAMS:%=$(abspath $(BUILD))/programs/%)
+$(CONDA_PREFIXES:%=%/complete):
+	$(call conda_install,$(notdir $(@D)))
+	$(Q)touch $@
+.PHONY: check-programs
+check-programs: programs $(if $(filter patroni,$(PROGRAMS)),deps-patroni,deps-all) $(CONDA_PREFIXES:%=%/complete) ## run real Consul clients, or PROGRAMS="patroni vault" (as root)
+	+$(Q)$(RUN_ENV) PATH="$(subst $() ,,$(CONDA_PREFIXES:%=%/bin:))$$PATH" tests/applications/all.sh "$(PROGRAMS)" "$(SERVERS)"
+
+# CLIENTS=vault comes from conda-forge.  CLIENT_SERVERS=zookeeper runs the control.
+CLIENTS        ?= kazoo c java curator node examples patroni clickhouse prometheus
+CLIENT_SERVERS ?= synod
+CLIENT_FILES   := $(abspath $(BUILD))/programs/zookeeper
+VAULT_PREFIX   := $(abspath $(BUILD))/programs/vault
+# Installing these two packages would start their servers, so they are only unpacked.
+$(CLIENT_FILES)/complete: | deps-clients
+	$(Q)rm -rf $(@D) && mkdir -p $(@D)
+	$(Q)cd $(@D) && apt-get download -qq prometheus clickhouse-server && for deb in *.deb; do dpkg-deb -x $$deb . || exit; done
+	$(Q)npm install --prefix $(@D) --no-audit --no-fund --ignore-scripts node-zookeeper-client@1.1.3
+	$(Q)touch $@
+.PHONY: check-zookeeper-clients
+check-zookeeper-clients: programs deps-all $(CLIENT_FILES)/complete $(if $(filter vault,$(CLIENTS)),$(VAULT_PREFIX)/complete) ## run real ZooKeeper clients, or CLIENTS="kazoo curator" (as root)
+	+$(Q)$(RUN_ENV) PATH="$(CLIENT_FILES)/usr/bin:$(CLIENT_FILES)/usr/sbin:$(VAULT_PREFIX)/bin:$$PATH" \
+		NODE_PATH=$(CLIENT_FILES)/node_modules tests/applications/all.sh "$(CLIENTS)" "$(CLIENT_SERVERS)" tests/zookeeper/programs/run.sh

@@ -1,0 +1,26 @@
+# Benchmarks.  `make bench-NAME` runs tests/bench/NAME.sh.
+
+bench-%: programs
+	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/$(subst -,_,$*).sh $(if $(filter compare,$*),"$(BASELINE)")
+
+.PHONY: bench
+bench: bench-run ## measure three members on loopback (BENCH_SECONDS, BENCH_RUNS)
+bench-gateways: ## measure HTTP and DNS of a member (BENCH_SECONDS, BENCH_RUNS, BENCH_PARTS)
+bench-catalog: ## measure catalog and DNS requests with 100,000 instances (BENCH_INSTANCES)
+bench-checks: ## measure the cost of 10,000 health checks (BENCH_CHECKS, BENCH_SECONDS, BENCH_RUNS)
+bench-security: ## measure the cost of TLS, access rules and quotas (BENCH_SECONDS, BENCH_RUNS)
+bench-peers: ## compare Synod with ZooKeeper and etcd (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP, BENCH_NODES)
+bench-zookeeper: ## compare the ZooKeeper port with ZooKeeper (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
+bench-python: deps-all shared-library ## compare the Python package with kazoo (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP)
+bench-wide-area: ## measure writes between distant members (BENCH_ROUND_TRIP_MS, BENCH_SECONDS)
+bench-sessions: shared-library ## measure idle sessions, and their survival of a failover (BENCH_SESSIONS)
+bench-compare: ## compare this build with the programs in BASELINE=DIR (BENCH_SECONDS, BENCH_RUNS)
+bench-replay: ## measure small requests while a member catches up on large values (REPLAY_MB)
+
+# The benchmark of single commands, which needs no server.
+$(B)/bench-commands: $(B)/obj/tests/bench/commands.o $(call archives,$(ARCHIVES_FOR_storage))
+	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_test)
+
+.PHONY: bench-commands
+bench-commands: $(B)/bench-commands ## measure the CPU time and memory of the most expensive commands (BENCH_CASE)
+	+$(Q)directory=$$(mktemp -d); $< "$$directory" "$(BENCH_CASE)"; status=$$?; rm -r "$$directory"; exit $$status

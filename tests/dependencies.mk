@@ -1,0 +1,25 @@
+# The packages that tests need.  `make check` needs only NEEDS_test.
+
+NEEDS_test := cmocka g++=g++ iproute2=ip procps=pgrep python3=python3 curl=curl jq=jq
+$(eval $(call dependency_rule,test,deps-build))
+
+NEEDS_all := libuv zsh=zsh abigail-tools=abidiff valgrind=valgrind ldnsutils=drill python3-consul=python:consul \
+             python3-grpcio=python:grpc bind9-dnsutils=dig sqlite3=sqlite3 \
+             zookeeper=/usr/share/zookeeper/bin/zkServer.sh python3-kazoo=python:kazoo \
+             python3-pytest=python:pytest gunicorn=python:gunicorn python3-venv=python:ensurepip nodejs=node
+$(eval $(call dependency_rule,all,deps-test))
+
+NEEDS_pc := pkg-config=pkg-config
+$(eval $(call dependency_rule,pc,deps-all))
+
+ZOOKEEPER_C := libzookeeper-mt-dev=file:/usr/include/zookeeper/zookeeper.h
+
+.PHONY: deps
+deps: deps-all ## install the Debian packages needed to build and test (as root)
+
+# $(call conda_install,PACKAGES): recipe lines that install what Debian lacks into the target's directory.
+define conda_install
+@command -v micromamba >/dev/null || { echo "micromamba is missing: it installs $(1) from conda-forge"; exit 1; }
+$(Q)rm -rf $(@D)
+$(Q)micromamba create -y -q -p $(@D) --override-channels -c conda-forge $(1)
+endef

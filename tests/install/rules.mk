@@ -1,0 +1,9 @@
+# Tests of installing Synod, and of building it on a minimal system.
+
+NEEDS_install := git=git mypy=mypy python3-pip=python:pip systemd=systemd-analyze procps=pgrep openssl=openssl \
+                 ca-certificates=file:/usr/sbin/update-ca-certificates
+$(eval $(call dependency_rule,install,deps-pc))
+
+.PHONY: installcheck
+installcheck: deps-install all ## install into a temporary directory, then build and run an example
+	+$(Q)MAKE_PROGRAM="$(MAKE)" CC="$(CC)" BUILD="$(abspath $(BUILD))" bash tests/installcheck.sh

@@ -1,0 +1,103 @@
+# Which tests each target runs.  A test's name is a script, or a program below $(B).
+
+SYSTEM_PROGRAMS := $(patsubst tests/%.c,%,$(wildcard tests/system/*/*.c))
+SYSTEM_SCRIPTS  := $(wildcard tests/system/*/*.sh)
+SYSTEM_TESTS    := $(SYSTEM_PROGRAMS) $(SYSTEM_SCRIPTS)
+IN_PROCESS      := tests/property/check.sh $(UNIT_TESTS:%=unit/%) scenario $(FUZZ_TARGETS:%=fuzz/%)
+
+# $(call system_tests,NAMES): their paths.  A name that matches nothing is an error, so that the lists cannot go stale.
+system_tests = $(foreach name,$(1),$(or $(filter %/$(name),$(SYSTEM_TESTS)),$(error tests/suites.mk: no system test $(name))))
+
+# `make check`: one secured system test for each interface, failover and restore.
+SHORT_TESTS = $(IN_PROCESS) tests/sim/check.sh $(call system_tests,restore.sh)
+
+# The gate runs every system test under ASan.  It repeats these in the release build: ASan skips a part of them, or they
+# are about timing, load or memory.
+LIFECYCLE_TESTS = $(foreach test,$(SYSTEM_SCRIPTS),$(if $(findstring /lifecycle_,$(test)),$(test)))
+RELEASE_TESTS   = synod-exhaustive tests/property/released.sh $(LIFECYCLE_TESTS) $(call system_tests,abi.sh)
+
+# These start first, so that no processor is idle at the end.
+SLOW_TESTS = synod-exhaustive unit/shared/transport unit/paxos/ensemble $(LIFECYCLE_TESTS) $(call system_tests,manual.sh \
+             write_buffer.sh python_stress.sh cli_words.sh console.sh snapshots.sh trimming.sh http.sh damage.sh crowd backup.sh \
+             rejoin.sh consul_differential.sh zookeeper_differential.sh upgrade.sh)
+
+# ThreadSanitizer needs threads, and few tests of these layers start any.
+THREADLESS := $(patsubst %,unit/%/%,paxos namespace storage config watch auth worker executor member)
+THREADED    = $(patsubst tests/%.c,%,$(shell grep -l pthread_create tests/unit/*/*.c))
+
+TESTS_OF_release  = $(TESTS_OF_asan) synod-exhaustive tests/property/released.sh
+TESTS_OF_asan     = $(IN_PROCESS) $(SYSTEM_TESTS) tests/sim/check.sh
+TESTS_OF_tsan     = $(sort $(filter-out $(THREADLESS),$(UNIT_TESTS:%=unit/%)) $(THREADED)) $(SYSTEM_PROGRAMS)
+TESTS_OF_coverage = $(IN_PROCESS) $(filter-out $(call system_tests,abi.sh released_state.sh symbols.sh valgrind.sh),$(SYSTEM_TESTS))
+ALL_TESTS        := $(TESTS_OF_$(FLAVOUR))
+
+# $(call prerequisites,TESTS): only the packages and programs that they need.
+prerequisites = deps-test $(addprefix $(B)/,$(filter-out %.sh,$(1))) \
+                $(if $(filter $(SYSTEM_TESTS),$(1)),all) \
+                $(if $(filter-out $(SHORT_TESTS),$(filter $(SYSTEM_SCRIPTS),$(1))),deps-all examples) \
+                $(if $(filter %/abi.sh,$(1)),$(B)/abi/interface.so) \
+                $(if $(findstring crash_loop,$(filter %.sh,$(1))),$(B)/synodd-crashing) \
+                $(if $(filter tests/property/%,$(1)),$(B)/synod-property) \
+                $(if $(filter tests/sim/%,$(1)),$(B)/synod-sim)
+
+# A target sets SUITE.  ONLY replaces it with tests by name or pattern, and RUN=no only builds the tests.
+CHOSEN   = $(filter $(or $(ONLY),$(SUITE)),$(ALL_TESTS))
+SIM_SEEDS = $(if $(filter asan,$(FLAVOUR)),60,1000)
+define run_suite
+$(foreach pattern,$(ONLY),$(if $(filter $(pattern),$(ALL_TESTS)),,$(error no test matches ONLY=$(pattern))))
++$(Q)$(MAKE) -k $(if $(Q),-s) $(call prerequisites,$(CHOSEN))
++$(Q)[ "$(RUN)" = no ] || $(RUN_ENV) SIM_SEEDS=$(or $(N),$(SIM_SEEDS)) LEFT_OUT='$(LEFT_OUT)' tests/run.sh \
+	$(filter $(CHOSEN),$(SLOW_TESTS)) $(filter-out $(SLOW_TESTS),$(CHOSEN))
+endef
+
+.PHONY: check check-all check-release system scenario
+check check-all check-release system scenario: deps-test
+	$(run_suite)
+
+check: ## run the short suite, or ONLY="unit/storage/% %/dns.sh"
+check: SUITE = $(SHORT_TESTS)
+ifeq ($(ONLY),)
+check: SIM_SEEDS = 100
+check: LEFT_OUT = $(words $(filter-out $(CHOSEN),$(SYSTEM_TESTS))) of $(words $(SYSTEM_TESTS)) system tests, most simulator seeds, \
+                  the model check and the comparisons with earlier releases.  `make check-all` runs them, and .ci/run adds \
+                  sanitizers, linters and installation
+endif
+
+check-all: ## run all unit, system and simulator tests
+check-all: SUITE = %
+
+check-release: ## run the tests that `make check` and `make asan` do not cover
+check-release: SUITE = $(filter-out $(SHORT_TESTS),$(RELEASE_TESTS))
+
+system: ## run the tests of real processes
+system: SUITE = $(SYSTEM_TESTS)
+
+scenario: ## run the Paxos scenarios
+scenario: SUITE = scenario
+
+TESTS ?= $(UNIT_TESTS)
+.PHONY: unit
+unit: $(addprefix $(B)/unit/,$(TESTS)) ## run the unit tests with their output, or TESTS="paxos/ballot ..."
+	+$(Q)for test in $(TESTS); do echo "== $$test"; $(RUN_ENV) $(B)/unit/$$test || exit 1; done
+
+.PHONY: asan tsan
+asan: ## run the tests under AddressSanitizer and UndefinedBehaviorSanitizer
+	+$(Q)$(MAKE) FLAVOUR=asan check-all
+tsan: ## run the tests under ThreadSanitizer
+	+$(Q)$(MAKE) FLAVOUR=tsan check-all
+
+# Remove $(NEWEST) to get versions that were released since it was created.
+NEWEST       := $(abspath $(BUILD))/newest
+NEWEST_TESTS := unit/storage/% unit/network/% unit/shared/tls% unit/shared/transport% unit/shared/pack \
+                $(addprefix %/,backup/backup.sh tls/certificate_authorities.sh storage/damage.sh storage/damage_alone.sh \
+                tls/encryption.sh http/http_tls.sh backup/restore.sh tls/revocation.sh storage/snapshots.sh)
+$(NEWEST)/prefix/complete:
+	$(Q)rm -rf $(NEWEST)
+	$(call conda_install,libsqlite openssl nng msgpack-c)
+	$(Q)touch $@
+.PHONY: check-newest
+check-newest: deps-pc $(NEWEST)/prefix/complete ## run the storage and TLS tests with the newest libraries from conda-forge
+	@cd $(NEWEST)/prefix/conda-meta && echo "testing with" $$(ls libsqlite-* openssl-* nng-* msgpack-c-* | sed 's/-[^-]*$$//')
+	+$(Q)$(MAKE) BUILD=$(BUILD)/newest PKG_CONFIG_PATH=$(NEWEST)/prefix/lib/pkgconfig ONLY="$(or $(ONLY),$(NEWEST_TESTS))" \
+		CPPFLAGS="$(CPPFLAGS) -isystem$(NEWEST)/prefix/include" \
+		LDFLAGS="$(LDFLAGS) -L$(NEWEST)/prefix/lib -Wl,-rpath,$(NEWEST)/prefix/lib" check
