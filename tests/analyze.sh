@@ -10,6 +10,8 @@ cd "$(dirname "$0")/.." || exit 1
 : "${ANALYZE_FLAGS:?is not set: run make analyze}"
 exempt=tests/analyze-exempt.txt
 failed=0
+cache=$(mktemp -d)
+trap 'rm -rf "$cache"' EXIT
 
 sources() {
 	find shared server client tests examples etc -type f \( -name '*.[ch]' -o -name '*.py' \) \
@@ -64,11 +66,11 @@ done
 [ ${#c[@]} = 0 ] || printf '%s\0' "${c[@]}" | xargs -0 -n 1 -P "$(nproc)" bash -c 'tidy "$1"' tidy || failed=1
 [ ${#python[@]} = 0 ] || flake8 "${python[@]}" || failed=1
 # Applications check their code against the package, so it is checked as a whole and without exceptions.
-[ -z "$is_package_named" ] || mypy --strict --no-error-summary --cache-dir=/dev/null client/python/synod || failed=1
+[ -z "$is_package_named" ] || mypy --strict --no-error-summary --cache-dir="$cache" client/python/synod || failed=1
 # One at a time: two scripts may have the same name.  Imported modules are read but not judged.
 for file in "${typed[@]}"; do
 	MYPYPATH=client/python mypy --strict --allow-untyped-calls --follow-imports=silent --no-error-summary \
-		--cache-dir=/dev/null "$file" || failed=1
+		--cache-dir="$cache" "$file" || failed=1
 done
 
 [ "$failed" = 0 ] && echo "analyze: no findings in ${#c[@]} C and ${#python[@]} Python files"

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # Run test programs, keep their output in $B/log, and add up what they report.
 #
-#     B=build/release tests/run.sh unit/paxos/ballot scenario fuzz/path system/kill tests/lint.sh
+#     B=build/release tests/run.sh unit/paxos/ballot scenario fuzz/path tests/sim/check.sh
 #
 # Counts come from cmocka's summary, or that of the stories; a program without one counts as one test.
 # Exit status 77 means skipped; tests/support/skip.sh has the functions for scripts.
-# Unit tests, stories, fuzz replays and lint run side by side.  So do tests of real processes where each can
+# Unit tests, stories and fuzz replays run side by side.  So do tests of real processes where each can
 # have a network of its own (as root), or their ports could meet; else one by one, as all the rest.
+# Tests start in the given order.  LEFT_OUT describes the tests that the caller omits.
 # The last line is "N passed, M failed"; the exit status says the same.
 set -u
 : "${B:?names the build directory}"
@@ -28,17 +29,17 @@ count() {
 }
 
 # The CPU time of all processes that this shell has waited for.
-children_cpu_seconds() {
-	awk -v hz="$(getconf CLK_TCK)" '{ printf "%d", ($16 + $17) / hz }' "/proc/$$/stat"
+children_cpu_ms() {
+	awk -v hz="$(getconf CLK_TCK)" '{ printf "%d", ($16 + $17) * 1000 / hz }' "/proc/$$/stat"
 }
 
 run_one() {
-	local name=$1 log result reports status group seconds cpu_seconds start passed failed skipped verdict
+	local name=$1 log result reports status group seconds cpu_ms start passed failed skipped verdict
 	log=$B/log/${name//\//-}.log
 	result=$B/log/${name//\//-}.result
 	mapfile -t command < <(command_of "$name")
 	start=$(date +%s%N)
-	cpu_seconds=$(children_cpu_seconds)
+	cpu_ms=$(children_cpu_ms)
 	# A script may discard the output and the exit status of a process, so ASan reports go to files.
 	reports=$(realpath -m "${log%.log}.sanitizer")
 	rm -f "$reports".*
@@ -51,7 +52,7 @@ run_one() {
 	kill -KILL -- "-$group" 2>/dev/null
 	! grep -sah -m 1 -A 70 'ERROR: [A-Za-z]*Sanitizer' "$reports".* >>"$log" || status=1
 	seconds=$(awk -v ns=$(($(date +%s%N) - start)) 'BEGIN { printf "%.1f", ns / 1e9 }')
-	cpu_seconds=$(($(children_cpu_seconds) - cpu_seconds))
+	cpu_ms=$(($(children_cpu_ms) - cpu_ms))
 
 	passed=$(count "$log" PASSED)
 	failed=$(count "$log" FAILED)
@@ -76,12 +77,12 @@ run_one() {
 	elif [ "$passed" = 0 ]; then
 		verdict=skip
 	fi
-	echo "$passed $failed $skipped $name" >"$result"
+	echo "$passed $failed $skipped $name $cpu_ms" >"$result"
 	{
-		printf '%-4s %-36s %4d passed' "$verdict" "$name" "$passed"
+		printf '%-4s %-56s %4d passed' "$verdict" "$name" "$passed"
 		[ "$failed" = 0 ] || printf ', %d failed' "$failed"
 		[ "$skipped" = 0 ] || printf ', %d skipped' "$skipped"
-		printf '  %s s (CPU %s s)\n' "$seconds" "$cpu_seconds"
+		printf '  %s s (CPU %s s)\n' "$seconds" $((cpu_ms / 1000))
 		sed -n 's/^\(skipped\( part\)\{0,1\}: \|\[  SKIPPED \] 1 test(s): \)/     skipped: /p' "$log"
 		if [ "$verdict" = FAIL ]; then
 			[ "$status" != 124 ] || echo "     stopped after $timeout_s s"
@@ -115,7 +116,6 @@ apart=()
 alone=()
 for name in "$@"; do
 	case $name in
-	tests/lint.sh) together=("$name" "${together[@]}") ;; # first, because it takes longest
 	unit/* | scenario | fuzz/* | synod-exhaustive | tests/property/*) together+=("$name") ;;
 	system/* | tests/system/*) apart+=("$name") ;;
 	*) alone+=("$name") ;;
@@ -146,6 +146,20 @@ fi
 for name in "${alone[@]}"; do
 	run_one "$name"
 done
+
+# CPU time is what limits the gate.
+if [ $# -gt 20 ]; then
+	sort -k 5,5nr "$B"/log/*.result | awk '
+		NR == 1 { print "\nCPU seconds of the most expensive tests:" }
+		NR <= 20 && $5 >= 1000 { printf "%6d  %s\n", $5 / 1000, $4 }
+		{ sub(/^tests\//, "", $4); sub(/\/.*/, "", $4); total[$4] += $5 }
+		END {
+			print "CPU seconds by group:"
+			fflush()
+			for (group in total) printf "%6d  %s\n", total[group] / 1000, group | "sort -nr"
+		}'
+fi
+[ -z "${LEFT_OUT:-}" ] || printf '\nLeft out: %s.\n' "$LEFT_OUT" | fold -s -w 100
 
 cat "$B"/log/*.result 2>/dev/null | awk '
 	{ passed += $1; failed += $2; skipped += $3; if ($2) names = names "\n  " $4 }

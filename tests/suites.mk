@@ -35,6 +35,7 @@ ALL_TESTS        := $(TESTS_OF_$(FLAVOUR))
 prerequisites = deps-test $(addprefix $(B)/,$(filter-out %.sh,$(1))) \
                 $(if $(filter $(SYSTEM_TESTS),$(1)),all) \
                 $(if $(filter-out $(SHORT_TESTS),$(filter $(SYSTEM_SCRIPTS),$(1))),deps-all examples) \
+                $(if $(filter $(LIFECYCLE_TESTS),$(1)),releases) \
                 $(if $(filter %/abi.sh,$(1)),$(B)/abi/interface.so) \
                 $(if $(findstring crash_loop,$(filter %.sh,$(1))),$(B)/synodd-crashing) \
                 $(if $(filter tests/property/%,$(1)),$(B)/synod-property) \
@@ -101,3 +102,9 @@ check-newest: deps-pc $(NEWEST)/prefix/complete ## run the storage and TLS tests
 	+$(Q)$(MAKE) BUILD=$(BUILD)/newest PKG_CONFIG_PATH=$(NEWEST)/prefix/lib/pkgconfig ONLY="$(or $(ONLY),$(NEWEST_TESTS))" \
 		CPPFLAGS="$(CPPFLAGS) -isystem$(NEWEST)/prefix/include" \
 		LDFLAGS="$(LDFLAGS) -L$(NEWEST)/prefix/lib -Wl,-rpath,$(NEWEST)/prefix/lib" check
+
+# Otherwise the first test that needs a release compiles it within its time limit.  The tests report a release that the
+# history lacks.
+.PHONY: releases
+releases: deps-build
+	$(Q)B=$(B) bash -c '. tests/support/released.sh; for version in "$${!RELEASED_COMMITS[@]}"; do released_build $$version || true; done'

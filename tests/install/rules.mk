@@ -6,4 +6,11 @@ $(eval $(call dependency_rule,install,deps-pc))
 
 .PHONY: installcheck
 installcheck: deps-install all ## install into a temporary directory, then build and run an example
-	+$(Q)MAKE_PROGRAM="$(MAKE)" CC="$(CC)" BUILD="$(abspath $(BUILD))" bash tests/installcheck.sh
+	+$(Q)MAKE_PROGRAM="$(MAKE)" CC="$(CC)" BUILD="$(abspath $(BUILD))" bash tests/install/run.sh
+
+NEEDS_minimal := debootstrap=debootstrap git=git iproute2=ip
+$(eval $(call dependency_rule,minimal,))
+
+.PHONY: check-minimal
+check-minimal: deps-minimal ## run `make demo` and `make check` in a fresh debootstrap directory (as root)
+	+$(Q)tests/install/minimal.sh

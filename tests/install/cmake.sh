@@ -5,7 +5,7 @@
 #     cmake.sh PREFIX
 set -eu
 prefix=$(realpath "${1:?usage: $0 PREFIX}")
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 unset LD_LIBRARY_PATH MAKEFLAGS MAKELEVEL MFLAGS

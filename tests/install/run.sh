@@ -2,7 +2,7 @@
 # Install into a temporary place, build an example with nothing but what was
 # installed, run it against the installed member, and uninstall again.
 set -eu
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 place=$(mktemp -d)
@@ -46,7 +46,7 @@ $CC examples/quickstart.c $(pkg-config --cflags synod) "$root/lib/libsynod.a" \
 $CC examples/caller.c $(pkg-config --cflags --libs synod) -o "$place/caller"
 ldd "$place/shared" | grep -q "$root/lib/libsynod.so" || { echo "not linked with the installed library"; exit 1; }
 
-! have_tool cmake || bash tests/cmake.sh "$root"
+! have_tool cmake || bash tests/install/cmake.sh "$root"
 
 if have_tool man man-db; then
 	for page in synod_put synod_watch_options synod_resolver_pick; do
@@ -135,7 +135,7 @@ PYTHONPATH=$(dirname "$(find "$place/home" -path '*-packages/synod')") python3 -
 with synod.testing.Ensemble() as ensemble:
     ensemble.client().put("/a")' || { echo "Python does not find the library or the server"; exit 1; }
 
-bash tests/packages.sh
-bash tests/from_git.sh
+bash tests/install/packages.sh
+bash tests/install/from_git.sh
 bash tests/pip/run.sh
 echo "installcheck: passed"

@@ -3,7 +3,7 @@
 # against them, run the server, remove everything.  The machine is this one under an overlay, which nothing
 # gets through to, in a network of its own.
 set -eu
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 : "${MAKE_PROGRAM:=make}" "${BUILD:=$PWD/build}"
 unset MAKEFLAGS MAKELEVEL MFLAGS
 place=$(mktemp -d)

@@ -1,0 +1,28 @@
+#!/usr/bin/env bash
+# Installs the optional tools of the tests.  Without one a test skips a part, and with CI=true it fails.
+set -eu
+cd "$(dirname "$0")/.."
+place=$PWD/build/ci
+mkdir -p "$place"
+
+tests/install-packages.sh chromium-headless-shell fonts-dejavu-core fish haproxy nginx-light dnsmasq-base \
+	node-typescript musl-tools bsdutils curl git cmake man-db
+command -v systemd-analyze >/dev/null || tests/install-packages.sh systemd
+
+# Only this program of a large package that would also start a server.
+if ! command -v promtool >/dev/null; then
+	(cd "$place" && apt-get download -qq prometheus && dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x ./usr/bin/promtool)
+	install "$place/usr/bin/promtool" /usr/local/bin/
+fi
+
+if ! command -v validate-api >/dev/null; then
+	command -v npm >/dev/null || tests/install-packages.sh npm
+	npm install -g --no-audit --no-fund @seriousme/openapi-schema-validator
+fi
+
+# Debian has no package of these.
+for program in consul actionlint; do
+	[ ! -x "$place/$program/bin/$program" ] || continue
+	command -v micromamba >/dev/null || { echo "micromamba is missing: it installs $program from conda-forge"; exit 1; }
+	micromamba create -y -q -p "$place/$program" --override-channels -c conda-forge "$program"
+done
