@@ -266,7 +266,7 @@ commit_journal(struct recorder *recorder)
 
 /*
  * Make durable what was gathered: the promise first, because an entry accepted at
- * a ballot must never be found without the promise of it (docs/internals/design.md, Consensus).
+ * a ballot must never be found without the promise of it (docs/internals/design.md).
  * IS_LAST: the round ends with this call.
  */
 static void

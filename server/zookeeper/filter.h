@@ -3,7 +3,7 @@
  *
  * The filter turns a client's packets into native frames, and the member's frames into packets.
  * The member sees an ordinary client with its true address and certificate.
- * docs/internals/design.md describes the translation.
+ * docs/internals/gateways.md describes the translation.
  *
  * All functions may be called from any thread.
  */

@@ -5,7 +5,7 @@
  * a full timeout from the moment it serves, so nobody loses a session because
  * leaders changed.  A session whose deadline passes is proposed for expiry; the
  * namespace ignores the proposal unless its generation and ballot are current
- * (docs/internals/design.md, Sessions and time).
+ * (docs/internals/sessions.md).
  */
 #ifndef SERVER_MEMBER_SESSIONS_H
 #define SERVER_MEMBER_SESSIONS_H

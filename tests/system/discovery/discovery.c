@@ -31,8 +31,8 @@
 #define SESSION_MS 2500
 #define SLACK_MS   2500
 #endif
-/* A leader that has seen delays ends sessions later on purpose (docs/internals/design.md): by up to
- * 4 s for the delays themselves, and by up to 3.5 s for the election timeout that has grown with
+/* A leader that has seen delays ends sessions later on purpose (docs/internals/sessions.md): by up
+ * to 4 s for the delays themselves, and by up to 3.5 s for the election timeout that has grown with
  * them. */
 #define STRETCH_MS 7500
 #define BOUND_MS   (2 * SESSION_MS + STRETCH_MS + SLACK_MS)
