@@ -17,9 +17,7 @@ export SYNOD_MOVES=off # a client stays at the member that is being measured
 # The members' addresses in `peers` are the relay's.
 start() {
 	local peer name port routes=()
-	ENSEMBLE_DIR=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX") || return
-	trap ensemble_cleanup EXIT
-	trap 'exit 130' INT TERM
+	ensemble_prepare || return
 	ensemble_ports a b c || return
 	MEMBER_OPTIONS=(--http off --heartbeat-ms 100
 		--election-timeout-min-ms $((BENCH_ROUND_TRIP_MS * 5 + 250)) --link-silence-ms $((BENCH_ROUND_TRIP_MS * 20 + 1000))

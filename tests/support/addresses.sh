@@ -3,8 +3,7 @@
 # shellcheck disable=SC2034 # the variables are for ensemble.sh and cli.sh
 
 ip link set lo up
-ENSEMBLE_DIR=$(mktemp -d)
-trap ensemble_cleanup EXIT
+ensemble_prepare
 out=$ENSEMBLE_DIR
 MEMBER_OPTIONS=(--http off --segment-bytes 1M)
 

@@ -6,13 +6,11 @@
 
 : "${SYNOD_BIN:?names the directory of synodd and synod}"
 
+# shellcheck source=tests/support/failure.sh
+. "${BASH_SOURCE[0]%/*}/failure.sh"
+
 synod() {
 	"$SYNOD_BIN/synod" "$@"
-}
-
-fail() {
-	echo "$*"
-	exit 1
 }
 
 # Parts: functions of the script that run at once, each with an $out of its own below $base.
@@ -21,7 +19,8 @@ declare -A parts=()
 part_run() {
 	trap - EXIT # the members are not this part's to end
 	out=$base/out-$1
-	exec {BASH_XTRACEFD}>"$base/$1.log"
+	report_failures
+	exec {BASH_XTRACEFD}>>"$base/$1.log"
 	set -x
 	$1
 }

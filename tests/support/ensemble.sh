@@ -27,11 +27,16 @@
 #     as_user ann synod get /app/x         run a command with that user's credentials
 #     member_curl a ann /v1/members -f     curl to a member's HTTP gateway as that user
 #
+# To run members under another command, redefine member_prefix.  A test of the command line or the configuration
+# file of synodd calls ensemble_prepare and member_spawn instead of ensemble_start.
+#
 # The script fails at its end if a member wrote a sanitizer report.  A script with its own EXIT trap must call
 # ensemble_cleanup from it.
 
 : "${SYNOD_BIN:?names the directory of synodd and synod}"
 
+# shellcheck source=tests/support/failure.sh
+. "${BASH_SOURCE[0]%/*}/failure.sh"
 # shellcheck source=tests/support/sanitizer.sh
 . "${BASH_SOURCE[0]%/*}/sanitizer.sh"
 
@@ -166,13 +171,23 @@ member_command() {
 	MEMBER_COMMAND+=("${MEMBER_OPTIONS[@]}" "${extra[@]}")
 }
 
-# member_start NAME [OPTION...]: in the background, its log in ENSEMBLE_DIR/NAME.log.
-member_start() {
+# member_spawn NAME COMMAND...: runs COMMAND in the background, with its log in ENSEMBLE_DIR/NAME.log.
+member_spawn() {
 	local reports=log_path=$ENSEMBLE_DIR/sanitizer-$1
-	member_command "$1" || return
 	ASAN_OPTIONS=${ASAN_OPTIONS:-}:$reports TSAN_OPTIONS=${TSAN_OPTIONS:-}:$reports \
-		"${MEMBER_COMMAND[@]}" "${@:2}" </dev/null >>"$ENSEMBLE_DIR/$1.log" 2>&1 &
+		"${@:2}" </dev/null >>"$ENSEMBLE_DIR/$1.log" 2>&1 &
 	MEMBER_PID[$1]=$!
+}
+
+# member_prefix NAME: sets the array MEMBER_PREFIX to a command that executes the member, such as env or nsenter.
+member_prefix() {
+	MEMBER_PREFIX=()
+}
+
+# member_start NAME [OPTION...]
+member_start() {
+	member_prefix "$1" && member_command "$1" || return
+	member_spawn "$1" "${MEMBER_PREFIX[@]}" "${MEMBER_COMMAND[@]}" "${@:2}"
 	PROCESS_PORTS[$!]=$(serving_ports "${MEMBER_COMMAND[@]}" "${@:2}")
 }
 
@@ -317,11 +332,17 @@ member_curl() {
 	fi
 }
 
-ensemble_start() {
-	local name
+# Creates ENSEMBLE_DIR, and arranges for the clean-up when this shell ends.
+ensemble_prepare() {
+	report_failures
 	ENSEMBLE_DIR=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX") || return
 	trap ensemble_cleanup EXIT
-	trap 'exit 130' INT TERM
+	trap 'exit 130' INT
+}
+
+ensemble_start() {
+	local name
+	ensemble_prepare || return
 	# Somebody may take a port between the look and the start: then once more, with others.
 	for _ in 1 2 3; do
 		ensemble_ports "$@" || return

@@ -5,6 +5,8 @@
 #
 # PYTEST_ADDOPTS="-k NAME" selects tests.  tests/python/conftest.py has the fixtures.
 
+# shellcheck source=tests/support/failure.sh
+. "${BASH_SOURCE[0]%/*}/failure.sh"
 # shellcheck source=tests/support/skip.sh
 . "${BASH_SOURCE[0]%/*}/skip.sh"
 # shellcheck source=tests/support/sanitizer.sh

@@ -54,9 +54,8 @@ member_stop a
 port=$(free_port)
 synod init "$out/pki" --member "t=localhost:$port" >/dev/null
 synod cert issue ann --dir "$out/pki"
-"$SYNOD_BIN/synodd" -f "$out/pki/t/synod.conf" --segment-bytes 1M --http off --peers "t=127.0.0.1:$(free_port)" \
-	--clients "127.0.0.1:$port" --advertise "localhost:$port" >"$ENSEMBLE_DIR/t.log" 2>&1 &
-MEMBER_PID[t]=$!
+member_spawn t "$SYNOD_BIN/synodd" -f "$out/pki/t/synod.conf" --segment-bytes 1M --http off --peers "t=127.0.0.1:$(free_port)" \
+	--clients "127.0.0.1:$port" --advertise "localhost:$port"
 unset SYNOD_ENDPOINTS
 refuses 1 DENIED --credentials "$out/pki/ann/credentials" --timeout 60 put /node value
 synod --credentials "$out/pki/admin/credentials" put -q /node value
@@ -64,7 +63,6 @@ synod --credentials "$out/pki/admin/credentials" put -q /node value
 # Nor need it name the wildcard address, as in a container.
 port=$(free_port)
 synod init "$out/any" --member "w=localhost:$port" >/dev/null
-"$SYNOD_BIN/synodd" -f "$out/any/w/synod.conf" --segment-bytes 1M --http off --peers "w=127.0.0.1:$(free_port)" \
-	--clients "0.0.0.0:$port" --advertise "localhost:$port" >"$ENSEMBLE_DIR/w.log" 2>&1 &
-MEMBER_PID[w]=$!
+member_spawn w "$SYNOD_BIN/synodd" -f "$out/any/w/synod.conf" --segment-bytes 1M --http off --peers "w=127.0.0.1:$(free_port)" \
+	--clients "0.0.0.0:$port" --advertise "localhost:$port"
 synod --credentials "$out/any/admin/credentials" --timeout 60 put -q /node value

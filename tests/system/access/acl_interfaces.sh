@@ -2,6 +2,8 @@
 # What a node ACL protects shows through no interface: without and with access control, at a voter and at a learner,
 # and after a restart.  tests/system/access/acl_interfaces.py has the requests.
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 export SYNOD_LIBRARY=$SYNOD_BIN/libsynod.so.1 PYTHONPATH=client/python PYTHONDONTWRITEBYTECODE=1
 
 phase() {

@@ -7,9 +7,8 @@ set -eu
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
-base=$(mktemp -d)
-ENSEMBLE_DIR=$base
-trap ensemble_cleanup EXIT
+ensemble_prepare
+base=$ENSEMBLE_DIR
 PATH=$SYNOD_BIN:$PATH
 place=$base/ensemble
 
@@ -25,8 +24,7 @@ members=
 for name in a b c; do members+=,$name=127.0.0.1:$(free_port); done
 synod init "$place" --member "${members#,}" >/dev/null
 for name in a b c; do
-	synodd -f "$place/$name/synod.conf" --audit "$base/$name.audit" </dev/null >>"$base/$name.log" 2>&1 &
-	MEMBER_PID[$name]=$!
+	member_spawn "$name" synodd -f "$place/$name/synod.conf" --audit "$base/$name.audit"
 done
 export SYNOD_CREDENTIALS=$place/admin/credentials
 synod status --wait 30

@@ -7,11 +7,7 @@ ENSEMBLE_SECURE=no
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 
-fail() {
-	echo "$1"
-	tail -n 20 "$ENSEMBLE_DIR"/said "$ENSEMBLE_DIR"/*.log
-	exit 1
-}
+failure_context() { tail -n 20 "$ENSEMBLE_DIR"/said "$ENSEMBLE_DIR"/*.log; }
 
 # recover STATUS WORDS OPTION...: on the directory of a.
 recover() {

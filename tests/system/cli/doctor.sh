@@ -59,8 +59,7 @@ finds 1 'c: clock: is at least [0-9.]* s ahead of this machine'
 # Certificates that end soon: the member's, and the own one.
 port=$(free_port)
 synod init "$out/closed" --days 10 --member "d=localhost:$port" >/dev/null
-"$SYNOD_BIN/synodd" -f "$out/closed/d/synod.conf" --http off </dev/null >"$out/d.log" 2>&1 &
-MEMBER_PID[d]=$!
+member_spawn d "$SYNOD_BIN/synodd" -f "$out/closed/d/synod.conf" --http off
 unset SYNOD_ENDPOINTS
 export SYNOD_CREDENTIALS=$out/closed/admin/credentials
 synod status --wait 30 >/dev/null

@@ -4,6 +4,8 @@
 #
 #     MANUAL_PAGES="backup locks"     only these pages
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # The configuration as a user meets it: -n, --help, wrong settings, and their exit statuses.
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 place=$(mktemp -d)
 pid=
 cleanup() {

@@ -9,9 +9,8 @@ stops_with() {
 	local want=$1 status=0 name=m$1
 	shift
 	ensemble_ports "$name"
-	env "$@" "$SYNOD_BIN/synodd" --name "$name" --data "$ENSEMBLE_DIR/$name" --peers "$ENSEMBLE_PEERS" \
-		--clients "${MEMBER_CLIENTS[$name]}" --segment-bytes 1M 2>"$ENSEMBLE_DIR/$name.log" &
-	MEMBER_PID[$name]=$!
+	member_spawn "$name" env "$@" "$SYNOD_BIN/synodd" --name "$name" --data "$ENSEMBLE_DIR/$name" --peers "$ENSEMBLE_PEERS" \
+		--clients "${MEMBER_CLIENTS[$name]}" --segment-bytes 1M
 	ensemble_agrees 30 || { echo "no member: $(tail -n 3 "$ENSEMBLE_DIR/$name.log")"; exit 1; }
 	mv "$ENSEMBLE_DIR/$name/journal" "$ENSEMBLE_DIR/$name.gone"
 	for _ in {1..20}; do # until the segment is full
@@ -23,8 +22,7 @@ stops_with() {
 	grep -q 'stopping: ' "$ENSEMBLE_DIR/$name.log" || exit 1
 }
 
-ENSEMBLE_DIR=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX")
-trap ensemble_cleanup EXIT
+ensemble_prepare
 head -c 900000 /dev/zero >"$ENSEMBLE_DIR/much"
 stops_with 1 SYNODD_FATAL_STATUS=
 stops_with 3 SYNODD_FATAL_STATUS=3

@@ -6,14 +6,12 @@ set -eu
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
-base=$(mktemp -d)
-ENSEMBLE_DIR=$base
-trap ensemble_cleanup EXIT
+ensemble_prepare
+base=$ENSEMBLE_DIR
 PATH=$SYNOD_BIN:$PATH
 
 start() {
-	synodd -f "$base/ensemble/a/synod.conf" --http off "$@" </dev/null >>"$base/a.log" 2>&1 &
-	MEMBER_PID[a]=$!
+	member_spawn a synodd -f "$base/ensemble/a/synod.conf" --http off "$@"
 	synod status --wait 30 >/dev/null
 }
 

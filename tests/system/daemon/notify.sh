@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # The messages of synodd to a service manager.  tests/systemd/run.sh has a real one.
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/sanitizer.sh
 . tests/support/sanitizer.sh
 place=$(mktemp -d)

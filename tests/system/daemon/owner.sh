@@ -6,20 +6,15 @@ set -eu
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 
-fail() {
-	echo "$1"
-	tail -n 20 "$ENSEMBLE_DIR"/*.log
-	exit 1
-}
+failure_context() { tail -n 20 "$ENSEMBLE_DIR"/*.log; }
 
 [ "$(id -u)" = 0 ] || skip "only root can start a member as another user"
 
 # run USER: the member, until it serves.
 run() {
-	setpriv --reuid "$1" --regid "$1" --clear-groups "$ENSEMBLE_DIR/synodd" --name a --data "$ENSEMBLE_DIR/his/a" \
+	member_spawn a setpriv --reuid "$1" --regid "$1" --clear-groups "$ENSEMBLE_DIR/synodd" --name a --data "$ENSEMBLE_DIR/his/a" \
 		--peers "$ENSEMBLE_PEERS" --clients "$ENDPOINTS" --segment-bytes 1M \
-		--log-file "$ENSEMBLE_DIR/his/$1.log" --audit "$ENSEMBLE_DIR/his/$1.audit" 2>>"$ENSEMBLE_DIR/a.log" &
-	MEMBER_PID[a]=$!
+		--log-file "$ENSEMBLE_DIR/his/$1.log" --audit "$ENSEMBLE_DIR/his/$1.audit"
 	"$SYNOD_BIN/synod" -e "$ENDPOINTS" --timeout 30 put -q "/$1" 1 || fail "no member of user $1 serves"
 }
 
@@ -28,8 +23,7 @@ stop() {
 	[ -z "$(find "$ENSEMBLE_DIR/his" ! -user 1234)" ] || fail "not his: $(find "$ENSEMBLE_DIR/his" ! -user 1234 -ls)"
 }
 
-ENSEMBLE_DIR=$(mktemp -d)
-trap ensemble_cleanup EXIT
+ensemble_prepare
 ensemble_ports a
 chmod 711 "$ENSEMBLE_DIR"
 install -m 755 "$SYNOD_BIN/synodd" "$ENSEMBLE_DIR/synodd"

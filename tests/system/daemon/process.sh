@@ -2,6 +2,8 @@
 # A member and what surrounds it: a log that nobody reads, closed standard descriptors, few open files,
 # a log file that cannot be written, a crash.
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/released.sh
 . tests/support/released.sh
 place=$(mktemp -d)
@@ -14,11 +16,6 @@ cleanup() {
 }
 trap cleanup EXIT
 PATH=$SYNOD_BIN:$PATH
-
-fail() {
-	echo "$1"
-	exit 1
-}
 
 # address FILE: the address for clients, once the log in FILE names it.
 address() {

@@ -6,9 +6,8 @@ set -eu -o pipefail
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
-ENSEMBLE_DIR=$(mktemp -d)
-trap ensemble_cleanup EXIT
-trap 'echo "failed in line $LINENO"; cat "$ENSEMBLE_DIR/output"' ERR
+ensemble_prepare
+failure_context() { cat "$ENSEMBLE_DIR/output"; }
 PATH=$SYNOD_BIN:$PATH
 sed -e "s,@SBINDIR@,$SYNOD_BIN,; s,@SYSCONFDIR@,$ENSEMBLE_DIR/etc,; s/^user=.*/user=$(id -un) group=$(id -g)/" \
 	-e "s,^data=.*,data=$ENSEMBLE_DIR/data,; s,^logs=.*,logs=$ENSEMBLE_DIR/logs," \

@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # The hosts of tests/systemd/run.sh leave nothing behind, and a machine that cannot boot them skips that test.
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 need_tool /lib/systemd/systemd systemd
 place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT
-trap 'echo "failed in line $LINENO"; cat "$place/log"' ERR
+failure_context() { cat "$place/log"; }
 mkdir "$place/bin" "$place/tmp"
 export TMPDIR=$place/tmp
 

@@ -31,11 +31,9 @@ SESSION_S=3
 SLACK_MS=4000
 BOUND_MS=$((2 * SESSION_S * 1000 + SLACK_MS)) # suspect after a session's time, gone after another
 
-fail() {
-	echo "$*"
+failure_context() {
 	synod service show web || true
 	ensemble_status || true
-	exit 1
 }
 
 synod() {

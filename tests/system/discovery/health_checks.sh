@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # A secured ensemble runs health checks of every kind, shares and confirms them, and takes them over.
 #
-# Each member has its own network namespace.  They and the targets (tests/system/discovery/health_checks/targets.py) are on one bridge, inside
-# a namespace that has no other interface.  tests/system/discovery/health_checks/steps.py has the assertions.
+# Each member has its own network namespace.  They and the targets (health_checks/targets.py) are on one bridge, inside
+# a namespace that has no other interface.  health_checks/steps.py has the assertions.
 # shellcheck disable=SC2317 # ensemble.sh calls the functions that replace its own
 set -eu
 # shellcheck source=tests/support/skip.sh
@@ -50,14 +50,14 @@ ensemble_ports() {
 	ENDPOINTS=${HOST[a]}:7400,${HOST[b]}:7400,${HOST[c]}:7400
 }
 
-member_start() {
-	member_command "$1"
+member_prefix() {
 	# A member must ignore this proxy, which does not exist.
-	http_proxy=http://$TARGET:8082 ASAN_OPTIONS=${ASAN_OPTIONS:-}:log_path=$ENSEMBLE_DIR/sanitizer-$1 \
-		nsenter "--net=/run/netns/$1" "${MEMBER_COMMAND[@]}" --http "${HOST[$1]}:7480" --tls-passwords on \
-		--check-ca "$ENSEMBLE_PKI/$1/members.crt" "${@:2}" </dev/null >>"$ENSEMBLE_DIR/$1.log" 2>&1 &
-	MEMBER_PID[$1]=$!
+	MEMBER_PREFIX=(env "http_proxy=http://$TARGET:8082" nsenter "--net=/run/netns/$1")
+	MEMBER_EXTRA[$1]="--http ${HOST[$1]}:7480 --tls-passwords on --check-ca $ENSEMBLE_PKI/$1/members.crt"
 }
+
+# The members' sockets are not listed in this namespace, so await_ports connects to them instead.
+members_listen() { :; }
 
 await_ports() {
 	local address

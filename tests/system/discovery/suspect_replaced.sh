@@ -11,11 +11,6 @@ set -eu
 SERVICES=(plain checked rest)
 programs=()
 
-fail() {
-	echo "$*" >&2
-	exit 1
-}
-
 synod() {
 	"$SYNOD_BIN/synod" -q "$@"
 }

@@ -15,12 +15,9 @@ timeout_s=10
 sleep_s=13
 
 # A member with the clocks of its own machine: see tests/preload/asleep.c.
-member_start() {
+member_prefix() {
 	printf 0000 >"$ENSEMBLE_DIR/$1.slept"
-	member_command "$1"
-	SLEPT_FILE=$ENSEMBLE_DIR/$1.slept LD_PRELOAD=$base/asleep.so "${MEMBER_COMMAND[@]}" \
-		</dev/null >>"$ENSEMBLE_DIR/$1.log" 2>&1 &
-	MEMBER_PID[$1]=$!
+	MEMBER_PREFIX=(env "SLEPT_FILE=$ENSEMBLE_DIR/$1.slept" "LD_PRELOAD=$base/asleep.so")
 }
 
 falls_asleep() {

@@ -6,11 +6,7 @@ set -eu
 . tests/support/ensemble.sh
 MEMBER_OPTIONS=(--election-timeout-min-ms 20000 --election-timeout-max-ms 25000 --link-silence-ms 10000)
 
-fail() {
-	echo "$1"
-	tail -n 20 "$ENSEMBLE_DIR"/*.log
-	exit 1
-}
+failure_context() { tail -n 20 "$ENSEMBLE_DIR"/*.log; }
 
 synod() {
 	"$SYNOD_BIN/synod" -q -e "$ENDPOINTS" --timeout 18 "$@"

@@ -7,11 +7,7 @@ set -eu
 MEMBER_OPTIONS=(--election-timeout-min-ms 10000 --election-timeout-max-ms 15000)
 GAP_MS=5000
 
-fail() {
-	echo "$1"
-	tail -n 10 "$ENSEMBLE_DIR"/*.log "$ENSEMBLE_DIR"/gap.*
-	exit 1
-}
+failure_context() { tail -n 10 "$ENSEMBLE_DIR"/*.log "$ENSEMBLE_DIR"/gap.*; }
 
 ensemble_start a b c
 writers=()

@@ -9,8 +9,7 @@ set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 need_tool curl curl
-ENSEMBLE_DIR=$(mktemp -d)
-trap ensemble_cleanup EXIT
+ensemble_prepare
 out=$ENSEMBLE_DIR
 pki=$out/pki
 port=$(free_port)
@@ -18,9 +17,8 @@ peer_port=$(free_port)
 http_port=$(free_port)
 
 start() {
-	"$SYNOD_BIN/synodd" -f "$pki/a/synod.conf" --segment-bytes 1M --peers "a=127.0.0.1:$peer_port" \
-		--clients "127.0.0.1:$port" --http "127.0.0.1:$http_port" --tls-passwords on "$@" </dev/null >>"$out/log" 2>&1 &
-	MEMBER_PID[a]=$!
+	member_spawn a "$SYNOD_BIN/synodd" -f "$pki/a/synod.conf" --segment-bytes 1M --peers "a=127.0.0.1:$peer_port" \
+		--clients "127.0.0.1:$port" --http "127.0.0.1:$http_port" --tls-passwords on "$@"
 	until_true http 1 /readyz -f
 }
 
@@ -101,7 +99,7 @@ host=71
 synod put -pq /synod/access/limits/eve 'connections=2'
 connect_from_new_host() {
 	as eve $((host += 1)) /v1/tree/app/colour --max-time 2 -o /dev/null || true
-	has "$out/log" 'user eve is limited to 2 connections'
+	has "$out/a.log" 'user eve is limited to 2 connections'
 }
 until_true connect_from_new_host
 

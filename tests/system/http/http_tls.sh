@@ -5,15 +5,13 @@ set -eu
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
-ENSEMBLE_DIR=$(mktemp -d)
-trap ensemble_cleanup EXIT
+ensemble_prepare
 PATH=$SYNOD_BIN:$PATH
 place=$ENSEMBLE_DIR/ensemble
 http=127.0.0.1:$(free_port)
 
 start() {
-	synodd -f "$place/a/synod.conf" --http "$http" "$@" </dev/null >>"$ENSEMBLE_DIR/log" 2>&1 &
-	MEMBER_PID[a]=$!
+	member_spawn a synodd -f "$place/a/synod.conf" --http "$http" "$@"
 	until_true curl -fsk "$scheme://$http/readyz"
 }
 
@@ -110,5 +108,5 @@ stop
 scheme=http
 start --tls off
 says "wrong version" "${ann[@]}" "https://$http/v1/members"
-until_true grep -q "sent a TLS handshake to the plain HTTP port" "$ENSEMBLE_DIR/log"
+until_true grep -q "sent a TLS handshake to the plain HTTP port" "$ENSEMBLE_DIR/a.log"
 stop

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # What compiled programs rely on, and headers that suit C++; tests/system/upgrade/released.sh has sources of before.
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 # shellcheck source=tests/support/sanitizer.sh

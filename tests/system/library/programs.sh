@@ -81,10 +81,8 @@ run many_handles "$programs/many_handles"
 run cplusplus "$programs/cplusplus"
 run python "${SYNOD_PYTHON[@]}" tests/system/library/programs/python.py
 
-fail() {
-	echo "$1: $2; it said:"
-	tail -n 20 "$ENSEMBLE_DIR/$1.out"
-	exit 1
+program_failed() {
+	fail "$1: $2; its output: $(tail -n 20 "$ENSEMBLE_DIR/$1.out")"
 }
 
 # Each node below /progress, with the revision of its last change.
@@ -98,13 +96,13 @@ all_go_on() {
 	before=$(versions 2>/dev/null)
 	for _ in {1..300}; do
 		for name in "${!running[@]}"; do
-			kill -0 "${running[$name]}" 2>/dev/null || fail "$name" "it has ended"
+			kill -0 "${running[$name]}" 2>/dev/null || program_failed "$name" "it has ended"
 		done
 		idle=$(comm -12 <(echo "$before") <(versions))
 		[ -n "$idle" ] || [ "$(versions | wc -l)" != "${#running[@]}" ] || return 0
 		sleep 0.1
 	done
-	fail "${idle%% *}" "it does not go on"
+	program_failed "${idle%% *}" "it does not go on"
 }
 
 all_go_on
@@ -119,6 +117,6 @@ for name in "${!running[@]}"; do
 	status=0
 	wait "${running[$name]}" || status=$?
 	unset "running[$name]"
-	[ "$status" = 0 ] || fail "$name" "exit status $status"
+	[ "$status" = 0 ] || program_failed "$name" "exit status $status"
 	echo "$name: went on and ended well"
 done

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # The library shows applications what the public headers declare, and nothing else.
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 # shellcheck source=tests/support/sanitizer.sh

@@ -7,7 +7,6 @@ set -eu
 ENSEMBLE_GATEWAYS=yes
 ensemble_start a
 export SYNOD_ENDPOINTS=$ENDPOINTS PATH=$SYNOD_BIN:$PATH
-trap 'echo "failed at line $LINENO" >&2' ERR
 
 name=$(printf 'n%.0s' {1..4090})
 deep=/deep$(printf '/d%.0s' {1..255})

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Code that applies writes does not compile if it reads a member's history, settings or write buffer.
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 work=$(mktemp -d)
@@ -13,11 +15,7 @@ compiles_in() {
 		"$work/release/obj/server/namespace/$1.o" >"$work/log" 2>&1
 }
 
-fail() {
-	cat "$work/log"
-	echo "$1"
-	exit 1
-}
+failure_context() { cat "$work/log"; }
 
 [ "$(echo '__has_attribute(unavailable)' | cc -E -P -)" = 1 ] || skip "the compiler lacks the attribute 'unavailable'"
 compiles_in op/op_list 'n->revision + n->options.cut_nodes' || fail "a write cannot read the replicated state"

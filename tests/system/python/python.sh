@@ -50,7 +50,7 @@ fi
 grep -q '^ImportError: .*/nowhere.*SYNOD_LIBRARY' "$ENSEMBLE_DIR/missing"
 
 export SYNOD_ENDPOINTS=$ENDPOINTS
-timeout 250 "${SYNOD_PYTHON[@]}" -X dev -W error tests/system/python/everything.py
+timeout --foreground 250 "${SYNOD_PYTHON[@]}" -X dev -W error tests/system/python/everything.py
 # A goodbye may come too late where much else is done, and then the session has to end first.
 for _ in 1 2 3; do
 	"$SYNOD_BIN/synod" ls / | grep forgotten || exit 0

@@ -3,6 +3,8 @@
 #
 # STRESS_ROUNDS is the number of rounds, and STRESS_FIRST the seed of the first one.
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # Recording the stack of each allocation is costly, so only the repetition of one round does that.
 [ "${STRESS_ROUNDS:-}" = 1 ] || export ASAN_OPTIONS=malloc_context_size=0:quarantine_size_mb=16:${ASAN_OPTIONS:-}
 # shellcheck source=tests/support/sanitizer.sh

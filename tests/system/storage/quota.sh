@@ -9,12 +9,10 @@ set -eu
 . tests/support/cli.sh
 
 # A member whose files have a quota: see tests/preload/quota.c.
-member_start() {
-	member_command "$1"
-	QUOTA_DIRECTORY=$ENSEMBLE_DIR/$1 LD_PRELOAD=$base/quota.so "${MEMBER_COMMAND[@]}" --log-level debug \
-		</dev/null >>"$ENSEMBLE_DIR/$1.log" 2>&1 &
-	MEMBER_PID[$1]=$!
+member_prefix() {
+	MEMBER_PREFIX=(env "QUOTA_DIRECTORY=$ENSEMBLE_DIR/$1" "LD_PRELOAD=$base/quota.so")
 }
+MEMBER_OPTIONS=(--log-level debug)
 
 # How often the log has a line like this.
 times() {

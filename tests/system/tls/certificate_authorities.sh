@@ -9,8 +9,7 @@ set -eu
 . tests/support/skip.sh
 need_tool openssl openssl
 need_tool curl curl
-ENSEMBLE_DIR=$(mktemp -d)
-trap ensemble_cleanup EXIT
+ensemble_prepare
 out=$ENSEMBLE_DIR
 cd "$ENSEMBLE_DIR"
 umask 077
@@ -49,9 +48,8 @@ MEMBER_OPTIONS=(--segment-bytes 1M --owner boss --tls on --tls-members trusted-m
 
 # start NAME FILE OPTION...: a member with the certificate in FILE.chain.
 start() {
-	"$SYNOD_BIN/synodd" --name "$1" --peers "$ENSEMBLE_PEERS" --data "data-$1" --clients "${MEMBER_CLIENTS[$1]}" \
-		"${MEMBER_OPTIONS[@]}" --tls-certificate "$2.chain" --tls-key "$2.key" "${@:3}" </dev/null >>"$1.log" 2>&1 &
-	MEMBER_PID[$1]=$!
+	member_spawn "$1" "$SYNOD_BIN/synodd" --name "$1" --peers "$ENSEMBLE_PEERS" --data "data-$1" --clients "${MEMBER_CLIENTS[$1]}" \
+		"${MEMBER_OPTIONS[@]}" --tls-certificate "$2.chain" --tls-key "$2.key" "${@:3}"
 }
 
 # as FILE ARGUMENT...: the client trusts the intermediate CA alone.

@@ -14,8 +14,7 @@ fi
 . tests/support/cli.sh
 ip link set lo up
 SYNOD_BIN=$(realpath "$SYNOD_BIN")
-ENSEMBLE_DIR=$(mktemp -d)
-trap ensemble_cleanup EXIT
+ensemble_prepare
 out=$ENSEMBLE_DIR
 cd "$out"
 umask 077
@@ -38,10 +37,10 @@ for_hosts() {
 start() {
 	local first=(--peers "$peers" --owner boss)
 	[ "$1" -lt 3 ] || first=()
-	"$SYNOD_BIN/synodd" --name "synod-$1" --data "data-$1" --segment-bytes 1M --http off "${first[@]}" \
+	: >"$1.log"
+	member_spawn "$1" "$SYNOD_BIN/synodd" --name "synod-$1" --data "data-$1" --segment-bytes 1M --http off "${first[@]}" \
 		--clients "127.0.0.1$1:7400" --advertise "synod-$1.synod.svc:7400" --tls on --tls-members members.crt \
-		--tls-clients clients.crt --tls-certificate "$2.crt" --tls-key "$2.key" "${@:3}" </dev/null >"$1.log" 2>&1 &
-	MEMBER_PID[$1]=$!
+		--tls-clients clients.crt --tls-certificate "$2.crt" --tls-key "$2.key" "${@:3}"
 }
 
 for name in members clients; do issue "$name" '' "/CN=$name" basicConstraints=critical,CA:TRUE; done

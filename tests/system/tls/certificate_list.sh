@@ -71,8 +71,7 @@ cert revoke c
 read -ra command <<<"$(synod -q --timeout 60 member add c "127.0.0.1:$(free_port)")"
 cert issue --member "c=${MEMBER_CLIENTS[c]}"
 has "$pki/c/synod.conf.old" '^peers = '
-"$SYNOD_BIN/synodd" -f "$pki/c/synod.conf" "${command[@]:3}" "${MEMBER_OPTIONS[@]}" </dev/null >>"$out/c.log" 2>&1 &
-MEMBER_PID[c]=$!
+member_spawn c "$SYNOD_BIN/synodd" -f "$pki/c/synod.conf" "${command[@]:3}" "${MEMBER_OPTIONS[@]}"
 votes() { synod member list | grep -q "^c .*${MEMBER_CLIENTS[c]}.* voter  *[0-9]"; }
 until_true votes
 [ "$(states_of c)" = '- revoked' ]

@@ -6,17 +6,15 @@ set -eu
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
-base=$(mktemp -d)
-ENSEMBLE_DIR=$base
-trap ensemble_cleanup EXIT
+ensemble_prepare
+base=$ENSEMBLE_DIR
 out=$base/out
 mkdir "$out"
 PATH=$SYNOD_BIN:$PATH
 place=$base/the\ ensemble # a name that has to be quoted
 
 member_up() {
-	synodd -f "$place/$1/synod.conf" "${@:2}" </dev/null >>"$base/$1.log" 2>&1 &
-	MEMBER_PID[$1]=$!
+	member_spawn "$1" synodd -f "$place/$1/synod.conf" "${@:2}"
 }
 
 # refuses WORDS COMMAND...: it fails, and says WORDS.

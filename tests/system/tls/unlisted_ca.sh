@@ -8,8 +8,7 @@ set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 need_tool openssl openssl
-ENSEMBLE_DIR=$(mktemp -d)
-trap ensemble_cleanup EXIT
+ensemble_prepare
 out=$ENSEMBLE_DIR
 cd "$ENSEMBLE_DIR"
 umask 077

@@ -3,6 +3,8 @@
 # they were compiled then, and once from the same sources with today's headers and library.  Both do all
 # that tests/system/library/examples.sh asks of today's.  So do the examples, the library and the command of 0.3.0.
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 : "${SYNOD_BIN:?names the directory of synodd, synod and libsynod.so}" "${CC:=cc}"
 # shellcheck source=tests/support/released.sh
 . tests/support/released.sh

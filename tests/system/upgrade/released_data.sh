@@ -24,21 +24,18 @@ answers() {
 }
 
 # The directory's own addresses may be taken here.
-member_start() {
-	"$SYNOD_BIN/synodd" --name a --data "$ENSEMBLE_DIR/a" --listen "127.0.0.1:$(free_port)" --clients "${MEMBER_CLIENTS[a]}" \
-		</dev/null >>"$ENSEMBLE_DIR/a.log" 2>&1 &
-	MEMBER_PID[a]=$!
+start() {
+	member_spawn a "$SYNOD_BIN/synodd" --name a --data "$ENSEMBLE_DIR/a" --listen "127.0.0.1:$(free_port)" --clients "${MEMBER_CLIENTS[a]}"
 }
 
-ENSEMBLE_DIR=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX")
-trap ensemble_cleanup EXIT
+ensemble_prepare
 for directory in tests/data/*/*.tar.gz; do
 	expected=${directory%.tar.gz}.answers
 	mkdir "$ENSEMBLE_DIR/a"
 	tar -xzf "$directory" -C "$ENSEMBLE_DIR/a"
 	ensemble_ports a
 	export SYNOD_ENDPOINTS=$ENDPOINTS
-	member_start a
+	start
 	ensemble_agrees 30 || fail "$directory: no start"
 	# 0.1.0 did not record an owner's client, so the keys that were added for it must have no value.
 	answers | grep -Ev '^owner_(remaining_ms|age)|^owner_(user|address|client_name): -$' >"$ENSEMBLE_DIR/answers" ||
@@ -46,7 +43,7 @@ for directory in tests/data/*/*.tar.gz; do
 	diff "$expected" "$ENSEMBLE_DIR/answers" || fail "$directory: other answers than the released programs gave"
 	# In the format of today, from the next start on.
 	member_stop a || fail "$directory: no end"
-	member_start a
+	start
 	ensemble_agrees 30 || fail "$directory: no second start"
 	[ "$(synod get /app/often)" = 40 ] || fail "$directory: something is lost after the second start"
 	member_stop a || fail "$directory: no end"

@@ -2,6 +2,8 @@
 # Members of 0.1.0 or 0.3.0 and of this version make the same of the same log, to the bit, as long as both take
 # part: or their states would part in the middle of an upgrade.  Each applies what clients may ask for then.
 set -eu
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 : "${SYNOD_BIN:?names the build directory}" "${CC:=cc}"
 # shellcheck source=tests/support/released.sh
 . tests/support/released.sh

@@ -16,11 +16,7 @@ ENSEMBLE_SECURE=no # 0.1.0 has neither TLS nor access control
 # shellcheck source=tests/support/load.sh
 . tests/support/load.sh
 
-fail() {
-	echo "$1"
-	tail -n 5 "$ENSEMBLE_DIR"/*.log
-	exit 1
-}
+failure_context() { tail -n 5 "$ENSEMBLE_DIR"/*.log; }
 
 # as VERSION MEMBER: stop it, and start it with the programs of that version.
 as() {
