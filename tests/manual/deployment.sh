@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/operating/deployment.md; see harness.sh.
+# Runs the code blocks of docs/operating/deployment.md and membership.md; see harness.sh.
 # shellcheck shell=bash
 
 # member_is NAME STATE
@@ -37,6 +37,7 @@ stop_members() {
 deploy
 synod -q put /kept value
 
+open_page membership
 member_kill b
 rm -r machines/b
 run 'Replacing a member'
@@ -69,6 +70,8 @@ stop_members a b c
 open_page getting-started
 run 'Starting a member'
 open_page deployment
+check_all_used
+open_page membership
 run 'Growing a single member into an ensemble'
 on b start_member "$(grep '^synodd .*--join' "$OUTPUT") --data grown"
 eventually member_is b voter

@@ -1,4 +1,4 @@
-# Runs the code blocks of docs/operating/security.md; see harness.sh.
+# Runs the code blocks of docs/operating/security.md and docs/reference/access.md; see harness.sh.
 # shellcheck shell=bash
 
 deploy_plain
@@ -34,7 +34,11 @@ synod -q put /app/config/colour blue
 expect '^blue$' "${web[@]}" get /app/config/colour
 exits 1 "${web[@]}" get /app/config/secrets
 SYNOD_CREDENTIALS=ann.credentials SYNOD_USER=ann SYNOD_PASSWORD='first password' synod -q put /app/config/colour green
+
+open_page access
 run 'Access to leases and sessions'
+check_all_used
+open_page security
 
 SYNOD_CREDENTIALS=$PWD/ensemble/web/credentials on a run 'Recovering administrator access' <<<'second password'
 ann=(env SYNOD_CREDENTIALS=ann.credentials SYNOD_USER=ann 'SYNOD_PASSWORD=second password' synod)
