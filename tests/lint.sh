@@ -80,7 +80,7 @@ check_layer() {
 	server/storage/backup/backup.h | server/storage/backup/restore.h)
 		[ "$file" != client/cli/transfer/backup.c ] || return # it makes and checks files only
 		;;
-	server/namespace/rule_set.h | server/gateway/consul/record_format.h | server/gateway/consul/typed_objects.h)
+	server/namespace/rule_set.h | server/gateway/consul_format/record_format.h | server/gateway/consul_format/typed_objects.h)
 		[[ $file != server/gateway/catalog/* && $file != server/gateway/rest/services.c ]] || return # rules and formats only
 		;;
 	server/network/link_transport.h | server/storage/sqlite_setup.h)

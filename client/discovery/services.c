@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "client/base/arena.h"
-#include "client/discovery/record.h"
+#include "client/record/record.h"
 #include "shared/base/clock.h"
 #include "shared/protocol/protocol.h"
 

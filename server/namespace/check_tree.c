@@ -20,7 +20,7 @@
 void
 check_tree_path(struct buffer *out, struct slice path)
 {
-	size_t prefix = sizeof CHECK_RECORDS_PATH - 1;
+	size_t prefix = sizeof SERVICES_PATH - 1;
 
 	buffer_append(out, CHECK_NODES_PATH, sizeof CHECK_NODES_PATH - 1);
 	buffer_append(out, path.bytes + prefix, path.size - prefix);
@@ -111,7 +111,7 @@ check_tree_note_deletion(struct namespace *namespace, const struct node *node)
 {
 	struct slice path = node_path(node);
 
-	if (namespace->level < 2 || !path_is_within(path, slice_of(CHECK_RECORDS_PATH)))
+	if (namespace->level < 2 || !path_is_within(path, slice_of(SERVICES_PATH)))
 		return;
 	if (path_depth(path) > 2 && check_tree_bytes(path, &node->stat) == 0)
 		return;

@@ -123,7 +123,7 @@ check_changes_decode(struct slice packed, struct check_node_change *changes, uin
 bool
 check_is_record_path(struct slice path)
 {
-	return path_is_within(path, slice_of(CHECK_RECORDS_PATH)) && path_depth(path) == 3;
+	return path_is_within(path, slice_of(SERVICES_PATH)) && path_depth(path) == 3;
 }
 
 bool

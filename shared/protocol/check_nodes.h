@@ -20,8 +20,8 @@
 
 #include "shared/protocol/pack.h"
 
-#define CHECK_NODES_PATH   "/synod/checks"
-#define CHECK_RECORDS_PATH "/services"
+#define CHECK_NODES_PATH "/synod/checks"
+#define SERVICES_PATH    "/services"
 /* Where the members that run checks coordinate.  Only the user ACCESS_ENSEMBLE may write there,
  * from feature level 2 on. */
 #define CHECKERS_PATH            "/synod/checkers"

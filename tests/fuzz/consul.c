@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "server/gateway/consul/consul.h"
-#include "server/gateway/consul/filter.h"
+#include "server/gateway/consul/filter/filter.h"
 #include "shared/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

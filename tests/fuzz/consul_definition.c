@@ -1,7 +1,7 @@
 /* Fuzzes the parser of Consul's service, check and node definitions, and the records that it makes.
  */
-#include "client/discovery/record.h"
-#include "server/gateway/consul/agent_record.h"
+#include "client/record/record.h"
+#include "server/gateway/consul/agent/record.h"
 #include "server/gateway/http/json.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

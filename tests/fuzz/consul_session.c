@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "server/gateway/consul/errors.h"
-#include "server/gateway/consul/session.h"
+#include "server/gateway/consul/session/session.h"
 #include "server/gateway/http/json.h"
 #include "shared/base/check.h"
 

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/discovery/instance/instance_record.h"
-#include "client/discovery/record.h"
+#include "client/record/instance_record.h"
+#include "client/record/record.h"
 #include "shared/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

@@ -1,7 +1,7 @@
 /* Fuzzes the encoding of Consul's keys, KV requests and results, and the body of /v1/txn. */
 #include <stdlib.h>
 
-#include "server/gateway/consul/txn_request.h"
+#include "server/gateway/consul/kv/txn_request.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/kv_key.h"

@@ -30,8 +30,8 @@ struct preset {
 static void
 add_rule(struct preset *preset, const char *service, unsigned rights)
 {
-	char *path = service != NULL ? must_format("%s/%s", PRESET_SERVICES_PATH, service)
-	                             : must_copy(PRESET_SERVICES_PATH);
+	char *path = service != NULL ? must_format("%s/%s", SERVICES_PATH, service)
+	                             : must_copy(SERVICES_PATH);
 	size_t i = 0;
 
 	while (i < preset->rule_count && strcmp(preset->rules[i].path, path) != 0)

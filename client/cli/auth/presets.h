@@ -4,8 +4,8 @@
 
 #include "client/cli/cli.h"
 #include "shared/protocol/access.h"
+#include "shared/protocol/check_nodes.h"
 
-#define PRESET_SERVICES_PATH   "/services"
 #define PRESET_SERVICE_PREFIX  "service:" /* followed by the name of the service */
 #define PRESET_PROMETHEUS_ROLE "synod:prometheus"
 #define PRESET_DNS_ROLE        "synod:dns"

@@ -15,7 +15,7 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
-#include "client/discovery/record.h"
+#include "client/record/record.h"
 
 #define SERVICE           "synod-bench"
 #define SERVICE_TOLD      "synod-bench-told"

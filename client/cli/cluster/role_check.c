@@ -204,7 +204,7 @@ require(struct role_check *check, const char *user, unsigned wanted, const char 
 static bool
 require_service(struct role_check *check, const char *user, const char *service)
 {
-	char *path = must_format("%s/%s", PRESET_SERVICES_PATH, service);
+	char *path = must_format("%s/%s", SERVICES_PATH, service);
 	char *preset = must_format("service %s", service);
 	bool is_reported = require(check, user, PRESET_REGISTERING, path, preset,
 	                           "it cannot keep this service registered");
@@ -217,7 +217,7 @@ require_service(struct role_check *check, const char *user, const char *service)
 static bool
 require_prometheus(struct role_check *check, const char *user, unsigned wanted)
 {
-	return require(check, user, wanted, PRESET_SERVICES_PATH, "prometheus",
+	return require(check, user, wanted, SERVICES_PATH, "prometheus",
 	               "alerts cannot name services, and /v1/sd is refused");
 }
 
@@ -236,11 +236,11 @@ check_holder(struct role_check *check, const char *user, const char *role)
 	const size_t size = sizeof PRESET_SERVICE_PREFIX - 1;
 
 	if (strcmp(role, PRESET_PROMETHEUS_ROLE) == 0) {
-		if (!is_intact(&check->rights, role, PRESET_RESOLVING, PRESET_SERVICES_PATH))
+		if (!is_intact(&check->rights, role, PRESET_RESOLVING, SERVICES_PATH))
 			require_prometheus(check, user, PRESET_RESOLVING);
 	} else if (strncmp(role, PRESET_SERVICE_PREFIX, size) == 0 &&
 	           presets_is_service(role + size)) {
-		char *path = must_format("%s/%s", PRESET_SERVICES_PATH, role + size);
+		char *path = must_format("%s/%s", SERVICES_PATH, role + size);
 
 		if (!is_intact(&check->rights, role, PRESET_REGISTERING, path))
 			require_service(check, user, role + size);
@@ -263,7 +263,7 @@ holds_preset(const struct rights *rights, const char *user)
 static bool
 names_orphaned_service(struct role_check *check, const char *user)
 {
-	char *path = must_format("%s/%s", PRESET_SERVICES_PATH, user);
+	char *path = must_format("%s/%s", SERVICES_PATH, user);
 	char *role = must_format("%s%s", PRESET_SERVICE_PREFIX, user);
 	int error = SYNOD_NOT_FOUND;
 	struct synod_result *result = NULL;
@@ -299,9 +299,9 @@ check_user(struct role_check *check, const char *user)
 	if (holds_preset(rights, user))
 		return;
 	if (strcasestr(user, PRESET_PROMETHEUS_USER) != NULL &&
-	    !has_rule_within(rights, user, PRESET_SERVICES_PATH))
+	    !has_rule_within(rights, user, SERVICES_PATH))
 		is_reported = require_prometheus(check, user, ACCESS_READ);
-	else if (!has_rule_within(rights, user, PRESET_SERVICES_PATH) &&
+	else if (!has_rule_within(rights, user, SERVICES_PATH) &&
 	         names_orphaned_service(check, user))
 		is_reported = require_service(check, user, user);
 	if (!is_reported && !has_rule_within(rights, user, "/"))
@@ -334,8 +334,8 @@ check_dns(struct role_check *check)
 		if (check->diagnosis->findings[i].next != NULL &&
 		    strcmp(check->diagnosis->findings[i].check, CHECK_NAME) == 0)
 			return; /* a member has reported it */
-	if (!has_rule_within(rights, LOGIN_USER_DNS, PRESET_SERVICES_PATH) &&
-	    !names_within(rights, ACCESS_EVERYONE, PRESET_SERVICES_PATH, PRESET_RESOLVING) &&
+	if (!has_rule_within(rights, LOGIN_USER_DNS, SERVICES_PATH) &&
+	    !names_within(rights, ACCESS_EVERYONE, SERVICES_PATH, PRESET_RESOLVING) &&
 	    !root_admits_dns(rights))
 		diagnosis_advise(check->diagnosis, "user " LOGIN_USER_DNS, CHECK_NAME,
 		                 "if you use DNS, run `synod role preset dns`",

@@ -7,7 +7,7 @@
 
 #include "client/cli/util/memory.h"
 #include "client/cli/util/units.h"
-#include "client/discovery/record.h"
+#include "client/record/record.h"
 
 #define DEFINITION_FILE_MAX (256U << 10)
 

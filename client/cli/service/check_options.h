@@ -3,7 +3,7 @@
 #define CLIENT_CLI_SERVICE_CHECK_OPTIONS_H
 
 #include "client/cli/cli.h"
-#include "client/discovery/instance/check_definition.h"
+#include "client/record/check_definition.h"
 
 struct check_options {
 	struct synod_check_definition checks[INSTANCE_CHECKS_MAX];

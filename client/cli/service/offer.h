@@ -5,7 +5,7 @@
 #include "client/cli/cli.h"
 #include "client/cli/service/local_address.h"
 #include "client/discovery/health/check.h"
-#include "client/discovery/record.h"
+#include "client/record/record.h"
 #include "shared/net/endpoints.h"
 
 struct offer {

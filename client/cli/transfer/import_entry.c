@@ -7,7 +7,7 @@
 #include "client/cli/util/acl_list.h"
 #include "client/cli/util/files.h"
 #include "client/cli/util/memory.h"
-#include "client/discovery/instance/instance_record.h"
+#include "client/record/instance_record.h"
 #include "shared/base/error.h"
 #include "shared/protocol/check_nodes.h"
 

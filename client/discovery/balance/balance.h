@@ -51,7 +51,7 @@
 
 #include "client/discovery/balance/breaker.h"
 #include "client/discovery/balance/tally.h"
-#include "client/discovery/record.h"
+#include "client/record/record.h"
 
 /* What a resolver knows of the instance of one id, for as long as it is there. */
 struct health {

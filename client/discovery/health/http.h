@@ -9,35 +9,16 @@
 #ifndef SHARED_HTTP_H
 #define SHARED_HTTP_H
 
-#include "client/discovery.h"
-#include "shared/net/address.h"
+#include "client/record/http_url.h"
 
-#define HTTP_PATH_MAX    2047
-#define HTTP_URL_MAX     (HTTP_PATH_MAX + ADDRESS_HOST_MAX + 16)
 #define HTTP_CONTENT_MAX (64 * 1024)
 #define HTTP_WORDS_MAX   95
-
-struct http_url {
-	bool is_secure; /* https */
-	struct address address;
-	char host[ADDRESS_HOST_MAX + ADDRESS_PORT_MAX + 4]; /* for the header Host: as written */
-	char path[HTTP_PATH_MAX + 1];                       /* with the query, from the first '/' */
-};
-
-/*
- * "http[s]://HOST[:PORT][/PATH][?QUERY][#IGNORED]", IPv6 in brackets, printable ASCII.
- * SYNOD_OK, or SYNOD_BAD_ARGUMENT and *WHY, a static text.
- */
-int http_url_parse(const char *text, struct http_url *url, const char **why);
 
 struct http_answer {
 	unsigned status;                 /* 100 to 999 */
 	char words[HTTP_WORDS_MAX + 1];  /* the server's own for the status, or what failed */
 	char location[HTTP_URL_MAX + 1]; /* of a redirection, a whole URL; else empty */
 };
-
-/* Return the health that an HTTP status means: 2xx passes, 429 warns, and the rest is critical. */
-enum synod_health http_status_health(unsigned status);
 
 struct http_client;
 

@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/discovery/instance/instance_error.h"
 #include "client/discovery/instance/instance_update.h"
-#include "client/discovery/record.h"
+#include "client/record/instance_error.h"
+#include "client/record/record.h"
 
 static const struct synod_update_options default_options;
 

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/discovery/instance/instance_error.h"
 #include "client/discovery/instance/update_state.h"
-#include "client/discovery/record.h"
 #include "client/recipes/monitor.h"
+#include "client/record/instance_error.h"
+#include "client/record/record.h"
 #include "shared/base/clock.h"
 #include "shared/protocol/path.h"
 

@@ -11,8 +11,8 @@
 #ifndef CLIENT_DISCOVERY_INSTANCE_INSTANCE_UPDATE_H
 #define CLIENT_DISCOVERY_INSTANCE_INSTANCE_UPDATE_H
 
-#include "client/discovery/instance/instance_record.h"
-#include "client/discovery/record.h"
+#include "client/record/instance_record.h"
+#include "client/record/record.h"
 
 #define INSTANCE_CONDITIONS_MAX 4
 

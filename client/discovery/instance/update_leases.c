@@ -8,10 +8,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/discovery/instance/instance_error.h"
 #include "client/discovery/instance/update_state.h"
 #include "client/lease_grant.h"
 #include "client/lease_renew.h"
+#include "client/record/instance_error.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/path.h"
 

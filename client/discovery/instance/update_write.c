@@ -1,6 +1,6 @@
 /* Chooses and sends the write of an update, and handles its result. */
-#include "client/discovery/instance/instance_error.h"
 #include "client/discovery/instance/update_state.h"
+#include "client/record/instance_error.h"
 #include "client/register_call.h"
 #include "shared/protocol/check_nodes.h"
 

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/discovery/instance/json_text.h"
-#include "client/discovery/record_failures.h"
+#include "client/record/failures.h"
+#include "client/record/json_text.h"
 
 _Static_assert(CHECKS_MAX <= FAILURES_MAX, "a record has a place for each check");
 

@@ -37,11 +37,11 @@
 #include <sys/queue.h>
 
 #include "client/discovery/health/check.h"
-#include "client/discovery/record.h"
 #include "client/discovery/register/reasons.h"
 #include "client/discovery/register/registration_async.h"
 #include "client/discovery/register/sharing.h"
 #include "client/recipes/monitor.h"
+#include "client/record/record.h"
 
 #define DRAINING_TEXTS_KEPT       16
 #define SESSIONS_KEPT             4

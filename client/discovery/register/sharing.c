@@ -6,9 +6,9 @@
 
 #include <cjson/cJSON.h>
 
-#include "client/discovery/instance/instance_record.h"
-#include "client/discovery/instance/json_text.h"
-#include "client/discovery/record.h"
+#include "client/record/instance_record.h"
+#include "client/record/json_text.h"
+#include "client/record/record.h"
 
 #define FIELD      "sharing"
 #define VALUE_SIZE 80

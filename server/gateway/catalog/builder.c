@@ -54,12 +54,12 @@ locate(const char *path, struct place *place)
 	const char *service;
 	size_t size;
 
-	place->depth = is_within(path, CATALOG_PATH) ? path_depth(slice_of(path)) : 0;
+	place->depth = is_within(path, SERVICES_PATH) ? path_depth(slice_of(path)) : 0;
 	if (place->depth > 3)
 		place->depth = 0;
 	if (place->depth < 2)
 		return;
-	service = path + sizeof CATALOG_PATH;
+	service = path + sizeof SERVICES_PATH;
 	size = strcspn(service, "/");
 	snprintf(place->service, sizeof place->service, "%.*s", (int)size, service);
 	place->name = service + size + (place->depth == 3);
@@ -248,7 +248,7 @@ catalog_builder_needs_children(const char *path)
 {
 	unsigned depth = path_depth(slice_of(path));
 
-	if (is_within(path, CATALOG_PATH))
+	if (is_within(path, SERVICES_PATH))
 		return depth <= 2;
 	return strcmp(path, ACCESS_PATH) == 0 || (is_rule_path(path) && depth <= 4);
 }

@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/discovery/instance/check_result.h"
-#include "client/discovery/record.h"
+#include "client/record/check_result.h"
+#include "client/record/record.h"
 #include "server/gateway/catalog/treap.h"
-#include "server/gateway/consul/record_format.h"
-#include "server/gateway/consul/typed_objects.h"
+#include "server/gateway/consul_format/record_format.h"
+#include "server/gateway/consul_format/typed_objects.h"
 #include "shared/base/check.h"
 #include "shared/base/hash_map.h"
 #include "shared/base/utf8.h"

@@ -11,8 +11,7 @@
 #include <stdatomic.h>
 
 #include "client/discovery.h"
-
-#define CATALOG_PATH "/services"
+#include "shared/protocol/check_nodes.h"
 
 /* The first member of every entry. */
 struct catalog_item {
@@ -58,8 +57,8 @@ struct catalog_instance {
 	bool has_ip;
 	struct catalog_address ip;
 
-	/* What Consul's API shows (consul/record_format.h).  For a native instance, the node is its
-	 * address and the ID is NAME. */
+	/* What Consul's API shows (consul_format/record_format.h).  For a native instance, the node
+	 * is its address and the ID is NAME. */
 	const char *node, *node_address, *node_id;
 	const char *consul_service, *consul_id;
 	const char *host;

@@ -17,7 +17,8 @@
 #define IN_FLIGHT_MAX 16 /* so that loading leaves the executor time for other clients */
 #define WATCH_COUNT   3
 
-static const char *const watched_paths[WATCH_COUNT] = {CATALOG_PATH, ACCESS_PATH, REVOCATIONS_PATH};
+static const char *const watched_paths[WATCH_COUNT] = {SERVICES_PATH, ACCESS_PATH,
+                                                       REVOCATIONS_PATH};
 
 /* A listing, or after loading the stat of a service. */
 struct fetch {
@@ -285,7 +286,7 @@ catalog_feed_open(struct synod *synod)
 	};
 	STAILQ_INIT(&feed->queue);
 	catalog_feed_ask_members(feed);
-	enqueue(feed, CATALOG_PATH);
+	enqueue(feed, SERVICES_PATH);
 	enqueue(feed, ACCESS_PATH);
 	send_fetches(feed);
 	return feed;

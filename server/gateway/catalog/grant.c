@@ -112,8 +112,8 @@ add_difference(void *context, struct slice path, unsigned rights)
 		grant->rights = rights;
 		return;
 	}
-	size = path.size - sizeof CATALOG_PATH;
-	service = memcpy(check_calloc(1, size + 1), path.bytes + sizeof CATALOG_PATH, size);
+	size = path.size - sizeof SERVICES_PATH;
+	service = memcpy(check_calloc(1, size + 1), path.bytes + sizeof SERVICES_PATH, size);
 	slash = strchr(service, '/');
 	if (slash != NULL)
 		*slash = '\0';
@@ -146,8 +146,8 @@ grant_new(struct catalog_rules *rules, const char *user)
 
 	grant->rules = rules;
 	memcpy(grant->user, user, size);
-	rule_set_each_difference(rules->set, slice_of(user), slice_of(CATALOG_PATH), add_difference,
-	                         grant);
+	rule_set_each_difference(rules->set, slice_of(user), slice_of(SERVICES_PATH),
+	                         add_difference, grant);
 	grant->bypasses_acls = rule_set_bypasses_acls(rules->set, slice_of(user));
 	if (!grant->bypasses_acls)
 		grant->hash += hash_integer(rules->acl_revision + 1);
@@ -356,12 +356,12 @@ void
 catalog_explain_denial(const struct catalog_grant *grant, unsigned rights, const char *service,
                        char *text, size_t size)
 {
-	char path[sizeof CATALOG_PATH + PATH_COMPONENT_MAX + 1];
+	char path[sizeof SERVICES_PATH + PATH_COMPONENT_MAX + 1];
 	struct buffer why = BUFFER_EMPTY;
 
 	if (acl_refuses(grant, rights, NULL))
 		service = NULL;
-	snprintf(path, sizeof path, CATALOG_PATH "%s%s", service != NULL ? "/" : "",
+	snprintf(path, sizeof path, SERVICES_PATH "%s%s", service != NULL ? "/" : "",
 	         service != NULL ? service : "");
 	if (acl_refuses(grant, rights, service)) {
 		snprintf(text, size, "the ACL of %s does not give world:anyone the read permission",

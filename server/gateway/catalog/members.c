@@ -7,7 +7,7 @@
 #include <strings.h>
 
 #include "server/gateway/catalog/tables.h"
-#include "server/gateway/consul/record_format.h"
+#include "server/gateway/consul_format/record_format.h"
 #include "shared/base/check.h"
 #include "shared/base/json_writer.h"
 #include "shared/protocol/fields.h"

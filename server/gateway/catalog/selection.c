@@ -1,7 +1,7 @@
 /* Selects instances for DNS and the REST API. */
 #include "server/gateway/catalog/selection.h"
 
-#include "client/discovery/record.h"
+#include "client/record/record.h"
 #include "shared/base/array.h"
 
 struct search {

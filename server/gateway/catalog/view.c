@@ -7,7 +7,7 @@
 
 #include "server/gateway/catalog/rules.h"
 #include "server/gateway/catalog/tables.h"
-#include "server/gateway/consul/record_format.h"
+#include "server/gateway/consul_format/record_format.h"
 #include "shared/protocol/protocol.h"
 
 #define INSTANCE(item) ((const struct catalog_instance *)(item))

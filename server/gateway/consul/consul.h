@@ -2,9 +2,10 @@
  * Consul's HTTP API.  consul.def lists the routes, and docs/compatibility/consul.md the differences
  * from Consul.
  *
- * Keys are nodes (kv.h), services are the records that libsynod uses (record_format.h), and
- * sessions are leases (session.h).  X-Consul-Index is the revision of the last relevant change;
- * a request with ?index= waits for a later change (blocking_query.h).
+ * Keys are nodes (kv/kv.h), services are the records that libsynod uses
+ * (consul_format/record_format.h), and sessions are leases (session/session.h).  X-Consul-Index is
+ * the revision of the last relevant change; a request with ?index= waits for a later change
+ * (blocking_query.h).
  *
  * This header declares what all handlers use.
  */
@@ -13,6 +14,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "server/gateway/consul_format/values.h"
 #include "server/gateway/http/api.h"
 #include "shared/protocol/path.h"
 
@@ -69,10 +71,6 @@ void consul_respond_error(struct exchange *exchange, unsigned status, const char
 	__attribute__((format(printf, 3, 4)));
 
 /* ---- encodings (encoding.c) ---- */
-
-/* Parse a Go duration such as "10s", "1m30s" or "1.5h". */
-bool consul_parse_duration(const char *text, uint64_t *milliseconds);
-bool consul_parse_duration_ns(const char *text, uint64_t *nanoseconds);
 
 /* Convert between a lease and its session ID.  An invalid ID yields lease 0. */
 void consul_session_id(uint64_t lease, char id[SESSION_ID_SIZE]);

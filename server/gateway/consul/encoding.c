@@ -1,4 +1,4 @@
-/* Consul's text encodings: durations, session IDs, base64 values and JSON fields. */
+/* Consul's text encodings: session IDs, base64 values and JSON fields. */
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -11,66 +11,6 @@
 /* A session ID is a version 8 (custom) UUID (RFC 9562, 5.8): "synod" in ASCII, then the lease
  * ID. */
 #define SESSION_FORMAT "73796e6f-6400-8000-%04x-%012" PRIx64
-
-static const struct {
-	const char *id;
-	double nanoseconds;
-} units[] = {{"ns", 1},   {"us", 1e3}, {"\u00b5s", 1e3}, {"\u03bcs", 1e3},
-             {"ms", 1e6}, {"s", 1e9},  {"m", 60e9},      {"h", 3600e9}};
-
-static double
-parse_unit(const char **text)
-{
-	size_t size = strcspn(*text, "0123456789.");
-
-	for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
-		if (strlen(units[i].id) == size && memcmp(units[i].id, *text, size) == 0) {
-			*text += size;
-			return units[i].nanoseconds;
-		}
-	return 0;
-}
-
-bool
-consul_parse_duration_ns(const char *text, uint64_t *nanoseconds)
-{
-	double sum = 0;
-
-	if (strcmp(text, "0") == 0) {
-		*nanoseconds = 0;
-		return true;
-	}
-	do {
-		size_t size = strspn(text, "0123456789.");
-		char digits[24];
-		double number, unit;
-		char *end;
-
-		if (size == 0 || size >= sizeof digits)
-			return false;
-		memcpy(digits, text, size);
-		digits[size] = '\0';
-		number = strtod(digits, &end);
-		text += size;
-		unit = parse_unit(&text);
-		if (*end != '\0' || end == digits || unit == 0)
-			return false;
-		sum += number * unit;
-	} while (*text != '\0');
-	*nanoseconds = sum < 1e19 ? (uint64_t)(sum + 0.5) : UINT64_MAX;
-	return true;
-}
-
-bool
-consul_parse_duration(const char *text, uint64_t *milliseconds)
-{
-	uint64_t nanoseconds;
-
-	if (!consul_parse_duration_ns(text, &nanoseconds))
-		return false;
-	*milliseconds = nanoseconds / 1000000;
-	return true;
-}
 
 void
 consul_session_id(uint64_t lease, char id[SESSION_ID_SIZE])

@@ -1,9 +1,9 @@
 /* Registers Consul's API with the HTTP server. */
 #include "server/gateway/consul/blocking_query.h"
-#include "server/gateway/consul/catalog_topic.h"
+#include "server/gateway/consul/catalog/topic.h"
 #include "server/gateway/consul/errors.h"
 #include "server/gateway/consul/query_options.h"
-#include "server/gateway/consul/session.h"
+#include "server/gateway/consul/session/session.h"
 
 static const struct http_route routes[] = {
 #define CONSUL(methods, path, has_suffix, handler, ...)                                            \

@@ -7,7 +7,7 @@
 #ifndef SERVER_GATEWAY_HEALTH_ADMISSION_H
 #define SERVER_GATEWAY_HEALTH_ADMISSION_H
 
-#include "client/discovery/instance/check_definition.h"
+#include "client/record/check_definition.h"
 #include "server/base/ip_network.h"
 
 /* Set the limits, before any gateway serves requests.  NETWORKS must stay valid. */

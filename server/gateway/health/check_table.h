@@ -10,7 +10,7 @@
 
 #include <sys/queue.h>
 
-#include "client/discovery/instance/check_definition.h"
+#include "client/record/check_definition.h"
 #include "server/gateway/health/roster.h"
 #include "server/gateway/health/timer_heap.h"
 

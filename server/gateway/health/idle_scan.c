@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/discovery/instance/check_result.h"
+#include "client/record/check_result.h"
 #include "server/gateway/health/checker_state.h"
 #include "shared/base/array.h"
 
@@ -130,8 +130,7 @@ read_instances(struct checker *checker, const char *after)
 		end_pass(checker, true);
 		return;
 	}
-	snprintf(path, sizeof path, CHECK_RECORDS_PATH "/%s",
-	         scan->services[scan->service_count - 1]);
+	snprintf(path, sizeof path, SERVICES_PATH "/%s", scan->services[scan->service_count - 1]);
 	list(checker, path, after, true, on_instances);
 }
 
@@ -156,8 +155,8 @@ on_services(void *context, const struct synod_result *result)
 		scan->services[scan->service_count++] = check_strdup(service->path);
 	}
 	if (result->more && result->child_count > 0)
-		list(checker, CHECK_RECORDS_PATH, result->children[result->child_count - 1].path,
-		     false, on_services);
+		list(checker, SERVICES_PATH, result->children[result->child_count - 1].path, false,
+		     on_services);
 	else
 		read_instances(checker, NULL);
 }
@@ -190,5 +189,5 @@ idle_scan_turn(struct checker *checker)
 	scan->is_listing = true;
 	scan->pass_ms = now_ms;
 	scan->began = 0;
-	list(checker, CHECK_RECORDS_PATH, NULL, false, on_services);
+	list(checker, SERVICES_PATH, NULL, false, on_services);
 }

@@ -3,7 +3,7 @@
 #define SERVER_GATEWAY_HEALTH_TARGET_H
 
 #include "client/discovery.h"
-#include "client/discovery/health/http.h"
+#include "client/record/http_url.h"
 
 /* Describe the target of DEFINITION as a URL; that of a TCP check has no path.  Returns NULL, or a
  * static text that says what is wrong. */

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "client/discovery/record.h"
 #include "client/json/instance.h"
+#include "client/record/record.h"
 
 static const char *const state_names[INSTANCE_STATES] = {
 	[INSTANCE_CRITICAL] = "critical", [INSTANCE_MALFORMED] = "malformed",

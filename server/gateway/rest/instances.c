@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/discovery/instance/instance_update.h"
-#include "client/discovery/record.h"
+#include "client/record/record.h"
 #include "server/gateway/health/admission.h"
 #include "server/gateway/rest/request_body.h"
 #include "server/gateway/rest/rest.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/discovery/record.h"
+#include "client/record/record.h"
 #include "shared/base/check.h"
 
 #define LIMIT_DEFAULT 100

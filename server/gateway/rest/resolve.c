@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/discovery/record.h"
 #include "client/json/instance.h"
+#include "client/record/record.h"
 #include "server/gateway/catalog/request.h"
 #include "server/gateway/catalog/selection.h"
 #include "server/gateway/rest/rest.h"

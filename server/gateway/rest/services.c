@@ -7,7 +7,7 @@
 #include "server/gateway/catalog/document.h"
 #include "server/gateway/catalog/request.h"
 #include "server/gateway/catalog/selection.h"
-#include "server/gateway/consul/record_format.h"
+#include "server/gateway/consul_format/record_format.h"
 #include "server/gateway/http/worker_pool.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
@@ -304,7 +304,7 @@ services_get(struct exchange *exchange)
 	if (!request_read_options(exchange, &options))
 		return;
 	if (synod != NULL)
-		error = synod_list(synod, "/services", &options, NULL);
+		error = synod_list(synod, SERVICES_PATH, &options, NULL);
 	if (error != SYNOD_OK)
 		exchange_fail(exchange, error, NULL);
 }

@@ -7,8 +7,8 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "client/discovery/record.h"
 #include "client/discovery/register/reasons.h"
+#include "client/record/record.h"
 #include "server/namespace/safety.h"
 
 #define CRITICAL_RECORD "{\"address\":\"a\",\"port\":1,\"state\":\"critical\"}\n"

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "client/discovery/health/check.h"
-#include "client/discovery/record.h"
+#include "client/record/record.h"
 
 /* Time passes at once if a test wants it to. */
 void fake_hook_after(struct synod_hook *hook, unsigned delay_ms);

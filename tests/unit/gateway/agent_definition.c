@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "server/gateway/consul/agent_definition.h"
+#include "server/gateway/consul/agent/definition.h"
 
 static cJSON *json;
 static struct consul_service service;

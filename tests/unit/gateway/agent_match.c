@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "client/discovery/record.h"
-#include "server/gateway/consul/agent_match.h"
-#include "server/gateway/consul/record_format.h"
+#include "client/record/record.h"
+#include "server/gateway/consul/agent/match.h"
+#include "server/gateway/consul_format/record_format.h"
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
 #define NOTHING      (-1)

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/gateway/consul/filter.h"
-#include "server/gateway/consul/pattern.h"
+#include "server/gateway/consul/filter/filter.h"
+#include "server/gateway/consul/filter/pattern.h"
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
 

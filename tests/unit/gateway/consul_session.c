@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/gateway/consul/session.h"
-#include "server/gateway/consul/session_bindings.h"
+#include "server/gateway/consul/session/bindings.h"
+#include "server/gateway/consul/session/session.h"
 
 #define RECORD(status, more)                                                                       \
 	"{\"address\":\"10.0.0.1\",\"port\":80,\"checks\":[{\"id\":\"c\",\"kind\":\"external\","   \

@@ -1,0 +1,186 @@
+/* Reads and writes the results of checks, and derives an instance's health from them. */
+#include "client/record/check_result.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cjson/cJSON.h>
+
+#include "client/record/json_text.h"
+#include "client/record/record.h"
+#include "shared/base/json_writer.h"
+
+#define EXACT_INTEGER_MAX 9007199254740992.0 /* 2^53 */
+
+static const char *const source_names[] = {"initial", "report", "probe", "expiry", "self"};
+
+#define SOURCE_COUNT (sizeof source_names / sizeof source_names[0])
+
+const char *
+synod_check_source_name(enum synod_check_source source)
+{
+	return (size_t)source < SOURCE_COUNT ? source_names[source] : "unknown";
+}
+
+/* ---- reading ---- */
+
+bool
+check_result_has_field(const char *name)
+{
+	static const char *const names[] = {"id",     "name",   "notes",     "kind",
+	                                    "status", "output", "source",    "since_ms",
+	                                    "ttl_ms", "lease",  "protected", "deregister_after_ms"};
+
+	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+		if (strcmp(name, names[i]) == 0)
+			return true;
+	return false;
+}
+
+static const char *
+text_of(const cJSON *object, const char *name)
+{
+	const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name));
+
+	return text != NULL ? text : "";
+}
+
+static uint64_t
+number_of(const cJSON *object, const char *name)
+{
+	const cJSON *item = cJSON_GetObjectItemCaseSensitive(object, name);
+
+	if (!cJSON_IsNumber(item) || !(item->valuedouble >= 0) ||
+	    item->valuedouble > EXACT_INTEGER_MAX)
+		return 0;
+	return (uint64_t)item->valuedouble;
+}
+
+/* A lease id is a string, because it can exceed 2^53. */
+static uint64_t
+lease_of(const cJSON *object)
+{
+	const char *text = text_of(object, "lease");
+	uint64_t lease;
+
+	if (text[strspn(text, "0123456789")] != '\0')
+		return 0;
+	errno = 0;
+	lease = strtoull(text, NULL, 10);
+	return errno == 0 ? lease : 0;
+}
+
+static bool
+read_result(const cJSON *object, struct synod_check_result *result)
+{
+	int status = record_health_of(text_of(object, "status"));
+	const char *source_name = text_of(object, "source");
+	size_t source = 0;
+
+	while (source < SOURCE_COUNT && strcmp(source_name, source_names[source]) != 0)
+		source++;
+	if (source >= SYNOD_SOURCE_SELF ||
+	    (status != SYNOD_PASSING && status != SYNOD_WARNING && status != SYNOD_CRITICAL))
+		return false;
+	*result = (struct synod_check_result){
+		.id = text_of(object, "id"),
+		.name = text_of(object, "name"),
+		.notes = text_of(object, "notes"),
+		.output = text_of(object, "output"),
+		.kind = check_kind_of(text_of(object, "kind")),
+		.status = (enum synod_health)status,
+		.source = (enum synod_check_source)source,
+		.is_protected = status == SYNOD_CRITICAL &&
+	                        cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(object, "protected")),
+		.since_ms = number_of(object, "since_ms"),
+		.ttl_ms = number_of(object, "ttl_ms"),
+		.deregister_after_ms = number_of(object, "deregister_after_ms"),
+		.lease = lease_of(object),
+	};
+	return result->id[0] != '\0' && result->kind != 0;
+}
+
+size_t
+check_results_read(const cJSON *array, struct synod_check_result results[INSTANCE_CHECKS_MAX])
+{
+	size_t count = 0;
+
+	if (!cJSON_IsArray(array))
+		return 0;
+	for (const cJSON *item = array->child; item != NULL; item = item->next, count++) {
+		if (count == INSTANCE_CHECKS_MAX || !cJSON_IsObject(item) ||
+		    !read_result(item, &results[count]))
+			return 0;
+		for (size_t i = 0; i < count; i++)
+			if (strcmp(results[i].id, results[count].id) == 0)
+				return 0;
+	}
+	return count;
+}
+
+/* ---- writing ---- */
+
+static void
+write_text(struct json_writer *json, const char *key, struct slice text)
+{
+	if (text.size > 0)
+		json_string_slice(json, key, text);
+}
+
+static void
+write_number(struct json_writer *json, const char *key, uint64_t number)
+{
+	if (number != 0)
+		json_number(json, key, number);
+}
+
+void
+check_result_write(struct json_writer *json, const struct synod_check_result *result,
+                   size_t output_max)
+{
+	char lease[24];
+
+	json_string(json, "id", result->id);
+	write_text(json, "name", slice_of(result->name));
+	write_text(json, "notes", slice_of(result->notes));
+	json_string(json, "kind", synod_check_kind_name(result->kind));
+	json_string(json, "status", synod_health_name(result->status));
+	write_text(json, "output", json_text_prefix(result->output, output_max));
+	json_string(json, "source", synod_check_source_name(result->source));
+	write_number(json, "since_ms", result->since_ms);
+	write_number(json, "deregister_after_ms", result->deregister_after_ms);
+	write_number(json, "ttl_ms", result->ttl_ms);
+	if (result->lease != 0) {
+		snprintf(lease, sizeof lease, "%" PRIu64, result->lease);
+		json_string(json, "lease", lease);
+	}
+	if (result->is_protected)
+		json_bool(json, "protected", true);
+}
+
+/* ---- health ---- */
+
+enum synod_health
+check_result_health(const struct synod_check_result *result)
+{
+	if (result->status != SYNOD_CRITICAL)
+		return result->status;
+	if (result->is_protected)
+		return SYNOD_WARNING;
+	return result->source == SYNOD_SOURCE_INITIAL ? SYNOD_STARTING : SYNOD_CRITICAL;
+}
+
+enum synod_health
+check_results_health(const struct synod_check_result *results, size_t count)
+{
+	enum synod_health worst = SYNOD_PASSING;
+
+	/* The enumeration is ordered from best to worst. */
+	for (size_t i = 0; i < count; i++)
+		if (check_result_health(&results[i]) > worst)
+			worst = check_result_health(&results[i]);
+	return worst;
+}

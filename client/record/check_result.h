@@ -1,0 +1,36 @@
+/*
+ * The "checks" field of a record: the public result of each check.
+ *
+ *   [{"id": "web", "name": "...", "notes": "...", "kind": "http", "status": "critical",
+ *     "output": "connection refused", "source": "probe", "since_ms": 1700000000000,
+ *     "deregister_after_ms": 60000, "ttl_ms": 10000, "lease": "17", "protected": true}]
+ *
+ * Empty, zero and false fields are left out.
+ */
+#ifndef CLIENT_RECORD_CHECK_RESULT_H
+#define CLIENT_RECORD_CHECK_RESULT_H
+
+#include "client/record/check_definition.h"
+
+struct json_writer;
+
+/* Read ARRAY, which may be NULL, and return the number of checks.  The strings belong to ARRAY.
+ * Returns 0 for any other value, such as an older program's own "checks" field. */
+size_t check_results_read(const struct cJSON *array,
+                          struct synod_check_result results[INSTANCE_CHECKS_MAX]);
+
+/* Return true if NAME is a field that check_results_read() knows. */
+bool check_result_has_field(const char *name);
+
+/* Write the fields of RESULT into an open object, with at most OUTPUT_MAX bytes of its output. */
+void check_result_write(struct json_writer *json, const struct synod_check_result *result,
+                        size_t output_max);
+
+/* Return what RESULT counts as: warning if it is protected, starting if it is critical and has no
+ * result yet, and otherwise its status. */
+enum synod_health check_result_health(const struct synod_check_result *result);
+
+/* Return the worst health of the results, or passing if there is none. */
+enum synod_health check_results_health(const struct synod_check_result *results, size_t count);
+
+#endif

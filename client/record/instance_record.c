@@ -1,0 +1,316 @@
+/* Decodes and encodes editable instance records. */
+#include "client/record/instance_record.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include <cjson/cJSON.h>
+
+#include "client/base/arena.h"
+#include "client/record/instance_error.h"
+#include "client/record/json_text.h"
+#include "client/record/record.h"
+#include "shared/base/json_writer.h"
+
+/* Bytes kept free for each check's output, lease and flags, and once more for a drain. */
+#define STATUS_RESERVE 256
+
+/* A field that the record does not interpret. */
+struct json_member {
+	struct json_member *next;
+	const char *name;
+	struct slice value;
+};
+
+struct record_block {
+	struct instance_record record; /* first */
+	struct arena arena;
+};
+
+struct instance_record *
+instance_record_new(uint64_t now_ms)
+{
+	struct record_block *block = calloc(1, sizeof *block);
+
+	if (block == NULL)
+		return NULL;
+	block->record.now_ms = now_ms;
+	block->record.arena = &block->arena;
+	return &block->record;
+}
+
+void
+instance_record_free(struct instance_record *record)
+{
+	if (record == NULL)
+		return;
+	arena_fini(record->arena);
+	free(record);
+}
+
+enum synod_health
+instance_record_health(const struct instance_record *record)
+{
+	if (record->is_draining)
+		return SYNOD_DRAINING;
+	return record->check_count > 0 ? check_results_health(record->checks, record->check_count)
+	                               : record->health;
+}
+
+const struct synod_check_result *
+instance_record_check(const struct instance_record *record, const char *id)
+{
+	for (size_t i = 0; i < record->check_count; i++)
+		if (strcmp(record->checks[i].id, id) == 0)
+			return &record->checks[i];
+	return NULL;
+}
+
+/* ---- uninterpreted fields ---- */
+
+static const char *
+copy_text(struct arena *arena, const char *text)
+{
+	const char *copy = arena_copy(arena, slice_of(text));
+
+	return copy != NULL ? copy : "";
+}
+
+/* Insert a member at LINK, and return the link that follows it. */
+static struct json_member **
+insert_member(struct arena *arena, struct json_member **link, const char *name, struct slice value)
+{
+	struct json_member *member = arena_alloc(arena, sizeof *member);
+	const char *text = arena_copy(arena, value);
+
+	if (member == NULL || text == NULL)
+		return link;
+	*member = (struct json_member){*link, copy_text(arena, name), slice_of(text)};
+	*link = member;
+	return &member->next;
+}
+
+struct slice
+instance_record_field(const struct instance_record *record, const char *name)
+{
+	for (const struct json_member *member = record->fields; member != NULL;
+	     member = member->next)
+		if (strcmp(member->name, name) == 0)
+			return member->value;
+	return (struct slice){NULL, 0};
+}
+
+/* A field keeps its position, so that setting the same value leaves the text unchanged. */
+void
+instance_record_set_field(struct instance_record *record, const char *name, struct slice value)
+{
+	struct json_member **link = &record->fields, **position = NULL;
+
+	while (*link != NULL) {
+		if (strcmp((*link)->name, name) != 0) {
+			link = &(*link)->next;
+			continue;
+		}
+		if (position == NULL)
+			position = link;
+		*link = (*link)->next;
+	}
+	if (value.bytes != NULL)
+		insert_member(record->arena, position != NULL ? position : link, name, value);
+}
+
+/* ---- decoding ---- */
+
+static void
+decode_check(struct instance_record *record, size_t index, const cJSON *object, struct slice text)
+{
+	struct synod_check_result *check = &record->checks[index];
+	struct json_member **link = &record->details[index].unknown_fields;
+	struct slice rest = json_text_enter(text);
+
+	check->id = copy_text(record->arena, check->id);
+	check->name = copy_text(record->arena, check->name);
+	check->notes = copy_text(record->arena, check->notes);
+	check->output = copy_text(record->arena, check->output);
+	for (const cJSON *item = object->child; item != NULL; item = item->next) {
+		struct slice value = json_text_next(&rest);
+
+		if (!check_result_has_field(item->string))
+			link = insert_member(record->arena, link, item->string, value);
+	}
+}
+
+/* Return false if ARRAY is another program's own "checks" field. */
+static bool
+decode_checks(struct instance_record *record, const cJSON *array, struct slice text)
+{
+	const cJSON *item = array->child;
+	struct slice rest;
+
+	record->check_count = check_results_read(array, record->checks);
+	if (record->check_count == 0)
+		return false;
+	rest = json_text_enter(text);
+	for (size_t i = 0; i < record->check_count; i++, item = item->next)
+		decode_check(record, i, item, json_text_next(&rest));
+	return true;
+}
+
+static void
+decode_members(struct instance_record *record, const cJSON *object, struct slice text)
+{
+	const cJSON *checks = cJSON_GetObjectItemCaseSensitive(object, "checks");
+	const cJSON *maintenance = cJSON_GetObjectItemCaseSensitive(object, "maintenance");
+	struct json_member **link = &record->fields;
+	struct slice rest = json_text_enter(text);
+
+	for (const cJSON *item = object->child; item != NULL; item = item->next) {
+		struct slice value = json_text_next(&rest);
+
+		if (item == checks && decode_checks(record, item, value))
+			continue;
+		if (item == maintenance && record->is_draining && cJSON_IsString(item))
+			record->maintenance = copy_text(record->arena, item->valuestring);
+		else if (strcmp(item->string, "state") != 0)
+			link = insert_member(record->arena, link, item->string, value);
+	}
+}
+
+static int
+malformed(char *why, const char *problem)
+{
+	return instance_error(why, SYNOD_BAD_MESSAGE, "the record is malformed: %s", problem);
+}
+
+static int
+decode_object(struct instance_record *record, const cJSON *object, struct slice text, char *why)
+{
+	const cJSON *state = cJSON_GetObjectItemCaseSensitive(object, "state");
+	int health = SYNOD_PASSING;
+
+	if (!cJSON_IsObject(object))
+		return malformed(why, "not a JSON object");
+	if (state != NULL && !cJSON_IsNull(state))
+		health = cJSON_IsString(state) ? record_health_of(state->valuestring) : -1;
+	if (health < 0)
+		return malformed(why, "unknown state");
+	record->is_draining = health == SYNOD_DRAINING;
+	decode_members(record, object, text);
+	if (!record->is_draining && record->check_count == 0)
+		record->health = (enum synod_health)health;
+	record->has_wrong_state = (int)instance_record_health(record) != health;
+	record->exists = true;
+	return record->arena->has_failed ? SYNOD_NO_MEMORY : SYNOD_OK;
+}
+
+int
+instance_record_decode(struct instance_record *record, struct slice text, char *why)
+{
+	const char *problem = "the node has no data";
+	cJSON *json = NULL;
+	int error;
+
+	if (text.size > RECORD_SIZE_MAX)
+		problem = "larger than 64 KiB";
+	else if (text.bytes != NULL)
+		json = json_text_parse(text, &problem);
+	error = json != NULL ? decode_object(record, json, text, why) : malformed(why, problem);
+	cJSON_Delete(json);
+	record->is_malformed = error == SYNOD_BAD_MESSAGE;
+	return error;
+}
+
+/* ---- encoding ---- */
+
+/* How much of the changing parts to write. */
+struct encoding {
+	size_t output_max;
+	bool is_skeleton; /* write the same text whatever the statuses are */
+};
+
+static void
+write_check(struct json_writer *json, const struct instance_record *record, size_t index,
+            struct encoding encoding)
+{
+	struct synod_check_result check = record->checks[index];
+
+	if (encoding.is_skeleton) {
+		check.status = SYNOD_CRITICAL;
+		check.source = SYNOD_SOURCE_INITIAL;
+		check.is_protected = false;
+		check.since_ms = check.lease = 0;
+	}
+	json_open(json, NULL, '{');
+	check_result_write(json, &check, encoding.output_max);
+	for (const struct json_member *member = record->details[index].unknown_fields;
+	     member != NULL; member = member->next)
+		json_raw(json, member->name, member->value);
+	json_close(json, '}');
+}
+
+static void
+write_record(struct json_writer *json, const struct instance_record *record,
+             struct encoding encoding)
+{
+	bool has_reason = record->maintenance != NULL && !encoding.is_skeleton;
+
+	buffer_clear(&json->text);
+	json->needs_comma = false;
+	json_open(json, NULL, '{');
+	for (const struct json_member *member = record->fields; member != NULL;
+	     member = member->next)
+		if ((record->check_count == 0 || strcmp(member->name, "checks") != 0) &&
+		    (!has_reason || strcmp(member->name, "maintenance") != 0))
+			json_raw(json, member->name, member->value);
+	json_string(json, "state",
+	            synod_health_name(encoding.is_skeleton ? SYNOD_DRAINING
+	                                                   : instance_record_health(record)));
+	if (has_reason)
+		json_string_slice(json, "maintenance",
+		                  json_text_prefix(record->maintenance, encoding.output_max));
+	if (record->check_count > 0) {
+		json_open(json, "checks", '[');
+		for (size_t i = 0; i < record->check_count; i++)
+			write_check(json, record, i, encoding);
+		json_close(json, ']');
+	}
+	json_close(json, '}');
+	buffer_append(&json->text, "\n", 1);
+}
+
+/* Write the record with the longest outputs that fit, and return false if none do. */
+static bool
+write_fitting(struct json_writer *json, const struct instance_record *record)
+{
+	struct encoding encoding = {.output_max = CHECK_OUTPUT_MAX};
+
+	if (record->needs_room) {
+		write_record(json, record, (struct encoding){.is_skeleton = true});
+		if (json->text.size + (record->check_count + 1) * STATUS_RESERVE > RECORD_SIZE_MAX)
+			return false;
+	}
+	for (;; encoding.output_max /= 2) {
+		write_record(json, record, encoding);
+		if (json->text.size <= RECORD_SIZE_MAX || encoding.output_max == 0)
+			return json->text.size <= RECORD_SIZE_MAX;
+	}
+}
+
+int
+instance_record_encode(const struct instance_record *record, struct buffer *text, char *why)
+{
+	struct json_writer json = {0};
+	bool fits = write_fitting(&json, record);
+	bool has_failed = json.text.failed || record->arena->has_failed;
+
+	if (fits && !has_failed)
+		buffer_append(text, json.text.bytes, json.text.size);
+	json_fini(&json);
+	if (has_failed || text->failed)
+		return instance_error(why, SYNOD_NO_MEMORY, "out of memory");
+	if (!fits)
+		return instance_error(why, SYNOD_TOO_LARGE,
+		                      "the instance is too large: its fields, its checks and 256 "
+		                      "bytes for each status must fit into 64 KiB");
+	return SYNOD_OK;
+}

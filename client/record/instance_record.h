@@ -1,0 +1,130 @@
+/*
+ * An editable instance record, and the transitions of its checks.  Nothing here does I/O.
+ *
+ * The record interprets only "state", "checks" and "maintenance".  It keeps every other field as
+ * JSON text, byte for byte, so it also works for records that resolvers reject, such as those
+ * without a port.  All arguments are copied.  When memory runs out, instance_record_encode() fails.
+ */
+#ifndef CLIENT_RECORD_INSTANCE_RECORD_H
+#define CLIENT_RECORD_INSTANCE_RECORD_H
+
+#include "client/record/check_result.h"
+
+struct arena;
+struct json_member;
+
+/* What the record knows about a check besides its result.  Private to this folder. */
+struct instance_check {
+	struct json_member *unknown_fields;
+	struct slice definition; /* to be stored; absent: the stored one stays */
+	bool needs_lease;        /* restart its TTL: renew its lease, or grant one */
+};
+
+/* Callers read these fields, and change them only through the functions below. */
+struct instance_record {
+	bool exists;
+	struct synod_stat stat; /* of the node that was read; zero if there was none */
+	uint64_t now_ms;        /* Unix time, for since_ms */
+	struct synod_check_result checks[INSTANCE_CHECKS_MAX];
+	size_t check_count;
+	bool is_draining;
+	const char *maintenance; /* NULL: no reason */
+
+	/* Private to this folder. */
+	struct instance_check details[INSTANCE_CHECKS_MAX];
+	struct json_member *fields;
+	enum synod_health health; /* the state without checks and drain */
+	bool has_wrong_state;     /* the stored state differs from the derived one */
+	bool is_malformed;        /* the node exists, but does not hold a record */
+	bool is_registered;       /* the node's owner becomes `lease` */
+	bool is_deregistered;
+	bool has_new_checks; /* the set of checks or a definition may have changed */
+	bool needs_room;     /* it has grown, and must leave room for status changes */
+	uint64_t lease;
+	struct arena *arena;
+};
+
+/* ---- reading and writing (instance_record.c) ---- */
+
+/* Return a record that does not exist, or NULL if memory ran out. */
+struct instance_record *instance_record_new(uint64_t now_ms);
+void instance_record_free(struct instance_record *record); /* accepts NULL */
+
+/* Read TEXT into a new record.  Returns SYNOD_OK, NO_MEMORY, or BAD_MESSAGE, after which the record
+ * still does not exist. */
+int instance_record_decode(struct instance_record *record, struct slice text, char *why);
+
+/*
+ * Append the record's text.  Outputs and the maintenance reason are shortened until it fits into
+ * 64 KiB.  A registration or a new check must leave room for the largest status change.  Returns
+ * SYNOD_OK, TOO_LARGE or NO_MEMORY.
+ */
+int instance_record_encode(const struct instance_record *record, struct buffer *text, char *why);
+
+/* Return the "state": draining, or else the worst check. */
+enum synod_health instance_record_health(const struct instance_record *record);
+
+/* Return the JSON text of a field other than state, checks and maintenance; absent if missing. */
+struct slice instance_record_field(const struct instance_record *record, const char *name);
+
+/* Set such a field to the valid JSON text VALUE, or remove it if VALUE is absent. */
+void instance_record_set_field(struct instance_record *record, const char *name,
+                               struct slice value);
+
+/* Return the check with this id, or NULL. */
+const struct synod_check_result *instance_record_check(const struct instance_record *record,
+                                                       const char *id);
+
+/* ---- transitions (instance_registration.c, instance_edit.c) ---- */
+
+struct instance_registration {
+	/* A JSON object.  It replaces address, port, weight, zone, version, tags and metadata, and
+	 * any other field that it has; null removes a field.  The caller validates these.  Its
+	 * "state" applies if there are no checks. */
+	struct slice fields;
+	const struct synod_check_definition *checks;
+	size_t check_count;
+	bool keep_other_checks;
+	uint64_t lease; /* 0: persistent */
+};
+
+/* The functions that return int return SYNOD_OK, BAD_ARGUMENT, NO_MEMORY, LIMIT (too many checks)
+ * or NOT_FOUND (the record or the check).  After an error, discard the record. */
+
+/* Create or replace the instance.  A drain stays.  Each check is added as by the next function. */
+int instance_record_register(struct instance_record *record,
+                             const struct instance_registration *registration, char *why);
+
+/* Add or replace a check.  A check with the same id keeps its status, unless the new one is
+ * EXTERNAL and has one.  A TTL that has not expired restarts. */
+int instance_record_put_check(struct instance_record *record,
+                              const struct synod_check_definition *definition, char *why);
+int instance_record_remove_check(struct instance_record *record, const char *id, char *why);
+
+/* Apply a client's report to a TTL or EXTERNAL check; a NULL ID selects the only such check. */
+int instance_record_report(struct instance_record *record, const char *id, enum synod_health status,
+                           const char *output, char *why);
+
+/* Apply the result of a probe.  The caller counts the thresholds.  A probe that confirms the
+ * previous one keeps its output.  IS_PROTECTED applies only to critical. */
+int instance_record_probe(struct instance_record *record, const char *id, enum synod_health status,
+                          const char *output, bool is_protected, char *why);
+
+/* Make a TTL check critical because LEASE has ended.  Changes nothing if the check has another
+ * lease by now: a report has arrived. */
+int instance_record_expire(struct instance_record *record, const char *id, uint64_t lease,
+                           bool is_protected, char *why);
+
+/* Start or end mass-expiry protection.  Changes only a check that a probe or an expiry made
+ * critical. */
+int instance_record_protect(struct instance_record *record, const char *id, bool is_protected,
+                            char *why);
+
+/* A NULL REASON keeps an earlier one. */
+int instance_record_drain(struct instance_record *record, const char *reason, char *why);
+int instance_record_undrain(struct instance_record *record, char *why);
+
+/* Remove the instance, also if its record is malformed. */
+int instance_record_deregister(struct instance_record *record, char *why);
+
+#endif

@@ -1,0 +1,128 @@
+/* Parses JSON strictly, and finds the text of its values. */
+#include "client/record/json_text.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#include <cjson/cJSON.h>
+
+#include "shared/base/utf8.h"
+
+#define DEPTH_MAX 32
+
+static bool
+is_space(uint8_t byte)
+{
+	return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
+}
+
+static struct slice
+trim(const uint8_t *begin, const uint8_t *end)
+{
+	while (begin < end && is_space(*begin))
+		begin++;
+	while (begin < end && is_space(end[-1]))
+		end--;
+	return (struct slice){begin, (size_t)(end - begin)};
+}
+
+/* Move *AT from an opening quote to the closing one.  Return false for a forbidden character. */
+static bool
+skip_string(struct slice text, size_t *at)
+{
+	for (++*at; *at < text.size && text.bytes[*at] != '"'; ++*at) {
+		if (text.bytes[*at] < 0x20)
+			return false;
+		if (text.bytes[*at] != '\\')
+			continue;
+		++*at;
+		if (text.size - *at >= 5 && memcmp(text.bytes + *at, "u0000", 5) == 0)
+			return false;
+	}
+	return true;
+}
+
+static bool
+is_strict(struct slice text)
+{
+	unsigned depth = 0;
+
+	for (size_t at = 0; at < text.size; at++) {
+		uint8_t byte = text.bytes[at];
+
+		if (byte == '"' ? !skip_string(text, &at) : byte < 0x20 && !is_space(byte))
+			return false;
+		if ((byte == '{' || byte == '[') && ++depth > DEPTH_MAX)
+			return false;
+		if ((byte == '}' || byte == ']') && depth > 0)
+			depth--;
+	}
+	return true;
+}
+
+cJSON *
+json_text_parse(struct slice text, const char **problem)
+{
+	const char *end = NULL;
+	cJSON *json;
+
+	*problem = "not valid UTF-8";
+	if (!utf8_is_valid(text))
+		return NULL;
+	*problem = "contains control characters, or is nested too deeply";
+	if (!is_strict(text))
+		return NULL;
+	*problem = "not valid JSON";
+	json = cJSON_ParseWithLengthOpts((const char *)text.bytes, text.size, &end, false);
+	if (json != NULL && trim((const uint8_t *)end, text.bytes + text.size).size == 0)
+		return json;
+	cJSON_Delete(json);
+	return NULL;
+}
+
+struct slice
+json_text_enter(struct slice text)
+{
+	size_t at = 0;
+
+	while (text.bytes[at] != '{' && text.bytes[at] != '[')
+		at++;
+	return (struct slice){text.bytes + at + 1, text.size - at - 1};
+}
+
+struct slice
+json_text_next(struct slice *rest)
+{
+	struct slice value;
+	size_t begin = 0, at;
+	unsigned depth = 0;
+
+	for (at = 0; at + 1 < rest->size; at++) {
+		uint8_t byte = rest->bytes[at];
+		bool is_close = byte == '}' || byte == ']';
+
+		if (depth == 0 && (is_close || byte == ','))
+			break;
+		if (byte == '"')
+			skip_string(*rest, &at);
+		else if (byte == '{' || byte == '[')
+			depth++;
+		else if (is_close)
+			depth--;
+		else if (byte == ':' && depth == 0)
+			begin = at + 1;
+	}
+	value = trim(rest->bytes + begin, rest->bytes + at);
+	*rest = (struct slice){rest->bytes + at + 1, rest->size - at - 1};
+	return value;
+}
+
+struct slice
+json_text_prefix(const char *text, size_t max)
+{
+	size_t size = strnlen(text, max);
+
+	while (size > 0 && ((uint8_t)text[size] & 0xc0) == 0x80)
+		size--;
+	return (struct slice){(const uint8_t *)text, size};
+}

@@ -1,0 +1,27 @@
+/*
+ * Strict parsing of stored JSON, and access to the original text of its values.
+ *
+ * cJSON accepts more than JSON and rounds large numbers.  A rewrite therefore copies the text of
+ * the values that it does not change.
+ */
+#ifndef CLIENT_RECORD_JSON_TEXT_H
+#define CLIENT_RECORD_JSON_TEXT_H
+
+#include "shared/base/buffer.h"
+
+struct cJSON;
+
+/* Parse TEXT, or return NULL and a static *PROBLEM.  Rejects invalid UTF-8, unescaped control
+ * characters, U+0000, more than 32 levels and trailing text. */
+struct cJSON *json_text_parse(struct slice text, const char **problem);
+
+/* Return what follows the opening bracket of TEXT, which is a valid object or array. */
+struct slice json_text_enter(struct slice text);
+
+/* Return the next value in *REST, and advance past it.  Call it once for each child. */
+struct slice json_text_next(struct slice *rest);
+
+/* Return the longest prefix of TEXT that has at most MAX bytes and does not split a character. */
+struct slice json_text_prefix(const char *text, size_t max);
+
+#endif

@@ -1,0 +1,223 @@
+/* /v1/agent/check: registers and deregisters checks, and takes their reports. */
+#include <string.h>
+
+#include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/consul/agent/lookup.h"
+#include "server/gateway/consul/agent/steps.h"
+#include "server/gateway/consul/legacy/legacy.h"
+#include "shared/base/error.h"
+
+/* Clients register again when they get these texts with status 500. */
+#define NO_TTL_FORMAT     "CheckID \"%.512s\" does not have associated TTL"
+#define NO_SERVICE_FORMAT "ServiceID \"%.512s\" does not exist"
+
+/* ---- reports ---- */
+
+static int
+edit_report(struct agent_request *request, const struct agent_step *step,
+            struct instance_record *record, char *why)
+{
+	const struct synod_check_result *check = instance_record_check(record, step->id);
+
+	if (check == NULL || check->kind != SYNOD_CHECK_TTL)
+		return agent_edit_fail(request, 500, NO_TTL_FORMAT, step->id);
+	/* A heartbeat must not fail for lack of space, so it then only restarts the TTL. */
+	if (request->lacks_space && check->status == request->status) {
+		record->details[check - record->checks].needs_lease = true;
+		return SYNOD_OK;
+	}
+	return instance_record_report(record, step->id, request->status, request->text, why);
+}
+
+static void
+report(struct agent_request *request, const struct catalog_instance *instance)
+{
+	if (instance == NULL) {
+		agent_request_refuse(request, 500, NO_TTL_FORMAT, request->id);
+		return;
+	}
+	request->is_report = true;
+	agent_add_step_on(request, instance, edit_report, request->id);
+	agent_request_run(request);
+}
+
+static void
+plan_report(struct agent_request *request)
+{
+	agent_find(request, AGENT_CHECK_ID, AGENT_REPORT, report);
+}
+
+static void
+report_with_note(struct exchange *exchange, enum synod_health status, exchange_handler *legacy)
+{
+	struct agent_request *request = agent_request_new(exchange, false, legacy);
+
+	request->id = consul_path_suffix(exchange);
+	request->status = status;
+	request->text = exchange_parameter(exchange, "note");
+	agent_request_start(request, plan_report);
+}
+
+void
+consul_check_pass(struct exchange *exchange)
+{
+	report_with_note(exchange, SYNOD_PASSING, legacy_check_pass);
+}
+
+void
+consul_check_warn(struct exchange *exchange)
+{
+	report_with_note(exchange, SYNOD_WARNING, legacy_check_warn);
+}
+
+void
+consul_check_fail(struct exchange *exchange)
+{
+	report_with_note(exchange, SYNOD_CRITICAL, legacy_check_fail);
+}
+
+void
+consul_check_update(struct exchange *exchange)
+{
+	struct agent_request *request = agent_request_new(exchange, true, legacy_check_update);
+	struct definition_error error = {0};
+	const char *status;
+
+	if (request == NULL)
+		return;
+	request->id = consul_path_suffix(exchange);
+	request->text = definition_string(request->body, "Output", &error);
+	status = definition_string(request->body, "Status", &error);
+	if (!consul_parse_status(status, &request->status))
+		definition_fail(&error, 400, "Invalid check status: '%.40s'", status);
+	if (error.status != 0)
+		agent_request_refuse(request, error.status, "%s", error.text);
+	else
+		agent_request_start(request, plan_report);
+}
+
+/* ---- registration ---- */
+
+static int
+edit_service_check(struct agent_request *request, const struct agent_step *step,
+                   struct instance_record *record, char *why)
+{
+	if (!record->exists)
+		return agent_edit_fail(request, 500, NO_SERVICE_FORMAT, step->id);
+	return agent_record_put_checks(record, &request->checks, step->id, NULL, why);
+}
+
+static int
+edit_node_check(struct agent_request *request, const struct agent_step *step,
+                struct instance_record *record, char *why)
+{
+	int error = SYNOD_OK;
+
+	if (!record->exists && strcmp(step->name, request->node_record) != 0)
+		return SYNOD_CONFLICT;
+	if (!record->exists)
+		error = agent_create_member_node(request, record, why);
+	return error != SYNOD_OK ? error
+	                         : agent_record_put_checks(record, &request->checks, "",
+	                                                   request->client.host, why);
+}
+
+/* OWNER is the record on NODE that gets the check, or NULL if it does not exist yet. */
+static void
+finish_registration(struct agent_request *request, const char *node,
+                    const struct catalog_instance *owner)
+{
+	const struct consul_check *check = request->checks.items[0];
+
+	agent_plan_check_move(request, node, request->client.host, check);
+	if (owner == NULL || agent_check_of(owner, check->definition.id) == NULL)
+		agent_claim(request, AGENT_CHECK_ID, check->definition.id, owner, false);
+	agent_request_run(request);
+}
+
+static void
+register_service_check(struct agent_request *request, const struct catalog_instance *instance)
+{
+	if (instance == NULL) {
+		agent_request_refuse(request, 500, NO_SERVICE_FORMAT, request->id);
+		return;
+	}
+	agent_add_step_on(request, instance, edit_service_check, request->id);
+	finish_registration(request, instance->node, instance);
+}
+
+/* A client that registers its check again through another member keeps the first node. */
+static void
+register_node_check(struct agent_request *request)
+{
+	const struct catalog_instance *owner;
+	enum agent_match_kind match =
+		agent_resolve(request->view, request->grant, &request->client, AGENT_CHECK_ID,
+	                      request->checks.items[0]->definition.id, &owner);
+
+	consul_node_record_name(request->client.member, request->node_record);
+	if (match == AGENT_MATCH_HOST && owner->is_node) {
+		agent_add_step_on(request, owner, edit_node_check, NULL);
+		finish_registration(request, owner->node, owner);
+		return;
+	}
+	owner = catalog_get_instance(request->view, CONSUL_NODES_DIRECTORY, request->node_record);
+	agent_add_step(request, CONSUL_NODES_DIRECTORY, request->node_record, edit_node_check,
+	               NULL);
+	finish_registration(request, request->client.member, owner);
+}
+
+static void
+plan_registration(struct agent_request *request)
+{
+	if (request->id[0] == '\0')
+		register_node_check(request);
+	else
+		agent_find(request, AGENT_SERVICE_ID, AGENT_REPORT, register_service_check);
+}
+
+void
+consul_check_register(struct exchange *exchange)
+{
+	struct agent_request *request = agent_request_new(exchange, true, legacy_check_register);
+	struct definition_error error;
+
+	if (request == NULL)
+		return;
+	if (!consul_parse_check(request->body, &request->checks, &error)) {
+		agent_request_refuse(request, error.status, "%s", error.text);
+		return;
+	}
+	request->id = request->checks.items[0]->service_id;
+	agent_request_start(request, plan_registration);
+}
+
+/* ---- deregistration ---- */
+
+static void
+deregister_check(struct agent_request *request, const struct catalog_instance *instance)
+{
+	if (instance != NULL) {
+		agent_plan_check_removal(request, instance, request->id);
+		agent_claim(request, AGENT_CHECK_ID, request->id, instance, true);
+	}
+	agent_request_run(request);
+}
+
+static void
+plan_deregistration(struct agent_request *request)
+{
+	agent_find(request, AGENT_CHECK_ID, AGENT_WITHDRAW, deregister_check);
+}
+
+void
+consul_check_deregister(struct exchange *exchange)
+{
+	struct agent_request *request = agent_request_new(exchange, false, legacy_check_deregister);
+
+	request->id = consul_path_suffix(exchange);
+	if (request->id[0] == '\0')
+		agent_request_refuse(request, 500, "CheckID missing");
+	else
+		agent_request_start(request, plan_deregistration);
+}

@@ -1,0 +1,88 @@
+/*
+ * Parses the service, check and node definitions in the requests of Consul's API.  No I/O.
+ *
+ * Field names match in any letter case, and with underscores between their words.  A field that
+ * Consul does not know is ignored, as release 0.2.0 did.  One that asks for a feature that members
+ * lack is refused.  The results point into the JSON that was parsed.
+ */
+#ifndef SERVER_GATEWAY_CONSUL_AGENT_DEFINITION_H
+#define SERVER_GATEWAY_CONSUL_AGENT_DEFINITION_H
+
+#include <cjson/cJSON.h>
+
+#include "client/record/check_definition.h"
+
+#define CONSUL_SERVICE_NAME_MAX 255 /* bytes; also of a node's name */
+#define CONSUL_SERVICE_ID_MAX   480 /* leaves room in the IDs of its checks */
+
+/* The IDs of the checks that stand for maintenance mode. */
+#define SERVICE_MAINTENANCE_PREFIX "_service_maintenance:"
+#define NODE_MAINTENANCE_ID        "_node_maintenance"
+
+/* The response to an invalid definition. */
+struct definition_error {
+	unsigned status;
+	char text[INSTANCE_WHY_SIZE + 100];
+};
+
+struct consul_check {
+	struct synod_check_definition definition; /* valid, and with an id */
+	const char *service_id;                   /* "": a check of the node */
+	const cJSON *catalog_definition; /* stored for external monitors, never run; or NULL */
+	struct synod_pair headers[CHECK_HEADERS_MAX];
+	char *target;        /* of a probe; owns definition.target */
+	char *authorization; /* the header's value, if the URL had a user name */
+	char default_id[CHECK_ID_MAX + 1];
+	char default_name[CHECK_ID_MAX + 1];
+};
+
+/* Each check is allocated separately, because it points into itself.  A zeroed list is empty. */
+struct consul_checks {
+	struct consul_check **items;
+	size_t count, capacity;
+};
+
+struct consul_service {
+	const char *name, *id;
+	const char *address;                     /* "": omitted */
+	unsigned port;                           /* 0: none */
+	unsigned passing_weight, warning_weight; /* both 0: omitted */
+	bool enables_tag_override;
+	const cJSON *tags, *meta, *tagged_addresses; /* or NULL */
+};
+
+/* The node of a catalog registration. */
+struct node_definition {
+	const char *name, *id, *address;
+	const cJSON *meta, *tagged_addresses; /* or NULL */
+	bool skips_update;
+};
+
+/* The functions that return bool set ERROR when they return false.  The caller frees CHECKS in
+ * either case. */
+
+/* Parse the body of /v1/agent/service/register. */
+bool consul_parse_service(const cJSON *json, struct consul_service *service,
+                          struct consul_checks *checks, struct definition_error *error);
+
+/* Parse the body of /v1/agent/check/register into one check. */
+bool consul_parse_check(const cJSON *json, struct consul_checks *checks,
+                        struct definition_error *error);
+
+/* Parse the body of /v1/catalog/register.  Without a service, service->name is NULL. */
+bool consul_parse_catalog(const cJSON *json, struct node_definition *node,
+                          struct consul_service *service, struct consul_checks *checks,
+                          struct definition_error *error);
+
+void consul_checks_fini(struct consul_checks *checks);
+
+/* Parse "passing", "warning" or "critical". */
+bool consul_parse_status(const char *text, enum synod_health *status);
+
+/* Return true if TEXT is not empty and has no control characters. */
+bool consul_is_printable(const char *text);
+
+/* Return true if TEXT is empty, a host name or an IP address. */
+bool consul_is_host(const char *text);
+
+#endif

@@ -1,0 +1,402 @@
+/* The reads of services and checks below /v1/agent. */
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "server/gateway/consul/agent/lookup.h"
+#include "server/gateway/consul/agent/wait.h"
+#include "server/gateway/consul/catalog/json.h"
+#include "server/gateway/consul/catalog/listing.h"
+#include "server/gateway/consul/legacy/legacy.h"
+#include "shared/base/array.h"
+
+/* Nomad deregisters every listed service with this prefix that it does not run itself. */
+#define NOMAD_PREFIX "_nomad-"
+
+/* ---- the services of a client's agent ---- */
+
+struct row {
+	const char *id;
+	const void *entry; /* an instance or a check */
+	unsigned distance; /* of several rows with one ID, the nearest is shown */
+};
+
+/* The agent of a client has what its host registered, and what this member took from others. */
+struct agent_view {
+	const struct catalog_access *access;
+	struct agent_client client;
+	bool wants_checks;
+	const char *service; /* only the instances of this service; or NULL */
+	struct row *rows;
+	size_t count, capacity;
+};
+
+static bool
+is_own(const struct agent_view *agent, const struct catalog_instance *instance)
+{
+	return strcmp(instance->host, agent->client.host) == 0;
+}
+
+static bool
+is_on_member(const struct agent_view *agent, const struct catalog_instance *instance)
+{
+	return strcasecmp(instance->node, agent->client.member) == 0;
+}
+
+static bool
+is_shown(const struct agent_view *agent, const struct catalog_instance *instance)
+{
+	if (!instance->is_consul ||
+	    !catalog_permits_record(agent->access->grant, ACCESS_READ, instance))
+		return false;
+	return is_own(agent, instance) ||
+	       (is_on_member(agent, instance) &&
+	        (instance->host[0] == '\0' ||
+	         strncmp(instance->consul_id, NOMAD_PREFIX, strlen(NOMAD_PREFIX)) != 0));
+}
+
+static void
+add_row(struct agent_view *agent, const char *id, const void *entry, unsigned distance)
+{
+	ARRAY_RESERVE(agent->rows, agent->capacity, agent->count + 1);
+	agent->rows[agent->count++] = (struct row){id, entry, distance};
+}
+
+static bool
+add_instance(void *context, const struct catalog_instance *instance)
+{
+	struct agent_view *agent = context;
+	unsigned distance = 2U * !is_own(agent, instance) + !is_on_member(agent, instance);
+
+	if (!is_shown(agent, instance) ||
+	    (agent->service != NULL && strcmp(instance->consul_service, agent->service) != 0))
+		return true;
+	if (!agent->wants_checks)
+		add_row(agent, instance->consul_id, instance, distance);
+	for (size_t i = 0; agent->wants_checks && i < instance->check_count; i++)
+		add_row(agent, instance->checks[i].id, &instance->checks[i], distance);
+	return true;
+}
+
+static int
+compare_rows(const void *left, const void *right)
+{
+	const struct row *a = left, *b = right;
+	int order = strcmp(a->id, b->id);
+
+	return order != 0 ? order : (int)a->distance - (int)b->distance;
+}
+
+/* Return the entries by ID, and set agent->count.  The caller frees the array. */
+static const void **
+take_entries(struct agent_view *agent)
+{
+	const void **entries = (const void **)check_calloc(agent->count + 1, sizeof(void *));
+	size_t count = 0;
+
+	if (agent->count > 0)
+		qsort(agent->rows, agent->count, sizeof *agent->rows, compare_rows);
+	for (size_t i = 0; i < agent->count; i++)
+		if (i == 0 || strcmp(agent->rows[i].id, agent->rows[i - 1].id) != 0)
+			entries[count++] = agent->rows[i].entry;
+	agent->count = count;
+	free(agent->rows);
+	return entries;
+}
+
+static const struct catalog_instance *
+node_record(const struct catalog_access *access, const char *name)
+{
+	const struct catalog_node *node = catalog_get_node(access->view, name);
+	const struct catalog_instance *record = node != NULL ? node->record : NULL;
+
+	return record != NULL && !catalog_acl_hides(access->grant, record) ? record : NULL;
+}
+
+/* Return true if the request goes on.  A user who may read no service is refused. */
+static bool
+begin(struct agent_view *agent, struct exchange *exchange, const struct catalog_access *access)
+{
+	char why[FAILURE_SIZE];
+
+	if (access == NULL)
+		return false;
+	if (!catalog_permits_some(access->grant, ACCESS_READ)) {
+		catalog_explain_denial(access->grant, ACCESS_READ, NULL, why, sizeof why);
+		exchange_fail(exchange, SYNOD_DENIED, why);
+		return false;
+	}
+	agent->access = access;
+	agent_client_init(&agent->client, exchange);
+	return true;
+}
+
+static void
+list(struct exchange *exchange, const struct catalog_access *access, bool wants_checks)
+{
+	struct agent_view agent = {.wants_checks = wants_checks};
+	const struct catalog_instance *node;
+	const void **entries;
+
+	if (!begin(&agent, exchange, access))
+		return;
+	if (legacy_is_required(&exchange->user->client.options)) {
+		legacy_list(exchange, access, wants_checks);
+		return;
+	}
+	catalog_each_from_host(access->view, agent.client.host, add_instance, &agent);
+	catalog_each_on_node(access->view, agent.client.member, NULL, add_instance, &agent);
+	node = node_record(access, agent.client.member);
+	if (wants_checks && node != NULL)
+		add_instance(&agent, node);
+	entries = take_entries(&agent);
+	consul_listing_send_rows(exchange,
+	                         wants_checks ? LISTING_AGENT_CHECKS : LISTING_AGENT_SERVICES,
+	                         access, entries, agent.count);
+	free((void *)entries);
+}
+
+static void
+list_services(struct exchange *exchange, const struct catalog_access *access, void *context)
+{
+	(void)context;
+	list(exchange, access, false);
+}
+
+static void
+list_checks(struct exchange *exchange, const struct catalog_access *access, void *context)
+{
+	(void)context;
+	list(exchange, access, true);
+}
+
+void
+consul_agent_services(struct exchange *exchange)
+{
+	catalog_request_start(exchange, SYNOD_LINEARIZABLE, list_services, NULL);
+}
+
+void
+consul_agent_checks(struct exchange *exchange)
+{
+	catalog_request_start(exchange, SYNOD_LINEARIZABLE, list_checks, NULL);
+}
+
+/* ---- one service ---- */
+
+/* Find the service ID of the path, or store NULL.  Return false if the exchange has been answered.
+ * Another host's instance on another member is not shown: a client would take it for its own. */
+static bool
+find_service(const struct agent_view *agent, struct exchange *exchange,
+             const struct catalog_instance **instance)
+{
+	const char *id = consul_path_suffix(exchange);
+	enum agent_match_kind match = agent_resolve(agent->access->view, agent->access->grant,
+	                                            &agent->client, AGENT_SERVICE_ID, id, instance);
+
+	if (match == AGENT_MATCH_FOREIGN && !is_on_member(agent, *instance) &&
+	    (*instance)->host[0] != '\0')
+		*instance = NULL;
+	if (match != AGENT_MATCH_AMBIGUOUS)
+		return true;
+	consul_respond_error(exchange, 409, AGENT_AMBIGUOUS_FORMAT, id);
+	return false;
+}
+
+/* The hash differs between instances, so that their blocking queries never share a response. */
+static void
+content_hash(const struct catalog_instance *instance, struct slice json, char text[17])
+{
+	uint8_t hash[crypto_generichash_BYTES_MIN];
+	crypto_generichash_state state;
+
+	crypto_generichash_init(&state, NULL, 0, sizeof hash);
+	crypto_generichash_update(&state, json.bytes, json.size);
+	crypto_generichash_update(&state, (const uint8_t *)instance->node, strlen(instance->node));
+	crypto_generichash_final(&state, hash, sizeof hash);
+	sodium_bin2hex(text, 17, hash, 8);
+}
+
+static void
+send_service(struct exchange *exchange, const struct catalog_access *access, void *context)
+{
+	const char *awaited = exchange_parameter(exchange, "hash");
+	const struct catalog_instance *instance;
+	struct agent_view agent = {0};
+	struct json_writer json = {0};
+	char hash[17];
+
+	(void)context;
+	if (!begin(&agent, exchange, access) || !find_service(&agent, exchange, &instance))
+		return;
+	if (instance == NULL) {
+		consul_respond_error(exchange, 404, "unknown service ID: %.512s",
+		                     consul_path_suffix(exchange));
+		return;
+	}
+	consul_write_service(&json, NULL, instance, true);
+	content_hash(instance, json_slice(&json), hash);
+	if (awaited != NULL && strcmp(awaited, hash) == 0 && agent_wait(exchange, instance)) {
+		json_fini(&json);
+		return;
+	}
+	json.text.size--; /* reopen the object */
+	json_string(&json, "ContentHash", hash);
+	json_close(&json, '}');
+	exchange_field(exchange, "X-Consul-ContentHash", hash);
+	exchange_answer_json(exchange, 200, &json);
+}
+
+void
+consul_agent_service(struct exchange *exchange)
+{
+	if (consul_path_suffix(exchange)[0] == '\0')
+		consul_respond_error(exchange, 400, "Missing service ID");
+	else
+		catalog_request_start(exchange, SYNOD_LINEARIZABLE, send_service, NULL);
+}
+
+/* ---- health ---- */
+
+/* From best to worst. */
+static const struct {
+	const char *name;
+	unsigned http_status;
+} aggregates[] = {{"passing", 200}, {"warning", 429}, {"critical", 503}, {"maintenance", 503}};
+
+static size_t
+aggregate_of(const struct catalog_view *view, const struct catalog_check *check)
+{
+	enum synod_health status = catalog_check_status(view, check);
+
+	if (strcmp(check->kind, "maintenance") == 0)
+		return 3;
+	return status == SYNOD_PASSING ? 0 : status == SYNOD_WARNING ? 1 : 2;
+}
+
+/* Write INSTANCE with its checks and its node's, and return the index of its status. */
+static size_t
+write_health(struct json_writer *json, const struct catalog_access *access,
+             const struct catalog_instance *instance)
+{
+	const struct catalog_view *view = access->view;
+	const struct catalog_instance *owners[] = {instance, node_record(access, instance->node)};
+	size_t worst = 0;
+
+	json_open(json, NULL, '{');
+	consul_write_service(json, "Service", instance, true);
+	json_open(json, "Checks", '[');
+	for (size_t i = 0; i < 2 && owners[i] != NULL; i++)
+		for (size_t k = 0; k < owners[i]->check_count; k++) {
+			size_t aggregate = aggregate_of(view, &owners[i]->checks[k]);
+
+			worst = aggregate > worst ? aggregate : worst;
+			consul_write_check(json, NULL, view, &owners[i]->checks[k], true);
+		}
+	json_close(json, ']');
+	json_string(json, "AggregatedStatus", aggregates[worst].name);
+	json_close(json, '}');
+	return worst;
+}
+
+static bool
+wants_text(const struct exchange *exchange)
+{
+	const char *format = exchange_parameter(exchange, "format");
+	struct slice accept = head_field(&exchange->head, "accept");
+
+	if (format != NULL && format[0] != '\0')
+		return strcmp(format, "text") == 0;
+	return accept.size >= 10 && memcmp(accept.bytes, "text/plain", 10) == 0;
+}
+
+/* Send REASON, or JSON.  Either way JSON is freed. */
+static void
+send_health(struct exchange *exchange, unsigned status, const char *reason,
+            struct json_writer *json)
+{
+	if (consul_is_printable(reason))
+		exchange_field(exchange, "X-Consul-Reason", reason);
+	if (wants_text(exchange)) {
+		json_fini(json);
+		exchange_answer(exchange, status, "text/plain", slice_of(reason));
+	} else {
+		exchange_answer_json(exchange, status, json);
+	}
+}
+
+static void
+send_health_by_id(struct exchange *exchange, const struct catalog_access *access, void *context)
+{
+	const struct catalog_instance *instance;
+	struct agent_view agent = {0};
+	struct json_writer json = {0};
+	char reason[CONSUL_SERVICE_ID_MAX + 40];
+	size_t worst;
+
+	(void)context;
+	if (!begin(&agent, exchange, access) || !find_service(&agent, exchange, &instance))
+		return;
+	if (instance == NULL) {
+		snprintf(reason, sizeof reason, "ServiceId %.*s not found", CONSUL_SERVICE_ID_MAX,
+		         consul_path_suffix(exchange));
+		json_raw(&json, NULL,
+		         slice_of("{\"AggregatedStatus\":\"critical\",\"Service\":null,\"Checks\":"
+		                  "null}"));
+		send_health(exchange, 404, reason, &json);
+		return;
+	}
+	worst = write_health(&json, access, instance);
+	send_health(exchange, aggregates[worst].http_status, aggregates[worst].name, &json);
+}
+
+static void
+send_health_by_name(struct exchange *exchange, const struct catalog_access *access, void *context)
+{
+	struct agent_view agent = {.service = consul_path_suffix(exchange)};
+	char directory[CONSUL_NAME_SIZE], reason[CONSUL_SERVICE_NAME_MAX + 40];
+	struct json_writer json = {0};
+	const void **instances;
+	size_t worst = 0;
+
+	(void)context;
+	if (!begin(&agent, exchange, access))
+		return;
+	consul_service_directory(agent.service, directory);
+	catalog_each_instance(access->view, directory, add_instance, &agent);
+	instances = take_entries(&agent);
+	json_open(&json, NULL, '[');
+	for (size_t i = 0; i < agent.count; i++) {
+		size_t aggregate = write_health(&json, access, instances[i]);
+
+		worst = aggregate > worst ? aggregate : worst;
+	}
+	json_close(&json, ']');
+	free((void *)instances);
+	snprintf(reason, sizeof reason, "ServiceName %.*s Not Found", CONSUL_SERVICE_NAME_MAX,
+	         agent.service);
+	if (agent.count == 0)
+		send_health(exchange, 404, reason, &json);
+	else
+		send_health(exchange, aggregates[worst].http_status, aggregates[worst].name, &json);
+}
+
+void
+consul_agent_health_by_id(struct exchange *exchange)
+{
+	if (consul_path_suffix(exchange)[0] == '\0')
+		consul_respond_error(exchange, 400, "Bad request: Missing serviceID");
+	else
+		catalog_request_start(exchange, SYNOD_LINEARIZABLE, send_health_by_id, NULL);
+}
+
+void
+consul_agent_health_by_name(struct exchange *exchange)
+{
+	if (consul_path_suffix(exchange)[0] == '\0')
+		consul_respond_error(exchange, 400, "Bad request: Missing service Name");
+	else
+		catalog_request_start(exchange, SYNOD_LINEARIZABLE, send_health_by_name, NULL);
+}

@@ -1,0 +1,522 @@
+/* Edits the records of services and nodes. */
+#include "server/gateway/consul/agent/record.h"
+
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/consul/consul.h"
+#include "server/gateway/consul_format/record_format.h"
+#include "server/gateway/health/admission.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+
+/* A suspect with at least this much time left is held by mass-expiry protection. */
+#define PROTECTED_SUSPECT_MS 3600000
+
+/* ---- JSON ---- */
+
+static cJSON *
+get(const cJSON *json, const char *name)
+{
+	return cJSON_GetObjectItemCaseSensitive(json, name);
+}
+
+/* Set NAME to VALUE, which JSON takes, in its present position.  A NULL VALUE removes it. */
+static void
+set(cJSON *json, const char *name, cJSON *value)
+{
+	if (value == NULL)
+		cJSON_DeleteItemFromObjectCaseSensitive(json, name);
+	else if (get(json, name) != NULL)
+		cJSON_ReplaceItemInObjectCaseSensitive(json, name, value);
+	else
+		cJSON_AddItemToObject(json, name, value);
+}
+
+static cJSON *
+read_field(const struct instance_record *record, const char *name)
+{
+	struct slice text = instance_record_field(record, name);
+
+	return text.size > 0 ? cJSON_ParseWithLength((const char *)text.bytes, text.size) : NULL;
+}
+
+static void
+write_field(struct instance_record *record, const char *name, const cJSON *value)
+{
+	char *text = cJSON_PrintUnformatted(value);
+
+	CHECK(text != NULL);
+	instance_record_set_field(record, name, slice_of(text));
+	cJSON_free(text);
+}
+
+/* Register the JSON object FIELDS, and free it. */
+static int
+register_fields(struct instance_record *record, cJSON *fields,
+                struct instance_registration *registration, char *why)
+{
+	char *text;
+	int error;
+
+	cJSON_AddStringToObject(fields, "state", "passing");
+	text = cJSON_PrintUnformatted(fields);
+	CHECK(text != NULL);
+	registration->fields = slice_of(text);
+	error = instance_record_register(record, registration, why);
+	cJSON_free(text);
+	cJSON_Delete(fields);
+	return error;
+}
+
+/* ---- checks ---- */
+
+/* Set or remove the entry for the check ID in the object TABLE of CONSUL. */
+static void
+set_check_entry(cJSON *consul, const char *table, const char *id, cJSON *value)
+{
+	if (!cJSON_IsObject(get(consul, table)))
+		set(consul, table, cJSON_CreateObject());
+	set(get(consul, table), id, value);
+	if (get(consul, table)->child == NULL)
+		set(consul, table, NULL);
+}
+
+/* Store what the "consul" object says about the check ID.  DEFINITION and HOST may be NULL. */
+static void
+describe_check(struct instance_record *record, const char *id, const cJSON *definition,
+               const char *host)
+{
+	cJSON *consul = read_field(record, "consul");
+
+	if (cJSON_IsObject(consul)) {
+		set_check_entry(consul, "definitions", id, cJSON_Duplicate(definition, true));
+		set_check_entry(consul, "check_hosts", id,
+		                host != NULL ? cJSON_CreateString(host) : NULL);
+		write_field(record, "consul", consul);
+	}
+	cJSON_Delete(consul);
+}
+
+static bool
+belongs_to(const struct consul_check *check, const char *service_id)
+{
+	return strcmp(check->service_id, service_id) == 0;
+}
+
+static int
+admit_new_probes(const struct instance_record *record, const struct consul_checks *checks,
+                 const char *service_id, char *why)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < checks->count; i++) {
+		const struct synod_check_definition *definition = &checks->items[i]->definition;
+		const struct synod_check_result *old =
+			instance_record_check(record, definition->id);
+
+		count += belongs_to(checks->items[i], service_id) &&
+		         check_kind_is_probe(definition->kind) &&
+		         (old == NULL || !check_kind_is_probe(old->kind));
+	}
+	return count > 0 ? admission_check_count(count, why) : SYNOD_OK;
+}
+
+/* Of several checks with one ID, the last counts. */
+static bool
+is_superseded(const struct consul_checks *checks, size_t index)
+{
+	for (size_t i = index + 1; i < checks->count; i++)
+		if (strcmp(checks->items[i]->definition.id, checks->items[index]->definition.id) ==
+		    0)
+			return true;
+	return false;
+}
+
+int
+agent_record_put_checks(struct instance_record *record, const struct consul_checks *checks,
+                        const char *service_id, const char *host, char *why)
+{
+	int error = admit_new_probes(record, checks, service_id, why);
+
+	for (size_t i = 0; i < checks->count && error == SYNOD_OK; i++) {
+		const struct consul_check *check = checks->items[i];
+
+		if (!belongs_to(check, service_id) || is_superseded(checks, i))
+			continue;
+		error = instance_record_put_check(record, &check->definition, why);
+		describe_check(record, check->definition.id, check->catalog_definition, host);
+	}
+	return error;
+}
+
+int
+agent_record_remove_check(struct instance_record *record, const char *id, char *why)
+{
+	describe_check(record, id, NULL, NULL);
+	return instance_record_remove_check(record, id, why);
+}
+
+static bool
+has_id(const struct consul_checks *checks, const char *id)
+{
+	for (size_t i = 0; i < checks->count; i++)
+		if (strcmp(checks->items[i]->definition.id, id) == 0)
+			return true;
+	return false;
+}
+
+/* A probe's definition belongs to the old record and its origin, so only its status can move. */
+static int
+move_check(struct instance_record *record, const struct synod_check_result *old, bool is_redefined,
+           char *why)
+{
+	bool is_ttl = old->kind == SYNOD_CHECK_TTL;
+	const struct synod_check_definition check = {
+		.kind = is_ttl ? SYNOD_CHECK_TTL : SYNOD_CHECK_EXTERNAL,
+		.id = old->id,
+		.name = old->name,
+		.notes = old->notes,
+		.ttl_ms = old->ttl_ms,
+		.deregister_after_ms = is_ttl ? old->deregister_after_ms : 0,
+		.has_status = check_result_health(old) != SYNOD_STARTING,
+		.status = check_result_health(old) != SYNOD_STARTING ? old->status : SYNOD_PASSING,
+		.output = old->output,
+	};
+
+	if (is_redefined || !check_kind_is_probe(old->kind))
+		return instance_record_put_check(record, &check, why);
+	snprintf(why, INSTANCE_WHY_SIZE,
+	         "the service has the check \"%.200s\" under its old name: send that check again, "
+	         "use ?replace-existing-checks, or deregister the service first",
+	         old->id);
+	return SYNOD_BAD_ARGUMENT;
+}
+
+static int
+move_previous(struct instance_record *record, const struct consul_checks *checks,
+              const struct service_placement *placement, char *why)
+{
+	const struct instance_record *previous = placement->previous;
+	int error = SYNOD_OK;
+
+	for (size_t i = 0; i < previous->check_count && error == SYNOD_OK; i++) {
+		bool is_redefined = has_id(checks, previous->checks[i].id);
+
+		if (is_redefined || !placement->replaces_checks)
+			error = move_check(record, &previous->checks[i], is_redefined, why);
+	}
+	if (error == SYNOD_OK && previous->is_draining)
+		error = instance_record_drain(record, previous->maintenance, why);
+	return error;
+}
+
+static int
+remove_other_checks(struct instance_record *record, const struct consul_checks *checks, char *why)
+{
+	int error = SYNOD_OK;
+
+	for (size_t i = record->check_count; i > 0 && error == SYNOD_OK; i--) {
+		const char *id = record->checks[i - 1].id;
+
+		if (!has_id(checks, id))
+			error = agent_record_remove_check(record, id, why);
+	}
+	return error;
+}
+
+/* ---- services ---- */
+
+static int
+compare_names(const void *left, const void *right)
+{
+	return strcmp((*(cJSON *const *)left)->string, (*(cJSON *const *)right)->string);
+}
+
+/* Sort OBJECT, which may be NULL, by name, and return it.  Clients send maps in any order, which
+ * must not make a registration differ from the stored one. */
+static cJSON *
+sorted(cJSON *object)
+{
+	size_t count = (size_t)cJSON_GetArraySize(object);
+	cJSON **items = check_calloc(count + 1, sizeof(cJSON *));
+
+	for (size_t i = 0; i < count; i++)
+		items[i] = cJSON_DetachItemViaPointer(object, object->child);
+	qsort(items, count, sizeof(cJSON *), compare_names);
+	for (size_t i = 0; i < count; i++)
+		cJSON_AddItemToArray(object, items[i]);
+	free(items);
+	return object;
+}
+
+/* Other clients reject a record with an empty or unprintable tag. */
+static void
+add_tags(cJSON *fields, cJSON *consul, const cJSON *tags)
+{
+	cJSON *valid = cJSON_CreateArray();
+	const cJSON *tag;
+
+	cJSON_ArrayForEach(tag, tags)
+	{
+		if (consul_is_printable(tag->valuestring))
+			cJSON_AddItemToArray(valid, cJSON_CreateString(tag->valuestring));
+	}
+	if (cJSON_GetArraySize(valid) != cJSON_GetArraySize(tags))
+		set(consul, "tags", cJSON_Duplicate(tags, true));
+	if (valid->child != NULL)
+		set(fields, "tags", valid);
+	else
+		cJSON_Delete(valid);
+}
+
+static cJSON *
+tagged_address(const char *address, double port)
+{
+	cJSON *json = cJSON_CreateObject();
+
+	cJSON_AddStringToObject(json, "Address", address);
+	cJSON_AddNumberToObject(json, "Port", port);
+	return json;
+}
+
+/* Consul's agent adds the LAN and WAN entries for a service that has an IP address. */
+static void
+add_default_addresses(cJSON *addresses, const struct consul_service *service)
+{
+	static const char *const names[][2] = {{"lan_ipv4", "wan_ipv4"}, {"lan_ipv6", "wan_ipv6"}};
+	struct in6_addr ip;
+	bool is_ipv6 = inet_pton(AF_INET6, service->address, &ip) == 1;
+
+	if (!is_ipv6 && inet_pton(AF_INET, service->address, &ip) != 1)
+		return;
+	for (size_t i = 0; i < 2; i++)
+		if (get(addresses, names[is_ipv6][i]) == NULL)
+			set(addresses, names[is_ipv6][i],
+			    tagged_address(service->address, service->port));
+}
+
+static void
+add_tagged_addresses(cJSON *consul, const struct consul_service *service, bool with_defaults)
+{
+	cJSON *addresses = cJSON_CreateObject();
+	struct definition_error unused = {0};
+	const cJSON *item;
+
+	cJSON_ArrayForEach(item, service->tagged_addresses)
+	{
+		set(addresses, item->string,
+		    tagged_address(definition_string(item, "Address", &unused),
+		                   (double)definition_integer(item, "Port", &unused)));
+	}
+	if (with_defaults)
+		add_default_addresses(addresses, service);
+	if (addresses->child != NULL)
+		set(consul, "tagged_addresses", sorted(addresses));
+	else
+		cJSON_Delete(addresses);
+}
+
+/* A catalog registration leaves an instance with the client that registered it. */
+static void
+add_owner(cJSON *consul, const cJSON *old, const char *host)
+{
+	if (host != NULL)
+		cJSON_AddStringToObject(consul, "host", host);
+	else if (old != NULL && !cJSON_IsTrue(get(old, "catalog")))
+		set(consul, "host", cJSON_Duplicate(get(old, "host"), true));
+	else
+		cJSON_AddTrueToObject(consul, "catalog");
+}
+
+/* OLD is the stored "consul" object, or NULL. */
+static cJSON *
+service_fields(const struct consul_service *service, const struct service_placement *placement,
+               const cJSON *old)
+{
+	cJSON *fields = cJSON_CreateObject(), *consul = cJSON_CreateObject();
+	bool has_address = service->address[0] != '\0';
+
+	cJSON_AddStringToObject(fields, "address",
+	                        has_address ? service->address : placement->default_address);
+	if (service->port > 0)
+		cJSON_AddNumberToObject(fields, "port", service->port);
+	if (service->passing_weight > 0)
+		cJSON_AddNumberToObject(fields, "weight", service->passing_weight);
+	cJSON_AddStringToObject(consul, "node", placement->node);
+	cJSON_AddStringToObject(consul, "node_address", placement->node_address);
+	cJSON_AddStringToObject(consul, "id", service->id);
+	cJSON_AddStringToObject(consul, "service", service->name);
+	cJSON_AddStringToObject(consul, "instance", placement->instance);
+	cJSON_AddNumberToObject(consul, "format", CONSUL_RECORD_FORMAT);
+	add_owner(consul, old, placement->host);
+	if (!has_address)
+		cJSON_AddTrueToObject(consul, "address_omitted");
+	add_tags(fields, consul, service->tags);
+	add_tagged_addresses(consul, service, placement->host != NULL);
+	if (service->passing_weight > 0 && service->warning_weight != 1)
+		cJSON_AddNumberToObject(consul, "weight_warning", service->warning_weight);
+	if (service->enables_tag_override)
+		cJSON_AddTrueToObject(consul, "enable_tag_override");
+	set(consul, "definitions", cJSON_Duplicate(get(old, "definitions"), true));
+	set(fields, "metadata", sorted(cJSON_Duplicate(service->meta, true)));
+	set(fields, "consul", consul);
+	return fields;
+}
+
+int
+agent_record_register(struct instance_record *record, const struct consul_service *service,
+                      const struct consul_checks *checks, const struct service_placement *placement,
+                      char *why)
+{
+	struct instance_registration registration = {.keep_other_checks = true};
+	bool moves = !record->exists && placement->previous != NULL;
+	cJSON *old = read_field(moves ? placement->previous : record, "consul");
+	int error = register_fields(record, service_fields(service, placement, old), &registration,
+	                            why);
+
+	cJSON_Delete(old);
+	if (error == SYNOD_OK && moves)
+		error = move_previous(record, checks, placement, why);
+	if (error == SYNOD_OK && placement->replaces_checks)
+		error = remove_other_checks(record, checks, why);
+	return error != SYNOD_OK ? error
+	                         : agent_record_put_checks(record, checks, service->id, NULL, why);
+}
+
+/* ---- nodes ---- */
+
+int
+agent_record_set_node(struct instance_record *record, const struct node_definition *node, char *why)
+{
+	struct instance_registration registration = {.keep_other_checks = true};
+	cJSON *fields = cJSON_CreateObject(), *consul = cJSON_CreateObject();
+	cJSON *old = read_field(record, "consul");
+
+	cJSON_AddStringToObject(fields, "address", node->address);
+	set(fields, "metadata", sorted(cJSON_Duplicate(node->meta, true)));
+	cJSON_AddStringToObject(consul, "node", node->name);
+	cJSON_AddNumberToObject(consul, "format", CONSUL_RECORD_FORMAT);
+	if (node->id[0] != '\0')
+		cJSON_AddStringToObject(consul, "node_id", node->id);
+	set(consul, "tagged_addresses", sorted(cJSON_Duplicate(node->tagged_addresses, true)));
+	for (cJSON *item = cJSON_IsObject(old) ? old->child : NULL; item != NULL; item = item->next)
+		if (strcmp(item->string, "definitions") == 0 ||
+		    strcmp(item->string, "check_hosts") == 0)
+			set(consul, item->string, cJSON_Duplicate(item, true));
+	set(fields, "consul", consul);
+	cJSON_Delete(old);
+	return register_fields(record, fields, &registration, why);
+}
+
+int
+agent_record_follow_node(struct instance_record *record, const char *address, char *why)
+{
+	cJSON *consul = read_field(record, "consul");
+
+	(void)why;
+	if (cJSON_IsTrue(get(consul, "catalog")) && cJSON_IsTrue(get(consul, "address_omitted"))) {
+		set(consul, "node_address", cJSON_CreateString(address));
+		write_field(record, "address", get(consul, "node_address"));
+		write_field(record, "consul", consul);
+	}
+	cJSON_Delete(consul);
+	return SYNOD_OK;
+}
+
+/* ---- records of release 0.2.0 ---- */
+
+static uint64_t
+number_of(const cJSON *json, const char *name)
+{
+	double number = cJSON_GetNumberValue(get(json, name));
+
+	return number > 0 && number < 1e15 ? (uint64_t)number : 0;
+}
+
+/* Copy TEXT to COPY, cut after a whole character if it does not fit. */
+static const char *
+shortened(const char *text, char *copy, size_t size)
+{
+	size_t length = strnlen(text, size - 1);
+
+	while (length > 0 && ((uint8_t)text[length] & 0xc0) == 0x80)
+		length--;
+	snprintf(copy, size, "%.*s", (int)length, text);
+	return copy;
+}
+
+static int
+upgrade_check(struct instance_record *record, const cJSON *old, char *why)
+{
+	char id[CHECK_ID_MAX + 1], name[CHECK_ID_MAX + 1], notes[CHECK_NOTES_MAX + 1];
+	struct synod_check_definition check = {
+		.kind = number_of(old, "ttl_ms") > 0 ? SYNOD_CHECK_TTL : SYNOD_CHECK_EXTERNAL,
+		.id = shortened(consul_json_string(old, "check_id"), id, sizeof id),
+		.name = shortened(consul_json_string(old, "check_name"), name, sizeof name),
+		.notes = shortened(consul_json_string(old, "notes"), notes, sizeof notes),
+		.ttl_ms = number_of(old, "ttl_ms"),
+		.deregister_after_ms = number_of(old, "forget_ms"),
+		.has_status = true,
+		.output = consul_json_string(old, "output"),
+	};
+
+	if (!consul_parse_status(consul_json_string(old, "status"), &check.status))
+		return SYNOD_OK;
+	if (record->stat.kind == SYNOD_SUSPECT && record->stat.ttl_ms < PROTECTED_SUSPECT_MS) {
+		check.status = SYNOD_CRITICAL;
+		check.output = "TTL expired";
+	}
+	return instance_record_put_check(record, &check, why);
+}
+
+static cJSON *
+upgraded_fields(const struct instance_record *record, const cJSON *old)
+{
+	static const char *const kept[] = {"address", "port", "weight",  "zone",
+	                                   "version", "tags", "metadata"};
+	static const char *const kept_in_consul[] = {"node", "node_address", "id", "service",
+	                                             "instance"};
+	cJSON *fields = cJSON_CreateObject(), *consul = cJSON_CreateObject();
+
+	for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++)
+		set(fields, kept[i], read_field(record, kept[i]));
+	for (size_t i = 0; i < sizeof kept_in_consul / sizeof kept_in_consul[0]; i++)
+		set(consul, kept_in_consul[i], cJSON_Duplicate(get(old, kept_in_consul[i]), true));
+	cJSON_AddNumberToObject(consul, "format", CONSUL_RECORD_FORMAT);
+	if (number_of(fields, "weight") > 1)
+		set(consul, "weight_warning", cJSON_Duplicate(get(fields, "weight"), true));
+	set(fields, "consul", consul);
+	return fields;
+}
+
+static bool
+is_legacy(const cJSON *consul)
+{
+	return cJSON_IsString(get(consul, "id")) && get(consul, "format") == NULL;
+}
+
+int
+agent_record_upgrade(struct instance_record *record, bool is_from_catalog, char *why)
+{
+	struct instance_registration registration = {.keep_other_checks = true};
+	cJSON *old = read_field(record, "consul"), *fields;
+	int error = SYNOD_OK;
+
+	if (is_legacy(old)) {
+		fields = upgraded_fields(record, old);
+		if (is_from_catalog && number_of(old, "ttl_ms") == 0)
+			cJSON_AddTrueToObject(get(fields, "consul"), "catalog");
+		error = register_fields(record, fields, &registration, why);
+		if (error == SYNOD_OK)
+			error = upgrade_check(record, old, why);
+		if (error == SYNOD_OK && cJSON_IsString(get(old, "maintenance")))
+			error = instance_record_drain(record, get(old, "maintenance")->valuestring,
+			                              why);
+	}
+	cJSON_Delete(old);
+	return error;
+}

@@ -1,0 +1,44 @@
+/*
+ * Edits the records of services and nodes (consul_format/record_format.h).  No I/O.
+ *
+ * The functions return what those of instance_record.h return.
+ */
+#ifndef SERVER_GATEWAY_CONSUL_AGENT_RECORD_H
+#define SERVER_GATEWAY_CONSUL_AGENT_RECORD_H
+
+#include "client/record/instance_record.h"
+#include "server/gateway/consul/agent/definition.h"
+
+struct service_placement {
+	const char *node, *node_address;
+	const char *instance;        /* the name of the record */
+	const char *default_address; /* for a definition without Address */
+	const char *host;            /* of the client; NULL for a catalog registration */
+	bool replaces_checks;
+	/* The record under the service's old name, whose checks and drain move; or NULL. */
+	const struct instance_record *previous;
+};
+
+/* Register SERVICE with those of CHECKS that belong to it. */
+int agent_record_register(struct instance_record *record, const struct consul_service *service,
+                          const struct consul_checks *checks,
+                          const struct service_placement *placement, char *why);
+
+/* Create or update the record of NODE.  Its checks stay. */
+int agent_record_set_node(struct instance_record *record, const struct node_definition *node,
+                          char *why);
+
+/* Give the new ADDRESS of its node to an instance that was registered without an address. */
+int agent_record_follow_node(struct instance_record *record, const char *address, char *why);
+
+/* Add or replace those of CHECKS that belong to SERVICE_ID ("": the node).  HOST is the client of a
+ * node's checks, or NULL. */
+int agent_record_put_checks(struct instance_record *record, const struct consul_checks *checks,
+                            const char *service_id, const char *host, char *why);
+int agent_record_remove_check(struct instance_record *record, const char *id, char *why);
+
+/* Convert a record of release 0.2.0, and leave any other unchanged.  IS_FROM_CATALOG says that its
+ * node is not a member. */
+int agent_record_upgrade(struct instance_record *record, bool is_from_catalog, char *why);
+
+#endif

@@ -1,0 +1,128 @@
+/*
+ * A request that changes services, checks or nodes.
+ *
+ * A handler parses the request and starts it.  Once the catalog index has every acknowledged write,
+ * the handler's plan finds the instances (lookup.h) and adds a step for each record to
+ * change. The steps run in order as the user, so the member checks every permission.  Each is
+ * atomic, and a client can safely repeat a request that failed between two of them.
+ */
+#ifndef SERVER_GATEWAY_CONSUL_AGENT_REQUEST_H
+#define SERVER_GATEWAY_CONSUL_AGENT_REQUEST_H
+
+#include "server/gateway/catalog/grant.h"
+#include "server/gateway/consul/agent/record.h"
+#include "server/gateway/consul/consul.h"
+#include "server/gateway/consul_format/record_format.h"
+#include "shared/net/address.h"
+
+struct agent_request;
+struct agent_step;
+
+typedef void agent_plan(struct agent_request *request);
+
+/* Change RECORD, as an instance_edit does.  To send one of Consul's errors, return
+ * agent_edit_fail(). */
+typedef int agent_edit(struct agent_request *request, const struct agent_step *step,
+                       struct instance_record *record, char *why);
+
+/* The strings belong to the request or to its view. */
+struct agent_step {
+	const char *directory, *name;
+	agent_edit *edit;
+	const char *id;   /* of the service or check, for the edit */
+	bool is_optional; /* a lack of permission is no error */
+};
+
+/* A node that the gateway writes as itself once the steps have succeeded. */
+struct agent_note {
+	char *path;
+	const char *data; /* NULL: delete it */
+};
+
+/* Where a request comes from. */
+struct agent_client {
+	char ip[CLIENT_IP_SIZE];
+	char host[ADDRESS_HOST_MAX + 1];           /* identifies the client at every member */
+	char address[ADDRESS_HOST_MAX + 1];        /* the default for its services */
+	char member_address[ADDRESS_HOST_MAX + 1]; /* of the node that this member is */
+	const char *member;
+};
+
+struct agent_request {
+	struct exchange *exchange;
+	struct agent_client client;
+	exchange_handler *legacy; /* serves the request as release 0.2.0 did; may be NULL */
+	bool responds_true;       /* the response body is "true" instead of empty */
+
+	/* What the handler has parsed. */
+	cJSON *body;
+	const char *id; /* of the service or check to find */
+	struct consul_service service;
+	struct node_definition node;
+	struct consul_checks checks;
+	enum synod_health status;
+	const char *text; /* the output of a check, or the reason for maintenance */
+	bool is_report;
+	bool lacks_space; /* a full disk or quota has refused the report once */
+	bool is_enabled;  /* ?enable, or ?replace-existing-checks */
+
+	/* For the plan. */
+	const struct catalog_view *view;
+	const struct catalog_grant *grant;
+	struct service_placement placement;
+	const struct catalog_instance *replaced; /* the record under the service's old name */
+	char directory[CONSUL_NAME_SIZE], instance[CONSUL_NAME_SIZE], node_record[CONSUL_NAME_SIZE];
+
+	/* Private to request.c. */
+	agent_plan *plan;
+	struct agent_step *steps;
+	size_t step_count, step_capacity, steps_done;
+	struct agent_note *notes;
+	size_t note_count, note_capacity, notes_done;
+	struct definition_error error;
+};
+
+void agent_client_init(struct agent_client *client, const struct exchange *exchange);
+
+/* Create a request, and parse its JSON body if HAS_BODY.  On error, respond and return NULL. */
+struct agent_request *agent_request_new(struct exchange *exchange, bool has_body,
+                                        exchange_handler *legacy);
+
+/* Apply the address rules to the checks, get a view, and call PLAN. */
+void agent_request_start(struct agent_request *request, agent_plan *plan);
+
+/* ---- planning ---- */
+
+/* Add a step.  The result is valid until the next one is added. */
+struct agent_step *agent_add_step(struct agent_request *request, const char *directory,
+                                  const char *name, agent_edit *edit, const char *id);
+struct agent_step *agent_add_step_on(struct agent_request *request,
+                                     const struct catalog_instance *instance, agent_edit *edit,
+                                     const char *id);
+
+/* PATH is copied. */
+void agent_add_note(struct agent_request *request, const char *path, const char *data);
+
+/* Return true if the user has RIGHTS (enum access_right) at INSTANCE. */
+bool agent_may(const struct agent_request *request, unsigned rights,
+               const struct catalog_instance *instance);
+
+/* ---- ending a request: each of these frees it, now or later ---- */
+
+/* Run the steps, and respond. */
+void agent_request_run(struct agent_request *request);
+
+void agent_request_refuse(struct agent_request *request, unsigned status, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+void agent_request_fail(struct agent_request *request, int error, const char *why);
+
+/* Have request->legacy serve the request. */
+void agent_request_use_legacy(struct agent_request *request);
+
+/* ---- in an edit ---- */
+
+/* Set the response, and return the error for the edit to return. */
+int agent_edit_fail(struct agent_request *request, unsigned status, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+
+#endif

@@ -1,0 +1,341 @@
+/* The fields, their order and their empty values are those of Consul 1.7. */
+#include "server/gateway/consul/catalog/json.h"
+
+#include <string.h>
+
+#include "shared/base/check.h"
+
+#define SEGMENT_KEY    "consul-network-segment"
+#define EMPTY_PROXY    "{\"MeshGateway\":{},\"Expose\":{}}"
+#define PROTECTED_NOTE "failing, but kept in use by mass-expiry protection"
+
+static void
+write_raw(struct json_writer *json, const char *key, const char *text)
+{
+	json_raw(json, key, slice_of(text));
+}
+
+/* Consul writes a missing map as null.  Release 0.2.0 wrote {}, which stays for its records. */
+static const char *
+empty_map(const struct catalog_instance *instance)
+{
+	return instance->is_consul && !instance->is_legacy ? "null" : "{}";
+}
+
+static void
+write_indexes(struct json_writer *json, const struct catalog_instance *instance)
+{
+	json_number(json, "CreateIndex", instance != NULL ? instance->instance.created : 0);
+	json_number(json, "ModifyIndex", instance != NULL ? instance->instance.modified : 0);
+}
+
+static const char *
+find_pair(const struct synod_instance *instance, const char *name)
+{
+	for (size_t i = 0; i < instance->metadata_count; i++)
+		if (strcmp(instance->metadata[i].name, name) == 0)
+			return instance->metadata[i].value;
+	return NULL;
+}
+
+static void
+write_pairs(struct json_writer *json, const struct synod_instance *instance)
+{
+	for (size_t i = 0; i < instance->metadata_count; i++)
+		json_string(json, instance->metadata[i].name, instance->metadata[i].value);
+}
+
+/* ---- nodes ---- */
+
+struct consul_node
+consul_node_of(const struct catalog_view *view, const struct catalog_grant *grant,
+               const struct catalog_instance *instance)
+{
+	const struct catalog_node *found = catalog_get_node(view, instance->node);
+	const struct catalog_instance *record = found != NULL ? found->record : NULL;
+	const struct catalog_instance *source;
+
+	if (record != NULL && grant != NULL && catalog_acl_hides(grant, record))
+		record = NULL;
+	source = record != NULL ? record : instance;
+	return (struct consul_node){source->node, source->node_address, source, record,
+	                            catalog_get_member(view, instance->node)};
+}
+
+const char *
+consul_node_meta(const struct consul_node *node, const char *key)
+{
+	const char *value = node->record != NULL ? find_pair(&node->record->instance, key) : NULL;
+
+	return value == NULL && node->member != NULL && strcmp(key, SEGMENT_KEY) == 0 ? "" : value;
+}
+
+static void
+write_node_addresses(struct json_writer *json, const struct consul_node *node)
+{
+	bool is_ipv6 = strchr(node->address, ':') != NULL;
+
+	if (node->record != NULL && node->record->tagged_addresses[0] != '\0') {
+		write_raw(json, "TaggedAddresses", node->record->tagged_addresses);
+		return;
+	}
+	if (node->member == NULL && node->source->is_consul && !node->source->is_legacy) {
+		write_raw(json, "TaggedAddresses", "null");
+		return;
+	}
+	json_open(json, "TaggedAddresses", '{');
+	json_string(json, "lan", node->address);
+	if (node->member != NULL)
+		json_string(json, is_ipv6 ? "lan_ipv6" : "lan_ipv4", node->address);
+	json_string(json, "wan", node->address);
+	if (node->member != NULL)
+		json_string(json, is_ipv6 ? "wan_ipv6" : "wan_ipv4", node->address);
+	json_close(json, '}');
+}
+
+static void
+write_node_meta(struct json_writer *json, const char *key, const struct consul_node *node)
+{
+	static const struct synod_instance none;
+	const struct synod_instance *record =
+		node->record != NULL ? &node->record->instance : &none;
+
+	if (record->metadata_count == 0 && node->member == NULL) {
+		write_raw(json, key, empty_map(node->source));
+		return;
+	}
+	json_open(json, key, '{');
+	if (node->member != NULL && find_pair(record, SEGMENT_KEY) == NULL)
+		json_string(json, SEGMENT_KEY, "");
+	write_pairs(json, record);
+	json_close(json, '}');
+}
+
+static void
+write_node_fields(struct json_writer *json, const struct consul_node *node, const char *datacenter,
+                  const char *meta_key)
+{
+	json_string(json, "ID", node->record != NULL ? node->record->node_id : "");
+	json_string(json, "Node", node->name);
+	json_string(json, "Address", node->address);
+	json_string(json, "Datacenter", datacenter);
+	write_node_addresses(json, node);
+	write_node_meta(json, meta_key, node);
+}
+
+void
+consul_write_node(struct json_writer *json, const char *key, const struct consul_node *node,
+                  const char *datacenter)
+{
+	json_open(json, key, '{');
+	write_node_fields(json, node, datacenter, "Meta");
+	write_indexes(json, node->record == NULL && node->member != NULL ? node->member->node
+	                                                                 : node->source);
+	json_close(json, '}');
+}
+
+/* ---- services ---- */
+
+static void
+write_tags(struct json_writer *json, const char *key, const struct catalog_instance *instance)
+{
+	json_open(json, key, '[');
+	for (size_t i = 0; !instance->is_node && i < instance->consul_tag_count; i++)
+		json_string(json, NULL, instance->consul_tags[i]);
+	json_close(json, ']');
+}
+
+/* A record stores the zone and the version outside its metadata. */
+static void
+write_meta(struct json_writer *json, const char *key, const struct synod_instance *instance,
+           const char *if_empty)
+{
+	if (instance->metadata_count == 0 && instance->zone[0] == '\0' &&
+	    instance->version[0] == '\0') {
+		write_raw(json, key, if_empty);
+		return;
+	}
+	json_open(json, key, '{');
+	write_pairs(json, instance);
+	if (instance->zone[0] != '\0' && find_pair(instance, "zone") == NULL)
+		json_string(json, "zone", instance->zone);
+	if (instance->version[0] != '\0' && find_pair(instance, "version") == NULL)
+		json_string(json, "version", instance->version);
+	json_close(json, '}');
+}
+
+static void
+write_weights(struct json_writer *json, const char *key, const struct catalog_instance *instance)
+{
+	json_open(json, key, '{');
+	json_number(json, "Passing", instance->passing_weight);
+	json_number(json, "Warning", instance->warning_weight);
+	json_close(json, '}');
+}
+
+static void
+write_tagged_addresses(struct json_writer *json, const char *key,
+                       const struct catalog_instance *instance)
+{
+	if (instance->tagged_addresses[0] != '\0')
+		write_raw(json, key, instance->tagged_addresses);
+	else if (!instance->is_consul || instance->is_legacy)
+		write_raw(json, key, "{}");
+}
+
+void
+consul_write_service(struct json_writer *json, const char *key,
+                     const struct catalog_instance *instance, bool is_agent_form)
+{
+	json_open(json, key, '{');
+	json_string(json, "ID", instance->consul_id);
+	json_string(json, "Service", instance->consul_service);
+	write_tags(json, "Tags", instance);
+	/* Nomad registers again unless the agent returns the address that it sent. */
+	json_string(json, "Address",
+	            is_agent_form && instance->is_address_omitted ? ""
+	                                                          : instance->instance.address);
+	write_tagged_addresses(json, "TaggedAddresses", instance);
+	write_meta(json, "Meta", &instance->instance,
+	           is_agent_form || instance->has_metadata ? "{}" : empty_map(instance));
+	json_number(json, "Port", instance->instance.port);
+	write_weights(json, "Weights", instance);
+	json_bool(json, "EnableTagOverride", instance->enables_tag_override);
+	if (!is_agent_form) {
+		write_raw(json, "Proxy", EMPTY_PROXY);
+		write_raw(json, "Connect", "{}");
+		write_indexes(json, instance);
+	}
+	json_close(json, '}');
+}
+
+void
+consul_write_catalog_entry(struct json_writer *json, const struct catalog_view *view,
+                           const struct catalog_grant *grant,
+                           const struct catalog_instance *instance, const char *datacenter)
+{
+	const struct consul_node node = consul_node_of(view, grant, instance);
+
+	json_open(json, NULL, '{');
+	write_node_fields(json, &node, datacenter, "NodeMeta");
+	json_string(json, "ServiceKind", "");
+	json_string(json, "ServiceID", instance->consul_id);
+	json_string(json, "ServiceName", instance->consul_service);
+	write_tags(json, "ServiceTags", instance);
+	json_string(json, "ServiceAddress", instance->instance.address);
+	write_tagged_addresses(json, "ServiceTaggedAddresses", instance);
+	write_weights(json, "ServiceWeights", instance);
+	write_meta(json, "ServiceMeta", &instance->instance, "{}");
+	json_number(json, "ServicePort", instance->instance.port);
+	json_bool(json, "ServiceEnableTagOverride", instance->enables_tag_override);
+	write_raw(json, "ServiceProxy", EMPTY_PROXY);
+	write_raw(json, "ServiceConnect", "{}");
+	write_indexes(json, instance);
+	json_close(json, '}');
+}
+
+/* ---- checks ---- */
+
+static void
+write_output(struct json_writer *json, const struct catalog_view *view,
+             const struct catalog_check *check)
+{
+	struct buffer text = BUFFER_EMPTY;
+
+	if (catalog_is_expired(view, check->owner) && strcmp(check->kind, "maintenance") != 0) {
+		json_string(json, "Output",
+		            check->owner->is_legacy
+		                    ? "TTL expired"
+		                    : "the instance has stopped sending keepalives");
+		return;
+	}
+	if (!check->is_protected) {
+		json_string(json, "Output", check->output);
+		return;
+	}
+	buffer_append(&text, PROTECTED_NOTE ": ", strlen(PROTECTED_NOTE ": "));
+	buffer_append(&text, check->output, strlen(check->output));
+	CHECK(!text.failed);
+	json_string_slice(json, "Output", buffer_slice(&text));
+	buffer_fini(&text);
+}
+
+void
+consul_write_check(struct json_writer *json, const char *key, const struct catalog_view *view,
+                   const struct catalog_check *check, bool is_agent_form)
+{
+	const struct catalog_instance *owner = check->owner;
+
+	json_open(json, key, '{');
+	json_string(json, "Node", owner->node);
+	json_string(json, "CheckID", check->id);
+	json_string(json, "Name", check->name);
+	json_string(json, "Status", synod_health_name(catalog_check_status(view, check)));
+	json_string(json, "Notes", check->notes);
+	write_output(json, view, check);
+	json_string(json, "ServiceID", owner->is_node ? "" : owner->consul_id);
+	json_string(json, "ServiceName", owner->is_node ? "" : owner->consul_service);
+	write_tags(json, "ServiceTags", owner);
+	json_string(json, "Type", strcmp(check->kind, "external") != 0 ? check->kind : "");
+	write_raw(json, "Definition", check->definition[0] != '\0' ? check->definition : "{}");
+	write_indexes(json, is_agent_form ? NULL : owner);
+	json_close(json, '}');
+}
+
+/* The services that were registered through a member do not depend on it, so its failure counts
+ * only against its own instance of the service "consul". */
+static const struct catalog_instance *
+serf_health_of(const struct consul_node *node, const struct catalog_instance *instance)
+{
+	const struct catalog_member *member = node->member;
+
+	return member != NULL && (member->is_reachable || member->service == instance)
+	               ? member->node
+	               : NULL;
+}
+
+static void
+write_checks_of(struct json_writer *json, const struct catalog_view *view,
+                const struct catalog_instance *owner)
+{
+	for (size_t i = 0; owner != NULL && i < owner->check_count; i++)
+		consul_write_check(json, NULL, view, &owner->checks[i], false);
+}
+
+void
+consul_write_health_entry(struct json_writer *json, const struct catalog_view *view,
+                          const struct catalog_grant *grant,
+                          const struct catalog_instance *instance, const char *datacenter)
+{
+	const struct consul_node node = consul_node_of(view, grant, instance);
+
+	json_open(json, NULL, '{');
+	consul_write_node(json, "Node", &node, datacenter);
+	consul_write_service(json, "Service", instance, false);
+	json_open(json, "Checks", '[');
+	write_checks_of(json, view, node.record);
+	write_checks_of(json, view, serf_health_of(&node, instance));
+	write_checks_of(json, view, instance);
+	json_close(json, ']');
+	json_close(json, '}');
+}
+
+static bool
+are_checks_passing(const struct catalog_view *view, const struct catalog_instance *owner)
+{
+	if (owner != NULL && catalog_is_expired(view, owner))
+		return false;
+	for (size_t i = 0; owner != NULL && i < owner->check_count; i++)
+		if (owner->checks[i].status != SYNOD_PASSING && !owner->checks[i].is_protected)
+			return false;
+	return true;
+}
+
+bool
+consul_is_passing(const struct catalog_view *view, const struct catalog_instance *instance)
+{
+	const struct consul_node node = consul_node_of(view, NULL, instance);
+
+	return are_checks_passing(view, instance) && are_checks_passing(view, node.record) &&
+	       are_checks_passing(view, serf_health_of(&node, instance));
+}

@@ -1,0 +1,389 @@
+/*
+ * Collects the rows of listings, with the user's permissions.
+ *
+ * A user sees the instances that a listing of their service would show.  A node and its checks are
+ * visible with any of its instances, with its record, or if it is a member.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "server/gateway/consul/catalog/json.h"
+#include "server/gateway/consul/catalog/listing.h"
+#include "server/gateway/consul_format/record_format.h"
+
+static struct consul_listing *
+listing_of(struct catalog_document *document)
+{
+	return (struct consul_listing *)document;
+}
+
+/* ---- conditions ---- */
+
+static bool
+may_read(const struct consul_listing *listing, const struct catalog_instance *instance)
+{
+	return instance->is_listed &&
+	       catalog_permits_instance(listing->grant, ACCESS_READ, instance);
+}
+
+static bool
+has_tag(const struct catalog_instance *instance, const char *tag)
+{
+	for (size_t i = 0; i < instance->consul_tag_count; i++)
+		if (strcasecmp(instance->consul_tags[i], tag) == 0)
+			return true;
+	return false;
+}
+
+static bool
+has_node_meta(const struct consul_listing *listing, const struct catalog_instance *instance)
+{
+	struct consul_node node;
+
+	if (listing->node_meta_count == 0)
+		return true;
+	node = consul_node_of(listing->document.view, listing->grant, instance);
+	for (unsigned i = 0; i < listing->node_meta_count; i++) {
+		const char *value = consul_node_meta(&node, listing->node_meta[i].name);
+
+		if (value == NULL || strcmp(value, listing->node_meta[i].value) != 0)
+			return false;
+	}
+	return true;
+}
+
+bool
+consul_listing_selects(const struct consul_listing *listing,
+                       const struct catalog_instance *instance)
+{
+	if (!may_read(listing, instance) || !has_node_meta(listing, instance))
+		return false;
+	for (unsigned i = 0; i < listing->tag_count; i++)
+		if (!has_tag(instance, listing->tags[i]))
+			return false;
+	return !listing->wants_passing || consul_is_passing(listing->document.view, instance);
+}
+
+/* ---- services ---- */
+
+bool
+consul_listing_needs_instances(const struct consul_listing *listing, const char *service)
+{
+	const struct catalog_service *found = catalog_get_service(listing->document.view, service);
+
+	return listing->node_meta_count > 0 || (found != NULL && found->restricted > 0) ||
+	       !catalog_permits_all(listing->grant, ACCESS_READ, service);
+}
+
+static bool
+count_tag(void *document, const char *tag)
+{
+	(void)tag;
+	return catalog_document_add(document, NULL);
+}
+
+static bool
+add_service(void *context, const struct catalog_service *service)
+{
+	struct consul_listing *listing = context;
+	struct catalog_document *document = context;
+
+	if (consul_listing_needs_instances(listing, service->name))
+		catalog_document_afford(document, service->instances);
+	else
+		catalog_each_tag(service, count_tag, document);
+	return catalog_document_add(
+		document, service->listed > 0 && strcmp(service->name, MEMBERS_SERVICE) != 0
+				  ? service->name
+				  : NULL);
+}
+
+/* The rows are names. */
+void
+consul_collect_services(struct catalog_document *document)
+{
+	const struct catalog_grant *grant = listing_of(document)->grant;
+
+	catalog_each_permitted_service(document->view, grant, ACCESS_READ, add_service, document);
+	if (catalog_permits(grant, ACCESS_READ, MEMBERS_SERVICE, NULL))
+		catalog_document_add(document, MEMBERS_SERVICE);
+}
+
+/* ---- instances ---- */
+
+static bool
+add_checks_of(struct catalog_document *document, const struct catalog_instance *owner)
+{
+	for (size_t i = 0; i < owner->check_count; i++)
+		catalog_document_add(document, &owner->checks[i]);
+	return catalog_document_add(document, NULL);
+}
+
+static bool
+add_instance(void *context, const struct catalog_instance *instance)
+{
+	struct consul_listing *listing = context;
+
+	if (!consul_listing_selects(listing, instance))
+		return catalog_document_add(context, NULL);
+	if (listing->kind == LISTING_SERVICE_CHECKS || listing->kind == LISTING_NODE_CHECKS)
+		return add_checks_of(context, instance);
+	return catalog_document_add(context, instance);
+}
+
+static bool
+add_instances_of(void *context, const struct catalog_service *service)
+{
+	struct consul_listing *listing = context;
+
+	if (catalog_permits(listing->grant, ACCESS_READ, service->name, NULL))
+		catalog_each_instance(listing->document.view, service->name, add_instance, listing);
+	return !listing->document.is_over_budget;
+}
+
+void
+consul_collect_instances(struct catalog_document *document)
+{
+	const struct catalog_members *members = catalog_view_members(document->view);
+	char directory[CONSUL_NAME_SIZE];
+
+	consul_service_directory(listing_of(document)->name, directory);
+	catalog_each_service(document->view, directory, add_instances_of, document);
+	for (size_t i = 0; strcasecmp(directory, MEMBERS_SERVICE) == 0 && i < members->count; i++)
+		add_instance(document, members->rows[i].service);
+}
+
+void
+consul_collect_all_instances(struct catalog_document *document)
+{
+	const struct catalog_members *members = catalog_view_members(document->view);
+
+	catalog_each_permitted_service(document->view, listing_of(document)->grant, ACCESS_READ,
+	                               add_instances_of, document);
+	for (size_t i = 0; i < members->count; i++)
+		add_instance(document, members->rows[i].service);
+}
+
+/* ---- nodes ---- */
+
+struct witness {
+	struct consul_listing *listing;
+	const struct catalog_instance *found;
+};
+
+static bool
+find_witness(void *context, const struct catalog_instance *instance)
+{
+	struct witness *witness = context;
+
+	if (may_read(witness->listing, instance))
+		witness->found = instance;
+	return witness->found == NULL && catalog_document_add(&witness->listing->document, NULL);
+}
+
+/* Return an entry that makes the node NAME visible to the user, or NULL. */
+static const struct catalog_instance *
+witness_of(struct consul_listing *listing, const char *name)
+{
+	const struct catalog_view *view = listing->document.view;
+	const struct catalog_member *member = catalog_get_member(view, name);
+	const struct catalog_node *node = catalog_get_node(view, name);
+	struct witness witness = {listing, NULL};
+
+	if (member != NULL)
+		return member->node;
+	if (node != NULL && node->record != NULL && may_read(listing, node->record))
+		return node->record;
+	catalog_each_on_node(view, name, NULL, find_witness, &witness);
+	return witness.found;
+}
+
+static bool
+add_node(void *context, const struct catalog_node *node)
+{
+	return catalog_document_add(context, witness_of(context, node->name));
+}
+
+static bool
+add_readable(void *context, const struct catalog_instance *instance)
+{
+	return catalog_document_add(context, may_read(context, instance) ? instance : NULL);
+}
+
+static bool
+add_readable_of(void *context, const struct catalog_service *service)
+{
+	struct catalog_document *document = context;
+
+	catalog_each_instance(document->view, service->name, add_readable, document);
+	return !document->is_over_budget;
+}
+
+/* Without permission on all services, it is cheaper to begin with the permitted ones. */
+static bool
+sees_most(const struct consul_listing *listing)
+{
+	return catalog_permits(listing->grant, ACCESS_READ, NULL, NULL) ||
+	       catalog_permits(listing->grant, ACCESS_READ, CONSUL_NODES_DIRECTORY, NULL);
+}
+
+/* Of the witnesses of one node, a member's comes first: it has the lowest revision. */
+static int
+compare_witnesses(const void *left, const void *right)
+{
+	const struct catalog_instance *a = *(const struct catalog_instance *const *)left;
+	const struct catalog_instance *b = *(const struct catalog_instance *const *)right;
+	int order = strcasecmp(a->node, b->node);
+
+	return order != 0 ? order
+	                  : (a->instance.created > b->instance.created) -
+	                            (a->instance.created < b->instance.created);
+}
+
+/* The rows are one witness for each node. */
+void
+consul_collect_nodes(struct catalog_document *document)
+{
+	const struct catalog_members *members = catalog_view_members(document->view);
+	struct consul_listing *listing = listing_of(document);
+	const struct catalog_instance *previous = NULL;
+	size_t kept = 0;
+
+	if (sees_most(listing))
+		catalog_each_node(document->view, add_node, document);
+	else
+		catalog_each_permitted_service(document->view, listing->grant, ACCESS_READ,
+		                               add_readable_of, document);
+	for (size_t i = 0; i < members->count; i++)
+		catalog_document_add(document, members->rows[i].node);
+	if (document->is_over_budget || document->count == 0)
+		return;
+	qsort((void *)document->rows, document->count, sizeof *document->rows, compare_witnesses);
+	for (size_t i = 0; i < document->count; i++) {
+		const struct catalog_instance *witness = document->rows[i];
+
+		if ((previous == NULL || strcasecmp(previous->node, witness->node) != 0) &&
+		    has_node_meta(listing, witness))
+			document->rows[kept++] = witness;
+		previous = witness;
+	}
+	document->count = kept;
+}
+
+void
+consul_collect_node_instances(struct catalog_document *document)
+{
+	struct consul_listing *listing = listing_of(document);
+	const struct catalog_member *member = catalog_get_member(document->view, listing->name);
+
+	listing->node = witness_of(listing, listing->name);
+	catalog_each_on_node(document->view, listing->name, NULL, add_instance, listing);
+	if (member != NULL)
+		add_instance(listing, member->service);
+}
+
+/* ---- checks ---- */
+
+void
+consul_collect_node_checks(struct catalog_document *document)
+{
+	struct consul_node node;
+
+	consul_collect_node_instances(document);
+	if (listing_of(document)->node == NULL)
+		return;
+	node = consul_node_of(document->view, listing_of(document)->grant,
+	                      listing_of(document)->node);
+	if (node.record != NULL)
+		add_checks_of(document, node.record);
+	if (node.member != NULL)
+		add_checks_of(document, node.member->node);
+}
+
+static bool
+add_if_in_state(struct consul_listing *listing, const struct catalog_check *check)
+{
+	const char *status = synod_health_name(catalog_check_status(listing->document.view, check));
+	bool is_wanted = strcmp(listing->name, "any") == 0 || strcmp(listing->name, status) == 0;
+
+	return catalog_document_add(&listing->document,
+	                            is_wanted && has_node_meta(listing, check->owner) ? check
+	                                                                              : NULL);
+}
+
+static void
+add_all_in_state(struct consul_listing *listing, const struct catalog_instance *owner)
+{
+	for (size_t i = 0; owner != NULL && i < owner->check_count; i++)
+		add_if_in_state(listing, &owner->checks[i]);
+}
+
+static bool
+add_visible_check(void *context, const struct catalog_check *check)
+{
+	const struct catalog_instance *owner = check->owner;
+
+	if (catalog_acl_hides(listing_of(context)->grant, owner))
+		return catalog_document_add(context, NULL);
+	if (owner->is_node ? witness_of(context, owner->node) != NULL : may_read(context, owner))
+		return add_if_in_state(context, check);
+	return catalog_document_add(context, NULL);
+}
+
+static bool
+add_readable_in_state(void *context, const struct catalog_instance *instance)
+{
+	if (may_read(context, instance))
+		add_all_in_state(context, instance);
+	return catalog_document_add(context, NULL);
+}
+
+static bool
+add_service_in_state(void *context, const struct catalog_service *service)
+{
+	struct catalog_document *document = context;
+
+	catalog_each_instance(document->view, service->name, add_readable_in_state, document);
+	return !document->is_over_budget;
+}
+
+/* Collect the visible nodes, and replace them by their checks and those of the services. */
+static void
+collect_state_by_service(struct consul_listing *listing)
+{
+	struct catalog_document *document = &listing->document;
+	const void **witnesses;
+	size_t count;
+
+	consul_collect_nodes(document);
+	witnesses = document->rows;
+	count = document->count;
+	document->rows = NULL;
+	document->count = document->capacity = 0;
+	for (size_t i = 0; i < count; i++)
+		add_all_in_state(
+			listing,
+			consul_node_of(document->view, listing->grant, witnesses[i]).record);
+	free((void *)witnesses);
+	catalog_each_permitted_service(document->view, listing->grant, ACCESS_READ,
+	                               add_service_in_state, document);
+}
+
+void
+consul_collect_state(struct catalog_document *document)
+{
+	static const enum synod_health statuses[] = {SYNOD_PASSING, SYNOD_WARNING, SYNOD_CRITICAL};
+	const struct catalog_members *members = catalog_view_members(document->view);
+	struct consul_listing *listing = listing_of(document);
+
+	if (!sees_most(listing))
+		collect_state_by_service(listing);
+	for (size_t i = 0; sees_most(listing) && i < sizeof statuses / sizeof statuses[0]; i++)
+		if (strcmp(listing->name, "any") == 0 ||
+		    strcmp(listing->name, synod_health_name(statuses[i])) == 0)
+			catalog_each_check_in_state(document->view, statuses[i], add_visible_check,
+			                            listing);
+	for (size_t i = 0; i < members->count; i++)
+		add_all_in_state(listing, members->rows[i].node);
+}

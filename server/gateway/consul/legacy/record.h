@@ -1,0 +1,47 @@
+/*
+ * Service records in the format of release 0.2.0 (legacy.h).
+ *
+ * discovery.h defines the record.  One that was registered through this API has an extra field,
+ * which other clients ignore:
+ *
+ *   "consul": {"node": "a", "node_address": "10.0.0.7", "id": "web:1", "service": "web",
+ *              "instance": "web-1-5a0c...", "ttl_ms": 10000, "forget_ms": 259200000,
+ *              "lease": "17", "check_id": "service:web:1", "check_name": "...", "notes": "...",
+ *              "status": "passing", "output": "...", "maintenance": "REASON"}
+ *
+ * A copy of the record, the agent entry, is stored below AGENTS_PATH/NODE.  It lets a member find
+ * its services by ID, even after their TTL has expired.
+ */
+#ifndef SERVER_GATEWAY_CONSUL_LEGACY_RECORD_H
+#define SERVER_GATEWAY_CONSUL_LEGACY_RECORD_H
+
+#include "server/gateway/consul/legacy/legacy.h"
+
+#define SERVICE_NAME_MAX 63 /* also for the names of instances and nodes */
+
+/* Build a record from the service definition JSON.  ADDRESS is used if the definition has none.
+ * If the definition is invalid, set REASON and return NULL. */
+cJSON *legacy_record_new(const cJSON *json, const char *node, const char *node_address,
+                         const char *address, char reason[400]);
+
+/* Store the check definition JSON in RECORD.  If it is invalid, set REASON and return false. */
+bool legacy_set_check(cJSON *record, const cJSON *json, char reason[400]);
+
+/* Derive the record's "state" from its maintenance mode and its check status. */
+void legacy_update_state(cJSON *record);
+
+/* Access the record's "consul" object.  A missing field reads as ""; setting NULL removes it. */
+cJSON *legacy_consul_fields(const cJSON *record);
+const char *legacy_field(const cJSON *record, const char *field);
+void legacy_set_field(cJSON *record, const char *field, const char *text);
+
+/* Return true if RECORD names a valid path for itself. */
+bool legacy_is_entry(const cJSON *record);
+bool legacy_has_ttl(const cJSON *record);
+
+/* Make the check critical, as if its TTL had expired. */
+void legacy_set_expired(cJSON *record);
+
+void legacy_record_path(const cJSON *record, char path[CONSUL_PATH_SIZE]);
+
+#endif

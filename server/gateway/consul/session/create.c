@@ -1,0 +1,328 @@
+/*
+ * /v1/session/create: finds the session's node and checks, grants its lease, and writes its node.
+ *
+ * A check may fail between the first and the last step.  The session is then created and ended at
+ * once, which a client cannot tell from a failure just after the creation.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "server/gateway/catalog/members.h"
+#include "server/gateway/catalog/request.h"
+#include "server/gateway/consul/agent/lookup.h"
+#include "server/gateway/consul/session/bindings.h"
+#include "server/gateway/consul/session/session.h"
+#include "server/gateway/http/lease_grant.h"
+#include "shared/base/check.h"
+
+/* What the ID and the ID of the lock-delay lease add to a description. */
+#define IDS_SIZE 96
+
+struct creation {
+	struct exchange *exchange;
+	cJSON *session;
+	bool has_node;               /* the request names the node */
+	uint64_t lease, delay_lease; /* 0 until granted */
+	struct failure failure;
+};
+
+static void
+creation_free(struct creation *creation)
+{
+	cJSON_Delete(creation->session);
+	free(creation);
+}
+
+/* ---- failures ---- */
+
+static void undo(struct creation *creation);
+
+static void
+on_revoked(void *context, const struct synod_result *result)
+{
+	(void)result;
+	undo(context);
+}
+
+/* Revoke the leases, which would count against the user's limit, and then respond. */
+static void
+undo(struct creation *creation)
+{
+	const struct synod_call call = {.done = on_revoked, .context = creation};
+	uint64_t *lease = creation->lease != 0 ? &creation->lease : &creation->delay_lease;
+	uint64_t id = *lease;
+
+	*lease = 0;
+	if (id != 0 &&
+	    synod_lease_revoke(creation->exchange->user->client.synod, id, &call, NULL) == SYNOD_OK)
+		return;
+	exchange_fail(creation->exchange, creation->failure.error, creation->failure.why);
+	creation_free(creation);
+}
+
+/* Return true if ERROR has ended the creation. */
+static bool
+has_failed(struct creation *creation, int error, const char *reason)
+{
+	if (error == SYNOD_OK)
+		return false;
+	failure_set(&creation->failure, error, reason);
+	undo(creation);
+	return true;
+}
+
+/* ---- the leases and the node ---- */
+
+static void
+on_stored(void *context, const struct synod_result *result)
+{
+	struct creation *creation = context;
+	struct json_writer writer = {0};
+
+	/* Without a TTL, a session whose ID no client has would never end. */
+	if (has_failed(creation, result->error, result->message) ||
+	    has_failed(creation,
+	               creation->exchange->connection == NULL ? SYNOD_CANCELLED : SYNOD_OK, NULL))
+		return;
+	json_open(&writer, NULL, '{');
+	json_string(&writer, "ID", consul_json_string(creation->session, "ID"));
+	json_close(&writer, '}');
+	exchange_answer_json(creation->exchange, 200, &writer);
+	creation_free(creation);
+}
+
+static char *
+print_session(const struct creation *creation)
+{
+	char *text = cJSON_PrintUnformatted(creation->session);
+
+	CHECK(text != NULL);
+	return text;
+}
+
+static void
+on_granted(void *context, const struct synod_result *result)
+{
+	struct creation *creation = context;
+	const struct synod_write_options options = {
+		.call = {.done = on_stored, .context = creation},
+		.make_parents = true,
+		.kind = SYNOD_LEASED,
+		.lease = result->id};
+	char path[SESSION_PATH_SIZE];
+	char *text;
+	int error;
+
+	if (has_failed(creation, result->error, result->message))
+		return;
+	creation->lease = result->id;
+	session_path(result->id, path);
+	cJSON_AddStringToObject(creation->session, "ID", path + sizeof SESSIONS_PATH);
+	text = print_session(creation);
+	error = synod_create(creation->exchange->user->client.synod, path, text, strlen(text),
+	                     &options, NULL);
+	cJSON_free(text);
+	has_failed(creation, error, NULL);
+}
+
+/* The lease must not show the session's Name, which the ACL of the session's node may protect. */
+static void
+grant(struct creation *creation, uint64_t ttl_ms, synod_done *done)
+{
+	const struct synod_call call = {.done = done, .context = creation};
+
+	has_failed(creation, exchange_grant_lease(creation->exchange, ttl_ms, NULL, &call), NULL);
+}
+
+static void
+on_delay_lease_granted(void *context, const struct synod_result *result)
+{
+	struct creation *creation = context;
+	char id[24];
+
+	if (has_failed(creation, result->error, result->message))
+		return;
+	creation->delay_lease = result->id;
+	snprintf(id, sizeof id, "%" PRIu64, result->id);
+	cJSON_AddStringToObject(creation->session, SESSION_DELAY_LEASE, id);
+	grant(creation, session_lease_ttl_ms(creation->session), on_granted);
+}
+
+/* From feature level 2 on, the namespace applies the lock delay. */
+static bool
+needs_delay_lease(const struct creation *creation)
+{
+	const atomic_uint *level = creation->exchange->user->client.options.feature_level;
+
+	return level != NULL && atomic_load(level) < 2 && session_ttl_ms(creation->session) > 0 &&
+	       session_lock_delay_ms(creation->session) > 0;
+}
+
+static void
+store(struct creation *creation, const char *user)
+{
+	uint64_t ttl_ms = session_lease_ttl_ms(creation->session);
+	size_t size;
+	char *text;
+
+	cJSON_AddStringToObject(creation->session, SESSION_USER, user);
+	text = print_session(creation);
+	size = strlen(text) + IDS_SIZE;
+	cJSON_free(text);
+	if (size > SESSION_SIZE_MAX)
+		has_failed(creation, SYNOD_TOO_LARGE,
+		           "the name and the checks of a session may have 16 KiB together");
+	else if (needs_delay_lease(creation))
+		grant(creation, ttl_ms + session_lock_delay_ms(creation->session),
+		      on_delay_lease_granted);
+	else
+		grant(creation, ttl_ms, on_granted);
+}
+
+/* ---- the node and the checks ---- */
+
+static bool
+is_on_this_member(const struct creation *creation)
+{
+	return strcasecmp(consul_json_string(creation->session, "Node"),
+	                  creation->exchange->user->client.options.name) == 0;
+}
+
+struct check_search {
+	const struct catalog_grant *grant; /* NULL: all checks count */
+	const struct catalog_check *found;
+};
+
+static bool
+take_readable(void *context, const struct catalog_check *check)
+{
+	struct check_search *search = context;
+
+	if (search->grant == NULL ||
+	    catalog_permits_instance(search->grant, ACCESS_READ, check->owner))
+		search->found = check;
+	return search->found == NULL;
+}
+
+/* Without a Node, an ID means the check that the client could update through this member, wherever
+ * it was registered. */
+static const struct catalog_check *
+find_check(const struct creation *creation, const struct catalog_view *view,
+           const struct catalog_grant *grant, const char *id)
+{
+	struct check_search search = {.grant = grant};
+
+	if (!creation->has_node)
+		search.found = agent_find_check(creation->exchange, view, grant, id);
+	if (search.found == NULL)
+		catalog_each_check(view, consul_json_string(creation->session, "Node"), id,
+		                   take_readable, &search);
+	return search.found;
+}
+
+/* These functions return false if they have responded with an error. */
+static bool
+bind_checks(struct creation *creation, const struct catalog_view *view,
+            const struct catalog_grant *grant)
+{
+	const char *ids[SESSION_CHECKS_MAX];
+	size_t count = session_check_ids(creation->session, ids);
+
+	for (size_t i = 0; i < count; i++) {
+		const struct catalog_check *check = find_check(creation, view, grant, ids[i]);
+
+		/* As in Consul, naming a check needs no permission.  But several users can have
+		 * the same ID on one node, so the user's own check comes first. */
+		if (check == NULL)
+			check = find_check(creation, view, NULL, ids[i]);
+		if (check == NULL) {
+			consul_respond_error(creation->exchange, 500,
+			                     "Missing check '%.512s' registration", ids[i]);
+			return false;
+		}
+		if (!session_binding_holds(check->owner, check->id)) {
+			consul_respond_error(creation->exchange, 500,
+			                     "Check '%.512s' is in critical state", ids[i]);
+			return false;
+		}
+		session_bind(creation->session, check->owner, check->id);
+	}
+	return true;
+}
+
+static bool
+bind_node(struct creation *creation, const struct catalog_view *view)
+{
+	const char *name = consul_json_string(creation->session, "Node");
+	const struct catalog_node *node = catalog_get_node(view, name);
+
+	if (is_on_this_member(creation) || catalog_get_member(view, name) != NULL)
+		return true;
+	if (node == NULL)
+		consul_respond_error(creation->exchange, 500, "Missing node registration");
+	else if (node->record != NULL)
+		session_bind(creation->session, node->record, NULL);
+	return node != NULL;
+}
+
+static void
+on_catalog(struct exchange *exchange, const struct catalog_access *access, void *context)
+{
+	struct creation *creation = context;
+
+	(void)exchange;
+	if (access != NULL && bind_node(creation, access->view) &&
+	    bind_checks(creation, access->view, access->grant))
+		store(creation, access->user);
+	else
+		creation_free(creation);
+}
+
+static void
+on_user(void *context, const struct synod_result *result)
+{
+	if (!has_failed(context, result->error, result->message))
+		store(context, session_user_of(result));
+}
+
+/* ---- the request ---- */
+
+/* Most sessions are on this member and name no check.  They must not load the catalog. */
+static bool
+needs_catalog(const struct creation *creation)
+{
+	const char *ids[SESSION_CHECKS_MAX];
+
+	return !is_on_this_member(creation) || session_check_ids(creation->session, ids) > 0;
+}
+
+void
+consul_session_create(struct exchange *exchange)
+{
+	cJSON *request = consul_parse_body(exchange);
+	struct session_refusal refusal;
+	struct creation *creation;
+
+	if (request == NULL)
+		return;
+	creation = check_calloc(1, sizeof *creation);
+	creation->exchange = exchange;
+	creation->has_node = consul_json_string(request, "Node")[0] != '\0';
+	creation->session =
+		session_from_request(request, exchange->user->client.options.name, &refusal);
+	cJSON_Delete(request);
+	if (creation->session == NULL) {
+		consul_respond_error(exchange, refusal.status, "%s", refusal.text);
+		creation_free(creation);
+	} else if (needs_catalog(creation)) {
+		catalog_request_start(exchange, SYNOD_LINEARIZABLE, on_catalog, creation);
+	} else {
+		const struct synod_read_options options = {
+			.call = {.done = on_user, .context = creation}, .consistency = SYNOD_LOCAL};
+
+		has_failed(creation, session_ask_user(exchange, &options), NULL);
+	}
+}

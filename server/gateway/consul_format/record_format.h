@@ -1,0 +1,57 @@
+/*
+ * How Consul's services and nodes are stored.
+ *
+ * A service is an instance record (client/discovery.h) at /services/DIRECTORY/INSTANCE, with a
+ * "consul" object that other clients ignore.  "port" is absent if the service has none.  "weight"
+ * is Weights.Passing, and is absent if the client sent none: Consul's API then reports 1.
+ *
+ *   "consul": {
+ *     "node": "a",                  the member that took the first registration, or the Node of
+ *     "node_address": "10.0.0.7",   a catalog registration; a node record overrides the address
+ *     "id": "web:1",                unique per node
+ *     "service": "web",             valid only if consul_service_directory() gives DIRECTORY
+ *     "instance": "web-1-5a0c...",  INSTANCE: see consul_instance_name()
+ *     "format": 2,                  absent in the records of release 0.2.0
+ *
+ *     The rest is optional.
+ *     "host": "10.0.0.9",           the client that registered through /v1/agent; never shown
+ *     "catalog": true,              registered through /v1/catalog; /v1/agent does not see it
+ *     "address_omitted": true,      the client sent no Address, and "address" is the default
+ *     "tags": ["", "a"],            all tags, if the record's "tags" cannot hold them
+ *     "tagged_addresses": {"grpc": {"Address": "grpc://10.0.0.9:9000", "Port": 9000}},
+ *     "weight_warning": 3,          Weights.Warning; 1 by default
+ *     "enable_tag_override": true,
+ *     "definitions": {"ID": {...}}} the Definition of each catalog check that has one
+ *
+ * Checks and maintenance mode are the record's own "checks" and "maintenance".  A record without
+ * "format" has at most one check, in the fields "check_id", "check_name", "notes", "status",
+ * "output" and "ttl_ms" of "consul", and its maintenance reason in "maintenance" there.
+ *
+ * A node exists while a service names it, or while it has a node record.  That is an instance
+ * record without a port at /services/@nodes/NAME (see consul_node_record_name()), so node checks
+ * and node maintenance work as those of a service.  "@nodes" is not a valid service name, and no
+ * API lists it as a service.  "address" is the node's address, and "metadata" its NodeMeta.
+ *
+ *   "consul": {"node": "db.example.com", "format": 2,
+ *              "node_id": "UUID", "tagged_addresses": {"wan": "192.0.2.1"},   optional, like the
+ * rest "definitions": {...}, "check_hosts": {"disk": "10.0.0.9"}}    "host" of each check from
+ * /v1/agent
+ */
+#ifndef SERVER_GATEWAY_CONSUL_FORMAT_RECORD_FORMAT_H
+#define SERVER_GATEWAY_CONSUL_FORMAT_RECORD_FORMAT_H
+
+#define CONSUL_RECORD_FORMAT   2
+#define CONSUL_NODES_DIRECTORY "@nodes"
+#define CONSUL_NAME_SIZE       64 /* of the names below, including the terminating zero */
+
+/* Store the name of the node below /services that holds SERVICE.  That is SERVICE itself if it has
+ * 1 to 63 letters, digits, '.', '_' or '-', and otherwise a readable prefix and a hash. */
+void consul_service_directory(const char *service, char name[CONSUL_NAME_SIZE]);
+
+/* Store the name of the record of the service ID on NODE: a readable prefix and a hash. */
+void consul_instance_name(const char *node, const char *id, char name[CONSUL_NAME_SIZE]);
+
+/* Store the name of the record of NODE.  Node names match in any letter case. */
+void consul_node_record_name(const char *node, char name[CONSUL_NAME_SIZE]);
+
+#endif
