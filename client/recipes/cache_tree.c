@@ -1,24 +1,17 @@
-/* A treap with path copying that survives allocation failures, and the snapshots that read it. */
+/* The nodes of a cache in a treap, and the snapshots that read it. */
 #include "client/recipes/cache_tree.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "shared/base/hash_map.h"
+#include "shared/base/treap.h"
 #include "shared/protocol/path.h"
 
 struct item {
-	struct synod_cache_node node;
+	struct synod_cache_node node; /* first */
 	atomic_uint references;
 	char bytes[]; /* the path and the data, each followed by a zero byte */
-};
-
-struct cache_branch {
-	struct cache_branch *sides[2]; /* smaller, greater */
-	struct item *item;
-	atomic_uint references;
-	uint32_t priority; /* no branch below has a greater one */
 };
 
 /* ---- order ---- */
@@ -38,6 +31,18 @@ cache_path_compare(const char *a, const char *b)
 		b++;
 	}
 	return rank(*a) - rank(*b);
+}
+
+static int
+at_path(const void *path, const void *item)
+{
+	return cache_path_compare(path, ((const struct item *)item)->node.path);
+}
+
+static int
+by_path(const void *a, const void *b)
+{
+	return at_path(((const struct item *)a)->node.path, b);
 }
 
 /* ---- memory ---- */
@@ -63,183 +68,76 @@ item_new(const struct synod_cache_node *node)
 }
 
 static void
-item_release(struct item *item)
+item_retain(const void *item)
 {
-	if (atomic_fetch_sub(&item->references, 1) == 1)
-		free(item);
-}
-
-static uint64_t
-item_cost(const struct item *item)
-{
-	return strlen(item->node.path) + item->node.size + CACHE_NODE_OVERHEAD;
-}
-
-static struct cache_branch *
-branch_retain(struct cache_branch *branch)
-{
-	if (branch != NULL)
-		atomic_fetch_add(&branch->references, 1);
-	return branch;
+	atomic_fetch_add(&((struct item *)item)->references, 1);
 }
 
 static void
-branch_release(struct cache_branch *branch)
+item_release(const void *item)
 {
-	if (branch == NULL || atomic_fetch_sub(&branch->references, 1) > 1)
-		return;
-	branch_release(branch->sides[0]);
-	branch_release(branch->sides[1]);
-	item_release(branch->item);
-	free(branch);
+	struct item *owned = (struct item *)item;
+
+	if (atomic_fetch_sub(&owned->references, 1) == 1)
+		free(owned);
 }
 
-/* The branch takes a reference of its own to ITEM. */
-static struct cache_branch *
-branch_new(struct item *item, uint32_t priority)
-{
-	struct cache_branch *branch = malloc(sizeof *branch);
-
-	if (branch == NULL)
-		return NULL;
-	*branch = (struct cache_branch){.item = item, .references = 1, .priority = priority};
-	atomic_fetch_add(&item->references, 1);
-	return branch;
-}
-
-/* Make the branch at *LINK private to this tree, as the holder of LINK already is. */
-static struct cache_branch *
-make_private(struct cache_branch **link)
-{
-	struct cache_branch *shared = *link, *copy;
-
-	if (atomic_load(&shared->references) == 1)
-		return shared;
-	copy = branch_new(shared->item, shared->priority);
-	if (copy == NULL)
-		return NULL;
-	copy->sides[0] = branch_retain(shared->sides[0]);
-	copy->sides[1] = branch_retain(shared->sides[1]);
-	branch_release(shared);
-	*link = copy;
-	return copy;
-}
+static const struct treap_type tree_type = {by_path, item_retain, item_release};
 
 struct cache_tree
 cache_tree_copy(const struct cache_tree *tree)
 {
-	branch_retain(tree->root);
+	treap_retain(tree->root);
 	return *tree;
 }
 
 void
 cache_tree_clear(struct cache_tree *tree)
 {
-	branch_release(tree->root);
+	treap_release(&tree_type, tree->root);
 	*tree = (struct cache_tree){0};
 }
 
 /* ---- updates ---- */
 
-/* Priorities do not depend on the paths, so no choice of names unbalances a tree. */
-static uint32_t
-draw_priority(const struct item *item)
+static uint64_t
+cost_of(const struct synod_cache_node *node)
 {
-	static _Thread_local uint64_t count;
-
-	return (uint32_t)hash_integer(hash_integer(++count) ^ (uintptr_t)item);
+	return strlen(node->path) + node->size + CACHE_NODE_OVERHEAD;
 }
 
-/* Lift the branch on SIDE above the one at *LINK.  Both are private. */
-static void
-lift(struct cache_branch **link, unsigned side)
+/* Take the node at PATH out of the totals, and return it, or NULL. */
+static const struct synod_cache_node *
+subtract(struct cache_tree *tree, const char *path)
 {
-	struct cache_branch *upper = *link, *lower = upper->sides[side];
+	const struct synod_cache_node *node = cache_tree_find(tree, path);
 
-	upper->sides[side] = lower->sides[!side];
-	lower->sides[!side] = upper;
-	*link = lower;
-}
-
-static bool
-insert(struct cache_tree *tree, struct cache_branch **link, struct item *item)
-{
-	struct cache_branch *branch;
-	int order;
-
-	if (*link == NULL) {
-		*link = branch_new(item, draw_priority(item));
-		tree->count++;
-		return *link != NULL;
+	if (node != NULL) {
+		tree->count--;
+		tree->bytes -= cost_of(node);
 	}
-	branch = make_private(link);
-	if (branch == NULL)
-		return false;
-	order = cache_path_compare(item->node.path, branch->item->node.path);
-	if (order == 0) {
-		tree->bytes -= item_cost(branch->item);
-		item_release(branch->item);
-		atomic_fetch_add(&item->references, 1);
-		branch->item = item;
-		return true;
-	}
-	if (!insert(tree, &branch->sides[order > 0], item))
-		return false;
-	if (branch->sides[order > 0]->priority > branch->priority)
-		lift(link, order > 0);
-	return true;
+	return node;
 }
 
 bool
 cache_tree_put(struct cache_tree *tree, const struct synod_cache_node *node)
 {
 	struct item *item = item_new(node);
-	bool is_stored;
 
 	if (item == NULL)
 		return false;
-	tree->bytes += item_cost(item);
-	is_stored = insert(tree, &tree->root, item);
-	item_release(item);
-	return is_stored;
-}
-
-/* Rotate the private branch at *LINK down until one side can take its place. */
-static bool
-unlink_branch(struct cache_tree *tree, struct cache_branch **link)
-{
-	struct cache_branch *branch = *link;
-
-	while (branch->sides[0] != NULL && branch->sides[1] != NULL) {
-		unsigned side = branch->sides[1]->priority > branch->sides[0]->priority;
-
-		if (make_private(&branch->sides[side]) == NULL)
-			return false;
-		lift(link, side);
-		link = &(*link)->sides[!side];
-	}
-	tree->count--;
-	tree->bytes -= item_cost(branch->item);
-	*link = branch_retain(branch->sides[branch->sides[0] == NULL]);
-	branch_release(branch);
-	return true;
+	subtract(tree, node->path);
+	tree->count++;
+	tree->bytes += cost_of(node);
+	return treap_put(&tree_type, &tree->root, item);
 }
 
 bool
 cache_tree_remove(struct cache_tree *tree, const char *path)
 {
-	for (struct cache_branch **link = &tree->root; *link != NULL;) {
-		struct cache_branch *branch = make_private(link);
-		int order;
+	const struct synod_cache_node *node = subtract(tree, path);
 
-		if (branch == NULL)
-			return false;
-		order = cache_path_compare(path, branch->item->node.path);
-		if (order == 0)
-			return unlink_branch(tree, link);
-		link = &branch->sides[order > 0];
-	}
-	return true;
+	return node == NULL || treap_remove(&tree_type, &tree->root, node);
 }
 
 /* ---- searches ---- */
@@ -247,14 +145,25 @@ cache_tree_remove(struct cache_tree *tree, const char *path)
 const struct synod_cache_node *
 cache_tree_find(const struct cache_tree *tree, const char *path)
 {
-	for (const struct cache_branch *branch = tree->root; branch != NULL;) {
-		int order = cache_path_compare(path, branch->item->node.path);
+	return treap_find(tree->root, at_path, path);
+}
 
-		if (order == 0)
-			return &branch->item->node;
-		branch = branch->sides[order > 0];
-	}
-	return NULL;
+struct position {
+	const char *path;
+	struct slice skipped;
+};
+
+static int
+at_position(const void *key, const void *item)
+{
+	const struct position *position = key;
+	const struct synod_cache_node *node = item;
+	int order = cache_path_compare(position->path, node->path);
+
+	if (order < 0 && position->skipped.size > 0 &&
+	    path_is_within(slice_of(node->path), position->skipped))
+		return 0;
+	return order;
 }
 
 /* Return the first node after PATH that is not within SKIPPED, which is empty, PATH or one of its
@@ -262,19 +171,7 @@ cache_tree_find(const struct cache_tree *tree, const char *path)
 static const struct synod_cache_node *
 seek(const struct cache_tree *tree, const char *path, struct slice skipped)
 {
-	const struct synod_cache_node *found = NULL;
-
-	for (const struct cache_branch *branch = tree->root; branch != NULL;) {
-		const struct synod_cache_node *node = &branch->item->node;
-		bool is_after =
-			cache_path_compare(node->path, path) > 0 &&
-			(skipped.size == 0 || !path_is_within(slice_of(node->path), skipped));
-
-		if (is_after)
-			found = node;
-		branch = branch->sides[!is_after];
-	}
-	return found;
+	return treap_find_after(tree->root, at_position, &(struct position){path, skipped});
 }
 
 const struct synod_cache_node *

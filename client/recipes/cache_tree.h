@@ -2,7 +2,7 @@
  * The content of a tree cache: a persistent set of nodes in depth-first order.
  *
  * A copy of a tree shares its memory and takes constant time.  An update copies only the shared
- * branches on its search path, so other copies never change, and any thread may read or clear its
+ * nodes on its search path, so other copies never change, and any thread may read or clear its
  * own copy without a lock.  A zeroed tree is empty.
  */
 #ifndef CLIENT_RECIPES_CACHE_TREE_H
@@ -14,7 +14,7 @@
 #define CACHE_NODE_OVERHEAD 130
 
 struct cache_tree {
-	struct cache_branch *root;
+	struct treap *root;
 	uint64_t count;
 	uint64_t bytes;
 };

@@ -136,13 +136,13 @@ move_first(struct scheduler *scheduler, struct task_list *from, struct task_list
 static void
 schedule_turn(struct scheduler *scheduler)
 {
-	const struct deadline *first = deadlines_first(&scheduler->deadlines);
+	uint64_t due_ms = deadlines_next(&scheduler->deadlines);
 
 	pthread_mutex_lock(&scheduler->mutex);
 	if (!TAILQ_EMPTY(&scheduler->pending))
 		synod_hook_after(scheduler->hook, 0);
-	else if (first != NULL && !scheduler->is_closed)
-		synod_hook_after(scheduler->hook, ms_until(first->due_ms));
+	else if (due_ms != DEADLINE_NEVER && !scheduler->is_closed)
+		synod_hook_after(scheduler->hook, ms_until(due_ms));
 	pthread_mutex_unlock(&scheduler->mutex);
 }
 
@@ -183,11 +183,10 @@ run_pending(struct scheduler *scheduler)
 static bool
 expire_first(struct scheduler *scheduler)
 {
-	struct task *task = (struct task *)deadlines_first(&scheduler->deadlines);
+	struct task *task = (struct task *)deadlines_take(&scheduler->deadlines, now_ms());
 
-	if (task == NULL || task->deadline.due_ms > now_ms())
+	if (task == NULL)
 		return false;
-	deadlines_remove(&scheduler->deadlines, &task->deadline);
 	task->is_expired = true;
 	task->type->interrupt(task);
 	return true;

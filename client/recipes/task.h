@@ -11,8 +11,8 @@
 #include <sys/queue.h>
 
 #include "client/base/cancel.h"
-#include "client/recipes/deadlines.h"
 #include "client/recipes/recipes.h"
+#include "shared/base/deadlines.h"
 #include "shared/base/hash_map.h"
 #include "shared/protocol/trace.h"
 

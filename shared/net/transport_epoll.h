@@ -16,6 +16,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "shared/base/deadlines.h"
 #include "shared/net/lookup.h"
 #include "shared/net/outgoing.h"
 #include "shared/net/poller.h"
@@ -30,8 +31,7 @@ struct epoll_timer {
 	struct timers *timers;
 	void (*fire)(void *context);
 	void *context;
-	uint64_t due_us;
-	size_t place; /* in the heap, from 1 on; 0: not set */
+	struct deadline deadline; /* in microseconds */
 };
 
 struct timers {
@@ -39,8 +39,7 @@ struct timers {
 	struct poller *poller;
 	pthread_mutex_t mutex; /* for all below */
 	pthread_cond_t fired;
-	struct epoll_timer **heap; /* the earliest first, at 1 */
-	size_t count, capacity;
+	struct deadlines heap;
 	size_t made_count; /* of timers that exist, set or not */
 	uint64_t armed_us; /* when the clock will ring; UINT64_MAX: never */
 	struct epoll_timer *firing;

@@ -11,7 +11,6 @@
 #include <sys/timerfd.h>
 #include <time.h>
 
-#include "shared/base/array.h"
 #include "shared/net/transport_epoll.h"
 
 /* Lateness is remembered for one to two periods. */
@@ -27,57 +26,6 @@ now_us(void)
 	return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
 }
 
-/* ---- the heap; locked ---- */
-
-static void
-place(struct timers *timers, size_t at, struct epoll_timer *timer)
-{
-	timers->heap[at] = timer;
-	timer->place = at;
-}
-
-/* TIMER belongs at AT or further up. */
-static void
-rise(struct timers *timers, size_t at, struct epoll_timer *timer)
-{
-	for (; at > 1 && timers->heap[at / 2]->due_us > timer->due_us; at /= 2)
-		place(timers, at, timers->heap[at / 2]);
-	place(timers, at, timer);
-}
-
-/* TIMER belongs at AT or further down. */
-static void
-sink(struct timers *timers, size_t at, struct epoll_timer *timer)
-{
-	for (size_t child; (child = at * 2) <= timers->count; at = child) {
-		if (child < timers->count &&
-		    timers->heap[child + 1]->due_us < timers->heap[child]->due_us)
-			child++;
-		if (timers->heap[child]->due_us >= timer->due_us)
-			break;
-		place(timers, at, timers->heap[child]);
-	}
-	place(timers, at, timer);
-}
-
-static void
-take_out(struct timers *timers, struct epoll_timer *timer)
-{
-	size_t at = timer->place;
-	struct epoll_timer *last;
-
-	if (at == 0)
-		return;
-	timer->place = 0;
-	last = timers->heap[timers->count--];
-	if (last == timer)
-		return;
-	if (at > 1 && timers->heap[at / 2]->due_us > last->due_us)
-		rise(timers, at, last);
-	else
-		sink(timers, at, last);
-}
-
 /* ---- the clock ---- */
 
 /* Locked. */
@@ -85,11 +33,10 @@ static void
 set_clock(struct timers *timers)
 {
 	struct itimerspec when = {0};
-	uint64_t due_us;
+	uint64_t due_us = deadlines_next(&timers->heap);
 
-	if (timers->count == 0 || timers->heap[1]->due_us >= timers->armed_us)
+	if (due_us >= timers->armed_us)
 		return;
-	due_us = timers->heap[1]->due_us;
 	timers->armed_us = due_us;
 	when.it_value.tv_sec = (time_t)(due_us / 1000000);
 	when.it_value.tv_nsec = (long)(due_us % 1000000) * 1000;
@@ -131,15 +78,15 @@ on_ring(struct watched *clock, uint32_t events)
 {
 	struct timers *timers = (struct timers *)clock;
 	uint64_t at_us = now_us();
+	struct deadline *due;
 
 	(void)events;
 	pthread_mutex_lock(&timers->mutex);
 	note_lateness(timers, at_us);
 	timers->armed_us = UINT64_MAX;
-	while (timers->count > 0 && timers->heap[1]->due_us <= at_us) {
-		struct epoll_timer *timer = timers->heap[1];
+	while ((due = deadlines_take(&timers->heap, at_us)) != NULL) {
+		struct epoll_timer *timer = CONTAINER_OF(due, struct epoll_timer, deadline);
 
-		take_out(timers, timer);
 		timers->firing = timer;
 		pthread_mutex_unlock(&timers->mutex);
 		timer->fire(timer->context);
@@ -164,8 +111,8 @@ timer_init(struct epoll_timer *timer, struct timers *timers, void (*fire)(void *
 	                              .fire = fire,
 	                              .context = context};
 	pthread_mutex_lock(&timers->mutex);
-	/* Reserve its place now, so that setting it cannot fail.  The heap starts at index 1. */
-	has_place = ARRAY_TRY_RESERVE(timers->heap, timers->capacity, timers->made_count + 2);
+	/* Reserve its place now, so that setting it cannot fail. */
+	has_place = deadlines_reserve(&timers->heap, timers->made_count + 1);
 	timers->made_count += has_place;
 	pthread_mutex_unlock(&timers->mutex);
 	return has_place;
@@ -178,9 +125,7 @@ timer_arm(struct epoll_timer *timer, uint64_t delay_us)
 	uint64_t due_us = now_us() + delay_us;
 
 	pthread_mutex_lock(&timers->mutex);
-	take_out(timers, timer);
-	timer->due_us = due_us;
-	rise(timers, ++timers->count, timer);
+	deadlines_set(&timers->heap, &timer->deadline, due_us);
 	set_clock(timers);
 	pthread_mutex_unlock(&timers->mutex);
 }
@@ -193,7 +138,8 @@ timer_fini(struct epoll_timer *timer)
 	pthread_mutex_lock(&timers->mutex);
 	while (timers->firing == timer && !poller_is_inside(timers->poller))
 		pthread_cond_wait(&timers->fired, &timers->mutex);
-	take_out(timers, timer); /* it may have been set again while it fired */
+	/* It may have been set again while it fired. */
+	deadlines_remove(&timers->heap, &timer->deadline);
 	timers->made_count--;
 	pthread_mutex_unlock(&timers->mutex);
 }
@@ -254,5 +200,5 @@ timers_fini(struct timers *timers)
 	pthread_cond_destroy(&timers->fired);
 	pthread_mutex_destroy(&timers->mutex);
 	descriptor_close(&timers->clock.descriptor);
-	free(timers->heap);
+	deadlines_fini(&timers->heap);
 }

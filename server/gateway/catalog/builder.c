@@ -128,7 +128,7 @@ by_rule_path(const void *a, const void *b)
 	return at_rule_path(((const struct rule_node *)a)->path, b);
 }
 
-static const struct treap_type rule_node_type = {by_rule_path, true};
+static const struct treap_type rule_node_type = CATALOG_OWNING_TREE(by_rule_path);
 
 static bool
 is_rule_path(const char *path)
@@ -147,7 +147,7 @@ put_rule_node(struct catalog_builder *builder, const char *path, const void *dat
 	memcpy(node->path, path, path_size);
 	if (size > 0)
 		memcpy(node->path + path_size, data, size);
-	treap_put(&rule_node_type, &builder->rule_nodes, node);
+	catalog_tree_put(&rule_node_type, &builder->rule_nodes, node);
 	builder->are_rules_changed = true;
 }
 
@@ -171,7 +171,7 @@ apply_access_change(struct catalog_builder *builder, const struct synod_change *
 	} else if (change->kind != SYNOD_DELETED) {
 		put_rule_node(builder, change->path, change->data, change->size);
 	} else if (known != NULL) {
-		treap_remove(&rule_node_type, &builder->rule_nodes, known);
+		catalog_tree_remove(&rule_node_type, &builder->rule_nodes, known);
 		builder->are_rules_changed = true;
 	}
 }

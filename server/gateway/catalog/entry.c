@@ -9,7 +9,6 @@
 
 #include "client/record/check_result.h"
 #include "client/record/record.h"
-#include "server/gateway/catalog/treap.h"
 #include "server/gateway/consul_format/record_format.h"
 #include "server/gateway/consul_format/typed_objects.h"
 #include "shared/base/check.h"

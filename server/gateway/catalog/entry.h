@@ -8,16 +8,9 @@
 #ifndef SERVER_GATEWAY_CATALOG_ENTRY_H
 #define SERVER_GATEWAY_CATALOG_ENTRY_H
 
-#include <stdatomic.h>
-
 #include "client/discovery.h"
+#include "server/gateway/catalog/item.h"
 #include "shared/protocol/check_nodes.h"
-
-/* The first member of every entry. */
-struct catalog_item {
-	atomic_uint references;
-	void (*free)(struct catalog_item *item);
-};
 
 /* An IPv6 address, or an IPv4-mapped one (RFC 4291, 2.5.5.2). */
 struct catalog_address {
@@ -74,8 +67,6 @@ struct catalog_instance {
 
 	struct record *record; /* private: holds the strings of a valid `instance` */
 };
-
-struct treap;
 
 /* The node /services/NAME. */
 struct catalog_service {

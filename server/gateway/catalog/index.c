@@ -6,7 +6,6 @@
 #include "server/base/log.h"
 #include "server/gateway/catalog/feed.h"
 #include "server/gateway/catalog/subscription.h"
-#include "server/gateway/catalog/treap.h"
 #include "server/gateway/member_client.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"

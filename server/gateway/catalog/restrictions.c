@@ -23,7 +23,7 @@ by_name(const void *a, const void *b)
 	return at_name(((const struct restriction *)a)->name, b);
 }
 
-static const struct treap_type restriction_type = {by_name, true};
+static const struct treap_type restriction_type = CATALOG_OWNING_TREE(by_name);
 
 bool
 restrictions_update(struct treap **set, const char *name, bool is_restricted)
@@ -35,13 +35,13 @@ restrictions_update(struct treap **set, const char *name, bool is_restricted)
 	if ((known != NULL) == is_restricted)
 		return false;
 	if (known != NULL) {
-		treap_remove(&restriction_type, set, known);
+		catalog_tree_remove(&restriction_type, set, known);
 		return true;
 	}
 	added = check_malloc(sizeof *added + size);
 	*added = (struct restriction){.item = {1, table_item_free}};
 	memcpy(added->name, name, size);
-	treap_put(&restriction_type, set, added);
+	catalog_tree_put(&restriction_type, set, added);
 	return true;
 }
 

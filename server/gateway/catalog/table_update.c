@@ -19,13 +19,13 @@ raise_to(uint64_t *revision, uint64_t minimum)
 static void
 put(struct catalog_view *view, enum table table, const void *item)
 {
-	treap_put(&table_types[table], &view->tables[table], item);
+	catalog_tree_put(&table_types[table], &view->tables[table], item);
 }
 
 static void
 drop(struct catalog_view *view, enum table table, const void *item)
 {
-	treap_remove(&table_types[table], &view->tables[table], item);
+	catalog_tree_remove(&table_types[table], &view->tables[table], item);
 }
 
 void
@@ -136,13 +136,13 @@ count_tag(struct catalog_service *service, const char *name, size_t step)
 	struct catalog_tag *tag;
 
 	if (count == 0) {
-		treap_remove(&table_tag_type, &service->tags, known);
+		catalog_tree_remove(&table_tag_type, &service->tags, known);
 		return;
 	}
 	tag = check_malloc(sizeof *tag + size);
 	*tag = (struct catalog_tag){.item = {1, table_item_free}, .count = count};
 	memcpy(tag->name, name, size);
-	treap_put(&table_tag_type, &service->tags, tag);
+	catalog_tree_put(&table_tag_type, &service->tags, tag);
 }
 
 /* STEP is 1, or SIZE_MAX to subtract. */

@@ -4,7 +4,6 @@
 #define SERVER_GATEWAY_CATALOG_TABLES_H
 
 #include "server/gateway/catalog/members.h"
-#include "server/gateway/catalog/treap.h"
 #include "server/gateway/catalog/view.h"
 
 /* Only the first three own their items.  The others point into TABLE_INSTANCES of the same view. */

@@ -189,14 +189,18 @@ by_state(const void *a, const void *b)
 }
 
 const struct treap_type table_types[TABLE_COUNT] = {
-	[TABLE_INSTANCES] = {by_path, true},      [TABLE_SERVICES] = {by_service, true},
-	[TABLE_NODES] = {by_node_name, true},     [TABLE_BY_NODE] = {by_node, false},
-	[TABLE_BY_ID] = {by_id, false},           [TABLE_BY_HOST] = {by_host, false},
-	[TABLE_BY_ADDRESS] = {by_address, false}, [TABLE_CHECKS] = {by_check, false},
-	[TABLE_BY_STATE] = {by_state, false},
+	[TABLE_INSTANCES] = CATALOG_OWNING_TREE(by_path),
+	[TABLE_SERVICES] = CATALOG_OWNING_TREE(by_service),
+	[TABLE_NODES] = CATALOG_OWNING_TREE(by_node_name),
+	[TABLE_BY_NODE] = {.compare = by_node},
+	[TABLE_BY_ID] = {.compare = by_id},
+	[TABLE_BY_HOST] = {.compare = by_host},
+	[TABLE_BY_ADDRESS] = {.compare = by_address},
+	[TABLE_CHECKS] = {.compare = by_check},
+	[TABLE_BY_STATE] = {.compare = by_state},
 };
 
-const struct treap_type table_tag_type = {by_tag, true};
+const struct treap_type table_tag_type = CATALOG_OWNING_TREE(by_tag);
 
 /* ---- views ---- */
 

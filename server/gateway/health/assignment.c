@@ -17,8 +17,8 @@ assignment_schedule(struct check_table *table, struct tracked_check *check, uint
 	if (check->role != CHECK_ROLE_RUNNER)
 		phase_ms += interval_ms / 2;
 	due_ms += (phase_ms + interval_ms - due_ms % interval_ms) % interval_ms;
-	timer_heap_set(&table->probes, &check->next_probe,
-	               due_ms > table->now_ms ? due_ms : table->now_ms);
+	deadlines_set(&table->probes, &check->next_probe,
+	              due_ms > table->now_ms ? due_ms : table->now_ms);
 }
 
 void
@@ -38,15 +38,13 @@ schedule_first(struct check_table *table, struct tracked_check *check)
 		tracked_check_is_initial(check) ? FIRST_PROBE_SPREAD_MS : check->interval_ms / 4;
 
 	switch (check->role) {
-	case CHECK_ROLE_NONE:
-		timer_heap_set(&table->probes, &check->next_probe, TIMER_NEVER);
-		break;
+	case CHECK_ROLE_NONE: deadlines_remove(&table->probes, &check->next_probe); break;
 	case CHECK_ROLE_RUNNER:
-		timer_heap_set(&table->probes, &check->next_probe,
-		               table->now_ms + check->hash % spread_ms);
+		deadlines_set(&table->probes, &check->next_probe,
+		              table->now_ms + check->hash % spread_ms);
 		break;
 	case CHECK_ROLE_CONFIRMER:
-		timer_heap_set(&table->probes, &check->next_probe, table->now_ms);
+		deadlines_set(&table->probes, &check->next_probe, table->now_ms);
 		break;
 	case CHECK_ROLE_OBSERVER: assignment_schedule(table, check, table->now_ms); break;
 	}

@@ -39,7 +39,7 @@ remove_check(struct check_table *table, struct tracked_check *check)
 	check_table_drop_node(table, check);
 	table->cancel(check, true);
 	table->protected -= check->stored.is_protected;
-	timer_heap_set(&table->reviews, &check->review, TIMER_NEVER);
+	deadlines_remove(&table->reviews, &check->review);
 	LIST_REMOVE(check, link);
 	free(check);
 }
@@ -182,7 +182,7 @@ remove_instance(struct check_table *table, struct tracked_instance *instance)
 	free(instance);
 	if (!LIST_EMPTY(&service->instances))
 		return;
-	timer_heap_set(&table->evaluations, &service->evaluation, TIMER_NEVER);
+	deadlines_remove(&table->evaluations, &service->evaluation);
 	hash_map_remove(&table->services, &service->by_name);
 	free(service);
 }
@@ -253,9 +253,9 @@ check_table_fini(struct check_table *table)
 	hash_map_fini(&table->services);
 	hash_map_fini(&table->instances);
 	hash_map_fini(&table->definitions);
-	timer_heap_fini(&table->probes);
-	timer_heap_fini(&table->reviews);
-	timer_heap_fini(&table->evaluations);
+	deadlines_fini(&table->probes);
+	deadlines_fini(&table->reviews);
+	deadlines_fini(&table->evaluations);
 	roster_clear(&table->roster);
 	free(table->abandoned_votes);
 }

@@ -12,7 +12,7 @@
 
 #include "client/record/check_definition.h"
 #include "server/gateway/health/roster.h"
-#include "server/gateway/health/timer_heap.h"
+#include "shared/base/deadlines.h"
 
 /* What is known about the node of a check below /synod/checks. */
 enum check_node_state {
@@ -52,7 +52,7 @@ struct tracked_check {
 	bool is_origin_local; /* this member is on the host of origin_member */
 	uint64_t voter;       /* the first member's session if it has voted, or 0 */
 	bool has_own_vote;
-	struct heap_timer next_probe;
+	struct deadline next_probe;
 
 	/* decision.c */
 	unsigned successes, failures; /* in a row */
@@ -60,7 +60,7 @@ struct tracked_check {
 	char *output; /* of a result that is still to be written, or NULL */
 	enum synod_health result;
 	bool is_result_failure;
-	struct heap_timer review;
+	struct deadline review;
 	uint64_t retry_ms; /* no write before this time */
 	unsigned failed_writes;
 
@@ -99,7 +99,7 @@ struct tracked_service {
 	size_t size; /* all instances, also those without checks */
 	unsigned brake_percent;
 	bool protects_failures; /* a failure that is written now starts with protection */
-	struct heap_timer evaluation;
+	struct deadline evaluation;
 	uint64_t evaluated_ms;
 	char name[];
 };
@@ -124,7 +124,7 @@ struct check_table {
 
 	struct hash_map services, instances, definitions;
 	TAILQ_HEAD(, tracked_instance) unread; /* instances whose check nodes must be read */
-	struct timer_heap probes, reviews, evaluations;
+	struct deadlines probes, reviews, evaluations;
 	uint64_t shortest_period_ms; /* of all intervals and TTLs so far */
 	uint64_t limit_revision;     /* later definitions exceed checks_max */
 	uint64_t limit_due_ms;

@@ -83,16 +83,16 @@ start_probe(struct checker *checker, struct tracked_check *check)
 static void
 start_probes(struct checker *checker)
 {
-	struct timer_heap *probes = &checker->table.probes;
+	struct deadlines *probes = &checker->table.probes;
 	uint64_t due_ms = checker->loop.now_ms / BATCH_MS * BATCH_MS;
 
-	for (unsigned i = 0; i < BATCH_MAX && timer_heap_next_ms(probes) <= due_ms; i++) {
+	for (unsigned i = 0; i < BATCH_MAX && deadlines_next(probes) <= due_ms; i++) {
 		checker->is_throttled =
 			checker->credit < PROBE_COST || !prober_make_room(checker->prober);
 		if (checker->is_throttled)
 			return;
 		checker->credit -= PROBE_COST;
-		start_probe(checker, CONTAINER_OF(timer_heap_take(probes, due_ms),
+		start_probe(checker, CONTAINER_OF(deadlines_take(probes, due_ms),
 		                                  struct tracked_check, next_probe));
 	}
 }
@@ -135,7 +135,7 @@ advance_time(struct checker *checker)
 static uint64_t
 delay_ms(const struct checker *checker)
 {
-	uint64_t due_ms = timer_heap_next_ms(&checker->table.probes);
+	uint64_t due_ms = deadlines_next(&checker->table.probes);
 
 	if (due_ms < checker->working_since_ms)
 		due_ms = checker->working_since_ms;
@@ -191,15 +191,15 @@ wait_ms(const struct checker *checker)
 	uint64_t next_ms = earlier(now_ms + WAIT_MAX_MS, prober_next_ms(checker->prober));
 
 	if (checker->is_working) {
-		uint64_t probe_ms = earlier(next_ms, timer_heap_next_ms(&table->probes));
+		uint64_t probe_ms = earlier(next_ms, deadlines_next(&table->probes));
 
 		if (checker->is_throttled && probe_ms <= now_ms)
 			probe_ms = now_ms + 1;
 		next_ms = earlier(next_ms, (probe_ms + BATCH_MS - 1) / BATCH_MS * BATCH_MS);
 	}
 	if (checker->is_working && status_writer_has_room(checker))
-		next_ms = earlier(next_ms, earlier(timer_heap_next_ms(&table->reviews),
-		                                   timer_heap_next_ms(&table->evaluations)));
+		next_ms = earlier(next_ms, earlier(deadlines_next(&table->reviews),
+		                                   deadlines_next(&table->evaluations)));
 	return next_ms > now_ms ? (int)(next_ms - now_ms) : 0;
 }
 

@@ -168,8 +168,8 @@ void
 decision_review(struct check_table *table, struct tracked_check *check)
 {
 	if (check->write == NULL)
-		timer_heap_set(&table->reviews, &check->review,
-		               check->retry_ms > table->now_ms ? check->retry_ms : table->now_ms);
+		deadlines_set(&table->reviews, &check->review,
+		              check->retry_ms > table->now_ms ? check->retry_ms : table->now_ms);
 }
 
 void
@@ -183,20 +183,20 @@ decision_abandon_vote(struct check_table *table, uint64_t key)
 enum check_action
 decision_next(struct check_table *table, struct tracked_check **check)
 {
-	struct heap_timer *timer;
+	struct deadline *timer;
 
 	protection_evaluate(table);
-	while ((timer = timer_heap_take(&table->reviews, table->now_ms)) != NULL) {
-		uint64_t wake_ms = TIMER_NEVER;
+	while ((timer = deadlines_take(&table->reviews, table->now_ms)) != NULL) {
+		uint64_t wake_ms = DEADLINE_NEVER;
 		enum check_action action;
 
 		*check = CONTAINER_OF(timer, struct tracked_check, review);
 		action = action_of(table, *check, &wake_ms);
 		if (action != CHECK_ACTION_NONE)
 			return action;
-		if (wake_ms != TIMER_NEVER)
-			timer_heap_set(&table->reviews, timer,
-			               table->now_ms + (wake_ms - table->uptime_ms));
+		if (wake_ms != DEADLINE_NEVER)
+			deadlines_set(&table->reviews, timer,
+			              table->now_ms + (wake_ms - table->uptime_ms));
 	}
 	return CHECK_ACTION_NONE;
 }

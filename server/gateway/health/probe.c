@@ -50,7 +50,7 @@ probe_finish(struct probe *probe, enum synod_health outcome, const char *format,
 	stop_io(probe);
 	probe->outcome = outcome;
 	probe->output = check_strdup(text);
-	timer_heap_set(&probe->prober->timers, &probe->timer, 0);
+	deadlines_set(&probe->prober->timers, &probe->timer, 0);
 }
 
 void
@@ -59,7 +59,7 @@ probe_cancel(struct probe *probe)
 	if (probe == NULL)
 		return;
 	stop_io(probe);
-	timer_heap_set(&probe->prober->timers, &probe->timer, TIMER_NEVER);
+	deadlines_remove(&probe->prober->timers, &probe->timer);
 	TAILQ_REMOVE(&probe->prober->probes, probe, link);
 	probe->prober->probe_count--;
 	free(probe->output);
@@ -148,7 +148,7 @@ connect_next(struct probe *probe, int error)
 		close_socket(probe);
 		error = start_connecting(probe, &probe->target.addresses[probe->tried++]);
 		if (error == 0) {
-			timer_heap_set(&probe->prober->timers, &probe->timer, now_ms + share_ms);
+			deadlines_set(&probe->prober->timers, &probe->timer, now_ms + share_ms);
 			return;
 		}
 	}
@@ -167,7 +167,7 @@ on_connected(struct probe *probe, uint32_t events)
 		connect_next(probe, error);
 	} else if (needs_libcurl(probe)) {
 		probe->prober->connecting[probe->fd] = NULL;
-		timer_heap_set(&probe->prober->timers, &probe->timer, probe->deadline_ms);
+		deadlines_set(&probe->prober->timers, &probe->timer, probe->deadline_ms);
 		probe_http_start(probe);
 	} else {
 		probe_finish(probe, SYNOD_PASSING, "TCP connection accepted");
@@ -198,7 +198,7 @@ void
 probe_connect(struct probe *probe)
 {
 	stop_io(probe);
-	timer_heap_set(&probe->prober->timers, &probe->timer, probe->deadline_ms);
+	deadlines_set(&probe->prober->timers, &probe->timer, probe->deadline_ms);
 	name_cache_resolve(probe->prober->names,
 	                   address_rules_host(&probe->rules, probe->url.address.host),
 	                   &probe->lookup);
@@ -254,7 +254,7 @@ prober_new(struct event_loop *loop, const struct prober_options *options)
 	                          .options = *options,
 	                          .epoll_fd = fd,
 	                          .names = name_cache_new(loop),
-	                          .curl_due_ms = TIMER_NEVER};
+	                          .curl_due_ms = DEADLINE_NEVER};
 	TAILQ_INIT(&prober->probes);
 	return prober;
 }
@@ -265,7 +265,7 @@ prober_free(struct prober *prober)
 	CHECK(prober->probe_count == 0);
 	prober_http_close(prober);
 	name_cache_free(prober->names);
-	timer_heap_fini(&prober->timers);
+	deadlines_fini(&prober->timers);
 	close(prober->epoll_fd);
 	free(prober->connecting);
 	free(prober);
@@ -309,19 +309,19 @@ handle_events(struct prober *prober)
 void
 prober_turn(struct prober *prober)
 {
-	struct heap_timer *timer;
+	struct deadline *timer;
 
 	name_cache_turn(prober->names);
 	handle_events(prober);
 	prober_http_turn(prober);
-	while ((timer = timer_heap_take(&prober->timers, prober->loop->now_ms)) != NULL)
+	while ((timer = deadlines_take(&prober->timers, prober->loop->now_ms)) != NULL)
 		on_timer(CONTAINER_OF(timer, struct probe, timer));
 }
 
 uint64_t
 prober_next_ms(const struct prober *prober)
 {
-	uint64_t next_ms = timer_heap_next_ms(&prober->timers);
+	uint64_t next_ms = deadlines_next(&prober->timers);
 
 	return next_ms < prober->curl_due_ms ? next_ms : prober->curl_due_ms;
 }

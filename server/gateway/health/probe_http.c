@@ -42,7 +42,7 @@ on_timer_change(CURLM *multi, long timeout_ms, void *context)
 
 	(void)multi;
 	prober->curl_due_ms =
-		timeout_ms < 0 ? TIMER_NEVER : prober->loop->now_ms + (uint64_t)timeout_ms;
+		timeout_ms < 0 ? DEADLINE_NEVER : prober->loop->now_ms + (uint64_t)timeout_ms;
 	return 0;
 }
 
@@ -333,7 +333,7 @@ prober_http_turn(struct prober *prober)
 	if (prober->multi == NULL)
 		return;
 	if (prober->curl_due_ms <= prober->loop->now_ms) {
-		prober->curl_due_ms = TIMER_NEVER;
+		prober->curl_due_ms = DEADLINE_NEVER;
 		libcurl.curl_multi_socket_action(prober->multi, CURL_SOCKET_TIMEOUT, 0, &count);
 	}
 	while ((message = libcurl.curl_multi_info_read(prober->multi, &count)) != NULL) {

@@ -5,8 +5,8 @@
 #include "client/discovery/health/http_transfer.h"
 #include "server/gateway/health/name_cache.h"
 #include "server/gateway/health/probe.h"
-#include "server/gateway/health/timer_heap.h"
 #include "shared/base/buffer.h"
+#include "shared/base/deadlines.h"
 
 #define PROBE_OUTPUT_SIZE    (2048 + 256)
 #define PROBER_SPARE_HANDLES 128
@@ -19,7 +19,7 @@ struct probe {
 	void *context;
 	TAILQ_ENTRY(probe) link;
 	uint64_t started_ms, deadline_ms;
-	struct heap_timer timer;
+	struct deadline timer;
 
 	struct http_url url; /* changes with each redirect */
 	struct name_request lookup;
@@ -46,7 +46,7 @@ struct prober {
 	struct name_cache *names;
 	TAILQ_HEAD(, probe) probes; /* the oldest first */
 	size_t probe_count;
-	struct timer_heap timers;
+	struct deadlines timers;
 	struct probe **connecting; /* by descriptor; libcurl handles all other events */
 	size_t connecting_count, connecting_capacity;
 

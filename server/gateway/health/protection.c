@@ -160,16 +160,16 @@ void
 protection_invalidate(struct check_table *table, struct tracked_service *service)
 {
 	if (service->evaluation.position == 0)
-		timer_heap_set(&table->evaluations, &service->evaluation,
-		               service->evaluated_ms + service->size / INSTANCES_PER_MS);
+		deadlines_set(&table->evaluations, &service->evaluation,
+		              service->evaluated_ms + service->size / INSTANCES_PER_MS);
 }
 
 void
 protection_evaluate(struct check_table *table)
 {
-	struct heap_timer *timer;
+	struct deadline *timer;
 
-	while ((timer = timer_heap_take(&table->evaluations, table->now_ms)) != NULL)
+	while ((timer = deadlines_take(&table->evaluations, table->now_ms)) != NULL)
 		evaluate(table, CONTAINER_OF(timer, struct tracked_service, evaluation));
 }
 

@@ -30,6 +30,7 @@ counted_free(void *memory)
 #define malloc counted_malloc
 #define free   counted_free
 #include "client/recipes/cache_tree.c" /* NOLINT(bugprone-suspicious-include): see the macros */
+#include "shared/base/treap.c"         /* NOLINT(bugprone-suspicious-include): see the macros */
 
 static const char *
 path_of(unsigned number)

@@ -16,7 +16,6 @@
 
 #include "server/gateway/catalog/grant.h"
 #include "server/gateway/catalog/subscription.h"
-#include "server/gateway/catalog/treap.h"
 #include "server/gateway/event_loop.h"
 
 #define SERVICES  4

@@ -212,10 +212,10 @@ static unsigned
 run_probes(unsigned member)
 {
 	struct check_table *table = &world.tables[member];
-	struct heap_timer *timer;
+	struct deadline *timer;
 	unsigned count = 0;
 
-	for (; (timer = timer_heap_take(&table->probes, world.now_ms)) != NULL; count++) {
+	for (; (timer = deadlines_take(&table->probes, world.now_ms)) != NULL; count++) {
 		struct tracked_check *check = CONTAINER_OF(timer, struct tracked_check, next_probe);
 		bool fails = world.is_cut_off[member] || check_table_refusal(table, check) != NULL;
 
@@ -649,29 +649,6 @@ checks_that_cannot_run_turn_critical(void **state)
 	assert_int_equal(count_usable(), 1);
 }
 
-static void
-timers_fire_in_order(void **state)
-{
-	struct heap_timer timers[200] = {0}, *timer;
-	struct timer_heap heap = {0};
-	uint64_t last_ms = 0;
-	size_t count = 0;
-
-	(void)state;
-	for (uint64_t i = 0; i < 5000; i++)
-		timer_heap_set(&heap, &timers[hash_integer(i) % 200],
-		               i % 3 == 0 ? TIMER_NEVER : 1 + hash_integer(~i) % 1000);
-	for (size_t i = 0; i < 200; i++)
-		count += timers[i].position != 0;
-	assert_null(timer_heap_take(&heap, 0));
-	for (; (timer = timer_heap_take(&heap, 1000)) != NULL; count--) {
-		assert_true(timer->due_ms >= last_ms);
-		last_ms = timer->due_ms;
-	}
-	assert_int_equal(count, 0);
-	timer_heap_fini(&heap);
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int
@@ -695,7 +672,6 @@ main(void)
 		TEST(expiries_are_protected_and_reports_are_not),
 		TEST(an_outage_does_not_count_as_a_critical_period),
 		TEST(checks_that_cannot_run_turn_critical),
-		cmocka_unit_test(timers_fire_in_order),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

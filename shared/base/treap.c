@@ -1,9 +1,9 @@
 /* A treap (Seidel and Aragon, "Randomized search trees", 1996) with path copying. */
-#include "server/gateway/catalog/treap.h"
+#include "shared/base/treap.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 
-#include "server/gateway/catalog/entry.h"
 #include "shared/base/check.h"
 #include "shared/base/hash_map.h"
 
@@ -14,19 +14,11 @@ struct treap {
 	uint32_t priority; /* no child has a greater one */
 };
 
-void
-catalog_item_retain(const struct catalog_item *item)
+static void
+release_item(const struct treap_type *type, const void *item)
 {
-	atomic_fetch_add(&((struct catalog_item *)item)->references, 1);
-}
-
-void
-catalog_item_release(const struct catalog_item *item)
-{
-	struct catalog_item *owned = (struct catalog_item *)item;
-
-	if (atomic_fetch_sub(&owned->references, 1) == 1)
-		owned->free(owned);
+	if (type->release != NULL)
+		type->release(item);
 }
 
 struct treap *
@@ -44,35 +36,39 @@ treap_release(const struct treap_type *type, struct treap *tree)
 		return;
 	treap_release(type, tree->children[0]);
 	treap_release(type, tree->children[1]);
-	if (type->owns_items)
-		catalog_item_release(tree->item);
+	release_item(type, tree->item);
 	free(tree);
 }
 
 static struct treap *
 node_new(const void *item, uint32_t priority)
 {
-	struct treap *node = check_malloc(sizeof *node);
+	struct treap *node = malloc(sizeof *node);
 
-	*node = (struct treap){.item = item, .references = 1, .priority = priority};
+	if (node != NULL)
+		*node = (struct treap){.item = item, .references = 1, .priority = priority};
 	return node;
 }
 
-/* Make the node at *LINK private to this version.  The node that holds LINK must be so already. */
+/* Make the node at *LINK private to this version.  The node that holds LINK must be so already.
+ * Returns NULL if memory ran out. */
 static struct treap *
 unshare(const struct treap_type *type, struct treap **link)
 {
-	struct treap *shared = *link;
+	struct treap *shared = *link, *copy;
 
 	if (atomic_load(&shared->references) == 1)
 		return shared;
-	*link = node_new(shared->item, shared->priority);
-	(*link)->children[0] = treap_retain(shared->children[0]);
-	(*link)->children[1] = treap_retain(shared->children[1]);
-	if (type->owns_items)
-		catalog_item_retain(shared->item);
+	copy = node_new(shared->item, shared->priority);
+	if (copy == NULL)
+		return NULL;
+	copy->children[0] = treap_retain(shared->children[0]);
+	copy->children[1] = treap_retain(shared->children[1]);
+	if (type->retain != NULL)
+		type->retain(shared->item);
 	treap_release(type, shared);
-	return *link;
+	*link = copy;
+	return copy;
 }
 
 /* Lift the child on SIDE above the node at *LINK.  Both are private. */
@@ -95,31 +91,43 @@ next_priority(const void *item)
 	return (uint32_t)hash_integer(hash_integer(++count) ^ (uintptr_t)item);
 }
 
-void
-treap_put(const struct treap_type *type, struct treap **tree, const void *item)
+static bool
+insert(const struct treap_type *type, struct treap **tree, const void *item)
 {
 	struct treap *node;
 	int order;
 
 	if (*tree == NULL) {
 		*tree = node_new(item, next_priority(item));
-		return;
+		return *tree != NULL;
 	}
 	node = unshare(type, tree);
+	if (node == NULL)
+		return false;
 	order = type->compare(item, node->item);
 	if (order == 0) {
-		if (type->owns_items)
-			catalog_item_release(node->item);
+		release_item(type, node->item);
 		node->item = item;
-		return;
+		return true;
 	}
-	treap_put(type, &node->children[order > 0], item);
+	if (!insert(type, &node->children[order > 0], item))
+		return false;
 	if (node->children[order > 0]->priority > node->priority)
 		rotate(tree, order > 0);
+	return true;
+}
+
+bool
+treap_put(const struct treap_type *type, struct treap **tree, const void *item)
+{
+	if (insert(type, tree, item))
+		return true;
+	release_item(type, item);
+	return false;
 }
 
 /* Rotate the private node at *LINK down until one child can take its place. */
-static void
+static bool
 remove_node(const struct treap_type *type, struct treap **link)
 {
 	struct treap *node = *link;
@@ -127,15 +135,17 @@ remove_node(const struct treap_type *type, struct treap **link)
 	while (node->children[0] != NULL && node->children[1] != NULL) {
 		unsigned side = node->children[1]->priority > node->children[0]->priority;
 
-		unshare(type, &node->children[side]);
+		if (unshare(type, &node->children[side]) == NULL)
+			return false;
 		rotate(link, side);
 		link = &(*link)->children[!side];
 	}
 	*link = treap_retain(node->children[node->children[0] == NULL]);
 	treap_release(type, node);
+	return true;
 }
 
-void
+bool
 treap_remove(const struct treap_type *type, struct treap **tree, const void *item)
 {
 	for (;;) {
@@ -144,12 +154,14 @@ treap_remove(const struct treap_type *type, struct treap **tree, const void *ite
 
 		CHECK(*tree != NULL);
 		node = unshare(type, tree);
+		if (node == NULL)
+			return false;
 		order = type->compare(item, node->item);
 		if (order == 0)
 			break;
 		tree = &node->children[order > 0];
 	}
-	remove_node(type, tree);
+	return remove_node(type, tree);
 }
 
 const void *
@@ -163,6 +175,21 @@ treap_find(const struct treap *tree, treap_compare *compare, const void *key)
 		tree = tree->children[order > 0];
 	}
 	return NULL;
+}
+
+const void *
+treap_find_after(const struct treap *tree, treap_compare *compare, const void *key)
+{
+	const void *found = NULL;
+
+	while (tree != NULL) {
+		bool is_after = compare(key, tree->item) < 0;
+
+		if (is_after)
+			found = tree->item;
+		tree = tree->children[!is_after];
+	}
+	return found;
 }
 
 struct range {

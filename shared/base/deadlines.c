@@ -1,5 +1,5 @@
 /* A binary heap of deadlines. */
-#include "client/recipes/deadlines.h"
+#include "shared/base/deadlines.h"
 
 #include <stdlib.h>
 
@@ -9,12 +9,12 @@ void
 deadlines_fini(struct deadlines *deadlines)
 {
 	free((void *)deadlines->heap);
+	*deadlines = (struct deadlines){0};
 }
 
 bool
 deadlines_reserve(struct deadlines *deadlines, size_t count)
 {
-	/* NOLINTNEXTLINE(bugprone-sizeof-expression): the items are pointers */
 	return ARRAY_TRY_RESERVE(deadlines->heap, deadlines->capacity, count + 1);
 }
 
@@ -31,12 +31,12 @@ settle(struct deadlines *deadlines, struct deadline *deadline, size_t position)
 {
 	struct deadline **heap = deadlines->heap;
 
-	for (; position > 1 && heap[position / 2]->due_ms > deadline->due_ms; position /= 2)
+	for (; position > 1 && heap[position / 2]->due > deadline->due; position /= 2)
 		place(deadlines, heap[position / 2], position);
 	for (size_t child = 2 * position; child <= deadlines->count; child = 2 * position) {
-		if (child < deadlines->count && heap[child + 1]->due_ms < heap[child]->due_ms)
+		if (child < deadlines->count && heap[child + 1]->due < heap[child]->due)
 			child++;
-		if (heap[child]->due_ms >= deadline->due_ms)
+		if (heap[child]->due >= deadline->due)
 			break;
 		place(deadlines, heap[child], position);
 		position = child;
@@ -45,11 +45,18 @@ settle(struct deadlines *deadlines, struct deadline *deadline, size_t position)
 }
 
 void
-deadlines_set(struct deadlines *deadlines, struct deadline *deadline, uint64_t due_ms)
+deadlines_set(struct deadlines *deadlines, struct deadline *deadline, uint64_t due)
 {
-	deadline->due_ms = due_ms;
-	settle(deadlines, deadline,
-	       deadline->position != 0 ? deadline->position : ++deadlines->count);
+	if (due == DEADLINE_NEVER) {
+		deadlines_remove(deadlines, deadline);
+		return;
+	}
+	if (deadline->position == 0) {
+		ARRAY_RESERVE(deadlines->heap, deadlines->capacity, deadlines->count + 2);
+		deadline->position = ++deadlines->count;
+	}
+	deadline->due = due;
+	settle(deadlines, deadline, deadline->position);
 }
 
 void
@@ -65,8 +72,19 @@ deadlines_remove(struct deadlines *deadlines, struct deadline *deadline)
 	deadline->position = 0;
 }
 
-struct deadline *
-deadlines_first(const struct deadlines *deadlines)
+uint64_t
+deadlines_next(const struct deadlines *deadlines)
 {
-	return deadlines->count > 0 ? deadlines->heap[1] : NULL;
+	return deadlines->count > 0 ? deadlines->heap[1]->due : DEADLINE_NEVER;
+}
+
+struct deadline *
+deadlines_take(struct deadlines *deadlines, uint64_t now)
+{
+	struct deadline *first = deadlines->count > 0 ? deadlines->heap[1] : NULL;
+
+	if (first == NULL || first->due > now)
+		return NULL;
+	deadlines_remove(deadlines, first);
+	return first;
 }

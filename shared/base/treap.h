@@ -4,13 +4,14 @@
  * A tree is a pointer to its root; NULL is the empty tree.  Retaining it makes a snapshot in
  * constant time.  An update copies the shared nodes on its path and changes the others in place, so
  * snapshots never change, and any thread may read or release one without a lock.
+ *
+ * An update returns false when memory runs out.  The tree then has the same items as before.
  */
-#ifndef SERVER_GATEWAY_CATALOG_TREAP_H
-#define SERVER_GATEWAY_CATALOG_TREAP_H
+#ifndef SHARED_BASE_TREAP_H
+#define SHARED_BASE_TREAP_H
 
 #include <stdbool.h>
 
-struct catalog_item;
 struct treap;
 
 /* Return less than, equal to or greater than zero if KEY is before, at or after ITEM. */
@@ -18,23 +19,26 @@ typedef int treap_compare(const void *key, const void *item);
 
 struct treap_type {
 	treap_compare *compare; /* of two items */
-	bool owns_items;        /* they are struct catalog_item, and each node holds a reference */
+	/* Each node holds a reference to its item.  Both are NULL if the tree only borrows them. */
+	void (*retain)(const void *item);
+	void (*release)(const void *item);
 };
-
-void catalog_item_retain(const struct catalog_item *item);
-void catalog_item_release(const struct catalog_item *item);
 
 struct treap *treap_retain(struct treap *tree);
 void treap_release(const struct treap_type *type, struct treap *tree);
 
-/* Add ITEM, or replace its equal.  The tree takes over the caller's reference to it. */
-void treap_put(const struct treap_type *type, struct treap **tree, const void *item);
+/* Add ITEM, or replace its equal.  The tree takes over the caller's reference to it, also on
+ * failure. */
+bool treap_put(const struct treap_type *type, struct treap **tree, const void *item);
 
 /* Remove the equal of ITEM, which must be there. */
-void treap_remove(const struct treap_type *type, struct treap **tree, const void *item);
+bool treap_remove(const struct treap_type *type, struct treap **tree, const void *item);
 
 /* Return an item at KEY, or NULL. */
 const void *treap_find(const struct treap *tree, treap_compare *compare, const void *key);
+
+/* Return the first item that KEY is before, or NULL. */
+const void *treap_find_after(const struct treap *tree, treap_compare *compare, const void *key);
 
 /* Visit the items at KEY in order, or all items if COMPARE is NULL.  COMPARE may be coarser than
  * the tree's order.  Return false as soon as VISIT does. */
