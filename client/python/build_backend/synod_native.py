@@ -18,7 +18,8 @@ LIBRARY = "libsynod.so.1"
 
 # "libNAME.so.N" becomes "$ORIGIN/NAME", which has the same length.
 _BUNDLED = re.compile(rb"lib(cjson|xxhash|msgpackc|msgpack-c)\.so\.\d+")
-_SOURCES = ("Makefile", "etc/dependencies.sh", "client/libsynod.map", "client/*.h", "shared/**/*",
+_SOURCES = ("Makefile", "etc/dependencies.sh", "etc/dependencies.mk", "client/rules.mk", "client/libsynod.map",
+            "client/*.h", "shared/**/*",
             *(f"client/{layer}/**/*"
               for layer in ("api", "base", "binding", "discovery", "recipes", "record", "session")))
 _DEBIAN_PACKAGES = {"make": "make", "strip": "binutils", "ldd": "libc-bin"}
