@@ -24,10 +24,9 @@ declare -A MEMBER_VERSION=() # of members that run an earlier release
 EVENT="the start"
 STATE_PROCESS=
 
-fail() {
-	echo "FAILED after $EVENT: $*"
+failure_context() {
 	tail -n 12 "$ENSEMBLE_DIR"/*.log
-	exit 1
+	echo "the last event was $EVENT"
 }
 
 lifecycle_cleanup() {

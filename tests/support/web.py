@@ -6,7 +6,8 @@ import os
 import socket
 import ssl
 import struct
-import time
+
+from waiting import wait_until
 
 
 def tls_context(user):
@@ -21,15 +22,6 @@ def tls_context(user):
 def split_address(address):
     host, port = address.rsplit(":", 1)
     return host, int(port)
-
-
-def wait_until(condition, what, seconds=120):
-    """Return the first true result of `condition`."""
-    deadline = time.monotonic() + seconds
-    while not (result := condition()):
-        assert time.monotonic() < deadline, "timed out waiting until " + what
-        time.sleep(0.05)
-    return result
 
 
 def format_request(method, target, body=b"", headers=()):

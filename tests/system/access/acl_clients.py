@@ -3,7 +3,7 @@ import os
 import sys
 
 import synod
-import web
+from waiting import wait_until
 
 DIRECTORY = sys.argv[1]
 PRIVATE = [("auth", "", "cdrwa")]
@@ -48,7 +48,7 @@ def reconnect(client):
     with client.watch("/library", initial=True) as watch:
         assert watch.next().kind == "state"
         open(DIRECTORY + "/restart", "w").close()
-        web.wait_until(lambda: os.path.exists(DIRECTORY + "/stopped"), "the member is stopped")
+        wait_until(lambda: os.path.exists(DIRECTORY + "/stopped"), "the member is stopped")
         client.set("/library", "again")
         event = watch.next()
         while not any(item.data == b"again" for item in event.changes + event.nodes):
@@ -62,14 +62,14 @@ def takeover():
         old.create("/ephemeral", kind="ephemeral")
         key = old.session_key()
         with connect(resume=(key.id, bytes(32)), on_state=new_states.append) as wrong:
-            web.wait_until(lambda: new_states and new_states[-1].state == "expired", "a wrong key is refused")
+            wait_until(lambda: new_states and new_states[-1].state == "expired", "a wrong key is refused")
             wrong.put("/own", kind="ephemeral")
             assert wrong.session != key.id
         old.set("/ephemeral", "still mine")
         with connect(resume=key) as new:
             new.create("/second", kind="ephemeral")
             assert new.session == key.id == new.stat("/second").stat.owner
-            web.wait_until(lambda: old_states[-1].state == "expired", "the old client notices")
+            wait_until(lambda: old_states[-1].state == "expired", "the old client notices")
             old.put("/own", kind="ephemeral")
             assert old.session != key.id
             old.close()

@@ -16,6 +16,7 @@ import sys
 
 import synod
 import web
+from waiting import wait_until
 
 MARK = "s3cret"
 PRIVATE = [("auth", "", "cdrwa")]
@@ -81,7 +82,7 @@ class Member:
                 self.connections.pop(user).close()
                 return None
             return None if result[0] == 503 or result[2].startswith(b"No cluster leader") else result
-        return web.wait_until(attempt, f"{method} {target} is served")
+        return wait_until(attempt, f"{method} {target} is served")
 
     def ok(self, method, target, body=None, user="ann"):
         status, _, data = self.request(method, target, body, user)
@@ -264,7 +265,7 @@ def check_checks_keep_running(holder):
     VOTER.ok("PUT", "/v1/services/timed/a", {"port": 80, "checks": [{"kind": "ttl", "ttl_ms": 1000}]})
     VOTER.ok("PUT", "/v1/reports/timed/a")
     holder.set_acl("/services/timed/a", PRIVATE)
-    web.wait_until(lambda: json.loads(holder.get("/services/timed/a").data)["state"] == "critical", "the TTL expires")
+    wait_until(lambda: json.loads(holder.get("/services/timed/a").data)["state"] == "critical", "the TTL expires")
 
 
 def check_acl_routes():

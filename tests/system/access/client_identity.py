@@ -11,7 +11,8 @@ import time
 from unittest import mock
 
 import wire
-from web import Client, tls_context, wait_until
+from web import Client, tls_context
+from waiting import wait_until
 
 HTTP_A, HTTP_B, ZOOKEEPER = sys.argv[1:]
 ADMIN, ANN, BOB, OPS = (Client(HTTP_A, user) for user in ("admin", "ann", "bob", "ops"))

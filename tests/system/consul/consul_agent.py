@@ -15,6 +15,8 @@ import traceback
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
+from waiting import wait_until
+
 PHASE, SYNOD, PKI = sys.argv[1:4]
 MEMBERS = dict(zip("abc", sys.argv[4:]))
 
@@ -69,13 +71,6 @@ A, B, C = (Client(name) for name in "abc")
 TTL = {"TTL": "1h", "Status": "passing"}
 
 
-def until(condition):
-    deadline = time.monotonic() + 120
-    while not condition():
-        assert time.monotonic() < deadline, "timed out"
-        time.sleep(0.1)
-
-
 def synod(*arguments):
     return subprocess.run([SYNOD, *arguments], check=True, capture_output=True, text=True).stdout
 
@@ -115,12 +110,12 @@ def the_ensemble_runs_probes():
     target = f"127.0.0.1:{server.server_port}"
     A.register("probed", Check={"http": f"http://u:secret@{target}/", "interval": "1s", "Header": {}},
                Checks=[{"TCP": target, "Interval": "1s"}, {"TTL": "1h"}])
-    until(lambda: list(B.checks("probed").values()) == ["passing", "passing", "critical"])
+    wait_until(lambda: list(B.checks("probed").values()) == ["passing", "passing", "critical"])
     B.put("agent/check/pass/service:probed:1", status=500, text="does not have associated TTL")
     B.put("agent/check/pass/service:probed:3")
     assert C.passing("probed") and "secret" not in json.dumps(C.records("probed"))
     Handler.status = 429
-    until(lambda: C.ask("GET", "agent/health/service/id/probed?format=text") == (429, "warning"))
+    wait_until(lambda: C.ask("GET", "agent/health/service/id/probed?format=text") == (429, "warning"))
     C.put("agent/service/register", {"Name": "renamed", "ID": "probed"}, 400, "under its old name")
     C.put("agent/service/deregister/probed")
     assert A.get("agent/health/service/name/probed", 404) == []
@@ -128,7 +123,7 @@ def the_ensemble_runs_probes():
 
 def an_expired_check_stays_until_the_next_report():
     A.register("expiring", Check={"TTL": "1s", "Status": "passing"})
-    until(lambda: B.checks("expiring") == {"service:expiring": "critical"})
+    wait_until(lambda: B.checks("expiring") == {"service:expiring": "critical"})
     assert B.get("agent/checks")["service:expiring"]["Output"] == "TTL expired"
     B.register("expiring", Check=TTL)
     assert not A.passing("expiring")
@@ -306,7 +301,7 @@ def healthy():
              an_operator_deregisters_at_each_member, another_services_id_does_not_disturb_a_client,
              nomad_sees_only_the_services_of_its_host, a_read_with_a_hash_waits_for_a_change,
              the_catalog_has_nodes_with_checks, permission_on_the_service_is_enough]
-    until(lambda: all(member["level"] >= 2 for member in A.get("status")["members"]))
+    wait_until(lambda: all(member["level"] >= 2 for member in A.get("status")["members"]))
     with ThreadPoolExecutor(len(tests)) as pool:
         errors = [result.exception() for result in [pool.submit(test) for test in tests]]
     for error in filter(None, errors):
@@ -317,7 +312,7 @@ def healthy():
 
 
 def without_a():
-    until(lambda: all(client.ask("PUT", "agent/check/fail/service:survivor")[0] == 200 for client in (B, C)))
+    wait_until(lambda: all(client.ask("PUT", "agent/check/fail/service:survivor")[0] == 200 for client in (B, C)))
     assert not C.passing("survivor")
     C.put("agent/check/pass/service:survivor")
     C.register("survivor", Port=81, Check=TTL)
@@ -338,12 +333,12 @@ def before_upgrade():
     B.put("agent/service/maintenance/_maintained?enable=true&reason=disk")
     B.put("catalog/register", {"Node": "box", "Address": "10.1.0.1", "Service": {"Service": "db", "Port": 1},
                                "Check": {"CheckID": "sql", "ServiceID": "db", "Status": "warning"}})
-    until(lambda: not any(A.health(name) for name in ("revived", "expired", "gone")))
+    wait_until(lambda: not any(A.health(name) for name in ("revived", "expired", "gone")))
 
 
 def during_upgrade():
     """Member a is new, and b is old."""
-    until(lambda: A.ask("PUT", "agent/check/warn/service:team")[0] == 200)
+    wait_until(lambda: A.ask("PUT", "agent/check/warn/service:team")[0] == 200)
     assert A.checks("team") == B.checks("team") == {"service:team": "warning"}
     assert "team" in A.get("agent/services")
     assert A.get("agent/checks")["revived-check"]["Status"] == "critical"
@@ -356,13 +351,13 @@ def during_upgrade():
 
 
 def after_upgrade():
-    until(lambda: C.ask("GET", "tree/consul/agents")[0] == 404)
+    wait_until(lambda: C.ask("GET", "tree/consul/agents")[0] == 404)
     assert C.checks("team") == {"service:team": "warning"} and C.health("gone") == []
     Client("c", user="team").put("agent/check/pass/service:team")
     assert B.health("team", "?passing")[0]["Service"]["Weights"] == {"Passing": 7, "Warning": 7}
     assert B.checks("expired") == {"expired-check": "critical"}
     C.put("agent/check/warn/expired-check")
-    until(lambda: B.checks("expired") == {"expired-check": "critical"})
+    wait_until(lambda: B.checks("expired") == {"expired-check": "critical"})
     C.register("mixed", Checks=[TTL, TTL])
     (mixed,) = B.records("mixed")
     assert len(mixed["checks"]) == 3 and mixed["stat"]["kind"] == "persistent", mixed

@@ -1,5 +1,6 @@
 """What python-consul, as Debian packages it, gets from a member: consul_client.py HOST:PORT SYNOD"""
 import base64
+import functools
 import json
 import subprocess
 import sys
@@ -10,6 +11,7 @@ import urllib.parse
 import urllib.request
 
 import consul
+from waiting import wait_until
 
 ADDRESS, SYNOD = sys.argv[1:]
 HOST, PORT = ADDRESS.rsplit(":", 1)
@@ -33,12 +35,7 @@ def synod(*words):
     return subprocess.run([SYNOD, *words], stdout=subprocess.PIPE, check=True).stdout
 
 
-def until(what, seconds=60):
-    end = time.monotonic() + seconds
-    while not (found := what()):
-        assert time.monotonic() < end, "it does not happen"
-        time.sleep(0.05)
-    return found
+until = functools.partial(wait_until, seconds=60)
 
 
 def later(action):

@@ -1,30 +1,19 @@
 """Concurrent clients of Consul's API while members are killed; their history must be linearizable.
 
-    consul_concurrent.py SEED PKI_DIRECTORY USER NAME=ADDRESS...
-
-tests/system/consul/consul_concurrent.sh owns the members. It executes each line of this program's output as a command, and
-responds with the name of the member concerned. The report goes to standard error.
+    consul_concurrent.py SEED USER NAME=ADDRESS...
 """
 import base64
 import collections
-import concurrent.futures
 import http.client
 import json
 import math
 import random
-import ssl
 import sys
-import threading
 import time
 
+from concurrent_clients import (CALLS_PER_GROUP, KEYS, PATIENCE_S, PhasedWorkload, check_corrupted_histories,
+                                check_linearizable, command, create_clients, report)
 from linearizability import Call, Entry, Step, check_the_checker, is_linearizable
-
-CLIENTS = 6
-KEYS = ("a", "b")
-CALLS_PER_GROUP = 60  # then the clients move to new keys, which bounds the search
-CALLS_PER_PHASE = 300
-VICTIMS = ("leader", "follower", "leader", "leader")
-PATIENCE_S = 120
 
 
 class Unavailable(Exception):
@@ -156,12 +145,11 @@ class Client:
             self.prefix, self.known = prefix, {}
 
 
-class Workload:
+class Workload(PhasedWorkload):
     def __init__(self, clients):
-        self.clients = clients
+        super().__init__(clients)
         self.histories = collections.defaultdict(list)  # by prefix
-        self.changed = threading.Condition()
-        self.started = self.completed = 0  # only a call with a known outcome is completed
+        self.started = 0
 
     def work(self, client, goal):
         deadline = time.monotonic() + PATIENCE_S
@@ -181,51 +169,15 @@ class Workload:
             else:
                 deadline = time.monotonic() + PATIENCE_S
 
-    def run_phase(self, midway=lambda: None):
-        """Complete CALLS_PER_PHASE calls. Run MIDWAY after a third of them."""
-        first = self.completed
-        with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
-            workers = [pool.submit(self.work, client, first + CALLS_PER_PHASE) for client in self.clients]
-            with self.changed:
-                while self.completed < first + CALLS_PER_PHASE // 3 and not all(worker.done() for worker in workers):
-                    self.changed.wait(1)
-            midway()
-            for worker in workers:
-                worker.result()
-
-
-def command(line):
-    print(line, flush=True)
-    return input()
-
-
-def report(text):
-    print(text, file=sys.stderr)
-
-
-def run_with_kills(workload):
-    for role in VICTIMS:
-        victim = command(f"find {role}")
-        workload.run_phase(lambda: command(f"kill {victim}"))
-        command(f"start {victim}")
-        workload.run_phase()
-
 
 def check_histories(histories, members):
-    for prefix, calls in histories.items():
-        if not is_linearizable(calls):
-            report("\n".join(map(str, sorted(calls, key=lambda call: call.began))))
-            sys.exit(f"the history of {prefix} is not linearizable")
-    calls = [call for history in histories.values() for call in history]
-    known = [call for call in calls if call.ended != math.inf]
+    known = check_linearizable(histories)
     outcomes = {(step.verb, call.succeeded) for call in known for step in call.steps
                 if call.succeeded or len(call.steps) == 1}
     for verb in ("cas", "delete-cas", "lock", "unlock"):
         assert {(verb, True), (verb, False)} <= outcomes, f"the workload lacks an outcome of {verb}"
     assert len({call.note for call in known}) == 6 * len(members), "a member has not served every kind of call"
     assert any(entry and entry.session for call in known for entry in call.seen), "no read has seen a lock"
-    report(f"{len(calls)} calls in {len(histories)} histories are linearizable; "
-           f"{len(calls) - len(known)} have an unknown outcome")
 
 
 def make_stale(calls):
@@ -239,12 +191,6 @@ def make_stale(calls):
             if old.ended < middle.began and middle.ended < late.began and old.seen[0].value != middle.seen[0].value:
                 return [late._replace(seen=old.seen[:1] + late.seen[1:]) if call is late else call for call in calls]
     return None
-
-
-def check_corrupted_histories(histories):
-    corrupted = [calls for calls in map(make_stale, histories.values()) if calls]
-    assert corrupted and not any(map(is_linearizable, corrupted)), "a corrupted history was accepted"
-    report(f"all {len(corrupted)} histories with an injected stale read are rejected")
 
 
 def call_until_known(client, names, steps, send, calls):
@@ -277,20 +223,17 @@ def check_stale_read_is_rejected(client):
     report("a real ?stale read from a member that is behind is rejected")
 
 
-def main(seed, pki, user, *addresses):
-    members = dict(address.split("=") for address in addresses)
-    tls = ssl.create_default_context(cafile=f"{pki}/{user}/members.crt")
-    tls.load_cert_chain(f"{pki}/{user}/{user}.crt", f"{pki}/{user}/{user}.key")
+def main():
     check_the_checker()
-    clients = [Client(f"c{number}", seed, members, tls) for number in range(CLIENTS)]
+    clients = create_clients(Client, *sys.argv[1:])
     for client in clients:
         client.open_session()
     workload = Workload(clients)
-    run_with_kills(workload)
-    check_histories(workload.histories, members)
-    check_corrupted_histories(workload.histories)
+    workload.run_with_kills()
+    check_histories(workload.histories, clients[0].members)
+    check_corrupted_histories(workload.histories.values(), make_stale)
     check_stale_read_is_rejected(clients[0])
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main()

@@ -1,12 +1,14 @@
 """Consul clients that must not affect each other: consul_isolation.py PHASE SYNOD PKI HTTP_A HTTP_B"""
+import functools
 import http.client
 import json
 import ssl
 import subprocess
 import sys
-import time
 import traceback
 from concurrent.futures import ThreadPoolExecutor
+
+from waiting import wait_until
 
 PHASE, SYNOD, PKI = sys.argv[1:4]
 MEMBERS = dict(zip("ab", sys.argv[4:]))
@@ -28,11 +30,7 @@ def put_node(path, text):
     subprocess.run([SYNOD, "put", "--parents", path, text], check=True, capture_output=True)
 
 
-def until(condition):
-    deadline = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < deadline, "timed out"
-        time.sleep(0.1)
+until = functools.partial(wait_until, seconds=60)
 
 
 def a_deregistration_does_not_outlast_its_instance():

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote
 
 import web
+from waiting import wait_until
 
 A, B = (web.Client(address, "team") for address in sys.argv[2:4])
 ADMIN_B = web.Client(sys.argv[3], "admin")
@@ -43,12 +44,12 @@ def assert_wakes(client, target, change):
     watches = admin.metric("synod_member_watches")
     with ThreadPoolExecutor() as pool:
         query = pool.submit(client.request, "GET", f"/v1/kv/{target}{'&' if '?' in target else '?'}index={index}")
-        web.wait_until(lambda: admin.metric("synod_member_watches") >= watches + 2 or query.done(), "the query waits")
+        wait_until(lambda: admin.metric("synod_member_watches") >= watches + 2 or query.done(), "the query waits")
         assert not query.done(), query.result()
         change()
         status, fields, body = query.result()
     assert int(fields["X-Consul-Index"]) > index
-    web.wait_until(lambda: admin.metric("synod_member_watches") <= watches, "the query's watches are closed")
+    wait_until(lambda: admin.metric("synod_member_watches") <= watches, "the query's watches are closed")
     return status, json.loads(body) if body else None
 
 

@@ -8,6 +8,7 @@ import os
 import sys
 
 import web
+from waiting import wait_until
 
 ADMIN, TEAM = (web.Client(sys.argv[1], user) for user in ("admin", "team"))
 TOKEN = {"X-Consul-Token": os.environ["TOKEN"]}
@@ -21,7 +22,7 @@ def assert_error(client, request, status, start, *words):
         response = client.request(*request)
         return (start == NO_LEADER or not response[2].startswith(NO_LEADER.encode())) and response
 
-    found, headers, body = web.wait_until(attempt, f"{request[:2]} is served")
+    found, headers, body = wait_until(attempt, f"{request[:2]} is served")
     text = body.decode()
     assert found == status and headers["Content-Type"].startswith("text/plain"), (request[:2], found, text)
     assert text.startswith(start) and all(word in text for word in words), (request[:2], text)
@@ -55,7 +56,7 @@ def pretty_changes_only_white_space():
     for target in ("/v1/kv/odd?recurse", "/v1/agent/self?"):
         assert is_indented(target), ADMIN.request("GET", target + "&pretty")[2]
     # A member's Status can change between the two requests.
-    web.wait_until(lambda: is_indented("/v1/agent/members?"), "?pretty indents the list of members")
+    wait_until(lambda: is_indented("/v1/agent/members?"), "?pretty indents the list of members")
     ADMIN.ok("PUT", "/v1/kv/json", '{"a":1}')
     assert ADMIN.ok("GET", "/v1/kv/json?raw&pretty") == b'{"a":1}'
 
@@ -115,7 +116,7 @@ def members_describe_themselves():
     assert [member["Name"] for member in ADMIN.ok("GET", "/v1/agent/members?wan=1")] == ["a.north", "b.north"]
     assert ADMIN.ok("GET", "/v1/acl/token/self", None, TOKEN)["AccessorID"] == "team"
     assert TEAM.ok("GET", "/v1/coordinate/nodes") == []
-    health = web.wait_until(report_if_healthy, "all members are healthy")
+    health = wait_until(report_if_healthy, "all members are healthy")
     assert health["FailureTolerance"] == 0 and sorted(row["Leader"] for row in health["Servers"]) == [False, True]
 
 
@@ -133,7 +134,7 @@ def without_quorum():
         status, headers, _ = ADMIN.request("GET", "/v1/kv/a?stale")
         return status == 200 and headers["X-Consul-KnownLeader"] == "false" and headers["X-Consul-LastContact"] != "0"
 
-    web.wait_until(stale_read_is_marked, "a stale read reports that there is no leader")
+    wait_until(stale_read_is_marked, "a stale read reports that there is no leader")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         health = pool.submit(ADMIN.status, "GET", "/v1/operator/autopilot/health")
         assert_error(ADMIN, ("GET", "/v1/kv/a?stale&max_stale=1ms"), 500, NO_LEADER)

@@ -10,6 +10,7 @@ import sys
 import time
 
 import web
+from waiting import wait_until
 
 SAVED = pathlib.Path(sys.argv[1], "sessions.json")
 TEAM_AT_A = web.Client(sys.argv[2], "team")
@@ -31,7 +32,7 @@ def ids(client, target="/v1/session/list"):
 
 
 def wait_for_end(session):
-    web.wait_until(lambda: not ids(ADMIN, "/v1/session/info/" + session), session + " has ended")
+    wait_until(lambda: not ids(ADMIN, "/v1/session/info/" + session), session + " has ended")
 
 
 def block_until_end(session):
@@ -78,7 +79,7 @@ def a_session_lasts_twice_its_ttl_after_a_renewal():
     session = create(TEAM, TTL="10s", Behavior="delete")
     assert TEAM.ok("PUT", "/v1/kv/team/leader?acquire=" + session, "x") is True
     assert leases()[lease_of(session)]["timeout_ms"] == 20000
-    web.wait_until(lambda: leases()[lease_of(session)]["remaining_ms"] < 19000, "a part of the TTL has passed")
+    wait_until(lambda: leases()[lease_of(session)]["remaining_ms"] < 19000, "a part of the TTL has passed")
     renewed = time.monotonic()
     assert TEAM_AT_A.ok("PUT", "/v1/session/renew/" + session)[0]["TTL"] == "10s"
     block_until_end(session)
@@ -206,7 +207,7 @@ def wait_for_quorum():
             return ADMIN.status("GET", "/readyz") == 200 and ADMIN.status("GET", "/v1/session/list") == 200
         except OSError:
             return False
-    web.wait_until(is_ready, "member b serves requests")
+    wait_until(is_ready, "member b serves requests")
 
 
 def fail_check(name):

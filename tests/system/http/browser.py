@@ -5,7 +5,8 @@ import os
 import shutil
 import subprocess
 import tempfile
-import time
+
+from waiting import wait_until
 
 KEYS = {"Enter": (13, "\r"), "Tab": (9, ""), "/": (191, "/")}
 
@@ -94,10 +95,7 @@ class Browser:
         return result["result"].get("value")
 
     def wait(self, expression):
-        deadline = time.monotonic() + 60
-        while not self.value(expression):
-            assert time.monotonic() < deadline, f"{expression}\n{self.text('body')}\n{self.faults[-3:]}"
-            time.sleep(0.08)
+        wait_until(lambda: self.value(expression), lambda: f"{expression}\n{self.text('body')}\n{self.faults[-3:]}", 60)
 
     def text(self, selector="main"):
         return self.value(f"document.querySelector({json.dumps(selector)})?.innerText ?? ''")

@@ -16,6 +16,7 @@ import time
 import web
 from browser import Browser
 from console_fixture import MARKUP, PASSWORD, new_token, synod
+from waiting import wait_until
 
 PROGRAM, HTTP_A, HTTP_B = sys.argv[1:4]
 PID_A, PID_B, PID_C = map(int, sys.argv[4:7])
@@ -83,7 +84,7 @@ def overview_charts_the_load_and_explains_failures():
         rate, latency = (browser.text(f".legend[data-key={name}] strong") for name in ("member", "p99"))
         return rate not in ("–", "0") and latency.endswith("s") and time.monotonic() > deadline
 
-    web.wait_until(has_measured, "the charts show the writes", 180)
+    wait_until(has_measured, "the charts show the writes", 180)
     assert browser.value("document.querySelector('.chart .line').getAttribute('d')").startswith("M")
 
 

@@ -6,6 +6,7 @@ import sys
 import web
 from console_fixture import FLEET, new_token, synod
 from http_description import Description
+from waiting import wait_until
 
 CLIENT = web.Client(sys.argv[1], None)
 DESCRIPTION = Description(CLIENT.request("GET", "/v1/openapi.json")[2])
@@ -18,7 +19,7 @@ def ask(user, method, target, body=None, status=200):
         result = CLIENT.request(method, target, body, {"Authorization": "Bearer " + TOKENS[user]} if user else {})
         return result[0] != 503 and result
 
-    result = web.wait_until(attempt, target + " is served")
+    result = wait_until(attempt, target + " is served")
     assert result[0] == status, (user, method, target, result)
     DESCRIPTION.check(method, target, *result)
     return json.loads(result[2])

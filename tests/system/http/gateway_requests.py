@@ -9,6 +9,7 @@ import sys
 import urllib.parse
 
 import web
+from waiting import wait_until
 
 ADMIN, OUTSIDER = (web.Client(sys.argv[1], user) for user in ("admin", "outsider"))
 REGISTER = "/v1/agent/service/register"
@@ -166,7 +167,7 @@ def consul_services():
                                "Checks": [{"CheckID": "alive", "TTL": "1h", "Status": "passing"}]})
     service = instance("web")["Service"]
     equal((service["ID"], service["Address"], service["Weights"]["Passing"]), ("web/100%", "fd00::1", 7))
-    target, = web.wait_until(lambda: ADMIN.ok("GET", "/v1/sd/web"), "the instance is a Prometheus target")
+    target, = wait_until(lambda: ADMIN.ok("GET", "/v1/sd/web"), "the instance is a Prometheus target")
     equal((target["targets"], target["labels"]["__meta_synod_metadata_rack"]), (["[fd00::1]:80"], "r1"))
 
     def filtered(expression):
@@ -234,7 +235,7 @@ def consul_sessions():
     equal(ADMIN.ok("PUT", "/v1/kv/released?release=" + session, "free"), True)
     consul_transactions(session, "held", "released")
     ADMIN.ok("PUT", "/v1/session/destroy/" + session)
-    web.wait_until(lambda: ADMIN.status("GET", "/v1/kv/held?raw") == 404, "the held key is deleted")
+    wait_until(lambda: ADMIN.status("GET", "/v1/kv/held?raw") == 404, "the held key is deleted")
     equal(ADMIN.ok("GET", "/v1/kv/released?raw"), b"free")
 
 
@@ -291,7 +292,7 @@ def dns_query(name, kind=A, dns_class=1, opcode=0, questions=1, additional=b""):
 def dns():
     name = "named.service.synod"
     ADMIN.ok("PUT", "/v1/tree/services/named/one?parents", {"address": "db.example", "port": 80})
-    web.wait_until(lambda: dns_query(name)[:2] == (NOERROR, 1), "DNS has the service")
+    wait_until(lambda: dns_query(name)[:2] == (NOERROR, 1), "DNS has the service")
     for kind in (A, AAAA):  # an instance with a host name is returned as an alias
         code, answers, records = dns_query(name, kind)
         equal((code, answers), (NOERROR, 1))

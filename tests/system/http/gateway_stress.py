@@ -20,6 +20,7 @@ import threading
 import time
 
 import web
+from waiting import wait_until
 
 THREADS = 4
 STALLED_MAX = 40  # connections per thread that neither read nor write
@@ -360,8 +361,8 @@ class Stress:
         self.check_routes()
         self.apply_load()
         for client, dns in zip(self.clients, self.dns):
-            web.wait_until(lambda: client.status("PUT", "/v1/tree/stress/a", "end") == 200, "a write succeeds")
-            web.wait_until(lambda: self.resolves(dns), "DNS answers")
+            wait_until(lambda: client.status("PUT", "/v1/tree/stress/a", "end") == 200, "a write succeeds")
+            wait_until(lambda: self.resolves(dns), "DNS answers")
 
 
 if __name__ == "__main__":

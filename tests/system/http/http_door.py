@@ -1,4 +1,5 @@
 """What programs meet at the HTTP door of a member: python3 http_door.py HOST:PORT SYNOD"""
+import functools
 import gzip
 import http.client
 import json
@@ -9,6 +10,7 @@ import threading
 import time
 
 import http_description
+from waiting import wait_until
 
 ADDRESS = sys.argv[1]
 SYNOD = sys.argv[2]
@@ -29,11 +31,7 @@ def ask(method, path, body=None, headers=None, connection=None):
     return answer.status, answer.headers, data
 
 
-def until(what):
-    end = time.monotonic() + 60
-    while not what():
-        assert time.monotonic() < end, "it does not happen"
-        time.sleep(0.1)
+until = functools.partial(wait_until, seconds=60)
 
 
 def ask_json(method, path, body=None, headers=None):

@@ -12,6 +12,7 @@ import time
 
 import web
 from http_description import Description
+from waiting import wait_until
 
 PID_OF_A = int(sys.argv[1])
 A, B, C = (web.Client(address, "team") for address in sys.argv[2:5])
@@ -74,7 +75,7 @@ def shown(instance_id):
 
 
 def expect_state(instance_id, state):
-    return web.wait_until(lambda: (found := shown(instance_id)) and found["state"] == state and found,
+    return wait_until(lambda: (found := shown(instance_id)) and found["state"] == state and found,
                           f"{instance_id} is {state}")
 
 
@@ -120,7 +121,7 @@ def leases_and_suspects():
     A.ok("PUT", "/v1/services/web/dying", {"port": 80, "tags": ["blue"]})
     stream.expect("dying", "plain")
     blue.expect("dying")
-    web.wait_until(lambda: A.status("PUT", "/v1/services/web/dying?lease=%d" % A.ok("POST", "/v1/leases?ttl=2")["id"],
+    wait_until(lambda: A.status("PUT", "/v1/services/web/dying?lease=%d" % A.ok("POST", "/v1/leases?ttl=2")["id"],
                                     {"port": 80, "tags": ["blue"]}) == 200, "it is registered before its lease expires")
     stream.expect("plain")
     blue.expect()

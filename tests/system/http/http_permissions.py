@@ -9,6 +9,7 @@ import subprocess
 import sys
 
 import web
+from waiting import wait_until
 
 ADMIN, TEAM, READER, LOCKER, OTHER = (web.Client(sys.argv[1], user)
                                       for user in ("admin", "team", "reader", "locker", "other"))
@@ -163,7 +164,7 @@ def a_refused_session_leaves_no_lease():
 
     before = leases()
     assert_denied(READER, ("PUT", "/v1/session/create"), "reader", "write")
-    web.wait_until(lambda: leases() <= before, "its leases are revoked")
+    wait_until(lambda: leases() <= before, "its leases are revoked")
 
 
 def waiting_requests_report_a_lost_permission():
@@ -219,7 +220,7 @@ def fill():
 
 
 def remove_everything():
-    web.wait_until(lambda: ADMIN.status("PUT", "/v1/kv/full/plain", "more") == 507, "growth is refused")
+    wait_until(lambda: ADMIN.status("PUT", "/v1/kv/full/plain", "more") == 507, "growth is refused")
     index = ADMIN.ok("GET", "/v1/kv/full/cas")[0]["ModifyIndex"]
     session = ADMIN.ok("GET", "/v1/kv/full/held")[0]["Session"]
     ADMIN.ok("PUT", "/v1/agent/check/fail/service:failing?note=down")

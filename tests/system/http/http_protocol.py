@@ -11,6 +11,7 @@ import sys
 import time
 
 import web
+from waiting import wait_until
 
 ADMIN = web.Client(sys.argv[1], "admin")
 GET = web.format_request("GET", "/v1/tree/a")
@@ -63,12 +64,12 @@ def half_closed_clients_can_wait_and_closed_ones_are_dropped():
         for connection, request in zip(connections, requests):
             connection.send(request)
         connections[1].receive_until(b"\r\n\r\n")
-        web.wait_until(lambda: watch_count() == 4, "all requests wait")
+        wait_until(lambda: watch_count() == 4, "all requests wait")
         return connections
 
     for connection in start_waiting():
         connection.socket.close()
-    web.wait_until(lambda: watch_count() == 0, "the requests of closed connections are cancelled")
+    wait_until(lambda: watch_count() == 0, "the requests of closed connections are cancelled")
 
     query, watch, lock = start_waiting()
     for connection in (query, watch, lock):

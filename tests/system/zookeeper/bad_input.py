@@ -9,26 +9,19 @@ of a member, it also checks that the cause is logged and that memory stays bound
 import pathlib
 import re
 import sys
-import time
 import types
 
 import wire
+from waiting import wait_until
 
 ADDRESS = sys.argv[1]
 LOG, PID = sys.argv[2:4] if len(sys.argv) > 2 else (None, None)
 PACKET_SIZE_MAX = 0xfffff
 
 
-def wait_for(condition, what):
-    deadline = time.monotonic() + wire.TIMEOUT_S
-    while not condition():
-        assert time.monotonic() < deadline, f"timed out waiting for {what}"
-        time.sleep(0.02)
-
-
 def expect_logged(text):
     if LOG:
-        wait_for(lambda: text in pathlib.Path(LOG).read_text(), f"'{text}' in the log")
+        wait_until(lambda: text in pathlib.Path(LOG).read_text(), f"'{text}' in the log", wire.TIMEOUT_S)
 
 
 def peak_memory_mib():

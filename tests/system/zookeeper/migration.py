@@ -25,6 +25,7 @@ from kazoo.client import KazooClient, KazooState
 import wire
 from relay import Relay
 from zookeeper_server import ZooKeeper, free_port
+from waiting import wait_until
 
 SYNOD = os.environ["SYNOD_BIN"] + "/synod"
 PKI = pathlib.Path(os.environ["ENSEMBLE_PKI"])
@@ -90,13 +91,6 @@ def tree(address, root):
     return nodes
 
 
-def wait_until(condition):
-    deadline = time.monotonic() + WAIT_S
-    while not condition():
-        assert time.monotonic() < deadline, "the condition did not become true"
-        time.sleep(0.1)
-
-
 def start_import(*arguments, source=None, secret=SUPER, user="admin"):
     environment = {**os.environ, "SYNOD_SOURCE_AUTH": secret, "SYNOD_CREDENTIALS": f"{PKI}/{user}/credentials"}
     command = [SYNOD, "import", "--json", "--from-zookeeper", source or SERVER.address, *arguments]
@@ -160,7 +154,7 @@ class Migration(unittest.TestCase):
         self.assertEqual(tree(TARGET, root), tree(SERVER.address, root))
 
     def await_copied(self, root):
-        wait_until(lambda: tree(TARGET, root) == tree(SERVER.address, root))
+        wait_until(lambda: tree(TARGET, root) == tree(SERVER.address, root), seconds=WAIT_S)
 
     def assert_same_next_name(self, prefix):
         self.assertEqual([synod("create", "--sequential", prefix, "x")],
@@ -275,7 +269,7 @@ class Migration(unittest.TestCase):
             self.assertIn("another import", run_import("/live", source=relay.address, status=1)["errors"])
             with writer("/live"):
                 write(wire.set_data("/live/a", None), wire.delete("/live/b/c"), wire.delete("/live/b"))
-                wait_until(lambda: "/live/b" not in tree(TARGET, "/live"))
+                wait_until(lambda: "/live/b" not in tree(TARGET, "/live"), seconds=WAIT_S)
             self.await_copied("/live")
             write(wire.set_acl("/live/a", digest_acl("ann:pw")))  # which has no event
             self.await_copied("/live")

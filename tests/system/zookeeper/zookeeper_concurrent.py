@@ -1,33 +1,22 @@
 """Concurrent ZooKeeper clients while members are killed.
 
-    zookeeper_concurrent.py SEED PKI_DIRECTORY USER NAME=ADDRESS...
+    zookeeper_concurrent.py SEED USER NAME=ADDRESS...
 
 Writes and sync-then-read must be linearizable. A pipeline must execute in order, and a lost connection may cut off only
 its end. A one-shot watch must fire exactly once, before any response that shows the change, also across reconnections.
 A recursive watch must report creations in order and without gaps.
-
-tests/system/zookeeper/zookeeper_concurrent.sh owns the members. It executes each line of this program's output as a command, and
-responds with the name of the member concerned. The report goes to standard error.
 """
 import collections
-import concurrent.futures
-import math
 import random
-import ssl
 import sys
-import threading
 import time
 
 import wire
-from linearizability import Call, Entry, Step, check_the_checker, is_linearizable
+from concurrent_clients import (CALLS_PER_GROUP, CALLS_PER_PHASE, CLIENTS, KEYS, PATIENCE_S, VICTIMS, PhasedWorkload,
+                                check_corrupted_histories, check_linearizable, create_clients, report)
+from linearizability import Call, Entry, Step, check_the_checker
 
-CLIENTS = 6
-KEYS = ("a", "b")
-CALLS_PER_GROUP = 60  # then the clients move to new keys, which bounds the search
-CALLS_PER_PHASE = 300
-VICTIMS = ("leader", "follower", "leader", "leader")
 GROUPS = 2 * len(VICTIMS) * (CALLS_PER_PHASE + CLIENTS) // CALLS_PER_GROUP + 1
-PATIENCE_S = 120
 SESSION_TIMEOUT_MS = 600000
 
 ROOT = "/concurrent"
@@ -258,13 +247,11 @@ class Client:
             self.until_done(self.read_queue if path == QUEUE else lambda path=path: self.read([path]))
 
 
-class Workload:
+class Workload(PhasedWorkload):
     def __init__(self, clients):
-        self.clients = clients
+        super().__init__(clients)
         self.histories = [[Call(tuple(Step("set", f"{ROOT}/{group}{key}", INITIAL) for key in KEYS), -2, -1)]
                           for group in range(GROUPS)]
-        self.changed = threading.Condition()
-        self.completed = 0
 
     def work(self, client, goal):
         deadline = time.monotonic() + PATIENCE_S
@@ -277,27 +264,6 @@ class Workload:
             with self.changed:
                 self.completed += 1
                 self.changed.notify_all()
-
-    def run_phase(self, midway=lambda: None):
-        """Complete CALLS_PER_PHASE calls. Run MIDWAY after a third of them."""
-        first = self.completed
-        with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
-            workers = [pool.submit(self.work, client, first + CALLS_PER_PHASE) for client in self.clients]
-            with self.changed:
-                while self.completed < first + CALLS_PER_PHASE // 3 and not all(worker.done() for worker in workers):
-                    self.changed.wait(1)
-            midway()
-            for worker in workers:
-                worker.result()
-
-
-def command(line):
-    print(line, flush=True)
-    return input()
-
-
-def report(text):
-    print(text, file=sys.stderr)
 
 
 def create_nodes(clients):
@@ -312,25 +278,10 @@ def create_nodes(clients):
     client.until_done(create)
 
 
-def run_with_kills(workload):
-    for role in VICTIMS:
-        victim = command(f"find {role}")
-        workload.run_phase(lambda victim=victim: command(f"kill {victim}"))
-        command(f"start {victim}")
-        workload.run_phase()
-
-
 def check_histories(histories):
-    for group, calls in enumerate(histories):
-        if not is_linearizable(calls):
-            report("\n".join(map(str, sorted(calls, key=lambda call: call.began))))
-            sys.exit(f"the history of group {group} is not linearizable")
-    calls = [call for history in histories for call in history]
-    known = [call for call in calls if call.ended != math.inf]
+    known = check_linearizable(dict(enumerate(histories)))
     outcomes = {(call.steps[0].verb, len(call.steps), call.succeeded) for call in known}
     assert {("cas", size, succeeded) for size in (1, 2) for succeeded in (True, False)} <= outcomes, outcomes
-    report(f"{len(calls)} calls in {len(histories)} histories are linearizable; "
-           f"{len(calls) - len(known)} have an unknown outcome")
 
 
 def make_stale(calls):
@@ -352,8 +303,7 @@ def assert_violation(text, action):
 
 
 def check_corrupted_observations(histories):
-    corrupted = [calls for calls in map(make_stale, histories) if calls]
-    assert corrupted and not any(map(is_linearizable, corrupted)), "a corrupted history was accepted"
+    check_corrupted_histories(histories, make_stale)
     watches = Watches()
     watches.on_event(wire.Event(wire.CREATED, f"{QUEUE}/0000000001"))
     assert_violation("follows", lambda: watches.on_event(wire.Event(wire.CREATED, f"{QUEUE}/0000000003")))
@@ -361,7 +311,7 @@ def check_corrupted_observations(histories):
     assert_violation("no watch", lambda: watches.on_event(wire.Event(wire.DATA_CHANGED, "/a")))
     assert_violation("next read", lambda: Counter("/a").on_pair(1, 1, b"2", 2))
     assert_violation("executed as", lambda: Counter("/a").on_read(b"2", 1))
-    report(f"all {len(corrupted)} histories with an injected stale read are rejected, and so are wrong orders")
+    report("wrong orders are rejected")
 
 
 def check_lost_watch_is_detected(reader, writer):
@@ -380,17 +330,14 @@ def check_lost_watch_is_detected(reader, writer):
     report("a watch that is not restored is detected as lost")
 
 
-def main(seed, pki, user, *addresses):
-    members = dict(address.split("=") for address in addresses)
-    tls = ssl.create_default_context(cafile=f"{pki}/{user}/members.crt")
-    tls.load_cert_chain(f"{pki}/{user}/{user}.crt", f"{pki}/{user}/{user}.key")
+def main():
     check_the_checker()
-    clients = [Client(f"c{number}", seed, members, tls) for number in range(CLIENTS)]
+    clients = create_clients(Client, *sys.argv[1:])
     create_nodes(clients)
     for client in clients:
         client.until_done(client.read_queue)
     workload = Workload(clients)
-    run_with_kills(workload)
+    workload.run_with_kills()
     for client in clients:
         client.check_remaining_watches()
     check_histories(workload.histories)
@@ -401,4 +348,4 @@ def main(seed, pki, user, *addresses):
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main()

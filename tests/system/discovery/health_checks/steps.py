@@ -1,4 +1,5 @@
 """The steps of tests/system/discovery/health_checks.sh: steps.py PKI_DIRECTORY STEP [ARGUMENT...]."""
+import functools
 import http.client
 import importlib.util
 import json
@@ -6,6 +7,8 @@ import re
 import ssl
 import sys
 import time
+
+from waiting import wait_until
 
 MEMBERS = {"a": "10.214.0.1", "b": "10.214.0.2", "c": "10.214.0.3"}
 TARGET = "10.214.0.254"
@@ -35,12 +38,7 @@ def seen():
     return json.loads(target("/seen"))
 
 
-def until(what, condition):
-    deadline = time.monotonic() + 90
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"timed out waiting for: {what() if callable(what) else what}"
-        time.sleep(0.1)
-    return result
+until = functools.partial(wait_until, seconds=90)
 
 
 def register(service, name, check, member="b"):
@@ -60,14 +58,14 @@ def expect(service, status, output="", name="one", source="probe"):
     def holds():
         check = record(service, name)["checks"][0]
         return check.get("status") == status and check["source"] == source and re.search(output, check["output"])
-    until(lambda: (service, status, output, record(service, name)), holds)
+    until(holds, lambda: (service, status, output, record(service, name)))
 
 
 def metric(member, name):
     """/metrics omits the member's own metrics if the member takes more than 250 ms to report its status."""
     def find():
         return re.search(rf"^synod_{name} (\S+)$", request("GET", "/metrics", member=member)[1], re.M)
-    return float(until(f"the metric {name} of {member}", find)[1])
+    return float(until(find, f"the metric {name} of {member}")[1])
 
 
 def pool_revisions():
@@ -82,7 +80,7 @@ def await_probes(count, excluded=None):
         return [sum(n for host, n in paths[f"/status/{name}"]["from"].items() if host != MEMBERS.get(excluded))
                 for name in POOL]
     before = counts()
-    until("probes of the pool", lambda: all(new >= old + count for old, new in zip(before, counts())))
+    until(lambda: all(new >= old + count for old, new in zip(before, counts())), "probes of the pool")
 
 
 def await_no_writes():
@@ -91,7 +89,7 @@ def await_no_writes():
         before = metric("b", "member_revision")
         await_probes(2)
         return metric("b", "member_revision") == before > 0
-    until("two intervals without a write", is_quiet)
+    until(is_quiet, "two intervals without a write")
 
 
 def url(text, **options):
@@ -177,13 +175,13 @@ def kinds():
         expect(service, status, output)
     check_requests()
     expect("ttl", "critical", "TTL expired", source="expiry")
-    until("deregistration", lambda: record("reaped")["state"] == 404)
+    until(lambda: record("reaped")["state"] == 404, "deregistration")
     for service in cases:
         assert request("DELETE", f"/v1/services/{service}/one")[0] == 200
     for name in POOL:
         expect("pool", "passing", name=name)
     await_no_writes()
-    until("every member has a share", lambda: all(metric(member, "checks_assigned") > 0 for member in MEMBERS))
+    until(lambda: all(metric(member, "checks_assigned") > 0 for member in MEMBERS), "every member has a share")
 
 
 def set_pool(names, status):
@@ -212,11 +210,11 @@ def fail_pool():
 def bad_network():
     """Member a cannot reach the target."""
     before = pool_revisions()
-    until("votes", lambda: metric("a", "checks_unconfirmed") > 0)
+    until(lambda: metric("a", "checks_unconfirmed") > 0, "votes")
     await_no_writes()
     assert pool_revisions() == before
-    until("a mass failure", fail_pool)
-    until("protection", lambda: all(record("pool", name)["checks"][0].get("protected") for name in POOL))
+    until(fail_pool, "a mass failure")
+    until(lambda: all(record("pool", name)["checks"][0].get("protected") for name in POOL), "protection")
     assert {record("pool", name)["state"] for name in POOL} == {"warning"}
     recover_pool()
 
@@ -230,8 +228,8 @@ def taken_over(member):
 
 
 def rejoined(member):
-    until(f"{member} takes its share", lambda: metric(member, "checks_assigned") > 0)
-    until(f"{member} has no votes", lambda: metric(member, "checks_unconfirmed") == 0)
+    until(lambda: metric(member, "checks_assigned") > 0, f"{member} takes its share")
+    until(lambda: metric(member, "checks_unconfirmed") == 0, f"{member} has no votes")
 
 
 def before_restart():
@@ -257,8 +255,8 @@ def after_restart():
     expect("stuck", "critical", "check_connections|libcurl")
     assert request("DELETE", "/v1/services/stuck/one")[0] == 200
     expect("ttl", "critical", "TTL expired", name="two", source="expiry")
-    until("the problem", lambda: "libcurl" in request("GET", "/readyz?verbose", member="c")[1])
-    until("a round without an aborted probe", pool_stays_up)
+    until(lambda: "libcurl" in request("GET", "/readyz?verbose", member="c")[1], "the problem")
+    until(pool_stays_up, "a round without an aborted probe")
     set_pool(POOL[:6], 500)
     for name in POOL[:6]:
         expect("pool", "critical", "^HTTP 500 Internal Server Error: priv$|libcurl|check_connections", name=name)
