@@ -118,6 +118,7 @@ spawn() {
 # keeper PROCESS: the process that it has started, which for `synod lock` or `run` is that with the session.
 keeper() {
 	local children
-	children=$(ps -o pid= --ppid "$1") || fail "$1 has no child"
-	awk '{ print $1; exit }' <<<"$children"
+	children=$(grep -lsx "PPid:.$1" /proc/[0-9]*/status | cut -d/ -f3 | sort -n) || true
+	[ -n "$children" ] || fail "$1 has no child"
+	head -n 1 <<<"$children"
 }

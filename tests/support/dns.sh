@@ -1,6 +1,10 @@
 # DNS queries for tests with ENSEMBLE_GATEWAYS=yes: sourced, not run, after ensemble.sh and cli.sh.
 # shellcheck shell=bash
 
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+need_tool drill ldnsutils
+
 # add_instance SERVICE/ID ADDRESS [JSON FIELDS]: a persistent record.
 add_instance() {
 	synod -q put -p "/services/$1" "{\"address\": \"$2\", \"port\": 80${3:+, $3}}"

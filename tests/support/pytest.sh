@@ -15,10 +15,7 @@
 run_pytest() {
 	local bin path=$PWD/client/python
 	bin=$(realpath "$SYNOD_BIN")
-	if ! /usr/bin/python3 -c 'import importlib.util, sys; sys.exit(not importlib.util.find_spec("pytest"))'; then
-		fail_in_ci "pytest is not installed (package: python3-pytest)"
-		skip "pytest is not installed (package: python3-pytest)"
-	fi
+	need_module pytest python3-pytest
 	! is_sanitized || path+=:$PWD/tests/python/sanitized
 	# Only Debian's interpreter has Debian's modules.  Bytecode is cached in the build directory.
 	env -u PYTHONDONTWRITEBYTECODE PYTHONPYCACHEPREFIX="$bin/pycache" PYTHONPATH="$path" \

@@ -1,4 +1,4 @@
-"""The checks of tests/system/access/client_identity.sh.  Clients connect from other loopback addresses than the members'."""
+"""The checks of client_identity.sh.  Clients connect from other loopback addresses than the members'."""
 import contextlib
 import json
 import os

@@ -2,6 +2,8 @@
 # A backup while the leader dies under load; the ensemble that is restored from it; and what is refused.
 set -eu
 ENSEMBLE_SECURE=yes
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
@@ -97,14 +99,16 @@ grep -q 'File too large' "$out/full" || fail "$(cat "$out/full")"
 
 # Nor on a disk that is full, where the system lets this test have a small one.
 backup_to_small_disk() {
-	mount -t tmpfs -o size=2m none "$out/small" || return 0
+	mount -t tmpfs -o size=2m none "$out/small" || { skip_part "cannot mount a tmpfs"; return; }
 	! "$SYNOD_BIN/synod" backup "$out/small/cut" 2>"$out/full" || return
 	grep -q 'No space left' "$out/full" && grep -q 'free some disk space' "$out/full" && [ -z "$(ls -A "$out/small")" ]
 }
 mkdir "$out/small"
 export out
-export -f backup_to_small_disk
-! unshare -m true 2>/dev/null || unshare -m bash -c backup_to_small_disk || fail "a full disk: $(cat "$out/full")"
+export -f backup_to_small_disk skip_part
+if have_namespaces "a full disk" --mount; then
+	unshare --mount bash -c backup_to_small_disk || fail "a full disk: $(cat "$out/full")"
+fi
 
 # What cannot be restored is refused, and leaves nothing in the way.
 does_not_restore 'already contains a member\|another synodd' "$out/backup" "$ENSEMBLE_DIR/a"

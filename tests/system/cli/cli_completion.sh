@@ -176,6 +176,8 @@ scripts_are_in_the_program() {
 trap 'tail -n 5 "$out/screen"; ensemble_cleanup' EXIT
 scripts_are_in_the_program
 bash_completes
-zsh_completes
-zsh_completes_when_sourced
+if have_tool zsh; then
+	zsh_completes
+	zsh_completes_when_sourced
+fi
 fish_completes

@@ -109,13 +109,13 @@ one_revision() {
 
 # Whatever an editor or a shell on Windows makes of them.
 transactions() {
-	local script=$'# Gr\u00fc\u00dfe\r\nput -p /windows "gr\u00fcn"\r\n'
+	local script=$'# Gr\xc3\xbc\xc3\x9fe\r\nput -p /windows "gr\xc3\xbcn"\r\n'
 	printf '\xef\xbb\xbf%s' "$script" >"$out/mark"
 	printf '\xff\xfe' >"$out/utf16"
 	printf '%s' "$script" | iconv -f UTF-8 -t UTF-16LE >>"$out/utf16"
 	for file in mark utf16; do
 		synod txn "$out/$file" >/dev/null
-		[ "$(synod get /windows)" = $'gr\u00fcn' ]
+		[ "$(synod get /windows)" = $'gr\xc3\xbcn' ]
 		synod delete -q /windows
 		synod txn <"$out/$file" >/dev/null
 		synod delete -q /windows

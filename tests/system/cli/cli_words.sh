@@ -110,7 +110,7 @@ names_the_revision() (
 
 # Text of others stays text on a terminal, wherever it is shown; programs get it as it is.
 text_stays_text() {
-	local evil=$'evil\u202efdp\u200b' shown='evil\xe2\x80\xaefdp\xe2\x80\x8b' words
+	local evil=$'evil\xe2\x80\xaefdp\xe2\x80\x8b' shown='evil\xe2\x80\xaefdp\xe2\x80\x8b' words
 	synod put -pq "/text/$evil" "$evil"
 	[ "$(synod ls /text)" = "$evil" ]
 	synod log -r /text | grep -qF "/text/$evil 0 \"$evil\""
@@ -122,7 +122,7 @@ text_stays_text() {
 		"stat '/text/$evil'" 'watch -r --from 1 -n 2 /text'; do
 		on_terminal "$SYNOD_BIN/synod $words" >"$out/shown"
 		grep -qF "$shown" "$out/shown" || fail "$words: $(cat -v "$out/shown")"
-		if grep -q $'\u202e\|\u200b' "$out/shown"; then fail "$words: $(cat -v "$out/shown")"; fi
+		if grep -q $'\xe2\x80\xae\|\xe2\x80\x8b' "$out/shown"; then fail "$words: $(cat -v "$out/shown")"; fi
 	done
 	on_terminal "$SYNOD_BIN/synod --json ls /text" | grep -qF 'evil\u202efdp\u200b'
 }

@@ -4,6 +4,7 @@
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
+need_tool ps procps
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # one part runs synod as another system user, which cannot read the credentials

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the code blocks of the manual's task pages against real members.
-# tests/manual/<page>.sh drives docs/<page>.md.
+# tests/manual/<page>.sh drives docs/*/<page>.md.
 #
 #     MANUAL_PAGES="backup locks"     only these pages
 set -eu
@@ -41,4 +41,4 @@ done
 wait
 
 # Only the logs of failed pages are left.
-! grep -rh '' "$logs"
+! grep -rh '' "$logs" || fail "these pages failed: $(ls -m "$logs")"

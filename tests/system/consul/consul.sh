@@ -1,6 +1,9 @@
 #!/usr/bin/env bash
 # Consul's API: python-consul, as it is, works on a member of three.
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+need_module consul python3-consul
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # it observes blocking queries on plain sockets; lifecycle_*.sh use Consul with TLS

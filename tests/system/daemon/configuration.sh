@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # The configuration as a user meets it: -n, --help, wrong settings, and their exit statuses.
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
 place=$(mktemp -d)
@@ -45,7 +47,7 @@ expect 0 'odd number' -n --name a --peers a=127.0.0.1:1,b=127.0.0.1:2
 
 # Who has no data directory, or cannot write to it, is told what helps.
 expect 1 'cannot be created there: choose another --data' --data /proc/none
-if [ "$(id -u)" = 0 ]; then
+if have_root "running as another user"; then
 	chmod 711 "$place"
 	install -m 755 "$SYNOD_BIN/synodd" "$place/synodd"
 	mkdir "$place/roots"

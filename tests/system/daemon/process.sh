@@ -2,6 +2,8 @@
 # A member and what surrounds it: a log that nobody reads, closed standard descriptors, few open files,
 # a log file that cannot be written, a crash.
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
 # shellcheck source=tests/support/released.sh
@@ -93,7 +95,7 @@ kill -TERM "$pid"
 wait "$pid" || fail "after a crowd the member ended with status $?"
 
 # Where there are fewer threads than a member needs it says so: some libraries crash or hang.
-if [ "$(id -u)" = 0 ]; then
+if have_root "the thread limit"; then
 	chmod 711 "$place"
 	install -m 755 "$SYNOD_BIN/synodd" "$place/synodd"
 	install -d -o 1235 "$place/few"
@@ -107,7 +109,7 @@ fi
 # Process 1 of a container ends when it is asked to from within, and buries orphans.
 in_container() { nsenter -t "$pid" -p -m "$@"; }
 
-if unshare --pid --mount --fork true 2>/dev/null; then
+if have_namespaces "running as process 1 and restoring its backup" --pid --mount-proc --fork && have_tool pgrep procps; then
 	unshare --pid --fork --kill-child --mount-proc synodd --data "$place/a" "${own[@]}" 2>"$place/d.log" &
 	outside=$!
 	SYNOD_ENDPOINTS=$(address "$place/d.log")
@@ -137,7 +139,7 @@ if [ -e "$place/backup" ]; then
 fi
 
 # A name that is the machine's own, and leads to loopback there.
-if unshare --mount --fork true 2>/dev/null; then
+if have_namespaces "a private hosts file" --mount; then
 	printf '127.0.0.1 localhost\n127.0.1.1 me.example\n' >"$place/hosts"
 	# shellcheck disable=SC2016 # the inner shell expands them
 	unshare --mount --fork --kill-child sh -c 'mount --bind "$0" /etc/hosts && exec synodd "$@"' "$place/hosts" \
@@ -151,7 +153,9 @@ if unshare --mount --fork true 2>/dev/null; then
 fi
 
 # A large database of the first release gets its checksums also where only the data directory can be written to.
-if unshare --mount --fork true 2>/dev/null && released_build; then
+if ! released_build; then
+	skip_part "the history does not contain release 0.1.0"
+elif have_namespaces "a read-only /tmp" --mount; then
 	"$RELEASED/synodd" --data "$place/old" --name a "${own[@]}" 2>"$place/f.log" &
 	pid=$!
 	SYNOD_ENDPOINTS=$(address "$place/f.log")

@@ -10,16 +10,8 @@ set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 
-if [ "${1:-}" != inside ]; then
-	need_tool ip iproute2
-	isolated=(unshare --net --mount-proc --pid --fork --kill-child)
-	[ "$(id -u)" = 0 ] || isolated+=(--user --map-root-user)
-	code=0
-	"${isolated[@]}" true || skip "namespaces cannot be made here"
-	"${isolated[@]}" bash "$0" inside || code=$?
-	[ "$code" != 77 ] || skip "networks cannot be made here"
-	exit "$code"
-fi
+need_tool ip iproute2
+need_namespaces --net --mount-proc --pid --fork --kill-child
 
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
@@ -238,7 +230,7 @@ two_that_are_cut_go() {
 	until_true shows 10 0 lets
 }
 
-make_networks || exit 77
+make_networks || skip "cannot create the network"
 begin
 hold_a_lock_far_away
 the_brake_holds_when_most_are_cut_at_once

@@ -1,6 +1,9 @@
 #!/usr/bin/env bash
 # The DNS door: what a resolver is told of instances that come, fail and go, over UDP and TCP.
 set -eu
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+need_tool drill ldnsutils
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # DNS of an open ensemble; dns_names.sh and discovery_access.sh use a secure one

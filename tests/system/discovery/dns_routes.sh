@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # A UDP response follows the routing table, also if the query arrived on another link.
 set -eu
-if [ -z "${DNS_ROUTES_INSIDE:-}" ]; then
-	DNS_ROUTES_INSIDE=1 exec unshare -rn bash "$0"
-fi
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+need_tool ip iproute2
+need_tool drill ldnsutils
+need_namespaces --net
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 
@@ -16,9 +18,10 @@ client=$!
 is_apart() { [ "$(readlink "/proc/$client/ns/net")" != "$(readlink /proc/self/ns/net)" ]; }
 at_client() { nsenter -t "$client" -n "$@"; }
 until_true is_apart
+[ -w /proc/sys/net/ipv4/conf/all/rp_filter ] || skip "/proc/sys is read-only"
 ip link set lo up
 for link in 1 2; do
-	ip link add "m$link" type veth peer name "c$link" netns "$client"
+	ip link add "m$link" type veth peer name "c$link" netns "$client" || skip "cannot create veth links"
 	ip address add "10.$link.0.1/24" dev "m$link"
 	at_client ip address add "10.$link.0.2/24" dev "c$link"
 	ip link set "m$link" up

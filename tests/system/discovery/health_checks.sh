@@ -8,14 +8,8 @@ set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 
-if [ "${1:-}" != inside ]; then
-	need_tool ip iproute2
-	need_tool python3
-	isolated=(unshare --net --mount-proc --pid --fork --kill-child)
-	[ "$(id -u)" = 0 ] || isolated+=(--user --map-root-user)
-	"${isolated[@]}" true || skip "cannot create namespaces"
-	exec "${isolated[@]}" bash "$0" inside
-fi
+need_tool ip iproute2
+need_namespaces --net --mount-proc --pid --fork --kill-child
 
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

@@ -3,10 +3,7 @@
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
-if [ -z "${HAS_OWN_NETWORK:-}" ]; then
-	unshare --net --mount true 2>/dev/null || skip "cannot create network and mount namespaces"
-	HAS_OWN_NETWORK=yes exec unshare --net --mount bash "$0"
-fi
+need_namespaces --net --mount
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

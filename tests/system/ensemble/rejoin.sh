@@ -6,10 +6,7 @@ set -eu
 . tests/support/skip.sh
 need_tool jq jq
 need_tool curl curl
-if [ -z "${HAS_OWN_NETWORK:-}" ]; then
-	unshare --net true 2>/dev/null || skip "cannot create a network namespace"
-	HAS_OWN_NETWORK=yes exec unshare --net bash "$0"
-fi
+need_namespaces --net
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh

@@ -78,7 +78,7 @@ def create_users():
 def main():
     admin = web.Client(sys.argv[1], "admin")
     wait_until(lambda: all(member["level"] >= 2 for member in admin.ok("GET", "/v1/status")["members"]),
-                   "the ensemble has the current feature level")
+               "the ensemble has the current feature level")
     create_services(admin)
     create_nodes(admin)
     create_users()

@@ -76,7 +76,7 @@ def shown(instance_id):
 
 def expect_state(instance_id, state):
     return wait_until(lambda: (found := shown(instance_id)) and found["state"] == state and found,
-                          f"{instance_id} is {state}")
+                      f"{instance_id} is {state}")
 
 
 def expect_error(client, method, target, body, status, text):
@@ -122,7 +122,7 @@ def leases_and_suspects():
     stream.expect("dying", "plain")
     blue.expect("dying")
     wait_until(lambda: A.status("PUT", "/v1/services/web/dying?lease=%d" % A.ok("POST", "/v1/leases?ttl=2")["id"],
-                                    {"port": 80, "tags": ["blue"]}) == 200, "it is registered before its lease expires")
+                                {"port": 80, "tags": ["blue"]}) == 200, "it is registered before its lease expires")
     stream.expect("plain")
     blue.expect()
     B.ok("DELETE", "/v1/services/web/plain")

@@ -5,6 +5,7 @@ set -eu
 . tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
+need_tool abidiff abigail-tools
 # shellcheck source=tests/support/sanitizer.sh
 . tests/support/sanitizer.sh
 ! is_sanitized || skip "it checks the library that is installed, which has no sanitizers"

@@ -3,6 +3,9 @@
 # loses nothing, and ends well.  They are in tests/system/library/programs, one file each.
 set -eu
 : "${SYNOD_BIN:?names the directory of libsynod.so}" "${CC:=cc}" "${CXX:=c++}"
+# shellcheck source=tests/support/skip.sh
+. tests/support/skip.sh
+pkg-config --exists libuv || skip_without libuv libuv1-dev
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh
 ENSEMBLE_SECURE=no # one of the programs uses the library of 0.1.0, which has no TLS
@@ -25,6 +28,8 @@ if released_build; then
 	old=$programs/old
 	"$CC" -std=c11 -D_GNU_SOURCE -w -pthread -I. -I"$RELEASED/include" -o "$old" tests/system/library/programs/workers.c \
 		"$RELEASED/libsynod.so.0" -Wl,-rpath,"$RELEASED"
+else
+	skip_part "the history does not contain release 0.1.0"
 fi
 c="$CC -std=c11 -D_GNU_SOURCE"
 building=()

@@ -3,4 +3,5 @@
 set -eu
 # shellcheck source=tests/support/pytest.sh
 . tests/support/pytest.sh
+need_module gunicorn gunicorn
 run_pytest tests/python/test_discovery_examples.py

@@ -3,10 +3,7 @@
 set -eu
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
-if [ -z "${IN_MOUNT_NAMESPACE:-}" ]; then
-	unshare -m true 2>/dev/null || skip "cannot mount file systems"
-	IN_MOUNT_NAMESPACE=yes exec unshare -m bash "$0"
-fi
+need_namespaces --mount
 ENSEMBLE_SECURE=yes
 # shellcheck source=tests/support/ensemble.sh
 . tests/support/ensemble.sh

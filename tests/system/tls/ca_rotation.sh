@@ -10,10 +10,7 @@ set -eu
 need_tool curl curl
 need_tool openssl openssl
 need_tool python3 python3
-/usr/bin/python3 -c 'import kazoo' 2>/dev/null || {
-	fail_in_ci "kazoo is not installed (package: python3-kazoo)"
-	skip "kazoo is not installed (package: python3-kazoo)"
-}
+need_module kazoo python3-kazoo
 ENSEMBLE_GATEWAYS=yes ENSEMBLE_ZOOKEEPER=yes
 MEMBER_OPTIONS=(--segment-bytes 1M --tls-passwords on --zookeeper-timeout-max-ms 3600000)
 ensemble_start a b c

@@ -21,13 +21,11 @@ until_true has "$out/a.log" 'refused the four-letter command dump from .*: it wo
 exits 1 synod doctor --timeout 60 >"$out/doctor"
 has "$out/doctor" '^FAIL  ensemble: acls: 1 node has an ACL, but access control is disabled' || fail "$(cat "$out/doctor")"
 
-if /usr/bin/python3 -c 'import kazoo' 2>/dev/null; then
+if have_module kazoo python3-kazoo; then
 	/usr/bin/python3 -c 'import sys, kazoo.client
 client = kazoo.client.KazooClient(sys.argv[1], timeout=60)
 client.start(60)
 assert client.server_version() == (3, 8, 0) and client.command(b"ruok") == "imok"' "$address"
-else
-	missing_tool kazoo python3-kazoo
 fi
 if have_tool /usr/share/zookeeper/bin/zkServer.sh zookeeper; then
 	printf '%s\n' "clientPort=${address##*:}" clientPortAddress=127.0.0.1 "dataDir=$out" >"$out/zoo.cfg"

@@ -7,10 +7,8 @@ set -euo pipefail
 . tests/support/skip.sh
 
 need_tool java default-jre-headless
-if [ ! -f /usr/share/java/zookeeper.jar ] || ! /usr/bin/python3 -c 'import kazoo' 2>/dev/null; then
-	missing_tool 'ZooKeeper or kazoo' 'zookeeper python3-kazoo'
-	skip 'ZooKeeper and kazoo are needed'
-fi
+[ -f /usr/share/java/zookeeper.jar ] || skip_without ZooKeeper zookeeper
+need_module kazoo python3-kazoo
 
 # The digest of super:secret.
 export SUPER_DIGEST=super:lK75jTNcA+U9vtVEw5vB51mj/w4=

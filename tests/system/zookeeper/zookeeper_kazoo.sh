@@ -6,8 +6,5 @@ set -eu
 # shellcheck source=tests/zookeeper/programs/driver.sh
 . tests/zookeeper/programs/driver.sh
 
-if ! /usr/bin/python3 -c 'import kazoo' 2>/dev/null; then
-	fail_in_ci "kazoo is not installed (package: python3-kazoo)"
-	skip "kazoo is not installed (package: python3-kazoo)"
-fi
+need_module kazoo python3-kazoo
 test_on_ensemble kazoo secured
