@@ -63,6 +63,9 @@ FUZZ_DRIVER := $(if $(filter fuzz,$(FLAVOUR)),,$(B)/obj/tests/fuzz/replay.o)
 $(B)/fuzz/%: $(B)/obj/tests/fuzz/%.o $(FUZZ_DRIVER) $(call archives,$(LAYERS) fakes support)
 	$(link_test) $(if $(filter fuzz,$(FLAVOUR)),-fsanitize=fuzzer)
 
+# A sanitized program has many relocations, and the tests start thousands.
+$(BUILD)/asan/synod $(BUILD)/asan/synodd: private REAL_LDFLAGS += -no-pie
+
 # A server in which certain writes crash.
 $(B)/synodd-crashing: $(B)/obj/tests/crash/injected.o
 $(B)/synodd-crashing: private REAL_LDFLAGS += -Wl,--wrap=op_put

@@ -104,9 +104,11 @@ case ${1:-} in
 	;;
 esac
 
-# A version manager's python3 is a script that takes ten times as long to start as the interpreter.
-if [ "$(head -c 2 "$(command -v python3)" 2>/dev/null)" = '#!' ]; then
-	PATH=$(python3 -c 'import os, sys; print(os.path.dirname(sys.executable))'):$PATH
+# The system's Python has the modules that the Makefile installs, and starts faster than a version manager's.
+if [ -x /usr/bin/python3 ]; then
+	mkdir -p "$B/bin"
+	ln -sf /usr/bin/python3 "$B/bin/python3"
+	PATH=$(realpath "$B/bin"):$PATH
 fi
 
 mkdir -p "$B/log"
