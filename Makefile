@@ -27,6 +27,9 @@ MAKEFLAGS += --no-print-directory --no-builtin-rules
 
 # ---- compiler ----
 
+# Without PATH, gcc does not find its own programs.
+export PATH ?= /usr/local/bin:/usr/bin:/bin
+
 CC ?= cc
 ifneq ($(filter default undefined,$(origin CC)),)
 CC := $(if $(shell command -v ccache 2>/dev/null),ccache )$(if $(filter fuzz,$(FLAVOUR)),clang,cc)

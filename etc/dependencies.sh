@@ -9,6 +9,7 @@
 # none) or without pkg-config, through the compiler's search paths and CPPFLAGS and LDFLAGS.
 # A TOOL is DEBIAN_PACKAGE=PROGRAM, DEBIAN_PACKAGE=file:PATH, DEBIAN_PACKAGE=python:MODULE or DEBIAN_PACKAGE=clang:RUNTIME_LIBRARY.
 set -u
+export PATH # bash's default if the environment is empty; gcc needs it
 : "${CC:=cc}" "${PKG_CONFIG:=pkg-config}" "${CPPFLAGS:=}" "${LDFLAGS:=}"
 
 # Name, pkg-config modules and linker names (alternatives, newest first), minimum version, header, Debian package.

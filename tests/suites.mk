@@ -9,11 +9,13 @@ IN_PROCESS      := tests/property/check.sh $(UNIT_TESTS:%=unit/%) scenario $(FUZ
 system_tests = $(foreach name,$(1),$(or $(filter %/$(name),$(SYSTEM_TESTS)),$(error tests/suites.mk: no system test $(name))))
 
 # `make check`: one secured system test for each interface, failover and restore.
-SHORT_TESTS = $(IN_PROCESS) tests/sim/check.sh $(call system_tests,restore.sh)
+SHORT_TESTS = $(IN_PROCESS) tests/sim/check.sh $(call system_tests,cli_files.sh instances.sh python.sh idempotency.sh \
+              gateway_requests.sh consul_kv.sh dns_names.sh zookeeper_access.sh fast_failover.sh restore.sh failure_report.sh \
+              callbacks refusals)
 
 # The gate runs every system test under ASan.  It repeats these in the release build: ASan skips a part of them, or they
 # are about timing, load or memory.
-LIFECYCLE_TESTS = $(foreach test,$(SYSTEM_SCRIPTS),$(if $(findstring /lifecycle_,$(test)),$(test)))
+LIFECYCLE_TESTS = $(filter tests/system/lifecycle/%,$(SYSTEM_SCRIPTS))
 RELEASE_TESTS   = synod-exhaustive tests/property/released.sh $(LIFECYCLE_TESTS) $(call system_tests,abi.sh)
 
 # These start first, so that no processor is idle at the end.

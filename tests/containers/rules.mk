@@ -1,6 +1,6 @@
 # The container image, Compose and Kubernetes.
 
-NEEDS_containers := python3-dnslib=python:dnslib python3-yaml=python:yaml socat=socat procps=pgrep openssl=openssl
+NEEDS_containers := python3-dnslib=python:dnslib python3-yaml=python:yaml socat=socat
 $(eval $(call dependency_rule,containers,deps-all))
 
 # Prometheus is only unpacked, because installing it would start it.

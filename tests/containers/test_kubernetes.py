@@ -1,4 +1,4 @@
-"""Follows docs/operating/kubernetes.md.  The tests share one installation, and each leaves three members that are ready."""
+"""Follows docs/operating/kubernetes.md.  The tests share one installation, and each leaves three ready members."""
 import base64
 import json
 import shutil

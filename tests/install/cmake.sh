@@ -6,6 +6,8 @@
 set -eu
 prefix=$(realpath "${1:?usage: $0 PREFIX}")
 cd "$(dirname "$0")/../.."
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 unset LD_LIBRARY_PATH MAKEFLAGS MAKELEVEL MFLAGS

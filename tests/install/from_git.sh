@@ -3,6 +3,8 @@
 # stand there, only from this repository.
 set -eu
 cd "$(dirname "$0")/../.."
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 SYNOD_BIN=${BUILD:-$PWD/build}/release # with a member to talk to

@@ -3,6 +3,8 @@
 # environment, no terminal and no git history.  Needs root.  DEBIAN_MIRROR replaces debootstrap's default mirror.
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 
@@ -17,7 +19,7 @@ if [ $# = 0 ]; then
 fi
 root=$1/root
 PATH=$PATH:/usr/sbin:/sbin
-enter=(setsid --wait chroot "$root" env -i -C /synod PATH=/usr/sbin:/usr/bin:/sbin:/bin)
+enter=(setsid --wait chroot "$root" env -i -C /synod)
 
 online() {
 	"${enter[@]}" "$@" </dev/null 2>&1 | sed '/^  \(CC\|LD\|AR\) /d'
@@ -64,7 +66,7 @@ step "make check, with a default container's capabilities" setpriv --inh-caps=-a
 chown -R 65534:65534 "$root/synod"
 step "make check, without root and namespaces" setpriv --reuid=65534 --regid=65534 --clear-groups make check
 
-online sh -c 'apt-get purge -y -qq --auto-remove libcmocka-dev python3 jq >/dev/null'
+online apt-get purge -y -qq --auto-remove libcmocka-dev python3 jq >/dev/null
 online make package
 assert_absent package 'libcmocka|python|jq|openjdk'
 echo "minimal system: passed"

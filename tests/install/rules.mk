@@ -1,6 +1,6 @@
 # Tests of installing Synod, and of building it on a minimal system.
 
-NEEDS_install := git=git mypy=mypy python3-pip=python:pip systemd=systemd-analyze procps=pgrep openssl=openssl \
+NEEDS_install := git=git mypy=mypy python3-pip=python:pip systemd=systemd-analyze \
                  ca-certificates=file:/usr/sbin/update-ca-certificates
 $(eval $(call dependency_rule,install,deps-pc))
 

@@ -3,6 +3,8 @@
 # installed, run it against the installed member, and uninstall again.
 set -eu
 cd "$(dirname "$0")/../.."
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 place=$(mktemp -d)

@@ -3,6 +3,8 @@
 # Only the sdist compiles the library; a checkout is built from the same list of files.  Part of `make installcheck`.
 set -eu
 cd "$(dirname "$0")/../.."
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 : "${MAKE_PROGRAM:=make}" "${BUILD:=$PWD/build}"
@@ -12,11 +14,6 @@ place=$(mktemp -d)
 trap 'rm -rf "$place"' EXIT
 export SYNODD=$BUILD/release/synodd PYTHONDONTWRITEBYTECODE=1
 export PIP_CONFIG_FILE=/dev/null PIP_NO_INDEX=1 PIP_NO_CACHE_DIR=1 PIP_DISABLE_PIP_VERSION_CHECK=1
-
-fail() {
-	echo "pip: $*"
-	exit 1
-}
 
 quietly() {
 	"$@" >"$place/log" 2>&1 || { cat "$place/log"; fail "failed: $*"; }

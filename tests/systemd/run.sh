@@ -8,6 +8,8 @@ set -eu -o pipefail
 PACKAGES=$(realpath "$1")
 SCRIPT=$(realpath "$0")
 cd "$(dirname "$0")/../.."
+# shellcheck source=tests/support/failure.sh
+. tests/support/failure.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
 # shellcheck source=tests/systemd/hosts.sh
@@ -40,11 +42,6 @@ trap finish EXIT
 step() {
 	echo "==== $*"
 	echo "systemd: $SECONDS s: $*" >&3
-}
-
-fail() {
-	echo "$*"
-	exit 1
 }
 
 fails() {
