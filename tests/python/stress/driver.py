@@ -155,7 +155,8 @@ def summarize(driver, first, total):
     done = driver.counts["round"]
     for action, number in sorted(driver.counts.items()):
         print(f"{number:7} {action}")
-    command = f"SYNOD_BIN={os.environ['SYNOD_BIN']} STRESS_ROUNDS=1 STRESS_FIRST=%d tests/system/python/python_stress.sh"
+    script = "tests/system/python/python_stress.sh"
+    command = f"SYNOD_BIN={os.environ['SYNOD_BIN']} STRESS_ROUNDS=1 STRESS_FIRST=%d {script}"
     reasons = [f"seed {seed} failed; repeat it with: {command % seed}" for seed in driver.failures]
     if done < total and not reasons:
         print(f"skipped part: the seeds from {first + done} to {first + total - 1}, for lack of time")

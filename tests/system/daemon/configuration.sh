@@ -6,6 +6,7 @@ set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
 place=$(mktemp -d)
+export HOME=$place # the default data directory is below it, except for root
 pid=
 cleanup() {
 	[ -z "$pid" ] || kill -KILL "$pid" 2>/dev/null || true

@@ -76,6 +76,7 @@ diff -r before etc
 tar -C ensemble/a -cf - . | sh setup --force - >output
 cmp before/synod.conf etc/synod.conf.old
 cmp ensemble/a/a.key etc/synod/a.key
+[ "$EUID" = 0 ] || chmod 600 etc/synod/a.key # only a key that root owns may be readable by its group
 
 echo "the service does not create an ensemble in another directory than the configuration names"
 refused 2 'but the configuration file names' "${SERVICE[@]}" --data elsewhere
