@@ -92,24 +92,27 @@ class Fixture:
     def admin(self, *arguments, **options):
         return self.ensemble.cli(*arguments, login=ADMIN, **options).strip()
 
+    def _set_up(self, *arguments, **options):
+        return self.admin(*arguments, program=self.ensemble.setup_program, **options)
+
     def _add_users(self):
         self.model.rules = {("admin", "/"): "admin", ("dns", "/services"): "read,watch"}
         for name in ("ann", "eve"):
-            self.admin("cert", "issue", name, "--dir", self.ensemble.pki)
-        self.admin("user", "add", READER.user, stdin=READER.password)
+            self._set_up("cert", "issue", name, "--dir", self.ensemble.pki)
+        self._set_up("user", "add", READER.user, stdin=READER.password)
         for purpose in ("bob", "revoked", "spare"):
-            self.tokens[purpose] = self.admin("user", "token", "bob", purpose)
+            self.tokens[purpose] = self._set_up("user", "token", "bob", purpose)
         for name in ("ann", "bob", "eve"):
-            self.admin("role", "add", "writers", name)
+            self._set_up("role", "add", "writers", name)
         for path in ("/app", "/scratch", "/locks", "/kv", "/services", "/consul", "/zk"):
             self._grant("writers", "read,write,create,delete,lock,watch", path)
         self._grant("reader", "read,watch", "/app")
         self._grant("reader", "none", "/app/secret")
-        self.admin("user", "revoke", "--", self.tokens["revoked"])
-        self.admin("cert", "revoke", "eve", "--dir", self.ensemble.pki)
+        self._set_up("user", "revoke", "--", self.tokens["revoked"])
+        self._set_up("cert", "revoke", "eve", "--dir", self.ensemble.pki)
 
     def _grant(self, subject, permissions, path):
-        self.admin("access", "grant", subject, permissions, path)
+        self._set_up("access", "grant", subject, permissions, path)
         self.model.rules[subject, path] = permissions
 
     def put(self, path, data=None, client=None, kind="persistent", lease=0, ttl=0, guard=None):
@@ -177,7 +180,7 @@ class Fixture:
 
     def _add_quotas(self):
         for path, nodes in (("/app", 10000), ("/app/limited", 2), ("/scratch", 1000000)):
-            self.admin("quota", "set", path, "--nodes", nodes)
+            self._set_up("quota", "set", path, "--nodes", nodes)
             self.model.quotas[path] = nodes
 
     def consul(self, path, body=None, member=None, method="PUT"):

@@ -10,6 +10,7 @@ import time
 from typing import NamedTuple, Optional
 
 PATIENCE_S = 60
+REUSE_S = 5  # well below the time after which a gateway closes an idle connection
 
 
 class Mismatch(Exception):
@@ -58,12 +59,14 @@ def pick(record, *keys):
 
 
 class Ensemble:
-    def __init__(self, programs, pki):
+    def __init__(self, programs, setup_program, pki):
         self.program = os.path.join(programs, "synod")
+        self.setup_program = setup_program  # setup_synod of tests/support/ensemble.sh
         self.pki = pki  # empty for an ensemble without TLS and access control
         self.members = []
         self.patience_s = PATIENCE_S
         self._contexts = {}
+        self._connections = {}  # idle HTTP connections by member and login
 
     @property
     def endpoints(self):
@@ -76,13 +79,15 @@ class Ensemble:
     def eventually(self, check, *arguments):
         """Repeat CHECK until it passes.  Only for results that are documented to lag behind writes."""
         deadline = time.monotonic() + self.patience_s
+        pause_s = 0.05
         while True:
             try:
                 return check(*arguments)
             except Mismatch:
                 if time.monotonic() >= deadline:
                     raise
-            time.sleep(0.05)
+            time.sleep(pause_s)
+            pause_s = min(pause_s * 1.5, 0.25)
 
     def environment(self, login):
         variables = {name: value for name, value in os.environ.items() if not name.startswith("SYNOD_")}
@@ -96,12 +101,12 @@ class Ensemble:
         variables.update({name: value for name, value in secrets.items() if value})
         return variables
 
-    def command(self, *arguments, member=None):
-        return [self.program, "-e", member.endpoint if member else self.endpoints, "--timeout", str(PATIENCE_S),
-                *map(str, arguments)]
+    def command(self, *arguments, member=None, program=None):
+        return [program or self.program, "-e", member.endpoint if member else self.endpoints,
+                "--timeout", str(PATIENCE_S), *map(str, arguments)]
 
-    def run(self, *arguments, member=None, login=ANN, stdin=""):
-        return subprocess.run(self.command(*arguments, member=member), env=self.environment(login), input=stdin,
+    def run(self, *arguments, login=ANN, stdin="", **options):
+        return subprocess.run(self.command(*arguments, **options), env=self.environment(login), input=stdin,
                               capture_output=True, text=True, check=False)
 
     def cli(self, *arguments, **options):
@@ -138,6 +143,26 @@ class Ensemble:
             return http.client.HTTPConnection(member.http, timeout=PATIENCE_S)
         return http.client.HTTPSConnection(member.http, timeout=PATIENCE_S, context=self.tls_context(certificate))
 
+    def close_connections(self):
+        while self._connections:
+            self._connections.popitem()[1][0].close()
+
+    def _exchange(self, member, login, *request):
+        """Reuse a recent connection, because a TLS handshake costs far more than a request."""
+        connection, used = self._connections.pop((member, login), (None, 0))
+        connection = connection or self._connect(member, login.certificate)
+        if time.monotonic() - used > REUSE_S:
+            connection.close()  # the request opens it again
+        try:
+            connection.request(*request)
+            response = connection.getresponse()
+            data = response.read()
+        except Exception:
+            connection.close()
+            raise
+        self._connections[member, login] = connection, time.monotonic()
+        return response.status, data
+
     def request(self, member, method, target, body=None, login=ANN, headers=None):
         """Return status and body.  503 means that nothing was changed, so the request is repeated."""
         headers = dict(headers or {})
@@ -147,14 +172,8 @@ class Ensemble:
             headers["Authorization"] = "Basic " + base64.b64encode(f"{login.user}:{login.password}".encode()).decode()
         deadline = time.monotonic() + PATIENCE_S
         while True:
-            connection = self._connect(member, login.certificate)
-            try:
-                connection.request(method, target, json.dumps(body) if isinstance(body, (dict, list)) else body,
-                                   headers)
-                response = connection.getresponse()
-                status, data = response.status, response.read()
-            finally:
-                connection.close()
+            status, data = self._exchange(member, login, method, target,
+                                          json.dumps(body) if isinstance(body, (dict, list)) else body, headers)
             if status != 503 or time.monotonic() >= deadline:
                 return status, data
             time.sleep(0.1)

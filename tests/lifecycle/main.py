@@ -18,8 +18,8 @@ from interfaces import ADMIN, PATIENCE_S, Ensemble, Login, Member, Mismatch, exp
 
 
 class Commands:
-    def __init__(self, programs, pki):
-        self.ensemble = Ensemble(programs, pki)
+    def __init__(self, programs, setup_program, pki):
+        self.ensemble = Ensemble(programs, setup_program, pki)
         self.fixture = Fixture(self.ensemble)
         self.checker = Checker(self.fixture)
         self.saved = {}
@@ -218,6 +218,7 @@ def main():
             name, *arguments = line.split()
             try:
                 getattr(commands, name)(*arguments)
+                commands.ensemble.close_connections()  # members may restart before the next command
                 print("ok", flush=True)
             except Exception:
                 traceback.print_exc()

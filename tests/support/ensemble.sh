@@ -27,6 +27,11 @@
 #     as_user ann synod get /app/x         run a command with that user's credentials
 #     member_curl a ann /v1/members -f     curl to a member's HTTP gateway as that user
 #
+# A sanitized command line takes four times the CPU time of a plain one to start and exit.  SYNOD_SETUP_CLI may name a
+# plain build of it for commands that are not under test: those that issue certificates, wait or move bulk data.
+#
+#     setup_synod ARGUMENT...              run such a command; ENSEMBLE_SYNOD is the program
+#
 # To run members under another command, redefine member_prefix.  A test of the command line or the configuration
 # file of synodd calls ensemble_prepare and member_spawn instead of ensemble_start.
 #
@@ -53,11 +58,21 @@ declare -A MEMBER_PID=() MEMBER_CLIENTS=() MEMBER_JOIN=() MEMBER_HTTP=() MEMBER_
 declare -A PROCESS_PORTS=() # by process id: the ports on which a member will serve clients
 MEMBER_OPTIONS=()
 : "${ENSEMBLE_SECURE:=yes}" "${ENSEMBLE_GATEWAYS:=no}" "${ENSEMBLE_ZOOKEEPER:=no}" "${ENSEMBLE_STEADY:=no}"
-ENSEMBLE_SYNOD=$SYNOD_BIN/synod # makes the certificates, also while SYNOD_BIN names an older release
+ENSEMBLE_BIN=$SYNOD_BIN # this build, also while SYNOD_BIN names an older release
+ENSEMBLE_SYNOD=${SYNOD_SETUP_CLI:-$SYNOD_BIN/synod}
 ENSEMBLE_PKI=
 ENSEMBLE_DIR=
 ENDPOINTS=
 ENSEMBLE_PEERS=
+
+setup_synod() {
+	"$ENSEMBLE_SYNOD" "$@"
+}
+
+# Like setup_synod, but the members of an older release are asked with that release's command line.
+poll_synod() {
+	if [ "$SYNOD_BIN" = "$ENSEMBLE_BIN" ]; then setup_synod "$@"; else "$SYNOD_BIN/synod" "$@"; fi
+}
 
 # kill_own SIGNAL PROCESS...: those that this shell has started and that still run.  The number of one that has ended
 # may soon be another's: of somebody else's member, say.
@@ -107,17 +122,21 @@ ensemble_ports() {
 	ENDPOINTS=${endpoints#,}
 }
 
-# Does anybody listen on PORT?  The system is asked, not whoever it may be.
-port_is_taken() {
-	local hex
+# Prints a text that contains ":PORT " for each listening TCP socket.
+listening_ports() {
+	local address state
 	# /proc/net/tcp is much slower: the kernel walks the connection table of the whole machine.
 	if command -v ss >/dev/null; then
-		[ -n "$(ss -Hltn "sport = :$1")" ]
+		ss -Hltn
 		return
 	fi
-	hex=$(printf ':%04X' "$1")
-	awk -v port="$hex" '$4 == "0A" && substr($2, length($2) - 4) == port { taken = 1 } END { exit !taken }' \
-		/proc/net/tcp*
+	cat /proc/net/tcp* | while read -r _ address _ state _; do
+		[ "$state" != 0A ] || echo ":$((16#${address#*:})) "
+	done
+}
+
+port_is_taken() {
+	[[ $(listening_ports) == *":$1 "* ]]
 }
 
 # Each call is a process of its own, so that a script is given no port twice.
@@ -139,7 +158,7 @@ ensemble_certificates() {
 		members+=,$name=${MEMBER_CLIENTS[$name]}
 	done
 	ENSEMBLE_PKI=$ENSEMBLE_DIR/pki
-	"$ENSEMBLE_SYNOD" init "$ENSEMBLE_PKI" --member "${members#,}" >/dev/null || return
+	setup_synod init "$ENSEMBLE_PKI" --member "${members#,}" >/dev/null || return
 	export SYNOD_CREDENTIALS=$ENSEMBLE_PKI/admin/credentials
 }
 
@@ -152,7 +171,7 @@ member_command() {
 	MEMBER_COMMAND+=(--data "$ENSEMBLE_DIR/$name" --clients "${MEMBER_CLIENTS[$name]}")
 	if [ -n "$ENSEMBLE_PKI" ]; then
 		[ -d "$pki" ] ||
-			"$ENSEMBLE_SYNOD" cert issue --member "$name=${MEMBER_CLIENTS[$name]}" --dir "$ENSEMBLE_PKI" >/dev/null || return
+			setup_synod cert issue --member "$name=${MEMBER_CLIENTS[$name]}" --dir "$ENSEMBLE_PKI" >/dev/null || return
 		MEMBER_COMMAND+=(--tls on --tls-certificate "$pki/$name.crt" --tls-key "$pki/$name.key"
 			--tls-members "$pki/members.crt" --tls-clients "$pki/clients.crt")
 		[ -n "$join" ] || MEMBER_COMMAND+=(--owner admin)
@@ -204,12 +223,14 @@ serving_ports() {
 # members_listen SECONDS: waits until every running member has opened its ports.  `synod status --wait` does not
 # imply that: it ignores learners, and a member opens its gateways after its client port.
 members_listen() {
-	local deadline=$((SECONDS + $1)) name port
+	local deadline=$((SECONDS + $1)) name port listening
+	listening=$(listening_ports)
 	for name in "${!MEMBER_PID[@]}"; do
 		for port in ${PROCESS_PORTS[${MEMBER_PID[$name]:-none}]:-}; do
-			while member_runs "$name" && ! port_is_taken "$port"; do
+			while member_runs "$name" && [[ $listening != *":$port "* ]]; do
 				[ "$SECONDS" -le "$deadline" ] || return 1
 				sleep 0.05
+				listening=$(listening_ports)
 			done
 		done
 	done
@@ -255,7 +276,7 @@ ensemble_status() {
 ensemble_leader() {
 	local leader
 	for _ in {1..300}; do
-		leader=$(ensemble_status 2>/dev/null | awk '$2 == "leader" { print $1; exit }')
+		leader=$(poll_synod -e "$ENDPOINTS" status 2>/dev/null | awk '$2 == "leader" { print $1; exit }')
 		[ -z "$leader" ] || { echo "$leader"; return; }
 		sleep 0.1
 	done
@@ -263,9 +284,18 @@ ensemble_leader() {
 	return 1
 }
 
+# ensemble_elects NAME: true if NAME soon leads.  A leadership transfer can fail after its command has succeeded.
+ensemble_elects() {
+	for _ in {1..50}; do
+		[ "$(ensemble_leader)" != "$1" ] || return 0
+		sleep 0.1
+	done
+	return 1
+}
+
 # Wait until all running members listen and all voters are in sync; at most $1 seconds for each of the two.
 ensemble_agrees() {
-	members_listen "$1" && ensemble_status --wait "$1" >/dev/null 2>&1
+	members_listen "$1" && poll_synod -e "$ENDPOINTS" status --wait "$1" >/dev/null 2>&1
 }
 
 # ensemble_serves MEMBER...: all of them, within a minute; it is over when one has ended.
@@ -282,7 +312,7 @@ ensemble_serves() {
 
 # Waits until access control is enabled on every member, and lets the DNS gateway read the services.
 ensemble_secured() {
-	local admin=("$ENSEMBLE_SYNOD" -q -e "$ENDPOINTS")
+	local admin=(setup_synod -q -e "$ENDPOINTS")
 	[ -n "$ENSEMBLE_PKI" ] || return 0
 	for _ in {1..600}; do
 		if "${admin[@]}" stat /synod/access/closed >/dev/null 2>&1; then
@@ -300,7 +330,7 @@ ensemble_serves_zookeeper() {
 	[ "$ENSEMBLE_ZOOKEEPER" = yes ] || return 0
 	for _ in {1..600}; do
 		ensemble_agrees 60 || return
-		[[ $(ensemble_status --json) =~ \"level\":\ ?[01][^0-9] ]] || return 0
+		[[ $(poll_synod -e "$ENDPOINTS" status --json) =~ \"level\":\ ?[01][^0-9] ]] || return 0
 		sleep 0.1
 	done
 	return 1
@@ -310,9 +340,9 @@ ensemble_serves_zookeeper() {
 ensemble_user() {
 	local name=$1
 	shift
-	[ -d "$ENSEMBLE_PKI/$name" ] || "$ENSEMBLE_SYNOD" cert issue "$name" --dir "$ENSEMBLE_PKI" >/dev/null || return
+	[ -d "$ENSEMBLE_PKI/$name" ] || setup_synod cert issue "$name" --dir "$ENSEMBLE_PKI" >/dev/null || return
 	while [ $# != 0 ]; do
-		"$ENSEMBLE_SYNOD" -q -e "$ENDPOINTS" access grant "$name" "$1" "$2" || return
+		setup_synod -q -e "$ENDPOINTS" access grant "$name" "$1" "$2" || return
 		shift 2
 	done
 }

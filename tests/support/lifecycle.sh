@@ -64,7 +64,7 @@ members_changed() {
 agree() {
 	members_listen 90 || fail "a member has not opened its ports"
 	members_changed
-	ensemble_status --wait 90 >"$ENSEMBLE_DIR/status" 2>&1 || fail "the members do not agree: $(cat "$ENSEMBLE_DIR/status")"
+	poll_synod status --wait 90 >"$ENSEMBLE_DIR/status" 2>&1 || fail "the members do not agree: $(cat "$ENSEMBLE_DIR/status")"
 }
 
 event() {
@@ -107,7 +107,7 @@ start_members() {
 # member_field NAME FIELD: from `synod member list --json`; empty if there is no such member.
 member_field() {
 	local list pattern="\"name\":\"$1\"[^}]*\"$2\":\"([^\"]*)\""
-	list=$(synod member list --json) || return
+	list=$(poll_synod member list --json) || return
 	[[ ! $list =~ $pattern ]] || echo "${BASH_REMATCH[1]}"
 }
 
@@ -174,13 +174,13 @@ upgrade() {
 level_is_current() {
 	local level
 	level=$(sed -n 's/^#define LEVEL_NEWEST *\([0-9]*\).*/\1/p' server/namespace/level.h)
-	[ "$(synod status --json | grep -o '"level":[0-9]*' | sort -u)" = "\"level\":$level" ]
+	[ "$(poll_synod status --json | grep -o '"level":[0-9]*' | sort -u)" = "\"level\":$level" ]
 }
 
 state_start() {
 	coproc STATE {
 		SYNOD_LIBRARY=$CURRENT/libsynod.so.1 PYTHONPATH=client/python:tests/support:tests/zookeeper PYTHONDONTWRITEBYTECODE=1 \
-			exec "${SYNOD_PYTHON[@]}" tests/lifecycle/main.py "$CURRENT" "$ENSEMBLE_PKI"
+			exec "${SYNOD_PYTHON[@]}" tests/lifecycle/main.py "$CURRENT" "$ENSEMBLE_SYNOD" "$ENSEMBLE_PKI"
 	}
 	STATE_PROCESS=$!
 	trap lifecycle_cleanup EXIT

@@ -22,7 +22,7 @@ new_refuses() {
 
 # Many scattered writes at a high rate: at level 2 they would go to the write buffer and to held history.
 write_heavily() {
-	new_synod -q bench write --prefix /bench --nodes 10000 --size 100 --seconds 1 --warmup 0 >/dev/null
+	setup_synod -q bench write --prefix /bench --nodes 10000 --size 100 --seconds 1 --warmup 0 >/dev/null
 	state write_bulk 4
 	state delete_bulk
 }

@@ -22,7 +22,10 @@ synod access grant web all /web
 synod access grant mail all /mail
 synod access grant everyone all /consul/keys
 for user in web mail; do # many at once: each gets his turn
-	seq 100 | xargs -P 16 -I{} synod user token "$user" >"$ENSEMBLE_DIR/$user.tokens"
+	{
+		seq 16 | xargs -P 16 -I{} synod user token "$user"
+		seq 84 | xargs -P 16 -I{} "$ENSEMBLE_SYNOD" user token "$user"
+	} >"$ENSEMBLE_DIR/$user.tokens"
 done
 synod access enable
 

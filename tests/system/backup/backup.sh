@@ -53,7 +53,7 @@ spawned+=("$pid")
 until_true synod ls /locks/k/0000000000
 head -c 900000 /dev/urandom >"$out/large"
 for i in {1..20}; do
-	synod set -p "/large/$i" --file "$out/large" >/dev/null
+	setup_synod set -p "/large/$i" --file "$out/large" >/dev/null
 done
 
 # Every write that was acknowledged before the backup began is in it.

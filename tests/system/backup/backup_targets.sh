@@ -64,7 +64,7 @@ TMPDIR=$out/missing refuses 1 'set TMPDIR' backup "$out/stdout"
 # The write-ahead log still has pages that lie beyond the end of the shrunk database.
 head -c 1000000 /dev/urandom >"$out/value"
 for i in {1..22}; do
-	synod -q put -p "/big/$i" --file "$out/value"
+	setup_synod -q put -p "/big/$i" --file "$out/value"
 done
 synod -q backup "$out/large"
 synod -q delete -r /big

@@ -11,10 +11,11 @@ leads() {
 	[ "$(ensemble_leader)" = "$1" ]
 }
 
-# Leadership goes from $1 to $2, asked for at $3 alone.
+# Leadership goes from $1 to $2, asked for at $3 alone.  The command only starts a transfer, and on a busy machine
+# another member can win the election, so the caller repeats this.
 transfers() {
-	leads "$1" || { synod -q member transfer "$1" && return 1; }
-	synod -q -e "${MEMBER_CLIENTS[$3]}" member transfer "$2"
+	leads "$1" || { synod -q member transfer "$1" && ensemble_elects "$1"; } || return
+	synod -q -e "${MEMBER_CLIENTS[$3]}" member transfer "$2" && ensemble_elects "$2"
 }
 
 names_dead_member() {
@@ -34,7 +35,6 @@ export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR
 ! grep 'warning.*\(dial again\|: reconnect\)' "$ENSEMBLE_DIR"/?.log || fail "a healthy first start logs refusals"
 until_true transfers b c a
-until_true leads c
 ensemble_user ann read /app
 as_user ann refuses 1 "user 'ann' lacks the admin permission on /" --timeout 30 member transfer a
 

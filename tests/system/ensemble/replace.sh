@@ -18,7 +18,7 @@ is_gone() {
 ensemble_start a b c || fail "no ensemble"
 export SYNOD_ENDPOINTS=$ENDPOINTS
 for number in {1..50}; do
-	synod put "/before-$number" "$number" >/dev/null || fail "no write"
+	setup_synod put "/before-$number" "$number" >/dev/null || fail "no write"
 done
 
 lost=b

@@ -10,7 +10,7 @@ database_mib() {
 
 # The file gets shorter at a checkpoint, and only writes bring one about.
 has_shrunk() {
-	synod -q put /filler <"$ENSEMBLE_DIR/filler" && [ "$(database_mib a)" -lt 20 ]
+	setup_synod -q put /filler <"$ENSEMBLE_DIR/filler" && [ "$(database_mib a)" -lt 20 ]
 }
 
 MEMBER_OPTIONS+=(--history-bytes 2M --journal-keep 1M)
@@ -27,7 +27,7 @@ event "a large delete"
 state delete_bulk
 # At first the WAL still has pages that lie beyond the new end of the database.
 until synod -q backup --force "$backup" || fail "backup" && [ "$(stat -c %s "$backup")" -lt $((20 << 20)) ]; do
-	synod -q put /filler <"$ENSEMBLE_DIR/filler"
+	setup_synod -q put /filler <"$ENSEMBLE_DIR/filler"
 done
 state save shrunk
 add_member d voter

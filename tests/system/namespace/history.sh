@@ -22,7 +22,7 @@ mkdir "$out"
 # Transactions of 7 changes: the 1,000th lies within one.
 synod create /many -q
 for i in {1..7}; do echo "put /many/$i x"; done >"$out/seven"
-for _ in {1..150}; do synod txn "$out/seven" >/dev/null; done
+for _ in {1..150}; do setup_synod txn "$out/seven" >/dev/null; done
 tells 1051 /many
 
 # Two values do not fit in one page.

@@ -25,7 +25,7 @@ expect() { prints "$@" || fail "expected $1 from: ${*:2}"; }
 has_waiter() { [ -n "$(synod ls /orders/17)" ]; }
 
 # shellcheck disable=SC2016 # the command's shell expands them
-as_user ann synod lock /orders/17 -- sh -c '"$0" -q put /orders/17 paid --guard "$SYNOD_LOCK:$SYNOD_LOCK_TOKEN"' "$ENSEMBLE_SYNOD"
+as_user ann synod lock /orders/17 -- sh -c '"$0" -q put /orders/17 paid --guard "$SYNOD_LOCK:$SYNOD_LOCK_TOKEN"' "$SYNOD_BIN/synod"
 until_true prints 200 status bob GET tree/orders/17
 expect 403 status bob PUT 'tree/orders/17?ttl=1' -d gone
 

@@ -31,7 +31,7 @@ nothing_is_lost() {
 	local i
 	ensemble_agrees 60 || fail "$1 does not come back: $(tail -n 5 "$ENSEMBLE_DIR/$1.log")"
 	for i in {1..60}; do
-		synod -e "${MEMBER_CLIENTS[$1]}" get --consistency local "/data/$i" >"$out/got"
+		setup_synod -e "${MEMBER_CLIENTS[$1]}" get --consistency local "/data/$i" >"$out/got"
 		cmp -s "$out/got" "$out/large" || fail "/data/$i is not what it was on $1"
 	done
 }
@@ -44,7 +44,7 @@ until_true is_at_newest_level
 head -c 300000 /dev/urandom | base64 -w 0 >"$out/large"
 echo >>"$out/large"
 for i in {1..60}; do
-	synod set -p "/data/$i" --file "$out/large" >/dev/null
+	setup_synod set -p "/data/$i" --file "$out/large" >/dev/null
 done
 leader=$(ensemble_leader)
 for name in a b c; do

@@ -23,7 +23,7 @@ synod set -p /data/hurt --file "$ENSEMBLE_DIR/value" >/dev/null
 # On other pages: a search that passes by what is damaged fails as well.
 filler=$(head -c 900 /dev/zero | tr '\0' f)
 for number in {10..60}; do
-	synod set -p "/other/$number" "$filler" >/dev/null
+	setup_synod set -p "/other/$number" "$filler" >/dev/null
 done
 synod backup "$ENSEMBLE_DIR/backup" >/dev/null
 

@@ -21,7 +21,7 @@ says_again() {
 
 # fill NAME: more than is kept in the journal.
 fill() {
-	until_true synod -q bench write --nodes 2000 --size 10000 --prefix "/$1" --seconds 1 2>/dev/null
+	until_true setup_synod -q bench write --nodes 2000 --size 10000 --prefix "/$1" --seconds 1 --warmup 0 2>/dev/null
 }
 
 # newest_segment NAME: of its journal.

@@ -16,7 +16,7 @@ export SYNOD_ENDPOINTS=$ENDPOINTS
 
 # The slot of the last write that member A, who is never killed, has applied.
 applied() {
-	synod -e "${MEMBER_CLIENTS[a]}" status --json | sed -n 's/.*"applied": *\([0-9]*\).*/\1/p' | head -n 1
+	setup_synod -e "${MEMBER_CLIENTS[a]}" status --json | sed -n 's/.*"applied": *\([0-9]*\).*/\1/p' | head -n 1
 }
 
 # stays_small NAME: what goes does so a few seconds after it was written.
@@ -28,7 +28,7 @@ stays_small() {
 overwrite() {
 	local until=$(($(applied) + $1))
 	while [ "$(applied)" -lt "$until" ]; do
-		synod bench write --nodes 200 --size "$VALUE_BYTES" --seconds 1 --warmup 0 >/dev/null
+		setup_synod bench write --nodes 200 --size "$VALUE_BYTES" --seconds 1 --warmup 0 >/dev/null
 	done
 }
 

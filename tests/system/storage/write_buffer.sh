@@ -9,7 +9,7 @@ set -eu
 
 # The buffer needs 10,000 nodes, and commits of 200 rows that change more than 100 pages.
 scatter() {
-	synod -q bench write --nodes 10000 --size 500 --outstanding 1024 --connections 2 --seconds 0.5 --warmup 0 "$@"
+	setup_synod -q bench write --nodes 10000 --size 500 --outstanding 1024 --connections 2 --seconds 0.5 --warmup 0 "$@"
 }
 
 # sql FILE STATEMENT
@@ -35,7 +35,7 @@ is_killed_with_deferred() {
 
 # list MEMBER FILE: every write stores the same value, so the versions show what is missing.
 list() {
-	synod -e "${MEMBER_CLIENTS[$1]}" ls -l --json /bench >"$2"
+	setup_synod -e "${MEMBER_CLIENTS[$1]}" ls -l --json /bench >"$2"
 }
 
 # check MEMBER FILE WHEN: the member has the nodes that FILE lists.

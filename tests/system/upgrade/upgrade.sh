@@ -48,12 +48,7 @@ works() {
 
 # takes_over MEMBER: false if it was late, and the others have chosen another one.
 takes_over() {
-	"$current/synod" -e "$ENDPOINTS" --timeout 30 member transfer "$1" >/dev/null || return
-	for _ in {1..50}; do
-		[ "$(ensemble_leader)" != "$1" ] || return 0
-		sleep 0.1
-	done
-	return 1
+	"$current/synod" -e "$ENDPOINTS" --timeout 30 member transfer "$1" >/dev/null && ensemble_elects "$1"
 }
 
 # A member of each version leads in turn, and clients of both work.
