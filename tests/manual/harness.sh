@@ -254,10 +254,11 @@ printed() {
 }
 
 eventually() {
-	local deadline=$((SECONDS + 60))
+	local deadline=$((SECONDS + 60)) pause_ms=50
 	until "$@" >/dev/null 2>&1; do
 		[ "$SECONDS" -lt "$deadline" ] || fail "still false after 60 s: $*"
-		sleep 0.05
+		sleep "${pause_ms}e-3"
+		pause_ms=$((pause_ms < 250 ? pause_ms * 2 : pause_ms))
 	done
 }
 
@@ -282,7 +283,7 @@ exits() {
 # The member of docs/using/getting-started.md, with further options.
 start_single_member() {
 	start_member "synodd --data data $*"
-	synod status --wait 60 >/dev/null
+	setup_synod status --wait 60 >/dev/null
 }
 
 # The ensemble of docs/operating/deployment.md.
@@ -293,7 +294,7 @@ deploy() {
 	run '1. Generate certificates and configuration files' "$edit"
 	run '2. Install the files on each member'
 	run '3. Check the ensemble'
-	eventually synod stat /synod/access/closed
+	eventually setup_synod stat /synod/access/closed
 	open_page "$page"
 }
 
@@ -309,7 +310,7 @@ deploy_plain() {
 		systemctl start synodd
 	done
 	export SYNOD_ENDPOINTS=10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400
-	synod status --wait 60 >/dev/null
+	setup_synod status --wait 60 >/dev/null
 	open_page "$page"
 }
 

@@ -24,10 +24,10 @@ for word; do
 	set -- "$@" "$word"
 	last=$word
 done
-exec "$SYNOD_BIN/synod" "$@"
+exec "$COMPLETING_SYNOD" "$@"
 END
 chmod +x "$out/bin/synod"
-export SYNOD_BIN SYNOD_ENDPOINTS=$ENDPOINTS LC_ALL=C.UTF-8 TERM=dumb PATH=$out/bin:$PATH
+export COMPLETING_SYNOD=$SYNOD_BIN/synod SYNOD_ENDPOINTS=$ENDPOINTS LC_ALL=C.UTF-8 TERM=dumb PATH=$out/bin:$PATH
 
 # Whatever runs a part of one leaves a file where the shells work.
 names=(
@@ -176,6 +176,7 @@ scripts_are_in_the_program() {
 trap 'tail -n 5 "$out/screen"; ensemble_cleanup' EXIT
 scripts_are_in_the_program
 bash_completes
+COMPLETING_SYNOD=$ENSEMBLE_SYNOD # the other shells run the same commands
 if have_tool zsh; then
 	zsh_completes
 	zsh_completes_when_sourced

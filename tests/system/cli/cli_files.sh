@@ -93,7 +93,7 @@ one_revision() {
 		head -c 1000000 /dev/zero | synod put -q "/moving$size/m$round" -
 	done
 	(for ((round = 1; ; round++)); do
-		echo "put /moving$size/a $round ; put /moving$size/z $round" | synod txn >/dev/null || exit 0
+		echo "put /moving$size/a $round ; put /moving$size/z $round" | setup_synod txn >/dev/null || exit 0
 		sleep "$2"
 	done) &
 	writer=$!

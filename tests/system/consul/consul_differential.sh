@@ -29,7 +29,9 @@ agents_stop() {
 
 # Prints which part of Consul has created the node, once both its leader and its agent have registered it.
 node_creator() {
-	curl -s "$AGENT/v1/catalog/node/a" | python3 -c '
+	local entry
+	entry=$(curl -s "$AGENT/v1/catalog/node/a") && [[ $entry == *lan_ipv4* ]] || return
+	echo "$entry" | python3 -c '
 import json, sys
 entry = json.load(sys.stdin)
 node, service = entry["Node"], entry["Services"]["consul"]

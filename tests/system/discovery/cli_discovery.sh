@@ -83,6 +83,7 @@ closed() {
 # Whoever does not read its messages does not keep it from being registered.
 unread() {
 	local fifo reader
+	synod() { setup_synod "$@"; } # this part uses it only for polling
 	mkfifo "$out/fifo"
 	exec {fifo}<>"$out/fifo"
 	# shellcheck disable=SC2016 # the check's own shell expands it
@@ -277,7 +278,7 @@ resolving() {
 	synod resolve resolving --pick weighted --json --zone y | grep -q '^{"id":"b","address":"10.0.0.2","port":2,'
 	synod resolve resolving --pick random --prefer-zone y | grep -qx '10.0.0.[123]:[123]'
 	[ "$(synod resolve resolving --pick hash:k)" = "$(synod resolve resolving --pick hash:k)" ]
-	[ "$(for _ in {1..60}; do synod resolve resolving --pick random; done | sort -u | wc -l)" -gt 1 ]
+	random_picks_differ
 
 	# The wait ends when there is one.
 	spawn wait resolve --wait 30 --zone z resolving
@@ -286,6 +287,16 @@ resolving() {
 	has "$out/wait" '^z *\[::1\]:26 '
 	exits 3 synod resolve --wait 2 --zone nowhere resolving 2>/dev/null
 	refuses 3 "did you mean 'resolving'" resolve reslving
+}
+
+random_picks_differ() {
+	local first next
+	first=$(synod resolve resolving --pick random)
+	for _ in {2..60}; do
+		next=$(synod resolve resolving --pick random)
+		[ "$next" = "$first" ] || return 0
+	done
+	return 1
 }
 
 ids() {

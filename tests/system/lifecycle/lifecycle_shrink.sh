@@ -8,9 +8,18 @@ database_mib() {
 	echo $(($(stat -c %s "$ENSEMBLE_DIR/$1/namespace.db") >> 20))
 }
 
+write_filler() {
+	setup_synod -q put /filler <"$ENSEMBLE_DIR/filler"
+}
+
+backup_has_shrunk() {
+	synod -q backup --force "$backup" || fail "backup"
+	[ "$(stat -c %s "$backup")" -lt $((20 << 20)) ]
+}
+
 # The file gets shorter at a checkpoint, and only writes bring one about.
 has_shrunk() {
-	setup_synod -q put /filler <"$ENSEMBLE_DIR/filler" && [ "$(database_mib a)" -lt 20 ]
+	write_filler && [ "$(database_mib a)" -lt 20 ]
 }
 
 MEMBER_OPTIONS+=(--history-bytes 2M --journal-keep 1M)
@@ -26,8 +35,8 @@ agree
 event "a large delete"
 state delete_bulk
 # At first the WAL still has pages that lie beyond the new end of the database.
-until synod -q backup --force "$backup" || fail "backup" && [ "$(stat -c %s "$backup")" -lt $((20 << 20)) ]; do
-	setup_synod -q put /filler <"$ENSEMBLE_DIR/filler"
+until backup_has_shrunk; do
+	for _ in 1 2 3 4; do write_filler; done
 done
 state save shrunk
 add_member d voter
