@@ -13,10 +13,16 @@ SHORT_TESTS = $(IN_PROCESS) tests/sim/check.sh $(call system_tests,cli_files.sh 
               gateway_requests.sh consul_kv.sh dns_names.sh zookeeper_access.sh fast_failover.sh restore.sh failure_report.sh \
               callbacks refusals)
 
-# The gate runs every system test under ASan.  It repeats these in the release build: ASan skips a part of them, or they
-# are about timing, load or memory.
+# The gate runs every system test under ASan, and repeats these in the release build.
 LIFECYCLE_TESTS = $(filter tests/system/lifecycle/%,$(SYSTEM_SCRIPTS))
-RELEASE_TESTS   = synod-exhaustive tests/property/released.sh $(LIFECYCLE_TESTS) $(call system_tests,abi.sh)
+REDUCED_BY_ASAN = abi.sh symbols.sh valgrind.sh released.sh released_state.sh cplusplus.sh consul_differential.sh \
+                  python_stress.sh storm crowd discovery living
+ABOUT_TIMING    = failover rolling.sh asleep.sh brake.sh holders.sh cli_living.sh hung_disk.sh catch_up.sh limits.sh
+ABOUT_LOAD      = write_buffer.sh history_held.sh snapshots.sh trimming.sh consul_concurrent.sh zookeeper_concurrent.sh \
+                  bench_pause.sh http_large.sh large_dump.sh large_listing.sh consul.sh
+ABOUT_MEMORY    = zookeeper_filter.sh hostile forks inherited
+RELEASE_TESTS   = synod-exhaustive tests/property/released.sh $(LIFECYCLE_TESTS) \
+                  $(call system_tests,$(REDUCED_BY_ASAN) $(ABOUT_TIMING) $(ABOUT_LOAD) $(ABOUT_MEMORY))
 
 # These start first, so that no processor is idle at the end.
 SLOW_TESTS = synod-exhaustive unit/shared/transport unit/paxos/ensemble $(LIFECYCLE_TESTS) $(call system_tests,manual.sh \
