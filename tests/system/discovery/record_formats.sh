@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# What each interface makes of the service records of every release, and of malformed ones.
+set -eu
+# shellcheck source=tests/support/ensemble.sh
+. tests/support/ensemble.sh
+ENSEMBLE_GATEWAYS=yes
+ENSEMBLE_STEADY=yes
+
+ensemble_start a
+export ENSEMBLE_PKI SYNOD_ENDPOINTS=$ENDPOINTS
+python3 tests/system/discovery/record_formats.py "${MEMBER_HTTP[a]}" "${MEMBER_DNS[a]##*:}" >"$ENSEMBLE_DIR/responses"
+diff -u tests/system/discovery/record_formats.txt "$ENSEMBLE_DIR/responses"
