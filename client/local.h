@@ -1,8 +1,8 @@
 /*
  * Handles for the gateways of synodd, which reach their member in process.
  *
- * This header is not installed, and libsynod does not export the function: the Makefile makes it
- * visible only in the copy of the library that synodd links.
+ * This header is not installed, and libsynod does not export the functions.  A gateway must not
+ * make a blocking call inside poller_turn(), which defers the actors that the call waits for.
  */
 #ifndef CLIENT_LOCAL_H
 #define CLIENT_LOCAL_H

@@ -801,7 +801,7 @@ start_lookup(struct tcp_stream *stream, const struct address *address)
 		return SYNOD_NO_MEMORY;
 	retain(stream);
 	nng_sleep_aio(INT32_MAX, stream->lookup_aio);
-	return lookup_start(address, LOOKUP_FOR_DIAL, on_resolved, stream->lookup_aio,
+	return lookup_start(address, LOOKUP_FOR_PEER, on_resolved, stream->lookup_aio,
 	                    &stream->lookup);
 }
 

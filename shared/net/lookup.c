@@ -37,7 +37,11 @@ struct lookup {
 };
 
 static const unsigned threads_max[] = {
-	[LOOKUP_FOR_DIAL] = 16, [LOOKUP_FOR_CHECK] = 32, [LOOKUP_FOR_MEMBER_CHECK] = 256};
+	[LOOKUP_FOR_DIAL] = 16,
+	[LOOKUP_FOR_PEER] = 16,
+	[LOOKUP_FOR_CHECK] = 32,
+	[LOOKUP_FOR_MEMBER_CHECK] = 256,
+};
 static atomic_uint thread_counts[LOOKUP_FOR_MEMBER_CHECK + 1];
 
 /* ---- addresses ---- */

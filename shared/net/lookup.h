@@ -45,6 +45,7 @@ void lookup_blocking(const struct address *address, struct socket_addresses *add
  * reconnect. */
 enum lookup_purpose {
 	LOOKUP_FOR_DIAL,
+	LOOKUP_FOR_PEER, /* a member's links, which the dials of its gateways must not starve */
 	LOOKUP_FOR_CHECK,
 	LOOKUP_FOR_MEMBER_CHECK, /* the checks that a member runs for all services */
 };

@@ -10,9 +10,6 @@
  *
  * The reader gets slices of the writer's output buffer.  A slow reader therefore applies
  * backpressure as over a socket, and STREAM_OUTPUT_MAX bounds each direction.
- *
- * The two filters may come from different copies of this code (synodd has a private copy of the
- * client library), so it keeps no global state.
  */
 #ifndef SHARED_NET_TRANSPORT_LOCAL_H
 #define SHARED_NET_TRANSPORT_LOCAL_H
