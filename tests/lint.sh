@@ -26,7 +26,8 @@ shared='shared/base shared/protocol shared/net shared/tls'
 library="client client/base $shared" # "client" itself: the public headers
 storage="server/storage server/paxos server/namespace server/base $shared"
 network="server/network server/zookeeper shared/zookeeper $storage"
-gateway="server/gateway server/base client/json client/discovery client $shared"
+gateway="server/gateway server/base client/json client/record $shared"
+catalog="server/gateway/catalog server/gateway/consul_format $gateway"
 declare -A may_include=(
 	[examples]=''
 	[shared/base]=''
@@ -40,11 +41,12 @@ declare -A may_include=(
 	[client/session]=$library
 	[client/api]="client/session $library"
 	[client/recipes]=$library
-	[client/discovery]="client/recipes $library"
-	[client/binding]="client/discovery client/recipes client/api client/session $library"
-	[client/cli]="client/json client/discovery client/recipes shared/zookeeper $library"
+	[client/record]=$library
+	[client/discovery]="client/record client/recipes $library"
+	[client/binding]="client/discovery client/record client/recipes client/api client/session $library"
+	[client/cli]="client/json client/discovery client/record client/recipes shared/zookeeper $library"
 	[server/base]=$shared
-	[server/zookeeper]="shared/zookeeper $network"
+	[server/zookeeper]="shared/zookeeper server/base $shared"
 	[server/paxos]='shared/base shared/protocol'
 	[server/namespace]='shared/base shared/protocol shared/net' # only net/naming.h, which does no I/O
 	[server/storage]=$storage
@@ -56,15 +58,28 @@ declare -A may_include=(
 	[server/executor]="server/watch $network"
 	[server/member]="server/executor server/worker server/auth server/watch $network"
 	[server/gateway]=$gateway
-	[server/gateway/catalog]="server/gateway/http $gateway"
+	[server/gateway/consul_format]=$shared
+	[server/gateway/catalog]="server/gateway/consul_format server/gateway/http $gateway"
 	[server/gateway/health]="server/gateway/catalog $gateway"
 	[server/gateway/dns]="server/gateway/catalog $gateway"
 	[server/gateway/http]=$gateway
-	[server/gateway/rest]="server/gateway/http server/gateway/catalog server/gateway/health $gateway"
-	[server/gateway/consul]="server/gateway/http server/gateway/catalog server/gateway/health $gateway"
+	[server/gateway/rest]="server/gateway/http server/gateway/health $catalog"
+	[server/gateway/consul]="server/gateway/http server/gateway/health $catalog"
 	[server/daemon]="server/gateway/http server/gateway/rest server/gateway/consul server/gateway/dns server/gateway
 		server/gateway/catalog server/gateway/health server/config server/member server/auth server/zookeeper server/base $shared"
 )
+
+# What the gateways may use of the client library, besides the layers above.
+gateway_headers='client/synod.h client/discovery.h client/local.h client/lease_grant.h client/lease_renew.h
+	client/watch_resume.h client/discovery/instance/instance_update.h client/discovery/health/http_transfer.h'
+
+# tsort names the layers of a cycle, and ignores a layer that lists itself.
+check_cycles() {
+	local own layer
+	for own in "${!may_include[@]}"; do
+		for layer in ${may_include[$own]}; do echo "$own $layer"; done
+	done | tsort >/dev/null || complain "the table of layers in tests/lint.sh has a cycle"
+}
 
 # Set `layer` to the layer of the file $1.
 find_layer() {
@@ -75,13 +90,14 @@ find_layer() {
 # There are thousands of includes: nothing here starts a process.
 check_layer() {
 	local file=$1 included=$2 own layer
+	[[ $file != server/gateway/* || " $gateway_headers " != *[[:space:]]"$included"[[:space:]]* ]] || return
 	case $included in
 	schema.sql.h | schema_*.sql.h) return ;; # generated
 	server/storage/backup/backup.h | server/storage/backup/restore.h)
 		[ "$file" != client/cli/transfer/backup.c ] || return # it makes and checks files only
 		;;
-	server/namespace/rule_set.h | server/gateway/consul_format/record_format.h | server/gateway/consul_format/typed_objects.h)
-		[[ $file != server/gateway/catalog/* && $file != server/gateway/rest/services.c ]] || return # rules and formats only
+	server/namespace/rule_set.h)
+		[[ $file != server/gateway/catalog/* ]] || return # it only evaluates access rules
 		;;
 	server/network/link_transport.h | server/storage/sqlite_setup.h)
 		[ "$file" != server/daemon/main.c ] || return # set-up of the whole process
@@ -123,7 +139,7 @@ check_includes() {
 		'<sodium'*) check_library "$file" "$included" 'server/*' 'client/cli/*' 'client/json/*' ;;
 		'<ldns/'*) check_library "$file" "$included" 'server/gateway/dns/*' ;;
 		'<confuse.h>') check_library "$file" "$included" server/config/file.c ;;
-		'<cjson'*) check_library "$file" "$included" 'client/cli/*' 'client/discovery/*' 'server/gateway/*' ;;
+		'<cjson'*) check_library "$file" "$included" 'client/cli/*' 'client/discovery/*' 'client/record/*' 'server/gateway/*' ;;
 		'<synod/'*) check_library "$file" "$included" 'examples/*' ;;
 		'<'*) ;;
 		*) check_layer "$file" "$included" ;;
@@ -180,13 +196,20 @@ check_places() {
 	[ -z "$found" ] || complain "unexpected at the top level: $found"
 }
 
+# unformatted FORMATTER FILE...: prints whole lines, so that several can run at once.
+# shellcheck disable=SC2317 # xargs calls it
+unformatted() {
+	"$1" --dry-run "${@:2}" 2>&1 | sed -un 's/^\([^ :]*\.[ch]\):.*/\1/p'
+}
+export -f unformatted
+
 # Other versions of clang-format lay out some lines differently.
 check_form() {
 	local form
 	for form in clang-format-14 clang-format; do
 		"$form" --version 2>/dev/null | grep -q 'version 14\.' || continue
 		find shared server client tests examples -name '*.[ch]' -print0 |
-			xargs -0 "$form" --dry-run 2>&1 | sed -n 's/^\([^ :]*\.[ch]\):.*/\1/p' | sort -u >"$list"
+			xargs -0 -n 100 -P "$(nproc)" bash -c 'unformatted "$@"' - "$form" | sort -u >"$list"
 		[ ! -s "$list" ] || complain "not formatted; run make format:
 $(cat "$list")"
 		return
@@ -194,11 +217,10 @@ $(cat "$list")"
 	missing_tool "clang-format 14" clang-format-14
 }
 
-# SC2329 (since shellcheck 0.11) reports every function that a script calls through a variable.
 check_scripts() {
 	have_tool shellcheck || return
 	find tests examples etc .ci -name '*.sh' -print0 -o -path .ci/run -print0 |
-		xargs -0 shellcheck --exclude=SC2329 || complain "shellcheck failed"
+		xargs -0 python3 tests/lint_scripts.py || complain "shellcheck failed"
 }
 
 check_pages() {
@@ -223,6 +245,7 @@ check_legacy_texts() {
 	python3 tests/legacy_texts.py || complain "rewording the error of a write needs a feature level"
 }
 
+check_cycles
 check_includes
 check_references
 check_legacy_texts
