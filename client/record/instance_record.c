@@ -100,6 +100,14 @@ instance_record_field(const struct instance_record *record, const char *name)
 	return (struct slice){NULL, 0};
 }
 
+cJSON *
+instance_record_parse_field(const struct instance_record *record, const char *name)
+{
+	struct slice text = instance_record_field(record, name);
+
+	return text.size > 0 ? cJSON_ParseWithLength((const char *)text.bytes, text.size) : NULL;
+}
+
 /* A field keeps its position, so that setting the same value leaves the text unchanged. */
 void
 instance_record_set_field(struct instance_record *record, const char *name, struct slice value)
@@ -206,15 +214,10 @@ decode_object(struct instance_record *record, const cJSON *object, struct slice 
 int
 instance_record_decode(struct instance_record *record, struct slice text, char *why)
 {
-	const char *problem = "the node has no data";
-	cJSON *json = NULL;
-	int error;
+	const char *problem;
+	cJSON *json = record_parse(text, &problem);
+	int error = json != NULL ? decode_object(record, json, text, why) : malformed(why, problem);
 
-	if (text.size > RECORD_SIZE_MAX)
-		problem = "larger than 64 KiB";
-	else if (text.bytes != NULL)
-		json = json_text_parse(text, &problem);
-	error = json != NULL ? decode_object(record, json, text, why) : malformed(why, problem);
 	cJSON_Delete(json);
 	record->is_malformed = error == SYNOD_BAD_MESSAGE;
 	return error;

@@ -67,6 +67,9 @@ enum synod_health instance_record_health(const struct instance_record *record);
 /* Return the JSON text of a field other than state, checks and maintenance; absent if missing. */
 struct slice instance_record_field(const struct instance_record *record, const char *name);
 
+/* Return the value of such a field, or NULL.  The caller deletes it. */
+struct cJSON *instance_record_parse_field(const struct instance_record *record, const char *name);
+
 /* Set such a field to the valid JSON text VALUE, or remove it if VALUE is absent. */
 void instance_record_set_field(struct instance_record *record, const char *name,
                                struct slice value);

@@ -29,9 +29,21 @@ struct reading {
 	const char *tags[RECORD_LIST_MAX];
 	struct synod_pair metadata[RECORD_LIST_MAX];
 	struct curator_fields curator;
-	unsigned seen; /* a bit for each field */
+	struct synod_check_result checks[INSTANCE_CHECKS_MAX];
+	unsigned seen;               /* a bit for each field */
+	const char *field, *problem; /* the first that was found; NULL: none */
 };
 
+static void
+note_problem(struct reading *reading, const char *field, const char *problem)
+{
+	if (reading->problem != NULL)
+		return;
+	reading->field = field;
+	reading->problem = problem;
+}
+
+/* Each of these stores what can be used of ITEM, and returns its first problem, or NULL. */
 typedef const char *read_field(struct reading *reading, const cJSON *item);
 
 static const char *
@@ -39,9 +51,10 @@ read_number(const cJSON *item, unsigned *number)
 {
 	if (!cJSON_IsNumber(item))
 		return "not a number";
+	if (item->valuedouble >= 0 && item->valuedouble <= 65535)
+		*number = (unsigned)item->valuedouble;
 	if (!(item->valuedouble >= 1 && item->valuedouble <= 65535))
 		return "not between 1 and 65535";
-	*number = (unsigned)item->valuedouble;
 	return *number == item->valuedouble ? NULL : "not an integer";
 }
 
@@ -76,10 +89,9 @@ read_state(struct reading *reading, const cJSON *item)
 	if (wrong != NULL)
 		return wrong;
 	health = record_health_of(name);
-	if (health < 0)
-		return "must be passing, warning, starting, critical or draining";
-	reading->instance.health = (enum synod_health)health;
-	return NULL;
+	if (name[0] != '\0')
+		reading->instance.health = health >= 0 ? (enum synod_health)health : SYNOD_CRITICAL;
+	return health >= 0 ? NULL : "must be passing, warning, starting, critical or draining";
 }
 
 static const char *
@@ -103,44 +115,40 @@ read_version(struct reading *reading, const cJSON *item)
 static const char *
 read_tags(struct reading *reading, const cJSON *array)
 {
-	const cJSON *item;
-	size_t count = 0;
+	size_t *count = &reading->instance.tag_count;
+	const char *wrong = NULL;
 
 	if (!cJSON_IsArray(array))
 		return "not an array";
-	cJSON_ArrayForEach(item, array)
-	{
-		if (count == RECORD_LIST_MAX)
-			return "more than 64";
-		if (read_text(item, &reading->tags[count++]) != NULL)
-			return "an element is not a string";
+	for (const cJSON *item = array->child; item != NULL; item = item->next) {
+		if (*count == RECORD_LIST_MAX)
+			return wrong != NULL ? wrong : "more than 64";
+		if (cJSON_IsString(item))
+			reading->tags[(*count)++] = item->valuestring;
+		else
+			wrong = "an element is not a string";
 	}
-	reading->instance.tags = reading->tags;
-	reading->instance.tag_count = count;
-	return NULL;
+	return wrong;
 }
 
 static const char *
 read_metadata(struct reading *reading, const cJSON *object)
 {
-	const cJSON *item;
-	size_t count = 0;
+	size_t *count = &reading->instance.metadata_count;
+	const char *wrong = NULL;
 
 	if (!cJSON_IsObject(object))
 		return "not an object";
-	cJSON_ArrayForEach(item, object)
-	{
-		struct synod_pair *pair = &reading->metadata[count];
-
-		if (count++ == RECORD_LIST_MAX)
-			return "more than 64";
-		pair->name = item->string;
-		if (read_text(item, &pair->value) != NULL)
-			return "a value is not a string";
+	for (const cJSON *item = object->child; item != NULL; item = item->next) {
+		if (*count == RECORD_LIST_MAX)
+			return wrong != NULL ? wrong : "more than 64";
+		if (cJSON_IsString(item))
+			reading->metadata[(*count)++] =
+				(struct synod_pair){item->string, item->valuestring};
+		else
+			wrong = "a value is not a string";
 	}
-	reading->instance.metadata = reading->metadata;
-	reading->instance.metadata_count = count;
-	return NULL;
+	return wrong;
 }
 
 static const struct field {
@@ -155,90 +163,138 @@ static const struct field {
 #define FIELD_COUNT (sizeof fields / sizeof fields[0])
 
 /* A member of the object.  Null is as good as absent; what is not known is let alone. */
-static int
-read_member(struct reading *reading, const cJSON *item, char *why)
+static void
+read_member(struct reading *reading, const cJSON *item)
 {
 	for (unsigned i = 0; i < FIELD_COUNT; i++) {
-		const char *wrong;
-
 		if (strcmp(item->string, fields[i].name) != 0)
 			continue;
 		if (reading->seen & (1u << i))
-			return malformed(why, fields[i].name, "duplicate field");
+			note_problem(reading, fields[i].name, "duplicate field");
+		else if (!cJSON_IsNull(item))
+			note_problem(reading, fields[i].name, fields[i].read(reading, item));
 		reading->seen |= 1u << i;
-		wrong = cJSON_IsNull(item) ? NULL : fields[i].read(reading, item);
-		return wrong == NULL ? SYNOD_OK : malformed(why, fields[i].name, wrong);
+		return;
 	}
-	return SYNOD_OK;
 }
 
-static int
-read_object(struct reading *reading, const cJSON *object, char *why)
-{
-	const cJSON *item;
-	int error = SYNOD_OK;
-
-	if (!cJSON_IsObject(object))
-		return malformed(why, "the record", "not a JSON object");
-	cJSON_ArrayForEach(item, object)
-	{
-		error = read_member(reading, item, why);
-		if (error != SYNOD_OK)
-			return error;
-	}
-	record_read_curator(object, &reading->instance, &reading->curator);
-	if (reading->instance.address == NULL)
-		return malformed(why, "address", "missing");
-	if (reading->instance.port == 0)
-		return malformed(why, "port", "missing");
-	return SYNOD_OK;
-}
-
-/* Parse TEXT and read what it says.  *JSON, to be deleted in any case, keeps the texts. */
-static int
-parse(const char *text, size_t size, struct reading *reading, cJSON **json, char *why)
-{
-	const char *problem = "the node has no data";
-
-	*json = NULL;
-	if (size > RECORD_SIZE_MAX)
-		problem = "larger than 64 KiB";
-	else if (text != NULL)
-		*json = json_text_parse((struct slice){(const uint8_t *)text, size}, &problem);
-	return *json != NULL ? read_object(reading, *json, why)
-	                     : malformed(why, "the record", problem);
-}
-
-/* Fields of these names that have another form belong to the program that wrote them. */
+/* Read all fields of JSON, which may be NULL.  PROBLEM is that of its text, or NULL. */
 static void
-read_results(struct synod_instance *instance, const cJSON *object,
-             struct synod_check_result checks[INSTANCE_CHECKS_MAX])
+read_fields(struct reading *reading, const char *id, const cJSON *json, const char *problem)
 {
-	instance->checks = checks;
-	instance->check_count =
-		check_results_read(cJSON_GetObjectItemCaseSensitive(object, "checks"), checks);
+	struct synod_instance *instance = &reading->instance;
+
+	*instance = (struct synod_instance){
+		.id = id,
+		.weight = RECORD_WEIGHT,
+		.tags = reading->tags,
+		.metadata = reading->metadata,
+		.checks = reading->checks,
+	};
+	reading->seen = 0;
+	reading->field = "the record";
+	reading->problem = problem;
+	if (!cJSON_IsObject(json)) {
+		note_problem(reading, "the record", "not a JSON object");
+		return;
+	}
+	for (const cJSON *item = json->child; item != NULL; item = item->next)
+		read_member(reading, item);
+	/* Fields of these names that have another form belong to the program that wrote them. */
+	instance->check_count = check_results_read(cJSON_GetObjectItemCaseSensitive(json, "checks"),
+	                                           reading->checks);
+	instance->maintenance =
+		cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(json, "maintenance"));
+}
+
+/* Make the INSTANCE that resolvers see, unless a field has a problem or is missing. */
+static int
+complete(struct reading *reading, const cJSON *json, struct synod_instance *instance, char *why)
+{
+	if (reading->problem != NULL)
+		return malformed(why, reading->field, reading->problem);
+	*instance = reading->instance;
+	record_read_curator(json, instance, &reading->curator);
+	if (instance->address == NULL)
+		return malformed(why, "address", "missing");
+	if (instance->port == 0)
+		return malformed(why, "port", "missing");
 	if (instance->check_count == 0 && instance->health != SYNOD_PASSING)
-		instance->check_count = record_failures_read(object, checks);
-	if (instance->health == SYNOD_DRAINING)
-		instance->maintenance = cJSON_GetStringValue(
-			cJSON_GetObjectItemCaseSensitive(object, "maintenance"));
+		instance->check_count = record_failures_read(json, reading->checks);
+	if (instance->health != SYNOD_DRAINING)
+		instance->maintenance = NULL;
+	return SYNOD_OK;
+}
+
+static int
+validate(struct reading *reading, const cJSON *json, struct record **record, char *why)
+{
+	struct synod_instance instance;
+	int error = complete(reading, json, &instance, why);
+
+	*record = NULL;
+	if (error == SYNOD_OK)
+		error = record_new_with_results(&instance, record, why);
+	return error == SYNOD_BAD_ARGUMENT || error == SYNOD_BAD_PATH ? SYNOD_BAD_MESSAGE : error;
+}
+
+cJSON *
+record_parse(struct slice text, const char **problem)
+{
+	cJSON *json = NULL;
+
+	*problem = "the node has no data";
+	if (text.size > RECORD_SIZE_MAX)
+		*problem = "larger than 64 KiB";
+	else if (text.bytes != NULL)
+		json = json_text_parse(text, problem);
+	if (json != NULL)
+		*problem = NULL;
+	return json;
 }
 
 int
 record_read(const char *id, const void *text, size_t size, struct record **record, char *why)
 {
-	struct synod_check_result checks[INSTANCE_CHECKS_MAX];
-	struct reading reading = {.instance.id = id};
-	cJSON *json;
-	int error = parse(text, size, &reading, &json, why);
+	const char *problem;
+	cJSON *json = record_parse((struct slice){text, size}, &problem);
+	struct reading reading;
+	int error;
 
-	*record = NULL;
-	if (error == SYNOD_OK) {
-		read_results(&reading.instance, json, checks);
-		error = record_new_with_results(&reading.instance, record, why);
-	}
+	read_fields(&reading, id, json, problem);
+	error = validate(&reading, json, record, why);
 	cJSON_Delete(json);
-	return error == SYNOD_BAD_ARGUMENT || error == SYNOD_BAD_PATH ? SYNOD_BAD_MESSAGE : error;
+	return error;
+}
+
+bool
+record_decode(const char *id, struct slice text, struct decoded_record *decoded)
+{
+	const char *problem;
+	cJSON *json = record_parse(text, &problem);
+	struct reading reading;
+	int error;
+
+	if (json == NULL && text.size > 0 && text.size <= RECORD_DECODE_SIZE_MAX)
+		json = cJSON_ParseWithLength((const char *)text.bytes, text.size);
+	read_fields(&reading, id, json, problem);
+	error = validate(&reading, json, &decoded->record, NULL);
+	if (error == SYNOD_BAD_MESSAGE) {
+		if (reading.instance.maintenance != NULL && reading.instance.maintenance[0] == '\0')
+			reading.instance.maintenance = NULL;
+		decoded->record = record_copy(&reading.instance);
+	}
+	decoded->is_valid = error == SYNOD_OK;
+	decoded->stored_check_count = reading.instance.check_count;
+	decoded->json = json;
+	return decoded->record != NULL;
+}
+
+void
+decoded_record_fini(struct decoded_record *decoded)
+{
+	record_release(decoded->record);
+	cJSON_Delete(decoded->json);
 }
 
 /* ---- writing ---- */
@@ -357,10 +413,14 @@ int
 record_rewrite_health(const void *text, size_t size, enum synod_health health,
                       struct buffer *rewritten, char *why)
 {
-	struct reading reading = {.instance.id = "id"};
-	cJSON *json;
-	int error = parse(text, size, &reading, &json, why);
+	const char *problem;
+	cJSON *json = record_parse((struct slice){text, size}, &problem);
+	struct synod_instance instance;
+	struct reading reading;
+	int error;
 
+	read_fields(&reading, "id", json, problem);
+	error = complete(&reading, json, &instance, why);
 	if (error == SYNOD_OK)
 		splice(json, (struct slice){text, size}, synod_health_name(health), rewritten);
 	cJSON_Delete(json);

@@ -23,6 +23,11 @@
 #define RECORD_WHY_SIZE   128
 #define SERVICE_PATH_SIZE (sizeof SERVICES_PATH + 2 * (RECORD_NAME_MAX + 1))
 
+/* record_decode() reads nothing of a larger text. */
+#define RECORD_DECODE_SIZE_MAX (2 * RECORD_SIZE_MAX)
+
+struct cJSON;
+
 struct record {
 	struct synod_instance instance; /* everything in it is in one block with this */
 	atomic_uint references;
@@ -35,6 +40,26 @@ struct record {
  * What the ensemble says of an instance (is_suspect, owner, revisions) is zero.
  */
 int record_read(const char *id, const void *text, size_t size, struct record **record, char *why);
+
+struct decoded_record {
+	bool is_valid; /* record_read() accepts the text, and gives the same record */
+	/* Of a malformed text, this has the values of the right type and range, and defaults for
+	 * the others.  An unknown state is critical.  Curator's fields and "failed_checks" are
+	 * ignored. */
+	struct record *record;
+	size_t stored_check_count; /* of the record's checks; 0 if they are "failed_checks" */
+	struct cJSON *json;        /* the whole text, for other fields; NULL if it is not JSON */
+};
+
+/* Like record_read(), but also return what can be used of a malformed record, such as a Consul
+ * service without a port.  Returns false if memory ran out.  Call decoded_record_fini() in any
+ * case. */
+bool record_decode(const char *id, struct slice text, struct decoded_record *decoded);
+void decoded_record_fini(struct decoded_record *decoded);
+
+/* Parse TEXT as strict JSON within the size limit.  *PROBLEM is a static text if the result is
+ * NULL, and NULL otherwise. */
+struct cJSON *record_parse(struct slice text, const char **problem);
 
 /* The same record with other things said of it by the ensemble; NULL when memory ran out. */
 struct record *record_with(const struct record *record, bool is_suspect, uint64_t owner,
@@ -50,6 +75,9 @@ int record_new(const struct synod_instance *instance, struct record **record, ch
 /* Like record_new(), and keep the check results and the maintenance reason. */
 int record_new_with_results(const struct synod_instance *instance, struct record **record,
                             char *why);
+
+/* Copy INSTANCE without validating it.  Returns NULL if memory ran out. */
+struct record *record_copy(const struct synod_instance *instance);
 
 /* Append the JSON text, in one line with a final newline, fields in the order of discovery.h,
  * without empty ones and check results.  buffer->failed tells of a lack of memory. */

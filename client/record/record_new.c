@@ -309,8 +309,8 @@ put_results(char **place, struct synod_instance *instance, struct synod_check_re
 		instance->maintenance = put_text(place, instance->maintenance);
 }
 
-static struct record *
-copy(const struct synod_instance *instance)
+struct record *
+record_copy(const struct synod_instance *instance)
 {
 	struct record *record = malloc(block_size(instance));
 	struct synod_check_result *checks;
@@ -326,8 +326,6 @@ copy(const struct synod_instance *instance)
 	place = (char *)(tags + instance->tag_count);
 	record->instance = *instance;
 	atomic_init(&record->references, 1);
-	if (instance->weight == 0)
-		record->instance.weight = RECORD_WEIGHT;
 	record->instance.id = put_text(&place, instance->id);
 	record->instance.address = put_text(&place, instance->address);
 	record->instance.zone = put_text(&place, instance->zone);
@@ -357,7 +355,9 @@ record_new_with_results(const struct synod_instance *instance, struct record **r
 		return error;
 	plain.is_suspect = false;
 	plain.owner = plain.created = plain.modified = 0;
-	*record = copy(&plain);
+	if (plain.weight == 0)
+		plain.weight = RECORD_WEIGHT;
+	*record = record_copy(&plain);
 	return *record != NULL ? SYNOD_OK : SYNOD_NO_MEMORY;
 }
 
@@ -398,7 +398,7 @@ struct record *
 record_with(const struct record *record, bool is_suspect, uint64_t owner, uint64_t created,
             uint64_t modified)
 {
-	struct record *other = copy(&record->instance);
+	struct record *other = record_copy(&record->instance);
 
 	if (other == NULL)
 		return NULL;

@@ -68,6 +68,20 @@ try_rewriting(struct record *record, const uint8_t *bytes, size_t size)
 	buffer_fini(&text);
 }
 
+/* RECORD is what record_read() returned for TEXT. */
+static void
+try_decoding(const struct record *record, struct slice text)
+{
+	struct decoded_record decoded;
+
+	CHECK(record_decode("id", text, &decoded));
+	CHECK(decoded.is_valid == (record != NULL));
+	CHECK(decoded.stored_check_count <= decoded.record->instance.check_count);
+	if (record != NULL)
+		expect_the_same(record, decoded.record);
+	decoded_record_fini(&decoded);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
@@ -78,6 +92,7 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	CHECK(error == SYNOD_OK || error == SYNOD_BAD_MESSAGE);
 	CHECK((error == SYNOD_OK) == (why[0] == '\0'));
 	CHECK((error == SYNOD_OK) == (record != NULL));
+	try_decoding(record, (struct slice){bytes, size});
 	if (record == NULL)
 		return 0;
 	try_writing(record);

@@ -7,7 +7,6 @@
 #include <cjson/cJSON.h>
 
 #include "client/record/instance_record.h"
-#include "client/record/json_text.h"
 #include "client/record/record.h"
 
 #define FIELD      "sharing"
@@ -23,8 +22,7 @@ struct sharing
 sharing_read(struct slice text)
 {
 	const char *problem;
-	bool is_readable = text.bytes != NULL && text.size <= RECORD_SIZE_MAX;
-	cJSON *record = is_readable ? json_text_parse(text, &problem) : NULL;
+	cJSON *record = record_parse(text, &problem);
 	const cJSON *field = cJSON_GetObjectItemCaseSensitive(record, FIELD);
 	const struct sharing sharing = {
 		.is_expected = is_set(field, "expected"),

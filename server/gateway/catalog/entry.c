@@ -1,4 +1,4 @@
-/* Parses a record into an instance: first with the strings of its JSON, then into one block. */
+/* Adds Consul's view to a decoded record: first with the strings of its JSON, then in one block. */
 #include "server/gateway/catalog/entry.h"
 
 #include <arpa/inet.h>
@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/record/check_result.h"
+#include "client/record/check_definition.h"
 #include "client/record/record.h"
 #include "server/gateway/consul_format/record_format.h"
 #include "server/gateway/consul_format/typed_objects.h"
@@ -16,7 +16,7 @@
 #include "shared/base/utf8.h"
 
 #define CHECKS_MAX  (INSTANCE_CHECKS_MAX + 2) /* with a check of 0.2.0 and maintenance mode */
-#define STRINGS_MAX (16 + 4 * RECORD_LIST_MAX + 9 * CHECKS_MAX)
+#define STRINGS_MAX (8 + RECORD_LIST_MAX + 6 * CHECKS_MAX)
 
 #define DEFAULT_REASON(what)                                                                       \
 	"Maintenance mode is enabled for this " what                                               \
@@ -26,14 +26,12 @@
 struct draft {
 	struct catalog_instance entry;
 	const cJSON *json, *consul;
-	const char *tags[RECORD_LIST_MAX], *consul_tags[RECORD_LIST_MAX];
-	struct synod_pair metadata[RECORD_LIST_MAX];
+	const char *consul_tags[RECORD_LIST_MAX];
 	struct catalog_check checks[CHECKS_MAX];
 	char check_id[300], check_name[300], maintenance_id[600];
 	char *printed[CHECKS_MAX + 1]; /* JSON texts, freed with the draft */
 	size_t printed_count;
-	struct synod_check_result results[INSTANCE_CHECKS_MAX];
-	size_t result_count;
+	size_t stored_check_count;
 	const char **strings[STRINGS_MAX]; /* the pointers whose targets move into the block */
 	size_t string_count;
 };
@@ -101,35 +99,6 @@ read_tags(const cJSON *array, const char *tags[RECORD_LIST_MAX])
 	return count;
 }
 
-/* Take what can be used from a record that libsynod rejects, such as one without a port. */
-static void
-read_leniently(struct draft *draft, const char *name)
-{
-	const cJSON *json = draft->json, *metadata = field(json, "metadata");
-	struct synod_instance *instance = &draft->entry.instance;
-	int health = record_health_of(text_or(json, "state", "passing"));
-
-	*instance = (struct synod_instance){
-		.id = name,
-		.address = text_or(json, "address", ""),
-		.port = number_or(json, "port", 0),
-		.health = health >= 0 ? (enum synod_health)health : SYNOD_CRITICAL,
-		.weight = number_or(json, "weight", RECORD_WEIGHT),
-		.zone = text_or(json, "zone", ""),
-		.version = text_or(json, "version", ""),
-		.tags = draft->tags,
-		.tag_count = read_tags(field(json, "tags"), draft->tags),
-		.metadata = draft->metadata,
-		.check_count = draft->result_count,
-		.maintenance = text_or(json, "maintenance", NULL),
-	};
-	for (const cJSON *pair = cJSON_IsObject(metadata) ? metadata->child : NULL;
-	     pair != NULL && instance->metadata_count < RECORD_LIST_MAX; pair = pair->next)
-		if (cJSON_IsString(pair))
-			draft->metadata[instance->metadata_count++] =
-				(struct synod_pair){pair->string, pair->valuestring};
-}
-
 /* A record cannot claim the name of a service other than the one that it is stored in. */
 static const char *
 consul_service_of(const struct draft *draft)
@@ -185,6 +154,14 @@ read_consul_fields(struct draft *draft)
 
 /* ---- checks ---- */
 
+static const char *
+host_of_node_check(const struct draft *draft, const char *id)
+{
+	const cJSON *consul = cJSON_GetObjectItem(draft->json, "consul");
+
+	return text_or(cJSON_GetObjectItem(consul, "check_hosts"), id, "");
+}
+
 /* Keep the checks sorted by ID, and ignore a second one with the same ID. */
 static void
 add_check(struct draft *draft, struct catalog_check check)
@@ -199,6 +176,7 @@ add_check(struct draft *draft, struct catalog_check check)
 	check.definition = print_object(
 		draft, consul_typed_definition(field(field(draft->consul, "definitions"), check.id),
 	                                       NULL));
+	check.host = draft->entry.is_node ? host_of_node_check(draft, check.id) : "";
 	draft->checks[at] = check;
 	draft->entry.check_count++;
 }
@@ -214,9 +192,9 @@ status_of(int health)
 static void
 add_stored_checks(struct draft *draft)
 {
-	const struct synod_check_result *results = draft->results;
+	const struct synod_check_result *results = draft->entry.instance.checks;
 
-	for (size_t i = 0; i < draft->result_count; i++)
+	for (size_t i = 0; i < draft->stored_check_count; i++)
 		add_check(draft, (struct catalog_check){
 					 .id = results[i].id,
 					 .name = results[i].name,
@@ -328,31 +306,6 @@ keep(struct draft *draft, const char **string)
 }
 
 static void
-keep_lenient_strings(struct draft *draft)
-{
-	struct synod_instance *instance = &draft->entry.instance;
-
-	keep(draft, &instance->id);
-	keep(draft, &instance->address);
-	keep(draft, &instance->zone);
-	keep(draft, &instance->version);
-	if (instance->maintenance != NULL)
-		keep(draft, &instance->maintenance);
-	for (size_t i = 0; i < instance->check_count; i++) {
-		keep(draft, &draft->results[i].id);
-		keep(draft, &draft->results[i].name);
-		keep(draft, &draft->results[i].notes);
-		keep(draft, &draft->results[i].output);
-	}
-	for (size_t i = 0; i < instance->tag_count; i++)
-		keep(draft, &draft->tags[i]);
-	for (size_t i = 0; i < instance->metadata_count; i++) {
-		keep(draft, &draft->metadata[i].name);
-		keep(draft, &draft->metadata[i].value);
-	}
-}
-
-static void
 keep_strings(struct draft *draft)
 {
 	struct catalog_instance *entry = &draft->entry;
@@ -373,9 +326,8 @@ keep_strings(struct draft *draft)
 		keep(draft, &draft->checks[i].notes);
 		keep(draft, &draft->checks[i].output);
 		keep(draft, &draft->checks[i].definition);
+		keep(draft, &draft->checks[i].host);
 	}
-	if (!entry->is_valid)
-		keep_lenient_strings(draft);
 }
 
 /* Copy SIZE bytes to *END, which moves behind them. */
@@ -405,12 +357,7 @@ pack(struct draft *draft, struct slice text)
 	struct synod_instance *instance = &entry->instance;
 	size_t checks_size = entry->check_count * sizeof *draft->checks;
 	size_t consul_tags_size = entry->consul_tag_count * sizeof(char *);
-	size_t tags_size = entry->is_valid ? 0 : instance->tag_count * sizeof(char *);
-	size_t pairs_size =
-		entry->is_valid ? 0 : instance->metadata_count * sizeof *draft->metadata;
-	size_t results_size = entry->is_valid ? 0 : instance->check_count * sizeof *draft->results;
-	size_t head_size = sizeof *entry + results_size + checks_size + consul_tags_size +
-	                   tags_size + pairs_size;
+	size_t head_size = sizeof *entry + checks_size + consul_tags_size;
 	size_t size = head_size + text.size + 1;
 	struct catalog_instance *block;
 	char *end;
@@ -431,11 +378,6 @@ pack(struct draft *draft, struct slice text)
 	end = (char *)(block + 1);
 	entry->checks = append(&end, draft->checks, checks_size);
 	entry->consul_tags = append(&end, draft->consul_tags, consul_tags_size);
-	if (!entry->is_valid) {
-		instance->checks = append(&end, draft->results, results_size);
-		instance->tags = append(&end, draft->tags, tags_size);
-		instance->metadata = append(&end, draft->metadata, pairs_size);
-	}
 	if (entry->consul_tag_count == 0) {
 		entry->consul_tags = instance->tags;
 		entry->consul_tag_count = instance->tag_count;
@@ -475,19 +417,18 @@ hash_definition(const struct catalog_instance *entry)
 /* ---- instances ---- */
 
 static void
-read_record(struct draft *draft, const char *name, const struct synod_node *node)
+take_record(struct draft *draft, const struct decoded_record *decoded,
+            const struct synod_node *node)
 {
 	struct catalog_instance *entry = &draft->entry;
-	int error = record_read(name, node->data, node->size, &entry->record, NULL);
 
-	CHECK(error != SYNOD_NO_MEMORY);
-	entry->is_valid = error == SYNOD_OK;
-	if (entry->is_valid) {
-		entry->instance = entry->record->instance;
-	} else {
-		entry->record = NULL;
-		read_leniently(draft, name);
-	}
+	draft->json = decoded->json;
+	draft->consul = field(decoded->json, "consul");
+	draft->stored_check_count = decoded->stored_check_count;
+	record_retain(decoded->record);
+	entry->record = decoded->record;
+	entry->is_valid = decoded->is_valid;
+	entry->instance = decoded->record->instance;
 	entry->instance.is_suspect = node->stat.kind == SYNOD_SUSPECT;
 	entry->instance.owner = node->stat.owner;
 	entry->instance.created = node->stat.created;
@@ -499,20 +440,19 @@ const struct catalog_instance *
 catalog_instance_new(const char *service, const char *name, const struct synod_node *node)
 {
 	/* Larger data is no record, and is not kept. */
-	struct slice text = {node->data, node->size <= 2 * RECORD_SIZE_MAX ? node->size : 0};
-	cJSON *json = text.size > 0 ? cJSON_ParseWithLength(node->data, text.size) : NULL;
+	struct slice text = {node->data, node->size <= RECORD_DECODE_SIZE_MAX ? node->size : 0};
 	struct draft *draft = check_malloc(sizeof *draft);
 	struct catalog_instance *entry = &draft->entry;
+	struct decoded_record decoded;
+	bool has_memory = record_decode(name, text, &decoded);
 
+	CHECK(has_memory);
 	*entry = (struct catalog_instance){.item = {1, instance_free}, .service = service};
-	draft->json = json;
-	draft->consul = field(json, "consul");
 	draft->string_count = draft->printed_count = 0;
-	draft->result_count = check_results_read(field(json, "checks"), draft->results);
+	take_record(draft, &decoded, node);
 	entry->is_node = strcmp(service, CONSUL_NODES_DIRECTORY) == 0;
 	entry->is_consul = cJSON_IsObject(draft->consul);
 	entry->is_restricted = (node->stat.acl_summary & SYNOD_ACL_READ) != 0;
-	read_record(draft, name, node);
 	read_consul_fields(draft);
 	entry->is_listed =
 		entry->is_node ? is_record_of_its_node(entry) : entry->is_valid || entry->is_consul;
@@ -522,7 +462,7 @@ catalog_instance_new(const char *service, const char *name, const struct synod_n
 	entry->definition_hash = hash_definition(entry);
 	while (draft->printed_count > 0)
 		cJSON_free(draft->printed[--draft->printed_count]);
-	cJSON_Delete(json);
+	decoded_record_fini(&decoded);
 	free(draft);
 	return entry;
 }

@@ -26,6 +26,7 @@ struct catalog_check {
 	const struct catalog_instance *owner;
 	const char *id, *name, *notes, *output;
 	const char *definition;   /* of a catalog registration: a JSON object, or "" */
+	const char *host;         /* the client that registered the check of a node */
 	const char *kind;         /* as in the record, or "maintenance" */
 	enum synod_health status; /* passing, warning or critical, as stored */
 	bool is_protected;        /* critical, but mass-expiry protection holds */
@@ -65,7 +66,7 @@ struct catalog_instance {
 	bool has_metadata, is_from_catalog, is_address_omitted, enables_tag_override;
 	uint64_t definition_hash; /* of everything but the state and the checks */
 
-	struct record *record; /* private: holds the strings of a valid `instance` */
+	struct record *record; /* private: holds the strings of `instance` */
 };
 
 /* The node /services/NAME. */

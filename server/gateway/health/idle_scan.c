@@ -8,12 +8,11 @@
  * without nodes there, for example after an import.  Occasional passes therefore read the services
  * that have gained or lost instances.
  */
-#include <cjson/cJSON.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/record/check_result.h"
+#include "client/record/record.h"
 #include "server/gateway/health/checker_state.h"
 #include "shared/base/array.h"
 
@@ -67,16 +66,16 @@ end_pass(struct checker *checker, bool is_complete)
 static bool
 has_checks(const struct synod_node *node)
 {
-	struct synod_check_result checks[INSTANCE_CHECKS_MAX];
-	size_t count;
-	cJSON *json;
+	struct decoded_record decoded;
+	bool is_relevant;
 
 	if (node->data == NULL || strstr(node->data, "\"checks\"") == NULL)
 		return false;
-	json = cJSON_ParseWithLength(node->data, node->size);
-	count = check_results_read(cJSON_GetObjectItemCaseSensitive(json, "checks"), checks);
-	cJSON_Delete(json);
-	return check_table_is_relevant(checks, count);
+	is_relevant = record_decode(node->path, (struct slice){node->data, node->size}, &decoded) &&
+	              check_table_is_relevant(decoded.record->instance.checks,
+	                                      decoded.stored_check_count);
+	decoded_record_fini(&decoded);
+	return is_relevant;
 }
 
 static void

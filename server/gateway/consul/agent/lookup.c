@@ -28,21 +28,6 @@ struct search {
 	size_t visits_left;
 };
 
-static const char *
-host_of_node_check(struct search *search, const struct catalog_instance *node)
-{
-	cJSON *record = cJSON_ParseWithLength(node->text, node->size);
-	const cJSON *hosts =
-		cJSON_GetObjectItem(cJSON_GetObjectItem(record, "consul"), "check_hosts");
-	const char *host =
-		cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(hosts, search->id));
-
-	if (search->candidates->hosts == NULL)
-		search->candidates->hosts = cJSON_CreateArray();
-	cJSON_AddItemToArray(search->candidates->hosts, record);
-	return host != NULL ? host : "";
-}
-
 /* /v1/agent does not reach what the catalog registered on another node. */
 static bool
 add_candidate(void *context, const struct catalog_instance *instance)
@@ -58,7 +43,9 @@ add_candidate(void *context, const struct catalog_instance *instance)
 	if (!instance->is_consul || (search->grant != NULL &&
 	                             !catalog_permits_record(search->grant, ACCESS_READ, instance)))
 		return true;
-	candidate.host = instance->is_node ? host_of_node_check(search, instance) : instance->host;
+	/* Only the search for a check finds the record of a node. */
+	candidate.host =
+		instance->is_node ? agent_check_of(instance, search->id)->host : instance->host;
 	candidate.address = instance->is_node ? "" : instance->instance.address;
 	candidate.port = instance->instance.port;
 	candidate.has_generic_id =
@@ -158,7 +145,6 @@ void
 agent_candidates_fini(struct agent_candidates *candidates)
 {
 	free(candidates->items);
-	cJSON_Delete(candidates->hosts);
 }
 
 static struct agent_caller

@@ -35,7 +35,6 @@ enum agent_id_kind {
 struct agent_candidates {
 	struct agent_candidate *items;
 	size_t count, capacity;
-	cJSON *hosts; /* holds the hosts of node checks */
 };
 
 /* Collect the instances that have ID, and that GRANT (NULL: any) lets the user read. */

@@ -36,14 +36,6 @@ set(cJSON *json, const char *name, cJSON *value)
 		cJSON_AddItemToObject(json, name, value);
 }
 
-static cJSON *
-read_field(const struct instance_record *record, const char *name)
-{
-	struct slice text = instance_record_field(record, name);
-
-	return text.size > 0 ? cJSON_ParseWithLength((const char *)text.bytes, text.size) : NULL;
-}
-
 static void
 write_field(struct instance_record *record, const char *name, const cJSON *value)
 {
@@ -90,7 +82,7 @@ static void
 describe_check(struct instance_record *record, const char *id, const cJSON *definition,
                const char *host)
 {
-	cJSON *consul = read_field(record, "consul");
+	cJSON *consul = instance_record_parse_field(record, "consul");
 
 	if (cJSON_IsObject(consul)) {
 		set_check_entry(consul, "definitions", id, cJSON_Duplicate(definition, true));
@@ -374,7 +366,7 @@ agent_record_register(struct instance_record *record, const struct consul_servic
 {
 	struct instance_registration registration = {.keep_other_checks = true};
 	bool moves = !record->exists && placement->previous != NULL;
-	cJSON *old = read_field(moves ? placement->previous : record, "consul");
+	cJSON *old = instance_record_parse_field(moves ? placement->previous : record, "consul");
 	int error = register_fields(record, service_fields(service, placement, old), &registration,
 	                            why);
 
@@ -394,7 +386,7 @@ agent_record_set_node(struct instance_record *record, const struct node_definiti
 {
 	struct instance_registration registration = {.keep_other_checks = true};
 	cJSON *fields = cJSON_CreateObject(), *consul = cJSON_CreateObject();
-	cJSON *old = read_field(record, "consul");
+	cJSON *old = instance_record_parse_field(record, "consul");
 
 	cJSON_AddStringToObject(fields, "address", node->address);
 	set(fields, "metadata", sorted(cJSON_Duplicate(node->meta, true)));
@@ -415,7 +407,7 @@ agent_record_set_node(struct instance_record *record, const struct node_definiti
 int
 agent_record_follow_node(struct instance_record *record, const char *address, char *why)
 {
-	cJSON *consul = read_field(record, "consul");
+	cJSON *consul = instance_record_parse_field(record, "consul");
 
 	(void)why;
 	if (cJSON_IsTrue(get(consul, "catalog")) && cJSON_IsTrue(get(consul, "address_omitted"))) {
@@ -483,7 +475,7 @@ upgraded_fields(const struct instance_record *record, const cJSON *old)
 	cJSON *fields = cJSON_CreateObject(), *consul = cJSON_CreateObject();
 
 	for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++)
-		set(fields, kept[i], read_field(record, kept[i]));
+		set(fields, kept[i], instance_record_parse_field(record, kept[i]));
 	for (size_t i = 0; i < sizeof kept_in_consul / sizeof kept_in_consul[0]; i++)
 		set(consul, kept_in_consul[i], cJSON_Duplicate(get(old, kept_in_consul[i]), true));
 	cJSON_AddNumberToObject(consul, "format", CONSUL_RECORD_FORMAT);
@@ -503,7 +495,7 @@ int
 agent_record_upgrade(struct instance_record *record, bool is_from_catalog, char *why)
 {
 	struct instance_registration registration = {.keep_other_checks = true};
-	cJSON *old = read_field(record, "consul"), *fields;
+	cJSON *old = instance_record_parse_field(record, "consul"), *fields;
 	int error = SYNOD_OK;
 
 	if (is_legacy(old)) {
