@@ -51,7 +51,7 @@ INSTALLED_EXAMPLES := $(filter-out %.pyc,$(call tree,examples,*.*))
 # Subfolders first, for rmdir.
 EXAMPLE_FOLDERS    := $(sort $(dir $(filter $(wildcard examples/*/*/*),$(INSTALLED_EXAMPLES)))) $(wildcard examples/*/)
 PYTHON_FILES       := $(patsubst client/python/%,%,$(call tree,client/python/synod,*.py)) synod/py.typed
-DOCUMENTS  := $(call tree,docs,*.*)
+DOCUMENTS  := $(call tree,docs,*.*) CHANGELOG.md SECURITY.md
 MONITORING := etc/grafana/synod.json etc/prometheus/synod.rules.yml
 UNITS      := synodd.service synod-backup.service synod-backup.timer
 FILL_PATHS  = sed -e 's|@BINDIR@|$(BINDIR)|' -e 's|@SBINDIR@|$(SBINDIR)|' -e 's|@SYSCONFDIR@|$(SYSCONFDIR)|' \
@@ -101,7 +101,8 @@ install: all install-library ## install under PREFIX (and DESTDIR)
 		$(DESTDIR)$(DATADIR)/zsh/site-functions/_synod; fi
 	install -D -m 644 etc/completions/synod.fish $(DESTDIR)$(DATADIR)/fish/vendor_completions.d/synod.fish
 	for file in $(INSTALLED_EXAMPLES); do install -D -m 644 $$file $(DESTDIR)$(DOCDIR)/$$file || exit 1; done
-	for file in $(DOCUMENTS:docs/%=%); do install -D -m 644 docs/$$file $(DESTDIR)$(DOCDIR)/$$file || exit 1; done
+	for file in $(DOCUMENTS); do install -D -m 644 $$file $(DESTDIR)$(DOCDIR)/$${file#docs/} || exit 1; done
+	cd $(DESTDIR)$(DOCDIR) && sed -i -E 's,\]\(docs/,](,g; s,\.\./(CHANGELOG|SECURITY),\1,g' $(filter %.md,$(DOCUMENTS:docs/%=%))
 	install -d $(DESTDIR)$(DOCDIR)/monitoring
 	install -m 644 $(MONITORING) $(DESTDIR)$(DOCDIR)/monitoring
 	if [ ! -e $(DESTDIR)$(SYSCONFDIR)/synod.conf ]; then \
@@ -121,7 +122,7 @@ uninstall: $(B)/man/libsynod.3 ## remove the installed files, except configurati
 		$(DESTDIR)$(DATADIR)/bash-completion/completions/synod \
 		$(DESTDIR)$(DATADIR)/zsh/site-functions/_synod \
 		$(DESTDIR)$(DATADIR)/fish/vendor_completions.d/synod.fish $(DESTDIR)$(SYSCONFDIR)/synod.conf.new \
-		$(DOCUMENTS:docs/%=$(DESTDIR)$(DOCDIR)/%)
+		$(addprefix $(DESTDIR)$(DOCDIR)/,$(DOCUMENTS:docs/%=%))
 	$(REMOVE_PYTHON)
 	for page in $(MAN_PAGES) $(B)/man/*.3; do rm -f $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}; done
 	rm -f $(INSTALLED_EXAMPLES:examples/%=$(DESTDIR)$(DOCDIR)/examples/%)

@@ -34,6 +34,8 @@ quietly "$MAKE_PROGRAM" "${options[@]}" install
 diff -r -x __pycache__ -x _native client/python/synod "$modules/synod"
 [ ! -e "$modules/synod.py" ] || { echo "install left the module of an earlier version"; exit 1; }
 diff -r -x __pycache__ -x node_modules examples "$root/share/doc/synod/examples"
+link=$(grep -om 1 '[./]*CHANGELOG\.md' "$root/share/doc/synod/operating/upgrades.md" | head -n 1)
+[ -f "$root/share/doc/synod/operating/$link" ] || fail "the installed manual does not lead to the upgrade actions"
 grep -q "settings of mine" "$root/etc/synod.conf" || { echo "install overwrote a configuration"; exit 1; }
 cmp etc/synod.conf "$root/etc/synod.conf.new"
 
