@@ -15,6 +15,8 @@ struct parser {
 	struct words words;
 	bool in_then;
 	bool in_else;
+	size_t operations_capacity[2]; /* indexed by in_else */
+	size_t lines_capacity[2];
 };
 
 #define mistake(parser, ...) words_mistake(&(parser)->words, __VA_ARGS__)
@@ -24,8 +26,7 @@ txn_script_keep(struct txn_script *script, size_t size)
 {
 	void *memory = must_calloc(1, size);
 
-	script->memory =
-		must_resize(script->memory, script->memory_count + 1, sizeof *script->memory);
+	MUST_RESERVE(script->memory, script->memory_capacity, script->memory_count + 1);
 	script->memory[script->memory_count++] = memory;
 	return memory;
 }
@@ -252,8 +253,8 @@ add_operation(struct parser *parser, const struct synod_operation *operation)
 		parser->in_else ? &script->else_operations : &script->then_operations;
 	size_t **lines = parser->in_else ? &script->else_lines : &script->then_lines;
 
-	*operations = must_resize(*operations, *count + 1, sizeof **operations);
-	*lines = must_resize(*lines, *count + 1, sizeof **lines);
+	MUST_RESERVE(*operations, parser->operations_capacity[parser->in_else], *count + 1);
+	MUST_RESERVE(*lines, parser->lines_capacity[parser->in_else], *count + 1);
 	(*operations)[*count] = *operation;
 	(*lines)[*count] = parser->words.line;
 	(*count)++;

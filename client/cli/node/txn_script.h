@@ -38,6 +38,7 @@ struct txn_script {
 	bool has_else;
 	void **memory; /* everything the above points to */
 	size_t memory_count;
+	size_t memory_capacity;
 	size_t line; /* of the first mistake, when parsing failed */
 	char problem[256];
 };

@@ -4,6 +4,8 @@
 
 #include <stddef.h>
 
+#include "shared/base/array.h"
+
 /* POINTER, unless it is NULL: then the program ends with a message. */
 void *must(void *pointer);
 
@@ -13,5 +15,9 @@ char *must_copy(const char *text);
 
 /* A formatted text, to be freed. */
 char *must_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* ARRAY_RESERVE() that exits like the functions above. */
+#define MUST_RESERVE(items, capacity, needed)                                                      \
+	(ARRAY_TRY_RESERVE(items, capacity, needed) ? (void)0 : (void)must(NULL))
 
 #endif
