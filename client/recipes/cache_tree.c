@@ -145,6 +145,7 @@ cache_tree_remove(struct cache_tree *tree, const char *path)
 const struct synod_cache_node *
 cache_tree_find(const struct cache_tree *tree, const char *path)
 {
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it does not follow the reference counts */
 	return treap_find(tree->root, at_path, path);
 }
 

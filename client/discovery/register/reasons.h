@@ -1,5 +1,6 @@
 /*
- * Why the checks of a registration do not pass, as its record publishes it (record_failures.h).
+ * Why the checks of a registration do not pass, as its record publishes it
+ * (client/record/failures.h).
  *
  * A reason is written together with the change of health that it explains.  Any other change, such
  * as a new reason for the same status, waits until REASONS_INTERVAL_MS after the last write.
