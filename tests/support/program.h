@@ -2,8 +2,8 @@
  * What the programs in tests/system share: each is written as users write such a program, against
  * the public headers alone, and goes on through killed members until somebody makes the node /over.
  *
- * Each counts its work in a node of its own, /progress/NAME, where tests/system/library/programs.sh sees it
- * go on.
+ * Each counts its work in a node of its own, /progress/NAME, where tests/system/library/programs.sh
+ * sees it go on.
  */
 #ifndef TESTS_SUPPORT_PROGRAM_H
 #define TESTS_SUPPORT_PROGRAM_H

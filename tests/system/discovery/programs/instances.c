@@ -1,4 +1,5 @@
-/* Uses the instance API of the library against $SYNOD_ENDPOINTS, for tests/system/discovery/instances.sh. */
+/* Uses the instance API of the library against $SYNOD_ENDPOINTS, for
+ * tests/system/discovery/instances.sh. */
 #include <poll.h>
 #include <synod/discovery.h>
 
