@@ -51,11 +51,11 @@ parts_wait() {
 
 # until_true COMMAND...: retries for three minutes.  The pauses grow, or a long wait would keep a processor busy.
 until_true() {
-	local retry_until=$((SECONDS + 180)) retry_pause_ms=20
+	local retry_until=$((SECONDS + 180)) retry_pause_ms=25
 	while [ "$SECONDS" -lt "$retry_until" ]; do
 		"$@" >/dev/null 2>&1 && return
 		sleep "${retry_pause_ms}e-3"
-		retry_pause_ms=$((retry_pause_ms < 250 ? retry_pause_ms * 5 / 4 : retry_pause_ms))
+		retry_pause_ms=$((retry_pause_ms < 250 ? retry_pause_ms * 3 / 2 : retry_pause_ms))
 	done
 	fail "never true: $*"
 }
