@@ -217,10 +217,11 @@ $(cat "$list")"
 	missing_tool "clang-format 14" clang-format-14
 }
 
+# SC2329 (since shellcheck 0.11) reports every function that a script calls through a variable.
 check_scripts() {
 	have_tool shellcheck || return
 	find tests examples etc .ci -name '*.sh' -print0 -o -path .ci/run -print0 |
-		xargs -0 python3 tests/lint_scripts.py || complain "shellcheck failed"
+		xargs -0 -n 20 -P "$(nproc)" shellcheck -x --exclude=SC2329 || complain "shellcheck failed"
 }
 
 check_pages() {
