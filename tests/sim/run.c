@@ -20,6 +20,7 @@
 #include "tests/sim/disk.h"
 #include "tests/sim/drills.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/founders.h"
 #include "tests/sim/history.h"
 #include "tests/sim/host.h"
 #include "tests/sim/memory.h"
@@ -212,6 +213,8 @@ advance(struct run *run)
 		enter(run, PHASE_DRAIN, DRAIN_US);
 		return true;
 	case PHASE_DRAIN:
+		if (founders_restart_blocked(world))
+			run->since_us = world->now_us;
 		if (workload_is_done(world->workload) && living_is_idle(world->living) &&
 		    zookeeper_is_done(world->zookeeper) && rejoin_unsettled(world) == NULL &&
 		    world->now_us >= run->since_us + SETTLE_US(world)) {
