@@ -235,6 +235,7 @@ judge_action(uint32_t number, const uint32_t *before, const uint32_t *after, str
 	struct history history = history_get(number);
 	struct member_brief brief[EXHAUSTIVE_MEMBERS];
 	struct member_brief old = member_brief(before[action.member]);
+	size_t size;
 
 	for (unsigned i = 0; i < EXHAUSTIVE_MEMBERS; i++)
 		brief[i] = member_brief(after[i]);
@@ -247,6 +248,8 @@ judge_action(uint32_t number, const uint32_t *before, const uint32_t *after, str
 	for (unsigned i = 0; i < EXHAUSTIVE_MEMBERS; i++)
 		judge_leader(&history, &brief[i]);
 	judge_reads(&history, outcome);
+	if (memcmp(&history, intern_get(&histories, number, &size), sizeof(history)) == 0)
+		return number;
 	return intern_add(&histories, &history, sizeof(history));
 }
 

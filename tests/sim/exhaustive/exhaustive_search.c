@@ -50,11 +50,10 @@ static struct {
 	struct search_limits limits;
 	struct search_result result;
 	double begin;
-	uint64_t *hashes;
 	uint32_t *parents;
 	struct action *actions;
 	uint32_t count, capacity;
-	uint32_t *table; /* open addressing; index + 1, 0: free */
+	uint64_t *table; /* of hashes, with open addressing; 0: free */
 	uint32_t table_capacity;
 	struct queue now, next;
 	uint32_t current;      /* the state being expanded */
@@ -74,12 +73,12 @@ clock_seconds(void)
 
 /* ---- states seen ---- */
 
-static uint32_t *
+static uint64_t *
 seen_place(uint64_t hash)
 {
 	uint32_t mask = search.table_capacity - 1, at = (uint32_t)(hash >> 20) & mask;
 
-	while (search.table[at] != 0 && search.hashes[search.table[at] - 1] != hash)
+	while (search.table[at] != 0 && search.table[at] != hash)
 		at = (at + 1) & mask;
 	return &search.table[at];
 }
@@ -87,15 +86,18 @@ seen_place(uint64_t hash)
 static void
 seen_grow(void)
 {
+	uint64_t *old = search.table;
+	uint32_t old_capacity = search.table_capacity;
+
 	search.capacity = search.capacity == 0 ? 1u << 16 : 2 * search.capacity;
-	search.hashes = check_realloc(search.hashes, search.capacity * sizeof(*search.hashes));
 	search.parents = check_realloc(search.parents, search.capacity * sizeof(*search.parents));
 	search.actions = check_realloc(search.actions, search.capacity * sizeof(*search.actions));
-	free(search.table);
 	search.table_capacity = 2 * search.capacity;
 	search.table = check_calloc(search.table_capacity, sizeof(*search.table));
-	for (uint32_t i = 0; i < search.count; i++)
-		*seen_place(search.hashes[i]) = i + 1;
+	for (uint32_t i = 0; i < old_capacity; i++)
+		if (old[i] != 0)
+			*seen_place(old[i]) = old[i];
+	free(old);
 }
 
 static void
@@ -115,19 +117,19 @@ visit(const struct state *state, struct action action)
 {
 	size_t size = STATE_HEAD + state->count * sizeof(state->under_way[0]);
 	uint64_t hash = XXH3_64bits(state, size);
-	uint32_t *place;
+	uint64_t *place;
 
 	if (search.count == search.capacity)
 		seen_grow();
 	place = seen_place(hash);
 	if (*place != 0)
 		return;
-	search.hashes[search.count] = hash;
+	*place = hash;
 	search.parents[search.count] = search.current;
 	search.actions[search.count] = action;
 	queue_push(&search.next, &search.count, sizeof(search.count));
 	queue_push(&search.next, state, size);
-	*place = ++search.count;
+	search.count++;
 }
 
 /* ---- actions ---- */
@@ -210,12 +212,17 @@ advance(struct state *state, struct action action, bool is_kept)
 	state->members[action.member] = outcome.state;
 	if (action.kind == ACTION_DELIVER && !is_kept)
 		messages_remove(state, action.argument);
-	for (unsigned i = 0; i < outcome.sent_count; i++)
-		messages_add(state, outcome.sent[i]);
 	search.is_attempting = true;
 	state->history = judge_action(state->history, before, state->members, action, &outcome);
-	for (unsigned i = 0; i < EXHAUSTIVE_MEMBERS; i++)
-		bury_dead(state, i);
+	/* An earlier message can only have died if its receiver has changed. */
+	if (outcome.state != before[action.member])
+		bury_dead(state, action.member);
+	for (unsigned i = 0; i < outcome.sent_count; i++) {
+		uint16_t message = outcome.sent[i];
+
+		if (!message_is_dead(message, state->members[message_receiver(message)]))
+			messages_add(state, message);
+	}
 	search.is_attempting = false;
 	return true;
 }
@@ -344,7 +351,6 @@ reset(const struct scope *scope, const struct search_limits *limits)
 {
 	struct queue now = search.now, next = search.next;
 
-	free(search.hashes);
 	free(search.parents);
 	free(search.actions);
 	free(search.table);
