@@ -325,6 +325,20 @@ a_disk_that_does_not_answer_stops_nobody_for_ever(void **state)
 	assert_true(database_log(database).pages <= COMMIT_PAGES);
 }
 
+static void
+commits_share_one_time_limit_for_a_hung_checkpoint(void **state)
+{
+	(void)state;
+	open_on_watched_disk(ACTOR_THREAD);
+	pthread_mutex_lock(&stuck);
+	for (unsigned i = 0; i < 40 && database_log(database).pages <= 3 * LOG_PAGES; i++) {
+		write_rows();
+		commit();
+	}
+	pthread_mutex_unlock(&stuck);
+	assert_int_equal(copying.waited_ms, COPYING_WAIT_MAX_MS);
+}
+
 int
 main(void)
 {
@@ -340,6 +354,8 @@ main(void)
 		cmocka_unit_test_setup_teardown(what_is_copied_beside_a_commit_is_synced, set_up,
 	                                        tear_down),
 		cmocka_unit_test_setup_teardown(a_disk_that_does_not_answer_stops_nobody_for_ever,
+	                                        set_up, tear_down),
+		cmocka_unit_test_setup_teardown(commits_share_one_time_limit_for_a_hung_checkpoint,
 	                                        set_up, tear_down),
 	};
 

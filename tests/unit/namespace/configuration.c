@@ -455,6 +455,21 @@ a_member_can_rejoin_any_number_of_times(void **state)
 }
 
 static void
+a_learner_that_rejoins_stays_a_learner(void **state)
+{
+	struct configuration configuration = found(3);
+
+	(void)state;
+	assert_int_equal(aim(&configuration, "c", STANDING_LEARNER), SYNOD_OK);
+	assert_true(follow(&configuration, true));
+	assert_int_equal(rejoin(&configuration, "c", 3, disk), SYNOD_OK);
+	assert_true(follow(&configuration, true));
+	assert_false(follow(&configuration, true));
+	assert_int_equal(configuration.members[2].id, 4);
+	assert_int_equal(configuration.members[2].standing, STANDING_LEARNER);
+}
+
+static void
 a_delayed_rejoin_does_not_displace_a_later_one(void **state)
 {
 	struct configuration configuration = found(3);
@@ -507,6 +522,7 @@ main(void)
 		cmocka_unit_test(names_and_addresses_are_good_and_used_once),
 		cmocka_unit_test(there_is_a_limit_to_voters_and_to_members),
 		cmocka_unit_test(a_member_can_rejoin_any_number_of_times),
+		cmocka_unit_test(a_learner_that_rejoins_stays_a_learner),
 		cmocka_unit_test(a_delayed_rejoin_does_not_displace_a_later_one),
 		cmocka_unit_test(rejoining_respects_the_operator_and_the_limits),
 		cmocka_unit_test(comes_back_as_it_was_packed),

@@ -207,6 +207,42 @@ keeps_what_is_committed_after_it(void **state)
 	assert_int_equal(system(path), 0);
 }
 
+static int
+take_spill_count(sqlite3 *db)
+{
+	int count, highest;
+
+	assert_int_equal(sqlite3_db_status(db, SQLITE_DBSTATUS_CACHE_SPILL, &count, &highest, true),
+	                 SQLITE_OK);
+	return count;
+}
+
+/* Whether a spilled page is lost depends on the page layout and on SQLite's version. */
+static void
+spills_no_page_inside_a_savepoint(void **state)
+{
+	static const struct namespace_options options = {.cache_nodes = 4, .cut_nodes = 1};
+	struct chance chance = {.random.state = 5};
+	struct fixture fixture;
+	char path[32], data[1000];
+
+	(void)state;
+	fixture_open_with(&fixture, "" /* a temporary file */, &options);
+	execute(fixture.db, "PRAGMA cache_size=10");
+	put(&fixture, "/parent/child", "1");
+	commit(&fixture);
+	sqlite3_db_cacheflush(fixture.db);
+	take_spill_count(fixture.db);
+	fail_behind_savepoint(&fixture, &chance);
+	assert_int_equal(take_spill_count(fixture.db), 0);
+	for (unsigned i = 0; i < BIG_NODES; i++) {
+		name_node(path, data, &chance);
+		assert_int_equal(put(&fixture, path, data), SYNOD_OK);
+	}
+	assert_true(take_spill_count(fixture.db) > 0);
+	fixture_close(&fixture);
+}
+
 int
 main(void)
 {
@@ -214,6 +250,7 @@ main(void)
 		cmocka_unit_test(leaves_rows_and_hash_as_they_were),
 		cmocka_unit_test(leaves_them_so_with_hardly_any_cache),
 		cmocka_unit_test(keeps_what_is_committed_after_it),
+		cmocka_unit_test(spills_no_page_inside_a_savepoint),
 	};
 
 	alarm(120);

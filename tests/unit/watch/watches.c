@@ -938,6 +938,29 @@ a_watch_that_loses_its_permission_ends_with_denied(void **state)
 	hall_close(&hall);
 }
 
+/* The connection is closed later, by another thread. */
+static void
+a_revoked_login_receives_no_more_events(void **state)
+{
+	static struct admission admission = {.references = 1};
+	struct onlooker onlooker;
+	struct hall hall;
+
+	(void)state;
+	hall_open(&hall, NULL);
+	onlooker_come(&onlooker);
+	onlooker.client.admission = &admission;
+	watch(&hall, &onlooker, 1, "/p", WATCH_NODE);
+	hall_put(&hall, "/p", "before");
+	admission.end = "the token was revoked";
+	hall_put(&hall, "/p", "after");
+	hall_settle(&hall);
+	hear_all(&hall, &onlooker);
+	assert_int_equal(view_of(&onlooker, 1)->event_count, 1);
+	onlooker_go(&hall, &onlooker);
+	hall_close(&hall);
+}
+
 /* What was kept of the time before the last change of rights may have been hidden then. */
 static void
 tells_the_present_instead_of_a_past_with_other_rights(void **state)
@@ -985,6 +1008,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(tells_nobody_what_he_may_not_read_at_that_moment),
+		cmocka_unit_test(a_revoked_login_receives_no_more_events),
 		cmocka_unit_test(a_watch_that_loses_its_permission_ends_with_denied),
 		cmocka_unit_test(tells_the_present_instead_of_a_past_with_other_rights),
 		cmocka_unit_test(each_scope_is_told_its_own_changes_and_no_others),
