@@ -1,26 +1,28 @@
 /*
- * Planted bugs: proof that the simulator's checkers can fail.
+ * Planted bugs: proof that the tests can fail.
  *
  *     if (PLANTED(READ_UNCONFIRMED)) ...
  *
- * In every build but the simulator's own (SYNOD_PLANTED) the condition is constant
- * false and costs nothing.  There one of them at a time can be switched on.
+ * The condition is constant false and costs nothing, except in builds with SYNOD_PLANTED.
+ * There the environment enables bugs: see tests/planted/README.md.
  */
 #ifndef SHARED_PLANTED_H
 #define SHARED_PLANTED_H
 
 #ifdef SYNOD_PLANTED
 
+#include <stdbool.h>
+
 enum planted_bug {
-	PLANTED_NOTHING,
 #define PLANTED_BUG(name, text) PLANTED_##name,
 #include "shared/base/planted.def"
 #undef PLANTED_BUG
+	PLANTED_COUNT
 };
 
-extern int planted_bug; /* the simulator's */
+extern bool planted_bugs[PLANTED_COUNT]; /* set by tests/support/planted.c */
 
-#define PLANTED(name) (planted_bug == PLANTED_##name)
+#define PLANTED(name) (planted_bugs[PLANTED_##name])
 
 #else
 

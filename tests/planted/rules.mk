@@ -1,6 +1,6 @@
 # The injected bugs of shared/base/planted.def.
 
-FLAVOUR_CFLAGS_planted := -O2 -g1 -DSYNOD_PLANTED
+FLAVOUR_CFLAGS_planted := -O1 -g1 -DSYNOD_PLANTED
 
 # This flavour compiles only the sources that mention an injected bug, and copies the release build's other objects.
 ifeq ($(FLAVOUR),planted)
@@ -9,9 +9,14 @@ $(call objects,$(UNCHANGED)): $(B)/obj/%.o: $(BUILD)/release/obj/%.o
 	@mkdir -p $(@D) && cp $< $@
 endif
 
-PLANTED_PROGRAMS = synod-exhaustive synod-sim synod-property scenario $(UNIT_TESTS:%=unit/%)
+# replay.py passes the programs that it needs.  Their release builds provide the unchanged objects.
+.PHONY: planted-programs
+planted-programs: $(PLANTED_PROGRAMS:%=$(BUILD)/release/%)
+	+$(Q)$(MAKE) FLAVOUR=planted $(PLANTED_PROGRAMS:%=$(BUILD)/planted/%)
 
+# RUN=no only builds.  README.md describes BUGS, N and UPDATE.
 .PHONY: sim-planted
-sim-planted: $(addprefix $(B)/,$(PLANTED_PROGRAMS)) ## check that the tests catch the injected bugs, or BUGS="ADOPT_OWN ..."
-	+$(Q)$(MAKE) -s FLAVOUR=planted $(addprefix $(BUILD)/planted/,$(PLANTED_PROGRAMS))
-	+$(Q)[ "$(RUN)" = no ] || B=$(BUILD)/planted SEEDS=$(or $(N),3000) tests/sim/planted.sh $(BUGS)
+sim-planted: deps-test ## check that the tests catch the injected bugs, or BUGS="ADOPT_OWN ..."
+	$(Q)[ "$(RUN)" = no ] || python3 -B tests/planted/test_replay.py
+	+$(Q)python3 -B tests/planted/replay.py --make "$(MAKE) -s FLAVOUR=release planted-programs" $(N:%=--seeds %) \
+		$(if $(filter no,$(RUN)),--build-only) $(if $(filter 1,$(UPDATE)),--update) $(BUILD)/planted $(BUGS)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Every saved case, then $SIM_SEEDS seeds from $SIM_FIRST on, and a third as many beyond what the
-# ensemble can survive, on all processors.
+# ensemble can survive, on all processors.  SIM_CASES=no leaves out the cases.
 set -u
 : "${B:?names the build directory}"
 seeds=${SIM_SEEDS:-1000}
@@ -21,7 +21,8 @@ run() {
 	done
 }
 
-printf '%s\0' tests/sim/cases/*.case | xargs -0 -n 1 -P "$jobs" "$B/synod-sim" --case || exit 1
+[ "${SIM_CASES:-}" = no ] ||
+	printf '%s\0' tests/sim/cases/*.case | xargs -0 -n 1 -P "$jobs" "$B/synod-sim" --case || exit 1
 run "$seeds"
 run $((seeds / 3)) --beyond
 exit "$status"

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "shared/base/check.h"
-#include "shared/base/planted.h"
 #include "tests/sim/memory.h"
 #include "tests/sim/run.h"
 
@@ -31,7 +30,7 @@ __asan_default_options(void)
 }
 
 struct arguments {
-	bool has_seed, is_tracing, is_shrinking, is_quiet, is_seeking, is_beyond;
+	bool has_seed, is_tracing, is_shrinking, is_quiet, is_beyond;
 	bool prints_hashes;
 	uint64_t seed, first, count, seconds;
 	unsigned failures_max;
@@ -114,10 +113,9 @@ one_of_many(const struct arguments *arguments, uint64_t seed, struct tally *tall
 			tally->first_failed = seed;
 			memcpy(tally->checker, result.checker, sizeof tally->checker);
 		}
-		if (!arguments->is_seeking)
-			printf("FAILED %lu %s   replay: synod-sim --seed %lu%s --trace\n",
-			       (unsigned long)seed, result.checker, (unsigned long)seed,
-			       arguments->is_beyond ? " --beyond" : "");
+		printf("FAILED %lu %s   replay: synod-sim --seed %lu%s --trace\n",
+		       (unsigned long)seed, result.checker, (unsigned long)seed,
+		       arguments->is_beyond ? " --beyond" : "");
 		fflush(stdout);
 	}
 }
@@ -181,7 +179,7 @@ print_statistics(const struct tally *tally, double seconds)
 	       (double)(tally->seeds + tally->twice) / seconds, (unsigned long)tally->failures);
 }
 
-/* Run them; what came out is printed unless nobody wants to know. */
+/* Run the seeds and print their statistics. */
 static struct tally
 tally_of(const struct arguments *arguments)
 {
@@ -201,8 +199,7 @@ tally_of(const struct arguments *arguments)
 			break;
 		next += run_child(arguments, next, count, began, tally);
 	}
-	if (!arguments->is_seeking)
-		print_statistics(tally, seconds_now() - began);
+	print_statistics(tally, seconds_now() - began);
 	struct tally result = *tally;
 	munmap(tally, sizeof *tally);
 	return result;
@@ -321,8 +318,9 @@ shrink(const struct arguments *arguments)
 /* ---- saved cases ---- */
 
 static int
-run_case(const char *path)
+run_case(const struct arguments *arguments)
 {
+	const char *path = arguments->case_file;
 	char line[512];
 	struct options options;
 	struct run_result result;
@@ -344,120 +342,11 @@ run_case(const char *path)
 			fprintf(stderr, "%s: unknown: %s\n", path, line);
 	}
 	fclose(file);
-	run_seed(seed, &options, false, true, &result);
+	run_seed(arguments->has_seed ? arguments->seed : seed, &options, arguments->is_tracing,
+	         true, &result);
 	printf("%s: %s\n", path, result.has_failed ? result.checker : "kept");
 	return result.has_failed;
 }
-
-/* ---- planted bugs ---- */
-
-#ifdef SYNOD_PLANTED
-
-#define REPEATS       3
-#define SEEDS_BETWEEN 1000000 /* the beginnings of two repeats are so far apart */
-
-int planted_bug;
-
-static const struct {
-	const char *name;
-	const char *text;
-} planted_bugs[] = {
-	{"NOTHING", "nothing"},
-#define PLANTED_BUG(name, text) {#name, text},
-#include "shared/base/planted.def"
-#undef PLANTED_BUG
-};
-
-#define PLANTED_COUNT (sizeof planted_bugs / sizeof *planted_bugs)
-
-static bool
-plant(const char *name)
-{
-	for (unsigned i = 0; i < PLANTED_COUNT; i++) {
-		if (strcmp(planted_bugs[i].name, name) == 0) {
-			planted_bug = (int)i;
-			return true;
-		}
-	}
-	return false;
-}
-
-/* How many seeds it takes, in the middle of REPEATS tries; 0: not found. */
-static uint64_t
-seek(const struct arguments *arguments, char *checkers, size_t size)
-{
-	uint64_t needed[REPEATS] = {0};
-	uint64_t least = UINT64_MAX, most = 0, sum = 0;
-	size_t used = 0;
-
-	checkers[0] = '\0';
-	for (unsigned i = 0; i < REPEATS; i++) {
-		struct arguments one = *arguments;
-		struct tally tally;
-
-		one.first = 1 + i * (uint64_t)SEEDS_BETWEEN;
-		one.is_quiet = true;
-		one.failures_max = 1;
-		tally = tally_of(&one);
-		if (tally.failures == 0)
-			return 0;
-		needed[i] = tally.first_failed - one.first + 1;
-		least = needed[i] < least ? needed[i] : least;
-		most = needed[i] > most ? needed[i] : most;
-		sum += needed[i];
-		if (!strstr(checkers, tally.checker) && used < size)
-			used += (size_t)snprintf(checkers + used, size - used, "%s%s",
-			                         used ? ", " : "", tally.checker);
-	}
-	return sum - least - most;
-}
-
-/* Switch on one after the other; each must be found. */
-static int
-seek_planted(const struct arguments *arguments)
-{
-	unsigned missed = 0;
-
-	printf("%-24s %6s  %-32s %s\n", "planted bug", "seeds", "caught by", "what it is");
-	for (unsigned i = 1; i < PLANTED_COUNT; i++) {
-		char checkers[128];
-		uint64_t needed;
-
-		planted_bug = (int)i;
-		needed = seek(arguments, checkers, sizeof checkers);
-		if (needed == 0) {
-			missed++;
-			printf("%-24s %6s  %-32s %s\n", planted_bugs[i].name, "-", "NOT FOUND",
-			       planted_bugs[i].text);
-		} else {
-			printf("%-24s %6lu  %-32s %s\n", planted_bugs[i].name,
-			       (unsigned long)needed, checkers, planted_bugs[i].text);
-		}
-		fflush(stdout);
-	}
-	printf("%u of %u planted bugs were found\n", (unsigned)PLANTED_COUNT - 1 - missed,
-	       (unsigned)PLANTED_COUNT - 1);
-	return missed > 0;
-}
-
-#else
-
-static bool
-plant(const char *name)
-{
-	(void)name;
-	fprintf(stderr, "synod-sim: no bugs are planted in this build: see make sim-planted\n");
-	return false;
-}
-
-static int
-seek_planted(const struct arguments *arguments)
-{
-	(void)arguments;
-	return !plant("");
-}
-
-#endif
 
 /* ---- the command line ---- */
 
@@ -468,9 +357,7 @@ usage(void)
 	     "       synod-sim --seeds N [--first S]       run many\n"
 	     "       synod-sim --time SECONDS [--first S]  run as many as there is time for\n"
 	     "       synod-sim --shrink SEED [--out FILE]  make a failing seed small\n"
-	     "       synod-sim --case FILE                 replay a saved case\n"
-	     "       synod-sim --seek-planted [--seeds N]  find each planted bug within N seeds\n"
-	     "       --planted NAME                        switch one of them on\n"
+	     "       synod-sim --case FILE [--seed S]      replay a saved case\n"
 	     "       --beyond                              harm more disks than it can survive\n"
 	     "       --hashes                              print a hash of each seed's trace\n"
 	     "       --set NAME=NUMBER                     override an option of the seed\n"
@@ -515,11 +402,6 @@ take(struct arguments *to, int count, char **from, int *i)
 		to->failures_max = (unsigned)number_of(count, from, i);
 	} else if (strcmp(name, "--trace") == 0) {
 		to->is_tracing = true;
-	} else if (strcmp(name, "--planted") == 0) {
-		if (!plant(value_of(count, from, i)))
-			exit(2);
-	} else if (strcmp(name, "--seek-planted") == 0) {
-		to->is_seeking = true;
 	} else if (strcmp(name, "--beyond") == 0) {
 		to->is_beyond = true;
 	} else if (strcmp(name, "--hashes") == 0) {
@@ -564,9 +446,7 @@ main(int count, char **from)
 		}
 	}
 	if (arguments.case_file)
-		return run_case(arguments.case_file);
-	if (arguments.is_seeking)
-		return seek_planted(&arguments);
+		return run_case(&arguments);
 	if (arguments.is_shrinking)
 		return shrink(&arguments);
 	if (arguments.has_seed)

@@ -11,7 +11,7 @@ STATIC_sim = $(if $(strip $(CFLAGS_libraries)),,$(foreach name,sqlite3 xxhash,$(
 WRAPPED_sessions := sessions_add sessions_renew sessions_expire keepalives_on_client \
                     greeting_answer_ping greeting_tell_news clients_tick
 
-$(B)/synod-sim: $(call objects,$(SRC_sim)) $(call objects,$(wildcard tests/support/*_memory*.c) tests/support/agenda.c) \
+$(B)/synod-sim: $(call objects,$(SRC_sim)) $(call objects,$(wildcard tests/support/*_memory*.c) tests/support/agenda.c tests/support/planted.c) \
                 $(call archives,$(LIBRARY_LAYERS) $(SERVER_LAYERS))
 	$(call say,LD   $@)
 	$(Q)$(CC) $(REAL_LDFLAGS) $(addprefix -Wl$(comma)--wrap=,namespace_apply apply_batch paxos_step respond_result $(WRAPPED_sessions) malloc calloc realloc free) -o $@ $(call group,$^) $(STATIC_sim) $(LIBS_client) $(LIBS_server) $(LIBS_shared)

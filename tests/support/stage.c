@@ -12,6 +12,7 @@
 #include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "tests/support/disk_memory.h"
+#include "tests/support/scratch.h"
 
 /* Long enough for anything that is to happen at all. */
 #define PATIENCE_MS 20000
@@ -390,7 +391,8 @@ make_stage(unsigned count, bool is_on_files, const struct stage_zookeeper *zooke
 	stage->zookeeper = zookeeper;
 	stage->level_limit = level_limit;
 	stage->world = fake_world_new(1);
-	snprintf(stage->directory, sizeof stage->directory, "/tmp/synod-stage-XXXXXX");
+	snprintf(stage->directory, sizeof stage->directory, "%s/synod-stage-XXXXXX",
+	         scratch_root());
 	CHECK(mkdtemp(stage->directory) != NULL);
 	CHECK(chdir(stage->directory) == 0);
 	for (unsigned i = 0; i < count; i++)

@@ -23,6 +23,7 @@
 #include "server/storage/database/scrub.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "tests/support/scratch.h"
 #include "tests/support/sink.h"
 
 #define SESSION   1 /* what the first session opened at slot 1 is called */
@@ -195,7 +196,8 @@ fixture_new(void)
 	struct fixture *fixture = check_calloc(1, sizeof *fixture);
 
 	is_disk_full = false;
-	snprintf(fixture->directory, sizeof fixture->directory, "/tmp/synod-executor-XXXXXX");
+	snprintf(fixture->directory, sizeof fixture->directory, "%s/synod-executor-XXXXXX",
+	         scratch_root());
 	assert_non_null(mkdtemp(fixture->directory));
 	snprintf(fixture->path, sizeof fixture->path, "%s/namespace.db", fixture->directory);
 	fixture->clock.ops = &clock_ops;
