@@ -31,7 +31,6 @@ struct draft {
 	char check_id[300], check_name[300], maintenance_id[600];
 	char *printed[CHECKS_MAX + 1]; /* JSON texts, freed with the draft */
 	size_t printed_count;
-	size_t stored_check_count;
 	const char **strings[STRINGS_MAX]; /* the pointers whose targets move into the block */
 	size_t string_count;
 };
@@ -194,7 +193,7 @@ add_stored_checks(struct draft *draft)
 {
 	const struct synod_check_result *results = draft->entry.instance.checks;
 
-	for (size_t i = 0; i < draft->stored_check_count; i++)
+	for (size_t i = 0; i < draft->entry.stored_check_count; i++)
 		add_check(draft, (struct catalog_check){
 					 .id = results[i].id,
 					 .name = results[i].name,
@@ -424,7 +423,7 @@ take_record(struct draft *draft, const struct decoded_record *decoded,
 
 	draft->json = decoded->json;
 	draft->consul = field(decoded->json, "consul");
-	draft->stored_check_count = decoded->stored_check_count;
+	entry->stored_check_count = decoded->stored_check_count;
 	record_retain(decoded->record);
 	entry->record = decoded->record;
 	entry->is_valid = decoded->is_valid;

@@ -39,7 +39,8 @@ struct catalog_instance {
 	const char *service;
 	/* `id` is NAME.  `is_suspect`, `owner`, `created` and `modified` are always set. */
 	struct synod_instance instance;
-	const char *text; /* the node's data, followed by a zero byte */
+	size_t stored_check_count; /* of `instance.checks`; 0 if the instance runs them itself */
+	const char *text;          /* the node's data, followed by a zero byte */
 	size_t size;
 	/* libsynod accepts the record.  If not, `instance` has the fields that could be read. */
 	bool is_valid;

@@ -21,7 +21,10 @@
 static bool
 put_record(void *context, const struct catalog_instance *instance)
 {
-	check_table_put(context, instance->service, &instance->instance);
+	struct synod_instance record = instance->instance;
+
+	record.check_count = instance->stored_check_count;
+	check_table_put(context, instance->service, &record);
 	return true;
 }
 

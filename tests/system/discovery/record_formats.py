@@ -1,6 +1,7 @@
 """Store service records, and print how each interface shows them.  Run by record_formats.sh."""
 import json
 import os
+import re
 import subprocess
 import sys
 
@@ -102,12 +103,17 @@ def print_responses(client, dns_port):
 def check_expiry(client):
     """The health checker expires a TTL check without a lease, also in a record that resolvers reject."""
     checks = [{**CHECK, "kind": "ttl", "ttl_ms": 1000}]
+    # It must ignore a check that the instance runs itself.
+    client.ok("PUT", "/v1/tree/services/self-checked/one?parents",
+              native(state="warning", failed_checks=[{**FAILURE, "kind": "http", "status": "warning"}]))
     # The first record has to wake the idle checker.
     for name, record in enumerate([consul(port=ABSENT, checks=checks), native(tags=1, checks=checks),
                                    native(checks=checks)]):
         path = f"/v1/tree/services/expiring-{name}/one"
         client.ok("PUT", path + "?parents", record)
         wait_until(lambda: b"TTL expired" in client.request("GET", path)[2], f"{record} expires")
+    writes = wait_until(lambda: re.search(rb"\nsynod_check_writes_total (\d+)", client.request("GET", "/metrics")[2]))
+    assert int(writes[1]) <= 3, f"the checker made {int(writes[1])} writes for three checks"
 
 
 admin = Client(sys.argv[1], "admin")
