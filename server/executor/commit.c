@@ -10,6 +10,9 @@
 #define SHRINK_INTERVAL_MS 100
 #define COMMIT_WAIT_MAX_MS 10000 /* while the disk is full */
 
+/* On a nearly full disk, the WAL is checkpointed after this long without a commit. */
+#define IDLE_CHECKPOINT_MS 2000
+
 /* The target duration of a commit.  All requests wait while it runs. */
 #define COMMIT_MS 12
 
@@ -205,6 +208,20 @@ commit_if_due(struct executor *executor, uint64_t now_ms)
 		commit_now(executor);
 }
 
+/*
+ * Only a commit starts a checkpoint or truncates the WAL.  If the last one overlapped a checkpoint,
+ * its space is still allocated, and no other commit may follow while writes are refused.
+ */
+static bool
+needs_idle_checkpoint(const struct executor *executor)
+{
+	uint64_t now_ms = clock_now_ms(executor->options.clock);
+
+	return now_ms >= executor->committed_ms + IDLE_CHECKPOINT_MS &&
+	       (!database_is_settled(executor->database) ||
+	        database_is_log_oversized(executor->database));
+}
+
 /* On a nearly full disk, writes are refused until the database has shrunk. */
 void
 commit_reclaim_space(struct executor *executor)
@@ -222,7 +239,7 @@ commit_reclaim_space(struct executor *executor)
 		recover_from_error(executor, error, "cannot trim the change history");
 		return;
 	}
-	if (has_dropped)
+	if (has_dropped || needs_idle_checkpoint(executor))
 		executor->wants_checkpoint = true;
 	if (database_is_shrinking(executor->database) &&
 	    executor->commit_wait_ms > SHRINK_INTERVAL_MS)

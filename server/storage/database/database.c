@@ -200,6 +200,13 @@ unused_log_bytes(const struct database *database)
 	return (uint64_t)size > used ? (uint64_t)size - used : 0;
 }
 
+bool
+database_is_log_oversized(const struct database *database)
+{
+	return database_log(database).pages * WAL_FRAME_BYTES >
+	       read_number(database, "PRAGMA journal_size_limit");
+}
+
 /* Return how much a commit can write, or 0 if that is too little to try one. */
 static uint64_t
 room_for_commit(const struct database *database)

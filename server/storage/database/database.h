@@ -78,6 +78,9 @@ int database_commit(struct database *database);
  * survives a loss of power, and the journal is not needed for it any more. */
 bool database_is_settled(const struct database *database);
 
+/* Return true if restarting the WAL would make its file shorter. */
+bool database_is_log_oversized(const struct database *database);
+
 /* More commits, even of nothing, would make the file shorter: see shrink.h. */
 bool database_is_shrinking(const struct database *database);
 /* IS_TIGHT: the disk is nearly full: commits give all back that is free in the file. */
