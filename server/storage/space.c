@@ -13,6 +13,9 @@
 #define LOOKS_PER_TRY 10
 #define TRY_BYTES     (1u << 20)
 
+/* With more, the extras alone could keep a member with an empty namespace in SPACE_LOW. */
+#define EXTRAS_SHARE 4
+
 struct space {
 	struct disk *disk;
 	char *directory;
@@ -71,6 +74,14 @@ space_reserve_for(struct disk *disk, const char *directory, uint64_t reserve_byt
 	return total > 0 && total / SPACE_SMALL_SHARE < SPACE_RESERVE_BYTES
 	               ? total / SPACE_SMALL_SHARE
 	               : SPACE_RESERVE_BYTES;
+}
+
+uint64_t
+space_limit_extras(struct disk *disk, const char *directory, uint64_t extra_bytes)
+{
+	uint64_t limit = total_bytes(disk, directory) / EXTRAS_SHARE;
+
+	return limit > 0 && limit < extra_bytes ? limit : extra_bytes;
 }
 
 static double

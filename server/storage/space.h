@@ -51,6 +51,9 @@ struct space_decision space_decide(uint64_t reserve_bytes, enum space_state stat
  * small, an eighth of it: a new member has to be able to write. */
 uint64_t space_reserve_for(struct disk *disk, const char *directory, uint64_t reserve_bytes);
 
+/* Return EXTRA_BYTES, but at most a quarter of the file system that holds DIRECTORY. */
+uint64_t space_limit_extras(struct disk *disk, const char *directory, uint64_t extra_bytes);
+
 /* "40.2 MiB of 200.0 MiB free, growth needs 50.0 MiB (twice space_reserve_bytes)". */
 #define SPACE_TEXT_SIZE 160
 void space_describe(struct space *space, char *text);

@@ -170,6 +170,9 @@ startup_open(struct member *member, struct opened *opened, char *why)
 		error = startup_open_identity(member, opened, why);
 	if (!error)
 		member->has_others = changes_has_others(member, PART_LEARNER);
+	if (!error && (options->journal_keep == 0 || options->journal_keep == JOURNAL_KEEP_BYTES))
+		member->options.journal_keep =
+			space_limit_extras(disk, options->data, JOURNAL_KEEP_BYTES);
 	if (!error)
 		error = joining_forget(disk, options->data);
 	if (!error)

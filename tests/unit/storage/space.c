@@ -42,6 +42,19 @@ keeps_an_eighth_of_a_small_disk_unless_told_otherwise(void **state)
 }
 
 static void
+extras_take_at_most_a_quarter_of_the_disk(void **state)
+{
+	static const struct disk_ops ops = {.total_bytes = total_bytes}, without_size;
+	struct disk disk = {&ops}, unknown = {&without_size};
+
+	(void)state;
+	total = 200u << 20;
+	assert_int_equal(space_limit_extras(&disk, "/", 256u << 20), 50u << 20);
+	assert_int_equal(space_limit_extras(&disk, "/", 49u << 20), 49u << 20);
+	assert_int_equal(space_limit_extras(&unknown, "/", 256u << 20), 256u << 20);
+}
+
+static void
 refuses_growth_below_twice_the_reserve(void **state)
 {
 	(void)state;
@@ -241,6 +254,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(keeps_an_eighth_of_a_small_disk_unless_told_otherwise),
+		cmocka_unit_test(extras_take_at_most_a_quarter_of_the_disk),
 		cmocka_unit_test(refuses_growth_below_twice_the_reserve),
 		cmocka_unit_test(allows_growth_again_only_at_three_times_the_reserve),
 		cmocka_unit_test(gives_the_ballast_up_before_the_journal_must_stop),
