@@ -3,6 +3,7 @@
 #include "server/namespace/level.h"
 #include "server/namespace/session/owned_count.h"
 #include "tests/support/random.h"
+#include "tests/support/scratch.h"
 #include "tests/unit/namespace/fixture.h"
 
 #define NODES        4000
@@ -12,8 +13,8 @@
 struct scene {
 	struct fixture fixture;
 	struct random random;
-	char directory[32];
-	char file[48];
+	char directory[64];
+	char file[80];
 };
 
 static void
@@ -54,7 +55,9 @@ open_scene(struct scene *scene, unsigned level)
 	struct fixture *fixture = &scene->fixture;
 	struct command command = level_command(level);
 
-	*scene = (struct scene){.random.state = 1, .directory = "/tmp/synod-deferred-XXXXXX"};
+	*scene = (struct scene){.random.state = 1};
+	snprintf(scene->directory, sizeof scene->directory, "%s/synod-deferred-XXXXXX",
+	         scratch_root());
 	assert_non_null(mkdtemp(scene->directory));
 	snprintf(scene->file, sizeof scene->file, "%s/db", scene->directory);
 	fixture_open_with(fixture, scene->file, &options);
