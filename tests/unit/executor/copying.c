@@ -268,6 +268,7 @@ static void
 open_on_watched_disk(enum actor_mode mode)
 {
 	close_all();
+	sqlite3_vfs_unregister(&watched_disk); /* it holds a link of SQLite's list */
 	watched_disk = *sqlite3_vfs_find("unix");
 	watched_disk.zName = "watched-disk";
 	watched_disk.xOpen = open_watched;
