@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -1759,6 +1760,61 @@ on_a_full_disk_one_deferred_row_does_not_keep_a_long_log(void **state)
 	fixture_free(fixture);
 }
 
+static uint64_t
+file_bytes(const struct fixture *fixture, const char *suffix)
+{
+	char path[96];
+	struct stat status;
+
+	snprintf(path, sizeof path, "%s%s", fixture->path, suffix);
+	assert_int_equal(stat(path, &status), 0);
+	return (uint64_t)status.st_size;
+}
+
+static void
+an_idle_member_frees_what_it_committed_during_a_checkpoint(void **state)
+{
+	static const char fill[] = "PRAGMA journal_size_limit=1000000;"
+				   "CREATE TABLE junk AS SELECT zeroblob(4000000)";
+	struct fixture *fixture = fixture_new();
+	sqlite3 *handle = database_handle(fixture->database);
+	uint64_t era;
+
+	(void)state;
+	assert_int_equal(database_protect(fixture->database), SYNOD_OK);
+	/* Let the first scrub finish: its commit would truncate the WAL too. */
+	for (unsigned i = 0; i < 10; i++)
+		tick_after(fixture, 1000);
+	assert_int_equal(sqlite3_exec(handle, fill, NULL, NULL, NULL), SQLITE_OK);
+	executor_request_checkpoint(fixture->executor);
+	fixture->now_ms += 100;
+	executor_tick(fixture->executor);
+	executor_run(fixture->executor);
+	assert_true(executor_is_copying(fixture->executor));
+
+	/* The checkpoint has copied everything, but its result has not been taken. */
+	executor_copy(fixture->executor);
+	assert_int_equal(sqlite3_exec(handle, "DELETE FROM junk", NULL, NULL, NULL), SQLITE_OK);
+	executor_set_low_space(fixture->executor, true);
+	database_save_room(fixture->database, true);
+	while (database_is_shrinking(fixture->database))
+		assert_int_equal(database_commit(fixture->database), SYNOD_OK);
+	assert_true(file_bytes(fixture, "") > 4000000);
+	assert_true(file_bytes(fixture, "-wal") > 4000000);
+
+	for (unsigned i = 0; i < 10; i++)
+		tick_after(fixture, 1000);
+	assert_in_range(file_bytes(fixture, ""), 1, 1000000);
+	assert_in_range(file_bytes(fixture, "-wal"), 1, 1000000);
+
+	/* With nothing left to free, the checkpoints end. */
+	era = database_era(fixture->database);
+	tick_after(fixture, 5000);
+	assert_int_equal(database_era(fixture->database), era);
+	assert_int_equal(fixture->fatal_count, 0);
+	fixture_free(fixture);
+}
+
 int
 main(void)
 {
@@ -1772,6 +1828,7 @@ main(void)
 		cmocka_unit_test(the_end_of_a_session_is_told),
 		cmocka_unit_test(commits_once_the_interval_has_passed),
 		cmocka_unit_test(stopping_commits_what_was_applied),
+		cmocka_unit_test(an_idle_member_frees_what_it_committed_during_a_checkpoint),
 		cmocka_unit_test(a_copy_of_the_database_waits_for_the_held_history),
 		cmocka_unit_test(the_held_history_survives_a_rollback_and_holds_the_journal_back),
 		cmocka_unit_test(without_room_a_commit_waits_and_nothing_is_lost_sight_of),
