@@ -1,10 +1,10 @@
 # The packages that tests need.  `make check` needs only NEEDS_test.
 
-NEEDS_test := cmocka g++=g++ iproute2=ip python3=python3 curl=curl jq=jq ldnsutils=drill
+NEEDS_test := cmocka g++=g++ iproute2=ip python3=python3 curl=curl jq=jq ldnsutils=drill openssl=openssl
 $(eval $(call dependency_rule,test,deps-build))
 
 NEEDS_all := libuv zsh=zsh abigail-tools=abidiff valgrind=valgrind python3-consul=python:consul \
-             python3-grpcio=python:grpc bind9-dnsutils=dig sqlite3=sqlite3 procps=pgrep openssl=openssl \
+             python3-grpcio=python:grpc bind9-dnsutils=dig sqlite3=sqlite3 procps=pgrep \
              zookeeper=/usr/share/zookeeper/bin/zkServer.sh python3-kazoo=python:kazoo \
              python3-pytest=python:pytest gunicorn=python:gunicorn python3-venv=python:ensurepip nodejs=node
 $(eval $(call dependency_rule,all,deps-test))
