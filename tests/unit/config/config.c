@@ -86,6 +86,7 @@ the_data_directory_follows_the_environment_of_an_ordinary_user(void **state)
 	unsetenv("HOME");
 	assert_int_equal(parse("-d"), SYNOD_BAD_CONFIG);
 	assert_says("--data DIR");
+	setenv("HOME", "/home/me", 1);
 }
 
 static void
@@ -918,5 +919,7 @@ main(void)
 	};
 
 	alarm(120);
+	/* Without it, only root has a default data directory. */
+	setenv("HOME", "/home/me", 1);
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
