@@ -32,7 +32,7 @@ libraries: $(B)/synod.pc $(CMAKE_FILES:%=$(B)/cmake/%) $(B)/man/libsynod.3
 $(B)/man/libsynod.3: etc/man/pages.sh etc/man/pages.awk client/synod.h client/discovery.h
 	$(Q)etc/man/pages.sh $(@D)
 
-# Written anew each time, because the directories can change from one call to the next.
+# Rewritten each time, because the directories can change from one call to the next.
 $(B)/synod.pc: etc/synod.pc.in always | deps-build
 	@mkdir -p $(@D)
 	$(Q)sed -e 's|@PREFIX@|$(PREFIX)|' -e 's|@LIBDIR@|$(LIBDIR)|' -e 's|@INCLUDEDIR@|$(INCLUDEDIR)|' \

@@ -4,13 +4,10 @@ NEEDS_test := cmocka g++=g++ iproute2=ip python3=python3 curl=curl jq=jq ldnsuti
 $(eval $(call dependency_rule,test,deps-build))
 
 NEEDS_all := libuv zsh=zsh abigail-tools=abidiff valgrind=valgrind python3-consul=python:consul \
-             python3-grpcio=python:grpc bind9-dnsutils=dig sqlite3=sqlite3 procps=pgrep \
+             python3-grpcio=python:grpc bind9-dnsutils=dig sqlite3=sqlite3 procps=pgrep pkg-config=pkg-config \
              zookeeper=/usr/share/zookeeper/bin/zkServer.sh python3-kazoo=python:kazoo \
              python3-pytest=python:pytest gunicorn=python:gunicorn python3-venv=python:ensurepip nodejs=node
 $(eval $(call dependency_rule,all,deps-test))
-
-NEEDS_pc := pkg-config=pkg-config
-$(eval $(call dependency_rule,pc,deps-all))
 
 ZOOKEEPER_C := libzookeeper-mt-dev=file:/usr/include/zookeeper/zookeeper.h
 

@@ -105,7 +105,7 @@ $(NEWEST)/prefix/complete:
 	$(call conda_install,libsqlite openssl nng msgpack-c)
 	$(Q)touch $@
 .PHONY: check-newest
-check-newest: deps-pc $(NEWEST)/prefix/complete ## run the storage and TLS tests with the newest libraries from conda-forge
+check-newest: deps-all $(NEWEST)/prefix/complete ## run the storage and TLS tests with the newest libraries from conda-forge
 	@cd $(NEWEST)/prefix/conda-meta && echo "testing with" $$(ls libsqlite-* openssl-* nng-* msgpack-c-* | sed 's/-[^-]*$$//')
 	+$(Q)$(MAKE) BUILD=$(BUILD)/newest PKG_CONFIG_PATH=$(NEWEST)/prefix/lib/pkgconfig ONLY="$(or $(ONLY),$(NEWEST_TESTS))" \
 		CPPFLAGS="$(CPPFLAGS) -isystem$(NEWEST)/prefix/include" \

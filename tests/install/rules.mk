@@ -2,7 +2,7 @@
 
 NEEDS_install := git=git mypy=mypy python3-pip=python:pip systemd=systemd-analyze \
                  ca-certificates=file:/usr/sbin/update-ca-certificates
-$(eval $(call dependency_rule,install,deps-pc))
+$(eval $(call dependency_rule,install,deps-all))
 
 .PHONY: installcheck
 installcheck: deps-install all ## install into a temporary directory, then build and run an example
