@@ -139,10 +139,8 @@ side_by_side() {
 
 side_by_side "$(nproc)" "${together[@]}" -- bash "$0" --one
 if unshare --net ip link set lo up 2>/dev/null; then
-	# These tests spend much of their time waiting; less of it with a sanitizer.
-	jobs=$(($(nproc) * 3 / 2))
-	[[ $B != */release ]] || jobs=$(($(nproc) * 2))
-	side_by_side "$jobs" "${apart[@]}" -- unshare --net bash "$0" --apart
+	# These tests spend much of their time waiting.
+	side_by_side $(($(nproc) * 2)) "${apart[@]}" -- unshare --net bash "$0" --apart
 else
 	alone=("${apart[@]}" "${alone[@]}")
 fi

@@ -124,14 +124,14 @@ ensemble_ports() {
 
 # Prints a text that contains ":PORT " for each listening TCP socket.
 listening_ports() {
-	local address state
+	local address tcp_state
 	# /proc/net/tcp is much slower: the kernel walks the connection table of the whole machine.
 	if command -v ss >/dev/null; then
 		ss -Hltn
 		return
 	fi
-	cat /proc/net/tcp* | while read -r _ address _ state _; do
-		[ "$state" != 0A ] || echo ":$((16#${address#*:})) "
+	cat /proc/net/tcp* | while read -r _ address _ tcp_state _; do
+		[ "$tcp_state" != 0A ] || echo ":$((16#${address#*:})) "
 	done
 }
 
@@ -269,6 +269,7 @@ ensemble_zookeeper() {
 	done | paste -sd ,
 }
 
+# shellcheck disable=SC2120 # the options are optional
 ensemble_status() {
 	"$SYNOD_BIN/synod" -e "$ENDPOINTS" status "$@"
 }
