@@ -22,15 +22,15 @@ from harness import WAIT, async_until, run_python, until
 ENSEMBLE = {"size": 1, "secure": False}  # a released program clears $SYNOD_CREDENTIALS
 RELEASE = "c0e265de45926afe62c13267283c461aa9f48198"
 RELEASED_MODULE = os.path.join("client", "python", "synod.py")  # only in the history
+RELEASED_PROGRAMS = "tests/programs"  # likewise
 REWORDED = {"others held it": "held by another session",  # messages of the C library
             "a password without a user": "a password is set without a user"}
 
 
 def released_file(name):
-    shown = subprocess.run(["git", "show", f"{RELEASE}:{name}"], capture_output=True, text=True)
-    if shown.returncode != 0:
+    if subprocess.run(["git", "cat-file", "-e", RELEASE], capture_output=True).returncode != 0:
         pytest.skip("the history does not contain 0.2.0")
-    return shown.stdout
+    return subprocess.check_output(["git", "show", f"{RELEASE}:{name}"], text=True)
 
 
 def public(owner):
@@ -245,7 +245,7 @@ def start(ensemble, program, *arguments, **environment):
 
 
 def test_the_released_programs_run(ensemble, client):
-    with start(ensemble, "tests/system/library/programs/python.py") as threads:
+    with start(ensemble, f"{RELEASED_PROGRAMS}/python.py") as threads:
         try:
             until(lambda: threads.poll() is not None or
                   (client.exists("/progress/python") and int(client.get("/progress/python").data) > 5))
@@ -253,7 +253,7 @@ def test_the_released_programs_run(ensemble, client):
             assert threads.wait(WAIT) == 0
         finally:
             threads.kill()
-    for program in ("examples/quickstart.py", "tests/system/python/everything.py"):
+    for program in ("examples/quickstart.py", f"{RELEASED_PROGRAMS}/everything.py"):
         with start(ensemble, program) as process:
             try:
                 assert process.wait(WAIT) == 0, program
