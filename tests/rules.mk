@@ -15,8 +15,10 @@ $(foreach layer,fakes support,$(eval $(call layer_rule,$(layer))))
 $(call objects,$(call tree,tests,*.c)): | deps-test
 .SECONDARY:
 
-# Optimizing these would take longer than running them.
+# Optimizing these would take longer than running them, except with ThreadSanitizer.
+ifneq ($(FLAVOUR),tsan)
 $(B)/obj/tests/unit/%.o $(B)/obj/tests/system/%.o: REAL_CFLAGS += -O0 -U_FORTIFY_SOURCE
+endif
 
 # tests/unit/LAYER/NAME.c is one program, linked with LAYER, the layers below it and tests/support.
 ARCHIVES_FOR_shared    := shared network zookeeper jute base fakes # the transport suite and the fake members use nng

@@ -28,9 +28,10 @@ run_member(struct stage_member *row)
 
 	do {
 		has_run = actor_run(member->actor);
-		if (!row->is_recorder_stuck)
-			has_run |=
-				recorder_run(member->recorder) | recorder_prepare(member->recorder);
+		if (!row->is_recorder_stuck) {
+			has_run |= recorder_run(member->recorder);
+			has_run |= recorder_prepare(member->recorder);
+		}
 		if (!row->is_executor_stuck)
 			has_run |= executor_run(member->executor);
 		has_run |= executor_copy(member->executor);
