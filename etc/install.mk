@@ -145,7 +145,7 @@ NEEDS_wheel := python3=python3
 $(eval $(call dependency_rule,wheel,deps-build))
 
 # What `make install` puts into its places, divided into packages.
-MULTIARCH = $(shell dpkg-architecture -qDEB_HOST_MULTIARCH)
+MULTIARCH = $(shell PATH='$(PATH)' dpkg-architecture -qDEB_HOST_MULTIARCH)
 .PHONY: package
 package: deps-package all ## Debian packages of server, tools, library and headers in build/package
 	$(Q)rm -rf $(BUILD)/package && mkdir -p $(BUILD)/package

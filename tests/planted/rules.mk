@@ -4,7 +4,7 @@ FLAVOUR_CFLAGS_planted := -O1 -g1 -DSYNOD_PLANTED
 
 # This flavour compiles only the sources that mention an injected bug, and copies the release build's other objects.
 ifeq ($(FLAVOUR),planted)
-UNCHANGED := $(shell grep -riL planted --include='*.c' shared server client tests)
+UNCHANGED := $(shell PATH='$(PATH)' grep -riL planted --include='*.c' shared server client tests)
 $(call objects,$(UNCHANGED)): $(B)/obj/%.o: $(BUILD)/release/obj/%.o
 	@mkdir -p $(@D) && cp $< $@
 endif
