@@ -18,6 +18,7 @@
 #                               prints the connect string
 #     ENSEMBLE_STEADY=yes       a pause of a few seconds causes no election.  Without it even a sole voter steps down
 #                               after 500 ms, which closes its ZooKeeper connections.  A failover takes 10 s or more.
+#     ENSEMBLE_HOST=ADDRESS     where the members listen, instead of 127.0.0.1; hosts.sh sets it
 #     MEMBER_EXTRA[name]="..."  more options for one member
 #
 # By default all members, also those that join later, use TLS and access control.  SYNOD_CREDENTIALS is exported and
@@ -60,6 +61,7 @@ MEMBER_OPTIONS=()
 : "${ENSEMBLE_SECURE:=yes}" "${ENSEMBLE_GATEWAYS:=no}" "${ENSEMBLE_ZOOKEEPER:=no}" "${ENSEMBLE_STEADY:=no}"
 ENSEMBLE_BIN=$SYNOD_BIN # this build, also while SYNOD_BIN names an older release
 ENSEMBLE_SYNOD=${SYNOD_SETUP_CLI:-$SYNOD_BIN/synod}
+: "${ENSEMBLE_HOST:=127.0.0.1}"
 ENSEMBLE_PKI=
 ENSEMBLE_DIR=
 ENDPOINTS=
@@ -114,8 +116,8 @@ ensemble_ports() {
 	local name peer peers='' endpoints=''
 	for name in "$@"; do
 		peer=$(free_port) || return
-		MEMBER_CLIENTS[$name]=127.0.0.1:$(free_port) || return
-		peers+=,$name=127.0.0.1:$peer
+		MEMBER_CLIENTS[$name]=$ENSEMBLE_HOST:$(free_port) || return
+		peers+=,$name=$ENSEMBLE_HOST:$peer
 		endpoints+=,${MEMBER_CLIENTS[$name]}
 	done
 	ENSEMBLE_PEERS=${peers#,}
@@ -177,11 +179,11 @@ member_command() {
 		[ -n "$join" ] || MEMBER_COMMAND+=(--owner admin)
 	fi
 	if [ "$ENSEMBLE_GATEWAYS" = yes ]; then
-		: "${MEMBER_HTTP[$name]:=127.0.0.1:$(free_port)}" "${MEMBER_DNS[$name]:=127.0.0.1:$(free_port)}"
+		: "${MEMBER_HTTP[$name]:=$ENSEMBLE_HOST:$(free_port)}" "${MEMBER_DNS[$name]:=$ENSEMBLE_HOST:$(free_port)}"
 		MEMBER_COMMAND+=(--http "${MEMBER_HTTP[$name]}" --dns "${MEMBER_DNS[$name]}")
 	fi
 	if [ "$ENSEMBLE_ZOOKEEPER" = yes ]; then
-		: "${MEMBER_ZOOKEEPER[$name]:=127.0.0.1:$(free_port)}"
+		: "${MEMBER_ZOOKEEPER[$name]:=$ENSEMBLE_HOST:$(free_port)}"
 		MEMBER_COMMAND+=(--zookeeper "${MEMBER_ZOOKEEPER[$name]}")
 	fi
 	[ "$ENSEMBLE_STEADY" = no ] ||
@@ -239,7 +241,7 @@ members_listen() {
 # member_join NAME COMMAND: the command as it was printed, but for where it keeps its data and listens.
 member_join() {
 	MEMBER_JOIN[$1]=$2
-	MEMBER_CLIENTS[$1]=127.0.0.1:$(free_port) || return
+	MEMBER_CLIENTS[$1]=$ENSEMBLE_HOST:$(free_port) || return
 	member_start "$1"
 }
 
