@@ -1,0 +1,10 @@
+/* Wildcard addresses: a server can listen on them, but another host cannot connect to them. */
+#ifndef SHARED_NET_WILDCARD_H
+#define SHARED_NET_WILDCARD_H
+
+#include <stdbool.h>
+
+/* Return true if HOST, which has no port and may be NULL, is any spelling of 0.0.0.0 or ::. */
+bool address_is_wildcard(const char *host);
+
+#endif
