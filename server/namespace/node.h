@@ -25,6 +25,7 @@ struct node_life {
 	union {
 		uint64_t ttl_ms;
 		uint64_t delay_ms;
+		uint64_t brake_mark;
 	};
 	union {
 		uint64_t mode;

@@ -327,10 +327,9 @@ enum node_kind {
  * The brake.  A child of a service that would go because its owner's time ran out
  * becomes suspect in that revision (a MODIFIED change with the cause EXPIRED and the
  * previous owner), and is judged when its owner's timeout has passed once more, at
- * most SUSPECT_MAX_MS later.  If then more than the service's share of its children, and
- * at least BRAKE_MIN, are suspect, it stays until BRAKE_MS after it became suspect;
- * otherwise it is deleted (EXPIRED).  It is judged once.  Taking it over with put ends the
- * suspicion.
+ * most SUSPECT_MAX_MS later.  It is then deleted (EXPIRED), or kept for up to BRAKE_MS if it is
+ * part of a mass expiry: see server/namespace/session/mass_expiry.h.  It is judged once.  Taking it
+ * over with put ends the suspicion.
  */
 #define BRAKE_PERCENT  50
 #define BRAKE_MIN      3
@@ -341,6 +340,13 @@ static inline bool
 brake_holds(uint64_t suspects, uint64_t children, uint64_t percent)
 {
 	return suspects >= BRAKE_MIN && suspects * 100 > children * percent;
+}
+
+/* Return true if a client chose the threshold.  The arguments are from the service's stat. */
+static inline bool
+brake_is_explicit(uint64_t percent, uint64_t brake_mark)
+{
+	return percent != BRAKE_PERCENT || brake_mark != 0;
 }
 
 /* Of a contender, in its stat. */
@@ -368,8 +374,8 @@ struct node_stat {
 	union {
 		uint64_t ttl_ms;     /* of a ttl node */
 		uint64_t delay_ms;   /* of a contender: after its expiry; of a lock: in force */
-		uint64_t suspect_ms; /* of a suspect: how long after its owner's end it goes or,
-		                      * unless that is BRAKE_MS, is judged */
+		uint64_t suspect_ms; /* of a suspect: its grace period, or BRAKE_MS once kept */
+		uint64_t brake_mark; /* of a service: 1 if BRAKE_PERCENT was set explicitly */
 	};
 	uint64_t token; /* of a contender: the revision of its grant, 0: it waits */
 	/* The same here. */
