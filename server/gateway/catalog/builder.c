@@ -21,7 +21,8 @@ struct catalog_builder {
 	struct catalog_view *next;
 	struct treap *rule_nodes;
 	struct treap *restrictions;
-	uint64_t acl_revision; /* of the last change in what ACLs hide */
+	uint64_t acl_revision;     /* of the last change in what ACLs hide */
+	uint64_t verdict_revision; /* changes.verdict of the last view */
 	struct catalog_batch *batch;
 	bool has_root; /* the node /services exists */
 	bool is_changed, are_rules_changed;
@@ -253,14 +254,6 @@ catalog_builder_needs_children(const char *path)
 	return strcmp(path, ACCESS_PATH) == 0 || (is_rule_path(path) && depth <= 4);
 }
 
-static unsigned
-brake_of(const struct synod_stat *stat)
-{
-	return stat->kind == SYNOD_SERVICE && stat->mode >= 1 && stat->mode <= 100
-	               ? (unsigned)stat->mode
-	               : BRAKE_PERCENT;
-}
-
 static void
 note_names_change(struct catalog_builder *builder, uint64_t revision)
 {
@@ -287,7 +280,7 @@ catalog_builder_add_stat(struct catalog_builder *builder, const char *path,
 		builder->has_root = true;
 		note_names_change(builder, revision);
 	} else if (place.depth == 2) {
-		table_put_service(builder->next, place.service, revision, brake_of(stat));
+		table_put_service(builder->next, place.service, revision, stat);
 	} else if (is_rule_path(path) || strcmp(path, ACCESS_PATH) == 0) {
 		raise_to(&builder->next->rules_revision, revision);
 	}
@@ -368,7 +361,7 @@ apply_service_change(struct catalog_builder *builder, const struct place *place,
 	if (change->kind == SYNOD_DELETED)
 		remove_service(builder, place->service, change->revision);
 	else
-		table_put_service(builder->next, place->service, change->revision, 0);
+		table_put_service(builder->next, place->service, change->revision, NULL);
 	if (change->kind != SYNOD_MODIFIED)
 		note_names_change(builder, change->revision);
 }
@@ -410,17 +403,18 @@ void
 catalog_builder_set_brake(struct catalog_builder *builder, const char *path,
                           const struct synod_stat *stat)
 {
+	const struct brake_setting brake = brake_setting_of(stat);
 	const struct catalog_service *service;
 	struct place place;
 
 	locate(path, &place);
 	CHECK(place.depth == 2);
 	service = table_get_directory(builder->next, place.service);
-	if (service == NULL || service->brake_percent == brake_of(stat))
+	if (service == NULL ||
+	    (service->brake_percent == brake.percent && service->is_brake_set == brake.is_explicit))
 		return;
 	builder->is_changed = true;
-	builder->batch->has_new_brake |= service->suspects > 0;
-	table_put_service(builder->next, place.service, 0, brake_of(stat));
+	table_put_service(builder->next, place.service, 0, stat);
 }
 
 void
@@ -482,6 +476,8 @@ catalog_builder_publish(struct catalog_builder *builder, struct catalog_batch **
 		treap_retain(view->tables[i]);
 	catalog_rules_retain(view->rules);
 	catalog_item_retain(&view->members->item);
+	builder->batch->has_new_brake = view->changes.verdict != builder->verdict_revision;
+	builder->verdict_revision = view->changes.verdict;
 	*batch = builder->batch;
 	builder->batch = batch_new();
 	builder->is_changed = false;

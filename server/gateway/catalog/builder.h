@@ -19,7 +19,7 @@ struct catalog_batch {
 	struct catalog_transition *transitions; /* each holds references */
 	size_t count, capacity;
 	bool has_new_rules;
-	bool has_new_brake; /* the threshold of a service with suspects has changed */
+	bool has_new_brake; /* as in struct catalog_update */
 };
 
 struct catalog_builder *catalog_builder_new(void);

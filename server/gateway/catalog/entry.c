@@ -429,6 +429,7 @@ take_record(struct draft *draft, const struct decoded_record *decoded,
 	entry->is_valid = decoded->is_valid;
 	entry->instance = decoded->record->instance;
 	entry->instance.is_suspect = node->stat.kind == SYNOD_SUSPECT;
+	entry->liveness = instance_liveness(&entry->instance);
 	entry->instance.owner = node->stat.owner;
 	entry->instance.created = node->stat.created;
 	entry->instance.modified = node->stat.modified;

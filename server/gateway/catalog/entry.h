@@ -8,7 +8,7 @@
 #ifndef SERVER_GATEWAY_CATALOG_ENTRY_H
 #define SERVER_GATEWAY_CATALOG_ENTRY_H
 
-#include "client/discovery.h"
+#include "client/record/usable.h"
 #include "server/gateway/catalog/item.h"
 #include "shared/protocol/check_nodes.h"
 
@@ -29,7 +29,7 @@ struct catalog_check {
 	const char *host;         /* the client that registered the check of a node */
 	const char *kind;         /* as in the record, or "maintenance" */
 	enum synod_health status; /* passing, warning or critical, as stored */
-	bool is_protected;        /* critical, but mass-expiry protection holds */
+	bool is_protected;        /* critical by silence, and its owner is kept */
 	bool is_derived;          /* it is not an element of the record's "checks" */
 };
 
@@ -49,6 +49,7 @@ struct catalog_instance {
 	bool is_node;   /* it describes a node and its checks, and is no instance of a service */
 	bool is_restricted; /* its ACL does not let everyone read it */
 
+	enum liveness liveness; /* without regard to its node */
 	bool has_ip;
 	struct catalog_address ip;
 
@@ -76,7 +77,12 @@ struct catalog_service {
 	size_t instances; /* all children */
 	size_t listed, suspects, malformed, restricted;
 	size_t health[SYNOD_DRAINING + 1]; /* without suspects and malformed records */
+	size_t healthy, kept;              /* listed instances, by catalog_liveness() */
+	size_t protected;                  /* kept instances that are not suspect */
+	size_t on_worse_node;              /* instances whose liveness is lowered by their node */
 	unsigned brake_percent;
+	bool is_brake_set;
+	bool uses_kept; /* see service_uses_kept() */
 	/* The revision of the last change of the service, an instance or its node, deletions
 	 * included.  It is the same on every member. */
 	uint64_t revision;

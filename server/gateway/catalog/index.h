@@ -73,7 +73,7 @@ struct catalog_update {
 	 * behind. */
 	bool is_reset;
 	bool has_new_rules; /* grants may have changed, or credentials been revoked */
-	bool has_new_brake; /* the mass-expiry threshold of some service has changed */
+	bool has_new_brake; /* some service has begun or ceased to use its kept instances */
 	const struct catalog_transition *transitions; /* whole revisions, in order */
 	size_t transition_count;
 };

@@ -58,16 +58,40 @@ catalog_resolve_service(const struct catalog_view *view, const struct catalog_gr
 	return search.service;
 }
 
-void
-catalog_keep_usable(const struct catalog_service *service, struct catalog_selection *selection)
+enum liveness
+catalog_liveness(const struct catalog_instance *entry, const struct catalog_instance *node)
 {
-	size_t kept = 0;
+	return node != NULL && node->liveness > entry->liveness ? node->liveness : entry->liveness;
+}
 
-	if (service->suspects == 0 || catalog_brake_holds(service))
-		return;
+const struct catalog_instance *
+catalog_node_record_of(const struct catalog_view *view, const struct catalog_instance *entry)
+{
+	const struct catalog_node *node =
+		entry->is_consul && !entry->is_node ? catalog_get_node(view, entry->node) : NULL;
+
+	return node != NULL ? node->record : NULL;
+}
+
+bool
+catalog_is_usable(const struct catalog_view *view, const struct catalog_service *service,
+                  const struct catalog_instance *entry)
+{
+	enum liveness liveness = entry->liveness;
+
+	if (service != NULL && service->on_worse_node > 0)
+		liveness = catalog_liveness(entry, catalog_node_record_of(view, entry));
+	return liveness_is_usable(liveness, service == NULL || service->uses_kept);
+}
+
+void
+catalog_keep_usable(const struct catalog_view *view, const struct catalog_service *service,
+                    struct catalog_selection *selection)
+{
+	size_t count = 0;
+
 	for (size_t i = 0; i < selection->count; i++)
-		if (!selection->rows[i]->is_suspect)
-			selection->rows[kept++] = selection->rows[i];
-	if (kept > 0)
-		selection->count = kept;
+		if (catalog_is_usable(view, service, catalog_entry_of(selection->rows[i])))
+			selection->rows[count++] = selection->rows[i];
+	selection->count = count;
 }

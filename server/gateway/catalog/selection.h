@@ -29,8 +29,21 @@ const struct catalog_service *catalog_resolve_service(const struct catalog_view 
                                                       const struct catalog_grant *grant,
                                                       unsigned rights, const char *name);
 
-/* Remove the suspects, unless there are no other instances or mass-expiry protection holds. */
-void catalog_keep_usable(const struct catalog_service *service,
+/* Return the liveness of ENTRY on a node whose record is NODE, which may be NULL. */
+enum liveness catalog_liveness(const struct catalog_instance *entry,
+                               const struct catalog_instance *node);
+
+/* Return the record of the node that ENTRY was registered on through Consul's API, or NULL. */
+const struct catalog_instance *catalog_node_record_of(const struct catalog_view *view,
+                                                      const struct catalog_instance *entry);
+
+/* Return true if lookups return ENTRY, permissions and filters aside.  SERVICE is its service, or
+ * NULL if VIEW has none.  Takes constant time unless a node of the service is unhealthy. */
+bool catalog_is_usable(const struct catalog_view *view, const struct catalog_service *service,
+                       const struct catalog_instance *entry);
+
+/* Remove the instances that are not usable. */
+void catalog_keep_usable(const struct catalog_view *view, const struct catalog_service *service,
                          struct catalog_selection *selection);
 
 #endif

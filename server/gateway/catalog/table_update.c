@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/gateway/catalog/selection.h"
 #include "shared/base/check.h"
 #include "shared/protocol/protocol.h"
 
@@ -44,10 +45,12 @@ table_touch_checks(struct catalog_view *view, uint64_t revision)
 static void
 touch_checks_of(struct catalog_view *view, const struct catalog_instance *entry, uint64_t revision)
 {
-	if (entry->instance.is_suspect)
+	bool is_silent = instance_is_silent(&entry->instance);
+
+	if (is_silent)
 		table_touch_checks(view, revision);
-	for (size_t i = 0; i < entry->check_count && !entry->instance.is_suspect; i++)
-		raise_to(&view->changes.checks[table_state_of(&entry->checks[i])], revision);
+	for (size_t i = 0; i < entry->check_count && !is_silent; i++)
+		raise_to(&view->changes.checks[entry->checks[i].status], revision);
 }
 
 /* ---- services ---- */
@@ -76,7 +79,12 @@ copy_service(const struct catalog_view *view, const char *name)
 		.suspects = from->suspects,
 		.malformed = from->malformed,
 		.restricted = from->restricted,
+		.healthy = from->healthy,
+		.kept = from->kept,
+		.protected = from->protected,
+		.on_worse_node = from->on_worse_node,
 		.brake_percent = from->brake_percent,
+		.is_brake_set = from->is_brake_set,
 		.revision = from->revision,
 		.tags = treap_retain(from->tags),
 	};
@@ -85,24 +93,47 @@ copy_service(const struct catalog_view *view, const char *name)
 	return service;
 }
 
+/* Decide whether SERVICE, which is about to be stored, uses its kept instances.  That changes the
+ * status of their checks without a write to their records. */
+static void
+decide_on_kept(struct catalog_view *view, struct catalog_service *service)
+{
+	const struct catalog_service *previous =
+		service->kept > 0 ? table_get_directory(view, service->name) : NULL;
+
+	service->uses_kept = service_uses_kept(
+		(struct service_counts){service->instances, service->suspects, service->healthy,
+	                                service->protected},
+		(struct brake_setting){service->brake_percent, service->is_brake_set});
+	if (previous == NULL || previous->kept == 0 ||
+	    (previous->uses_kept == service->uses_kept &&
+	     catalog_brake_holds(previous) == catalog_brake_holds(service)))
+		return;
+	raise_to(&view->changes.verdict, service->revision);
+	table_touch_checks(view, service->revision);
+}
+
 static void
 store_service(struct catalog_view *view, struct catalog_service *service, uint64_t revision)
 {
 	raise_to(&service->revision, revision);
 	raise_to(&view->revision, revision);
-	if (service->suspects > 0) /* their status depends on the rest of the service */
-		table_touch_checks(view, service->revision);
+	decide_on_kept(view, service);
 	put(view, TABLE_SERVICES, service);
 }
 
 void
 table_put_service(struct catalog_view *view, const char *name, uint64_t revision,
-                  unsigned brake_percent)
+                  const struct synod_stat *stat)
 {
 	struct catalog_service *service = copy_service(view, name);
 
-	if (brake_percent != 0)
-		service->brake_percent = brake_percent;
+	if (stat != NULL) {
+		struct brake_setting brake = brake_setting_of(stat);
+
+		service->brake_percent = brake.percent;
+		service->is_brake_set = brake.is_explicit;
+	}
 	store_service(view, service, revision);
 }
 
@@ -125,7 +156,7 @@ table_remove_service(struct catalog_view *view, const char *name, uint64_t revis
 	/* Names that differ in case are one service to Consul's API, whose index must not fall. */
 	catalog_each_service(view, name, take_service, (void *)&namesake);
 	if (namesake != NULL)
-		table_put_service(view, namesake->name, revision, 0);
+		table_put_service(view, namesake->name, revision, NULL);
 }
 
 static void
@@ -159,6 +190,21 @@ count_instance(struct catalog_service *service, const struct catalog_instance *e
 		service->health[entry->instance.health] += step;
 	for (size_t i = 0; with_tags && entry->is_listed && i < entry->consul_tag_count; i++)
 		count_tag(service, entry->consul_tags[i], step);
+}
+
+/* NODE is the record of ENTRY's node, or NULL. */
+static void
+count_liveness(struct catalog_service *service, const struct catalog_instance *entry,
+               const struct catalog_instance *node, size_t step)
+{
+	enum liveness liveness = catalog_liveness(entry, node);
+
+	if (!entry->is_listed)
+		return;
+	service->healthy += liveness == LIVENESS_HEALTHY ? step : 0;
+	service->kept += liveness == LIVENESS_KEPT ? step : 0;
+	service->protected += liveness == LIVENESS_KEPT && !entry->instance.is_suspect ? step : 0;
+	service->on_worse_node += liveness != entry->liveness ? step : 0;
 }
 
 /* ---- nodes ---- */
@@ -200,6 +246,7 @@ update_node(struct catalog_view *view, const struct catalog_instance *entry, boo
 struct node_change {
 	struct catalog_view *view;
 	uint64_t revision;
+	const struct catalog_instance *before, *after; /* the node's record, or NULL */
 };
 
 /* Responses about a service include the nodes of its instances. */
@@ -207,10 +254,37 @@ static bool
 touch_service(void *context, const struct catalog_instance *instance)
 {
 	const struct node_change *change = context;
+	struct catalog_view *view = change->view;
 
-	if (table_get_directory(change->view, instance->service)->revision < change->revision)
-		table_put_service(change->view, instance->service, change->revision, 0);
+	if (instance->is_consul && catalog_liveness(instance, change->before) !=
+	                                   catalog_liveness(instance, change->after)) {
+		struct catalog_service *service = copy_service(view, instance->service);
+
+		count_liveness(service, instance, change->before, SIZE_MAX);
+		count_liveness(service, instance, change->after, 1);
+		store_service(view, service, change->revision);
+		if (instance->liveness == LIVENESS_KEPT)
+			table_touch_checks(view, change->revision);
+	} else if (table_get_directory(view, instance->service)->revision < change->revision) {
+		table_put_service(view, instance->service, change->revision, NULL);
+	}
 	return true;
+}
+
+static void
+touch_services_of_node(struct catalog_view *view, const struct catalog_instance *before,
+                       const struct catalog_instance *after, uint64_t revision)
+{
+	struct node_change change = {
+		.view = view,
+		.revision = revision,
+		.before = before != NULL && before->is_listed ? before : NULL,
+		.after = after != NULL && after->is_listed ? after : NULL,
+	};
+	const struct catalog_instance *record = change.after != NULL ? change.after : change.before;
+
+	if (record != NULL)
+		catalog_each_on_node(view, record->node, NULL, touch_service, &change);
 }
 
 /* Do the attributes of ENTRY's node depend on ENTRY? */
@@ -268,11 +342,13 @@ table_replace_instance(struct catalog_view *view, const struct catalog_instance 
 		touch_checks_of(view, before, revision);
 		update_secondary(view, before, drop);
 		count_instance(service, before, SIZE_MAX, is_redefined);
+		count_liveness(service, before, catalog_node_record_of(view, before), SIZE_MAX);
 	}
 	if (after != NULL) {
 		touch_checks_of(view, after, revision);
 		update_secondary(view, after, put);
 		count_instance(service, after, 1, is_redefined);
+		count_liveness(service, after, catalog_node_record_of(view, after), 1);
 	}
 	/* Adding first keeps a node alive that has only this instance. */
 	if (after != NULL && after->is_listed)
@@ -285,9 +361,7 @@ table_replace_instance(struct catalog_view *view, const struct catalog_instance 
 		raise_to(&service->revision, catalog_get_node(view, after->node)->revision);
 	store_service(view, service, revision);
 	if (either->is_node)
-		catalog_each_on_node(view,
-		                     (after != NULL && after->is_listed ? after : either)->node,
-		                     NULL, touch_service, &(struct node_change){view, revision});
+		touch_services_of_node(view, before, after, revision);
 	if (after != NULL)
 		put(view, TABLE_INSTANCES, after);
 	else

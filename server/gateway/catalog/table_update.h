@@ -9,9 +9,9 @@
 void table_replace_instance(struct catalog_view *view, const struct catalog_instance *before,
                             const struct catalog_instance *after, uint64_t revision);
 
-/* Create or update the service NAME.  BRAKE_PERCENT 0 leaves its threshold as it is. */
+/* Create or update the service NAME.  Its brake is taken from STAT, unless that is NULL. */
 void table_put_service(struct catalog_view *view, const char *name, uint64_t revision,
-                       unsigned brake_percent);
+                       const struct synod_stat *stat);
 
 /* Remove the service NAME, if it exists.  It must have no instances. */
 void table_remove_service(struct catalog_view *view, const char *name, uint64_t revision);

@@ -20,7 +20,7 @@ enum table {
 	TABLE_COUNT,
 };
 
-/* The status of a suspect's checks depends on the rest of its service. */
+/* The status of a silent instance's checks depends on the rest of its service. */
 #define TABLE_STATE_SUSPECT (SYNOD_DRAINING + 1)
 
 struct catalog_tag {

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "server/gateway/catalog/rules.h"
+#include "server/gateway/catalog/selection.h"
 #include "server/gateway/catalog/tables.h"
 #include "server/gateway/consul_format/record_format.h"
 #include "shared/protocol/protocol.h"
@@ -97,9 +98,9 @@ at_check(const void *key, const void *item)
 int
 table_state_of(const struct catalog_check *check)
 {
-	if (check->owner->instance.is_suspect)
+	if (check->owner->instance.is_suspect || check->is_protected)
 		return TABLE_STATE_SUSPECT;
-	return check->is_protected ? SYNOD_WARNING : (int)check->status;
+	return (int)check->status;
 }
 
 static int
@@ -440,10 +441,12 @@ uint64_t
 catalog_node_changed(const struct catalog_view *view, const char *name)
 {
 	const struct catalog_node *node = catalog_get_node(view, name);
+	uint64_t least =
+		view->changes.verdict > view->loaded ? view->changes.verdict : view->loaded;
 
 	if (node == NULL)
 		return view->changes.node_removal;
-	return node->changed > view->loaded ? node->changed : view->loaded;
+	return node->changed > least ? node->changed : least;
 }
 
 void
@@ -499,14 +502,22 @@ catalog_is_expired(const struct catalog_view *view, const struct catalog_instanc
 	service = table_get_directory(view, instance->service);
 	if (service == NULL)
 		return true;
-	return !catalog_brake_holds(service) &&
-	       (instance->is_consul || service->suspects < service->instances);
+	return !catalog_is_usable(view, service, instance) ||
+	       (instance->is_consul && !catalog_brake_holds(service));
 }
 
 enum synod_health
 catalog_check_status(const struct catalog_view *view, const struct catalog_check *check)
 {
-	if (catalog_is_expired(view, check->owner))
+	const struct catalog_instance *owner = check->owner;
+
+	if (catalog_is_expired(view, owner))
 		return SYNOD_CRITICAL;
-	return check->is_protected ? SYNOD_WARNING : check->status;
+	if (!check->is_protected)
+		return check->status;
+	if (owner->is_node)
+		return SYNOD_WARNING;
+	return catalog_is_usable(view, catalog_get_service(view, owner->service), owner)
+	               ? SYNOD_PASSING
+	               : SYNOD_CRITICAL;
 }

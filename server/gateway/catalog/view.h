@@ -28,6 +28,7 @@ struct catalog_changes {
 	uint64_t nodes;        /* a node appeared, disappeared or got other attributes */
 	uint64_t node_removal; /* a node disappeared */
 	uint64_t checks[SYNOD_CRITICAL + 1]; /* by the status before or after the change */
+	uint64_t verdict; /* the kept instances of some service came into use, or went out of it */
 	uint64_t revocation; /* credentials changed; 0: not since the index was loaded */
 };
 
@@ -61,7 +62,7 @@ void catalog_each_service(const struct catalog_view *view, const char *name,
 void catalog_each_tag(const struct catalog_service *service, catalog_tag_visitor *visit,
                       void *context);
 
-/* Return true if mass-expiry protection keeps the suspects of SERVICE in use. */
+/* Return true if the suspects of SERVICE exceed its mass-expiry threshold. */
 bool catalog_brake_holds(const struct catalog_service *service);
 
 /* ---- instances ---- */
@@ -108,11 +109,11 @@ void catalog_each_check(const struct catalog_view *view, const char *node, const
 void catalog_each_check_in_state(const struct catalog_view *view, enum synod_health status,
                                  catalog_check_visitor *visit, void *context);
 
-/* Return true if INSTANCE is a suspect that mass-expiry protection does not keep in use. */
+/* Return true if INSTANCE is a suspect that is not in use. */
 bool catalog_is_expired(const struct catalog_view *view, const struct catalog_instance *instance);
 
-/* Return the status that Consul's API shows: a protected check is a warning, and the checks of an
- * expired instance are critical. */
+/* Return the status that Consul's API shows: a protected check passes while its instance is usable,
+ * and the checks of an expired instance are critical.  A node's protected check is a warning. */
 enum synod_health catalog_check_status(const struct catalog_view *view,
                                        const struct catalog_check *check);
 

@@ -86,23 +86,6 @@ has_names_below(const struct catalog_selection *instances, const char *labels)
 	return size == 0;
 }
 
-static bool
-is_healthy(const struct synod_instance *instance)
-{
-	return instance->health == SYNOD_PASSING || instance->health == SYNOD_WARNING;
-}
-
-/* The checks and the maintenance mode of a Consul node apply to the services on it. */
-static bool
-has_healthy_node(const struct synod_instance *instance, const void *view)
-{
-	const struct catalog_instance *entry = catalog_entry_of(instance);
-	const struct catalog_node *node =
-		entry->is_consul ? catalog_get_node(view, entry->node) : NULL;
-
-	return node == NULL || node->record == NULL || is_healthy(&node->record->instance);
-}
-
 static void
 keep(struct catalog_selection *selection,
      bool (*test)(const struct synod_instance *instance, const void *argument),
@@ -138,8 +121,7 @@ answer_from(struct dns_query *query, const struct catalog_view *view,
 	} else {
 		if (query->tag[0] != '\0')
 			keep(&selection, has_tag, query->tag);
-		keep(&selection, has_healthy_node, view);
-		catalog_keep_usable(service, &selection);
+		catalog_keep_usable(view, service, &selection);
 		shuffle(selection.rows, selection.count);
 	}
 	dns_query_answer(query, selection.rows, selection.count, true, out);
@@ -195,21 +177,6 @@ struct reverse_lookup {
 	struct buffer names;
 };
 
-/* The rule of catalog_keep_usable(), for one instance. */
-static bool
-is_usable(const struct catalog_view *view, const struct catalog_instance *entry)
-{
-	const struct catalog_service *service;
-
-	if (!is_healthy(&entry->instance) || !has_healthy_node(&entry->instance, view))
-		return false;
-	if (!entry->instance.is_suspect)
-		return true;
-	service = catalog_get_service(view, entry->service);
-	return catalog_brake_holds(service) ||
-	       service->health[SYNOD_PASSING] + service->health[SYNOD_WARNING] == 0;
-}
-
 static bool
 add_name(void *context, const struct catalog_instance *entry)
 {
@@ -218,7 +185,8 @@ add_name(void *context, const struct catalog_instance *entry)
 	/* A service with a dot has no DNS name. */
 	if (strchr(entry->service, '.') == NULL && naming_check_name(entry->service) == NULL &&
 	    catalog_permits_instance(lookup->grant, RIGHTS, entry) &&
-	    is_usable(lookup->view, entry)) {
+	    catalog_is_usable(lookup->view, catalog_get_service(lookup->view, entry->service),
+	                      entry)) {
 		buffer_append(&lookup->names, entry->service, strlen(entry->service) + 1);
 		buffer_append(&lookup->names, entry->instance.id, strlen(entry->instance.id) + 1);
 	}

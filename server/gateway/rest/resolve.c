@@ -3,7 +3,7 @@
  *
  * The stream begins with a `state` event and continues with `changes`, whose cost is that of the
  * changed instances.  It sends the state again when the changes are unknown, or when the rule that
- * selects instances changes: the user's permissions, or whether suspects are in use.
+ * selects instances changes: the user's permissions, a node's health, or the use of kept instances.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,10 +31,8 @@ struct instance_stream {
 	/* The member ends this watch when the user's credentials or permissions are revoked. */
 	struct synod_watch *guard;
 	uint64_t grant_hash;
-	size_t regular_count; /* matching instances that are not suspect */
-	bool has_suspects;    /* the service had some at the last update */
-	bool shows_suspects;
-	bool is_broken; /* a write to the client failed */
+	bool has_kept, uses_kept; /* the service, at the last update */
+	bool is_broken;           /* a write to the client failed */
 };
 
 static void
@@ -92,12 +90,6 @@ end_stream(struct instance_stream *stream, int error, const char *message)
 /* ---- the selection ---- */
 
 static bool
-needs_suspects(const struct instance_stream *stream, const struct catalog_service *service)
-{
-	return stream->regular_count == 0 || (service != NULL && catalog_brake_holds(service));
-}
-
-static bool
 matches(const struct instance_stream *stream, const struct catalog_grant *grant,
         const struct catalog_instance *instance)
 {
@@ -107,19 +99,20 @@ matches(const struct instance_stream *stream, const struct catalog_grant *grant,
 	       record_matches(instance->record, &stream->filter);
 }
 
+/* The former state of its node is unknown, so a client may get a removal that has no effect. */
 static bool
-is_regular(const struct instance_stream *stream, const struct catalog_grant *grant,
-           const struct catalog_instance *instance)
-{
-	return matches(stream, grant, instance) && !instance->instance.is_suspect;
-}
-
-static bool
-is_shown(const struct instance_stream *stream, const struct catalog_grant *grant,
-         const struct catalog_instance *instance)
+was_shown(const struct instance_stream *stream, const struct catalog_grant *grant,
+          const struct catalog_instance *instance)
 {
 	return matches(stream, grant, instance) &&
-	       (stream->shows_suspects || !instance->instance.is_suspect);
+	       liveness_is_usable(instance->liveness, stream->uses_kept);
+}
+
+static enum liveness
+node_liveness(const struct catalog_instance *record)
+{
+	return record != NULL && record->is_node && record->is_listed ? record->liveness
+	                                                              : LIVENESS_HEALTHY;
 }
 
 static void
@@ -132,11 +125,8 @@ send_state(struct instance_stream *stream, const struct catalog_view *view,
 
 	if (service != NULL) {
 		catalog_select(view, service, grant, RIGHTS, &stream->filter, &selection);
-		catalog_keep_usable(service, &selection);
+		catalog_keep_usable(view, service, &selection);
 	}
-	stream->regular_count = 0;
-	for (size_t i = 0; i < selection.count; i++)
-		stream->regular_count += !selection.rows[i]->is_suspect;
 	do {
 		struct json_writer json;
 
@@ -155,7 +145,7 @@ send_state(struct instance_stream *stream, const struct catalog_view *view,
 /* Send one event for all transitions that the client can see, if there are any. */
 static void
 send_changes(struct instance_stream *stream, const struct catalog_update *update,
-             const struct catalog_grant *grant)
+             const struct catalog_service *service, const struct catalog_grant *grant)
 {
 	struct json_writer json;
 	size_t count = 0;
@@ -165,9 +155,10 @@ send_changes(struct instance_stream *stream, const struct catalog_update *update
 	json_open(&json, "changes", '[');
 	for (size_t i = 0; i < update->transition_count; i++) {
 		const struct catalog_transition *transition = &update->transitions[i];
-		bool stays = is_shown(stream, grant, transition->after);
+		bool stays = matches(stream, grant, transition->after) &&
+		             catalog_is_usable(update->view, service, transition->after);
 
-		if (!stays && !is_shown(stream, grant, transition->before))
+		if (!stays && !was_shown(stream, grant, transition->before))
 			continue;
 		count++;
 		json_open(&json, NULL, '{');
@@ -190,20 +181,20 @@ follow(struct instance_stream *stream, const struct catalog_update *update,
        const struct catalog_grant *grant)
 {
 	const struct catalog_service *service = catalog_get_service(update->view, stream->service);
-	bool has_suspects = service != NULL && service->suspects > 0;
-	bool needs_state = update->is_reset || catalog_grant_hash(grant) != stream->grant_hash;
+	bool has_kept = service != NULL && service->kept > 0;
+	bool uses_kept = service == NULL || service->uses_kept;
+	bool needs_state = update->is_reset || catalog_grant_hash(grant) != stream->grant_hash ||
+	                   (uses_kept != stream->uses_kept && (has_kept || stream->has_kept));
 
-	for (size_t i = 0; !needs_state && i < update->transition_count; i++) {
-		stream->regular_count += is_regular(stream, grant, update->transitions[i].after);
-		stream->regular_count -= is_regular(stream, grant, update->transitions[i].before);
-	}
-	if (needs_state || (needs_suspects(stream, service) != stream->shows_suspects &&
-	                    (has_suspects || stream->has_suspects)))
+	for (size_t i = 0; !needs_state && i < update->transition_count; i++)
+		needs_state = node_liveness(update->transitions[i].before) !=
+		              node_liveness(update->transitions[i].after);
+	stream->has_kept = has_kept;
+	stream->uses_kept = uses_kept;
+	if (needs_state)
 		send_state(stream, update->view, grant);
 	else
-		send_changes(stream, update, grant);
-	stream->shows_suspects = needs_suspects(stream, service);
-	stream->has_suspects = has_suspects;
+		send_changes(stream, update, service, grant);
 	stream->grant_hash = catalog_grant_hash(grant);
 }
 
@@ -250,6 +241,7 @@ open_stream(struct instance_stream *stream)
 	const struct catalog_subscription_options subscription = {
 		.loop = client->loop,
 		.service = stream->service,
+		.with_nodes = true,
 		.on_update = on_update,
 		.context = stream,
 	};

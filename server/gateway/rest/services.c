@@ -47,7 +47,7 @@ collect_instances(struct catalog_document *document)
 	catalog_select(document->view, listing->service, listing->grant, RIGHTS, &filter,
 	               &selection);
 	if (!listing->wants_all)
-		catalog_keep_usable(listing->service, &selection);
+		catalog_keep_usable(document->view, listing->service, &selection);
 	for (size_t i = 0; i < selection.count; i++)
 		catalog_document_add(document, selection.rows[i]);
 	free((void *)selection.rows);
