@@ -3,11 +3,12 @@
 
 #include <string.h>
 
+#include "server/gateway/catalog/selection.h"
 #include "shared/base/check.h"
 
 #define SEGMENT_KEY    "consul-network-segment"
 #define EMPTY_PROXY    "{\"MeshGateway\":{},\"Expose\":{}}"
-#define PROTECTED_NOTE "failing, but kept in use by mass-expiry protection"
+#define PROTECTED_NOTE "silent, but kept by mass-expiry protection"
 
 static void
 write_raw(struct json_writer *json, const char *key, const char *text)
@@ -260,9 +261,9 @@ write_output(struct json_writer *json, const struct catalog_view *view,
 	buffer_fini(&text);
 }
 
-void
-consul_write_check(struct json_writer *json, const char *key, const struct catalog_view *view,
-                   const struct catalog_check *check, bool is_agent_form)
+static void
+write_check(struct json_writer *json, const char *key, const struct catalog_view *view,
+            const struct catalog_check *check, enum synod_health status, bool is_agent_form)
 {
 	const struct catalog_instance *owner = check->owner;
 
@@ -270,7 +271,7 @@ consul_write_check(struct json_writer *json, const char *key, const struct catal
 	json_string(json, "Node", owner->node);
 	json_string(json, "CheckID", check->id);
 	json_string(json, "Name", check->name);
-	json_string(json, "Status", synod_health_name(catalog_check_status(view, check)));
+	json_string(json, "Status", synod_health_name(status));
 	json_string(json, "Notes", check->notes);
 	write_output(json, view, check);
 	json_string(json, "ServiceID", owner->is_node ? "" : owner->consul_id);
@@ -280,6 +281,26 @@ consul_write_check(struct json_writer *json, const char *key, const struct catal
 	write_raw(json, "Definition", check->definition[0] != '\0' ? check->definition : "{}");
 	write_indexes(json, is_agent_form ? NULL : owner);
 	json_close(json, '}');
+}
+
+void
+consul_write_check(struct json_writer *json, const char *key, const struct catalog_view *view,
+                   const struct catalog_check *check, bool is_agent_form)
+{
+	write_check(json, key, view, check, catalog_check_status(view, check), is_agent_form);
+}
+
+/* Return the status of CHECK in the entry of INSTANCE.  Clients filter entries by their statuses,
+ * so a protected check of the node follows the instance too. */
+static enum synod_health
+status_in_entry(const struct catalog_view *view, const struct catalog_instance *instance,
+                const struct catalog_check *check)
+{
+	if (!check->is_protected)
+		return catalog_check_status(view, check);
+	return catalog_is_usable(view, catalog_get_service(view, instance->service), instance)
+	               ? SYNOD_PASSING
+	               : SYNOD_CRITICAL;
 }
 
 /* The services that were registered through a member do not depend on it, so its failure counts
@@ -296,10 +317,11 @@ serf_health_of(const struct consul_node *node, const struct catalog_instance *in
 
 static void
 write_checks_of(struct json_writer *json, const struct catalog_view *view,
-                const struct catalog_instance *owner)
+                const struct catalog_instance *instance, const struct catalog_instance *owner)
 {
 	for (size_t i = 0; owner != NULL && i < owner->check_count; i++)
-		consul_write_check(json, NULL, view, &owner->checks[i], false);
+		write_check(json, NULL, view, &owner->checks[i],
+		            status_in_entry(view, instance, &owner->checks[i]), false);
 }
 
 void
@@ -313,20 +335,21 @@ consul_write_health_entry(struct json_writer *json, const struct catalog_view *v
 	consul_write_node(json, "Node", &node, datacenter);
 	consul_write_service(json, "Service", instance, false);
 	json_open(json, "Checks", '[');
-	write_checks_of(json, view, node.record);
-	write_checks_of(json, view, serf_health_of(&node, instance));
-	write_checks_of(json, view, instance);
+	write_checks_of(json, view, instance, node.record);
+	write_checks_of(json, view, instance, serf_health_of(&node, instance));
+	write_checks_of(json, view, instance, instance);
 	json_close(json, ']');
 	json_close(json, '}');
 }
 
 static bool
-are_checks_passing(const struct catalog_view *view, const struct catalog_instance *owner)
+are_checks_passing(const struct catalog_view *view, const struct catalog_instance *instance,
+                   const struct catalog_instance *owner)
 {
 	if (owner != NULL && catalog_is_expired(view, owner))
 		return false;
 	for (size_t i = 0; owner != NULL && i < owner->check_count; i++)
-		if (owner->checks[i].status != SYNOD_PASSING && !owner->checks[i].is_protected)
+		if (status_in_entry(view, instance, &owner->checks[i]) != SYNOD_PASSING)
 			return false;
 	return true;
 }
@@ -336,6 +359,7 @@ consul_is_passing(const struct catalog_view *view, const struct catalog_instance
 {
 	const struct consul_node node = consul_node_of(view, NULL, instance);
 
-	return are_checks_passing(view, instance) && are_checks_passing(view, node.record) &&
-	       are_checks_passing(view, serf_health_of(&node, instance));
+	return are_checks_passing(view, instance, instance) &&
+	       are_checks_passing(view, instance, node.record) &&
+	       are_checks_passing(view, instance, serf_health_of(&node, instance));
 }

@@ -39,7 +39,7 @@ void consul_write_health_entry(struct json_writer *json, const struct catalog_vi
                                const struct catalog_grant *grant,
                                const struct catalog_instance *instance, const char *datacenter);
 
-/* Return true if ?passing selects INSTANCE: its checks and its node's pass, or are protected. */
+/* Return true if ?passing selects INSTANCE: every check in its health entry is passing. */
 bool consul_is_passing(const struct catalog_view *view, const struct catalog_instance *instance);
 
 #endif
