@@ -30,9 +30,20 @@ synod_check_source_name(enum synod_check_source source)
 bool
 check_result_has_field(const char *name)
 {
-	static const char *const names[] = {"id",     "name",   "notes",     "kind",
-	                                    "status", "output", "source",    "since_ms",
-	                                    "ttl_ms", "lease",  "protected", "deregister_after_ms"};
+	static const char *const names[] = {"id",
+	                                    "name",
+	                                    "notes",
+	                                    "kind",
+	                                    "status",
+	                                    "output",
+	                                    "source",
+	                                    "since_ms",
+	                                    "ttl_ms",
+	                                    "lease",
+	                                    "protected",
+	                                    "deregister_after_ms",
+	                                    "silent_since_ms",
+	                                    "dormant"};
 
 	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
 		if (strcmp(name, names[i]) == 0)
@@ -73,6 +84,23 @@ lease_of(const cJSON *object)
 	return errno == 0 ? lease : 0;
 }
 
+static enum check_silence
+silence_of(const cJSON *object, const struct synod_check_result *result)
+{
+	if (result->status != SYNOD_CRITICAL ||
+	    (result->source != SYNOD_SOURCE_PROBE && result->source != SYNOD_SOURCE_EXPIRY))
+		return CHECK_NOT_SILENT;
+	if (result->is_protected)
+		return CHECK_SILENT;
+	if (result->since_ms == 0 || number_of(object, "silent_since_ms") != result->since_ms)
+		return CHECK_NOT_SILENT;
+	/* Only a check with a period may lead to a deletion: adding one needs that permission. */
+	return result->deregister_after_ms > 0 &&
+	                       cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(object, "dormant"))
+	               ? CHECK_DORMANT
+	               : CHECK_SILENT;
+}
+
 static bool
 read_result(const cJSON *object, struct synod_check_result *result)
 {
@@ -100,6 +128,7 @@ read_result(const cJSON *object, struct synod_check_result *result)
 		.deregister_after_ms = number_of(object, "deregister_after_ms"),
 		.lease = lease_of(object),
 	};
+	check_result_set_silence(result, silence_of(object, result));
 	return result->id[0] != '\0' && result->kind != 0;
 }
 
@@ -159,9 +188,22 @@ check_result_write(struct json_writer *json, const struct synod_check_result *re
 	}
 	if (result->is_protected)
 		json_bool(json, "protected", true);
+	if (check_result_silence(result) != CHECK_NOT_SILENT)
+		write_number(json, "silent_since_ms", result->since_ms);
+	if (check_result_silence(result) == CHECK_DORMANT)
+		json_bool(json, "dormant", true);
 }
 
 /* ---- health ---- */
+
+bool
+instance_is_dormant(const struct synod_instance *instance)
+{
+	for (size_t i = 0; i < instance->check_count; i++)
+		if (check_result_silence(&instance->checks[i]) == CHECK_DORMANT)
+			return true;
+	return false;
+}
 
 enum synod_health
 check_result_health(const struct synod_check_result *result)

@@ -3,9 +3,11 @@
  *
  *   [{"id": "web", "name": "...", "notes": "...", "kind": "http", "status": "critical",
  *     "output": "connection refused", "source": "probe", "since_ms": 1700000000000,
- *     "deregister_after_ms": 60000, "ttl_ms": 10000, "lease": "17", "protected": true}]
+ *     "deregister_after_ms": 60000, "ttl_ms": 10000, "lease": "17", "protected": true,
+ *     "silent_since_ms": 1700000000000, "dormant": true}]
  *
- * Empty, zero and false fields are left out.
+ * Empty, zero and false fields are left out.  The last two count only while "silent_since_ms"
+ * equals "since_ms", because release 0.3.0 preserves them when it changes the status.
  */
 #ifndef CLIENT_RECORD_CHECK_RESULT_H
 #define CLIENT_RECORD_CHECK_RESULT_H
@@ -13,6 +15,31 @@
 #include "client/record/check_definition.h"
 
 struct json_writer;
+
+enum check_silence {
+	CHECK_NOT_SILENT,
+	/* A timeout, an unreachable host or an expired TTL made a usable check critical, and no
+	 * definite failure has followed. */
+	CHECK_SILENT,
+	CHECK_DORMANT, /* silent for longer than deregister_after_ms */
+};
+
+/* The silence is not part of the public interface, so it is kept in a reserved field. */
+static inline enum check_silence
+check_result_silence(const struct synod_check_result *result)
+{
+	return (enum check_silence)result->reserved[0];
+}
+
+static inline void
+check_result_set_silence(struct synod_check_result *result, enum check_silence silence)
+{
+	result->reserved[0] = silence;
+}
+
+/* Return whether INSTANCE has a dormant check.  It then counts as deregistered and is not listed,
+ * but its record stays so that it can return. */
+bool instance_is_dormant(const struct synod_instance *instance);
 
 /* Read ARRAY, which may be NULL, and return the number of checks.  The strings belong to ARRAY.
  * Returns 0 for any other value, such as an older program's own "checks" field. */

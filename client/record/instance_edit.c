@@ -109,6 +109,14 @@ set_status(struct instance_record *record, size_t index, enum synod_health statu
 	check->source = source;
 	check->output = copy_output(record, output);
 	check->is_protected = false;
+	check_result_set_silence(check, CHECK_NOT_SILENT);
+}
+
+static void
+set_silent(struct synod_check_result *check, bool is_protected)
+{
+	check_result_set_silence(check, CHECK_SILENT);
+	check->is_protected = is_protected;
 }
 
 static int
@@ -160,10 +168,12 @@ instance_record_report(struct instance_record *record, const char *id, enum syno
 
 int
 instance_record_probe(struct instance_record *record, const char *id, enum synod_health status,
-                      const char *output, bool is_protected, char *why)
+                      const char *output, enum probe_failure failure, char *why)
 {
 	size_t index = 0;
 	int error = find_check(record, id, &index, why);
+	struct synod_check_result *check = &record->checks[index];
+	bool was_usable = check->status != SYNOD_CRITICAL;
 
 	if (error != SYNOD_OK)
 		return error;
@@ -172,10 +182,11 @@ instance_record_probe(struct instance_record *record, const char *id, enum synod
 	if (!check_kind_is_probe(record->checks[index].kind))
 		return instance_error(why, SYNOD_BAD_ARGUMENT,
 		                      "the check '%.200s' takes reports, not probe results", id);
-	if (record->checks[index].status != status ||
-	    record->checks[index].source != SYNOD_SOURCE_PROBE)
+	if (check->status != status || check->source != SYNOD_SOURCE_PROBE ||
+	    (failure == FAILURE_DEFINITE && check_result_silence(check) != CHECK_NOT_SILENT))
 		set_status(record, index, status, SYNOD_SOURCE_PROBE, output);
-	record->checks[index].is_protected = is_protected && status == SYNOD_CRITICAL;
+	if (was_usable && status == SYNOD_CRITICAL && failure != FAILURE_DEFINITE)
+		set_silent(check, failure == FAILURE_PROTECTED);
 	return SYNOD_OK;
 }
 
@@ -199,7 +210,8 @@ instance_record_expire(struct instance_record *record, const char *id, uint64_t 
 		snprintf(output, sizeof output,
 		         "TTL expired (last output before timeout follows): %s", check->output);
 	set_status(record, index, SYNOD_CRITICAL, SYNOD_SOURCE_EXPIRY, output);
-	check->is_protected = is_protected && was_usable;
+	if (was_usable)
+		set_silent(check, is_protected);
 	check->lease = 0;
 	return SYNOD_OK;
 }
@@ -212,9 +224,21 @@ instance_record_protect(struct instance_record *record, const char *id, bool is_
 	int error = find_check(record, id, &index, why);
 	struct synod_check_result *check = &record->checks[index];
 
-	if (error == SYNOD_OK && check->status == SYNOD_CRITICAL &&
-	    (check->source == SYNOD_SOURCE_PROBE || check->source == SYNOD_SOURCE_EXPIRY))
-		check->is_protected = is_protected;
+	if (error == SYNOD_OK && check_result_silence(check) != CHECK_NOT_SILENT)
+		set_silent(check, is_protected);
+	return error;
+}
+
+int
+instance_record_make_dormant(struct instance_record *record, const char *id, char *why)
+{
+	size_t index = 0;
+	int error = find_check(record, id, &index, why);
+	struct synod_check_result *check = &record->checks[index];
+
+	if (error == SYNOD_OK && check_result_silence(check) == CHECK_SILENT &&
+	    !check->is_protected)
+		check_result_set_silence(check, CHECK_DORMANT);
 	return error;
 }
 
@@ -289,8 +313,10 @@ redefine_check(struct instance_record *record, size_t index,
 
 	if (check->ttl_ms != definition->ttl_ms || definition->kind != SYNOD_CHECK_TTL)
 		check->lease = 0;
-	if (check->kind != definition->kind)
+	if (check->kind != definition->kind) {
 		check->is_protected = false;
+		check_result_set_silence(check, CHECK_NOT_SILENT);
+	}
 	check->kind = definition->kind;
 	check->name = copy_text(record, definition->name);
 	check->notes = copy_text(record, definition->notes);

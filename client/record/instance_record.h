@@ -94,7 +94,8 @@ struct instance_registration {
 /* The functions that return int return SYNOD_OK, BAD_ARGUMENT, NO_MEMORY, LIMIT (too many checks)
  * or NOT_FOUND (the record or the check).  After an error, discard the record. */
 
-/* Create or replace the instance.  A drain stays.  Each check is added as by the next function. */
+/* Create or replace the instance.  A drain stays, unless the instance is dormant.  Each check is
+ * added as by the next function. */
 int instance_record_register(struct instance_record *record,
                              const struct instance_registration *registration, char *why);
 
@@ -108,20 +109,29 @@ int instance_record_remove_check(struct instance_record *record, const char *id,
 int instance_record_report(struct instance_record *record, const char *id, enum synod_health status,
                            const char *output, char *why);
 
+enum probe_failure {
+	FAILURE_DEFINITE,
+	FAILURE_SILENT,
+	FAILURE_PROTECTED, /* silent, and kept by mass-expiry protection */
+};
+
 /* Apply the result of a probe.  The caller counts the thresholds.  A probe that confirms the
- * previous one keeps its output.  IS_PROTECTED applies only to critical. */
+ * previous one keeps its output.  FAILURE applies only to critical: a usable check can fall silent,
+ * and a definite failure ends the silence. */
 int instance_record_probe(struct instance_record *record, const char *id, enum synod_health status,
-                          const char *output, bool is_protected, char *why);
+                          const char *output, enum probe_failure failure, char *why);
 
 /* Make a TTL check critical because LEASE has ended.  Changes nothing if the check has another
  * lease by now: a report has arrived. */
 int instance_record_expire(struct instance_record *record, const char *id, uint64_t lease,
                            bool is_protected, char *why);
 
-/* Start or end mass-expiry protection.  Changes only a check that a probe or an expiry made
- * critical. */
+/* Start or end mass-expiry protection.  Changes only a silent or dormant check. */
 int instance_record_protect(struct instance_record *record, const char *id, bool is_protected,
                             char *why);
+
+/* Make a silent check dormant, unless it is protected. */
+int instance_record_make_dormant(struct instance_record *record, const char *id, char *why);
 
 /* A NULL REASON keeps an earlier one. */
 int instance_record_drain(struct instance_record *record, const char *reason, char *why);

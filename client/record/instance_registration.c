@@ -131,6 +131,21 @@ register_fields(struct instance_record *record, const cJSON *object, struct slic
 	return register_state(record, cJSON_GetObjectItemCaseSensitive(object, "state"), why);
 }
 
+/* A dormant instance counts as deregistered, so a registration inherits no status and no drain. */
+static void
+reset_if_dormant(struct instance_record *record)
+{
+	const struct synod_instance instance = {.checks = record->checks,
+	                                        .check_count = record->check_count};
+
+	if (!instance_is_dormant(&instance))
+		return;
+	record->check_count = 0;
+	record->has_new_checks = true;
+	record->is_draining = false;
+	record->maintenance = NULL;
+}
+
 int
 instance_record_register(struct instance_record *record,
                          const struct instance_registration *registration, char *why)
@@ -139,6 +154,7 @@ instance_record_register(struct instance_record *record,
 	cJSON *json = json_text_parse(registration->fields, &problem);
 	int error;
 
+	reset_if_dormant(record);
 	if (cJSON_IsObject(json))
 		error = register_fields(record, json, registration->fields, why);
 	else

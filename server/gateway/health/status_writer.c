@@ -123,11 +123,12 @@ edit(void *context, struct instance_record *record, char *why)
 		return SYNOD_OK;
 	switch (write->action) {
 	case CHECK_ACTION_WRITE_RESULT:
-		return instance_record_probe(record, write->id, write->status, write->output,
-		                             write->is_protected, why);
+		return instance_record_probe(
+			record, write->id, write->status, write->output,
+			write->is_protected ? FAILURE_PROTECTED : FAILURE_SILENT, why);
 	case CHECK_ACTION_REPORT_UNDEFINED:
 		return instance_record_probe(record, write->id, SYNOD_CRITICAL, UNDEFINED_OUTPUT,
-		                             false, why);
+		                             FAILURE_DEFINITE, why);
 	case CHECK_ACTION_EXPIRE:
 		return instance_record_expire(record, write->id, write->expected.lease,
 		                              write->is_protected, why);

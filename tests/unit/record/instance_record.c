@@ -88,7 +88,8 @@ static void
 pass_both(void)
 {
 	assert_ok(instance_record_report(record, NULL, SYNOD_PASSING, "fine", why));
-	assert_ok(instance_record_probe(record, "web", SYNOD_PASSING, "200", false, why));
+	assert_ok(
+		instance_record_probe(record, "web", SYNOD_PASSING, "200", FAILURE_DEFINITE, why));
 	store();
 }
 
@@ -100,9 +101,10 @@ the_state_is_that_of_the_worst_check(void **state)
 	assert_null(strstr(text, "secret"));
 	assert_ok(instance_record_report(record, NULL, SYNOD_WARNING, NULL, why));
 	assert_state(SYNOD_STARTING);
-	assert_ok(instance_record_probe(record, "web", SYNOD_PASSING, NULL, false, why));
+	assert_ok(instance_record_probe(record, "web", SYNOD_PASSING, NULL, FAILURE_DEFINITE, why));
 	assert_state(SYNOD_WARNING);
-	assert_ok(instance_record_probe(record, "web", SYNOD_CRITICAL, NULL, false, why));
+	assert_ok(
+		instance_record_probe(record, "web", SYNOD_CRITICAL, NULL, FAILURE_DEFINITE, why));
 	assert_state(SYNOD_CRITICAL);
 	store();
 	assert_ok(instance_record_remove_check(record, "web", why));
@@ -120,7 +122,8 @@ repeated_results_and_registrations_change_nothing(void **state)
 	pass_both();
 	assert_ok(instance_record_report(record, "service:a/b", SYNOD_PASSING, "fine", why));
 	assert_true(record->details[0].needs_lease);
-	assert_ok(instance_record_probe(record, "web", SYNOD_PASSING, "204", false, why));
+	assert_ok(
+		instance_record_probe(record, "web", SYNOD_PASSING, "204", FAILURE_DEFINITE, why));
 	assert_ok(register_with(FIELDS, two_checks, 2));
 	assert_false(store());
 	assert_ok(instance_record_report(record, NULL, SYNOD_PASSING, "better", why));
@@ -260,7 +263,8 @@ protection_never_covers_a_report(void **state)
 {
 	(void)state;
 	pass_both();
-	assert_ok(instance_record_probe(record, "web", SYNOD_CRITICAL, "refused", true, why));
+	assert_ok(instance_record_probe(record, "web", SYNOD_CRITICAL, "timed out",
+	                                FAILURE_PROTECTED, why));
 	assert_ok(instance_record_expire(record, "service:a/b", 0, true, why));
 	store();
 	assert_state(SYNOD_WARNING);
@@ -346,9 +350,9 @@ invalid_transitions_are_refused(void **state)
 	                 SYNOD_NOT_FOUND);
 	assert_int_equal(instance_record_report(record, NULL, SYNOD_DRAINING, NULL, why),
 	                 SYNOD_BAD_ARGUMENT);
-	assert_int_equal(
-		instance_record_probe(record, "service:a/b", SYNOD_PASSING, NULL, false, why),
-		SYNOD_BAD_ARGUMENT);
+	assert_int_equal(instance_record_probe(record, "service:a/b", SYNOD_PASSING, NULL,
+	                                       FAILURE_DEFINITE, why),
+	                 SYNOD_BAD_ARGUMENT);
 	assert_ok(instance_record_put_check(record, twice, why));
 	assert_int_equal(instance_record_report(record, NULL, SYNOD_PASSING, NULL, why),
 	                 SYNOD_BAD_ARGUMENT);
