@@ -1,6 +1,5 @@
 """The client of tests/bench/catalog.sh: catalog.py HTTP-ADDRESS DNS-PORT PROCESS INSTANCES"""
 import http.client
-import json
 import multiprocessing
 import os
 import socket
@@ -9,8 +8,9 @@ import sys
 import time
 from typing import Any, Callable, List
 
+from catalog_records import consul_record, transactions
+
 ADDRESS, DNS_PORT, PROCESS, INSTANCES = sys.argv[1], int(sys.argv[2]), sys.argv[3], int(sys.argv[4])
-SERVICE_SIZE = 20
 LARGE = "/v1/health/state/any"
 
 
@@ -29,21 +29,9 @@ def ask(connection: http.client.HTTPConnection, path: str, body: Any = None) -> 
 
 
 def register() -> None:
-    """Write records in the format of release 0.2.0, which every release reads, 100 on each node."""
     connection = connect()
-    for first in range(0, INSTANCES, 100):
-        puts = []
-        for number in range(first, first + 100):
-            service = "s%d" % (number // SERVICE_SIZE)
-            address = socket.inet_ntoa((10 << 24 | number).to_bytes(4, "big"))
-            consul = {"node": "n%d" % (number % (INSTANCES // 100)), "node_address": "10.255.0.1", "id": "i%d" % number,
-                      "service": service, "check_id": "service:i%d" % number, "check_name": "alive",
-                      "status": "passing" if number % 1000 else "critical"}
-            record = {"address": address, "port": 8080, "state": consul["status"], "tags": ["blue", "v1"],
-                      "metadata": {"team": "shop"}, "consul": consul}
-            puts.append({"op": "put", "path": "/services/%s/i%d" % (service, number), "parents": True,
-                         "data": json.dumps(record)})
-        ask(connection, "/v1/txn", json.dumps({"then": puts}))
+    for body in transactions(consul_record, INSTANCES):
+        ask(connection, "/v1/txn", body)
 
 
 def memory(field: str) -> str:

@@ -11,4 +11,4 @@ ENSEMBLE_GATEWAYS=yes
 ENSEMBLE_SECURE=no # the published results are those of an open ensemble
 
 ensemble_start a
-python3 tests/bench/catalog.py "${MEMBER_HTTP[a]}" "${MEMBER_DNS[a]##*:}" "${MEMBER_PID[a]}" "$BENCH_INSTANCES"
+python3 -B tests/bench/catalog.py "${MEMBER_HTTP[a]}" "${MEMBER_DNS[a]##*:}" "${MEMBER_PID[a]}" "$BENCH_INSTANCES"

@@ -1,12 +1,13 @@
 # Benchmarks.  `make bench-NAME` runs tests/bench/NAME.sh.
 
 bench-%: programs
-	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/$(subst -,_,$*).sh $(if $(filter compare,$*),"$(BASELINE)")
+	+$(Q)SYNOD_BIN=$(abspath $(B)) bash tests/bench/$(subst -,_,$*).sh $(if $(filter compare discovery,$*),"$(BASELINE)")
 
 .PHONY: bench
 bench: bench-run ## measure three members on loopback (BENCH_SECONDS, BENCH_RUNS)
 bench-gateways: ## measure HTTP and DNS of a member (BENCH_SECONDS, BENCH_RUNS, BENCH_PARTS)
 bench-catalog: ## measure catalog and DNS requests with 100,000 instances (BENCH_INSTANCES)
+bench-discovery: ## compare DNS queries and the catalog's load with BASELINE=DIR (BENCH_PARTS, BENCH_RUNS)
 bench-checks: ## measure the cost of 10,000 health checks (BENCH_CHECKS, BENCH_SECONDS, BENCH_RUNS)
 bench-security: ## measure the cost of TLS, access rules and quotas (BENCH_SECONDS, BENCH_RUNS)
 bench-peers: ## compare Synod with ZooKeeper and etcd (BENCH_SECONDS, BENCH_RUNS, BENCH_WARMUP, BENCH_NODES)
