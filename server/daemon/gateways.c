@@ -8,6 +8,7 @@
 #include "server/config/config.h"
 #include "server/gateway/auth_bootstrap.h"
 #include "server/gateway/catalog/index.h"
+#include "server/gateway/consul/agent/relocation.h"
 #include "server/gateway/consul/consul.h"
 #include "server/gateway/consul/legacy/legacy.h"
 #include "server/gateway/consul/session/monitor.h"
@@ -76,6 +77,24 @@ static void
 close_migration(void *gateway)
 {
 	legacy_migration_stop(gateway);
+}
+
+static int
+open_relocation(const struct config *config, const struct gateway_options *options, void **gateway,
+                char *why, size_t size)
+{
+	(void)config;
+	*gateway = relocation_start(options);
+	if (*gateway != NULL)
+		return SYNOD_OK;
+	snprintf(why, size, "cannot start the relocation of Consul registrations: out of threads");
+	return SYNOD_NO_MEMORY;
+}
+
+static void
+close_relocation(void *gateway)
+{
+	relocation_stop(gateway);
 }
 
 /* Without the setting `http`, a member that serves clients on loopback tries the default address.
@@ -167,6 +186,7 @@ static const struct gateway_ops table[] = {
 	{"auth bootstrap", open_auth_bootstrap, close_auth_bootstrap, {NULL}},
 	{"health checker", open_checker, close_checker, {NULL}},
 	{"Consul migration", open_migration, close_migration, {NULL}},
+	{"Consul relocation", open_relocation, close_relocation, {NULL}},
 	{"HTTP", open_http, close_http, {&rest_api.counters, &consul_api.counters}},
 	{"DNS", open_dns, close_dns, {&dns_counters}},
 	{"session monitor", open_session_monitor, close_session_monitor, {NULL}},

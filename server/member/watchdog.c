@@ -3,6 +3,7 @@
 
 #include "server/auth/access_setup.h"
 #include "server/base/log.h"
+#include "server/base/member_hosts.h"
 #include "server/member/changes.h"
 #include "server/member/peers.h"
 #include "server/member/request/about.h"
@@ -115,6 +116,25 @@ role_in_quorum(const struct member *member)
 	return member->view.is_voter ? "follower" : "learner";
 }
 
+_Static_assert(MEMBERS_MAX <= MEMBER_HOSTS_MAX, "the table of hosts has room for each member");
+
+static void
+publish_hosts(const struct member *member)
+{
+	struct member_addresses members[MEMBERS_MAX] = {0};
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < member->identity.member_count; i++) {
+		const struct member_identity *known = &member->identity.members[i];
+
+		if (known->part != PART_OUTSIDER || known->id == member->identity.self)
+			members[count++] =
+				(struct member_addresses){known->name, known->address,
+			                                  member->membership.client_addresses[i]};
+	}
+	member_hosts_update(members, count, member->now_ms);
+}
+
 void
 watchdog_tick(struct member *member)
 {
@@ -133,6 +153,7 @@ watchdog_tick(struct member *member)
 		log_change(member, state, watchdog->is_shedding);
 	watchdog->state = state;
 	if (published != NULL) {
+		publish_hosts(member);
 		atomic_store(&published->state, (int)state);
 		atomic_store(&published->awaits_vote,
 		             member->options.accepts_rejoins && changes_awaits_vote(member));

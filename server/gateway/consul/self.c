@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/gateway/consul/agent/client.h"
 #include "server/gateway/http/authentication.h"
 #include "server/gateway/http/worker_pool.h"
 #include "shared/net/address.h"
-#include "shared/net/naming.h"
 #include "shared/protocol/access.h"
 
 #define REVISION "synod " SYNOD_VERSION
@@ -17,30 +17,28 @@
 #define STATUS_ALIVE  1
 #define STATUS_FAILED 4
 
-void
-consul_write_member(const struct exchange *exchange, struct json_writer *writer, const char *name,
-                    const struct synod_member *member)
+static void
+write_agent(const struct exchange *exchange, struct json_writer *writer, const char *name,
+            const struct host_node *node, const char *port, bool is_alive)
 {
 	bool is_wan = exchange_has(exchange, "wan");
-	struct address address = {0};
-	char member_name[200];
+	char member_name[2 * ADDRESS_HOST_MAX];
 
-	snprintf(member_name, sizeof member_name, "%s%s%s", member->name, is_wan ? "." : "",
+	snprintf(member_name, sizeof member_name, "%s%s%s", node->name, is_wan ? "." : "",
 	         is_wan ? consul_datacenter(exchange) : "");
-	address_parse(member->peer_address, &address);
 	json_open(writer, name, '{');
 	json_string(writer, "Name", member_name);
-	json_string(writer, "Addr", address.host);
-	json_number(writer, "Port", strtoull(address.port, NULL, 10));
+	json_string(writer, "Addr", node->address);
+	json_number(writer, "Port", strtoull(port, NULL, 10));
 	json_open(writer, "Tags", '{');
-	json_string(writer, "role", "consul");
+	json_string(writer, "role", node->is_member ? "consul" : "node");
 	json_string(writer, "dc", consul_datacenter(exchange));
 	json_string(writer, "build", CONSUL_VERSION ":");
-	json_string(writer, "port", address.port);
+	json_string(writer, "port", port);
 	json_string(writer, "segment", "");
 	json_string(writer, "vsn", "2");
 	json_close(writer, '}');
-	json_number(writer, "Status", member->reachable ? STATUS_ALIVE : STATUS_FAILED);
+	json_number(writer, "Status", is_alive ? STATUS_ALIVE : STATUS_FAILED);
 	json_number(writer, "ProtocolMin", 1);
 	json_number(writer, "ProtocolMax", 5);
 	json_number(writer, "ProtocolCur", 2);
@@ -50,21 +48,17 @@ consul_write_member(const struct exchange *exchange, struct json_writer *writer,
 	json_close(writer, '}');
 }
 
-static bool
-is_specific(const char *address)
+void
+consul_write_member(const struct exchange *exchange, struct json_writer *writer, const char *name,
+                    const struct synod_member *member)
 {
-	return address != NULL && address[0] != '\0' && !naming_host_is_any(address);
-}
+	struct host_node node = {.is_member = true};
+	struct address address = {0};
 
-/* Vault advertises the host of this address as its own, so a wildcard is the last resort. */
-static const char *
-own_address(const struct gateway_options *options)
-{
-	if (is_specific(options->advertise))
-		return options->advertise;
-	if (is_specific(options->member) || !is_specific(options->peers))
-		return options->member;
-	return options->peers;
+	address_parse(member->peer_address, &address);
+	snprintf(node.name, sizeof node.name, "%s", member->name);
+	snprintf(node.address, sizeof node.address, "%s", address.host);
+	write_agent(exchange, writer, name, &node, address.port, member->reachable);
 }
 
 static void
@@ -89,13 +83,13 @@ write_dns(struct json_writer *writer, const char *setting)
 
 /* Nomad warns about each of these fields that is missing.  A port of -1 means "off". */
 static void
-write_debug_config(const struct exchange *exchange, struct json_writer *writer)
+write_debug_config(const struct exchange *exchange, struct json_writer *writer, const char *node)
 {
 	const struct gateway_options *options = &exchange->user->client.options;
 
 	json_open(writer, "DebugConfig", '{');
 	json_string(writer, "Datacenter", consul_datacenter(exchange));
-	json_string(writer, "NodeName", options->name);
+	json_string(writer, "NodeName", node);
 	json_bool(writer, "ConnectEnabled", false);
 	json_raw(writer, "GRPCPort", slice_of("-1"));
 	json_raw(writer, "GRPCTLSPort", slice_of("-1"));
@@ -107,22 +101,26 @@ static void
 respond_with_self(struct exchange *exchange)
 {
 	const struct gateway_options *options = &exchange->user->client.options;
-	const struct synod_member self = {
-		.name = options->name, .peer_address = own_address(options), .reachable = true};
 	struct json_writer writer = {0};
+	struct address address = {0};
+	struct agent_client client;
 
+	agent_client_init(&client, exchange);
+	address_parse(options->advertise[0] != '\0' ? options->advertise : options->member,
+	              &address);
 	json_open(&writer, NULL, '{');
 	json_open(&writer, "Config", '{');
 	json_string(&writer, "Datacenter", consul_datacenter(exchange));
 	json_string(&writer, "PrimaryDatacenter", consul_datacenter(exchange));
-	json_string(&writer, "NodeName", options->name);
+	json_string(&writer, "NodeName", client.node.name);
 	json_string(&writer, "NodeID", "");
 	json_string(&writer, "Revision", REVISION);
-	json_bool(&writer, "Server", true);
+	json_bool(&writer, "Server", client.node.is_member);
 	json_string(&writer, "Version", CONSUL_VERSION);
 	json_close(&writer, '}');
-	write_debug_config(exchange, &writer);
-	consul_write_member(exchange, &writer, "Member", &self);
+	write_debug_config(exchange, &writer, client.node.name);
+	/* Vault advertises this address as its own. */
+	write_agent(exchange, &writer, "Member", &client.node, address.port, true);
 	json_raw(&writer, "Stats", slice_of("{}"));
 	json_raw(&writer, "Meta", slice_of("{}"));
 	json_close(&writer, '}');

@@ -59,6 +59,9 @@ class Client:
     def passing(self, name):
         return sorted(entry["Service"]["Address"] for entry in self.health(name, "?passing"))
 
+    def nodes(self, name, query=""):
+        return [entry["Node"]["Node"] for entry in self.health(name, query)]
+
     def checks(self, name):
         return {check["CheckID"]: check["Status"] for check in self.get("health/checks/" + name)}
 
@@ -165,45 +168,42 @@ def maintenance_and_checks_outlast_a_registration():
 
 def equal_ids_of_two_hosts_stay_apart():
     one, two, other = "127.0.0.11", "127.0.0.12", "127.0.0.13"
-    first = {"ID": "twin1", "Address": "10.0.0.1", "Check": TTL}
-    second = {**first, "Address": "10.0.0.2"}
-    Client("a", one).register("twin", **first)
-    for member in "bac":
-        Client(member, two).register("twin", **second)
-    assert A.passing("twin") == ["10.0.0.1", "10.0.0.2"]
-    Client("a", two).put("agent/check/fail/service:twin1")
-    assert A.passing("twin") == ["10.0.0.1"]
-    assert Client("a", two).get("agent/services")["twin1"]["Address"] == "10.0.0.2"
-    Client("c", other).put("agent/service/deregister/twin1", status=409, text="ambiguous")
-    for member in "bbca":
-        Client(member, two).put("agent/service/deregister/twin1")
-        Client(member, two).put("agent/check/fail/service:twin1", status=500)
-    assert len(A.health("twin")) == 1 and A.passing("twin") == ["10.0.0.1"]
-    Client("a", two).register("twin", **second)
-    assert A.passing("twin") == ["10.0.0.1", "10.0.0.2"]
-    Client("c", two).put("agent/service/deregister/twin1")
-    Client("c", other).put("agent/service/deregister/twin1")
-    assert A.health("twin") == []
+    for member, host in zip("aabc", (one, two, two, two)):
+        Client(member, host).register("twin", Address="10.0.0.1", Tags=[host], Check=TTL)
+    assert A.nodes("twin") == [one, two]
+    Client("a", two).put("agent/check/fail/service:twin")
+    assert A.nodes("twin", "?passing") == [one]
+    assert [service["Tags"] for service in Client("b", two).get("agent/services").values()] == [[two]]
+    for client in (Client("b", two), Client("a", two), Client("a", other), A):
+        client.put("agent/service/deregister/twin")
+        client.put("agent/check/fail/service:twin", status=500)
+        client.put("agent/service/maintenance/twin?enable=true", status=404)
+        assert "twin" not in client.get("agent/services") and "service:twin" not in client.get("agent/checks")
+    assert A.nodes("twin") == A.nodes("twin", "?passing") == [one]
 
 
-def hosts_behind_one_proxy_stay_apart():
-    proxy = "127.0.0.14"
-    Client("a", proxy).register("proxied", Address="10.0.0.1")
-    Client("b", proxy).register("proxied", Address="10.0.0.2")
-    Client("c", "127.0.0.15").register("proxied", Address="10.0.0.2", Tags=["again"])
-    Client("a", proxy).register("proxied", Address="10.0.0.2")
-    assert A.passing("proxied") == ["10.0.0.1", "10.0.0.2"]
-    for _ in range(2):
-        Client("b", proxy).put("agent/service/deregister/proxied")
-    assert A.passing("proxied") == ["10.0.0.1"]
+def two_teams_share_a_host():
+    """The neighbour may read the other team's service."""
+    host = "127.0.0.14"
+    teams = {name: Client("a", host, name) for name in ("crew", "neighbour")}
+    for name, client in teams.items():
+        client.register(name, ID="app", Check=TTL)
+    teams["neighbour"].put("agent/check/fail/service:app")
+    assert teams["neighbour"].get("agent/services")["app"]["Service"] == "neighbour"
+    teams["neighbour"].put("agent/service/deregister/app")
+    assert A.nodes("crew", "?passing") == [host] and host not in A.nodes("neighbour")
 
+    def register(name, identifier, address):
+        teams[name].put("catalog/register", {"Node": "shared", "Address": address,
+                                             "Service": {"Service": name, "ID": identifier, "Port": 1}})
 
-def an_operator_deregisters_at_each_member():
-    for number, member in enumerate("abc"):
-        Client(member, f"127.0.1.{number + 1}").register("fleet", ID="f", Address=f"10.0.0.{number}")
-    for member in "aabb":
-        Client(member, "127.0.0.16").put("agent/service/deregister/f")
-    assert A.passing("fleet") == ["10.0.0.2"]
+    register("crew", "x", "10.4.0.1")
+    for identifier in ("a", "x"):
+        register("neighbour", identifier, "10.4.0.2")
+    assert A.get("catalog/node/shared")["Node"]["Address"] == "10.4.0.1"
+    for fields in ({"ServiceID": "x"}, {}):
+        teams["neighbour"].put("catalog/deregister", {"Node": "shared", **fields})
+    assert [service["Service"] for service in A.get("catalog/node-services/shared")["Services"]] == ["crew"]
 
 
 def another_services_id_does_not_disturb_a_client():
@@ -212,15 +212,7 @@ def another_services_id_does_not_disturb_a_client():
     forged = {key: value for key, value in A.records("neighbour")[0].items() if key != "stat"}
     synod("put", "-p", "/services/forger/n1", json.dumps(forged))
     user.put("agent/check/fail/service:n1")
-    assert not A.passing("neighbour")
-
-
-def nomad_sees_only_the_services_of_its_host():
-    """It deregisters every service with its prefix that it does not know."""
-    Client("a", "127.0.0.21").register("job", ID="_nomad-task-1", Check=TTL)
-    assert "_nomad-task-1" in Client("b", "127.0.0.21").get("agent/services")
-    assert "_nomad-task-1" not in Client("a", "127.0.0.22").get("agent/services")
-    assert "service:_nomad-task-1" not in Client("a", "127.0.0.22").get("agent/checks")
+    assert A.checks("neighbour")["service:n1"] == "critical"
 
 
 def a_read_with_a_hash_waits_for_a_change():
@@ -280,26 +272,29 @@ def permission_on_the_service_is_enough():
     assert A.health("team") == []
 
 
-def node_checks_apply_to_the_services_of_the_member():
-    C.register("on-c")
-    C.put("agent/check/register", {"Name": "memory", "TTL": "1h"})
-    A.put("agent/check/register", {"Name": "memory", "TTL": "1h"})
-    assert not B.passing("on-c") and A.passing("plain")
-    B.put("agent/check/pass/memory")
-    assert B.passing("on-c")
-    C.put("agent/maintenance?enable=true")
-    A.put("agent/check/deregister/memory")
-    assert not B.passing("on-c") and "_node_maintenance" in C.get("agent/checks")
-    C.put("agent/maintenance?enable=false")
-    assert B.passing("on-c")
+def node_checks_apply_to_the_services_of_the_host():
+    one, two = "127.0.0.21", "127.0.0.22"
+    for host in (one, two):
+        Client("a", host).register("hosted")
+        Client("a", host).put("agent/check/register", {"Name": "memory", "TTL": "1h"})
+    C.register("hosted")
+    assert B.nodes("hosted", "?passing") == ["a"], "the members share one host"
+    Client("b", one).put("agent/check/pass/memory")
+    assert B.nodes("hosted", "?passing") == [one, "a"]
+    Client("c", two).put("agent/check/deregister/memory")
+    Client("c", one).put("agent/maintenance?enable=true")
+    Client("c", two).put("agent/maintenance?enable=false")
+    assert B.nodes("hosted", "?passing") == [two, "a"]
+    assert set(Client("a", one).get("agent/checks")) == {"_node_maintenance", "memory"}
+    Client("b", one).put("agent/maintenance?enable=false")
+    assert B.nodes("hosted", "?passing") == [one, two, "a"]
 
 
 def healthy():
     tests = [definitions_come_back_as_registered, the_ensemble_runs_probes, repeated_requests_write_nothing,
              an_expired_check_stays_until_the_next_report, maintenance_and_checks_outlast_a_registration,
-             equal_ids_of_two_hosts_stay_apart, hosts_behind_one_proxy_stay_apart,
-             an_operator_deregisters_at_each_member, another_services_id_does_not_disturb_a_client,
-             nomad_sees_only_the_services_of_its_host, a_read_with_a_hash_waits_for_a_change,
+             equal_ids_of_two_hosts_stay_apart, two_teams_share_a_host, another_services_id_does_not_disturb_a_client,
+             node_checks_apply_to_the_services_of_the_host, a_read_with_a_hash_waits_for_a_change,
              the_catalog_has_nodes_with_checks, permission_on_the_service_is_enough]
     wait_until(lambda: all(member["level"] >= 2 for member in A.get("status")["members"]))
     with ThreadPoolExecutor(len(tests)) as pool:
@@ -307,7 +302,6 @@ def healthy():
     for error in filter(None, errors):
         traceback.print_exception(type(error), error, error.__traceback__, limit=-3)
     assert not any(errors)
-    node_checks_apply_to_the_services_of_the_member()
     A.register("survivor", Check=TTL)
 
 
@@ -329,6 +323,7 @@ def before_upgrade():
         A.register(name, Check={"TTL": "1s", "Status": "passing", "CheckID": name + "-check"})
     for client, address in ((A, "10.0.0.1"), (B, "10.0.0.2")):
         client.register("twin", Address=address, Check=TTL)
+    Client("b", "127.0.0.31").register("remote", Address="127.0.0.31", Check=TTL)
     B.register("_maintained")
     B.put("agent/service/maintenance/_maintained?enable=true&reason=disk")
     B.put("catalog/register", {"Node": "box", "Address": "10.1.0.1", "Service": {"Service": "db", "Port": 1},
@@ -368,6 +363,14 @@ def after_upgrade():
     assert C.passing("_maintained")
     A.put("agent/service/deregister/db")
     assert A.checks("db") == {"sql": "warning"}
+    wait_until(lambda: A.nodes("remote") == ["127.0.0.31"] and A.nodes("twin") == ["10.0.0.1", "10.0.0.2"])
+    remote = Client("c", "127.0.0.31")
+    remote.put("agent/check/warn/service:remote")
+    remote.register("remote", Port=81)
+    assert A.checks("remote") == {"service:remote": "warning"} and len(A.health("remote")) == 1
+    B.put("agent/service/deregister/twin")
+    Client("c", "127.0.0.32").register("twin", Address="10.0.0.1")
+    assert A.nodes("twin") == ["127.0.0.32"] and A.nodes("db") == ["box"]
 
 
 globals()[PHASE]()

@@ -8,7 +8,8 @@ ENSEMBLE_GATEWAYS=yes
 ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 ensemble_user team read,write,create,delete /services/team
-ensemble_user neighbour read /services read,write,create /services/neighbour
+ensemble_user neighbour read /services read,write,create,delete /services/neighbour
+ensemble_user crew read,write,create,delete /services/crew
 ensemble_user reader read /services
 
 run() {

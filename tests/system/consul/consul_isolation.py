@@ -33,18 +33,6 @@ def put_node(path, text):
 until = functools.partial(wait_until, seconds=60)
 
 
-def a_deregistration_does_not_outlast_its_instance():
-    one, two = {"host": "127.0.0.11"}, {"host": "127.0.0.12"}
-    service = {"Name": "shared", "ID": "shared1", "Port": 80}
-    ask("PUT", "agent/service/register", {**service, "Address": "10.0.0.1"}, **one)
-    ask("PUT", "agent/service/register", {**service, "Address": "10.0.0.2"}, member="b", **two)
-    ask("PUT", "agent/service/deregister/shared1", **one)
-    ask("PUT", "agent/service/deregister/shared1", member="b", **two)
-    ask("PUT", "agent/service/register", {**service, "Address": "10.0.0.1"}, member="b", **one)
-    ask("PUT", "agent/service/deregister/shared1", **one)
-    assert ask("GET", "health/service/shared") == []
-
-
 def a_session_uses_the_check_of_its_user():
     for user in ("blue", "red"):
         check = {"CheckID": "alive", "TTL": "1h", "Status": "passing"}
@@ -84,7 +72,7 @@ def a_token_in_the_query_is_verified():
 
 
 def before_restart():
-    tests = (a_deregistration_does_not_outlast_its_instance, a_session_uses_the_check_of_its_user,
+    tests = (a_session_uses_the_check_of_its_user,
              definitions_have_the_types_of_consul, native_records_have_the_types_of_consul,
              a_token_in_the_query_is_verified)
     with ThreadPoolExecutor(len(tests)) as pool:

@@ -1,7 +1,10 @@
 /* /v1/catalog/register and /v1/catalog/deregister: nodes and services that have no agent. */
 #include <string.h>
+#include <strings.h>
 
+#include "server/gateway/catalog/members.h"
 #include "server/gateway/consul/agent/fields.h"
+#include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/agent/steps.h"
 #include "server/gateway/consul/legacy/legacy.h"
 #include "shared/base/error.h"
@@ -12,16 +15,36 @@
 struct search {
 	const struct agent_request *request;
 	const struct catalog_instance *found;
+	unsigned rank;
 };
 
+/* Teams on one node can choose the same ID, so the user's own instance comes first. */
 static bool
-take_readable(void *context, const struct catalog_instance *instance)
+take_best(void *context, const struct catalog_instance *instance)
 {
 	struct search *search = context;
+	unsigned rank = 1 + 2U * (strcmp(instance->service, search->request->directory) == 0) +
+	                agent_may(search->request, ACCESS_WRITE, instance);
 
-	if (instance->is_consul && agent_may(search->request, ACCESS_READ, instance))
+	if (instance->is_consul && rank > search->rank &&
+	    agent_may(search->request, ACCESS_READ, instance)) {
 		search->found = instance;
-	return search->found == NULL || strcmp(instance->service, search->request->directory) != 0;
+		search->rank = rank;
+	}
+	return true;
+}
+
+/* A client may still know its instance by the member's node, where an earlier release put it. */
+static bool
+take_moved(void *context, const struct catalog_instance *instance)
+{
+	const struct agent_request *request = ((const struct search *)context)->request;
+
+	if (!instance->is_from_catalog &&
+	    (instance->host[0] == '\0' || agent_owns_instance(&request->client, instance)) &&
+	    agent_began_on(instance, request->node.name))
+		take_best(context, instance);
+	return true;
 }
 
 /* Return the service ID on the request's node, if the user may read it. */
@@ -30,15 +53,26 @@ find_service(const struct agent_request *request, const char *id)
 {
 	struct search search = {.request = request};
 
-	catalog_each_on_node(request->view, request->node.name, id, take_readable, &search);
+	catalog_each_on_node(request->view, request->node.name, id, take_best, &search);
+	if (search.found == NULL && catalog_get_member(request->view, request->node.name) != NULL)
+		catalog_each_with_id(request->view, id, take_moved, &search);
 	return search.found;
 }
 
+/* Another team's instance must not decide where the user's is published. */
 static bool
-take_address(void *context, const struct catalog_instance *instance)
+take_oldest(void *context, const struct catalog_instance *instance)
 {
-	*(const char **)context = instance->node_address;
-	return false;
+	struct search *search = context;
+	unsigned rank = 1U + agent_may(search->request, ACCESS_WRITE, instance);
+
+	if (search->found == NULL || rank > search->rank ||
+	    (rank == search->rank &&
+	     instance->instance.created < search->found->instance.created)) {
+		search->found = instance;
+		search->rank = rank;
+	}
+	return true;
 }
 
 /* Return the present address of the request's node, or NULL if the node does not exist. */
@@ -46,12 +80,12 @@ static const char *
 stored_address(const struct agent_request *request)
 {
 	const struct catalog_node *node = catalog_get_node(request->view, request->node.name);
-	const char *address = NULL;
+	struct search search = {.request = request};
 
 	if (node != NULL && node->record != NULL)
 		return node->record->instance.address;
-	catalog_each_on_node(request->view, request->node.name, NULL, take_address, &address);
-	return address;
+	catalog_each_on_node(request->view, request->node.name, NULL, take_oldest, &search);
+	return search.found != NULL ? search.found->node_address : NULL;
 }
 
 static bool
@@ -165,9 +199,14 @@ plan_service(struct agent_request *request)
 
 	consul_service_directory(request->service.name, request->directory);
 	old = find_service(request, request->service.id);
+	if (old != NULL && strcmp(old->service, request->directory) != 0 &&
+	    !agent_may(request, ACCESS_WRITE, old))
+		old = NULL; /* another team's */
 	request->placement = (struct service_placement){
 		.node = old != NULL ? old->node : request->node.name,
-		.node_address = request->node.address,
+		.node_address = old != NULL && strcasecmp(old->node, request->node.name) != 0
+	                                ? old->node_address
+	                                : request->node.address,
 		.default_address = request->node.address,
 	};
 	agent_plan_registration(request, old);
@@ -210,7 +249,7 @@ plan_registration(struct agent_request *request)
 		return;
 	}
 	for (size_t i = 0; i < request->checks.count; i++)
-		agent_plan_check_move(request, request->node.name, NULL, request->checks.items[i]);
+		agent_plan_check_move(request, request->node.name, false, request->checks.items[i]);
 	agent_request_run(request);
 }
 
@@ -244,20 +283,43 @@ consul_catalog_register(struct exchange *exchange)
 
 /* ---- deregistration ---- */
 
+/* A removal leaves other teams' instances alone.  If the user has none there, it is attempted on
+ * those that the user may read, so that the member refuses it. */
+struct removal {
+	struct agent_request *request;
+	unsigned rights;
+};
+
 static bool
 remove_service(void *context, const struct catalog_instance *instance)
 {
-	if (agent_may(context, ACCESS_READ, instance))
-		agent_plan_removal(context, instance);
+	const struct removal *removal = context;
+
+	if (agent_may(removal->request, removal->rights, instance))
+		agent_plan_removal(removal->request, instance);
 	return true;
 }
 
 static bool
 remove_check(void *context, const struct catalog_check *check)
 {
-	if (agent_may(context, ACCESS_READ, check->owner))
-		agent_plan_check_removal(context, check->owner, check->id);
+	const struct removal *removal = context;
+
+	if (agent_may(removal->request, removal->rights, check->owner))
+		agent_add_step_on(removal->request, check->owner, agent_edit_check_removal,
+		                  check->id);
 	return true;
+}
+
+/* ID may be NULL for all. */
+static void
+remove_services(struct agent_request *request, const char *node, const char *id)
+{
+	catalog_each_on_node(request->view, node, id, remove_service,
+	                     &(struct removal){request, ACCESS_READ | ACCESS_DELETE});
+	if (!agent_has_steps(request))
+		catalog_each_on_node(request->view, node, id, remove_service,
+		                     &(struct removal){request, ACCESS_READ});
 }
 
 static void
@@ -271,15 +333,19 @@ plan_service_removal(struct agent_request *request)
 		agent_request_use_legacy(request);
 		return;
 	}
-	catalog_each_on_node(request->view, request->node.name, request->id, remove_service,
-	                     request);
+	remove_services(request, instance != NULL ? instance->node : request->node.name,
+	                request->id);
 	agent_request_run(request);
 }
 
 static void
 plan_check_removal(struct agent_request *request)
 {
-	catalog_each_check(request->view, request->node.name, request->id, remove_check, request);
+	catalog_each_check(request->view, request->node.name, request->id, remove_check,
+	                   &(struct removal){request, ACCESS_READ | ACCESS_WRITE});
+	if (!agent_has_steps(request))
+		catalog_each_check(request->view, request->node.name, request->id, remove_check,
+		                   &(struct removal){request, ACCESS_READ});
 	agent_request_run(request);
 }
 
@@ -295,7 +361,11 @@ plan_node_removal(struct agent_request *request)
 
 	if (record != NULL && !is_removable)
 		agent_plan_removal(request, record);
-	catalog_each_on_node(request->view, request->node.name, NULL, remove_service, request);
+	if (record == NULL)
+		remove_services(request, request->node.name, NULL);
+	else
+		catalog_each_on_node(request->view, request->node.name, NULL, remove_service,
+		                     &(struct removal){request, ACCESS_READ});
 	if (is_removable)
 		agent_plan_removal(request, record);
 	agent_request_run(request);

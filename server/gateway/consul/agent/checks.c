@@ -1,6 +1,4 @@
 /* /v1/agent/check: registers and deregisters checks, and takes their reports. */
-#include <string.h>
-
 #include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/agent/steps.h"
@@ -10,6 +8,14 @@
 /* Clients register again when they get these texts with status 500. */
 #define NO_TTL_FORMAT     "CheckID \"%.512s\" does not have associated TTL"
 #define NO_SERVICE_FORMAT "ServiceID \"%.512s\" does not exist"
+
+/* Run EDIT on the check request->id of OWNER. */
+static void
+plan_edit(struct agent_request *request, const struct catalog_instance *owner, agent_edit *edit)
+{
+	if (!owner->is_node || agent_plan_node_check(request, request->id, edit) == 0)
+		agent_add_step_on(request, owner, edit, request->id);
+}
 
 /* ---- reports ---- */
 
@@ -36,15 +42,15 @@ report(struct agent_request *request, const struct catalog_instance *instance)
 		agent_request_refuse(request, 500, NO_TTL_FORMAT, request->id);
 		return;
 	}
-	request->is_report = true;
-	agent_add_step_on(request, instance, edit_report, request->id);
+	plan_edit(request, instance, edit_report);
 	agent_request_run(request);
 }
 
 static void
 plan_report(struct agent_request *request)
 {
-	agent_find(request, AGENT_CHECK_ID, AGENT_REPORT, report);
+	request->is_report = true;
+	agent_find(request, AGENT_CHECK_ID, report);
 }
 
 static void
@@ -111,27 +117,18 @@ static int
 edit_node_check(struct agent_request *request, const struct agent_step *step,
                 struct instance_record *record, char *why)
 {
-	int error = SYNOD_OK;
+	int error = agent_record_ensure_node(record, &request->client.node, why);
 
-	if (!record->exists && strcmp(step->name, request->node_record) != 0)
-		return SYNOD_CONFLICT;
-	if (!record->exists)
-		error = agent_create_member_node(request, record, why);
+	(void)step;
 	return error != SYNOD_OK ? error
 	                         : agent_record_put_checks(record, &request->checks, "",
 	                                                   request->client.host, why);
 }
 
-/* OWNER is the record on NODE that gets the check, or NULL if it does not exist yet. */
 static void
-finish_registration(struct agent_request *request, const char *node,
-                    const struct catalog_instance *owner)
+finish_registration(struct agent_request *request, const char *node)
 {
-	const struct consul_check *check = request->checks.items[0];
-
-	agent_plan_check_move(request, node, request->client.host, check);
-	if (owner == NULL || agent_check_of(owner, check->definition.id) == NULL)
-		agent_claim(request, AGENT_CHECK_ID, check->definition.id, owner, false);
+	agent_plan_check_move(request, node, true, request->checks.items[0]);
 	agent_request_run(request);
 }
 
@@ -143,28 +140,17 @@ register_service_check(struct agent_request *request, const struct catalog_insta
 		return;
 	}
 	agent_add_step_on(request, instance, edit_service_check, request->id);
-	finish_registration(request, instance->node, instance);
+	finish_registration(request, instance->node);
 }
 
-/* A client that registers its check again through another member keeps the first node. */
 static void
 register_node_check(struct agent_request *request)
 {
-	const struct catalog_instance *owner;
-	enum agent_match_kind match =
-		agent_resolve(request->view, request->grant, &request->client, AGENT_CHECK_ID,
-	                      request->checks.items[0]->definition.id, &owner);
+	const char *id = request->checks.items[0]->definition.id;
 
-	consul_node_record_name(request->client.member, request->node_record);
-	if (match == AGENT_MATCH_HOST && owner->is_node) {
-		agent_add_step_on(request, owner, edit_node_check, NULL);
-		finish_registration(request, owner->node, owner);
-		return;
-	}
-	owner = catalog_get_instance(request->view, CONSUL_NODES_DIRECTORY, request->node_record);
-	agent_add_step(request, CONSUL_NODES_DIRECTORY, request->node_record, edit_node_check,
-	               NULL);
-	finish_registration(request, request->client.member, owner);
+	if (agent_plan_node_check(request, id, edit_node_check) == 0)
+		agent_plan_node_change(request, edit_node_check);
+	finish_registration(request, request->client.node.name);
 }
 
 static void
@@ -173,7 +159,7 @@ plan_registration(struct agent_request *request)
 	if (request->id[0] == '\0')
 		register_node_check(request);
 	else
-		agent_find(request, AGENT_SERVICE_ID, AGENT_REPORT, register_service_check);
+		agent_find(request, AGENT_SERVICE_ID, register_service_check);
 }
 
 void
@@ -197,17 +183,15 @@ consul_check_register(struct exchange *exchange)
 static void
 deregister_check(struct agent_request *request, const struct catalog_instance *instance)
 {
-	if (instance != NULL) {
-		agent_plan_check_removal(request, instance, request->id);
-		agent_claim(request, AGENT_CHECK_ID, request->id, instance, true);
-	}
+	if (instance != NULL)
+		plan_edit(request, instance, agent_edit_check_removal);
 	agent_request_run(request);
 }
 
 static void
 plan_deregistration(struct agent_request *request)
 {
-	agent_find(request, AGENT_CHECK_ID, AGENT_WITHDRAW, deregister_check);
+	agent_find(request, AGENT_CHECK_ID, deregister_check);
 }
 
 void

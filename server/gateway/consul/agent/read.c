@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/agent/wait.h"
@@ -11,9 +10,6 @@
 #include "server/gateway/consul/catalog/listing.h"
 #include "server/gateway/consul/legacy/legacy.h"
 #include "shared/base/array.h"
-
-/* Nomad deregisters every listed service with this prefix that it does not run itself. */
-#define NOMAD_PREFIX "_nomad-"
 
 /* ---- the services of a client's agent ---- */
 
@@ -23,7 +19,7 @@ struct row {
 	unsigned distance; /* of several rows with one ID, the nearest is shown */
 };
 
-/* The agent of a client has what its host registered, and what this member took from others. */
+/* The agent of a client has what its host registered. */
 struct agent_view {
 	const struct catalog_access *access;
 	struct agent_client client;
@@ -32,30 +28,6 @@ struct agent_view {
 	struct row *rows;
 	size_t count, capacity;
 };
-
-static bool
-is_own(const struct agent_view *agent, const struct catalog_instance *instance)
-{
-	return strcmp(instance->host, agent->client.host) == 0;
-}
-
-static bool
-is_on_member(const struct agent_view *agent, const struct catalog_instance *instance)
-{
-	return strcasecmp(instance->node, agent->client.member) == 0;
-}
-
-static bool
-is_shown(const struct agent_view *agent, const struct catalog_instance *instance)
-{
-	if (!instance->is_consul ||
-	    !catalog_permits_record(agent->access->grant, ACCESS_READ, instance))
-		return false;
-	return is_own(agent, instance) ||
-	       (is_on_member(agent, instance) &&
-	        (instance->host[0] == '\0' ||
-	         strncmp(instance->consul_id, NOMAD_PREFIX, strlen(NOMAD_PREFIX)) != 0));
-}
 
 static void
 add_row(struct agent_view *agent, const char *id, const void *entry, unsigned distance)
@@ -68,15 +40,20 @@ static bool
 add_instance(void *context, const struct catalog_instance *instance)
 {
 	struct agent_view *agent = context;
-	unsigned distance = 2U * !is_own(agent, instance) + !is_on_member(agent, instance);
+	const struct catalog_grant *grant = agent->access->grant;
+	unsigned distance;
 
-	if (!is_shown(agent, instance) ||
+	if ((!instance->is_node && !agent_owns_instance(&agent->client, instance)) ||
+	    !catalog_permits_record(grant, ACCESS_READ, instance) ||
 	    (agent->service != NULL && strcmp(instance->consul_service, agent->service) != 0))
 		return true;
+	distance = 2U * !catalog_permits_record(grant, ACCESS_WRITE, instance) +
+	           !agent_began_on(instance, agent->client.member);
 	if (!agent->wants_checks)
 		add_row(agent, instance->consul_id, instance, distance);
 	for (size_t i = 0; agent->wants_checks && i < instance->check_count; i++)
-		add_row(agent, instance->checks[i].id, &instance->checks[i], distance);
+		if (!instance->is_node || agent_owns_check(&agent->client, &instance->checks[i]))
+			add_row(agent, instance->checks[i].id, &instance->checks[i], distance);
 	return true;
 }
 
@@ -137,7 +114,6 @@ static void
 list(struct exchange *exchange, const struct catalog_access *access, bool wants_checks)
 {
 	struct agent_view agent = {.wants_checks = wants_checks};
-	const struct catalog_instance *node;
 	const void **entries;
 
 	if (!begin(&agent, exchange, access))
@@ -146,11 +122,9 @@ list(struct exchange *exchange, const struct catalog_access *access, bool wants_
 		legacy_list(exchange, access, wants_checks);
 		return;
 	}
-	catalog_each_from_host(access->view, agent.client.host, add_instance, &agent);
-	catalog_each_on_node(access->view, agent.client.member, NULL, add_instance, &agent);
-	node = node_record(access, agent.client.member);
-	if (wants_checks && node != NULL)
-		add_instance(&agent, node);
+	agent_each_candidate(&agent.client, access->view, add_instance, &agent);
+	if (wants_checks)
+		agent_each_node_record(&agent.client, access->view, add_instance, &agent);
 	entries = take_entries(&agent);
 	consul_listing_send_rows(exchange,
 	                         wants_checks ? LISTING_AGENT_CHECKS : LISTING_AGENT_SERVICES,
@@ -186,23 +160,12 @@ consul_agent_checks(struct exchange *exchange)
 
 /* ---- one service ---- */
 
-/* Find the service ID of the path, or store NULL.  Return false if the exchange has been answered.
- * Another host's instance on another member is not shown: a client would take it for its own. */
-static bool
-find_service(const struct agent_view *agent, struct exchange *exchange,
-             const struct catalog_instance **instance)
+/* Return the instance with the service ID of the path, or NULL. */
+static const struct catalog_instance *
+find_service(const struct agent_view *agent, const struct exchange *exchange)
 {
-	const char *id = consul_path_suffix(exchange);
-	enum agent_match_kind match = agent_resolve(agent->access->view, agent->access->grant,
-	                                            &agent->client, AGENT_SERVICE_ID, id, instance);
-
-	if (match == AGENT_MATCH_FOREIGN && !is_on_member(agent, *instance) &&
-	    (*instance)->host[0] != '\0')
-		*instance = NULL;
-	if (match != AGENT_MATCH_AMBIGUOUS)
-		return true;
-	consul_respond_error(exchange, 409, AGENT_AMBIGUOUS_FORMAT, id);
-	return false;
+	return agent_find_service(&agent->client, agent->access->view, agent->access->grant,
+	                          consul_path_suffix(exchange));
 }
 
 /* The hash differs between instances, so that their blocking queries never share a response. */
@@ -229,8 +192,9 @@ send_service(struct exchange *exchange, const struct catalog_access *access, voi
 	char hash[17];
 
 	(void)context;
-	if (!begin(&agent, exchange, access) || !find_service(&agent, exchange, &instance))
+	if (!begin(&agent, exchange, access))
 		return;
+	instance = find_service(&agent, exchange);
 	if (instance == NULL) {
 		consul_respond_error(exchange, 404, "unknown service ID: %.512s",
 		                     consul_path_suffix(exchange));
@@ -337,8 +301,9 @@ send_health_by_id(struct exchange *exchange, const struct catalog_access *access
 	size_t worst;
 
 	(void)context;
-	if (!begin(&agent, exchange, access) || !find_service(&agent, exchange, &instance))
+	if (!begin(&agent, exchange, access))
 		return;
+	instance = find_service(&agent, exchange);
 	if (instance == NULL) {
 		snprintf(reason, sizeof reason, "ServiceId %.*s not found", CONSUL_SERVICE_ID_MAX,
 		         consul_path_suffix(exchange));
@@ -356,7 +321,7 @@ static void
 send_health_by_name(struct exchange *exchange, const struct catalog_access *access, void *context)
 {
 	struct agent_view agent = {.service = consul_path_suffix(exchange)};
-	char directory[CONSUL_NAME_SIZE], reason[CONSUL_SERVICE_NAME_MAX + 40];
+	char reason[CONSUL_SERVICE_NAME_MAX + 40];
 	struct json_writer json = {0};
 	const void **instances;
 	size_t worst = 0;
@@ -364,8 +329,7 @@ send_health_by_name(struct exchange *exchange, const struct catalog_access *acce
 	(void)context;
 	if (!begin(&agent, exchange, access))
 		return;
-	consul_service_directory(agent.service, directory);
-	catalog_each_instance(access->view, directory, add_instance, &agent);
+	agent_each_candidate(&agent.client, access->view, add_instance, &agent);
 	instances = take_entries(&agent);
 	json_open(&json, NULL, '[');
 	for (size_t i = 0; i < agent.count; i++) {

@@ -77,10 +77,9 @@ set_check_entry(cJSON *consul, const char *table, const char *id, cJSON *value)
 		set(consul, table, NULL);
 }
 
-/* Store what the "consul" object says about the check ID.  DEFINITION and HOST may be NULL. */
-static void
-describe_check(struct instance_record *record, const char *id, const cJSON *definition,
-               const char *host)
+void
+agent_record_describe_check(struct instance_record *record, const char *id, const cJSON *definition,
+                            const char *host)
 {
 	cJSON *consul = instance_record_parse_field(record, "consul");
 
@@ -140,16 +139,29 @@ agent_record_put_checks(struct instance_record *record, const struct consul_chec
 		if (!belongs_to(check, service_id) || is_superseded(checks, i))
 			continue;
 		error = instance_record_put_check(record, &check->definition, why);
-		describe_check(record, check->definition.id, check->catalog_definition, host);
+		agent_record_describe_check(record, check->definition.id, check->catalog_definition,
+		                            host);
 	}
 	return error;
+}
+
+static bool
+is_maintenance_id(const char *id)
+{
+	return strcmp(id, NODE_MAINTENANCE_ID) == 0 ||
+	       strncmp(id, SERVICE_MAINTENANCE_PREFIX, strlen(SERVICE_MAINTENANCE_PREFIX)) == 0;
 }
 
 int
 agent_record_remove_check(struct instance_record *record, const char *id, char *why)
 {
-	describe_check(record, id, NULL, NULL);
-	return instance_record_remove_check(record, id, why);
+	bool is_stored = instance_record_check(record, id) != NULL;
+
+	if (!is_stored && !(record->exists && is_maintenance_id(id)))
+		return SYNOD_OK;
+	agent_record_describe_check(record, id, NULL, NULL);
+	return is_stored ? instance_record_remove_check(record, id, why)
+	                 : instance_record_undrain(record, why);
 }
 
 static bool
@@ -402,6 +414,44 @@ agent_record_set_node(struct instance_record *record, const struct node_definiti
 	set(fields, "consul", consul);
 	cJSON_Delete(old);
 	return register_fields(record, fields, &registration, why);
+}
+
+int
+agent_record_ensure_node(struct instance_record *record, const struct host_node *node, char *why)
+{
+	const struct node_definition definition = {
+		.name = node->name, .id = "", .address = node->address};
+
+	return record->exists ? SYNOD_OK : agent_record_set_node(record, &definition, why);
+}
+
+int
+agent_record_drain_node(struct instance_record *record, const char *reason, const char *host,
+                        char *why)
+{
+	if (record->is_draining)
+		return SYNOD_OK;
+	agent_record_describe_check(record, NODE_MAINTENANCE_ID, NULL, host);
+	return instance_record_drain(record, reason, why);
+}
+
+void
+agent_record_move_home(struct instance_record *record, const struct catalog_instance *instance)
+{
+	cJSON *consul = instance_record_parse_field(record, "consul");
+	struct host_node home;
+
+	agent_instance_home(instance, &home);
+	if (cJSON_IsObject(consul) &&
+	    strcmp(consul_json_string(consul, "node"), instance->node) == 0 &&
+	    strcmp(consul_json_string(consul, "host"), instance->host) == 0) {
+		set(consul, "node", cJSON_CreateString(home.name));
+		set(consul, "node_address", cJSON_CreateString(home.address));
+		if (instance->host[0] != '\0')
+			set(consul, "host", cJSON_CreateString(home.address));
+		write_field(record, "consul", consul);
+	}
+	cJSON_Delete(consul);
 }
 
 int

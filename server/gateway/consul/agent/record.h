@@ -7,6 +7,7 @@
 #define SERVER_GATEWAY_CONSUL_AGENT_RECORD_H
 
 #include "client/record/instance_record.h"
+#include "server/gateway/consul/agent/client.h"
 #include "server/gateway/consul/agent/definition.h"
 
 struct service_placement {
@@ -28,6 +29,18 @@ int agent_record_register(struct instance_record *record, const struct consul_se
 int agent_record_set_node(struct instance_record *record, const struct node_definition *node,
                           char *why);
 
+/* Create the record of a host's NODE, unless it exists. */
+int agent_record_ensure_node(struct instance_record *record, const struct host_node *node,
+                             char *why);
+
+/* Put a node into maintenance mode for HOST.  As in Consul, the first reason stays. */
+int agent_record_drain_node(struct instance_record *record, const char *reason, const char *host,
+                            char *why);
+
+/* Put the RECORD of INSTANCE on its host's node, unless it has another node or host by now. */
+void agent_record_move_home(struct instance_record *record,
+                            const struct catalog_instance *instance);
+
 /* Give the new ADDRESS of its node to an instance that was registered without an address. */
 int agent_record_follow_node(struct instance_record *record, const char *address, char *why);
 
@@ -35,6 +48,12 @@ int agent_record_follow_node(struct instance_record *record, const char *address
  * node's checks, or NULL. */
 int agent_record_put_checks(struct instance_record *record, const struct consul_checks *checks,
                             const char *service_id, const char *host, char *why);
+
+/* Store what the "consul" object says about the check ID.  DEFINITION and HOST may be NULL. */
+void agent_record_describe_check(struct instance_record *record, const char *id,
+                                 const cJSON *definition, const char *host);
+
+/* Remove the check ID if it exists.  Removing a maintenance check ends maintenance mode. */
 int agent_record_remove_check(struct instance_record *record, const char *id, char *why);
 
 /* Convert a record of release 0.2.0, and leave any other unchanged.  IS_FROM_CATALOG says that its

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "client/discovery/instance/instance_update.h"
 #include "server/gateway/catalog/members.h"
@@ -14,65 +13,15 @@
 #include "server/gateway/health/admission.h"
 #include "shared/base/array.h"
 #include "shared/base/error.h"
-#include "shared/net/naming.h"
-
-#define NOTE_TTL_MS (UINT64_C(30) * 24 * 3600 * 1000)
-
-/* ---- the client ---- */
-
-/* Store the host of ADDRESS, unless it is a wildcard or loopback address. */
-static bool
-take_host(const char *address, char host[ADDRESS_HOST_MAX + 1])
-{
-	struct address parts;
-
-	if (address == NULL || address_parse(address, &parts) != SYNOD_OK ||
-	    naming_host_is_any(address) || naming_host_is_loopback(address))
-		return false;
-	snprintf(host, ADDRESS_HOST_MAX + 1, "%s", parts.host);
-	return true;
-}
-
-/* Other loopback addresses than these two are clients of their own. */
-static bool
-is_this_host(const char *ip)
-{
-	return strcmp(ip, "127.0.0.1") == 0 || strcmp(ip, "::1") == 0;
-}
-
-void
-agent_client_init(struct agent_client *client, const struct exchange *exchange)
-{
-	const struct gateway_options *options = &exchange->user->client.options;
-	bool has_address = take_host(options->member, client->member_address) ||
-	                   take_host(options->advertise, client->member_address);
-
-	client->member = options->name;
-	if (!has_address)
-		strcpy(client->member_address, "127.0.0.1");
-	exchange_client_ip(exchange, client->ip);
-	snprintf(client->address, sizeof client->address, "%s",
-	         is_this_host(client->ip) || strncmp(client->ip, "127.", 4) == 0
-	                 ? client->member_address
-	                 : client->ip);
-	snprintf(client->host, sizeof client->host, "%s",
-	         is_this_host(client->ip) ? client->member_address : client->ip);
-	/* "127.0.0.1" would be the same on every machine. */
-	if (is_this_host(client->ip) && !has_address && !take_host(options->peers, client->host)) {
-		client->host[0] = '@';
-		gethostname(client->host + 1, sizeof client->host - 2);
-		client->host[sizeof client->host - 1] = '\0';
-	}
-}
 
 /* ---- ending a request ---- */
 
 static void
 request_free(struct agent_request *request)
 {
-	for (size_t i = 0; i < request->note_count; i++)
-		free(request->notes[i].path);
-	free(request->notes);
+	for (size_t i = 0; i < request->entry_count; i++)
+		free(request->entries[i]);
+	free((void *)request->entries);
 	free(request->steps);
 	consul_checks_fini(&request->checks);
 	cJSON_Delete(request->body);
@@ -224,10 +173,10 @@ agent_add_step_on(struct agent_request *request, const struct catalog_instance *
 }
 
 void
-agent_add_note(struct agent_request *request, const char *path, const char *data)
+agent_add_entry_removal(struct agent_request *request, const char *path)
 {
-	ARRAY_RESERVE(request->notes, request->note_capacity, request->note_count + 1);
-	request->notes[request->note_count++] = (struct agent_note){check_strdup(path), data};
+	ARRAY_RESERVE(request->entries, request->entry_capacity, request->entry_count + 1);
+	request->entries[request->entry_count++] = check_strdup(path);
 }
 
 bool
@@ -239,38 +188,20 @@ agent_may(const struct agent_request *request, unsigned rights,
 
 /* ---- running ---- */
 
-static void write_next_note(struct agent_request *request);
-
-/* The user's change is made, so a note that a full disk refuses does not fail the request. */
+/* The user's change is made, so an error here does not fail the request. */
 static void
-on_note_written(void *context, const struct synod_result *result)
+remove_next_entry(void *context, const struct synod_result *previous)
 {
-	(void)result;
-	write_next_note(context);
-}
+	struct agent_request *request = context;
+	const struct synod_write_options options = {
+		.call = {.done = remove_next_entry, .context = request}};
+	struct synod *synod = request->entries_done < request->entry_count
+	                              ? user_context_privileged_synod(request->exchange->user)
+	                              : NULL;
 
-static int
-write_note(struct agent_request *request, const struct agent_note *note)
-{
-	struct synod *synod = user_context_privileged_synod(request->exchange->user);
-	struct synod_write_options options = {
-		.call = {.done = on_note_written, .context = request}};
-
-	if (synod == NULL)
-		return SYNOD_CLOSED;
-	if (note->data == NULL)
-		return synod_delete(synod, note->path, &options, NULL);
-	options.make_parents = true;
-	options.kind = SYNOD_TTL;
-	options.ttl_ms = NOTE_TTL_MS;
-	return synod_put(synod, note->path, note->data, strlen(note->data), &options, NULL);
-}
-
-static void
-write_next_note(struct agent_request *request)
-{
-	if (request->notes_done == request->note_count ||
-	    write_note(request, &request->notes[request->notes_done++]) != SYNOD_OK)
+	(void)previous;
+	if (synod == NULL || synod_delete(synod, request->entries[request->entries_done++],
+	                                  &options, NULL) != SYNOD_OK)
 		respond(request);
 }
 
@@ -334,10 +265,12 @@ agent_request_run(struct agent_request *request)
 	int error;
 
 	if (request->steps_done == request->step_count) {
-		write_next_note(request);
+		remove_next_entry(request, NULL);
 		return;
 	}
 	step = &request->steps[request->steps_done];
+	if (step->is_privileged)
+		synod = user_context_privileged_synod(request->exchange->user);
 	error = synod != NULL ? instance_update(synod, step->directory, step->name, &options)
 	                      : SYNOD_CLOSED;
 	if (error != SYNOD_OK)

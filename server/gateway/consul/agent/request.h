@@ -13,7 +13,6 @@
 #include "server/gateway/consul/agent/record.h"
 #include "server/gateway/consul/consul.h"
 #include "server/gateway/consul_format/record_format.h"
-#include "shared/net/address.h"
 
 struct agent_request;
 struct agent_step;
@@ -29,23 +28,9 @@ typedef int agent_edit(struct agent_request *request, const struct agent_step *s
 struct agent_step {
 	const char *directory, *name;
 	agent_edit *edit;
-	const char *id;   /* of the service or check, for the edit */
-	bool is_optional; /* a lack of permission is no error */
-};
-
-/* A node that the gateway writes as itself once the steps have succeeded. */
-struct agent_note {
-	char *path;
-	const char *data; /* NULL: delete it */
-};
-
-/* Where a request comes from. */
-struct agent_client {
-	char ip[CLIENT_IP_SIZE];
-	char host[ADDRESS_HOST_MAX + 1];           /* identifies the client at every member */
-	char address[ADDRESS_HOST_MAX + 1];        /* the default for its services */
-	char member_address[ADDRESS_HOST_MAX + 1]; /* of the node that this member is */
-	const char *member;
+	const char *id;     /* of the service or check, for the edit */
+	bool is_optional;   /* a lack of permission is no error */
+	bool is_privileged; /* the gateway runs it as itself */
 };
 
 struct agent_request {
@@ -77,12 +62,10 @@ struct agent_request {
 	agent_plan *plan;
 	struct agent_step *steps;
 	size_t step_count, step_capacity, steps_done;
-	struct agent_note *notes;
-	size_t note_count, note_capacity, notes_done;
+	char **entries;
+	size_t entry_count, entry_capacity, entries_done;
 	struct definition_error error;
 };
-
-void agent_client_init(struct agent_client *client, const struct exchange *exchange);
 
 /* Create a request, and parse its JSON body if HAS_BODY.  On error, respond and return NULL. */
 struct agent_request *agent_request_new(struct exchange *exchange, bool has_body,
@@ -100,8 +83,14 @@ struct agent_step *agent_add_step_on(struct agent_request *request,
                                      const struct catalog_instance *instance, agent_edit *edit,
                                      const char *id);
 
-/* PATH is copied. */
-void agent_add_note(struct agent_request *request, const char *path, const char *data);
+static inline bool
+agent_has_steps(const struct agent_request *request)
+{
+	return request->step_count > 0;
+}
+
+/* Delete the agent entry of release 0.2.0 at PATH, which is copied, after the last step. */
+void agent_add_entry_removal(struct agent_request *request, const char *path);
 
 /* Return true if the user has RIGHTS (enum access_right) at INSTANCE. */
 bool agent_may(const struct agent_request *request, unsigned rights,

@@ -1,99 +1,81 @@
 /* Registers and deregisters services through /v1/agent, and sets maintenance mode. */
 #include <string.h>
+#include <strings.h>
 
 #include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/agent/steps.h"
 #include "server/gateway/consul/legacy/legacy.h"
+#include "server/gateway/health/address_rules.h"
 #include "shared/base/error.h"
 
 #define UNKNOWN_SERVICE_FORMAT "No service registered with ID \"%.512s\""
 
-/* Remove the other records of the instance OWN. */
+struct duplicates {
+	struct agent_request *request;
+	const struct catalog_instance *own;
+};
+
+static bool
+remove_duplicate(void *context, const struct catalog_instance *other)
+{
+	const struct duplicates *duplicates = context;
+	const struct catalog_instance *own = duplicates->own;
+	const char *address = own->instance.address;
+
+	if (other != own && !other->is_from_catalog &&
+	    strcmp(other->instance.address, address) == 0 &&
+	    other->instance.port == own->instance.port &&
+	    strcmp(other->service, own->service) == 0 &&
+	    (agent_owns_instance(&duplicates->request->client, other) ||
+	     (other->host[0] == '\0' && !address_rules_means_origin(address))) &&
+	    agent_may(duplicates->request, ACCESS_READ | ACCESS_DELETE, other))
+		agent_plan_removal(duplicates->request, other);
+	return true;
+}
+
+/* Remove the other records of the instance OWN.  Earlier releases could store one per member. */
 static void
 plan_duplicate_removal(struct agent_request *request, const struct catalog_instance *own)
 {
-	struct agent_candidates all = {0};
-	const struct agent_candidate *first = NULL;
-
-	agent_candidates_find(&all, request->view, request->grant, &request->client,
-	                      AGENT_SERVICE_ID, request->id);
-	for (size_t i = 0; i < all.count; i++)
-		if (all.items[i].instance == own)
-			first = &all.items[i];
-	for (size_t i = 0; first != NULL && i < all.count; i++)
-		if (agent_is_duplicate(first, &all.items[i]) &&
-		    strcmp(all.items[i].instance->service, own->service) == 0)
-			agent_plan_removal(request, all.items[i].instance);
-	agent_candidates_fini(&all);
+	catalog_each_with_id(request->view, request->id, remove_duplicate,
+	                     &(struct duplicates){request, own});
 }
 
 /* ---- registration ---- */
 
-struct occupancy {
-	const struct agent_request *request;
-	bool is_taken;
-};
-
-static bool
-note_occupant(void *context, const struct catalog_instance *instance)
-{
-	struct occupancy *occupancy = context;
-
-	occupancy->is_taken =
-		instance->is_consul && agent_may(occupancy->request, ACCESS_READ, instance);
-	return !occupancy->is_taken;
-}
-
-/* A new instance is on this member's node.  If another host's instance has its ID there, the
- * client's host becomes a node. */
+/* An instance must not escape the checks of its old node: relocation.c moves them together. */
 static void
 place(struct agent_request *request, const struct catalog_instance *old)
 {
 	const struct agent_client *client = &request->client;
-	struct service_placement *placement = &request->placement;
-	struct occupancy occupancy = {.request = request};
+	bool stays = old != NULL && strcasecmp(old->node, client->node.name) != 0 &&
+	             agent_owns_instance(client, old) &&
+	             catalog_get_node(request->view, old->node)->record != NULL;
 
-	if (old == NULL)
-		catalog_each_on_node(request->view, client->member, request->id, note_occupant,
-		                     &occupancy);
-	placement->node = old != NULL          ? old->node
-	                  : occupancy.is_taken ? client->host
-	                                       : client->member;
-	placement->node_address = strcmp(placement->node, client->member) == 0
-	                                  ? client->member_address
-	                          : old != NULL ? old->node_address
-	                                        : client->address;
-	placement->default_address = client->address;
-	placement->host = client->host;
-	placement->replaces_checks = request->is_enabled;
-}
-
-static void
-register_service(struct agent_request *request, const struct catalog_instance *old)
-{
-	bool is_new = old == NULL || strcmp(old->host, request->client.host) != 0;
-
-	place(request, old);
-	agent_plan_registration(request, old);
-	if (old != NULL)
-		plan_duplicate_removal(request, old);
-	if (is_new)
-		agent_claim(request, AGENT_SERVICE_ID, request->id, old, false);
-	for (size_t i = 0; i < request->checks.count; i++) {
-		const struct consul_check *check = request->checks.items[i];
-
-		agent_plan_check_move(request, request->placement.node, request->client.host,
-		                      check);
-		if (is_new)
-			agent_claim(request, AGENT_CHECK_ID, check->definition.id, old, false);
-	}
-	agent_request_run(request);
+	request->placement = (struct service_placement){
+		.node = stays ? old->node : client->node.name,
+		.node_address = stays ? old->node_address : client->node.address,
+		.default_address = client->address,
+		.host = client->host,
+		.replaces_checks = request->is_enabled,
+	};
 }
 
 static void
 plan_registration(struct agent_request *request)
 {
-	agent_find_replaced(request, register_service);
+	const struct catalog_instance *old;
+
+	consul_service_directory(request->service.name, request->directory);
+	old = agent_find_replaced(request);
+	place(request, old);
+	agent_plan_registration(request, old);
+	if (old != NULL)
+		plan_duplicate_removal(request, old);
+	for (size_t i = 0; i < request->checks.count; i++)
+		agent_plan_check_move(request, request->placement.node, true,
+		                      request->checks.items[i]);
+	agent_request_run(request);
 }
 
 void
@@ -128,10 +110,6 @@ deregister_service(struct agent_request *request, const struct catalog_instance 
 	if (instance != NULL) {
 		agent_plan_removal(request, instance);
 		plan_duplicate_removal(request, instance);
-		agent_claim(request, AGENT_SERVICE_ID, request->id, instance, true);
-		for (size_t i = 0; i < instance->check_count; i++)
-			agent_claim(request, AGENT_CHECK_ID, instance->checks[i].id, instance,
-			            true);
 	}
 	agent_request_run(request);
 }
@@ -139,7 +117,7 @@ deregister_service(struct agent_request *request, const struct catalog_instance 
 static void
 plan_deregistration(struct agent_request *request)
 {
-	agent_find(request, AGENT_SERVICE_ID, AGENT_WITHDRAW, deregister_service);
+	agent_find(request, AGENT_SERVICE_ID, deregister_service);
 }
 
 void
@@ -159,20 +137,14 @@ consul_service_deregister(struct exchange *exchange)
 
 /* As in Consul, the first reason stays. */
 static int
-set_maintenance(const struct agent_request *request, struct instance_record *record, char *why)
-{
-	if (!request->is_enabled)
-		return instance_record_undrain(record, why);
-	return record->is_draining ? SYNOD_OK : instance_record_drain(record, request->text, why);
-}
-
-static int
 edit_service_maintenance(struct agent_request *request, const struct agent_step *step,
                          struct instance_record *record, char *why)
 {
 	if (!record->exists)
 		return agent_edit_fail(request, 404, UNKNOWN_SERVICE_FORMAT, step->id);
-	return set_maintenance(request, record, why);
+	if (!request->is_enabled)
+		return instance_record_undrain(record, why);
+	return record->is_draining ? SYNOD_OK : instance_record_drain(record, request->text, why);
 }
 
 static void
@@ -189,29 +161,33 @@ maintain_service(struct agent_request *request, const struct catalog_instance *i
 static void
 plan_service_maintenance(struct agent_request *request)
 {
-	agent_find(request, AGENT_SERVICE_ID, AGENT_WITHDRAW, maintain_service);
+	agent_find(request, AGENT_SERVICE_ID, maintain_service);
 }
 
 static int
 edit_node_maintenance(struct agent_request *request, const struct agent_step *step,
                       struct instance_record *record, char *why)
 {
-	int error = SYNOD_OK;
+	int error = agent_record_ensure_node(record, &request->client.node, why);
 
 	(void)step;
-	if (!record->exists && !request->is_enabled)
-		return SYNOD_OK;
-	if (!record->exists)
-		error = agent_create_member_node(request, record, why);
-	return error != SYNOD_OK ? error : set_maintenance(request, record, why);
+	return error != SYNOD_OK
+	               ? error
+	               : agent_record_drain_node(record, request->text, request->client.host, why);
 }
 
 static void
 plan_node_maintenance(struct agent_request *request)
 {
-	consul_node_record_name(request->client.member, request->node_record);
-	agent_add_step(request, CONSUL_NODES_DIRECTORY, request->node_record, edit_node_maintenance,
-	               NULL);
+	if (request->is_enabled) {
+		agent_plan_node_change(request, edit_node_maintenance);
+	} else if (agent_plan_node_check(request, NODE_MAINTENANCE_ID, agent_edit_check_removal) ==
+	           0) {
+		/* The member refuses this if the user lacks the permission. */
+		consul_node_record_name(request->client.node.name, request->node_record);
+		agent_add_step(request, CONSUL_NODES_DIRECTORY, request->node_record,
+		               agent_edit_check_removal, NODE_MAINTENANCE_ID);
+	}
 	agent_request_run(request);
 }
 

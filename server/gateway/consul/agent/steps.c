@@ -3,7 +3,9 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
+#include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/filter/filter.h"
 #include "server/gateway/consul/legacy/legacy.h"
 #include "shared/base/error.h"
@@ -36,7 +38,7 @@ agent_plan_removal(struct agent_request *request, const struct catalog_instance 
 	/* The migration would restore the instance from its agent entry. */
 	if (legacy_migration_is_pending() && instance->is_consul && !instance->is_node &&
 	    legacy_entry_path(instance->node, instance->consul_id, path))
-		agent_add_note(request, path, NULL);
+		agent_add_entry_removal(request, path);
 }
 
 static int
@@ -61,58 +63,61 @@ register_service(struct agent_request *request, const struct agent_step *step,
 	return error;
 }
 
+/* A record keeps its name when it moves to another node, so the usual name can be taken. */
+static void
+name_new_record(struct agent_request *request)
+{
+	const char *node = request->placement.node;
+	char variant[CONSUL_SERVICE_NAME_MAX + 16];
+
+	consul_instance_name(node, request->service.id, request->instance);
+	for (unsigned i = 1;; i++) {
+		const struct catalog_instance *other =
+			catalog_get_instance(request->view, request->directory, request->instance);
+
+		if (other == NULL || !other->is_consul || !agent_may(request, ACCESS_READ, other))
+			return;
+		snprintf(variant, sizeof variant, "%u\n%s", i, node);
+		consul_instance_name(variant, request->service.id, request->instance);
+	}
+}
+
 void
 agent_plan_registration(struct agent_request *request, const struct catalog_instance *old)
 {
 	bool is_removable;
 
-	consul_service_directory(request->service.name, request->directory);
-	consul_instance_name(request->placement.node, request->service.id, request->instance);
-	request->placement.instance = request->instance;
-	if (old != NULL && (strcmp(old->service, request->directory) != 0 ||
-	                    strcmp(old->instance.id, request->instance) != 0))
+	if (old != NULL && strcmp(old->service, request->directory) == 0) {
+		request->placement.instance = old->instance.id;
+	} else {
+		name_new_record(request);
+		request->placement.instance = request->instance;
 		request->replaced = old;
+	}
 	old = request->replaced;
 	/* A service that changes its name moves.  A refusal must come before either change. */
 	is_removable = old != NULL && agent_may(request, ACCESS_DELETE, old);
 	if (old != NULL && !is_removable)
 		agent_plan_removal(request, old);
-	agent_add_step(request, request->directory, request->instance, register_service, NULL);
+	agent_add_step(request, request->directory, request->placement.instance, register_service,
+	               NULL);
 	if (is_removable)
 		agent_plan_removal(request, old);
 }
 
 /* ---- checks ---- */
 
-static bool
-is_maintenance_id(const char *id)
-{
-	return strcmp(id, NODE_MAINTENANCE_ID) == 0 ||
-	       strncmp(id, SERVICE_MAINTENANCE_PREFIX, strlen(SERVICE_MAINTENANCE_PREFIX)) == 0;
-}
-
-static int
-remove_check(struct agent_request *request, const struct agent_step *step,
-             struct instance_record *record, char *why)
+int
+agent_edit_check_removal(struct agent_request *request, const struct agent_step *step,
+                         struct instance_record *record, char *why)
 {
 	(void)request;
-	if (instance_record_check(record, step->id) != NULL)
-		return agent_record_remove_check(record, step->id, why);
-	if (record->exists && is_maintenance_id(step->id))
-		return instance_record_undrain(record, why);
-	return SYNOD_OK;
-}
-
-void
-agent_plan_check_removal(struct agent_request *request, const struct catalog_instance *instance,
-                         const char *id)
-{
-	agent_add_step_on(request, instance, remove_check, id);
+	return agent_record_remove_check(record, step->id, why);
 }
 
 struct move {
 	struct agent_request *request;
-	const char *host;
+	bool is_from_agent;
 	const struct consul_check *check;
 };
 
@@ -124,29 +129,81 @@ move_from(void *context, const struct catalog_check *old)
 
 	if (owner->is_consul &&
 	    strcmp(owner->is_node ? "" : owner->consul_id, move->check->service_id) != 0 &&
-	    (move->host == NULL || owner->is_node || strcmp(owner->host, move->host) == 0) &&
+	    (!move->is_from_agent || agent_owns_check(&move->request->client, old)) &&
 	    agent_may(move->request, ACCESS_READ | ACCESS_WRITE, owner))
-		agent_add_step_on(move->request, owner, remove_check, old->id)->is_optional = true;
+		agent_add_step_on(move->request, owner, agent_edit_check_removal, old->id)
+			->is_optional = true;
 	return true;
 }
 
 void
-agent_plan_check_move(struct agent_request *request, const char *node, const char *host,
+agent_plan_check_move(struct agent_request *request, const char *node, bool is_from_agent,
                       const struct consul_check *check)
 {
 	catalog_each_check(request->view, node, check->definition.id, move_from,
-	                   &(struct move){request, host, check});
+	                   &(struct move){request, is_from_agent, check});
 }
 
 /* ---- nodes ---- */
 
-int
-agent_create_member_node(const struct agent_request *request, struct instance_record *record,
-                         char *why)
-{
-	const struct node_definition node = {.name = request->client.member,
-	                                     .id = "",
-	                                     .address = request->client.member_address};
+struct node_check {
+	struct agent_request *request;
+	const char *id;
+	agent_edit *edit;
+	size_t count;
+};
 
-	return agent_record_set_node(record, &node, why);
+static bool
+add_node_check_step(void *context, const struct catalog_instance *record)
+{
+	struct node_check *wanted = context;
+	const struct catalog_check *check = agent_check_of(record, wanted->id);
+
+	if (check != NULL && agent_owns_check(&wanted->request->client, check) &&
+	    agent_may(wanted->request, ACCESS_READ | ACCESS_WRITE, record)) {
+		agent_add_step_on(wanted->request, record, wanted->edit, wanted->id);
+		wanted->count++;
+	}
+	return true;
+}
+
+size_t
+agent_plan_node_check(struct agent_request *request, const char *id, agent_edit *edit)
+{
+	struct node_check wanted = {request, id, edit, 0};
+
+	agent_each_node_record(&request->client, request->view, add_node_check_step, &wanted);
+	return wanted.count;
+}
+
+static int
+move_home(struct agent_request *request, const struct agent_step *step,
+          struct instance_record *record, char *why)
+{
+	(void)why;
+	agent_record_move_home(record,
+	                       catalog_get_instance(request->view, step->directory, step->name));
+	return SYNOD_OK;
+}
+
+static bool
+plan_move_home(void *context, const struct catalog_instance *instance)
+{
+	struct agent_request *request = context;
+	bool is_on_node = strcasecmp(instance->node, request->client.node.name) == 0;
+
+	if (instance->is_consul && is_on_node != agent_owns_instance(&request->client, instance) &&
+	    !agent_has_shared_maintenance(catalog_get_node(request->view, instance->node)->record))
+		agent_add_step_on(request, instance, move_home, NULL)->is_privileged = true;
+	return true;
+}
+
+void
+agent_plan_node_change(struct agent_request *request, agent_edit *edit)
+{
+	consul_node_record_name(request->client.node.name, request->node_record);
+	if (catalog_permits(request->grant, ACCESS_WRITE, CONSUL_NODES_DIRECTORY,
+	                    request->node_record))
+		agent_each_candidate(&request->client, request->view, plan_move_home, request);
+	agent_add_step(request, CONSUL_NODES_DIRECTORY, request->node_record, edit, NULL);
 }

@@ -30,6 +30,7 @@ register_service(struct service_update *update, const cJSON *service, const char
 void
 legacy_service_register(struct exchange *exchange)
 {
+	struct host_node member = {.address = "127.0.0.1"};
 	struct agent_client client;
 	cJSON *json = consul_parse_body(exchange);
 	struct service_update *update;
@@ -37,9 +38,10 @@ legacy_service_register(struct exchange *exchange)
 	if (json == NULL)
 		return;
 	agent_client_init(&client, exchange);
+	member_hosts_find_member(client.member, false, &member);
 	update = service_update_new(exchange, NULL);
 	update->json = json;
-	register_service(update, json, client.member_address, client.address);
+	register_service(update, json, member.address, client.address);
 }
 
 static void

@@ -1,0 +1,170 @@
+/* Maps connections and records to the nodes of their hosts. */
+#include "server/gateway/consul/agent/client.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "server/gateway/consul/agent/definition.h"
+#include "server/gateway/consul/consul.h"
+#include "server/gateway/health/address_rules.h"
+#include "shared/net/naming.h"
+
+/* Begins the "host" of a client on loopback whose member has no specific address. */
+#define MACHINE_PREFIX '@'
+
+static void
+copy_host(char to[ADDRESS_HOST_MAX + 1], const char *from)
+{
+	snprintf(to, ADDRESS_HOST_MAX + 1, "%s", from);
+}
+
+/* ---- requests ---- */
+
+/* Store the host of ADDRESS, unless it is a wildcard or loopback address. */
+static bool
+take_host(const char *address, char host[ADDRESS_HOST_MAX + 1])
+{
+	struct address parts;
+
+	if (address == NULL || address_parse(address, &parts) != SYNOD_OK ||
+	    naming_host_is_any(address) || naming_host_is_loopback(address))
+		return false;
+	copy_host(host, parts.host);
+	return true;
+}
+
+static bool
+take_own_host(const struct gateway_options *options, char host[ADDRESS_HOST_MAX + 1])
+{
+	return take_host(options->member, host) || take_host(options->advertise, host);
+}
+
+/* Other loopback addresses than these two are hosts of their own. */
+static bool
+is_this_host(const char *ip)
+{
+	return strcmp(ip, "127.0.0.1") == 0 || strcmp(ip, "::1") == 0;
+}
+
+/* Members of release 0.3.0 recognize a client's records only by this spelling. */
+static void
+set_compatible_host(struct agent_client *client, const struct gateway_options *options)
+{
+	if (!is_this_host(client->ip)) {
+		copy_host(client->host, client->ip);
+	} else if (!take_own_host(options, client->host) &&
+	           !take_host(options->peers, client->host)) {
+		client->host[0] = MACHINE_PREFIX;
+		gethostname(client->host + 1, sizeof client->host - 2);
+	}
+}
+
+void
+agent_client_init(struct agent_client *client, const struct exchange *exchange)
+{
+	const struct gateway_options *options = &exchange->user->client.options;
+	struct host_node *node = &client->node;
+
+	*client = (struct agent_client){.node = {.address = "127.0.0.1", .is_member = true},
+	                                .member = options->name};
+	exchange_client_ip(exchange, client->ip);
+	copy_host(node->name, options->name);
+	take_own_host(options, node->address);
+	member_hosts_find_member(options->name, true, node);
+	if (!address_rules_means_origin(client->ip))
+		copy_host(client->address, client->ip);
+	else if (!take_own_host(options, client->address))
+		copy_host(client->address, node->address);
+	if (!is_this_host(client->ip))
+		member_hosts_find(client->ip, node);
+	if (options->feature_level != NULL &&
+	    atomic_load(options->feature_level) < HOST_NODES_LEVEL)
+		set_compatible_host(client, options);
+	else
+		copy_host(client->host, node->address);
+}
+
+/* ---- records ---- */
+
+/* An empty HOST leaves RECORD on its node. */
+static void
+find_home(const struct catalog_instance *record, const char *host, struct host_node *home)
+{
+	bool by_loopback = host[0] == MACHINE_PREFIX || is_this_host(host);
+
+	if ((by_loopback || strcmp(host, record->node_address) == 0) &&
+	    member_hosts_find_member(record->node, by_loopback, home))
+		return;
+	if (host[0] != '\0')
+		member_hosts_find(by_loopback ? "127.0.0.1" : host, home);
+	if (host[0] == '\0' || (by_loopback && !home->is_member)) {
+		copy_host(home->name, record->node);
+		copy_host(home->address, record->node_address);
+		home->is_member = false;
+	}
+}
+
+void
+agent_instance_home(const struct catalog_instance *instance, struct host_node *home)
+{
+	const char *host = instance->host, *address = instance->instance.address;
+
+	/* Release 0.2.0 stored no host, but the client's address was the default Address. */
+	if (host[0] == '\0' && instance->is_consul && !instance->is_from_catalog &&
+	    (strcmp(instance->node, address) == 0 ||
+	     member_hosts_find_member(instance->node, false, home)))
+		host = strcasecmp(address, "localhost") == 0 ? "127.0.0.1" : address;
+	find_home(instance, host, home);
+}
+
+void
+agent_check_home(const struct catalog_check *check, struct host_node *home)
+{
+	if (check->owner->is_node)
+		find_home(check->owner, check->host, home);
+	else
+		agent_instance_home(check->owner, home);
+}
+
+bool
+agent_owns_instance(const struct agent_client *client, const struct catalog_instance *instance)
+{
+	struct host_node home;
+
+	agent_instance_home(instance, &home);
+	return instance->is_consul && strcasecmp(home.name, client->node.name) == 0;
+}
+
+bool
+agent_owns_check(const struct agent_client *client, const struct catalog_check *check)
+{
+	struct host_node home;
+
+	if (strcmp(check->id, NODE_MAINTENANCE_ID) == 0 &&
+	    agent_has_shared_maintenance(check->owner) &&
+	    strcasecmp(check->owner->node, client->member) == 0)
+		return true;
+	agent_check_home(check, &home);
+	return check->owner->is_consul && strcasecmp(home.name, client->node.name) == 0;
+}
+
+const struct catalog_check *
+agent_check_of(const struct catalog_instance *instance, const char *id)
+{
+	for (size_t i = 0; i < instance->check_count; i++)
+		if (strcmp(instance->checks[i].id, id) == 0)
+			return &instance->checks[i];
+	return NULL;
+}
+
+bool
+agent_has_shared_maintenance(const struct catalog_instance *record)
+{
+	const struct catalog_check *check = record != NULL && record->is_node
+	                                            ? agent_check_of(record, NODE_MAINTENANCE_ID)
+	                                            : NULL;
+
+	return check != NULL && check->host[0] == '\0';
+}

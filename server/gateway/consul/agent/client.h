@@ -1,0 +1,45 @@
+/*
+ * The node of a request, and of a stored registration.
+ *
+ * In Consul each host has an agent.  Here the source address of the connection identifies the host
+ * at every member, and server/base/member_hosts.h names its node.  A record stores both the host
+ * and the node.  They disagree after an upgrade or a membership change, until the record has been
+ * moved (relocation.h), so requests go by the host.
+ */
+#ifndef SERVER_GATEWAY_CONSUL_AGENT_CLIENT_H
+#define SERVER_GATEWAY_CONSUL_AGENT_CLIENT_H
+
+#include "server/base/member_hosts.h"
+#include "server/gateway/catalog/view.h"
+#include "server/gateway/http/exchange.h"
+
+/* From this feature level on, no member places instances on its own node. */
+#define HOST_NODES_LEVEL 3
+
+struct agent_client {
+	struct host_node node;
+	char ip[CLIENT_IP_SIZE];
+	char host[ADDRESS_HOST_MAX + 1];    /* the "host" of its records */
+	char address[ADDRESS_HOST_MAX + 1]; /* the default for its services */
+	const char *member;                 /* that received the request */
+};
+
+void agent_client_init(struct agent_client *client, const struct exchange *exchange);
+
+/* Find the node of the host that registered INSTANCE, or CHECK. */
+void agent_instance_home(const struct catalog_instance *instance, struct host_node *home);
+void agent_check_home(const struct catalog_check *check, struct host_node *home);
+
+/* Return true if INSTANCE, or CHECK, belongs to the agent of CLIENT. */
+bool agent_owns_instance(const struct agent_client *client,
+                         const struct catalog_instance *instance);
+bool agent_owns_check(const struct agent_client *client, const struct catalog_check *check);
+
+/* Return the check of INSTANCE that has ID, or NULL. */
+const struct catalog_check *agent_check_of(const struct catalog_instance *instance, const char *id);
+
+/* Return true if the node's RECORD (may be NULL) is in a maintenance mode that names no host.  That
+ * of release 0.3.0 covers all that the member took, so those instances stay until it ends. */
+bool agent_has_shared_maintenance(const struct catalog_instance *record);
+
+#endif

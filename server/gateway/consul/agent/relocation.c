@@ -1,0 +1,404 @@
+/*
+ * A pass copies the node checks, moves the instances, and then removes the old checks, so that no
+ * instance escapes a failing check.  Each step can be repeated, and passes follow each other until
+ * one finds nothing to do.  They read the tree, because the catalog index may not be loaded.
+ */
+#include "server/gateway/consul/agent/relocation.h"
+
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <time.h>
+
+#include "client/discovery/instance/instance_update.h"
+#include "client/local.h"
+#include "server/base/log.h"
+#include "server/gateway/consul/agent/request.h"
+#include "server/gateway/consul/legacy/legacy.h"
+#include "server/gateway/consul/session/session.h"
+#include "shared/base/check.h"
+#include "shared/base/error.h"
+
+#define NODES_PATH  SERVICES_PATH "/" CONSUL_NODES_DIRECTORY
+#define CLAIMS_PATH "/consul/claims" /* where release 0.3.0 noted shared IDs */
+#define RETRY_MAX_S 32
+#define PAGE_SIZE   256
+
+struct relocation {
+	struct gateway_options options;
+	struct synod_cancel *cancel;
+	sem_t stop;
+	pthread_t thread;
+};
+
+struct pass {
+	struct synod *synod;
+	const char *service;               /* whose instances are being visited */
+	const struct catalog_check *check; /* that is being moved */
+	struct synod_check_definition *definition;
+	struct host_node home;
+	cJSON *drained_nodes; /* the names of those in shared maintenance, as keys */
+	bool removes_checks, is_bound;
+	size_t misplaced, moved;
+	struct failure failure;
+};
+
+typedef void child_visitor(struct pass *pass, const struct synod_node *child);
+
+/* Return false if the listing is incomplete. */
+static bool
+each_child(struct pass *pass, const char *path, child_visitor *visit)
+{
+	struct synod_read_options options = {.with_data = true, .limit = PAGE_SIZE};
+	char after[PATH_COMPONENT_MAX + 1];
+	size_t count;
+	int error;
+
+	do {
+		struct synod_result *page = NULL;
+
+		error = synod_list(pass->synod, path, &options, &page);
+		count = error == SYNOD_OK ? page->child_count : 0;
+		for (size_t i = 0; i < count; i++)
+			visit(pass, &page->children[i]);
+		if (count > 0)
+			snprintf(after, sizeof after, "%s", page->children[count - 1].path);
+		options.after = after;
+		synod_result_free(page);
+	} while (count > 0);
+	if (error != SYNOD_NOT_FOUND)
+		failure_set(&pass->failure, error, path);
+	return error == SYNOD_OK || error == SYNOD_NOT_FOUND;
+}
+
+static bool
+update(struct pass *pass, const char *service, const char *name,
+       const struct instance_update_options *options)
+{
+	int error = instance_update(pass->synod, service, name, options);
+	char path[CONSUL_PATH_SIZE];
+
+	snprintf(path, sizeof path, SERVICES_PATH "/%s/%s", service, name);
+	failure_set(&pass->failure, error, path);
+	return error == SYNOD_OK;
+}
+
+/* ---- node checks ---- */
+
+static int
+add_check(void *context, struct instance_record *record, char *why)
+{
+	const struct pass *pass = context;
+	const struct catalog_check *check = pass->check;
+	int error = agent_record_ensure_node(record, &pass->home, why);
+
+	if (error != SYNOD_OK || instance_record_check(record, check->id) != NULL)
+		return error;
+	if (pass->definition == NULL)
+		return agent_record_drain_node(record, check->notes, pass->home.address, why);
+	pass->definition->has_status = true;
+	pass->definition->status = check->status;
+	pass->definition->output = check->output;
+	agent_record_describe_check(record, check->id, NULL, pass->home.address);
+	return instance_record_put_check(record, pass->definition, why);
+}
+
+static int
+remove_check(void *context, struct instance_record *record, char *why)
+{
+	return agent_record_remove_check(record, ((const struct pass *)context)->check->id, why);
+}
+
+/* The origin of a probe decides what it may reach, so the copy must have the same. */
+static int
+read_definition(struct pass *pass, char origin[ADDRESS_HOST_MAX + 1])
+{
+	char name[CHECK_NODE_NAME_SIZE], path[CONSUL_PATH_SIZE], why[INSTANCE_WHY_SIZE];
+	struct synod_result *result = NULL;
+	struct check_node stored;
+	int error;
+
+	check_node_name(pass->check->id, name);
+	snprintf(path, sizeof path, CHECK_NODES_PATH "/" CONSUL_NODES_DIRECTORY "/%s/%s",
+	         pass->check->owner->instance.id, name);
+	error = synod_get(pass->synod, path, NULL, &result);
+	if (error == SYNOD_OK &&
+	    !check_node_decode((struct slice){result->node.data, result->node.size}, &stored))
+		error = SYNOD_BAD_MESSAGE;
+	if (error == SYNOD_OK) {
+		snprintf(origin, ADDRESS_HOST_MAX + 1, "%.*s", (int)stored.host.size,
+		         (const char *)stored.host.bytes);
+		error = check_definition_decode(stored.content, &pass->definition, why);
+	}
+	synod_result_free(result);
+	failure_set(&pass->failure, error, path);
+	return error;
+}
+
+/* Return the definition of a check that is no probe, or NULL for maintenance mode. */
+static struct synod_check_definition *
+definition_in_record(const struct catalog_check *check)
+{
+	for (size_t i = 0; i < check->owner->stored_check_count; i++) {
+		const struct synod_check_result *result = &check->owner->instance.checks[i];
+		struct synod_check_definition *definition;
+
+		if (strcmp(result->id, check->id) != 0)
+			continue;
+		definition = check_malloc(sizeof *definition);
+		*definition = (struct synod_check_definition){.kind = result->kind,
+		                                              .id = result->id,
+		                                              .name = result->name,
+		                                              .notes = result->notes,
+		                                              .ttl_ms = result->ttl_ms};
+		return definition;
+	}
+	return NULL;
+}
+
+static bool
+copy_check(struct pass *pass)
+{
+	struct instance_update_options options = {.edit = add_check, .edit_context = pass};
+	char name[CONSUL_NAME_SIZE], origin[ADDRESS_HOST_MAX + 1];
+	struct catalog_address unused;
+	struct host_node member;
+	bool is_copied;
+
+	if (!check_kind_is_probe(check_kind_of(pass->check->kind)))
+		pass->definition = definition_in_record(pass->check);
+	else if (read_definition(pass, origin) == SYNOD_OK)
+		options.origin = origin;
+	else
+		return false;
+	/* The origin on a member's host can be a name, but a request must give an address. */
+	if (options.origin != NULL && !catalog_address_parse(origin, &unused) &&
+	    member_hosts_find_member(pass->check->owner->node, false, &member))
+		options.origin = member.address;
+	consul_node_record_name(pass->home.name, name);
+	is_copied = update(pass, CONSUL_NODES_DIRECTORY, name, &options);
+	free(pass->definition);
+	return is_copied;
+}
+
+static bool
+has_element(const cJSON *array, int index, const char *text)
+{
+	const char *element = cJSON_GetStringValue(cJSON_GetArrayItem(array, index));
+
+	return element != NULL && strcmp(element, text) == 0;
+}
+
+static void
+visit_session(struct pass *pass, const struct synod_node *child)
+{
+	cJSON *session = cJSON_ParseWithLength(child->data, child->size);
+	const cJSON *bindings = cJSON_GetObjectItem(session, SESSION_BINDINGS), *binding;
+
+	cJSON_ArrayForEach(binding, bindings)
+	{
+		pass->is_bound |= has_element(binding, 0, CONSUL_NODES_DIRECTORY) &&
+		                  has_element(binding, 1, pass->check->owner->instance.id) &&
+		                  has_element(binding, 2, pass->check->id);
+	}
+	cJSON_Delete(session);
+}
+
+/* Removing a check ends its sessions and releases their locks, so both copies stay until then. */
+static void
+move_check(struct pass *pass, const struct catalog_check *check)
+{
+	const struct instance_update_options removal = {.edit = remove_check, .edit_context = pass};
+	const char *node = check->owner->node;
+
+	/* Permission on one host's node must not be enough to put a check on another's. */
+	if (strcmp(check->host, node) != 0 && !member_hosts_find_member(node, false, &pass->home))
+		return;
+	agent_check_home(check, &pass->home);
+	if (strcasecmp(pass->home.name, node) == 0)
+		return;
+	pass->misplaced++;
+	pass->check = check;
+	pass->is_bound = false;
+	if (copy_check(pass) && pass->removes_checks &&
+	    each_child(pass, SESSIONS_PATH, visit_session) && !pass->is_bound)
+		pass->moved +=
+			update(pass, CONSUL_NODES_DIRECTORY, check->owner->instance.id, &removal);
+}
+
+static void
+visit_node(struct pass *pass, const struct synod_node *child)
+{
+	const struct catalog_instance *record =
+		catalog_instance_new(CONSUL_NODES_DIRECTORY, child->path, child);
+
+	if (agent_has_shared_maintenance(record))
+		cJSON_AddTrueToObject(pass->drained_nodes, record->node);
+	for (size_t i = 0; i < record->check_count; i++)
+		move_check(pass, &record->checks[i]);
+	catalog_instance_release(record);
+}
+
+/* ---- instances ---- */
+
+static int
+move_instance(void *instance, struct instance_record *record, char *why)
+{
+	(void)why;
+	agent_record_move_home(record, instance);
+	return SYNOD_OK;
+}
+
+static void
+visit_instance(struct pass *pass, const struct synod_node *child)
+{
+	static const char field[] = "\"consul\"";
+	struct instance_update_options options = {.edit = move_instance};
+	const struct catalog_instance *instance;
+
+	if (child->size == 0 || memmem(child->data, child->size, field, strlen(field)) == NULL)
+		return;
+	instance = catalog_instance_new(pass->service, child->path, child);
+	options.edit_context = (void *)instance;
+	agent_instance_home(instance, &pass->home);
+	if (strcasecmp(pass->home.name, instance->node) != 0) {
+		pass->misplaced++;
+		/* The migration converts a record of release 0.2.0 first. */
+		if (!instance->is_legacy &&
+		    !cJSON_HasObjectItem(pass->drained_nodes, instance->node))
+			pass->moved += update(pass, pass->service, child->path, &options);
+	}
+	catalog_instance_release(instance);
+}
+
+static void
+visit_service(struct pass *pass, const struct synod_node *child)
+{
+	char path[CONSUL_PATH_SIZE];
+
+	pass->service = child->path;
+	snprintf(path, sizeof path, SERVICES_PATH "/%s", child->path);
+	if (strcmp(path, NODES_PATH) != 0)
+		each_child(pass, path, visit_instance);
+}
+
+/* ---- the thread ---- */
+
+static void
+move_all(struct pass *pass)
+{
+	const struct synod_write_options subtree = {.recursive = true};
+	int error;
+
+	if (!each_child(pass, NODES_PATH, visit_node) ||
+	    !each_child(pass, SERVICES_PATH, visit_service))
+		return;
+	pass->removes_checks = true;
+	if (pass->misplaced > 0)
+		each_child(pass, NODES_PATH, visit_node);
+	error = synod_stat(pass->synod, CLAIMS_PATH, NULL, NULL);
+	if (error == SYNOD_OK)
+		error = synod_delete(pass->synod, CLAIMS_PATH, &subtree, NULL);
+	if (error != SYNOD_NOT_FOUND)
+		failure_set(&pass->failure, error, CLAIMS_PATH);
+}
+
+/* Return true if everything was in place. */
+static bool
+run_pass(const struct gateway_options *member, bool logs_failure)
+{
+	const struct local_options local = {
+		.server = member->transport, .alias = member->advertise, .vouches = true};
+	const struct synod_options options = {.endpoints = member->member, .credentials = ""};
+	/* The migration restores expired records, which this pass could miss. */
+	bool is_migrating = legacy_migration_is_pending();
+	struct pass pass = {0};
+
+	if (handle_open_local(&options, &local, &pass.synod) != SYNOD_OK)
+		return false;
+	pass.drained_nodes = cJSON_CreateObject();
+	move_all(&pass);
+	cJSON_Delete(pass.drained_nodes);
+	synod_close(pass.synod);
+	if (pass.moved > 0)
+		log_info("moved Consul registrations to the nodes of their hosts count=%zu",
+		         pass.moved);
+	if (logs_failure && pass.failure.error != SYNOD_OK)
+		log_warning("cannot move a Consul registration to its host's node yet: %s: %s",
+		            pass.failure.why, error_text(pass.failure.error));
+	return !is_migrating && pass.misplaced == 0 && pass.failure.error == SYNOD_OK;
+}
+
+static bool
+is_responsible(const struct gateway_options *options)
+{
+	const char *role = atomic_load(&options->readiness->role);
+
+	return role != NULL && strcmp(role, "leader") == 0 &&
+	       atomic_load(options->feature_level) >= HOST_NODES_LEVEL;
+}
+
+/* Return false if the member is stopping. */
+static bool
+wait_a_second(struct relocation *relocation)
+{
+	struct timespec until;
+
+	clock_gettime(CLOCK_MONOTONIC, &until);
+	until.tv_sec++;
+	return sem_clockwait(&relocation->stop, CLOCK_MONOTONIC, &until) != 0;
+}
+
+static void *
+run(void *context)
+{
+	struct relocation *relocation = context;
+	unsigned version = 0, retry_s = 1, waited_s = 0;
+	bool is_done = false;
+
+	pthread_setname_np(pthread_self(), "consul-nodes");
+	synod_cancel_use(relocation->cancel);
+	while (wait_a_second(relocation)) {
+		if (version != member_hosts_version()) {
+			version = member_hosts_version();
+			retry_s = 1;
+			is_done = false;
+		}
+		if (is_done || !is_responsible(&relocation->options) || ++waited_s < retry_s)
+			continue;
+		is_done = run_pass(&relocation->options, retry_s == RETRY_MAX_S);
+		retry_s *= retry_s < RETRY_MAX_S ? 2 : 1;
+		waited_s = 0;
+	}
+	synod_cancel_use(NULL);
+	return NULL;
+}
+
+struct relocation *
+relocation_start(const struct gateway_options *options)
+{
+	struct relocation *relocation = check_calloc(1, sizeof *relocation);
+
+	relocation->options = *options;
+	sem_init(&relocation->stop, 0, 0);
+	if (synod_cancel_new(&relocation->cancel) == SYNOD_OK &&
+	    pthread_create(&relocation->thread, NULL, run, relocation) == 0)
+		return relocation;
+	synod_cancel_free(relocation->cancel);
+	free(relocation);
+	return NULL;
+}
+
+void
+relocation_stop(struct relocation *relocation)
+{
+	synod_cancel(relocation->cancel);
+	sem_post(&relocation->stop);
+	pthread_join(relocation->thread, NULL);
+	sem_destroy(&relocation->stop);
+	synod_cancel_free(relocation->cancel);
+	free(relocation);
+}
