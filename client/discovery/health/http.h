@@ -11,8 +11,9 @@
 
 #include "client/record/http_url.h"
 
-#define HTTP_CONTENT_MAX (64 * 1024)
-#define HTTP_WORDS_MAX   95
+#define HTTP_CONTENT_MAX     (64 * 1024)
+#define HTTP_CONTENT_WAIT_MS 250 /* after the head; the content never changes the result */
+#define HTTP_WORDS_MAX       95
 
 struct http_answer {
 	unsigned status;                 /* 100 to 999 */
@@ -28,7 +29,7 @@ struct http_client *http_client_new(void);
 /*
  * Ask the first of the COUNT addresses in NUMBERS that takes a connection for URL.
  * SYNOD_OK: there is a status; SYNOD_TIMEOUT; SYNOD_CLOSED (aborted); SYNOD_BAD_MESSAGE (what
- * came is not HTTP, or not all of it); SYNOD_IO (no connection, or a broken one);
+ * came is not HTTP, or no whole head); SYNOD_IO (no connection, or a broken one);
  * SYNOD_NO_MEMORY; SYNOD_UNSUPPORTED (libcurl is not installed).  ANSWER's words are set in every
  * case.
  */

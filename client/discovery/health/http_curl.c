@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "client/discovery/health/http_transfer.h"
+#include "shared/base/clock.h"
 #include "shared/base/error.h"
 
 #define RESOLVE_SIZE (ADDRESS_HOST_MAX + 16 * ADDRESS_NUMBER_MAX)
@@ -123,14 +124,23 @@ set_up(struct exchange *exchange, const struct http_url *url, unsigned timeout_m
 static int
 perform(struct http_client *client, struct exchange *exchange)
 {
+	uint64_t end_ms = 0; /* of the wait for the content */
 	int running = 1, left;
 	CURLMsg *message;
 
 	while (running > 0 && !is_aborted(client)) {
+		uint64_t now_ms;
+
 		if (libcurl.curl_multi_perform(exchange->multi, &running) != CURLM_OK)
 			return CURLE_OUT_OF_MEMORY;
+		now_ms = clock_now_ms(clock_real());
+		if (end_ms == 0 && exchange->transfer.has_head)
+			end_ms = now_ms + HTTP_CONTENT_WAIT_MS;
+		if (end_ms != 0 && now_ms >= end_ms)
+			return CURLE_OPERATION_TIMEDOUT;
 		if (running > 0)
-			libcurl.curl_multi_poll(exchange->multi, NULL, 0, 1000, NULL);
+			libcurl.curl_multi_poll(exchange->multi, NULL, 0,
+			                        end_ms != 0 ? (int)(end_ms - now_ms) : 1000, NULL);
 	}
 	if (running > 0)
 		return CURLE_ABORTED_BY_CALLBACK;

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "shared/base/error.h"
 
@@ -27,6 +28,41 @@ take_words(struct http_transfer *transfer, const char *line, size_t size)
 	snprintf(transfer->words, sizeof transfer->words, "%.*s", (int)(end - at), at);
 }
 
+static void
+take_location(struct http_transfer *transfer, const char *at, const char *end)
+{
+	while (at < end && (*at == ' ' || *at == '\t'))
+		at++;
+	while (end > at && (unsigned char)end[-1] <= ' ')
+		end--;
+	if (transfer->location[0] == '\0' && end - at <= HTTP_URL_MAX)
+		snprintf(transfer->location, sizeof transfer->location, "%.*s", (int)(end - at),
+		         at);
+}
+
+static long
+status_of(const struct http_transfer *transfer)
+{
+	long status = 0;
+
+	libcurl.curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
+	return status;
+}
+
+static void
+take_head_line(struct http_transfer *transfer, const char *line, size_t size)
+{
+	if (size > 5 && memcmp(line, "HTTP/", 5) == 0) {
+		take_words(transfer, line, size);
+		transfer->location[0] = '\0';
+	} else if (size > 9 && strncasecmp(line, "Location:", 9) == 0) {
+		take_location(transfer, line + 9, line + size);
+	} else if (line[0] == '\r' || line[0] == '\n') {
+		/* Another head follows every 1xx except 101 (RFC 9110, 15.2). */
+		transfer->has_head = status_of(transfer) >= 200 || status_of(transfer) == 101;
+	}
+}
+
 static size_t
 on_header(char *line, size_t one, size_t size, void *context)
 {
@@ -36,11 +72,10 @@ on_header(char *line, size_t one, size_t size, void *context)
 	transfer->head_size += size;
 	if (transfer->head_size > HEAD_SIZE_MAX)
 		return 0;
-	if (size > 5 && memcmp(line, "HTTP/", 5) == 0)
-		take_words(transfer, line, size);
+	if (!transfer->has_head)
+		take_head_line(transfer, line, size);
 	if (transfer->on_header != NULL)
 		transfer->on_header(transfer, line, size);
-	transfer->has_head = line[0] == '\r' || line[0] == '\n';
 	return size;
 }
 
@@ -53,8 +88,7 @@ on_content(char *bytes, size_t one, size_t size, void *context)
 	if (transfer->on_content != NULL)
 		transfer->on_content(transfer, bytes, size);
 	transfer->content_size += size;
-	transfer->has_enough = transfer->content_size > HTTP_CONTENT_MAX;
-	return transfer->has_enough ? 0 : size;
+	return transfer->content_size > HTTP_CONTENT_MAX ? 0 : size;
 }
 
 #define set(option, value) libcurl.curl_easy_setopt(transfer->easy, option, value)
@@ -101,10 +135,9 @@ fail_to_connect(struct http_transfer *transfer, struct http_answer *answer)
 static int
 judge(struct http_transfer *transfer, int result, struct http_answer *answer)
 {
-	long status = 0;
+	long status = status_of(transfer);
 
-	libcurl.curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
-	if (result == CURLE_WRITE_ERROR && transfer->has_enough)
+	if (transfer->has_head && result != CURLE_ABORTED_BY_CALLBACK)
 		result = CURLE_OK;
 	switch (result) {
 	case CURLE_ABORTED_BY_CALLBACK: return fail(answer, SYNOD_CLOSED, "aborted");
@@ -138,15 +171,23 @@ judge(struct http_transfer *transfer, int result, struct http_answer *answer)
 	return SYNOD_OK;
 }
 
-/* Where the answer sends us, if it does. */
+/* Make the location absolute.  libcurl does that only after it has read the whole body. */
 static void
 take_redirection(struct http_transfer *transfer, struct http_answer *answer)
 {
-	const char *location = NULL;
+	CURLU *url = libcurl.curl_url();
+	char *base = NULL, *absolute = NULL;
+	const char *location = transfer->location;
 
-	libcurl.curl_easy_getinfo(transfer->easy, CURLINFO_REDIRECT_URL, &location);
-	if (location != NULL && strlen(location) < sizeof answer->location)
+	libcurl.curl_easy_getinfo(transfer->easy, CURLINFO_EFFECTIVE_URL, &base);
+	if (libcurl.curl_url_set(url, CURLUPART_URL, base, 0) == CURLUE_OK &&
+	    libcurl.curl_url_set(url, CURLUPART_URL, location, 0) == CURLUE_OK &&
+	    libcurl.curl_url_get(url, CURLUPART_URL, &absolute, 0) == CURLUE_OK)
+		location = absolute;
+	if (strlen(location) < sizeof answer->location)
 		snprintf(answer->location, sizeof answer->location, "%s", location);
+	libcurl.curl_free(absolute);
+	libcurl.curl_url_cleanup(url);
 }
 
 int
@@ -155,7 +196,7 @@ http_transfer_result(struct http_transfer *transfer, int result, struct http_ans
 	int error = judge(transfer, result, answer);
 
 	answer->location[0] = '\0';
-	if (error == SYNOD_OK)
+	if (error == SYNOD_OK && answer->status / 100 == 3 && transfer->location[0] != '\0')
 		take_redirection(transfer, answer);
 	return error;
 }

@@ -13,8 +13,8 @@ struct http_transfer {
 	void (*on_content)(struct http_transfer *transfer, const char *bytes, size_t size);
 	size_t head_size;
 	size_t content_size;
-	bool has_head;   /* the last head is complete */
-	bool has_enough; /* the body exceeds HTTP_CONTENT_MAX, so only the status counts */
+	bool has_head; /* the final head is complete, so its status is the result */
+	char location[HTTP_URL_MAX + 1]; /* as in that head */
 	char words[HTTP_WORDS_MAX + 1];
 };
 

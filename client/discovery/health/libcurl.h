@@ -16,6 +16,11 @@
 
 #define LIBCURL_FUNCTIONS                                                                          \
 	FUNCTION(curl_global_init)                                                                 \
+	FUNCTION(curl_free)                                                                        \
+	FUNCTION(curl_url)                                                                         \
+	FUNCTION(curl_url_set)                                                                     \
+	FUNCTION(curl_url_get)                                                                     \
+	FUNCTION(curl_url_cleanup)                                                                 \
 	FUNCTION(curl_slist_append)                                                                \
 	FUNCTION(curl_slist_free_all)                                                              \
 	FUNCTION(curl_easy_init)                                                                   \

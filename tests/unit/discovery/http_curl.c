@@ -178,6 +178,26 @@ ignores_what_exceeds_the_bound_of_the_content(void **state)
 }
 
 static void
+a_broken_body_does_not_change_the_status(void **state)
+{
+	static const char *const answers[] = {
+		"HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nshort",
+		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nno chunk\r\n",
+		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nA: trailer\r\n\r\n",
+	};
+
+	(void)state;
+	for (size_t i = 0; i < 2 * (sizeof answers / sizeof answers[0]); i++) {
+		const struct stub_options options = {.answer = answers[i / 2],
+		                                     .is_kept_open = i % 2};
+		struct asked asked = ask(&options, 10 * PATIENCE_MS);
+
+		assert_int_equal(asked.error, SYNOD_OK);
+		assert_int_equal(asked.answer.status, 200);
+	}
+}
+
+static void
 reads_heads_of_many_lines_and_long_ones(void **state)
 {
 	char answer[80000];
@@ -222,8 +242,6 @@ fails_when_the_answer_is_malformed_or_cut_short(void **state)
 		"HTTP/1.1 99999 OK\r\n\r\n",
 		"HTTP/1.1 200 OK\r\n",
 		"HTTP/1.1 200 OK\r\nno colon\r\n\r\n",
-		"HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nshort",
-		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nsh",
 		"\x01\x02\x03\xff\xfe\r\n\r\n",
 	};
 
@@ -265,7 +283,7 @@ gives_up_at_the_deadline(void **state)
 		{.is_kept_open = true},
 		{.answer = "HTTP/1.1 2", .is_kept_open = true},
 		{.answer = "HTTP/1.1 200 OK\r\n", .is_kept_open = true},
-		{.answer = "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nsh", .is_kept_open = true},
+		{.answer = "HTTP/1.1 103 Early Hints\r\n\r\n", .is_kept_open = true},
 	};
 
 	(void)state;
@@ -367,6 +385,7 @@ main(void)
 		cmocka_unit_test(tells_the_status_and_its_words),
 		cmocka_unit_test(knows_where_the_content_ends),
 		cmocka_unit_test(ignores_what_exceeds_the_bound_of_the_content),
+		cmocka_unit_test(a_broken_body_does_not_change_the_status),
 		cmocka_unit_test(reads_heads_of_many_lines_and_long_ones),
 		cmocka_unit_test(tells_where_a_redirection_leads),
 		cmocka_unit_test(fails_when_the_answer_is_malformed_or_cut_short),
