@@ -7,12 +7,11 @@
 #define FIRST_PROBE_SPREAD_MS 250
 
 /* Each check has a fixed phase in its interval.  The second member is half an interval apart. */
-void
-assignment_schedule(struct check_table *table, struct tracked_check *check, uint64_t started_ms)
+static void
+schedule_from(struct check_table *table, struct tracked_check *check, uint64_t due_ms)
 {
 	uint64_t interval_ms = check->interval_ms;
 	uint64_t phase_ms = check->hash % interval_ms;
-	uint64_t due_ms = started_ms + interval_ms / 2;
 
 	if (check->role != CHECK_ROLE_RUNNER)
 		phase_ms += interval_ms / 2;
@@ -22,9 +21,15 @@ assignment_schedule(struct check_table *table, struct tracked_check *check, uint
 }
 
 void
+assignment_schedule(struct check_table *table, struct tracked_check *check, uint64_t started_ms)
+{
+	schedule_from(table, check, started_ms + check->interval_ms / 2);
+}
+
+void
 assignment_discard_probe(struct check_table *table, struct tracked_check *check)
 {
-	if (check->role == CHECK_ROLE_NONE || check->next_probe.position != 0)
+	if (check->role == CHECK_ROLE_NONE || check->is_paused || check->next_probe.position != 0)
 		return;
 	table->cancel(check, false);
 	assignment_schedule(table, check, table->now_ms);
@@ -59,6 +64,7 @@ set_role(struct check_table *table, struct tracked_check *check, enum check_role
 	table->assigned += role != CHECK_ROLE_NONE;
 	table->cancel(check, false);
 	check->role = role;
+	check->is_paused = false;
 	decision_on_role_change(check);
 	schedule_first(table, check);
 }
@@ -100,6 +106,26 @@ role_of(const struct tracked_check *check, bool is_second)
 	return is_second && check->voter != 0 ? CHECK_ROLE_CONFIRMER : CHECK_ROLE_NONE;
 }
 
+/* Stop probing while the other member counts successes.  If both begin at once, the second wins. */
+static void
+update_pause(struct check_table *table, struct tracked_check *check, bool has_second_voted)
+{
+	bool is_paused = check->role == CHECK_ROLE_RUNNER && has_second_voted;
+
+	if (check->role == CHECK_ROLE_OBSERVER)
+		is_paused = check->voter != 0 && !has_second_voted && !check->wants_vote;
+	if (is_paused == check->is_paused)
+		return;
+	check->is_paused = is_paused;
+	if (is_paused) {
+		table->cancel(check, false);
+		deadlines_remove(&table->probes, &check->next_probe);
+		decision_on_pause(check);
+	} else {
+		schedule_from(table, check, table->now_ms);
+	}
+}
+
 void
 assignment_update(struct check_table *table, struct tracked_check *check)
 {
@@ -123,6 +149,7 @@ assignment_update(struct check_table *table, struct tracked_check *check)
 		check->is_origin_local =
 			self != NULL && origin.member != NULL && roster_is_on_host(self, &origin);
 		set_role(table, check, role_of(check, self != NULL && placement.second == self));
+		update_pause(table, check, voter_of(table, check, placement.second) != 0);
 	}
 	decision_review(table, check);
 }

@@ -10,6 +10,8 @@
 #include "shared/base/check.h"
 #include "shared/protocol/protocol.h"
 
+#define INSTANCES_PER_MS 500 /* limits how often a large service is evaluated */
+
 static uint64_t
 hash_after(uint64_t hash, const char *text)
 {
@@ -70,7 +72,7 @@ add_check(struct check_table *table, struct tracked_instance *instance,
 	check_node_name(check->id, check->node_name);
 	LIST_INSERT_HEAD(&instance->checks, check, link);
 	store(table, check, result);
-	protection_on_load(table, check);
+	check->critical_ms = table->uptime_ms;
 	check_table_invalidate(table, instance, instance->modified);
 	assignment_update(table, check);
 }
@@ -80,15 +82,25 @@ update_check(struct check_table *table, struct tracked_check *check,
              const struct synod_check_result *result)
 {
 	struct synod_check_result before = check->stored;
+	bool has_new_status =
+		before.status != result->status ||
+		(before.since_ms != result->since_ms && before.source != SYNOD_SOURCE_INITIAL);
+	bool has_answered =
+		tracked_check_is_silent(check) && check_result_silence(result) == CHECK_NOT_SILENT;
 
 	store(table, check, result);
 	if (before.lease != result->lease) {
 		check_table_drop_node(table, check);
 		check_table_invalidate(table, check->instance, check->instance->modified);
 	}
-	protection_on_change(table, check, &before);
+	if (has_new_status || before.is_protected ||
+	    (has_answered && check_result_silence(&before) == CHECK_DORMANT))
+		check->critical_ms = table->uptime_ms;
+	/* New silence of a critical check means that the table has missed a recovery. */
+	if (has_new_status && before.status == SYNOD_CRITICAL && tracked_check_is_silent(check))
+		check->instance->state = INSTANCE_IN_USE;
 	if (before.status != result->status || before.source != result->source ||
-	    before.since_ms != result->since_ms) {
+	    before.since_ms != result->since_ms || has_answered) {
 		decision_on_status_change(check);
 		assignment_discard_probe(table, check);
 	}
@@ -163,6 +175,7 @@ add_instance(struct check_table *table, const char *service_name, const char *na
 	}
 	memcpy(instance->name, name, strlen(name) + 1);
 	instance->service = service;
+	service->size++;
 	LIST_INSERT_HEAD(&service->instances, instance, link);
 	hash_map_insert(&table->instances, &instance->by_name,
 	                hash_after(service->by_name.hash, name));
@@ -180,7 +193,7 @@ remove_instance(struct check_table *table, struct tracked_instance *instance)
 	hash_map_remove(&table->instances, &instance->by_name);
 	LIST_REMOVE(instance, link);
 	free(instance);
-	if (!LIST_EMPTY(&service->instances))
+	if (--service->size > 0)
 		return;
 	deadlines_remove(&table->evaluations, &service->evaluation);
 	hash_map_remove(&table->services, &service->by_name);
@@ -188,10 +201,22 @@ remove_instance(struct check_table *table, struct tracked_instance *instance)
 }
 
 void
+check_table_touch_service(struct check_table *table, struct tracked_service *service)
+{
+	if (service->evaluation.position == 0)
+		deadlines_set(&table->evaluations, &service->evaluation,
+		              service->evaluated_ms +
+		                      (service->size + service->untracked) / INSTANCES_PER_MS);
+}
+
+void
 check_table_remove(struct check_table *table, const char *service, const char *name)
 {
 	struct tracked_instance *instance = check_table_find(table, service, name);
+	struct tracked_service *tracked = find_service(table, service);
 
+	if (tracked != NULL) /* instances without checks count for protection too */
+		check_table_touch_service(table, tracked);
 	if (instance != NULL)
 		remove_instance(table, instance);
 }
@@ -201,21 +226,22 @@ check_table_put(struct check_table *table, const char *service, const struct syn
 {
 	struct tracked_instance *instance = check_table_find(table, service, record->id);
 	bool has_work = check_table_is_relevant(record->checks, record->check_count);
+	bool is_new = instance == NULL || instance->created != record->created;
 
-	if (instance != NULL && (!has_work || instance->created != record->created)) {
-		remove_instance(table, instance);
-		instance = NULL;
-	}
+	if (is_new || !has_work)
+		check_table_remove(table, service, record->id);
 	if (!has_work)
 		return;
-	if (instance == NULL)
+	if (is_new)
 		instance = add_instance(table, service, record->id);
 	instance->created = record->created;
 	instance->modified = record->modified;
 	instance->is_draining = record->health == SYNOD_DRAINING;
+	instance->is_dormant = instance_is_dormant(record);
 	instance->is_seen = true;
 	put_checks(table, instance, record->checks, record->check_count);
-	protection_invalidate(table, instance->service);
+	protection_on_record(table, instance, is_new);
+	check_table_touch_service(table, instance->service);
 }
 
 void

@@ -1,16 +1,17 @@
 /*
  * A checker's state: every check in the ensemble, and this member's part in running it.
  *
- * The table and the modules that work on it (assignment.h, decision.h, protection.h) do no I/O and
- * read no clock.  Records, check nodes, the roster and probe results go in; probes to start and
- * writes to make come out.
+ * The table and the modules that work on it (assignment.h, decision.h, protection.h, dormancy.h) do
+ * no I/O and read no clock.  Records, check nodes, the roster and probe results go in; probes to
+ * start and writes to make come out.
  */
 #ifndef SERVER_GATEWAY_HEALTH_CHECK_TABLE_H
 #define SERVER_GATEWAY_HEALTH_CHECK_TABLE_H
 
 #include <sys/queue.h>
 
-#include "client/record/check_definition.h"
+#include "client/record/check_result.h"
+#include "server/gateway/health/outcome.h"
 #include "server/gateway/health/roster.h"
 #include "shared/base/deadlines.h"
 
@@ -26,6 +27,13 @@ enum check_role {
 	CHECK_ROLE_RUNNER,    /* the first member: it always probes */
 	CHECK_ROLE_CONFIRMER, /* the second member, while the first one votes for a failure */
 	CHECK_ROLE_OBSERVER,  /* the second member, while the check is critical */
+};
+
+enum protection_state {
+	INSTANCE_IN_USE,
+	INSTANCE_SILENT, /* it was in use, and its only critical checks are silent */
+	INSTANCE_HELD,   /* it fell silent in an event */
+	INSTANCE_OUT,    /* it is starting, has a definite failure, or its event was replaced */
 };
 
 struct tracked_check {
@@ -52,6 +60,7 @@ struct tracked_check {
 	bool is_origin_local; /* this member is on the host of origin_member */
 	uint64_t voter;       /* the first member's session if it has voted, or 0 */
 	bool has_own_vote;
+	bool is_paused; /* the other member is counting successes */
 	struct deadline next_probe;
 
 	/* decision.c */
@@ -59,17 +68,12 @@ struct tracked_check {
 	bool wants_vote;
 	char *output; /* of a result that is still to be written, or NULL */
 	enum synod_health result;
+	enum probe_outcome outcome;
 	bool is_result_failure;
 	struct deadline review;
 	uint64_t retry_ms; /* no write before this time */
 	unsigned failed_writes;
-
-	/* protection.c; times are the table's uptime */
-	uint64_t failed_ms;   /* when it became critical */
-	uint64_t critical_ms; /* since when it has been critical without protection */
-	uint64_t suspected_until_ms;
-	bool is_protectable; /* a probe or an expiry made it critical, and it was not before */
-	bool is_mass_failure;
+	uint64_t critical_ms; /* the uptime from which deregister_after_ms counts */
 
 	/* In flight.  They belong to the caller. */
 	struct probe *probe;
@@ -84,7 +88,12 @@ struct tracked_instance {
 	LIST_ENTRY(tracked_instance) link;
 	LIST_HEAD(, tracked_check) checks;
 	uint64_t created, modified; /* revisions of the record */
-	bool is_draining;
+	bool is_draining, is_dormant;
+	/* protection.c; times are the table's uptime */
+	enum protection_state state;
+	uint64_t state_ms; /* when it came into use or fell silent */
+	uint64_t suspected_until_ms;
+
 	bool is_seen;            /* for check_table_sweep() */
 	uint64_t nodes_revision; /* its check nodes must be read at this revision or later */
 	bool is_queued;          /* in `unread` */
@@ -96,15 +105,18 @@ struct tracked_service {
 	struct hash_entry by_name;
 	struct check_table *table;
 	LIST_HEAD(, tracked_instance) instances;
-	size_t size; /* all instances, also those without checks */
+	size_t size;      /* of `instances` */
+	size_t untracked; /* healthy instances that are not in the table */
 	unsigned brake_percent;
-	bool protects_failures; /* a failure that is written now starts with protection */
+	bool expects_event;           /* silence that is written now starts with protection */
+	uint64_t event_ms;            /* the uptime at which the latest event began, or 0 */
+	uint64_t superseded_revision; /* instances that were dormant before it are deleted */
 	struct deadline evaluation;
 	uint64_t evaluated_ms;
 	char name[];
 };
 
-/* Set the fields up to `describe_service`, and call check_table_setup(). */
+/* Set the fields up to `is_address_taken`, and call check_table_setup(). */
 struct check_table {
 	const char *self; /* this member's name */
 	uint64_t interval_min_ms;
@@ -112,9 +124,12 @@ struct check_table {
 	/* End the probe of CHECK.  With IS_REMOVED, also forget its write: it is about to be freed.
 	 */
 	void (*cancel)(struct tracked_check *check, bool is_removed);
-	/* Set the current `size` and `brake_percent` of SERVICE. */
+	/* Set the current `untracked` and `brake_percent` of SERVICE. */
 	void (*describe_service)(struct tracked_service *service);
+	/* Return whether another instance has registered at the address of the dormant INSTANCE. */
+	bool (*is_address_taken)(const struct tracked_instance *instance);
 
+	bool allows_dormancy; /* the feature level does */
 	uint64_t now_ms, wall_ms;
 	uint64_t uptime_ms; /* advances only while this member can decide */
 	struct roster roster;
@@ -151,6 +166,9 @@ void check_table_unmark(struct check_table *table);
 struct tracked_instance *check_table_find(const struct check_table *table, const char *service,
                                           const char *name);
 
+/* Queue SERVICE in `evaluations`. */
+void check_table_touch_service(struct check_table *table, struct tracked_service *service);
+
 /* ---- check nodes (check_table_nodes.c) ---- */
 
 /* Queue INSTANCE in `unread`, because its check nodes may have changed at REVISION. */
@@ -178,6 +196,12 @@ static inline bool
 tracked_check_has_failed(const struct tracked_check *check)
 {
 	return check->stored.status == SYNOD_CRITICAL && !tracked_check_is_initial(check);
+}
+
+static inline bool
+tracked_check_is_silent(const struct tracked_check *check)
+{
+	return check_result_silence(&check->stored) != CHECK_NOT_SILENT;
 }
 
 #endif

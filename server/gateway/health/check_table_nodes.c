@@ -5,7 +5,6 @@
 #include "server/gateway/health/address_rules.h"
 #include "server/gateway/health/assignment.h"
 #include "server/gateway/health/check_table.h"
-#include "server/gateway/health/protection.h"
 #include "server/gateway/health/target.h"
 #include "shared/base/check.h"
 #include "shared/protocol/check_nodes.h"
@@ -114,7 +113,7 @@ put_node(struct check_table *table, struct tracked_check *check, const struct sy
 		if (check_kind_is_probe(check->stored.kind))
 			put_definition(table, check, node);
 	}
-	protection_invalidate(table, check->instance->service);
+	check_table_touch_service(table, check->instance->service);
 	assignment_update(table, check);
 }
 

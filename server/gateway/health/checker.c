@@ -29,6 +29,7 @@
 #define PROBLEM_AFTER_MS 10000
 #define PROBE_COST       1000 /* in `credit` */
 #define FEATURE_LEVEL    2
+#define DORMANCY_LEVEL   3
 #define FILES_RESERVED   512
 
 /* ---- probes ---- */
@@ -49,14 +50,14 @@ cancel_check(struct tracked_check *check, bool is_removed)
 }
 
 static void
-on_outcome(void *context, enum synod_health outcome, const char *output)
+on_outcome(void *context, enum probe_outcome outcome, const char *output)
 {
 	struct tracked_check *check = context;
 	struct checker *checker = checker_of(check);
 
 	check->probe = NULL;
 	checker_metrics.probes++;
-	checker_metrics.failed_probes += outcome == SYNOD_CRITICAL;
+	checker_metrics.failed_probes += outcome > PROBE_WARNING;
 	assignment_schedule(&checker->table, check, check->probed_ms);
 	if (checker->is_working && check->probed_ms >= checker->working_since_ms)
 		decision_on_outcome(&checker->table, check, outcome, output);
@@ -74,7 +75,7 @@ start_probe(struct checker *checker, struct tracked_check *check)
 
 	check->probed_ms = checker->loop.now_ms;
 	if (refusal != NULL)
-		on_outcome(check, SYNOD_CRITICAL, refusal);
+		on_outcome(check, PROBE_NOT_RUN, refusal);
 	else
 		check->probe =
 			prober_start(checker->prober, check->definition, &rules, on_outcome, check);
@@ -214,11 +215,11 @@ may_take_part(const struct checker *checker)
 }
 
 static bool
-has_feature_level(const struct checker *checker)
+has_feature_level(const struct checker *checker, unsigned needed)
 {
 	const atomic_uint *level = checker->reader.options.feature_level;
 
-	return level == NULL || atomic_load(level) >= FEATURE_LEVEL;
+	return level == NULL || atomic_load(level) >= needed;
 }
 
 static void
@@ -227,6 +228,7 @@ turn(struct checker *checker)
 	bool is_needed;
 
 	advance_time(checker);
+	checker->table.allows_dormancy = has_feature_level(checker, DORMANCY_LEVEL);
 	idle_scan_turn(checker);
 	is_needed =
 		checker->needed_ms != 0 && checker->loop.now_ms < checker->needed_ms + LINGER_MS;
@@ -253,7 +255,8 @@ run(void *context)
 	/* Do not preempt the threads that serve requests.  The share of CPU time stays the same. */
 	pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
 	while (!atomic_load(&checker->loop.is_closing)) {
-		if (has_feature_level(checker) && member_client_synod(&checker->reader) != NULL)
+		if (has_feature_level(checker, FEATURE_LEVEL) &&
+		    member_client_synod(&checker->reader) != NULL)
 			turn(checker);
 		event_loop_turn(&checker->loop, wait_ms(checker));
 	}
@@ -301,7 +304,8 @@ checker_new(const struct checker_settings *settings, const struct gateway_option
 	                                      .interval_min_ms = settings->interval_min_ms,
 	                                      .checks_max = settings->checks_max,
 	                                      .cancel = cancel_check,
-	                                      .describe_service = inputs_describe_service};
+	                                      .describe_service = inputs_describe_service,
+	                                      .is_address_taken = inputs_is_address_taken};
 	check_table_setup(&checker->table);
 	if (event_loop_init(&checker->loop, false) == SYNOD_OK)
 		checker->prober = prober_new(&checker->loop, &probing);

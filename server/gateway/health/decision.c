@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "server/gateway/health/dormancy.h"
 #include "server/gateway/health/protection.h"
 #include "shared/base/array.h"
 
@@ -44,7 +45,18 @@ decision_on_role_change(struct tracked_check *check)
 	check->successes = check->failures = 0;
 	/* The first member has counted up to the threshold already. */
 	if (check->role == CHECK_ROLE_CONFIRMER)
-		check->failures = thresholds_of(check).warning - 1;
+		check->failures =
+			(check->stored.status == SYNOD_WARNING ? thresholds_of(check).critical
+		                                               : thresholds_of(check).warning) -
+			1;
+}
+
+void
+decision_on_pause(struct tracked_check *check)
+{
+	drop_result(check);
+	check->successes = check->failures = 0;
+	check->wants_vote &= check->is_result_failure;
 }
 
 void
@@ -52,7 +64,7 @@ decision_on_status_change(struct tracked_check *check)
 {
 	drop_result(check);
 	check->failed_writes = 0;
-	if (tracked_check_has_failed(check))
+	if (tracked_check_has_failed(check) || !check->is_result_failure)
 		check->wants_vote = false;
 }
 
@@ -74,23 +86,33 @@ next_status(const struct tracked_check *check, enum synod_health outcome)
 
 void
 decision_on_outcome(struct check_table *table, struct tracked_check *check,
-                    enum synod_health outcome, const char *output)
+                    enum probe_outcome outcome, const char *output)
 {
-	bool is_failure = outcome == SYNOD_CRITICAL;
+	bool is_failure = outcome > PROBE_WARNING;
+	enum synod_health health = outcome == PROBE_PASSING ? SYNOD_PASSING : SYNOD_WARNING;
+	/* The first member's vote on a usable check means a failure; any other, a success. */
+	bool votes_failures = check->role == CHECK_ROLE_RUNNER && !tracked_check_has_failed(check);
 
 	check->successes = is_failure ? 0 : check->successes + (check->successes < UINT_MAX);
 	check->failures = is_failure ? check->failures + (check->failures < UINT_MAX) : 0;
-	check->wants_vote &= is_failure;
+	check->wants_vote &= is_failure && votes_failures;
 	drop_result(check);
-	check->result = next_status(check, outcome);
+	check->result = next_status(check, is_failure ? SYNOD_CRITICAL : health);
+	check->outcome = outcome;
 	check->is_result_failure = is_failure;
 	if (check->result != check->stored.status || tracked_check_is_initial(check)) {
 		check->output = check_strdup(output);
-		check->wants_vote = is_failure && check->role == CHECK_ROLE_RUNNER;
+		check->wants_vote = is_failure && votes_failures;
 		if (is_failure)
 			protection_suspect(table, check);
+	} else if (!is_failure) {
+		check->wants_vote = health != check->stored.status && !votes_failures;
+	} else if (tracked_check_is_silent(check) &&
+	           (outcome == PROBE_BAD_RESPONSE || outcome == PROBE_REFUSED)) {
+		check->output = check_strdup(output);
 	}
-	if (check->output != NULL || check->has_own_vote)
+	if (check->output != NULL || check->has_own_vote || check->wants_vote ||
+	    check->instance->is_dormant)
 		decision_review(table, check);
 }
 
@@ -116,9 +138,13 @@ probe_action(const struct check_table *table, const struct tracked_check *check,
 		return check->has_own_vote ? CHECK_ACTION_NONE : CHECK_ACTION_VOTE;
 	if (check->output == NULL)
 		return CHECK_ACTION_NONE;
-	if (check->is_result_failure && lacks_member &&
+	if (check->is_result_failure && lacks_member && !check->stored.is_protected &&
 	    !is_due(table, table->roster_changed_ms + table->settle_ms, wake_ms))
 		return CHECK_ACTION_NONE;
+	/* The process of a dormant instance is gone, or another one has answered in its place. */
+	if (check->instance->is_dormant &&
+	    (check->outcome == PROBE_REFUSED || table->is_address_taken(check->instance)))
+		return CHECK_ACTION_DEREGISTER;
 	return CHECK_ACTION_WRITE_RESULT;
 }
 
@@ -140,15 +166,20 @@ critical_action(const struct check_table *table, const struct tracked_check *che
                 uint64_t *wake_ms)
 {
 	uint64_t period_ms = check->stored.deregister_after_ms;
+	uint64_t end_ms = protection_end_ms(check->instance);
 
 	if (check->stored.is_protected)
-		return is_due(table, protection_end_ms(check), wake_ms) ? CHECK_ACTION_UNPROTECT
-		                                                        : CHECK_ACTION_NONE;
-	if (check->is_mass_failure && table->uptime_ms < protection_end_ms(check))
+		return is_due(table, end_ms, wake_ms) ? CHECK_ACTION_UNPROTECT : CHECK_ACTION_NONE;
+	if (check->instance->state == INSTANCE_HELD && table->uptime_ms < end_ms)
 		return CHECK_ACTION_PROTECT;
-	if (period_ms > 0 && is_due(table, check->critical_ms + period_ms, wake_ms))
-		return CHECK_ACTION_DEREGISTER;
-	return CHECK_ACTION_NONE;
+	if (check_result_silence(&check->stored) == CHECK_DORMANT)
+		return is_due(table, table->uptime_ms + dormancy_left_ms(table, check), wake_ms)
+		               ? CHECK_ACTION_DEREGISTER
+		               : CHECK_ACTION_NONE;
+	if (period_ms == 0 || !is_due(table, check->critical_ms + period_ms, wake_ms))
+		return CHECK_ACTION_NONE;
+	return table->allows_dormancy && tracked_check_is_silent(check) ? CHECK_ACTION_MAKE_DORMANT
+	                                                                : CHECK_ACTION_DEREGISTER;
 }
 
 static enum check_action
@@ -173,6 +204,14 @@ decision_review(struct check_table *table, struct tracked_check *check)
 }
 
 void
+decision_review_instance(struct check_table *table, struct tracked_instance *instance)
+{
+	for (struct tracked_check *check = LIST_FIRST(&instance->checks); check != NULL;
+	     check = LIST_NEXT(check, link))
+		decision_review(table, check);
+}
+
+void
 decision_abandon_vote(struct check_table *table, uint64_t key)
 {
 	ARRAY_RESERVE(table->abandoned_votes, table->abandoned_capacity,
@@ -185,7 +224,14 @@ decision_next(struct check_table *table, struct tracked_check **check)
 {
 	struct deadline *timer;
 
-	protection_evaluate(table);
+	while ((timer = deadlines_take(&table->evaluations, table->now_ms)) != NULL) {
+		struct tracked_service *service =
+			CONTAINER_OF(timer, struct tracked_service, evaluation);
+
+		service->evaluated_ms = table->now_ms;
+		protection_evaluate(table, service);
+		dormancy_evaluate(table, service);
+	}
 	while ((timer = deadlines_take(&table->reviews, table->now_ms)) != NULL) {
 		uint64_t wake_ms = DEADLINE_NEVER;
 		enum check_action action;

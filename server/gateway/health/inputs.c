@@ -236,6 +236,18 @@ inputs_stop(struct checker *checker)
 	checker->table.shortest_period_ms = UINT64_MAX;
 }
 
+/* ---- queries of the table ---- */
+
+static bool
+count_untracked(void *count, const struct catalog_instance *entry)
+{
+	*(size_t *)count +=
+		entry->is_listed && !entry->instance.is_suspect &&
+		entry->instance.health <= SYNOD_WARNING &&
+		!check_table_is_relevant(entry->instance.checks, entry->stored_check_count);
+	return true;
+}
+
 void
 inputs_describe_service(struct tracked_service *tracked)
 {
@@ -244,11 +256,67 @@ inputs_describe_service(struct tracked_service *tracked)
 	const struct catalog_service *service =
 		view != NULL ? catalog_get_service(view, tracked->name) : NULL;
 
+	tracked->untracked = 0;
+	tracked->brake_percent = BRAKE_PERCENT;
 	if (service == NULL)
 		return;
-	tracked->size = service->instances;
-	tracked->brake_percent =
-		service->brake_percent != 0 ? service->brake_percent : BRAKE_PERCENT;
+	catalog_each_instance(view, tracked->name, count_untracked, &tracked->untracked);
+	if (service->brake_percent != 0)
+		tracked->brake_percent = service->brake_percent;
+}
+
+struct address_search {
+	const struct check_table *table;
+	const struct catalog_instance *dormant;
+	bool is_taken;
+};
+
+/* An instance that moves to another address keeps its record, but gets new definitions. */
+static uint64_t
+registration_revision(const struct check_table *table, const struct catalog_instance *entry)
+{
+	const struct tracked_instance *tracked =
+		check_table_find(table, entry->service, entry->instance.id);
+	uint64_t revision = entry->instance.created;
+
+	for (const struct tracked_check *check = tracked != NULL ? LIST_FIRST(&tracked->checks)
+	                                                         : NULL;
+	     check != NULL; check = LIST_NEXT(check, link))
+		if (check->definition != NULL && check->node_modified > revision)
+			revision = check->node_modified;
+	return revision;
+}
+
+/* One process can register several services at one port, so only a later registration counts. */
+static bool
+find_successor(void *context, const struct catalog_instance *other)
+{
+	struct address_search *search = context;
+	const struct catalog_instance *dormant = search->dormant;
+
+	search->is_taken = other != dormant && other->instance.port == dormant->instance.port &&
+	                   (dormant->has_ip ||
+	                    strcmp(other->instance.address, dormant->instance.address) == 0) &&
+	                   registration_revision(search->table, other) > dormant->instance.modified;
+	return !search->is_taken;
+}
+
+bool
+inputs_is_address_taken(const struct tracked_instance *tracked)
+{
+	const struct checker *checker =
+		CONTAINER_OF(tracked->service->table, struct checker, table);
+	const struct catalog_view *view = checker->inputs.view;
+	const struct catalog_instance *dormant =
+		view != NULL ? catalog_get_instance(view, tracked->service->name, tracked->name)
+			     : NULL;
+	struct address_search search = {&checker->table, dormant, false};
+
+	if (dormant != NULL && dormant->has_ip)
+		catalog_each_at_address(view, &dormant->ip, find_successor, &search);
+	else if (dormant != NULL)
+		catalog_each_on_node(view, dormant->node, NULL, find_successor, &search);
+	return search.is_taken;
 }
 
 bool

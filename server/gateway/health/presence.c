@@ -2,7 +2,7 @@
  * The checkers' own nodes, all ephemeral children of /synod/checkers:
  *
  *   member.NAME          the checker of that member is alive; the data is its peer host
- *   vote.KEY.SESSION     the checker with that session sees the check with that key fail
+ *   vote.KEY.SESSION     the checker with that session sees that check fail or recover
  *
  * Keepalives are not logged, so live checkers write nothing.  After any doubt about its session, a
  * checker closes its handle and joins again, which also cancels its queued writes.

@@ -38,7 +38,7 @@ stop_io(struct probe *probe)
 }
 
 void
-probe_finish(struct probe *probe, enum synod_health outcome, const char *format, ...)
+probe_finish(struct probe *probe, enum probe_outcome outcome, const char *format, ...)
 {
 	char text[PROBE_OUTPUT_SIZE];
 	va_list arguments;
@@ -71,7 +71,7 @@ deliver(struct probe *probe)
 {
 	probe_done *done = probe->done;
 	void *context = probe->context;
-	enum synod_health outcome = probe->outcome;
+	enum probe_outcome outcome = probe->outcome;
 	char *output = probe->output;
 
 	probe->output = NULL;
@@ -135,6 +135,20 @@ start_connecting(struct probe *probe, const struct ip_address *ip)
 	return prober_watch(prober, fd, EPOLLOUT | EPOLLONESHOT) ? 0 : errno;
 }
 
+static void
+fail_to_connect(struct probe *probe, int error)
+{
+	enum probe_outcome outcome = PROBE_SILENT;
+
+	if (probe->was_refused)
+		error = ECONNREFUSED;
+	if (error == ECONNREFUSED)
+		outcome = PROBE_REFUSED;
+	else if (error == ECONNRESET || error == EPIPE)
+		outcome = PROBE_BAD_RESPONSE;
+	probe_finish(probe, outcome, "cannot connect: %s", strerrordesc_np(error));
+}
+
 /* Try the next address, with its share of the remaining time.  ERROR is why the last one failed. */
 static void
 connect_next(struct probe *probe, int error)
@@ -145,6 +159,7 @@ connect_next(struct probe *probe, int error)
 	while (probe->tried < probe->target.count) {
 		uint64_t share_ms = left_ms / (probe->target.count - probe->tried);
 
+		probe->was_refused |= error == ECONNREFUSED;
 		close_socket(probe);
 		error = start_connecting(probe, &probe->target.addresses[probe->tried++]);
 		if (error == 0) {
@@ -152,7 +167,7 @@ connect_next(struct probe *probe, int error)
 			return;
 		}
 	}
-	probe_finish(probe, SYNOD_CRITICAL, "cannot connect: %s", strerrordesc_np(error));
+	fail_to_connect(probe, error);
 }
 
 static void
@@ -170,7 +185,7 @@ on_connected(struct probe *probe, uint32_t events)
 		deadlines_set(&probe->prober->timers, &probe->timer, probe->deadline_ms);
 		probe_http_start(probe);
 	} else {
-		probe_finish(probe, SYNOD_PASSING, "TCP connection accepted");
+		probe_finish(probe, PROBE_PASSING, "TCP connection accepted");
 	}
 }
 
@@ -181,6 +196,7 @@ on_resolved(struct name_request *request, const struct resolved_name *result)
 	const char *why = result->why;
 
 	probe->target.count = probe->tried = 0;
+	probe->was_refused = false;
 	for (unsigned i = 0; i < result->count; i++) {
 		struct ip_address address = result->addresses[i];
 
@@ -189,7 +205,7 @@ on_resolved(struct name_request *request, const struct resolved_name *result)
 			probe->target.addresses[probe->target.count++] = address;
 	}
 	if (probe->target.count == 0)
-		probe_finish(probe, SYNOD_CRITICAL, "%s", why);
+		probe_finish(probe, result->count == 0 ? PROBE_SILENT : PROBE_NOT_RUN, "%s", why);
 	else
 		connect_next(probe, 0);
 }
@@ -228,7 +244,7 @@ prober_start(struct prober *prober, const struct synod_check_definition *definit
 	if (why == NULL && needs_libcurl(probe) && !prober_http_open(prober))
 		why = "the member cannot run this check: " LIBCURL_MISSING;
 	if (why != NULL)
-		probe_finish(probe, SYNOD_CRITICAL, "%s", why);
+		probe_finish(probe, PROBE_NOT_RUN, "%s", why);
 	else
 		probe_connect(probe);
 	return probe;
@@ -276,10 +292,12 @@ on_timer(struct probe *probe)
 {
 	if (probe->output != NULL)
 		deliver(probe);
+	else if (probe->transfer.has_head)
+		probe_http_conclude(probe);
 	else if (probe->prober->loop->now_ms < probe->deadline_ms)
 		connect_next(probe, ETIMEDOUT);
 	else
-		probe_finish(probe, SYNOD_CRITICAL, "%stimed out after %" PRIu64 " ms",
+		probe_finish(probe, PROBE_SILENT, "%stimed out after %" PRIu64 " ms",
 		             probe->lookup.entry != NULL ? "resolving the host name "
 		             : probe->fd >= 0            ? "connecting "
 		                                         : "",
@@ -338,8 +356,10 @@ prober_make_room(struct prober *prober)
 	log_warning("aborting the slowest health checks: %zu probes are in flight; raise "
 	            "check_connections and the open file limit",
 	            prober->probe_count);
+	if (oldest->transfer.has_head)
+		probe_http_conclude(oldest);
 	if (oldest->output == NULL)
-		probe_finish(oldest, SYNOD_CRITICAL,
+		probe_finish(oldest, PROBE_SILENT,
 		             "no response after %" PRIu64
 		             " ms: aborted because the member has reached check_connections",
 		             prober->loop->now_ms - oldest->started_ms);

@@ -9,6 +9,7 @@
 
 #include "client/discovery.h"
 #include "server/gateway/health/address_rules.h"
+#include "server/gateway/health/outcome.h"
 
 struct event_loop;
 struct probe;
@@ -22,7 +23,7 @@ struct prober_options {
 
 /* OUTPUT is UTF-8 without control characters, and is valid during the call.  The probe has ended.
  */
-typedef void probe_done(void *context, enum synod_health outcome, const char *output);
+typedef void probe_done(void *context, enum probe_outcome outcome, const char *output);
 
 /* Returns NULL if no descriptor is available.  Free it after cancelling all probes. */
 struct prober *prober_new(struct event_loop *loop, const struct prober_options *options);

@@ -121,6 +121,19 @@ on_grpc_header(struct http_transfer *transfer, const char *line, size_t size)
 		CONTAINER_OF(transfer, struct probe, transfer)->grpc_code = code;
 }
 
+/* The status decides an HTTP check, so the body gets little time. */
+static void
+on_http_header(struct http_transfer *transfer, const char *line, size_t size)
+{
+	struct probe *probe = CONTAINER_OF(transfer, struct probe, transfer);
+	uint64_t end_ms = probe->prober->loop->now_ms + HTTP_CONTENT_WAIT_MS;
+
+	(void)size;
+	if (transfer->has_head && (line[0] == '\r' || line[0] == '\n') &&
+	    end_ms < probe->deadline_ms)
+		deadlines_set(&probe->prober->timers, &probe->timer, end_ms);
+}
+
 static void
 on_content(struct http_transfer *transfer, const char *bytes, size_t size)
 {
@@ -170,7 +183,8 @@ probe_http_start(struct probe *probe)
 	probe->grpc_code = -1;
 	probe->has_reusable_handle = is_plain_get(probe);
 	probe->transfer = (struct http_transfer){
-		.on_header = probe->definition->kind == SYNOD_CHECK_GRPC ? on_grpc_header : NULL,
+		.on_header = probe->definition->kind == SYNOD_CHECK_GRPC ? on_grpc_header
+	                                                                 : on_http_header,
 		.on_content = on_content,
 	};
 	if (probe->has_reusable_handle && prober->spare_count > 0)
@@ -183,7 +197,7 @@ probe_http_start(struct probe *probe)
 	set(CURLOPT_WRITEDATA, &probe->transfer);
 	if (!probe_request_prepare(probe) ||
 	    libcurl.curl_multi_add_handle(probe->prober->multi, probe->transfer.easy) != CURLM_OK)
-		probe_finish(probe, SYNOD_CRITICAL,
+		probe_finish(probe, PROBE_NOT_RUN,
 		             "the member cannot run this check: its libcurl lacks a feature, such "
 		             "as HTTP/2 or TLS");
 }
@@ -203,6 +217,7 @@ probe_http_stop(struct probe *probe)
 	libcurl.curl_slist_free_all(probe->headers);
 	buffer_fini(&probe->body);
 	probe->transfer.easy = NULL;
+	probe->transfer.has_head = false;
 	probe->headers = NULL;
 	probe->body = BUFFER_EMPTY;
 }
@@ -259,6 +274,16 @@ is_redirect(const struct http_answer *answer)
 	       ((status >= 301 && status <= 303) || status == 307 || status == 308);
 }
 
+static enum probe_outcome
+outcome_of(unsigned status)
+{
+	switch (http_status_health(status)) {
+	case SYNOD_PASSING: return PROBE_PASSING;
+	case SYNOD_WARNING: return PROBE_WARNING;
+	default: return PROBE_BAD_RESPONSE;
+	}
+}
+
 static void
 finish_http(struct probe *probe, const struct http_answer *answer)
 {
@@ -268,7 +293,7 @@ finish_http(struct probe *probe, const struct http_answer *answer)
 	if (is_redirect(answer) && !probe->definition->disable_redirects) {
 		why = follow_redirect(probe, answer);
 		if (why != NULL)
-			probe_finish(probe, SYNOD_CRITICAL,
+			probe_finish(probe, PROBE_BAD_RESPONSE,
 			             "HTTP %u: the redirect is not followed: %s", answer->status,
 			             why);
 		return;
@@ -276,7 +301,7 @@ finish_http(struct probe *probe, const struct http_answer *answer)
 	for (size_t i = 0; i < body->size; i++)
 		if (body->bytes[i] < ' ')
 			body->bytes[i] = ' ';
-	probe_finish(probe, http_status_health(answer->status), "HTTP %u%s%s%s%.*s", answer->status,
+	probe_finish(probe, outcome_of(answer->status), "HTTP %u%s%s%s%.*s", answer->status,
 	             answer->words[0] != '\0' ? " " : "", answer->words, body->size > 0 ? ": " : "",
 	             (int)body->size, body->size > 0 ? (const char *)body->bytes : "");
 }
@@ -289,10 +314,10 @@ finish_grpc(struct probe *probe, const struct http_answer *answer)
 		grpc_health_is_serving(probe->grpc_code, buffer_slice(&probe->body), &why);
 
 	if (answer->status != 200)
-		probe_finish(probe, SYNOD_CRITICAL, "HTTP %u instead of a gRPC response",
+		probe_finish(probe, PROBE_BAD_RESPONSE, "HTTP %u instead of a gRPC response",
 		             answer->status);
 	else
-		probe_finish(probe, is_serving ? SYNOD_PASSING : SYNOD_CRITICAL, "%s", why);
+		probe_finish(probe, is_serving ? PROBE_PASSING : PROBE_BAD_RESPONSE, "%s", why);
 }
 
 /* A gRPC server that expects TLS only closes the connection, so the reason mentions TLS. */
@@ -302,7 +327,7 @@ finish_failed(struct probe *probe, const struct http_answer *answer)
 	bool is_plain_grpc =
 		probe->definition->kind == SYNOD_CHECK_GRPC && !probe->definition->use_tls;
 
-	probe_finish(probe, SYNOD_CRITICAL, "%s%s",
+	probe_finish(probe, PROBE_BAD_RESPONSE, "%s%s",
 	             is_plain_grpc ? "no gRPC response without TLS: " : "", answer->words);
 }
 
@@ -312,16 +337,24 @@ on_transfer_end(struct probe *probe, CURLcode result)
 	enum synod_check_kind kind = probe->definition->kind;
 	struct http_answer answer;
 
-	/* A gRPC response ends with trailers, and no empty line follows them. */
-	probe->transfer.has_head |= kind == SYNOD_CHECK_GRPC;
 	if (kind == SYNOD_CHECK_TCP && result == CURLE_OK)
-		probe_finish(probe, SYNOD_PASSING, "TLS connection accepted");
+		probe_finish(probe, PROBE_PASSING, "TLS connection accepted");
 	else if (http_transfer_result(&probe->transfer, (int)result, &answer) != SYNOD_OK)
 		finish_failed(probe, &answer);
 	else if (kind == SYNOD_CHECK_GRPC)
 		finish_grpc(probe, &answer);
 	else
 		finish_http(probe, &answer);
+}
+
+void
+probe_http_conclude(struct probe *probe)
+{
+	/* The status of a gRPC response is in its trailers. */
+	if (probe->definition->kind == SYNOD_CHECK_GRPC && probe->grpc_code < 0)
+		probe_finish(probe, PROBE_SILENT, "timed out before the gRPC status");
+	else
+		on_transfer_end(probe, CURLE_OPERATION_TIMEDOUT);
 }
 
 void

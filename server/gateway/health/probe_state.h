@@ -25,6 +25,7 @@ struct probe {
 	struct name_request lookup;
 	struct resolved_name target; /* the addresses that the rules allow */
 	unsigned tried;              /* of those */
+	bool was_refused;            /* by one of those */
 	int fd;                      /* -1: none, or it belongs to libcurl */
 
 	struct http_transfer transfer;
@@ -36,7 +37,7 @@ struct probe {
 	int grpc_code;
 
 	char *output; /* set when the probe has its outcome */
-	enum synod_health outcome;
+	enum probe_outcome outcome;
 };
 
 struct prober {
@@ -64,7 +65,7 @@ struct prober {
 void probe_connect(struct probe *probe);
 /* Set the outcome.  The callback follows when the probe's timer is handled. */
 __attribute__((format(printf, 3, 4))) void
-probe_finish(struct probe *probe, enum synod_health outcome, const char *format, ...);
+probe_finish(struct probe *probe, enum probe_outcome outcome, const char *format, ...);
 /* Watch FD for the epoll EVENTS. */
 bool prober_watch(struct prober *prober, int fd, uint32_t events);
 
@@ -79,6 +80,8 @@ void prober_http_turn(struct prober *prober);
 
 /* Send the request, or only do the TLS handshake of a TCP check, over probe->fd. */
 void probe_http_start(struct probe *probe);
+/* Stop waiting for the body, and judge the response by its head, which is complete. */
+void probe_http_conclude(struct probe *probe);
 void probe_http_stop(struct probe *probe);
 
 /* probe_request.c */

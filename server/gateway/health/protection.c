@@ -1,183 +1,198 @@
-/* Detects mass failures of a service's checks. */
+/* Detects instances of a service that fall silent together. */
 #include "server/gateway/health/protection.h"
+
+#include <sys/param.h>
 
 #include "server/gateway/health/decision.h"
 #include "shared/protocol/protocol.h"
 
-#define WINDOW_SLACK_MS  2000
-#define SUSPICION_MS     2000  /* covers the delay between a vote's removal and the record */
-#define LOAD_GRACE_MS    60000 /* protection that a restarted member finds lasts this long */
-#define INSTANCES_PER_MS 500   /* limits how often a large service is evaluated */
+#define SLACK_MS      2000  /* for votes and records to be written and to arrive */
+#define LOAD_GRACE_MS 60000 /* protection that a restarted member finds lasts this long */
 
+/* ---- instances ---- */
+
+/* Return how long it can take to find INSTANCE silent, including the second member's probe. */
 static uint64_t
-window_ms(const struct tracked_check *check)
+detection_ms(const struct tracked_instance *instance)
 {
-	uint64_t period_ms =
-		check->stored.kind == SYNOD_CHECK_TTL ? check->stored.ttl_ms : check->interval_ms;
+	uint64_t shortest_ms = BRAKE_MS;
 
-	return period_ms + (period_ms > WINDOW_SLACK_MS ? period_ms : WINDOW_SLACK_MS);
+	for (const struct tracked_check *check = LIST_FIRST(&instance->checks); check != NULL;
+	     check = LIST_NEXT(check, link)) {
+		const struct synod_check_definition *probe = check->definition;
+
+		if (check->stored.kind == SYNOD_CHECK_TTL)
+			shortest_ms = MIN(shortest_ms, check->stored.ttl_ms);
+		else if (probe != NULL)
+			shortest_ms = MIN(shortest_ms,
+			                  probe->failures_before_critical *
+			                                  (check->interval_ms + probe->timeout_ms) +
+			                          probe->timeout_ms);
+	}
+	return shortest_ms;
+}
+
+/* A failover restarts TTLs and probes, which can double the detection time. */
+static uint64_t
+window_ms(const struct tracked_instance *instance)
+{
+	return 2 * detection_ms(instance) + SLACK_MS;
+}
+
+/* Return whether a check is critical for another reason than silence, or cannot be run. */
+static bool
+has_definite_failure(const struct tracked_instance *instance)
+{
+	for (const struct tracked_check *check = LIST_FIRST(&instance->checks); check != NULL;
+	     check = LIST_NEXT(check, link))
+		if ((check->stored.status == SYNOD_CRITICAL && !tracked_check_is_silent(check)) ||
+		    (check->node == CHECK_NODE_MISSING && check_kind_is_probe(check->stored.kind)))
+			return true;
+	return false;
 }
 
 static bool
-is_protectable(const struct tracked_check *check)
+is_failing(const struct check_table *table, const struct tracked_instance *instance)
 {
-	return check->is_protectable &&
-	       (check->node != CHECK_NODE_MISSING || !check_kind_is_probe(check->stored.kind));
+	for (const struct tracked_check *check = LIST_FIRST(&instance->checks); check != NULL;
+	     check = LIST_NEXT(check, link))
+		if ((check->stored.kind == SYNOD_CHECK_TTL && check->node == CHECK_NODE_MISSING) ||
+		    check->voter != 0 || (check->output != NULL && check->is_result_failure))
+			return true;
+	return table->uptime_ms < instance->suspected_until_ms;
+}
+
+/* Return whether INSTANCE, which is in use, may have been silent since the latest event began. */
+static bool
+joins_event(const struct check_table *table, const struct tracked_instance *instance)
+{
+	uint64_t event_ms = instance->service->event_ms;
+
+	return event_ms != 0 && instance->state_ms <= event_ms &&
+	       table->uptime_ms < event_ms + detection_ms(instance);
+}
+
+bool
+protection_covers(const struct check_table *table, const struct tracked_instance *instance)
+{
+	if (instance->state == INSTANCE_HELD)
+		return table->uptime_ms < protection_end_ms(instance);
+	return instance->state <= INSTANCE_SILENT && !instance->is_draining &&
+	       (instance->service->expects_event ||
+	        (instance->state == INSTANCE_IN_USE && joins_event(table, instance)));
 }
 
 uint64_t
-protection_end_ms(const struct tracked_check *check)
+protection_end_ms(const struct tracked_instance *instance)
 {
-	if (!is_protectable(check))
+	if (instance->state == INSTANCE_OUT || has_definite_failure(instance))
 		return 0;
-	return check->failed_ms + (check->is_mass_failure ? BRAKE_MS : window_ms(check));
+	return instance->state_ms +
+	       (instance->state == INSTANCE_HELD ? BRAKE_MS : MIN(BRAKE_MS, window_ms(instance)));
 }
 
-/* ---- the history of a check ---- */
-
-void
-protection_on_load(const struct check_table *table, struct tracked_check *check)
+static void
+load_history(const struct check_table *table, struct tracked_instance *instance)
 {
-	uint64_t since_ms = check->stored.since_ms;
-	uint64_t age_ms = table->wall_ms > since_ms ? table->wall_ms - since_ms : 0;
+	uint64_t since_ms = 0, age_ms;
 
-	if (age_ms > BRAKE_MS - LOAD_GRACE_MS)
-		age_ms = BRAKE_MS - LOAD_GRACE_MS;
-	check->failed_ms = table->uptime_ms - age_ms;
-	check->critical_ms = table->uptime_ms;
-	check->is_protectable = check->is_mass_failure = check->stored.is_protected;
-}
-
-void
-protection_on_change(const struct check_table *table, struct tracked_check *check,
-                     const struct synod_check_result *before)
-{
-	const struct synod_check_result *after = &check->stored;
-	bool is_observed =
-		after->source == SYNOD_SOURCE_PROBE || after->source == SYNOD_SOURCE_EXPIRY;
-
-	/* A different time means that the table has missed a recovery. */
-	if (before->status != after->status ||
-	    (before->since_ms != after->since_ms && before->source != SYNOD_SOURCE_INITIAL)) {
-		check->failed_ms = check->critical_ms = table->uptime_ms;
-		check->suspected_until_ms = 0;
-		check->is_protectable = after->status == SYNOD_CRITICAL && is_observed &&
-		                        (before->status != SYNOD_CRITICAL || after->is_protected);
-		check->is_mass_failure = false;
-	} else if (before->is_protected != after->is_protected || !is_observed) {
-		check->is_protectable = check->is_mass_failure = after->is_protected;
-		if (before->is_protected)
-			check->critical_ms = table->uptime_ms;
+	for (const struct tracked_check *check = LIST_FIRST(&instance->checks); check != NULL;
+	     check = LIST_NEXT(check, link)) {
+		since_ms = MAX(since_ms, check->stored.since_ms);
+		if (check->stored.is_protected && instance->state == INSTANCE_SILENT)
+			instance->state = INSTANCE_HELD;
 	}
+	age_ms = table->wall_ms - MIN(table->wall_ms, since_ms);
+	instance->state_ms = table->uptime_ms - MIN(age_ms, BRAKE_MS - LOAD_GRACE_MS);
+	if (instance->state == INSTANCE_HELD)
+		instance->service->event_ms = MAX(instance->service->event_ms, instance->state_ms);
+	else if (instance->state == INSTANCE_SILENT && age_ms >= BRAKE_MS)
+		instance->state = INSTANCE_OUT;
+}
+
+void
+protection_on_record(const struct check_table *table, struct tracked_instance *instance,
+                     bool is_new)
+{
+	enum protection_state state = INSTANCE_IN_USE;
+
+	for (const struct tracked_check *check = LIST_FIRST(&instance->checks); check != NULL;
+	     check = LIST_NEXT(check, link))
+		if (check->stored.status == SYNOD_CRITICAL && state != INSTANCE_OUT)
+			state = tracked_check_is_silent(check) ? INSTANCE_SILENT : INSTANCE_OUT;
+	if (state == INSTANCE_SILENT && instance->state != INSTANCE_IN_USE)
+		return;
+	if (state == INSTANCE_SILENT && !is_new && !instance->is_draining &&
+	    joins_event(table, instance))
+		state = INSTANCE_HELD;
+	if (state != instance->state) {
+		instance->state = state;
+		instance->state_ms = table->uptime_ms;
+		instance->suspected_until_ms = 0;
+	}
+	if (is_new)
+		load_history(table, instance);
 }
 
 void
 protection_suspect(struct check_table *table, struct tracked_check *check)
 {
-	check->suspected_until_ms = table->uptime_ms + SUSPICION_MS;
-	protection_invalidate(table, check->instance->service);
+	check->instance->suspected_until_ms = table->uptime_ms + SLACK_MS;
+	check_table_touch_service(table, check->instance->service);
 }
 
 /* ---- services ---- */
 
-enum instance_class {
-	INSTANCE_USABLE,
-	INSTANCE_FAILING, /* a failure is announced, but not written */
-	INSTANCE_FAILED,  /* recently */
-	INSTANCE_HELD,    /* it belongs to a mass failure */
-	INSTANCE_OUT,     /* draining, starting, reported as critical, or failed long ago */
-};
-
 static bool
-is_failing(const struct check_table *table, const struct tracked_check *check)
+fell_silent_within(const struct check_table *table, const struct tracked_instance *instance,
+                   uint64_t period_ms)
 {
-	if (check->stored.kind == SYNOD_CHECK_TTL)
-		return check->node == CHECK_NODE_MISSING;
-	return check->voter != 0 || table->uptime_ms < check->suspected_until_ms ||
-	       (check->output != NULL && check->is_result_failure);
-}
-
-/* The classes are ordered so that an instance has the highest class of its checks. */
-static enum instance_class
-classify(const struct check_table *table, const struct tracked_instance *instance)
-{
-	enum instance_class highest = instance->is_draining ? INSTANCE_OUT : INSTANCE_USABLE;
-
-	for (const struct tracked_check *check = LIST_FIRST(&instance->checks); check != NULL;
-	     check = LIST_NEXT(check, link)) {
-		enum instance_class class = INSTANCE_OUT;
-
-		if (check->stored.status != SYNOD_CRITICAL)
-			class = is_failing(table, check) ? INSTANCE_FAILING : INSTANCE_USABLE;
-		else if (table->uptime_ms < protection_end_ms(check))
-			class = check->is_mass_failure ? INSTANCE_HELD : INSTANCE_FAILED;
-		if (class > highest)
-			highest = class;
-	}
-	return highest;
+	return instance->state == INSTANCE_SILENT && !instance->is_draining &&
+	       table->uptime_ms < instance->state_ms + period_ms;
 }
 
 static void
-hold(struct check_table *table, struct tracked_instance *instance)
+begin_event(struct check_table *table, struct tracked_service *service, uint64_t period_ms)
 {
-	for (struct tracked_check *check = LIST_FIRST(&instance->checks); check != NULL;
-	     check = LIST_NEXT(check, link)) {
-		if (check->stored.status != SYNOD_CRITICAL || check->is_mass_failure)
+	service->event_ms = table->uptime_ms;
+	service->expects_event = false;
+	for (struct tracked_instance *instance = LIST_FIRST(&service->instances); instance != NULL;
+	     instance = LIST_NEXT(instance, link)) {
+		if (fell_silent_within(table, instance, period_ms))
+			instance->state = INSTANCE_HELD;
+		else if (instance->state == INSTANCE_HELD &&
+		         table->uptime_ms >= instance->state_ms + period_ms)
+			instance->state = INSTANCE_OUT;
+		else
 			continue;
-		check->is_mass_failure = true;
-		decision_review(table, check);
-	}
-}
-
-static void
-evaluate(struct check_table *table, struct tracked_service *service)
-{
-	size_t counts[INSTANCE_OUT + 1] = {0}, failed, size;
-	struct tracked_instance *instance;
-	bool is_mass_failure;
-
-	table->describe_service(service);
-	LIST_FOREACH(instance, &service->instances, link)
-	counts[classify(table, instance)]++;
-	failed = counts[INSTANCE_FAILED] + counts[INSTANCE_HELD];
-	size = service->size > counts[INSTANCE_OUT] ? service->size - counts[INSTANCE_OUT] : 0;
-	service->protects_failures =
-		brake_holds(failed + counts[INSTANCE_FAILING], size, service->brake_percent);
-	is_mass_failure = brake_holds(failed, size, service->brake_percent);
-	service->evaluated_ms = table->now_ms;
-	if (failed == 0)
-		return;
-	LIST_FOREACH(instance, &service->instances, link)
-	{
-		enum instance_class class = classify(table, instance);
-
-		if (class == INSTANCE_HELD || (class == INSTANCE_FAILED && is_mass_failure))
-			hold(table, instance);
+		decision_review_instance(table, instance);
 	}
 }
 
 void
-protection_invalidate(struct check_table *table, struct tracked_service *service)
+protection_evaluate(struct check_table *table, struct tracked_service *service)
 {
-	if (service->evaluation.position == 0)
-		deadlines_set(&table->evaluations, &service->evaluation,
-		              service->evaluated_ms + service->size / INSTANCES_PER_MS);
-}
+	size_t in_use = 0, failing = 0, silent = 0, size;
+	const struct tracked_instance *instance;
+	uint64_t period_ms = 0; /* the longest window of the instances that are concerned */
 
-void
-protection_evaluate(struct check_table *table)
-{
-	struct deadline *timer;
+	for (instance = LIST_FIRST(&service->instances); instance != NULL;
+	     instance = LIST_NEXT(instance, link)) {
+		bool is_in_use = instance->state == INSTANCE_IN_USE && !instance->is_draining;
+		bool is_announced = is_in_use && is_failing(table, instance);
 
-	while ((timer = deadlines_take(&table->evaluations, table->now_ms)) != NULL)
-		evaluate(table, CONTAINER_OF(timer, struct tracked_service, evaluation));
-}
-
-bool
-protection_covers(const struct check_table *table, const struct tracked_check *check)
-{
-	enum instance_class class = classify(table, check->instance);
-
-	return check->stored.status != SYNOD_CRITICAL && class != INSTANCE_OUT &&
-	       (class == INSTANCE_HELD || check->instance->service->protects_failures);
+		in_use += is_in_use;
+		failing += is_announced;
+		if (is_announced || fell_silent_within(table, instance, window_ms(instance)))
+			period_ms = MAX(period_ms, window_ms(instance));
+	}
+	for (instance = LIST_FIRST(&service->instances); instance != NULL;
+	     instance = LIST_NEXT(instance, link))
+		silent += fell_silent_within(table, instance, period_ms);
+	if (silent + failing >= BRAKE_MIN)
+		table->describe_service(service);
+	size = service->untracked + in_use + silent;
+	service->expects_event = brake_holds(silent + failing, size, service->brake_percent);
+	if (brake_holds(silent, size, service->brake_percent))
+		begin_event(table, service, period_ms);
 }

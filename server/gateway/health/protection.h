@@ -1,36 +1,34 @@
 /*
- * Mass-expiry protection for checks.
+ * Mass-expiry protection for checks.  It covers only silence, never a definite failure.
  *
- * Instances fail together if each one fails within two intervals (or TTLs) of the latest.  When at
- * least BRAKE_MIN do, and more than the service's share of its usable instances, their checks are
- * protected until they recover or an hour has passed.
+ * An event begins when at least BRAKE_MIN instances, and more than the service's share of those in
+ * use, have fallen silent within one window.  It holds them, and those whose silence was still
+ * undetected, until they answer, an hour has passed, or the service's next event begins.
  *
- * A single failure is written at once, so protection may bring back the first instances of a mass
- * failure.  Several members write failures at the same time.  Each one also counts the failures
- * that are announced by a vote or a missing marker, so the last instance is never unprotected.  If
- * those failures do not follow, that provisional protection ends after the two intervals.
+ * A single failure is written at once, so an event brings back its first instances.  Several
+ * members write failures at the same time.  Each one also counts the failures that are announced by
+ * a vote or a missing marker, so the last instance is never unprotected.  If no event follows, that
+ * provisional protection ends after the window.
  */
 #ifndef SERVER_GATEWAY_HEALTH_PROTECTION_H
 #define SERVER_GATEWAY_HEALTH_PROTECTION_H
 
 #include "server/gateway/health/check_table.h"
 
-/* The check is new in the table, so its history is unknown. */
-void protection_on_load(const struct check_table *table, struct tracked_check *check);
-void protection_on_change(const struct check_table *table, struct tracked_check *check,
-                          const struct synod_check_result *before);
+/* Follow the record of INSTANCE.  With IS_NEW, its history is known only from that record. */
+void protection_on_record(const struct check_table *table, struct tracked_instance *instance,
+                          bool is_new);
 
 /* A failure of CHECK may be about to be written. */
 void protection_suspect(struct check_table *table, struct tracked_check *check);
 
-void protection_invalidate(struct check_table *table, struct tracked_service *service);
-/* Look for mass failures in the services that have changed. */
-void protection_evaluate(struct check_table *table);
+/* Begin an event if enough instances of SERVICE are silent. */
+void protection_evaluate(struct check_table *table, struct tracked_service *service);
 
-/* Return whether a failure of CHECK that is written now starts with protection. */
-bool protection_covers(const struct check_table *table, const struct tracked_check *check);
+/* Return whether silence of INSTANCE that is written now starts with protection. */
+bool protection_covers(const struct check_table *table, const struct tracked_instance *instance);
 
-/* Return the uptime at which the protection of a critical CHECK ends. */
-uint64_t protection_end_ms(const struct tracked_check *check);
+/* Return the uptime at which the protection of a silent INSTANCE ends. */
+uint64_t protection_end_ms(const struct tracked_instance *instance);
 
 #endif

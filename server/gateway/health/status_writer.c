@@ -30,7 +30,7 @@ struct status_write {
 	uint64_t created;
 	struct synod_check_result expected;
 	enum synod_health status;
-	bool is_protected;
+	enum probe_failure failure;
 	char *output;
 	char id[];
 };
@@ -56,8 +56,8 @@ log_success(const struct status_write *write)
 	const struct tracked_instance *instance = write->check->instance;
 
 	if (write->action == CHECK_ACTION_PROTECT)
-		log_warning("mass-expiry protection keeps instances in use although their checks "
-		            "fail: service=%s",
+		log_warning("mass-expiry protection keeps instances that fell silent together: "
+		            "service=%s",
 		            instance->service->name);
 	else if (write->action == CHECK_ACTION_WRITE_RESULT)
 		log_debug("a check is %s: service=%s instance=%s check=%s",
@@ -111,6 +111,7 @@ is_unchanged(const struct status_write *write, const struct instance_record *rec
 	       check->kind == expected->kind && check->status == expected->status &&
 	       check->source == expected->source && check->since_ms == expected->since_ms &&
 	       check->is_protected == expected->is_protected && check->lease == expected->lease &&
+	       check_result_silence(check) == check_result_silence(expected) &&
 	       check->deregister_after_ms == expected->deregister_after_ms;
 }
 
@@ -123,15 +124,15 @@ edit(void *context, struct instance_record *record, char *why)
 		return SYNOD_OK;
 	switch (write->action) {
 	case CHECK_ACTION_WRITE_RESULT:
-		return instance_record_probe(
-			record, write->id, write->status, write->output,
-			write->is_protected ? FAILURE_PROTECTED : FAILURE_SILENT, why);
+		return instance_record_probe(record, write->id, write->status, write->output,
+		                             write->failure, why);
 	case CHECK_ACTION_REPORT_UNDEFINED:
 		return instance_record_probe(record, write->id, SYNOD_CRITICAL, UNDEFINED_OUTPUT,
 		                             FAILURE_DEFINITE, why);
 	case CHECK_ACTION_EXPIRE:
 		return instance_record_expire(record, write->id, write->expected.lease,
-		                              write->is_protected, why);
+		                              write->failure == FAILURE_PROTECTED, why);
+	case CHECK_ACTION_MAKE_DORMANT: return instance_record_make_dormant(record, write->id, why);
 	case CHECK_ACTION_DEREGISTER: return instance_record_deregister(record, why);
 	default:
 		return instance_record_protect(record, write->id,
@@ -184,12 +185,15 @@ update_record(struct status_write *write)
 	write->created = check->instance->created;
 	write->expected = check->stored;
 	write->status = check->result;
-	write->is_protected = protection_covers(table, check);
+	if (!is_result || check->outcome == PROBE_SILENT)
+		write->failure = protection_covers(table, check->instance) ? FAILURE_PROTECTED
+		                                                           : FAILURE_SILENT;
 	write->output = is_result ? check_strdup(check->output) : NULL;
-	if (write->action == CHECK_ACTION_DEREGISTER)
+	if (write->action == CHECK_ACTION_DEREGISTER || write->action == CHECK_ACTION_MAKE_DORMANT)
 		log_info("deregistering an instance whose check stays critical: service=%s "
-		         "instance=%s check=%s",
-		         check->instance->service->name, check->instance->name, check->id);
+		         "instance=%s check=%s may_return=%s",
+		         check->instance->service->name, check->instance->name, check->id,
+		         write->action == CHECK_ACTION_DEREGISTER ? "no" : "yes");
 	return instance_update(write->checker->presence.client.synod,
 	                       check->instance->service->name, check->instance->name, &options);
 }

@@ -4,12 +4,14 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
 
 #include "server/gateway/health/assignment.h"
 #include "server/gateway/health/decision.h"
+#include "server/gateway/health/dormancy.h"
 #include "server/gateway/health/protection.h"
 #include "shared/protocol/check_nodes.h"
 #include "shared/protocol/protocol.h"
@@ -27,9 +29,10 @@ struct instance {
 	struct synod_check_definition definition;
 	struct synod_check_result check;
 	uint64_t created, modified, defined; /* defined 0: there is no check node */
-	enum synod_health health;            /* of the target */
+	enum probe_outcome health;           /* of the target */
 	unsigned probes[MEMBERS];
-	bool is_gone;
+	const char *pattern; /* if set, probes cycle through it, and fail at each F */
+	bool is_gone, is_address_taken;
 };
 
 struct write {
@@ -62,16 +65,19 @@ cancel(struct tracked_check *check, bool is_removed)
 static void
 describe_service(struct tracked_service *service)
 {
-	service->size = 0;
-	for (unsigned i = 0; i < world.count; i++)
-		service->size += !world.instances[i].is_gone;
 	service->brake_percent = world.brake_percent;
 }
 
 static struct instance *
 instance_of(const struct tracked_check *check)
 {
-	return &world.instances[check->instance->created - 1];
+	return &world.instances[strtoul(check->instance->name + strlen("web-"), NULL, 10) - 1];
+}
+
+static bool
+is_address_taken(const struct tracked_instance *instance)
+{
+	return instance_of(LIST_FIRST(&instance->checks))->is_address_taken;
 }
 
 static void
@@ -135,6 +141,8 @@ add(unsigned count, struct synod_check_definition definition)
 		definition.kind = SYNOD_CHECK_TCP;
 	if (definition.kind == SYNOD_CHECK_TCP && definition.target == NULL)
 		definition.target = "10.1.1.1:80";
+	if (definition.kind == SYNOD_CHECK_TCP)
+		definition.timeout_ms = STEP_MS;
 	for (; count > 0; count--) {
 		struct instance *instance = &world.instances[world.count++];
 		bool is_ttl = definition.kind == SYNOD_CHECK_TTL;
@@ -144,12 +152,13 @@ add(unsigned count, struct synod_check_definition definition)
 			.check = {.id = "check",
 		                  .kind = definition.kind,
 		                  .status = is_ttl ? SYNOD_PASSING : SYNOD_CRITICAL,
+		                  .since_ms = world.now_ms,
 		                  .ttl_ms = definition.ttl_ms,
 		                  .lease = is_ttl ? world.count : 0,
 		                  .deregister_after_ms = definition.deregister_after_ms},
-			.created = world.count,
-			.defined = ++world.revision,
-			.health = SYNOD_PASSING,
+			.created = world.revision + 1,
+			.defined = world.revision + 1,
+			.health = PROBE_PASSING,
 		};
 		snprintf(instance->name, sizeof instance->name, "web-%u", world.count);
 		publish(instance);
@@ -159,13 +168,15 @@ add(unsigned count, struct synod_check_definition definition)
 
 static void
 set_status(struct instance *instance, enum synod_health status, enum synod_check_source source,
-           bool is_protected)
+           bool is_silent, bool is_protected)
 {
+	is_silent &= status == SYNOD_CRITICAL && instance->check.status != SYNOD_CRITICAL;
+	check_result_set_silence(&instance->check, is_silent ? CHECK_SILENT : CHECK_NOT_SILENT);
 	if (instance->check.status != status)
 		instance->check.since_ms = world.now_ms;
 	instance->check.status = status;
 	instance->check.source = source;
-	instance->check.is_protected = is_protected && status == SYNOD_CRITICAL;
+	instance->check.is_protected = is_protected && is_silent;
 }
 
 static void
@@ -184,15 +195,21 @@ apply(const struct write *write)
 		return;
 	}
 	if (action == CHECK_ACTION_WRITE_RESULT && check->output != NULL)
-		set_status(instance, check->result, SYNOD_SOURCE_PROBE, write->is_protected);
+		set_status(instance, check->result, SYNOD_SOURCE_PROBE,
+		           check->outcome == PROBE_SILENT, write->is_protected);
 	if (action == CHECK_ACTION_REPORT_UNDEFINED)
-		set_status(instance, SYNOD_CRITICAL, SYNOD_SOURCE_PROBE, false);
+		set_status(instance, SYNOD_CRITICAL, SYNOD_SOURCE_PROBE, false, false);
 	if (action == CHECK_ACTION_EXPIRE) {
-		set_status(instance, SYNOD_CRITICAL, SYNOD_SOURCE_EXPIRY, write->is_protected);
+		set_status(instance, SYNOD_CRITICAL, SYNOD_SOURCE_EXPIRY, true,
+		           write->is_protected);
 		instance->check.lease = 0;
 	}
 	if (action == CHECK_ACTION_PROTECT || action == CHECK_ACTION_UNPROTECT)
 		instance->check.is_protected = action == CHECK_ACTION_PROTECT;
+	if (action == CHECK_ACTION_PROTECT || action == CHECK_ACTION_MAKE_DORMANT)
+		check_result_set_silence(&instance->check, action == CHECK_ACTION_PROTECT
+		                                                   ? CHECK_SILENT
+		                                                   : CHECK_DORMANT);
 	instance->is_gone = action == CHECK_ACTION_DEREGISTER;
 	publish(instance);
 }
@@ -209,6 +226,22 @@ count_usable(void)
 }
 
 static unsigned
+total_probes(const struct instance *instance)
+{
+	return instance->probes[0] + instance->probes[1] + instance->probes[2];
+}
+
+static enum probe_outcome
+respond(const struct instance *instance)
+{
+	const char *pattern = instance->pattern;
+
+	return pattern == NULL || pattern[total_probes(instance) % strlen(pattern)] == 'F'
+	               ? instance->health
+	               : PROBE_PASSING;
+}
+
+static unsigned
 run_probes(unsigned member)
 {
 	struct check_table *table = &world.tables[member];
@@ -217,12 +250,15 @@ run_probes(unsigned member)
 
 	for (; (timer = deadlines_take(&table->probes, world.now_ms)) != NULL; count++) {
 		struct tracked_check *check = CONTAINER_OF(timer, struct tracked_check, next_probe);
-		bool fails = world.is_cut_off[member] || check_table_refusal(table, check) != NULL;
+		enum probe_outcome outcome =
+			world.is_cut_off[member] ? PROBE_SILENT : respond(instance_of(check));
 
 		instance_of(check)->probes[member]++;
 		assignment_schedule(table, check, world.now_ms);
 		decision_on_outcome(table, check,
-		                    fails ? SYNOD_CRITICAL : instance_of(check)->health, "output");
+		                    check_table_refusal(table, check) != NULL ? PROBE_NOT_RUN
+		                                                              : outcome,
+		                    "output");
 	}
 	return count;
 }
@@ -242,7 +278,7 @@ step(void)
 			continue;
 		probes += run_probes(member);
 		while ((write.action = decision_next(table, &write.check)) != CHECK_ACTION_NONE) {
-			write.is_protected = protection_covers(table, write.check);
+			write.is_protected = protection_covers(table, write.check->instance);
 			writes[count++] = write;
 		}
 	}
@@ -286,14 +322,8 @@ settle(void)
 		memset(world.instances[i].probes, 0, sizeof world.instances[i].probes);
 }
 
-static unsigned
-total_probes(const struct instance *instance)
-{
-	return instance->probes[0] + instance->probes[1] + instance->probes[2];
-}
-
 static void
-set_targets(unsigned from, unsigned to, enum synod_health health)
+set_targets(unsigned from, unsigned to, enum probe_outcome health)
 {
 	for (unsigned i = from; i < to; i++)
 		world.instances[i].health = health;
@@ -310,7 +340,8 @@ set_up(void **state)
 		                                       .checks_max = INSTANCES_MAX,
 		                                       .settle_ms = SETTLE_MS,
 		                                       .cancel = cancel,
-		                                       .describe_service = describe_service};
+		                                       .describe_service = describe_service,
+		                                       .is_address_taken = is_address_taken};
 		check_table_setup(&world.tables[i]);
 	}
 	set_member(0, "10.0.0.1");
@@ -369,7 +400,7 @@ a_failure_takes_two_members(void **state)
 
 	(void)state;
 	settle();
-	instance->health = SYNOD_CRITICAL;
+	instance->health = PROBE_SILENT;
 	run(INTERVAL_MS + 3 * STEP_MS);
 	assert_int_equal(count_usable(), 0);
 	assert_int_equal(!!instance->probes[0] + !!instance->probes[1] + !!instance->probes[2], 2);
@@ -389,10 +420,10 @@ one_bad_network_neither_removes_nor_holds_down_an_instance(void **state)
 	assert_int_equal(world.fewest_usable, 30);
 	assert_in_range(world.writes, 1, 29);
 	assert_int_equal(world.writes, world.tables[0].own_votes);
-	set_targets(0, 30, SYNOD_CRITICAL);
+	set_targets(0, 30, PROBE_SILENT);
 	run(2 * INTERVAL_MS);
 	assert_int_equal(count_usable(), 0);
-	set_targets(0, 30, SYNOD_PASSING);
+	set_targets(0, 30, PROBE_PASSING);
 	settle();
 	run(10 * INTERVAL_MS);
 	assert_int_equal(world.fewest_usable, 30);
@@ -408,7 +439,7 @@ a_lone_member_waits_for_others_and_then_decides(void **state)
 	(void)state;
 	set_member(1, NULL);
 	set_member(2, NULL);
-	add(1, DEFAULTS)->health = SYNOD_CRITICAL;
+	add(1, DEFAULTS)->health = PROBE_SILENT;
 	run(SETTLE_MS - STEP_MS);
 	assert_int_equal(world.writes, 0);
 	run(2 * STEP_MS);
@@ -437,18 +468,18 @@ thresholds_count_consecutive_results(void **state)
 	assert_int_equal(instance->check.status, SYNOD_PASSING);
 	settle();
 	for (unsigned i = 0; i < 6; i++) {
-		instance->health = i % 2 == 0 ? SYNOD_CRITICAL : SYNOD_PASSING;
+		instance->health = i % 2 == 0 ? PROBE_SILENT : PROBE_PASSING;
 		run(INTERVAL_MS);
 	}
 	assert_int_equal(world.writes, 0);
-	instance->health = SYNOD_CRITICAL;
+	instance->health = PROBE_SILENT;
 	began_ms = world.now_ms;
 	run_until_status(instance, SYNOD_WARNING);
 	assert_in_range(world.now_ms - began_ms, INTERVAL_MS, 2 * INTERVAL_MS + STEP_MS);
 	run_until_status(instance, SYNOD_CRITICAL);
 	assert_in_range(world.now_ms - began_ms, 5 * INTERVAL_MS / 2,
 	                9 * INTERVAL_MS / 2 + STEP_MS);
-	instance->health = SYNOD_PASSING;
+	instance->health = PROBE_PASSING;
 	began_ms = world.now_ms;
 	run_until_status(instance, SYNOD_PASSING);
 	assert_in_range(world.now_ms - began_ms, 2 * INTERVAL_MS, 3 * INTERVAL_MS);
@@ -461,10 +492,10 @@ a_new_definition_discards_results_and_votes(void **state)
 
 	(void)state;
 	settle();
-	instance->health = SYNOD_CRITICAL;
+	instance->health = PROBE_SILENT;
 	while (world.writes == 0)
 		run(STEP_MS);
-	instance->health = SYNOD_PASSING;
+	instance->health = PROBE_PASSING;
 	instance->defined = ++world.revision;
 	publish(instance);
 	run(2 * INTERVAL_MS);
@@ -514,11 +545,11 @@ instances_that_fail_together_stay_usable_for_an_hour(void **state)
 	(void)state;
 	add(10, DEFAULTS);
 	settle();
-	set_targets(0, 10, SYNOD_CRITICAL);
+	set_targets(0, 10, PROBE_SILENT);
 	run(2 * INTERVAL_MS);
 	assert_in_range(world.fewest_usable, 5, 10);
 	assert_int_equal(count_usable(), 10);
-	set_targets(0, 8, SYNOD_PASSING);
+	set_targets(0, 8, PROBE_PASSING);
 	run(BRAKE_MS - 3 * INTERVAL_MS);
 	assert_int_equal(count_usable(), 10);
 	assert_int_equal(world.tables[0].protected, 2);
@@ -532,7 +563,7 @@ concurrent_failures_never_empty_a_service(void **state)
 	(void)state;
 	add(3, DEFAULTS);
 	settle();
-	set_targets(0, 3, SYNOD_CRITICAL);
+	set_targets(0, 3, PROBE_SILENT);
 	advance(INTERVAL_MS, true); /* all probes are due in the same step */
 	run(5 * INTERVAL_MS);
 	assert_int_equal(world.fewest_usable, 3);
@@ -545,11 +576,11 @@ few_or_spread_failures_are_not_protected(void **state)
 	(void)state;
 	add(8, DEFAULTS);
 	settle();
-	set_targets(0, 4, SYNOD_CRITICAL); /* not more than half */
+	set_targets(0, 4, PROBE_SILENT); /* not more than half */
 	run(4 * INTERVAL_MS);
 	assert_int_equal(count_usable(), 4);
 	for (unsigned i = 4; i < 8; i++) {
-		world.instances[i].health = SYNOD_CRITICAL;
+		world.instances[i].health = PROBE_SILENT;
 		run(4 * INTERVAL_MS);
 	}
 	assert_int_equal(count_usable(), 0);
@@ -560,10 +591,10 @@ only_usable_instances_count_and_are_protected(void **state)
 {
 	(void)state;
 	add(10, DEFAULTS);
-	set_targets(0, 7, SYNOD_CRITICAL); /* these never pass */
+	set_targets(0, 7, PROBE_SILENT); /* these never pass */
 	settle();
 	assert_int_equal(count_usable(), 3);
-	set_targets(7, 10, SYNOD_CRITICAL);
+	set_targets(7, 10, PROBE_SILENT);
 	run(5 * INTERVAL_MS);
 	assert_int_equal(count_usable(), 3);
 }
@@ -576,10 +607,10 @@ protection_for_failures_that_are_never_confirmed_ends(void **state)
 	add(30, DEFAULTS);
 	world.is_cut_off[0] = true;
 	settle();
-	world.instances[0].health = SYNOD_CRITICAL;
+	world.instances[0].health = PROBE_SILENT;
 	run_until_status(&world.instances[0], SYNOD_CRITICAL);
 	assert_int_equal(count_usable(), 30);
-	run(2 * INTERVAL_MS + STEP_MS);
+	run(3 * INTERVAL_MS);
 	assert_int_equal(count_usable(), 29);
 }
 
@@ -600,7 +631,7 @@ expiries_are_protected_and_reports_are_not(void **state)
 	add(6, (struct synod_check_definition){
 		       .kind = SYNOD_CHECK_TTL, .ttl_ms = 5000, .deregister_after_ms = 60000});
 	settle();
-	set_status(&world.instances[5], SYNOD_CRITICAL, SYNOD_SOURCE_REPORT, false);
+	set_status(&world.instances[5], SYNOD_CRITICAL, SYNOD_SOURCE_REPORT, false, false);
 	publish(&world.instances[5]);
 	expire(0, 2);
 	assert_int_equal(world.instances[0].check.source, SYNOD_SOURCE_EXPIRY);
@@ -621,7 +652,7 @@ an_outage_does_not_count_as_a_critical_period(void **state)
 		add(1, (struct synod_check_definition){.deregister_after_ms = 60000});
 
 	(void)state;
-	instance->health = SYNOD_CRITICAL;
+	instance->health = PROBE_SILENT;
 	run(30000);
 	advance(BRAKE_MS, false);
 	run(29000);
@@ -649,6 +680,190 @@ checks_that_cannot_run_turn_critical(void **state)
 	assert_int_equal(count_usable(), 1);
 }
 
+static void
+restart_members(void)
+{
+	EACH_TABLE(table)
+	{
+		check_table_unmark(table);
+		check_table_sweep(table);
+	}
+	for (unsigned i = 0; i < world.count; i++)
+		publish(&world.instances[i]);
+}
+
+static void
+a_definite_failure_is_never_protected_and_ends_protection(void **state)
+{
+	(void)state;
+	add(10, DEFAULTS);
+	settle();
+	set_targets(0, 6, PROBE_REFUSED);
+	run(2 * INTERVAL_MS);
+	assert_int_equal(count_usable(), 4);
+	set_targets(0, 10, PROBE_SILENT);
+	run(2 * INTERVAL_MS);
+	assert_int_equal(count_usable(), 4);
+	set_targets(6, 7, PROBE_BAD_RESPONSE);
+	set_targets(7, 8, PROBE_NOT_RUN);
+	run(INTERVAL_MS / 2 + STEP_MS);
+	assert_int_equal(count_usable(), 3);
+	set_targets(0, 10, PROBE_SILENT);
+	restart_members();
+	run(10 * INTERVAL_MS);
+	assert_int_equal(count_usable(), 3);
+	assert_true(world.fewest_usable > 0);
+}
+
+static void
+a_later_failure_does_not_join_an_event(void **state)
+{
+	(void)state;
+	add(5, DEFAULTS);
+	settle();
+	set_targets(0, 3, PROBE_SILENT);
+	run(2 * INTERVAL_MS + 1000);
+	set_targets(3, 4, PROBE_SILENT);
+	run(2 * INTERVAL_MS);
+	for (unsigned i = 0; i < 5; i++)
+		assert_int_equal(world.instances[i].check.is_protected, i < 3);
+}
+
+static void
+a_new_event_replaces_the_previous_one(void **state)
+{
+	(void)state;
+	add(20, DEFAULTS);
+	settle();
+	set_targets(0, 17, PROBE_SILENT);
+	run(10 * INTERVAL_MS);
+	set_targets(17, 20, PROBE_SILENT);
+	run(2 * INTERVAL_MS);
+	for (unsigned i = 0; i < 20; i++)
+		assert_int_equal(world.instances[i].check.is_protected, i >= 17);
+	assert_true(world.fewest_usable > 0);
+}
+
+static void
+no_partition_empties_a_service(void **state)
+{
+	for (unsigned seed = 0; seed < 200; seed++) {
+		unsigned count = 3 + seed % 5;
+
+		tear_down(state);
+		set_up(state);
+		for (unsigned i = 0; i < count; i++) {
+			uint64_t random = hash_integer(seed * 8 + i);
+
+			add(1,
+			    (struct synod_check_definition){
+				    .interval_ms = 1000U << random % 4,
+				    .failures_before_critical = 1 + (unsigned)(random >> 8) % 4});
+		}
+		settle();
+		set_targets(0, count, PROBE_SILENT);
+		run((uint64_t)seed * STEP_MS);
+		if (seed % 3 == 1)
+			set_member(seed % 2, NULL);
+		if (seed % 3 == 2)
+			restart_members();
+		run(20 * INTERVAL_MS);
+		assert_true(world.fewest_usable > 0);
+		if (seed % 3 == 0)
+			assert_int_equal(count_usable(), count);
+	}
+}
+
+static void
+successes_count_in_a_row_whichever_member_probes(void **state)
+{
+	static const char *const patterns[] = {"SF", "FS", "SSF", "SFSSF"};
+
+	(void)state;
+	add(4, (struct synod_check_definition){.successes_before_passing = 3});
+	add(4, (struct synod_check_definition){.successes_before_passing = 3,
+	                                       .failures_before_warning = 1,
+	                                       .failures_before_critical = 100});
+	settle();
+	set_targets(0, 8, PROBE_BAD_RESPONSE);
+	settle();
+	for (unsigned i = 0; i < 8; i++)
+		world.instances[i].pattern = patterns[i % 4];
+	for (unsigned round = 0; round < 300; round++) {
+		run(INTERVAL_MS / 10);
+		for (unsigned i = 0; i < 8; i++)
+			assert_int_equal(world.instances[i].check.status,
+			                 i < 4 ? SYNOD_CRITICAL : SYNOD_WARNING);
+	}
+	world.is_cut_off[0] = true;
+	set_targets(0, 8, PROBE_PASSING);
+	run(5 * INTERVAL_MS);
+	for (unsigned i = 0; i < 8; i++)
+		assert_int_equal(world.instances[i].check.status, SYNOD_PASSING);
+}
+
+static bool
+is_dormant(unsigned index)
+{
+	return !world.instances[index].is_gone &&
+	       check_result_silence(&world.instances[index].check) == CHECK_DORMANT;
+}
+
+static void
+add_dormant(unsigned count)
+{
+	world.brake_percent = 100;
+	EACH_TABLE(table)
+	table->allows_dormancy = true;
+	add(count, (struct synod_check_definition){.deregister_after_ms = 2 * INTERVAL_MS});
+	settle();
+	set_targets(world.count - count, world.count, PROBE_SILENT);
+	run(4 * INTERVAL_MS);
+	for (unsigned i = world.count - count; i < world.count; i++)
+		assert_true(is_dormant(i));
+}
+
+static void
+the_first_answer_decides_about_a_dormant_instance(void **state)
+{
+	(void)state;
+	add_dormant(4);
+	restart_members();
+	set_targets(0, 2, PROBE_PASSING);
+	world.instances[1].is_address_taken = true;
+	set_targets(2, 3, PROBE_REFUSED);
+	set_targets(3, 4, PROBE_BAD_RESPONSE);
+	run(INTERVAL_MS);
+	assert_int_equal(world.instances[0].check.status, SYNOD_PASSING);
+	assert_true(world.instances[1].is_gone && world.instances[2].is_gone);
+	assert_false(world.instances[3].is_gone || is_dormant(3));
+	run(2 * INTERVAL_MS);
+	assert_true(world.instances[3].is_gone);
+}
+
+static void
+dormancy_is_limited_in_time_and_number(void **state)
+{
+	(void)state;
+	add_dormant(40);
+	for (unsigned i = 0; i < DORMANCY_SUCCESSORS; i++) {
+		assert_true(is_dormant(0));
+		add_dormant(1);
+	}
+	assert_int_equal(world.tables[0].instances.count, DORMANCY_SUCCESSORS);
+	advance(DORMANCY_MS - BRAKE_MS, true);
+	restart_members();
+	run(INTERVAL_MS);
+	assert_int_equal(world.tables[0].instances.count, DORMANCY_SUCCESSORS);
+	EACH_TABLE(table)
+	table->checks_max = 10;
+	run(2 * INTERVAL_MS);
+	assert_in_range(world.tables[0].instances.count, 1, 8);
+	advance(BRAKE_MS, true);
+	run(INTERVAL_MS);
+	assert_int_equal(world.tables[0].instances.count, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int
@@ -672,6 +887,13 @@ main(void)
 		TEST(expiries_are_protected_and_reports_are_not),
 		TEST(an_outage_does_not_count_as_a_critical_period),
 		TEST(checks_that_cannot_run_turn_critical),
+		TEST(a_definite_failure_is_never_protected_and_ends_protection),
+		TEST(a_later_failure_does_not_join_an_event),
+		TEST(a_new_event_replaces_the_previous_one),
+		TEST(no_partition_empties_a_service),
+		TEST(successes_count_in_a_row_whichever_member_probes),
+		TEST(the_first_answer_decides_about_a_dormant_instance),
+		TEST(dormancy_is_limited_in_time_and_number),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
