@@ -14,7 +14,7 @@ struct node;
  *   container, service, implicit node
  *              CONTAINER_LINGER_MS after its last child was deleted; not before it has had one.
  *              For a container, the setting container_linger_ms replaces that time
- *   suspect    stat.suspect_ms after its owner's end, which brake.c sets together with it
+ *   suspect    stat.suspect_ms after its owner's end, or the end of its mass expiry: see brake.c
  *   lock       while its stat.delay_ms is not 0: the end of the delay after a holder expired,
  *              which lock.c sets together with it, and ends; with contenders: see lock_grant.c;
  *              else as a container

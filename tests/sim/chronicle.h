@@ -34,8 +34,9 @@ struct chronicled {
 struct commanded {
 	uint64_t slot, revision;
 	uint64_t uptime_ms;
-	unsigned type; /* enum command_type */
-	unsigned op;   /* of a client's; 0: none */
+	unsigned type;  /* enum command_type */
+	unsigned op;    /* of a client's; 0: none */
+	uint64_t level; /* the feature level */
 	int error;
 	uint64_t session;            /* whose it is, or EXPIRE's */
 	uint64_t opened, timeout_ms; /* a session or lease that it opened */

@@ -37,8 +37,8 @@ take_operation(struct commanded *to, const struct command *command)
 }
 
 static void
-take_command(struct chronicle *chronicle, uint64_t slot, uint64_t revision, struct slice value,
-             const struct applied *applied)
+take_command(struct chronicle *chronicle, uint64_t slot, const struct namespace *namespace,
+             struct slice value, const struct applied *applied)
 {
 	struct command command;
 	struct commanded *to;
@@ -50,7 +50,8 @@ take_command(struct chronicle *chronicle, uint64_t slot, uint64_t revision, stru
 	to = &chronicle->commands[chronicle->command_count++];
 	*to = (struct commanded){
 		.slot = slot,
-		.revision = revision,
+		.revision = namespace_applied_revision(namespace),
+		.level = namespace->level,
 		.uptime_ms = command.uptime_ms,
 		.type = command.type,
 		.op = command.type == COMMAND_CLIENT ? command.op : 0,
@@ -123,8 +124,7 @@ __wrap_namespace_apply(struct namespace *namespace, uint64_t slot, struct slice 
 
 	if (error == SYNOD_OK && world != NULL && world->options.living > 0 &&
 	    world->restore == NULL)
-		take_command(world->living->chronicle, slot, namespace_applied_revision(namespace),
-		             value, applied);
+		take_command(world->living->chronicle, slot, namespace, value, applied);
 	if (error == SYNOD_OK && world != NULL && world->zookeeper != NULL)
 		zk_model_on_apply(world->zookeeper, namespace, value, applied);
 	return error;

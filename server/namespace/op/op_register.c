@@ -12,6 +12,7 @@
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/safety.h"
+#include "server/namespace/session/brake.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -200,11 +201,7 @@ static int
 create_record(struct namespace *namespace, const struct operation *operation,
               const struct node_life *life)
 {
-	const struct node_life service = {
-		.kind = NODE_SERVICE,
-		.brake_percent =
-			operation->brake_percent > 0 ? operation->brake_percent : BRAKE_PERCENT,
-	};
+	const struct node_life service = brake_service_life(namespace, operation);
 	struct slice parent = path_parent(operation->path);
 	struct node *node;
 	int error = node_find(namespace, parent, &node);

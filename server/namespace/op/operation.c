@@ -151,8 +151,7 @@ operation_life(struct namespace *namespace, const struct operation *operation,
 {
 	*life = (struct node_life){.kind = operation->kind, .ttl_ms = operation->ttl_ms};
 	if (operation->kind == NODE_SERVICE)
-		life->brake_percent =
-			operation->brake_percent > 0 ? operation->brake_percent : BRAKE_PERCENT;
+		*life = brake_service_life(namespace, operation);
 	if (operation->kind == NODE_EPHEMERAL)
 		life->owner = namespace->session;
 	if (operation->kind == NODE_EPHEMERAL && (operation->flags & OP_NO_BRAKE) != 0)

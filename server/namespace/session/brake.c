@@ -4,7 +4,8 @@
  *
  * A suspect is due twice at most.  Its stat.suspect_ms is the time from its owner's end
  * until then, so that the end itself is expires_ms - suspect_ms: first that of the
- * owner, when it is judged, and if the brake holds it BRAKE_MS, when it goes.
+ * owner, when it is judged, and if the brake holds it BRAKE_MS, when it goes.  From feature
+ * level 3 on, mass_expiry.c judges and sets the second time.
  */
 #include <stdlib.h>
 
@@ -22,6 +23,18 @@
 #include "shared/base/error.h"
 #include "shared/base/planted.h"
 #include "shared/protocol/path.h"
+
+struct node_life
+brake_service_life(const struct namespace *namespace, const struct operation *operation)
+{
+	uint64_t percent = operation->brake_percent;
+
+	return (struct node_life){
+		.kind = NODE_SERVICE,
+		.brake_percent = percent > 0 ? percent : BRAKE_PERCENT,
+		.brake_mark = namespace->level >= 3 && percent == BRAKE_PERCENT,
+	};
+}
 
 /* ---- becoming suspect ---- */
 
@@ -104,7 +117,7 @@ look_at(struct namespace *namespace, const struct node *parent, bool *holds)
 	return error;
 }
 
-static const struct brake_verdict *
+static struct brake_verdict *
 find_verdict(const struct brake *brake, struct slice service)
 {
 	for (size_t i = brake->count; i > 0; i--)
@@ -117,38 +130,36 @@ find_verdict(const struct brake *brake, struct slice service)
  * not matter which of them comes first, and their siblings are counted once. */
 static int
 verdict_on(struct namespace *namespace, struct brake *brake, const struct node *parent,
-           struct slice service, bool *holds)
+           struct slice service, struct brake_verdict **verdict)
 {
-	const struct brake_verdict *verdict = find_verdict(brake, service);
-	int error;
-
-	if (verdict != NULL) {
-		*holds = verdict->holds;
+	*verdict = find_verdict(brake, service);
+	if (*verdict != NULL)
 		return SYNOD_OK;
-	}
-	error = look_at(namespace, parent, holds);
-	if (error != SYNOD_OK)
-		return error;
 	ARRAY_RESERVE(brake->verdicts, brake->capacity, brake->count + 1);
-	brake->verdicts[brake->count++] = (struct brake_verdict){service, *holds};
-	return SYNOD_OK;
+	*verdict = &brake->verdicts[brake->count++];
+	**verdict = (struct brake_verdict){.service = service};
+	return namespace->level >= 3 ? mass_expiry_load(namespace, parent, &(*verdict)->event)
+	                             : look_at(namespace, parent, &(*verdict)->holds);
 }
 
 int
 brake_judge(struct namespace *namespace, struct brake *brake, struct slice path,
             const struct node *parent, struct node *node, bool *stays)
 {
-	uint64_t end_ms = node->stat.expires_ms - node->stat.suspect_ms;
-	uint64_t limit_ms = due_after(end_ms, BRAKE_MS);
+	struct brake_verdict *verdict;
+	uint64_t limit_ms;
 	int error;
 
 	CHECK(node->stat.kind == NODE_SUSPECT);
-	CHECK(node->stat.expires_ms >= node->stat.suspect_ms);
 
-	error = verdict_on(namespace, brake, parent, path_parent(path), stays);
+	error = verdict_on(namespace, brake, parent, path_parent(path), &verdict);
 	if (error != SYNOD_OK)
 		return error;
-	*stays = *stays && limit_ms > namespace->uptime_ms;
+	if (namespace->level >= 3)
+		return mass_expiry_judge(namespace, &verdict->event, node, stays);
+	CHECK(node->stat.expires_ms >= node->stat.suspect_ms);
+	limit_ms = due_after(node->stat.expires_ms - node->stat.suspect_ms, BRAKE_MS);
+	*stays = verdict->holds && limit_ms > namespace->uptime_ms;
 	if (!*stays)
 		return SYNOD_OK;
 	node_begin_change(namespace, node);

@@ -2,12 +2,17 @@
 #ifndef SERVER_NAMESPACE_BRAKE_H
 #define SERVER_NAMESPACE_BRAKE_H
 
-#include "server/namespace/namespace.h"
+#include "server/namespace/session/mass_expiry.h"
 
-struct node;
+struct node_life;
+struct operation;
 
 /* The stat.mode of an ephemeral node that was created with OP_NO_BRAKE. */
 #define BRAKE_EXEMPT 1
+
+/* Return the lifetime of a service that OPERATION creates or takes over. */
+struct node_life brake_service_life(const struct namespace *namespace,
+                                    const struct operation *operation);
 
 /*
  * Return true if NODE becomes suspect, instead of being deleted, when its owner ends with
@@ -20,7 +25,8 @@ void brake_suspect(struct namespace *namespace, struct node *node, uint64_t time
 
 struct brake_verdict {
 	struct slice service; /* its path */
-	bool holds;
+	bool holds;           /* below feature level 3 */
+	struct mass_expiry event;
 };
 
 /* The decisions per service during one COLLECT.  All zero is empty. */

@@ -8,6 +8,9 @@
  * timeout has passed once more: if more than the service's share of its children, and at
  * least three, are suspect, it stays for an hour, else it goes then and not before.  At
  * the end no suspect is left that was not judged, and the rows say the same.
+ *
+ * From feature level 3 on, the suspects of an earlier mass expiry are not counted.  It takes in
+ * exactly those that were silent when it began, and ends an hour later or with the next one.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -29,14 +32,18 @@ struct known {
 	unsigned kind;
 	uint64_t percent; /* of a service */
 	uint64_t owner, version, data_hash;
+	uint64_t created, modified;
 	uint64_t ended_ms, due_ms; /* of a suspect */
-	bool is_held;
+	bool is_held, is_due;
+	bool is_explicit; /* a service's share */
 };
 
 struct verdict {
 	const struct known *service;
 	bool is_certain;
 	bool holds;
+	bool has_event, replaces;
+	uint64_t began_ms;
 };
 
 #define VERDICTS_MAX 16
@@ -201,12 +208,47 @@ check_suspicion(struct check_brake *check, const struct chronicled *change,
 
 /* ---- judgement ---- */
 
+static bool
+is_still_held(const struct check_brake *check, const struct known *node,
+              const struct known *service)
+{
+	return is_child(node, service) && node->kind == SYNOD_SUSPECT && node->is_held &&
+	       node->due_ms > check->uptime_ms;
+}
+
+static bool
+was_silent(const struct verdict *verdict, const struct known *node)
+{
+	return verdict->has_event &&
+	       node->ended_ms <= verdict->began_ms + (node->due_ms - node->ended_ms);
+}
+
+/* Find the newest mass expiry, and return the lowest revision of a held suspect. */
+static uint64_t
+find_event(const struct check_brake *check, struct verdict *verdict)
+{
+	uint64_t first = UINT64_MAX;
+
+	for (const struct known *node = check->nodes; node < check->nodes + check->count; node++) {
+		if (!is_still_held(check, node, verdict->service))
+			continue;
+		verdict->has_event = verdict->service->percent < 100;
+		if (node->due_ms - BRAKE_MS > verdict->began_ms)
+			verdict->began_ms = node->due_ms - BRAKE_MS;
+		if (node->modified < first)
+			first = node->modified;
+	}
+	return first;
+}
+
 /* How many went before the first suspect came to be judged is not known, so both are tried: all
  * that went, and none. */
 static struct verdict
 verdict_on(const struct check_brake *check, const struct known *service)
 {
 	uint64_t children = 0, suspects = 0, gone = 0;
+	struct verdict verdict = {.service = service, .replaces = !service->is_explicit};
+	uint64_t first_held = find_event(check, &verdict);
 	bool most, least;
 
 	for (size_t i = 0; i < check->count; i++) {
@@ -214,6 +256,11 @@ verdict_on(const struct check_brake *check, const struct known *service)
 
 		if (!is_child(node, service))
 			continue;
+		if (check->command->level >= 3 && node->kind == SYNOD_SUSPECT) {
+			if (node->is_held || was_silent(&verdict, node))
+				continue;
+			verdict.replaces |= node->created > first_held;
+		}
 		children++;
 		if (node->kind == SYNOD_SUSPECT)
 			suspects++;
@@ -222,7 +269,9 @@ verdict_on(const struct check_brake *check, const struct known *service)
 	}
 	least = suspects >= 3 && suspects * 100 > service->percent * children;
 	most = suspects >= 3 && suspects * 100 > service->percent * (children - gone);
-	return (struct verdict){service, least == most, least};
+	verdict.is_certain = least == most;
+	verdict.holds = least;
+	return verdict;
 }
 
 static struct verdict *
@@ -237,19 +286,34 @@ verdict_of(struct check_brake *check, const struct known *service)
 }
 
 static void
+begin_event(struct check_brake *check, struct verdict *verdict)
+{
+	for (size_t i = 0; verdict->replaces && i < check->count; i++)
+		if (is_still_held(check, &check->nodes[i], verdict->service))
+			check->nodes[i].due_ms = check->uptime_ms;
+	verdict->has_event = true;
+	verdict->began_ms = check->uptime_ms;
+}
+
+static void
 judge(struct check_brake *check, struct known *node)
 {
 	struct statistics *statistics = &check->living->world->statistics;
 	const struct known *service = service_of(check, node);
 	struct verdict *verdict = service ? verdict_of(check, service) : NULL;
 	uint64_t last_ms = node->ended_ms + BRAKE_MS;
+	bool has_events = verdict && check->command->level >= 3;
+	bool joins = has_events && was_silent(verdict, node);
 	bool stays;
 
-	if (verdict && !verdict->is_certain) {
+	if (verdict && !verdict->is_certain && !joins && !node->is_held) {
 		verdict->is_certain = true;
 		verdict->holds = !goes(check, node);
 	}
-	stays = verdict && verdict->holds && last_ms > check->uptime_ms;
+	stays = verdict && !node->is_held && (joins || verdict->holds) &&
+	        last_ms > check->uptime_ms;
+	if (stays && has_events && !joins)
+		begin_event(check, verdict);
 	if (stays && goes(check, node))
 		fail(check, "a suspect went though the brake holds", node->path);
 	if (!stays && !goes(check, node))
@@ -259,8 +323,24 @@ judge(struct check_brake *check, struct known *node)
 	statistics->suspects_gone += !stays;
 	if (stays) {
 		node->is_held = true;
-		node->due_ms = last_ms;
+		node->due_ms = has_events ? verdict->began_ms + BRAKE_MS : last_ms;
 	}
+}
+
+static struct known *
+first_due(const struct check_brake *check)
+{
+	struct known *first = NULL;
+
+	for (size_t i = 0; i < check->count; i++) {
+		struct known *node = &check->nodes[i];
+
+		if (node->is_due &&
+		    (!first || node->due_ms < first->due_ms ||
+		     (node->due_ms == first->due_ms && strcmp(node->path, first->path) < 0)))
+			first = node;
+	}
+	return first;
 }
 
 static void
@@ -273,13 +353,15 @@ check_collection(struct check_brake *check)
 		if (!node->exists || node->kind != SYNOD_SUSPECT)
 			continue;
 		if (node->due_ms <= check->uptime_ms)
-			judge(check, node);
+			node->is_due = true;
 		else if (goes(check, node))
 			fail(check,
 			     node->is_held ? "a suspect was judged again"
 			                   : "a suspect went before its time",
 			     node->path);
 	}
+	for (struct known *node; (node = first_due(check)) != NULL; node->is_due = false)
+		judge(check, node);
 }
 
 /* ---- what changes make of nodes ---- */
@@ -316,6 +398,8 @@ set_kind(struct known *node, const struct commanded *command, uint64_t owner, bo
 			return;
 		node->kind = command->kind;
 		node->percent = command->brake_percent ? command->brake_percent : BRAKE_PERCENT;
+		node->is_explicit = command->level >= 3 ? command->brake_percent != 0
+		                                        : node->percent != BRAKE_PERCENT;
 	} else if (strncmp(node->path, "/idempotency/", strlen("/idempotency/")) == 0 ||
 	           strstr(node->path, "/" KV_DELAY) != NULL) {
 		node->kind = SYNOD_TTL;
@@ -374,6 +458,8 @@ take_change(struct check_brake *check, const struct chronicled *change)
 		check->living->world->statistics.suspects_back++;
 	if (node->kind == SYNOD_SUSPECT && change->owner != 0)
 		fail(check, "a suspect has an owner", change->path);
+	node->created = is_new ? change->revision : node->created;
+	node->modified = change->revision;
 	node->owner = change->owner;
 	node->version = change->version;
 	node->data_hash = change->data_hash;

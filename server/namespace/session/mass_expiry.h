@@ -1,0 +1,38 @@
+/*
+ * Decides which suspects are kept, from feature level 3 on.
+ *
+ * A mass expiry begins when a suspect is due and the suspects exceed the service's threshold.
+ * Those of an earlier mass expiry count neither as suspects nor as instances.
+ *
+ * It covers the instances that were silent when it began, that is, whose owner expired at most one
+ * grace period later.  That includes owners with a longer timeout, and those whose timeout a new
+ * leader had restarted by then.  All are due BRAKE_MS after the beginning, so their rows record it.
+ *
+ * A mass expiry ends the previous one of its service, so that a crash loop leaves one generation
+ * of instances.  The exception is an outage that spreads in a service with an explicit brake, whose
+ * kept instances are in use: they stay if no instance that was created after their expiry failed.
+ */
+#ifndef SERVER_NAMESPACE_MASS_EXPIRY_H
+#define SERVER_NAMESPACE_MASS_EXPIRY_H
+
+#include "server/namespace/namespace.h"
+
+struct node;
+
+/* The state of one service during one COLLECT. */
+struct mass_expiry {
+	uint64_t until_ms;  /* when the suspects of the newest one are due; 0: there is none */
+	bool may_begin;     /* the other suspects exceed the threshold */
+	bool ends_previous; /* if it begins */
+	bool is_postponed;  /* a later COLLECT has to finish ending the previous one */
+};
+
+/* Examine the suspects of SERVICE, before the COLLECT changes any of them. */
+int mass_expiry_load(struct namespace *namespace, const struct node *service,
+                     struct mass_expiry *event);
+
+/* Decide on SUSPECT, which is due.  Unless *STAYS, the caller deletes it.  No node is evicted. */
+int mass_expiry_judge(struct namespace *namespace, struct mass_expiry *event, struct node *suspect,
+                      bool *stays);
+
+#endif
