@@ -21,8 +21,13 @@
  * Mass-expiry protection (the "brake").  When its session expires, an instance first becomes
  * suspect, and is removed after one more session timeout (at most a minute).  If at least three
  * instances, and more than the service's share (half by default), are suspect by then, a network
- * fault is the likely cause.  The suspects then stay until they return, are removed by hand, or an
- * hour has passed.  Closing a session, revoking a lease and deleting remove an instance at once.
+ * fault is the likely cause.  The instances that were silent by then stay until they return, are
+ * removed by hand, an hour has passed, or the next mass expiry replaces them.  Closing a session,
+ * revoking a lease and deleting remove an instance at once.
+ *
+ * Silent instances (suspects, and those with a protected check) are used only while the service has
+ * no other passing or warning instance, whatever the filter.  If the service's threshold was set
+ * explicitly, they are also used while it is exceeded.
  *
  * Threads, callbacks and errors work as described in synod.h.
  */
@@ -97,7 +102,7 @@ struct synod_check_result {
 	enum synod_check_kind kind;
 	enum synod_health status; /* passing, warning or critical */
 	enum synod_check_source source;
-	bool is_protected; /* critical, but counted as warning by mass-expiry protection */
+	bool is_protected; /* critical by silence; mass-expiry protection keeps the instance */
 	uint64_t since_ms; /* Unix time of the last status change */
 	uint64_t ttl_ms;
 	uint64_t deregister_after_ms;
@@ -176,7 +181,7 @@ struct synod_service_options {
 	 * has a result. */
 	const struct synod_check *checks;
 	size_t check_count;
-	/* Mass-expiry threshold for a new service, in percent: 1 to 100; 0: 50. */
+	/* Mass-expiry threshold for a new service: see synod_services_brake(). */
 	unsigned brake_percent;
 	/* Called at every status change, with SYNOD_OK or the error that keeps the registration
 	 * pending or ended it.  If set, registering does not block.  A registered instance has
@@ -420,7 +425,7 @@ struct synod_resolver_status {
 	uint64_t revision; /* 0: no state received yet */
 	bool is_stale;     /* the ensemble is unavailable; the last known state is used */
 	uint64_t age_ms;   /* how long it has been stale */
-	bool brake_holds;  /* mass-expiry protection is active: suspects are picked */
+	bool brake_holds;  /* the suspects exceed the mass-expiry threshold */
 	size_t instances;  /* total */
 	size_t usable;     /* match the filter and can be picked */
 	size_t suspects;
@@ -465,9 +470,9 @@ struct synod_instances {
 };
 
 /*
- * Return a copy of the instances that match FILTER (NULL: all, whatever their health), including
- * suspects.  Malformed records are only counted in the status.  Returns SYNOD_OK or
- * SYNOD_NO_MEMORY.
+ * Return a copy of the instances that match FILTER (NULL: all, whatever their health).  Silent
+ * ones are included only while they are in use, or if FILTER accepts every health.  Malformed
+ * records are only counted in the status.  Returns SYNOD_OK or SYNOD_NO_MEMORY.
  */
 SYNOD_API int synod_resolver_list(struct synod_resolver *resolver,
                                   const struct synod_filter *filter,
@@ -498,8 +503,7 @@ enum synod_outcome {
 
 /*
  * Pick an instance for a call, without blocking or allocating.  Call synod_pick_done() once for
- * every pick.  Suspects are picked if no other instance is usable, or while mass-expiry protection
- * is active.  OPTIONS may be NULL.
+ * every pick.  Silent instances are a last resort: see the top of this file.  OPTIONS may be NULL.
  *
  * Returns SYNOD_OK, SYNOD_NOT_FOUND (no usable instance), SYNOD_BUSY (every usable instance has an
  * open breaker or is at concurrent_max) or SYNOD_DENIED.
@@ -560,7 +564,8 @@ SYNOD_API int synod_services_drain(struct synod *synod, const char *service, con
 SYNOD_API int synod_services_remove(struct synod *synod, const char *service, const char *id);
 
 /* Set a service's mass-expiry threshold to PERCENT (1 to 100; 100 disables it), creating the
- * service if necessary.  Blocks. */
+ * service if necessary.  Above it, lookups return silent instances beside healthy ones.  0 restores
+ * the default: a threshold of 50 without that effect.  Blocks. */
 SYNOD_API int synod_services_brake(struct synod *synod, const char *service, unsigned percent);
 
 /* ---- retries ---- */

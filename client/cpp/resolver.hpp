@@ -114,7 +114,7 @@ public:
 	/* Return all instances of the service by id, whatever their health and the resolver's filter. */
 	std::vector<instance_info> list() const { return copy(nullptr); }
 
-	/* Return the instances that match FILTER, including suspects. */
+	/* Return the instances that match FILTER.  Silent ones are included as by synod_resolver_list(). */
 	std::vector<instance_info> list(const instance_filter &filter) const
 	{
 		detail::converter converter;

@@ -137,7 +137,7 @@ remove_instance(const client &owner, const std::string &service, const std::stri
 	return code == SYNOD_OK;
 }
 
-/* Set a service's mass-expiry threshold to PERCENT (1 to 100; 100 disables it). */
+/* Set a service's mass-expiry threshold to PERCENT (1 to 100; 100 disables it; 0: the default). */
 inline void
 set_service_brake(const client &owner, const std::string &service, unsigned percent)
 {

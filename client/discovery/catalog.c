@@ -4,13 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/record/check_result.h"
 #include "shared/base/planted.h"
 #include "shared/protocol/protocol.h"
 
 void
 catalog_init(struct catalog *catalog, const char *service, const struct synod_filter *filter)
 {
-	*catalog = (struct catalog){.filter = filter, .brake_percent = BRAKE_PERCENT};
+	*catalog = (struct catalog){.filter = filter, .brake = brake_setting_of(NULL)};
 	record_path(catalog->path, service, NULL);
 	catalog->path_size = strlen(catalog->path);
 	TAILQ_INIT(&catalog->absent);
@@ -213,15 +214,31 @@ set_presence(struct catalog *catalog, struct instance *instance, const struct sa
 	instance->created = said->created;
 }
 
+static void
+remove_instance(struct catalog *catalog, struct instance *instance, uint64_t now_ms)
+{
+	if (!instance->is_present || PLANTED(RESOLVER_KEEPS_DELETED))
+		return;
+	instance_clear(instance);
+	instance->is_suspect = false;
+	begin_absence(catalog, instance, now_ms);
+	mark_changed(catalog, instance);
+}
+
 /* DATA is what the node holds now. */
 static int
 set_data(struct catalog *catalog, struct instance *instance, const void *data, size_t size,
-         const struct said *said)
+         const struct said *said, uint64_t now_ms)
 {
 	char why[RECORD_WHY_SIZE];
 	struct record *read = NULL;
 	int error = record_read(instance->id, data, size, &read, why);
 
+	if (error == SYNOD_OK && instance_is_dormant(&read->instance)) {
+		record_release(read);
+		remove_instance(catalog, instance, now_ms);
+		return SYNOD_OK;
+	}
 	if (error == SYNOD_OK)
 		error = set_record(catalog, instance, read, said);
 	record_release(read);
@@ -253,17 +270,6 @@ set_said(struct catalog *catalog, struct instance *instance, const struct said *
 	return error;
 }
 
-static void
-remove_instance(struct catalog *catalog, struct instance *instance, uint64_t now_ms)
-{
-	if (!instance->is_present || PLANTED(RESOLVER_KEEPS_DELETED))
-		return;
-	instance_clear(instance);
-	instance->is_suspect = false;
-	begin_absence(catalog, instance, now_ms);
-	mark_changed(catalog, instance);
-}
-
 bool
 catalog_is_service(const struct catalog *catalog, const char *path)
 {
@@ -273,9 +279,7 @@ catalog_is_service(const struct catalog *catalog, const char *path)
 void
 catalog_set_service(struct catalog *catalog, const struct synod_stat *stat)
 {
-	bool is_set = stat != NULL && stat->kind == SYNOD_SERVICE && stat->mode != 0;
-
-	catalog->brake_percent = is_set && stat->mode <= 100 ? (unsigned)stat->mode : BRAKE_PERCENT;
+	catalog->brake = brake_setting_of(stat);
 }
 
 void
@@ -299,7 +303,7 @@ catalog_state_add(struct catalog *catalog, const char *id, const struct synod_no
 	if (instance == NULL)
 		return SYNOD_NO_MEMORY;
 	instance->state = catalog->state;
-	return set_data(catalog, instance, node->data, node->size, &said);
+	return set_data(catalog, instance, node->data, node->size, &said, now_ms);
 }
 
 struct sweep {
@@ -342,13 +346,14 @@ catalog_change(struct catalog *catalog, const struct synod_change *change, uint6
 	instance = know(catalog, id, now_ms);
 	if (instance == NULL)
 		return SYNOD_NO_MEMORY;
-	said.created = change->kind == SYNOD_CREATED ? change->revision : instance->created;
+	said.created = change->kind == SYNOD_CREATED || instance->created == 0 ? change->revision
+	                                                                       : instance->created;
 	/* Whoever only writes to a suspect does not take it over. */
 	said.is_suspect = becomes_suspect || (change->kind == SYNOD_MODIFIED &&
 	                                      instance->is_suspect && change->owner == 0);
 	if (becomes_suspect && instance->is_present)
 		return set_said(catalog, instance, &said); /* its data is what it was */
-	return set_data(catalog, instance, change->data, change->size, &said);
+	return set_data(catalog, instance, change->data, change->size, &said, now_ms);
 }
 
 /* ---- who is usable ---- */
@@ -357,6 +362,26 @@ static struct instance *
 instance_of_change(struct slate_change *change)
 {
 	return (struct instance *)((char *)change - offsetof(struct instance, change));
+}
+
+static bool
+is_silent(const struct instance *instance)
+{
+	return instance->is_suspect ||
+	       (instance->record != NULL && instance_is_silent(&instance->record->instance));
+}
+
+static bool
+has_liveness(const struct instance *instance, enum liveness liveness)
+{
+	return instance->record != NULL &&
+	       instance_liveness(&instance->record->instance) == liveness;
+}
+
+static bool
+is_protected(const struct instance *instance)
+{
+	return !instance->is_suspect && has_liveness(instance, LIVENESS_KEPT);
 }
 
 /* Replace what the last choice counted for INSTANCE. */
@@ -368,20 +393,24 @@ recount(struct catalog *catalog, const struct instance *instance)
 	counts->instances -= instance->change.is_present;
 	counts->suspects -= instance->was_suspect;
 	counts->malformed -= instance->was_malformed;
-	catalog->match_counts[instance->was_suspect] -= instance->was_match;
+	counts->healthy -= instance->was_healthy;
+	counts->protected -= instance->was_protected;
+	catalog->match_counts[instance->was_silent] -= instance->was_match;
 	counts->instances += instance->is_present;
 	counts->suspects += instance->is_suspect;
 	counts->malformed += instance->is_present && instance->record == NULL;
-	catalog->match_counts[instance->is_suspect] += instance->is_match;
+	counts->healthy += has_liveness(instance, LIVENESS_HEALTHY);
+	counts->protected += is_protected(instance);
+	catalog->match_counts[is_silent(instance)] += instance->is_match;
 }
 
 /* Return when INSTANCE became usable, or NOW_MS if it was not usable after the update LAST. */
 static uint64_t
 usable_since_ms(const struct instance *instance, const struct slate_update *last, uint64_t now_ms)
 {
-	if (!instance->was_match || (instance->was_suspect && !last->with_suspects))
+	if (!instance->was_match || (instance->was_silent && !last->with_suspects))
 		return now_ms;
-	if (instance->was_suspect && instance->change.suspect_epoch != last->suspect_epoch)
+	if (instance->was_silent && instance->change.suspect_epoch != last->suspect_epoch)
 		return last->suspects_since_ms;
 	return instance->health->since_ms;
 }
@@ -390,11 +419,14 @@ static void
 describe(struct instance *instance, uint32_t suspect_epoch)
 {
 	instance->was_suspect = instance->is_suspect;
+	instance->was_silent = is_silent(instance);
+	instance->was_healthy = has_liveness(instance, LIVENESS_HEALTHY);
+	instance->was_protected = is_protected(instance);
 	instance->was_match = instance->is_match;
 	instance->was_malformed = instance->is_present && instance->record == NULL;
 	instance->change.health = instance->health;
 	instance->change.target = instance->is_match ? instance->target : NULL;
-	instance->change.suspect_epoch = instance->is_suspect ? suspect_epoch : 0;
+	instance->change.suspect_epoch = instance->was_silent ? suspect_epoch : 0;
 	instance->change.is_present = instance->is_present;
 }
 
@@ -406,9 +438,11 @@ decide_on_suspects(struct catalog *catalog, uint64_t now_ms)
 	bool with_suspects;
 
 	counts->brake_holds =
-		brake_holds(counts->suspects, counts->instances, catalog->brake_percent);
-	with_suspects = catalog->match_counts[false] == 0 || counts->brake_holds ||
-	                PLANTED(SUSPECTS_PICKED);
+		brake_holds(counts->suspects, counts->instances, catalog->brake.percent);
+	with_suspects =
+		service_uses_kept((struct service_counts){counts->instances, counts->suspects,
+	                                                  counts->healthy, counts->protected},
+	                          catalog->brake);
 	if (with_suspects && !update->with_suspects) {
 		update->suspect_epoch = update->suspect_epoch % UINT32_MAX + 1;
 		update->suspects_since_ms = now_ms;

@@ -8,7 +8,7 @@
  * A state is read in parts, and replaces what was known with the last of them.
  *
  * Changed instances are collected in an update for the picker.  Except for a state,
- * nothing visits all instances.
+ * nothing visits all instances.  To the picker, every silent instance is a suspect.
  *
  * One thread at a time; nothing outside is called.
  */
@@ -18,6 +18,7 @@
 #include <sys/queue.h>
 
 #include "client/discovery/balance/balance.h"
+#include "client/record/usable.h"
 
 /* How long an instance that is gone is remembered, and how many of them are. */
 #define CATALOG_ABSENCE_MS  60000
@@ -35,9 +36,12 @@ struct instance {
 	bool is_suspect;
 	bool is_match;      /* satisfies the filter */
 	bool is_changed;    /* CHANGE is in the catalog's update */
-	bool was_malformed; /* this and the next three: as of the last catalog_choose() */
+	bool was_malformed; /* this and the next five: as of the last catalog_choose() */
 	bool was_suspect;
 	bool was_match;
+	bool was_silent;
+	bool was_healthy;
+	bool was_protected;
 	struct slate_change change;
 	TAILQ_ENTRY(instance) absence; /* unless it is present */
 	struct ordered_node by_id;
@@ -48,6 +52,7 @@ struct catalog_counts {
 	size_t instances;
 	size_t suspects;
 	size_t malformed;
+	size_t healthy, protected; /* as in struct service_counts */
 	bool brake_holds;
 };
 
@@ -61,10 +66,10 @@ struct catalog {
 	size_t absent_count;
 	struct slate_update update; /* since the last catalog_commit() */
 	struct slate_change **update_end;
-	size_t match_counts[2]; /* of the last choice: other instances, and suspects */
+	size_t match_counts[2]; /* of the last choice: other instances, and silent ones */
 	size_t chosen_count;
 	uint64_t state; /* so many have begun */
-	unsigned brake_percent;
+	struct brake_setting brake;
 	struct catalog_counts counts; /* of the last choice */
 };
 

@@ -112,7 +112,16 @@ record_of(const struct synod_instance *instance)
 struct listing {
 	struct list *list;
 	const struct synod_filter *filter;
+	bool with_silent;
 };
+
+static bool
+accepts_any_health(const struct synod_filter *filter)
+{
+	const unsigned any = (1u << (SYNOD_DRAINING + 1)) - 1;
+
+	return filter == NULL || (filter->health & any) == any;
+}
 
 static void
 list_if_match(void *context, struct instance *instance)
@@ -121,6 +130,8 @@ list_if_match(void *context, struct instance *instance)
 	struct list *list = listing->list;
 
 	if (instance->record == NULL || !record_matches(instance->record, listing->filter))
+		return;
+	if (!listing->with_silent && instance_is_silent(&instance->record->instance))
 		return;
 	record_retain(instance->record);
 	list->instances[list->list.count++] = &instance->record->instance;
@@ -144,8 +155,10 @@ synod_resolver_list(struct synod_resolver *resolver, const struct synod_filter *
 	monitor_lock(&resolver->monitor);
 	list = malloc(sizeof *list + catalog->known_count * sizeof list->instances[0]);
 	if (list != NULL) {
+		bool with_silent = catalog->update.with_suspects || accepts_any_health(filter);
+
 		list->list = (struct synod_instances){list->instances, 0};
-		catalog_each(catalog, list_if_match, &(struct listing){list, filter});
+		catalog_each(catalog, list_if_match, &(struct listing){list, filter, with_silent});
 	}
 	monitor_unlock(&resolver->monitor);
 	if (list == NULL)

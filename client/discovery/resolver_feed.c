@@ -11,7 +11,7 @@ static void
 on_stat(void *context, const struct synod_result *result)
 {
 	struct synod_resolver *resolver = context;
-	unsigned percent;
+	struct brake_setting brake;
 	bool is_news = false;
 	bool is_known = result->error == SYNOD_OK || result->error == SYNOD_NOT_FOUND;
 	bool is_overtaken; /* by a state, which says it too */
@@ -19,13 +19,14 @@ on_stat(void *context, const struct synod_result *result)
 
 	monitor_lock(&resolver->monitor);
 	is_overtaken = result->revision < resolver->state_revision;
-	percent = resolver->catalog.brake_percent;
+	brake = resolver->catalog.brake;
 	resolver->is_stat_asked = false;
 	resolver->is_stat_wanted |= !is_known;
 	if (is_known && !is_overtaken) {
 		catalog_set_service(&resolver->catalog,
 		                    result->error == SYNOD_OK ? &result->node.stat : NULL);
-		is_news = percent != resolver->catalog.brake_percent;
+		is_news = brake.percent != resolver->catalog.brake.percent ||
+		          brake.is_explicit != resolver->catalog.brake.is_explicit;
 	}
 	if (is_news && !resolver->is_in_state)
 		resolver_renew(resolver);

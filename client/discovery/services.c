@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/base/arena.h"
+#include "client/record/check_result.h"
 #include "client/record/record.h"
 #include "shared/base/clock.h"
 #include "shared/protocol/protocol.h"
@@ -28,7 +29,10 @@ count_instance(struct synod_service_summary *summary, const struct synod_node *c
 	if (child->stat.kind == SYNOD_SUSPECT) {
 		summary->suspects++;
 	} else if (record_read(child->path, child->data, child->size, &record, NULL) == SYNOD_OK) {
-		summary->health[record->instance.health]++;
+		if (instance_is_dormant(&record->instance))
+			summary->instances--;
+		else
+			summary->health[record->instance.health]++;
 		record_release(record);
 	} else {
 		summary->malformed++;
@@ -284,7 +288,7 @@ synod_services_brake(struct synod *synod, const char *service, unsigned percent)
 {
 	char path[SERVICE_PATH_SIZE];
 
-	if (synod == NULL || percent < 1 || percent > 100 || synod_in_callback())
+	if (synod == NULL || percent > 100 || synod_in_callback())
 		return SYNOD_BAD_ARGUMENT;
 	if (!record_name_is_valid(service))
 		return SYNOD_BAD_PATH;

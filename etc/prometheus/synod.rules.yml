@@ -104,7 +104,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} health checks failed together, and their instances stay in use"
+          summary: "{{ $value }} health checks fell silent together, and their instances are kept"
           next: "Run `synod service show`. Mass-expiry protection keeps the instances for an hour in case the cause is the network."
 
       - alert: SynodChecksUnconfirmed

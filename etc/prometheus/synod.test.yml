@@ -153,7 +153,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: synod}
             exp_annotations:
-              summary: 4 health checks failed together, and their instances stay in use
+              summary: 4 health checks fell silent together, and their instances are kept
               next: "Run `synod service show`. Mass-expiry protection keeps the instances for an hour in case the cause is the network."
       - eval_time: 10m
         alertname: SynodChecksUnconfirmed

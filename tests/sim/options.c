@@ -221,7 +221,7 @@ draw_services(struct options *options, struct random *random)
 	if (options->living == 0 || random_below(random, 2) == 0)
 		return;
 	options->services = random_between(random, 1, 3);
-	options->brake_percent = ONE_OF(1, 20, 40, 50, 50, 80, 100);
+	options->brake_percent = ONE_OF(1, 20, 40, 0, 0, 50, 100);
 	options->l_instance = random_between(random, 0, 6);
 	options->l_service = random_between(random, 2, 16);
 	options->l_resolve = random_below(random, 4) ? random_between(random, 2, 10) : 0;

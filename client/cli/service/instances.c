@@ -8,6 +8,7 @@
 #include "client/cli/service/discovery_words.h"
 #include "client/cli/util/escape.h"
 #include "client/cli/util/memory.h"
+#include "client/record/usable.h"
 
 const struct table_column instance_columns[INSTANCE_COLUMN_COUNT] = {
 	{"ID", false},   {"ADDRESS", false}, {"HEALTH", false}, {"WEIGHT", true},
@@ -150,9 +151,9 @@ static bool
 same(const struct synod_instance *a, const struct synod_instance *b)
 {
 	return a->port == b->port && a->health == b->health && a->weight == b->weight &&
-	       a->is_suspect == b->is_suspect && strcmp(a->address, b->address) == 0 &&
-	       strcmp(a->zone, b->zone) == 0 && strcmp(a->version, b->version) == 0 &&
-	       same_tags(a, b) && same_metadata(a, b);
+	       a->is_suspect == b->is_suspect && instance_is_silent(a) == instance_is_silent(b) &&
+	       strcmp(a->address, b->address) == 0 && strcmp(a->zone, b->zone) == 0 &&
+	       strcmp(a->version, b->version) == 0 && same_tags(a, b) && same_metadata(a, b);
 }
 
 void

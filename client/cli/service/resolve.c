@@ -113,53 +113,13 @@ read_lookup(struct lookup *lookup)
 
 /* ---- what there is ---- */
 
-/* The instances to be shown; they belong to ALL. */
-struct view {
-	struct synod_instances list;
-	struct synod_instances *all;
-};
-
-static void
-view_fini(struct view *view)
+static struct synod_instances *
+list_instances(const struct lookup *lookup)
 {
-	free((void *)view->list.instances);
-	synod_instances_free(view->all);
-}
+	struct synod_instances *list;
 
-/* A pick takes suspects only if there is nothing else, or the brake holds. */
-static bool
-shows_suspects(const struct lookup *lookup, const struct synod_instances *all)
-{
-	struct synod_resolver_status status;
-
-	if (lookup->cli->options.given[OPTION_ALL])
-		return true;
-	synod_resolver_status(lookup->resolver, &status);
-	if (status.brake_holds)
-		return true;
-	for (size_t i = 0; i < all->count; i++) {
-		if (!all->instances[i]->is_suspect)
-			return false;
-	}
-	return true;
-}
-
-static void
-view_init(struct view *view, const struct lookup *lookup)
-{
-	const struct synod_instance **kept;
-	bool with_suspects;
-
-	*view = (struct view){0};
-	if (synod_resolver_list(lookup->resolver, &lookup->options.filter, &view->all) != SYNOD_OK)
-		must(NULL);
-	with_suspects = shows_suspects(lookup, view->all);
-	kept = must_calloc(view->all->count + 1, sizeof(const struct synod_instance *));
-	for (size_t i = 0; i < view->all->count; i++) {
-		if (with_suspects || !view->all->instances[i]->is_suspect)
-			kept[view->list.count++] = view->all->instances[i];
-	}
-	view->list.instances = kept;
+	synod_resolver_list(lookup->resolver, &lookup->options.filter, &list);
+	return must(list);
 }
 
 /* ---- nothing can be used ---- */
@@ -291,22 +251,22 @@ print_table(const struct cli *cli, const struct synod_instances *list)
 static int
 print_list(const struct lookup *lookup)
 {
-	struct view view;
+	struct synod_instances *view;
 	int code = 0;
 
-	view_init(&view, lookup);
+	view = list_instances(lookup);
 	if (lookup->cli->json) {
 		struct json_writer json = json_begin('[');
 
-		for (size_t i = 0; i < view.list.count; i++)
-			json_instance(&json, NULL, view.list.instances[i]);
+		for (size_t i = 0; i < view->count; i++)
+			json_instance(&json, NULL, view->instances[i]);
 		json_end(&json, ']');
-	} else if (view.list.count > 0) {
-		print_table(lookup->cli, &view.list);
+	} else if (view->count > 0) {
+		print_table(lookup->cli, view);
 	}
-	if (view.list.count == 0)
+	if (view->count == 0)
 		code = fail_none(lookup);
-	view_fini(&view);
+	synod_instances_free(view);
 	return code;
 }
 
@@ -314,7 +274,7 @@ print_list(const struct lookup *lookup)
 
 struct follow {
 	const struct lookup *lookup;
-	struct view view; /* what was shown */
+	struct synod_instances *view; /* what was shown */
 	struct synod_resolver_status status;
 	uint64_t since_ns;
 	bool was_warned;
@@ -436,7 +396,7 @@ static void
 look(struct follow *follow)
 {
 	struct synod_resolver_status now;
-	struct view view;
+	struct synod_instances *view;
 
 	synod_resolver_status(follow->lookup->resolver, &now);
 	if (now.revision == 0) {
@@ -447,9 +407,9 @@ look(struct follow *follow)
 		return;
 	}
 	print_status(follow, &now);
-	view_init(&view, follow->lookup);
-	instances_compare(&follow->view.list, &view.list, print_change, follow);
-	view_fini(&follow->view);
+	view = list_instances(follow->lookup);
+	instances_compare(follow->view, view, print_change, follow);
+	synod_instances_free(follow->view);
 	follow->view = view;
 	fflush(stdout);
 }
@@ -472,7 +432,7 @@ follow_changes(const struct lookup *lookup)
 		look(&follow);
 		signals_wait(LOOK_MS);
 	}
-	view_fini(&follow.view);
+	synod_instances_free(follow.view);
 	return 0;
 }
 

@@ -17,6 +17,8 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/suggest.h"
 #include "client/json/instance.h"
+#include "client/record/check_result.h"
+#include "client/record/usable.h"
 #include "shared/protocol/protocol.h"
 
 /* ---- what is not there ---- */
@@ -191,9 +193,10 @@ struct view {
 	const char *service;
 	const struct synod_result *list;
 	struct sight *sights;
-	size_t suspects;
+	struct service_counts counts;
+	size_t kept;
 	bool has_brake; /* a node that somebody made by hand has none, and no suspects */
-	unsigned brake_percent;
+	struct brake_setting brake;
 	bool brake_holds;
 };
 
@@ -216,21 +219,40 @@ look_at(const struct synod_node *node, struct sight *sight)
 }
 
 static void
+count_sight(struct view *view, const struct sight *sight)
+{
+	bool is_suspect = sight->node->stat.kind == SYNOD_SUSPECT;
+	enum liveness liveness = sight->record != NULL ? instance_liveness(&sight->record->instance)
+	                                               : LIVENESS_FAILED;
+
+	view->sights[view->counts.instances++] = *sight;
+	view->counts.suspects += is_suspect;
+	view->counts.healthy += liveness == LIVENESS_HEALTHY;
+	view->counts.protected += liveness == LIVENESS_KEPT && !is_suspect;
+	view->kept += liveness == LIVENESS_KEPT;
+}
+
+/* The sights of dormant records follow those of the instances. */
+static void
 view_init(struct view *view, const char *service, const struct synod_result *list)
 {
-	const struct synod_stat *stat = &list->node.stat;
-	size_t count = list->child_count;
+	const struct synod_stat *stat = list->node.has_stat ? &list->node.stat : NULL;
+	size_t end = list->child_count;
 
-	*view = (struct view){.service = service, .list = list, .brake_percent = BRAKE_PERCENT};
-	view->sights = must_calloc(count + 1, sizeof *view->sights);
-	for (size_t i = 0; i < count; i++) {
-		look_at(&list->children[i], &view->sights[i]);
-		view->suspects += list->children[i].stat.kind == SYNOD_SUSPECT;
+	*view = (struct view){.service = service, .list = list, .brake = brake_setting_of(stat)};
+	view->sights = must_calloc(end + 1, sizeof *view->sights);
+	for (size_t i = 0; i < list->child_count; i++) {
+		struct sight sight = {0};
+
+		look_at(&list->children[i], &sight);
+		if (sight.record != NULL && instance_is_dormant(&sight.record->instance))
+			view->sights[--end] = sight;
+		else
+			count_sight(view, &sight);
 	}
-	view->has_brake = !list->node.has_stat || stat->kind == SYNOD_SERVICE;
-	if (list->node.has_stat && stat->kind == SYNOD_SERVICE && stat->mode != 0)
-		view->brake_percent = (unsigned)stat->mode;
-	view->brake_holds = brake_holds(view->suspects, count, view->brake_percent);
+	view->has_brake = stat == NULL || stat->kind == SYNOD_SERVICE;
+	view->brake_holds =
+		brake_holds(view->counts.suspects, view->counts.instances, view->brake.percent);
 }
 
 static void
@@ -295,7 +317,7 @@ print_checks(const struct cli *cli, const struct view *view)
 	struct table table;
 
 	check_table_init(&table);
-	for (size_t i = 0; i < view->list->child_count; i++)
+	for (size_t i = 0; i < view->counts.instances; i++)
 		if (view->sights[i].record)
 			check_table_add(&table, &view->sights[i].record->instance);
 	if (table.cell_count > 0) {
@@ -309,7 +331,7 @@ print_checks(const struct cli *cli, const struct view *view)
 static void
 warn_of_own_checks(const struct view *view)
 {
-	for (size_t i = 0; i < view->list->child_count; i++)
+	for (size_t i = 0; i < view->counts.instances; i++)
 		if (view->sights[i].record)
 			check_table_warn(&view->sights[i].record->instance);
 }
@@ -319,7 +341,7 @@ count_protected_checks(const struct view *view)
 {
 	size_t count = 0;
 
-	for (size_t i = 0; i < view->list->child_count; i++) {
+	for (size_t i = 0; i < view->counts.instances; i++) {
 		const struct record *record = view->sights[i].record;
 
 		for (size_t j = 0; record != NULL && j < record->instance.check_count; j++)
@@ -329,9 +351,23 @@ count_protected_checks(const struct view *view)
 }
 
 static void
+print_notes(const struct view *view)
+{
+	if (view->kept > 0 && !service_uses_kept(view->counts, view->brake))
+		puts("lookups omit the silent instances, because a healthy one exists");
+	else if (view->kept > 0)
+		printf("lookups return the silent instances, because %s\n",
+		       view->counts.healthy == 0 ? "none is healthy"
+		                                 : "the brake was set explicitly");
+	for (size_t i = view->list->child_count; i > view->counts.instances; i--)
+		printf("%s is deregistered, and returns if its check passes again\n",
+		       view->sights[i - 1].record->instance.id);
+}
+
+static void
 print_view(const struct cli *cli, const struct view *view)
 {
-	size_t count = view->list->child_count, protected = count_protected_checks(view);
+	size_t count = view->counts.instances, protected = count_protected_checks(view);
 	struct table table;
 
 	table_init(&table, sight_columns, SIGHT_COLUMN_COUNT);
@@ -342,22 +378,23 @@ print_view(const struct cli *cli, const struct view *view)
 	table_fini(&table);
 	print_checks(cli, view);
 	printf("%zu %s, %zu suspect; ", count, count == 1 ? "instance" : "instances",
-	       view->suspects);
+	       view->counts.suspects);
 	if (view->brake_holds)
 		printf("%smass-expiry brake (%u%%) is active%s: suspects are kept until "
 		       "they reconnect, are removed, or an hour has passed\n",
-		       cli_red(cli), view->brake_percent, cli_plain(cli));
+		       cli_red(cli), view->brake.percent, cli_plain(cli));
 	else if (protected > 0)
-		printf("%smass-expiry brake (%u%%) is active%s: %zu critical %s as warning until "
+		printf("%smass-expiry brake (%u%%) is active%s: %zu critical %s protected until "
 		       "recovery, or for an hour\n",
-		       cli_red(cli), view->brake_percent, cli_plain(cli), protected,
-		       protected == 1 ? "check counts" : "checks count");
+		       cli_red(cli), view->brake.percent, cli_plain(cli), protected,
+		       protected == 1 ? "check is" : "checks are");
 	else if (view->has_brake)
-		printf("mass-expiry brake (%u%%) is not active\n", view->brake_percent);
+		printf("mass-expiry brake (%u%%) is not active\n", view->brake.percent);
 	else
 		printf("no mass-expiry brake: instances are removed as soon as their session "
 		       "expires; enable it with `synod service brake %s %u`\n",
-		       view->service, view->brake_percent);
+		       view->service, view->brake.percent);
+	print_notes(view);
 	warn_of_own_checks(view);
 }
 
@@ -381,15 +418,16 @@ print_view_json(const struct view *view)
 
 	json_string(&json, "service", view->service);
 	json_number(&json, "revision", view->list->revision);
-	json_number(&json, "brake_percent", view->brake_percent);
+	json_number(&json, "brake_percent", view->brake.percent);
+	json_bool(&json, "brake_explicit", view->brake.is_explicit);
 	json_bool(&json, "brake_holds", view->brake_holds);
 	json_open(&json, "instances", '[');
-	for (size_t i = 0; i < view->list->child_count; i++)
+	for (size_t i = 0; i < view->counts.instances; i++)
 		if (view->sights[i].record)
 			json_instance(&json, NULL, &view->sights[i].record->instance);
 	json_close(&json, ']');
 	json_open(&json, "malformed", '[');
-	for (size_t i = 0; i < view->list->child_count; i++)
+	for (size_t i = 0; i < view->counts.instances; i++)
 		if (!view->sights[i].record)
 			write_malformed_json(&json, &view->sights[i]);
 	json_close(&json, ']');
@@ -506,18 +544,27 @@ remove_instance(struct cli *cli, const char *service)
 	return 0;
 }
 
+static bool
+parse_brake(const char *text, unsigned *percent)
+{
+	*percent = 0;
+	return strcmp(text, "default") == 0 || parse_percent(text, percent);
+}
+
 static int
 brake(struct cli *cli, const char *service)
 {
 	unsigned percent;
 	int error;
 
-	parse_percent(cli->words[2], &percent); /* which has been checked */
+	parse_brake(cli->words[2], &percent); /* which has been checked */
 	error = synod_services_brake(cli->synod, service, percent);
 	if (error)
 		return fail_change(cli, service, NULL, error,
 		                   ACCESS_READ | ACCESS_WRITE | ACCESS_CREATE);
-	if (!cli->quiet)
+	if (!cli->quiet && percent == 0)
+		printf("brake of %s: default\n", service);
+	else if (!cli->quiet)
 		printf("brake of %s: %u%%\n", service, percent);
 	return 0;
 }
@@ -581,8 +628,9 @@ check_words(const struct cli *cli, const struct subcommand *subcommand)
 		return cli_usage(cli, "%s also needs the %s", subcommand->name, subcommand->more);
 	if (strcmp(subcommand->more, "ID") == 0)
 		return check_discovery_name(cli, "an instance", cli->words[2]);
-	if (!parse_percent(cli->words[2], &percent))
-		return cli_usage(cli, "'%s' is not a percentage between 1 and 100", cli->words[2]);
+	if (!parse_brake(cli->words[2], &percent))
+		return cli_usage(cli, "'%s' is not a percentage between 1 and 100, or 'default'",
+		                 cli->words[2]);
 	return 0;
 }
 

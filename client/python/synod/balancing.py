@@ -45,7 +45,7 @@ class ResolverStatus(NamedTuple):
     """The state of a resolver's copy of a service."""
     is_loaded: bool  # the first state has arrived; until then the resolver has no instances
     is_stale: bool  # the ensemble is unavailable, and the last known state is used
-    brake_holds: bool  # mass-expiry protection is active, and suspects are picked
+    brake_holds: bool  # the suspects exceed the mass-expiry threshold
     revision: int
     age: float  # how long it has been stale
     instances: int  # all of them

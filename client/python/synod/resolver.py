@@ -122,6 +122,7 @@ class ResolverCore(Resource):
     def instances(self, filter: Optional[Filter] = None) -> "list[Instance]":
         """Return the instances that match FILTER, by id; by default all, whatever the resolver's own filter.
 
+        Unless its health is "any", a filter selects what pick() could return: pass Filter() for the usable instances.
         The list is also empty until the service is loaded: see wait() and status().is_loaded."""
         answer = fetch(_list, self._handle.id, None if filter is None else filter_structure(filter))
         if isinstance(answer, int):

@@ -56,8 +56,9 @@ def evict_request(service: Text, id: Text) -> Request[None]:
     return _instance_request(_remove, service, id)
 
 
-def brake_request(service: Text, percent: int) -> Request[None]:
-    return Request(_brake, (text(service, "service"), integer(percent, "percent", 1, 100)), service, lambda _: None)
+def brake_request(service: Text, percent: Optional[int]) -> Request[None]:
+    number = 0 if percent is None else integer(percent, "percent", 1, 100)
+    return Request(_brake, (text(service, "service"), number), service, lambda _: None)
 
 
 class ServicesMixin(BlockingBase):
@@ -79,6 +80,8 @@ class ServicesMixin(BlockingBase):
         Unlike remove_instance(), it needs no permission to read."""
         self._run_request(evict_request(service, id))
 
-    def set_brake(self, service: Text, percent: int) -> None:
-        """Set the mass-expiry threshold of a service, which is created if necessary.  100 disables the protection."""
+    def set_brake(self, service: Text, percent: Optional[int]) -> None:
+        """Set the mass-expiry threshold of a service, which is created if necessary.  100 disables the protection.
+
+        Above a threshold set here, lookups return kept instances beside healthy ones.  None restores the default."""
         self._run_request(brake_request(service, percent))

@@ -34,6 +34,10 @@ struct catalog_feed {
 	int error;
 	STAILQ_HEAD(, fetch) queue;
 	unsigned in_flight;
+	/* A view waits for the stat of a modified service, so that a new brake appears with its
+	 * revision.  It waits for only one, so that a stream of writes cannot hold views back. */
+	const struct fetch *awaited;
+	bool has_waited;
 	uint64_t oldest, newest; /* revisions of the listings */
 	struct synod_watch *watches[WATCH_COUNT];
 	bool is_partial[WATCH_COUNT]; /* the rest of a revision follows */
@@ -100,8 +104,19 @@ catalog_feed_sync(struct catalog_feed *feed, uint64_t at_least,
 
 /* ---- watches ---- */
 
-static void enqueue(struct catalog_feed *feed, const char *path);
+static struct fetch *enqueue(struct catalog_feed *feed, const char *path);
 static void send_fetches(struct catalog_feed *feed);
+
+static void
+fetch_brake(struct catalog_feed *feed, const struct synod_change *change)
+{
+	const struct fetch *fetch = enqueue(feed, change->path);
+
+	if (change->kind == SYNOD_MODIFIED && !feed->has_waited) {
+		feed->awaited = fetch;
+		feed->has_waited = true;
+	}
+}
 
 /* A STATE event means that the history has been trimmed, and changes are missing. */
 static void
@@ -120,7 +135,7 @@ on_event(void *context, struct synod_watch *watch, const struct synod_event *eve
 			feed->is_partial[i] = event->more;
 	for (size_t i = 0; i < event->change_count; i++)
 		if (catalog_builder_apply(feed->builder, &event->changes[i]))
-			enqueue(feed, event->changes[i].path);
+			fetch_brake(feed, &event->changes[i]);
 	send_fetches(feed);
 }
 
@@ -155,7 +170,7 @@ start_watches(struct catalog_feed *feed)
 
 /* ---- listings ---- */
 
-static void
+static struct fetch *
 enqueue(struct catalog_feed *feed, const char *path)
 {
 	size_t size = strlen(path) + 1;
@@ -164,6 +179,7 @@ enqueue(struct catalog_feed *feed, const char *path)
 	fetch->feed = feed;
 	memcpy(fetch->path, path, size);
 	STAILQ_INSERT_TAIL(&feed->queue, fetch, link);
+	return fetch;
 }
 
 static void
@@ -205,6 +221,8 @@ on_fetched(void *context, const struct synod_result *result)
 	struct catalog_feed *feed = fetch->feed;
 
 	feed->in_flight--;
+	if (feed->awaited == fetch)
+		feed->awaited = NULL;
 	if (result->error != SYNOD_NOT_FOUND)
 		fail(feed, result->error);
 	if (feed->error == SYNOD_OK) {
@@ -329,5 +347,8 @@ catalog_feed_builder(struct catalog_feed *feed)
 	for (size_t i = 0; i < WATCH_COUNT; i++)
 		if (feed->is_partial[i])
 			return NULL;
+	if (feed->awaited != NULL)
+		return NULL;
+	feed->has_waited = false;
 	return catalog_feed_is_loaded(feed) ? feed->builder : NULL;
 }

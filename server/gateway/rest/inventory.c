@@ -124,6 +124,7 @@ write_summary(const struct inventory *inventory, const char *name, struct json_w
 	json_string(json, "name", name);
 	instance_counts_write(json, summary.counts);
 	json_bool(json, "protected", summary.is_protected);
+	json_bool(json, "uses_silent", service != NULL && service->kept > 0 && service->uses_kept);
 	names_write(json, "tags", &tags);
 	names_write(json, "zones", &zones);
 	if (summary.worst != NULL && summary.state != INSTANCE_PASSING)

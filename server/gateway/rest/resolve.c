@@ -31,8 +31,8 @@ struct instance_stream {
 	/* The member ends this watch when the user's credentials or permissions are revoked. */
 	struct synod_watch *guard;
 	uint64_t grant_hash;
-	bool has_kept, uses_kept; /* the service, at the last update */
-	bool is_broken;           /* a write to the client failed */
+	bool has_kept, uses_kept, depends_on_nodes; /* the service, at the last update */
+	bool is_broken;                             /* a write to the client failed */
 };
 
 static void
@@ -99,13 +99,16 @@ matches(const struct instance_stream *stream, const struct catalog_grant *grant,
 	       record_matches(instance->record, &stream->filter);
 }
 
-/* The former state of its node is unknown, so a client may get a removal that has no effect. */
 static bool
-was_shown(const struct instance_stream *stream, const struct catalog_grant *grant,
-          const struct catalog_instance *instance)
+is_shown(const struct instance_stream *stream, const struct catalog_view *view,
+         const struct catalog_grant *grant, const struct catalog_instance *instance)
 {
-	return matches(stream, grant, instance) &&
-	       liveness_is_usable(instance->liveness, stream->uses_kept);
+	const struct catalog_instance *node;
+
+	if (!matches(stream, grant, instance))
+		return false;
+	node = stream->depends_on_nodes ? catalog_node_record_of(view, instance) : NULL;
+	return liveness_is_usable(catalog_liveness(instance, node), stream->uses_kept);
 }
 
 static enum liveness
@@ -113,6 +116,17 @@ node_liveness(const struct catalog_instance *record)
 {
 	return record != NULL && record->is_node && record->is_listed ? record->liveness
 	                                                              : LIVENESS_HEALTHY;
+}
+
+/* The subscription omits the changes of a node that the service has left. */
+static bool
+may_change_node(const struct catalog_transition *transition)
+{
+	const struct catalog_instance *before = transition->before, *after = transition->after;
+
+	return node_liveness(before) != node_liveness(after) ||
+	       (before != NULL && before->is_consul &&
+	        (after == NULL || strcmp(before->node, after->node) != 0));
 }
 
 static void
@@ -145,7 +159,7 @@ send_state(struct instance_stream *stream, const struct catalog_view *view,
 /* Send one event for all transitions that the client can see, if there are any. */
 static void
 send_changes(struct instance_stream *stream, const struct catalog_update *update,
-             const struct catalog_service *service, const struct catalog_grant *grant)
+             const struct catalog_grant *grant)
 {
 	struct json_writer json;
 	size_t count = 0;
@@ -155,10 +169,9 @@ send_changes(struct instance_stream *stream, const struct catalog_update *update
 	json_open(&json, "changes", '[');
 	for (size_t i = 0; i < update->transition_count; i++) {
 		const struct catalog_transition *transition = &update->transitions[i];
-		bool stays = matches(stream, grant, transition->after) &&
-		             catalog_is_usable(update->view, service, transition->after);
+		bool stays = is_shown(stream, update->view, grant, transition->after);
 
-		if (!stays && !was_shown(stream, grant, transition->before))
+		if (!stays && !is_shown(stream, update->view, grant, transition->before))
 			continue;
 		count++;
 		json_open(&json, NULL, '{');
@@ -183,18 +196,20 @@ follow(struct instance_stream *stream, const struct catalog_update *update,
 	const struct catalog_service *service = catalog_get_service(update->view, stream->service);
 	bool has_kept = service != NULL && service->kept > 0;
 	bool uses_kept = service == NULL || service->uses_kept;
+	bool depends_on_nodes = service != NULL && service->on_worse_node > 0;
 	bool needs_state = update->is_reset || catalog_grant_hash(grant) != stream->grant_hash ||
 	                   (uses_kept != stream->uses_kept && (has_kept || stream->has_kept));
 
-	for (size_t i = 0; !needs_state && i < update->transition_count; i++)
-		needs_state = node_liveness(update->transitions[i].before) !=
-		              node_liveness(update->transitions[i].after);
+	stream->depends_on_nodes |= depends_on_nodes;
+	for (size_t i = 0; stream->depends_on_nodes && i < update->transition_count; i++)
+		needs_state |= may_change_node(&update->transitions[i]);
 	stream->has_kept = has_kept;
 	stream->uses_kept = uses_kept;
 	if (needs_state)
 		send_state(stream, update->view, grant);
 	else
-		send_changes(stream, update, service, grant);
+		send_changes(stream, update, grant);
+	stream->depends_on_nodes = depends_on_nodes;
 	stream->grant_hash = catalog_grant_hash(grant);
 }
 

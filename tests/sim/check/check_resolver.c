@@ -2,9 +2,9 @@
  * Resolvers.  Whatever one shows is what there was at its revision: instances with their
  * records, owners and suspicion, and whether the brake holds (by a share that the service
  * had at some time: that is asked for separately).  When all is quiet it shows what there
- * is now.  A pick is an instance that satisfies the filter; a suspect only if no other
- * does, or the brake holds; nobody only if there is none; and never one whose breaker is
- * open.
+ * is now.  A pick is an instance that satisfies the filter; a suspect only if the service has
+ * no healthy instance, or an explicit brake holds; nobody only if there is none; and never one
+ * whose breaker is open.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -205,23 +205,41 @@ check_picked(struct viewer *viewer, const struct synod_pick_options *options,
 		fail(viewer, "picked the one to be avoided though there is another", 0);
 }
 
+/* A resolver learns of the brake separately, so it may know any that the service has had. */
+static bool
+may_have_explicit_brake(const struct viewer *viewer)
+{
+	const struct living *living = viewer->client->living;
+	const struct chronicle *chronicle = living->chronicle;
+	char path[CHRONICLE_PATH];
+
+	record_text_service_path(path, viewer->service, NULL);
+	for (size_t i = 0; i < chronicle->command_count; i++)
+		if (chronicle->commands[i].brake_percent != 0 &&
+		    strcmp(chronicle->commands[i].path, path) == 0)
+			return true;
+	return chronicle->has_gap || living->world->restore != NULL;
+}
+
 void
 check_resolver_pick(struct viewer *viewer, const struct synod_pick_options *options, int error,
                     const struct synod_pick *pick, const struct synod_instances *all,
                     const struct synod_resolver_status *status)
 {
-	size_t sound = 0, suspects = 0, closed = 0;
+	size_t healthy = 0, sound = 0, suspects = 0, closed = 0;
 	bool may_be_suspect;
 
 	for (size_t i = 0; i < all->count; i++) {
 		const struct synod_instance *instance = all->instances[i];
 
+		healthy += !instance->is_suspect && instance->health <= SYNOD_WARNING;
 		if (!satisfies(viewer, instance))
 			continue;
 		sound += !instance->is_suspect;
 		suspects += instance->is_suspect;
 	}
-	may_be_suspect = sound == 0 || status->brake_holds;
+	may_be_suspect = healthy == 0 || (status->brake_holds && status->usable > sound &&
+	                                  may_have_explicit_brake(viewer));
 	for (size_t i = 0; i < all->count; i++)
 		if (satisfies(viewer, all->instances[i]) &&
 		    (!all->instances[i]->is_suspect || may_be_suspect))
@@ -230,10 +248,10 @@ check_resolver_pick(struct viewer *viewer, const struct synod_pick_options *opti
 		fail(viewer, "it counts others as usable", status->revision);
 	if (error == SYNOD_OK)
 		check_picked(viewer, options, pick->instance, all, may_be_suspect);
-	else if (error == SYNOD_NOT_FOUND && sound + suspects > 0)
+	else if (error == SYNOD_NOT_FOUND && status->usable > 0)
 		fail(viewer, "picked nobody though there is somebody", status->revision);
 	else if (error == SYNOD_BUSY &&
-	         (sound + suspects == 0 || (closed > 0 && !viewer->is_bounded)))
+	         (status->usable == 0 || (closed > 0 && !viewer->is_bounded)))
 		fail(viewer, "everybody is busy though somebody is not", status->revision);
 }
 

@@ -86,7 +86,7 @@ def check_shapes(admin: Client) -> None:
     entries = {entry["Service"]["ID"]: entry for entry in admin.get("health/service/API")}
     assert sorted(entries) == ["api:1", "down", "kept"]
     assert [(check["Status"], "protection: refused" in check["Output"]) for check in entries["kept"]["Checks"]] == [
-        ("warning", True)]
+        ("passing", True)]
     assert [(check["CheckID"], check["Status"], check["Notes"]) for check in entries["api:1"]["Checks"]] == [
         ("_service_maintenance:api:1", "critical", "upgrade"), ("ttl", "warning", "")]
     assert ids(admin.get("health/service/api?passing=True")) == ["kept"]
@@ -122,7 +122,7 @@ def check_permissions(admin: Client) -> None:
         assert [check["CheckID"] for check in client.get("health/node/far")] == ["disk"]
         assert client.get("catalog/node/10.0.0.4") is None and client.get("health/node/10.0.0.4") == []
         assert client.ask("health/service/secret").status == 403
-    assert [row["id"] for row in ann.get("services/web")["instances"]] == ["one", "two"]
+    assert [row["id"] for row in ann.get("services/web")["instances"]] == ["two"]
     assert "@nodes" not in json.dumps(admin.get("services"))
     for path in "catalog/services", "catalog/nodes", "health/state/any", "health/node/far", "health/checks/web":
         assert nobody.ask(path).status == 403, path

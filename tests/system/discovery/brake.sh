@@ -198,6 +198,8 @@ the_brake_holds_when_most_are_cut_at_once() {
 	done
 	until_true shows 10 8 holds
 	until_true have_counted 8
+	[ "$(offered suspect)" = 0 ] || fail "callers are given suspects beside healthy instances"
+	synod -q service brake web 50
 	[ "$(offered suspect)" = 8 ] || fail "callers are not given the suspects"
 	[ "$(offered here)" = 2 ] || fail "callers are not given the others"
 }

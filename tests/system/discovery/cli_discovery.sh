@@ -410,7 +410,7 @@ suspecting() {
 	until_true has "$out/watch" '^held '
 	synod services | grep -q '^many  *4  *1 .* 3  *0  50%,holds$'
 	synod service show many | grep -q '^4 instances, 3 suspect; mass-expiry brake (50%) is active: '
-	[ "$(synod resolve many | grep -c ,suspect)" = 3 ]
+	[ "$(synod resolve many | grep -c ,suspect)" = 0 ]
 	[ "$(synod resolve --all many | wc -l)" = 5 ]
 	for id in a b c; do # each has been judged, and stays for an hour
 		until_true json_has '"ttl_ms":3600000' stat "/services/many/$id"

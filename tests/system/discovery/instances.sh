@@ -70,7 +70,7 @@ protection_is_shown() {
 	synod service show guarded | grep 'brake (50%) is not active$'
 	synod set /services/guarded/a "$(synod get /services/guarded/a |
 		jq -c '.state = "warning" | .checks[0] += {status: "critical", source: "probe", protected: true}')"
-	synod service show guarded | grep 'brake (50%) is active: 1 critical check counts as warning'
+	synod service show guarded | grep 'brake (50%) is active: 1 critical check is protected'
 }
 
 # Removing a check revokes its lease, but not another lease whose id was written into the record.

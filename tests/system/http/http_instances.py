@@ -117,7 +117,7 @@ def leases_and_suspects():
     blue.expect()
     assert stream.events.count("state") == 1
 
-    # A suspect is used only while no other instance matches.
+    # A suspect is used only while the service has no healthy instance.
     A.ok("PUT", "/v1/services/web/dying", {"port": 80, "tags": ["blue"]})
     stream.expect("dying", "plain")
     blue.expect("dying")

@@ -287,6 +287,27 @@ suspects_are_chosen_when_nobody_else_is_usable(void **state)
 	assert_false(catalog.counts.brake_holds);
 }
 
+static void
+a_protected_instance_is_chosen_like_a_suspect(void **state)
+{
+	static const char protected[] = "{\"address\":\"x\",\"port\":1,\"zone\":\"z\",\"state\":"
+	                                "\"warning\",\"checks\":[{\"id\":\"c\","
+					"\"kind\":\"ttl\",\"source\":\"expiry\",\"status\":"
+	                                "\"critical\",\"protected\":true}]}";
+
+	(void)state;
+	filter.zone = "z";
+	catalog_state_begin(&catalog);
+	add_kind("a", protected, SYNOD_PERSISTENT);
+	assert_string_equal(chosen(), "a ");
+	add("b"); /* healthy, in another zone */
+	assert_string_equal(chosen(), "");
+	catalog_set_service(&catalog,
+	                    &(struct synod_stat){.kind = SYNOD_SERVICE, .mode = 50, .ttl_ms = 1});
+	assert_string_equal(chosen(), "a ");
+	assert_int_equal(catalog.counts.suspects, 0);
+}
+
 /* SUSPECTS of COUNT. */
 static void
 add_suspects(unsigned suspects, unsigned count)
@@ -321,7 +342,7 @@ the_brake_holds_above_the_share_and_from_three_on(void **state)
 		catalog_set_service(&catalog, cases[i].percent != 0 ? &stat : NULL);
 		add_suspects(cases[i].suspects, cases[i].count);
 		assert_int_equal(catalog.counts.brake_holds, cases[i].holds);
-		if (cases[i].holds)
+		if (cases[i].holds && cases[i].percent != 0)
 			assert_int_equal(catalog.chosen_count, cases[i].count);
 		else if (cases[i].suspects < cases[i].count)
 			assert_int_equal(catalog.chosen_count, cases[i].count - cases[i].suspects);
@@ -335,13 +356,13 @@ a_node_that_is_no_service_has_the_usual_share(void **state)
 
 	(void)state;
 	catalog_set_service(&catalog, &stat);
-	assert_int_equal(catalog.brake_percent, 50);
+	assert_int_equal(catalog.brake.percent, 50);
 	stat.kind = SYNOD_SERVICE;
 	catalog_set_service(&catalog, &stat);
-	assert_int_equal(catalog.brake_percent, 5);
+	assert_int_equal(catalog.brake.percent, 5);
 	stat.mode = UINT64_C(1) << 40; /* nonsense */
 	catalog_set_service(&catalog, &stat);
-	assert_int_equal(catalog.brake_percent, 50);
+	assert_int_equal(catalog.brake.percent, 50);
 }
 
 static void
@@ -464,6 +485,7 @@ main(void)
 		TEST(a_suspect_is_not_chosen_until_it_is_taken_over),
 		TEST(a_suspect_that_is_made_anew_is_none),
 		TEST(a_state_tells_who_is_suspect),
+		TEST(a_protected_instance_is_chosen_like_a_suspect),
 		TEST(suspects_are_chosen_when_nobody_else_is_usable),
 		TEST(the_brake_holds_above_the_share_and_from_three_on),
 		TEST(a_node_that_is_no_service_has_the_usual_share),

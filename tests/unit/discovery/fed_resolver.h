@@ -123,6 +123,7 @@ fed_state(const struct fed_instance *instances, size_t count, unsigned brake_per
 	assert_non_null(texts);
 	nodes[0] = (struct synod_node){.path = FED_SERVICE,
 	                               .stat = {.kind = SYNOD_SERVICE, .mode = brake_percent}};
+	nodes[0].stat.ttl_ms = brake_percent == 50; /* set explicitly */
 	for (size_t i = 0; i < count; i++) {
 		fed_format(&instances[i], &texts[i]);
 		nodes[i + 1] = (struct synod_node){

@@ -465,7 +465,8 @@ static void
 a_share_is_between_1_and_100(void **state)
 {
 	(void)state;
-	assert_int_equal(synod_services_brake(&world.handle, "web", 0), SYNOD_BAD_ARGUMENT);
+	assert_int_equal(synod_services_brake(&world.handle, "web", 0), SYNOD_OK);
+	assert_int_equal(world.brake_percent, 0);
 	assert_int_equal(synod_services_brake(&world.handle, "web", 101), SYNOD_BAD_ARGUMENT);
 	assert_int_equal(synod_services_brake(&world.handle, "", 50), SYNOD_BAD_PATH);
 }

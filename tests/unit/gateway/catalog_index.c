@@ -271,6 +271,8 @@ describe_service(void *context, const struct catalog_service *service)
 
 	fprintf(out, "%s %zu %zu %zu %zu", service->name, service->instances, service->listed,
 	        service->suspects, service->malformed);
+	fprintf(out, " %zu %zu %zu %zu %d", service->healthy, service->kept, service->protected,
+	        service->on_worse_node, service->uses_kept);
 	for (size_t i = 0; i <= SYNOD_DRAINING; i++)
 		fprintf(out, " %zu", service->health[i]);
 	catalog_each_tag(service, describe_tag, context);

@@ -26,6 +26,8 @@ class ServicesMixin(AsyncBase):
         Unlike remove_instance(), it needs no permission to read."""
         await self._run_request(evict_request(service, id))
 
-    async def set_brake(self, service: Text, percent: int) -> None:
-        """Set the mass-expiry threshold of a service, which is created if necessary.  100 disables the protection."""
+    async def set_brake(self, service: Text, percent: Optional[int]) -> None:
+        """Set the mass-expiry threshold of a service, which is created if necessary.  100 disables the protection.
+
+        Above a threshold set here, lookups return kept instances beside healthy ones.  None restores the default."""
         await self._run_request(brake_request(service, percent))

@@ -19,7 +19,7 @@
  */
 /** @typedef {{id: string, state: State, instance?: Instance, error?: string, in_consul?: boolean}} ServiceRecord */
 /**
- * @typedef {{name: string, counts: Counts, protected: boolean, tags: string[], zones: string[],
+ * @typedef {{name: string, counts: Counts, protected: boolean, uses_silent: boolean, tags: string[], zones: string[],
  *   worst?: ServiceRecord}} Service
  */
 /** @typedef {{matching: number, total: number, counts: Counts, services: Service[]}} ServiceList */

@@ -103,7 +103,7 @@ function checkReasons({ checks, state, owner }) {
       make("strong", {}, excerpt(check.name || check.id, 60)),
       ": ",
       excerpt(checkOutput(check), 240),
-      check.protected && " (kept in service by mass-expiry protection)",
+      check.protected && " (silent, and kept by mass-expiry protection)",
     ]);
 }
 
@@ -144,5 +144,6 @@ export const protectionNotice = (service) =>
   service.protected &&
   notice(
     "warn",
-    "Mass-expiry protection is active: too many instances expired or failed at once, so lookups still return them.",
+    "Mass-expiry protection is active: too many instances fell silent at once, so they are kept. " +
+      (service.uses_silent ? "Lookups still return them." : "Lookups return only healthy instances."),
   );
