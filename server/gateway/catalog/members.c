@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "server/gateway/catalog/heartbeats.h"
 #include "server/gateway/catalog/tables.h"
 #include "server/gateway/consul_format/record_format.h"
 #include "shared/base/check.h"
@@ -35,6 +36,7 @@ decode_member(struct cursor *cursor, struct catalog_member *member)
 	field_optional_string(&fields); /* the client address */
 	field_u64(&fields);             /* the role */
 	member->is_reachable = fields_next(&fields) && cursor_bool(cursor);
+	member->is_host_alive = member->is_reachable || heartbeats_is_watched(member->name);
 	field_u64(&fields); /* the matched slot */
 	standing = field_u64(&fields);
 	fields_leave(&fields);
@@ -46,18 +48,17 @@ decode_member(struct cursor *cursor, struct catalog_member *member)
 }
 
 static void
-write_serf_health(struct json_writer *json, const struct catalog_member *member)
+write_check(struct json_writer *json, const char *id, const char *name, bool is_passing)
 {
 	json_open(json, "checks", '[');
 	json_open(json, NULL, '{');
-	json_string(json, "id", "serfHealth");
-	json_string(json, "name", "Serf Health Status");
+	json_string(json, "id", id);
+	json_string(json, "name", name);
 	json_string(json, "kind", "external");
 	json_string(json, "source", "report");
-	json_string(json, "status", member->is_reachable ? "passing" : "critical");
+	json_string(json, "status", is_passing ? "passing" : "critical");
 	json_string(json, "output",
-	            member->is_reachable ? "Agent alive and reachable"
-	                                 : "Agent not live or unreachable");
+	            is_passing ? "Agent alive and reachable" : "Agent not live or unreachable");
 	json_close(json, '}');
 	json_close(json, ']');
 }
@@ -74,7 +75,9 @@ make_entry(const struct catalog_member *member, bool is_node)
 	json_string(&json, "address", member->host);
 	json_number(&json, "port", member->port);
 	if (is_node)
-		write_serf_health(&json, member);
+		write_check(&json, "serfHealth", "Serf Health Status", member->is_host_alive);
+	else if (member->is_host_alive && !member->is_reachable)
+		write_check(&json, "service:" MEMBERS_SERVICE, "Member Status", false);
 	json_open(&json, "consul", '{');
 	json_string(&json, "node", member->name);
 	json_string(&json, "id", MEMBERS_SERVICE);
@@ -148,9 +151,31 @@ catalog_members_equal(const struct catalog_members *a, const struct catalog_memb
 
 		is_equal = strcmp(left->name, right->name) == 0 &&
 		           strcmp(left->host, right->host) == 0 && left->port == right->port &&
-		           left->is_reachable == right->is_reachable;
+		           left->is_reachable == right->is_reachable &&
+		           left->is_host_alive == right->is_host_alive;
 	}
 	return is_equal;
+}
+
+static const struct catalog_member *
+find_member(const struct catalog_members *members, const char *name)
+{
+	for (size_t i = 0; i < members->count; i++)
+		if (strcasecmp(members->rows[i].name, name) == 0)
+			return &members->rows[i];
+	return NULL;
+}
+
+bool
+catalog_members_reach(const struct catalog_members *members, const char *name, const char *address)
+{
+	const struct catalog_member *named = find_member(members, name);
+	const char *host = named != NULL ? named->host : address;
+
+	for (size_t i = 0; i < members->count; i++)
+		if (members->rows[i].is_reachable && strcmp(members->rows[i].host, host) == 0)
+			return true;
+	return false;
 }
 
 const struct catalog_members *
@@ -162,8 +187,5 @@ catalog_view_members(const struct catalog_view *view)
 const struct catalog_member *
 catalog_get_member(const struct catalog_view *view, const char *name)
 {
-	for (size_t i = 0; i < view->members->count; i++)
-		if (strcasecmp(view->members->rows[i].name, name) == 0)
-			return &view->members->rows[i];
-	return NULL;
+	return find_member(view->members, name);
 }

@@ -18,6 +18,9 @@ struct catalog_member {
 	char host[ADDRESS_HOST_MAX + 1]; /* of its peer address, like the port */
 	unsigned port;
 	bool is_reachable; /* from this member */
+	/* Its serfHealth: it is reachable, or a session that would end with its host still exists.
+	 */
+	bool is_host_alive;
 	/* Entries that are in no table: its instance of MEMBERS_SERVICE, and a node record with the
 	 * check serfHealth. */
 	const struct catalog_instance *service, *node;
@@ -33,6 +36,11 @@ struct catalog_members {
  * malformed. */
 struct catalog_members *catalog_members_decode(struct slice result);
 bool catalog_members_equal(const struct catalog_members *a, const struct catalog_members *b);
+
+/* Return true if any member is reachable on the host of the member NAME or, if there is no such
+ * member, at ADDRESS. */
+bool catalog_members_reach(const struct catalog_members *members, const char *name,
+                           const char *address);
 
 const struct catalog_members *catalog_view_members(const struct catalog_view *view);
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/base/gateway_problem.h"
+#include "server/gateway/catalog/heartbeats.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/error.h"
 
@@ -81,8 +82,8 @@ respond_not_ready(struct exchange *exchange, enum readiness_state state)
 /* An empty transaction is committed like any other write: it needs a quorum, a leader and disk
  * space.  Probes need no credentials, so concurrent ones share one transaction to bound the load.
  */
-void
-readyz_get(struct exchange *exchange)
+static void
+probe_write(struct exchange *exchange)
 {
 	struct exchange **first =
 		&rest_state(exchange->user)->readiness_probes[exchange_has(exchange, "verbose")];
@@ -119,4 +120,28 @@ readyz_get(struct exchange *exchange)
 		*first = exchange;
 	else
 		exchange_fail(exchange, error, NULL);
+}
+
+/* The proxy of every client host sends this probe, so it must not cost the ensemble a write. */
+static void
+probe_read(struct exchange *exchange)
+{
+	enum readiness_state state = readiness_of(exchange->user);
+	char ip[CLIENT_IP_SIZE];
+
+	exchange_client_ip(exchange, ip);
+	heartbeats_add(ip);
+	if (state == READINESS_OK)
+		livez_get(exchange);
+	else
+		respond_not_ready(exchange, state);
+}
+
+void
+readyz_get(struct exchange *exchange)
+{
+	if (exchange_has(exchange, "read"))
+		probe_read(exchange);
+	else
+		probe_write(exchange);
 }

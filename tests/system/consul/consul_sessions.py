@@ -97,7 +97,7 @@ def a_session_without_ttl_outlives_its_lease():
 
 def users_need_no_grant_and_keep_their_sessions_to_themselves():
     own, foreign, granted = create(TEAM, Name="own"), create(OTHER), create(GRANTED)
-    for target in ("/v1/session/list", "/v1/session/node/B"):
+    for target in ("/v1/session/list", "/v1/session/node/A"):
         assert ids(TEAM, target) & {own, foreign, granted} == {own}
         assert ids(GRANTED, target) >= {own, foreign, granted}
     assert not ids(READER) and not ids(OTHER, "/v1/session/info/" + own)
@@ -110,6 +110,19 @@ def users_need_no_grant_and_keep_their_sessions_to_themselves():
     for client, session in ((TEAM, own), (ADMIN, foreign), (GRANTED, granted), (TEAM, own)):
         assert client.ok("PUT", "/v1/session/destroy/" + session) is True
     assert not ids(ADMIN) & {own, foreign, granted}
+
+
+def a_host_lease_is_hidden_and_ends_together_with_its_session():
+    destroyed, orphaned = (create(TEAM, TTL="1h") for _ in range(2))
+    first, second = (int(description_of(session)["HostLease"]) for session in (destroyed, orphaned))
+    assert not {first, second} & {lease_of(session) for session in ids(ADMIN)}
+    wait_for_end(create_natively(description_of(destroyed), 3600))  # the host lease of another session does not count
+    TEAM.ok("PUT", "/v1/session/renew/" + destroyed)
+    TEAM.ok("PUT", "/v1/session/destroy/" + destroyed)
+    assert first not in leases()
+    ADMIN.ok("DELETE", f"/v1/leases/{second}")
+    assert_refused(TEAM, ("PUT", "/v1/session/renew/" + orphaned), 404, "not found")
+    wait_for_end(orphaned)
 
 
 def a_failed_creation_leaves_no_lease():
@@ -195,6 +208,7 @@ def running():
         a_check_must_exist_and_not_be_critical()
         a_session_ends_with_its_check()
         a_session_ends_with_its_node()
+        a_host_lease_is_hidden_and_ends_together_with_its_session()
         an_index_identifies_one_state()
         for future in slow:
             future.result()

@@ -70,5 +70,5 @@ for session in "$old" "$mixed"; do
 	put b "session/destroy/$session"
 	has_ended "$session"
 done
-create b '{"TTL": "600s"}'
+create b '{"TTL": "600s", "Checks": []}'
 until_true has_leases '[1200]'

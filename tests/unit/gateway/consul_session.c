@@ -68,8 +68,14 @@ requests_get_the_defaults_of_consul(void **state)
 	struct session_refusal refusal;
 
 	(void)state;
-	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
-		assert_response_has(describe(cases[i][0], &refusal), cases[i][1]);
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		cJSON *session = describe(cases[i][0], &refusal);
+
+		cJSON_AddStringToObject(session, SESSION_HOST, "10.0.0.1");
+		assert_response_has(session, cases[i][1]);
+	}
+	/* Without a watched host, serfHealth is not in effect. */
+	assert_response_has(describe("{}", &refusal), "\"NodeChecks\":[],");
 }
 
 static void

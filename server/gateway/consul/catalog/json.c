@@ -303,14 +303,14 @@ status_in_entry(const struct catalog_view *view, const struct catalog_instance *
 	               : SYNOD_CRITICAL;
 }
 
-/* The services that were registered through a member do not depend on it, so its failure counts
+/* The services on a member's host do not depend on the member, so its failure counts
  * only against its own instance of the service "consul". */
 static const struct catalog_instance *
 serf_health_of(const struct consul_node *node, const struct catalog_instance *instance)
 {
 	const struct catalog_member *member = node->member;
 
-	return member != NULL && (member->is_reachable || member->service == instance)
+	return member != NULL && (member->is_host_alive || member->service == instance)
 	               ? member->node
 	               : NULL;
 }

@@ -12,20 +12,23 @@
 
 #include "server/gateway/catalog/members.h"
 #include "server/gateway/catalog/request.h"
+#include "server/gateway/consul/agent/client.h"
 #include "server/gateway/consul/agent/lookup.h"
 #include "server/gateway/consul/session/bindings.h"
 #include "server/gateway/consul/session/session.h"
 #include "server/gateway/http/lease_grant.h"
 #include "shared/base/check.h"
 
-/* What the ID and the ID of the lock-delay lease add to a description. */
+/* What the ID and the ID of the second lease add to a description. */
 #define IDS_SIZE 96
+/* With this header, a proxy on the client's host promises heartbeats. */
+#define HEARTBEAT_HEADER "X-Synod-Heartbeat"
 
 struct creation {
 	struct exchange *exchange;
 	cJSON *session;
-	bool has_node;               /* the request names the node */
-	uint64_t lease, delay_lease; /* 0 until granted */
+	struct agent_client client;
+	uint64_t lease, second_lease; /* 0 until granted */
 	struct failure failure;
 };
 
@@ -52,7 +55,7 @@ static void
 undo(struct creation *creation)
 {
 	const struct synod_call call = {.done = on_revoked, .context = creation};
-	uint64_t *lease = creation->lease != 0 ? &creation->lease : &creation->delay_lease;
+	uint64_t *lease = creation->lease != 0 ? &creation->lease : &creation->second_lease;
 	uint64_t id = *lease;
 
 	*lease = 0;
@@ -104,28 +107,63 @@ print_session(const struct creation *creation)
 }
 
 static void
+write_node(struct creation *creation, uint64_t lease, const char *text, synod_done *done)
+{
+	const struct synod_write_options options = {.call = {.done = done, .context = creation},
+	                                            .make_parents = true,
+	                                            .kind = SYNOD_LEASED,
+	                                            .lease = lease};
+	char path[SESSION_PATH_SIZE];
+	int error;
+
+	session_path(lease, path);
+	error = synod_create(creation->exchange->user->client.synod, path, text, strlen(text),
+	                     &options, NULL);
+	has_failed(creation, error, NULL);
+}
+
+static void
+write_session(struct creation *creation)
+{
+	char id[SESSION_ID_SIZE];
+	char *text;
+
+	consul_session_id(creation->lease, id);
+	cJSON_AddStringToObject(creation->session, "ID", id);
+	text = print_session(creation);
+	write_node(creation, creation->lease, text, on_stored);
+	cJSON_free(text);
+}
+
+static void
+on_host_lease_stored(void *context, const struct synod_result *result)
+{
+	if (!has_failed(context, result->error, result->message))
+		write_session(context);
+}
+
+static bool
+needs_host_lease(const struct creation *creation)
+{
+	return session_is_watched(creation->session) &&
+	       session_ttl_ms(creation->session) > SHORT_TTL_MAX_MS;
+}
+
+static void
 on_granted(void *context, const struct synod_result *result)
 {
 	struct creation *creation = context;
-	const struct synod_write_options options = {
-		.call = {.done = on_stored, .context = creation},
-		.make_parents = true,
-		.kind = SYNOD_LEASED,
-		.lease = result->id};
-	char path[SESSION_PATH_SIZE];
-	char *text;
-	int error;
+	char text[64];
 
 	if (has_failed(creation, result->error, result->message))
 		return;
 	creation->lease = result->id;
-	session_path(result->id, path);
-	cJSON_AddStringToObject(creation->session, "ID", path + sizeof SESSIONS_PATH);
-	text = print_session(creation);
-	error = synod_create(creation->exchange->user->client.synod, path, text, strlen(text),
-	                     &options, NULL);
-	cJSON_free(text);
-	has_failed(creation, error, NULL);
+	if (needs_host_lease(creation)) {
+		snprintf(text, sizeof text, "{\"" HOST_LEASE_OF "\":\"%" PRIu64 "\"}", result->id);
+		write_node(creation, creation->second_lease, text, on_host_lease_stored);
+	} else {
+		write_session(creation);
+	}
 }
 
 /* The lease must not show the session's Name, which the ACL of the session's node may protect. */
@@ -138,26 +176,32 @@ grant(struct creation *creation, uint64_t ttl_ms, synod_done *done)
 }
 
 static void
-on_delay_lease_granted(void *context, const struct synod_result *result)
+on_second_lease_granted(void *context, const struct synod_result *result)
 {
 	struct creation *creation = context;
-	char id[24];
 
 	if (has_failed(creation, result->error, result->message))
 		return;
-	creation->delay_lease = result->id;
-	snprintf(id, sizeof id, "%" PRIu64, result->id);
-	cJSON_AddStringToObject(creation->session, SESSION_DELAY_LEASE, id);
+	creation->second_lease = result->id;
+	session_add_lease(creation->session,
+	                  needs_host_lease(creation) ? SESSION_HOST_LEASE : SESSION_DELAY_LEASE,
+	                  result->id);
 	grant(creation, session_lease_ttl_ms(creation->session), on_granted);
+}
+
+static bool
+has_level(const struct creation *creation, unsigned wanted)
+{
+	const atomic_uint *level = creation->exchange->user->client.options.feature_level;
+
+	return level == NULL || atomic_load(level) >= wanted;
 }
 
 /* From feature level 2 on, the namespace applies the lock delay. */
 static bool
 needs_delay_lease(const struct creation *creation)
 {
-	const atomic_uint *level = creation->exchange->user->client.options.feature_level;
-
-	return level != NULL && atomic_load(level) < 2 && session_ttl_ms(creation->session) > 0 &&
+	return !has_level(creation, 2) && session_ttl_ms(creation->session) > 0 &&
 	       session_lock_delay_ms(creation->session) > 0;
 }
 
@@ -175,9 +219,11 @@ store(struct creation *creation, const char *user)
 	if (size > SESSION_SIZE_MAX)
 		has_failed(creation, SYNOD_TOO_LARGE,
 		           "the name and the checks of a session may have 16 KiB together");
+	else if (needs_host_lease(creation))
+		grant(creation, HOST_TIMEOUT_MS, on_second_lease_granted);
 	else if (needs_delay_lease(creation))
 		grant(creation, ttl_ms + session_lock_delay_ms(creation->session),
-		      on_delay_lease_granted);
+		      on_second_lease_granted);
 	else
 		grant(creation, ttl_ms, on_granted);
 }
@@ -185,10 +231,33 @@ store(struct creation *creation, const char *user)
 /* ---- the node and the checks ---- */
 
 static bool
-is_on_this_member(const struct creation *creation)
+is_on_own_node(const struct creation *creation)
 {
 	return strcasecmp(consul_json_string(creation->session, "Node"),
-	                  creation->exchange->user->client.options.name) == 0;
+	                  creation->client.node.name) == 0;
+}
+
+static bool
+awaits_watch(const struct creation *creation)
+{
+	return has_level(creation, 3) && session_lists_serf(creation->session) &&
+	       !session_is_watched(creation->session);
+}
+
+static bool
+is_from_loopback(const struct creation *creation)
+{
+	return strcmp(creation->client.ip, "127.0.0.1") == 0 ||
+	       strcmp(creation->client.ip, "::1") == 0;
+}
+
+/* Record the address that the heartbeats of the client's host come from. */
+static void
+watch_own_host(struct creation *creation)
+{
+	cJSON_AddStringToObject(creation->session, SESSION_HOST,
+	                        is_from_loopback(creation) ? creation->client.node.address
+	                                                   : creation->client.ip);
 }
 
 struct check_search {
@@ -207,15 +276,14 @@ take_readable(void *context, const struct catalog_check *check)
 	return search->found == NULL;
 }
 
-/* Without a Node, an ID means the check that the client could update through this member, wherever
- * it was registered. */
+/* On the client's own node, an ID means the check that the client could update. */
 static const struct catalog_check *
 find_check(const struct creation *creation, const struct catalog_view *view,
            const struct catalog_grant *grant, const char *id)
 {
 	struct check_search search = {.grant = grant};
 
-	if (!creation->has_node)
+	if (is_on_own_node(creation))
 		search.found = agent_find_check(creation->exchange, view, grant, id);
 	if (search.found == NULL)
 		catalog_each_check(view, consul_json_string(creation->session, "Node"), id,
@@ -253,13 +321,37 @@ bind_checks(struct creation *creation, const struct catalog_view *view,
 	return true;
 }
 
+/* A client that outlives its host's member gets a session as on a host without one. */
+static bool
+bind_member(struct creation *creation, const struct catalog_view *view,
+            const struct catalog_member *member)
+{
+	if (!awaits_watch(creation))
+		return true;
+	if (is_on_own_node(creation)) {
+		if (catalog_members_reach(catalog_view_members(view), member->name, member->host))
+			watch_own_host(creation);
+		return true;
+	}
+	if (member->is_host_alive)
+		cJSON_AddStringToObject(creation->session, SESSION_HOST, member->host);
+	else
+		consul_respond_error(creation->exchange, 500,
+		                     "Check '" SERF_CHECK "' is in critical state");
+	return member->is_host_alive;
+}
+
 static bool
 bind_node(struct creation *creation, const struct catalog_view *view)
 {
 	const char *name = consul_json_string(creation->session, "Node");
 	const struct catalog_node *node = catalog_get_node(view, name);
+	const struct catalog_member *member = catalog_get_member(view, name);
 
-	if (is_on_this_member(creation) || catalog_get_member(view, name) != NULL)
+	if (member != NULL)
+		return bind_member(creation, view, member);
+	/* The record of a client's host comes and goes with its node checks. */
+	if (is_on_own_node(creation))
 		return true;
 	if (node == NULL)
 		consul_respond_error(creation->exchange, 500, "Missing node registration");
@@ -290,13 +382,24 @@ on_user(void *context, const struct synod_result *result)
 
 /* ---- the request ---- */
 
-/* Most sessions are on this member and name no check.  They must not load the catalog. */
+static bool
+is_own_host_heard(const struct creation *creation)
+{
+	const struct exchange *exchange = creation->exchange;
+
+	return head_field(&exchange->head, HEARTBEAT_HEADER).size > 0 ||
+	       is_from_loopback(creation) ||
+	       strcmp(creation->client.node.name, exchange->user->client.options.name) == 0;
+}
+
+/* Most sessions are on the client's node and name no check.  They must not load the catalog. */
 static bool
 needs_catalog(const struct creation *creation)
 {
 	const char *ids[SESSION_CHECKS_MAX];
 
-	return !is_on_this_member(creation) || session_check_ids(creation->session, ids) > 0;
+	return !is_on_own_node(creation) || session_check_ids(creation->session, ids) > 0 ||
+	       (creation->client.node.is_member && awaits_watch(creation));
 }
 
 void
@@ -310,14 +413,17 @@ consul_session_create(struct exchange *exchange)
 		return;
 	creation = check_calloc(1, sizeof *creation);
 	creation->exchange = exchange;
-	creation->has_node = consul_json_string(request, "Node")[0] != '\0';
-	creation->session =
-		session_from_request(request, exchange->user->client.options.name, &refusal);
+	agent_client_init(&creation->client, exchange);
+	creation->session = session_from_request(request, creation->client.node.name, &refusal);
 	cJSON_Delete(request);
 	if (creation->session == NULL) {
 		consul_respond_error(exchange, refusal.status, "%s", refusal.text);
 		creation_free(creation);
-	} else if (needs_catalog(creation)) {
+		return;
+	}
+	if (awaits_watch(creation) && is_on_own_node(creation) && is_own_host_heard(creation))
+		watch_own_host(creation);
+	if (needs_catalog(creation)) {
 		catalog_request_start(exchange, SYNOD_LINEARIZABLE, on_catalog, creation);
 	} else {
 		const struct synod_read_options options = {

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "server/gateway/consul/session/session.h"
@@ -16,6 +17,9 @@
 #define APPLIED_DELAY_MAX_MS  60000
 /* A longer delay is reported as this one, because cJSON would print it with an exponent. */
 #define LOCK_DELAY_SHOWN_MAX_NS 999999999999999.0
+
+static const char *const list_names[] = {"Checks", "NodeChecks", "ServiceChecks"};
+#define LIST_COUNT (sizeof list_names / sizeof list_names[0])
 
 __attribute__((format(printf, 3, 4))) static bool
 refuse(struct session_refusal *refusal, unsigned status, const char *format, ...)
@@ -51,12 +55,11 @@ is_check(const cJSON *item, bool is_object)
 static bool
 check_lists(const cJSON *request, struct session_refusal *refusal)
 {
-	static const char *const names[] = {"Checks", "NodeChecks", "ServiceChecks"};
 	size_t count = 0;
 
-	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-		const cJSON *list = cJSON_GetObjectItem(request, names[i]), *item;
-		bool has_objects = strcmp(names[i], "ServiceChecks") == 0;
+	for (size_t i = 0; i < LIST_COUNT; i++) {
+		const cJSON *list = cJSON_GetObjectItem(request, list_names[i]), *item;
+		bool has_objects = strcmp(list_names[i], "ServiceChecks") == 0;
 		bool is_valid = is_absent(list) || cJSON_IsArray(list);
 
 		cJSON_ArrayForEach(item, list)
@@ -65,10 +68,10 @@ check_lists(const cJSON *request, struct session_refusal *refusal)
 			count++;
 		}
 		if (!is_valid)
-			return refuse(refusal, 400,
-			              "Request decode failed: %s must be an array of %s", names[i],
-			              has_objects ? "objects with an ID and no Namespace"
-			                          : "strings");
+			return refuse(
+				refusal, 400, "Request decode failed: %s must be an array of %s",
+				list_names[i],
+				has_objects ? "objects with an ID and no Namespace" : "strings");
 	}
 	return count <= SESSION_CHECKS_MAX ||
 	       refuse(refusal, 400, "A session can have at most %d checks", SESSION_CHECKS_MAX);
@@ -219,7 +222,7 @@ session_path(uint64_t lease, char path[SESSION_PATH_SIZE])
 }
 
 cJSON *
-session_from_node(const struct synod_node *node)
+session_parse_node(const struct synod_node *node)
 {
 	const char *slash = strrchr(node->path, '/');
 	uint64_t lease = consul_session_lease(slash != NULL ? slash + 1 : node->path);
@@ -232,6 +235,38 @@ session_from_node(const struct synod_node *node)
 		return session;
 	cJSON_Delete(session);
 	return NULL;
+}
+
+cJSON *
+session_from_node(const struct synod_node *node)
+{
+	cJSON *session = session_parse_node(node);
+
+	if (!cJSON_HasObjectItem(session, HOST_LEASE_OF))
+		return session;
+	cJSON_Delete(session);
+	return NULL;
+}
+
+uint64_t
+session_get_lease(const cJSON *session, const char *field)
+{
+	return strtoull(consul_json_string(session, field), NULL, 10);
+}
+
+void
+session_add_lease(cJSON *session, const char *field, uint64_t lease)
+{
+	char id[24];
+
+	snprintf(id, sizeof id, "%" PRIu64, lease);
+	cJSON_AddStringToObject(session, field, id);
+}
+
+bool
+session_is_watched(const cJSON *session)
+{
+	return cJSON_HasObjectItem(session, SESSION_HOST);
 }
 
 uint64_t
@@ -248,7 +283,9 @@ session_lease_ttl_ms(const cJSON *session)
 {
 	uint64_t ttl_ms = session_ttl_ms(session);
 
-	return ttl_ms > 0 ? 2 * ttl_ms : LEASE_TTL_MAX_MS;
+	if (ttl_ms > 0)
+		return 2 * ttl_ms;
+	return session_is_watched(session) ? HOST_TIMEOUT_MS : LEASE_TTL_MAX_MS;
 }
 
 static uint64_t
@@ -276,17 +313,30 @@ id_of(const cJSON *check)
 size_t
 session_check_ids(const cJSON *session, const char *ids[SESSION_CHECKS_MAX])
 {
-	static const char *const names[] = {"Checks", "NodeChecks", "ServiceChecks"};
 	const cJSON *check;
 	size_t count = 0;
 
-	for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-		cJSON_ArrayForEach(check, cJSON_GetObjectItem(session, names[i]))
+	for (size_t i = 0; i < LIST_COUNT; i++)
+		cJSON_ArrayForEach(check, cJSON_GetObjectItem(session, list_names[i]))
 		{
 			if (strcmp(id_of(check), SERF_CHECK) != 0 && count < SESSION_CHECKS_MAX)
 				ids[count++] = id_of(check);
 		}
 	return count;
+}
+
+bool
+session_lists_serf(const cJSON *session)
+{
+	const cJSON *check;
+
+	for (size_t i = 0; i < LIST_COUNT; i++)
+		cJSON_ArrayForEach(check, cJSON_GetObjectItem(session, list_names[i]))
+		{
+			if (strcmp(id_of(check), SERF_CHECK) == 0)
+				return true;
+		}
+	return false;
 }
 
 /* ---- responses ---- */
@@ -303,6 +353,8 @@ write_checks(struct json_writer *writer, const cJSON *session, const char *name,
 	json_open(writer, name, '[');
 	cJSON_ArrayForEach(check, list)
 	{
+		if (strcmp(id_of(check), SERF_CHECK) == 0 && !session_is_watched(session))
+			continue;
 		if (!as_objects) {
 			json_string(writer, NULL, id_of(check));
 			continue;

@@ -11,10 +11,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/lease_renew.h"
 #include "server/base/log.h"
 #include "server/gateway/consul/session/bindings.h"
 #include "server/gateway/consul/session/feed.h"
+#include "server/gateway/consul/session/renewals.h"
 #include "server/gateway/consul/session/session.h"
 #include "server/gateway/member_client.h"
 #include "shared/base/check.h"
@@ -23,12 +23,11 @@
 #define POLL_MS       250
 #define RETRY_MS      1000
 #define WARNING_MS    60000
-#define IN_FLIGHT_MAX 16  /* revocations and reads of the history */
-#define RENEWALS_MAX  500 /* leases that are renewed at a time */
+#define IN_FLIGHT_MAX 16 /* revocations and reads of the history */
 
 TAILQ_HEAD(session_queue, tracked);
 
-/* A session that has bindings or no TTL. */
+/* A session that has bindings. */
 struct tracked {
 	struct hash_entry by_lease;
 	TAILQ_ENTRY(tracked) link;
@@ -38,7 +37,6 @@ struct tracked {
 	size_t binding_count;
 	size_t verified;                      /* so many bindings need no verification */
 	const struct session_binding *broken; /* not NULL: the session must end */
-	uint64_t renewal_ms;                  /* UINT64_MAX: none is planned */
 };
 
 struct session_monitor {
@@ -50,11 +48,10 @@ struct session_monitor {
 	const struct catalog_view *view;           /* of the subscription's last update, or NULL */
 	struct hash_map sessions, bindings;
 	struct session_queue to_verify, to_end;
-	unsigned in_flight, renewing;
+	unsigned in_flight;
 	uint64_t generation; /* changes when the verification of all sessions starts again */
 	uint64_t paused_until_ms, warned_ms;
-	uint64_t renewal_ms; /* the earliest planned renewal */
-	uint64_t scanned_ms; /* the last search for renewals that are due */
+	struct session_renewals *renewals;
 };
 
 /* A call about one session, which may be gone when the result arrives. */
@@ -120,20 +117,18 @@ track(struct session_monitor *monitor, const struct synod_node *node)
 	session->lease = node->stat.owner;
 	session->bindings = session_bindings_add(&monitor->bindings, description, &node->stat,
 	                                         &session->binding_count);
-	session->renewal_ms = session_ttl_ms(description) == 0 ? 0 : UINT64_MAX;
 	cJSON_Delete(description);
 	hash_map_insert(&monitor->sessions, &session->by_lease, hash_integer(session->lease));
-	if (session->renewal_ms == 0)
-		monitor->renewal_ms = 0;
 	if (session->binding_count > 0)
 		move_to(session, &monitor->to_verify);
-	else if (session->renewal_ms != 0)
+	else
 		untrack(monitor, session);
 }
 
 static void
 untrack_all(struct session_monitor *monitor)
 {
+	session_renewals_clear(monitor->renewals);
 	monitor->generation++;
 	HASH_MAP_EACH (entry, &monitor->sessions)
 		untrack(monitor, HASH_ITEM(entry, struct tracked, by_lease));
@@ -158,6 +153,7 @@ on_session(void *context, uint64_t lease, const struct synod_node *node)
 {
 	struct session_monitor *monitor = context;
 
+	session_renewals_set(monitor->renewals, lease, node);
 	untrack(monitor, find(monitor, lease));
 	if (node != NULL)
 		track(monitor, node);
@@ -200,7 +196,7 @@ on_catalog_update(void *context, const struct catalog_update *update)
 		struct tracked *session = HASH_ITEM(entry, struct tracked, by_lease);
 
 		session->verified = 0;
-		if (session->binding_count > 0 && session->broken == NULL)
+		if (session->broken == NULL)
 			move_to(session, &monitor->to_verify);
 	}
 }
@@ -370,63 +366,6 @@ end_session(struct session_monitor *monitor, struct tracked *session)
 		on_revoked(call.context, &(struct synod_result){.error = error});
 }
 
-/* ---- renewing ---- */
-
-static void
-schedule_renewal(struct session_monitor *monitor, struct tracked *session, uint64_t delay_ms)
-{
-	session->renewal_ms = monitor->loop.now_ms + delay_ms;
-	if (session->renewal_ms < monitor->renewal_ms)
-		monitor->renewal_ms = session->renewal_ms;
-}
-
-static void
-on_renewed(void *context, const struct synod_result *result)
-{
-	struct call *call = context;
-	struct session_monitor *monitor = call->monitor;
-	struct tracked *session = find(monitor, call->lease);
-
-	monitor->renewing--;
-	if (session != NULL)
-		schedule_renewal(monitor, session,
-		                 result->error == SYNOD_OK ? result->ttl_ms / 4 : RETRY_MS);
-	free(call);
-}
-
-static void
-renew(struct session_monitor *monitor, struct tracked *session)
-{
-	struct call *call = check_malloc(sizeof *call);
-	const struct synod_call options = {.done = on_renewed, .context = call};
-	int error;
-
-	*call = (struct call){.monitor = monitor, .lease = session->lease};
-	session->renewal_ms = UINT64_MAX;
-	monitor->renewing++;
-	error = lease_renew_call(monitor->client.synod, session->lease, &options);
-	if (error != SYNOD_OK)
-		on_renewed(call, &(struct synod_result){.error = error});
-}
-
-/* This visits all sessions, so it runs at most once in RETRY_MS. */
-static void
-renew_sessions(struct session_monitor *monitor)
-{
-	uint64_t now_ms = monitor->loop.now_ms;
-
-	monitor->scanned_ms = now_ms;
-	monitor->renewal_ms = UINT64_MAX;
-	HASH_MAP_EACH (entry, &monitor->sessions) {
-		struct tracked *session = HASH_ITEM(entry, struct tracked, by_lease);
-
-		if (session->renewal_ms <= now_ms && monitor->renewing < RENEWALS_MAX)
-			renew(monitor, session);
-		if (session->renewal_ms < monitor->renewal_ms)
-			monitor->renewal_ms = session->renewal_ms;
-	}
-}
-
 /* ---- the thread ---- */
 
 static void
@@ -444,9 +383,7 @@ work(struct session_monitor *monitor)
 	verify_sessions(monitor);
 	while (!TAILQ_EMPTY(&monitor->to_end) && may_call(monitor))
 		end_session(monitor, TAILQ_FIRST(&monitor->to_end));
-	if (monitor->loop.now_ms >= monitor->renewal_ms &&
-	    monitor->loop.now_ms >= monitor->scanned_ms + RETRY_MS)
-		renew_sessions(monitor);
+	session_renewals_turn(monitor->renewals, synod, monitor->loop.now_ms);
 }
 
 static void *
@@ -477,7 +414,7 @@ session_monitor_open(const struct gateway_options *options, struct session_monit
 	                                      .on_reset = on_sessions_reset,
 	                                      .on_error = on_feed_error,
 	                                      .context = monitor};
-	monitor->renewal_ms = UINT64_MAX;
+	monitor->renewals = session_renewals_new();
 	TAILQ_INIT(&monitor->to_verify);
 	TAILQ_INIT(&monitor->to_end);
 	if (error == SYNOD_OK)
@@ -485,6 +422,7 @@ session_monitor_open(const struct gateway_options *options, struct session_monit
 	*result = error == SYNOD_OK ? monitor : NULL;
 	if (error != SYNOD_OK) {
 		event_loop_fini(&monitor->loop);
+		session_renewals_free(monitor->renewals);
 		free(monitor);
 	}
 	return error;
@@ -495,6 +433,7 @@ session_monitor_close(struct session_monitor *monitor)
 {
 	event_loop_stop(&monitor->loop);
 	event_loop_fini(&monitor->loop);
+	session_renewals_free(monitor->renewals);
 	hash_map_fini(&monitor->sessions);
 	hash_map_fini(&monitor->bindings);
 	free(monitor);

@@ -5,6 +5,7 @@
 
 #include "client/lease_renew.h"
 #include "client/local.h"
+#include "server/gateway/catalog/heartbeats.h"
 #include "shared/base/check.h"
 #include "shared/protocol/op.h"
 
@@ -53,10 +54,13 @@ change_free(struct session_change *change)
 	free(change);
 }
 
+/* A session has a lock-delay lease, a host lease, or neither. */
 static uint64_t
-delay_lease_of(const struct session_change *change)
+second_lease_of(const struct session_change *change)
 {
-	return strtoull(consul_json_string(change->session, SESSION_DELAY_LEASE), NULL, 10);
+	return session_get_lease(change->session, session_is_watched(change->session)
+	                                                  ? SESSION_HOST_LEASE
+	                                                  : SESSION_DELAY_LEASE);
 }
 
 static void load(struct session_change *change);
@@ -128,6 +132,10 @@ finish_renew(struct session_change *change, int error, const char *reason)
 	struct json_writer writer = {0};
 
 	if (error == SYNOD_OK) {
+		char ip[CLIENT_IP_SIZE];
+
+		exchange_client_ip(exchange, ip);
+		heartbeats_add(ip);
 		json_open(&writer, NULL, '[');
 		session_write(&writer, change->session, &change->stat);
 		json_close(&writer, ']');
@@ -161,11 +169,12 @@ on_renewed(void *context, const struct synod_result *result)
 
 /* A session without a TTL from release 0.2.0 outlives its lock-delay lease. */
 static void
-on_delay_lease_renewed(void *context, const struct synod_result *result)
+on_second_lease_renewed(void *context, const struct synod_result *result)
 {
 	struct session_change *change = context;
 
-	if (result->error == SYNOD_OK || result->error == SYNOD_NO_LEASE)
+	if (result->error == SYNOD_OK ||
+	    (result->error == SYNOD_NO_LEASE && !session_is_watched(change->session)))
 		renew(change, change->stat.owner, on_renewed);
 	else
 		finish_renew(change, result->error, result->message);
@@ -176,8 +185,8 @@ on_loaded_for_renew(struct session_change *change, int error, const char *reason
 {
 	if (error != SYNOD_OK)
 		finish_renew(change, error, reason);
-	else if (delay_lease_of(change) != 0)
-		renew(change, delay_lease_of(change), on_delay_lease_renewed);
+	else if (second_lease_of(change) != 0)
+		renew(change, second_lease_of(change), on_second_lease_renewed);
 	else
 		renew(change, change->stat.owner, on_renewed);
 }
@@ -213,7 +222,7 @@ revoke(struct session_change *change, uint64_t lease, synod_done *done)
 }
 
 static void
-on_delay_lease_revoked(void *context, const struct synod_result *result)
+on_second_lease_revoked(void *context, const struct synod_result *result)
 {
 	finish_destroy(context, result->error, result->message);
 }
@@ -239,8 +248,8 @@ on_revoked(void *context, const struct synod_result *result)
 	if (result->error == SYNOD_NO_LEASE) {
 		change->on_loaded = on_reloaded;
 		load(change);
-	} else if (result->error == SYNOD_OK && delay_lease_of(change) != 0) {
-		revoke(change, delay_lease_of(change), on_delay_lease_revoked);
+	} else if (result->error == SYNOD_OK && second_lease_of(change) != 0) {
+		revoke(change, second_lease_of(change), on_second_lease_revoked);
 	} else {
 		finish_destroy(change, result->error, result->message);
 	}

@@ -13,6 +13,9 @@
  *                           ID and "since_ms" of a check, or null if the record only has to exist
  *   "BoundAt": 17           a revision at which all bindings held
  *   "Shadow": "23"          below feature level 2, a lease that outlasts it by the lock delay
+ *   "Host": "10.0.0.7"      the address of its node, if the members watch that host (renewals.h)
+ *   "HostLease": "24"       with Host and a long TTL, a lease that lasts while the host is alive.
+ *                           Its node below SESSIONS_PATH is {"HostLeaseOf": "25"}, and no session
  *
  * Users can write the nodes of their own sessions.  So nothing in one is trusted, and only the
  * lease that owns the node is ever renewed or revoked with the gateway's privileges.
@@ -25,12 +28,20 @@
 #define SESSION_USER       "User"
 #define SESSION_BINDINGS   "Bindings"
 #define SESSION_BOUND_AT   "BoundAt"
+#define SESSION_HOST       "Host"
+#define SESSION_HOST_LEASE "HostLease"
+#define HOST_LEASE_OF      "HostLeaseOf"
 #define SESSION_SIZE_MAX   16384 /* of the node's data */
 #define SESSION_CHECKS_MAX 128
 #define SESSION_PATH_SIZE  (sizeof SESSIONS_PATH + SESSION_ID_SIZE)
 
-/* The check of a node's liveness.  It always passes: no member's death ends a session. */
+/* The check of a node's liveness.  Responses list it only if the session's host is watched. */
 #define SERF_CHECK "serfHealth"
+/* How long a host may be silent.  A member must be able to restart in this time. */
+#define HOST_TIMEOUT_MS 30000
+/* Silence does not shorten a TTL up to this one: programs such as Patroni step down by their TTL.
+ */
+#define SHORT_TTL_MAX_MS 60000
 
 /* ---- descriptions (description.c) ---- */
 
@@ -45,13 +56,24 @@ cJSON *session_from_request(const cJSON *request, const char *default_node,
 
 /* Return the description in NODE, whose path may be a name, or NULL if it is not a session. */
 cJSON *session_from_node(const struct synod_node *node);
+/* The same, but also for the node of a host lease. */
+cJSON *session_parse_node(const struct synod_node *node);
+
+/* Read or add a FIELD that names another lease; 0: none. */
+uint64_t session_get_lease(const cJSON *session, const char *field);
+void session_add_lease(cJSON *session, const char *field, uint64_t lease);
+
+/* Return true if the client asked for SERF_CHECK. */
+bool session_lists_serf(const cJSON *session);
+/* Return true if SERF_CHECK is in effect. */
+bool session_is_watched(const cJSON *session);
 
 /* Write SESSION, which was read from a node with STAT, as an element of a response. */
 void session_write(struct json_writer *writer, const cJSON *session, const struct synod_stat *stat);
 
 /* Return the TTL that the client asked for; 0: none. */
 uint64_t session_ttl_ms(const cJSON *session);
-/* Return the TTL of the lease.  monitor.c renews that of a session without a TTL. */
+/* Return the TTL of the lease.  renewals.c renews that of a session without a TTL. */
 uint64_t session_lease_ttl_ms(const cJSON *session);
 /* Return the lock delay in effect. */
 uint64_t session_lock_delay_ms(const cJSON *session);
