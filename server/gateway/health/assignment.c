@@ -72,8 +72,9 @@ set_role(struct check_table *table, struct tracked_check *check, enum check_role
 static void
 set_own_vote(struct check_table *table, struct tracked_check *check, bool exists)
 {
-	table->own_votes -= check->has_own_vote;
-	table->own_votes += exists;
+	table->unconfirmed -= check->is_unconfirmed;
+	check->is_unconfirmed = exists && check->is_first && !tracked_check_has_failed(check);
+	table->unconfirmed += check->is_unconfirmed;
 	check->has_own_vote = exists;
 }
 

@@ -60,7 +60,8 @@ struct tracked_check {
 	bool is_origin_local; /* this member is on the host of origin_member */
 	uint64_t voter;       /* the first member's session if it has voted, or 0 */
 	bool has_own_vote;
-	bool is_paused; /* the other member is counting successes */
+	bool is_unconfirmed; /* that vote means a failure */
+	bool is_paused;      /* the other member is counting successes */
 	struct deadline next_probe;
 
 	/* decision.c */
@@ -143,8 +144,8 @@ struct check_table {
 	uint64_t shortest_period_ms; /* of all intervals and TTLs so far */
 	uint64_t limit_revision;     /* later definitions exceed checks_max */
 	uint64_t limit_due_ms;
-	size_t assigned, own_votes, protected; /* numbers of checks */
-	uint64_t *abandoned_votes;             /* keys; the caller removes these votes */
+	size_t assigned, unconfirmed, protected; /* numbers of checks */
+	uint64_t *abandoned_votes;               /* keys; the caller removes these votes */
 	size_t abandoned_count, abandoned_capacity;
 };
 

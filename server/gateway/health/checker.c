@@ -171,7 +171,7 @@ publish(const struct checker *checker)
 	}
 	checker_metrics.defined = checker->table.definitions.count;
 	checker_metrics.assigned = checker->table.assigned;
-	checker_metrics.unconfirmed = checker->table.own_votes;
+	checker_metrics.unconfirmed = checker->table.unconfirmed;
 	checker_metrics.protected = checker->table.protected;
 	checker_metrics.delay_ms = delay_ms(checker);
 }

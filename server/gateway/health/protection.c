@@ -151,6 +151,15 @@ fell_silent_within(const struct check_table *table, const struct tracked_instanc
 	       table->uptime_ms < instance->state_ms + period_ms;
 }
 
+/* Instances that have failed earlier count towards the minimum if all others fall silent. */
+static bool
+is_event(const struct tracked_service *service, size_t silent, size_t size)
+{
+	if (silent > 1 && silent == size)
+		silent = size = service->size;
+	return brake_holds(silent, size, service->brake_percent);
+}
+
 static void
 begin_event(struct check_table *table, struct tracked_service *service, uint64_t period_ms)
 {
@@ -189,10 +198,10 @@ protection_evaluate(struct check_table *table, struct tracked_service *service)
 	for (instance = LIST_FIRST(&service->instances); instance != NULL;
 	     instance = LIST_NEXT(instance, link))
 		silent += fell_silent_within(table, instance, period_ms);
-	if (silent + failing >= BRAKE_MIN)
+	if (silent + failing > 1)
 		table->describe_service(service);
 	size = service->untracked + in_use + silent;
-	service->expects_event = brake_holds(silent + failing, size, service->brake_percent);
-	if (brake_holds(silent, size, service->brake_percent))
+	service->expects_event = is_event(service, silent + failing, size);
+	if (is_event(service, silent, size))
 		begin_event(table, service, period_ms);
 }

@@ -419,7 +419,7 @@ one_bad_network_neither_removes_nor_holds_down_an_instance(void **state)
 	run(10 * INTERVAL_MS);
 	assert_int_equal(world.fewest_usable, 30);
 	assert_in_range(world.writes, 1, 29);
-	assert_int_equal(world.writes, world.tables[0].own_votes);
+	assert_int_equal(world.writes, world.tables[0].unconfirmed);
 	set_targets(0, 30, PROBE_SILENT);
 	run(2 * INTERVAL_MS);
 	assert_int_equal(count_usable(), 0);
@@ -430,7 +430,7 @@ one_bad_network_neither_removes_nor_holds_down_an_instance(void **state)
 	assert_int_equal(world.writes, 0);
 	world.is_cut_off[0] = false;
 	run(2 * INTERVAL_MS);
-	assert_int_equal(world.tables[0].own_votes, 0);
+	assert_int_equal(world.tables[0].unconfirmed, 0);
 }
 
 static void
@@ -735,12 +735,12 @@ a_new_event_replaces_the_previous_one(void **state)
 	(void)state;
 	add(20, DEFAULTS);
 	settle();
-	set_targets(0, 17, PROBE_SILENT);
+	set_targets(0, 18, PROBE_SILENT);
 	run(10 * INTERVAL_MS);
-	set_targets(17, 20, PROBE_SILENT);
+	set_targets(18, 20, PROBE_SILENT);
 	run(2 * INTERVAL_MS);
 	for (unsigned i = 0; i < 20; i++)
-		assert_int_equal(world.instances[i].check.is_protected, i >= 17);
+		assert_int_equal(world.instances[i].check.is_protected, i >= 18);
 	assert_true(world.fewest_usable > 0);
 }
 

@@ -278,6 +278,51 @@ protection_never_covers_a_report(void **state)
 	assert_state(SYNOD_CRITICAL);
 }
 
+static bool
+is_dormant(void)
+{
+	store();
+	return instance_is_dormant(&(struct synod_instance){.checks = record->checks,
+	                                                    .check_count = record->check_count});
+}
+
+static void
+fall_dormant(void)
+{
+	pass_both();
+	record->checks[0].deregister_after_ms = 1000;
+	assert_ok(instance_record_expire(record, "service:a/b", 0, false, why));
+	assert_ok(instance_record_make_dormant(record, "service:a/b", why));
+	assert_true(is_dormant());
+}
+
+static void
+a_report_or_a_registration_ends_dormancy(void **state)
+{
+	(void)state;
+	fall_dormant();
+	assert_ok(instance_record_report(record, NULL, SYNOD_CRITICAL, NULL, why));
+	assert_ok(instance_record_expire(record, "service:a/b", 0, false, why));
+	assert_ok(instance_record_make_dormant(record, "service:a/b", why));
+	assert_false(is_dormant());
+	fall_dormant();
+	assert_ok(instance_record_drain(record, NULL, why));
+	assert_ok(register_with(FIELDS, two_checks, 2));
+	assert_false(is_dormant());
+	assert_state(SYNOD_STARTING);
+}
+
+static void
+marks_that_an_earlier_release_has_preserved_are_ignored(void **state)
+{
+	(void)state;
+	load("{\"checks\":[{\"id\":\"a\",\"kind\":\"tcp\",\"status\":\"critical\",\"source\":"
+	     "\"probe\",\"since_ms\":9,\"deregister_after_ms\":1000,\"silent_since_ms\":5,"
+	     "\"dormant\":true}]}");
+	assert_int_equal(record->check_count, 1);
+	assert_int_equal(check_result_silence(record->checks), CHECK_NOT_SILENT);
+}
+
 static void
 unknown_fields_survive_byte_for_byte(void **state)
 {
@@ -442,6 +487,8 @@ main(void)
 		TEST(edited_check_expires_although_its_source_is_expiry),
 		TEST(output_is_limited_by_its_size_as_json),
 		TEST(protection_never_covers_a_report),
+		TEST(a_report_or_a_registration_ends_dormancy),
+		TEST(marks_that_an_earlier_release_has_preserved_are_ignored),
 		TEST(unknown_fields_survive_byte_for_byte),
 		TEST(fields_of_older_programs_with_our_names_stay_valid),
 		TEST(resolvers_see_results_but_registrations_do_not_copy_them),
