@@ -332,25 +332,14 @@ apply_instance_change(struct catalog_builder *builder, const struct place *place
 		replace(builder, before, NULL, change->revision);
 }
 
-static bool
-take_first(void *first, const struct catalog_instance *instance)
-{
-	*(const struct catalog_instance **)first = instance;
-	return false;
-}
-
 /* The deletions of its instances may come before or after that of a service. */
 static void
 remove_service(struct catalog_builder *builder, const char *name, uint64_t revision)
 {
-	for (;;) {
-		const struct catalog_instance *first = NULL;
+	const struct catalog_instance *instance;
 
-		catalog_each_instance(builder->next, name, take_first, (void *)&first);
-		if (first == NULL)
-			break;
-		replace(builder, first, NULL, revision);
-	}
+	while ((instance = catalog_get_instance(builder->next, name, NULL)) != NULL)
+		replace(builder, instance, NULL, revision);
 	table_remove_service(builder->next, name, revision);
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "client/record/check_definition.h"
+#include "client/record/check_result.h"
 #include "client/record/record.h"
 #include "server/gateway/consul_format/record_format.h"
 #include "server/gateway/consul_format/typed_objects.h"
@@ -400,8 +401,9 @@ hash_definition(const struct catalog_instance *entry)
 		entry->consul_service, entry->consul_id,    entry->tagged_addresses,
 	};
 	uint64_t hash = (uint64_t)instance->port << 40 | (uint64_t)entry->passing_weight << 24 |
-	                entry->warning_weight << 8 | (unsigned)entry->is_listed << 2 |
-	                (unsigned)entry->is_address_omitted << 1 | entry->enables_tag_override;
+	                entry->warning_weight << 8 | (unsigned)entry->is_dormant << 3 |
+	                (unsigned)entry->is_listed << 2 | (unsigned)entry->is_address_omitted << 1 |
+	                entry->enables_tag_override;
 
 	for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
 		hash = hash_text(hash, texts[i]);
@@ -451,6 +453,7 @@ catalog_instance_new(const char *service, const char *name, const struct synod_n
 	draft->string_count = draft->printed_count = 0;
 	take_record(draft, &decoded, node);
 	entry->is_node = strcmp(service, CONSUL_NODES_DIRECTORY) == 0;
+	entry->is_dormant = !entry->is_node && instance_is_dormant(&entry->instance);
 	entry->is_consul = cJSON_IsObject(draft->consul);
 	entry->is_restricted = (node->stat.acl_summary & SYNOD_ACL_READ) != 0;
 	read_consul_fields(draft);

@@ -47,6 +47,9 @@ struct catalog_instance {
 	bool is_consul; /* the record has a "consul" object */
 	bool is_listed; /* Consul's API shows it: it is valid, or has a "consul" object */
 	bool is_node;   /* it describes a node and its checks, and is no instance of a service */
+	/* It was deregistered, but may return.  It is counted nowhere, and only lookups by its path
+	 * or by an ID find it. */
+	bool is_dormant;
 	bool is_restricted; /* its ACL does not let everyone read it */
 
 	enum liveness liveness; /* without regard to its node */

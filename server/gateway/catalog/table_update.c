@@ -309,8 +309,11 @@ update_secondary(struct catalog_view *view, const struct catalog_instance *entry
 {
 	for (size_t i = 0; i < entry->check_count; i++) {
 		operation(view, TABLE_CHECKS, &entry->checks[i]);
-		operation(view, TABLE_BY_STATE, &entry->checks[i]);
+		if (!entry->is_dormant)
+			operation(view, TABLE_BY_STATE, &entry->checks[i]);
 	}
+	if (entry->is_listed && entry->has_ip && !entry->is_dormant)
+		operation(view, TABLE_BY_ADDRESS, entry);
 	if (entry->is_node || !entry->is_listed)
 		return;
 	operation(view, TABLE_BY_NODE, entry);
@@ -318,13 +321,12 @@ update_secondary(struct catalog_view *view, const struct catalog_instance *entry
 		operation(view, TABLE_BY_ID, entry);
 	if (entry->host[0] != '\0')
 		operation(view, TABLE_BY_HOST, entry);
-	if (entry->is_valid && entry->has_ip)
-		operation(view, TABLE_BY_ADDRESS, entry);
 }
 
-void
-table_replace_instance(struct catalog_view *view, const struct catalog_instance *before,
-                       const struct catalog_instance *after, uint64_t revision)
+/* Neither entry is dormant. */
+static void
+update_service_and_node(struct catalog_view *view, const struct catalog_instance *before,
+                        const struct catalog_instance *after, uint64_t revision)
 {
 	const struct catalog_instance *either = before != NULL ? before : after;
 	bool is_redefined = before == NULL || after == NULL ||
@@ -340,13 +342,11 @@ table_replace_instance(struct catalog_view *view, const struct catalog_instance 
 		raise_to(&view->changes.nodes, revision);
 	if (before != NULL) {
 		touch_checks_of(view, before, revision);
-		update_secondary(view, before, drop);
 		count_instance(service, before, SIZE_MAX, is_redefined);
 		count_liveness(service, before, catalog_node_record_of(view, before), SIZE_MAX);
 	}
 	if (after != NULL) {
 		touch_checks_of(view, after, revision);
-		update_secondary(view, after, put);
 		count_instance(service, after, 1, is_redefined);
 		count_liveness(service, after, catalog_node_record_of(view, after), 1);
 	}
@@ -362,6 +362,28 @@ table_replace_instance(struct catalog_view *view, const struct catalog_instance 
 	store_service(view, service, revision);
 	if (either->is_node)
 		touch_services_of_node(view, before, after, revision);
+}
+
+static const struct catalog_instance *
+unless_dormant(const struct catalog_instance *entry)
+{
+	return entry != NULL && !entry->is_dormant ? entry : NULL;
+}
+
+void
+table_replace_instance(struct catalog_view *view, const struct catalog_instance *before,
+                       const struct catalog_instance *after, uint64_t revision)
+{
+	CHECK(before != NULL || after != NULL);
+	if (before != NULL)
+		update_secondary(view, before, drop);
+	if (after != NULL)
+		update_secondary(view, after, put);
+	if (unless_dormant(before) != NULL || unless_dormant(after) != NULL)
+		update_service_and_node(view, unless_dormant(before), unless_dormant(after),
+		                        revision);
+	else
+		table_put_service(view, (after != NULL ? after : before)->service, revision, NULL);
 	if (after != NULL)
 		put(view, TABLE_INSTANCES, after);
 	else

@@ -14,7 +14,7 @@ enum table {
 	TABLE_BY_NODE,    /* instances by node and Consul ID */
 	TABLE_BY_ID,      /* instances by Consul ID */
 	TABLE_BY_HOST,    /* instances by host and Consul ID */
-	TABLE_BY_ADDRESS, /* instances by IP address */
+	TABLE_BY_ADDRESS, /* instances and records of nodes by IP address */
 	TABLE_CHECKS,     /* by ID and node */
 	TABLE_BY_STATE,   /* checks by table_state_of(), node and ID */
 	TABLE_COUNT,

@@ -291,6 +291,18 @@ visit_instance(void *context, const void *item)
 }
 
 static bool
+visit_unless_dormant(void *context, const void *item)
+{
+	return INSTANCE(item)->is_dormant || visit_instance(context, item);
+}
+
+static bool
+visit_if_dormant(void *context, const void *item)
+{
+	return !INSTANCE(item)->is_dormant || visit_instance(context, item);
+}
+
+static bool
 visit_node(void *context, const void *item)
 {
 	const struct visit *visit = context;
@@ -317,7 +329,7 @@ visit_check(void *context, const void *item)
 static bool
 visit_checks_of(void *context, const void *item)
 {
-	for (size_t i = 0; i < INSTANCE(item)->check_count; i++)
+	for (size_t i = 0; i < INSTANCE(item)->check_count && !INSTANCE(item)->is_dormant; i++)
 		if (!visit_check(context, &INSTANCE(item)->checks[i]))
 			return false;
 	return true;
@@ -333,10 +345,10 @@ visit_check_with_status(void *context, const void *item)
 }
 
 static void
-each_instance(const struct treap *tree, treap_compare *compare, const void *key,
+each_instance(const struct treap *tree, treap_compare *compare, const void *key, bool with_dormant,
               catalog_instance_visitor *visit, void *context)
 {
-	treap_each(tree, compare, key, visit_instance,
+	treap_each(tree, compare, key, with_dormant ? visit_instance : visit_unless_dormant,
 	           &(struct visit){.instance = visit, .context = context});
 }
 
@@ -397,36 +409,44 @@ catalog_each_instance(const struct catalog_view *view, const char *service,
                       catalog_instance_visitor *visit, void *context)
 {
 	each_instance(view->tables[TABLE_INSTANCES], service != NULL ? at_path : NULL,
-	              &(struct key){service, NULL}, visit, context);
+	              &(struct key){service, NULL}, service == NULL, visit, context);
 }
 
 void
 catalog_each_at_address(const struct catalog_view *view, const struct catalog_address *address,
                         catalog_instance_visitor *visit, void *context)
 {
-	each_instance(view->tables[TABLE_BY_ADDRESS], at_address, address, visit, context);
+	each_instance(view->tables[TABLE_BY_ADDRESS], at_address, address, false, visit, context);
 }
 
 void
 catalog_each_on_node(const struct catalog_view *view, const char *node, const char *id,
                      catalog_instance_visitor *visit, void *context)
 {
-	each_instance(view->tables[TABLE_BY_NODE], at_node_and_id, &(struct key){node, id}, visit,
-	              context);
+	each_instance(view->tables[TABLE_BY_NODE], at_node_and_id, &(struct key){node, id},
+	              id != NULL, visit, context);
+}
+
+void
+catalog_each_dormant_on_node(const struct catalog_view *view, const char *node,
+                             catalog_instance_visitor *visit, void *context)
+{
+	treap_each(view->tables[TABLE_BY_NODE], at_node_and_id, &(struct key){node, NULL},
+	           visit_if_dormant, &(struct visit){.instance = visit, .context = context});
 }
 
 void
 catalog_each_with_id(const struct catalog_view *view, const char *id,
                      catalog_instance_visitor *visit, void *context)
 {
-	each_instance(view->tables[TABLE_BY_ID], at_id, id, visit, context);
+	each_instance(view->tables[TABLE_BY_ID], at_id, id, true, visit, context);
 }
 
 void
 catalog_each_from_host(const struct catalog_view *view, const char *host,
                        catalog_instance_visitor *visit, void *context)
 {
-	each_instance(view->tables[TABLE_BY_HOST], at_host, host, visit, context);
+	each_instance(view->tables[TABLE_BY_HOST], at_host, host, false, visit, context);
 }
 
 /* ---- nodes and checks ---- */

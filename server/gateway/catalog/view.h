@@ -67,16 +67,16 @@ bool catalog_brake_holds(const struct catalog_service *service);
 
 /* ---- instances ---- */
 
-/* Return the instance at /services/SERVICE/NAME, or NULL. */
+/* Return the instance at /services/SERVICE/NAME (NULL: any name), or NULL. */
 const struct catalog_instance *catalog_get_instance(const struct catalog_view *view,
                                                     const char *service, const char *name);
 
 /* Visit the instances of the service with exactly this name, by name, malformed ones too.  If
- * SERVICE is NULL, visit those of all services, and the records of nodes. */
+ * SERVICE is NULL, visit those of all services, dormant ones too, and the records of nodes. */
 void catalog_each_instance(const struct catalog_view *view, const char *service,
                            catalog_instance_visitor *visit, void *context);
 
-/* Visit the valid instances whose address is ADDRESS. */
+/* Visit the listed instances and the records of nodes whose address is ADDRESS. */
 void catalog_each_at_address(const struct catalog_view *view, const struct catalog_address *address,
                              catalog_instance_visitor *visit, void *context);
 
@@ -92,6 +92,10 @@ void catalog_each_node(const struct catalog_view *view, catalog_node_visitor *vi
  * Instances of different services can have the same ID. */
 void catalog_each_on_node(const struct catalog_view *view, const char *node, const char *id,
                           catalog_instance_visitor *visit, void *context);
+
+/* Visit the dormant instances on NODE, which need not exist. */
+void catalog_each_dormant_on_node(const struct catalog_view *view, const char *node,
+                                  catalog_instance_visitor *visit, void *context);
 
 /* Visit the instances with a "consul" object whose service ID is ID, on any node. */
 void catalog_each_with_id(const struct catalog_view *view, const char *id,

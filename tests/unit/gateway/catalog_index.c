@@ -69,6 +69,15 @@ make_record(struct history *history, size_t service, size_t name, char *data)
 
 	if (kind == 0)
 		snprintf(data, DATA_SIZE, "{\"port\": []}");
+	else if (kind == 2)
+		snprintf(data, DATA_SIZE,
+		         "{\"address\":\"10.0.0.1\",\"tags\":[\"gone\"],\"state\":\"critical\","
+		         "\"checks\":"
+		         "[{\"id\":\"c1\",\"kind\":\"tcp\",\"source\":\"probe\",\"status\":"
+		         "\"critical\","
+		         "\"since_ms\":1,\"silent_since_ms\":1,\"deregister_after_ms\":60000,"
+		         "\"dormant\":true}],\"consul\":{\"node\":\"n%u\",\"format\":2}}",
+		         node);
 	else if (kind >= 5)
 		snprintf(data, DATA_SIZE,
 		         "{\"address\":\"10.0.0.%u\",\"port\":80,\"tags\":[\"t%u\",\"t0\"],"
@@ -361,9 +370,11 @@ assert_matches_model(const struct catalog_view *view, const struct model *model)
 		if (entry == NULL)
 			continue;
 		assert_string_equal(entry->text, node->data);
+		if (strstr(node->data, "dormant") != NULL)
+			continue;
 		expected.on_node +=
 			!entry->is_node && strcasestr(node->data, "\"node\":\"n1\"") != NULL;
-		expected.at_address += strstr(node->data, "10.0.0.1\",\"port") != NULL;
+		expected.at_address += strstr(node->data, "10.0.0.1") != NULL;
 		for (size_t k = 0; k < entry->check_count; k++)
 			expected.critical +=
 				catalog_check_status(view, &entry->checks[k]) == SYNOD_CRITICAL;
