@@ -1,211 +1,320 @@
-/* Answers DNS queries from a view of the catalog index, with the permissions of the user "dns". */
+/* Chooses the records of a response, and follows CNAME records within the domain. */
+#include "server/gateway/dns/answer.h"
+
 #include <ctype.h>
-#include <math.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "server/base/log.h"
-#include "server/gateway/catalog/selection.h"
-#include "server/gateway/dns/server.h"
+#include "server/gateway/consul_format/record_format.h"
+#include "server/gateway/dns/response.h"
 #include "shared/base/check.h"
-#include "shared/base/clock.h"
 #include "shared/net/naming.h"
 #include "shared/protocol/login.h"
 
-#define RIGHTS     DNS_RIGHTS
 #define WARNING_MS 60000 /* the minimum interval between warnings about denied lookups */
+#define CNAMES_MAX 8
 
-/* ---- selecting instances ---- */
-
-struct ranked {
-	const struct synod_instance *instance;
-	double key;
+struct lookup {
+	struct dns_answerer *answerer;
+	struct dns_source source;
+	struct dns_response response;
+	uint64_t now_ms;
 };
 
-static int
-compare_ranks(const void *a, const void *b)
-{
-	double first = ((const struct ranked *)a)->key, second = ((const struct ranked *)b)->key;
+/* The query's own question, or one about the target of a record. */
+struct question {
+	struct dns_name name;
+	ldns_rr_type type;
+	const struct catalog_service *service;
+	bool exists;
+	const char *alias; /* the host name that stands in for missing addresses, or NULL */
+};
 
-	return first < second ? 1 : first > second ? -1 : 0;
+static unsigned add_records(struct lookup *lookup, struct question *question);
+
+/* ---- services and instances ---- */
+
+static struct dns_pool *
+get_pool(struct lookup *lookup, struct question *question, enum dns_pool_form form)
+{
+	struct dns_pool *pool = dns_pool_get(&lookup->answerer->pools, &lookup->source,
+	                                     question->service, &question->name, form);
+
+	question->exists = pool->exists;
+	return pool;
 }
 
-/* Shuffle so that an instance's chance to be first is proportional to its weight (Efraimidis and
- * Spirakis, "Weighted random sampling with a reservoir", 2006). */
-static void
-shuffle(const struct synod_instance **instances, size_t count)
+static struct dns_target *
+draw(struct lookup *lookup, struct dns_pool *pool)
 {
-	struct ranked *ranking;
-
-	if (count < 2)
-		return;
-	ranking = check_calloc(count, sizeof *ranking);
-	for (size_t i = 0; i < count; i++) {
-		double uniform =
-			((double)(clock_random(clock_real()) >> 11) + 1) / 9007199254740993.0;
-
-		ranking[i] = (struct ranked){instances[i], log(uniform) / instances[i]->weight};
-	}
-	qsort(ranking, count, sizeof *ranking, compare_ranks);
-	for (size_t i = 0; i < count; i++)
-		instances[i] = ranking[i].instance;
-	free(ranking);
-}
-
-/* DNS names are compared without regard to letter case (RFC 4343). */
-static bool
-has_id(const struct synod_instance *instance, const void *id)
-{
-	return strcasecmp(instance->id, id) == 0;
-}
-
-static bool
-has_tag(const struct synod_instance *instance, const void *tag)
-{
-	for (size_t i = 0; i < instance->tag_count; i++)
-		if (strcasecmp(instance->tags[i], tag) == 0)
-			return true;
-	return false;
-}
-
-/* Return true if an instance's name lies below LABELS, as that of 10.0.0.1-80 does below 0.1-80. */
-static bool
-has_names_below(const struct catalog_selection *instances, const char *labels)
-{
-	size_t size = strlen(labels);
-
-	for (size_t i = 0; i < instances->count; i++) {
-		const char *id = instances->rows[i]->id;
-		size_t id_size = strlen(id);
-
-		if (id_size > size && id[id_size - size - 1] == '.' &&
-		    strcasecmp(id + id_size - size, labels) == 0)
-			return true;
-	}
-	return size == 0;
+	return lookup->response.is_full ? NULL : dns_pool_draw(&lookup->answerer->pools, pool);
 }
 
 static void
-keep(struct catalog_selection *selection,
-     bool (*test)(const struct synod_instance *instance, const void *argument),
-     const void *argument)
+add_addresses(struct lookup *lookup, struct question *question, enum dns_pool_form form)
 {
-	size_t kept = 0;
+	struct dns_pool *pool = get_pool(lookup, question, form);
+	const struct dns_target *target;
 
-	for (size_t i = 0; i < selection->count; i++)
-		if (test(selection->rows[i], argument))
-			selection->rows[kept++] = selection->rows[i];
-	selection->count = kept;
+	while ((target = draw(lookup, pool)) != NULL && target->ip.size > 0 &&
+	       question->type != LDNS_RR_TYPE_CNAME)
+		dns_add_address(&lookup->response, &target->ip, question->type);
+	/* A CNAME must be the only record of its name. */
+	if (target != NULL && target->ip.size == 0 && question->type != LDNS_RR_TYPE_ANY)
+		question->alias = target->host;
 }
 
-/* ---- services ---- */
-
+/* Add all addresses of an SRV target or none, because a resolver would cache a part as the whole.
+ */
 static void
-answer_from(struct dns_query *query, const struct catalog_view *view,
-            const struct catalog_service *service, const struct catalog_grant *grant,
-            struct buffer *out)
+add_target_addresses(struct lookup *lookup, const struct dns_target *target)
 {
-	static const struct synod_filter healthy;
-	bool is_for_one = query->name_kind == DNS_INSTANCE;
-	struct catalog_selection selection = {0};
+	const struct dns_response before = lookup->response;
 
-	catalog_select(view, service, grant, RIGHTS, is_for_one ? NULL : &healthy, &selection);
-	if (is_for_one) {
-		bool has_below = has_names_below(&selection, query->instance);
-
-		keep(&selection, has_id, query->instance);
-		/* NXDOMAIN would deny the names below this one, too (RFC 8020). */
-		if (selection.count == 0 && has_below)
-			query->name_kind = DNS_EMPTY_NON_TERMINAL;
+	lookup->response.owner = target->offset;
+	if (target->ip.size > 0) {
+		dns_add_address(&lookup->response, &target->ip, LDNS_RR_TYPE_ANY);
 	} else {
-		if (query->tag[0] != '\0')
-			keep(&selection, has_tag, query->tag);
-		catalog_keep_usable(view, service, &selection);
-		shuffle(selection.rows, selection.count);
+		struct question question = {.type = LDNS_RR_TYPE_A};
+
+		dns_name_parse_text(lookup->source.zone, target->host, &question.name);
+		add_records(lookup, &question);
+		question.type = LDNS_RR_TYPE_AAAA;
+		add_records(lookup, &question);
 	}
-	dns_query_answer(query, selection.rows, selection.count, true, out);
-	free((void *)selection.rows);
+	if (lookup->response.is_full) {
+		lookup->response = before;
+		lookup->response.is_full = true;
+	}
+}
+
+/* Point to the instance's own name, which has its SRV and TXT records (RFC 6763). */
+static void
+add_ptr(struct lookup *lookup, const char *service, const struct catalog_instance *entry)
+{
+	dns_add_name(
+		&lookup->response, LDNS_RR_TYPE_PTR,
+		DNS_PARTS(entry->instance.id, service, "instance", lookup->source.zone->domain));
+}
+
+static void
+add_instances(struct lookup *lookup, struct question *question)
+{
+	struct dns_pool *pool = get_pool(lookup, question, DNS_POOL_INSTANCES);
+	struct dns_response *response = &lookup->response;
+	bool wants_srv = dns_wants(question->type, LDNS_RR_TYPE_SRV);
+	bool wants_txt = dns_wants(question->type, LDNS_RR_TYPE_TXT);
+	bool wants_ptr = question->type == LDNS_RR_TYPE_PTR && question->name.kind == DNS_SERVICE;
+	struct dns_target *target;
+
+	while ((wants_srv || wants_txt || wants_ptr) && (target = draw(lookup, pool)) != NULL) {
+		const struct catalog_instance *entry = target->entry;
+
+		if (wants_srv)
+			pool->targets[target->first].offset = (uint16_t)dns_add_srv(
+				response, target->weight, entry->instance.port, &target->ip,
+				target->host);
+		if (wants_txt)
+			dns_add_instance_txt(response, &entry->instance);
+		if (wants_ptr)
+			add_ptr(lookup, question->name.service, entry);
+	}
+	response->section = DNS_ADDITIONAL;
+	for (size_t i = 0; i < pool->shuffle.drawn_count; i++) {
+		target = &pool->targets[pool->targets[pool->shuffle.drawn[i]].first];
+		if (target->offset != 0 && !response->is_full)
+			add_target_addresses(lookup, target);
+		target->offset = 0;
+	}
 }
 
 /* A response code cannot carry the reason, so the log does. */
-static void
-log_denial(struct dns *dns, const struct catalog_grant *grant, const char *service)
+static unsigned
+deny(struct lookup *lookup, const char *service)
 {
 	char reason[400];
 
-	if (dns->loop.now_ms < dns->next_warning_ms)
-		return;
-	dns->next_warning_ms = dns->loop.now_ms + WARNING_MS;
-	catalog_explain_denial(grant, RIGHTS, service, reason, sizeof reason);
-	log_warning("DNS cannot answer for service %s: %s; to allow all services, run `synod role "
-	            "preset dns`",
-	            service, reason);
-}
-
-static void
-answer_service(struct dns *dns, struct dns_query *query, const struct catalog_view *view,
-               const struct catalog_grant *grant)
-{
-	const struct catalog_service *service = NULL;
-	char name[sizeof query->service];
-	bool is_valid;
-
-	/* The answer must not depend on the letter case of the query. */
-	for (size_t i = 0; i < sizeof name; i++)
-		name[i] = (char)tolower((unsigned char)query->service[i]);
-	is_valid = naming_check_name(name) == NULL;
-	if (is_valid)
-		service = catalog_resolve_service(view, grant, RIGHTS, name);
-	if (service != NULL) {
-		answer_from(query, view, service, grant, &dns->out);
-	} else if (!is_valid || catalog_permits(grant, RIGHTS, NULL, NULL) ||
-	           catalog_permits(grant, RIGHTS, name, NULL) ||
-	           catalog_permits(grant, RIGHTS, query->service, NULL)) {
-		dns_query_answer(query, NULL, 0, false, &dns->out);
-	} else {
-		log_denial(dns, grant, name);
-		dns_query_fail(query, &dns->out);
+	if (lookup->now_ms >= lookup->answerer->next_warning_ms) {
+		lookup->answerer->next_warning_ms = lookup->now_ms + WARNING_MS;
+		catalog_explain_denial(lookup->source.grant, DNS_RIGHTS, service, reason,
+		                       sizeof reason);
+		log_warning(
+			"DNS cannot answer for service %s: %s; to allow all services, run `synod "
+			"role preset dns`",
+			service, reason);
 	}
+	return LDNS_RCODE_SERVFAIL;
 }
 
-/* ---- addresses ---- */
+static unsigned
+answer_missing_service(struct lookup *lookup, const struct dns_name *name, const char *directory)
+{
+	const struct catalog_grant *grant = lookup->source.grant;
 
-struct reverse_lookup {
-	const struct catalog_view *view;
-	const struct catalog_grant *grant;
-	struct buffer names;
-};
+	if (name->kind == DNS_SERVICE && name->service[0] == '_' && name->key[0] == '\0')
+		return LDNS_RCODE_NOERROR; /* the parent of _NAME._tcp or _NAME._TAG */
+	if (naming_check_name(name->service) != NULL ||
+	    catalog_permits(grant, DNS_RIGHTS, NULL, NULL) ||
+	    catalog_permits(grant, DNS_RIGHTS, directory, NULL) ||
+	    catalog_permits(grant, DNS_RIGHTS, name->service, NULL))
+		return LDNS_RCODE_NXDOMAIN;
+	return deny(lookup, directory);
+}
+
+static unsigned
+answer_service(struct lookup *lookup, struct question *question)
+{
+	const struct dns_source *source = &lookup->source;
+	ldns_rr_type type = question->type;
+	char directory[CONSUL_NAME_SIZE];
+
+	consul_service_directory(question->name.service, directory);
+	/* The answer must not depend on the letter case of the query. */
+	for (char *at = directory; *at != '\0'; at++)
+		*at = (char)tolower((unsigned char)*at);
+	question->service =
+		catalog_resolve_service(source->view, source->grant, DNS_RIGHTS, directory);
+	if (question->service == NULL &&
+	    (strcmp(directory, MEMBERS_SERVICE) != 0 ||
+	     !catalog_permits(source->grant, DNS_RIGHTS, directory, NULL)))
+		return answer_missing_service(lookup, &question->name, directory);
+	if (dns_wants(type, LDNS_RR_TYPE_A) || type == LDNS_RR_TYPE_CNAME)
+		add_addresses(lookup, question, DNS_POOL_IPV4);
+	if (dns_wants(type, LDNS_RR_TYPE_AAAA))
+		add_addresses(lookup, question, DNS_POOL_IPV6);
+	if (type != LDNS_RR_TYPE_A && type != LDNS_RR_TYPE_AAAA && type != LDNS_RR_TYPE_CNAME)
+		add_instances(lookup, question);
+	return question->exists ? LDNS_RCODE_NOERROR : LDNS_RCODE_NXDOMAIN;
+}
+
+/* ---- nodes ---- */
+
+/* Nodes that are named after an IPv4 address lie below such a name (RFC 8020). */
+static bool
+is_end_of_address(const char *labels)
+{
+	size_t dots = 0;
+
+	for (const char *at = labels; *at != '\0'; at++)
+		dots += *at == '.';
+	return dots < 3 && labels[strspn(labels, "0123456789.")] == '\0';
+}
+
+static unsigned
+answer_node(struct lookup *lookup, struct question *question)
+{
+	const struct catalog_instance *node = dns_find_node(&lookup->source, question->name.key);
+	struct dns_ip first, second;
+
+	if (node == NULL && !catalog_permits_some(lookup->source.grant, DNS_RIGHTS))
+		return deny(lookup, CONSUL_NODES_DIRECTORY);
+	if (node == NULL)
+		return is_end_of_address(question->name.key) ? LDNS_RCODE_NOERROR
+		                                             : LDNS_RCODE_NXDOMAIN;
+	first = node->is_node ? dns_ip_of(node, node->node_address, 4)
+	                      : dns_ip_parse(node->node_address);
+	second = node->is_node ? dns_ip_of(node, node->node_address, 16) : (struct dns_ip){0};
+	if (first.size == 0 && second.size == 0 && question->type != LDNS_RR_TYPE_TXT) {
+		question->alias = node->node_address;
+		return LDNS_RCODE_NOERROR;
+	}
+	dns_add_address(&lookup->response, &first, question->type);
+	dns_add_address(&lookup->response, &second, question->type);
+	if (dns_wants(question->type, LDNS_RR_TYPE_TXT) && node->is_node &&
+	    dns_is_visible(&lookup->source, node))
+		dns_add_node_txt(&lookup->response, &node->instance);
+	return LDNS_RCODE_NOERROR;
+}
+
+/* ---- reverse lookups ---- */
 
 static bool
-add_name(void *context, const struct catalog_instance *entry)
+add_instance_name(void *context, const struct catalog_instance *entry)
 {
-	struct reverse_lookup *lookup = context;
+	struct lookup *lookup = context;
+	const struct catalog_view *view = lookup->source.view;
 
 	/* A service with a dot has no DNS name. */
-	if (strchr(entry->service, '.') == NULL && naming_check_name(entry->service) == NULL &&
-	    catalog_permits_instance(lookup->grant, RIGHTS, entry) &&
-	    catalog_is_usable(lookup->view, catalog_get_service(lookup->view, entry->service),
-	                      entry)) {
-		buffer_append(&lookup->names, entry->service, strlen(entry->service) + 1);
-		buffer_append(&lookup->names, entry->instance.id, strlen(entry->instance.id) + 1);
+	if (!entry->is_node && strchr(entry->service, '.') == NULL &&
+	    naming_check_name(entry->service) == NULL && dns_is_visible(&lookup->source, entry) &&
+	    catalog_is_usable(view, catalog_get_service(view, entry->service), entry))
+		add_ptr(lookup, entry->service, entry);
+	return !lookup->response.is_full;
+}
+
+static unsigned
+answer_reverse(struct lookup *lookup, const struct dns_query *query)
+{
+	const struct dns_response empty = lookup->response;
+	struct catalog_address address;
+
+	CHECK(catalog_address_parse(query->name.key, &address));
+	catalog_each_at_address(lookup->source.view, &address, add_instance_name, lookup);
+	if (!lookup->response.has_data) {
+		const char *node = dns_find_node_at(&lookup->source, &address);
+
+		/* Another server may know this address, and REFUSED makes the resolver ask it. */
+		if (node == NULL)
+			return LDNS_RCODE_REFUSED;
+		dns_add_name(&lookup->response, LDNS_RR_TYPE_PTR,
+		             DNS_PARTS(node, "node", query->zone->datacenter, query->zone->domain));
 	}
-	return lookup->names.size <= UINT16_MAX; /* no response can hold more */
+	if (!dns_wants(query->type, LDNS_RR_TYPE_PTR))
+		lookup->response = empty;
+	return LDNS_RCODE_NOERROR;
+}
+
+/* ---- queries ---- */
+
+static unsigned
+add_records(struct lookup *lookup, struct question *question)
+{
+	question->alias = NULL;
+	switch (question->name.kind) {
+	case DNS_SERVICE:
+	case DNS_INSTANCE: return answer_service(lookup, question);
+	case DNS_NODE: return answer_node(lookup, question);
+	default: return dns_add_zone_records(&lookup->response, &question->name, question->type);
+	}
+}
+
+/* The response code is that of the last name of a chain (RFC 6604, 3). */
+static unsigned
+answer_forward(struct lookup *lookup, const struct dns_query *query)
+{
+	struct question question = {.name = query->name, .type = query->type};
+	struct dns_response *response = &lookup->response;
+
+	for (unsigned cnames = 0; cnames <= CNAMES_MAX; cnames++) {
+		unsigned code = add_records(lookup, &question);
+
+		if (question.alias == NULL)
+			return code;
+		response->owner =
+			dns_add_name(response, LDNS_RR_TYPE_CNAME, DNS_PARTS(question.alias));
+		dns_name_parse_text(query->zone, question.alias, &question.name);
+		if (response->owner == 0 || dns_wants(query->type, LDNS_RR_TYPE_CNAME) ||
+		    question.name.kind == DNS_OUT_OF_ZONE || question.name.kind == DNS_REVERSE)
+			return code;
+		response->has_data = false;
+	}
+	return LDNS_RCODE_SERVFAIL;
 }
 
 void
-dns_answer(struct dns *dns, struct dns_query *query, const struct catalog_view *view)
+dns_answer(struct dns_answerer *answerer, const struct dns_query *query,
+           const struct catalog_view *view, uint64_t now_ms, struct buffer *out)
 {
-	struct reverse_lookup lookup = {view, catalog_grant_of(view, LOGIN_USER_DNS), BUFFER_EMPTY};
-	struct catalog_address address;
+	struct lookup lookup = {
+		.answerer = answerer,
+		.source = {query->zone, view, catalog_grant_of(view, LOGIN_USER_DNS)},
+		.response = dns_response_begin(query, out),
+		.now_ms = now_ms,
+	};
+	unsigned code = query->name.kind == DNS_REVERSE ? answer_reverse(&lookup, query)
+	                                                : answer_forward(&lookup, query);
 
-	if (query->name_kind != DNS_REVERSE) {
-		answer_service(dns, query, view, lookup.grant);
-		return;
-	}
-	CHECK(catalog_address_parse(query->address, &address));
-	catalog_each_at_address(view, &address, add_name, &lookup);
-	CHECK(!lookup.names.failed);
-	dns_query_answer_reverse(query, buffer_slice(&lookup.names), &dns->out);
-	buffer_fini(&lookup.names);
+	dns_response_end(&lookup.response, code);
+	dns_pools_end_query(&answerer->pools);
 }

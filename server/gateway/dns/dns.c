@@ -7,6 +7,7 @@
 
 #include "server/gateway/dns/server.h"
 #include "shared/base/check.h"
+#include "shared/base/clock.h"
 #include "shared/base/error.h"
 
 #define TICK_MS            1000
@@ -58,6 +59,7 @@ dns_free(struct dns *dns)
 		poller_turn(transport_poller(dns->loop.transport));
 	}
 	event_loop_fini(&dns->loop);
+	dns_pools_fini(&dns->answerer.pools);
 	buffer_fini(&dns->out);
 	free(dns);
 }
@@ -109,6 +111,7 @@ dns_open(const char *address, const char *domain, unsigned ttl_s,
 	int error = event_loop_init(&dns->loop, true);
 
 	dns->options = *options;
+	dns_pools_init(&dns->answerer.pools, clock_random(clock_real()));
 	*result = NULL;
 	dns->socket.descriptor = DESCRIPTOR_NONE;
 	if (!set_domain(dns, domain)) {
@@ -117,7 +120,9 @@ dns_open(const char *address, const char *domain, unsigned ttl_s,
 		return SYNOD_BAD_ARGUMENT;
 	}
 	dns->zone = (struct dns_zone){
-		.domain = dns->domain, .ttl_s = ttl_s, .datacenter = options->datacenter};
+		.domain = dns->domain,
+		.ttl_s = ttl_s,
+		.datacenter = options->datacenter != NULL ? options->datacenter : "dc1"};
 	if (error == SYNOD_OK)
 		error = listen_and_start(dns, address);
 	if (error == SYNOD_OK) {

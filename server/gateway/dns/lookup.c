@@ -1,6 +1,7 @@
 /* Takes a DNS query from its message to its response, and waits for the catalog index to load. */
 #include <stdlib.h>
 
+#include "server/gateway/dns/response.h"
 #include "server/gateway/dns/server.h"
 #include "shared/base/check.h"
 #include "shared/base/clock.h"
@@ -63,9 +64,9 @@ respond(struct dns_request *request, const struct catalog_view *view)
 
 	buffer_clear(&dns->out);
 	if (view != NULL)
-		dns_answer(dns, &request->query, view);
+		dns_answer(&dns->answerer, &request->query, view, dns->loop.now_ms, &dns->out);
 	else
-		dns_query_fail(&request->query, &dns->out);
+		dns_respond_with_error(&request->query, LDNS_RCODE_SERVFAIL, &dns->out);
 	if (rcode_of(dns) != LDNS_RCODE_SERVFAIL && catalog_index_is_stale(dns->options.catalog))
 		atomic_fetch_add(&dns->options.tallies->stale_responses, 1);
 	finish_request(request);

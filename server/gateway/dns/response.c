@@ -1,449 +1,326 @@
-/* Builds DNS responses and their resource records. */
+/* Builds DNS responses and their resource records, without allocating memory for each. */
+#include "server/gateway/dns/response.h"
+
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
-#include "server/gateway/dns/query.h"
 #include "shared/base/check.h"
-#include "shared/base/error.h"
-#include "shared/base/hash_map.h"
 #include "shared/net/address.h"
+#include "shared/net/wildcard.h"
 
 #define OPT_SIZE    11
-#define RECORD_SIZE 12 /* compressed owner name, type, class, TTL and length */
 #define TEXT_MAX    255
-#define SEEN_WORDS  128
+#define POINTER     0xc000u
+#define POINTER_MAX 0x3fffu
+#define FLAG_QR     0x8000u
+#define FLAG_AA     0x0400u
+#define FLAG_TC     0x0200u
+#define FLAG_RD     0x0100u
+#define FLAG_DO     0x8000u /* in the OPT record */
+
+/* ---- fields ---- */
+
+static void
+put(struct dns_response *response, const void *bytes, size_t size)
+{
+	response->is_full |= size > response->size_max - response->size;
+	if (response->is_full)
+		return;
+	memcpy(response->bytes + response->size, bytes, size);
+	response->size += size;
+}
+
+static void
+put_16(struct dns_response *response, unsigned value)
+{
+	put(response, &(uint16_t){htons((uint16_t)value)}, 2);
+}
+
+static void
+put_32(struct dns_response *response, uint32_t value)
+{
+	put(response, &(uint32_t){htonl(value)}, 4);
+}
+
+/* Put NAME=VALUE, or only VALUE if NAME is NULL, as a character string.  A long one is cut. */
+static void
+put_pair(struct dns_response *response, const char *name, const char *value)
+{
+	char text[TEXT_MAX + 1];
+	uint8_t size;
+
+	snprintf(text, sizeof text, "%s%s%s", name != NULL ? name : "", name != NULL ? "=" : "",
+	         value);
+	size = (uint8_t)strlen(text);
+	put(response, &size, 1);
+	put(response, text, size);
+}
 
 /* ---- records ---- */
 
-struct response {
-	const struct dns_query *query;
-	ldns_pkt *packet;
-	size_t size;
-	bool is_truncated;
-	uint64_t seen[SEEN_WORDS];
+struct open_record {
+	size_t begin, data; /* offsets */
+	bool is_invalid;
 };
 
-static ldns_rr *
-record_new(ldns_rdf *owner, ldns_rr_type type, uint32_t ttl_s)
-{
-	ldns_rr *record = ldns_rr_new();
-
-	CHECK(record != NULL);
-	ldns_rr_set_owner(record, owner);
-	ldns_rr_set_type(record, type);
-	ldns_rr_set_class(record, LDNS_RR_CLASS_IN);
-	ldns_rr_set_ttl(record, ttl_s);
-	return record;
-}
-
-static ldns_rr *
-answer_record(const struct response *response, ldns_rr_type type)
-{
-	return record_new(ldns_rdf_clone(ldns_rr_owner(response->query->question)), type,
-	                  response->query->zone->ttl_s);
-}
-
-/* Add RECORD, or free it if it does not fit.  An answer that does not fit marks the response as
- * truncated. */
-static void
-add_record(struct response *response, ldns_pkt_section section, ldns_rr *record)
-{
-	size_t size = RECORD_SIZE;
-
-	for (size_t i = 0; i < ldns_rr_rd_count(record); i++)
-		size += ldns_rdf_size(ldns_rr_rdf(record, i));
-	if (section != LDNS_SECTION_ANSWER)
-		size += ldns_rdf_size(ldns_rr_owner(record));
-	if (response->is_truncated || response->size + size > response->query->size_max) {
-		response->is_truncated = response->is_truncated || section == LDNS_SECTION_ANSWER;
-		ldns_rr_free(record);
-		return;
-	}
-	response->size += size;
-	CHECK(ldns_pkt_push_rr(response->packet, section, record));
-}
-
-#define NAME_TEXT_MAX 600 /* a 255-byte name with every byte escaped */
-
-static ldns_rdf *
-name_below(const char *first, const char *domain)
-{
-	char text[NAME_TEXT_MAX + 256];
-
-	snprintf(text, sizeof text, "%s%s%s.", first, first[0] ? "." : "", domain);
-	return ldns_dname_new_frm_str(text);
-}
-
-/* Parse TEXT as an IP address.  Return its size, 4 or 16, or 0 for a host name. */
+/* Return the offset of the name. */
 static size_t
-parse_ip(const char *text, uint8_t *bytes)
+put_name(struct dns_response *response, struct open_record *record, const char *const *parts)
 {
-	if (inet_pton(AF_INET, text, bytes) == 1)
-		return 4;
-	return inet_pton(AF_INET6, text, bytes) == 1 ? 16 : 0;
+	uint8_t wire[DNS_NAME_MAX];
+	size_t offset = response->size, size = dns_name_encode(parts, wire);
+
+	record->is_invalid |= size == 0;
+	put(response, wire, size);
+	return offset;
 }
 
-static ldns_rr *
-push_ip(ldns_rr *record, const uint8_t *bytes, size_t size)
+/* OWNER is NULL for the current one. */
+static struct open_record
+begin_record(struct dns_response *response, const char *owner, ldns_rr_type type)
 {
-	ldns_rr_push_rdf(record,
-	                 ldns_rdf_new_frm_data(size == 4 ? LDNS_RDF_TYPE_A : LDNS_RDF_TYPE_AAAA,
-	                                       size, bytes));
-	return record;
-}
+	const char *current = (const char *)response->bytes + response->owner;
+	struct open_record record = {.begin = response->size};
 
-static ldns_rr_type
-type_of(size_t size)
-{
-	return size == 4 ? LDNS_RR_TYPE_A : LDNS_RR_TYPE_AAAA;
-}
-
-static bool
-wants(const struct dns_query *query, ldns_rr_type type)
-{
-	return query->type == type || query->type == LDNS_RR_TYPE_ANY;
-}
-
-/* Return true if RECORDS already has this address, which happens when instances share a host.  A
- * one-hash Bloom filter avoids most of the scans. */
-static bool
-has_address(struct response *response, const ldns_rr_list *records, const uint8_t *bytes,
-            size_t size)
-{
-	uint64_t hash = hash_bytes((struct slice){bytes, size});
-	uint64_t *word, bit;
-	bool may_exist;
-
-	word = &response->seen[hash / 64 % SEEN_WORDS];
-	bit = UINT64_C(1) << (hash % 64);
-	may_exist = (*word & bit) != 0;
-	*word |= bit;
-	for (size_t i = 0; may_exist && i < ldns_rr_list_rr_count(records); i++) {
-		const ldns_rr *record = ldns_rr_list_rr(records, i);
-		const ldns_rdf *ip = ldns_rr_rdf(record, 0);
-
-		if (ldns_rr_get_type(record) == type_of(size) &&
-		    memcmp(ldns_rdf_data(ip), bytes, size) == 0)
-			return true;
-	}
-	return false;
-}
-
-static void
-add_address(struct response *response, const char *text)
-{
-	uint8_t bytes[16];
-	size_t size = parse_ip(text, bytes);
-
-	if (size > 0 && wants(response->query, type_of(size)) &&
-	    !has_address(response, ldns_pkt_answer(response->packet), bytes, size))
-		add_record(response, LDNS_SECTION_ANSWER,
-		           push_ip(answer_record(response, type_of(size)), bytes, size));
-}
-
-/* An SRV target must be a name, so an IP address becomes HEX.addr.DOMAIN.  Return the size of
- * the address, or 0 for a host name. */
-static size_t
-srv_target(const struct dns_zone *zone, const struct synod_instance *instance, uint8_t *bytes,
-           ldns_rdf **target)
-{
-	size_t size = parse_ip(instance->address, bytes);
-	char first[40];
-
-	sodium_bin2hex(first, sizeof first, bytes, size);
-	memcpy(first + 2 * size, ".addr", sizeof ".addr");
-	*target = size > 0 ? name_below(first, zone->domain) : name_below("", instance->address);
-	return size;
-}
-
-static void
-add_srv(struct response *response, const struct synod_instance *instance)
-{
-	const uint16_t numbers[] = {1, (uint16_t)instance->weight, (uint16_t)instance->port};
-	uint8_t bytes[16];
-	ldns_rdf *target;
-	ldns_rr *record;
-
-	srv_target(response->query->zone, instance, bytes, &target);
-	if (target == NULL)
-		return;
-	record = answer_record(response, LDNS_RR_TYPE_SRV);
-	for (size_t i = 0; i < 3; i++)
-		ldns_rr_push_rdf(record, ldns_native2rdf_int16(LDNS_RDF_TYPE_INT16, numbers[i]));
-	ldns_rr_push_rdf(record, target);
-	add_record(response, LDNS_SECTION_ANSWER, record);
-}
-
-/* Add the target's address to the additional section, which saves the resolver a query. */
-static void
-add_srv_target_address(struct response *response, const struct synod_instance *instance)
-{
-	const struct dns_zone *zone = response->query->zone;
-	uint8_t bytes[16];
-	ldns_rdf *target;
-	size_t size = srv_target(zone, instance, bytes, &target);
-
-	if (size > 0 && !has_address(response, ldns_pkt_additional(response->packet), bytes, size))
-		add_record(response, LDNS_SECTION_ADDITIONAL,
-		           push_ip(record_new(target, type_of(size), zone->ttl_s), bytes, size));
+	if (owner != NULL)
+		put_name(response, &record, DNS_PARTS(owner));
+	else if (response->owner <= POINTER_MAX)
+		put_16(response, POINTER | (unsigned)response->owner);
 	else
-		ldns_rdf_deep_free(target);
+		put(response, current, strlen(current) + 1);
+	put_16(response, type);
+	put_16(response, LDNS_RR_CLASS_IN);
+	put_32(response, response->query->zone->ttl_s);
+	put_16(response, 0);
+	record.data = response->size;
+	return record;
 }
 
-static void
-push_text(ldns_rr *record, const char *text)
+/* Return false if RECORD was left out. */
+static bool
+end_record(struct dns_response *response, const struct open_record *record)
 {
-	uint8_t bytes[TEXT_MAX + 1];
-	size_t size = strnlen(text, TEXT_MAX);
-
-	bytes[0] = (uint8_t)size;
-	memcpy(bytes + 1, text, size);
-	ldns_rr_push_rdf(record, ldns_rdf_new_frm_data(LDNS_RDF_TYPE_STR, size + 1, bytes));
-}
-
-static void
-add_txt(struct response *response, const struct synod_instance *instance)
-{
-	ldns_rr *record = answer_record(response, LDNS_RR_TYPE_TXT);
-	char text[TEXT_MAX + 1];
-
-	snprintf(text, sizeof text, "id=%s", instance->id);
-	push_text(record, text);
-	for (size_t i = 0; i < instance->metadata_count; i++) {
-		snprintf(text, sizeof text, "%s=%s", instance->metadata[i].name,
-		         instance->metadata[i].value);
-		push_text(record, text);
+	if (response->is_full || record->is_invalid) {
+		response->is_truncated |= response->is_full && response->section == DNS_ANSWER;
+		response->size = record->begin;
+		return false;
 	}
-	add_record(response, LDNS_SECTION_ANSWER, record);
+	ldns_write_uint16(response->bytes + record->data - 2,
+	                  (uint16_t)(response->size - record->data));
+	response->counts[response->section]++;
+	response->has_data = true;
+	return true;
 }
 
-/* Point to the instance's own name, which has its SRV and TXT records (RFC 6763). */
-static void
-add_ptr(struct response *response, const char *service, const char *id)
+void
+dns_add_address(struct dns_response *response, const struct dns_ip *ip, ldns_rr_type asked)
 {
-	char first[NAME_TEXT_MAX];
-	ldns_rdf *target;
-	ldns_rr *record;
-	size_t used = 0;
+	ldns_rr_type type = ip->size == 4 ? LDNS_RR_TYPE_A : LDNS_RR_TYPE_AAAA;
+	struct open_record record;
 
-	if (2 * strlen(id) + sizeof ".instance" + DNS_LABEL_MAX > sizeof first)
+	if (ip->size == 0 || !dns_wants(asked, type))
 		return;
-	for (const char *at = id; *at != '\0'; at++) {
-		if (*at == '\\')
-			first[used++] = '\\';
-		first[used++] = *at;
-	}
-	snprintf(first + used, sizeof first - used, ".%s.instance", service);
-	target = name_below(first, response->query->zone->domain);
-	if (target == NULL)
-		return; /* not a valid DNS name */
-	record = answer_record(response, LDNS_RR_TYPE_PTR);
-	ldns_rr_push_rdf(record, target);
-	add_record(response, LDNS_SECTION_ANSWER, record);
+	record = begin_record(response, NULL, type);
+	put(response, ip->bytes, ip->size);
+	end_record(response, &record);
 }
 
+size_t
+dns_add_name(struct dns_response *response, ldns_rr_type type, const char *const *parts)
+{
+	struct open_record record = begin_record(response, NULL, type);
+	size_t target = put_name(response, &record, parts);
+
+	return end_record(response, &record) ? target : 0;
+}
+
+size_t
+dns_add_srv(struct dns_response *response, unsigned weight, unsigned port, const struct dns_ip *ip,
+            const char *host)
+{
+	struct open_record record = begin_record(response, NULL, LDNS_RR_TYPE_SRV);
+	const char *domain = response->query->zone->domain;
+	char hex[2 * sizeof ip->bytes + 1];
+	size_t target;
+
+	sodium_bin2hex(hex, sizeof hex, ip->bytes, ip->size);
+	put_16(response, 1); /* the priority */
+	put_16(response, weight);
+	put_16(response, port);
+	target = put_name(response, &record,
+	                  ip->size > 0 ? DNS_PARTS(hex, "addr", domain) : DNS_PARTS(host));
+	return end_record(response, &record) ? target : 0;
+}
+
+void
+dns_add_instance_txt(struct dns_response *response, const struct synod_instance *instance)
+{
+	struct open_record record = begin_record(response, NULL, LDNS_RR_TYPE_TXT);
+
+	put_pair(response, "id", instance->id);
+	for (size_t i = 0; i < instance->metadata_count; i++)
+		put_pair(response, instance->metadata[i].name, instance->metadata[i].value);
+	end_record(response, &record);
+}
+
+void
+dns_add_node_txt(struct dns_response *response, const struct synod_instance *node)
+{
+	static const char bare[] = "rfc1035-"; /* Consul's prefix for a value without its name */
+
+	for (size_t i = 0; i < node->metadata_count; i++) {
+		struct open_record record = begin_record(response, NULL, LDNS_RR_TYPE_TXT);
+		const struct synod_pair *pair = &node->metadata[i];
+		bool is_bare = strncasecmp(pair->name, bare, sizeof bare - 1) == 0;
+
+		put_pair(response, is_bare ? NULL : pair->name, pair->value);
+		end_record(response, &record);
+	}
+}
+
+/* ---- the records of the zone itself ---- */
+
 static void
-add_soa(struct response *response, ldns_pkt_section section)
+add_soa(struct dns_response *response)
 {
 	const struct dns_zone *zone = response->query->zone;
-	ldns_rr *record =
-		record_new(name_below("", response->query->apex), LDNS_RR_TYPE_SOA, zone->ttl_s);
-	const uint32_t times_s[] = {3600, 600, 86400, zone->ttl_s};
+	const uint32_t serial_and_times_s[] = {1, 3600, 600, 86400, zone->ttl_s};
+	struct open_record record =
+		begin_record(response, response->query->name.apex, LDNS_RR_TYPE_SOA);
 
-	ldns_rr_push_rdf(record, name_below("ns", zone->domain));
-	ldns_rr_push_rdf(record, name_below("hostmaster", zone->domain));
-	ldns_rr_push_rdf(record, ldns_native2rdf_int32(LDNS_RDF_TYPE_INT32, 1));
-	for (size_t i = 0; i < 4; i++)
-		ldns_rr_push_rdf(record, ldns_native2rdf_int32(LDNS_RDF_TYPE_PERIOD, times_s[i]));
-	add_record(response, section, record);
+	put_name(response, &record, DNS_PARTS("ns", zone->domain));
+	put_name(response, &record, DNS_PARTS("hostmaster", zone->domain));
+	for (size_t i = 0; i < 5; i++)
+		put_32(response, serial_and_times_s[i]);
+	end_record(response, &record);
+}
+
+static void
+add_own_address(struct dns_response *response, ldns_rr_type asked)
+{
+	struct dns_ip ip = {0};
+	struct address own;
+
+	if (address_parse(response->query->zone->address, &own) == SYNOD_OK &&
+	    !address_is_wildcard(own.host))
+		ip = dns_ip_parse(own.host);
+	dns_add_address(response, &ip, asked);
+}
+
+static void
+add_name_server(struct dns_response *response)
+{
+	response->owner = dns_add_name(response, LDNS_RR_TYPE_NS,
+	                               DNS_PARTS("ns", response->query->zone->domain));
+	response->section = DNS_ADDITIONAL;
+	if (response->owner != 0)
+		add_own_address(response, LDNS_RR_TYPE_ANY);
+}
+
+static unsigned
+add_encoded_address(struct dns_response *response, const char *hex, ldns_rr_type asked)
+{
+	size_t size = strlen(hex);
+	struct dns_ip ip = {.size = (uint8_t)(size / 2)};
+
+	if ((size != 8 && size != 32) ||
+	    sodium_hex2bin(ip.bytes, ip.size, hex, size, NULL, NULL, NULL) != 0)
+		return LDNS_RCODE_NXDOMAIN;
+	dns_add_address(response, &ip, asked);
+	return LDNS_RCODE_NOERROR;
+}
+
+unsigned
+dns_add_zone_records(struct dns_response *response, const struct dns_name *name, ldns_rr_type asked)
+{
+	if (name->kind == DNS_ADDRESS)
+		return add_encoded_address(response, name->key, asked);
+	if (name->kind == DNS_APEX && dns_wants(asked, LDNS_RR_TYPE_SOA))
+		add_soa(response);
+	if (name->kind == DNS_APEX && dns_wants(asked, LDNS_RR_TYPE_NS))
+		add_name_server(response);
+	if (name->kind == DNS_NAME_SERVER)
+		add_own_address(response, asked);
+	return name->kind == DNS_NONEXISTENT ? LDNS_RCODE_NXDOMAIN : LDNS_RCODE_NOERROR;
 }
 
 /* ---- responses ---- */
 
-static struct response
-response_begin(const struct dns_query *query)
+struct dns_response
+dns_response_begin(const struct dns_query *query, struct buffer *out)
 {
-	struct response response = {.query = query, .packet = ldns_pkt_new()};
+	struct dns_response response = {
+		.query = query,
+		.out = out,
+		.bytes = buffer_reserve(out, query->size_max),
+		.size = DNS_HEADER_SIZE,
+		.size_max = query->size_max - (ldns_pkt_edns(query->packet) ? OPT_SIZE : 0),
+		.owner = DNS_HEADER_SIZE,
+	};
 
-	CHECK(response.packet != NULL);
-	ldns_pkt_set_id(response.packet, ldns_pkt_id(query->packet));
-	ldns_pkt_set_qr(response.packet, true);
-	ldns_pkt_set_aa(response.packet, query->name_kind != DNS_OUT_OF_ZONE);
-	ldns_pkt_set_rd(response.packet, ldns_pkt_rd(query->packet));
-	ldns_pkt_set_opcode(response.packet, ldns_pkt_get_opcode(query->packet));
-	response.size = DNS_HEADER_SIZE;
+	CHECK(response.bytes != NULL);
 	if (query->question != NULL) {
-		ldns_pkt_push_rr(response.packet, LDNS_SECTION_QUESTION,
-		                 ldns_rr_clone(query->question));
-		response.size += ldns_rdf_size(ldns_rr_owner(query->question)) + 4;
-	}
-	if (ldns_pkt_edns(query->packet)) {
-		ldns_pkt_set_edns_udp_size(response.packet, DNS_UDP_SIZE_ADVERTISED);
-		/* RFC 3225, 3: the DO bit is copied, although the zone is not signed. */
-		ldns_pkt_set_edns_do(response.packet, ldns_pkt_edns_do(query->packet));
-		response.size += OPT_SIZE;
+		struct slice name = dns_query_wire_name(query);
+
+		put(&response, name.bytes, name.size);
+		put_16(&response, query->type);
+		put_16(&response, ldns_rr_get_class(query->question));
 	}
 	return response;
 }
 
+/* RFC 6891, 6.1.  The DO bit is copied, although the zone is not signed (RFC 3225, 3). */
 static void
-response_encode(struct response *response, struct buffer *out)
+add_opt(struct dns_response *response, unsigned code)
 {
-	uint8_t *bytes = NULL;
-	size_t size = 0;
-
-	ldns_pkt_set_tc(response->packet, response->is_truncated);
-	if (ldns_pkt2wire(&bytes, response->packet, &size) == LDNS_STATUS_OK)
-		buffer_append(out, bytes, size);
-	free(bytes);
-	ldns_pkt_free(response->packet);
+	response->size_max += OPT_SIZE;
+	response->is_full = false;
+	put(response, "", 1);
+	put_16(response, LDNS_RR_TYPE_OPT);
+	put_16(response, DNS_UDP_SIZE_ADVERTISED);
+	put_16(response, code >> 4 << 8); /* the upper bits of the code, and version 0 */
+	put_16(response, ldns_pkt_edns_do(response->query->packet) ? FLAG_DO : 0);
+	put_16(response, 0);
+	response->counts[DNS_ADDITIONAL]++;
 }
 
-void
-dns_query_answer_code(const struct dns_query *query, uint8_t code, struct buffer *out)
-{
-	struct response response = response_begin(query);
-
-	ldns_pkt_set_rcode(response.packet, code);
-	if (code == LDNS_RCODE_NXDOMAIN)
-		add_soa(&response, LDNS_SECTION_AUTHORITY);
-	else
-		ldns_pkt_set_aa(response.packet, false);
-	response_encode(&response, out);
-}
-
-void
-dns_query_fail(const struct dns_query *query, struct buffer *out)
-{
-	dns_query_answer_code(query, LDNS_RCODE_SERVFAIL, out);
-}
-
-/* A response without answers is NODATA: NOERROR with the SOA in the authority section. */
 static void
-response_finish(struct response *response, struct buffer *out)
+write_header(const struct dns_response *response, unsigned flags)
 {
-	if (ldns_pkt_ancount(response->packet) == 0 && !response->is_truncated)
-		add_soa(response, LDNS_SECTION_AUTHORITY);
-	response_encode(response, out);
-}
+	const ldns_pkt *packet = response->query->packet;
 
-/* An instance with a host name has no address record.  Respond with a CNAME for the first one: a
- * CNAME must be the only record of its name. */
-static void
-add_cname(struct response *response, const struct synod_instance *instance)
-{
-	ldns_rr *record = answer_record(response, LDNS_RR_TYPE_CNAME);
-	ldns_rdf *target = name_below("", instance->address);
-
-	if (target == NULL) {
-		ldns_rr_free(record);
-		return;
-	}
-	ldns_rr_push_rdf(record, target);
-	add_record(response, LDNS_SECTION_ANSWER, record);
+	flags |= FLAG_QR | (unsigned)ldns_pkt_get_opcode(packet) << 11 |
+	         (response->is_truncated ? FLAG_TC : 0) | (ldns_pkt_rd(packet) ? FLAG_RD : 0);
+	ldns_write_uint16(response->bytes, ldns_pkt_id(packet));
+	ldns_write_uint16(response->bytes + 2, (uint16_t)flags);
+	ldns_write_uint16(response->bytes + 4, response->query->question != NULL);
+	for (size_t i = 0; i <= DNS_ADDITIONAL; i++)
+		ldns_write_uint16(response->bytes + 6 + 2 * i, response->counts[i]);
 }
 
 void
-dns_query_answer(const struct dns_query *query, const struct synod_instance *const *instances,
-                 size_t count, bool exists, struct buffer *out)
+dns_response_end(struct dns_response *response, unsigned code)
 {
-	struct response response;
-	uint8_t bytes[16];
+	bool is_answer = code == LDNS_RCODE_NOERROR || code == LDNS_RCODE_NXDOMAIN;
 
-	if (!exists || (query->name_kind == DNS_INSTANCE && count == 0)) {
-		dns_query_answer_code(query, LDNS_RCODE_NXDOMAIN, out);
-		return;
+	if (!is_answer) {
+		*response = dns_response_begin(response->query, response->out);
+	} else if (!response->has_data) {
+		response->section = DNS_AUTHORITY;
+		add_soa(response);
 	}
-	response = response_begin(query);
-	for (size_t i = 0; i < count && !response.is_truncated; i++) {
-		add_address(&response, instances[i]->address);
-		if (wants(query, LDNS_RR_TYPE_SRV))
-			add_srv(&response, instances[i]);
-		if (wants(query, LDNS_RR_TYPE_TXT))
-			add_txt(&response, instances[i]);
-		if (query->name_kind == DNS_SERVICE && query->type == LDNS_RR_TYPE_PTR)
-			add_ptr(&response, query->service, instances[i]->id);
-	}
-	for (size_t i = 0; i < count && !response.is_truncated && wants(query, LDNS_RR_TYPE_SRV);
-	     i++)
-		add_srv_target_address(&response, instances[i]);
-	if (count > 0 && ldns_pkt_ancount(response.packet) == 0 &&
-	    (query->type == LDNS_RR_TYPE_A || query->type == LDNS_RR_TYPE_AAAA) &&
-	    parse_ip(instances[0]->address, bytes) == 0)
-		add_cname(&response, instances[0]);
-	response_finish(&response, out);
+	if (ldns_pkt_edns(response->query->packet))
+		add_opt(response, code);
+	write_header(response, (is_answer ? FLAG_AA : 0) | (code & 15));
+	response->out->size += response->size;
 }
 
 void
-dns_query_answer_reverse(const struct dns_query *query, struct slice names, struct buffer *out)
+dns_respond_with_error(const struct dns_query *query, unsigned code, struct buffer *out)
 {
-	const char *at = (const char *)names.bytes;
-	struct response response;
+	struct dns_response response = dns_response_begin(query, out);
 
-	/* Another server may know this address, and REFUSED makes the resolver ask it. */
-	if (names.size == 0) {
-		dns_query_answer_code(query, LDNS_RCODE_REFUSED, out);
-		return;
-	}
-	response = response_begin(query);
-	while (wants(query, LDNS_RR_TYPE_PTR) && at < (const char *)names.bytes + names.size) {
-		const char *id = at + strlen(at) + 1;
-
-		add_ptr(&response, at, id);
-		at = id + strlen(id) + 1;
-	}
-	response_finish(&response, out);
-}
-
-/* Respond with the address that HEX.addr encodes. */
-void
-dns_query_answer_address(const struct dns_query *query, struct buffer *out)
-{
-	struct response response;
-	uint8_t bytes[16];
-	size_t size = strlen(query->instance) / 2;
-
-	if ((size != 4 && size != 16) ||
-	    strspn(query->instance, "0123456789abcdefABCDEF") != 2 * size ||
-	    sodium_hex2bin(bytes, size, query->instance, 2 * size, NULL, NULL, NULL) != 0) {
-		dns_query_answer_code(query, LDNS_RCODE_NXDOMAIN, out);
-		return;
-	}
-	response = response_begin(query);
-	if (wants(query, type_of(size)))
-		add_record(&response, LDNS_SECTION_ANSWER,
-		           push_ip(answer_record(&response, type_of(size)), bytes, size));
-	response_finish(&response, out);
-}
-
-void
-dns_query_answer_zone(const struct dns_query *query, struct buffer *out)
-{
-	struct response response = response_begin(query);
-	struct address own;
-
-	if (query->name_kind == DNS_APEX && wants(query, LDNS_RR_TYPE_SOA))
-		add_soa(&response, LDNS_SECTION_ANSWER);
-	if (query->name_kind == DNS_APEX && wants(query, LDNS_RR_TYPE_NS)) {
-		ldns_rr *record = answer_record(&response, LDNS_RR_TYPE_NS);
-
-		ldns_rr_push_rdf(record, name_below("ns", query->zone->domain));
-		add_record(&response, LDNS_SECTION_ANSWER, record);
-	}
-	if (query->name_kind == DNS_NAME_SERVER &&
-	    address_parse(query->zone->address, &own) == SYNOD_OK &&
-	    strcmp(own.host, "0.0.0.0") != 0 && strcmp(own.host, "::") != 0)
-		add_address(&response, own.host);
-	response_finish(&response, out);
-}
-
-/* BADVERS is an extended response code: its upper bits are in the OPT record. */
-void
-dns_query_answer_badvers(const struct dns_query *query, struct buffer *out)
-{
-	struct response response = response_begin(query);
-
-	ldns_pkt_set_edns_extended_rcode(response.packet, 1); /* BADVERS: 16 */
-	response_encode(&response, out);
+	dns_response_end(&response, code);
 }

@@ -6,7 +6,7 @@
 #include <sys/socket.h>
 
 #include "server/gateway/catalog/index.h"
-#include "server/gateway/dns/query.h"
+#include "server/gateway/dns/answer.h"
 #include "server/gateway/event_loop.h"
 #include "server/gateway/gateway.h"
 #include "shared/net/poller.h"
@@ -43,7 +43,7 @@ struct dns {
 	size_t request_count;
 	uint64_t catch_up_slot; /* of struct readiness, which the index is known to have reached */
 	uint64_t ticked_ms;
-	uint64_t next_warning_ms;
+	struct dns_answerer answerer;
 	struct buffer out;
 };
 
@@ -55,14 +55,7 @@ void dns_handle_query(struct dns *dns, struct slice message, const struct dns_pe
 /* Fail the lookups that wait, and stop using the index. */
 void dns_end_lookups(struct dns *dns);
 
-/* ---- answer.c ---- */
-
-/* Append the response to QUERY, which needs a lookup, to dns->out. */
-void dns_answer(struct dns *dns, struct dns_query *query, const struct catalog_view *view);
-
 /* ---- permissions.c ---- */
-
-#define DNS_RIGHTS (ACCESS_READ | ACCESS_WATCH) /* that a lookup needs on a service */
 
 /* Open dns->subscription, unless it exists; close it. */
 void dns_follow_permissions(struct dns *dns);

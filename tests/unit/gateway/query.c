@@ -8,14 +8,31 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/gateway/dns/query.h"
+#include "tests/support/dns_rig.h"
 
-static const struct dns_zone zone = {"synod.example", "127.0.0.1:8600", 5, NULL};
+static const struct dns_zone zone = {"synod.example", "127.0.0.1:8600", 5, "dc1"};
 
 static struct synod_instance instances[400];
-static const struct synod_instance *rows[400];
 static char addresses[400][20];
-static struct slice near; /* the instances that a reverse lookup finds */
+
+/* The service "web" has the first COUNT instances. */
+static void
+fill_catalog(struct dns_rig *rig, size_t count)
+{
+	dns_rig_init(rig);
+	dns_rig_write(rig, "/services/db/a.b", "{'address':'10.0.2.1','port':1}");
+	dns_rig_write(rig, "/services/db/v6", "{'address':'4321:0:1:2:3:4:567:89ab','port':1}");
+	dns_rig_write(rig, "/services/mail/c", "{'address':'10.0.2.1','port':2}");
+	for (size_t i = 0; i < count; i++) {
+		char path[80], text[120];
+
+		snprintf(path, sizeof path, "/services/web/%s", instances[i].id);
+		snprintf(text, sizeof text,
+		         "{'address':'%s','port':80,'tags':['blue'],'consul':{}}",
+		         instances[i].address);
+		dns_rig_write(rig, path, text);
+	}
+}
 
 /* Return the response for NAME and TYPE.  A UDP_SIZE of 0 disables EDNS. */
 static ldns_pkt *
@@ -24,7 +41,7 @@ ask(const char *name, ldns_rr_type type, size_t count, uint16_t udp_size, bool i
 	ldns_pkt *question =
 		ldns_pkt_query_new(ldns_dname_new_frm_str(name), type, LDNS_RR_CLASS_IN, LDNS_RD);
 	struct buffer out = BUFFER_EMPTY;
-	struct dns_query query;
+	struct dns_rig rig;
 	ldns_pkt *answer;
 	uint8_t *bytes;
 	size_t size;
@@ -33,19 +50,14 @@ ask(const char *name, ldns_rr_type type, size_t count, uint16_t udp_size, bool i
 		ldns_pkt_set_edns_udp_size(question, udp_size);
 	ldns_pkt_set_id(question, 4711);
 	assert_int_equal(ldns_pkt2wire(&bytes, question, &size), LDNS_STATUS_OK);
-	if (dns_query_parse(&zone, (struct slice){bytes, size}, is_tcp, &query, &out) !=
-	    DNS_LOOK_UP)
-		assert_true(out.size > 0);
-	else if (query.name_kind == DNS_REVERSE)
-		dns_query_answer_reverse(&query, near, &out);
-	else
-		dns_query_answer(&query, rows, count, strcmp(query.service, "nix") != 0, &out);
+	fill_catalog(&rig, count);
+	dns_rig_ask(&rig, &zone, (struct slice){bytes, size}, is_tcp, &out);
 	assert_int_equal(ldns_wire2pkt(&answer, out.bytes, out.size), LDNS_STATUS_OK);
 	assert_int_equal(ldns_pkt_id(answer), 4711);
 	assert_true(ldns_pkt_qr(answer));
 	if (!is_tcp)
 		assert_true(out.size <= (udp_size > 512 ? udp_size : 512));
-	dns_query_fini(&query);
+	dns_rig_fini(&rig);
 	buffer_fini(&out);
 	free(bytes);
 	ldns_pkt_free(question);
@@ -60,7 +72,6 @@ make_instances(void **state)
 		snprintf(addresses[i], sizeof addresses[i], "10.0.%u.%u", i / 200, i % 200);
 		instances[i] = (struct synod_instance){
 			.id = addresses[i], .address = addresses[i], .port = 80, .weight = 100};
-		rows[i] = &instances[i];
 	}
 	return 0;
 }
@@ -85,11 +96,11 @@ answers_what_was_asked(void **state)
 		{"web.service.synod.example.", LDNS_RR_TYPE_AXFR, LDNS_RCODE_REFUSED, 0, 0},
 		{"a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.a.web.instance."
 	         "synod.example.",
-	         LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 2, 0},
+	         LDNS_RR_TYPE_A, LDNS_RCODE_NXDOMAIN, 0, 0},
 		{"_web._tcp.service.synod.example.", LDNS_RR_TYPE_SRV, LDNS_RCODE_NOERROR, 2, 2},
 		{"web.service.synod.example.", LDNS_RR_TYPE_AAAA, LDNS_RCODE_NOERROR, 0, 0},
 		{"nix.service.synod.example.", LDNS_RR_TYPE_A, LDNS_RCODE_NXDOMAIN, 0, 0},
-		{"a.b.web.service.synod.example.", LDNS_RR_TYPE_A, LDNS_RCODE_NXDOMAIN, 0, 0},
+		{"a.b.web.service.synod.example.", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 0, 0},
 		{"service.synod.example.", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 0, 0},
 		{"synod.example.", LDNS_RR_TYPE_SOA, LDNS_RCODE_NOERROR, 1, 0},
 		{"ns.synod.example.", LDNS_RR_TYPE_A, LDNS_RCODE_NOERROR, 1, 0},
@@ -119,13 +130,13 @@ answers_what_was_asked(void **state)
 static void
 pointers_lead_to_instances(void **state)
 {
-	ldns_pkt *answer = ask("_web._tcp.service.synod.example.", LDNS_RR_TYPE_PTR, 2, 0, false);
+	ldns_pkt *answer = ask("_web._tcp.service.synod.example.", LDNS_RR_TYPE_PTR, 1, 0, false);
 	const ldns_rr *record = ldns_rr_list_rr(ldns_pkt_answer(answer), 0);
 	const char *id = instances[0].id;
 	char *name;
 
 	(void)state;
-	assert_int_equal(ldns_pkt_ancount(answer), 2);
+	assert_int_equal(ldns_pkt_ancount(answer), 1);
 	name = ldns_rdf2str(ldns_rr_rdf(record, 0));
 	assert_string_equal(name, "10.0.0.0.web.instance.synod.example.");
 	ldns_pkt_free(answer);
@@ -152,7 +163,7 @@ names_who_is_at_an_address(void **state)
 	} cases[] = {
 		{"1.2.0.10.in-addr.arpa.", LDNS_RCODE_NOERROR, 2},
 		{"b.a.9.8.7.6.5.0.4.0.0.0.3.0.0.0.2.0.0.0.1.0.0.0.0.0.0.0.1.2.3.4.IP6.ARPA.",
-	         LDNS_RCODE_NOERROR, 2},
+	         LDNS_RCODE_NOERROR, 1},
 		{"2.0.10.in-addr.arpa.", LDNS_RCODE_REFUSED, 0},
 		{"ip6.arpa.", LDNS_RCODE_REFUSED, 0},
 		{"0.1.2.0.10.in-addr.arpa.", LDNS_RCODE_REFUSED, 0},
@@ -160,12 +171,10 @@ names_who_is_at_an_address(void **state)
 		{"a:b.2.0.10.in-addr.arpa.", LDNS_RCODE_REFUSED, 0},
 		{"arpa.", LDNS_RCODE_REFUSED, 0},
 	};
-	static const char names[] = "web\0a.b\0db\0c";
 	ldns_pkt *answer;
 	char *name;
 
 	(void)state;
-	near = (struct slice){(const uint8_t *)names, sizeof names};
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
 		answer = ask(cases[i].name, LDNS_RR_TYPE_PTR, 0, 0, false);
 		assert_int_equal(ldns_pkt_get_rcode(answer), cases[i].code);
@@ -174,7 +183,7 @@ names_who_is_at_an_address(void **state)
 	}
 	answer = ask(cases[0].name, LDNS_RR_TYPE_PTR, 0, 0, false);
 	name = ldns_rdf2str(ldns_rr_rdf(ldns_rr_list_rr(ldns_pkt_answer(answer), 0), 0));
-	assert_string_equal(name, "a.b.web.instance.synod.example.");
+	assert_string_equal(name, "a.b.db.instance.synod.example.");
 	free(name);
 	ldns_pkt_free(answer);
 
@@ -187,8 +196,7 @@ names_who_is_at_an_address(void **state)
 	ldns_pkt_free(answer);
 
 	/* An unknown address is refused, so that the resolver asks another server. */
-	near = (struct slice){NULL, 0};
-	answer = ask(cases[0].name, LDNS_RR_TYPE_PTR, 0, 0, false);
+	answer = ask("2.2.0.10.in-addr.arpa.", LDNS_RR_TYPE_PTR, 0, 0, false);
 	assert_int_equal(ldns_pkt_get_rcode(answer), LDNS_RCODE_REFUSED);
 	assert_false(ldns_pkt_aa(answer));
 	ldns_pkt_free(answer);
