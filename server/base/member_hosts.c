@@ -238,6 +238,17 @@ describe_host_of(const struct row *row, bool by_loopback, struct host_node *node
 	node->is_member = true;
 }
 
+/* Records can still have the host name of a removed member, while clients have only addresses. */
+static const char *
+last_number_of(const char *host)
+{
+	for (unsigned i = 0; i < ROWS_MAX && rows[i].update != 0; i++)
+		for (unsigned port = 0; port < PORT_COUNT; port++)
+			if (strcasecmp(rows[i].endpoints[port].address.host, host) == 0)
+				return number_or_name(&rows[i].endpoints[port]);
+	return host;
+}
+
 void
 member_hosts_find(const char *host, struct host_node *node)
 {
@@ -253,7 +264,7 @@ member_hosts_find(const char *host, struct host_node *node)
 	if (row != NULL)
 		describe_host_of(row, false, node);
 	else
-		name_after_address(host, node);
+		name_after_address(last_number_of(host), node);
 	pthread_mutex_unlock(&mutex);
 }
 

@@ -65,7 +65,7 @@ class Health:
 
     def _hold_key(self, member):
         self.sessions_created += 1
-        body = dict(Name="checked", Node=self.fixture.agent, Checks=["second@10.5.0.1"], LockDelay=f"{LOCK_DELAY_S}s")
+        body = dict(Name="checked", Checks=["second@10.5.0.1"], LockDelay=f"{LOCK_DELAY_S}s")
         session = self.ensemble.http_json(member, "PUT", "/v1/session/create", body)["ID"]
         self.model.consul_sessions["checked"] = session
         self.fixture.put_key(f"kv/guarded/{self.sessions_created}", b"guarded", session=session)

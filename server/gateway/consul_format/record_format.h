@@ -6,16 +6,16 @@
  * is Weights.Passing, and is absent if the client sent none: Consul's API then reports 1.
  *
  *   "consul": {
- *     "node": "a",                  the member that took the first registration, or the Node of
+ *     "node": "a",                  that of the client's host (consul/agent/client.h), or of
  *     "node_address": "10.0.0.7",   a catalog registration; a node record overrides the address
  *     "id": "web:1",                unique per node
  *     "service": "web",             valid only if consul_service_directory() gives DIRECTORY
- *     "instance": "web-1-5a0c...",  INSTANCE: see consul_instance_name()
+ *     "instance": "web-1-5a0c...",  INSTANCE, from its first node: see consul_instance_name()
  *     "format": 2,                  absent in the records of release 0.2.0
  *
  *     The rest is optional.
- *     "host": "10.0.0.9",           the client that registered through /v1/agent; never shown
- *     "catalog": true,              registered through /v1/catalog; /v1/agent does not see it
+ *     "host": "10.0.0.9",           the client that registered through /v1/agent
+ *     "catalog": true,              registered through /v1/catalog
  *     "address_omitted": true,      the client sent no Address, and "address" is the default
  *     "tags": ["", "a"],            all tags, if the record's "tags" cannot hold them
  *     "tagged_addresses": {"grpc": {"Address": "grpc://10.0.0.9:9000", "Port": 9000}},
@@ -33,9 +33,11 @@
  * API lists it as a service.  "address" is the node's address, and "metadata" its NodeMeta.
  *
  *   "consul": {"node": "db.example.com", "format": 2,
- *              "node_id": "UUID", "tagged_addresses": {"wan": "192.0.2.1"},   optional, like the
- * rest "definitions": {...}, "check_hosts": {"disk": "10.0.0.9"}}    "host" of each check from
- * /v1/agent
+ *
+ *     The rest is optional.
+ *     "node_id": "UUID", "tagged_addresses": {"wan": "192.0.2.1"}, "definitions": {...},
+ *     "host": "10.0.0.9",                   /v1/agent created the record
+ *     "check_hosts": {"disk": "10.0.0.9"}}  the client of each check, and of maintenance mode
  */
 #ifndef SERVER_GATEWAY_CONSUL_FORMAT_RECORD_FORMAT_H
 #define SERVER_GATEWAY_CONSUL_FORMAT_RECORD_FORMAT_H

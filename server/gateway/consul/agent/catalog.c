@@ -354,8 +354,8 @@ plan_check_removal(struct agent_request *request)
 static void
 plan_node_removal(struct agent_request *request)
 {
-	const struct catalog_node *node = catalog_get_node(request->view, request->node.name);
-	const struct catalog_instance *record = node != NULL ? node->record : NULL;
+	const struct catalog_instance *record =
+		agent_node_record(request->view, request->node.name);
 	bool is_removable =
 		record != NULL && agent_may(request, ACCESS_READ | ACCESS_DELETE, record);
 

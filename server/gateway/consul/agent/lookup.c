@@ -120,7 +120,8 @@ agent_find_service(const struct agent_client *client, const struct catalog_view 
 	struct search search = {.client = client, .grant = grant};
 
 	search_id(&search, view, AGENT_SERVICE_ID, id);
-	return search.best;
+	return search.best != NULL && !instance_is_dormant(&search.best->instance) ? search.best
+	                                                                           : NULL;
 }
 
 const struct catalog_check *
@@ -240,10 +241,10 @@ agent_each_node_record(const struct agent_client *client, const struct catalog_v
 	size_t count = list_nodes(client, view, names);
 
 	for (size_t i = 0; i < count; i++) {
-		const struct catalog_node *node = catalog_get_node(view, names[i]);
+		const struct catalog_instance *record = agent_node_record(view, names[i]);
 
-		if (node != NULL && node->record != NULL)
-			visit(context, node->record);
+		if (record != NULL)
+			visit(context, record);
 	}
 }
 

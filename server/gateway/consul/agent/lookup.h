@@ -14,7 +14,7 @@ enum agent_id_kind {
 	AGENT_CHECK_ID,
 };
 
-/* Return the instance that CLIENT means by the service ID, or NULL. */
+/* Return the instance that CLIENT means by the service ID, or NULL if it is absent or dormant. */
 const struct catalog_instance *agent_find_service(const struct agent_client *client,
                                                   const struct catalog_view *view,
                                                   const struct catalog_grant *grant,

@@ -393,8 +393,9 @@ agent_record_register(struct instance_record *record, const struct consul_servic
 
 /* ---- nodes ---- */
 
-int
-agent_record_set_node(struct instance_record *record, const struct node_definition *node, char *why)
+static int
+set_node(struct instance_record *record, const struct node_definition *node, bool is_host,
+         char *why)
 {
 	struct instance_registration registration = {.keep_other_checks = true};
 	cJSON *fields = cJSON_CreateObject(), *consul = cJSON_CreateObject();
@@ -404,6 +405,8 @@ agent_record_set_node(struct instance_record *record, const struct node_definiti
 	set(fields, "metadata", sorted(cJSON_Duplicate(node->meta, true)));
 	cJSON_AddStringToObject(consul, "node", node->name);
 	cJSON_AddNumberToObject(consul, "format", CONSUL_RECORD_FORMAT);
+	if (is_host)
+		cJSON_AddStringToObject(consul, "host", node->address);
 	if (node->id[0] != '\0')
 		cJSON_AddStringToObject(consul, "node_id", node->id);
 	set(consul, "tagged_addresses", sorted(cJSON_Duplicate(node->tagged_addresses, true)));
@@ -417,12 +420,18 @@ agent_record_set_node(struct instance_record *record, const struct node_definiti
 }
 
 int
+agent_record_set_node(struct instance_record *record, const struct node_definition *node, char *why)
+{
+	return set_node(record, node, false, why);
+}
+
+int
 agent_record_ensure_node(struct instance_record *record, const struct host_node *node, char *why)
 {
 	const struct node_definition definition = {
 		.name = node->name, .id = "", .address = node->address};
 
-	return record->exists ? SYNOD_OK : agent_record_set_node(record, &definition, why);
+	return record->exists ? SYNOD_OK : set_node(record, &definition, true, why);
 }
 
 int

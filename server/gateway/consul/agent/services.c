@@ -50,7 +50,7 @@ place(struct agent_request *request, const struct catalog_instance *old)
 	const struct agent_client *client = &request->client;
 	bool stays = old != NULL && strcasecmp(old->node, client->node.name) != 0 &&
 	             agent_owns_instance(client, old) &&
-	             catalog_get_node(request->view, old->node)->record != NULL;
+	             agent_node_record(request->view, old->node) != NULL;
 
 	request->placement = (struct service_placement){
 		.node = stays ? old->node : client->node.name,

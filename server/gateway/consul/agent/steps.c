@@ -51,7 +51,7 @@ register_service(struct agent_request *request, const struct agent_step *step,
 	int error = previous != NULL ? SYNOD_OK : SYNOD_NO_MEMORY;
 
 	(void)step;
-	if (error == SYNOD_OK && old != NULL &&
+	if (error == SYNOD_OK && old != NULL && !instance_is_dormant(&old->instance) &&
 	    instance_record_decode(previous, slice_of(old->text), why) == SYNOD_OK) {
 		placement.previous = previous;
 		error = agent_record_upgrade(previous, false, why);
@@ -193,7 +193,7 @@ plan_move_home(void *context, const struct catalog_instance *instance)
 	bool is_on_node = strcasecmp(instance->node, request->client.node.name) == 0;
 
 	if (instance->is_consul && is_on_node != agent_owns_instance(&request->client, instance) &&
-	    !agent_has_shared_maintenance(catalog_get_node(request->view, instance->node)->record))
+	    !agent_has_shared_maintenance(agent_node_record(request->view, instance->node)))
 		agent_add_step_on(request, instance, move_home, NULL)->is_privileged = true;
 	return true;
 }

@@ -172,14 +172,28 @@ struct witness {
 	const struct catalog_instance *found;
 };
 
+/* A node without a record shows the address of its first witness, which a later registration must
+ * not change.  So one whose address is the node's name comes first, and then the oldest. */
+static int
+compare_on_node(const struct catalog_instance *a, const struct catalog_instance *b)
+{
+	int order =
+		(strcmp(a->node, a->node_address) != 0) - (strcmp(b->node, b->node_address) != 0);
+
+	return order != 0 ? order
+	                  : (a->instance.created > b->instance.created) -
+	                            (a->instance.created < b->instance.created);
+}
+
 static bool
 find_witness(void *context, const struct catalog_instance *instance)
 {
 	struct witness *witness = context;
 
-	if (may_read(witness->listing, instance))
+	if ((witness->found == NULL || compare_on_node(instance, witness->found) < 0) &&
+	    may_read(witness->listing, instance))
 		witness->found = instance;
-	return witness->found == NULL && catalog_document_add(&witness->listing->document, NULL);
+	return catalog_document_add(&witness->listing->document, NULL);
 }
 
 /* Return an entry that makes the node NAME visible to the user, or NULL. */
@@ -228,7 +242,7 @@ sees_most(const struct consul_listing *listing)
 	       catalog_permits(listing->grant, ACCESS_READ, CONSUL_NODES_DIRECTORY, NULL);
 }
 
-/* Of the witnesses of one node, a member's comes first: it has the lowest revision. */
+/* Of the witnesses of one node, a member's comes first. */
 static int
 compare_witnesses(const void *left, const void *right)
 {
@@ -236,9 +250,9 @@ compare_witnesses(const void *left, const void *right)
 	const struct catalog_instance *b = *(const struct catalog_instance *const *)right;
 	int order = strcasecmp(a->node, b->node);
 
-	return order != 0 ? order
-	                  : (a->instance.created > b->instance.created) -
-	                            (a->instance.created < b->instance.created);
+	if (order == 0)
+		order = b->is_node - a->is_node;
+	return order != 0 ? order : compare_on_node(a, b);
 }
 
 /* The rows are one witness for each node. */

@@ -1,0 +1,173 @@
+"""The phases of consul_hosts.sh: consul_hosts.py PHASE PKI"""
+import http.client
+import json
+import socket
+import ssl
+import sys
+from typing import Any
+
+from waiting import wait_until
+
+PHASE, PKI = sys.argv[1:]
+TLS = ssl.create_default_context(cafile=f"{PKI}/admin/members.crt")
+TLS.load_cert_chain(f"{PKI}/admin/admin.crt", f"{PKI}/admin/admin.key")
+TLS.check_hostname = False
+LOCAL, HOST_OF_C, SIX = "127.0.0.1", "10.8.0.3", "fd00::11"
+ONE, TWO, THREE, PATCHED, CHECKED = (f"10.8.0.{number}" for number in range(11, 16))
+TTL = {"TTL": "1h", "Status": "passing"}
+PROBED_PORT = 9000
+
+
+def ask(host: str, member: str, method: str, path: str, body: Any = None) -> tuple[int, bytes]:
+    connection = http.client.HTTPSConnection("::1" if ":" in host else LOCAL, 8001 + "abc".index(member),
+                                             context=TLS, timeout=120, source_address=(host, 0))
+    connection.request(method, "/v1/" + path, None if body is None else json.dumps(body))
+    response = connection.getresponse()
+    result = response.status, response.read()
+    connection.close()
+    return result
+
+
+def put(host: str, member: str, path: str, body: Any = None) -> None:
+    result = ask(host, member, "PUT", path, body)
+    assert result[0] == 200, (path, result)
+
+
+def get(path: str, host: str = LOCAL, member: str = "a") -> Any:
+    status, body = ask(host, member, "GET", path)
+    assert status == 200, (path, status, body)
+    return json.loads(body)
+
+
+def register(host: str, member: str, name: str, **fields: Any) -> None:
+    put(host, member, "agent/service/register", {"Name": name, "Port": 80, "Check": TTL, **fields})
+
+
+def nodes(query: str) -> list[str]:
+    return [entry["Node"]["Node"] for entry in get("health/service/" + query)]
+
+
+def addresses(query: str) -> list[str]:
+    return sorted(entry["Service"]["Address"] for entry in get("health/service/" + query))
+
+
+def node_checks(node: str) -> dict[str, str]:
+    return {check["CheckID"]: check["Status"] for check in get("health/node/" + node)
+            if not check["ServiceID"] and check["CheckID"] != "serfHealth"}
+
+
+def has_claims() -> bool:
+    return ask(LOCAL, "a", "GET", "tree/consul/claims")[0] != 404
+
+
+def before_upgrade() -> None:
+    wait_until(lambda: all(member["level"] >= 2 for member in get("status")["members"]))
+    register(ONE, "a", "web")
+    register(TWO, "b", "web")
+    register(SIX, "a", "six")
+    register(LOCAL, "b", "local")
+    register(HOST_OF_C, "b", "visitor")
+    register(PATCHED, "c", "patched")
+    put(PATCHED, "c", "agent/maintenance?enable=true")
+    register(CHECKED, "b", "checked")
+    for name in ("disk", "bound"):
+        put(CHECKED, "b", "agent/check/register", {"Name": name, **TTL})
+    put(CHECKED, "b", "session/create", {"Checks": ["bound", "service:checked"]})
+    put(CHECKED, "c", "agent/check/register", {"Name": "port", "TCP": f"localhost:{PROBED_PORT}", "Interval": "1s"})
+    assert has_claims()
+
+
+def during_upgrade() -> None:
+    """Only member a is new."""
+    for member in "abca":
+        for host in (ONE, TWO, THREE):
+            register(host, member, "web")
+            put(host, member, "agent/check/pass/service:web")
+        assert addresses("web") == [ONE, TWO, THREE], member
+    put(TWO, "a", "agent/maintenance?enable=true")
+    assert addresses("web?passing") == [ONE, THREE]
+    put(TWO, "a", "agent/maintenance?enable=false")
+    put(LOCAL, "a", "agent/maintenance?enable=true")
+    assert addresses("six?passing") == [SIX]
+    put(LOCAL, "a", "agent/maintenance?enable=false")
+    put(THREE, "b", "agent/service/deregister/web")
+    put(CHECKED, "a", "agent/check/warn/disk")
+    assert set(get("agent/checks", CHECKED)) == {"disk", "bound", "port", "service:checked"}
+    assert not nodes("checked?passing")
+
+
+def stored_node_checks_move() -> None:
+    assert node_checks(CHECKED) == {"disk": "warning", "bound": "passing", "port": "critical"}
+    with socket.create_server((CHECKED, PROBED_PORT)):
+        put(CHECKED, "c", "agent/check/pass/disk")
+        wait_until(lambda: nodes("checked?passing") == [CHECKED])
+    assert len(get("session/list")) == 1 and node_checks("b") == {"bound": "passing"}
+    put(CHECKED, "a", "agent/check/fail/bound")
+    wait_until(lambda: not get("session/list"))
+
+
+def stored_maintenance_lasts_until_it_is_ended() -> None:
+    register(PATCHED, "a", "patched")
+    assert nodes("patched") == ["c"] and not nodes("patched?passing")
+    put(PATCHED, "c", "agent/maintenance?enable=false")
+    assert nodes("patched?passing")
+
+
+def every_member_names_a_host_alike() -> None:
+    for member in "abc":
+        for host, name, address in ((ONE, ONE, ONE), (SIX, SIX, SIX), (HOST_OF_C, "c", "c.test"),
+                                    (LOCAL, member, member + ".test"), ("::1", member, member + ".test")):
+            agent = get("agent/self", host, member)
+            assert (agent["Config"]["NodeName"], agent["Member"]["Addr"]) == (name, address), agent
+    assert list(get("agent/services", LOCAL, "c")) == ["visitor"]
+    put(SIX, "b", "agent/maintenance?enable=true")
+    assert not nodes("six?passing")
+
+
+def a_moved_record_is_not_overwritten() -> None:
+    register(LOCAL, "b", "checked")
+    register(CHECKED, "c", "checked")
+    assert nodes("checked") == [CHECKED, "b"]
+    put(LOCAL, "b", "agent/service/deregister/checked")
+    assert nodes("checked") == [CHECKED]
+    put(CHECKED, "a", "catalog/deregister", {"Node": "b", "ServiceID": "checked"})
+    assert not nodes("checked")
+
+
+def a_client_changes_its_source_address() -> None:
+    for host in (THREE, ONE):
+        register(host, "c", "web", Address=ONE)
+        assert nodes("web") == sorted([host, TWO])
+
+
+def after_upgrade() -> None:
+    wait_until(lambda: not has_claims() and "disk" not in node_checks("b"))
+    for name, expected in (("web", [ONE, TWO]), ("six", [SIX]), ("local", ["b"]), ("visitor", ["c"])):
+        wait_until(lambda: nodes(name + "?passing") == expected, name)
+    stored_maintenance_lasts_until_it_is_ended()
+    stored_node_checks_move()
+    every_member_names_a_host_alike()
+    a_moved_record_is_not_overwritten()
+    a_client_changes_its_source_address()
+    wait_until(lambda: nodes("patched") == [PATCHED] and not node_checks("b"))
+    put(LOCAL, "c", "agent/check/register", {"Name": "port", "TCP": f"localhost:{PROBED_PORT}", "Interval": "1s"})
+    put(LOCAL, "c", "agent/maintenance?enable=true")
+
+
+def without_c() -> None:
+    wait_until(lambda: ask(HOST_OF_C, "a", "PUT", "agent/check/pass/service:visitor")[0] == 200)
+    wait_until(lambda: nodes("consul?passing") == ["a", "b"])
+    assert not {check["Node"] for check in get("health/state/critical")} & set(nodes("web") + nodes("patched"))
+
+
+def after_removal() -> None:
+    wait_until(lambda: nodes("visitor") == [HOST_OF_C] and not node_checks("c"))
+    assert set(node_checks(HOST_OF_C)) == {"_node_maintenance", "port"}
+    wait_until(lambda: get("agent/self", HOST_OF_C)["Config"]["NodeName"] == HOST_OF_C)
+    put(HOST_OF_C, "a", "agent/maintenance?enable=false")
+    put(HOST_OF_C, "a", "agent/check/deregister/port")
+    register(HOST_OF_C, "a", "visitor")
+    assert nodes("visitor") == nodes("visitor?passing") == [HOST_OF_C]
+
+
+globals()[PHASE]()
