@@ -44,7 +44,7 @@ function actions(path, { id, instance }, hasProgram) {
   /** @type {(route: string, method: string, done: string, body?: string) => Promise<string>} */
   const send = (route, method, done, body) => request(apiUrl(route, path), { method, body }).then(() => done);
   const drain = async () => {
-    const warning = hasProgram ? " This tells its program to exit, and cannot be undone." : "";
+    const warning = hasProgram ? " This cannot be undone until its program restarts." : "";
     const reason = prompt(`Lookups will no longer return ${id}.${warning} Reason for the drain:`);
     if (reason === null) return undefined;
     return send("/v1/drains", "PUT", "Drained.", JSON.stringify(reason ? { reason } : {}));
