@@ -165,6 +165,17 @@ def an_instance_of_a_program_is_drained_for_good_and_becomes_suspect():
         program.wait()
 
 
+def protection_says_what_lookups_return():
+    record = {"address": "10.0.0.1", "port": 80}
+    check = {"id": "ping", "kind": "external", "status": "critical", "source": "probe", "protected": True}
+    ADMIN.ok("PUT", "/v1/tree/services/cut/silent?parents", {**record, "state": "warning", "checks": [check]})
+    show("#/services/cut", "Lookups still return them")
+    ADMIN.ok("PUT", "/v1/tree/services/cut/live", record)
+    browser.see("Lookups return only healthy instances")
+    picture("protection")
+    ADMIN.ok("DELETE", "/v1/tree/services/cut?recurse")
+
+
 def large_values_are_shortened_and_compared_on_request():
     for marker in "old", "new":
         ADMIN.ok("PUT", "/v1/tree/large", [{"key": marker if key == 9000 else key} for key in range(10000)])
@@ -398,6 +409,7 @@ TESTS = (
     services_are_searched_and_filtered_by_keyboard,
     instances_say_why_they_fail,
     an_instance_of_a_program_is_drained_for_good_and_becomes_suspect,
+    protection_says_what_lookups_return,
     large_values_are_shortened_and_compared_on_request,
     user_text_stays_text,
     nodes_are_edited_without_lost_updates,
