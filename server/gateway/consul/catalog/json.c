@@ -63,12 +63,19 @@ consul_node_of(const struct catalog_view *view, const struct catalog_grant *gran
 	                            catalog_get_member(view, instance->node)};
 }
 
+/* Return true for the node of a member or of a client's host, where Consul would run an agent. */
+static bool
+has_agent(const struct consul_node *node)
+{
+	return node->member != NULL || node->source->host[0] != '\0';
+}
+
 const char *
 consul_node_meta(const struct consul_node *node, const char *key)
 {
 	const char *value = node->record != NULL ? find_pair(&node->record->instance, key) : NULL;
 
-	return value == NULL && node->member != NULL && strcmp(key, SEGMENT_KEY) == 0 ? "" : value;
+	return value == NULL && has_agent(node) && strcmp(key, SEGMENT_KEY) == 0 ? "" : value;
 }
 
 static void
@@ -80,16 +87,16 @@ write_node_addresses(struct json_writer *json, const struct consul_node *node)
 		write_raw(json, "TaggedAddresses", node->record->tagged_addresses);
 		return;
 	}
-	if (node->member == NULL && node->source->is_consul && !node->source->is_legacy) {
+	if (!has_agent(node) && node->source->is_consul && !node->source->is_legacy) {
 		write_raw(json, "TaggedAddresses", "null");
 		return;
 	}
 	json_open(json, "TaggedAddresses", '{');
 	json_string(json, "lan", node->address);
-	if (node->member != NULL)
+	if (has_agent(node))
 		json_string(json, is_ipv6 ? "lan_ipv6" : "lan_ipv4", node->address);
 	json_string(json, "wan", node->address);
-	if (node->member != NULL)
+	if (has_agent(node))
 		json_string(json, is_ipv6 ? "wan_ipv6" : "wan_ipv4", node->address);
 	json_close(json, '}');
 }
@@ -101,12 +108,12 @@ write_node_meta(struct json_writer *json, const char *key, const struct consul_n
 	const struct synod_instance *record =
 		node->record != NULL ? &node->record->instance : &none;
 
-	if (record->metadata_count == 0 && node->member == NULL) {
+	if (record->metadata_count == 0 && !has_agent(node)) {
 		write_raw(json, key, empty_map(node->source));
 		return;
 	}
 	json_open(json, key, '{');
-	if (node->member != NULL && find_pair(record, SEGMENT_KEY) == NULL)
+	if (has_agent(node) && find_pair(record, SEGMENT_KEY) == NULL)
 		json_string(json, SEGMENT_KEY, "");
 	write_pairs(json, record);
 	json_close(json, '}');
