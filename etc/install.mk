@@ -103,6 +103,7 @@ install: all install-library ## install under PREFIX (and DESTDIR)
 	for file in $(INSTALLED_EXAMPLES); do install -D -m 644 $$file $(DESTDIR)$(DOCDIR)/$$file || exit 1; done
 	for file in $(DOCUMENTS); do install -D -m 644 $$file $(DESTDIR)$(DOCDIR)/$${file#docs/} || exit 1; done
 	cd $(DESTDIR)$(DOCDIR) && sed -i -E 's,\]\(docs/,](,g; s,\.\./(CHANGELOG|SECURITY),\1,g' $(filter %.md,$(DOCUMENTS:docs/%=%))
+	install -D -m 644 etc/haproxy/consul.cfg $(DESTDIR)$(DOCDIR)/haproxy/consul.cfg
 	install -d $(DESTDIR)$(DOCDIR)/monitoring
 	install -m 644 $(MONITORING) $(DESTDIR)$(DOCDIR)/monitoring
 	if [ ! -e $(DESTDIR)$(SYSCONFDIR)/synod.conf ]; then \
@@ -126,11 +127,11 @@ uninstall: $(B)/man/libsynod.3 ## remove the installed files, except configurati
 	$(REMOVE_PYTHON)
 	for page in $(MAN_PAGES) $(B)/man/*.3; do rm -f $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}; done
 	rm -f $(INSTALLED_EXAMPLES:examples/%=$(DESTDIR)$(DOCDIR)/examples/%)
-	rm -f $(addprefix $(DESTDIR)$(DOCDIR)/monitoring/,$(notdir $(MONITORING)))
+	rm -f $(addprefix $(DESTDIR)$(DOCDIR)/monitoring/,$(notdir $(MONITORING))) $(DESTDIR)$(DOCDIR)/haproxy/consul.cfg
 	rm -f $(CMAKE_FILES:%=$(DESTDIR)$(LIBDIR)/cmake/synod/%)
 	-rmdir $(DESTDIR)$(LIBDIR)/cmake/synod $(DESTDIR)$(INCLUDEDIR)/synod/cpp 2>/dev/null
 	-rmdir $(DESTDIR)$(INCLUDEDIR)/synod $(addprefix $(DESTDIR)$(DOCDIR)/,$(EXAMPLE_FOLDERS) examples $(patsubst docs/%,%,$(wildcard docs/*/))) \
-		$(DESTDIR)$(DOCDIR)/monitoring $(DESTDIR)$(DOCDIR) 2>/dev/null
+		$(DESTDIR)$(DOCDIR)/monitoring $(DESTDIR)$(DOCDIR)/haproxy $(DESTDIR)$(DOCDIR) 2>/dev/null
 
 # ---- packages ----
 

@@ -31,6 +31,7 @@ use_packages() {
 	man -w 1 synod && man -w 8 synodd && man -w 5 synod.conf && man -w 3 synod_put
 	man -w 8 synodd-setup
 	test -s /usr/share/doc/synod/operating/deployment.md
+	test -s /usr/share/doc/synod/haproxy/consul.cfg
 	systemd-analyze verify --man=no /lib/systemd/system/synod{d.service,-backup.*} 2>/root/findings
 	! grep synod /root/findings || fail "systemd does not understand the units"
 	[ "$(stat -c %U /var/lib/synod /var/log/synod | xargs)" = 'synod synod' ]
