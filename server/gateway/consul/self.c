@@ -122,7 +122,7 @@ respond_with_self(struct exchange *exchange)
 	/* Vault advertises this address as its own. */
 	write_agent(exchange, &writer, "Member", &client.node, address.port, true);
 	json_raw(&writer, "Stats", slice_of("{}"));
-	json_raw(&writer, "Meta", slice_of("{}"));
+	json_raw(&writer, "Meta", slice_of("{\"consul-network-segment\":\"\"}"));
 	json_close(&writer, '}');
 	exchange_answer_json(exchange, 200, &writer);
 }

@@ -107,6 +107,7 @@ def stored_node_checks_move() -> None:
 
 
 def stored_maintenance_lasts_until_it_is_ended() -> None:
+    """Meanwhile the visitor stays on b, because it would be drained on c."""
     register(PATCHED, "a", "patched")
     assert nodes("patched") == ["c"] and not nodes("patched?passing")
     put(PATCHED, "c", "agent/maintenance?enable=false")
@@ -142,14 +143,14 @@ def a_client_changes_its_source_address() -> None:
 
 def after_upgrade() -> None:
     wait_until(lambda: not has_claims() and "disk" not in node_checks("b"))
-    for name, expected in (("web", [ONE, TWO]), ("six", [SIX]), ("local", ["b"]), ("visitor", ["c"])):
+    for name, expected in (("web", [ONE, TWO]), ("six", [SIX]), ("local", ["b"]), ("visitor", ["b"])):
         wait_until(lambda: nodes(name + "?passing") == expected, name)
     stored_maintenance_lasts_until_it_is_ended()
     stored_node_checks_move()
     every_member_names_a_host_alike()
     a_moved_record_is_not_overwritten()
     a_client_changes_its_source_address()
-    wait_until(lambda: nodes("patched") == [PATCHED] and not node_checks("b"))
+    wait_until(lambda: nodes("patched") == [PATCHED] and nodes("visitor") == ["c"] and not node_checks("b"))
     put(LOCAL, "c", "agent/check/register", {"Name": "port", "TCP": f"localhost:{PROBED_PORT}", "Interval": "1s"})
     put(LOCAL, "c", "agent/maintenance?enable=true")
 

@@ -311,15 +311,23 @@ remove_check(void *context, const struct catalog_check *check)
 	return true;
 }
 
-/* ID may be NULL for all. */
+/* Without an ID, remove all services of NODE. */
+static void
+remove_permitted(struct agent_request *request, const char *node, const char *id, unsigned rights)
+{
+	struct removal removal = {request, rights};
+
+	catalog_each_on_node(request->view, node, id, remove_service, &removal);
+	if (id == NULL)
+		catalog_each_dormant_on_node(request->view, node, remove_service, &removal);
+}
+
 static void
 remove_services(struct agent_request *request, const char *node, const char *id)
 {
-	catalog_each_on_node(request->view, node, id, remove_service,
-	                     &(struct removal){request, ACCESS_READ | ACCESS_DELETE});
+	remove_permitted(request, node, id, ACCESS_READ | ACCESS_DELETE);
 	if (!agent_has_steps(request))
-		catalog_each_on_node(request->view, node, id, remove_service,
-		                     &(struct removal){request, ACCESS_READ});
+		remove_permitted(request, node, id, ACCESS_READ);
 }
 
 static void
@@ -364,8 +372,7 @@ plan_node_removal(struct agent_request *request)
 	if (record == NULL)
 		remove_services(request, request->node.name, NULL);
 	else
-		catalog_each_on_node(request->view, request->node.name, NULL, remove_service,
-		                     &(struct removal){request, ACCESS_READ});
+		remove_permitted(request, request->node.name, NULL, ACCESS_READ);
 	if (is_removable)
 		agent_plan_removal(request, record);
 	agent_request_run(request);

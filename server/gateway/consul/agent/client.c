@@ -131,8 +131,13 @@ agent_check_home(const struct catalog_check *check, struct host_node *home)
 bool
 agent_owns_instance(const struct agent_client *client, const struct catalog_instance *instance)
 {
+	struct catalog_address ip;
 	struct host_node home;
 
+	/* This decides the usual case of a search through a fleet without the table. */
+	if (!client->node.is_member && strcmp(instance->host, instance->node) == 0 &&
+	    catalog_address_parse(instance->host, &ip))
+		return strcmp(instance->node, client->node.name) == 0;
 	agent_instance_home(instance, &home);
 	return instance->is_consul && strcasecmp(home.name, client->node.name) == 0;
 }

@@ -42,7 +42,8 @@ const struct catalog_check *agent_check_of(const struct catalog_instance *instan
 const struct catalog_instance *agent_node_record(const struct catalog_view *view, const char *name);
 
 /* Return true if the node's RECORD (may be NULL) is in a maintenance mode that names no host.  That
- * of release 0.3.0 covers all that the member took, so those instances stay until it ends. */
+ * of release 0.3.0 covers all that the member took, so no instance moves from or to that node until
+ * it ends. */
 bool agent_has_shared_maintenance(const struct catalog_instance *record);
 
 #endif

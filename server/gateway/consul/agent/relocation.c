@@ -268,7 +268,8 @@ visit_instance(struct pass *pass, const struct synod_node *child)
 		pass->misplaced++;
 		/* The migration converts a record of release 0.2.0 first. */
 		if (!instance->is_legacy &&
-		    !cJSON_HasObjectItem(pass->drained_nodes, instance->node))
+		    !cJSON_HasObjectItem(pass->drained_nodes, instance->node) &&
+		    !cJSON_HasObjectItem(pass->drained_nodes, pass->home.name))
 			pass->moved += update(pass, pass->service, child->path, &options);
 	}
 	catalog_instance_release(instance);
