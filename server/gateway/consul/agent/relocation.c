@@ -264,11 +264,10 @@ visit_instance(struct pass *pass, const struct synod_node *child)
 	instance = catalog_instance_new(pass->service, child->path, child);
 	options.edit_context = (void *)instance;
 	agent_instance_home(instance, &pass->home);
-	if (strcasecmp(pass->home.name, instance->node) != 0) {
+	/* The migration converts a record of release 0.2.0 first. */
+	if (!instance->is_legacy && strcasecmp(pass->home.name, instance->node) != 0) {
 		pass->misplaced++;
-		/* The migration converts a record of release 0.2.0 first. */
-		if (!instance->is_legacy &&
-		    !cJSON_HasObjectItem(pass->drained_nodes, instance->node) &&
+		if (!cJSON_HasObjectItem(pass->drained_nodes, instance->node) &&
 		    !cJSON_HasObjectItem(pass->drained_nodes, pass->home.name))
 			pass->moved += update(pass, pass->service, child->path, &options);
 	}
@@ -314,7 +313,7 @@ run_pass(const struct gateway_options *member, bool logs_failure)
 	const struct local_options local = {
 		.server = member->transport, .alias = member->advertise, .vouches = true};
 	const struct synod_options options = {.endpoints = member->member, .credentials = ""};
-	/* The migration restores expired records, which this pass could miss. */
+	/* The migration converts and restores records, which this pass could miss. */
 	bool is_migrating = legacy_migration_is_pending();
 	struct pass pass = {0};
 
