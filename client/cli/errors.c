@@ -121,6 +121,23 @@ fail_argument(const struct cli *cli, const char *subject, const char *why)
 	return code;
 }
 
+/* The next command has another session, so its read alone would not settle the outcome. */
+static const char *
+hint_for_unknown(const struct cli *cli)
+{
+	static _Thread_local char hint[160];
+	uint64_t session = cli->synod ? synod_session_id(cli->synod) : 0;
+
+	if (session == 0)
+		return "once `synod session ls` no longer lists this command's session, read the "
+		       "node to find out";
+	snprintf(hint, sizeof hint,
+	         "it can still be applied: run `synod session end %" PRIu64
+	         "` until that succeeds or reports NO_LEASE, then read the node",
+	         session);
+	return hint;
+}
+
 /* The generic hint for SYNOD_DENIED concerns access rules, and that for SYNOD_UNSUPPORTED old
  * members. */
 static const char *
@@ -130,6 +147,8 @@ hint_for(const struct cli *cli, int error, const char *why)
 
 	if (held != NULL)
 		return held;
+	if (error == SYNOD_UNKNOWN)
+		return hint_for_unknown(cli);
 	if (error == SYNOD_DENIED && strncmp(why, "the ACL ", 8) == 0)
 		return "set SYNOD_DIGEST to USER:PASSWORD of a digest that the node's ACL names, "
 		       "or "

@@ -50,10 +50,11 @@ struct call {
 	unsigned timeout_ms;
 	uint64_t sent_us; /* the last time */
 	uint64_t deadline_us;
-	uint64_t at_least;  /* SYNOD_AT_LEAST; 0: what the handle has seen */
-	uint64_t xid;       /* while an answer is awaited, else 0 */
-	uint64_t seq;       /* once sent: of a write, or of the write after an ordered read */
-	struct buffer body; /* one packed element */
+	uint64_t at_least;    /* SYNOD_AT_LEAST; 0: what the handle has seen */
+	uint64_t xid;         /* while an answer is awaited, else 0 */
+	uint64_t seq;         /* once sent: of a write, or of the write after an ordered read */
+	uint64_t unknown_seq; /* the session's, when the call was made */
+	struct buffer body;   /* one packed element */
 	struct trace trace;
 	size_t admitted_bytes;
 	size_t sent_bytes;         /* among those of its backlog */

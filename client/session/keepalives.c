@@ -67,14 +67,22 @@ send_keepalive(struct session *session)
 /*
  * Answers that are on their way say which writes came before the end, so they are waited for.  But
  * nothing that the session owned is the program's any more.
+ *
+ * The leader may only have proposed the expiry, and after a failover the session could still
+ * execute those writes.  If they stay unanswered, SESSION_ATTACH on a new connection decides.
  */
 static void
 on_session_ended(struct session *session, uint64_t sent_us)
 {
 	bool is_late = session->ending_us != 0 && sent_us >= session->ending_us + LAST_ANSWERS_US;
 
-	if (is_late || TAILQ_EMPTY(&session->backlogs[BACKLOG_WRITES].sent)) {
+	if (!requests_has_open_write(session, UINT64_MAX)) {
 		life_end(session);
+		return;
+	}
+	if (is_late) {
+		uplink_switch(&session->uplink, SYNOD_RETRY,
+		              "the last writes of the session got no response", session->now_us);
 		return;
 	}
 	if (session->ending_us == 0)

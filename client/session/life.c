@@ -243,6 +243,7 @@ forget(struct session *session)
 	session->id = 0;
 	session->resumed_id = 0;
 	session->last_seq = 0;
+	session->unknown_seq = 0;
 	session->keepalive_next_us = UINT64_MAX;
 	session->keepalive_unanswered_us = 0;
 	session->ending_us = 0;
@@ -252,12 +253,12 @@ forget(struct session *session)
 }
 
 static void
-abandon(struct session *session)
+abandon(struct session *session, const char *why)
 {
 	requests_unawait(session, &session->attach_call);
 	forget(session);
 	session->has_expired = true;
-	requests_fail_writes(session, true, SYNOD_UNKNOWN, NULL);
+	requests_fail_writes(session, true, SYNOD_UNKNOWN, why);
 	life_report(session);
 }
 
@@ -267,7 +268,7 @@ life_end(struct session *session)
 	session_log(session, SYNOD_LOG_WARNING,
 	            "session %" PRIu64 " has ended, and the nodes that it owned are deleted",
 	            session->id);
-	abandon(session);
+	abandon(session, "the session ended before the response arrived");
 }
 
 /* The connection is still bound to the session, and its keepalives would renew it. */
@@ -276,7 +277,7 @@ life_lose(struct session *session)
 {
 	session_log(session, SYNOD_LOG_WARNING,
 	            "session %" PRIu64 " was taken over by another client", session->id);
-	abandon(session);
+	abandon(session, "another client took over the session before the response arrived");
 	uplink_switch(&session->uplink, SYNOD_RETRY, error_text(SYNOD_SESSION_MOVED),
 	              session->now_us);
 }
@@ -344,14 +345,16 @@ on_not_attached(struct session *session, int error, const struct response *respo
 	struct slice text = {NULL, 0};
 	char message[UPLINK_TEXT_MAX] = "";
 
-	if (requests_is_transient(error)) {
+	/* After a change of user the session lives on, and can execute writes until it expires. */
+	if (requests_is_transient(error) ||
+	    (error == SYNOD_DENIED && requests_has_open_write(session, session->last_seq))) {
 		requests_on_refusal(session, &session->backlogs[BACKLOG_WRITES], error);
 		return;
 	}
 	if (session->resumed_id != 0) {
 		session_log(session, SYNOD_LOG_WARNING, "cannot take over session %" PRIu64 ": %s",
 		            session->resumed_id, error_text(error));
-		abandon(session);
+		abandon(session, NULL);
 		return;
 	}
 	if (session->life == LIFE_OPEN) {

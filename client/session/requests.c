@@ -1,6 +1,7 @@
 /* The requests of a session: sending, answering, repeating, timing out. */
 #include <inttypes.h>
 #include <limits.h>
+#include <stdio.h>
 
 #include "client/session/pages.h"
 #include "client/session/request.h"
@@ -210,6 +211,26 @@ requests_send_unwatch(struct session *session, const struct call *watch, struct 
 	frame_end(output, begin);
 }
 
+bool
+requests_has_open_write(const struct session *session, uint64_t seq)
+{
+	const struct backlog *writes = &session->backlogs[BACKLOG_WRITES];
+	const struct call *first =
+		TAILQ_FIRST(TAILQ_EMPTY(&writes->sent) ? &writes->queue : &writes->sent);
+
+	return first != NULL && first->seq != 0 && first->seq <= seq;
+}
+
+/* The call's number may be that of an earlier session, so the session's own counts too. */
+static bool
+awaits_unknown_write(const struct session *session, const struct call *call)
+{
+	return requests_has_open_write(session, call->unknown_seq) &&
+	       requests_has_open_write(session, session->unknown_seq) &&
+	       op_class(call->op) == OP_CLASS_READ && call->consistency == SYNOD_LINEARIZABLE &&
+	       !PLANTED(READ_OVERTAKES_UNKNOWN);
+}
+
 static bool
 may_send(struct session *session, struct backlog *backlog)
 {
@@ -220,8 +241,9 @@ may_send(struct session *session, struct backlog *backlog)
 	if ((backlog != &session->backlogs[BACKLOG_LOCAL_READS] || session->move.settled_us != 0) &&
 	    watches_hold(session))
 		return false;
-	return backlog != &session->backlogs[BACKLOG_WRITES] ||
-	       life_may_write(session, TAILQ_FIRST(&backlog->queue));
+	if (backlog != &session->backlogs[BACKLOG_WRITES])
+		return !awaits_unknown_write(session, TAILQ_FIRST(&backlog->queue));
+	return life_may_write(session, TAILQ_FIRST(&backlog->queue));
 }
 
 /* One of each backlog in turn, so that none starves. */
@@ -587,13 +609,19 @@ static void
 expire(struct session *session, struct backlog *backlog, struct call *call, bool is_sent)
 {
 	char why[UPLINK_TEXT_MAX] = "";
-	int error = reason_of(session, backlog, call);
+	bool is_held = awaits_unknown_write(session, call);
+	int error =
+		reason_of(session, is_held ? &session->backlogs[BACKLOG_WRITES] : backlog, call);
 
 	if (is_write(call) && call->attempts > 0) {
+		if (call->seq > session->unknown_seq)
+			session->unknown_seq = call->seq;
 		outcomes_tell_error(session, call,
 		                    PLANTED(UNKNOWN_TOLD_AS_TIMEOUT) ? SYNOD_TIMEOUT
 		                                                     : SYNOD_UNKNOWN,
-		                    "timed out waiting for a response");
+		                    error == SYNOD_CANCELLED
+		                            ? "the call was cancelled before the response arrived"
+		                            : "timed out waiting for a response");
 		reduce_to_nothing(session, call);
 		outcomes_tell_kept(session);
 		return;
@@ -604,6 +632,8 @@ expire(struct session *session, struct backlog *backlog, struct call *call, bool
 		uplink_describe(&session->uplink, why, sizeof why);
 	else if (error == SYNOD_NO_SPACE && session->lacks_room)
 		trouble_describe(session, error, why, sizeof why);
+	else if (is_held && error != SYNOD_CANCELLED)
+		snprintf(why, sizeof why, "the outcome of an earlier write is still unknown");
 	finish_with_error(session, call, error, why[0] != '\0' ? why : NULL);
 }
 
@@ -725,6 +755,7 @@ requests_take(struct session *session, struct call *call)
 		profile_on_write(&session->profile, session->now_us);
 	else
 		profile_on_other(&session->profile);
+	call->unknown_seq = session->unknown_seq;
 	call->deadline_us = session->now_us + call->timeout_ms * UINT64_C(1000);
 	if (call->deadline_us < session->earliest_deadline_us)
 		session->earliest_deadline_us = call->deadline_us;

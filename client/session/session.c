@@ -128,7 +128,8 @@ on_stopped(void *owner)
 	struct session *session = owner;
 
 	requests_on_down(session);
-	requests_fail_writes(session, true, SYNOD_UNKNOWN, NULL);
+	requests_fail_writes(session, true, SYNOD_UNKNOWN,
+	                     "the handle was closed before the response arrived");
 	session->is_stopped = true;
 	session->options.on_stopped(session->options.stopped_context);
 }

@@ -15,6 +15,9 @@
  * carried to its end by a write that changes nothing (request_nothing()).  If the
  * first copy did get into the log, that repetition fetches its answer and is not
  * executed.
+ *
+ * A linearizable read settles the writes that ended with SYNOD_UNKNOWN before it was made.  It is
+ * held back until their numbers are used up, or the ensemble has ended or fenced their session.
  */
 #ifndef CLIENT_SESSION_SESSION_H
 #define CLIENT_SESSION_SESSION_H
@@ -157,7 +160,8 @@ struct session {
 	pthread_mutex_t key_lock; /* held to write `secret`, and to read it outside the actor */
 	uint64_t id;
 	uint64_t last_seq;
-	unsigned timeout_ms; /* granted */
+	uint64_t unknown_seq; /* the highest number of a write that ended with SYNOD_UNKNOWN */
+	unsigned timeout_ms;  /* granted */
 	uint64_t keepalive_number;
 	uint64_t keepalive_others; /* up to this number they were sent before it was attached */
 	uint64_t keepalive_sent_us[KEEPALIVES_REMEMBERED];
@@ -245,6 +249,9 @@ void requests_refuse_all(struct session *session, int error, const char *message
 void requests_pump(struct session *session);
 
 bool requests_can_send(const struct session *session);
+
+/* Return whether a write with a number up to SEQ was sent and may still be executed. */
+bool requests_has_open_write(const struct session *session, uint64_t seq);
 
 /* Write CALL's frame and await its answer. */
 void requests_send(struct session *session, struct call *call);

@@ -687,6 +687,9 @@ hint_of(int error)
 	case SYNOD_TOO_LARGE: return "send or request less data at a time";
 	case SYNOD_NOT_EMPTY:
 		return "delete the children first, or use `recurse` to delete the whole subtree";
+	case SYNOD_UNKNOWN:
+		return "it can still be applied after a read; repeat it only if it has a condition "
+		       "or an Idempotency-Key";
 	default: return error_hint(error);
 	}
 }

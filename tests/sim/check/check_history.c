@@ -516,6 +516,24 @@ check_time(struct replay *replay)
 	free(moments);
 }
 
+/* A deletion has no data, so the replay may have attributed it to the wrong record. */
+static void
+check_unknown_write(struct replay *replay, const struct record *write)
+{
+	if (write->outcome != OUTCOME_UNKNOWN || !write->is_applied ||
+	    write->kind == RECORD_DELETE || write->kind == RECORD_DELETE_ALL)
+		return;
+	for (size_t i = write->id + 1; i < replay->history->count; i++) {
+		const struct record *later = replay->history->records[i];
+
+		if (later->client == write->client && later->incarnation == write->incarnation &&
+		    later->invoked_us > write->returned_us && later->outcome == OUTCOME_DONE &&
+		    later->consistency == SYNOD_LINEARIZABLE && later->revision < write->revision)
+			fail_record(replay, write,
+			            "applied after a later call of its handle had missed it");
+	}
+}
+
 /* ---- all ---- */
 
 void
@@ -544,6 +562,8 @@ check_history(struct world *world)
 	if (!world->has_failed) {
 		check_answers_before(&replay, UINT64_MAX);
 		check_time(&replay);
+		for (size_t i = 0; i < history->count; i++)
+			check_unknown_write(&replay, history->records[i]);
 	}
 	free(replay.by_revision);
 	free(replay.nodes);

@@ -453,6 +453,55 @@ fetches_the_kept_answer_of_a_write_whose_time_ran_out_after_it_was_executed(void
 	assert_written(2, "PUT /b");
 }
 
+/* ---- unknown outcomes ---- */
+
+static void
+a_linearizable_read_waits_until_an_unknown_write_is_decided(void **state)
+{
+	struct reply write, read;
+
+	(void)state;
+	open_with_session();
+	fault(0, (struct fake_fault){OP_PUT, 1, FAKE_IGNORE, 0, NULL, {NULL, 0}, 0});
+	setting_put(setting, "/a", 100, &write);
+	assert_int_equal(setting_await(setting, &write, 200), SYNOD_UNKNOWN);
+	assert_string_equal(write.message, "timed out waiting for a response");
+	setting_get(setting, "/a", SYNOD_LINEARIZABLE, 100, &read);
+	assert_int_equal(setting_await(setting, &read, 200), SYNOD_TIMEOUT);
+	assert_string_equal(read.message, "the outcome of an earlier write is still unknown");
+	setting_get(setting, "/a", SYNOD_LOCAL, 0, &read);
+	assert_int_equal(setting_await(setting, &read, 100), SYNOD_OK);
+	setting_get(setting, "/a", SYNOD_LINEARIZABLE, 0, &read);
+	assert_int_equal(setting_await(setting, &read, 20000), SYNOD_OK);
+	assert_written(1, "DELETE /nothing");
+}
+
+static void
+a_cancelled_write_holds_reads_even_past_the_deadline_of_its_session(void **state)
+{
+	struct synod_cancel *cancel;
+	struct reply write, read;
+
+	(void)state;
+	open_with_session();
+	fault(0, (struct fake_fault){OP_PUT, 1, FAKE_EXECUTE_DROP, 0, NULL, {NULL, 0}, 0});
+	fault(0, (struct fake_fault){
+			 OP_SESSION_ATTACH, 100000, FAKE_ANSWER, SYNOD_DENIED, NULL, {NULL, 0}, 0});
+	assert_int_equal(synod_cancel_new(&cancel), SYNOD_OK);
+	synod_cancel_use(cancel);
+	setting_put(setting, "/a", 0, &write);
+	synod_cancel_use(NULL);
+	fake_world_run_for(setting->world, 100);
+	synod_cancel(cancel);
+	assert_int_equal(setting_await(setting, &write, 2000), SYNOD_UNKNOWN);
+	synod_cancel_free(cancel);
+	assert_string_equal(write.message, "the call was cancelled before the response arrived");
+	setting_get(setting, "/a", SYNOD_LINEARIZABLE, 20000, &read);
+	assert_int_not_equal(setting_await(setting, &read, 21000), SYNOD_OK);
+	assert_int_equal(synod_session_remaining_ms(setting->synod), 0);
+	assert_int_equal(fake_member_requests(setting->members[0], OP_GET), 0);
+}
+
 /* ---- time ---- */
 
 static void
@@ -790,6 +839,8 @@ main(void)
 		TEST(a_release_with_a_timeout_reports_a_full_disk),
 		TEST(does_not_repeat_a_write_whose_time_ran_out_but_keeps_the_order),
 		TEST(fetches_the_kept_answer_of_a_write_whose_time_ran_out_after_it_was_executed),
+		TEST(a_linearizable_read_waits_until_an_unknown_write_is_decided),
+		TEST(a_cancelled_write_holds_reads_even_past_the_deadline_of_its_session),
 		TEST(says_timeout_when_nobody_is_there),
 		TEST(says_no_quorum_when_members_answer_but_cannot_serve),
 		TEST(repeats_reads_until_one_is_answered),

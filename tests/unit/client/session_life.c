@@ -303,6 +303,8 @@ does_not_wait_long_for_answers_that_never_come(void **state)
 	}
 	assert_true(last.is_done);
 	assert_int_equal(last.error, SYNOD_UNKNOWN);
+	/* A keepalive's response alone does not prove that the write can no longer be applied. */
+	assert_int_equal(fake_member_requests(setting->members[0], OP_SESSION_ATTACH), 1);
 	assert_int_equal(last_state(), SYNOD_EXPIRED);
 	setting_put(setting, "/b", 0, &reply);
 	assert_int_equal(setting_await(setting, &reply, 100), SYNOD_OK);
