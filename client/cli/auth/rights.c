@@ -12,7 +12,8 @@
 #include "shared/protocol/protocol.h"
 #include "shared/tls/tls_issue.h"
 
-#define PAUSE_MS 50 /* while no member answers */
+#define FIRST_ATTEMPT_MS 2000
+#define PAUSE_MS         50 /* while no member answers */
 
 /* One place is for /synod/access itself. */
 #define CHANGES_MAX (TXN_OPERATIONS_LEGACY_MAX - 1)
@@ -427,11 +428,17 @@ rights_ask(struct cli *cli, const char *path, const char *user, struct synod_acc
 	uint64_t deadline_ns = cli_deadline_ns(cli);
 	unsigned timeout_ms = (unsigned)cli->options.number[OPTION_TIMEOUT];
 
+	if (timeout_ms == 0)
+		timeout_ms = FIRST_ATTEMPT_MS;
 	for (;;) {
+		uint64_t slow_ns = monotonic_ns() + timeout_ms * NANOSECONDS_PER_MS / 2;
 		int error = synod_access(cli->synod, path, user, timeout_ms, access);
 
 		if (error != SYNOD_TIMEOUT || monotonic_ns() >= deadline_ns)
 			return error;
+		/* Each attempt logs in again, so a slow password check needs a longer one. */
+		if (monotonic_ns() >= slow_ns)
+			timeout_ms = cli_timeout_ms(cli) / 2 + 1;
 		monotonic_sleep_ms(PAUSE_MS);
 	}
 }

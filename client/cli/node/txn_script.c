@@ -31,6 +31,15 @@ txn_script_keep(struct txn_script *script, size_t size)
 	return memory;
 }
 
+static int
+check_omitted_value(struct parser *parser)
+{
+	if (!parser->words.may_end_in_value)
+		return 0;
+	return mistake(parser, "ambiguous value: quote a value that begins with '#' or is 'else', "
+	                       "or end the statement with ' ;'");
+}
+
 /* ---- conditions ---- */
 
 struct field {
@@ -87,7 +96,7 @@ parse_data_operand(struct parser *parser, const struct word *words, size_t count
 		condition->data = words[0].text;
 		condition->size = words[0].size;
 	}
-	return 0;
+	return count == 0 ? check_omitted_value(parser) : 0;
 }
 
 static int
@@ -240,7 +249,7 @@ parse_operands(struct parser *parser, const struct word *words, size_t count,
 		operation->data = words[1].text;
 		operation->size = words[1].size;
 	}
-	return 0;
+	return takes_data && count == 1 ? check_omitted_value(parser) : 0;
 }
 
 static void

@@ -156,6 +156,14 @@ begins_statement(const struct word *word)
 	return word_is(word, "if") || word_is(word, "then") || word_is(word, "else");
 }
 
+static bool
+is_rest_blank(const struct words *words, size_t offset)
+{
+	while (peek(words, offset) == ' ' || peek(words, offset) == '\t')
+		offset++;
+	return ends_word(peek(words, offset));
+}
+
 /* Read one more word of the statement; *ENDED if it belongs to the next one. */
 static int
 add_word(struct words *words, bool *ended)
@@ -167,6 +175,7 @@ add_word(struct words *words, bool *ended)
 		return -1;
 	*ended = words->count > 0 && begins_statement(&word);
 	if (*ended) {
+		words->may_end_in_value = word_is(&word, "else") && is_rest_blank(words, 0);
 		words->position = start;
 		return 0;
 	}
@@ -200,6 +209,7 @@ words_read_statement(struct words *words)
 	bool ended = false;
 
 	words->count = 0;
+	words->may_end_in_value = false;
 	while (!at_end(words) && !ended) {
 		char letter = peek(words, 0);
 
@@ -211,6 +221,8 @@ words_read_statement(struct words *words)
 		} else if (is_space(letter)) {
 			words->position++;
 		} else if (letter == '#') {
+			words->may_end_in_value = words->count > 0 && (!is_space(peek(words, 1)) ||
+			                                               is_rest_blank(words, 1));
 			if (skip_comment(words) != 0)
 				return -1;
 		} else if (letter == ';' && ends_word(peek(words, 1))) {

@@ -21,7 +21,8 @@ struct words {
 	size_t position;
 	size_t line;
 	bool has_cr_line_ends;
-	char *scratch;                /* as large as TEXT: no word can be larger */
+	bool may_end_in_value; /* the comment or keyword after the statement looks like a value */
+	char *scratch;         /* as large as TEXT: no word can be larger */
 	struct word words[WORDS_MAX]; /* of the present statement */
 	size_t count;
 };

@@ -241,6 +241,25 @@ cr_ends_lines_unless_line_ends_are_mixed(void **state)
 	               "the file mixes CR and LF line endings: save it with LF or CRLF only");
 }
 
+static void
+a_value_is_not_mistaken_for_a_comment_or_a_keyword(void **state)
+{
+	static const char *const ambiguous[] = {"put /colour #ff0000", "set /prompt # \r\n",
+	                                        "create /a #1", "if /a data != #fff\nget /a",
+	                                        "if /a exists then put /word else\nput /b 1"};
+	struct txn_script script;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof ambiguous / sizeof *ambiguous; i++)
+		assert_refused(ambiguous[i], 1,
+		               "ambiguous value: quote a value that begins with '#' or is 'else', "
+		               "or end the statement with ' ;'");
+	parse(&script, "#a\ncreate /a\ncreate /b # b\nput /c ; #c\nget /d #d\nput /e \"#e\" #e");
+	assert_int_equal(script.transaction.then_count, 5);
+	assert_string_equal(script.transaction.then_operations[4].data, "#e");
+	txn_script_fini(&script);
+}
+
 int
 main(void)
 {
@@ -256,6 +275,7 @@ main(void)
 		cmocka_unit_test(says_what_is_wrong_with_a_condition),
 		cmocka_unit_test(insists_on_the_order_of_the_parts),
 		cmocka_unit_test(survives_every_beginning_of_a_script),
+		cmocka_unit_test(a_value_is_not_mistaken_for_a_comment_or_a_keyword),
 	};
 
 	alarm(120);
