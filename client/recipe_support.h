@@ -3,7 +3,11 @@
 #ifndef CLIENT_RECIPE_SUPPORT_H
 #define CLIENT_RECIPE_SUPPORT_H
 
+struct synod;
 struct synod_result;
+
+/* Return the session timeout that the handle asks for. */
+unsigned handle_session_timeout_ms(struct synod *synod);
 
 /* Return the value of synod_trace_use() in this thread, or "".  It is valid until the next call. */
 const char *traceparent_of_thread(void);

@@ -17,12 +17,14 @@
  * SYNOD_BAD_ARGUMENT, except synod_close(), which is deferred.
  *
  * Outcomes.  A call ends with SYNOD_OK, with a definite error (nothing was changed), or, for a
- * write that was sent, with SYNOD_UNKNOWN: the session ended or the call timed out before the
- * response arrived.  The library finds the members, follows the leader, reconnects with jitter and
+ * write that was sent, with SYNOD_UNKNOWN: the call timed out or was cancelled, or the session
+ * ended.  The library finds the members, follows the leader, reconnects with jitter and
  * resends lost requests.  A resent write is applied exactly once, because it carries its session
  * and a sequence number.  The writes of a handle are applied in the order in which they were made.
- * A write that timed out with SYNOD_UNKNOWN is not resent.  It may have been applied, or may still
- * be, but never after the handle's next write.
+ *
+ * After SYNOD_UNKNOWN, a linearizable read on the same handle settles the outcome: a write that it
+ * does not see is never applied.  Nor is the write applied after the handle's next one.  A read on
+ * another handle proves nothing until the write's session has ended: see synod_session_end().
  *
  * Ordering.  Callbacks receive the results of writes in the order in which the writes were made, at
  * any member and across failovers.  No result waits for that beyond its call's timeout, and writes
@@ -1170,7 +1172,10 @@ struct synod_lock_options {
 	 * "".  With on_acquired it must stay valid until that is called. */
 	char *message;
 	size_t message_size;
-	uint64_t reserved[4];
+	/* Not 0: hold a semaphore or a shared lock together with up to 511 other such requests of
+	 * this handle.  All but one use a lease of their own; without one they wait their turn. */
+	uint64_t concurrent;
+	uint64_t reserved[3];
 };
 
 /*
@@ -1179,7 +1184,7 @@ struct synod_lock_options {
  * synod_lock_release(), which also stops waiting.
  *
  * Requests for one path on one handle are granted one at a time, in order, even for shared locks
- * and semaphores: concurrent holders need separate handles.  Returns SYNOD_EXISTS if this thread
+ * and semaphores, unless they have the option `concurrent`.  Returns SYNOD_EXISTS if this thread
  * already requested the lock and would deadlock.
  *
  * In a forked child, an inherited lock, election or candidate is not held: its token and remaining
@@ -1366,7 +1371,8 @@ SYNOD_API int synod_counter_add(struct synod *synod, const char *path, int64_t d
                                 int64_t *value);
 
 /*
- * A FIFO queue at PATH.  Each item is taken exactly once, unless the outcome is SYNOD_UNKNOWN.
+ * A FIFO queue at PATH.  Taking an item deletes it, so it is delivered at most once: it is lost
+ * if the consumer dies, and may be lost after SYNOD_UNKNOWN.  synod_queue_claim() loses nothing.
  * *RESULT's node has the item's path and data.
  *
  * TIMEOUT_MS limits the wait for an item; taking one has the usual call timeout.  An empty queue
@@ -1375,6 +1381,28 @@ SYNOD_API int synod_counter_add(struct synod *synod, const char *path, int64_t d
 SYNOD_API int synod_queue_put(struct synod *synod, const char *path, const void *data, size_t size);
 SYNOD_API int synod_queue_take(struct synod *synod, const char *path, unsigned timeout_ms,
                                struct synod_result **result);
+
+/*
+ * Claim the first available item of the queue at PATH.  Other consumers skip it until the claim is
+ * released or this session ends, and then it is delivered again, before the items that were never
+ * claimed.  Each item is thus delivered at least once, always with the same path.
+ *
+ * *RESULT has the item's path and data in `node`, and the claim's `token`.  TIMEOUT_MS is as for
+ * synod_queue_take().  After an error nothing stays claimed.  It needs the permissions read, watch,
+ * create and delete, and room for one more node in a quota.
+ */
+SYNOD_API int synod_queue_claim(struct synod *synod, const char *path, unsigned timeout_ms,
+                                struct synod_result **result);
+
+/*
+ * End the claim with TOKEN on the item whose path is ITEM.  synod_queue_ack() deletes the item, and
+ * synod_queue_release() returns it to the queue.  Cancellation does not affect them.
+ *
+ * They return SYNOD_OK, SYNOD_FENCED (the claim had ended; nothing was changed) or SYNOD_UNKNOWN
+ * (no response in time; the library keeps trying).
+ */
+SYNOD_API int synod_queue_ack(struct synod *synod, const char *item, uint64_t token);
+SYNOD_API int synod_queue_release(struct synod *synod, const char *item, uint64_t token);
 
 /* ---- tree caches ---- */
 

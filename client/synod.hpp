@@ -34,6 +34,7 @@
 #include "cpp/client.hpp"
 #include "cpp/election.hpp"
 #include "cpp/lock.hpp"
+#include "cpp/queue.hpp"
 #include "cpp/registration.hpp"
 #include "cpp/resolver.hpp"
 #include "cpp/retry.hpp"

@@ -1,5 +1,5 @@
 /*
- * A thread pool that takes jobs from a queue, and shuts down cleanly without losing a job.
+ * A thread pool that claims jobs from a queue, and shuts down cleanly without losing a job.
  *
  *     c++ -std=c++17 -pthread workers.cc $(pkg-config --cflags --libs synod) -o workers
  *     ./workers 4 100 &      start four threads and enqueue 100 jobs
@@ -14,22 +14,20 @@
 
 #include <synod/synod.hpp>
 
-static const char queue[] = "/example/jobs";
-
 /* Processes jobs until the thread's calls are cancelled. */
 static void
-work(const synodpp::client &client, const synodpp::cancel &stop, int number)
+work(const synodpp::work_queue &jobs, const synodpp::cancel &stop, int number)
 {
 	synodpp::cancel::scope scope(stop);
-	synod_result *job = nullptr;
-	int code;
 
-	while ((code = synod_queue_take(client.native(), queue, 3600000, &job)) == SYNOD_OK) {
-		std::printf("worker %d: %s\n", number, static_cast<const char *>(job->node.data));
-		synod_result_free(job);
+	try {
+		while (auto job = jobs.claim()) {
+			std::printf("worker %d: %s\n", number, std::string(job->data()).c_str());
+			job->ack(); /* if the process dies before this, another worker gets the job */
+		}
+	} catch (const synodpp::error &error) {
+		std::printf("worker %d ends: %s\n", number, error.name());
 	}
-	synod_result_free(job);
-	std::printf("worker %d ends: %s\n", number, synod_error_name(code));
 }
 
 int
@@ -48,15 +46,13 @@ main(int argc, char **argv)
 	pthread_sigmask(SIG_BLOCK, &ends, nullptr); /* for sigwait(), in every thread */
 	try {
 		synodpp::client client;
+		synodpp::work_queue jobs(client, "/example/jobs");
 		synodpp::cancel stop;
 
-		for (int i = 1; i <= job_count; i++) {
-			std::string job = "job " + std::to_string(i);
-
-			synodpp::check(synod_queue_put(client.native(), queue, job.data(), job.size()), queue);
-		}
+		for (int i = 1; i <= job_count; i++)
+			jobs.put("job " + std::to_string(i));
 		for (int i = 1; i <= thread_count; i++)
-			threads.emplace_back([&client, &stop, i] { work(client, stop, i); });
+			threads.emplace_back([&jobs, &stop, i] { work(jobs, stop, i); });
 		sigwait(&ends, &signal);
 		stop.call();
 		for (std::thread &thread : threads)

@@ -34,6 +34,7 @@ result_duplicate(const struct synod_result *result)
 		.has_previous = result->has_previous,
 		.previous = copy_node(&copy->arena, &result->previous),
 		.deleted = result->deleted,
+		.token = result->token,
 		.failed_index = -1,
 	};
 	if (!copy->arena.has_failed)

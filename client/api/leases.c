@@ -1,7 +1,14 @@
 /* Leases that the handle keeps alive, as the application has them. */
 #include "client/api/submit.h"
 #include "client/lease_renew.h"
+#include "client/recipe_support.h"
 #include "shared/base/error.h"
+
+unsigned
+handle_session_timeout_ms(struct synod *synod)
+{
+	return synod->session->options.session_timeout_ms;
+}
 
 int
 synod_lease_keep(struct synod *synod, uint64_t lease, uint64_t ttl_ms,

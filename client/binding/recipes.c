@@ -11,6 +11,12 @@
 
 #define WARNING_SIZE 1024
 
+enum kind {
+	KIND_TAKE,
+	KIND_CLAIM,
+	KIND_BARRIER
+};
+
 enum stage {
 	STAGE_RUNNING,
 	STAGE_SUCCEEDED, /* the thread that moves it on from here calls drop_hold() */
@@ -18,19 +24,20 @@ enum stage {
 };
 
 /* Until it has failed, is accepted or is undone, a take is pinned, which keeps its client open.  A
- * participant leaves with its session anyway, so it only has a reference. */
+ * claim or a participant ends with its session anyway, so it only has a reference. */
 struct provisional {
 	struct binding_object object;
 	struct synod_cancel *_Atomic cancel;
 	_Atomic enum stage stage;
-	bool is_barrier;
+	enum kind kind;
+	uint64_t token;               /* of a claim */
 	struct synod_result *subject; /* its node is the item, or else the queue or barrier */
 };
 
 static void
 drop_hold(struct provisional *provisional)
 {
-	if (provisional->is_barrier)
+	if (provisional->kind != KIND_TAKE)
 		binding_unref(&provisional->object);
 	else
 		binding_unpin(&provisional->object);
@@ -54,11 +61,11 @@ warn(struct provisional *provisional, const char *what, int error)
 static void
 finish_undoing(struct provisional *provisional, int error)
 {
-	if (!provisional->is_barrier && error != SYNOD_OK)
+	if (provisional->kind == KIND_TAKE && error != SYNOD_OK)
 		warn(provisional,
 		     "an abandoned take could not put this item back, so it may be lost", error);
 	/* SYNOD_TIMEOUT: it has left, and has not waited for the other participants. */
-	if (provisional->is_barrier && error != SYNOD_OK && error != SYNOD_TIMEOUT &&
+	if (provisional->kind == KIND_BARRIER && error != SYNOD_OK && error != SYNOD_TIMEOUT &&
 	    error != SYNOD_NOT_FOUND && error != SYNOD_CLOSED)
 		warn(provisional, "an abandoned participant could not leave this barrier", error);
 	drop_hold(provisional);
@@ -79,8 +86,11 @@ undo(struct provisional *provisional)
 	struct synod *synod = provisional->object.synod;
 	int error;
 
-	if (provisional->is_barrier)
+	if (provisional->kind == KIND_BARRIER)
 		error = barrier_leave_start(synod, node->path, true, true, &options.call);
+	else if (provisional->kind == KIND_CLAIM)
+		error = queue_end_claim_start(synod, node->path, provisional->token, false,
+		                              &options.call);
 	else
 		error = synod_create(synod, node->path, node->data, node->size, &options, NULL);
 	if (error != SYNOD_OK)
@@ -130,12 +140,24 @@ set_subject(struct provisional *provisional, const struct synod_node *node)
 	return true;
 }
 
+static bool
+keep_item(struct provisional *provisional, const struct synod_result *result)
+{
+	provisional->token = result->token;
+	if (set_subject(provisional, &result->node))
+		return true;
+	if (provisional->kind == KIND_CLAIM)
+		queue_end_claim_start(provisional->object.synod, result->node.path, result->token,
+		                      false, NULL);
+	return false;
+}
+
 static void
 on_failed(struct provisional *provisional, int error, const char *message)
 {
 	bool is_abandoned = atomic_load(&provisional->stage) == STAGE_OVER;
 
-	if (is_abandoned && !provisional->is_barrier &&
+	if (is_abandoned && provisional->kind == KIND_TAKE &&
 	    (error == SYNOD_UNKNOWN || error == SYNOD_NO_MEMORY))
 		warn(provisional, "an abandoned take may have removed an item from this queue",
 		     error);
@@ -166,14 +188,14 @@ on_done(void *context, const struct synod_result *result)
 
 	if (result->error != SYNOD_OK)
 		on_failed(provisional, result->error, result->message);
-	else if (!provisional->is_barrier && !set_subject(provisional, &result->node))
+	else if (provisional->kind != KIND_BARRIER && !keep_item(provisional, result))
 		on_failed(provisional, SYNOD_NO_MEMORY, NULL);
 	else
 		on_succeeded(provisional, result);
 }
 
 static int
-provisional_new(uint64_t id, uint64_t client, bool is_barrier, const struct synod_node *subject,
+provisional_new(uint64_t id, uint64_t client, enum kind kind, const struct synod_node *subject,
                 struct provisional **result)
 {
 	int error = subject->path != NULL ? binding_new(&provisional_class, id, client, result)
@@ -181,14 +203,14 @@ provisional_new(uint64_t id, uint64_t client, bool is_barrier, const struct syno
 
 	if (error != SYNOD_OK)
 		return error;
-	(*result)->is_barrier = is_barrier;
+	(*result)->kind = kind;
 	if (set_subject(*result, subject))
 		return SYNOD_OK;
 	binding_unpin(&(*result)->object);
 	return SYNOD_NO_MEMORY;
 }
 
-/* Start a take if COUNT is 0, and otherwise enter a barrier. */
+/* COUNT and TRY_ONLY are for a barrier. */
 static void
 start_provisional(struct provisional *provisional, const char *path, unsigned count, bool try_only,
                   unsigned timeout_ms)
@@ -202,8 +224,10 @@ start_provisional(struct provisional *provisional, const char *path, unsigned co
 	if (atomic_load(&provisional->stage) == STAGE_OVER) /* before there was a token */
 		error = SYNOD_CLOSED;
 	synod_cancel_use(cancel);
-	if (error == SYNOD_OK && provisional->is_barrier)
+	if (error == SYNOD_OK && provisional->kind == KIND_BARRIER)
 		error = barrier_enter_start(synod, path, count, try_only, &call);
+	else if (error == SYNOD_OK && provisional->kind == KIND_CLAIM)
+		error = queue_claim_start(synod, path, &call);
 	else if (error == SYNOD_OK)
 		error = queue_take_start(synod, path, true, &call);
 	synod_cancel_use(NULL);
@@ -211,36 +235,45 @@ start_provisional(struct provisional *provisional, const char *path, unsigned co
 		on_failed(provisional, error, NULL);
 }
 
+static int
+open_provisional(uint64_t id, uint64_t client, const char *trace, enum kind kind, const char *path,
+                 unsigned count, bool try_only, unsigned timeout_ms)
+{
+	struct provisional *provisional;
+	int error =
+		provisional_new(id, client, kind, &(struct synod_node){.path = path}, &provisional);
+
+	if (error != SYNOD_OK)
+		return error;
+	if (kind != KIND_TAKE)
+		binding_ref(&provisional->object);
+	synod_trace_use(trace);
+	start_provisional(provisional, path, count, try_only, timeout_ms);
+	synod_trace_use(NULL);
+	if (kind != KIND_TAKE)
+		binding_unpin(&provisional->object);
+	return SYNOD_OK;
+}
+
 int
 synod_binding_queue_take(uint64_t id, uint64_t client, const char *trace, const char *path,
                          unsigned timeout_ms)
 {
-	struct provisional *take;
-	int error = provisional_new(id, client, false, &(struct synod_node){.path = path}, &take);
+	return open_provisional(id, client, trace, KIND_TAKE, path, 0, false, timeout_ms);
+}
 
-	if (error != SYNOD_OK)
-		return error;
-	synod_trace_use(trace);
-	start_provisional(take, path, 0, false, timeout_ms);
-	synod_trace_use(NULL);
-	return SYNOD_OK;
+int
+synod_binding_queue_claim(uint64_t id, uint64_t client, const char *trace, const char *path,
+                          unsigned timeout_ms)
+{
+	return open_provisional(id, client, trace, KIND_CLAIM, path, 0, false, timeout_ms);
 }
 
 int
 synod_binding_barrier_enter(uint64_t id, uint64_t client, const char *trace, const char *path,
                             unsigned count, bool try_only, unsigned timeout_ms)
 {
-	struct provisional *entry;
-	int error = provisional_new(id, client, true, &(struct synod_node){.path = path}, &entry);
-
-	if (error != SYNOD_OK)
-		return error;
-	binding_ref(&entry->object);
-	synod_trace_use(trace);
-	start_provisional(entry, path, count, try_only, timeout_ms);
-	synod_trace_use(NULL);
-	binding_unpin(&entry->object);
-	return SYNOD_OK;
+	return open_provisional(id, client, trace, KIND_BARRIER, path, count, try_only, timeout_ms);
 }
 
 int
@@ -266,7 +299,8 @@ synod_binding_undo(uint64_t id, uint64_t client, bool is_barrier, const char *pa
 {
 	const struct synod_node subject = {.path = path, .data = data, .size = size};
 	struct provisional *provisional;
-	int error = provisional_new(id, client, is_barrier, &subject, &provisional);
+	int error = provisional_new(id, client, is_barrier ? KIND_BARRIER : KIND_TAKE, &subject,
+	                            &provisional);
 
 	if (error != SYNOD_OK) {
 		synod_binding_release(id);
@@ -294,6 +328,20 @@ synod_binding_queue_put(uint64_t id, uint64_t client, const char *trace, const c
 	if (error != SYNOD_OK)
 		return error;
 	return binding_call_end(call, queue_put_start(call->object.synod, path, data, size, &how));
+}
+
+int
+synod_binding_queue_end_claim(uint64_t id, uint64_t client, const char *trace, const char *path,
+                              uint64_t token, bool acknowledges, unsigned timeout_ms)
+{
+	struct synod_call how = {.timeout_ms = timeout_ms};
+	struct binding_call *call;
+	int error = binding_call_begin(id, client, trace, &how, &call);
+
+	if (error != SYNOD_OK)
+		return error;
+	return binding_call_end(
+		call, queue_end_claim_start(call->object.synod, path, token, acknowledges, &how));
 }
 
 int

@@ -2,7 +2,7 @@
  * The queue, the barrier and the counter.  TIMEOUT_MS is as in client/recipes/recipes.h, and each
  * outcome is a result.
  *
- * The success of a take, or of entering a barrier, is provisional until synod_binding_accept().  If
+ * The success of a take, a claim or a barrier entry is provisional until synod_binding_accept(). If
  * the object is cancelled or ends before that, the item returns to its place in the queue, or the
  * participant leaves.  The client logs a warning if that fails, and waits for an item before
  * closing.
@@ -17,6 +17,11 @@ SYNOD_API int synod_binding_queue_put(uint64_t id, uint64_t client, const char *
                                       unsigned timeout_ms);
 SYNOD_API int synod_binding_queue_take(uint64_t id, uint64_t client, const char *trace,
                                        const char *path, unsigned timeout_ms);
+SYNOD_API int synod_binding_queue_claim(uint64_t id, uint64_t client, const char *trace,
+                                        const char *path, unsigned timeout_ms);
+SYNOD_API int synod_binding_queue_end_claim(uint64_t id, uint64_t client, const char *trace,
+                                            const char *path, uint64_t token, bool acknowledges,
+                                            unsigned timeout_ms);
 SYNOD_API int synod_binding_barrier_enter(uint64_t id, uint64_t client, const char *trace,
                                           const char *path, unsigned count, bool try_only,
                                           unsigned timeout_ms);

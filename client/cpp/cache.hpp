@@ -45,14 +45,14 @@ public:
 
 	std::optional<cached_node> get(const std::string &path) const
 	{
-		return detail::copy_of(synod_snapshot_get(native(), path.c_str()));
+		return detail::copy_of(synod_snapshot_get(native(), detail::c_text(path)));
 	}
 
 	/* Return the children of PATH, by name. */
 	std::vector<cached_node> children(const std::string &path) const
 	{
 		return collect([&](const synod_cache_node *at) {
-			return synod_snapshot_next_child(native(), path.c_str(), at);
+			return synod_snapshot_next_child(native(), detail::c_text(path), at);
 		});
 	}
 
@@ -111,7 +111,7 @@ public:
 
 	tree_cache(const client &owner, const std::string &path, const synod_cache_options &options = {})
 	{
-		check(synod_cache_open(owner.native(), path.c_str(), &options, opened_.out()), path);
+		check(synod_cache_open(owner.native(), detail::c_text(path), &options, opened_.out()), path);
 	}
 
 	tree_cache(const client &owner, const std::string &path, synod_cache_options options, callbacks given)
@@ -122,7 +122,7 @@ public:
 		options.context = opened_.context();
 		options.on_change = kept.callbacks.on_change ? changed : nullptr;
 		options.on_status = kept.callbacks.on_status ? status_changed : nullptr;
-		check(synod_cache_open(owner.native(), path.c_str(), &options, opened_.out()), path);
+		check(synod_cache_open(owner.native(), detail::c_text(path), &options, opened_.out()), path);
 	}
 	synod_cache *native() const noexcept { return opened_.get(); }
 

@@ -128,7 +128,7 @@ private:
 	void open(const client &owner, const std::string &path, std::string_view value,
 	          const synod_candidate_options &options)
 	{
-		check(synod_candidate_open(owner.native(), path.c_str(), value.data(), value.size(), &options,
+		check(synod_candidate_open(owner.native(), detail::c_text(path), value.data(), value.size(), &options,
 		                           opened_.out()),
 		      path);
 	}

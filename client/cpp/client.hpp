@@ -67,7 +67,7 @@ public:
 		synod *handle = nullptr;
 
 		if (!endpoints.empty())
-			options.endpoints = endpoints.c_str();
+			options.endpoints = detail::c_text(endpoints);
 		check(synod_open(&options, &handle), "open");
 		handle_.reset(handle);
 	}
@@ -77,7 +77,7 @@ public:
 	std::optional<node> get(const std::string &path, const synod_read_options &options = {}) const
 	{
 		result got = call(path, SYNOD_NOT_FOUND, [&](synod_result **to) {
-			return synod_get(native(), path.c_str(), &options, to);
+			return synod_get(native(), detail::c_text(path), &options, to);
 		});
 
 		if (got->error == SYNOD_NOT_FOUND)
@@ -90,7 +90,7 @@ public:
 	{
 		options.with_owner = 1;
 		result got = call(path, SYNOD_OK, [&](synod_result **to) {
-			return synod_stat(native(), path.c_str(), &options, to);
+			return synod_stat(native(), detail::c_text(path), &options, to);
 		});
 
 		if (got->node.owner == nullptr)
@@ -103,7 +103,7 @@ public:
 	{
 		std::vector<node> children;
 		result got = call(path, SYNOD_OK, [&](synod_result **to) {
-			return synod_list(native(), path.c_str(), &options, to);
+			return synod_list(native(), detail::c_text(path), &options, to);
 		});
 
 		children.reserve(got->child_count);
@@ -117,7 +117,7 @@ public:
 	                  const synod_write_options &options = {}) const
 	{
 		return call(path, SYNOD_OK, [&](synod_result **to) {
-			       return synod_put(native(), path.c_str(), data.data(), data.size(), &options, to);
+			       return synod_put(native(), detail::c_text(path), data.data(), data.size(), &options, to);
 		       })->revision;
 	}
 
@@ -126,7 +126,7 @@ public:
 	                   const synod_write_options &options = {}) const
 	{
 		return call(path, SYNOD_OK, [&](synod_result **to) {
-			       return synod_create(native(), path.c_str(), data.data(), data.size(), &options, to);
+			       return synod_create(native(), detail::c_text(path), data.data(), data.size(), &options, to);
 		       })->node.path;
 	}
 
@@ -145,7 +145,7 @@ public:
 	{
 		acl list;
 		result got = call(path, SYNOD_OK, [&](synod_result **to) {
-			return synod_get_acl(native(), path.c_str(), &options, to);
+			return synod_get_acl(native(), detail::c_text(path), &options, to);
 		});
 
 		for (std::size_t i = 0; i < got->acl->count; i++) {
@@ -164,21 +164,21 @@ public:
 		const synod_acl given = {entries.data(), entries.size()};
 
 		return call(path, SYNOD_OK, [&](synod_result **to) {
-			       return synod_set_acl(native(), path.c_str(), &given, &options, to);
+			       return synod_set_acl(native(), detail::c_text(path), &given, &options, to);
 		       })->node.stat.access_version;
 	}
 
 	/* Prove a digest identity for node ACLs in all later calls. */
 	void add_digest(const std::string &user, const std::string &password) const
 	{
-		check(synod_add_digest(native(), user.c_str(), password.c_str()), "digest");
+		check(synod_add_digest(native(), detail::c_text(user), detail::c_text(password)), "digest");
 	}
 
 	/* Return the number of the node's descendants. */
 	std::uint64_t count(const std::string &path, const synod_read_options &options = {}) const
 	{
 		return call(path, SYNOD_OK, [&](synod_result **to) {
-			       return synod_count(native(), path.c_str(), &options, to);
+			       return synod_count(native(), detail::c_text(path), &options, to);
 		       })->descendants;
 	}
 
@@ -195,7 +195,7 @@ public:
 	bool remove(const std::string &path, const synod_write_options &options = {}) const
 	{
 		return call(path, SYNOD_NOT_FOUND, [&](synod_result **to) {
-			       return synod_delete(native(), path.c_str(), &options, to);
+			       return synod_delete(native(), detail::c_text(path), &options, to);
 		       })->error == SYNOD_OK;
 	}
 
@@ -218,7 +218,7 @@ private:
 		std::vector<synod_acl_entry> entries;
 
 		for (const acl_entry &entry : list)
-			entries.push_back({entry.permissions, entry.scheme.c_str(), entry.id.c_str()});
+			entries.push_back({entry.permissions, detail::c_text(entry.scheme), detail::c_text(entry.id)});
 		return entries;
 	}
 

@@ -94,7 +94,7 @@ private:
 	{
 		const bool is_ours = options.message == nullptr || options.on_elected == elected;
 		reason why(options, options.on_elected != nullptr);
-		const int code = synod_election_campaign(owner.native(), path.c_str(), value.data(), value.size(),
+		const int code = synod_election_campaign(owner.native(), detail::c_text(path), value.data(), value.size(),
 		                                         &options, won_.out());
 
 		if (code != SYNOD_OK)
@@ -138,7 +138,7 @@ find_leader(const client &owner, const std::string &path, unsigned timeout_ms = 
 	synod_result *raw = nullptr;
 
 	call.timeout_ms = timeout_ms;
-	const int code = synod_election_leader(owner.native(), path.c_str(), &call, &raw);
+	const int code = synod_election_leader(owner.native(), detail::c_text(path), &call, &raw);
 	const result got(raw);
 
 	if (code == SYNOD_NOT_FOUND)
@@ -166,7 +166,7 @@ public:
 		if (!given.on_leader)
 			throw detail::error_of(SYNOD_BAD_ARGUMENT, path, "on_leader is not set");
 		opened_.keep(std::move(given), path);
-		check(synod_election_observe(owner.native(), path.c_str(), changed, opened_.context(), opened_.out()),
+		check(synod_election_observe(owner.native(), detail::c_text(path), changed, opened_.context(), opened_.out()),
 		      path);
 	}
 	synod_observer *native() const noexcept { return opened_.get(); }

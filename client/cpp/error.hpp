@@ -69,6 +69,21 @@ error_of(int code, const std::string &about, const char *message)
 	return error(code, message != nullptr && message[0] != '\0' ? about + ": " + message : about);
 }
 
+/* Return TEXT for C, which would silently end it at a zero byte. */
+inline const char *
+c_text(const std::string &text)
+{
+	if (text.find('\0') != std::string::npos)
+		throw error_of(SYNOD_BAD_ARGUMENT, text.c_str(), "the text continues after a zero byte");
+	return text.c_str();
+}
+
+inline const char *
+c_text(const std::optional<std::string> &text)
+{
+	return text ? c_text(*text) : nullptr;
+}
+
 /* Return what READ, a function such as synod_resolver_problem(), reports of OBJECT. */
 template <typename Object>
 std::optional<error>

@@ -73,21 +73,6 @@ struct instance_filter {
 
 namespace detail {
 
-/* Return TEXT for C, which would silently end it at a zero byte. */
-inline const char *
-c_text(const std::string &text)
-{
-	if (text.find('\0') != std::string::npos)
-		throw error_of(SYNOD_BAD_ARGUMENT, text.c_str(), "the text continues after a zero byte");
-	return text.c_str();
-}
-
-inline const char *
-c_text(const std::optional<std::string> &text)
-{
-	return text ? c_text(*text) : nullptr;
-}
-
 /* Converts a value to its C structure, which is valid while the value and this object are unchanged. */
 class converter {
 public:

@@ -17,7 +17,7 @@ public:
 	{
 		reason why(options, options.on_acquired != nullptr);
 		synod_lock *held = nullptr;
-		const int code = synod_lock_acquire(owner.native(), path.c_str(), &options, &held);
+		const int code = synod_lock_acquire(owner.native(), detail::c_text(path), &options, &held);
 
 		check(code, path + why.text());
 		held_.reset(held);

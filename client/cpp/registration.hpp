@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -46,9 +47,16 @@ public:
 	registration(const client &owner, const std::string &service, synod_service_options options)
 	{
 		reason why(options, options.on_status != nullptr);
-		int code = synod_service_register(owner.native(), service.c_str(), &options, made_.out());
+		int code = synod_service_register(owner.native(), detail::c_text(service), &options, made_.out());
 
 		check(code, service + why.text());
+	}
+
+	/* Register INFO without checks.  As a template, it leaves braced lists to the constructor above. */
+	template <typename Info, typename = std::enable_if_t<std::is_base_of_v<instance_info, Info>>>
+	registration(const client &owner, const std::string &service, const Info &info)
+		: registration(owner, service, info, {})
+	{
 	}
 
 	/* Register INFO with CHECKS, which replace the instance and the checks in OPTIONS.  Set
@@ -70,7 +78,7 @@ public:
 		options.on_check = kept.callbacks.on_check ? check_decided : nullptr;
 		options.message = kept.message;
 		options.message_size = sizeof kept.message;
-		const int code = synod_service_register(owner.native(), service.c_str(), &options, made_.out());
+		const int code = synod_service_register(owner.native(), detail::c_text(service), &options, made_.out());
 
 		if (code != SYNOD_OK)
 			throw detail::error_of(code, service, kept.message);

@@ -17,7 +17,7 @@ public:
 	{
 		reason why(options, false);
 		synod_watch *opened = nullptr;
-		const int code = synod_watch_open(owner.native(), path.c_str(), &options, &opened);
+		const int code = synod_watch_open(owner.native(), detail::c_text(path), &options, &opened);
 
 		check(code, path + why.text());
 		opened_.reset(opened);

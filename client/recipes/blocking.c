@@ -25,6 +25,9 @@ keep_result(struct blocked *blocked, const struct synod_result *result)
 	*blocked->result = result_duplicate(result);
 	if (*blocked->result == NULL && result->error == SYNOD_OK)
 		blocked->error = SYNOD_NO_MEMORY;
+	if (*blocked->result == NULL && result->token != 0)
+		queue_end_claim_start(blocked->monitor.synod, result->node.path, result->token,
+		                      false, NULL);
 }
 
 static void
@@ -88,6 +91,46 @@ synod_queue_take(struct synod *synod, const char *path, unsigned timeout_ms,
 	if (error != SYNOD_OK)
 		return error;
 	return await_task(&blocked, queue_take_start(synod, path, false, &blocked.call));
+}
+
+int
+synod_queue_claim(struct synod *synod, const char *path, unsigned timeout_ms,
+                  struct synod_result **result)
+{
+	struct blocked blocked = {.result = result};
+	int error;
+
+	if (result == NULL)
+		return SYNOD_BAD_ARGUMENT;
+	*result = NULL;
+	error = begin(&blocked, synod, path, timeout_ms);
+	if (error != SYNOD_OK)
+		return error;
+	return await_task(&blocked, queue_claim_start(synod, path, &blocked.call));
+}
+
+static int
+end_claim(struct synod *synod, const char *item, uint64_t token, bool acknowledges)
+{
+	struct blocked blocked = {0};
+	int error = begin(&blocked, synod, item, 0);
+
+	if (error != SYNOD_OK)
+		return error;
+	return await_task(&blocked,
+	                  queue_end_claim_start(synod, item, token, acknowledges, &blocked.call));
+}
+
+int
+synod_queue_ack(struct synod *synod, const char *item, uint64_t token)
+{
+	return end_claim(synod, item, token, true);
+}
+
+int
+synod_queue_release(struct synod *synod, const char *item, uint64_t token)
+{
+	return end_claim(synod, item, token, false);
 }
 
 int

@@ -7,6 +7,7 @@
 
 #include "client/base/cancel.h"
 #include "client/base/lock_path.h"
+#include "shared/base/clock.h"
 #include "shared/base/descriptor.h"
 #include "shared/protocol/path.h"
 
@@ -71,7 +72,7 @@ on_time(void *context)
 	if (lock->phase == PHASE_WAITING && lock->token == 0)
 		lock_keep_message(&lock->options,
 		                  "the lock was held by another session when last checked");
-	if (lock->phase != PHASE_HELD && lock->phase != PHASE_OVER)
+	if (lock->phase != PHASE_HELD && lock->phase != PHASE_OVER && !lock_is_polling(lock))
 		news = lock_settle(lock, lock->is_refused ? lock->error : SYNOD_TIMEOUT);
 	monitor_unlock(&lock->monitor);
 	if (is_retrying) {
@@ -194,6 +195,8 @@ lock_new(struct synod *synod, const char *path, const struct synod_lock_options 
 	lock_keep_message(&lock->options, "");
 	lock->is_awaited = lock->options.on_acquired == NULL;
 	lock->is_told = lock->is_awaited;
+	if (lock->options.concurrent != 0 && lock->options.wait_ms != 0)
+		lock->wait_end_ms = clock_now_ms(clock_real()) + lock->options.wait_ms;
 	lock->thread = pthread_self();
 	lock->path = lock_path_new(path);
 	if (lock->path == NULL || !copy_value(lock) ||
@@ -243,14 +246,16 @@ call_off(struct synod_lock *lock)
 static int
 start(struct synod_lock *lock)
 {
-	int error = lock_enlist(lock);
+	bool has_turn;
+	int error = lock_enlist(lock, &has_turn);
 
 	/* Its turn may have come, and a callback may have released it, since it was enlisted. */
 	monitor_lock(&lock->monitor);
-	if (error == SYNOD_OK && lock->options.wait_ms != 0 && lock->phase != PHASE_OVER)
+	if (error == SYNOD_OK && lock->options.wait_ms != 0 && lock->phase != PHASE_OVER &&
+	    lock->phase != PHASE_HELD && !lock->awaits_renewal)
 		synod_hook_after(lock->hook, lock->options.wait_ms);
 	monitor_unlock(&lock->monitor);
-	if (error == SYNOD_OK && lock->has_turn)
+	if (error == SYNOD_OK && has_turn)
 		error = lock_contend(lock);
 	if (error != SYNOD_OK)
 		call_off(lock);
@@ -367,7 +372,7 @@ synod_lock_remaining_ms(struct synod_lock *lock)
 	if (synod_lock_token(lock) == 0)
 		return 0;
 	before = synod_session_id(lock->synod);
-	remaining_ms = synod_session_remaining_ms(lock->synod);
+	remaining_ms = lock_limit_by_lease(lock, synod_session_remaining_ms(lock->synod));
 	after = synod_session_id(lock->synod);
 	monitor_lock(&lock->monitor);
 	is_held = lock->phase == PHASE_HELD && !lock->is_overdue;

@@ -3,7 +3,8 @@
  *
  * A session has one contender for a path.  So the locks of a handle that are for the
  * same path take turns, in the order in which they were asked for: the next contends
- * when the one before has withdrawn.
+ * when the one before has withdrawn.  With the option `concurrent`, several have a turn, and
+ * all but one contend with a lease (lock_lease.c).
  *
  * A lock contends once.  If it must wait, it watches its contender from the
  * revision after that, so that no grant can come in between unseen; while it is
@@ -67,7 +68,7 @@ struct synod_lock {
 	int leave_error;        /* with which withdrawing ended */
 	int loss;               /* why it was lost: see on_deposed of a candidate */
 	pthread_t thread;       /* that asked for it */
-	bool has_turn;          /* nobody before it in its queue */
+	bool has_turn;          /* it may contend */
 	bool is_closing;        /* the handle is: nobody's turn comes after this one's */
 	bool is_awaited;        /* the thread that asked for it waits */
 	bool is_refused;        /* it cannot contend: `error` */
@@ -85,6 +86,14 @@ struct synod_lock {
 	bool is_detached;       /* lock_detach() has been called */
 	bool is_unhooked;       /* the hook was removed, */
 	bool is_gone;           /* and is gone */
+
+	/* The option `concurrent`.  The first three are written under the mutex of the queues. */
+	struct synod_lock *next_admitted; /* among those that got their turn together */
+	bool uses_lease;
+	bool needs_session;     /* it was refused a lease */
+	_Atomic uint64_t lease; /* the contender's owner; 0: the session */
+	uint64_t wait_end_ms;   /* of options.wait_ms; 0: none */
+	bool awaits_renewal;    /* granted; the hook's timer polls the lease */
 
 	/* lock_release_async() */
 	bool is_leave_due; /* the hook is to withdraw */
@@ -117,10 +126,14 @@ int lock_release_async(struct synod_lock *lock, unsigned timeout_ms,
 /* ---- leaving (lock_leave.c) ---- */
 
 /*
- * Take a place among the handle's locks of this path; lock->has_turn, if it is the first.
+ * Take a place among the handle's locks of this path; *HAS_TURN, if it may contend at once.
  * SYNOD_HELD: it is not, and may not wait; SYNOD_EXISTS: it would wait for its own thread.
  */
-int lock_enlist(struct synod_lock *lock);
+int lock_enlist(struct synod_lock *lock, bool *has_turn);
+
+/* Give up a turn that needs a lease, and wait until the session is free to contend. */
+void lock_await_session(struct synod_lock *lock);
+
 void lock_refer(struct synod_lock *lock);
 void lock_unrefer(struct synod_lock *lock);
 
@@ -139,6 +152,26 @@ void lock_unhook(struct synod_lock *lock);
 
 /* Ask the ensemble, unless the lock is over. */
 int lock_contend(struct synod_lock *lock);
+
+/* ---- contending with a lease (lock_lease.c) ---- */
+
+/* The response to synod_lease_grant(). */
+void lock_on_lease(void *context, const struct synod_result *result);
+
+/* If ERROR says that the lease cannot contend, wait for the session instead and return true. */
+bool lock_retry_without_lease(struct synod_lock *lock, int error);
+
+/* Return SESSION_MS, or the remaining time of the lock's lease if that is less. */
+unsigned lock_limit_by_lease(struct synod_lock *lock, unsigned session_ms);
+
+/* Under the monitor: set the hook's timer, because no callback reports a lease's deadline. */
+void lock_follow_lease(struct synod_lock *lock, unsigned remaining_ms);
+
+/* Under the monitor: return whether the timer has fired only to poll the lease. */
+bool lock_is_polling(const struct synod_lock *lock);
+
+/* Revoke the lock's lease, if it has one, in the background. */
+void lock_end_lease(struct synod_lock *lock);
 
 /* ---- the contender's life (lock_life.c); in callbacks ---- */
 

@@ -9,10 +9,15 @@
 
 #define RETRY_MS 100
 
+/* About half of the leases that a handle can renew. */
+#define TURNS_MAX 512
+
 /* The locks of one handle and path that may have a contender, or are to have one, in order. */
 struct lock_queue {
 	struct hash_entry entry;
 	TAILQ_HEAD(lock_list, synod_lock) locks; /* never empty */
+	unsigned turns;                          /* locks that have one */
+	bool is_session_used;                    /* by one of them */
 };
 
 static pthread_mutex_t locks_mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -50,7 +55,7 @@ queue_for(const struct synod_lock *lock)
 		if (first->synod == lock->synod && strcmp(first->path, lock->path) == 0)
 			return queue;
 	}
-	queue = malloc(sizeof *queue);
+	queue = calloc(1, sizeof *queue);
 	if (queue == NULL)
 		return NULL;
 	TAILQ_INIT(&queue->locks);
@@ -67,6 +72,50 @@ free_if_empty(struct lock_queue *queue)
 	free(queue);
 	if (queues.count == 0)
 		hash_map_fini(&queues);
+}
+
+/* Return how many locks may have a turn if LOCK and OTHER are among them. */
+static unsigned
+turns_max(const struct synod_lock *lock, const struct synod_lock *other)
+{
+	const struct synod_lock_options *a = &lock->options, *b = &other->options;
+
+	if (a->concurrent == 0 || b->concurrent == 0 || a->shared != b->shared ||
+	    a->limit != b->limit)
+		return 1;
+	if (a->shared || a->limit > TURNS_MAX)
+		return TURNS_MAX;
+	return a->limit > 0 ? a->limit : 1;
+}
+
+/* LOCK is the first in its queue without a turn. */
+static bool
+may_have_turn(const struct synod_lock *lock)
+{
+	const struct lock_queue *queue = lock->queue;
+
+	return queue->turns < turns_max(lock, TAILQ_FIRST(&queue->locks)) &&
+	       !(lock->needs_session && queue->is_session_used);
+}
+
+static void
+begin_turn(struct synod_lock *lock)
+{
+	lock->has_turn = true;
+	lock->uses_lease = lock->queue->is_session_used;
+	lock->queue->is_session_used = true;
+	lock->queue->turns++;
+}
+
+static void
+end_turn(struct synod_lock *lock)
+{
+	if (!lock->has_turn)
+		return;
+	lock->has_turn = false;
+	lock->queue->turns--;
+	if (!lock->uses_lease)
+		lock->queue->is_session_used = false;
 }
 
 /* Returns the error with which LOCK is refused because OTHER is ahead of it, or SYNOD_OK.  A
@@ -89,9 +138,9 @@ static int
 check_turn(struct synod_lock *lock, const struct lock_queue *queue)
 {
 	struct synod_lock *other;
+	unsigned ahead = 0;
 	int error = SYNOD_OK;
 
-	lock->has_turn = TAILQ_EMPTY(&queue->locks);
 	if (!lock->is_awaited && !lock->options.try_only)
 		return SYNOD_OK;
 	TAILQ_FOREACH(other, &queue->locks, link)
@@ -100,7 +149,7 @@ check_turn(struct synod_lock *lock, const struct lock_queue *queue)
 
 		if (refusal == SYNOD_EXISTS)
 			return refusal;
-		if (refusal != SYNOD_OK)
+		if (refusal != SYNOD_OK && ++ahead >= turns_max(lock, other))
 			error = refusal;
 	}
 	return error;
@@ -120,28 +169,32 @@ refer_if_alive(struct synod_lock *lock)
 	return is_alive;
 }
 
-/* Whose turn it is now that a lock has left, with a reference; NULL: nobody's. */
+/* Return the list of the locks whose turn has come, each with a reference. */
 static struct synod_lock *
-next_turn(const struct lock_queue *queue)
+next_turns(const struct lock_queue *queue)
 {
-	struct synod_lock *next;
+	struct synod_lock *admitted = NULL, **end = &admitted, *lock;
 
-	TAILQ_FOREACH(next, &queue->locks, link)
+	TAILQ_FOREACH(lock, &queue->locks, link)
 	{
-		if (next->has_turn)
-			return NULL;
-		if (refer_if_alive(next))
+		if (lock->has_turn)
+			continue;
+		if (!may_have_turn(lock))
 			break;
+		if (!refer_if_alive(lock))
+			continue;
+		begin_turn(lock);
+		*end = lock;
+		end = &lock->next_admitted;
 	}
-	if (next != NULL)
-		next->has_turn = true;
-	return next;
+	*end = NULL;
+	return admitted;
 }
 
 /* ---- the list ---- */
 
 int
-lock_enlist(struct synod_lock *lock)
+lock_enlist(struct synod_lock *lock, bool *has_turn)
 {
 	struct lock_queue *queue;
 	int error;
@@ -151,9 +204,14 @@ lock_enlist(struct synod_lock *lock)
 	queue = queue_for(lock);
 	error = queue != NULL ? check_turn(lock, queue) : SYNOD_NO_MEMORY;
 	if (error == SYNOD_OK) {
+		const struct synod_lock *last = TAILQ_LAST(&queue->locks, lock_list);
+
 		TAILQ_INSERT_TAIL(&queue->locks, lock, link);
 		lock->queue = queue;
+		if ((last == NULL || last->has_turn) && may_have_turn(lock))
+			begin_turn(lock);
 	}
+	*has_turn = lock->has_turn;
 	pthread_mutex_unlock(&locks_mutex);
 	return error;
 }
@@ -168,31 +226,57 @@ refuse(struct synod_lock *lock, int error)
 }
 
 static void
+contend_all(struct synod_lock *admitted)
+{
+	struct synod_lock *next;
+
+	for (struct synod_lock *lock = admitted; lock != NULL; lock = next) {
+		int error;
+
+		next = lock->next_admitted;
+		error = lock_contend(lock);
+		monitor_lock(&lock->monitor);
+		if (error != SYNOD_OK && lock->phase != PHASE_OVER)
+			refuse(lock, error);
+		monitor_unlock(&lock->monitor);
+		lock_unrefer(lock);
+	}
+}
+
+void
+lock_await_session(struct synod_lock *lock)
+{
+	struct synod_lock *admitted = NULL;
+
+	pthread_mutex_lock(&locks_mutex);
+	if (lock->queue != NULL) {
+		end_turn(lock);
+		lock->needs_session = true;
+		admitted = next_turns(lock->queue);
+	}
+	pthread_mutex_unlock(&locks_mutex);
+	contend_all(admitted);
+}
+
+static void
 delist(struct synod_lock *lock)
 {
 	struct synod_lock *next = NULL;
 	bool is_closing;
-	int error;
 
 	monitor_lock(&lock->monitor);
 	is_closing = lock->is_closing;
 	monitor_unlock(&lock->monitor);
 	pthread_mutex_lock(&locks_mutex);
 	if (lock->queue != NULL) {
+		end_turn(lock);
 		TAILQ_REMOVE(&lock->queue->locks, lock, link);
-		next = is_closing ? NULL : next_turn(lock->queue);
+		next = is_closing ? NULL : next_turns(lock->queue);
 		free_if_empty(lock->queue);
 	}
 	lock->queue = NULL;
 	pthread_mutex_unlock(&locks_mutex);
-	if (next == NULL)
-		return;
-	error = lock_contend(next);
-	monitor_lock(&next->monitor);
-	if (error != SYNOD_OK && next->phase != PHASE_OVER)
-		refuse(next, error);
-	monitor_unlock(&next->monitor);
-	lock_unrefer(next);
+	contend_all(next);
 }
 
 /* ---- memory ---- */
@@ -242,6 +326,7 @@ lock_unhook(struct synod_lock *lock)
 void
 lock_detach(struct synod_lock *lock)
 {
+	lock_end_lease(lock);
 	delist(lock);
 	monitor_lock(&lock->monitor);
 	lock->is_detached = true;
@@ -253,7 +338,7 @@ static bool
 is_definite(int error)
 {
 	return error == SYNOD_OK || error == SYNOD_NOT_HELD || error == SYNOD_SESSION_ENDED ||
-	       error == SYNOD_CLOSED;
+	       error == SYNOD_NO_LEASE || error == SYNOD_CLOSED;
 }
 
 /* An answer that was waited for in vain is asked for again, until it or the session's end comes. */
@@ -268,7 +353,9 @@ on_withdrawn(void *context, const struct synod_result *result)
 	lock->is_answer_awaited = false;
 	if (result->error != SYNOD_OK)
 		lock->leave_error =
-			result->error == SYNOD_NOT_HELD ? SYNOD_NOT_HELD : SYNOD_UNKNOWN;
+			result->error == SYNOD_NOT_HELD || result->error == SYNOD_NO_LEASE
+				? SYNOD_NOT_HELD
+				: SYNOD_UNKNOWN;
 	monitor_unlock(&lock->monitor);
 	if (was_awaited && is_definite(result->error))
 		lock_detach(lock);
@@ -323,7 +410,10 @@ ask_to_withdraw(struct synod_lock *lock, const struct synod_call *call)
 
 	if (call->timeout_ms != FOR_EVER_MS && !synod_is_cancelled(cancel))
 		synod_cancel_use(cancel);
-	error = synod_withdraw(lock->synod, lock->path, 0, call, NULL);
+	if (lock->lease != 0)
+		error = synod_lease_withdraw(lock->synod, lock->path, lock->lease, 0, call, NULL);
+	else
+		error = synod_withdraw(lock->synod, lock->path, 0, call, NULL);
 	synod_cancel_use(cancel);
 	return error;
 }

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/recipe_support.h"
+
 /* ---- news ---- */
 
 /* Held.  Acquiring has ended. */
@@ -85,13 +87,17 @@ void
 lock_review(struct synod_lock *lock, int error)
 {
 	uint64_t session = synod_session_id(lock->synod);
-	unsigned remaining_ms = synod_session_remaining_ms(lock->synod);
+	unsigned remaining_ms = lock_limit_by_lease(lock, synod_session_remaining_ms(lock->synod));
 	enum news news;
 
 	monitor_lock(&lock->monitor);
 	if (error == SYNOD_OK && session != lock->session)
 		error = SYNOD_SESSION_ENDED;
+	/* The contender of a lease must not outlive the session for ever. */
+	if (lock->lease != 0 && lock->session != 0 && session != lock->session)
+		synod_lease_let_go(lock->synod, lock->lease);
 	news = judge(lock, error, remaining_ms);
+	lock_follow_lease(lock, remaining_ms);
 	monitor_unlock(&lock->monitor);
 	lock_tell(lock, news);
 }
@@ -208,15 +214,23 @@ lock_contend(struct synod_lock *lock)
 		.try_only = options->try_only,
 		.limit = options->limit,
 		.delay_ms = options->delay_ms,
+		.lease = lock->lease,
 	};
+	const struct synod_call grant = {lock_on_lease, lock, contend_options.call.timeout_ms};
 	struct synod_cancel *cancel = synod_cancel_use(NULL); /* it would not reach the waiting */
 	int error = SYNOD_OK;
 
 	monitor_lock(&lock->monitor);
 	if (lock->phase == PHASE_QUEUED) {
-		error = synod_contend(lock->synod, lock->path, &contend_options, NULL);
+		bool lacks_lease = lock->uses_lease && lock->lease == 0;
+
+		if (lacks_lease)
+			error = synod_lease_grant(
+				lock->synod, handle_session_timeout_ms(lock->synod), &grant, NULL);
+		else
+			error = synod_contend(lock->synod, lock->path, &contend_options, NULL);
 		lock->phase = PHASE_ASKING;
-		lock->may_contend = error == SYNOD_OK;
+		lock->may_contend = error == SYNOD_OK && !lacks_lease;
 		if (error == SYNOD_OK)
 			lock->monitor.references++; /* the answer's */
 	}
@@ -273,6 +287,10 @@ lock_on_contended(void *context, const struct synod_result *result)
 	enum news news = NEWS_NONE;
 	bool is_contending;
 
+	if (lock_retry_without_lease(lock, result->error)) {
+		lock_unrefer(lock);
+		return;
+	}
 	monitor_lock(&lock->monitor);
 	is_contending = take_answer(lock, result, session, &news);
 	monitor_unlock(&lock->monitor);

@@ -1,5 +1,6 @@
 /*
- * Queues: items are sequential children, and the client that deletes an item has taken it.
+ * Queues: items are sequential children, and the client that deletes an item has taken it.  A claim
+ * is a take that keeps the item until it is acknowledged: see queue_item.h.
  *
  * Each take starts with its own listing, so that it fails as a read would.  It then joins the
  * waiting takes of its handle, which share the listed names and one watch.  No two of them try to
@@ -9,14 +10,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/recipe_support.h"
 #include "client/recipes/children.h"
+#include "client/recipes/queue_item.h"
 #include "client/recipes/task.h"
-#include "shared/protocol/path.h"
 
-#define ITEM "item-"
-
-/* Longer paths are refused by the calls that they are given to. */
-#define ITEM_PATH_SIZE (PATH_SIZE_MAX + 64)
+/* A claim with more time left gives its requests the handle's timeout, and then tries again. */
+#define CLAIM_TIMED_MAX_MS 30000
 
 /* Names to list beyond those that this handle needs, because other clients take items too. */
 #define SPARE_NAMES 16
@@ -33,8 +33,9 @@ struct queue {
 	char *names[NAMES_MAX];   /* listed items; those before next_name have been tried */
 	size_t name_count;
 	size_t next_name;
-	size_t requests;         /* listings and deletions in flight */
-	size_t deletions;        /* in flight */
+	size_t requests;         /* listings and attempts in flight */
+	size_t attempts;         /* deletions and claims in flight */
+	size_t claim_names;      /* to list in addition, because they precede the items */
 	size_t long_listings;    /* in flight for waiting takes, with their timeouts */
 	uint64_t empty_listings; /* so far */
 	bool is_empty;           /* in the latest listing */
@@ -43,12 +44,15 @@ struct queue {
 
 struct take {
 	struct task task;
+	bool claims;
 	bool finishes_delete;
 	bool is_parked;  /* in `trying` or `waiting` */
 	bool was_parked; /* it returns to the front */
 	uint64_t events; /* for children_on_listing() */
 	unsigned misses;
-	uint64_t empty_listings; /* when `misses` was last reset */
+	uint64_t empty_listings;   /* when `misses` was last reset */
+	struct queue_item *item;   /* during an attempt */
+	struct synod_result *read; /* during a claim's write: the item */
 };
 
 static void serve(struct queue *queue);
@@ -135,11 +139,22 @@ finish_all(struct task_list *list, const struct synod_result *result)
 
 /* ---- listed names ---- */
 
-static bool
-is_item(const struct synod_result *listing, size_t index)
+/* Return the index of the first available item, or the number of children. */
+static size_t
+first_available(const struct synod_result *listing)
 {
-	return index < listing->child_count &&
-	       strncmp(listing->children[index].path, ITEM, strlen(ITEM)) == 0;
+	size_t index = 0;
+
+	while (index < listing->child_count && !queue_item_is_available(listing, index))
+		index++;
+	return index;
+}
+
+static bool
+ends_among_claims(const struct synod_result *listing)
+{
+	return listing->more && listing->child_count > 0 &&
+	       strcmp(listing->children[listing->child_count - 1].path, ITEM) < 0;
 }
 
 static void
@@ -154,27 +169,35 @@ drop_names(struct queue *queue)
 static bool
 keep_names(struct queue *queue, const struct synod_result *listing)
 {
-	if (queue->deletions > 0 || queue->next_name < queue->name_count)
+	if (queue->attempts > 0 || queue->next_name < queue->name_count)
 		return true;
 	drop_names(queue);
-	for (size_t i = 0; i < NAMES_MAX && is_item(listing, i); i++) {
-		queue->names[i] = strdup(listing->children[i].path);
-		if (queue->names[i] == NULL)
+	for (size_t i = 0; i < listing->child_count && queue->name_count < NAMES_MAX; i++) {
+		if (!queue_item_is_available(listing, i))
+			continue;
+		queue->names[queue->name_count] = strdup(listing->children[i].path);
+		if (queue->names[queue->name_count] == NULL)
 			return false;
 		queue->name_count++;
 	}
 	return true;
 }
 
-/* ---- deleting ---- */
+/* ---- deleting or claiming one item ---- */
 
 static void
-finish_with_item(struct take *take, const struct synod_result *deletion)
+finish_with_item(struct take *take, const struct synod_result *write)
 {
-	struct synod_result result = *deletion;
+	struct synod_result result = {.revision = write->revision, .failed_index = -1};
 
-	result.node = deletion->previous;
-	result.node.path = deletion->node.path;
+	if (take->claims) {
+		result.node = take->read->node;
+		result.token = write->revision;
+	} else {
+		result = *write;
+		result.node = write->previous;
+	}
+	result.node.path = take->item->path;
 	result.node.has_stat = true;
 	task_finish(&take->task, &result);
 }
@@ -193,23 +216,46 @@ on_missed(struct take *take)
 		park_unless_interrupted(take);
 }
 
+/* A claim loses nothing in an outage, so it goes on waiting. */
 static void
-on_deleted(void *context, const struct synod_result *result)
+on_attempt_failed(struct take *take, const struct synod_result *result)
+{
+	int error = result->error;
+
+	if (!take->claims ||
+	    (error != SYNOD_UNKNOWN && error != SYNOD_TIMEOUT && error != SYNOD_NO_QUORUM)) {
+		task_finish(&take->task, result);
+		return;
+	}
+	if (error == SYNOD_UNKNOWN)
+		queue_item_cancel_claim(take->task.synod, take->item);
+	if (take->task.call.timeout_ms != 0 || task_is_cancelled(&take->task))
+		park_unless_interrupted(take);
+	else
+		task_finish_with(&take->task, error == SYNOD_UNKNOWN ? SYNOD_TIMEOUT : error);
+}
+
+static void
+on_attempted(void *context, const struct synod_result *result)
 {
 	struct take *take = context;
 	struct queue *queue = queue_of(take);
+	struct queue_item *item = take->item;
+	struct synod_result *read = take->read;
 
 	task_group_refer(&queue->group);
 	queue->requests--;
-	queue->deletions--;
+	queue->attempts--;
 	if (result->error == SYNOD_OK) {
 		finish_with_item(take, result);
-	} else if (result->error == SYNOD_NOT_FOUND) {
+	} else if (result->error == SYNOD_NOT_FOUND || result->error == SYNOD_CONFLICT) {
 		on_missed(take);
 	} else {
 		drop_names(queue); /* this item may still be the first */
-		task_finish(&take->task, result);
+		on_attempt_failed(take, result);
 	}
+	free(item);
+	synod_result_free(read);
 	serve(queue);
 	task_group_unrefer(&queue->group);
 }
@@ -217,23 +263,81 @@ on_deleted(void *context, const struct synod_result *result)
 /* The deletion has the handle's timeout instead of the remaining time, because an item whose
  * deletion is interrupted may be lost. */
 static void
-delete_item(struct take *take, const char *name)
+delete_item(struct take *take)
+{
+	const struct synod_call call = task_request(&take->task, on_attempted,
+	                                            take->finishes_delete ? 0 : TASK_CANCELLABLE);
+	struct synod_result *refusal = NULL;
+	int error = SYNOD_CANCELLED;
+
+	if (!task_is_cancelled(&take->task))
+		error = queue_item_take(take->task.synod, take->item, &call, &refusal);
+	task_requested(&call, error, refusal);
+}
+
+static struct synod_call
+claim_request(struct take *take, synod_done *done)
+{
+	bool is_timed = task_remaining_ms(&take->task) <= CLAIM_TIMED_MAX_MS;
+
+	return task_request(&take->task, done, TASK_CANCELLABLE | (is_timed ? TASK_TIMED : 0));
+}
+
+static void
+on_item_read(void *context, const struct synod_result *result)
+{
+	/* The copy that a claim makes would have neither. */
+	static const struct synod_result not_plain = {
+		.error = SYNOD_BAD_ARGUMENT,
+		.message = "the first item has an ACL or a lifetime, so it can only be taken",
+		.failed_index = -1,
+	};
+	const struct synod_stat *stat = &result->node.stat;
+	struct synod_result *refusal = NULL;
+	struct take *take = context;
+	struct synod_call call;
+	int error = SYNOD_NO_MEMORY;
+
+	if (result->error != SYNOD_OK || stat->acl_summary != 0 || stat->kind != SYNOD_PERSISTENT) {
+		on_attempted(take, result->error != SYNOD_OK ? result : &not_plain);
+		return;
+	}
+	take->read = result_duplicate(result);
+	call = claim_request(take, on_attempted);
+	if (take->read != NULL)
+		error = queue_item_claim(take->task.synod, take->item, &result->node, &call,
+		                         &refusal);
+	task_requested(&call, error, refusal);
+}
+
+/* The read needs no quorum, because the claim fails if the item has changed. */
+static void
+read_item(struct take *take)
+{
+	const struct synod_read_options options = {.call = claim_request(take, on_item_read),
+	                                           .consistency = SYNOD_AT_LEAST};
+	struct synod_result *refusal = NULL;
+	int error = synod_get(take->task.synod, take->item->source, &options, &refusal);
+
+	task_requested(&options.call, error, refusal);
+}
+
+static void
+attempt_item(struct take *take, const char *name)
 {
 	struct queue *queue = queue_of(take);
-	struct synod_write_options options = {.want_previous = true};
-	struct synod_result *refusal = NULL;
-	char item[ITEM_PATH_SIZE];
-	int error = SYNOD_BAD_PATH;
 
 	queue->requests++;
-	queue->deletions++;
-	options.call =
-		task_request(&take->task, on_deleted, take->finishes_delete ? 0 : TASK_CANCELLABLE);
-	if (task_is_cancelled(&take->task))
-		error = SYNOD_CANCELLED;
-	else if (path_of(take->task.path, name, item, sizeof item))
-		error = synod_delete(take->task.synod, item, &options, &refusal);
-	task_requested(&options.call, error, refusal);
+	queue->attempts++;
+	take->item = queue_item_new(take->task.path, name);
+	take->read = NULL;
+	if (take->item == NULL)
+		on_attempted(take,
+		             &(struct synod_result){.error = SYNOD_NO_MEMORY, .failed_index = -1});
+	else if (take->claims)
+		read_item(take);
+	else
+		delete_item(take);
 }
 
 /* ---- listing ---- */
@@ -296,8 +400,12 @@ on_listed(void *context, const struct synod_result *result)
 	if (result->error != SYNOD_OK && result->error != SYNOD_NOT_FOUND) {
 		on_listing_failed(take, result);
 	} else {
+		size_t first = first_available(result);
+
 		children_on_listing(&queue->children, result->revision, take->events);
-		if (is_item(result, 0))
+		if (ends_among_claims(result) && first == result->child_count)
+			queue->claim_names = 8 * first;
+		if (ends_among_claims(result) || first < result->child_count)
 			on_items(take, result);
 		else
 			on_empty(take, result);
@@ -310,8 +418,9 @@ static void
 list_items(struct take *take, size_t limit)
 {
 	struct queue *queue = queue_of(take);
-	struct synod_read_options options = {.after = ITEM,
-	                                     .limit = limit < NAMES_MAX ? limit : NAMES_MAX};
+	struct synod_read_options options = {.after = ITEM_CLAIM,
+	                                     .limit = queue->claim_names +
+	                                              (limit < NAMES_MAX ? limit : NAMES_MAX)};
 	struct synod_result *refusal = NULL;
 	int error;
 
@@ -345,7 +454,7 @@ serve_first(struct queue *queue)
 	if (first == NULL)
 		return false;
 	if (queue->next_name < queue->name_count) {
-		delete_item(unpark(first), queue->names[queue->next_name++]);
+		attempt_item(unpark(first), queue->names[queue->next_name++]);
 		return true;
 	}
 	/* A take in `trying` has no deadline, so it must not wait for a request with a long one. */
@@ -370,7 +479,7 @@ serve(struct queue *queue)
 	while (serve_first(queue))
 		continue;
 	queue->is_serving = false;
-	if (queue->deletions == 0)
+	if (queue->attempts == 0)
 		drop_names(queue); /* a later take has a newer listing */
 }
 
@@ -421,9 +530,9 @@ interrupt_take(struct task *task)
 		task_finish_with(&unpark(task)->task, task_interruption(task));
 }
 
-int
-queue_take_start(struct synod *synod, const char *path, bool finishes_delete,
-                 const struct synod_call *call)
+static int
+submit_take(struct synod *synod, const char *path, bool claims, bool finishes_delete,
+            const struct synod_call *call)
 {
 	static const struct task_type type = {
 		.size = sizeof(struct take),
@@ -439,5 +548,19 @@ queue_take_start(struct synod *synod, const char *path, bool finishes_delete,
 	if (error != SYNOD_OK)
 		return error;
 	((struct take *)task)->finishes_delete = finishes_delete;
+	((struct take *)task)->claims = claims;
 	return task_submit(task);
+}
+
+int
+queue_take_start(struct synod *synod, const char *path, bool finishes_delete,
+                 const struct synod_call *call)
+{
+	return submit_take(synod, path, false, finishes_delete, call);
+}
+
+int
+queue_claim_start(struct synod *synod, const char *path, const struct synod_call *call)
+{
+	return submit_take(synod, path, true, false, call);
 }

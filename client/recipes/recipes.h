@@ -32,6 +32,13 @@ int queue_put_start(struct synod *synod, const char *path, const void *data, siz
 int queue_take_start(struct synod *synod, const char *path, bool finishes_delete,
                      const struct synod_call *call);
 
+/* Like a take, but claim the item.  result->token is the claim's. */
+int queue_claim_start(struct synod *synod, const char *path, const struct synod_call *call);
+
+/* Acknowledge or release the claimed item at PATH.  It cannot be cancelled.  CALL may be NULL. */
+int queue_end_claim_start(struct synod *synod, const char *path, uint64_t token, bool acknowledges,
+                          const struct synod_call *call);
+
 /* With TRY_ONLY, these end with SYNOD_TIMEOUT instead of waiting for other participants.  With
  * FINISHES_DELETE, cancellation takes effect only after the participant has left. */
 int barrier_enter_start(struct synod *synod, const char *path, unsigned count, bool try_only,

@@ -7,6 +7,8 @@ build 'Connecting from C'
 expect '^OK$' ./program
 expect '^world$' synod get /hello
 
+take Queues # tests/python/test_manual.py runs it
+
 build 'Cancelling blocked calls'
 timeout 60 ./program
 

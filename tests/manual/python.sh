@@ -37,13 +37,16 @@ run_python 'Tree caches'
 printed "b'3' \['a'\]"
 run_python Locks
 expect '^done$' synod get /report
-run_python 'Queues, barriers and counters'
-printed "^b'resize 17.png'$"
+run_python 'Barriers and counters'
 printed '^1$'
 run_python Leases
 printed /workers/7
 run_python asyncio
 printed "^b'done'$"
+
+start_python Queues
+eventually grep -q "^b'resize 17.png'$" "$OUTPUT"
+kill "$program"
 
 start_python 'Leader election'
 eventually prints '^now$' synod get /mail/last

@@ -80,6 +80,9 @@ barrier_leave                            Barrier.leave
 counter_add                              Counter.add
 queue_put                                Queue.put
 queue_take                               Queue.take
+queue_claim                              Queue.claim
+queue_ack                                Claim.ack
+queue_release                            Claim.release
 status status_of                         Client.status
 members                                  Client.members
 access                                   Client.access

@@ -13,12 +13,13 @@
 This package wraps libsynod; `man libsynod` describes the guarantees of each call.
 
 Errors are exceptions named after the library's codes: SYNOD_NOT_FOUND is synod.NotFound.  After Unknown, the
-write may or may not have been applied.
+write may or may not have been applied; a read by the same client settles which.
 
 Times are in seconds.  Data is bytes; a str is written as UTF-8.
 
 Threads.  A client is thread-safe, releases the GIL while it waits, and may be closed at any time.  Its callbacks run
-one at a time in its own daemon thread, and may make blocking calls.  Their exceptions are logged.
+one at a time in its own daemon thread, and may make blocking calls.  Their exceptions are logged.  Only a
+candidate's on_elected has a thread of its own.
 
 Signals.  Ctrl-C, or any signal whose handler raises, interrupts the main thread's call.  A write that was
 already sent may still be applied.  Cancel interrupts the calls of other threads.

@@ -67,6 +67,11 @@ def _has_green_threads() -> bool:
     return not inspect.isbuiltin(_thread.start_new_thread)
 
 
+def _has_green_sleep() -> bool:
+    """Whether greenlets may share real threads, as after patch_all(thread=False)."""
+    return str(getattr(time.sleep, "__module__", "")).startswith(("gevent", "eventlet"))
+
+
 class BlockingBase(ClientCore):
     """The base of the mixins of synod.Client."""
 
@@ -79,8 +84,9 @@ class BlockingBase(ClientCore):
 
     def _start_delivery(self) -> None:
         _handle.subscribe(self._client_id)
-        self._is_green = _has_green_threads()
-        thread = threading.Thread(target=_run_callbacks, args=(weakref.ref(self), self._client_id, self._is_green),
+        is_green = _has_green_threads()
+        self._is_green = is_green or _has_green_sleep()
+        thread = threading.Thread(target=_run_callbacks, args=(weakref.ref(self), self._client_id, is_green),
                                   name="synod", daemon=True)
         try:
             contextvars.Context().run(thread.start)  # a thread may inherit the trace context and the Cancel token
@@ -177,6 +183,27 @@ class BlockingBase(ClientCore):
         except (Closed, Forked):
             pass
 
+    def _await_exit(self, handle: Handle) -> Optional[Record]:
+        """Return the outcome of the clean-up after a block, or None in an outage, in which the library completes it."""
+        while True:
+            self._await_briefly(handle)
+            record = handle.fetch(_handle.poll_outcome, 0)
+            if record is not None or self._is_cut_off():
+                self._await_states()
+                return record
+
+    def _run_at_exit(self, request: Request[T]) -> bool:
+        """Perform the request that ends a block, and raise its error.  Return False in an outage."""
+        operation = Operation(self, request.about)
+        try:
+            request.start(operation)
+            record = self._await_exit(operation)
+        finally:
+            operation.release()
+        if record is not None:
+            request.finish(record)
+        return record is not None
+
     def _run_briefly(self, request: Request[T]) -> None:
         """Perform a request that cleans up after a block whose own exception matters more than the outcome."""
         operation = Operation(self, request.about)
@@ -245,7 +272,7 @@ class BlockingBase(ClientCore):
         it waits up to 2 seconds for the calls of on_state, on_loss and on_lost that are due."""
         try:
             timeout = self._end_after_losses()
-            await_closed(self._client_id)
+            await_closed(self._client_id, self._is_green)
             self._await_callbacks(timeout)
         finally:  # after Ctrl-C, closing continues in the background and does not delay the exit
             self._reports_while_closing = False

@@ -1,6 +1,7 @@
 """What the blocking and the asyncio client share: opening, events, callbacks, and questions that need no member."""
 
 import atexit
+import contextlib
 import ctypes
 import logging
 import os
@@ -30,6 +31,7 @@ log.addHandler(logging.NullHandler())
 
 SLICE_MS = 200  # the longest wait in C: a signal that arrives just before it is noticed after that time
 ABORT_WAIT_S = 1.0  # how long a `with` block that was interrupted waits for the ensemble to confirm its clean-up
+CLOSE_POLL_S = 0.005
 READY_MAX = 256
 ReadyIds = c_uint64 * READY_MAX
 
@@ -68,8 +70,11 @@ def release_when_closed(id: int) -> None:
             _abandoned.discard(abandoned)
 
 
-def await_closed(id: int) -> None:
+def await_closed(id: int, is_green: bool = False) -> None:
     """Wait until a client that was ended has closed its session.  The library bounds that time."""
+    with contextlib.suppress(AssertionError, RuntimeError):  # the hub of gevent or eventlet refuses to sleep
+        while is_green and fetch(_handle.poll_outcome, id, 0) == 0:
+            time.sleep(CLOSE_POLL_S)
     while fetch(_handle.wait_outcome, id, SLICE_MS) == 0:
         pass
 
@@ -228,6 +233,14 @@ class ClientCore:
 
     def _is_inherited(self, getpid: Callable[[], int] = os.getpid) -> bool:
         return self._process != getpid()
+
+    def _is_cut_off(self) -> bool:
+        """Whether a response is unlikely to come soon."""
+        try:
+            session, remaining_ms = ask(_session, self._client_id, "client").numbers(_SESSION)
+            return (session != 0 and remaining_ms == 0) or ask(_problem, self._client_id, "client").u32() != 0
+        except Error:
+            return True
 
     def _begin_close(self) -> None:
         """Begin to close.  No callback of a lock or another object starts after this."""

@@ -1,5 +1,6 @@
 """What the candidates and observers of both APIs share."""
 
+from concurrent.futures import Future
 from ctypes import c_char_p, c_int64, c_size_t, c_uint, c_uint64
 from typing import Callable, Generic, NamedTuple, Optional, TypeVar
 
@@ -15,6 +16,9 @@ from ._results import result_node
 from .errors import BadArgument, Closed, Error, Forked, error_for
 
 T = TypeVar("T", bound="TermBase")
+
+# Later callbacks wait this long for on_elected, so that a short one does not race with on_deposed.
+ELECTED_ALONE_S = 0.25
 
 _GRANTED, _DEPOSED = 1, 2  # as in client/binding/locks.h
 
@@ -125,6 +129,7 @@ class CandidateBase(Resource, Generic[T]):
         self._on_elected, self._on_deposed, self._on_error = on_elected, on_deposed, on_error
         self._has_callbacks = on_elected is not None or on_deposed is not None
         self._term: Optional[T] = None
+        self._work: "Optional[Future[None]]" = None  # done when on_elected has returned
         self._handle = Handle(client, path)
         try:
             self._handle.open(_candidate, _arguments.text(path, "path"), data, len(data or b""), delay_ms)
@@ -170,6 +175,13 @@ class CandidateBase(Resource, Generic[T]):
 
     # With callbacks.  The final event of a term is delivered after on_deposed has finished.
 
+    def _start_work(self, on_elected: Callable[[T], object], term: T) -> object:
+        """Call ON_ELECTED so that it delays later callbacks by at most ELECTED_ALONE_S, and set _work if it runs on."""
+        raise NotImplementedError
+
+    def _has_callbacks_due(self) -> bool:
+        return self._handle.id in self._handle.client._event_listeners
+
     def _follow_next_term(self) -> None:
         events = self._open_term(self._new_handle())
         events.listen(lambda record: self._on_term_event(events, record))
@@ -180,9 +192,13 @@ class CandidateBase(Resource, Generic[T]):
             if record.kind == _GRANTED:
                 token = record.u64()
                 self._term = self._term_class(self._open_term(self._new_handle(), token), token)
-                client._invoke(self._on_elected, self._term)
+                if self._on_elected is not None:
+                    client._invoke(self._start_work, self._on_elected, self._term)
             elif record.kind == _DEPOSED:
                 client._invoke(self._on_deposed, self._term, _error(record.u32(), self.path))
+            elif self._work is not None:
+                work, self._work = self._work, None
+                work.add_done_callback(lambda _: self._on_term_event(events, record))
             elif record.error == Closed.code:
                 self._handle.release()
                 events.release()

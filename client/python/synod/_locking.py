@@ -15,7 +15,7 @@ from ._options import LeaseId, id_of
 from ._resource import Resource
 from ._results import read_result
 from ._structures import Call, reserved
-from .errors import Closed, Error, Exists, Forked, Held, NoQuorum, NotFound, NotHeld, Timeout
+from .errors import Closed, Error, Exists, Forked, Held, NoQuorum, NotFound, NotHeld, Timeout, Unknown
 
 L = TypeVar("L", bound="LockBase")
 
@@ -26,7 +26,8 @@ class LockOptions(ctypes.Structure):
     c_name = "synod_lock_options"
     _fields_ = [("value", c_char_p), ("size", c_size_t), ("shared", c_bool), ("limit", c_uint), ("delay_ms", c_uint),
                 ("try_only", c_bool), ("wait_ms", c_uint), ("on_acquired", c_void_p), ("on_lost", c_void_p),
-                ("context", c_void_p), ("message", c_void_p), ("message_size", c_size_t), reserved(4)]
+                ("context", c_void_p), ("message", c_void_p), ("message_size", c_size_t), ("concurrent", c_uint64),
+                reserved(3)]
 
 
 class ContendOptions(ctypes.Structure):
@@ -91,8 +92,8 @@ class _LockHandle(Handle):
     owner: object
 
 
-# The lock that each client was last granted at each path.  A client holds at most one lock per path.
-_latest: "weakref.WeakValueDictionary[tuple[int, bytes], _LockHandle]" = weakref.WeakValueDictionary()
+# The lock that was last granted for each client, path and id() of an owner.
+_latest: "weakref.WeakValueDictionary[tuple[int, bytes, int], _LockHandle]" = weakref.WeakValueDictionary()
 
 
 class Grant(Resource):
@@ -142,7 +143,7 @@ class LockBase(Grant):
         self._key = client._client_id, _arguments.text(path, "path")
         is_expired = _arguments.seconds(wait, "wait") == 0
         self._tries_once = is_expired and not try_only
-        self._options = LockOptions(wait_ms=0 if is_expired else _arguments.timeout_ms(wait, "wait"))
+        self._options = LockOptions(wait_ms=0 if is_expired else _arguments.timeout_ms(wait, "wait"), concurrent=1)
         _describe(self._options, value, shared, holders, delay, try_only or self._tries_once)
         self._on_lost: Optional[Callable[..., object]] = on_lost
         self._is_released = False
@@ -156,7 +157,7 @@ class LockBase(Grant):
     def _request(self, caller: object, owner: object) -> None:
         handle = self._handle
         check_cancel(self.path)
-        other = _latest.get(self._key)
+        other = _latest.get((*self._key, id(caller)))
         if (other is not None and other.owner is caller and not self._options.try_only
                 and _lock_remaining(other.id) >= 0):
             raise failure(Exists.code, self.path, "this thread or task holds the lock, and would wait for itself")
@@ -171,10 +172,19 @@ class LockBase(Grant):
                 raise failure(Timeout.code, self.path, record.message or str(failure(record.error)))
             raise failure(record.error, self.path, record.message)
         self._token, self.contender = record.u64(), record.text()
-        _latest[self._key] = self._handle
+        self._set_owner(self._handle.owner)
         self._handle.keep()
         if self._on_lost is not None:
             self._handle.listen(self._on_end)
+
+    def _set_owner(self, owner: object) -> None:
+        self._handle.owner = owner
+        _latest[(*self._key, id(owner))] = self._handle
+
+    def _check_exit(self, kind: object, record: Optional[Record]) -> None:
+        """Raise the error of a block's release.  Without a response, the lock was still held to the block's end."""
+        if kind is None and record is not None and record.error not in (0, Unknown.code):
+            raise failure(record.error, self.path)
 
     def _on_end(self, record: Record) -> None:
         if record.error != Closed.code:

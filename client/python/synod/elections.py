@@ -1,17 +1,22 @@
 """Candidates, which campaign again after each term, and observers of elections."""
 
 import threading
+from concurrent.futures import Future
 from typing import Callable, Optional
 
 from . import _arguments
 from ._arguments import Data, Text
 from ._blocking import BlockingBase
-from ._electing import CandidateBase, Leader, ObserverBase, TermBase, leader_request
+from ._electing import ELECTED_ALONE_S, CandidateBase, Leader, ObserverBase, TermBase, leader_request
 from ._resource import is_interruption
 from .errors import Closed, Error
 from .locks import await_loss
 
 __all__ = ["Candidate", "Leader", "Observer", "Term"]
+
+
+class _TermThread(threading.Thread):
+    """Runs one call of on_elected."""
 
 
 class Term(TermBase):
@@ -32,10 +37,31 @@ class Candidate(CandidateBase[Term]):
                 while not term.wait_lost(1):
                     client.put("/mail/last", "now", guard=term)
 
-    It joins the queue again only when the loop's body, or on_deposed, has finished, so its terms never overlap."""
+    It joins the queue again only when the loop's body, or both callbacks, have finished, so terms never overlap."""
 
     _term_class = Term
     _client: BlockingBase
+
+    def _start_work(self, on_elected: Callable[[Term], object], term: Term) -> None:
+        def run() -> None:
+            try:
+                self._handle.client._invoke(on_elected, term)
+            finally:
+                work.set_result(None)
+
+        work: "Future[None]" = Future()
+        self._work = work
+        thread = _TermThread(target=run, name="synod term", daemon=True)
+        try:
+            thread.start()
+        except RuntimeError:  # no thread can be started
+            run()
+        else:
+            thread.join(ELECTED_ALONE_S)
+
+    def _is_in_callback(self) -> bool:
+        thread = threading.current_thread()
+        return thread is self._client._callback_thread or isinstance(thread, _TermThread)
 
     def next(self, timeout: Optional[float] = None) -> Optional[Term]:
         """End the previous term if it still lasts, and wait for the next.  Return None after TIMEOUT.
@@ -59,7 +85,7 @@ class Candidate(CandidateBase[Term]):
         If on_elected was called, on_deposed follows before the candidate withdraws.  Outside of callbacks this waits
         for that, and then up to TIMEOUT for the ensemble; withdrawing continues in the background after that."""
         operation = self._begin_close(timeout)
-        if operation is not None and threading.current_thread() is not self._client._callback_thread:
+        if operation is not None and not self._is_in_callback():
             self._client._outcome(operation, cancellable=False)
 
     def __iter__(self) -> "Candidate":
@@ -77,10 +103,10 @@ class Candidate(CandidateBase[Term]):
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
-        if is_interruption(kind):
-            self._begin_close()
-        else:
-            self.close()
+        operation = self._begin_close()
+        if operation is not None and not is_interruption(kind) and not self._is_in_callback():
+            while self._client._await_exit(operation) is None and self._has_callbacks_due():
+                pass
 
 
 class Observer(ObserverBase):
@@ -133,7 +159,10 @@ class ElectionsMixin(BlockingBase):
 
         on_elected(term) and on_deposed(term, reason) alternate; the reason is None after term.resign().  No callback
         follows the closing of the client, so close the candidate first.  Failures, such as Denied or NoQuorum, are
-        retried with a backoff, and passed to on_error or else logged."""
+        retried with a backoff, and passed to on_error or else logged.
+
+        on_elected runs in its own thread, and may do the term's work.  After a quarter of a second, other callbacks,
+        including on_deposed, no longer wait for it."""
         candidate = Candidate(self, path, value, delay, on_elected, on_deposed, on_error)
         candidate._client = self
         return candidate

@@ -249,7 +249,9 @@ class Timeout(Error, _TimeoutBase):
 
 
 class Unknown(Error):
-    """The response did not arrive: the write may or may not have been applied."""
+    """The response did not arrive: the write may or may not have been applied.
+
+    A linearizable read by the same client settles it: a write that the read does not see is never applied."""
     code = 46
 
 

@@ -112,7 +112,7 @@ class LeaseBase(Resource):
             self._report_end()
 
     def _abort_request(self) -> Request[int]:
-        """Return the revocation for an interrupted block.  If it gets no response, the lease expires."""
+        """Return the revocation for the end of a block.  If it gets no response, the lease expires."""
         self._is_revoking = True
         return revoke_request(self.id, None)
 
@@ -198,8 +198,11 @@ class Lease(LeaseBase):
             if self._is_granted and is_interruption(kind):
                 self._client._run_briefly(self._abort_request())
             elif self._is_granted:
-                self.revoke()
-        except (NoLease, Closed, Forked):
+                if self._client._run_at_exit(self._abort_request()):
+                    self._mark_ended()
+        except NoLease:
+            self._mark_ended()
+        except (Closed, Forked):
             pass
         finally:
             self.let_go()

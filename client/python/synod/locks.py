@@ -6,7 +6,7 @@ from typing import Callable, Optional, TypeVar
 from . import _arguments
 from ._arguments import Data, Text
 from ._blocking import BlockingBase
-from ._handle import Handle, check
+from ._handle import Handle, Operation, check
 from ._locking import Contender, LockBase, contend_request, withdraw_request
 from ._options import LeaseId
 from ._resource import is_interruption
@@ -54,15 +54,18 @@ class Lock(LockBase):
 
         Raises NotHeld if the lock was lost, and Unknown if the ensemble does not respond within TIMEOUT.  Outside a
         callback, it first waits up to 2 seconds for a call of on_lost that is due."""
+        operation = self._release_after_on_lost(timeout)
+        if operation is not None:
+            check(self._client._outcome(operation, cancellable=False).error, self.path)
+
+    def _release_after_on_lost(self, timeout: Optional[float]) -> Optional[Operation]:
         try:
             if self._on_lost is not None:
                 self._client._await_on_lost(self._handle)
         except BaseException:
             self._abandon()
             raise
-        operation = self._begin_release(timeout)
-        if operation is not None:
-            check(self._client._outcome(operation, cancellable=False).error, self.path)
+        return self._begin_release(timeout)
 
     def close(self) -> None:
         """Like release(), but raise no error."""
@@ -72,14 +75,13 @@ class Lock(LockBase):
             pass
 
     def __enter__(self: L) -> L:
-        self._handle.owner = threading.current_thread()
+        self._set_owner(threading.current_thread())
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
-        if kind is None:
-            self.release()
-        elif not is_interruption(kind):
-            self.close()
+        if not is_interruption(kind):
+            if (operation := self._release_after_on_lost(None)) is not None:
+                self._check_exit(kind, self._client._await_exit(operation))
         elif (operation := self._begin_release(None)) is not None:
             self._client._await_briefly(operation)  # the child of `multiprocessing` exits without closing its client
 
@@ -108,8 +110,8 @@ class LocksMixin(BlockingBase):
         on_lost   called with the lock if it is lost
         delay     for this long after the holder's session expires, nobody gets the lock
 
-        The threads of one client hold a lock one at a time, even a shared one.  A thread that asks for a lock inside
-        that lock's `with` block gets Exists, and so does the main thread if it has acquired the lock without `with`.
+        Each thread counts as one holder.  Locks are not reentrant: a thread that asks for a lock inside that lock's
+        `with` block gets Exists, and so does the main thread if it has acquired the lock without `with`.
         After any exception the lock is neither held nor awaited."""
         return Lock(self, path, value, shared, holders, wait, try_only, on_lost, delay)._acquire(self)
 

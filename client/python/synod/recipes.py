@@ -1,6 +1,8 @@
 """Queues, barriers and counters.  They share their nodes with the C functions of any release."""
 
+import contextlib
 import ctypes
+import math
 from ctypes import POINTER, c_bool, c_char_p, c_int64, c_size_t, c_uint, c_uint64
 from typing import Optional
 
@@ -15,10 +17,12 @@ from ._results import result_node
 from .errors import Error, NoQuorum, NotFound, Timeout
 from .values import Node
 
-__all__ = ["Barrier", "Counter", "Queue"]
+__all__ = ["Barrier", "Claim", "Counter", "Queue"]
 
 _put = constructor("queue_put", c_char_p, c_char_p, c_size_t, c_uint)
 _take = constructor("queue_take", c_char_p, c_uint)
+_claim = constructor("queue_claim", c_char_p, c_uint)
+_end_claim = constructor("queue_end_claim", c_char_p, c_uint64, c_bool, c_uint)
 _enter = constructor("barrier_enter", c_char_p, c_uint, c_bool, c_uint)
 _leave = constructor("barrier_leave", c_char_p, c_bool, c_uint)
 _add = constructor("counter_add", c_char_p, c_int64, c_uint)
@@ -73,6 +77,45 @@ class Attempt:
         self.operation.release()
 
 
+class ClaimBase:
+    """The item and the requests of both APIs' Claim."""
+
+    path: str
+    """The path that put() returned.  It is the same for every delivery of the item."""
+    data: Optional[bytes]
+    """The item's data."""
+    token: int
+    """A fencing token, which is larger for each delivery."""
+
+    def __init__(self, client: ClientCore, item: Node) -> None:
+        self.path, self.data, self.token = item.path, item.data, item.revision
+        self._client = client
+        self._is_ended = False
+
+    def __repr__(self) -> str:
+        return "<Claim %r token=%d>" % (self.path, self.token)
+
+    def _end_request(self, acknowledges: bool, timeout: Optional[float]) -> Request[None]:
+        def create(*arguments: object) -> int:
+            code: int = _end_claim(*arguments)
+            self._is_ended = True  # only now, so that the block still ends a claim whose ack() was interrupted
+            return code
+
+        arguments = _arguments.text(self.path, "path"), self.token, acknowledges, _arguments.timeout_ms(timeout)
+        return Request(create, arguments, self.path, lambda _: None, cancellable=False)
+
+
+class ClaimAttempt(Attempt):
+    """An attempt that is undone by releasing its claim."""
+
+    def abandon(self) -> None:
+        if self._is_accepted.value:
+            client = self.operation.client
+            with contextlib.suppress(Error):
+                ClaimBase(client, self._node)._end_request(False, math.inf).start(Operation(client, self._node.path))
+        self.operation.release()
+
+
 class _Leave(Request[Node]):
     """It starts even if the Cancel token is cancelled, because the others would wait for a participant that stays."""
 
@@ -97,9 +140,10 @@ class QueueBase(_Recipe):
         return Request(_put, (self._path, value, len(value or b""), _arguments.timeout_ms(timeout)), self.path,
                        lambda record: result_node(record).path)
 
-    def _take_request(self, wait: Optional[float]) -> Request[Node]:
+    def _take_request(self, wait: Optional[float], claims: bool = False) -> Request[Node]:
         wait_ms = _wait_ms(wait)
-        return Request(_take, (self._path, wait_ms), self.path, result_node, _explain_wait if wait_ms else _explain_try)
+        return Request(_claim if claims else _take, (self._path, wait_ms), self.path, result_node,
+                       _explain_wait if wait_ms else _explain_try)
 
 
 class BarrierBase(_Recipe):
@@ -131,8 +175,35 @@ class CounterBase(_Recipe):
         return Request(_add, arguments, self.path, lambda record: int(result_node(record).data or b"0"))
 
 
+class Claim(ClaimBase):
+    """A claimed item.  The end of its block acknowledges it, and an exception releases it.
+
+    Without a block it lasts until ack(), release() or the end of the session."""
+
+    _client: BlockingBase
+
+    def ack(self, timeout: Optional[float] = None) -> None:
+        """Delete the item.  Raises Fenced if the claim has ended.  After Unknown, the client keeps trying."""
+        self._client._run_request(self._end_request(True, timeout))
+
+    def release(self, timeout: Optional[float] = None) -> None:
+        """Return the item to the front of the queue.  It raises the errors of ack()."""
+        self._client._run_request(self._end_request(False, timeout))
+
+    def __enter__(self) -> "Claim":
+        return self
+
+    def __exit__(self, kind: object, *_: object) -> None:
+        if self._is_ended:
+            return
+        if kind is None:
+            self._client._run_at_exit(self._end_request(True, math.inf))
+        else:
+            self._client._run_briefly(self._end_request(False, math.inf))
+
+
 class Queue(QueueBase):
-    """A first-in, first-out queue at `path`.  Each item is taken by exactly one client."""
+    """A first-in, first-out queue at `path`.  claim() delivers each item at least once, and take() at most once."""
 
     def __init__(self, client: BlockingBase, path: Text) -> None:
         super().__init__(path)
@@ -141,6 +212,19 @@ class Queue(QueueBase):
     def put(self, data: Optional[Data], timeout: Optional[float] = None) -> str:
         """Append an item, and return its path."""
         return self._client._run_request(self._put_request(data, timeout))
+
+    def claim(self, wait: Optional[float] = None) -> Claim:
+        """Claim the first item.  Raises Timeout if none comes within WAIT seconds; 0 tries once.
+
+        Other consumers skip the item.  It is delivered again if the session ends before it is acknowledged.  After
+        any exception nothing stays claimed."""
+        attempt = ClaimAttempt(self._client, self._take_request(wait, claims=True))
+        try:
+            attempt.start()
+            return Claim(self._client, attempt.accept(self._client._outcome(attempt.operation)))
+        except BaseException:
+            attempt.abandon()
+            raise
 
     def take(self, wait: Optional[float] = None) -> Node:
         """Remove the first item and return it.  Raises Timeout if none comes within WAIT seconds; 0 tries once.

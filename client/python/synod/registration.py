@@ -122,8 +122,8 @@ class RegistrationBase(Resource):
         self._is_closed = True
         return _deregister(self._handle.id, drain_ms) != Forked.code and not self._handle.client._is_closing
 
-    def _end_close(self, record: Record) -> None:
-        if record.error == Unknown.code:
+    def _end_close(self, record: Optional[Record]) -> None:
+        if record is None or record.error == Unknown.code:
             log.warning("%s could not be deregistered in time; the library keeps trying while the session lasts",
                         self._handle.about)
 
@@ -244,11 +244,14 @@ class Registration(RegistrationBase):
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:
-        if not is_interruption(kind):
-            self.close()
-        elif self._begin_close(0):
+        if self._begin_close(0):
             try:
-                self._client._await_briefly(self._handle, float(self._settings.handover or 0))
+                if is_interruption(kind):
+                    self._client._await_briefly(self._handle, float(self._settings.handover or 0))
+                else:
+                    self._end_close(self._client._await_exit(self._handle))
+            except Closed:
+                pass
             finally:
                 self._handle.release()
 

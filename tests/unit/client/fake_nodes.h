@@ -259,6 +259,18 @@ synod_get(struct synod *synod, const char *path, const struct synod_read_options
 	return nodes_end(made, error, options != NULL ? &options->call : NULL, result);
 }
 
+/* Claims need transactions, and are tested against real members. */
+int
+synod_txn(struct synod *synod, const struct synod_transaction *transaction,
+          const struct synod_write_options *options, struct synod_result **result)
+{
+	(void)synod;
+	(void)transaction;
+	(void)options;
+	(void)result;
+	return SYNOD_UNSUPPORTED;
+}
+
 static int
 nodes_compare(const void *a, const void *b)
 {

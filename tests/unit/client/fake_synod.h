@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "client/local.h"
+#include "client/recipe_support.h"
 #include "client/synod.h"
 
 #define FAKE_CALLS_MAX 32
@@ -54,6 +55,7 @@ static struct {
 	int refuse_next; /* the next call is refused with this */
 	char value[64];  /* of the last contender */
 	unsigned callback_depth;
+	unsigned lease_remaining_ms;
 	void (*on_watch_opened)(
 		void); /* before synod_watch_open() returns, as another thread might */
 
@@ -98,6 +100,69 @@ synod_contend(struct synod *synod, const char *path, const struct synod_contend_
 		snprintf(fake.value, sizeof fake.value, "%.*s", (int)options->size,
 		         (const char *)options->value);
 	return fake_submit("contend", path, &options->call, options->limit);
+}
+
+unsigned
+handle_session_timeout_ms(struct synod *synod)
+{
+	(void)synod;
+	return 10000;
+}
+
+int
+synod_lease_grant(struct synod *synod, uint64_t ttl_ms, const struct synod_call *call,
+                  struct synod_result **result)
+{
+	(void)synod;
+	(void)result;
+	return fake_submit("grant", "", call, ttl_ms);
+}
+
+int
+synod_lease_revoke(struct synod *synod, uint64_t lease, const struct synod_call *call,
+                   struct synod_result **result)
+{
+	(void)synod;
+	(void)result;
+	return fake_submit("revoke", "", call, lease);
+}
+
+int
+synod_lease_keep(struct synod *synod, uint64_t lease, uint64_t ttl_ms,
+                 void (*on_end)(void *context, uint64_t lease), void *context)
+{
+	(void)synod;
+	(void)lease;
+	(void)ttl_ms;
+	(void)on_end;
+	(void)context;
+	return SYNOD_OK;
+}
+
+int
+synod_lease_let_go(struct synod *synod, uint64_t lease)
+{
+	(void)synod;
+	(void)lease;
+	return SYNOD_OK;
+}
+
+unsigned
+synod_lease_remaining_ms(struct synod *synod, uint64_t lease)
+{
+	(void)synod;
+	(void)lease;
+	return fake.lease_remaining_ms;
+}
+
+int
+synod_lease_withdraw(struct synod *synod, const char *path, uint64_t lease, uint64_t token,
+                     const struct synod_call *call, struct synod_result **result)
+{
+	(void)synod;
+	(void)token;
+	(void)result;
+	return fake_submit("lease_withdraw", path, call, lease);
 }
 
 int

@@ -775,6 +775,89 @@ try_only_waits_for_a_lock_of_its_handle_that_is_being_released(void **state)
 	fake_close();
 }
 
+/* ---- several holders in one handle ---- */
+
+static void
+ignore_grant(void *context, struct synod_lock *acquired, int error)
+{
+	(void)context;
+	(void)acquired;
+	(void)error;
+}
+
+/* Return the first holder of a semaphore.  `lock` is the second request, and call 1 is its own. */
+static struct synod_lock *
+ask_twice(void)
+{
+	struct synod_lock_options options = {
+		.limit = 2, .concurrent = 1, .on_acquired = ignore_grant, .context = &told};
+	struct synod_lock *first;
+
+	assert_int_equal(synod_lock_acquire(&fake.handle, "/lock", &options, &first), SYNOD_OK);
+	answer(0, SYNOD_OK, 100);
+	options.on_acquired = on_acquired;
+	options.on_lost = on_lost;
+	assert_int_equal(synod_lock_acquire(&fake.handle, "/lock", &options, &lock), SYNOD_OK);
+	assert_string_equal(fake.calls[1].what, "grant ");
+	return first;
+}
+
+static void
+a_second_holder_counts_only_while_its_lease_is_certain(void **state)
+{
+	(void)state;
+	ask_twice();
+	fake_finish(1, &(struct synod_result){.id = 9, .ttl_ms = 10000});
+	answer(2, SYNOD_OK, 101);
+	fake_time();
+	assert_int_equal(told.acquired, 0);
+	fake.lease_remaining_ms = 500;
+	fake_time();
+	assert_int_equal(synod_lock_remaining_ms(lock), 500);
+	assert_int_equal(fake.hooks[1].delay_ms, 500);
+	fake.lease_remaining_ms = 0;
+	fake_time();
+	assert_int_equal(told.lost, 1);
+	release_in_callback(SYNOD_NOT_HELD);
+	assert_string_equal(fake.calls[3].what, "lease_withdraw /lock");
+	assert_string_equal(fake.calls[4].what, "revoke ");
+	fake_close();
+}
+
+static void
+assert_contends_after(struct synod_lock *first, unsigned calls)
+{
+	assert_int_equal(fake.call_count, calls);
+	fake_enter();
+	synod_lock_release(first, 0);
+	fake_leave();
+	assert_string_equal(fake.calls[calls + 1].what, "contend /lock");
+	answer(calls + 1, SYNOD_OK, 102);
+	assert_int_equal(told.token, 102);
+	fake_close();
+}
+
+static void
+a_request_that_gets_no_lease_waits_for_the_session(void **state)
+{
+	struct synod_lock *first = ask_twice();
+
+	(void)state;
+	answer(1, SYNOD_LIMIT, 0);
+	assert_contends_after(first, 2);
+}
+
+static void
+a_request_whose_lease_cannot_contend_waits_for_the_session(void **state)
+{
+	struct synod_lock *first = ask_twice();
+
+	(void)state;
+	fake_finish(1, &(struct synod_result){.id = 9, .ttl_ms = 10000});
+	answer(2, SYNOD_UNSUPPORTED, 0);
+	assert_contends_after(first, 4);
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
 
 int
@@ -816,6 +899,9 @@ main(void)
 		TEST(refuses_nonsense),
 		TEST(a_non_blocking_release_completes_with_the_response),
 		TEST(try_only_waits_for_a_lock_of_its_handle_that_is_being_released),
+		TEST(a_second_holder_counts_only_while_its_lease_is_certain),
+		TEST(a_request_that_gets_no_lease_waits_for_the_session),
+		TEST(a_request_whose_lease_cannot_contend_waits_for_the_session),
 	};
 
 	alarm(120);

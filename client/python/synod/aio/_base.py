@@ -6,7 +6,7 @@ import math
 from typing import Optional, TypeVar
 
 from .. import _handle
-from .._core import ABORT_WAIT_S, ClientCore, release_client, release_when_closed
+from .._core import ABORT_WAIT_S, CLOSE_POLL_S, ClientCore, release_client, release_when_closed
 from .._decoding import Record
 from .._handle import Handle, Operation, Request, check_cancel
 from ..context import current_cancel
@@ -15,8 +15,6 @@ from ._pump import Pump
 
 T = TypeVar("T")
 C = TypeVar("C", bound="AsyncBase")
-
-_CLOSE_POLL_S = 0.005
 
 
 def _running_loop() -> Optional[asyncio.AbstractEventLoop]:
@@ -129,6 +127,26 @@ class AsyncBase(ClientCore):
         except (Closed, Forked):
             pass
 
+    async def _await_exit(self, handle: Handle) -> Optional[Record]:
+        """Return the outcome of the clean-up after a block, or None in an outage, in which the library completes it."""
+        while True:
+            await self._await_briefly(handle)
+            record = handle.fetch(_handle.poll_outcome, 0)
+            if record is not None or self._is_cut_off():
+                return record
+
+    async def _run_at_exit(self, request: Request[T]) -> bool:
+        """Perform the request that ends a block, and raise its error.  Return False in an outage."""
+        operation = Operation(self, request.about)
+        try:
+            request.start(operation)
+            record = await self._await_exit(operation)
+        finally:
+            operation.release()
+        if record is not None:
+            request.finish(record)
+        return record is not None
+
     async def _run_briefly(self, request: Request[T]) -> None:
         """Perform a request that cleans up after a block whose own exception matters more than the outcome."""
         operation = Operation(self, request.about)
@@ -160,7 +178,7 @@ class AsyncBase(ClientCore):
             if pump is not None and is_own_loop:
                 await pump.changed(self._client_id, only_final=True)
             else:
-                await asyncio.sleep(_CLOSE_POLL_S)
+                await asyncio.sleep(CLOSE_POLL_S)
         if self._is_inherited():  # the loop's epoll set is shared with the parent
             return
         if pump is None:

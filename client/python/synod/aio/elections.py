@@ -1,12 +1,16 @@
 """Candidates and observers of elections with asyncio."""
 
 import asyncio
+import inspect
+import weakref
 from collections.abc import Coroutine, Generator
+from concurrent.futures import Future
 from typing import Callable, Optional
 
 from .. import _arguments
 from .._arguments import Data, Text
-from .._electing import CandidateBase, Leader, ObserverBase, TermBase, leader_request
+from .._core import log_exception
+from .._electing import ELECTED_ALONE_S, CandidateBase, Leader, ObserverBase, TermBase, leader_request
 from .._handle import Operation
 from .._resource import is_interruption
 from ..errors import Closed, Error
@@ -14,6 +18,8 @@ from ._base import AsyncBase
 from .locks import await_loss
 
 __all__ = ["Candidate", "Observer", "Term"]
+
+_term_tasks: "weakref.WeakSet[asyncio.Future[object]]" = weakref.WeakSet()  # those that run on_elected
 
 
 class Term(TermBase):
@@ -37,6 +43,29 @@ class Candidate(CandidateBase[Term]):
     _term_class = Term
     _client: AsyncBase
 
+    def _start_work(self, on_elected: Callable[[Term], object], term: Term) -> object:
+        def finish(task: "asyncio.Future[object]") -> None:
+            try:
+                if not task.cancelled():
+                    task.result()
+            except Exception:
+                log_exception(on_elected)
+            finally:
+                work.set_result(None)
+
+        returned = on_elected(term)
+        if not inspect.isawaitable(returned) or asyncio.isfuture(returned):
+            return None
+        work: "Future[None]" = Future()
+        self._work, self._task = work, asyncio.ensure_future(returned)
+        self._task.add_done_callback(finish)
+        _term_tasks.add(self._task)
+        return asyncio.wait([self._task], timeout=ELECTED_ALONE_S)
+
+    def _is_in_callback(self) -> bool:
+        pump, task = self._client._pump, asyncio.current_task()
+        return task in _term_tasks or (pump is not None and task in pump._tasks.values())
+
     async def next(self, timeout: Optional[float] = None) -> Optional[Term]:
         """End the previous term if it still lasts, and wait for the next.  Return None after TIMEOUT.
 
@@ -55,9 +84,8 @@ class Candidate(CandidateBase[Term]):
 
     def close(self, timeout: Optional[float] = None) -> "Coroutine[object, None, None]":
         """Step down or stop campaigning, like synod.Candidate.close().  This begins before the result is awaited."""
-        pump = self._client._pump
         operation = self._begin_close(timeout)
-        if operation is not None and pump is not None and asyncio.current_task() in pump._tasks.values():
+        if operation is not None and self._is_in_callback():
             operation = None  # a callback must not wait for the callbacks that follow it
         return self._await_close(operation)
 
@@ -83,10 +111,10 @@ class Candidate(CandidateBase[Term]):
         return self
 
     async def __aexit__(self, kind: object, *_: object) -> None:
-        if is_interruption(kind):
-            self._begin_close()
-        else:
-            await self.close()
+        operation = self._begin_close()
+        if operation is not None and not is_interruption(kind) and not self._is_in_callback():
+            while await self._client._await_exit(operation) is None and self._has_callbacks_due():
+                pass
 
 
 class Observer(ObserverBase):
@@ -138,7 +166,8 @@ class ElectionsMixin(AsyncBase):
                   on_error: Optional[Callable[[Error], object]] = None) -> Candidate:
         """Start to campaign with VALUE, and return at once.  See synod.Client.candidate().
 
-        If on_elected is a coroutine function, on_deposed waits for it, so it must return when its term has ended."""
+        A coroutine on_elected may do the term's work: on_deposed is called even while it runs.  The candidate campaigns
+        again when both have returned."""
         candidate = Candidate(self, path, value, delay, on_elected, on_deposed, on_error)
         candidate._client = self
         return candidate

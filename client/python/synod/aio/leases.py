@@ -59,8 +59,11 @@ class Lease(LeaseBase):
             if self._is_granted and is_interruption(details[0]):
                 await self._client._run_briefly(self._abort_request())
             elif self._is_granted:
-                await self.revoke()
-        except (NoLease, Closed, Forked):
+                if await self._client._run_at_exit(self._abort_request()):
+                    self._mark_ended()
+        except NoLease:
+            self._mark_ended()
+        except (Closed, Forked):
             pass
         finally:
             self.let_go()

@@ -70,16 +70,14 @@ class Lock(LockBase):
             pass
 
     async def __aenter__(self: L) -> L:
-        self._handle.owner = asyncio.current_task()  # asyncio.wait_for() may have acquired it in another task
+        self._set_owner(asyncio.current_task())  # asyncio.wait_for() may have acquired it in another task
         return self
 
     async def __aexit__(self, *details: object) -> None:
-        if details[0] is None:
-            await self.release()
-        elif is_interruption(details[0]):
+        if is_interruption(details[0]):
             self._abandon()
-        else:
-            await self.close()
+        elif (operation := self._begin_release(None)) is not None:
+            self._check_exit(details[0], await self._client._await_exit(operation))
 
 
 class Leadership(Lock):
@@ -98,8 +96,8 @@ class LocksMixin(AsyncBase):
              on_lost: Optional[Callable[[Lock], object]] = None, *, delay: Optional[float] = None) -> Opening[Lock]:
         """Acquire the lock at PATH, with `async with` or `await`.  See synod.Client.lock().
 
-        The tasks of one client hold a lock one at a time.  A task that would wait for a lock that it holds gets
-        Exists.  After a cancellation the lock is neither held nor awaited."""
+        Each task counts as one holder.  A task that asks for a lock that it holds gets Exists.  After a
+        cancellation the lock is neither held nor awaited."""
         return Opening(Lock(self, path, value, shared, holders, wait, try_only, on_lost, delay)._acquire(self))
 
     def lead(self, path: Text, value: Data = "", wait: Optional[float] = None,

@@ -1,17 +1,46 @@
 """Queues, barriers and counters with asyncio."""
 
+import math
 from typing import Optional
 
 from .._arguments import Data, Text
-from ..recipes import Attempt, BarrierBase, CounterBase, QueueBase
+from ..recipes import Attempt, BarrierBase, ClaimAttempt, ClaimBase, CounterBase, QueueBase
 from ..values import Node
 from ._base import AsyncBase
+from ._opening import Opening
 
-__all__ = ["Barrier", "Counter", "Queue"]
+__all__ = ["Barrier", "Claim", "Counter", "Queue"]
+
+
+class Claim(ClaimBase):
+    """A claimed item.  The end of its block acknowledges it, and an exception releases it.
+
+    Without a block it lasts until ack(), release() or the end of the session."""
+
+    _client: AsyncBase
+
+    async def ack(self, timeout: Optional[float] = None) -> None:
+        """Delete the item.  Raises Fenced if the claim has ended.  After Unknown, the client keeps trying."""
+        await self._client._run_request(self._end_request(True, timeout))
+
+    async def release(self, timeout: Optional[float] = None) -> None:
+        """Return the item to the front of the queue.  It raises the errors of ack()."""
+        await self._client._run_request(self._end_request(False, timeout))
+
+    async def __aenter__(self) -> "Claim":
+        return self
+
+    async def __aexit__(self, *details: object) -> None:
+        if self._is_ended:
+            return
+        if details[0] is None:
+            await self._client._run_at_exit(self._end_request(True, math.inf))
+        else:
+            await self._client._run_briefly(self._end_request(False, math.inf))
 
 
 class Queue(QueueBase):
-    """A first-in, first-out queue at `path`.  Each item is taken by exactly one client."""
+    """A first-in, first-out queue at `path`.  claim() delivers each item at least once, and take() at most once."""
 
     def __init__(self, client: AsyncBase, path: Text) -> None:
         super().__init__(path)
@@ -20,6 +49,21 @@ class Queue(QueueBase):
     async def put(self, data: Optional[Data], timeout: Optional[float] = None) -> str:
         """Append an item, and return its path."""
         return await self._client._run_request(self._put_request(data, timeout))
+
+    def claim(self, wait: Optional[float] = None) -> Opening[Claim]:
+        """Claim the first item, with `async with` or `await`.  See synod.Queue.claim().
+
+        Prefer WAIT to asyncio.wait_for(), which before Python 3.12 can discard a claim without releasing it."""
+        return Opening(self._claim(wait))
+
+    async def _claim(self, wait: Optional[float]) -> Claim:
+        attempt = ClaimAttempt(self._client, self._take_request(wait, claims=True))
+        try:
+            attempt.start()
+            return Claim(self._client, attempt.accept(await self._client._outcome(attempt.operation)))
+        except BaseException:
+            attempt.abandon()
+            raise
 
     async def take(self, wait: Optional[float] = None) -> Node:
         """Remove the first item and return it.  Raises Timeout if none comes within WAIT seconds; 0 tries once.

@@ -117,11 +117,14 @@ class Registration(RegistrationBase):
         return self
 
     async def __aexit__(self, *details: object) -> None:
-        if not is_interruption(details[0]):
-            await self.close()
-        elif self._begin_close(0):
+        if self._begin_close(0):
             try:
-                await self._client._await_briefly(self._handle, float(self._settings.handover or 0))
+                if is_interruption(details[0]):
+                    await self._client._await_briefly(self._handle, float(self._settings.handover or 0))
+                else:
+                    self._end_close(await self._client._await_exit(self._handle))
+            except Closed:
+                pass
             finally:
                 self._release()
 

@@ -1,0 +1,89 @@
+/* Queues.  Include <synod/synod.hpp>. */
+#ifndef SYNOD_CPP_QUEUE_HPP
+#define SYNOD_CPP_QUEUE_HPP
+
+#include <climits>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "client.hpp"
+
+namespace synodpp {
+
+/* A claimed item.  It returns to its queue at the end of the object, unless it was acknowledged. */
+class claimed_item {
+public:
+	claimed_item(claimed_item &&other) noexcept
+		: owner_(std::exchange(other.owner_, nullptr)), item_(std::move(other.item_))
+	{
+	}
+	claimed_item &operator=(claimed_item other) noexcept
+	{
+		std::swap(owner_, other.owner_);
+		item_.swap(other.item_);
+		return *this;
+	}
+	~claimed_item()
+	{
+		if (owner_ != nullptr)
+			synod_queue_release(owner_, item_->node.path, item_->token);
+	}
+
+	/* The same for every delivery of the item. */
+	std::string path() const { return item_->node.path; }
+	std::string_view data() const { return {static_cast<const char *>(item_->node.data), item_->node.size}; }
+
+	/* Delete the item; call it once.  Return true if that is confirmed, and false if the item may be
+	 * delivered again (SYNOD_FENCED or SYNOD_UNKNOWN). */
+	bool ack()
+	{
+		const int code = synod_queue_ack(owner_, item_->node.path, item_->token);
+
+		if (code != SYNOD_FENCED && code != SYNOD_UNKNOWN)
+			check(code, item_->node.path);
+		owner_ = nullptr;
+		return code == SYNOD_OK;
+	}
+
+private:
+	friend class work_queue;
+	synod *owner_;
+	result item_;
+
+	claimed_item(synod *owner, result item) : owner_(owner), item_(std::move(item)) {}
+};
+
+/* A queue that delivers each item at least once: see synod_queue_claim(). */
+class work_queue {
+public:
+	work_queue(const client &owner, const std::string &path) : owner_(owner.native()), path_(detail::c_text(path)) {}
+
+	void put(std::string_view data) const
+	{
+		check(synod_queue_put(owner_, path_.c_str(), data.data(), data.size()), path_);
+	}
+
+	/* Claim the first item, or return nothing after WAIT_MS; 0 tries once. */
+	std::optional<claimed_item> claim(unsigned wait_ms = UINT_MAX) const
+	{
+		synod_result *raw = nullptr;
+		const int code = synod_queue_claim(owner_, path_.c_str(), wait_ms, &raw);
+		result item(raw);
+
+		if (code == (wait_ms == 0 ? SYNOD_NOT_FOUND : SYNOD_TIMEOUT))
+			return std::nullopt;
+		if (code != SYNOD_OK)
+			throw detail::error_of(code, path_, item ? item->message : nullptr);
+		return claimed_item(owner_, std::move(item));
+	}
+
+private:
+	synod *owner_;
+	std::string path_;
+};
+
+} /* namespace synodpp */
+
+#endif
