@@ -124,6 +124,20 @@ def test_callbacks_alternate_and_on_deposed_precedes_the_withdrawal(client, othe
     assert events.get_nowait() == (third, synod.Closed, 1) and events.empty() and contenders(other, path) == 0
 
 
+def test_a_thread_is_deposed_while_on_elected_runs(client, other, path):
+    def on_elected(term):
+        terms.put(term)
+        assert deposed.get(timeout=WAIT) is term
+        stopped.append(bool(wait_for_leader(other, path, 0.1)))
+
+    terms, deposed, stopped = queue.Queue(), queue.Queue(), []
+    with client.candidate(path, on_elected=on_elected, on_deposed=lambda term, _: deposed.put(term)):
+        terms.get(timeout=WAIT)
+        depose(other, path)
+        terms.get(timeout=WAIT)
+    assert stopped == [False, True]  # it neither campaigns nor withdraws before the work has stopped
+
+
 def test_a_candidate_can_be_closed_in_its_callback(client, path):
     def on_elected(_):
         opened.wait()
@@ -185,24 +199,26 @@ async def test_an_asyncio_candidate_keeps_its_place_when_a_wait_is_cancelled(aio
     assert len(set(tokens)) == 2 and contenders(other, path) == 0
 
 
-async def test_coroutine_callbacks_of_a_candidate_never_overlap(aio_client, other, path):
+async def test_a_coroutine_is_deposed_while_on_elected_runs(aio_client, other, path):
     async def on_elected(term):
         events.append("elected")
         if len(events) == 1:
             depose(other, path)
         else:
             await candidate.close()
-        await term.wait_lost()
+        await deposed.get()
+        await asyncio.sleep(0.1)
         events.append("stopped")
 
     async def on_deposed(term, reason):
         await asyncio.sleep(0.01)
         events.append(reason.name)
+        deposed.put_nowait(term)
 
-    events = []
+    events, deposed = [], asyncio.Queue()
     candidate = aio_client.candidate(path, on_elected=on_elected, on_deposed=on_deposed)
     await async_until(lambda: len(events) == 6 and contenders(other, path) == 0)
-    assert events == ["elected", "stopped", "NOT_HELD", "elected", "stopped", "CLOSED"]
+    assert events == ["elected", "NOT_HELD", "stopped", "elected", "CLOSED", "stopped"]
 
 
 @contextlib.contextmanager

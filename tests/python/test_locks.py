@@ -72,6 +72,50 @@ def test_shared_locks_semaphores_and_delays(ensemble, client, other, path):
         assert client.stat(lock.contender).stat.ttl_ms == 1500
 
 
+@pytest.mark.parametrize("options", [{"holders": 3}, {"shared": True}])
+def test_threads_of_one_client_hold_together(ensemble, client, path, name, pool, options):
+    user = ensemble.client(credentials=ensemble.add_user(name, {path: "lock"}))
+    with user.lock(path, **options) as first:
+        second, third = [pool.submit(user.lock, path, wait=wait, **options).result(WAIT) for wait in (0, None)]
+        with pytest.raises(synod.Exists):
+            user.lock(path, **options)
+        with pytest.raises(synod.Held):
+            user.lock(path, try_only=True, holders=options.get("holders", 0))
+        client.put(path + "-data", guard=second)
+        client.revoke_lease(client.stat(second.contender).stat.owner)
+        assert second.wait_lost(WAIT) and first.held
+    assert third.held
+    ensemble.expire_session(user)
+    assert third.wait_lost(WAIT)
+    third.close()
+    client.lock(path, wait=WAIT, **options).release()
+    until(lambda: contenders(client, path) == 0)
+
+
+async def test_tasks_share_a_semaphore_with_other_clients(ensemble, aio_client, other, path):
+    async def work():
+        async with aio_client.lock(path, holders=5) as lock:
+            inside.add(lock)
+            assert len(inside) <= 4
+            await proceed.wait()
+            await aio_client.put(path + "-data", guard=lock)
+            inside.remove(lock)
+
+    def leases():
+        return {owner.id for owner in other.owners() if owner.is_lease}
+
+    inside, proceed, earlier = set(), asyncio.Event(), leases()
+    with other.lock(path, holders=5):
+        tasks = [asyncio.create_task(work()) for _ in range(30)]
+        await asyncio.sleep(0)
+        tasks.pop(2).cancel()
+        await async_until(lambda: len(inside) == 4)
+        ensemble.leader().kill()
+        proceed.set()
+        await asyncio.gather(*tasks)
+    until(lambda: contenders(other, path) == 0 and leases() <= earlier)
+
+
 def test_a_nested_lock_raises_while_other_threads_queue(client, path, pool):
     with client.lock(path) as lock:
         with pytest.raises(synod.Exists):

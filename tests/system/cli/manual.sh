@@ -16,6 +16,10 @@ need_tool dig bind9-dnsutils
 need_tool ip iproute2
 need_tool pytest-3 python3-pytest
 need_tool /usr/share/zookeeper/bin/zkCli.sh zookeeper
+if [[ ${MANUAL_PAGES:-comparison} == *comparison* ]]; then
+	need_tool etcd etcd-server
+	need_tool etcdctl etcd-client
+fi
 
 # The pages name fixed addresses and ports, so each gets a network namespace of its own.
 isolated=(unshare --net)
@@ -33,7 +37,7 @@ run_page() {
 	fi
 }
 
-for page in ${MANUAL_PAGES:-deployment backup security libraries certificates upgrades monitoring troubleshooting \
+for page in ${MANUAL_PAGES:-deployment backup security libraries certificates upgrades monitoring troubleshooting comparison \
 	getting-started service-discovery leader-election locks configuration limits zookeeper python python-testing README}; do
 	[ "$(jobs -pr | wc -l)" -lt 3 ] || wait -n || true
 	run_page "$page" &

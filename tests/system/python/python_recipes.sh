@@ -3,4 +3,4 @@
 set -eu
 # shellcheck source=tests/support/pytest.sh
 . tests/support/pytest.sh
-run_pytest tests/python/test_recipes.py
+run_pytest tests/python/test_recipes.py tests/python/test_claims.py

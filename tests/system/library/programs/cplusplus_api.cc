@@ -508,6 +508,31 @@ callbacks_may_destroy_their_objects()
 	UNTIL(seen.text() == "intact;intact;" && captured.use_count() == 1);
 }
 
+void
+an_item_stays_queued_until_it_is_acknowledged()
+{
+	const client admin, other;
+	const work_queue jobs(admin, "/jobs");
+
+	jobs.put("a");
+	EXPECT(jobs.claim()->data() == "a");
+	auto job = work_queue(other, "/jobs").claim(0);
+	EXPECT(job && !jobs.claim(0) && !jobs.claim(10));
+	check(synod_session_end(admin.native(), synod_session_id(other.native()), nullptr, nullptr), "end");
+	EXPECT(!job->ack());
+	job = jobs.claim(WAIT_MS);
+	EXPECT(job->ack() && admin.list("/jobs").empty());
+}
+
+void
+a_path_is_not_cut_at_a_zero_byte()
+{
+	const client admin;
+
+	THROWS(SYNOD_BAD_ARGUMENT, "zero byte", admin.remove(std::string("/jobs\0/a", 8)));
+	THROWS(SYNOD_BAD_ARGUMENT, "zero byte", registration(admin, std::string("a\0b", 3), instance_at("a", 80)));
+}
+
 } /* namespace */
 
 int
@@ -529,4 +554,6 @@ main(int count, char **arguments)
 	exceptions_do_not_leave_callbacks();
 	destruction_waits_for_a_running_callback_except_after_a_fork();
 	callbacks_may_destroy_their_objects();
+	an_item_stays_queued_until_it_is_acknowledged();
+	a_path_is_not_cut_at_a_zero_byte();
 }

@@ -1,0 +1,122 @@
+"""Claiming and acknowledging the items of a queue, in both APIs."""
+
+import asyncio
+import concurrent.futures
+
+import pytest
+
+import synod
+import synod.aio
+from harness import WAIT, async_until, until
+from synod import recipes
+from synod.testing import Ensemble
+
+
+def test_a_claim_hides_its_item_until_it_ends(ensemble: Ensemble, client: synod.Client, path: str, name: str) -> None:
+    items = [b"\0" * 2**20, None, b""]
+    paths = [client.queue(path).put(item) for item in items]
+    queue = ensemble.client(credentials=ensemble.add_user(name, {path: "read,watch,create,delete"})).queue(path)
+    first, second = queue.claim(), queue.claim(0)
+    assert [node.path for node in client.list(path, after="item-")] == ["item-0000000002"]  # as 0.3.0 lists
+    second.release()
+    assert [queue.take(0)[:2] for _ in range(2)] == list(zip(paths, items))[1:]
+    for consume in queue.take, queue.claim:
+        with pytest.raises(synod.Timeout, match="empty"):
+            consume(0)
+    with pytest.raises(ZeroDivisionError), first:
+        1 / 0
+    with synod.Cancel() as cancel, queue.claim(WAIT) as again:
+        assert (again.path, again.data) == (paths[0], items[0]) and again.token > first.token
+        for end in first.ack, first.release:
+            with pytest.raises(synod.Fenced):
+                end()
+        cancel.cancel()
+    until(lambda: client.names(path) == [])
+
+
+def test_an_expired_claim_goes_to_a_waiting_consumer(ensemble: Ensemble, client: synod.Client, path: str) -> None:
+    client.queue(path).put("x")
+    other = ensemble.client()
+    stale = client.queue(path).claim()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(other.queue(path).claim, WAIT)
+        until(lambda: other.statistics().watches)
+        ensemble.expire_session(client)
+        current = waiting.result()
+    until(lambda: client.session == 0)
+    with pytest.raises(synod.Fenced):
+        stale.ack()
+    current.ack()
+    assert current.data == b"x" and client.names(path) == []
+
+
+def test_items_are_found_behind_many_claims(client: synod.Client, path: str) -> None:
+    queue = client.queue(path)
+    paths = [queue.put("x") for _ in range(70)]
+    claims = [queue.claim(0) for _ in paths]
+    assert [claim.path for claim in claims] == paths
+    claims[65].release()
+    assert queue.take(0).path == paths[65]
+
+
+def test_an_item_does_not_lose_its_lifetime(client: synod.Client, path: str) -> None:
+    client.create(path + "/item-", "x", sequential=True, parents=True, ttl=3600)
+    with pytest.raises(synod.BadArgument, match="lifetime"):
+        client.queue(path).claim(0)
+
+
+@pytest.mark.parametrize("is_accepted", [False, True])
+def test_an_interrupted_claim_is_released(client: synod.Client, path: str, is_accepted: bool) -> None:
+    def interrupt(*arguments: object) -> None:
+        assert not is_accepted or accept(*arguments) == 0
+        raise KeyboardInterrupt
+
+    accept = recipes._accept
+    client.queue(path).put("x")
+    with pytest.MonkeyPatch.context() as patch, pytest.raises(KeyboardInterrupt):
+        patch.setattr(recipes, "_accept", interrupt)
+        client.queue(path).claim()
+    assert client.queue(path).claim(WAIT).data == b"x"
+
+
+def test_a_timeout_at_any_step_strands_no_item(client: synod.Client, path: str) -> None:
+    queue = client.queue(path)
+    for step in range(1, 30):
+        item = queue.put("x")
+        try:
+            claim = queue.claim(step / 2000)
+        except synod.Timeout:
+            claim = queue.claim(WAIT)
+        assert claim.path == item
+        try:
+            claim.ack(timeout=0)
+        except synod.Unknown:
+            until(lambda: client.names(path) == [])
+
+
+async def test_competing_consumers_get_each_item_once_across_a_failover(
+        ensemble: Ensemble, aio_client: synod.aio.Client, path: str) -> None:
+    async def claim(client: synod.aio.Client) -> None:
+        while True:
+            async with client.queue(path).claim() as item:
+                delivered.append(item.path)
+
+    async def take(client: synod.aio.Client) -> None:
+        while True:
+            delivered.append((await client.queue(path).take()).path)
+
+    async def is_done() -> bool:
+        return len(delivered) >= len(paths) and not await aio_client.names(path)
+
+    delivered: "list[str]" = []
+    paths = await asyncio.gather(*(aio_client.queue(path).put("x") for _ in range(200)))
+    leader = ensemble.leader()
+    async with ensemble.aio_client() as other:
+        consumers = [asyncio.create_task(consume(client)) for consume in (claim, claim, claim, take)
+                     for client in (aio_client, other)]
+        await async_until(lambda: len(delivered) > 10)
+        leader.kill()
+        await async_until(is_done)
+        assert all([consumer.cancel() for consumer in consumers])
+        await asyncio.wait(consumers)
+    assert sorted(delivered) == sorted(paths)
