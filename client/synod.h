@@ -489,7 +489,7 @@ struct synod_stat {
 	bool has_data;     /* absent data differs from empty data */
 	enum synod_node_kind kind;
 	/* TTL node: its TTL.  Contender: its lock delay.  Suspect: its grace period, or an hour
-	 * while mass-expiry protection holds it. */
+	 * while mass-expiry protection holds it.  Service: 1 if a threshold of 50 is explicit. */
 	uint64_t ttl_ms;
 	uint64_t token; /* a contender's fencing token; 0 while it waits */
 	/* Contender: 1 exclusive, 2 shared.  Lock: the maximum number of holders.  Service: the

@@ -9,10 +9,10 @@
 #include "client/cli/util/memory.h"
 #include "client/cli/util/show.h"
 #include "client/cli/util/units.h"
+#include "client/record/usable.h"
 
-#define LINE_SIZE_MAX         80
-#define BRAKE_PERCENT_DEFAULT 50
-#define FORMAT_LINE           "format 2"
+#define LINE_SIZE_MAX 80
+#define FORMAT_LINE   "format 2"
 
 static const enum synod_node_kind kinds[] = {
 	SYNOD_PERSISTENT,
@@ -65,7 +65,7 @@ node_file_format(const struct synod_stat *stat, uint64_t children, const char *a
 	fprintf(out, "kind: %s\n", node_kind_name(kind));
 	if (stat->kind == SYNOD_TTL)
 		fprintf(out, "ttl_ms: %" PRIu64 "\n", stat->ttl_ms);
-	if (stat->kind == SYNOD_SERVICE && stat->mode != BRAKE_PERCENT_DEFAULT)
+	if (brake_setting_of(stat).is_explicit)
 		fprintf(out, "brake_percent: %" PRIu64 "\n", stat->mode);
 	if (stat->sequence > children)
 		fprintf(out, "sequence: %" PRIu64 "\n", stat->sequence);
