@@ -312,9 +312,11 @@ inputs_is_address_taken(const struct tracked_instance *tracked)
 			     : NULL;
 	struct address_search search = {&checker->table, dormant, false};
 
-	if (dormant != NULL && dormant->has_ip)
+	if (dormant == NULL || dormant->instance.port == 0)
+		return false;
+	if (dormant->has_ip)
 		catalog_each_at_address(view, &dormant->ip, find_successor, &search);
-	else if (dormant != NULL)
+	else
 		catalog_each_on_node(view, dormant->node, NULL, find_successor, &search);
 	return search.is_taken;
 }

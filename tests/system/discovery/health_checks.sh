@@ -87,6 +87,8 @@ ip -n a rule add to "$TARGET" ipproto tcp dport 8080 prohibit
 step bad_network
 ip -n a rule del to "$TARGET" ipproto tcp dport 8080 prohibit
 step rejoined a
+step outage
+step agent_outage
 
 ensemble_agrees 60
 # Member c loses its peers, but can still reach their client ports.
@@ -111,6 +113,7 @@ member_start b
 LD_LIBRARY_PATH=$ENSEMBLE_DIR/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH} member_start c
 await_ports "${HOST[a]}:7480" "${HOST[b]}:7480" "${HOST[c]}:7480"
 step after_restart
+step after_outage
 grep -q 'install libcurl4' "$ENSEMBLE_DIR/c.log"
 for name in a b c; do
 	member_stop "$name"

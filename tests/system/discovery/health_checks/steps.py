@@ -5,6 +5,7 @@ import importlib.util
 import json
 import re
 import ssl
+import subprocess
 import sys
 import time
 
@@ -13,6 +14,7 @@ from waiting import wait_until
 MEMBERS = {"a": "10.214.0.1", "b": "10.214.0.2", "c": "10.214.0.3"}
 TARGET = "10.214.0.254"
 WEB = f"http://{TARGET}:8080"
+REMOTE = f"http://{TARGET}:8083"
 POOL = [f"pool-{i}" for i in range(18)]
 
 context = ssl.create_default_context(cafile=f"{sys.argv[1]}/admin/members.crt")
@@ -41,11 +43,11 @@ def seen():
 until = functools.partial(wait_until, seconds=90)
 
 
-def register(service, name, check, member="b"):
+def register(service, name, check, member="b", port=80):
     if check["kind"] != "ttl":
         check = {"interval_ms": 1000, "timeout_ms": 30000, **check}
     status, text = request("PUT", f"/v1/services/{service}/{name}",
-                           {"address": TARGET, "port": 80, "checks": [check]}, member)
+                           {"address": TARGET, "port": port, "checks": [check]}, member)
     assert status == 200, (service, status, text)
 
 
@@ -123,6 +125,17 @@ HTTP_CASES = {
     "member-read": (url(f"https://{MEMBERS['a']}:7480/livez"), "passing", "200"),
     "member-write": (url(f"https://{MEMBERS['a']}:7480/v1/tree/x", method="PUT"), "critical", "403"),
 }
+BODY_CASES = {
+    f"{scheme}-{path.replace('/', '-')}": (url(f"{scheme}://target.test:{port}/raw/{path}", timeout_ms=3600000,
+                                               interval_ms=60000), status, output)
+    for scheme, port in (("http", 8080), ("https", 8443))
+    for paths, status, output in (
+        ("trailer/close short/close short/stall unsized/close unsized/reset", "passing", "^HTTP 200 OK$"),
+        ("redirect/close redirect/stall", "passing", "^HTTP 200 OK$"),
+        ("failure/stall", "critical", "^HTTP 503 Busy$"),
+        ("interim/close", "critical", "HTTP response"))
+    for path in paths.split()
+}
 TCP_CASES = {
     "tcp": ({"kind": "tcp", "target": f"{TARGET}:8081"}, "passing", "accepted"),
     "tcp-refused": ({"kind": "tcp", "target": f"{TARGET}:8082"}, "critical", "Connection refused"),
@@ -162,7 +175,7 @@ def orphan():
 
 
 def kinds():
-    cases = {**HTTP_CASES, **TCP_CASES, **(GRPC_CASES if importlib.util.find_spec("grpc") else {})}
+    cases = {**HTTP_CASES, **BODY_CASES, **TCP_CASES, **(GRPC_CASES if importlib.util.find_spec("grpc") else {})}
     register("stuck", "one", url(f"http://{TARGET}:8081/", timeout_ms=3600000))
     register("stuck", "two", url("http://stuck.test/", timeout_ms=3600000))
     register("ttl", "one", {"kind": "ttl", "ttl_ms": 1000, "status": "passing"})
@@ -195,28 +208,91 @@ def recover_pool():
         expect("pool", "passing", name=name)
 
 
-def fail_pool():
-    """Return true if a majority failed within 2 s.  A failure is protected only if that took less than 3 s."""
-    set_pool(POOL, 500)
-    for name in POOL:
-        expect("pool", "critical", name=name)
-    times = sorted(record("pool", name)["checks"][0]["since_ms"] for name in POOL)
-    if times[len(POOL) // 2] - times[0] < 2000:
-        return True
-    recover_pool()
-    return False
-
-
 def bad_network():
     """Member a cannot reach the target."""
     before = pool_revisions()
     until(lambda: metric("a", "checks_unconfirmed") > 0, "votes")
     await_no_writes()
     assert pool_revisions() == before
-    until(fail_pool, "a mass failure")
-    until(lambda: all(record("pool", name)["checks"][0].get("protected") for name in POOL), "protection")
-    assert {record("pool", name)["state"] for name in POOL} == {"warning"}
+    set_pool(POOL, 500)
+    for name in POOL:
+        expect("pool", "critical", "HTTP 500", name=name)
+    assert {record("pool", name)["state"] for name in POOL} == {"critical"}
     recover_pool()
+
+
+def set_reachable(is_reachable: bool) -> None:
+    """Open or block the way from every member to REMOTE."""
+    for member in MEMBERS:
+        subprocess.run(["ip", "-n", member, "rule", "del" if is_reachable else "add", "to", TARGET,
+                        "ipproto", "tcp", "dport", "8083", "unreachable"], check=True)
+
+
+def listed(service: str, query: str = "") -> set[str]:
+    return {row["Service"]["ID"] for row in json.loads(request("GET", f"/v1/health/service/{service}{query}")[1])}
+
+
+def outage() -> None:
+    """Three instances of one service and several single ones become unreachable."""
+    singles = ["returns", "removed", "displaced", "renewed"]
+    for name in "xyz":
+        register("kept", name, url(f"{REMOTE}/status/kept-{name}"))
+    for port, service in enumerate(singles, 81):
+        register(service, "one", url(f"{REMOTE}/status/x", deregister_after_ms=1000), port=port)
+    register("reports", "one", {"kind": "ttl", "ttl_ms": 1000, "status": "passing", "deregister_after_ms": 1000})
+    until(lambda: sum(len(listed(service, "?passing")) for service in ["kept", *singles]) == 7, "the first probes")
+    set_reachable(False)
+
+    def is_protected() -> bool:
+        assert listed("kept", "?passing")
+        return all(record("kept", name)["checks"][0].get("protected") for name in "xyz")
+    until(is_protected, "protection")
+    until(lambda: not any(listed(service) for service in ["reports", *singles]), "deregistration")
+    assert request("DELETE", "/v1/services/removed/one")[0] == 200
+    register("successor", "one", url(f"{WEB}/status/x"), port=83)
+    register("renewed", "one", url(f"{WEB}/status/x"), port=84)
+    assert listed("renewed") == {"one"}
+    status, text = request("PUT", "/v1/reports/reports/one", {"status": "passing", "output": "back"})
+    assert status == 200 and "back" in record("reports")["checks"][0]["output"], text
+
+
+def agent_outage() -> None:
+    """Consul's API hides dormant instances from reads, but finds them for writes."""
+    def stored() -> list[str]:
+        return re.findall(r'"id":"([^"]+)","address"', request("GET", "/v1/services/beats?all")[1])
+    for name in ("beats-1", "beats-2"):
+        check = {"TTL": "1s", "Status": "passing", "DeregisterCriticalServiceAfter": "1m"}
+        body = {"Name": "beats", "ID": name, "Port": 90, "Check": check}
+        assert request("PUT", "/v1/agent/service/register", body)[0] == 200
+    names = sorted(stored())
+    assert len(names) == 2, names
+    for name in names:  # this API accepts no period below a minute
+        expect("beats", "critical", name=name, source="expiry")
+        shortened = record("beats", name)
+        shortened["checks"][0]["deregister_after_ms"] = 1000
+        assert request("PUT", f"/v1/tree/services/beats/{name}", shortened)[0] == 200
+    until(lambda: not stored(), "deregistration")
+    for path in ("agent/services", "agent/checks", "catalog/services", "catalog/service/beats", "health/state/any",
+                 f"health/node/{TARGET}", f"catalog/node/{TARGET}"):
+        assert "beats" not in request("GET", f"/v1/{path}")[1], path
+    for path in ("service", "health/service/id"):
+        assert request("GET", f"/v1/agent/{path}/beats-1")[0] == 404, path
+    assert request("PUT", "/v1/agent/service/deregister/beats-2")[0] == 200
+    assert request("PUT", "/v1/agent/check/pass/service:beats-2")[0] != 200
+    assert request("PUT", "/v1/agent/check/pass/service:beats-1?note=back")[0] == 200
+    assert any("back" in record("beats", name)["checks"][0].get("output", "") for name in names)
+    assert request("PUT", "/v1/agent/service/deregister/beats-1")[0] == 200
+
+
+def after_outage() -> None:
+    """Since the outage began, every member has restarted, and the disks have become nearly full."""
+    assert listed("kept", "?passing") == set("xyz") and not listed("returns")
+    target("/set/kept-x/503")
+    set_reachable(True)
+    until(lambda: listed("returns", "?passing"), "the return")
+    until(lambda: record("displaced")["state"] == 404, "the deletion")
+    expect("kept", "critical", "HTTP 503", name="x")
+    assert record("kept", "x")["state"] == "critical" and record("removed")["state"] == 404
 
 
 def taken_over(member):

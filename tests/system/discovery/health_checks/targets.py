@@ -1,10 +1,11 @@
 """The servers that tests/system/discovery/health_checks.sh aims its checks at.
 
-    8080  HTTP; 8443  HTTPS; 8081  accepts and never responds; 53  a name server that never responds
+    8080, 8083  HTTP; 8443  HTTPS; 8081  accepts and never responds; 53  a name server that never responds
     9090  gRPC; 9443  gRPC over TLS (only with the module grpc)
 
 /status/NAME responds with the status that /set/NAME/STATUS has set, at first 200.  /seen returns, for each path, how
-often each address has requested it, and the latest request.
+often each address has requested it, and the latest request.  /raw/NAME/ENDING sends RAW[NAME], and then closes,
+resets or stalls the connection.
 """
 import concurrent.futures
 import http.server
@@ -12,6 +13,7 @@ import json
 import socket
 import socketserver
 import ssl
+import struct
 import sys
 import threading
 import urllib.parse
@@ -20,6 +22,15 @@ try:
     import grpc
 except ImportError:
     grpc = None
+
+RAW = {
+    "trailer": b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\nDigest: 1\r\n\r\n",
+    "short": b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nx",
+    "unsized": b"HTTP/1.1 200 OK\r\n\r\nx",
+    "interim": b"HTTP/1.1 103 Early Hints\r\n\r\n",
+    "failure": b"HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 503 Busy\r\nContent-Length: 9\r\n\r\n",
+    "redirect": b"HTTP/1.1 302 Found\r\nlocation:  ../../status/x \r\nContent-Length: 9\r\n\r\n",
+}
 
 statuses = {}
 seen = {}
@@ -38,6 +49,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         if self.command != "HEAD":
             self.wfile.write(body)
+
+    def send_raw(self, name: str, ending: str) -> None:
+        self.connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.wfile.write(RAW[name])
+        if ending == "stall":
+            self.rfile.read()
+        elif ending == "reset":
+            self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            self.connection.close()
 
     def record(self, path):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
@@ -59,6 +79,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             statuses[parts[1]] = int(parts[2])
             return self.respond(200)
         self.record(url.path)
+        if parts[0] == "raw":
+            return self.send_raw(parts[1], parts[2])
         if parts[0] == "redirect":
             return self.respond(int(parts[1]), location=url.query or url.path)
         if parts[0] == "code":
@@ -103,6 +125,7 @@ def main(certificate, key, ca):
     secure = Server(("", 8443), Handler)
     secure.socket = context.wrap_socket(secure.socket, server_side=True, do_handshake_on_connect=False)
     threading.Thread(target=secure.serve_forever, daemon=True).start()
+    threading.Thread(target=Server(("", 8083), Handler).serve_forever, daemon=True).start()
     grpc_server = start_grpc(certificate, key) if grpc else None
     with socket.create_server(("", 8081), backlog=1024), socket.socket(type=socket.SOCK_DGRAM) as names:
         names.bind(("", 53))
