@@ -484,7 +484,7 @@ an_http_check_is_broken_off_at_its_timeout(void **state)
 	struct verdict silent = http_verdict(&(struct stub_options){.is_kept_open = true}, 150);
 	struct verdict slow =
 		http_verdict(&(struct stub_options){.answer = "HTTP/1.1 200 OK\r\nContent-Length: "
-	                                                      "99\r\n\r\nslowly",
+	                                                      "99\r\nX: slowly",
 	                                            .is_kept_open = true},
 	                     150);
 

@@ -239,7 +239,7 @@ fails_when_the_answer_is_malformed_or_cut_short(void **state)
 		"SSH-2.0 200 OK\r\n\r\n",
 		"HTTP/1.1 100 Continue\r\n\r\n\r\n\r\n",
 		"HTTP/1.1 abc OK\r\n\r\n",
-		"HTTP/1.1 99999 OK\r\n\r\n",
+		"HTTP/1.1 20 OK\r\n\r\n",
 		"HTTP/1.1 200 OK\r\n",
 		"HTTP/1.1 200 OK\r\nno colon\r\n\r\n",
 		"\x01\x02\x03\xff\xfe\r\n\r\n",
