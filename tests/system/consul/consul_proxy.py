@@ -25,7 +25,7 @@ KEY = "/v1/kv/app/colour"
 
 
 def synod(*arguments: str) -> str:
-    return subprocess.check_output([os.environ["ENSEMBLE_SYNOD"], *arguments], input="a long password", text=True).strip()
+    return subprocess.check_output([os.environ["ENSEMBLE_SYNOD"], *arguments], input="passphrase", text=True).strip()
 
 
 def wait_long(condition: Callable[[], bool], what: str) -> None:
@@ -62,7 +62,8 @@ class Machine(Host):
         wait_until(lambda: self.request("GET", "/livez")[0], "the proxy responds")
         return proxy
 
-    def send(self, method: str, target: str, body: str = "", headers: Optional[dict] = None) -> http.client.HTTPConnection:
+    def send(self, method: str, target: str, body: str = "",
+             headers: Optional[dict] = None) -> http.client.HTTPConnection:
         connection = http.client.HTTPConnection("localhost", 8500, timeout=120)
         with self.entered():
             connection.request(method, target, body or None, token() if headers is None else headers)
@@ -148,7 +149,8 @@ def sessions() -> dict[str, dict]:
 
 
 def serf_health(node: str) -> list[str]:
-    return [check["Status"] for check in A.admin.ok("GET", "/v1/health/node/" + node) if check["CheckID"] == "serfHealth"]
+    checks = A.admin.ok("GET", "/v1/health/node/" + node)
+    return [check["Status"] for check in checks if check["CheckID"] == "serfHealth"]
 
 
 def members_in_use() -> int:
@@ -262,7 +264,8 @@ def only_reads_are_repeated() -> None:
     server.socket = context.wrap_socket(server.socket, server_side=True)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     wait_until(lambda: all(CLIENT.request("GET", "/livez")[0] == 200 for _ in range(6)), "the mock is in use")
-    for request in ("PUT", KEY), ("DELETE", KEY), ("GET", "/v1/agent/check/pass/x"), ("GET", "/v1/agent/service/deregister/x"):
+    for request in (("PUT", KEY), ("DELETE", KEY), ("GET", "/v1/agent/check/pass/x"),
+                    ("GET", "/v1/agent/service/deregister/x")):
         assert CLIENT.request(*request)[0] == 500 and received.count(request) == 1, received
     wait_until(lambda: received.clear() or CLIENT.request("GET", KEY) and received.count(("GET", KEY)) > 1, "a retry")
     assert CLIENT.request("PUT", "/v1/kv/freeze")[0] in (0, 500) and received.count(("PUT", "/v1/kv/freeze")) == 1
