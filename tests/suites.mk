@@ -98,15 +98,16 @@ tsan: ## run the tests under ThreadSanitizer
 # Remove $(NEWEST) to get versions that were released since it was created.
 NEWEST       := $(abspath $(BUILD))/newest
 NEWEST_TESTS := unit/storage/% unit/network/% unit/shared/tls% unit/shared/transport% unit/shared/pack \
+                unit/discovery/http_curl unit/discovery/check %/discovery/health_checks.sh \
                 $(addprefix %/,backup/backup.sh tls/certificate_authorities.sh storage/damage.sh storage/damage_alone.sh \
                 tls/encryption.sh http/http_tls.sh backup/restore.sh tls/revocation.sh storage/snapshots.sh)
 $(NEWEST)/prefix/complete:
 	$(Q)rm -rf $(NEWEST)
-	$(call conda_install,libsqlite openssl nng msgpack-c)
+	$(call conda_install,libsqlite openssl nng msgpack-c libcurl)
 	$(Q)touch $@
 .PHONY: check-newest
-check-newest: deps-all $(NEWEST)/prefix/complete ## run the storage and TLS tests with the newest libraries from conda-forge
-	@cd $(NEWEST)/prefix/conda-meta && echo "testing with" $$(ls libsqlite-* openssl-* nng-* msgpack-c-* | sed 's/-[^-]*$$//')
+check-newest: deps-all $(NEWEST)/prefix/complete ## run the storage, TLS and health check tests with the newest libraries from conda-forge
+	@cd $(NEWEST)/prefix/conda-meta && echo "testing with" $$(ls libsqlite-* openssl-* nng-* msgpack-c-* libcurl-* | sed 's/-[^-]*$$//')
 	+$(Q)$(MAKE) BUILD=$(BUILD)/newest PKG_CONFIG_PATH=$(NEWEST)/prefix/lib/pkgconfig ONLY="$(or $(ONLY),$(NEWEST_TESTS))" \
 		CPPFLAGS="$(CPPFLAGS) -isystem$(NEWEST)/prefix/include" \
 		LDFLAGS="$(LDFLAGS) -L$(NEWEST)/prefix/lib -Wl,-rpath,$(NEWEST)/prefix/lib" check
