@@ -30,15 +30,21 @@ trim(const uint8_t *begin, const uint8_t *end)
 static bool
 skip_string(struct slice text, size_t *at)
 {
-	for (++*at; *at < text.size && text.bytes[*at] != '"'; ++*at) {
-		if (text.bytes[*at] < 0x20)
-			return false;
-		if (text.bytes[*at] != '\\')
+	size_t i;
+
+	for (i = *at + 1; i < text.size; i++) {
+		uint8_t byte = text.bytes[i];
+
+		if (byte > '"' && byte != '\\')
 			continue;
-		++*at;
-		if (text.size - *at >= 5 && memcmp(text.bytes + *at, "u0000", 5) == 0)
+		if (byte == '"')
+			break;
+		if (byte < 0x20)
+			return false;
+		if (byte == '\\' && text.size - ++i >= 5 && memcmp(text.bytes + i, "u0000", 5) == 0)
 			return false;
 	}
+	*at = i;
 	return true;
 }
 

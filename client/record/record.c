@@ -167,7 +167,8 @@ static void
 read_member(struct reading *reading, const cJSON *item)
 {
 	for (unsigned i = 0; i < FIELD_COUNT; i++) {
-		if (strcmp(item->string, fields[i].name) != 0)
+		if (item->string[0] != fields[i].name[0] ||
+		    strcmp(item->string, fields[i].name) != 0)
 			continue;
 		if (reading->seen & (1u << i))
 			note_problem(reading, fields[i].name, "duplicate field");

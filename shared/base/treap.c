@@ -3,6 +3,7 @@
 
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "shared/base/check.h"
 #include "shared/base/hash_map.h"
@@ -123,6 +124,59 @@ treap_put(const struct treap_type *type, struct treap **tree, const void *item)
 	if (insert(type, tree, item))
 		return true;
 	release_item(type, item);
+	return false;
+}
+
+/* A merge sort that skips halves that are in order.  SPARE has room for half of the items. */
+static void
+sort(treap_compare *compare, const void **items, size_t count, const void **spare)
+{
+	size_t half = count / 2, left = 0, right = half;
+
+	if (count < 2)
+		return;
+	sort(compare, items, half, spare);
+	sort(compare, items + half, count - half, spare);
+	if (compare(items[half - 1], items[half]) < 0)
+		return;
+	memcpy((void *)spare, (const void *)items, half * sizeof *items);
+	for (size_t to = 0; left < half; to++)
+		items[to] = right < count && compare(items[right], spare[left]) < 0 ? items[right++]
+		                                                                    : spare[left++];
+}
+
+/* Add NODE after all items of TREE, which is private. */
+static void
+append(struct treap **tree, struct treap *node)
+{
+	while (*tree != NULL && (*tree)->priority >= node->priority)
+		tree = &(*tree)->children[1];
+	node->children[0] = *tree;
+	*tree = node;
+}
+
+bool
+treap_build(const struct treap_type *type, struct treap **tree, const void **items, size_t count)
+{
+	const void **spare = (const void **)malloc((count / 2 + 1) * sizeof *items);
+	struct treap *node;
+	size_t done = 0;
+
+	*tree = NULL;
+	if (spare != NULL) {
+		sort(type->compare, items, count, spare);
+		free((void *)spare);
+		for (; done < count &&
+		       (node = node_new(items[done], next_priority(items[done]))) != NULL;
+		     done++)
+			append(tree, node);
+	}
+	if (done == count)
+		return true;
+	while (done < count)
+		release_item(type, items[done++]);
+	treap_release(type, *tree);
+	*tree = NULL;
 	return false;
 }
 

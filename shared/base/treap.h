@@ -11,6 +11,7 @@
 #define SHARED_BASE_TREAP_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 struct treap;
 
@@ -30,6 +31,11 @@ void treap_release(const struct treap_type *type, struct treap *tree);
 /* Add ITEM, or replace its equal.  The tree takes over the caller's reference to it, also on
  * failure. */
 bool treap_put(const struct treap_type *type, struct treap **tree, const void *item);
+
+/* Sort ITEMS, which must be distinct, and store a new tree of them.  Sorted items need one
+ * comparison each.  The tree takes over the references, also on failure. */
+bool treap_build(const struct treap_type *type, struct treap **tree, const void **items,
+                 size_t count);
 
 /* Remove the equal of ITEM, which must be there. */
 bool treap_remove(const struct treap_type *type, struct treap **tree, const void *item);

@@ -50,6 +50,14 @@ class Member:
             time.sleep(0.05)
         raise TimeoutError("the member did not start")
 
+    def await_idle(self) -> None:
+        """After a start, the health checker reads all records once."""
+        samples = [self.cpu_s()]
+        while len(samples) < 8 or samples[-1] - samples[-8] > 0.07:
+            assert len(samples) < 600, "the member does not become idle"
+            time.sleep(0.2)
+            samples.append(self.cpu_s())
+
     def cpu_s(self) -> float:
         return time.clock_gettime(~self.process.pid << 3 | 2)  # the ID that clock_getcpuclockid() returns
 
@@ -107,6 +115,7 @@ def load_cost(build: str, original: str) -> dict[str, float]:
     """Measure the first request after a start, and then two that would show any deferred work."""
     costs = {}
     with tempfile.TemporaryDirectory() as work, running(build, shutil.copytree(original, work + "/data")) as member:
+        member.await_idle()
         for unit, path, count in (("CPU ms to load", "/v1/health/service/s7", 1),
                                   ("CPU ms, 20 lists by state", "/v1/health/state/critical", 20),
                                   ("CPU ms, 5 service lists", "/v1/catalog/services", 5)):

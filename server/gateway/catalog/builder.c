@@ -1,13 +1,13 @@
 /* Keeps the trees of the next view, and the nodes from which its access rules are made. */
 #include "server/gateway/catalog/builder.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/local.h"
 #include "server/gateway/catalog/restrictions.h"
 #include "server/gateway/catalog/rules.h"
+#include "server/gateway/catalog/table_load.h"
 #include "server/gateway/catalog/table_update.h"
 #include "server/namespace/rule_set.h"
 #include "shared/base/array.h"
@@ -19,6 +19,7 @@
 
 struct catalog_builder {
 	struct catalog_view *next;
+	struct table_load listed; /* until the first change or view */
 	struct treap *rule_nodes;
 	struct treap *restrictions;
 	uint64_t acl_revision;     /* of the last change in what ACLs hide */
@@ -62,7 +63,8 @@ locate(const char *path, struct place *place)
 		return;
 	service = path + sizeof SERVICES_PATH;
 	size = strcspn(service, "/");
-	snprintf(place->service, sizeof place->service, "%.*s", (int)size, service);
+	*(char *)mempcpy(place->service, service,
+	                 size < PATH_COMPONENT_MAX ? size : PATH_COMPONENT_MAX) = '\0';
 	place->name = service + size + (place->depth == 3);
 }
 
@@ -293,11 +295,13 @@ catalog_builder_add(struct catalog_builder *builder, const char *path,
 	struct place place;
 
 	locate(path, &place);
+	if (place.depth == 3) {
+		table_load_add(&builder->listed,
+		               catalog_instance_new(place.service, place.name, node));
+		return;
+	}
 	catalog_builder_add_stat(builder, path, &node->stat);
-	if (place.depth == 3)
-		replace(builder, catalog_get_instance(builder->next, place.service, place.name),
-		        catalog_instance_new(place.service, place.name, node), node->stat.modified);
-	else if (is_rule_path(path))
+	if (is_rule_path(path))
 		put_rule_node(builder, path, node->data, node->size);
 }
 
@@ -360,6 +364,7 @@ catalog_builder_apply(struct catalog_builder *builder, const struct synod_change
 {
 	struct place place;
 
+	table_load_finish(&builder->listed, builder->next);
 	if (change->kind == SYNOD_GRANTED)
 		return false;
 	locate(change->path, &place);
@@ -436,6 +441,7 @@ catalog_builder_free(struct catalog_builder *builder)
 {
 	if (builder == NULL)
 		return;
+	table_load_finish(&builder->listed, builder->next);
 	catalog_view_release(builder->next);
 	treap_release(&rule_node_type, builder->rule_nodes);
 	restrictions_release(builder->restrictions);
@@ -454,6 +460,7 @@ catalog_builder_publish(struct catalog_builder *builder, struct catalog_batch **
 	if (builder->are_rules_changed)
 		rebuild_rules(builder);
 	if (!builder->has_published) { /* listings do not show what was deleted */
+		table_load_finish(&builder->listed, next);
 		next->loaded = next->revision;
 		next->changes = (struct catalog_changes){.definitions = next->loaded,
 		                                         .nodes = next->loaded,

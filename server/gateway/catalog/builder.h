@@ -28,8 +28,8 @@ void catalog_builder_free(struct catalog_builder *builder); /* accepts NULL */
 /* Return true if the index needs the children of PATH. */
 bool catalog_builder_needs_children(const char *path);
 
-/* Add the listed NODE at PATH.  Without its data (a listing has none for the parent), only what its
- * stat says is taken. */
+/* Add the listed NODE at PATH: once, and before the first change or view.  Without its data (a
+ * listing has none for the parent), only what its stat says is taken. */
 void catalog_builder_add(struct catalog_builder *builder, const char *path,
                          const struct synod_node *node);
 void catalog_builder_add_stat(struct catalog_builder *builder, const char *path,

@@ -46,10 +46,15 @@ catalog_address_parse(const char *text, struct catalog_address *address)
 
 /* ---- fields ---- */
 
+/* Most of the fields are absent, so compare the first byte before calling strcmp(). */
 static const cJSON *
 field(const cJSON *json, const char *name)
 {
-	return cJSON_IsObject(json) ? cJSON_GetObjectItemCaseSensitive(json, name) : NULL;
+	const cJSON *item = json != NULL && json->type == cJSON_Object ? json->child : NULL;
+
+	while (item != NULL && (item->string[0] != name[0] || strcmp(item->string, name) != 0))
+		item = item->next;
+	return item;
 }
 
 /* Return OTHERWISE if the field is no string, or empty. */
@@ -128,7 +133,7 @@ read_consul_fields(struct draft *draft)
 {
 	struct catalog_instance *entry = &draft->entry;
 	const struct synod_instance *instance = &entry->instance;
-	const cJSON *consul = draft->consul;
+	const cJSON *consul = draft->consul, *tagged = field(consul, "tagged_addresses");
 
 	entry->node = text_or(consul, "node", instance->address);
 	entry->node_address = entry->is_node ? instance->address
@@ -139,8 +144,9 @@ read_consul_fields(struct draft *draft)
 	entry->host = text_or(consul, "host", "");
 	entry->consul_tags = draft->consul_tags;
 	entry->consul_tag_count = read_tags(field(consul, "tags"), draft->consul_tags);
-	entry->tagged_addresses = print_object(
-		draft, consul_typed_addresses(field(consul, "tagged_addresses"), entry->is_node));
+	entry->tagged_addresses =
+		tagged != NULL ? print_object(draft, consul_typed_addresses(tagged, entry->is_node))
+			       : "";
 	entry->passing_weight =
 		entry->is_consul ? number_or(draft->json, "weight", 1) : instance->weight;
 	entry->warning_weight =
@@ -166,6 +172,7 @@ host_of_node_check(const struct draft *draft, const char *id)
 static void
 add_check(struct draft *draft, struct catalog_check check)
 {
+	const cJSON *definition = field(field(draft->consul, "definitions"), check.id);
 	size_t count = draft->entry.check_count, at = 0;
 
 	while (at < count && strcmp(draft->checks[at].id, check.id) < 0)
@@ -173,9 +180,9 @@ add_check(struct draft *draft, struct catalog_check check)
 	if (at < count && strcmp(draft->checks[at].id, check.id) == 0)
 		return;
 	memmove(&draft->checks[at + 1], &draft->checks[at], (count - at) * sizeof check);
-	check.definition = print_object(
-		draft, consul_typed_definition(field(field(draft->consul, "definitions"), check.id),
-	                                       NULL));
+	check.definition = definition != NULL
+	                           ? print_object(draft, consul_typed_definition(definition, NULL))
+	                           : "";
 	check.host = draft->entry.is_node ? host_of_node_check(draft, check.id) : "";
 	draft->checks[at] = check;
 	draft->entry.check_count++;
@@ -443,7 +450,7 @@ catalog_instance_new(const char *service, const char *name, const struct synod_n
 {
 	/* Larger data is no record, and is not kept. */
 	struct slice text = {node->data, node->size <= RECORD_DECODE_SIZE_MAX ? node->size : 0};
-	struct draft *draft = check_malloc(sizeof *draft);
+	struct draft space, *draft = &space;
 	struct catalog_instance *entry = &draft->entry;
 	struct decoded_record decoded;
 	bool has_memory = record_decode(name, text, &decoded);
@@ -466,7 +473,6 @@ catalog_instance_new(const char *service, const char *name, const struct synod_n
 	while (draft->printed_count > 0)
 		cJSON_free(draft->printed[--draft->printed_count]);
 	decoded_record_fini(&decoded);
-	free(draft);
 	return entry;
 }
 

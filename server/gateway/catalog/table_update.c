@@ -18,14 +18,18 @@ raise_to(uint64_t *revision, uint64_t minimum)
 }
 
 static void
-put(struct catalog_view *view, enum table table, const void *item)
+put(void *context, enum table table, const void *item)
 {
+	struct catalog_view *view = context;
+
 	catalog_tree_put(&table_types[table], &view->tables[table], item);
 }
 
 static void
-drop(struct catalog_view *view, enum table table, const void *item)
+drop(void *context, enum table table, const void *item)
 {
+	struct catalog_view *view = context;
+
 	catalog_tree_remove(&table_types[table], &view->tables[table], item);
 }
 
@@ -207,7 +211,39 @@ count_liveness(struct catalog_service *service, const struct catalog_instance *e
 	service->on_worse_node += liveness != entry->liveness ? step : 0;
 }
 
+void
+table_count_instances(struct catalog_view *view, const void *const *entries, size_t count)
+{
+	struct catalog_service *service = NULL;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct catalog_instance *entry = entries[i];
+		const struct catalog_instance *next = i + 1 < count ? entries[i + 1] : NULL;
+
+		if (service == NULL)
+			service = copy_service(view, entry->service);
+		count_instance(service, entry, 1, true);
+		count_liveness(service, entry, NULL, 1);
+		raise_to(&service->revision, entry->instance.modified);
+		if (next == NULL || strcmp(next->service, entry->service) != 0) {
+			store_service(view, service, service->revision);
+			service = NULL;
+		}
+	}
+}
+
 /* ---- nodes ---- */
+
+struct catalog_node *
+table_node_new(const char *name)
+{
+	size_t size = strlen(name) + 1;
+	struct catalog_node *node = check_malloc(sizeof *node + size);
+
+	*node = (struct catalog_node){.item = {1, table_item_free}};
+	memcpy(node->name, name, size);
+	return node;
+}
 
 /* Add ENTRY to its node, or remove it. */
 static void
@@ -217,11 +253,9 @@ update_node(struct catalog_view *view, const struct catalog_instance *entry, boo
 	const struct catalog_node *known = catalog_get_node(view, entry->node);
 	const char *name =
 		known == NULL || (entry->is_node && is_added) ? entry->node : known->name;
-	size_t size = strlen(name) + 1;
-	struct catalog_node *node = check_malloc(sizeof *node + size);
+	struct catalog_node *node = table_node_new(name);
 
-	*node = (struct catalog_node){.item = {1, table_item_free}, .changed = revision};
-	memcpy(node->name, name, size);
+	node->changed = revision;
 	if (known != NULL) {
 		node->record = known->record;
 		node->instances = known->instances;
@@ -301,26 +335,24 @@ defines_node(const struct catalog_view *view, const struct catalog_instance *ent
 
 /* ---- instances ---- */
 
-typedef void table_operation(struct catalog_view *view, enum table table, const void *item);
-
-static void
-update_secondary(struct catalog_view *view, const struct catalog_instance *entry,
-                 table_operation *operation)
+void
+table_each_secondary(const struct catalog_instance *entry, table_operation *operation,
+                     void *context)
 {
 	for (size_t i = 0; i < entry->check_count; i++) {
-		operation(view, TABLE_CHECKS, &entry->checks[i]);
+		operation(context, TABLE_CHECKS, &entry->checks[i]);
 		if (!entry->is_dormant)
-			operation(view, TABLE_BY_STATE, &entry->checks[i]);
+			operation(context, TABLE_BY_STATE, &entry->checks[i]);
 	}
 	if (entry->is_listed && entry->has_ip && !entry->is_dormant)
-		operation(view, TABLE_BY_ADDRESS, entry);
+		operation(context, TABLE_BY_ADDRESS, entry);
 	if (entry->is_node || !entry->is_listed)
 		return;
-	operation(view, TABLE_BY_NODE, entry);
+	operation(context, TABLE_BY_NODE, entry);
 	if (entry->is_consul)
-		operation(view, TABLE_BY_ID, entry);
+		operation(context, TABLE_BY_ID, entry);
 	if (entry->host[0] != '\0')
-		operation(view, TABLE_BY_HOST, entry);
+		operation(context, TABLE_BY_HOST, entry);
 }
 
 /* Neither entry is dormant. */
@@ -376,9 +408,9 @@ table_replace_instance(struct catalog_view *view, const struct catalog_instance 
 {
 	CHECK(before != NULL || after != NULL);
 	if (before != NULL)
-		update_secondary(view, before, drop);
+		table_each_secondary(before, drop, view);
 	if (after != NULL)
-		update_secondary(view, after, put);
+		table_each_secondary(after, put, view);
 	if (unless_dormant(before) != NULL || unless_dormant(after) != NULL)
 		update_service_and_node(view, unless_dormant(before), unless_dormant(after),
 		                        revision);

@@ -22,4 +22,16 @@ void table_touch_checks(struct catalog_view *view, uint64_t revision);
 /* The `free` function of an item that is one block. */
 void table_item_free(struct catalog_item *item);
 
+/* ---- parts of an update, for table_load.c ---- */
+
+/* Call OPERATION for each item that ENTRY has in the trees that do not own theirs. */
+typedef void table_operation(void *context, enum table table, const void *item);
+void table_each_secondary(const struct catalog_instance *entry, table_operation *operation,
+                          void *context);
+
+/* Add ENTRIES to the counts of their services.  VIEW must have no record of a node yet. */
+void table_count_instances(struct catalog_view *view, const void *const *entries, size_t count);
+
+struct catalog_node *table_node_new(const char *name);
+
 #endif
