@@ -102,24 +102,28 @@ static void
 add_instances(struct lookup *lookup, struct question *question)
 {
 	struct dns_pool *pool = get_pool(lookup, question, DNS_POOL_INSTANCES);
-	struct dns_response *response = &lookup->response;
-	bool wants_srv = dns_wants(question->type, LDNS_RR_TYPE_SRV);
 	bool wants_txt = dns_wants(question->type, LDNS_RR_TYPE_TXT);
 	bool wants_ptr = question->type == LDNS_RR_TYPE_PTR && question->name.kind == DNS_SERVICE;
+	const struct dns_target *target;
+
+	while (wants_txt && (target = draw(lookup, pool)) != NULL)
+		dns_add_instance_txt(&lookup->response, &target->entry->instance);
+	while (wants_ptr && (target = draw(lookup, pool)) != NULL)
+		add_ptr(lookup, question->name.service, target->entry);
+}
+
+/* This ends the answer section. */
+static void
+add_endpoints(struct lookup *lookup, struct question *question)
+{
+	struct dns_pool *pool = get_pool(lookup, question, DNS_POOL_ENDPOINTS);
+	struct dns_response *response = &lookup->response;
 	struct dns_target *target;
 
-	while ((wants_srv || wants_txt || wants_ptr) && (target = draw(lookup, pool)) != NULL) {
-		const struct catalog_instance *entry = target->entry;
-
-		if (wants_srv)
-			pool->targets[target->first].offset = (uint16_t)dns_add_srv(
-				response, target->weight, entry->instance.port, &target->ip,
-				target->host);
-		if (wants_txt)
-			dns_add_instance_txt(response, &entry->instance);
-		if (wants_ptr)
-			add_ptr(lookup, question->name.service, entry);
-	}
+	while ((target = draw(lookup, pool)) != NULL)
+		pool->targets[target->first].offset = (uint16_t)dns_add_srv(
+			response, target->weight, target->entry->instance.port, &target->ip,
+			target->host);
 	response->section = DNS_ADDITIONAL;
 	for (size_t i = 0; i < pool->shuffle.drawn_count; i++) {
 		target = &pool->targets[pool->targets[pool->shuffle.drawn[i]].first];
@@ -183,8 +187,11 @@ answer_service(struct lookup *lookup, struct question *question)
 		add_addresses(lookup, question, DNS_POOL_IPV4);
 	if (dns_wants(type, LDNS_RR_TYPE_AAAA))
 		add_addresses(lookup, question, DNS_POOL_IPV6);
-	if (type != LDNS_RR_TYPE_A && type != LDNS_RR_TYPE_AAAA && type != LDNS_RR_TYPE_CNAME)
+	if (type != LDNS_RR_TYPE_A && type != LDNS_RR_TYPE_AAAA && type != LDNS_RR_TYPE_CNAME &&
+	    type != LDNS_RR_TYPE_SRV)
 		add_instances(lookup, question);
+	if (dns_wants(type, LDNS_RR_TYPE_SRV))
+		add_endpoints(lookup, question);
 	return question->exists ? LDNS_RCODE_NOERROR : LDNS_RCODE_NXDOMAIN;
 }
 

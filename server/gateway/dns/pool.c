@@ -177,6 +177,29 @@ by_host(const void *left, const void *right)
 	return order != 0 || a->ip.size > 0 ? order : strcasecmp(a->host, b->host);
 }
 
+static int
+by_endpoint(const void *left, const void *right)
+{
+	const struct dns_target *a = left, *b = right;
+	int order = by_host(a, b);
+
+	if (order == 0)
+		order = (int)a->entry->instance.port - (int)b->entry->instance.port;
+	return order != 0 ? order : b->weight - a->weight;
+}
+
+static void
+remove_repeated_endpoints(struct dns_pool *pool)
+{
+	struct dns_target *last = pool->targets;
+
+	for (size_t i = 1; i < pool->count; i++)
+		if (by_host(last, &pool->targets[i]) != 0 ||
+		    last->entry->instance.port != pool->targets[i].entry->instance.port)
+			*++last = pool->targets[i];
+	pool->count = (size_t)(last - pool->targets) + 1;
+}
+
 /* A weight of 0 means a very small chance (RFC 2782). */
 static uint64_t
 chance_of(const struct dns_target *target)
@@ -228,7 +251,9 @@ fill(struct dns_pools *pools, struct build *build)
 		pool->targets[i].weight = (uint16_t)dns_weight_of(
 			build->source, pool->targets[i].entry, pool->has_native);
 	qsort(pool->targets, pool->count, sizeof *pool->targets,
-	      build->form == DNS_POOL_IDS ? by_id : by_host);
+	      build->form == DNS_POOL_IDS ? by_id : by_endpoint);
+	if (build->form == DNS_POOL_ENDPOINTS)
+		remove_repeated_endpoints(pool);
 	shuffle_init(&pool->shuffle, pool->count);
 	if (is_of_addresses(build->form))
 		weigh_addresses(pool);

@@ -18,6 +18,7 @@
 
 enum dns_pool_form {
 	DNS_POOL_INSTANCES,
+	DNS_POOL_ENDPOINTS, /* each host and port once, with its greatest weight */
 	/* Each address once, with the sum of the weights.  If there is none: the host names. */
 	DNS_POOL_IPV4,
 	DNS_POOL_IPV6,

@@ -30,6 +30,18 @@ done
 dns_is a pRiMaRy.WeB.sErViCe "NOERROR 10.0.0.1 10.0.0.2"
 dns_is a _web._Backup.service "NOERROR 10.0.0.2"
 
+# The members, and a Consul service with no port and a name that a native service cannot have.
+dns_is a consul.service "NOERROR 127.0.0.1"
+dns_is a A.node.dc1 "NOERROR 127.0.0.1"
+dns_is a 127.0.0.1 "NOERROR a.node.dc1.synod."
+ENSEMBLE_PKI=$ENSEMBLE_PKI python3 - "${MEMBER_HTTP[a]}" <<'END'
+import sys, web
+body = {"Node": "db1", "Address": "10.0.3.1", "Service": {"Service": "Shop:DB"}}
+web.Client(sys.argv[1], "admin").ok("PUT", "/v1/catalog/register", body)
+END
+dns_becomes a shop:db.service "NOERROR 10.0.3.1"
+dns_is a db1.node "NOERROR 10.0.3.1"
+
 # A name exists if there are names below it (RFC 8020).
 for name in web.instance 3-80.web.instance 0.0.3-80.web.instance _tcp.service dc1 instance.dc1; do
 	dns_is a "$name" NOERROR

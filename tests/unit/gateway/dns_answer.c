@@ -205,6 +205,7 @@ weights_and_tagged_addresses_are_consuls(void **state)
 	expect("web.service.consul", "AAAA", "NOERROR, fd00::1");
 	expect("web.service.consul", "SRV", "NOERROR, 1 0 0 b.test., 1 1 0 a.test.");
 	put("web/b", "b.test", "'port':1");
+	put("web/same", "B.test", "'port':1,'weight':5");
 	expect("web.service.consul", "SRV", "NOERROR, 1 100 0 a.test., 1 100 1 b.test.");
 }
 

@@ -28,8 +28,8 @@ fill_catalog(struct dns_rig *rig, size_t count)
 
 		snprintf(path, sizeof path, "/services/web/%s", instances[i].id);
 		snprintf(text, sizeof text,
-		         "{'address':'%s','port':80,'tags':['blue'],'consul':{}}",
-		         instances[i].address);
+		         "{'address':'%s','port':%zu,'tags':['blue'],'consul':{}}",
+		         instances[i].address, 80 + i);
 		dns_rig_write(rig, path, text);
 	}
 }
