@@ -137,6 +137,33 @@ an_update_changes_one_version_or_fails_without_a_change(void **state)
 		assert_int_equal(items[i], 0);
 }
 
+static void
+a_built_tree_has_all_items_or_releases_them(void **state)
+{
+	(void)state;
+	for (unsigned count = 0; count <= KEYS; count++) {
+		struct version version = {0};
+		const void *list[KEYS];
+
+		for (unsigned i = 0; i < count; i++) {
+			list[i] = &items[i * (count | 1) % KEYS];
+			retain(list[i]);
+			version.keys |= UINT64_C(1) << key_of(list[i]);
+		}
+		allocations = 0;
+		failing_allocation = count % 3 == 1 ? 1 + count / 2 : 0;
+		assert_int_equal(treap_build(&owning, &version.tree, list, count),
+		                 failing_allocation == 0);
+		version.keys = failing_allocation == 0 ? version.keys : 0;
+		failing_allocation = 0;
+		assert_true(update(&version, 0, true));
+		verify(&version, count % KEYS);
+		treap_release(&owning, version.tree);
+	}
+	for (size_t i = 0; i < KEYS; i++)
+		assert_int_equal(items[i], 0);
+}
+
 static bool
 collect_three(void *context, const void *item)
 {
@@ -162,6 +189,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_update_changes_one_version_or_fails_without_a_change),
+		cmocka_unit_test(a_built_tree_has_all_items_or_releases_them),
 		cmocka_unit_test(a_visitor_can_stop_the_walk),
 	};
 
