@@ -10,6 +10,7 @@
 #include "client/record/curator.h"
 #include "client/record/failures.h"
 #include "client/record/json_text.h"
+#include "shared/net/wildcard.h"
 
 _Static_assert(FAILURES_MAX <= INSTANCE_CHECKS_MAX, "both are read into one array");
 
@@ -218,6 +219,8 @@ complete(struct reading *reading, const cJSON *json, struct synod_instance *inst
 	record_read_curator(json, instance, &reading->curator);
 	if (instance->address == NULL)
 		return malformed(why, "address", "missing");
+	if (address_is_wildcard(instance->address))
+		return malformed(why, "address", "a wildcard, which callers cannot connect to");
 	if (instance->port == 0)
 		return malformed(why, "port", "missing");
 	if (instance->check_count == 0 && instance->health != SYNOD_PASSING)

@@ -28,3 +28,9 @@ address_is_wildcard(const char *host)
 		       (IN6_IS_ADDR_V4MAPPED(&ipv6) && ipv6.s6_addr32[3] == 0);
 	return inet_aton(number, &ipv4) != 0 && ipv4.s_addr == 0;
 }
+
+bool
+wildcard_accepts_ipv6(const char *host)
+{
+	return strchr(host, ':') != NULL && strcasestr(host, "ffff:") == NULL;
+}

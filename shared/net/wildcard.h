@@ -7,4 +7,7 @@
 /* Return true if HOST, which has no port and may be NULL, is any spelling of 0.0.0.0 or ::. */
 bool address_is_wildcard(const char *host);
 
+/* Return false if a server that listens on the wildcard HOST accepts only IPv4. */
+bool wildcard_accepts_ipv6(const char *host);
+
 #endif

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/discovery/instance/instance_update.h"
+#include "client/own_address.h"
 #include "client/record/instance_error.h"
 #include "client/record/record.h"
 
@@ -121,7 +122,7 @@ instance_register_from(struct synod *synod, const char *service,
                        instance_admit *admit, const struct synod_update_options *options)
 {
 	struct instance_update_options update = update_options(options, edit_registration);
-	char id[INSTANCE_ID_SIZE], why[INSTANCE_WHY_SIZE] = "";
+	char id[INSTANCE_ID_SIZE], own[OWN_ADDRESS_SIZE], why[INSTANCE_WHY_SIZE] = "";
 	struct saved_registration *saved;
 	struct synod_instance instance;
 	int error;
@@ -132,6 +133,9 @@ instance_register_from(struct synod *synod, const char *service,
 		return refuse(options, SYNOD_BAD_PATH,
 		              "service: must be 1 to 63 characters from a-z A-Z 0-9 . _ -");
 	instance = registration->instance;
+	error = handle_replace_wildcard(synod, &instance.address, own, why, sizeof why);
+	if (error != SYNOD_OK)
+		return refuse(options, error, why);
 	if (instance.id == NULL) {
 		instance_default_id(instance.address != NULL ? instance.address : "", instance.port,
 		                    id);

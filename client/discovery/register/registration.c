@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "client/base/cancel.h"
+#include "client/own_address.h"
 #include "shared/base/descriptor.h"
 
 #define HANDOVER_MAX_MS 60000
@@ -351,11 +352,15 @@ check_options(const struct synod_service_options *options, char *why)
 }
 
 static int
-make_record(const struct synod_service_options *options, struct record **record, char *why)
+make_record(struct synod *synod, const struct synod_service_options *options,
+            struct record **record, char *why)
 {
 	struct synod_instance instance = options->instance;
-	char id[RECORD_NAME_MAX + 1];
+	char id[RECORD_NAME_MAX + 1], own[OWN_ADDRESS_SIZE];
+	int error = handle_replace_wildcard(synod, &instance.address, own, why, RECORD_WHY_SIZE);
 
+	if (error != SYNOD_OK)
+		return error;
 	if (instance.id == NULL) {
 		if (instance.address == NULL) {
 			snprintf(why, RECORD_WHY_SIZE, "an instance needs an address");
@@ -394,7 +399,7 @@ service_new(struct synod *synod, const char *name, const struct synod_service_op
 	int error = check_options(options, why);
 
 	if (error == SYNOD_OK)
-		error = make_record(options, &wish, why);
+		error = make_record(synod, options, &wish, why);
 	if (options->message != NULL)
 		snprintf(options->message, options->message_size, "%s", why);
 	if (error != SYNOD_OK)

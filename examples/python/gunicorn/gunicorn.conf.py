@@ -1,4 +1,4 @@
-"""gunicorn's settings and hooks for app.py.  Bind to an address that callers can reach."""
+"""gunicorn's settings and hooks for app.py.  With a bind address of 0.0.0.0, the host's own is registered."""
 
 from typing import Any
 

@@ -15,6 +15,7 @@
 #include "shared/base/check.h"
 #include "shared/base/hash_map.h"
 #include "shared/base/utf8.h"
+#include "shared/net/wildcard.h"
 
 #define CHECKS_MAX  (INSTANCE_CHECKS_MAX + 2) /* with a check of 0.2.0 and maintenance mode */
 #define STRINGS_MAX (8 + RECORD_LIST_MAX + 6 * CHECKS_MAX)
@@ -138,6 +139,8 @@ read_consul_fields(struct draft *draft)
 	entry->node = text_or(consul, "node", instance->address);
 	entry->node_address = entry->is_node ? instance->address
 	                                     : text_or(consul, "node_address", instance->address);
+	if (address_is_wildcard(entry->node_address))
+		entry->node_address = "";
 	entry->node_id = text_or(consul, "node_id", "");
 	entry->consul_service = consul_service_of(draft);
 	entry->consul_id = text_or(consul, "id", instance->id);
@@ -442,7 +445,8 @@ take_record(struct draft *draft, const struct decoded_record *decoded,
 	entry->instance.owner = node->stat.owner;
 	entry->instance.created = node->stat.created;
 	entry->instance.modified = node->stat.modified;
-	entry->has_ip = catalog_address_parse(entry->instance.address, &entry->ip);
+	entry->has_ip = !address_is_wildcard(entry->instance.address) &&
+	                catalog_address_parse(entry->instance.address, &entry->ip);
 }
 
 const struct catalog_instance *
@@ -465,7 +469,9 @@ catalog_instance_new(const char *service, const char *name, const struct synod_n
 	entry->is_restricted = (node->stat.acl_summary & SYNOD_ACL_READ) != 0;
 	read_consul_fields(draft);
 	entry->is_listed =
-		entry->is_node ? is_record_of_its_node(entry) : entry->is_valid || entry->is_consul;
+		entry->is_node ? is_record_of_its_node(entry)
+			       : entry->is_valid || (entry->is_consul &&
+	                                             !address_is_wildcard(entry->instance.address));
 	if (entry->is_listed)
 		read_checks(draft);
 	entry = pack(draft, text);

@@ -9,6 +9,10 @@
 #include "server/gateway/rest/request_body.h"
 #include "server/gateway/rest/rest.h"
 #include "shared/base/check.h"
+#include "shared/net/address.h"
+#include "shared/net/naming.h"
+#include "shared/net/source_address.h"
+#include "shared/net/wildcard.h"
 
 #define INSTANCE_FIELDS "address port state weight zone version tags metadata checks"
 
@@ -126,6 +130,38 @@ read_checks(struct instance_request *request, const cJSON *array, const char *or
 	return SYNOD_OK;
 }
 
+/* Return the host of the client at ORIGIN.  On loopback, that is the member's own, in PARTS. */
+static const char *
+host_of_client(const struct exchange *exchange, const char *origin, struct address *parts)
+{
+	const struct gateway_options *options = &exchange->user->client.options;
+	const char *const own[] = {options->advertise, options->member, options->peers};
+
+	for (size_t i = 0; i < sizeof own / sizeof own[0] && source_address_is_loopback(origin);
+	     i++)
+		if (own[i] != NULL && address_parse(own[i], parts) == SYNOD_OK &&
+		    !address_is_wildcard(parts->host) && !naming_host_is_loopback(own[i]))
+			return parts->host;
+	return origin;
+}
+
+/* A wildcard that stays is refused as malformed. */
+static void
+replace_wildcard(struct instance_request *request, const char *origin)
+{
+	const char *given =
+		cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(request->body, "address"));
+	struct address parts;
+	const char *host;
+
+	if (!address_is_wildcard(given))
+		return;
+	host = host_of_client(request->exchange, origin, &parts);
+	if (wildcard_accepts_ipv6(given) || strchr(host, ':') == NULL)
+		cJSON_ReplaceItemInObjectCaseSensitive(request->body, "address",
+		                                       cJSON_CreateString(host));
+}
+
 /* Validate the body, without its checks, as resolvers validate a record. */
 static int
 read_record(struct instance_request *request, const char *origin, struct record **record)
@@ -135,6 +171,7 @@ read_record(struct instance_request *request, const char *origin, struct record 
 
 	if (cJSON_GetObjectItemCaseSensitive(request->body, "address") == NULL)
 		cJSON_AddStringToObject(request->body, "address", origin);
+	replace_wildcard(request, origin);
 	text = cJSON_PrintUnformatted(request->body);
 	CHECK(text != NULL);
 	error = record_read(request->id, text, strlen(text), record, request->why);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "client/discovery/health/check.h"
+#include "client/own_address.h"
 #include "client/record/record.h"
 
 /* Time passes at once if a test wants it to. */
@@ -17,6 +18,18 @@ void fake_hook_after(struct synod_hook *hook, unsigned delay_ms);
 #define synod_hook_after fake_hook_after
 #include "tests/unit/client/fake_synod.h"
 #undef synod_hook_after
+
+int
+handle_replace_wildcard(struct synod *synod, const char **address, char own[OWN_ADDRESS_SIZE],
+                        char *why, size_t why_size)
+{
+	(void)synod;
+	(void)why;
+	(void)why_size;
+	if (*address != NULL && strcmp(*address, "::") == 0)
+		*address = strcpy(own, "10.0.0.9");
+	return SYNOD_OK;
+}
 
 #define PATH    "/services/web/10.0.0.7-8080"
 #define PASSING "\"state\":\"passing\""
@@ -583,7 +596,7 @@ the_id_comes_from_address_and_port(void **state)
 	assert_id("a_b.example.org", "a_b.example.org-8080");
 	assert_id("2001:db8::1", "2001-db8--1-8080");
 	assert_id("::1", "1-8080");
-	assert_id("::", "8080");
+	assert_id("::", "10.0.0.9-8080");
 	assert_id(longest, "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa-8080");
 }
 
