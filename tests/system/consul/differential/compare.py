@@ -7,7 +7,7 @@ another in Consul, the same must hold in Synod.
 import re
 from typing import Any, NamedTuple
 
-from server import Response, objects
+from server import Response, Server, objects
 from steps import Step
 
 ABSENT = "(absent)"
@@ -23,6 +23,7 @@ class Difference(NamedTuple):
     consul_response: Response
     synod_response: Response
     previous: Any  # Consul's and Synod's last responses for the same target, or None
+    reference: Server  # Consul, for rules that depend on its current state
 
     def pair(self, field):
         """Return both values if this is a difference in FIELD."""
@@ -40,7 +41,7 @@ class Difference(NamedTuple):
 
     def __str__(self):
         text = f"{self.field}: Consul {self.consul!r:.300}, Synod {self.synod!r:.300}"
-        if self.field == "status":
+        if self.field == "status" or self.step.method == "DNS":
             text += f"\n  Consul: {self.consul_response.body!r:.300}\n  Synod:  {self.synod_response.body!r:.300}"
         return text
 
@@ -79,7 +80,8 @@ def relation(left, right):
 class Comparison:
     """Compares the responses of one sequence."""
 
-    def __init__(self):
+    def __init__(self, reference: Server):
+        self._reference = reference
         self._pairs = {}  # scope: {(Consul's index, Synod's index): where it was first seen}
         self._responses = {}  # target: the last pair of responses with an X-Consul-Index
         self._objects_seen = {}  # (request path, path in the body): the last pair of objects
@@ -87,7 +89,7 @@ class Comparison:
 
     def differences(self, step, consul, synod):
         self._number += 1
-        context = consul, synod, self._responses.get(step.target)
+        context = consul, synod, self._responses.get(step.target), self._reference
         differences = [Difference(step, *found, *context) for found in self._compare(step, consul, synod)]
         if consul.index and synod.index:
             self._responses[step.target] = consul, synod

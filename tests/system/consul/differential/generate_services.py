@@ -63,7 +63,7 @@ class Services(Generator):
         tags = self.maybe(0.25, self.choice(["tag=blue", "tag=blue&tag=v1", "tag=green", "tag=none", "tag="]))
         meta = self.maybe(0.08, self.choice(["node-meta=rack:r1", "node-meta=rack:r2", "node-meta=rack"]))
         passing = self.maybe(0.4, self.mostly(["passing", "passing=1", "passing=true"], ["passing=false", "passing=x"]))
-        node = self.mostly(NODES + ("a",), ["nowhere", "", "EXT1"])
+        node = self.mostly(NODES + self.AGENTS, ["nowhere", "", "EXT1"])
         yield from self.variants(self.choice([
             get("health/service/" + name, tags, meta, passing, self.filter(SERVICE_FILTERS, "Service.")),
             get("health/service/" + name, passing),

@@ -1,14 +1,16 @@
 """What the generators of all areas share."""
 
 import random
+from typing import Iterable
 
-from steps import header_index, url
+from steps import Step, header_index, url
 
 
 class Generator(random.Random):
     """A subclass lists (weight, method) in ACTIONS; each method yields steps."""
 
     ACTIONS: tuple = ()
+    AGENTS: tuple = ("a",)  # the nodes of the hosts that send requests
 
     def chance(self, probability):
         return self.random() < probability
@@ -32,11 +34,15 @@ class Generator(random.Random):
     def end(self):
         return ()
 
+    def place(self, steps: Iterable[Step]) -> Iterable[Step]:
+        """Choose the host for the steps of one action."""
+        return steps
+
     def sequence(self, length):
         steps = list(self.begin())
         weights, actions = zip(*self.ACTIONS)
         while len(steps) < length:
-            steps.extend(self.choices(actions, weights)[0](self))
+            steps.extend(self.place(self.choices(actions, weights)[0](self)))
         return steps + list(self.end())
 
     def variants(self, read):

@@ -4,13 +4,18 @@ tests/system/consul/consul_differential.sh starts the servers and passes its arg
 """
 
 import argparse
+import contextlib
 import os
 import sys
 
-import rules_keys  # noqa: F401 (adds to RULES)
+import rules_dns  # noqa: F401 (adds to RULES)
+import rules_hosts  # noqa: F401
+import rules_keys  # noqa: F401
 import rules_services  # noqa: F401
 import steps
+from agents import start_hosts
 from check_targets import Targets
+from generate_hosts import Dns, HostChecks, Hosts, HostSessions
 from generate_keys import Keys, Sessions, Transactions
 from generate_services import Agent, Catalog, Checks
 from rules import RULES, documentation_errors
@@ -18,7 +23,8 @@ from runner import Runner
 from server import SHORT_WAIT_S, Server
 
 AREAS = {"kv": Keys, "txn": Transactions, "session": Sessions, "agent": Agent, "catalog": Catalog, "checks": Checks}
-SEQUENCES_PER_CHECKS = 20  # the area "checks" waits for several seconds in each sequence
+HOST_AREAS = {"hosts": Hosts, "host-sessions": HostSessions, "host-checks": HostChecks, "dns": Dns}
+SEQUENCES_PER_CHECKS = 20  # the areas "checks" and "host-checks" wait for several seconds in each sequence
 
 
 def parse_arguments():
@@ -26,7 +32,10 @@ def parse_arguments():
     parser.add_argument("--consul", required=True, metavar="URL")
     parser.add_argument("--synod", required=True, metavar="URL,...", help="the members; the first is the agent")
     parser.add_argument("--authority", metavar="FILE", help="the members' CA; the token is in SYNOD_TOKEN")
-    parser.add_argument("--area", default=",".join(AREAS), help="default: %(default)s")
+    parser.add_argument("--agents", metavar="FILE", help="add client hosts, whose agents have this configuration")
+    parser.add_argument("--consul-dns", default="", metavar="HOST:PORT")
+    parser.add_argument("--synod-dns", default="", metavar="HOST:PORT,...")
+    parser.add_argument("--area", help=f"default: {','.join(AREAS)}; with --agents: {','.join(HOST_AREAS)}")
     parser.add_argument("--seed", type=int, default=1, help="of the first sequence")
     parser.add_argument("--sequences", type=int, default=10, help="for each area, with consecutive seeds")
     parser.add_argument("--length", type=int, default=50, help="steps in a sequence")
@@ -44,11 +53,14 @@ def sequences(options):
         with open(options.replay) as file:
             yield f"--replay {options.replay}", steps.parse(file.read())
         return
-    for area in options.area.split(","):
-        count = -(-options.sequences // SEQUENCES_PER_CHECKS) if area == "checks" else options.sequences
+    areas = HOST_AREAS if options.agents else AREAS
+    for area in options.area.split(",") if options.area else areas:
+        if area not in areas:
+            sys.exit(f"this setup has no area {area}, only {','.join(areas)}; see DIFFERENTIAL_SETUPS")
+        count = -(-options.sequences // SEQUENCES_PER_CHECKS) if area.endswith("checks") else options.sequences
         for seed in range(options.seed, options.seed + count):
             yield (f"--area {area} --seed {seed} --sequences 1 --length {options.length}",
-                   AREAS[area](f"{area} {seed}").sequence(options.length))
+                   areas[area](f"{area} {seed}").sequence(options.length))
 
 
 class Report:
@@ -83,9 +95,11 @@ class Report:
             print(f"\nDIFFERENCE with {origin}", *(f"    {step}" for step in shown), *differences, sep="\n", flush=True)
 
 
-def check_examples(runner, report):
+def check_examples(runner, report, has_hosts):
     runner.synod.short_wait_s = 60  # no example makes Synod wait, and a slow response must not count as waiting
     for rule in runner.rules:
+        if rule.needs_hosts != has_hosts:
+            continue
         before = runner.tolerated[rule.name]
         report.run(f"the example of {rule.name}", steps.parse(rule.example))
         if runner.tolerated[rule.name] == before:
@@ -93,17 +107,19 @@ def check_examples(runner, report):
     runner.synod.short_wait_s = SHORT_WAIT_S
 
 
-def main():
+def main(stack: contextlib.ExitStack) -> int:
     options = parse_arguments()
     targets = Targets()
-    members = options.synod.split(",")
-    runner = Runner(Server([options.consul], targets.ports),
-                    Server(members, targets.ports, options.authority, os.environ.get("SYNOD_TOKEN")),
-                    targets, [] if options.no_rules else RULES)
+    hosts = start_hosts(stack, options.agents) if options.agents else []
+    consul = Server([options.consul], targets.ports, dns=[options.consul_dns], hosts=hosts)
+    consul.wait_for_agents()
+    synod = Server(options.synod.split(","), targets.ports, options.authority, os.environ.get("SYNOD_TOKEN"),
+                   options.synod_dns.split(","), hosts)
+    runner = Runner(consul, synod, targets, [] if options.no_rules else RULES)
     report = Report(runner, options.shrink, options.repeatable)
     errors = documentation_errors()
     if options.examples:
-        errors += check_examples(runner, report)
+        errors += check_examples(runner, report, bool(hosts))
     for origin, sequence in sequences(options):
         report.run(origin, sequence)
     print(*errors, sep="\n")
@@ -114,4 +130,5 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    with contextlib.ExitStack() as resources:
+        sys.exit(main(resources))

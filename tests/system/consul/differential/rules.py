@@ -6,13 +6,20 @@ A rule's example is a sequence that shows the difference.  The test runs it, so 
 import re
 from typing import Callable, NamedTuple
 
+import steps
+
 PAGE = "docs/compatibility/consul-differences.md"
+RPC_ERROR = "rpc error making call: "  # see the rule rpc-error
 
 
 class Rule(NamedTuple):
     name: str
     example: str
     applies: Callable
+
+    @property
+    def needs_hosts(self) -> bool:
+        return any(step.host or step.method == "DNS" for step in steps.parse(self.example))
 
 
 RULES: list = []

@@ -4,7 +4,7 @@ import re
 from urllib.parse import unquote
 
 from compare import ABSENT
-from rules import rule
+from rules import RPC_ERROR, rule
 
 CONTROL_CHARACTER = re.compile(r"[\x00-\x1f\x7f]")
 QUERY_HEADERS = ("header/X-Consul-Index", "header/X-Consul-KnownLeader", "header/X-Consul-LastContact")
@@ -26,7 +26,7 @@ def index_is_higher(d):
 
 @rule('PUT /v1/txn {"body": "["}')
 def decode_error(d):
-    prefixes = [str(text).partition(": ")[0] for text in (d.consul, d.synod)]
+    prefixes = [str(text).removeprefix(RPC_ERROR).partition(": ")[0] for text in (d.consul, d.synod)]
     return d.field == "body" and prefixes[0] == prefixes[1] and re.fullmatch(
         "Request decode failed|Failed to parse body|Failed to create boolean expression evaluator|"
         "Session TTL '.*' invalid", prefixes[0])

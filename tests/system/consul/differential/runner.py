@@ -37,7 +37,7 @@ class Runner:
             return self._shows_lost_contact(difference) and not self._rule_for(difference)
 
         def has_settled(response):
-            return not any(map(is_temporary, Comparison().differences(step, expected, response)))
+            return not any(map(is_temporary, Comparison(self.consul).differences(step, expected, response)))
 
         return expected, self.synod.poll(lambda: self.synod.execute(step), has_settled)
 
@@ -47,7 +47,7 @@ class Runner:
         for server in (self.consul, self.synod):
             server.reset(run)
         self.targets.statuses.clear()
-        comparison, failures = Comparison(), []
+        comparison, failures = Comparison(self.consul), []
         for count, step in enumerate(steps, 1):
             if step.method == "TARGET":
                 self.targets.statuses[step.target] = step.body
@@ -57,7 +57,7 @@ class Runner:
             except Exception:
                 print("a server failed at the last of these steps:", *steps[:count], sep="\n    ")
                 raise
-            self.statuses[expected.status] += 1
+            self.statuses["DNS" if step.method == "DNS" else str(expected.status)] += 1
             self.consul.remember(step, expected)
             self.synod.remember(step, found)
             for difference in comparison.differences(step, expected, found):

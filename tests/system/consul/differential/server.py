@@ -1,15 +1,19 @@
-"""One side of the comparison: a Consul agent or a Synod ensemble, and the IDs and indexes that it has returned."""
+"""One side of the comparison: Consul's agents or a Synod ensemble, and the IDs and indexes that it has returned."""
 
+import contextlib
 import http.client
 import json
 import re
 import select
 import ssl
 import time
-from typing import Any, NamedTuple
+from typing import Any, Iterator, NamedTuple
 from urllib.parse import unquote, urlsplit
 
-from steps import url
+import dns_client
+from agents import HOST_NODES
+from steps import Step, url
+from waiting import wait_until
 
 AGENT, OTHER_MEMBERS = "a", ("b", "c")  # the names of the nodes
 UNKNOWN_SESSION = "00000000-1111-2222-3333-444444444444"
@@ -21,7 +25,7 @@ INDEX_PLACEHOLDER = re.compile(r'"(\$\{(?:modify|index):[^}]*\})"')
 
 
 class Response(NamedTuple):
-    status: int
+    status: int  # of HTTP, or the response code of DNS
     headers: dict
     index: Any  # X-Consul-Index, or None
     body: Any  # parsed if it is JSON, else text
@@ -54,6 +58,13 @@ def comparable(target, body):
     return body
 
 
+def agent_identity(body: dict) -> dict:
+    """Return the part of /v1/agent/self that describes the node.  The rest describes the program."""
+    fields = {"Config": ("Datacenter", "NodeName", "Server"), "Member": ("Name", "Addr", "Status")}
+    return {"Meta": body.get("Meta"), "Tags": {name: body["Member"]["Tags"].get(name) for name in ("dc", "role")},
+            **{part: {name: body[part].get(name) for name in names} for part, names in fields.items()}}
+
+
 def without_serf_health(value):
     """A member's serfHealth changes without a write, and so without a new index."""
     if isinstance(value, dict):
@@ -68,9 +79,12 @@ def with_parameters(target, parameters):
 
 
 class Server:
-    def __init__(self, urls, ports, authority=None, token=None):
+    def __init__(self, urls, ports, authority=None, token=None, dns=(), hosts=()):
         self.urls = [urlsplit(address) for address in urls]
         self.ports = ports
+        self._dns = dns  # one address for each URL
+        self._hosts = hosts
+        self._host = 0
         self.patience_s = PATIENCE_S
         self.short_wait_s = SHORT_WAIT_S
         self._context = ssl.create_default_context(cafile=authority) if authority else None
@@ -84,6 +98,27 @@ class Server:
         port = (agent["Member"].get("Tags") or {}).get("port")
         self._identity.update({f'Port":{space}{port}{end}': 'Port":"${server-port}"' + end
                                for space in ("", " ") for end in ",}"})
+
+    @contextlib.contextmanager
+    def _on_host(self, host: int) -> Iterator[None]:
+        """Send requests from HOST.  Consul's addresses are on loopback, so they reach that host's agent."""
+        self._host = host
+        try:
+            with self._hosts[host - 1].entered() if host else contextlib.nullcontext():
+                yield
+        finally:
+            self._host = 0
+
+    def wait_for_agents(self) -> None:
+        """Wait for each agent's first synchronization.  It then updates the catalog before it responds to a write."""
+        for node in (host.address for host in self._hosts):
+            wait_until(lambda: self._read("health/node/" + node) and
+                       self._read("catalog/node/" + node)["Node"]["TaggedAddresses"], f"the agent on {node} joins")
+            self._identity[self._read("catalog/node/" + node)["Node"]["ID"]] = "${node}"
+
+    def is_idle(self, node: str) -> bool:
+        """NODE has no service, and no check but serfHealth."""
+        return not self._read("catalog/node/" + node)["Services"] and len(self._read("health/node/" + node)) == 1
 
     def _connect(self, member):
         address = self.urls[member % len(self.urls)].netloc
@@ -139,9 +174,9 @@ class Server:
 
     def request(self, method, target, body=None, member=0, save=""):
         member %= len(self.urls)
-        connection = self._connections.get(member)
+        connection = self._connections.get((self._host, member))
         if connection is None:
-            connection = self._connections[member] = self._connect(member)
+            connection = self._connections[self._host, member] = self._connect(member)
         try:
             connection.request(method, self._expand(target), self._encode(body), self._headers)
         except (BrokenPipeError, ConnectionResetError):
@@ -217,7 +252,20 @@ class Server:
                 return response
             time.sleep(0.05)
 
-    def execute(self, step):
+    def _resolve(self, step: Step) -> Response:
+        if len(self.urls) > 1:  # DNS answers from the member's local catalog, which is current after this read
+            self.request("GET", "/v1/catalog/services", member=step.member)
+        code, headers, body = dns_client.query(self._dns[step.member % len(self._dns)], step)
+        return Response(code, headers, None, body)
+
+    def execute(self, step: Step) -> Response:
+        with self._on_host(step.host):
+            response = self._execute(step)
+        return response._replace(body=agent_identity(response.body)) if step.route == "agent/self" else response
+
+    def _execute(self, step):
+        if step.method == "DNS":
+            return self._resolve(step)
         if step.block:
             return self._block(step)
         if step.watch:
@@ -244,14 +292,19 @@ class Server:
         for entry in self._read("session/list"):
             self.request("PUT", url("session/destroy/" + entry["ID"]))
         self.request("DELETE", "/v1/kv/?recurse")
+        for host in range(1 + len(self._hosts)):
+            with self._on_host(host):
+                self._reset_agent()
+        for node in self._read("catalog/nodes"):
+            if node["Node"] not in (AGENT, *HOST_NODES):
+                self._remove_node(node["Node"])
+
+    def _reset_agent(self) -> None:
         self.request("PUT", "/v1/agent/maintenance?enable=false")
         for name in self._read("agent/services"):
             self.request("PUT", url("agent/service/deregister/" + name))
         for name in self._read("agent/checks"):
             self.request("PUT", url("agent/check/deregister/" + name))
-        for node in self._read("catalog/nodes"):
-            if node["Node"] != AGENT:
-                self._remove_node(node["Node"])
 
     def _remove_node(self, name):
         if self.request("PUT", "/v1/catalog/deregister", {"Node": name}).status != 200:  # 0.2.0 needs each service

@@ -1,6 +1,7 @@
 """A step is one request, written so that it can be sent to either server and replayed from a file.
 
     PUT /v1/kv/a?cas=${modify:a} {"body": "new", "member": 1}
+    DNS web.service.consul?type=SRV&tcp {"host": 2}
 
 Each server replaces the placeholders by its own values:
 
@@ -18,10 +19,11 @@ from urllib.parse import parse_qs, quote, unquote
 
 
 class Step(NamedTuple):
-    method: str  # an HTTP method, or TARGET to set the response status of a check's target
+    method: str  # an HTTP method, DNS, or TARGET to set the response status of a check's target
     target: str
     body: Any = None  # a string is sent as Latin-1, anything else as JSON
-    member: int = 0  # modulo the number of members; 0 is the agent
+    member: int = 0  # modulo the number of members
+    host: int = 0  # the client's: 0 is the members' own host, and 1 to 3 are those of agents.py
     save: str = ""  # the name for the session that this step creates
     block: str = ""  # make this read a blocking query with this index
     watch: str = ""  # a blocking query on this target is pending during the write
@@ -40,6 +42,9 @@ class Step(NamedTuple):
     @property
     def route(self):
         """The path without its key, name or ID."""
+        if self.method == "DNS":
+            kinds = [kind for kind in ("service", "node", "addr", "arpa") if kind in self.path.lower().split(".")]
+            return "/".join(["dns", *kinds, self.query["type"]])
         parts = self.path.split("/")[2:]
         length = {"kv": 1, "txn": 1}.get(parts[0], 2)
         if parts[0] == "agent" and len(parts) > 2 and (parts[1] in ("check", "health") or parts[2] in SERVICE_VERBS):
@@ -76,6 +81,10 @@ def put(path, *parameters, **options):
 
 def delete(path, *parameters, **options):
     return Step("DELETE", url(path, *parameters), **options)
+
+
+def dns(name: str, kind: str, transport: str = "", **options: Any) -> Step:
+    return Step("DNS", f"{name}?type={kind}&{transport}".rstrip("&"), **options)
 
 
 def session(name):

@@ -1,0 +1,32 @@
+"""The client hosts.  Each runs a Consul agent, and an HTTP server for health checks."""
+
+import contextlib
+import subprocess
+import tempfile
+import threading
+
+from check_targets import Handler, HttpServer
+from hosts import Host
+
+NUMBERS = (11, 12, 13)
+HOST_NODES = tuple(f"10.77.0.{number}" for number in NUMBERS)  # Synod names a host's node after its address
+TARGET_PORT = 8080
+
+
+def serve_checks(host: Host) -> None:
+    """The path /ADDRESS fails on the host with that address, and passes on the others."""
+    with host.entered():
+        server = HttpServer(("", TARGET_PORT), Handler)
+    server.statuses = {"/" + host.address: 503}
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+
+
+def start_hosts(stack: contextlib.ExitStack, configuration: str) -> list[Host]:
+    """STACK removes the hosts.  CONFIGURATION is the agents' file."""
+    directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="synod-"))
+    hosts = [stack.enter_context(Host(number)) for number in NUMBERS]
+    for host in hosts:
+        host.start("consul", "agent", "-config-file", configuration, "-node", host.address, "-bind", host.address,
+                   "-data-dir", f"{directory}/{host.address}", stdout=subprocess.DEVNULL)
+        serve_checks(host)
+    return hosts
