@@ -275,7 +275,7 @@ def test_administration(client, service):
     pytest.raises(synod.BadPath, client.mark_draining, service, "a/b")
     pytest.raises(ValueError, client.set_brake, service, 0)
     client.set_brake(service, None)
-    assert client.stat("/services/" + service).mode == 50
+    assert client.stat("/services/" + service).stat.mode == 50
 
 
 async def test_asyncio(aio_client, service):

@@ -138,8 +138,7 @@ verdict_on(struct namespace *namespace, struct brake *brake, const struct node *
 	ARRAY_RESERVE(brake->verdicts, brake->capacity, brake->count + 1);
 	*verdict = &brake->verdicts[brake->count++];
 	**verdict = (struct brake_verdict){.service = service};
-	return namespace->level >= 3 ? mass_expiry_load(namespace, parent, &(*verdict)->event)
-	                             : look_at(namespace, parent, &(*verdict)->holds);
+	return namespace->level >= 3 ? SYNOD_OK : look_at(namespace, parent, &(*verdict)->holds);
 }
 
 int
@@ -156,7 +155,7 @@ brake_judge(struct namespace *namespace, struct brake *brake, struct slice path,
 	if (error != SYNOD_OK)
 		return error;
 	if (namespace->level >= 3)
-		return mass_expiry_judge(namespace, &verdict->event, node, stays);
+		return mass_expiry_judge(namespace, &verdict->event, parent, node, stays);
 	CHECK(node->stat.expires_ms >= node->stat.suspect_ms);
 	limit_ms = due_after(node->stat.expires_ms - node->stat.suspect_ms, BRAKE_MS);
 	*stays = verdict->holds && limit_ms > namespace->uptime_ms;

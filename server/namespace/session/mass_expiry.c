@@ -48,6 +48,7 @@ struct scan {
 	struct namespace *namespace;
 	struct slice service;
 	struct mass_expiry *event;
+	const struct node_stat *sought; /* counting ends once it is covered; may be NULL */
 	uint64_t kept, earlier, recent; /* numbers of suspects */
 	uint64_t first_expired;         /* the lowest revision of a kept suspect */
 	uint64_t last_created;          /* the highest of a recent one */
@@ -63,8 +64,10 @@ each_suspect(struct scan *scan, suspect_visitor *visit)
 	struct namespace *namespace = scan->namespace;
 	sqlite3_stmt *statement = statement_of(namespace, STATEMENT_SUSPECT_ROWS);
 	bool has_row;
-	int error;
+	int error = nodes_write_back(namespace);
 
+	if (error != SYNOD_OK)
+		return error;
 	bind_text(statement, 1, scan->service);
 	bind_u64(statement, 2, cuts_horizon(namespace, scan->service));
 	while ((error = statement_step(namespace, STATEMENT_SUSPECT_ROWS, &has_row)) == SYNOD_OK &&
@@ -100,22 +103,27 @@ count_suspect(struct scan *scan, struct slice name, const struct node_stat *susp
 		scan->event->until_ms = suspect->expires_ms;
 	if (scan->kept++ == 0 || suspect->modified < scan->first_expired)
 		scan->first_expired = suspect->modified;
-	return true;
+	return scan->sought == NULL || !covers(scan->event, scan->sought);
 }
 
-int
-mass_expiry_load(struct namespace *namespace, const struct node *service, struct mass_expiry *event)
+/* Find out what EVENT needs for a decision on SUSPECT.  Without an explicit brake a service has one
+ * mass expiry, so its later slices read only as far as the first kept suspect. */
+static int
+examine(struct namespace *namespace, const struct node *service, const struct node_stat *suspect,
+        struct mass_expiry *event)
 {
-	const struct scan empty = {
-		.namespace = namespace, .service = node_path(service), .event = event};
 	const struct node_stat *stat = &service->stat;
+	bool is_explicit = brake_is_explicit(stat->brake_percent, stat->brake_mark);
+	const struct scan empty = {.namespace = namespace,
+	                           .service = node_path(service),
+	                           .event = event,
+	                           .sought = is_explicit ? NULL : suspect};
 	struct scan scan = empty;
-	int error;
+	int error = each_suspect(&scan, count_suspect);
 
-	*event = (struct mass_expiry){0};
-	if (stat->kind != NODE_SERVICE || stat->brake_percent == 100 || PLANTED(BRAKE_NEVER_HOLDS))
-		return SYNOD_OK;
-	error = each_suspect(&scan, count_suspect);
+	if (covers(event, suspect))
+		return error;
+	event->is_counted = true;
 	/* The mass expiry may cover suspects that were counted before it was found. */
 	if (error == SYNOD_OK && scan.kept > 0 && scan.recent > 0) {
 		scan = empty;
@@ -124,8 +132,7 @@ mass_expiry_load(struct namespace *namespace, const struct node *service, struct
 	event->may_begin =
 		brake_holds(scan.recent, stat->children - scan.earlier, stat->brake_percent);
 	event->ends_previous = scan.kept > 0 && !PLANTED(MASS_EXPIRIES_ADD_UP) &&
-	                       (!brake_is_explicit(stat->brake_percent, stat->brake_mark) ||
-	                        scan.last_created > scan.first_expired);
+	                       (!is_explicit || scan.last_created > scan.first_expired);
 	return error;
 }
 
@@ -146,10 +153,8 @@ end_previous(struct namespace *namespace, struct slice service, struct mass_expi
 	struct scan scan = {.namespace = namespace, .service = service};
 	struct buffer path = BUFFER_EMPTY;
 	struct cursor names;
-	int error = nodes_write_back(namespace);
+	int error = each_suspect(&scan, gather_kept);
 
-	if (error == SYNOD_OK)
-		error = each_suspect(&scan, gather_kept);
 	CHECK(!scan.names.failed);
 	cursor_init(&names, buffer_slice(&scan.names));
 	while (error == SYNOD_OK && scan.kept > 0) {
@@ -172,19 +177,26 @@ end_previous(struct namespace *namespace, struct slice service, struct mass_expi
 }
 
 int
-mass_expiry_judge(struct namespace *namespace, struct mass_expiry *event, struct node *suspect,
-                  bool *stays)
+mass_expiry_judge(struct namespace *namespace, struct mass_expiry *event,
+                  const struct node *service, struct node *suspect, bool *stays)
 {
 	const struct node_stat *stat = &suspect->stat;
-	bool is_covered = covers(event, stat);
+	bool is_covered;
 	int error = SYNOD_OK;
 
-	*stays = !is_judged(stat) && (is_covered || event->may_begin) &&
-	         due_after(stat->expires_ms - stat->suspect_ms, BRAKE_MS) > namespace->uptime_ms;
-	if (!*stays || event->is_postponed)
+	*stays = false;
+	if (is_judged(stat) || service->stat.kind != NODE_SERVICE ||
+	    service->stat.brake_percent == 100 || PLANTED(BRAKE_NEVER_HOLDS) ||
+	    due_after(stat->expires_ms - stat->suspect_ms, BRAKE_MS) <= namespace->uptime_ms)
 		return SYNOD_OK;
+	if (!event->is_counted && !covers(event, stat))
+		error = examine(namespace, service, stat, event);
+	is_covered = covers(event, stat);
+	*stays = is_covered || event->may_begin;
+	if (error != SYNOD_OK || !*stays || event->is_postponed)
+		return error;
 	if (!is_covered && event->ends_previous)
-		error = end_previous(namespace, path_parent(node_path(suspect)), event);
+		error = end_previous(namespace, node_path(service), event);
 	if (error != SYNOD_OK || event->is_postponed)
 		return error;
 	if (!is_covered || PLANTED(MASS_EXPIRY_PROLONGED))

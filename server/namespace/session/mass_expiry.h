@@ -19,20 +19,17 @@
 
 struct node;
 
-/* The state of one service during one COLLECT. */
+/* The state of one service during one COLLECT.  It begins as all zero. */
 struct mass_expiry {
 	uint64_t until_ms;  /* when the suspects of the newest one are due; 0: there is none */
+	bool is_counted;    /* the next two are known */
 	bool may_begin;     /* the other suspects exceed the threshold */
 	bool ends_previous; /* if it begins */
 	bool is_postponed;  /* a later COLLECT has to finish ending the previous one */
 };
 
-/* Examine the suspects of SERVICE, before the COLLECT changes any of them. */
-int mass_expiry_load(struct namespace *namespace, const struct node *service,
-                     struct mass_expiry *event);
-
 /* Decide on SUSPECT, which is due.  Unless *STAYS, the caller deletes it.  No node is evicted. */
-int mass_expiry_judge(struct namespace *namespace, struct mass_expiry *event, struct node *suspect,
-                      bool *stays);
+int mass_expiry_judge(struct namespace *namespace, struct mass_expiry *event,
+                      const struct node *service, struct node *suspect, bool *stays);
 
 #endif
