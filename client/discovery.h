@@ -7,6 +7,9 @@
  *   {"address": "10.0.0.7", "port": 8080, "state": "passing", "weight": 100,
  *    "zone": "a", "version": "1.4.2", "tags": ["blue"], "metadata": {"team": "x"}}
  *
+ * A record with a wildcard address such as 0.0.0.0 is malformed.  Registering one uses the local
+ * address that reaches the ensemble instead.  Finding that can block, even in an asynchronous call.
+ *
  * Only address and port are required.  The state defaults to passing, the weight to 100, and the
  * rest to empty.  Unknown fields are ignored.  A malformed record is counted, but never returned to
  * callers.

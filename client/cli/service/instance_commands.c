@@ -73,7 +73,7 @@ end_call(struct cli *cli, const struct instance_call *call, int error, const cha
 }
 
 static int
-register_instance(struct cli *cli, const struct offer *offer, const struct check_options *checks)
+register_instance(struct cli *cli, struct offer *offer, const struct check_options *checks)
 {
 	struct synod_registration registration = {
 		.instance = offer->options.instance,
@@ -90,13 +90,16 @@ register_instance(struct cli *cli, const struct offer *offer, const struct check
 
 	if (cli->options.given[OPTION_LEASE] && registration.lease == 0)
 		return cli_usage(cli, "--lease must be the id that `synod lease grant` printed");
-	if (instance->id == NULL) {
-		instance_default_id(instance->address, instance->port, id);
-		instance->id = id;
-	}
 	code = begin_call(cli, &call, offer->service, instance->id);
+	if (code == 0)
+		code = offer_replace_wildcard(cli, offer);
 	if (code != 0)
 		return code;
+	instance->address = offer->options.instance.address;
+	if (instance->id == NULL) {
+		instance_default_id(instance->address, instance->port, id);
+		call.id = instance->id = id;
+	}
 	error = synod_instance_register(cli->synod, offer->service, &registration, &call.options);
 	return end_call(cli, &call, error, "registered");
 }

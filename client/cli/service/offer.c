@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/cli/service/discovery_words.h"
+#include "client/own_address.h"
 #include "shared/protocol/protocol.h"
 
 /* Checks of a program that has just been started should not take long to see it. */
@@ -138,6 +139,16 @@ read_address(const struct cli *cli, struct offer *offer)
 	offer->is_local = true;
 	offer->options.instance.address = offer->address;
 	return 0;
+}
+
+int
+offer_replace_wildcard(const struct cli *cli, struct offer *offer)
+{
+	char why[RECORD_WHY_SIZE] = "";
+	int error = handle_replace_wildcard(cli->synod, &offer->options.instance.address,
+	                                    offer->address, why, sizeof why);
+
+	return error != SYNOD_OK ? cli_refuse(offer->service, error, why, NULL) : 0;
 }
 
 static int

@@ -33,4 +33,7 @@ void offer_fini(struct offer *offer);
 /* Report that NAME is not the name of a service or an instance (WHAT), or return 0. */
 int check_discovery_name(const struct cli *cli, const char *what, const char *name);
 
+/* After cli_open(): replace a wildcard --address by this host's.  Returns 0 or an exit code. */
+int offer_replace_wildcard(const struct cli *cli, struct offer *offer);
+
 #endif

@@ -80,7 +80,7 @@ fail_register(const struct upkeep *upkeep, int error)
 }
 
 int
-upkeep_init(struct upkeep *upkeep, struct cli *cli, const struct offer *offer, bool has_command)
+upkeep_init(struct upkeep *upkeep, struct cli *cli, struct offer *offer, bool has_command)
 {
 	struct synod_service_options options = offer->options;
 	int code, error;
@@ -93,8 +93,11 @@ upkeep_init(struct upkeep *upkeep, struct cli *cli, const struct offer *offer, b
 	};
 	pthread_mutex_init(&upkeep->mutex, NULL);
 	code = open_handle(cli);
+	if (code == 0)
+		code = offer_replace_wildcard(cli, offer);
 	if (code)
 		return code;
+	options.instance.address = offer->options.instance.address;
 	/* Nobody shall call what is not known to be well; of what has no checks nobody ever knows.
 	 */
 	upkeep->is_ready = offer->options.check_count == 0;

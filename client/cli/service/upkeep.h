@@ -47,8 +47,7 @@ struct upkeep {
  * Open the handle, and register OFFER as starting; does not wait for the ensemble.  OFFER must
  * stay. Returns 0 or an exit code.  To be ended with upkeep_fini() in either case.
  */
-int upkeep_init(struct upkeep *upkeep, struct cli *cli, const struct offer *offer,
-                bool has_command);
+int upkeep_init(struct upkeep *upkeep, struct cli *cli, struct offer *offer, bool has_command);
 void upkeep_fini(struct upkeep *upkeep);
 
 /* What is registered runs: it is ready for calls once its checks have passed. */
