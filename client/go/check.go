@@ -1,0 +1,137 @@
+package synod
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+)
+
+// ErrWarning, or an error that wraps it, makes a [Check] report Warning instead of failing.
+var ErrWarning = errors.New("warning")
+
+// A Check is a health check that the instance's own process runs. Its first result counts at once.
+type Check struct {
+	// Run returns nil if the instance is healthy, and must return when ctx ends. Every reader of the
+	// service can see the text of its error.
+	Run func(ctx context.Context) error
+
+	Interval time.Duration // between runs; 10 s by default
+	Timeout  time.Duration // of a run; 2 s by default
+	Rise     int           // consecutive successes that end Critical; 1 by default
+	Fall     int           // consecutive failures that cause Critical; 3 by default
+
+	kind string
+}
+
+func (check Check) applyRegister(r *Registration) {
+	check.Interval, check.Timeout = orDefault(check.Interval, 10*time.Second), orDefault(check.Timeout, 2*time.Second)
+	check.Rise, check.Fall = orDefault(check.Rise, 1), orDefault(check.Fall, 3)
+	result := failure{ID: fmt.Sprint("check-", len(r.checkers)+1), Kind: orDefault(check.kind, "function"), Status: Starting}
+	r.checkers = append(r.checkers, &checker{Check: check, result: result})
+}
+
+// HTTPCheck passes if a GET request gets the status 2xx, and warns for 429. It uses no proxy.
+func HTTPCheck(target string) Check {
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	return Check{kind: "http", Run: func(ctx context.Context) error {
+		var response *http.Response
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
+		if err == nil {
+			response, err = client.Do(request)
+		}
+		if withURL := new(url.Error); errors.As(err, &withURL) {
+			err = withURL.Err // the URL may contain a secret
+		}
+		if err != nil {
+			return err
+		}
+		response.Body.Close()
+		switch {
+		case response.StatusCode == http.StatusTooManyRequests:
+			return fmt.Errorf("%w: HTTP %s", ErrWarning, response.Status)
+		case response.StatusCode/100 != 2:
+			return fmt.Errorf("HTTP %s", response.Status)
+		}
+		return nil
+	}}
+}
+
+// TCPCheck passes if HOST:PORT accepts a connection.
+func TCPCheck(address string) Check {
+	return Check{kind: "tcp", Run: func(ctx context.Context) error {
+		socket, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		if err == nil {
+			socket.Close()
+		}
+		return err
+	}}
+}
+
+// A failure is an element of a record's failed_checks.
+type failure struct {
+	ID     string `json:"id"`
+	Kind   string `json:"kind"`
+	Status Health `json:"status"`
+	Output string `json:"output"`
+	Since  int64  `json:"since_ms"`
+}
+
+type checker struct {
+	Check
+	result    failure
+	streak    int // consecutive results that contradict the status
+	published time.Time
+}
+
+// run reports each result until ctx ends. A Run that overstays its timeout keeps failing, and is not
+// started a second time.
+func (k *checker) run(ctx context.Context, report func(error)) {
+	for pause := time.Duration(0); sleep(ctx, pause, nil); pause = k.Interval {
+		limited, cancel := context.WithTimeout(ctx, k.Timeout)
+		var err error
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			defer cancel()
+			err = k.Run(limited)
+		}()
+		if <-limited.Done(); limited.Err() == context.Canceled && ctx.Err() == nil {
+			report(err)
+			continue
+		}
+		for isRunning := true; isRunning && ctx.Err() == nil; isRunning = !isClosed(done) {
+			report(fmt.Errorf("no result within %v", k.Timeout))
+			sleep(ctx, k.Interval, done)
+		}
+		sleep(context.Background(), k.Timeout, done)
+	}
+}
+
+// take counts a result, and reports whether the record must be written.
+func (k *checker) take(err error) bool {
+	const reasonInterval = 10 * time.Second
+	status, output, threshold := Passing, "", k.Rise
+	if err != nil {
+		status, output = Warning, fmt.Sprintf("%.127s", strings.ReplaceAll(err.Error(), "\x00", " "))
+		if !errors.Is(err, ErrWarning) {
+			status, threshold = Critical, k.Fall
+		}
+	}
+	if old := k.result.Status; old != Starting && old.takesTraffic() != status.takesTraffic() {
+		if k.streak++; k.streak < threshold {
+			return false
+		}
+	}
+	if k.streak = 0; status != k.result.Status {
+		k.result.Status, k.result.Since = status, time.Now().UnixMilli()
+	} else if output == k.result.Output || time.Since(k.published) < reasonInterval {
+		return false
+	}
+	k.result.Output, k.published = output, time.Now()
+	return true
+}

@@ -1,0 +1,255 @@
+// Package synod is a client of Synod, a coordination and discovery service.
+//
+// A [Client] reads, writes and watches nodes, holds locks, takes part in elections, and registers
+// and finds the instances of services. One client is enough for a process. It and the objects that
+// it returns are safe for concurrent use.
+//
+// # Failover
+//
+// The client finds a responsive member and resends lost requests, and the ensemble executes each
+// write once, so calls need no retry loop. A write fails with [ErrUnknownOutcome] if its context or
+// its session ends after it was sent. A later read on the same client, without [Local] or [AtLeast],
+// settles the question: a write that it does not see is never applied.
+//
+// # Contexts
+//
+// The context of a call limits only that call, not the life of the lock, watch or registration that
+// it returns. A [Lock], [Term], [Lease] or [Session] has a context of its own, which is canceled
+// before the ensemble can let it expire.
+package synod
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// A Client is a connection to an ensemble that survives the loss of members.
+type Client struct {
+	settings  *settings
+	uptime    func() time.Duration
+	ctx       context.Context // of all goroutines
+	cancel    context.CancelFunc
+	workers   sync.WaitGroup
+	closeOnce sync.Once
+	wake      signal // of runTimers
+
+	// mu guards the fields below, and all connections, sessions, calls, streams and locks. Unexported
+	// methods expect it to be held, unless they take a context or their names begin with "run".
+	mu         sync.Mutex
+	changed    broadcast // the connection, the session or a deadline
+	isClosed   bool
+	conn       *conn // nil while disconnected
+	route      route
+	refusal    error    // of the login, while it is refused
+	revision   uint64   // the highest in any response or event
+	answered   uint64   // the highest in a response to a read or write
+	ready      []*call  // to be sent, except writes
+	delayed    []*call  // wait for a retry, or for writes with unknown outcomes
+	session    *session // nil until a write needs one
+	profile    profile
+	leases     set[*owner]
+	holds      set[*hold]
+	streams    set[*stream]
+	locks      set[*Lock]
+	turns      map[string]*turn // by the path of a lock
+	registered set[string]      // paths of instances
+}
+
+// Dial returns a client that is connected to a member and logged in. It keeps trying until ctx
+// ends, unless the configuration or the credentials are refused.
+func Dial(ctx context.Context, config Config) (*Client, error) {
+	settings, err := newSettings(config)
+	if err != nil {
+		return nil, &Error{Op: "dial", Code: ErrBadConfig, Err: err}
+	}
+	c := newClient(settings)
+	if err := c.start(ctx); err != nil {
+		c.Close()
+		return nil, opError("dial", "", err)
+	}
+	return c, nil
+}
+
+func newClient(settings *settings) *Client {
+	c := &Client{
+		settings: settings, uptime: uptime, wake: newSignal(), route: newRoute(settings.Endpoints),
+		leases: set[*owner]{}, holds: set[*hold]{}, streams: set[*stream]{}, locks: set[*Lock]{},
+		turns: map[string]*turn{}, registered: set[string]{},
+	}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	return c
+}
+
+func (c *Client) start(ctx context.Context) error {
+	ctx, cancel := c.limit(ctx)
+	defer cancel()
+	goIn(&c.workers, c.runConnections)
+	goIn(&c.workers, c.runTimers)
+	return c.await(ctx, &c.changed, func() (bool, error) {
+		if c.conn != nil || c.refusal != nil {
+			return true, c.refusal
+		}
+		return false, c.route.misconfiguration()
+	})
+}
+
+// Close cancels the contexts of the client's locks and leases, ends its session, and stops its
+// goroutines. That releases its locks and deletes its instances and ephemeral nodes. If the
+// ensemble does not confirm it within two seconds, Close returns an error, and they expire later.
+// Further calls of Close return nil.
+func (c *Client) Close() (err error) {
+	c.closeOnce.Do(func() {
+		var last *call
+		c.locked(func() { last = c.beginClose() })
+		if last != nil {
+			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+			defer cancel()
+			if _, err = c.wait(ctx, last); isAny(err, ErrSessionEnded) {
+				err = nil
+			}
+		}
+		c.cancel()
+		c.locked(func() { c.failCalls(ErrClosed) })
+		c.workers.Wait()
+	})
+	return opError("close", "", err)
+}
+
+// beginClose returns the request that closes the session, if there is one.
+func (c *Client) beginClose() (last *call) {
+	for h := range c.holds {
+		h.end(ErrClosed)
+	}
+	for s := range c.streams {
+		s.end(ErrClosed)
+	}
+	for l := range c.locks {
+		l.release()
+	}
+	if c.session != nil && c.session.id != 0 {
+		last = c.submit(&call{op: opSessionClose, body: noArguments, isWrite: true, session: c.session})
+	}
+	c.isClosed = true
+	c.changed.notify()
+	return last
+}
+
+// Status describes a client's connection.
+type Status struct {
+	Endpoint string // the address of the current member; empty while disconnected
+	Session  uint64 // the current session's ID, or 0
+	Err      error  // why requests wait and watches and resolvers may be out of date; otherwise nil
+}
+
+// Status returns the state of the connection, without a request.
+func (c *Client) Status() Status {
+	c.mu.Lock()
+	defer c.unlock()
+	status := Status{Err: c.problem()}
+	if c.conn != nil {
+		status.Endpoint = c.conn.address
+	}
+	if c.session != nil {
+		status.Session = c.session.id
+	}
+	return status
+}
+
+func (c *Client) problem() error {
+	switch {
+	case c.isClosed:
+		return ErrClosed
+	case c.refusal != nil:
+		return c.refusal
+	case c.conn == nil:
+		return errorf(ErrNoQuorum, "%s", c.route.describe())
+	case c.conn.away > 0:
+		return errorf(ErrNoQuorum, "%s has no leader", c.conn.address)
+	}
+	return nil
+}
+
+// limit applies Config.RequestTimeout.
+func (c *Client) limit(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, hasDeadline := ctx.Deadline(); hasDeadline || c.settings.RequestTimeout < 0 {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, c.settings.RequestTimeout)
+}
+
+// unlock sends the requests that have become possible, and releases mu.
+func (c *Client) unlock() {
+	if c.conn != nil {
+		c.sendReady()
+		c.sendWrites()
+	}
+	c.mu.Unlock()
+}
+
+// locked acquires mu for the duration of f.
+func (c *Client) locked(f func()) {
+	c.mu.Lock()
+	defer c.unlock()
+	f()
+}
+
+// await calls check with mu held, at first and after each notification, until it is done or fails.
+func (c *Client) await(ctx context.Context, changed *broadcast, check func() (done bool, err error)) error {
+	c.mu.Lock()
+	defer c.unlock()
+	for !c.isClosed {
+		if err := ctx.Err(); err != nil {
+			return c.interruption(err, nil)
+		}
+		if done, err := check(); done || err != nil {
+			return err
+		}
+		next := changed.next()
+		c.unlock()
+		select {
+		case <-next:
+		case <-ctx.Done():
+		case <-c.ctx.Done():
+		}
+		c.mu.Lock()
+	}
+	return ErrClosed
+}
+
+// interruption adds to a context's error what has delayed the call.
+func (c *Client) interruption(err, lastRefusal error) *Error {
+	e := toError(err)
+	if problem := c.problem(); problem != nil {
+		e.Message = problem.Error()
+	} else if lastRefusal != nil {
+		e.Message = lastRefusal.Error()
+	}
+	return e
+}
+
+// spawn starts a goroutine that Close waits for.
+func (c *Client) spawn(f func()) error {
+	if c.isClosed {
+		return ErrClosed
+	}
+	goIn(&c.workers, f)
+	return nil
+}
+
+// runTimers does all work that is due at some time. It polls, because Go's timers stand still
+// while the machine is suspended.
+func (c *Client) runTimers() {
+	for pause := time.Duration(0); sleep(c.ctx, pause, c.wake); {
+		c.locked(func() {
+			now := c.uptime()
+			pause = c.expireHolds(now, 100*time.Millisecond)
+			pause = c.resumeCalls(now, pause)
+			if c.conn != nil {
+				c.renew(now)
+				c.updateProfile(now)
+				c.checkConnection(now)
+			}
+		})
+	}
+}

@@ -1,0 +1,96 @@
+package synod
+
+import (
+	"context"
+	"hash/maphash"
+	"sync"
+	"time"
+)
+
+var (
+	processStart = time.Now()
+	processSleep sleepMeter
+)
+
+// A sleepMeter counts each jump of the wall clock ahead of the monotonic clock as suspended time.
+// Setting the clock forward can therefore end a lock early. Setting it back prolongs nothing.
+type sleepMeter struct {
+	sync.Mutex
+	lead, slept time.Duration
+}
+
+func (m *sleepMeter) adjust(monotonic, wall time.Duration) time.Duration {
+	const noise = 10 * time.Millisecond // the two clocks are not read at the same instant
+	if jump := wall - monotonic - m.lead; jump > noise {
+		m.slept += jump
+	}
+	m.lead = wall - monotonic
+	return monotonic + m.slept
+}
+
+func estimateUptime() time.Duration {
+	processSleep.Lock()
+	defer processSleep.Unlock()
+	now := time.Now()
+	return processSleep.adjust(now.Sub(processStart), now.Round(0).Sub(processStart))
+}
+
+// A stopwatch measures how long something has been outstanding. The zero value is stopped.
+type stopwatch struct{ since time.Time }
+
+func (s *stopwatch) stop() { s.since = time.Time{} }
+
+// start has no effect on a running stopwatch.
+func (s *stopwatch) start() {
+	if s.since.IsZero() {
+		s.since = time.Now()
+	}
+}
+
+func (s *stopwatch) exceeds(d time.Duration) bool {
+	return !s.since.IsZero() && time.Since(s.since) > d
+}
+
+// A backoff yields pauses that double from 20 ms to 1 s, with jitter.
+type backoff struct{ limit time.Duration }
+
+func (b *backoff) next() time.Duration {
+	b.limit = clamp(2*b.limit, 20*time.Millisecond, time.Second)
+	return b.limit - time.Duration(random()%uint64(b.limit/2))
+}
+
+// random differs between processes, unlike math/rand before Go 1.20.
+func random() uint64 { return maphash.String(maphash.MakeSeed(), "synod") }
+
+func clamp(d, low, high time.Duration) time.Duration {
+	if d < low {
+		return low
+	}
+	if d > high {
+		return high
+	}
+	return d
+}
+
+// sleep waits for d or for wake, which may be nil. It returns false if ctx is done.
+func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-wake:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+func fromMillis(ms uint64) time.Duration { return time.Duration(ms) * time.Millisecond }
+
+// toMillis rounds up, so that no duration becomes "none". A negative one is out of every range.
+func toMillis(d time.Duration) uint64 {
+	const ms = uint64(time.Millisecond)
+	if d == 0 {
+		return 0
+	}
+	return (uint64(d)-1)/ms + 1
+}

@@ -1,0 +1,251 @@
+package synod
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"net"
+	"runtime"
+	"time"
+
+	"example.org/synod.git/client/go/internal/wire"
+)
+
+const pingInterval = 2 * time.Second
+
+// A conn is a connection to one member. After the handshake it has a reading and a writing goroutine.
+type conn struct {
+	address       string
+	socket        net.Conn // closing it never blocks, unlike closing TLS
+	output        net.Conn
+	input         *bufio.Reader
+	cluster       string
+	member, level uint64
+
+	ctx       context.Context
+	cancel    context.CancelFunc
+	err       error // why it was closed
+	unsent    []byte
+	hasUnsent signal
+	moves     chan uint64 // the member that this one suggests
+
+	lastXID, lastPing, lastRenewal, lastWatch uint64
+
+	inFlight   map[uint64]*call
+	renewals   map[uint64]renewal
+	streams    map[uint64]*stream // those whose WATCH has its response
+	membership uint64
+	away       time.Duration // how long the member has had no leader
+	pinged     time.Duration
+
+	age, silent, unanswered, unrenewed stopwatch
+}
+
+func (conn *conn) send(kind byte, body []byte) {
+	conn.unsent = wire.AppendFrame(conn.unsent, kind, body)
+	conn.hasUnsent.notify()
+}
+
+func (conn *conn) sendCall(call *call) {
+	conn.lastXID++
+	call.xid = conn.lastXID
+	call.copies++
+	conn.inFlight[call.xid] = call
+	conn.unsent = call.appendFrame(conn.unsent)
+	conn.hasUnsent.notify()
+}
+
+// forget ignores the responses to these calls.
+func (conn *conn) forget(calls []*call) {
+	for _, call := range calls {
+		if conn.inFlight[call.xid] == call {
+			delete(conn.inFlight, call.xid)
+		}
+	}
+}
+
+// adopt makes conn the current connection.
+func (c *Client) adopt(conn *conn) {
+	c.disconnect(nil)
+	if c.route.isForeign(conn) {
+		c.forgetEnsemble()
+	}
+	conn.ctx, conn.cancel = context.WithCancel(c.ctx)
+	conn.hasUnsent, conn.moves = newSignal(), make(chan uint64, 1)
+	conn.inFlight, conn.renewals, conn.streams = map[uint64]*call{}, map[uint64]renewal{}, map[uint64]*stream{}
+	conn.age.start()
+	c.conn, c.refusal, c.route.cluster = conn, nil, conn.cluster
+	c.ping()
+	for s := range c.streams {
+		s.request()
+	}
+	c.changed.notify()
+}
+
+// disconnect closes the current connection, if there is one, and keeps its calls for the next.
+func (c *Client) disconnect(reason error) {
+	conn := c.conn
+	if conn == nil {
+		return
+	}
+	c.conn, conn.err = nil, reason
+	conn.cancel()
+	for _, call := range conn.inFlight {
+		if !call.isWrite {
+			c.ready = append(c.ready, call)
+		}
+	}
+	c.route.onDisconnect(conn.address, reason)
+}
+
+// leave disconnects from a slow member. The next gets more time, in case all are overloaded.
+func (c *Client) leave(reason error) {
+	c.route.slowDown()
+	c.disconnect(reason)
+}
+
+func (c *Client) runWriter(conn *conn) {
+	var batch []byte
+	for isBusy := false; ; {
+		select {
+		case <-conn.hasUnsent:
+		case <-conn.ctx.Done():
+			return
+		}
+		if isBusy {
+			runtime.Gosched() // other callers add their requests to this system call
+		}
+		c.mu.Lock()
+		batch, conn.unsent, isBusy = conn.unsent, batch[:0], len(conn.inFlight) > 2
+		c.mu.Unlock()
+		if len(batch) == 0 {
+			continue
+		}
+		if _, err := conn.output.Write(batch); err != nil {
+			return // the reader fails too, and may first get the member's reason
+		}
+		if cap(batch) > 256<<10 {
+			batch = nil
+		}
+	}
+}
+
+func (c *Client) runReader(conn *conn) {
+	for isCurrent := true; isCurrent; {
+		kind, body, err := wire.ReadFrame(conn.input)
+		c.locked(func() {
+			if isCurrent = c.conn == conn; !isCurrent {
+				return
+			}
+			if err == nil {
+				err = c.onFrame(kind, body)
+			}
+			if err != nil {
+				c.disconnect(err)
+			}
+		})
+	}
+}
+
+// onFrame handles a frame of the current connection. An error ends the connection.
+func (c *Client) onFrame(kind byte, body []byte) error {
+	f := wire.Decode(body)
+	c.conn.silent.stop()
+	switch kind {
+	case wire.Response:
+		r := decodeResponse(&f)
+		if err := f.Err(); err != nil {
+			return err
+		}
+		c.onResponse(r)
+		return nil // the result, and with it f.Err, now belongs to the caller's goroutine
+	case wire.Event:
+		c.onEvent(&f, len(body))
+	case wire.Alive:
+		c.onAlive(&f)
+	case wire.Ended:
+		c.onEnded(&f)
+	case wire.Ping:
+		c.conn.send(wire.Pong, wire.Array(1).Uint(f.Uint()))
+	case wire.Pong:
+		c.onPong(&f)
+	case wire.Move:
+		select {
+		case c.conn.moves <- f.Uint():
+		default:
+		}
+	case wire.Refused:
+		err := decodeRefusal(&f)
+		if isAny(err, ErrSessionMoved) && c.session != nil {
+			c.endSession(err)
+		}
+		return err
+	default:
+		return nil
+	}
+	return f.Err()
+}
+
+func decodeRefusal(f *wire.Fields) error {
+	return &Error{Code: orDefault(Code(f.Uint()), ErrBadMessage), Message: f.Str()}
+}
+
+func (c *Client) ping() {
+	conn := c.conn
+	conn.lastPing++
+	conn.pinged = c.uptime()
+	conn.silent.start()
+	conn.send(wire.Ping, wire.Array(2).Uint(conn.lastPing).Bool(true))
+}
+
+func (c *Client) onPong(f *wire.Fields) {
+	number, away, membership := f.Uint(), f.Uint(), f.Uint()
+	c.conn.away = fromMillis(away)
+	if number != 1 && membership == c.conn.membership {
+		return
+	}
+	c.conn.membership = membership
+	c.submit(&call{op: opMembers, body: noArguments, conn: c.conn, onFinish: func(r *response, err error) {
+		if err == nil {
+			c.route.learn(decodeMembers(&r.result))
+			c.reportProfile()
+		}
+	}})
+}
+
+// checkConnection leaves a member that is silent, stalled or without a leader.
+func (c *Client) checkConnection(now time.Duration) {
+	conn, patience := c.conn, c.route.scale(2*time.Second)
+	if len(conn.inFlight) > 0 {
+		conn.unanswered.start()
+	} else {
+		conn.unanswered.stop()
+	}
+	switch {
+	case conn.silent.exceeds(patience), conn.unanswered.exceeds(patience * 3 / 2):
+		c.leave(errors.New("the member does not respond"))
+	case conn.unrenewed.exceeds(c.renewalPatience(now, patience)):
+		c.leave(errors.New("the member does not renew the session or a lease"))
+	case conn.away >= 2*time.Second && conn.age.exceeds(patience):
+		c.leave(errors.New("the member has no leader"))
+	case now-conn.pinged >= pingInterval:
+		c.ping()
+		c.route.speedUp()
+	}
+}
+
+// renewalPatience shortens patience, so that another member can be tried before any deadline.
+func (c *Client) renewalPatience(now, patience time.Duration) time.Duration {
+	consider := func(o *owner) {
+		if o.isSafe(now) {
+			patience = clamp(o.timeout/4, 0, patience)
+		}
+	}
+	if c.session != nil {
+		consider(&c.session.owner)
+	}
+	for lease := range c.leases {
+		consider(lease)
+	}
+	return patience
+}

@@ -1,0 +1,196 @@
+package synod
+
+import (
+	"bytes"
+	"context"
+	"sync"
+)
+
+// A Term is one period of leadership. An election is an exclusive lock with the candidate's value.
+type Term struct{ lock *Lock }
+
+// Campaign waits until the caller leads the election at path, as [Client.Lock] waits for a lock.
+// Of the options, only [WithDelay] applies.
+func (c *Client) Campaign(ctx context.Context, path string, value []byte, options ...LockOption) (*Term, error) {
+	o := lockOptions{}.with(options)
+	if !o.isExclusive() || o.value != nil {
+		return nil, opError("campaign", path, errorf(ErrBadArgument, "only WithDelay applies to an election"))
+	}
+	o.value = value
+	lock, err := c.lock(ctx, path, o)
+	if err != nil {
+		return nil, opError("campaign", path, err)
+	}
+	return &Term{lock}, nil
+}
+
+// Context is canceled when the term ends, with the guarantees of [Lock.Context].
+func (t *Term) Context() context.Context { return t.lock.Context() }
+
+// Token returns the fencing token, which is higher than those of earlier terms.
+func (t *Term) Token() uint64 { return t.lock.Token() }
+
+// Guard returns the condition that this term still lasts.
+func (t *Term) Guard() Guard { return t.lock.Guard() }
+
+// Err returns nil during the term. Afterwards it returns [ErrNotHeld], with the reason.
+func (t *Term) Err() error { return t.lock.Err() }
+
+// Resign ends the term, like [Lock.Unlock].
+func (t *Term) Resign(ctx context.Context) error { return t.lock.Unlock(ctx) }
+
+// Proclaim changes the leader's value. After the term it fails with [ErrFenced].
+func (t *Term) Proclaim(ctx context.Context, value []byte) error {
+	_, err := t.lock.client.Set(ctx, t.lock.contender, value, t.Guard())
+	if isAny(err, ErrNotFound) {
+		err = ErrFenced
+	}
+	return opError("proclaim", t.lock.path, err)
+}
+
+// Lead campaigns, and calls work for each term, with a context that ends with the term or with ctx.
+// If the term has ended when work returns, Lead ignores its result and campaigns again. Otherwise it
+// resigns and returns that result. It also returns when ctx ends or a campaign is refused.
+func (c *Client) Lead(ctx context.Context, path string, value []byte, work func(context.Context, *Term) error, options ...LockOption) error {
+	for {
+		term, err := c.Campaign(ctx, path, value, options...)
+		if err != nil {
+			return err
+		}
+		if wasDeposed, err := term.serve(ctx, work); !wasDeposed {
+			return err
+		}
+		c.settings.Logf("%v; campaigning again", term.Err())
+	}
+}
+
+func (t *Term) serve(ctx context.Context, work func(context.Context, *Term) error) (wasDeposed bool, err error) {
+	both, cancel := context.WithCancel(ctx)
+	var relay sync.WaitGroup
+	goIn(&relay, func() {
+		select {
+		case <-t.Context().Done():
+			cancel()
+		case <-both.Done():
+		}
+	})
+	defer func() {
+		cancel()
+		relay.Wait()
+		// A write can be fenced before the watch reports the loss. The release then reveals it.
+		wasDeposed = t.Err() != nil
+		if t.Resign(ctx) != nil && (isAny(err, ErrFenced) || isOutage(err)) {
+			wasDeposed = true
+		}
+	}()
+	return false, work(termContext{both, cancel, t.Context()}, t)
+}
+
+// A termContext checks the term at each use, and so does not depend on the relaying goroutine.
+type termContext struct {
+	context.Context
+	cancel context.CancelFunc
+	term   context.Context
+}
+
+func (c termContext) Err() error {
+	if c.term.Err() != nil {
+		c.cancel()
+	}
+	return c.Context.Err()
+}
+
+func (c termContext) Done() <-chan struct{} {
+	_ = c.Err()
+	return c.Context.Done()
+}
+
+// A Leader is the current winner of an election.
+type Leader struct {
+	Value []byte
+	Token uint64 // 0 if there is no leader
+}
+
+// contenders has the candidates of an election by path.
+type contenders map[string]Leader
+
+func newContenders(nodes []Node) contenders {
+	all := contenders{}
+	for _, node := range nodes {
+		if node.Kind == KindContender {
+			all[node.Path] = Leader{node.Data, node.Token}
+		}
+	}
+	return all
+}
+
+func (all contenders) apply(change Change) {
+	switch old := all[change.Path]; change.Kind {
+	case Deleted:
+		delete(all, change.Path)
+	case Granted:
+		all[change.Path] = Leader{old.Value, change.Revision}
+	case Created, Modified:
+		all[change.Path] = Leader{change.Data, old.Token}
+	}
+}
+
+func (all contenders) leader() (leader Leader) {
+	for _, contender := range all {
+		if contender.Token > leader.Token {
+			leader = contender
+		}
+	}
+	return leader
+}
+
+// Leader returns the leader of the election at path, or fails with [ErrNoLeader].
+func (c *Client) Leader(ctx context.Context, path string, options ...ReadOption) (Leader, error) {
+	listing, err := c.List(ctx, path, options...)
+	leader := newContenders(listing.Children).leader()
+	if leader.Token == 0 && (err == nil || isAny(err, ErrNotFound)) {
+		err = ErrNoLeader
+	}
+	return leader, opError("leader", path, err)
+}
+
+// A LeaderWatch follows the leader of an election.
+type LeaderWatch struct {
+	watch      *Watch
+	contenders contenders
+	reported   *Leader
+}
+
+// WatchLeader starts to follow the election at path. The caller must close the watch.
+func (c *Client) WatchLeader(ctx context.Context, path string) (*LeaderWatch, error) {
+	watch, err := c.Watch(ctx, path, WithChildren(), WithInitialState())
+	if err != nil {
+		return nil, err
+	}
+	return &LeaderWatch{watch: watch, contenders: contenders{}}, nil
+}
+
+// Next returns the latest leader, whose Token is 0 if there is none. After the first call, it waits
+// until the leader or its value has changed. Its errors are those of [Watch.Next].
+func (w *LeaderWatch) Next(ctx context.Context) (leader Leader, err error) {
+	err = w.watch.takeAll(ctx, func(events []Event) bool {
+		for _, event := range events {
+			if event.IsState {
+				w.contenders = newContenders(event.Nodes)
+			}
+			for _, change := range event.Changes {
+				w.contenders.apply(change)
+			}
+		}
+		latest := w.contenders.leader()
+		if old := w.reported; old != nil && old.Token == latest.Token && bytes.Equal(old.Value, latest.Value) {
+			return false
+		}
+		w.reported, leader = &latest, Leader{append([]byte(nil), latest.Value...), latest.Token}
+		return true
+	})
+	return leader, opError("watch leader", w.watch.stream.path, err)
+}
+
+// Close ends the watch. It does not block, and returns nil.
+func (w *LeaderWatch) Close() error { return w.watch.Close() }

@@ -1,0 +1,191 @@
+package synod_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	synod "example.org/synod.git/client/go"
+	"example.org/synod.git/client/go/internal/wire"
+	"example.org/synod.git/client/go/synodtest"
+)
+
+func TestWritesAndEventsComeOnceThroughFaults(t *testing.T) {
+	const writes = 1100 // more than a session's window
+	_, path := setUp(t)
+	c, relay := dialRelay(t, member.Endpoint(), time.Minute)
+	watch, counts := must(c.Watch(ctx, path)), map[byte]int{}
+	relay.filter(func(f *frame) bool {
+		switch counts[f.kind]++; {
+		case f.kind == wire.Request && counts[f.kind] == 40:
+			f.respond(synod.ErrBusy)
+			return false
+		case f.kind == wire.Response && counts[f.kind] == 1200:
+			f.client.Close()
+		case f.kind == wire.Event && counts[f.kind] == 2:
+			f.body = f.body[:len(f.body)-1]
+		}
+		return true
+	})
+	versions := make([]uint64, writes)
+	concurrently(writes, func(i int) { versions[i] = must(c.Put(ctx, path, []byte(fmt.Sprint(i)))).Version })
+	equal(t, must(c.Get(ctx, path)).Version, writes-1)
+	for next := uint64(0); next < writes; {
+		for _, change := range must(watch.Next(ctx)).Changes {
+			var i int
+			must(fmt.Sscan(string(change.Data), &i))
+			equal(t, []uint64{change.Version, versions[i]}, []uint64{next, next})
+			next++
+		}
+	}
+}
+
+func TestReadSettlesAnUnknownOutcome(t *testing.T) {
+	_, path := setUp(t)
+	c, relay := dialRelay(t, member.Endpoint(), time.Minute)
+	canceled, cancel := context.WithCancel(ctx)
+	defer cancel()
+	relay.filter(func(f *frame) bool {
+		if f.op == opPut {
+			cancel()
+		}
+		return f.op == 0 || f.op == opGet || canceled.Err() == nil
+	})
+	err := errOf(c.Put(canceled, path, nil))
+	is(t, err, synod.ErrUnknownOutcome)
+	is(t, err, context.Canceled)
+	is(t, errOf(c.Get(briefly(t), path)), context.DeadlineExceeded) // the write could still arrive
+	is(t, errOf(c.Get(ctx, path, synod.Local())), synod.ErrNotFound)
+	relay.heal()
+	is(t, errOf(c.Get(ctx, path)), synod.ErrNotFound)
+	must(c.Create(ctx, path, nil))
+}
+
+func TestUnsentWriteIsNeverApplied(t *testing.T) {
+	_, path := setUp(t)
+	c, relay := dialRelay(t, member.Endpoint(), time.Minute)
+	relay.cut()
+	err := errOf(c.Put(briefly(t), path, nil))
+	equal(t, errors.Is(err, synod.ErrTimeout) && !errors.Is(err, synod.ErrUnknownOutcome), true)
+	relay.heal()
+	must(c.Create(ctx, path, nil))
+}
+
+func TestRefusalOfASecondCopyKeepsTheFirstOutcome(t *testing.T) {
+	_, path := setUp(t)
+	c, relay := dialRelay(t, member.Endpoint(), time.Minute)
+	for lost, want := range map[byte]error{wire.Request: synod.ErrUnsupported, wire.Response: nil} {
+		isCut := relay.cutAt(lost, opPut)
+		result := async(func() error { return errOf(c.Put(ctx, path, nil)) })
+		receive(t, isCut)
+		relay.restart(member.Endpoint(), func(f *frame) bool {
+			if f.op == opPut {
+				f.respond(synod.ErrUnsupported)
+			}
+			return f.op != opPut
+		})
+		is(t, receive(t, result), want)
+	}
+	equal(t, must(c.Get(ctx, path)).Version, 0)
+}
+
+func TestEndOfTheSessionMakesSentWritesUnknown(t *testing.T) {
+	_, path := setUp(t)
+	c, relay := dialRelay(t, member.Endpoint(), time.Minute)
+	session, isCut := must(c.Session(ctx)), relay.cutAt(wire.Response, opPut)
+	result := async(func() error { return errOf(c.Put(ctx, path, nil)) })
+	receive(t, isCut)
+	command(t, "session", "end", fmt.Sprint(session.ID()))
+	relay.heal()
+	err := receive(t, result)
+	is(t, err, synod.ErrUnknownOutcome)
+	is(t, err, synod.ErrSessionEnded)
+	is(t, session.Context().Err(), context.Canceled)
+	equal(t, must(c.Put(ctx, path, nil)).Version, 1)
+}
+
+func TestMalformedResultsAreErrors(t *testing.T) {
+	_, path := setUp(t)
+	c, relay := dialRelay(t, member.Endpoint(), time.Minute)
+	relay.filter(func(f *frame) bool {
+		if f.kind == wire.Response && f.op <= opAcquire {
+			f.body = wire.Array(5).Uint(f.xid).Uint(0).Uint(1).Uint(0).Array(2).Bool(true).Bool(true)
+		}
+		return true
+	})
+	is(t, errOf(c.Get(ctx, path)), synod.ErrBadMessage)
+	is(t, errOf(c.List(ctx, path)), synod.ErrBadMessage)
+	is(t, errOf(c.Put(ctx, path, nil)), synod.ErrUnknownOutcome)
+	is(t, errOf(c.Lock(ctx, path+"-lock")), synod.ErrBadMessage)
+}
+
+func TestRestartCompactionAndReplacementOfTheEnsemble(t *testing.T) {
+	_, path := setUp(t)
+	own := synodtest.Start(t, "--history-changes", "1000")
+	c, relay := dialRelay(t, own.Endpoint(), 10*time.Minute)
+	lock, watch := must(c.Lock(ctx, path+"-lock")), must(c.Watch(ctx, path))
+	must(c.Register(ctx, path[1:], synod.Instance{Port: 1}))
+	relay.cut()
+	own.Kill()
+	err := errOf(synod.Dial(briefly(t), own.Config()))
+	equal(t, errors.Is(err, context.DeadlineExceeded) && strings.Contains(err.Error(), own.Endpoint()), true)
+	is(t, own.Restart(ctx), nil)
+	other := own.Client(t)
+	var churn synod.Txn
+	for i := 0; i < 200; i++ {
+		churn.Then = append(churn.Then, synod.OpPut(path, nil))
+	}
+	first := must(other.Txn(ctx, churn)).Revision
+	eventually(t, func() bool {
+		must(other.Txn(ctx, churn))
+		probe := must(other.Watch(ctx, path, synod.AfterRevision(first)))
+		defer probe.Close()
+		return must(probe.Next(ctx)).Compacted
+	})
+	relay.heal()
+	event := must(watch.Next(ctx))
+	equal(t, event.IsState && event.Compacted && len(event.Nodes) == 1, true)
+	must(c.Put(ctx, "/fenced", nil, lock.Guard()))
+	is(t, lock.Err(), nil)
+
+	relay.restart(member.Endpoint(), nil)
+	event = must(watch.Next(ctx))
+	equal(t, event.IsState && event.Compacted && len(event.Nodes) == 0, true)
+	is(t, lock.Err(), synod.ErrWrongCluster)
+	eventually(t, func() bool { return children(c, "/services"+path) == 1 })
+}
+
+func TestCloseEndsEverythingAndLeavesNoGoroutine(t *testing.T) {
+	for _, isCutOff := range []bool{false, true} {
+		c, relay := dialRelay(t, member.Endpoint(), time.Minute)
+		path := newPath()
+		lock, watch, resolver := must(c.Lock(ctx, path, synod.Shared())), must(c.Watch(ctx, "/quiet")), must(c.NewResolver(ctx, "none"))
+		must(c.Lock(ctx, path, synod.Shared()))
+		check := synod.Check{Timeout: time.Hour, Run: func(ctx context.Context) error { <-ctx.Done(); return nil }}
+		registration := must(c.Register(ctx, path[1:], synod.Instance{Port: 1}, check))
+		blocked := []<-chan error{
+			async(func() error { return errOf(c.Lock(ctx, path)) }),
+			async(func() error { return errOf(watch.Next(ctx)) }),
+			async(func() error { return resolver.Wait(ctx) }),
+		}
+		if isCutOff {
+			relay.cut()
+		}
+		concurrently(2, func(int) { c.Close() })
+		equal(t, goroutines(").run", ").exchange"), "")
+		for _, result := range blocked {
+			is(t, receive(t, result), synod.ErrClosed)
+		}
+		for _, err := range []error{lock.Unlock(ctx), registration.Err(), errOf(c.Get(ctx, path)), errOf(c.Watch(ctx, path))} {
+			is(t, err, synod.ErrClosed)
+		}
+		if !isCutOff {
+			other := member.Client(t)
+			equal(t, children(other, path)+children(other, "/services"+path), 0)
+			other.Close()
+		}
+	}
+}

@@ -1,0 +1,3 @@
+module example.org/synod.git/client/go
+
+go 1.19

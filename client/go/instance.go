@@ -1,0 +1,164 @@
+package synod
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Health is the state of an instance. Only Passing and Warning instances receive traffic.
+type Health string
+
+// The states of instances.
+const (
+	Passing  Health = "passing"
+	Warning  Health = "warning"
+	Starting Health = "starting"
+	Critical Health = "critical"
+	Draining Health = "draining"
+)
+
+// healthRank orders the states from best to worst.
+var healthRank = map[Health]int{Passing: 1, Warning: 2, Starting: 3, Critical: 4, Draining: 5}
+
+func (h Health) takesTraffic() bool { return h == Passing || h == Warning }
+
+// An Instance is one provider of a service. To register one, only Port is required.
+type Instance struct {
+	ID       string // unique in the service; ADDRESS-PORT by default
+	Address  string // a host name or IP address; by default, and for a wildcard, this host's towards the ensemble
+	Port     int
+	Health   Health // Passing by default
+	Weight   int    // its share of the traffic, from 1 to 65535; 100 by default
+	Zone     string
+	Version  string
+	Tags     []string          // at most 64
+	Metadata map[string]string // at most 64 entries
+	Silent   bool              // in results: its session has expired or its checks get no answer, so it may be dead
+}
+
+// HostPort returns the address and port in the form of [net.Dial].
+func (in Instance) HostPort() string { return net.JoinHostPort(in.Address, strconv.Itoa(in.Port)) }
+
+func (in Instance) clone() Instance {
+	metadata := make(map[string]string, len(in.Metadata))
+	for key, value := range in.Metadata {
+		metadata[key] = value
+	}
+	in.Tags, in.Metadata = append([]string(nil), in.Tags...), metadata
+	return in
+}
+
+const (
+	defaultWeight = 100
+	maxName       = 63
+	maxList       = 64
+	nameRule      = "1 to 63 characters from A-Z a-z 0-9 . _ -, starting with a letter or digit"
+)
+
+var (
+	notInName    = regexp.MustCompile(`[^A-Za-z0-9._-]`)
+	wildcardIPv4 = regexp.MustCompile(`^(0[xX])?0+(\.(0[xX])?0+){0,3}\.?$`) // the spellings of inet_aton
+)
+
+func hasNameCharacters(s string) bool { return s != "" && !notInName.MatchString(s) }
+
+func isName(s string) bool {
+	return len(s) <= maxName && hasNameCharacters(s) && !strings.ContainsAny(s[:1], "._-")
+}
+
+func isPrintable(s string) bool {
+	return utf8.ValidString(s) && strings.IndexFunc(s, unicode.IsControl) < 0
+}
+
+func isHost(s string) bool {
+	if ip, err := netip.ParseAddr(s); err == nil {
+		s = orDefault(ip.Zone(), "none")
+	}
+	return len(s) <= 253 && hasNameCharacters(s)
+}
+
+func isWildcard(host string) bool {
+	ip, _ := netip.ParseAddr(strings.Trim(host, "[]"))
+	return ip.WithZone("").Unmap().IsUnspecified() || wildcardIPv4.MatchString(host)
+}
+
+func servicePath(service string) (string, error) {
+	if !isName(service) {
+		return "", errorf(ErrBadPath, "the name of a service has %s", nameRule)
+	}
+	return "/services/" + service, nil
+}
+
+func (in Instance) defaultID() string {
+	host, port := strings.TrimLeft(notInName.ReplaceAllString(in.Address, "-"), "._-"), "-"+strconv.Itoa(in.Port)
+	if len(host)+len(port) > maxName {
+		host = host[:maxName-len(port)]
+	}
+	return host + port
+}
+
+func (in Instance) validate() error {
+	switch {
+	case !isHost(in.Address) || isWildcard(in.Address):
+		return errors.New("the address must be a host name or IP address, without port or brackets")
+	case in.Port < 1 || in.Port > 65535 || in.Weight < 1 || in.Weight > 65535:
+		return errors.New("the port and the weight must be between 1 and 65535")
+	case !isName(in.ID):
+		return errors.New("the ID must have " + nameRule)
+	case healthRank[in.Health] == 0:
+		return errors.New("the health must be passing, warning, starting, critical or draining")
+	case !isPrintable(in.Zone) || !isPrintable(in.Version):
+		return errors.New("the zone and the version must be printable UTF-8")
+	case len(in.Tags) > maxList || len(in.Metadata) > maxList:
+		return errors.New("an instance has at most 64 tags and 64 metadata entries")
+	}
+	for _, tag := range in.Tags {
+		if tag == "" || !isPrintable(tag) {
+			return errors.New("a tag must be printable UTF-8 and not empty")
+		}
+	}
+	for key, value := range in.Metadata {
+		if key == "" || !isPrintable(key) || !utf8.ValidString(value) || strings.ContainsRune(value, 0) {
+			return errors.New("a metadata key must be printable and not empty, and a value UTF-8 without NUL")
+		}
+	}
+	return nil
+}
+
+// localAddress replaces a wildcard with this host's address towards the ensemble. That is a loopback
+// address only if all addresses of the members are, too.
+func (c *Client) localAddress(ctx context.Context, wildcard string) (address string, err error) {
+	r, err := c.do(ctx, &call{op: opMembers, body: noArguments})
+	if err != nil && !isAny(err, ErrDenied) {
+		return "", err
+	}
+	targets, network := []string{c.Status().Endpoint}, "udp"
+	for _, m := range decodeMembers(&r.result) {
+		targets = append(targets, m.address, m.peer)
+	}
+	if wildcardIPv4.MatchString(wildcard) {
+		network = "udp4"
+	}
+	for _, target := range targets {
+		// Connecting a datagram socket sends nothing: it only selects a route.
+		if socket, err := new(net.Dialer).DialContext(ctx, network, target); err == nil {
+			ip := socket.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
+			socket.Close()
+			if !ip.IsLoopback() {
+				return ip.String(), nil
+			}
+			address = orDefault(address, ip.String())
+		}
+	}
+	if address == "" {
+		return "", errorf(ErrBadArgument, "callers cannot connect to %q, and no such address of this host reaches the ensemble: set Address", wildcard)
+	}
+	return address, nil
+}

@@ -1,0 +1,74 @@
+// Package wire implements the frames and the MessagePack subset of docs/reference/protocol.md.
+package wire
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+)
+
+// The types of frames.
+const (
+	Hello     = 1
+	Refused   = 2
+	Ping      = 3
+	Pong      = 4
+	Request   = 10
+	Response  = 11
+	Keepalive = 12
+	Alive     = 13
+	Event     = 14
+	Ended     = 15
+	Move      = 16
+)
+
+// MaxBody is the size limit of a frame's body.
+const MaxBody = 2 << 20
+
+const (
+	headerSize = 16
+	magic      = "SY\x01" // with the version of the framing
+)
+
+// ErrMalformed is the cause of every decoding error.
+var ErrMalformed = errors.New("malformed frame")
+
+func checksum(header, body []byte) uint32 {
+	return uint32(xxh3(body, xxh3(header[:12], 0)))
+}
+
+// AppendFrame appends a frame whose body is the concatenation of parts.
+func AppendFrame(out []byte, kind byte, parts ...[]byte) []byte {
+	start := len(out)
+	out = append(out, make([]byte, headerSize)...)
+	for _, part := range parts {
+		out = append(out, part...)
+	}
+	header, body := out[start:], out[start+headerSize:]
+	binary.BigEndian.PutUint32(header, uint32(len(body)))
+	copy(header[4:], magic)
+	header[7] = kind
+	binary.BigEndian.PutUint32(header[12:], checksum(header, body))
+	return out
+}
+
+// ReadFrame reads one frame, and verifies its header and checksum.
+func ReadFrame(r io.Reader) (kind byte, body []byte, err error) {
+	header := make([]byte, headerSize)
+	if _, err := io.ReadFull(r, header); err != nil {
+		return 0, nil, err
+	}
+	size := binary.BigEndian.Uint32(header)
+	if string(header[4:7]) != magic || size > MaxBody {
+		return 0, nil, fmt.Errorf("%w: %q is not a header of Synod's client protocol", ErrMalformed, header)
+	}
+	body = make([]byte, size)
+	if _, err := io.ReadFull(r, body); err != nil {
+		return 0, nil, err
+	}
+	if binary.BigEndian.Uint32(header[12:]) != checksum(header, body) {
+		return 0, nil, fmt.Errorf("%w: wrong checksum", ErrMalformed)
+	}
+	return header[7], body, nil
+}

@@ -1,0 +1,219 @@
+package synod
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"example.org/synod.git/client/go/internal/wire"
+)
+
+const (
+	maxLeasesPerKeepalive = 1024
+	maxRenewals           = 1024 // unanswered ones that a connection remembers
+)
+
+// An owner is a session or a lease that the client renews. Its times are those of Client.uptime.
+type owner struct {
+	id       uint64
+	timeout  time.Duration
+	renewed  time.Duration // when the latest confirmed renewal was sent
+	asked    time.Duration // when the latest renewal was sent
+	askedOn  *conn
+	deadline atomic.Int64 // until when the client may rely on it; read without mu
+	err      error        // why it has ended
+}
+
+// margin allows for clock drift and for stopping work.
+func (o *owner) margin() time.Duration {
+	return clamp(o.timeout/10, 100*time.Millisecond, 5*time.Second)
+}
+
+func (o *owner) remaining(now time.Duration) time.Duration {
+	return time.Duration(o.deadline.Load()) - now
+}
+
+func (o *owner) isSafe(now time.Duration) bool { return o.err == nil && o.remaining(now) > 0 }
+
+func (o *owner) extend(sent, timeout time.Duration) {
+	o.renewed, o.timeout = sent, timeout
+	if deadline := int64(sent + timeout - o.margin()); deadline > o.deadline.Load() {
+		o.deadline.Store(deadline)
+	}
+}
+
+// claimRenewal reports whether a renewal is due, and counts it as sent.
+func (o *owner) claimRenewal(conn *conn, now time.Duration) bool {
+	repeat := orDefault(o.timeout, time.Second) / 3
+	if conn.level < 2 {
+		repeat /= 4 // such a member may drop it
+	}
+	if o.askedOn == conn && (now < o.renewed+o.timeout/3 || now < o.asked+repeat) {
+		return false
+	}
+	o.asked, o.askedOn = now, conn
+	return true
+}
+
+// A renewal is a KEEPALIVE that has no answer yet.
+type renewal struct {
+	sent    time.Duration
+	session *session // nil unless it was bound by then
+	leases  []*owner
+}
+
+func (c *Client) renew(now time.Duration) {
+	next := renewal{sent: now}
+	if c.session != nil && c.session.bound == c.conn {
+		next.session = c.session
+	}
+	for lease := range c.leases {
+		if lease.claimRenewal(c.conn, now) {
+			next.leases = append(next.leases, lease)
+		}
+		if len(next.leases) == maxLeasesPerKeepalive {
+			c.conn.sendRenewal(next)
+			next.leases = nil
+		}
+	}
+	if next.session != nil && next.session.claimRenewal(c.conn, now) || next.leases != nil {
+		c.conn.sendRenewal(next)
+	}
+}
+
+func (conn *conn) sendRenewal(r renewal) {
+	conn.lastRenewal++
+	conn.renewals[conn.lastRenewal] = r
+	delete(conn.renewals, conn.lastRenewal-maxRenewals)
+	body := wire.Array(2).Uint(conn.lastRenewal).Array(len(r.leases))
+	for _, lease := range r.leases {
+		body = body.Uint(lease.id)
+	}
+	conn.unrenewed.start()
+	conn.send(wire.Keepalive, body)
+}
+
+func (c *Client) onAlive(f *wire.Fields) {
+	number, code, timeout, ttls := f.Uint(), Code(f.Uint()), fromMillis(f.Uint()), f.Array()
+	r, isKnown := c.conn.renewals[number]
+	if !isKnown || f.Err() != nil {
+		return
+	}
+	delete(c.conn.renewals, number)
+	c.conn.unrenewed.stop()
+	switch {
+	case r.session == nil || r.session != c.session:
+	case code == ErrSessionEnded && len(r.session.numbered) > 0:
+		// The expiry may only have been proposed, so the responses to those writes must decide.
+		r.session.deadline.Store(0)
+		c.wake.notify()
+	case code == ErrSessionEnded:
+		c.endSession(code)
+	case code == 0 && timeout > 0:
+		r.session.extend(r.sent, timeout)
+	}
+	for i := 0; i < len(r.leases) && ttls.Peek() == wire.TypeUint; i++ {
+		if ttl := fromMillis(ttls.Uint()); ttl > 0 {
+			r.leases[i].extend(r.sent, ttl)
+		} else {
+			c.endOwner(r.leases[i], errorf(ErrNoLease, "it has ended, or this user may not renew it"))
+		}
+	}
+	c.changed.notify()
+}
+
+func (c *Client) onEnded(f *wire.Fields) {
+	ended := set[uint64]{}
+	for f.More() {
+		ended[f.Uint()] = true
+	}
+	if s := c.session; s != nil && s.id != 0 && ended[s.id] {
+		c.endSession(ErrSessionEnded)
+	}
+	for lease := range c.leases {
+		if ended[lease.id] {
+			c.endOwner(lease, ErrNoLease)
+		}
+	}
+}
+
+func (c *Client) endOwner(o *owner, reason error) {
+	o.err = reason
+	delete(c.leases, o)
+	for h := range c.holds {
+		if h.owner == o {
+			h.end(reason)
+		}
+	}
+	for l := range c.locks {
+		if l.owner == o {
+			l.lose(reason)
+		}
+	}
+	c.changed.notify()
+}
+
+// A hold is a context that ends at its owner's deadline at the latest. Err and Done read the clock
+// themselves, so they are right even if a paused process runs them before its timers.
+type hold struct {
+	context.Context
+	cancel context.CancelFunc
+	owner  *owner
+	uptime func() time.Duration
+	reason atomic.Pointer[error]
+
+	cleanup   func() // runs with mu held, after the user has had the margin to stop
+	cleanupAt time.Duration
+}
+
+func (c *Client) newHold(o *owner, cleanup func()) *hold {
+	h := &hold{owner: o, uptime: c.uptime, cleanup: cleanup}
+	h.Context, h.cancel = context.WithCancel(context.Background())
+	c.holds[h] = true
+	if o.remaining(c.uptime()) < o.timeout/3 {
+		c.wake.notify()
+	}
+	return h
+}
+
+func (h *hold) end(reason error) {
+	h.reason.CompareAndSwap(nil, &reason)
+	h.cancel()
+}
+
+func (h *hold) check(now time.Duration) error {
+	if h.owner.remaining(now) <= 0 && h.Context.Err() == nil {
+		h.end(ErrNotRenewed)
+	}
+	return h.Context.Err()
+}
+
+func (h *hold) Err() error { return h.check(h.uptime()) }
+
+func (h *hold) Done() <-chan struct{} {
+	_ = h.Err()
+	return h.Context.Done()
+}
+
+func (h *hold) cause() error {
+	if h.Err() == nil {
+		return nil
+	}
+	return *h.reason.Load()
+}
+
+// expireHolds shortens pause to the time until the next deadline.
+func (c *Client) expireHolds(now, pause time.Duration) time.Duration {
+	for h := range c.holds {
+		if h.check(now) == nil {
+			pause = clamp(h.owner.remaining(now), 0, pause)
+			continue
+		}
+		h.cleanupAt = orDefault(h.cleanupAt, now+h.owner.margin())
+		if now >= h.cleanupAt {
+			delete(c.holds, h)
+			h.cleanup()
+		}
+	}
+	return pause
+}

@@ -1,0 +1,159 @@
+package synod
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+)
+
+func credentialsFile(t *testing.T, text string, mode os.FileMode) string {
+	name := filepath.Join(t.TempDir(), "credentials")
+	if os.WriteFile(name, []byte(text), mode) != nil || os.Chmod(name, mode) != nil {
+		t.Fatal("cannot write", name)
+	}
+	return name
+}
+
+func TestCredentialsFile(t *testing.T) {
+	for text, want := range map[string]string{
+		"\ufeff# note\r\nsite = 'a' # b\r\nmoves=off #c": "map[moves:off site:a]",
+		"user = ann #2\rpassword = \"x\" # y\r":          `map[password:"x" # y user:ann #2]`,
+		"key = \"a b\"":                                  "map[key:DIR/a b]",
+		"\xff\xfes\x00i\x00t\x00e\x00=\x00a\x00":         "map[site:a]",
+		"site = a\nsite = b":                             "line 2: duplicate",
+		"secret":                                         "line 1: unknown setting",
+		"token = 'a":                                     "not closed",
+		"token = # none":                                 "missing",
+	} {
+		c, name := credentials{}, credentialsFile(t, text, 0o600)
+		err := c.read(name)
+		if got := strings.ReplaceAll(fmt.Sprint(c, err), filepath.Dir(name), "DIR"); !strings.Contains(got, want) {
+			t.Errorf("%q: got %s", text, got)
+		}
+	}
+}
+
+func TestConfigOverridesVariablesWhichOverrideTheFile(t *testing.T) {
+	file := credentialsFile(t, "endpoints = file\nuser = ann\npassword = x\nsite = east", 0o600)
+	check := func(config Config, want string) {
+		t.Helper()
+		s, err := newSettings(config)
+		if err != nil || fmt.Sprint(s.Endpoints, s.credentials["user"]+s.credentials["token"], " ", s.Moves) != want {
+			t.Error(s, err)
+		}
+	}
+	t.Setenv("SYNOD_CREDENTIALS", file)
+	t.Setenv("SYNOD_ENDPOINTS", "")
+	check(Config{}, "[file:7400]ann any")
+	t.Setenv("SYNOD_ENDPOINTS", "a:1, [::1]")
+	t.Setenv("SYNOD_TOKEN", "token")
+	check(Config{}, "[a:1 [::1]:7400]token any")
+	check(Config{Endpoints: []string{"b"}, CredentialsFile: file, Moves: "off"}, "[b:7400]ann off")
+	check(Config{Endpoints: []string{"b"}, User: "bob", Password: "y"}, "[b:7400]bob any")
+	check(Config{Endpoints: []string{"b"}, CredentialsFile: os.DevNull}, "[b:7400] named")
+}
+
+func TestBadConfigsAreRefused(t *testing.T) {
+	t.Setenv("SYNOD_ENDPOINTS", "")
+	for _, config := range []Config{
+		{Endpoints: []string{"http://a:1"}}, {Endpoints: []string{"::1"}}, {Endpoints: []string{"a:0"}},
+		{User: "a"}, {Password: "a"}, {User: "a", Token: "b"}, {SessionTimeout: 10}, {Moves: "on"}, {Site: "a b"}, {Name: "\n"},
+		{CredentialsFile: credentialsFile(t, "", 0o600)},
+		{CredentialsFile: credentialsFile(t, "token = a", 0o644)},
+		{CredentialsFile: credentialsFile(t, "authority = credentials", 0o600)},
+	} {
+		if _, err := newSettings(config); err == nil {
+			t.Errorf("accepted %+v", config)
+		}
+	}
+}
+
+func recordWith(fields string) []byte { return []byte(`{"address":"a","port":1` + fields + `}`) }
+
+func TestRecordsAreValidatedStrictly(t *testing.T) {
+	nested := func(n int) string { return `,"x":` + strings.Repeat("[", n) + strings.Repeat("]", n) }
+	for fields, isValid := range map[string]bool{
+		``: true, `,"state":null,"weight":2.0`: true, `,"STATE":"x","y":1,"y":1e999`: true, `,"checks":[7,{"status":[]}]`: true,
+		nested(31): true, nested(32): false, `,"port":1`: false, `,"state":""`: false, `,"weight":0`: false,
+		`,"weight":1.5`: false, `,"tags":[null]`: false, `,"zone":"\n"`: false, `,"x":"\u0000"`: false,
+		`,"metadata":{"a":"1","a":"2"}`: false, `}{`: false,
+	} {
+		if got := decodeRecord("id", recordWith(fields)); (got.Health == Passing) != isValid {
+			t.Errorf("%s: got %+v", fields, got)
+		}
+	}
+	for address, isValid := range map[string]bool{
+		"::1": true, "fe80::1%eth0": true, "0.test": true, "0.0.0.0": false, "0": false, "0x0.00": false, "::": false,
+		"::0%eth0": false, "::ffff:0.0.0.0": false, "[::1]": false, "a:1": false, "a/b": false,
+	} {
+		if got := decodeRecord("id", []byte(`{"port":1,"address":"`+address+`"}`)); (got.Health == Passing) != isValid {
+			t.Errorf("%s: got %+v", address, got)
+		}
+	}
+}
+
+const curatorRecord = `{"address":"a","port":null,"sslPort":443,"serviceType":"DYNAMIC","registrationTimeUTC":1,
+	"payload":{"@class":"x","metadata":{"instance_status":"OUT_OF_SERVICE"}}}`
+
+func TestCuratorRecord(t *testing.T) {
+	r := decodeRecord("id", []byte(curatorRecord))
+	if r.Port != 443 || r.Health != Draining || fmt.Sprint(r.Metadata) != "map[instance_status:OUT_OF_SERVICE ssl_port:443]" {
+		t.Errorf("%+v", r)
+	}
+}
+
+func FuzzRecord(f *testing.F) {
+	f.Add([]byte(curatorRecord))
+	f.Add(recordWith(`,"tags":["a"],"metadata":{"a":"<"},"checks":[{"status":"critical","protected":true}]`))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		r := decodeRecord("id", data)
+		if text := r.encode(); len(text) <= maxRecordBytes && !reflect.DeepEqual(r.Instance, decodeRecord("id", text).Instance) {
+			t.Errorf("%+v changes when it is written", r)
+		}
+	})
+}
+
+func TestWhichInstancesAreUsable(t *testing.T) {
+	// Healthy, critical, protected and dormant instances. A capital letter is a suspect.
+	fields := map[string]string{
+		"h": ``, "c": `,"state":"critical"`,
+		"p": `,"state":"warning","checks":[{"status":"critical","protected":true}]`,
+		"d": `,"state":"critical","checks":[{"status":"critical","dormant":true}]`,
+	}
+	byDefault, explicit := Stat{Kind: KindService, mode: 50}, Stat{Kind: KindService, mode: 50, TTL: time.Millisecond}
+	for _, test := range []struct {
+		service     Stat
+		all, usable string
+	}{
+		{byDefault, "hHHHp", "h"}, {byDefault, "cCHpd", "Hp"}, {Stat{}, "hHHH", "h"},
+		{explicit, "hHHH", "hHHH"}, {explicit, "hHH", "h"}, {explicit, "hccHHH", "h"}, {explicit, "hddHHH", "hHHH"},
+		{explicit, "hp", "hp"}, {Stat{Kind: KindService, mode: 30}, "hccHHH", "hHHH"},
+	} {
+		c, got := catalog{service: test.service}, ""
+		for i, letter := range strings.Split(test.all, "") {
+			c.put(fmt.Sprint(i, letter), recordWith(fields[strings.ToLower(letter)]), letter < "a")
+		}
+		for _, in := range c.usable() {
+			got += in.ID[1:]
+		}
+		if got != test.usable {
+			t.Errorf("%+v: got %s", test, got)
+		}
+	}
+}
+
+func TestCheckThresholds(t *testing.T) {
+	k, got := checker{Check: Check{Rise: 2, Fall: 3}, result: failure{Status: Starting}}, ""
+	for _, result := range "pccpwcccpcpp" {
+		k.take(map[rune]error{'w': ErrWarning, 'c': errors.New("down")}[result])
+		got += string(k.result.Status[:1])
+	}
+	if got != "ppppwwwccccp" {
+		t.Error(got)
+	}
+}

@@ -1,0 +1,124 @@
+package synod
+
+import (
+	"strings"
+	"time"
+
+	"example.org/synod.git/client/go/internal/wire"
+)
+
+const maxMembers = 64
+
+// A route knows the members' addresses, and how the latest attempts to reach them went.
+type route struct {
+	given    []string
+	order    []string          // all addresses, the most promising first
+	members  map[uint64]string // the advertised addresses
+	problems map[string]error  // since the last connection
+	cluster  string
+	down     stopwatch
+	slowness int // timeouts are doubled this many times
+	slowed   time.Time
+}
+
+func newRoute(given []string) route {
+	r := route{given: given, problems: map[string]error{}}
+	r.learn(nil)
+	return r
+}
+
+type member struct {
+	id            uint64
+	peer, address string
+}
+
+func decodeMembers(result *wire.Fields) (members []member) {
+	for result.More() && len(members) < maxMembers {
+		f := result.Array()
+		id, _, peer, address := f.Uint(), f.Str(), f.Str(), f.Str()
+		members = append(members, member{id, peer, address})
+	}
+	return members
+}
+
+// learn replaces the advertised addresses. New ones get a random place in the order.
+func (r *route) learn(members []member) {
+	addresses := append([]string{}, r.given...)
+	r.members = map[uint64]string{}
+	for _, m := range members {
+		if m.address != "" {
+			r.members[m.id] = m.address
+			addresses = append(addresses, m.address)
+		}
+	}
+	r.order = filter(r.order, func(address string) bool { return contains(addresses, address) })
+	for _, address := range addresses {
+		if !contains(r.order, address) {
+			i := random() % uint64(len(r.order)+1)
+			r.order = append(append(r.order[:i:i], address), r.order[i:]...)
+		}
+	}
+}
+
+func (r *route) onDisconnect(address string, reason error) {
+	r.problems, r.down = map[string]error{}, stopwatch{}
+	r.onFailure(address, reason)
+}
+
+func (r *route) onFailure(address string, reason error) {
+	r.order = append(filter(r.order, func(other string) bool { return other != address }), address)
+	r.problems[address] = reason
+	r.down.start()
+}
+
+func (r *route) haveAllFailed() bool { return len(r.problems) >= len(r.order) }
+
+func (r *route) isForeign(conn *conn) bool { return r.cluster != "" && conn.cluster != r.cluster }
+
+// admit refuses a member of another ensemble while the known one may still answer.
+func (r *route) admit(conn *conn) error {
+	mayFollow := contains(r.given, conn.address) && r.haveAllFailed() && r.down.exceeds(3*time.Second)
+	switch {
+	case conn.cluster == "":
+		return errorf(ErrNoQuorum, "the ensemble has not formed yet")
+	case r.isForeign(conn) && !mayFollow:
+		return ErrWrongCluster
+	}
+	return nil
+}
+
+// misconfiguration returns an error that waiting will not cure, once every address has failed.
+func (r *route) misconfiguration() error {
+	for _, err := range r.problems {
+		if r.haveAllFailed() && isAny(err, ErrUntrusted, ErrWrongProtocol) {
+			return errorf(toError(err).Code, "%s", r.describe())
+		}
+	}
+	return nil
+}
+
+func (r *route) describe() string {
+	var parts []string
+	for _, address := range r.order {
+		problem := "no response yet"
+		if err := r.problems[address]; err != nil {
+			problem = err.Error()
+		}
+		parts = append(parts, address+": "+problem)
+	}
+	return strings.Join(parts, "; ")
+}
+
+func (r *route) scale(timeout time.Duration) time.Duration { return timeout << r.slowness }
+
+func (r *route) slowDown() {
+	if r.slowed = time.Now(); r.slowness < 3 {
+		r.slowness++
+	}
+}
+
+func (r *route) speedUp() {
+	if r.slowness > 0 && time.Since(r.slowed) > r.scale(4*time.Second) {
+		r.slowness, r.slowed = r.slowness-1, time.Now()
+	}
+}

@@ -1,0 +1,96 @@
+package synod_test
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"os"
+	"strings"
+	"testing"
+
+	synod "example.org/synod.git/client/go"
+)
+
+// secured describes the ensemble of tests/system/go/module.sh: the members a, b and c, each in a site
+// of that name. The user ann may only lock /locks, and bob has a password and owns /bob.
+type secured struct {
+	dir       string
+	endpoints []string
+}
+
+func setUpSecured(t *testing.T) secured {
+	s := secured{os.Getenv("SECURED_DIR"), strings.Split(os.Getenv("SECURED_ENDPOINTS"), ",")}
+	if s.dir == "" {
+		t.Skip("needs the ensemble of tests/system/go/module.sh")
+	}
+	t.Parallel()
+	return s
+}
+
+func (s secured) as(user string) synod.Config {
+	return synod.Config{Endpoints: s.endpoints, CredentialsFile: s.dir + "/pki/" + user + "/credentials"}
+}
+
+func (s secured) withFile(t *testing.T, text string) synod.Config {
+	name := t.TempDir() + "/credentials"
+	is(t, os.WriteFile(name, []byte("authority = "+s.dir+"/pki/admin/members.crt\n"+text), 0o600), nil)
+	return synod.Config{Endpoints: s.endpoints[:1], CredentialsFile: name}
+}
+
+func (s secured) command(t *testing.T, args ...string) string {
+	return command(t, append([]string{"-e", s.endpoints[0], "--credentials", s.as("admin").CredentialsFile}, args...)...)
+}
+
+func TestLockPermissionIsEnoughToLock(t *testing.T) {
+	s := setUpSecured(t)
+	admin, ann, path := dial(t, s.as("admin")), dial(t, s.as("ann")), "/locks"+newPath()
+	is(t, errOf(ann.Lock(ctx, "/other")), synod.ErrDenied)
+	is(t, errOf(ann.NewResolver(ctx, "web")), synod.ErrDenied)
+	is(t, errOf(ann.Register(ctx, "web", synod.Instance{Port: 1})), synod.ErrDenied)
+	lock, locks := must(admin.Lock(ctx, path)), make(chan *synod.Lock)
+	go concurrently(2, func(int) { locks <- must(ann.Lock(ctx, path, synod.Shared())) })
+	eventually(t, func() bool { return children(admin, path) == 3 })
+	is(t, lock.Unlock(ctx), nil)
+	for _, lock := range []*synod.Lock{receive(t, locks), receive(t, locks)} {
+		is(t, lock.Unlock(ctx), nil)
+	}
+}
+
+func TestLogins(t *testing.T) {
+	s := setUpSecured(t)
+	must(dial(t, s.withFile(t, "user = bob\npassword = correct horse\ndigest = a:b")).Put(ctx, "/bob", nil))
+	must(dial(t, s.withFile(t, "access_key = "+s.dir+"/a/access.key")).Get(ctx, "/bob"))
+	is(t, errOf(dial(t, s.withFile(t, "")).Get(ctx, "/bob")), synod.ErrDenied)
+	is(t, errOf(synod.Dial(ctx, s.withFile(t, "token = wrong"))), synod.ErrWrongLogin)
+
+	c := dial(t, s.withFile(t, "token = "+s.command(t, "user", "token", "bob")))
+	lock, watch := must(c.Lock(ctx, "/bob/lock")), must(c.Watch(ctx, "/bob"))
+	s.command(t, "user", "remove", "bob")
+	receive(t, lock.Context().Done())
+	equal(t, errOf(watch.Next(ctx)) != nil, true)
+	eventually(t, func() bool { return errors.Is(errOf(c.Get(ctx, "/bob")), synod.ErrWrongLogin) })
+}
+
+func TestDialReportsTLSMistakes(t *testing.T) {
+	s := setUpSecured(t)
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(must(os.ReadFile(s.dir + "/pki/admin/members.crt")))
+	try := func(endpoint string, config *tls.Config) error {
+		return errOf(synod.Dial(ctx, synod.Config{Endpoints: []string{endpoint}, TLS: config}))
+	}
+	is(t, try(s.endpoints[0], &tls.Config{RootCAs: x509.NewCertPool()}), synod.ErrUntrusted)
+	is(t, try(s.endpoints[0], &tls.Config{RootCAs: roots, ServerName: "other"}), synod.ErrUntrusted)
+	is(t, try(s.endpoints[2], &tls.Config{RootCAs: roots}), synod.ErrUntrusted) // c requires a certificate
+	is(t, try(s.endpoints[0], nil), synod.ErrWrongProtocol)
+	is(t, try(member.Endpoint(), &tls.Config{RootCAs: roots}), synod.ErrWrongProtocol)
+}
+
+func TestClientMovesToItsSite(t *testing.T) {
+	s := setUpSecured(t)
+	config, path := s.as("admin"), newPath()
+	config.Endpoints, config.Site = s.endpoints[:1], "c"
+	c := dial(t, config)
+	lock := must(c.Lock(ctx, path))
+	eventually(t, func() bool { return c.Status().Endpoint == s.endpoints[2] })
+	is(t, lock.Unlock(ctx), nil)
+}

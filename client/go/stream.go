@@ -1,0 +1,185 @@
+package synod
+
+import "example.org/synod.git/client/go/internal/wire"
+
+// The scopes, flags and event kinds of WATCH.
+const (
+	scopeNode     = 1
+	scopeChildren = 2
+	scopeSubtree  = 3
+
+	watchInitial = 1
+	watchData    = 2
+
+	eventChanges = 1
+	eventState   = 2
+	eventMark    = 3
+	eventEnd     = 4
+)
+
+// maxEventBytes limits the frames of one revision or state.
+const maxEventBytes = 256 << 20
+
+// A stream is a watch that resumes on every connection. Its callbacks run with mu held.
+type stream struct {
+	client       *Client
+	path         string
+	scope, flags uint64
+	consistency  uint64
+	from         uint64 // the next revision; 0 until that is known
+	barrier      barrier
+	onStart      func()
+	onEvent      func(event Event, size int)
+	onEnd        func(error)
+
+	pending     *call // the latest WATCH; nil while paused
+	id          uint64
+	isStarted   bool
+	isPaused    bool
+	hasGap      bool
+	partial     Event
+	partialSize int
+	backoff     backoff
+}
+
+func (c *Client) openStream(s *stream) {
+	s.client = c
+	if c.isClosed || c.refusal != nil {
+		s.onEnd(c.problem())
+		return
+	}
+	c.streams[s] = true
+	s.request()
+}
+
+// request sends WATCH on the current connection.
+func (s *stream) request() {
+	if call := s.newRequest(); call != nil {
+		s.client.submit(call)
+	}
+}
+
+func (s *stream) newRequest() *call {
+	c, conn, flags := s.client, s.client.conn, s.flags
+	if conn == nil || s.isPaused {
+		return nil
+	}
+	if s.from != 0 {
+		flags &^= watchInitial
+	}
+	conn.lastWatch++
+	id := conn.lastWatch
+	request := &call{op: opWatch, a: s.consistency, b: c.revision, conn: conn, barrier: s.barrier}
+	request.body = wire.Array(5).Uint(id).Str(s.path).Uint(s.scope).Uint(flags).Uint(s.from)
+	request.onFinish = func(r *response, err error) {
+		if s.pending == request {
+			s.onResponse(r, err)
+		} else if err == nil {
+			c.unwatch(id)
+		}
+	}
+	s.pending, s.id, s.partial, s.partialSize = request, id, Event{}, 0
+	return request
+}
+
+func (s *stream) onResponse(r *response, err error) {
+	c, first := s.client, r.result.Uint()
+	switch {
+	case s.isStarted && isAny(err, ErrBadArgument):
+		// The member is behind, or the ensemble was recreated, which the read would reveal.
+		c.submit(&call{op: opStat, body: statRoot, isLinearizable: true, conn: c.conn})
+		again := s.newRequest()
+		again.notBefore = c.uptime() + s.backoff.next()
+		c.submit(again)
+	case err != nil:
+		s.end(err)
+	case first == 0:
+		c.disconnect(errorf(ErrBadMessage, "a watch has no first revision"))
+	default:
+		if s.from == 0 && s.flags&watchInitial == 0 {
+			s.from = first
+		}
+		c.conn.streams[s.id], s.isStarted = s, true
+		if s.onStart != nil {
+			s.onStart()
+		}
+	}
+}
+
+func (c *Client) unwatch(id uint64) {
+	delete(c.conn.streams, id)
+	c.submit(&call{op: opUnwatch, body: wire.Array(1).Uint(id), conn: c.conn})
+}
+
+func (s *stream) pause() {
+	if conn := s.client.conn; conn != nil && conn.streams[s.id] == s {
+		s.client.unwatch(s.id)
+	}
+	s.pending, s.isPaused, s.partial = nil, true, Event{}
+}
+
+func (s *stream) resume() {
+	if s.isPaused && s.client.streams[s] {
+		s.isPaused = false
+		s.request()
+	}
+}
+
+// reset makes the next WATCH start with the state.
+func (s *stream) reset() {
+	s.from, s.flags, s.hasGap = 0, s.flags|watchInitial, true
+}
+
+func (s *stream) end(err error) {
+	if s.client.streams[s] {
+		delete(s.client.streams, s)
+		s.pause()
+		s.onEnd(err)
+	}
+}
+
+func (c *Client) onEvent(f *wire.Fields, size int) {
+	s, kind := c.conn.streams[f.Uint()], f.Uint()
+	revision, more, items, compacted := f.Uint(), f.Bool(), f.Array(), f.Bool()
+	if f.Err() != nil {
+		return
+	}
+	raise(&c.revision, revision)
+	c.profile.others++
+	switch {
+	case kind == eventMark:
+		for _, s := range c.conn.streams {
+			if s.from != 0 && s.partialSize == 0 {
+				raise(&s.from, revision+1)
+			}
+		}
+	case s == nil:
+	case kind == eventEnd:
+		s.end(decodeRefusal(&items))
+	case kind == eventChanges || kind == eventState:
+		s.collect(Event{Revision: revision, IsState: kind == eventState, Compacted: compacted || s.hasGap}, &items, size)
+		if s.partialSize > maxEventBytes {
+			s.end(errorf(ErrTooLarge, "revision %d has more than 256 MiB of changes", revision))
+		} else if !more && f.Err() == nil {
+			event, size := s.partial, s.partialSize
+			s.from, s.hasGap, s.partial, s.partialSize = revision+1, false, Event{}, 0
+			s.onEvent(event, size)
+		}
+	}
+}
+
+// collect adds a frame's items to those of the unfinished event, unless a new state supersedes them.
+func (s *stream) collect(event Event, items *wire.Fields, size int) {
+	if p := s.partial; p.IsState == event.IsState && (!p.IsState || p.Revision == event.Revision) {
+		event.Nodes, event.Changes, event.Compacted = p.Nodes, p.Changes, event.Compacted || p.Compacted
+		size += s.partialSize
+	}
+	for items.More() {
+		if f := items.Array(); event.IsState {
+			event.Nodes = append(event.Nodes, decodeNode(f.Str(), event.Revision, &f))
+		} else {
+			event.Changes = append(event.Changes, decodeChange(&f))
+		}
+	}
+	s.partial, s.partialSize = event, size
+}

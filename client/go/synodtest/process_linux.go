@@ -1,0 +1,5 @@
+package synodtest
+
+import "syscall"
+
+var processAttributes = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

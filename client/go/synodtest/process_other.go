@@ -1,0 +1,7 @@
+//go:build !linux
+
+package synodtest
+
+import "syscall"
+
+var processAttributes *syscall.SysProcAttr
