@@ -8,12 +8,16 @@ const { parseRecord } = require('./record');
 const DEFAULT_BRAKE_PERCENT = 50;
 const BRAKE_MIN_SUSPECTS = 3;
 
+const hasMarkedCheck = ({ record }, mark) =>
+	Array.isArray(record?.checks) && record.checks.some((check) => check?.status === 'critical' && check[mark] === true);
+
 // Emits 'change' after each change.
 class Discovery extends EventEmitter {
 	instances = new Map(); // by id: {id, record or null, isSuspect}
 	error = null; // why the watch has ended
 	#path;
 	#brakePercent = DEFAULT_BRAKE_PERCENT;
+	#isBrakeExplicit = false;
 
 	constructor(client, service) {
 		super();
@@ -30,12 +34,14 @@ class Discovery extends EventEmitter {
 
 	// Returns the instances that should receive traffic.
 	usable() {
-		const all = [...this.instances.values()];
+		const all = [...this.instances.values()].filter((instance) => !hasMarkedCheck(instance, 'dormant'));
 		const healthy = all.filter(({ record }) => ['passing', 'warning'].includes(record?.state));
-		const confirmed = healthy.filter(({ isSuspect }) => !isSuspect);
+		const unsuspected = healthy.filter(({ isSuspect }) => !isSuspect);
+		const confirmed = unsuspected.filter((instance) => !hasMarkedCheck(instance, 'protected'));
 		const suspects = all.filter(({ isSuspect }) => isSuspect).length;
 		const isBraking = suspects >= BRAKE_MIN_SUSPECTS && suspects * 100 > all.length * this.#brakePercent;
-		return isBraking || confirmed.length === 0 ? healthy : confirmed;
+		const listsSilent = this.#isBrakeExplicit && (isBraking || confirmed.length < unsuspected.length);
+		return listsSilent || confirmed.length === 0 ? healthy : confirmed;
 	}
 
 	// Returns a random usable instance in proportion to the weights, or undefined.
@@ -51,6 +57,7 @@ class Discovery extends EventEmitter {
 
 	#setBrake(stat) {
 		this.#brakePercent = stat.mode;
+		this.#isBrakeExplicit = stat.kind === NodeKind.SERVICE && (stat.mode !== DEFAULT_BRAKE_PERCENT || Number(stat.ttlMs) !== 0);
 	}
 
 	#onState([service, ...children]) {

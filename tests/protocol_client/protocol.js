@@ -31,8 +31,8 @@ function parseEvent([watch, kind, revision, more, items]) {
 }
 
 function parseStat(fields) {
-	const { 1: modified, 3: version, 8: owner, 12: kind, 14: token, 15: mode } = fields;
-	return { modified, version, owner, kind: Number(kind), token, mode: Number(mode) };
+	const { 1: modified, 3: version, 8: owner, 12: kind, 13: ttlMs, 14: token, 15: mode } = fields;
+	return { modified, version, owner, kind: Number(kind), ttlMs, token, mode: Number(mode) };
 }
 
 function parseChange([revision, , path, kind, version, owner, cause, data]) {

@@ -4,6 +4,7 @@
 const { isIPv6 } = require('node:net');
 
 const STATES = ['passing', 'warning', 'starting', 'critical', 'draining'];
+const WILDCARD = /^((0x)?0+(\.(0x)?0+){0,3}\.?|[0:]*:(ffff:(0+:0+|0\.0\.0\.0)|0*)(%.*)?)$/i;
 
 const isInRange = (number) => Number.isInteger(number) && number >= 1 && number <= 65535;
 const isString = (value) => typeof value === 'string';
@@ -12,7 +13,7 @@ const isName = (value) => isText(value) && value !== '';
 const isListOf = (list, isItem) => Array.isArray(list) && list.length <= 64 && list.every(isItem);
 
 const FIELDS = {
-	address: (address) => isString(address) && (/^[\w.-]{1,253}$/.test(address) || isIPv6(address)),
+	address: (address) => isString(address) && !WILDCARD.test(address) && (/^[\w.-]{1,253}$/.test(address) || isIPv6(address)),
 	port: isInRange,
 	state: (state) => STATES.includes(state),
 	weight: isInRange,
