@@ -20,22 +20,6 @@ round=0
 synod_warmup=0.3  # seconds of each turn; the other systems always have 0.3
 suspends_synod=no # during the turns of the other systems
 
-start_etcd() {
-	local clients members all='' name
-	IFS=, read -ra clients <"$PEERS_DIR/etcd.ports"
-	IFS=, read -ra members <<<"$(three_ports)"
-	for i in 0 1 2; do all+=,e$i=http://127.0.0.1:${members[i]}; done
-	for i in 0 1 2; do
-		name=$PEERS_DIR/etcd-$i
-		etcd --name "e$i" --data-dir "$name" --initial-cluster "${all#,}" \
-			--listen-peer-urls "http://127.0.0.1:${members[i]}" \
-			--initial-advertise-peer-urls "http://127.0.0.1:${members[i]}" \
-			--listen-client-urls "http://127.0.0.1:${clients[i]}" \
-			--advertise-client-urls "http://127.0.0.1:${clients[i]}" </dev/null >"$name.log" 2>&1 &
-		MEMBER_PID[etcd-$i]=$!
-	done
-}
-
 zookeeper_leader() {
 	local port
 	for port in $(tr , ' ' <"$PEERS_DIR/zookeeper.ports"); do
@@ -126,7 +110,7 @@ PEERS_DIR=$ENSEMBLE_DIR
 three_ports >"$PEERS_DIR/zookeeper.ports"
 three_ports >"$PEERS_DIR/etcd.ports"
 start_zookeeper "$PEERS_DIR" "$(cat "$PEERS_DIR/zookeeper.ports")"
-start_etcd
+start_etcd "$PEERS_DIR" "$(cat "$PEERS_DIR/etcd.ports")"
 
 for system in synod etcd zookeeper; do
 	fill_small "$system" && run "$system" write 2 64 8 1000 >/dev/null || exit 1

@@ -1,4 +1,4 @@
-# Debian's ZooKeeper as three members on loopback, for the benchmarks: sourced after tests/support/ensemble.sh.
+# Debian's ZooKeeper and etcd as three members on loopback, for the benchmarks: sourced after tests/support/ensemble.sh.
 # shellcheck shell=bash
 
 # Prints three free ports, separated by commas.
@@ -25,5 +25,23 @@ start_zookeeper() {
 			</dev/null >"$name/log" 2>&1 &
 		# shellcheck disable=SC2034 # ensemble_cleanup stops them
 		MEMBER_PID["zookeeper-$i"]=$!
+	done
+}
+
+# start_etcd DIRECTORY CLIENT_PORTS
+start_etcd() {
+	local clients members all='' name i
+	IFS=, read -ra clients <<<"$2"
+	IFS=, read -ra members <<<"$(three_ports)"
+	for i in 0 1 2; do all+=,e$i=http://127.0.0.1:${members[i]}; done
+	for i in 0 1 2; do
+		name=$1/etcd-$i
+		etcd --name "e$i" --data-dir "$name" --initial-cluster "${all#,}" \
+			--listen-peer-urls "http://127.0.0.1:${members[i]}" \
+			--initial-advertise-peer-urls "http://127.0.0.1:${members[i]}" \
+			--listen-client-urls "http://127.0.0.1:${clients[i]}" \
+			--advertise-client-urls "http://127.0.0.1:${clients[i]}" </dev/null >"$name.log" 2>&1 &
+		# shellcheck disable=SC2034 # ensemble_cleanup stops them
+		MEMBER_PID["etcd-$i"]=$!
 	done
 }

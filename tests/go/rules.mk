@@ -1,0 +1,24 @@
+# The Go module, beyond the system tests in tests/system/go.
+
+NEWEST_GO := $(abspath $(BUILD))/newest-go
+$(NEWEST_GO)/complete:
+	$(call conda_install,go-nocgo)
+	$(Q)touch $@
+
+.PHONY: check-go-platforms check-go-newest fuzz-go
+check-go-platforms: deps-all ## cross-compile the Go module for macOS, Windows and 32-bit Linux
+	$(Q)cd client/go && for target in darwin/arm64 windows/amd64 linux/386; do \
+		echo "  GO   $$target"; CGO_ENABLED=0 GOOS=$${target%/*} GOARCH=$${target#*/} go build ./... || exit 1; done
+
+check-go-newest: $(NEWEST_GO)/complete ## run the Go tests with the newest Go from conda-forge
+	+$(Q)PATH=$(NEWEST_GO)/bin:$$PATH $(MAKE) ONLY="$(or $(ONLY),tests/system/go/%)" check
+
+fuzz-go: deps-all ## fuzz the Go module's decoders for FUZZ_SECONDS each
+	$(Q)cd client/go && for target in FuzzDecoder FuzzRecord; do \
+		go test -run '^$$' -fuzz $$target -fuzztime $(FUZZ_SECONDS)s || exit 1; done
+
+NEEDS_etcd-go := golang-go=go etcd-server=etcd \
+                 golang-etcd-server-dev=file:/usr/share/gocode/src/go.etcd.io/etcd/clientv3/client.go
+$(eval $(call dependency_rule,etcd-go,deps-build))
+
+bench-go: deps-etcd-go ## compare the Go client with etcd's on etcd (BENCH_SECONDS, BENCH_RUNS)

@@ -1,0 +1,14 @@
+# Support for scripts that use Go: sourced after skip.sh.  The first go in PATH is used, without the network.
+# shellcheck shell=bash
+
+need_tool go golang-go
+# All build flavours share one cache.
+GOCACHE=$(realpath -m "$SYNOD_BIN/../go-cache")
+export GOCACHE GOPATH=$GOCACHE/path GOENV=off GOFLAGS='-buildvcs=false -modcacherw' GOPROXY=off GOTOOLCHAIN=local GOWORK=off
+GO_MODULE=$(sed -n 's/^module //p' client/go/go.mod)
+
+# go_build OUTPUT SOURCE: builds a program that imports the module of this checkout.
+go_build() {
+	local source=$PWD/$2
+	(cd client/go && go build -o "$1" "$source") || fail "cannot build $2 with $GO_MODULE"
+}
