@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "server/gateway/consul_format/values.h"
+#include "shared/net/wildcard.h"
 
 #define NS_PER_S  INT64_C(1000000000)
 #define INT64_END 9e18
@@ -153,6 +154,12 @@ consul_typed_definition(const cJSON *definition, const char **invalid)
 	return typed;
 }
 
+static bool
+is_address(const cJSON *value)
+{
+	return cJSON_IsString(value) && !address_is_wildcard(value->valuestring);
+}
+
 static cJSON *
 copy_endpoint(const cJSON *value)
 {
@@ -160,7 +167,7 @@ copy_endpoint(const cJSON *value)
 	const cJSON *port = definition_field(value, "Port");
 	cJSON *copy;
 
-	if (!cJSON_IsString(address) || !is_integer(port, INT32_MAX))
+	if (!is_address(address) || !is_integer(port, INT32_MAX))
 		return NULL;
 	copy = cJSON_CreateObject();
 	cJSON_AddStringToObject(copy, "Address", address->valuestring);
@@ -175,7 +182,7 @@ consul_typed_addresses(const cJSON *addresses, bool is_node)
 
 	for (const cJSON *item = cJSON_IsObject(addresses) ? addresses->child : NULL; item != NULL;
 	     item = item->next) {
-		cJSON *copy = is_node ? copy_string(item) : copy_endpoint(item);
+		cJSON *copy = is_node ? copy_if(is_address(item), item) : copy_endpoint(item);
 
 		if (copy != NULL)
 			cJSON_AddItemToObject(typed, item->string, copy);

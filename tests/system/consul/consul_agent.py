@@ -97,6 +97,13 @@ def definitions_come_back_as_registered():
     assert list(C.get("agent/services?filter=Service%3D%3Dplain")) == ["plain"]
 
 
+def wildcards_are_not_published():
+    A.put("agent/service/register", {"Name": "wild", "Address": "::0"}, 400, "Invalid service address")
+    A.put("catalog/register", {"Node": "wild", "Address": "0.0.0.0"}, 400, "wildcard")
+    A.register("wild", TaggedAddresses={"lan": {"Address": "0.0.0.0", "Port": 1}})
+    assert "0.0.0.0" not in json.dumps(A.health("wild"))
+
+
 def the_ensemble_runs_probes():
     class Handler(http.server.BaseHTTPRequestHandler):
         status = 200
@@ -295,7 +302,7 @@ def healthy():
              an_expired_check_stays_until_the_next_report, maintenance_and_checks_outlast_a_registration,
              equal_ids_of_two_hosts_stay_apart, two_teams_share_a_host, another_services_id_does_not_disturb_a_client,
              node_checks_apply_to_the_services_of_the_host, a_read_with_a_hash_waits_for_a_change,
-             the_catalog_has_nodes_with_checks, permission_on_the_service_is_enough]
+             the_catalog_has_nodes_with_checks, permission_on_the_service_is_enough, wildcards_are_not_published]
     wait_until(lambda: all(member["level"] >= 2 for member in A.get("status")["members"]))
     with ThreadPoolExecutor(len(tests)) as pool:
         errors = [result.exception() for result in [pool.submit(test) for test in tests]]

@@ -66,7 +66,7 @@ def before_upgrade() -> None:
     register(TWO, "b", "web")
     register(SIX, "a", "six")
     register(LOCAL, "b", "local")
-    register(HOST_OF_C, "b", "visitor")
+    register(HOST_OF_C, "b", "guest")
     register(PATCHED, "c", "patched")
     put(PATCHED, "c", "agent/maintenance?enable=true")
     register(CHECKED, "b", "checked")
@@ -107,7 +107,7 @@ def stored_node_checks_move() -> None:
 
 
 def stored_maintenance_lasts_until_it_is_ended() -> None:
-    """Meanwhile the visitor stays on b, because it would be drained on c."""
+    """Meanwhile the guest stays on b, because it would be drained on c."""
     register(PATCHED, "a", "patched")
     assert nodes("patched") == ["c"] and not nodes("patched?passing")
     put(PATCHED, "c", "agent/maintenance?enable=false")
@@ -120,7 +120,7 @@ def every_member_names_a_host_alike() -> None:
                                     (LOCAL, member, member + ".test"), ("::1", member, member + ".test")):
             agent = get("agent/self", host, member)
             assert (agent["Config"]["NodeName"], agent["Member"]["Addr"]) == (name, address), agent
-    assert list(get("agent/services", LOCAL, "c")) == ["visitor"]
+    assert list(get("agent/services", LOCAL, "c")) == ["guest"]
     put(SIX, "b", "agent/maintenance?enable=true")
     assert not nodes("six?passing")
 
@@ -143,32 +143,32 @@ def a_client_changes_its_source_address() -> None:
 
 def after_upgrade() -> None:
     wait_until(lambda: not has_claims() and "disk" not in node_checks("b"))
-    for name, expected in (("web", [ONE, TWO]), ("six", [SIX]), ("local", ["b"]), ("visitor", ["b"])):
+    for name, expected in (("web", [ONE, TWO]), ("six", [SIX]), ("local", ["b"]), ("guest", ["b"])):
         wait_until(lambda: nodes(name + "?passing") == expected, name)
     stored_maintenance_lasts_until_it_is_ended()
     stored_node_checks_move()
     every_member_names_a_host_alike()
     a_moved_record_is_not_overwritten()
     a_client_changes_its_source_address()
-    wait_until(lambda: nodes("patched") == [PATCHED] and nodes("visitor") == ["c"] and not node_checks("b"))
+    wait_until(lambda: nodes("patched") == [PATCHED] and nodes("guest") == ["c"] and not node_checks("b"))
     put(LOCAL, "c", "agent/check/register", {"Name": "port", "TCP": f"localhost:{PROBED_PORT}", "Interval": "1s"})
     put(LOCAL, "c", "agent/maintenance?enable=true")
 
 
 def without_c() -> None:
-    wait_until(lambda: ask(HOST_OF_C, "a", "PUT", "agent/check/pass/service:visitor")[0] == 200)
+    wait_until(lambda: ask(HOST_OF_C, "a", "PUT", "agent/check/pass/service:guest")[0] == 200)
     wait_until(lambda: nodes("consul?passing") == ["a", "b"])
     assert not {check["Node"] for check in get("health/state/critical")} & set(nodes("web") + nodes("patched"))
 
 
 def after_removal() -> None:
-    wait_until(lambda: nodes("visitor") == [HOST_OF_C] and not node_checks("c"))
+    wait_until(lambda: nodes("guest") == [HOST_OF_C] and not node_checks("c"))
     assert set(node_checks(HOST_OF_C)) == {"_node_maintenance", "port"}
     wait_until(lambda: get("agent/self", HOST_OF_C)["Config"]["NodeName"] == HOST_OF_C)
     put(HOST_OF_C, "a", "agent/maintenance?enable=false")
     put(HOST_OF_C, "a", "agent/check/deregister/port")
-    register(HOST_OF_C, "a", "visitor")
-    assert nodes("visitor") == nodes("visitor?passing") == [HOST_OF_C]
+    register(HOST_OF_C, "a", "guest")
+    assert nodes("guest") == nodes("guest?passing") == [HOST_OF_C]
 
 
 globals()[PHASE]()

@@ -6,6 +6,7 @@
 #include "server/gateway/consul/agent/fields.h"
 #include "shared/base/error.h"
 #include "shared/net/address.h"
+#include "shared/net/wildcard.h"
 
 #define HOST_NAME_SIZE_MAX 253
 #define WEIGHT_MAX         65535
@@ -39,6 +40,10 @@ consul_is_host(const char *text)
 static bool
 check_address(const char *address, struct definition_error *error)
 {
+	if (address_is_wildcard(address))
+		return definition_fail(
+			error, 400,
+			"invalid Address '%.100s': clients cannot connect to a wildcard", address);
 	return consul_is_host(address) ||
 	       definition_fail(error, 400,
 	                       "invalid Address '%.100s': must be a host name or an IP address, "
@@ -200,8 +205,7 @@ parse_service_fields(const cJSON *json, unsigned status, struct consul_service *
 		                                     : "Must provide service name with ID");
 	if (service->id[0] == '\0')
 		service->id = service->name;
-	if (strcmp(service->address, "0.0.0.0") == 0 || strcmp(service->address, "::") == 0 ||
-	    strcmp(service->address, "[::]") == 0)
+	if (address_is_wildcard(service->address))
 		return definition_fail(error, status, "Invalid service address");
 	parse_weights(json, status, service, error);
 	service->meta = parse_map(json, "Meta", "Service Meta", status, error);
@@ -255,7 +259,8 @@ parse_node(const cJSON *json, struct node_definition *node, struct definition_er
 		return definition_fail(error, 500,
 		                       "Must provide address if SkipNodeUpdate is not set");
 	check_name("node", node->name, error);
-	if (!consul_is_printable(node->address) || strlen(node->address) > HOST_NAME_SIZE_MAX)
+	if (!consul_is_printable(node->address) || strlen(node->address) > HOST_NAME_SIZE_MAX ||
+	    address_is_wildcard(node->address))
 		check_address(node->address, error);
 	refuse_unsupported(json, error);
 	return error->status == 0;

@@ -252,14 +252,37 @@ move_instance(void *instance, struct instance_record *record, char *why)
 	return SYNOD_OK;
 }
 
+/* Parsing every record would cost as much as loading the catalog.  Every release writes the node
+ * first, and one that is named after the address of a host without a member is final. */
+static bool
+may_be_misplaced(const struct synod_node *child)
+{
+	static const char prefix[] = "\"consul\":{\"node\":\"";
+	const char *text = child->data;
+	const char *found =
+		child->size > 0 ? memmem(text, child->size, prefix, strlen(prefix)) : NULL;
+	struct catalog_address ip;
+	struct host_node node;
+	char name[CLIENT_IP_SIZE];
+
+	if (found == NULL)
+		return false;
+	found += strlen(prefix);
+	snprintf(name, sizeof name, "%.*s", (int)(text + child->size - found), found);
+	name[strcspn(name, "\"")] = '\0';
+	if (!catalog_address_parse(name, &ip) || member_hosts_find_member(name, false, &node))
+		return true;
+	member_hosts_find(name, &node);
+	return node.is_member;
+}
+
 static void
 visit_instance(struct pass *pass, const struct synod_node *child)
 {
-	static const char field[] = "\"consul\"";
 	struct instance_update_options options = {.edit = move_instance};
 	const struct catalog_instance *instance;
 
-	if (child->size == 0 || memmem(child->data, child->size, field, strlen(field)) == NULL)
+	if (!may_be_misplaced(child))
 		return;
 	instance = catalog_instance_new(pass->service, child->path, child);
 	options.edit_context = (void *)instance;

@@ -75,7 +75,8 @@ name_new_record(struct agent_request *request)
 		const struct catalog_instance *other =
 			catalog_get_instance(request->view, request->directory, request->instance);
 
-		if (other == NULL || !other->is_consul || !agent_may(request, ACCESS_READ, other))
+		if (other == NULL || !other->is_consul || !other->is_listed ||
+		    !agent_may(request, ACCESS_READ, other))
 			return;
 		snprintf(variant, sizeof variant, "%u\n%s", i, node);
 		consul_instance_name(variant, request->service.id, request->instance);
