@@ -124,6 +124,7 @@ def test(server):
     assert first.execute("create table orders as select 1") is not None
     until("a row is replicated", lambda: second.execute("select count(*) from orders") == [(1,)])
     assert len(json.loads(run("patronictl", "-c", "node0.yml", "list", "-f", "json"))) == 2
+    server.lose_member("service/shop/leader")
 
     run("patronictl", "-c", "node0.yml", "switchover", "--candidate", second.name, "--force")
     expect_roles(server, second, first)
@@ -140,4 +141,4 @@ def test(server):
 
 
 if __name__ == "__main__":
-    main(test, ["patroni", "--version"], PERMISSIONS)
+    main(test, ["patroni", "--version"], PERMISSIONS, has_own_host=True)

@@ -28,7 +28,9 @@ class Backend(http.server.ThreadingHTTPServer):
 
 
 def start_traefik(server):
-    access = {"token": server.token, "tls": {"ca": server.ca}} if server.ca else {}
+    access = {"token": server.token} if server.token else {}
+    if server.ca:
+        access["tls"] = {"ca": server.ca}
     write("traefik.yml", json.dumps({
         "global": {"checkNewVersion": False, "sendAnonymousUsage": False},
         "entryPoints": {"web": {"address": "127.0.0.1:8000"}},

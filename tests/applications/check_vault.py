@@ -88,6 +88,7 @@ def test(server):
     store_secrets(first, second)
     log_in(first)
     issue_certificate(first)
+    server.lose_member("vault/core/lock")
 
     first.call("POST", "sys/step-down")
     expect_active(server, second, [first.port])
@@ -97,4 +98,4 @@ def test(server):
 
 
 if __name__ == "__main__":
-    main(test, ["vault", "version"], PERMISSIONS)
+    main(test, ["vault", "version"], PERMISSIONS, has_own_host=True)

@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -16,6 +17,7 @@ import urllib.error
 import urllib.request
 
 TIMEOUT_S = 180
+PROXY_CONFIGURATION = pathlib.Path(__file__).resolve().parents[2] / "etc/haproxy/consul.cfg"
 processes = []
 
 
@@ -80,6 +82,7 @@ class Server:
         self.ca = shutil.copy(ca, os.getcwd()) if ca else ""
         self.context = ssl.create_default_context(cafile=ca) if ca else None
         self.token = self.own_token = ""
+        self.member_pid = 0
         if ca:
             os.chmod(self.ca, 0o644)
             self.token = self._create_user("program", permissions)
@@ -88,6 +91,25 @@ class Server:
             start("consul", "consul", "agent", "-dev", "-bind", "127.0.0.1", "-log-level", "info",
                   "-hcl", "disable_update_check = true")
         until("the server has a leader", lambda: self.request("GET", "status/leader"))
+
+    def start_proxy(self, member_pid: int) -> None:
+        text = read(PROXY_CONFIGURATION).replace("/etc/haproxy/synod-members.crt", self.ca)
+        for number, address in enumerate(self.addresses, 1):
+            text = text.replace(f"10.0.0.{number}:7480", address)
+        write("haproxy.cfg", text)
+        # Programs need it while they stop.  It ends with the process namespace.
+        processes.remove(start("haproxy", "haproxy", "-db", "-n", "400", "-f", "haproxy.cfg"))
+        self.addresses, self.scheme, self.ca, self.member_pid = ["127.0.0.1:8500"] * 3, "http", "", member_pid
+        until("the proxy forwards", lambda: self.request("GET", "status/leader"))
+
+    def lose_member(self, lock: str) -> None:
+        """Behind the proxy, kill a member.  The key LOCK must keep its holder for longer than a session lasts."""
+        if self.member_pid:
+            holder = self.request("GET", "kv/" + lock)[0]["Session"]
+            timer = self.request("PUT", "session/create", {"TTL": "18s"})["ID"]
+            os.kill(self.member_pid, signal.SIGKILL)
+            until("a session without renewals has ended", lambda: self.request("GET", "session/info/" + timer) == [])
+            assert self.request("GET", "kv/" + lock)[0].get("Session") == holder
 
     @staticmethod
     def _create_user(name, permissions):
@@ -117,7 +139,7 @@ class Relay:
     def __init__(self, target):
         host, port = target.split(":")
         self.target = (host, int(port))
-        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.listener = socket.create_server(("", 0))  # members on another host run health checks through it
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         self.is_connected = threading.Event()
         self.is_connected.set()
@@ -173,12 +195,23 @@ def scratch_directory():
             stop_processes()
 
 
-def main(test, version_command, permissions):
-    """Call TEST with a Server, in a temporary directory.  PERMISSIONS are those of the program's token."""
+def main(test, version_command, permissions, has_own_host=False):
+    """Call TEST with a Server, in a temporary directory.  PERMISSIONS are those of the program's token.
+
+    With HAS_OWN_HOST, the program and its proxy run on another host than the members.
+    """
     parser = argparse.ArgumentParser()
     parser.add_argument("--members", nargs="+")
     parser.add_argument("--ca")
+    parser.add_argument("--proxied", type=int, metavar="PID_OF_A_MEMBER")
     arguments = parser.parse_args()
-    with scratch_directory():
+    with scratch_directory(), contextlib.ExitStack() as stack:
+        if arguments.proxied and has_own_host:
+            from hosts import Host  # only ensemble.sh puts it on the path
+            stack.enter_context(stack.enter_context(Host(11)).entered())
+            stack.callback(stop_processes)
         print("version:", run(*version_command).splitlines()[0], flush=True)
-        test(Server(arguments.members, arguments.ca, permissions))
+        server = Server(arguments.members, arguments.ca, permissions)
+        if arguments.proxied:
+            server.start_proxy(arguments.proxied)
+        test(server)

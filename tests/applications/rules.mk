@@ -1,6 +1,6 @@
 # Real Consul and ZooKeeper clients.
 
-NEEDS_patroni := patroni=patroni postgresql=pg_createcluster python3-psycopg2=python:psycopg2
+NEEDS_patroni := haproxy=file:/usr/sbin/haproxy patroni=patroni postgresql=pg_createcluster python3-psycopg2=python:psycopg2
 $(eval $(call dependency_rule,patroni,deps-all))
 NEEDS_clients := $(NEEDS_patroni) $(ZOOKEEPER_C) default-jdk-headless=javac npm=npm \
                  libcurator-recipes-java=file:/usr/share/java/curator-recipes.jar \
@@ -10,7 +10,7 @@ $(eval $(call dependency_rule,clients,deps-all))
 
 # Patroni comes from Debian, and the other programs from conda-forge.  SERVERS=consul runs the control.
 PROGRAMS       ?= patroni vault opentofu nomad traefik
-SERVERS        ?= open secured
+SERVERS        ?= open secured proxied
 CONDA_PROGRAMS := $(filter-out patroni,$(PROGRAMS)) $(filter consul,$(SERVERS))
 CONDA_PREFIXES := $(CONDA_PROGRAMS:%=$(abspath $(BUILD))/programs/%)
 $(CONDA_PREFIXES:%=%/complete):

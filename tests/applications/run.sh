@@ -6,6 +6,7 @@
 # PROGRAM  patroni, vault, opentofu, nomad or traefik; its executables must be in PATH
 # SERVER   open      three members without TLS or access control
 #          secured   three members with both; the program's token has only the permissions that it needs
+#          proxied   the same through the shipped HAProxy configuration
 #          consul    a real Consul from PATH, as a control
 set -eu
 program=$1 server=$2
@@ -37,10 +38,17 @@ else
 	else
 		MEMBER_OPTIONS=(--tls-passwords on)
 	fi
+	if [ "$server" = proxied ]; then
+		need_tool haproxy
+		SCRIPT_IN_NAMESPACES=$0
+		# shellcheck source=tests/support/hosts.sh
+		. tests/support/hosts.sh
+	fi
 	ensemble_start a b c
 	export SYNOD_ENDPOINTS=$ENDPOINTS PATH=$SYNOD_BIN:$PATH
 	arguments=(--members "${MEMBER_HTTP[a]}" "${MEMBER_HTTP[b]}" "${MEMBER_HTTP[c]}")
 	[ "$server" = open ] || arguments+=(--ca "$ENSEMBLE_PKI/admin/members.crt")
+	[ "$server" != proxied ] || arguments+=(--proxied "${MEMBER_PID[a]}")
 fi
 # Debian's Python has the PostgreSQL driver.
 /usr/bin/python3 -B "tests/applications/check_$program.py" "${arguments[@]}"
