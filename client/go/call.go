@@ -45,6 +45,7 @@ type call struct {
 	body           []byte
 	isWrite        bool
 	isLinearizable bool
+	isCleanup      bool     // it outlasts a refused login, because the session may do so too
 	conn           *conn    // if set, the call is dropped with this connection
 	session        *session // if set, the write fails instead of moving to a later session
 	barrier        barrier
@@ -139,7 +140,7 @@ func (c *Client) submit(call *call) *call {
 	switch {
 	case c.isClosed && call.conn == nil:
 		call.fail(ErrClosed)
-	case c.refusal != nil:
+	case c.refusal != nil && !call.isCleanup:
 		call.fail(c.refusal)
 	case len(call.body) > wire.MaxBody-maxRequestHead:
 		call.fail(errorf(ErrTooLarge, "a request has at most 2 MiB"))
@@ -248,7 +249,7 @@ func (c *Client) resumeCalls(now, pause time.Duration) time.Duration {
 	return pause
 }
 
-// failCalls closes the connection and fails all calls.
+// failCalls closes the connection and fails the calls.
 func (c *Client) failCalls(err error) {
 	c.disconnect(err)
 	calls := filter(append(c.ready, c.delayed...), c.isWanted)
@@ -257,6 +258,8 @@ func (c *Client) failCalls(err error) {
 		calls = append(append(calls, s.waiting...), s.numbered...)
 	}
 	for _, call := range calls {
-		c.abandon(call, err)
+		if !call.isCleanup || c.isClosed {
+			c.abandon(call, err)
+		}
 	}
 }

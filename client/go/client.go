@@ -124,10 +124,11 @@ func (c *Client) beginClose() (last *call) {
 	for s := range c.streams {
 		s.end(ErrClosed)
 	}
+	hadLocks := len(c.locks) > 0 // releasing those of leases may open a session
 	for l := range c.locks {
 		l.release()
 	}
-	if c.session != nil && c.session.id != 0 {
+	if c.session != nil && (c.session.id != 0 || hadLocks) {
 		last = c.submit(&call{op: opSessionClose, body: noArguments, isWrite: true, session: c.session})
 	}
 	c.isClosed = true

@@ -74,7 +74,7 @@ func (c *Client) adopt(conn *conn) {
 	conn.hasUnsent, conn.moves = newSignal(), make(chan uint64, 1)
 	conn.inFlight, conn.renewals, conn.streams = map[uint64]*call{}, map[uint64]renewal{}, map[uint64]*stream{}
 	conn.age.start()
-	c.conn, c.refusal, c.route.cluster = conn, nil, conn.cluster
+	c.conn, c.refusal, c.route.cluster, c.route.level = conn, nil, conn.cluster, conn.level
 	c.ping()
 	for s := range c.streams {
 		s.request()

@@ -33,10 +33,12 @@ func (c *Client) runConnections() {
 		pause = pauses.next()
 		if err := c.authenticate(c.ctx, conn); err != nil {
 			c.reportFailure(c.ctx, conn.address, err)
-			if isAny(err, ErrWrongLogin, ErrDenied, ErrBadArgument, ErrUnsupported) {
-				c.locked(func() { c.refuse(err) })
-				pause = refusedPause
-			}
+			c.locked(func() {
+				if c.isRefusedEverywhere(err) {
+					c.refuse(err)
+					pause = refusedPause
+				}
+			})
 			continue
 		}
 		began := time.Now()
@@ -62,6 +64,11 @@ func (c *Client) runConnection(conn *conn) (next *conn) {
 		c.settings.Logf("synod: left %s: %v", conn.address, conn.err)
 	}
 	return next
+}
+
+func (c *Client) isRefusedEverywhere(err error) bool {
+	isSameEverywhere := c.settings.credentials["access_key"] == "" // each member has its own key
+	return isAny(err, ErrWrongLogin, ErrDenied, ErrBadArgument, ErrUnsupported) && (isSameEverywhere || c.route.haveAllFailed())
 }
 
 // refuse fails all calls and watches, because no member would accept the login.

@@ -151,5 +151,6 @@ func TestTransportAndDialerBalanceAndFailOver(t *testing.T) {
 	servers["a"].Close()
 	equal(t, errOf(dialer.DialContext(ctx, "tcp", "")) != nil, true)
 	dialer.Close()
+	receive(t, dialer.Changed())
 	is(t, errOf(dialer.Pick()), synod.ErrClosed)
 }

@@ -43,6 +43,16 @@ func TestWritesAndEventsComeOnceThroughFaults(t *testing.T) {
 	}
 }
 
+func TestRateLimitOnlyDelaysCalls(t *testing.T) {
+	t.Parallel()
+	c := synodtest.Start(t, "--limit-requests", "100").Client(t)
+	concurrently(200, func(int) {
+		must(c.Put(ctx, "/limited", nil))
+		must(c.Get(ctx, "/limited"))
+	})
+	equal(t, must(c.Get(ctx, "/limited")).Version, 199)
+}
+
 func TestReadSettlesAnUnknownOutcome(t *testing.T) {
 	_, path := setUp(t)
 	c, relay := dialRelay(t, member.Endpoint(), time.Minute)
@@ -160,7 +170,7 @@ func TestRestartCompactionAndReplacementOfTheEnsemble(t *testing.T) {
 
 func TestCloseEndsEverythingAndLeavesNoGoroutine(t *testing.T) {
 	for _, isCutOff := range []bool{false, true} {
-		c, relay := dialRelay(t, member.Endpoint(), time.Minute)
+		c, relay := dialRelay(t, member.Endpoint(), time.Hour)
 		path := newPath()
 		lock, watch, resolver := must(c.Lock(ctx, path, synod.Shared())), must(c.Watch(ctx, "/quiet")), must(c.NewResolver(ctx, "none"))
 		must(c.Lock(ctx, path, synod.Shared()))
@@ -175,7 +185,7 @@ func TestCloseEndsEverythingAndLeavesNoGoroutine(t *testing.T) {
 			relay.cut()
 		}
 		concurrently(2, func(int) { c.Close() })
-		equal(t, goroutines(").run", ").exchange"), "")
+		equal(t, goroutines("Client).run", "Resolver).run", "Registration).run", "conn).exchange"), "")
 		for _, result := range blocked {
 			is(t, receive(t, result), synod.ErrClosed)
 		}
@@ -184,7 +194,7 @@ func TestCloseEndsEverythingAndLeavesNoGoroutine(t *testing.T) {
 		}
 		if !isCutOff {
 			other := member.Client(t)
-			equal(t, children(other, path)+children(other, "/services"+path), 0)
+			eventually(t, func() bool { return children(other, path)+children(other, "/services"+path) == 0 })
 			other.Close()
 		}
 	}

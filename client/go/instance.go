@@ -139,11 +139,11 @@ func (c *Client) localAddress(ctx context.Context, wildcard string) (address str
 	if err != nil && !isAny(err, ErrDenied) {
 		return "", err
 	}
-	targets, network := []string{c.Status().Endpoint}, "udp"
+	targets, network := append([]string{c.Status().Endpoint}, c.settings.Endpoints...), "udp"
 	for _, m := range decodeMembers(&r.result) {
 		targets = append(targets, m.address, m.peer)
 	}
-	if wildcardIPv4.MatchString(wildcard) {
+	if ip, _ := netip.ParseAddr(strings.Trim(wildcard, "[]")); ip.Is4In6() || wildcardIPv4.MatchString(wildcard) {
 		network = "udp4"
 	}
 	for _, target := range targets {

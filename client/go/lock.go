@@ -135,7 +135,7 @@ func (l *Lock) takeTurn(ctx context.Context, o lockOptions) (err error) {
 	case t == nil:
 		t = &turn{taken: make(chan struct{}, 1)}
 		c.turns[l.path] = t
-	case !o.isExclusive():
+	case !o.isExclusive() && c.route.level > 0: // version 0.1.0 would ignore the lease
 		return nil
 	case o.flags&flagTry != 0:
 		return ErrHeld
@@ -234,7 +234,9 @@ func (l *Lock) release() (request *call) {
 	delete(c.holds, l.hold)
 	if c.locks[l] && l.owner.err == nil {
 		body := wire.Array(6).Str(l.path).Uint(0).Nil().Array(0).Uint(0).Uint(l.lease)
-		request = c.submit(&call{op: opRelease, body: body, isWrite: true, session: l.session})
+		if l.lease == 0 || l.contender != "" {
+			request = c.submit(&call{op: opRelease, body: body, isWrite: true, isCleanup: true, session: l.session})
+		}
 		if l.lease != 0 {
 			delete(c.leases, l.owner)
 			c.submit(revocation(l.lease))

@@ -110,7 +110,7 @@ func TestLeaseOutlivesItsClient(t *testing.T) {
 
 func TestLeaseIsRenewedUntilItIsDetached(t *testing.T) {
 	c, path := setUp(t)
-	kept, detached := must(c.GrantLease(ctx, 6*time.Second)), must(c.GrantLease(ctx, 6*time.Second))
+	kept, detached := must(c.GrantLease(ctx, 10*time.Second)), must(c.GrantLease(ctx, 10*time.Second))
 	must(c.Put(ctx, path, nil, synod.WithLease(detached.ID())))
 	watch := must(c.Watch(ctx, path))
 	detached.Detach()

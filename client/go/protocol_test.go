@@ -245,6 +245,17 @@ func TestProposedExpiryEndsLocksButSettlesNoWrite(t *testing.T) {
 	}
 }
 
+func TestReleaseOutlastsARefusedLogin(t *testing.T) {
+	c := busyClient()
+	c.refuse(ErrWrongLogin)
+	for l := range c.locks {
+		request := l.release()
+		if c.refuse(ErrWrongLogin); !request.isPending() {
+			t.Error("the contender would stay for as long as the session")
+		}
+	}
+}
+
 func TestSleepMeterCountsOnlyForwardJumps(t *testing.T) {
 	var m sleepMeter
 	for _, step := range [][3]time.Duration{{1, 1, 1}, {2, 62, 62}, {3, -500, 63}, {4, -489, 74}} {

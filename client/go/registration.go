@@ -210,7 +210,9 @@ func (r *Registration) end(reason error) {
 		r.stream.end(ErrClosed)
 	}
 	if s := c.session; s != nil && r.owners[s.id] && !c.isClosed {
-		r.removal = c.submit(OpDelete(r.path, Compare("", FieldOwner, Equal, s.id)).call(s))
+		r.removal = OpDelete(r.path, Compare("", FieldOwner, Equal, s.id)).call(s)
+		r.removal.isCleanup = true
+		c.submit(r.removal)
 	}
 	delete(c.registered, r.path)
 	if !isClosed(r.drained) {

@@ -92,7 +92,7 @@ func (r *Resolver) load(ctx context.Context) (*Watch, error) {
 func (r *Resolver) run(ctx context.Context, watch *Watch) {
 	defer close(r.done)
 	defer r.transport.CloseIdleConnections()
-	defer r.publish(targets{}, ErrClosed)
+	defer func() { close(r.view.Swap(&view{err: ErrClosed, replaced: r.done}).replaced) }()
 	for {
 		err := r.update(ctx, watch)
 		if err == nil {
@@ -144,8 +144,8 @@ func (r *Resolver) publish(t targets, err error) {
 // Instances returns the usable instances, sorted by ID.
 func (r *Resolver) Instances() []Instance { return append([]Instance(nil), r.view.Load().instances...) }
 
-// Changed returns a channel that is closed at the next change of the service, or when the resolver is
-// closed. Call it before Instances, so that no change is missed.
+// Changed returns a channel that is closed at the next change of the service, or once Err is
+// [ErrClosed]. Call it before Instances, so that no change is missed.
 func (r *Resolver) Changed() <-chan struct{} { return r.view.Load().replaced }
 
 // Wait waits until there is a usable instance.

@@ -16,6 +16,7 @@ type route struct {
 	members  map[uint64]string // the advertised addresses
 	problems map[string]error  // since the last connection
 	cluster  string
+	level    uint64 // the feature level that the latest member supports
 	down     stopwatch
 	slowness int // timeouts are doubled this many times
 	slowed   time.Time

@@ -59,7 +59,9 @@ func TestLockPermissionIsEnoughToLock(t *testing.T) {
 func TestLogins(t *testing.T) {
 	s := setUpSecured(t)
 	must(dial(t, s.withFile(t, "user = bob\npassword = correct horse\ndigest = a:b")).Put(ctx, "/bob", nil))
-	must(dial(t, s.withFile(t, "access_key = "+s.dir+"/a/access.key")).Get(ctx, "/bob"))
+	withKey := s.withFile(t, "access_key = "+s.dir+"/a/access.key")
+	withKey.Endpoints = s.endpoints[:2]
+	concurrently(4, func(int) { must(dial(t, withKey).Get(ctx, "/bob")) })
 	is(t, errOf(dial(t, s.withFile(t, "")).Get(ctx, "/bob")), synod.ErrDenied)
 	is(t, errOf(synod.Dial(ctx, s.withFile(t, "token = wrong"))), synod.ErrWrongLogin)
 
