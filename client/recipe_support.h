@@ -3,11 +3,16 @@
 #ifndef CLIENT_RECIPE_SUPPORT_H
 #define CLIENT_RECIPE_SUPPORT_H
 
+#include <stdbool.h>
+
 struct synod;
 struct synod_result;
 
 /* Return the session timeout that the handle asks for. */
 unsigned handle_session_timeout_ms(struct synod *synod);
+
+/* In a callback: return false if the member runs 0.1.0, which ignores the lease of a contender. */
+bool handle_has_lease_contenders(struct synod *synod);
 
 /* Return the value of synod_trace_use() in this thread, or "".  It is valid until the next call. */
 const char *traceparent_of_thread(void);

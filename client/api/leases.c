@@ -10,6 +10,12 @@ handle_session_timeout_ms(struct synod *synod)
 	return synod->session->options.session_timeout_ms;
 }
 
+bool
+handle_has_lease_contenders(struct synod *synod)
+{
+	return synod->session->uplink.level >= 1;
+}
+
 int
 synod_lease_keep(struct synod *synod, uint64_t lease, uint64_t ttl_ms,
                  void (*on_end_of)(void *context, uint64_t lease), void *context)

@@ -56,7 +56,7 @@ public:
 
 	resolver(const client &owner, const std::string &service, const synod_resolver_options &options = {})
 	{
-		check(synod_resolver_open(owner.native(), service.c_str(), &options, opened_.out()), service);
+		check(synod_resolver_open(owner.native(), detail::c_text(service), &options, opened_.out()), service);
 	}
 
 	/* FILTER replaces the filter in OPTIONS, which also have the balancing rule and the breakers. */
@@ -72,7 +72,7 @@ public:
 			options.on_change = changed;
 			options.context = opened_.context();
 		}
-		check(synod_resolver_open(owner.native(), service.c_str(), &options, opened_.out()), service);
+		check(synod_resolver_open(owner.native(), detail::c_text(service), &options, opened_.out()), service);
 	}
 	synod_resolver *native() const noexcept { return opened_.get(); }
 
@@ -107,7 +107,7 @@ public:
 		explain(synod_resolver_use_keys(native()));
 		options.key = key.empty() ? "" : key.data();
 		options.key_size = key.size();
-		options.avoid = avoid.empty() ? nullptr : avoid.c_str();
+		options.avoid = avoid.empty() ? nullptr : detail::c_text(avoid);
 		return choose(options);
 	}
 

@@ -27,9 +27,9 @@ public:
 	/* Register it, or register it again.  The id in REGISTRATION is ignored. */
 	void add(synod_registration registration) const
 	{
-		registration.instance.id = id_.c_str();
+		registration.instance.id = detail::c_text(id_);
 		update([&](const synod_update_options *options) {
-			return synod_instance_register(owner_, service_.c_str(), &registration, options);
+			return synod_instance_register(owner_, detail::c_text(service_), &registration, options);
 		});
 	}
 
@@ -46,8 +46,8 @@ public:
 	void report(synod_health status, const std::string &output = {}, const std::string &check = {}) const
 	{
 		update([&](const synod_update_options *options) {
-			return synod_instance_report(owner_, service_.c_str(), id_.c_str(),
-			                             check.empty() ? nullptr : check.c_str(), status,
+			return synod_instance_report(owner_, detail::c_text(service_), detail::c_text(id_),
+			                             check.empty() ? nullptr : detail::c_text(check), status,
 			                             output.c_str(), options);
 		});
 	}
@@ -55,22 +55,22 @@ public:
 	void drain(const std::string &why = {}) const
 	{
 		update([&](const synod_update_options *options) {
-			return synod_instance_drain(owner_, service_.c_str(), id_.c_str(),
-			                            why.empty() ? nullptr : why.c_str(), options);
+			return synod_instance_drain(owner_, detail::c_text(service_), detail::c_text(id_),
+			                            why.empty() ? nullptr : detail::c_text(why), options);
 		});
 	}
 
 	void undrain() const
 	{
 		update([&](const synod_update_options *options) {
-			return synod_instance_undrain(owner_, service_.c_str(), id_.c_str(), options);
+			return synod_instance_undrain(owner_, detail::c_text(service_), detail::c_text(id_), options);
 		});
 	}
 
 	void remove() const
 	{
 		update([&](const synod_update_options *options) {
-			return synod_instance_deregister(owner_, service_.c_str(), id_.c_str(), options);
+			return synod_instance_deregister(owner_, detail::c_text(service_), detail::c_text(id_), options);
 		});
 	}
 

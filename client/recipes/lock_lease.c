@@ -4,6 +4,7 @@
  * Such a lease has the session's timeout and lasts for one request.  Its lock is held only while
  * both the lease and the session are certain to exist.
  */
+#include "client/recipe_support.h"
 #include "client/recipes/lock.h"
 #include "shared/base/clock.h"
 
@@ -63,22 +64,34 @@ fail(struct synod_lock *lock, int error)
 	lock_tell(lock, news);
 }
 
+/* ERROR keeps the request from using a lease. */
+static void
+fall_back(struct synod_lock *lock, int error)
+{
+	if (lock->options.try_only)
+		fail(lock, error == SYNOD_UNSUPPORTED || error == SYNOD_LIMIT ? SYNOD_HELD : error);
+	else
+		lock_await_session(lock);
+}
+
 void
 lock_on_lease(void *context, const struct synod_result *result)
 {
 	struct synod_lock *lock = context;
 	int error = result->error;
 
+	if (error == SYNOD_OK && !handle_has_lease_contenders(lock->synod))
+		error = SYNOD_UNSUPPORTED;
 	if (error == SYNOD_OK)
 		error = synod_lease_keep(lock->synod, result->id, result->ttl_ms, NULL, NULL);
 	if (error == SYNOD_OK && resume_asking(lock, result->id))
 		error = lock_contend(lock);
 	else if (result->error == SYNOD_OK)
 		end_lease(lock->synod, result->id);
-	if (error != SYNOD_OK && (lock->lease != 0 || lock->options.try_only))
+	if (error != SYNOD_OK && lock->lease != 0)
 		fail(lock, error);
 	else if (error != SYNOD_OK && resume_asking(lock, 0))
-		lock_await_session(lock);
+		fall_back(lock, error);
 	lock_unrefer(lock);
 }
 
@@ -88,10 +101,10 @@ lock_retry_without_lease(struct synod_lock *lock, int error)
 	uint64_t lease = lock->lease;
 
 	if (lease == 0 || (error != SYNOD_UNSUPPORTED && error != SYNOD_NO_LEASE) ||
-	    lock->options.try_only || !resume_asking(lock, 0))
+	    !resume_asking(lock, 0))
 		return false;
 	end_lease(lock->synod, lease);
-	lock_await_session(lock);
+	fall_back(lock, error);
 	return true;
 }
 

@@ -227,8 +227,8 @@ on_attempt_failed(struct take *take, const struct synod_result *result)
 		task_finish(&take->task, result);
 		return;
 	}
-	if (error == SYNOD_UNKNOWN)
-		queue_item_cancel_claim(take->task.synod, take->item);
+	if (error == SYNOD_UNKNOWN && take->read != NULL)
+		queue_item_cancel_claim(take->task.synod, take->item, take->read->revision);
 	if (take->task.call.timeout_ms != 0 || task_is_cancelled(&take->task))
 		park_unless_interrupted(take);
 	else

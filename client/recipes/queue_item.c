@@ -1,7 +1,6 @@
 /* The writes that take, claim, acknowledge and release one item of a queue. */
 #include "client/recipes/queue_item.h"
 
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -95,12 +94,10 @@ queue_item_take(struct synod *synod, const struct queue_item *item, const struct
 }
 
 int
-queue_item_claim(struct synod *synod, struct queue_item *item, const struct synod_node *node,
+queue_item_claim(struct synod *synod, const struct queue_item *item, const struct synod_node *node,
                  const struct synod_call *call, struct synod_result **refusal)
 {
-	static atomic_ulong attempts;
 	bool is_moved = item->source == item->data_path;
-	int size = snprintf(item->attempt, sizeof item->attempt, "%lu", ++attempts);
 	const struct synod_condition conditions[] = {
 		{.kind = SYNOD_IF_MODIFIED, .number = node->stat.modified},
 		{.kind = SYNOD_IF_EXISTS, .path = item->claim_path},
@@ -114,8 +111,7 @@ queue_item_claim(struct synod *synod, struct queue_item *item, const struct syno
 	         .write = &unchanged},
 		{.op = SYNOD_OP_CREATE,
 	         .path = item->claim_path,
-	         .data = item->attempt,
-	         .size = (size_t)size,
+
 	         .write = &ephemeral},
 		{.op = SYNOD_OP_CREATE,
 	         .path = item->data_path,
@@ -130,12 +126,12 @@ queue_item_claim(struct synod *synod, struct queue_item *item, const struct syno
 }
 
 void
-queue_item_cancel_claim(struct synod *synod, const struct queue_item *item)
+queue_item_cancel_claim(struct synod *synod, const struct queue_item *item, uint64_t read_revision)
 {
 	uint64_t session = synod_session_id(synod);
 	const struct synod_condition ours[] = {
 		{.kind = SYNOD_IF_OWNER, .number = session},
-		{.kind = SYNOD_IF_DATA, .data = item->attempt, .size = strlen(item->attempt)},
+		{.kind = SYNOD_IF_CREATED, .relation = SYNOD_GREATER, .number = read_revision},
 	};
 	const struct synod_write_options options = {
 		.call = in_background, .conditions = ours, .condition_count = 2};

@@ -24,7 +24,6 @@
 struct queue_item {
 	const char *path, *data_path, *claim_path;
 	const char *source; /* the node with the data: `path` or `data_path` */
-	char attempt[24];   /* the data of the claim's node, unique in this process */
 	char storage[];
 };
 
@@ -39,10 +38,14 @@ int queue_item_take(struct synod *synod, const struct queue_item *item,
                     const struct synod_call *call, struct synod_result **refusal);
 
 /* Claim the item if its source is still NODE.  result->revision is the token. */
-int queue_item_claim(struct synod *synod, struct queue_item *item, const struct synod_node *node,
-                     const struct synod_call *call, struct synod_result **refusal);
+int queue_item_claim(struct synod *synod, const struct queue_item *item,
+                     const struct synod_node *node, const struct synod_call *call,
+                     struct synod_result **refusal);
 
-/* Remove what a queue_item_claim() with an unknown outcome may have created, in the background. */
-void queue_item_cancel_claim(struct synod *synod, const struct queue_item *item);
+/* Remove what a queue_item_claim() with an unknown outcome may have created, in the background.
+ * READ_REVISION, at which its node was read, is not below that of any earlier claim of the handle.
+ */
+void queue_item_cancel_claim(struct synod *synod, const struct queue_item *item,
+                             uint64_t read_revision);
 
 #endif

@@ -50,9 +50,10 @@ def test_an_expired_claim_goes_to_a_waiting_consumer(ensemble: Ensemble, client:
     assert current.data == b"x" and client.names(path) == []
 
 
-def test_items_are_found_behind_many_claims(client: synod.Client, path: str) -> None:
+def test_items_are_found_behind_many_claims(ensemble: Ensemble, client: synod.Client, path: str) -> None:
     queue = client.queue(path)
     paths = [queue.put("x") for _ in range(70)]
+    ensemble.run("quota", "set", path, "--bytes", "70")  # claims add no bytes
     claims = [queue.claim(0) for _ in paths]
     assert [claim.path for claim in claims] == paths
     claims[65].release()

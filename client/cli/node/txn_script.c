@@ -105,7 +105,8 @@ parse_number_operand(struct parser *parser, const struct word *words, size_t cou
 {
 	if (count != 1)
 		return mistake(parser, "expected one number after the operator");
-	if (!parse_count(words[0].text, &condition->number))
+	if (strlen(words[0].text) != words[0].size ||
+	    !parse_count(words[0].text, &condition->number))
 		return mistake(parser, "'%.80s' is not a whole number", words[0].text);
 	return 0;
 }

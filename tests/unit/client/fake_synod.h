@@ -56,6 +56,7 @@ static struct {
 	char value[64];  /* of the last contender */
 	unsigned callback_depth;
 	unsigned lease_remaining_ms;
+	bool is_first_release; /* of the member */
 	void (*on_watch_opened)(
 		void); /* before synod_watch_open() returns, as another thread might */
 
@@ -107,6 +108,13 @@ handle_session_timeout_ms(struct synod *synod)
 {
 	(void)synod;
 	return 10000;
+}
+
+bool
+handle_has_lease_contenders(struct synod *synod)
+{
+	(void)synod;
+	return !fake.is_first_release;
 }
 
 int

@@ -848,6 +848,17 @@ a_request_that_gets_no_lease_waits_for_the_session(void **state)
 }
 
 static void
+a_member_of_the_first_release_gets_no_contender_with_a_lease(void **state)
+{
+	struct synod_lock *first = ask_twice();
+
+	(void)state;
+	fake.is_first_release = true;
+	fake_finish(1, &(struct synod_result){.id = 9, .ttl_ms = 10000});
+	assert_contends_after(first, 3);
+}
+
+static void
 a_request_whose_lease_cannot_contend_waits_for_the_session(void **state)
 {
 	struct synod_lock *first = ask_twice();
@@ -901,6 +912,7 @@ main(void)
 		TEST(try_only_waits_for_a_lock_of_its_handle_that_is_being_released),
 		TEST(a_second_holder_counts_only_while_its_lease_is_certain),
 		TEST(a_request_that_gets_no_lease_waits_for_the_session),
+		TEST(a_member_of_the_first_release_gets_no_contender_with_a_lease),
 		TEST(a_request_whose_lease_cannot_contend_waits_for_the_session),
 	};
 
