@@ -127,11 +127,46 @@ treap_put(const struct treap_type *type, struct treap **tree, const void *item)
 	return false;
 }
 
+/* Return how many ITEMS are before LIMIT; the first is.  Comparisons miss the cache, so a long run
+ * is crossed in growing steps. */
+static size_t
+run_length(treap_compare *compare, const void *const *items, size_t count, const void *limit)
+{
+	size_t low = 1, high = count;
+
+	while (low < high) {
+		size_t step = low / 3 < (high - low) / 2 ? low / 3 : (high - low) / 2;
+
+		if (compare(items[low + step], limit) < 0)
+			low += step + 1;
+		else
+			high = low + step;
+	}
+	return low;
+}
+
+/* Merge the HALF items of SPARE with those of ITEMS from that index on. */
+static void
+merge(treap_compare *compare, const void **items, const void **spare, size_t half, size_t count)
+{
+	const void **heads[2] = {spare, items + half};
+	size_t rest[2] = {half, count - half};
+
+	for (unsigned side = compare(*heads[1], *heads[0]) < 0; rest[0] > 0; side = !side) {
+		size_t run = rest[!side] > 0
+		                     ? run_length(compare, heads[side], rest[side], *heads[!side])
+		                     : rest[side];
+
+		for (rest[side] -= run; run > 0; run--)
+			*items++ = *heads[side]++;
+	}
+}
+
 /* A merge sort that skips halves that are in order.  SPARE has room for half of the items. */
 static void
 sort(treap_compare *compare, const void **items, size_t count, const void **spare)
 {
-	size_t half = count / 2, left = 0, right = half;
+	size_t half = count / 2;
 
 	if (count < 2)
 		return;
@@ -140,9 +175,7 @@ sort(treap_compare *compare, const void **items, size_t count, const void **spar
 	if (compare(items[half - 1], items[half]) < 0)
 		return;
 	memcpy((void *)spare, (const void *)items, half * sizeof *items);
-	for (size_t to = 0; left < half; to++)
-		items[to] = right < count && compare(items[right], spare[left]) < 0 ? items[right++]
-		                                                                    : spare[left++];
+	merge(compare, items, spare, half, count);
 }
 
 /* Add NODE after all items of TREE, which is private. */

@@ -17,8 +17,10 @@
 #include "shared/base/utf8.h"
 #include "shared/net/wildcard.h"
 
-#define CHECKS_MAX  (INSTANCE_CHECKS_MAX + 2) /* with a check of 0.2.0 and maintenance mode */
-#define STRINGS_MAX (8 + RECORD_LIST_MAX + 6 * CHECKS_MAX)
+#define CHECKS_MAX    (INSTANCE_CHECKS_MAX + 2) /* with a check of 0.2.0 and maintenance mode */
+#define STRINGS_MAX   (8 + RECORD_LIST_MAX + 6 * CHECKS_MAX)
+
+#define NAME_PART_MAX 280 /* of a service or an instance, in the names of its derived check */
 
 #define DEFAULT_REASON(what)                                                                       \
 	"Maintenance mode is enabled for this " what                                               \
@@ -30,7 +32,7 @@ struct draft {
 	const cJSON *json, *consul;
 	const char *consul_tags[RECORD_LIST_MAX];
 	struct catalog_check checks[CHECKS_MAX];
-	char check_id[300], check_name[300], maintenance_id[600];
+	char check_id[NAME_PART_MAX + 20], check_name[NAME_PART_MAX + 20], maintenance_id[600];
 	char *printed[CHECKS_MAX + 1]; /* JSON texts, freed with the draft */
 	size_t printed_count;
 	const char **strings[STRINGS_MAX]; /* the pointers whose targets move into the block */
@@ -248,15 +250,20 @@ state_output(const struct draft *draft)
 	return text_or(draft->json, "state", "");
 }
 
+static void
+surround(char *text, const char *prefix, const char *name, const char *suffix)
+{
+	stpcpy(mempcpy(stpcpy(text, prefix), name, strnlen(name, NAME_PART_MAX)), suffix);
+}
+
 /* A program that registers through libsynod reports its own state, as with a TTL check. */
 static void
 add_state_check(struct draft *draft)
 {
 	const struct synod_instance *instance = &draft->entry.instance;
 
-	snprintf(draft->check_id, sizeof draft->check_id, "service:%s", instance->id);
-	snprintf(draft->check_name, sizeof draft->check_name, "Service '%s' check",
-	         draft->entry.service);
+	surround(draft->check_id, "service:", instance->id, "");
+	surround(draft->check_name, "Service '", draft->entry.service, "' check");
 	add_check(draft, (struct catalog_check){
 				 .id = draft->check_id,
 				 .name = draft->check_name,
@@ -305,13 +312,14 @@ read_checks(struct draft *draft)
 
 /* ---- the block ---- */
 
+/* The ID and the address are in the record already. */
 static void
 keep(struct draft *draft, const char **string)
 {
 	CHECK(draft->string_count < STRINGS_MAX);
 	if ((*string)[0] == '\0')
 		*string = "";
-	else
+	else if (*string != draft->entry.instance.id && *string != draft->entry.instance.address)
 		draft->strings[draft->string_count++] = string;
 }
 
@@ -401,8 +409,8 @@ hash_text(uint64_t hash, const char *text)
 	return hash_integer(hash) ^ hash_bytes(slice_of(text));
 }
 
-static uint64_t
-hash_definition(const struct catalog_instance *entry)
+uint64_t
+catalog_definition_hash(const struct catalog_instance *entry)
 {
 	const struct synod_instance *instance = &entry->instance;
 	const char *const texts[] = {
@@ -475,7 +483,6 @@ catalog_instance_new(const char *service, const char *name, const struct synod_n
 	if (entry->is_listed)
 		read_checks(draft);
 	entry = pack(draft, text);
-	entry->definition_hash = hash_definition(entry);
 	while (draft->printed_count > 0)
 		cJSON_free(draft->printed[--draft->printed_count]);
 	decoded_record_fini(&decoded);

@@ -69,7 +69,6 @@ struct catalog_instance {
 	unsigned passing_weight, warning_weight;
 	bool is_legacy; /* release 0.2.0 wrote the "consul" object */
 	bool has_metadata, is_from_catalog, is_address_omitted, enables_tag_override;
-	uint64_t definition_hash; /* of everything but the state and the checks */
 
 	struct record *record; /* private: holds the strings of `instance` */
 };
@@ -111,6 +110,9 @@ const struct catalog_instance *catalog_instance_new(const char *service, const c
 /* Return INSTANCE, with one more reference. */
 const struct catalog_instance *catalog_instance_retain(const struct catalog_instance *instance);
 void catalog_instance_release(const struct catalog_instance *instance); /* accepts NULL */
+
+/* Return a hash of everything in ENTRY but the state and the checks. */
+uint64_t catalog_definition_hash(const struct catalog_instance *entry);
 
 /* Return false if TEXT is not an IP address. */
 bool catalog_address_parse(const char *text, struct catalog_address *address);

@@ -8,6 +8,9 @@
 #include "server/gateway/catalog/table_update.h"
 #include "shared/base/array.h"
 
+#define HEAP_STEP        (60u << 10)
+#define ENTRIES_PER_STEP 48
+
 static void
 append(struct table_items *list, const void *item)
 {
@@ -32,6 +35,9 @@ table_load_add(struct table_load *load, const struct catalog_instance *entry)
 		append(&load->others, entry);
 		return;
 	}
+	/* glibc grows a thread's heap only by what is missing, with an mprotect() for each page. */
+	if (load->tables[TABLE_INSTANCES].count % ENTRIES_PER_STEP == 0)
+		free(check_malloc(HEAP_STEP));
 	append(&load->tables[TABLE_INSTANCES], entry);
 	table_each_secondary(entry, collect, load);
 }

@@ -211,6 +211,20 @@ count_liveness(struct catalog_service *service, const struct catalog_instance *e
 	service->on_worse_node += liveness != entry->liveness ? step : 0;
 }
 
+/* No view shares the tags before the first is published. */
+static void
+count_tags_in_place(struct catalog_service *service, const struct catalog_instance *entry)
+{
+	for (size_t i = 0; entry->is_listed && i < entry->consul_tag_count; i++) {
+		const struct catalog_tag *known = table_get_tag(service, entry->consul_tags[i]);
+
+		if (known != NULL)
+			((struct catalog_tag *)known)->count++;
+		else
+			count_tag(service, entry->consul_tags[i], 1);
+	}
+}
+
 void
 table_count_instances(struct catalog_view *view, const void *const *entries, size_t count)
 {
@@ -222,7 +236,8 @@ table_count_instances(struct catalog_view *view, const void *const *entries, siz
 
 		if (service == NULL)
 			service = copy_service(view, entry->service);
-		count_instance(service, entry, 1, true);
+		count_instance(service, entry, 1, false);
+		count_tags_in_place(service, entry);
 		count_liveness(service, entry, NULL, 1);
 		raise_to(&service->revision, entry->instance.modified);
 		if (next == NULL || strcmp(next->service, entry->service) != 0) {
@@ -362,7 +377,7 @@ update_service_and_node(struct catalog_view *view, const struct catalog_instance
 {
 	const struct catalog_instance *either = before != NULL ? before : after;
 	bool is_redefined = before == NULL || after == NULL ||
-	                    before->definition_hash != after->definition_hash ||
+	                    catalog_definition_hash(before) != catalog_definition_hash(after) ||
 	                    before->is_restricted != after->is_restricted;
 	struct catalog_service *service;
 
