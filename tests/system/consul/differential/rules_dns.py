@@ -9,6 +9,8 @@ from hosts import ENSEMBLE_HOST
 from rules import rule
 from rules_hosts import WEB
 
+SHARED_ADDRESS = 'PUT /v1/agent/service/register {"body": {"Name": "web", "Address": "10.0.0.1"}, "host": %d}'
+
 
 def asked(d: Difference) -> str:
     """Return the record type, or nothing for an HTTP request."""
@@ -30,6 +32,11 @@ def dns_targets(d: Difference) -> bool:
 def dns_no_data(d: Difference) -> bool:
     return d.pair("status") == (RCODE.NXDOMAIN, RCODE.NOERROR) and not d.synod_response.body and \
         not has_name(d, r"missing|\.node\.")
+
+
+@rule(*(SHARED_ADDRESS % host for host in (1, 2)), "DNS web.service.consul?type=SRV")
+def dns_duplicates(d: Difference) -> bool:
+    return d.field == "header/duplicates" and d.synod == 0
 
 
 @rule("DNS other.test?type=A")
