@@ -13,6 +13,7 @@
 #include "shared/base/error.h"
 #include "shared/base/utf8.h"
 #include "shared/net/naming.h"
+#include "shared/net/wildcard.h"
 #include "shared/protocol/check_nodes.h"
 
 #define TTL_MIN_MS 1000
@@ -283,6 +284,8 @@ legacy_record_new(const cJSON *json, const char *node, const char *node_address,
 		fail(reason,
 		     "invalid service name '%.80s': use 1 to 63 letters, digits, '.', '_' or '-'",
 		     name);
+	else if (address_is_wildcard(service_address) || address_is_wildcard(node_address))
+		fail(reason, "invalid Address: a wildcard, which callers cannot connect to");
 	else if (!is_address(consul_json_string(record, "address")))
 		fail(reason,
 		     "invalid Address '%.100s': must be a host name or an IP address, without a "
