@@ -9,11 +9,14 @@ tests/install-packages.sh chromium-headless-shell fonts-dejavu-core fish haproxy
 	node-typescript musl-tools bsdutils curl git cmake man-db clang
 command -v systemd-analyze >/dev/null || tests/install-packages.sh systemd
 
-# Only this program of a large package that would also start a server.
-if ! command -v promtool >/dev/null; then
-	(cd "$place" && apt-get download -qq prometheus && dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x ./usr/bin/promtool)
-	install "$place/usr/bin/promtool" /usr/local/bin/
-fi
+# unpack PACKAGE PROGRAM: only this program of a package that would also start a server.
+unpack() {
+	! command -v "$2" >/dev/null || return 0
+	(cd "$place" && apt-get download -qq "$1" && dpkg-deb --fsys-tarfile "$1"_*.deb | tar -x "./usr/bin/$2")
+	install "$place/usr/bin/$2" /usr/local/bin/
+}
+unpack prometheus promtool
+unpack etcd-server etcd
 
 if ! command -v validate-api >/dev/null; then
 	command -v npm >/dev/null || tests/install-packages.sh npm
