@@ -81,6 +81,8 @@ end_lookup(struct endpoint *endpoint)
 	struct socket_addresses found = {0};
 	unsigned count, known = 0;
 
+	if (endpoint->lookup == NULL)
+		return;
 	lookup_end(endpoint->lookup, &found);
 	endpoint->lookup = NULL;
 	atomic_store(&endpoint->is_resolved, false);
@@ -103,8 +105,7 @@ end_lookup(struct endpoint *endpoint)
 static void
 set_endpoint(struct endpoint *endpoint, const char *text)
 {
-	if (endpoint->lookup != NULL)
-		end_lookup(endpoint);
+	end_lookup(endpoint);
 	snprintf(endpoint->text, sizeof endpoint->text, "%s", text);
 	if (address_parse(text, &endpoint->address) != SYNOD_OK || naming_host_is_any(text))
 		endpoint->address = (struct address){0};
@@ -174,6 +175,8 @@ member_hosts_update(const struct member_addresses *members, unsigned count, uint
 		if (rows[i].is_member != (rows[i].update == update_count)) {
 			rows[i].is_member = !rows[i].is_member;
 			atomic_fetch_add(&version, 1);
+			for (unsigned port = 0; port < PORT_COUNT && !rows[i].is_member; port++)
+				end_lookup(&rows[i].endpoints[port]);
 		}
 	pthread_mutex_unlock(&mutex);
 }

@@ -10,6 +10,7 @@
 
 #include "server/auth/trail.h"
 #include "server/base/log.h"
+#include "server/base/member_hosts.h"
 #include "server/config/config.h"
 #include "server/daemon/encryption.h"
 #include "server/daemon/first_start.h"
@@ -578,6 +579,7 @@ run(const struct config *config, const sigset_t *signals, bool *is_restarting)
 			status = serve(config, &options, member, &network, signals, is_restarting);
 		member_stop(member);
 		member_free(member);
+		member_hosts_update(NULL, 0, 0); /* ends the threads that resolve names */
 	}
 	close_network(&network);
 	if (status == 0 && config->prepares)
