@@ -1,4 +1,5 @@
 """The phases of consul_hosts.sh: consul_hosts.py PHASE PKI"""
+import functools
 import http.client
 import json
 import socket
@@ -9,18 +10,23 @@ from typing import Any
 from waiting import wait_until
 
 PHASE, PKI = sys.argv[1:]
-TLS = ssl.create_default_context(cafile=f"{PKI}/admin/members.crt")
-TLS.load_cert_chain(f"{PKI}/admin/admin.crt", f"{PKI}/admin/admin.key")
-TLS.check_hostname = False
 LOCAL, HOST_OF_C, SIX = "127.0.0.1", "10.8.0.3", "fd00::11"
 ONE, TWO, THREE, PATCHED, CHECKED = (f"10.8.0.{number}" for number in range(11, 16))
 TTL = {"TTL": "1h", "Status": "passing"}
 PROBED_PORT = 9000
 
 
-def ask(host: str, member: str, method: str, path: str, body: Any = None) -> tuple[int, bytes]:
+@functools.cache
+def tls(user: str) -> ssl.SSLContext:
+    context = ssl.create_default_context(cafile=f"{PKI}/{user}/members.crt")
+    context.load_cert_chain(f"{PKI}/{user}/{user}.crt", f"{PKI}/{user}/{user}.key")
+    context.check_hostname = False
+    return context
+
+
+def ask(host: str, member: str, method: str, path: str, body: Any = None, user: str = "admin") -> tuple[int, bytes]:
     connection = http.client.HTTPSConnection("::1" if ":" in host else LOCAL, 8001 + "abc".index(member),
-                                             context=TLS, timeout=120, source_address=(host, 0))
+                                             context=tls(user), timeout=120, source_address=(host, 0))
     connection.request(method, "/v1/" + path, None if body is None else json.dumps(body))
     response = connection.getresponse()
     result = response.status, response.read()
@@ -28,8 +34,8 @@ def ask(host: str, member: str, method: str, path: str, body: Any = None) -> tup
     return result
 
 
-def put(host: str, member: str, path: str, body: Any = None) -> None:
-    result = ask(host, member, "PUT", path, body)
+def put(host: str, member: str, path: str, body: Any = None, user: str = "admin") -> None:
+    result = ask(host, member, "PUT", path, body, user)
     assert result[0] == 200, (path, result)
 
 
@@ -71,7 +77,7 @@ def before_upgrade() -> None:
     put(PATCHED, "c", "agent/maintenance?enable=true")
     register(CHECKED, "b", "checked")
     for name in ("disk", "bound"):
-        put(CHECKED, "b", "agent/check/register", {"Name": name, **TTL})
+        put(CHECKED, "b", "agent/check/register", {"Name": name, **TTL}, "ann")
     put(CHECKED, "b", "session/create", {"Checks": ["bound", "service:checked"]})
     put(CHECKED, "c", "agent/check/register", {"Name": "port", "TCP": f"localhost:{PROBED_PORT}", "Interval": "1s"})
     assert has_claims()
@@ -104,6 +110,28 @@ def stored_node_checks_move() -> None:
     assert len(get("session/list")) == 1 and node_checks("b") == {"bound": "passing"}
     put(CHECKED, "a", "agent/check/fail/bound")
     wait_until(lambda: not get("session/list"))
+
+
+def a_moved_check_keeps_its_users() -> None:
+    """The user ann has permission only on the node b."""
+    put(CHECKED, "b", "agent/check/register", {"Name": "disk", **TTL}, "ann")
+    put(CHECKED, "b", "agent/check/warn/disk", user="ann")
+    assert node_checks(CHECKED)["disk"] == "warning"
+    for host, check in (ONE, "disk"), (CHECKED, "port"):
+        ask(host, "b", "PUT", "agent/check/deregister/" + check, user="ann")
+        assert check in node_checks(CHECKED)
+    put(CHECKED, "b", "session/create", {"Node": "b", "Checks": ["disk", "service:checked"]}, "ann")
+    put(CHECKED, "b", "agent/check/deregister/disk", user="ann")
+    for path in "agent/check/register", "agent/maintenance?enable=true":
+        status, text = ask(CHECKED, "b", "PUT", path, {"Name": "disk", **TTL}, "ann")
+        assert status == 403 and f"/services/@nodes/{CHECKED}" in text.decode(), text
+
+
+def store_check_with_false_host() -> None:
+    put(LOCAL, "b", "agent/check/register", {"Name": "false", **TTL}, "ann")
+    record = get("tree/services/@nodes/b")
+    record["consul"]["check_hosts"]["false"] = ONE
+    put(LOCAL, "b", "tree/services/@nodes/b", record, "ann")
 
 
 def stored_maintenance_lasts_until_it_is_ended() -> None:
@@ -147,6 +175,7 @@ def after_upgrade() -> None:
         wait_until(lambda: nodes(name + "?passing") == expected, name)
     stored_maintenance_lasts_until_it_is_ended()
     stored_node_checks_move()
+    a_moved_check_keeps_its_users()
     every_member_names_a_host_alike()
     a_moved_record_is_not_overwritten()
     a_client_changes_its_source_address()
@@ -159,11 +188,13 @@ def without_c() -> None:
     wait_until(lambda: ask(HOST_OF_C, "a", "PUT", "agent/check/pass/service:guest")[0] == 200)
     wait_until(lambda: nodes("consul?passing") == ["a", "b"])
     assert not {check["Node"] for check in get("health/state/critical")} & set(nodes("web") + nodes("patched"))
+    store_check_with_false_host()
 
 
 def after_removal() -> None:
     wait_until(lambda: nodes("guest") == [HOST_OF_C] and not node_checks("c"))
     assert set(node_checks(HOST_OF_C)) == {"_node_maintenance", "port"}
+    assert not node_checks(ONE)
     wait_until(lambda: get("agent/self", HOST_OF_C)["Config"]["NodeName"] == HOST_OF_C)
     put(HOST_OF_C, "a", "agent/maintenance?enable=false")
     put(HOST_OF_C, "a", "agent/check/deregister/port")

@@ -40,6 +40,7 @@ upgrade() {
 }
 
 SYNOD_BIN=$RELEASED_0_3 ensemble_start a b c
+ensemble_user ann all /services/checked all /services/@nodes/b
 run before_upgrade
 upgrade a
 run during_upgrade

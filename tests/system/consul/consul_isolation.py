@@ -45,6 +45,28 @@ def a_session_uses_the_check_of_its_user():
     assert ask("GET", "session/info/" + blue)
 
 
+def a_later_record_takes_no_reports() -> None:
+    host, check = "127.0.0.7", {"CheckID": "beat", "TTL": "1h"}
+    ask("PUT", "agent/service/register", {"Name": "white", "Port": 80, "Check": check}, host=host)
+    ask("PUT", "catalog/register", {"Node": host, "Address": host, "Service": {"Service": "red", "ID": "white"},
+                                    "Check": {"CheckID": "beat", "ServiceID": "white"}}, user="red")
+    ask("PUT", "agent/check/pass/beat", host=host)
+    assert ask("GET", "health/service/white?passing")
+    assert ask("GET", "agent/services", host=host)["white"]["Service"] == "white"
+    ask("PUT", "agent/service/deregister/white", host=host)
+    assert not ask("GET", "health/service/white")
+
+
+def maintenance_needs_only_the_node_and_spares_native_instances() -> None:
+    host = "127.0.0.8"
+    ask("PUT", "agent/service/register", {"Name": "mixed", "Port": 80}, host=host)
+    put_node("/services/mixed/native", json.dumps({"address": host, "port": 81}))
+    ask("PUT", "agent/maintenance?enable=true", host="127.0.0.9", user="patcher", status=403)
+    ask("PUT", "agent/maintenance?enable=true", host=host, user="patcher")
+    (entry,) = ask("GET", "health/service/mixed?passing")
+    assert [check["CheckID"] for check in entry["Checks"]] == ["service:native"]
+
+
 def definitions_have_the_types_of_consul():
     def register(definition, status):
         ask("PUT", "catalog/register",
@@ -72,7 +94,8 @@ def a_token_in_the_query_is_verified():
 
 
 def before_restart():
-    tests = (a_session_uses_the_check_of_its_user,
+    maintenance_needs_only_the_node_and_spares_native_instances()  # while no node has a record
+    tests = (a_session_uses_the_check_of_its_user, a_later_record_takes_no_reports,
              definitions_have_the_types_of_consul, native_records_have_the_types_of_consul,
              a_token_in_the_query_is_verified)
     with ThreadPoolExecutor(len(tests)) as pool:

@@ -9,6 +9,7 @@ ensemble_start a b
 export SYNOD_ENDPOINTS=$ENDPOINTS
 ensemble_user red read,write,create,delete /services/red
 ensemble_user blue read,write,create,delete /services/blue
+ensemble_user patcher read,write,create,delete /services/@nodes/127.0.0.8
 
 run() {
 	python3 tests/system/consul/consul_isolation.py "$1" "$SYNOD_BIN/synod" "$ENSEMBLE_PKI" \

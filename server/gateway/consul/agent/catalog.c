@@ -18,6 +18,14 @@ struct search {
 	unsigned rank;
 };
 
+static bool
+is_better(const struct search *search, const struct catalog_instance *instance, unsigned rank)
+{
+	return search->found == NULL || rank > search->rank ||
+	       (rank == search->rank &&
+	        instance->instance.created < search->found->instance.created);
+}
+
 /* Teams on one node can choose the same ID, so the user's own instance comes first. */
 static bool
 take_best(void *context, const struct catalog_instance *instance)
@@ -26,7 +34,7 @@ take_best(void *context, const struct catalog_instance *instance)
 	unsigned rank = 1 + 2U * (strcmp(instance->service, search->request->directory) == 0) +
 	                agent_may(search->request, ACCESS_WRITE, instance);
 
-	if (instance->is_consul && rank > search->rank &&
+	if (instance->is_consul && is_better(search, instance, rank) &&
 	    agent_may(search->request, ACCESS_READ, instance)) {
 		search->found = instance;
 		search->rank = rank;
@@ -66,9 +74,7 @@ take_oldest(void *context, const struct catalog_instance *instance)
 	struct search *search = context;
 	unsigned rank = 1U + agent_may(search->request, ACCESS_WRITE, instance);
 
-	if (search->found == NULL || rank > search->rank ||
-	    (rank == search->rank &&
-	     instance->instance.created < search->found->instance.created)) {
+	if (is_better(search, instance, rank)) {
 		search->found = instance;
 		search->rank = rank;
 	}
@@ -234,7 +240,6 @@ plan_registration(struct agent_request *request)
 	const char *address = stored_address(request);
 	const struct consul_service *service = &request->service;
 
-	consul_node_record_name(request->node.name, request->node_record);
 	if (request->node.skips_update && address != NULL) {
 		request->node.address = address;
 		request->node.id = "";

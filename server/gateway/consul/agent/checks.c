@@ -9,12 +9,17 @@
 #define NO_TTL_FORMAT     "CheckID \"%.512s\" does not have associated TTL"
 #define NO_SERVICE_FORMAT "ServiceID \"%.512s\" does not exist"
 
-/* Run EDIT on the check request->id of OWNER. */
-static void
+/* Run EDIT on the check request->id, and return false if there is none.  OWNER is NULL if the user
+ * may read no record that has it. */
+static bool
 plan_edit(struct agent_request *request, const struct catalog_instance *owner, agent_edit *edit)
 {
-	if (!owner->is_node || agent_plan_node_check(request, request->id, edit) == 0)
+	if ((owner == NULL || owner->is_node) &&
+	    agent_plan_node_check(request, request->id, edit) > 0)
+		return true;
+	if (owner != NULL)
 		agent_add_step_on(request, owner, edit, request->id);
+	return owner != NULL;
 }
 
 /* ---- reports ---- */
@@ -38,12 +43,10 @@ edit_report(struct agent_request *request, const struct agent_step *step,
 static void
 report(struct agent_request *request, const struct catalog_instance *instance)
 {
-	if (instance == NULL) {
+	if (plan_edit(request, instance, edit_report))
+		agent_request_run(request);
+	else
 		agent_request_refuse(request, 500, NO_TTL_FORMAT, request->id);
-		return;
-	}
-	plan_edit(request, instance, edit_report);
-	agent_request_run(request);
 }
 
 static void
@@ -183,8 +186,7 @@ consul_check_register(struct exchange *exchange)
 static void
 deregister_check(struct agent_request *request, const struct catalog_instance *instance)
 {
-	if (instance != NULL)
-		plan_edit(request, instance, agent_edit_check_removal);
+	plan_edit(request, instance, agent_edit_check_removal);
 	agent_request_run(request);
 }
 

@@ -42,6 +42,16 @@ permits(const struct search *search, unsigned rights, const struct catalog_insta
 	return search->grant == NULL || catalog_permits_record(search->grant, rights, instance);
 }
 
+/* Any team can write a record that names this host and ID.  It must not displace an older one. */
+static bool
+is_better(const struct search *search, const struct catalog_instance *instance, unsigned rank)
+{
+	if (search->best != NULL && (rank ^ search->best_rank) <= RANK_BEGAN_HERE &&
+	    strcmp(instance->service, search->best->service) != 0)
+		return instance->instance.created < search->best->instance.created;
+	return rank > search->best_rank;
+}
+
 static void
 consider(struct search *search, const struct catalog_instance *instance, unsigned rank)
 {
@@ -49,7 +59,7 @@ consider(struct search *search, const struct catalog_instance *instance, unsigne
 		rank |= RANK_WRITABLE;
 	if (agent_began_on(instance, search->client->member))
 		rank |= RANK_BEGAN_HERE;
-	if (rank > search->best_rank && permits(search, ACCESS_READ, instance)) {
+	if (is_better(search, instance, rank) && permits(search, ACCESS_READ, instance)) {
 		search->best = instance;
 		search->best_rank = rank;
 	}

@@ -16,7 +16,9 @@
 struct row {
 	const char *id;
 	const void *entry; /* an instance or a check */
-	unsigned distance; /* of several rows with one ID, the nearest is shown */
+	const struct catalog_instance *owner;
+	unsigned distance; /* of several rows with one ID, the nearest is shown, and then the oldest
+	                    */
 };
 
 /* The agent of a client has what its host registered. */
@@ -30,10 +32,11 @@ struct agent_view {
 };
 
 static void
-add_row(struct agent_view *agent, const char *id, const void *entry, unsigned distance)
+add_row(struct agent_view *agent, const char *id, const void *entry,
+        const struct catalog_instance *owner, unsigned distance)
 {
 	ARRAY_RESERVE(agent->rows, agent->capacity, agent->count + 1);
-	agent->rows[agent->count++] = (struct row){id, entry, distance};
+	agent->rows[agent->count++] = (struct row){id, entry, owner, distance};
 }
 
 static bool
@@ -50,10 +53,11 @@ add_instance(void *context, const struct catalog_instance *instance)
 	distance = 2U * !catalog_permits_record(grant, ACCESS_WRITE, instance) +
 	           !agent_began_on(instance, agent->client.member);
 	if (!agent->wants_checks)
-		add_row(agent, instance->consul_id, instance, distance);
+		add_row(agent, instance->consul_id, instance, instance, distance);
 	for (size_t i = 0; agent->wants_checks && i < instance->check_count; i++)
 		if (!instance->is_node || agent_owns_check(&agent->client, &instance->checks[i]))
-			add_row(agent, instance->checks[i].id, &instance->checks[i], distance);
+			add_row(agent, instance->checks[i].id, &instance->checks[i], instance,
+			        distance);
 	return true;
 }
 
@@ -63,7 +67,11 @@ compare_rows(const void *left, const void *right)
 	const struct row *a = left, *b = right;
 	int order = strcmp(a->id, b->id);
 
-	return order != 0 ? order : (int)a->distance - (int)b->distance;
+	if (order == 0)
+		order = (int)a->distance - (int)b->distance;
+	return order != 0 ? order
+	                  : (a->owner->instance.created > b->owner->instance.created) -
+	                            (a->owner->instance.created < b->owner->instance.created);
 }
 
 /* Return the entries by ID, and set agent->count.  The caller frees the array. */

@@ -8,7 +8,6 @@
 
 #include "server/gateway/consul/agent/fields.h"
 #include "server/gateway/consul/consul.h"
-#include "server/gateway/consul_format/record_format.h"
 #include "server/gateway/health/admission.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -92,6 +91,32 @@ agent_record_describe_check(struct instance_record *record, const char *id, cons
 	cJSON_Delete(consul);
 }
 
+void
+agent_record_set_former_node(struct instance_record *record, const char *id, const char *node)
+{
+	cJSON *consul = instance_record_parse_field(record, "consul");
+
+	if (cJSON_IsObject(consul)) {
+		set_check_entry(consul, "former_nodes", id,
+		                node != NULL ? cJSON_CreateString(node) : NULL);
+		write_field(record, "consul", consul);
+	}
+	cJSON_Delete(consul);
+}
+
+bool
+agent_former_node(const struct catalog_check *check, char name[CONSUL_NAME_SIZE])
+{
+	cJSON *json = check->owner->is_node ? cJSON_Parse(check->owner->text) : NULL;
+	const cJSON *node = get(get(get(json, "consul"), "former_nodes"), check->id);
+	bool has_moved = cJSON_IsString(node);
+
+	if (has_moved)
+		consul_node_record_name(node->valuestring, name);
+	cJSON_Delete(json);
+	return has_moved;
+}
+
 static bool
 belongs_to(const struct consul_check *check, const char *service_id)
 {
@@ -160,6 +185,7 @@ agent_record_remove_check(struct instance_record *record, const char *id, char *
 	if (!is_stored && !(record->exists && is_maintenance_id(id)))
 		return SYNOD_OK;
 	agent_record_describe_check(record, id, NULL, NULL);
+	agent_record_set_former_node(record, id, NULL);
 	return is_stored ? instance_record_remove_check(record, id, why)
 	                 : instance_record_undrain(record, why);
 }
@@ -412,7 +438,8 @@ set_node(struct instance_record *record, const struct node_definition *node, boo
 	set(consul, "tagged_addresses", sorted(cJSON_Duplicate(node->tagged_addresses, true)));
 	for (cJSON *item = cJSON_IsObject(old) ? old->child : NULL; item != NULL; item = item->next)
 		if (strcmp(item->string, "definitions") == 0 ||
-		    strcmp(item->string, "check_hosts") == 0)
+		    strcmp(item->string, "check_hosts") == 0 ||
+		    strcmp(item->string, "former_nodes") == 0)
 			set(consul, item->string, cJSON_Duplicate(item, true));
 	set(fields, "consul", consul);
 	cJSON_Delete(old);

@@ -9,6 +9,7 @@
 #include "client/record/instance_record.h"
 #include "server/gateway/consul/agent/client.h"
 #include "server/gateway/consul/agent/definition.h"
+#include "server/gateway/consul_format/record_format.h"
 
 struct service_placement {
 	const char *node, *node_address;
@@ -52,6 +53,11 @@ int agent_record_put_checks(struct instance_record *record, const struct consul_
 /* Store what the "consul" object says about the check ID.  DEFINITION and HOST may be NULL. */
 void agent_record_describe_check(struct instance_record *record, const char *id,
                                  const cJSON *definition, const char *host);
+
+/* Store that the node check ID was moved here from NODE, or with NULL that it was not. */
+void agent_record_set_former_node(struct instance_record *record, const char *id, const char *node);
+/* Return true if CHECK was moved, and store the NAME of the node record that had it. */
+bool agent_former_node(const struct catalog_check *check, char name[CONSUL_NAME_SIZE]);
 
 /* Remove the check ID if it exists.  Removing a maintenance check ends maintenance mode. */
 int agent_record_remove_check(struct instance_record *record, const char *id, char *why);

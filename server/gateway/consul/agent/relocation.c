@@ -2,6 +2,8 @@
  * A pass copies the node checks, moves the instances, and then removes the old checks, so that no
  * instance escapes a failing check.  Each step can be repeated, and passes follow each other until
  * one finds nothing to do.  They read the tree, because the catalog index may not be loaded.
+ *
+ * Users write the records, so a check's "host" alone never moves it to another node.
  */
 #include "server/gateway/consul/agent/relocation.h"
 
@@ -21,11 +23,18 @@
 #include "server/gateway/consul/session/session.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
+#include "shared/net/source_address.h"
 
 #define NODES_PATH  SERVICES_PATH "/" CONSUL_NODES_DIRECTORY
 #define CLAIMS_PATH "/consul/claims" /* where release 0.3.0 noted shared IDs */
 #define RETRY_MAX_S 32
 #define PAGE_SIZE   256
+
+enum stage {
+	COPY_CHECKS,
+	REMOVE_CHECKS,
+	REMOVE_FAILED_CHECKS, /* until the next pass */
+};
 
 struct relocation {
 	struct gateway_options options;
@@ -35,24 +44,49 @@ struct relocation {
 };
 
 struct pass {
+	const struct gateway_options *member;
 	struct synod *synod;
 	const char *service;               /* whose instances are being visited */
 	const struct catalog_check *check; /* that is being moved */
 	struct synod_check_definition *definition;
 	struct host_node home;
-	cJSON *drained_nodes; /* the names of those in shared maintenance, as keys */
-	bool removes_checks, is_bound;
+	/* Sets of nodes, with their names as keys. */
+	cJSON *drained;    /* in shared maintenance: no instance leaves them */
+	cJSON *closed;     /* their checks are not yet the right ones: no instance moves there */
+	cJSON *incomplete; /* some of their instances are still elsewhere */
+	cJSON *bound;      /* they keep another host's check for a session */
+	bool is_confirmed; /* `check` does belong to `home` */
+	bool is_partial;   /* a service could not be listed */
+	bool is_bound;
+	enum stage stage;
 	size_t misplaced, moved;
 	struct failure failure;
 };
 
 typedef void child_visitor(struct pass *pass, const struct synod_node *child);
 
-/* Return false if the listing is incomplete. */
+static void
+add_node(cJSON *set, const char *node)
+{
+	if (!cJSON_HasObjectItem(set, node))
+		cJSON_AddTrueToObject(set, node);
+}
+
+static bool
+is_responsible(const struct gateway_options *options)
+{
+	const char *role = atomic_load(&options->readiness->role);
+
+	return role != NULL && strcmp(role, "leader") == 0 &&
+	       atomic_load(options->feature_level) >= HOST_NODES_LEVEL;
+}
+
+/* Return false if the listing is incomplete.  A full disk or a new leader ends the pass. */
 static bool
 each_child(struct pass *pass, const char *path, child_visitor *visit)
 {
-	struct synod_read_options options = {.with_data = true, .limit = PAGE_SIZE};
+	struct synod_read_options options = {
+		.with_stat = true, .with_data = true, .limit = PAGE_SIZE};
 	char after[PATH_COMPONENT_MAX + 1];
 	size_t count;
 	int error;
@@ -60,7 +94,9 @@ each_child(struct pass *pass, const char *path, child_visitor *visit)
 	do {
 		struct synod_result *page = NULL;
 
-		error = synod_list(pass->synod, path, &options, &page);
+		error = pass->failure.error != SYNOD_NO_SPACE && is_responsible(pass->member)
+		                ? synod_list(pass->synod, path, &options, &page)
+		                : SYNOD_CANCELLED;
 		count = error == SYNOD_OK ? page->child_count : 0;
 		for (size_t i = 0; i < count; i++)
 			visit(pass, &page->children[i]);
@@ -95,8 +131,12 @@ add_check(void *context, struct instance_record *record, char *why)
 	const struct catalog_check *check = pass->check;
 	int error = agent_record_ensure_node(record, &pass->home, why);
 
-	if (error != SYNOD_OK || instance_record_check(record, check->id) != NULL)
+	if (error != SYNOD_OK || instance_record_check(record, check->id) != NULL ||
+	    (pass->definition == NULL && record->is_draining))
 		return error;
+	if (!pass->is_confirmed)
+		return SYNOD_DENIED;
+	agent_record_set_former_node(record, check->id, check->owner->node);
 	if (pass->definition == NULL)
 		return agent_record_drain_node(record, check->notes, pass->home.address, why);
 	pass->definition->has_status = true;
@@ -112,9 +152,9 @@ remove_check(void *context, struct instance_record *record, char *why)
 	return agent_record_remove_check(record, ((const struct pass *)context)->check->id, why);
 }
 
-/* The origin of a probe decides what it may reach, so the copy must have the same. */
+/* Read the check's origin, which the members stamp, and the definition of a probe. */
 static int
-read_definition(struct pass *pass, char origin[ADDRESS_HOST_MAX + 1])
+read_check_node(struct pass *pass, bool is_probe, char origin[ADDRESS_HOST_MAX + 1])
 {
 	char name[CHECK_NODE_NAME_SIZE], path[CONSUL_PATH_SIZE], why[INSTANCE_WHY_SIZE];
 	struct synod_result *result = NULL;
@@ -131,9 +171,12 @@ read_definition(struct pass *pass, char origin[ADDRESS_HOST_MAX + 1])
 	if (error == SYNOD_OK) {
 		snprintf(origin, ADDRESS_HOST_MAX + 1, "%.*s", (int)stored.host.size,
 		         (const char *)stored.host.bytes);
-		error = check_definition_decode(stored.content, &pass->definition, why);
+		if (is_probe)
+			error = check_definition_decode(stored.content, &pass->definition, why);
 	}
 	synod_result_free(result);
+	if (error == SYNOD_NOT_FOUND && !is_probe)
+		return SYNOD_OK;
 	failure_set(&pass->failure, error, path);
 	return error;
 }
@@ -159,21 +202,57 @@ definition_in_record(const struct catalog_check *check)
 	return NULL;
 }
 
+/* Return true if the check's node is only another name for its home. */
+static bool
+is_renamed(const struct pass *pass)
+{
+	const char *node = pass->check->owner->node;
+	struct host_node by_address, by_loopback;
+
+	member_hosts_find(node, &by_address);
+	by_loopback = by_address;
+	member_hosts_find_member(node, false, &by_address);
+	member_hosts_find_member(node, true, &by_loopback);
+	return strcasecmp(by_address.name, pass->home.name) == 0 ||
+	       strcasecmp(by_loopback.name, pass->home.name) == 0;
+}
+
+/* A client on any loopback address has the origin of its member. */
+static bool
+is_from_home(const struct pass *pass, const char *origin)
+{
+	struct host_node host;
+
+	member_hosts_find(origin, &host);
+	return origin[0] != '\0' &&
+	       (strcasecmp(host.name, pass->home.name) == 0 ||
+	        (host.is_member && source_address_is_loopback(pass->home.name)));
+}
+
+/* The condition keeps a check that was deregistered meanwhile from returning. */
 static bool
 copy_check(struct pass *pass)
 {
-	struct instance_update_options options = {.edit = add_check, .edit_context = pass};
-	char name[CONSUL_NAME_SIZE], origin[ADDRESS_HOST_MAX + 1];
+	const struct synod_instance *source = &pass->check->owner->instance;
+	char name[CONSUL_NAME_SIZE], path[CONSUL_PATH_SIZE], origin[ADDRESS_HOST_MAX + 1] = "";
+	const struct synod_condition unchanged = {
+		.kind = SYNOD_IF_MODIFIED, .path = path, .number = source->modified};
+	struct instance_update_options options = {.edit = add_check,
+	                                          .edit_context = pass,
+	                                          .conditions = &unchanged,
+	                                          .condition_count = 1};
+	bool is_probe = check_kind_is_probe(check_kind_of(pass->check->kind)), is_copied;
 	struct catalog_address unused;
 	struct host_node member;
-	bool is_copied;
 
-	if (!check_kind_is_probe(check_kind_of(pass->check->kind)))
-		pass->definition = definition_in_record(pass->check);
-	else if (read_definition(pass, origin) == SYNOD_OK)
-		options.origin = origin;
-	else
+	snprintf(path, sizeof path, NODES_PATH "/%s", source->id);
+	if (read_check_node(pass, is_probe, origin) != SYNOD_OK)
 		return false;
+	pass->is_confirmed = is_renamed(pass) || is_from_home(pass, origin);
+	if (is_probe)
+		options.origin = origin; /* it decides what the probe may reach */
+	else
+		pass->definition = definition_in_record(pass->check);
 	/* The origin on a member's host can be a name, but a request must give an address. */
 	if (options.origin != NULL && !catalog_address_parse(origin, &unused) &&
 	    member_hosts_find_member(pass->check->owner->node, false, &member))
@@ -207,26 +286,42 @@ visit_session(struct pass *pass, const struct synod_node *child)
 	cJSON_Delete(session);
 }
 
-/* Removing a check ends its sessions and releases their locks, so both copies stay until then. */
+/* Removing a check ends its sessions and releases their locks, so it stays until it fails. */
+static void
+remove_old_check(struct pass *pass)
+{
+	const struct instance_update_options removal = {.edit = remove_check, .edit_context = pass};
+	const char *name = pass->check->owner->instance.id;
+
+	pass->is_bound = false;
+	if (pass->check->status != SYNOD_CRITICAL &&
+	    (!each_child(pass, SESSIONS_PATH, visit_session) || pass->is_bound))
+		add_node(pass->bound, name);
+	else
+		pass->moved += update(pass, CONSUL_NODES_DIRECTORY, name, &removal);
+}
+
 static void
 move_check(struct pass *pass, const struct catalog_check *check)
 {
-	const struct instance_update_options removal = {.edit = remove_check, .edit_context = pass};
 	const char *node = check->owner->node;
+	struct host_node member;
 
-	/* Permission on one host's node must not be enough to put a check on another's. */
-	if (strcmp(check->host, node) != 0 && !member_hosts_find_member(node, false, &pass->home))
-		return;
+	pass->check = check;
 	agent_check_home(check, &pass->home);
-	if (strcasecmp(pass->home.name, node) == 0)
+	if (strcasecmp(pass->home.name, node) == 0 ||
+	    (!member_hosts_find_member(node, false, &member) && !is_renamed(pass)) ||
+	    (pass->stage == REMOVE_FAILED_CHECKS && check->status != SYNOD_CRITICAL))
 		return;
 	pass->misplaced++;
-	pass->check = check;
-	pass->is_bound = false;
-	if (copy_check(pass) && pass->removes_checks &&
-	    each_child(pass, SESSIONS_PATH, visit_session) && !pass->is_bound)
-		pass->moved +=
-			update(pass, CONSUL_NODES_DIRECTORY, check->owner->instance.id, &removal);
+	if (!copy_check(pass)) {
+		add_node(pass->closed, pass->home.name);
+		if (check->status == SYNOD_CRITICAL)
+			add_node(pass->closed, node);
+	} else if (pass->stage != COPY_CHECKS &&
+	           !cJSON_HasObjectItem(pass->incomplete, pass->home.name)) {
+		remove_old_check(pass);
+	}
 }
 
 static void
@@ -235,11 +330,33 @@ visit_node(struct pass *pass, const struct synod_node *child)
 	const struct catalog_instance *record =
 		catalog_instance_new(CONSUL_NODES_DIRECTORY, child->path, child);
 
-	if (agent_has_shared_maintenance(record))
-		cJSON_AddTrueToObject(pass->drained_nodes, record->node);
+	if (agent_has_shared_maintenance(record)) {
+		add_node(pass->drained, record->node);
+		add_node(pass->closed, record->node);
+	}
 	for (size_t i = 0; i < record->check_count; i++)
 		move_check(pass, &record->checks[i]);
 	catalog_instance_release(record);
+}
+
+/* A check that stays for a session must not drain the host whose node it is on. */
+static void
+remove_failed_checks(struct pass *pass)
+{
+	pass->stage = REMOVE_FAILED_CHECKS;
+	for (const cJSON *name = pass->bound->child; name != NULL; name = name->next) {
+		struct synod_result *result = NULL;
+		char path[CONSUL_PATH_SIZE];
+
+		snprintf(path, sizeof path, NODES_PATH "/%s", name->string);
+		if (synod_get(pass->synod, path, NULL, &result) == SYNOD_OK) {
+			struct synod_node child = result->node;
+
+			child.path = name->string;
+			visit_node(pass, &child);
+		}
+		synod_result_free(result);
+	}
 }
 
 /* ---- instances ---- */
@@ -290,9 +407,12 @@ visit_instance(struct pass *pass, const struct synod_node *child)
 	/* The migration converts a record of release 0.2.0 first. */
 	if (!instance->is_legacy && strcasecmp(pass->home.name, instance->node) != 0) {
 		pass->misplaced++;
-		if (!cJSON_HasObjectItem(pass->drained_nodes, instance->node) &&
-		    !cJSON_HasObjectItem(pass->drained_nodes, pass->home.name))
-			pass->moved += update(pass, pass->service, child->path, &options);
+		if (!cJSON_HasObjectItem(pass->drained, instance->node) &&
+		    !cJSON_HasObjectItem(pass->closed, pass->home.name) &&
+		    update(pass, pass->service, child->path, &options))
+			pass->moved++;
+		else
+			add_node(pass->incomplete, pass->home.name);
 	}
 	catalog_instance_release(instance);
 }
@@ -304,8 +424,8 @@ visit_service(struct pass *pass, const struct synod_node *child)
 
 	pass->service = child->path;
 	snprintf(path, sizeof path, SERVICES_PATH "/%s", child->path);
-	if (strcmp(path, NODES_PATH) != 0)
-		each_child(pass, path, visit_instance);
+	if (strcmp(path, NODES_PATH) != 0 && !each_child(pass, path, visit_instance))
+		pass->is_partial = true;
 }
 
 /* ---- the thread ---- */
@@ -317,9 +437,9 @@ move_all(struct pass *pass)
 	int error;
 
 	if (!each_child(pass, NODES_PATH, visit_node) ||
-	    !each_child(pass, SERVICES_PATH, visit_service))
+	    !each_child(pass, SERVICES_PATH, visit_service) || pass->is_partial)
 		return;
-	pass->removes_checks = true;
+	pass->stage = REMOVE_CHECKS;
 	if (pass->misplaced > 0)
 		each_child(pass, NODES_PATH, visit_node);
 	error = synod_stat(pass->synod, CLAIMS_PATH, NULL, NULL);
@@ -329,42 +449,7 @@ move_all(struct pass *pass)
 		failure_set(&pass->failure, error, CLAIMS_PATH);
 }
 
-/* Return true if everything was in place. */
-static bool
-run_pass(const struct gateway_options *member, bool logs_failure)
-{
-	const struct local_options local = {
-		.server = member->transport, .alias = member->advertise, .vouches = true};
-	const struct synod_options options = {.endpoints = member->member, .credentials = ""};
-	/* The migration converts and restores records, which this pass could miss. */
-	bool is_migrating = legacy_migration_is_pending();
-	struct pass pass = {0};
-
-	if (handle_open_local(&options, &local, &pass.synod) != SYNOD_OK)
-		return false;
-	pass.drained_nodes = cJSON_CreateObject();
-	move_all(&pass);
-	cJSON_Delete(pass.drained_nodes);
-	synod_close(pass.synod);
-	if (pass.moved > 0)
-		log_info("moved Consul registrations to the nodes of their hosts count=%zu",
-		         pass.moved);
-	if (logs_failure && pass.failure.error != SYNOD_OK)
-		log_warning("cannot move a Consul registration to its host's node yet: %s: %s",
-		            pass.failure.why, error_text(pass.failure.error));
-	return !is_migrating && pass.misplaced == 0 && pass.failure.error == SYNOD_OK;
-}
-
-static bool
-is_responsible(const struct gateway_options *options)
-{
-	const char *role = atomic_load(&options->readiness->role);
-
-	return role != NULL && strcmp(role, "leader") == 0 &&
-	       atomic_load(options->feature_level) >= HOST_NODES_LEVEL;
-}
-
-/* Return false if the member is stopping. */
+/* Return false, now and later, if the member is stopping. */
 static bool
 wait_a_second(struct relocation *relocation)
 {
@@ -372,14 +457,53 @@ wait_a_second(struct relocation *relocation)
 
 	clock_gettime(CLOCK_MONOTONIC, &until);
 	until.tv_sec++;
-	return sem_clockwait(&relocation->stop, CLOCK_MONOTONIC, &until) != 0;
+	if (sem_clockwait(&relocation->stop, CLOCK_MONOTONIC, &until) != 0)
+		return true;
+	sem_post(&relocation->stop);
+	return false;
+}
+
+/* Return true if everything was in place.  Otherwise wait until the next pass is due. */
+static bool
+run_pass(struct relocation *relocation, unsigned version, unsigned retry_s)
+{
+	const struct gateway_options *member = &relocation->options;
+	const struct local_options local = {
+		.server = member->transport, .alias = member->advertise, .vouches = true};
+	const struct synod_options options = {.endpoints = member->member, .credentials = ""};
+	/* The migration converts and restores records, which this pass could miss. */
+	bool is_done = !legacy_migration_is_pending();
+	struct pass pass = {.member = member};
+	cJSON *sets;
+
+	if (handle_open_local(&options, &local, &pass.synod) != SYNOD_OK)
+		return false;
+	sets = cJSON_CreateObject();
+	pass.drained = cJSON_AddObjectToObject(sets, "drained");
+	pass.closed = cJSON_AddObjectToObject(sets, "closed");
+	pass.incomplete = cJSON_AddObjectToObject(sets, "incomplete");
+	pass.bound = cJSON_AddObjectToObject(sets, "bound");
+	move_all(&pass);
+	if (pass.moved > 0)
+		log_info("moved Consul registrations to the nodes of their hosts count=%zu",
+		         pass.moved);
+	if (retry_s == RETRY_MAX_S && pass.failure.error != SYNOD_OK)
+		log_warning("cannot move a Consul registration to its host's node yet: %s: %s",
+		            pass.failure.why, error_text(pass.failure.error));
+	is_done &= pass.misplaced == 0 && pass.failure.error == SYNOD_OK;
+	while (!is_done && --retry_s > 0 && version == member_hosts_version() &&
+	       wait_a_second(relocation))
+		remove_failed_checks(&pass);
+	cJSON_Delete(sets);
+	synod_close(pass.synod);
+	return is_done;
 }
 
 static void *
 run(void *context)
 {
 	struct relocation *relocation = context;
-	unsigned version = 0, retry_s = 1, waited_s = 0;
+	unsigned version = 0, retry_s = 1;
 	bool is_done = false;
 
 	pthread_setname_np(pthread_self(), "consul-nodes");
@@ -390,11 +514,10 @@ run(void *context)
 			retry_s = 1;
 			is_done = false;
 		}
-		if (is_done || !is_responsible(&relocation->options) || ++waited_s < retry_s)
+		if (is_done || !is_responsible(&relocation->options))
 			continue;
-		is_done = run_pass(&relocation->options, retry_s == RETRY_MAX_S);
+		is_done = run_pass(relocation, version, retry_s);
 		retry_s *= retry_s < RETRY_MAX_S ? 2 : 1;
-		waited_s = 0;
 	}
 	synod_cancel_use(NULL);
 	return NULL;

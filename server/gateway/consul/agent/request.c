@@ -101,11 +101,13 @@ agent_request_new(struct exchange *exchange, bool has_body, exchange_handler *le
 	return request;
 }
 
-/* A user who can change no service is refused whatever exists, so the refusal reveals nothing. */
+/* A user who can change neither a service nor the request's node is refused whatever exists, so the
+ * refusal reveals nothing. */
 static bool
-may_change_some(const struct catalog_grant *grant)
+may_change_some(const struct agent_request *request, const struct catalog_grant *grant)
 {
 	return catalog_permits_some(grant, ACCESS_WRITE) ||
+	       catalog_permits(grant, ACCESS_WRITE, CONSUL_NODES_DIRECTORY, request->node_record) ||
 	       catalog_permits_some(grant, ACCESS_CREATE) ||
 	       catalog_permits_some(grant, ACCESS_DELETE);
 }
@@ -123,7 +125,7 @@ on_view(struct exchange *exchange, const struct catalog_access *access, void *co
 		agent_request_use_legacy(request);
 	} else if (is_upgrading) {
 		agent_request_refuse(request, 400, "this request %s", LEGACY_UPGRADE_HINT);
-	} else if (request->service.name == NULL && !may_change_some(access->grant)) {
+	} else if (request->service.name == NULL && !may_change_some(request, access->grant)) {
 		catalog_explain_denial(access->grant, ACCESS_WRITE, NULL, why, sizeof why);
 		agent_request_fail(request, SYNOD_DENIED, why);
 	} else {
@@ -150,6 +152,9 @@ agent_request_start(struct agent_request *request, agent_plan *plan)
 			return;
 		}
 	request->plan = plan;
+	consul_node_record_name(request->node.name != NULL ? request->node.name
+	                                                   : request->client.node.name,
+	                        request->node_record);
 	catalog_request_start(request->exchange, SYNOD_LINEARIZABLE, on_view, request);
 }
 
@@ -228,11 +233,40 @@ edit_record(void *context, struct instance_record *record, char *why)
 }
 
 static void
+on_nodes_created(void *request, const struct synod_result *result)
+{
+	(void)result;
+	agent_request_run(request);
+}
+
+/* Permission on one node must be enough even if it is the first, so the gateway creates the parent.
+ * Returns true if STEP will be repeated. */
+static bool
+create_nodes_directory(struct agent_request *request, const struct agent_step *step)
+{
+	const struct synod_write_options options = {
+		.call = {.done = on_nodes_created, .context = request},
+		.make_parents = true,
+		.kind = SYNOD_SERVICE};
+	struct synod *synod;
+
+	if (request->has_created_nodes || strcmp(step->directory, CONSUL_NODES_DIRECTORY) != 0 ||
+	    !catalog_permits(request->grant, ACCESS_CREATE, step->directory, step->name))
+		return false;
+	request->has_created_nodes = true;
+	synod = user_context_privileged_synod(request->exchange->user);
+	return synod != NULL && synod_create(synod, SERVICES_PATH "/" CONSUL_NODES_DIRECTORY, NULL,
+	                                     0, &options, NULL) == SYNOD_OK;
+}
+
+static void
 on_step_done(void *context, const struct synod_result *result)
 {
 	struct agent_request *request = context;
-	bool is_optional = request->steps[request->steps_done].is_optional;
+	const struct agent_step *step = &request->steps[request->steps_done];
 
+	if (result->error == SYNOD_DENIED && create_nodes_directory(request, step))
+		return;
 	if ((result->error == SYNOD_QUOTA || result->error == SYNOD_NO_SPACE) &&
 	    request->is_report && !request->lacks_space) {
 		request->lacks_space = true;
@@ -240,7 +274,7 @@ on_step_done(void *context, const struct synod_result *result)
 		return;
 	}
 	request->steps_done++;
-	if (result->error == SYNOD_OK || (result->error == SYNOD_DENIED && is_optional))
+	if (result->error == SYNOD_OK || (result->error == SYNOD_DENIED && step->is_optional))
 		agent_request_run(request);
 	else if (request->error.status != 0)
 		agent_request_refuse(request, request->error.status, "%s", request->error.text);

@@ -64,6 +64,7 @@ struct agent_request {
 	size_t step_count, step_capacity, steps_done;
 	char **entries;
 	size_t entry_count, entry_capacity, entries_done;
+	bool has_created_nodes;
 	struct definition_error error;
 };
 

@@ -186,7 +186,6 @@ plan_node_maintenance(struct agent_request *request)
 	} else if (agent_plan_node_check(request, NODE_MAINTENANCE_ID, agent_edit_check_removal) ==
 	           0) {
 		/* The member refuses this if the user lacks the permission. */
-		consul_node_record_name(request->client.node.name, request->node_record);
 		agent_add_step(request, CONSUL_NODES_DIRECTORY, request->node_record,
 		               agent_edit_check_removal, NODE_MAINTENANCE_ID);
 	}

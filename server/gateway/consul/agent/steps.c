@@ -154,15 +154,31 @@ struct node_check {
 	size_t count;
 };
 
+/* A user who could change CHECK before it was moved still can.  Otherwise its TTL would expire. */
+static bool
+may_at_former_node(const struct agent_request *request, const struct catalog_check *check)
+{
+	char name[CONSUL_NAME_SIZE];
+
+	return !catalog_acl_hides(request->grant, check->owner) && agent_former_node(check, name) &&
+	       catalog_permits(request->grant, ACCESS_READ | ACCESS_WRITE, CONSUL_NODES_DIRECTORY,
+	                       name);
+}
+
 static bool
 add_node_check_step(void *context, const struct catalog_instance *record)
 {
 	struct node_check *wanted = context;
+	struct agent_request *request = wanted->request;
 	const struct catalog_check *check = agent_check_of(record, wanted->id);
+	bool is_permitted;
 
-	if (check != NULL && agent_owns_check(&wanted->request->client, check) &&
-	    agent_may(wanted->request, ACCESS_READ | ACCESS_WRITE, record)) {
-		agent_add_step_on(wanted->request, record, wanted->edit, wanted->id);
+	if (check == NULL || !agent_owns_check(&request->client, check))
+		return true;
+	is_permitted = agent_may(request, ACCESS_READ | ACCESS_WRITE, record);
+	if (is_permitted || may_at_former_node(request, check)) {
+		agent_add_step_on(request, record, wanted->edit, wanted->id)->is_privileged =
+			!is_permitted;
 		wanted->count++;
 	}
 	return true;
@@ -202,7 +218,6 @@ plan_move_home(void *context, const struct catalog_instance *instance)
 void
 agent_plan_node_change(struct agent_request *request, agent_edit *edit)
 {
-	consul_node_record_name(request->client.node.name, request->node_record);
 	if (catalog_permits(request->grant, ACCESS_WRITE, CONSUL_NODES_DIRECTORY,
 	                    request->node_record))
 		agent_each_candidate(&request->client, request->view, plan_move_home, request);

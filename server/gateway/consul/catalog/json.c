@@ -342,7 +342,7 @@ consul_write_health_entry(struct json_writer *json, const struct catalog_view *v
 	consul_write_node(json, "Node", &node, datacenter);
 	consul_write_service(json, "Service", instance, false);
 	json_open(json, "Checks", '[');
-	write_checks_of(json, view, instance, node.record);
+	write_checks_of(json, view, instance, instance->is_consul ? node.record : NULL);
 	write_checks_of(json, view, instance, serf_health_of(&node, instance));
 	write_checks_of(json, view, instance, instance);
 	json_close(json, ']');
@@ -367,6 +367,6 @@ consul_is_passing(const struct catalog_view *view, const struct catalog_instance
 	const struct consul_node node = consul_node_of(view, NULL, instance);
 
 	return are_checks_passing(view, instance, instance) &&
-	       are_checks_passing(view, instance, node.record) &&
+	       are_checks_passing(view, instance, catalog_node_record_of(view, instance)) &&
 	       are_checks_passing(view, instance, serf_health_of(&node, instance));
 }

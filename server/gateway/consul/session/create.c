@@ -276,18 +276,28 @@ take_readable(void *context, const struct catalog_check *check)
 	return search->found == NULL;
 }
 
-/* On the client's own node, an ID means the check that the client could update. */
+static bool
+began_on(const struct catalog_check *check, const char *node)
+{
+	char former[CONSUL_NAME_SIZE];
+
+	return agent_former_node(check, former) ? strcasecmp(former, node) == 0
+	                                        : agent_began_on(check->owner, node);
+}
+
+/* On the client's own node, an ID means the check that the client could update.  A client may still
+ * know that node by the name that it had when the check was registered. */
 static const struct catalog_check *
 find_check(const struct creation *creation, const struct catalog_view *view,
            const struct catalog_grant *grant, const char *id)
 {
+	const struct catalog_check *own = agent_find_check(creation->exchange, view, grant, id);
+	const char *node = consul_json_string(creation->session, "Node");
 	struct check_search search = {.grant = grant};
 
-	if (is_on_own_node(creation))
-		search.found = agent_find_check(creation->exchange, view, grant, id);
-	if (search.found == NULL)
-		catalog_each_check(view, consul_json_string(creation->session, "Node"), id,
-		                   take_readable, &search);
+	if (own != NULL && (is_on_own_node(creation) || began_on(own, node)))
+		return own;
+	catalog_each_check(view, node, id, take_readable, &search);
 	return search.found;
 }
 
