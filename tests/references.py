@@ -4,8 +4,9 @@ import re
 import sys
 
 FOLDERS = (".github", "client", "docs", "etc", "examples", "server", "shared", "tests")
-SUFFIXES = (".md", ".c", ".h", ".def", ".sh", ".py", ".conf", ".json", ".yml", ".1", ".5", ".8", ".js", ".html")
-PATH = re.compile(r"(?<![\w/.$}-])(?:client|docs|server|shared|tests)/[\w/-]+\.(?:c|h|def|sql|sh|py|md)\b")
+SUFFIXES = (".md", ".c", ".h", ".def", ".sh", ".py", ".conf", ".json", ".yml", ".1", ".5", ".8", ".js", ".html",
+            ".go")
+PATH = re.compile(r"(?<![\w/.$}-])(?:client|docs|server|shared|tests)/[\w/-]+\.(?:c|h|def|sql|sh|py|md|go)\b")
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)")
 
 

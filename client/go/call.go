@@ -223,7 +223,7 @@ func (c *Client) retry(call *call, refusal error) {
 		return
 	}
 	call.refused.start()
-	if patience := c.route.scale(time.Second); call.refused.exceeds(patience) && c.conn.age.exceeds(patience) {
+	if timeout := c.route.scale(time.Second); call.refused.exceeds(timeout) && c.conn.age.exceeds(timeout) {
 		c.leave(refusal)
 	}
 }

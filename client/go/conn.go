@@ -215,18 +215,18 @@ func (c *Client) onPong(f *wire.Fields) {
 
 // checkConnection leaves a member that is silent, stalled or without a leader.
 func (c *Client) checkConnection(now time.Duration) {
-	conn, patience := c.conn, c.route.scale(2*time.Second)
+	conn, timeout := c.conn, c.route.scale(2*time.Second)
 	if len(conn.inFlight) > 0 {
 		conn.unanswered.start()
 	} else {
 		conn.unanswered.stop()
 	}
 	switch {
-	case conn.silent.exceeds(patience), conn.unanswered.exceeds(patience * 3 / 2):
+	case conn.silent.exceeds(timeout), conn.unanswered.exceeds(timeout * 3 / 2):
 		c.leave(errors.New("the member does not respond"))
-	case conn.unrenewed.exceeds(c.renewalPatience(now, patience)):
+	case conn.unrenewed.exceeds(c.renewalTimeout(now, timeout)):
 		c.leave(errors.New("the member does not renew the session or a lease"))
-	case conn.away >= 2*time.Second && conn.age.exceeds(patience):
+	case conn.away >= 2*time.Second && conn.age.exceeds(timeout):
 		c.leave(errors.New("the member has no leader"))
 	case now-conn.pinged >= pingInterval:
 		c.ping()
@@ -234,11 +234,11 @@ func (c *Client) checkConnection(now time.Duration) {
 	}
 }
 
-// renewalPatience shortens patience, so that another member can be tried before any deadline.
-func (c *Client) renewalPatience(now, patience time.Duration) time.Duration {
+// renewalTimeout shortens timeout, so that another member can be tried before any deadline.
+func (c *Client) renewalTimeout(now, timeout time.Duration) time.Duration {
 	consider := func(o *owner) {
 		if o.isSafe(now) {
-			patience = clamp(o.timeout/4, 0, patience)
+			timeout = clamp(o.timeout/4, 0, timeout)
 		}
 	}
 	if c.session != nil {
@@ -247,5 +247,5 @@ func (c *Client) renewalPatience(now, patience time.Duration) time.Duration {
 	for lease := range c.leases {
 		consider(lease)
 	}
-	return patience
+	return timeout
 }

@@ -21,7 +21,7 @@ import (
 	"example.org/synod.git/client/go/synodtest"
 )
 
-const patience = time.Minute
+const waitLimit = time.Minute
 
 var (
 	ctx    = context.Background()
@@ -88,7 +88,7 @@ func equal[T any](t *testing.T, got, want T) {
 
 func becomes(condition func() bool) bool {
 	for began := time.Now(); !condition(); time.Sleep(20 * time.Millisecond) {
-		if time.Since(began) > patience {
+		if time.Since(began) > waitLimit {
 			return false
 		}
 	}
@@ -106,7 +106,7 @@ func receive[T any](t *testing.T, channel <-chan T) (value T) {
 	t.Helper()
 	select {
 	case value = <-channel:
-	case <-time.After(patience):
+	case <-time.After(waitLimit):
 		t.Fatal("nothing arrived")
 	}
 	return value

@@ -6,7 +6,7 @@
 #   BENCH_SECONDS  of each turn, after 1 s of warm-up (2)     BENCH_RUNS  turns, of which the median is printed (5)
 #   BENCH_PROFILE  a directory for CPU profiles of the clients
 #   ETCD_GOPATH    the sources of etcd's client (/usr/share/gocode)
-#   TMPDIR         where the members write: a real disk, if the figures are to mean anything
+#   TMPDIR         where the members write: use a real disk
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
 : "${BENCH_SECONDS:=2}" "${BENCH_RUNS:=5}" "${ETCD_GOPATH:=/usr/share/gocode}"
