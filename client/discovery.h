@@ -25,8 +25,9 @@
  * suspect, and is removed after one more session timeout (at most a minute).  If at least three
  * instances, and more than the service's share (half by default), are suspect by then, a network
  * fault is the likely cause.  The instances that were silent by then stay until they return, are
- * removed by hand, an hour has passed, or the next mass expiry replaces them.  Closing a session,
- * revoking a lease and deleting remove an instance at once.
+ * removed by hand, an hour has passed, or the next mass expiry replaces them.  So do the last
+ * instances that failures have left of a larger service.  Closing a session, revoking a lease and
+ * deleting remove an instance at once.
  *
  * Silent instances (suspects, and those with a protected check) are used only while the service has
  * no other passing or warning instance, whatever the filter.  If the service's threshold was set
@@ -371,7 +372,8 @@ struct synod_filter {
 	size_t metadata_count;
 	const char *zone;
 	const char *version;
-	uint64_t reserved[2];
+	uint64_t usable_only; /* not 0: synod_resolver_list() omits suspects that are not in use */
+	uint64_t reserved[1];
 };
 
 enum synod_balance {
@@ -473,9 +475,10 @@ struct synod_instances {
 };
 
 /*
- * Return a copy of the instances that match FILTER (NULL: all, whatever their health).  Silent
- * ones are included only while they are in use, or if FILTER accepts every health.  Malformed
- * records are only counted in the status.  Returns SYNOD_OK or SYNOD_NO_MEMORY.
+ * Return a copy of the instances that match FILTER (NULL: all, whatever their health), including
+ * suspects unless it has usable_only.  An instance with a protected check is included only while it
+ * is in use, or if FILTER accepts every health.  Malformed records are only counted in the status.
+ * Returns SYNOD_OK or SYNOD_NO_MEMORY.
  */
 SYNOD_API int synod_resolver_list(struct synod_resolver *resolver,
                                   const struct synod_filter *filter,

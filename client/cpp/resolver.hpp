@@ -114,12 +114,22 @@ public:
 	/* Return all instances of the service by id, whatever their health and the resolver's filter. */
 	std::vector<instance_info> list() const { return copy(nullptr); }
 
-	/* Return the instances that match FILTER.  Silent ones are included as by synod_resolver_list(). */
+	/* Return the instances that match FILTER, including suspects. */
 	std::vector<instance_info> list(const instance_filter &filter) const
 	{
 		detail::converter converter;
 		const synod_filter converted = converter.convert(filter);
 
+		return copy(&converted);
+	}
+
+	/* Like list(), but with silent instances only while they are in use. */
+	std::vector<instance_info> usable(const instance_filter &filter = {}) const
+	{
+		detail::converter converter;
+		synod_filter converted = converter.convert(filter);
+
+		converted.usable_only = 1;
 		return copy(&converted);
 	}
 

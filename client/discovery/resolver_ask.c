@@ -112,15 +112,17 @@ record_of(const struct synod_instance *instance)
 struct listing {
 	struct list *list;
 	const struct synod_filter *filter;
-	bool with_silent;
+	bool uses_silent;
 };
 
+/* Return whether FILTER asks for the silent INSTANCE even while it is not in use. */
 static bool
-accepts_any_health(const struct synod_filter *filter)
+asks_for_unused(const struct synod_filter *filter, const struct synod_instance *instance)
 {
 	const unsigned any = (1u << (SYNOD_DRAINING + 1)) - 1;
 
-	return filter == NULL || (filter->health & any) == any;
+	return filter == NULL ||
+	       (!filter->usable_only && (instance->is_suspect || (filter->health & any) == any));
 }
 
 static void
@@ -131,7 +133,8 @@ list_if_match(void *context, struct instance *instance)
 
 	if (instance->record == NULL || !record_matches(instance->record, listing->filter))
 		return;
-	if (!listing->with_silent && instance_is_silent(&instance->record->instance))
+	if (!listing->uses_silent && instance_is_silent(&instance->record->instance) &&
+	    !asks_for_unused(listing->filter, &instance->record->instance))
 		return;
 	record_retain(instance->record);
 	list->instances[list->list.count++] = &instance->record->instance;
@@ -155,10 +158,9 @@ synod_resolver_list(struct synod_resolver *resolver, const struct synod_filter *
 	monitor_lock(&resolver->monitor);
 	list = malloc(sizeof *list + catalog->known_count * sizeof list->instances[0]);
 	if (list != NULL) {
-		bool with_silent = catalog->update.with_suspects || accepts_any_health(filter);
-
 		list->list = (struct synod_instances){list->instances, 0};
-		catalog_each(catalog, list_if_match, &(struct listing){list, filter, with_silent});
+		catalog_each(catalog, list_if_match,
+		             &(struct listing){list, filter, catalog->update.with_suspects});
 	}
 	monitor_unlock(&resolver->monitor);
 	if (list == NULL)

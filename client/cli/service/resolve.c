@@ -88,6 +88,7 @@ read_words(struct lookup *lookup)
 	if (options->given[OPTION_PICK] &&
 	    !parse_rule(options->text[OPTION_PICK], &wanted->balance, &lookup->key, why))
 		return cli_usage(lookup->cli, "--pick: %s", why);
+	wanted->filter.usable_only = !options->given[OPTION_ALL];
 	wanted->filter.zone = options->text[OPTION_ZONE];
 	wanted->filter.version = options->text[OPTION_SERVICE_VERSION];
 	wanted->filter.tags = lookup->tags;

@@ -87,7 +87,7 @@ class FilterStructure(ctypes.Structure):
     c_name = "synod_filter"
     _fields_ = [("health", c_uint), ("tags", POINTER(c_char_p)), ("tag_count", c_size_t),
                 ("metadata", POINTER(PairStructure)), ("metadata_count", c_size_t), ("zone", c_char_p),
-                ("version", c_char_p), reserved(2)]
+                ("version", c_char_p), ("usable_only", c_uint64), reserved(1)]
 
 
 class _BreakerOptions(ctypes.Structure):

@@ -122,9 +122,18 @@ class ResolverCore(Resource):
     def instances(self, filter: Optional[Filter] = None) -> "list[Instance]":
         """Return the instances that match FILTER, by id; by default all, whatever the resolver's own filter.
 
-        Unless its health is "any", a filter selects what pick() could return: pass Filter() for the usable instances.
+        It includes suspects; usable() returns the instances to call.
         The list is also empty until the service is loaded: see wait() and status().is_loaded."""
-        answer = fetch(_list, self._handle.id, None if filter is None else filter_structure(filter))
+        return self._instances(None if filter is None else filter_structure(filter))
+
+    def usable(self, filter: Filter = Filter()) -> "list[Instance]":
+        """Like instances(FILTER), but with silent instances only while pick() uses them."""
+        structure = filter_structure(filter)
+        structure.usable_only = 1
+        return self._instances(structure)
+
+    def _instances(self, structure: Optional[FilterStructure]) -> "list[Instance]":
+        answer = fetch(_list, self._handle.id, structure)
         if isinstance(answer, int):
             raise self._failure(answer)
         reader = Reader(answer)

@@ -345,7 +345,8 @@ suspects_are_left_out_until_the_brake_holds(void **state)
 	assert_int_equal(status().usable, 2);
 	assert_int_equal(status().suspects, 1);
 	assert_string_equal(listed(NULL), "a?bc");
-	assert_string_equal(listed(&(struct synod_filter){0}), "bc");
+	assert_string_equal(listed(&(struct synod_filter){0}), "a?bc");
+	assert_string_equal(listed(&(struct synod_filter){.usable_only = 1}), "bc");
 	send_changes(changes + 1, 1, false);
 	assert_int_equal(status().usable, 1);
 	assert_false(status().brake_holds);

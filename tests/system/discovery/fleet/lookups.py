@@ -80,7 +80,7 @@ class Lookups:
         return set() if done.returncode else endpoints(json.loads(done.stdout))
 
     def resolver_list(self):
-        return {f"{instance.address}:{instance.port}" for instance in self.resolver.instances(synod.Filter())}
+        return {f"{instance.address}:{instance.port}" for instance in self.resolver.usable()}
 
     def resolver_picks(self):
         picked = set()
