@@ -96,8 +96,10 @@ update_check(struct check_table *table, struct tracked_check *check,
 	if (has_new_status || before.is_protected ||
 	    (has_answered && check_result_silence(&before) == CHECK_DORMANT))
 		check->critical_ms = table->uptime_ms;
-	/* New silence of a critical check means that the table has missed a recovery. */
-	if (has_new_status && before.status == SYNOD_CRITICAL && tracked_check_is_silent(check))
+	/* New silence of a critical check: the table has missed a recovery, or a member of release
+	 * 0.3.0, which does not mark silence, has protected it. */
+	if (before.status == SYNOD_CRITICAL && tracked_check_is_silent(check) &&
+	    (has_new_status || check_result_silence(&before) == CHECK_NOT_SILENT))
 		check->instance->state = INSTANCE_IN_USE;
 	if (before.status != result->status || before.source != result->source ||
 	    before.since_ms != result->since_ms || has_answered) {
@@ -187,6 +189,7 @@ remove_instance(struct check_table *table, struct tracked_instance *instance)
 {
 	struct tracked_service *service = instance->service;
 
+	protection_on_removal(instance);
 	put_checks(table, instance, NULL, 0);
 	if (instance->is_queued)
 		TAILQ_REMOVE(&table->unread, instance, unread_link);

@@ -111,6 +111,7 @@ struct tracked_service {
 	unsigned brake_percent;
 	bool expects_event;           /* silence that is written now starts with protection */
 	uint64_t event_ms;            /* the uptime at which the latest event began, or 0 */
+	uint64_t loss_ms;             /* as in struct silence, of the instances that were removed */
 	uint64_t superseded_revision; /* instances that were dormant before it are deleted */
 	struct deadline evaluation;
 	uint64_t evaluated_ms;

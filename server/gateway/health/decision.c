@@ -7,6 +7,7 @@
 #include "server/gateway/health/dormancy.h"
 #include "server/gateway/health/protection.h"
 #include "shared/base/array.h"
+#include "shared/base/planted.h"
 
 #define RETRY_MS        250
 #define RETRY_DOUBLINGS 6
@@ -106,9 +107,10 @@ decision_on_outcome(struct check_table *table, struct tracked_check *check,
 		if (is_failure)
 			protection_suspect(table, check);
 	} else if (!is_failure) {
-		check->wants_vote = health != check->stored.status && !votes_failures;
-	} else if (tracked_check_is_silent(check) &&
-	           (outcome == PROBE_BAD_RESPONSE || outcome == PROBE_REFUSED)) {
+		check->wants_vote = health != check->stored.status && !votes_failures &&
+		                    !PLANTED(SUCCESSES_PER_MEMBER);
+	} else if (tracked_check_is_silent(check) && outcome == PROBE_BAD_RESPONSE &&
+	           !PLANTED(PROTECTION_HIDES_ERROR)) {
 		check->output = check_strdup(output);
 	}
 	if (check->output != NULL || check->has_own_vote || check->wants_vote ||
@@ -141,9 +143,8 @@ probe_action(const struct check_table *table, const struct tracked_check *check,
 	if (check->is_result_failure && lacks_member && !check->stored.is_protected &&
 	    !is_due(table, table->roster_changed_ms + table->settle_ms, wake_ms))
 		return CHECK_ACTION_NONE;
-	/* The process of a dormant instance is gone, or another one has answered in its place. */
-	if (check->instance->is_dormant &&
-	    (check->outcome == PROBE_REFUSED || table->is_address_taken(check->instance)))
+	/* Another program has answered in place of the dormant instance. */
+	if (check->instance->is_dormant && table->is_address_taken(check->instance))
 		return CHECK_ACTION_DEREGISTER;
 	return CHECK_ACTION_WRITE_RESULT;
 }
@@ -178,8 +179,10 @@ critical_action(const struct check_table *table, const struct tracked_check *che
 		               : CHECK_ACTION_NONE;
 	if (period_ms == 0 || !is_due(table, check->critical_ms + period_ms, wake_ms))
 		return CHECK_ACTION_NONE;
-	return table->allows_dormancy && tracked_check_is_silent(check) ? CHECK_ACTION_MAKE_DORMANT
-	                                                                : CHECK_ACTION_DEREGISTER;
+	if (table->allows_dormancy && tracked_check_is_silent(check) &&
+	    !PLANTED(SILENT_INSTANCE_DELETED))
+		return CHECK_ACTION_MAKE_DORMANT;
+	return CHECK_ACTION_DEREGISTER;
 }
 
 static enum check_action

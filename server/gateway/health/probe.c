@@ -142,9 +142,7 @@ fail_to_connect(struct probe *probe, int error)
 
 	if (probe->was_refused)
 		error = ECONNREFUSED;
-	if (error == ECONNREFUSED)
-		outcome = PROBE_REFUSED;
-	else if (error == ECONNRESET || error == EPIPE)
+	if (error == ECONNREFUSED || error == ECONNRESET || error == EPIPE)
 		outcome = PROBE_BAD_RESPONSE;
 	probe_finish(probe, outcome, "cannot connect: %s", strerrordesc_np(error));
 }

@@ -4,7 +4,8 @@
 #include <sys/param.h>
 
 #include "server/gateway/health/decision.h"
-#include "shared/protocol/protocol.h"
+#include "shared/base/planted.h"
+#include "shared/protocol/silence.h"
 
 #define SLACK_MS      2000  /* for votes and records to be written and to arrive */
 #define LOAD_GRACE_MS 60000 /* protection that a restarted member finds lasts this long */
@@ -69,7 +70,8 @@ joins_event(const struct check_table *table, const struct tracked_instance *inst
 	uint64_t event_ms = instance->service->event_ms;
 
 	return event_ms != 0 && instance->state_ms <= event_ms &&
-	       table->uptime_ms < event_ms + detection_ms(instance);
+	       (table->uptime_ms < event_ms + detection_ms(instance) ||
+	        PLANTED(LATER_SILENCE_JOINS));
 }
 
 bool
@@ -134,6 +136,24 @@ protection_on_record(const struct check_table *table, struct tracked_instance *i
 		load_history(table, instance);
 }
 
+/* Return when INSTANCE failed, if that counts as a loss in struct silence; otherwise 0. */
+static uint64_t
+loss_ms(const struct tracked_instance *instance)
+{
+	for (const struct tracked_check *check = LIST_FIRST(&instance->checks); check != NULL;
+	     check = LIST_NEXT(check, link))
+		if (tracked_check_has_failed(check) && instance->service->size >= BRAKE_MIN &&
+		    !PLANTED(EARLY_LOSS_FORGOTTEN))
+			return instance->state_ms;
+	return 0;
+}
+
+void
+protection_on_removal(struct tracked_instance *instance)
+{
+	instance->service->loss_ms = MAX(instance->service->loss_ms, loss_ms(instance));
+}
+
 void
 protection_suspect(struct check_table *table, struct tracked_check *check)
 {
@@ -151,15 +171,6 @@ fell_silent_within(const struct check_table *table, const struct tracked_instanc
 	       table->uptime_ms < instance->state_ms + period_ms;
 }
 
-/* Instances that have failed earlier count towards the minimum if all others fall silent. */
-static bool
-is_event(const struct tracked_service *service, size_t silent, size_t size)
-{
-	if (silent > 1 && silent == size)
-		silent = size = service->size;
-	return brake_holds(silent, size, service->brake_percent);
-}
-
 static void
 begin_event(struct check_table *table, struct tracked_service *service, uint64_t period_ms)
 {
@@ -169,7 +180,7 @@ begin_event(struct check_table *table, struct tracked_service *service, uint64_t
 	     instance = LIST_NEXT(instance, link)) {
 		if (fell_silent_within(table, instance, period_ms))
 			instance->state = INSTANCE_HELD;
-		else if (instance->state == INSTANCE_HELD &&
+		else if (instance->state == INSTANCE_HELD && !PLANTED(MASS_EXPIRIES_ADD_UP) &&
 		         table->uptime_ms >= instance->state_ms + period_ms)
 			instance->state = INSTANCE_OUT;
 		else
@@ -178,30 +189,70 @@ begin_event(struct check_table *table, struct tracked_service *service, uint64_t
 	}
 }
 
-void
-protection_evaluate(struct check_table *table, struct tracked_service *service)
+struct census {
+	struct silence silence;
+	size_t failing;                  /* instances in use whose failure is announced */
+	struct tracked_instance *silent; /* one of them */
+	uint64_t held_ms;                /* when the latest held instance fell silent */
+};
+
+static struct census
+take_census(const struct check_table *table, const struct tracked_service *service)
 {
-	size_t in_use = 0, failing = 0, silent = 0, size;
-	const struct tracked_instance *instance;
-	uint64_t period_ms = 0; /* the longest window of the instances that are concerned */
+	struct census census = {
+		.silence = {.now_ms = table->uptime_ms, .loss_ms = service->loss_ms}};
+	struct silence *silence = &census.silence;
+	struct tracked_instance *instance;
 
 	for (instance = LIST_FIRST(&service->instances); instance != NULL;
 	     instance = LIST_NEXT(instance, link)) {
 		bool is_in_use = instance->state == INSTANCE_IN_USE && !instance->is_draining;
 		bool is_announced = is_in_use && is_failing(table, instance);
 
-		in_use += is_in_use;
-		failing += is_announced;
+		silence->others += is_in_use;
+		census.failing += is_announced;
 		if (is_announced || fell_silent_within(table, instance, window_ms(instance)))
-			period_ms = MAX(period_ms, window_ms(instance));
+			silence->window_ms = MAX(silence->window_ms, window_ms(instance));
 	}
 	for (instance = LIST_FIRST(&service->instances); instance != NULL;
-	     instance = LIST_NEXT(instance, link))
-		silent += fell_silent_within(table, instance, period_ms);
-	if (silent + failing > 1)
+	     instance = LIST_NEXT(instance, link)) {
+		if (fell_silent_within(table, instance, silence->window_ms)) {
+			silence->silent++;
+			census.silent = instance;
+		} else if (instance->state == INSTANCE_HELD && protection_covers(table, instance)) {
+			census.held_ms = MAX(census.held_ms, instance->state_ms);
+			silence->has_kept = !PLANTED(SURVIVORS_NOT_KEPT);
+		} else {
+			silence->loss_ms = MAX(silence->loss_ms, loss_ms(instance));
+		}
+	}
+	return census;
+}
+
+void
+protection_evaluate(struct check_table *table, struct tracked_service *service)
+{
+	struct census census = take_census(table, service);
+	struct silence silence = census.silence, expected;
+
+	if (silence.silent + census.failing > 0)
 		table->describe_service(service);
-	size = service->untracked + in_use + silent;
-	service->expects_event = is_event(service, silent + failing, size);
-	if (is_event(service, silent, size))
-		begin_event(table, service, period_ms);
+	silence.others += service->untracked;
+	silence.percent = service->brake_percent;
+	expected = silence;
+	expected.silent += census.failing;
+	expected.others -= census.failing;
+	service->expects_event =
+		silence_judge(expected) != SILENCE_NOT_KEPT && !PLANTED(LAST_CHECK_UNPROTECTED);
+	if (census.silent == NULL)
+		return;
+	switch (silence_judge(silence)) {
+	case SILENCE_NOT_KEPT: break;
+	case SILENCE_BEGINS_EVENT: begin_event(table, service, silence.window_ms); break;
+	case SILENCE_JOINS_EVENT:
+		census.silent->state = INSTANCE_HELD;
+		census.silent->state_ms = census.held_ms;
+		decision_review_instance(table, census.silent);
+		break;
+	}
 }

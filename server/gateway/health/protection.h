@@ -1,9 +1,9 @@
 /*
  * Mass-expiry protection for checks.  It covers only silence, never a definite failure.
  *
- * An event begins when at least BRAKE_MIN instances, and more than the service's share of those in
- * use, have fallen silent within one window.  It holds them, and those whose silence was still
- * undetected, until they answer, an hour has passed, or the service's next event begins.
+ * shared/protocol/silence.h decides on the instances that have fallen silent within one window.  An
+ * event holds them, and those whose silence was still undetected, until they answer, an hour has
+ * passed, or the service's next event begins.
  *
  * A single failure is written at once, so an event brings back its first instances.  Several
  * members write failures at the same time.  Each one also counts the failures that are announced by
@@ -18,6 +18,9 @@
 /* Follow the record of INSTANCE.  With IS_NEW, its history is known only from that record. */
 void protection_on_record(const struct check_table *table, struct tracked_instance *instance,
                           bool is_new);
+
+/* INSTANCE is about to leave the table. */
+void protection_on_removal(struct tracked_instance *instance);
 
 /* A failure of CHECK may be about to be written. */
 void protection_suspect(struct check_table *table, struct tracked_check *check);

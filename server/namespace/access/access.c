@@ -17,6 +17,7 @@
 #include "server/namespace/node.h"
 #include "server/namespace/op/operation.h"
 #include "server/namespace/session/lock.h"
+#include "server/namespace/session/mass_expiry.h"
 #include "server/namespace/session/session.h"
 #include "server/namespace/state.h"
 #include "shared/base/check.h"
@@ -397,6 +398,8 @@ namespace_mask(const struct namespace *namespace, struct slice user, struct slic
 {
 	if (check_tree_bytes(path, stat) != 0 || stat->kind == NODE_LOCK)
 		stat->token = 0;
+	if (stat->kind == NODE_SERVICE)
+		stat->brake_mark &= BRAKE_MARK_EXPLICIT;
 	if (sees_children(namespace, user, path))
 		return;
 	stat->children = 0;

@@ -143,7 +143,7 @@ verdict_on(struct namespace *namespace, struct brake *brake, const struct node *
 
 int
 brake_judge(struct namespace *namespace, struct brake *brake, struct slice path,
-            const struct node *parent, struct node *node, bool *stays)
+            struct node *parent, struct node *node, bool *stays)
 {
 	struct brake_verdict *verdict;
 	uint64_t limit_ms;

@@ -40,7 +40,7 @@ struct brake {
  * caller deletes it.  PATH must stay valid as long as BRAKE.  No node is evicted.
  */
 int brake_judge(struct namespace *namespace, struct brake *brake, struct slice path,
-                const struct node *parent, struct node *node, bool *stays);
+                struct node *parent, struct node *node, bool *stays);
 void brake_fini(struct brake *brake);
 
 #endif

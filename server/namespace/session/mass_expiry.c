@@ -32,6 +32,25 @@ covers(const struct mass_expiry *event, const struct node_stat *suspect)
 	        PLANTED(LATER_FAILURE_JOINS));
 }
 
+/* The owner's timeout, once more after a failover, and the grace period.  The timeout is unknown if
+ * it exceeds the longest grace period. */
+static uint64_t
+window_ms(const struct node_stat *suspect)
+{
+	return suspect->suspect_ms < SUSPECT_MAX_MS ? 3 * suspect->suspect_ms : BRAKE_MS;
+}
+
+static void
+record_loss(struct namespace *namespace, struct node *service)
+{
+	if (service->stat.children < BRAKE_MIN || PLANTED(EARLY_LOSS_FORGOTTEN))
+		return;
+	node_begin_change(namespace, service);
+	service->stat.brake_mark &= BRAKE_MARK_EXPLICIT;
+	service->stat.brake_mark |= (namespace->uptime_ms << 1) & INT64_MAX;
+	node_end_change(namespace, service);
+}
+
 static void
 keep_until(struct namespace *namespace, struct node *suspect, uint64_t until_ms)
 {
@@ -113,7 +132,8 @@ examine(struct namespace *namespace, const struct node *service, const struct no
         struct mass_expiry *event)
 {
 	const struct node_stat *stat = &service->stat;
-	bool is_explicit = brake_is_explicit(stat->brake_percent, stat->brake_mark);
+	bool is_explicit =
+		brake_is_explicit(stat->brake_percent, stat->brake_mark & BRAKE_MARK_EXPLICIT);
 	const struct scan empty = {.namespace = namespace,
 	                           .service = node_path(service),
 	                           .event = event,
@@ -129,8 +149,15 @@ examine(struct namespace *namespace, const struct node *service, const struct no
 		scan = empty;
 		error = each_suspect(&scan, count_suspect);
 	}
-	event->may_begin =
-		brake_holds(scan.recent, stat->children - scan.earlier, stat->brake_percent);
+	event->verdict = silence_judge((struct silence){
+		.silent = scan.recent,
+		.others = stat->children - scan.earlier - scan.recent,
+		.percent = stat->brake_percent,
+		.has_kept = scan.kept > 0 && !PLANTED(SURVIVORS_NOT_KEPT),
+		.loss_ms = stat->brake_mark >> 1,
+		.now_ms = namespace->uptime_ms,
+		.window_ms = window_ms(suspect),
+	});
 	event->ends_previous = scan.kept > 0 && !PLANTED(MASS_EXPIRIES_ADD_UP) &&
 	                       (!is_explicit || scan.last_created > scan.first_expired);
 	return error;
@@ -177,8 +204,8 @@ end_previous(struct namespace *namespace, struct slice service, struct mass_expi
 }
 
 int
-mass_expiry_judge(struct namespace *namespace, struct mass_expiry *event,
-                  const struct node *service, struct node *suspect, bool *stays)
+mass_expiry_judge(struct namespace *namespace, struct mass_expiry *event, struct node *service,
+                  struct node *suspect, bool *stays)
 {
 	const struct node_stat *stat = &suspect->stat;
 	bool is_covered;
@@ -191,10 +218,14 @@ mass_expiry_judge(struct namespace *namespace, struct mass_expiry *event,
 		return SYNOD_OK;
 	if (!event->is_counted && !covers(event, stat))
 		error = examine(namespace, service, stat, event);
-	is_covered = covers(event, stat);
-	*stays = is_covered || event->may_begin;
-	if (error != SYNOD_OK || !*stays || event->is_postponed)
+	if (error != SYNOD_OK)
 		return error;
+	is_covered = covers(event, stat) || event->verdict == SILENCE_JOINS_EVENT;
+	*stays = is_covered || event->verdict == SILENCE_BEGINS_EVENT;
+	if (!*stays)
+		record_loss(namespace, service);
+	if (!*stays || event->is_postponed)
+		return SYNOD_OK;
 	if (!is_covered && event->ends_previous)
 		error = end_previous(namespace, node_path(service), event);
 	if (error != SYNOD_OK || event->is_postponed)

@@ -10,7 +10,8 @@
  * the end no suspect is left that was not judged, and the rows say the same.
  *
  * From feature level 3 on, the suspects of an earlier mass expiry are not counted.  It takes in
- * exactly those that were silent when it began, and ends an hour later or with the next one.
+ * exactly those that were silent when it began, and ends an hour later or with the next one.  The
+ * last one or two instances of a larger service stay too.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -36,13 +37,14 @@ struct known {
 	uint64_t ended_ms, due_ms; /* of a suspect */
 	bool is_held, is_due;
 	bool is_explicit; /* a service's share */
+	uint64_t loss_ms; /* when a service of three or more last lost a suspect */
 };
 
 struct verdict {
 	const struct known *service;
 	bool is_certain;
 	bool holds;
-	bool has_event, replaces;
+	bool has_event, replaces, takes_survivor;
 	uint64_t began_ms;
 };
 
@@ -241,12 +243,25 @@ find_event(const struct check_brake *check, struct verdict *verdict)
 	return first;
 }
 
+/* Do the COUNT last instances stay?  GRACE_MS is that of one of them. */
+static bool
+keeps_last(const struct check_brake *check, const struct verdict *verdict, uint64_t count,
+           uint64_t grace_ms)
+{
+	const struct known *service = verdict->service;
+	uint64_t limit_ms = count == 1 && grace_ms < SUSPECT_MAX_MS ? 3 * grace_ms : BRAKE_MS;
+
+	return check->command->level >= 3 && service->percent < 100 &&
+	       (verdict->has_event ||
+	        (service->loss_ms != 0 && check->uptime_ms <= service->loss_ms + limit_ms));
+}
+
 /* How many went before the first suspect came to be judged is not known, so both are tried: all
  * that went, and none. */
 static struct verdict
 verdict_on(const struct check_brake *check, const struct known *service)
 {
-	uint64_t children = 0, suspects = 0, gone = 0;
+	uint64_t children = 0, suspects = 0, gone = 0, grace_ms = 0;
 	struct verdict verdict = {.service = service, .replaces = !service->is_explicit};
 	uint64_t first_held = find_event(check, &verdict);
 	bool most, least;
@@ -260,6 +275,7 @@ verdict_on(const struct check_brake *check, const struct known *service)
 			if (node->is_held || was_silent(&verdict, node))
 				continue;
 			verdict.replaces |= node->created > first_held;
+			grace_ms = node->due_ms - node->ended_ms;
 		}
 		children++;
 		if (node->kind == SYNOD_SUSPECT)
@@ -269,6 +285,11 @@ verdict_on(const struct check_brake *check, const struct known *service)
 	}
 	least = suspects >= 3 && suspects * 100 > service->percent * children;
 	most = suspects >= 3 && suspects * 100 > service->percent * (children - gone);
+	if (keeps_last(check, &verdict, suspects, grace_ms)) {
+		least |= suspects == children;
+		most |= suspects == children - gone;
+	}
+	verdict.takes_survivor = verdict.has_event && suspects == 1;
 	verdict.is_certain = least == most;
 	verdict.holds = least;
 	return verdict;
@@ -295,6 +316,18 @@ begin_event(struct check_brake *check, struct verdict *verdict)
 	verdict->began_ms = check->uptime_ms;
 }
 
+/* Suspects that were judged earlier in this collection have gone already. */
+static void
+note_loss(struct check_brake *check, const struct known *service)
+{
+	unsigned children = 0;
+
+	for (const struct known *node = check->nodes; node < check->nodes + check->count; node++)
+		children += is_child(node, service) && (node->is_due || !goes(check, node));
+	if (children >= 3)
+		find(check, service->path)->loss_ms = check->uptime_ms;
+}
+
 static void
 judge(struct check_brake *check, struct known *node)
 {
@@ -312,8 +345,10 @@ judge(struct check_brake *check, struct known *node)
 	}
 	stays = verdict && !node->is_held && (joins || verdict->holds) &&
 	        last_ms > check->uptime_ms;
-	if (stays && has_events && !joins)
+	if (stays && has_events && !joins && !verdict->takes_survivor)
 		begin_event(check, verdict);
+	if (!stays && has_events && !node->is_held)
+		note_loss(check, service);
 	if (stays && goes(check, node))
 		fail(check, "a suspect went though the brake holds", node->path);
 	if (!stays && !goes(check, node))
@@ -397,6 +432,7 @@ set_kind(struct known *node, const struct commanded *command, uint64_t owner, bo
 		if (!is_new && command->kind == SYNOD_PERSISTENT)
 			return;
 		node->kind = command->kind;
+		node->loss_ms = 0;
 		node->percent = command->brake_percent ? command->brake_percent : BRAKE_PERCENT;
 		node->is_explicit = command->level >= 3 ? command->brake_percent != 0
 		                                        : node->percent != BRAKE_PERCENT;

@@ -698,7 +698,7 @@ a_definite_failure_is_never_protected_and_ends_protection(void **state)
 	(void)state;
 	add(10, DEFAULTS);
 	settle();
-	set_targets(0, 6, PROBE_REFUSED);
+	set_targets(0, 6, PROBE_BAD_RESPONSE);
 	run(2 * INTERVAL_MS);
 	assert_int_equal(count_usable(), 4);
 	set_targets(0, 10, PROBE_SILENT);
@@ -742,6 +742,61 @@ a_new_event_replaces_the_previous_one(void **state)
 	for (unsigned i = 0; i < 20; i++)
 		assert_int_equal(world.instances[i].check.is_protected, i >= 18);
 	assert_true(world.fewest_usable > 0);
+}
+
+static void
+a_sole_survivor_neither_replaces_nor_prolongs_the_event(void **state)
+{
+	(void)state;
+	add(5, DEFAULTS);
+	settle();
+	set_targets(0, 4, PROBE_SILENT);
+	run(10 * INTERVAL_MS);
+	settle();
+	set_targets(4, 5, PROBE_SILENT);
+	run(BRAKE_MS - 13 * INTERVAL_MS);
+	assert_int_equal(world.fewest_usable, 5);
+	run(3 * INTERVAL_MS);
+	assert_int_equal(count_usable(), 0);
+}
+
+static void
+the_last_two_are_kept_after_the_others_were_deregistered(void **state)
+{
+	(void)state;
+	add(5, (struct synod_check_definition){.deregister_after_ms = 3 * INTERVAL_MS});
+	settle();
+	set_targets(0, 3, PROBE_BAD_RESPONSE);
+	run(10 * INTERVAL_MS);
+	assert_int_equal(world.tables[0].instances.count, 2);
+	set_targets(3, 5, PROBE_SILENT);
+	run(10 * INTERVAL_MS);
+	assert_true(world.fewest_usable > 0);
+	assert_int_equal(count_usable(), 2);
+}
+
+/* Release 0.3.0 writes the first failures without a mark of silence, and protects them later. */
+static void
+a_partition_during_an_upgrade_does_not_empty_a_service(void **state)
+{
+	(void)state;
+	add(3, DEFAULTS);
+	settle();
+	set_targets(0, 3, PROBE_SILENT);
+	for (unsigned i = 0; i < 2; i++) {
+		set_status(&world.instances[i], SYNOD_CRITICAL, SYNOD_SOURCE_PROBE, false, false);
+		publish(&world.instances[i]);
+	}
+	run_until_status(&world.instances[2], SYNOD_CRITICAL);
+	run(STEP_MS);
+	for (unsigned i = 0; i < 2; i++) {
+		world.instances[i].check.is_protected = true;
+		check_result_set_silence(&world.instances[i].check, CHECK_SILENT);
+		publish(&world.instances[i]);
+	}
+	run(10 * INTERVAL_MS);
+	assert_true(world.fewest_usable > 0);
+	assert_int_equal(count_usable(), 3);
 }
 
 static void
@@ -831,13 +886,14 @@ the_first_answer_decides_about_a_dormant_instance(void **state)
 	restart_members();
 	set_targets(0, 2, PROBE_PASSING);
 	world.instances[1].is_address_taken = true;
-	set_targets(2, 3, PROBE_REFUSED);
-	set_targets(3, 4, PROBE_BAD_RESPONSE);
+	set_targets(2, 4, PROBE_BAD_RESPONSE);
 	run(INTERVAL_MS);
 	assert_int_equal(world.instances[0].check.status, SYNOD_PASSING);
-	assert_true(world.instances[1].is_gone && world.instances[2].is_gone);
+	assert_true(world.instances[1].is_gone);
 	assert_false(world.instances[3].is_gone || is_dormant(3));
+	set_targets(2, 3, PROBE_PASSING); /* its host has finished booting */
 	run(2 * INTERVAL_MS);
+	assert_int_equal(world.instances[2].check.status, SYNOD_PASSING);
 	assert_true(world.instances[3].is_gone);
 }
 
@@ -890,6 +946,9 @@ main(void)
 		TEST(a_definite_failure_is_never_protected_and_ends_protection),
 		TEST(a_later_failure_does_not_join_an_event),
 		TEST(a_new_event_replaces_the_previous_one),
+		TEST(a_sole_survivor_neither_replaces_nor_prolongs_the_event),
+		TEST(the_last_two_are_kept_after_the_others_were_deregistered),
+		TEST(a_partition_during_an_upgrade_does_not_empty_a_service),
 		TEST(no_partition_empties_a_service),
 		TEST(successes_count_in_a_row_whichever_member_probes),
 		TEST(the_first_answer_decides_about_a_dormant_instance),

@@ -89,6 +89,64 @@ late_expiries_of_one_partition_join_without_prolonging(void **state)
 	assert_int_equal(count_at(fixture, 2 * TTL_MS + BRAKE_MS), 0);
 }
 
+static void
+the_last_two_replace_the_previous_event(void **state)
+{
+	struct fixture *fixture = begin(state, 0);
+	struct party survivors = start(fixture, 2, TTL_MS);
+
+	expire_at(fixture, start(fixture, 3, TTL_MS), TTL_MS);
+	expire_at(fixture, survivors, 10 * TTL_MS);
+	assert_int_equal(count_at(fixture, 11 * TTL_MS), 2);
+	assert_int_equal(count_at(fixture, 11 * TTL_MS + BRAKE_MS - 1), 2);
+}
+
+static void
+a_sole_survivor_neither_replaces_nor_prolongs_the_event(void **state)
+{
+	struct fixture *fixture = begin(state, 0);
+	struct party survivor = start(fixture, 1, TTL_MS);
+
+	expire_at(fixture, start(fixture, 4, TTL_MS), TTL_MS);
+	expire_at(fixture, survivor, 10 * TTL_MS);
+	assert_int_equal(count_at(fixture, 2 * TTL_MS + BRAKE_MS - 1), 5);
+	assert_int_equal(count_at(fixture, 2 * TTL_MS + BRAKE_MS), 0);
+}
+
+/* One or two of three are deleted before the others expire, whose timeout has started again. */
+static void
+a_failover_during_a_partition_does_not_empty_the_service(void **state)
+{
+	struct fixture *fixture = begin(state, 0);
+
+	for (unsigned early = 1; early <= 2; early++) {
+		struct party late = start(fixture, 3 - early, TTL_MS);
+
+		expire_at(fixture, start(fixture, early, TTL_MS), fixture->uptime_ms + TTL_MS);
+		expire_at(fixture, late, fixture->uptime_ms + 2 * TTL_MS);
+		commit(fixture);
+		crash(fixture);
+		assert_int_equal(stat_of(fixture, "/s").brake_mark, 0);
+		assert_int_equal(count_at(fixture, fixture->uptime_ms + BRAKE_MS), 3 - early);
+		assert_int_equal(count_at(fixture, fixture->uptime_ms + TTL_MS), 0);
+	}
+}
+
+static void
+small_services_and_separate_failures_are_not_kept(void **state)
+{
+	struct fixture *fixture = begin(state, 0);
+	struct party leases[3];
+
+	expire_at(fixture, start(fixture, 2, TTL_MS), TTL_MS);
+	assert_int_equal(count_at(fixture, 2 * TTL_MS), 0);
+	for (unsigned i = 0; i < 3; i++)
+		leases[i] = start(fixture, 1, TTL_MS);
+	for (unsigned i = 0; i < 3; i++)
+		expire_at(fixture, leases[i], fixture->uptime_ms + 2 * TTL_MS);
+	assert_int_equal(count_at(fixture, fixture->uptime_ms + TTL_MS), 0);
+}
+
 /* The first generation takes several slices, and outnumbers the next. */
 static void
 a_crash_loop_leaves_one_generation(void **state)
@@ -139,8 +197,8 @@ suspects_of_an_earlier_level_keep_their_time(void **state)
 	expire_at(fixture, start(fixture, 1, TTL_MS), 5 * TTL_MS);
 	expire_at(fixture, start(fixture, 1, TTL_MS), 9 * TTL_MS);
 	raise_level(fixture);
-	assert_int_equal(count_at(fixture, BRAKE_MS), 5);
-	assert_int_equal(count_at(fixture, TTL_MS + BRAKE_MS), 1);
+	assert_int_equal(count_at(fixture, BRAKE_MS), 6);
+	assert_int_equal(count_at(fixture, TTL_MS + BRAKE_MS), 2);
 	assert_int_equal(count_at(fixture, 5 * TTL_MS + BRAKE_MS), 0);
 }
 
@@ -151,6 +209,10 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_later_failure_does_not_join),
 		TEST(late_expiries_of_one_partition_join_without_prolonging),
+		TEST(the_last_two_replace_the_previous_event),
+		TEST(a_sole_survivor_neither_replaces_nor_prolongs_the_event),
+		TEST(a_failover_during_a_partition_does_not_empty_the_service),
+		TEST(small_services_and_separate_failures_are_not_kept),
 		TEST(a_crash_loop_leaves_one_generation),
 		TEST(steady_churn_does_not_accumulate),
 		TEST(an_explicit_brake_keeps_both_parts_of_a_spreading_outage),
