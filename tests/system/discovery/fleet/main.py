@@ -94,6 +94,7 @@ def shared_dependency_fails(fleet):
     fleet.converge("all servers respond with 503")
     for server in fleet.recover(servers):
         server.http.status = 200
+        server.register_with_rest()
     fleet.converge("all servers recover")
 
 
@@ -170,18 +171,24 @@ def partition(fleet):
     fleet.converge("the partition heals, and one server has died")
 
 
-def main():
+@contextlib.contextmanager
+def running_fleet(members):
     os.environ.pop("LD_PRELOAD", None)  # child processes need no sanitizer runtime
     with contextlib.ExitStack() as stack:
         hosts = [stack.enter_context(Host(number)) for number in range(11, 15)]
         client = stack.enter_context(synod.Client(credentials=CREDENTIALS))
-        fleet = Fleet([Member(*argument.split(",")) for argument in sys.argv[1:]], hosts, client)
+        fleet = Fleet(members, hosts, client)
         stack.callback(lambda: fleet.fail(fleet.live, Server.crash))
         fleet.converge("five servers start")
+        yield fleet
+        print(f"{fleet.count} answers were checked")
+
+
+def main():
+    with running_fleet([Member(*argument.split(",")) for argument in sys.argv[1:]]) as fleet:
         for scenario in (shared_dependency_fails, scale_in, rolling_deploy, blue_green, crash_loop, lost_host,
                          lost_member, partition):
             scenario(fleet)
-        print(f"{fleet.count} answers were checked")
 
 
 if __name__ == "__main__":

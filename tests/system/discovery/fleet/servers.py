@@ -36,7 +36,8 @@ class Gateways:
     def attempt(self, method, target, body=None):
         with self.lock, self.host.entered():
             try:
-                if exchange(self.connections[0], method, target, body)[0] < 300:
+                status = exchange(self.connections[0], method, target, body)[0]
+                if status < 300 or (method, status) == ("DELETE", 404):
                     return True
             except (OSError, http.client.HTTPException):
                 pass
@@ -70,13 +71,18 @@ class Server:
             os.environ["ENSEMBLE_SYNOD"], "-q", "--credentials", os.environ["ENSEMBLE_PKI"] + "/server/credentials",
             "register", "session", "--port", str(self.port), "--session-timeout", str(DETECTION_S),
             "--check", url, "--check-interval", "1", stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        self.gateways.send("PUT", f"/v1/services/rest-http/{self.port}", {"port": self.port, "checks": [
-            {"kind": "http", "target": url, "interval_ms": 1000, "timeout_ms": 2000,
-             "deregister_after_ms": 1000 * DETECTION_S}]})
+        self.register_with_rest()
         for service, check in (("consul-http", {"HTTP": url, "Interval": "1s", "Timeout": "2s"}),
                                ("consul-ttl", {"TTL": f"{DETECTION_S}s"})):
             self.gateways.send("PUT", "/v1/agent/service/register",
                                {"Name": service, "ID": f"{service}-{self.name}", "Port": self.port, "Check": check})
+
+    def register_with_rest(self):
+        """Start afresh: a definite failure that lasts DETECTION_S deregisters this instance permanently."""
+        self.gateways.send("DELETE", f"/v1/services/rest-http/{self.port}")
+        self.gateways.send("PUT", f"/v1/services/rest-http/{self.port}", {"port": self.port, "checks": [
+            {"kind": "http", "target": f"http://{self.endpoint}/", "interval_ms": 1000, "timeout_ms": 2000,
+             "deregister_after_ms": 1000 * DETECTION_S}]})
 
     def _report(self):
         while not self.stopped.is_set():

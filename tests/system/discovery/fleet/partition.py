@@ -1,0 +1,60 @@
+"""The scenarios of partition.sh. The arguments are the HTTP and DNS addresses of member c, which keeps running."""
+import contextlib
+import sys
+
+from main import REMOVAL_S, Fleet, Member, partition, running_fleet, scale_in
+from servers import Server
+from waiting import wait_until
+
+
+def run_steps(*steps: str) -> None:
+    for step in steps:
+        print(step, file=sys.__stdout__)
+        assert sys.stdin.readline(), f"{step} failed"
+
+
+def partition_with(fleet: Fleet, *steps: str) -> None:
+    """The steps begin when one session has expired, so that a new leader restarts the other timeouts."""
+    fleet.required = set()
+    fleet.hosts[1].cut()
+    fleet.observe_for(2.5)
+    for host in fleet.hosts:
+        host.cut()
+    wait_until(lambda: fleet.lookups[0].resolver.status().suspects, "a session expires")
+    run_steps(*steps)
+    fleet.observe_for(REMOVAL_S)
+    for host in fleet.hosts:
+        host.restore()
+    wait_until(lambda: fleet.lookups[0].resolver.status().suspects == 0, "the sessions return")
+
+
+def upgrade(fleet: Fleet) -> None:
+    """Below feature level 3, deregistration is final, so new servers follow."""
+    partition_with(fleet, "lead c", "restart a", "restart b", "await_upgrade")
+    fleet.may_be_empty = True
+    fleet.fail(fleet.live, Server.stop)
+    fleet.start("v2", fleet.hosts[:3])
+    fleet.converge("three servers start after the upgrade")
+
+
+def failover(fleet: Fleet) -> None:
+    partition_with(fleet, "lead a", "restart b")
+    fleet.converge("the partition heals after a leader change and a restart")
+
+
+def last_two(fleet: Fleet) -> None:
+    fleet.start("v3", fleet.hosts[:2])
+    fleet.converge("two more servers start")
+    scale_in(fleet)
+    fleet.observe_for(REMOVAL_S)
+    partition(fleet)
+
+
+def main() -> None:
+    with contextlib.redirect_stdout(sys.stderr), running_fleet([Member(None, *sys.argv[1:])] * 4) as fleet:
+        for scenario in (upgrade, failover, last_two):
+            scenario(fleet)
+
+
+if __name__ == "__main__":
+    main()
