@@ -29,6 +29,7 @@
 #define CLAIMS_PATH "/consul/claims" /* where release 0.3.0 noted shared IDs */
 #define RETRY_MAX_S 32
 #define PAGE_SIZE   256
+#define MOVES_MAX   128 /* in flight, so that they share commits */
 
 enum stage {
 	COPY_CHECKS,
@@ -41,6 +42,12 @@ struct relocation {
 	struct synod_cancel *cancel;
 	sem_t stop;
 	pthread_t thread;
+};
+
+struct move {
+	const struct catalog_instance *instance;
+	sem_t done;
+	int error;
 };
 
 struct pass {
@@ -56,10 +63,11 @@ struct pass {
 	cJSON *incomplete; /* some of their instances are still elsewhere */
 	cJSON *bound;      /* they keep another host's check for a session */
 	bool is_confirmed; /* `check` does belong to `home` */
-	bool is_partial;   /* a service could not be listed */
+	bool is_partial;   /* a listing has failed */
 	bool is_bound;
 	enum stage stage;
-	size_t misplaced, moved;
+	struct move moves[MOVES_MAX];
+	size_t move_count, misplaced, moved;
 	struct failure failure;
 };
 
@@ -111,10 +119,8 @@ each_child(struct pass *pass, const char *path, child_visitor *visit)
 }
 
 static bool
-update(struct pass *pass, const char *service, const char *name,
-       const struct instance_update_options *options)
+has_updated(struct pass *pass, const char *service, const char *name, int error)
 {
-	int error = instance_update(pass->synod, service, name, options);
 	char path[CONSUL_PATH_SIZE];
 
 	snprintf(path, sizeof path, SERVICES_PATH "/%s/%s", service, name);
@@ -123,6 +129,13 @@ update(struct pass *pass, const char *service, const char *name,
 }
 
 /* ---- node checks ---- */
+
+static bool
+update_node(struct pass *pass, const char *name, const struct instance_update_options *options)
+{
+	return has_updated(pass, CONSUL_NODES_DIRECTORY, name,
+	                   instance_update(pass->synod, CONSUL_NODES_DIRECTORY, name, options));
+}
 
 static int
 add_check(void *context, struct instance_record *record, char *why)
@@ -258,7 +271,7 @@ copy_check(struct pass *pass)
 	    member_hosts_find_member(pass->check->owner->node, false, &member))
 		options.origin = member.address;
 	consul_node_record_name(pass->home.name, name);
-	is_copied = update(pass, CONSUL_NODES_DIRECTORY, name, &options);
+	is_copied = update_node(pass, name, &options);
 	free(pass->definition);
 	return is_copied;
 }
@@ -298,7 +311,7 @@ remove_old_check(struct pass *pass)
 	    (!each_child(pass, SESSIONS_PATH, visit_session) || pass->is_bound))
 		add_node(pass->bound, name);
 	else
-		pass->moved += update(pass, CONSUL_NODES_DIRECTORY, name, &removal);
+		pass->moved += update_node(pass, name, &removal);
 }
 
 static void
@@ -369,6 +382,52 @@ move_instance(void *instance, struct instance_record *record, char *why)
 	return SYNOD_OK;
 }
 
+static void
+on_moved(void *context, const struct synod_result *result)
+{
+	struct move *move = context;
+
+	move->error = result->error;
+	sem_post(&move->done);
+}
+
+static void
+finish_moves(struct pass *pass)
+{
+	while (pass->move_count > 0) {
+		struct move *move = &pass->moves[--pass->move_count];
+		const struct catalog_instance *instance = move->instance;
+
+		while (sem_wait(&move->done) != 0)
+			continue;
+		sem_destroy(&move->done);
+		agent_instance_home(instance, &pass->home);
+		if (has_updated(pass, instance->service, instance->instance.id, move->error))
+			pass->moved++;
+		else
+			add_node(pass->incomplete, pass->home.name);
+		catalog_instance_release(instance);
+	}
+}
+
+static void
+start_move(struct pass *pass, const struct catalog_instance *instance)
+{
+	struct move *move = &pass->moves[pass->move_count++];
+	const struct instance_update_options options = {.call = {.done = on_moved, .context = move},
+	                                                .edit = move_instance,
+	                                                .edit_context = (void *)instance};
+	int error;
+
+	move->instance = catalog_instance_retain(instance);
+	sem_init(&move->done, 0, 0);
+	error = instance_update(pass->synod, instance->service, instance->instance.id, &options);
+	if (error != SYNOD_OK)
+		on_moved(move, &(struct synod_result){.error = error});
+	if (pass->move_count == MOVES_MAX)
+		finish_moves(pass);
+}
+
 /* Parsing every record would cost as much as loading the catalog.  Every release writes the node
  * first, and one that is named after the address of a host without a member is final. */
 static bool
@@ -396,21 +455,18 @@ may_be_misplaced(const struct synod_node *child)
 static void
 visit_instance(struct pass *pass, const struct synod_node *child)
 {
-	struct instance_update_options options = {.edit = move_instance};
 	const struct catalog_instance *instance;
 
 	if (!may_be_misplaced(child))
 		return;
 	instance = catalog_instance_new(pass->service, child->path, child);
-	options.edit_context = (void *)instance;
 	agent_instance_home(instance, &pass->home);
 	/* The migration converts a record of release 0.2.0 first. */
 	if (!instance->is_legacy && strcasecmp(pass->home.name, instance->node) != 0) {
 		pass->misplaced++;
 		if (!cJSON_HasObjectItem(pass->drained, instance->node) &&
-		    !cJSON_HasObjectItem(pass->closed, pass->home.name) &&
-		    update(pass, pass->service, child->path, &options))
-			pass->moved++;
+		    !cJSON_HasObjectItem(pass->closed, pass->home.name))
+			start_move(pass, instance);
 		else
 			add_node(pass->incomplete, pass->home.name);
 	}
@@ -437,7 +493,10 @@ move_all(struct pass *pass)
 	int error;
 
 	if (!each_child(pass, NODES_PATH, visit_node) ||
-	    !each_child(pass, SERVICES_PATH, visit_service) || pass->is_partial)
+	    !each_child(pass, SERVICES_PATH, visit_service))
+		pass->is_partial = true;
+	finish_moves(pass);
+	if (pass->is_partial)
 		return;
 	pass->stage = REMOVE_CHECKS;
 	if (pass->misplaced > 0)
