@@ -21,12 +21,12 @@ const (
 
 // targets are instances with the running totals of their weights.
 type targets struct {
-	instances []Instance
+	instances []*Instance
 	totals    []uint64
 }
 
-func newTargets(instances []Instance) targets {
-	t, total := targets{instances: instances}, uint64(0)
+func newTargets(instances []*Instance) targets {
+	t, total := targets{instances, make([]uint64, 0, len(instances))}, uint64(0)
 	for _, in := range instances {
 		total += uint64(in.Weight)
 		t.totals = append(t.totals, total)
@@ -47,12 +47,12 @@ type hostPort struct {
 }
 
 // next advances by the golden ratio of the total weight, which spreads any run of picks evenly.
-func (b *balancer) next(t targets) Instance {
+func (b *balancer) next(t targets) *Instance {
 	point, _ := bits.Mul64(b.position.Add(0x9e3779b97f4a7c15), t.totals[len(t.totals)-1])
 	return t.instances[sort.Search(len(t.totals), func(i int) bool { return t.totals[i] > point })]
 }
 
-func (b *balancer) pick(t targets) Instance {
+func (b *balancer) pick(t targets) *Instance {
 	in := b.next(t)
 	if b.isReachable(in) {
 		return in
@@ -69,14 +69,14 @@ func (b *balancer) pick(t targets) Instance {
 	return in
 }
 
-func (b *balancer) isReachable(in Instance) bool {
+func (b *balancer) isReachable(in *Instance) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	at, hasFailed := b.failed[hostPort{in.Address, in.Port}]
 	return !hasFailed || time.Since(at) > avoidFor
 }
 
-func (b *balancer) avoid(in Instance) {
+func (b *balancer) avoid(in *Instance) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	recent := map[hostPort]time.Time{}
@@ -93,15 +93,15 @@ func (b *balancer) avoid(in Instance) {
 // While there are others, it leaves out those that DialContext or a Transport could not reach in the
 // last ten seconds.
 func (r *Resolver) Pick() (picked Instance, err error) {
-	err = r.tryEach(func(in Instance) (bool, error) {
-		picked = in
+	err = r.tryEach(func(in *Instance) (bool, error) {
+		picked = *in
 		return false, nil
 	})
 	return picked, err
 }
 
 // tryEach passes different instances to attempt, for as long as it asks for another.
-func (r *Resolver) tryEach(attempt func(Instance) (wantsAnother bool, err error)) error {
+func (r *Resolver) tryEach(attempt func(*Instance) (wantsAnother bool, err error)) error {
 	v := r.view.Load()
 	if len(v.instances) == 0 {
 		return &Error{Op: "resolve", Path: r.service, Code: ErrNoInstance, Err: v.err}
@@ -111,7 +111,7 @@ func (r *Resolver) tryEach(attempt func(Instance) (wantsAnother bool, err error)
 		if wantsAnother, err := attempt(in); !wantsAnother || len(t.instances) == 1 {
 			return err
 		}
-		t = newTargets(filter(t.instances, func(other Instance) bool { return other.ID != in.ID }))
+		t = newTargets(filter(t.instances, func(other *Instance) bool { return other.ID != in.ID }))
 	}
 }
 
@@ -122,7 +122,7 @@ func (r *Resolver) DialContext(ctx context.Context, network, address string) (so
 		return nil, err
 	}
 	dialer := net.Dialer{Timeout: instanceDialTimeout}
-	err = r.tryEach(func(in Instance) (_ bool, err error) {
+	err = r.tryEach(func(in *Instance) (_ bool, err error) {
 		if socket, err = dialer.DialContext(ctx, network, in.HostPort()); err != nil && ctx.Err() != context.Canceled {
 			r.balancer.avoid(in)
 		}
@@ -161,7 +161,7 @@ func (t *transport) RoundTrip(request *http.Request) (response *http.Response, e
 		return t.base.RoundTrip(request)
 	}
 	attempts, hasBody := 0, request.Body != nil && request.Body != http.NoBody
-	err = t.resolver.tryEach(func(in Instance) (isUnsent bool, err error) {
+	err = t.resolver.tryEach(func(in *Instance) (isUnsent bool, err error) {
 		attempt := *request
 		if attempts++; attempts > 1 && hasBody {
 			if attempt.Body, err = request.GetBody(); err != nil {
@@ -180,7 +180,7 @@ func (t *transport) RoundTrip(request *http.Request) (response *http.Response, e
 	return response, err
 }
 
-func (t *transport) send(request *http.Request, in Instance) (response *http.Response, isUnsent bool, err error) {
+func (t *transport) send(request *http.Request, in *Instance) (response *http.Response, isUnsent bool, err error) {
 	var isConnecting atomic.Bool
 	ctx := httptrace.WithClientTrace(request.Context(), &httptrace.ClientTrace{
 		GetConn: func(string) { isConnecting.Store(true) },

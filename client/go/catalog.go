@@ -1,23 +1,29 @@
 package synod
 
-import "strings"
+import (
+	"sort"
+	"strings"
+)
 
 // A catalog is the local copy of one service.
 type catalog struct {
 	path      string
-	entries   map[string]*entry // by ID
+	filters   []instanceFilter
+	entries   []entry // sorted by ID
 	service   Stat
 	needsStat bool // the service's node has changed, and a change has no stat
 }
 
+// An entry is classified once, when its node changes.
 type entry struct {
-	record
-	isSuspect bool
+	*Instance // immutable, because views share it
+
+	isSuspect, isProtected, takesTraffic, matches bool
 }
 
 func (c *catalog) apply(event Event) {
 	if event.IsState {
-		*c = catalog{path: c.path}
+		*c = catalog{path: c.path, filters: c.filters}
 	}
 	for _, node := range event.Nodes {
 		if node.Path == c.path {
@@ -28,26 +34,56 @@ func (c *catalog) apply(event Event) {
 	}
 	for _, change := range event.Changes {
 		id := strings.TrimPrefix(change.Path, c.path+"/")
-		switch old := c.entries[id]; {
+		switch _, old := c.find(id); {
 		case change.Path == c.path:
 			c.needsStat = true
 		case change.Kind == Deleted:
-			delete(c.entries, id)
+			c.remove(id)
 		case change.Kind == Modified && change.Cause == CauseExpired && old != nil:
-			old.isSuspect = true
+			*old = c.newEntry(*old.Instance, true, old.isProtected)
 		case change.Kind == Created || change.Kind == Modified:
 			c.put(id, change.Data, change.Cause == CauseExpired || old != nil && old.isSuspect && change.Owner == 0)
 		}
 	}
 }
 
+// find returns the position for an ID, and its entry or nil.
+func (c *catalog) find(id string) (int, *entry) {
+	i := sort.Search(len(c.entries), func(i int) bool { return c.entries[i].ID >= id })
+	if i == len(c.entries) || c.entries[i].ID != id {
+		return i, nil
+	}
+	return i, &c.entries[i]
+}
+
+func (c *catalog) remove(id string) {
+	if i, old := c.find(id); old != nil {
+		c.entries = append(c.entries[:i], c.entries[i+1:]...)
+	}
+}
+
 func (c *catalog) put(id string, data []byte, isSuspect bool) {
-	if c.entries == nil {
-		c.entries = map[string]*entry{}
+	r := decodeRecord(id, data)
+	if r.isDormant {
+		c.remove(id)
+		return
 	}
-	if c.entries[id] = (&entry{decodeRecord(id, data), isSuspect}); c.entries[id].isDormant {
-		delete(c.entries, id)
+	i, old := c.find(id)
+	if old == nil {
+		c.entries = append(c.entries, entry{})
+		copy(c.entries[i+1:], c.entries[i:])
 	}
+	r.ID = id // also of a malformed record
+	c.entries[i] = c.newEntry(r.Instance, isSuspect, r.isProtected)
+}
+
+func (c *catalog) newEntry(in Instance, isSuspect, isProtected bool) entry {
+	in.Silent = isSuspect || isProtected
+	matches := in.Health.takesTraffic()
+	for _, keep := range c.filters {
+		matches = matches && keep(in)
+	}
+	return entry{&in, isSuspect, isProtected, in.Health.takesTraffic(), matches}
 }
 
 // usesSilent reports whether lookups return the instances that were healthy when they fell silent.
@@ -59,9 +95,9 @@ func (c *catalog) usesSilent() bool {
 		switch {
 		case e.isSuspect:
 			suspects++
-		case e.Health.takesTraffic() && e.isProtected:
+		case e.takesTraffic && e.isProtected:
 			protected++
-		case e.Health.takesTraffic():
+		case e.takesTraffic:
 			healthy++
 		}
 	}
@@ -72,11 +108,10 @@ func (c *catalog) usesSilent() bool {
 }
 
 // usable returns the instances that lookups return, sorted by ID.
-func (c *catalog) usable() []Instance {
-	instances, usesSilent := make([]Instance, 0, len(c.entries)), c.usesSilent()
-	for _, id := range sortedKeys(c.entries) {
-		e := c.entries[id]
-		if e.Silent = e.isSuspect || e.isProtected; e.Health.takesTraffic() && (usesSilent || !e.Silent) {
+func (c *catalog) usable() []*Instance {
+	instances, usesSilent := make([]*Instance, 0, len(c.entries)), c.usesSilent()
+	for _, e := range c.entries {
+		if e.matches && (usesSilent || !e.Silent) {
 			instances = append(instances, e.Instance)
 		}
 	}

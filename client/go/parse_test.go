@@ -147,6 +147,24 @@ func TestWhichInstancesAreUsable(t *testing.T) {
 	}
 }
 
+func TestCatalogStaysSortedAndFiltersOnlyWhatChanged(t *testing.T) {
+	calls, got := 0, ""
+	c := catalog{path: "/s", filters: []instanceFilter{func(in Instance) bool { calls++; return in.ID != "d" }}}
+	for _, id := range "caedbfc" {
+		c.apply(Event{Changes: []Change{{Path: "/s/" + string(id), Kind: Modified, Data: recordWith("")}}})
+	}
+	earlier := c.usable()
+	c.apply(Event{Changes: []Change{
+		{Path: "/s/b", Kind: Deleted}, {Path: "/s/e", Kind: Modified}, {Path: "/s/a", Kind: Modified, Cause: CauseExpired},
+	}})
+	for _, in := range append(earlier, c.usable()...) {
+		got += in.ID
+	}
+	if got != "abcef"+"cf" || calls != 8 || earlier[0].Silent {
+		t.Error(got, calls, earlier[0])
+	}
+}
+
 func TestCheckThresholds(t *testing.T) {
 	k, got := checker{Check: Check{Rise: 2, Fall: 3}, result: failure{Status: Starting}}, ""
 	for _, result := range "pccpwcccpcpp" {

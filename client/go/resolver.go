@@ -12,10 +12,10 @@ type ResolverOption interface{ applyResolver(*Resolver) }
 
 type instanceFilter func(Instance) bool
 
-func (f instanceFilter) applyResolver(r *Resolver) { r.filters = append(r.filters, f) }
+func (f instanceFilter) applyResolver(r *Resolver) { r.catalog.filters = append(r.catalog.filters, f) }
 
-// WithFilter keeps only the usable instances that match. The function is called after each change of
-// the service, and must not block.
+// WithFilter keeps only the usable instances that match. The function is called when an instance
+// appears or changes. It must not block, and its result must depend only on the instance.
 func WithFilter(matches func(Instance) bool) ResolverOption { return instanceFilter(matches) }
 
 // WithTag keeps only the instances that have this tag.
@@ -31,7 +31,6 @@ func WithTag(tag string) ResolverOption {
 type Resolver struct {
 	client    *Client
 	service   string
-	filters   []instanceFilter
 	catalog   catalog
 	view      atomic.Pointer[view]
 	balancer  balancer
@@ -127,11 +126,7 @@ func (r *Resolver) update(ctx context.Context, watch *Watch) error {
 		}
 		r.catalog.service, r.catalog.needsStat = node.Stat, false
 	}
-	instances := r.catalog.usable()
-	for _, matches := range r.filters {
-		instances = filter(instances, matches)
-	}
-	r.publish(newTargets(instances), nil)
+	r.publish(newTargets(r.catalog.usable()), nil)
 	return nil
 }
 
@@ -142,7 +137,14 @@ func (r *Resolver) publish(t targets, err error) {
 }
 
 // Instances returns the usable instances, sorted by ID.
-func (r *Resolver) Instances() []Instance { return append([]Instance(nil), r.view.Load().instances...) }
+func (r *Resolver) Instances() []Instance {
+	usable := r.view.Load().instances
+	instances := make([]Instance, len(usable))
+	for i, in := range usable {
+		instances[i] = *in
+	}
+	return instances
+}
 
 // Changed returns a channel that is closed at the next change of the service, or once Err is
 // [ErrClosed]. Call it before Instances, so that no change is missed.
