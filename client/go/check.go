@@ -25,7 +25,8 @@ type Check struct {
 	Rise     int           // consecutive successes that end Critical; 1 by default
 	Fall     int           // consecutive failures that cause Critical; 3 by default
 
-	kind string
+	kind    string
+	invalid error // why the target can never pass
 }
 
 func (check Check) applyRegister(r *Registration) {
@@ -38,7 +39,11 @@ func (check Check) applyRegister(r *Registration) {
 // HTTPCheck passes if a GET request gets the status 2xx, and warns for 429. It uses no proxy.
 func HTTPCheck(target string) Check {
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	return Check{kind: "http", Run: func(ctx context.Context) error {
+	var invalid error
+	if u, err := url.Parse(target); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		invalid = errorf(ErrBadArgument, "an HTTP check needs a URL such as http://127.0.0.1:8080/health")
+	}
+	return Check{kind: "http", invalid: invalid, Run: func(ctx context.Context) error {
 		var response *http.Response
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
 		if err == nil {
@@ -63,7 +68,11 @@ func HTTPCheck(target string) Check {
 
 // TCPCheck passes if HOST:PORT accepts a connection.
 func TCPCheck(address string) Check {
-	return Check{kind: "tcp", Run: func(ctx context.Context) error {
+	var invalid error
+	if _, port, _ := net.SplitHostPort(address); port == "" {
+		invalid = errorf(ErrBadArgument, "a TCP check needs HOST:PORT, not %q", address)
+	}
+	return Check{kind: "tcp", invalid: invalid, Run: func(ctx context.Context) error {
 		socket, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 		if err == nil {
 			socket.Close()

@@ -124,11 +124,12 @@ func (c *Client) beginClose() (last *call) {
 	for s := range c.streams {
 		s.end(ErrClosed)
 	}
-	hadLocks := len(c.locks) > 0 // releasing those of leases may open a session
 	for l := range c.locks {
 		l.release()
 	}
-	if c.session != nil && (c.session.id != 0 || hadLocks) {
+	// Releasing or revoking a lease may have to open a session.
+	isCleanup := func(call *call) bool { return call.isCleanup }
+	if s := c.session; s != nil && (s.id != 0 || filter(s.waiting, isCleanup) != nil) {
 		last = c.submit(&call{op: opSessionClose, body: noArguments, isWrite: true, session: c.session})
 	}
 	c.isClosed = true

@@ -59,8 +59,14 @@ func IfExists(path string) Condition { return Compare(path, fieldExists, Equal, 
 // IfMissing holds if the node does not exist.
 func IfMissing(path string) Condition { return Compare(path, fieldExists, Equal, 0) }
 
-// IfUnchanged holds if the node has not been written or deleted since it was read.
-func IfUnchanged(node Node) Condition { return Compare(node.Path, FieldModified, Equal, node.Modified) }
+// IfUnchanged holds if the node has not been written or deleted since it was read. If [Client.Get]
+// did not find it, the condition is that it is missing.
+func IfUnchanged(node Node) Condition {
+	if node.isMissing {
+		return IfMissing(node.Path)
+	}
+	return Compare(node.Path, FieldModified, Equal, node.Modified)
+}
 
 // IfData holds if the node has this data.
 func IfData(path string, data []byte) Condition {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"example.org/synod.git/client/go/internal/wire"
@@ -60,7 +61,8 @@ type Config struct {
 type settings struct {
 	Config
 	credentials credentials
-	login       []byte // the body of LOGIN, or nil
+	login       []byte                     // the body of LOGIN, or nil
+	validTLS    atomic.Pointer[tls.Config] // from the latest successful reading of the files
 }
 
 func orDefault[T comparable](value, otherwise T) T {
@@ -186,11 +188,20 @@ func encodeLogin(c credentials) ([]byte, error) {
 	return wire.Array(4).StrOrNil(user).Bin(secret).Bin(key).Nil(), nil
 }
 
-// loadTLS returns a new configuration from the current files, or nil for plain TCP.
+// loadTLS returns a new configuration, or nil for plain TCP. While the files are missing or only
+// partly replaced, it returns the last valid one with the error.
 func (s *settings) loadTLS() (*tls.Config, error) {
+	config, err := s.readTLS()
+	if err == nil {
+		s.validTLS.Store(config)
+	}
+	return s.validTLS.Load().Clone(), err
+}
+
+func (s *settings) readTLS() (*tls.Config, error) {
 	authority, certificate := s.credentials["authority"], s.credentials["certificate"]
 	if s.TLS != nil || authority+certificate == "" {
-		return s.TLS.Clone(), nil
+		return s.TLS, nil
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if authority != "" {

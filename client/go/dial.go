@@ -147,7 +147,7 @@ func (c *Client) reach(ctx context.Context, address string, failed signal) *conn
 func (c *Client) greet(ctx context.Context, address string) (*conn, error) {
 	config, err := c.settings.loadTLS()
 	if err != nil {
-		return nil, err
+		c.settings.Logf("synod: keeping the previous certificates: %v", err)
 	}
 	dialer := net.Dialer{Timeout: connectTimeout}
 	if host, _, _ := net.SplitHostPort(address); net.ParseIP(host) == nil {

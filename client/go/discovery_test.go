@@ -154,3 +154,25 @@ func TestTransportAndDialerBalanceAndFailOver(t *testing.T) {
 	receive(t, dialer.Changed())
 	is(t, errOf(dialer.Pick()), synod.ErrClosed)
 }
+
+func TestChecksThatCannotPassAreRefused(t *testing.T) {
+	c, path := setUp(t)
+	for _, check := range []synod.Check{
+		{}, synod.HTTPCheck("127.0.0.1:1/health"), synod.HTTPCheck("localhost:1"), synod.HTTPCheck("/health"),
+		synod.TCPCheck("localhost"), synod.TCPCheck("tcp://localhost:1"),
+	} {
+		is(t, errOf(c.Register(ctx, path[1:], synod.Instance{Port: 80}, check)), synod.ErrBadArgument)
+	}
+}
+
+func TestFailedCheckIsLogged(t *testing.T) {
+	t.Parallel()
+	var isLogged atomic.Bool
+	config := member.Config()
+	config.Logf = func(format string, args ...any) {
+		isLogged.CompareAndSwap(false, strings.Contains(fmt.Sprintf(format, args...), "check-1 is critical"))
+	}
+	check := synod.Check{Run: func(context.Context) error { return io.EOF }}
+	must(dial(t, config).Register(ctx, newPath()[1:], synod.Instance{Port: 80}, check))
+	eventually(t, isLogged.Load)
+}

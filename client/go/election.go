@@ -49,7 +49,7 @@ func (t *Term) Proclaim(ctx context.Context, value []byte) error {
 }
 
 // Lead campaigns, and calls work for each term, with a context that ends with the term or with ctx.
-// If the term has ended when work returns, Lead ignores its result and campaigns again. Otherwise it
+// If the term is lost when work returns, Lead ignores its result and campaigns again. Otherwise it
 // resigns and returns that result. It also returns when ctx ends or a campaign is refused.
 func (c *Client) Lead(ctx context.Context, path string, value []byte, work func(context.Context, *Term) error, options ...LockOption) error {
 	for {
@@ -78,9 +78,8 @@ func (t *Term) serve(ctx context.Context, work func(context.Context, *Term) erro
 		cancel()
 		relay.Wait()
 		// A write can be fenced before the watch reports the loss. The release then reveals it.
-		wasDeposed = t.Err() != nil
-		if t.Resign(ctx) != nil && (isAny(err, ErrFenced) || isOutage(err)) {
-			wasDeposed = true
+		if cause := t.lock.hold.cause(); cause != errReleased {
+			wasDeposed = t.Resign(ctx) != nil && (cause != nil || isAny(err, ErrFenced) || isOutage(err))
 		}
 	}()
 	return false, work(termContext{both, cancel, t.Context()}, t)

@@ -45,7 +45,7 @@ func TestWritesAndEventsComeOnceThroughFaults(t *testing.T) {
 
 func TestRateLimitOnlyDelaysCalls(t *testing.T) {
 	t.Parallel()
-	c := synodtest.Start(t, "--limit-requests", "100").Client(t)
+	c := dial(t, synodtest.Start(t, "--limit-requests", "100").Config())
 	concurrently(200, func(int) {
 		must(c.Put(ctx, "/limited", nil))
 		must(c.Get(ctx, "/limited"))
@@ -143,7 +143,7 @@ func TestRestartCompactionAndReplacementOfTheEnsemble(t *testing.T) {
 	err := errOf(synod.Dial(briefly(t), own.Config()))
 	equal(t, errors.Is(err, context.DeadlineExceeded) && strings.Contains(err.Error(), own.Endpoint()), true)
 	is(t, own.Restart(ctx), nil)
-	other := own.Client(t)
+	other := dial(t, own.Config())
 	var churn synod.Txn
 	for i := 0; i < 200; i++ {
 		churn.Then = append(churn.Then, synod.OpPut(path, nil))
@@ -193,7 +193,7 @@ func TestCloseEndsEverythingAndLeavesNoGoroutine(t *testing.T) {
 			is(t, err, synod.ErrClosed)
 		}
 		if !isCutOff {
-			other := member.Client(t)
+			other := dial(t, member.Config())
 			eventually(t, func() bool { return children(other, path)+children(other, "/services"+path) == 0 })
 			other.Close()
 		}

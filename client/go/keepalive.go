@@ -127,7 +127,8 @@ func (c *Client) onEnded(f *wire.Fields) {
 	for f.More() {
 		ended[f.Uint()] = true
 	}
-	if s := c.session; s != nil && s.id != 0 && ended[s.id] {
+	// ENDED can overtake the responses to the last writes, which Close waits for.
+	if s := c.session; s != nil && s.id != 0 && ended[s.id] && !c.isClosed {
 		c.endSession(ErrSessionEnded)
 	}
 	for lease := range c.leases {

@@ -2,6 +2,7 @@ package synod
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"example.org/synod.git/client/go/internal/wire"
@@ -79,13 +80,18 @@ func (l *Lease) Detach() {
 	l.client.locked(l.hold.cleanup)
 }
 
-// Revoke ends the lease and deletes its nodes.
+// Revoke ends the lease and deletes its nodes. Like [Lock.Unlock], it takes effect even if ctx has
+// ended.
 func (l *Lease) Revoke(ctx context.Context) error {
-	l.Detach()
-	_, err := l.client.do(ctx, revocation(l.ID()))
-	return opError("revoke lease", "", err)
+	c, request := l.client, revocation(l.ID())
+	ctx = c.giveUp(ctx, func() {
+		l.hold.end(ErrClosed)
+		l.hold.cleanup()
+		c.submit(request)
+	})
+	return opError("revoke lease", "", c.confirm(ctx, request, math.MaxInt64))
 }
 
 func revocation(lease uint64) *call {
-	return &call{op: opRevoke, body: wire.Array(2).Uint(lease).Bool(false), isWrite: true}
+	return &call{op: opRevoke, body: wire.Array(2).Uint(lease).Bool(false), isWrite: true, isCleanup: true}
 }

@@ -57,6 +57,8 @@ type Lock struct {
 	hold      *hold
 }
 
+var errReleased = errorf(ErrNotHeld, "it was released")
+
 // A turn queues the goroutines that want one lock, because a session can contend only once.
 type turn struct {
 	taken chan struct{}
@@ -230,7 +232,7 @@ func (l *Lock) lose(reason error) {
 // goroutine need not wait for it, because a session's writes keep their order.
 func (l *Lock) release() (request *call) {
 	c := l.client
-	l.lose(ErrNotHeld)
+	l.lose(errReleased)
 	delete(c.holds, l.hold)
 	if c.locks[l] && l.owner.err == nil {
 		body := wire.Array(6).Str(l.path).Uint(0).Nil().Array(0).Uint(0).Uint(l.lease)
@@ -281,25 +283,33 @@ func (l *Lock) notHeld(op string, reason error) error {
 // background. It returns [ErrNotHeld] at once if the lock was lost or released before.
 func (l *Lock) Unlock(ctx context.Context) error {
 	c := l.client
-	c.mu.Lock()
-	lost, request := l.hold.cause(), l.release()
-	c.unlock()
+	var lost error
+	var request *call
+	ctx = c.giveUp(ctx, func() { lost, request = l.hold.cause(), l.release() })
 	if lost != nil {
 		return l.notHeld("unlock", lost)
 	}
-	err := c.confirm(ctx, request, l.owner)
+	err := c.confirm(ctx, request, l.owner.remaining(c.uptime()))
 	if isAny(err, ErrSessionEnded, ErrNoLease) {
 		return l.notHeld("unlock", err)
 	}
 	return opError("unlock", l.path, err)
 }
 
-// confirm waits for a write that cleans up, but not beyond the deadline of what it cleans up. Unlike
-// wait, it never abandons the write.
-func (c *Client) confirm(ctx context.Context, request *call, o *owner) (err error) {
+// giveUp calls end with mu held. It returns ctx, or a replacement if end has canceled it.
+func (c *Client) giveUp(ctx context.Context, end func()) context.Context {
+	wasActive := ctx.Err() == nil
+	if c.locked(end); wasActive && ctx.Err() == context.Canceled {
+		return context.Background()
+	}
+	return ctx
+}
+
+// confirm waits for a write that cleans up. Unlike wait, it never abandons the write.
+func (c *Client) confirm(ctx context.Context, request *call, timeout time.Duration) (err error) {
 	ctx, cancel := c.limit(ctx)
 	defer cancel()
-	ctx, cancel = context.WithTimeout(ctx, o.remaining(c.uptime()))
+	ctx, cancel = context.WithTimeout(ctx, timeout)
 	defer cancel()
 	select {
 	case <-request.done:

@@ -13,7 +13,7 @@ import (
 
 func TestLockExcludesClientsAndGoroutines(t *testing.T) {
 	c, path := setUp(t)
-	clients := []*synod.Client{c, member.Client(t)}
+	clients := []*synod.Client{c, dial(t, member.Config())}
 	var holders, last atomic.Int64
 	concurrently(30, func(i int) {
 		c := clients[i%2]
@@ -131,4 +131,20 @@ func TestLeadCampaignsAgainOnlyAfterALoss(t *testing.T) {
 	})
 	is(t, err, io.EOF)
 	eventually(t, func() bool { return children(other, path) == 0 })
+}
+
+func TestUnlockAcceptsTheContextOfTheLock(t *testing.T) {
+	c, path := setUp(t)
+	lock := must(c.Lock(ctx, path))
+	is(t, lock.Unlock(lock.Context()), nil)
+}
+
+func TestLeadReturnsAfterAResignation(t *testing.T) {
+	c, path := setUp(t)
+	terms := 0
+	is(t, c.Lead(ctx, path, nil, func(ctx context.Context, term *synod.Term) error {
+		terms++
+		equal(t, terms, 1)
+		return term.Resign(ctx)
+	}), nil)
 }

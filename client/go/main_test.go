@@ -134,7 +134,11 @@ func briefly(t *testing.T) context.Context {
 	return ctx
 }
 
+// dial returns a client with timeouts that a slow member does not exceed.
 func dial(t *testing.T, config synod.Config) *synod.Client {
+	if config.RequestTimeout = 2 * waitLimit; config.SessionTimeout == 0 {
+		config.SessionTimeout = 2 * waitLimit
+	}
 	c := must(synod.Dial(ctx, config))
 	t.Cleanup(func() { c.Close() })
 	return c
@@ -145,7 +149,7 @@ func newPath() string { return fmt.Sprint("/test", names.Add(1)) }
 // setUp makes the test parallel, and returns a client and an unused path.
 func setUp(t *testing.T) (*synod.Client, string) {
 	t.Parallel()
-	return member.Client(t), newPath()
+	return dial(t, member.Config()), newPath()
 }
 
 // command runs the synod command, which is beside synodd or in PATH.

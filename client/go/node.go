@@ -62,6 +62,8 @@ type Node struct {
 	Data     []byte // nil, for no data, differs from empty data
 	Revision uint64 // at which it was read
 	Stat
+
+	isMissing bool
 }
 
 // Name returns the last component of the path.
@@ -153,7 +155,8 @@ func (c *Client) read(ctx context.Context, op uint64, path string, body []byte, 
 	return c.do(ctx, &call{op: op, a: o.consistency, b: o.revision, body: body, isLinearizable: o.consistency == linearizable})
 }
 
-// Get reads a node. With [ErrNotFound], the result has the Revision at which the node was missing.
+// Get reads a node. With [ErrNotFound], the result has the Revision at which the node was missing,
+// and works with [IfUnchanged].
 func (c *Client) Get(ctx context.Context, path string, options ...ReadOption) (Node, error) {
 	o, op := newReadOptions(options), uint64(opGet)
 	if o.omitsData {
@@ -161,7 +164,7 @@ func (c *Client) Get(ctx context.Context, path string, options ...ReadOption) (N
 	}
 	r, err := c.read(ctx, op, path, wire.Array(1).Str(path), o)
 	if err != nil {
-		return Node{Revision: r.revision}, opError("get", path, err)
+		return Node{Path: path, Revision: r.revision, isMissing: isAny(err, ErrNotFound)}, opError("get", path, err)
 	}
 	node := Node{Path: path, Revision: r.revision, Stat: decodeStat(r.result.Array())}
 	if !o.omitsData {
@@ -176,7 +179,7 @@ type Listing struct {
 	Children []Node // in the byte order of their names
 }
 
-// List reads all children of a node.
+// List reads all children of a node. With [ErrNotFound], the result has only its Revision.
 func (c *Client) List(ctx context.Context, path string, options ...ReadOption) (Listing, error) {
 	ctx, cancel := c.limit(ctx)
 	defer cancel()
@@ -186,7 +189,7 @@ func (c *Client) List(ctx context.Context, path string, options ...ReadOption) (
 		case isAny(err, ErrConflict) && listing.Children != nil: // the member has dropped that revision
 			listing = Listing{}
 		case err != nil:
-			return Listing{}, opError("list", path, err)
+			return Listing{Revision: listing.Revision}, opError("list", path, err)
 		case !more:
 			return listing, nil
 		}
@@ -203,10 +206,10 @@ func (c *Client) listPage(ctx context.Context, path string, o readOptions, listi
 	}
 	body := wire.Array(7).Str(path).Uint(flags).Nil().Array(0).StrOrNil(after).Uint(0).Uint(listing.Revision)
 	r, err := c.read(ctx, opList, path, body, o)
+	listing.Revision = orDefault(listing.Revision, r.revision)
 	if err != nil {
 		return false, err
 	}
-	listing.Revision = orDefault(listing.Revision, r.revision)
 	r.result.Skip(1)
 	for children, parent := r.result.Array(), strings.TrimSuffix(path, "/"); children.More(); {
 		f := children.Array()

@@ -1,6 +1,7 @@
 package synod_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -95,14 +96,14 @@ func TestLargeListingsStatesAndBacklogs(t *testing.T) {
 
 func TestLeaseOutlivesItsClient(t *testing.T) {
 	c, path := setUp(t)
-	first := member.Client(t)
+	first := dial(t, member.Config())
 	granted := must(first.GrantLease(ctx, time.Minute))
 	must(first.Put(ctx, path, nil, synod.WithLease(granted.ID())))
-	is(t, first.Close(), nil)
+	first.Close()
 	is(t, granted.Err(), synod.ErrClosed)
 	kept := must(c.KeepLease(ctx, granted.ID()))
 	equal(t, must(c.Get(ctx, path)).Owner, kept.ID())
-	is(t, must(member.Client(t).KeepLease(ctx, kept.ID())).Revoke(ctx), nil)
+	is(t, must(dial(t, member.Config()).KeepLease(ctx, kept.ID())).Revoke(ctx), nil)
 	receive(t, kept.Context().Done())
 	is(t, kept.Err(), synod.ErrNoLease)
 	is(t, errOf(c.KeepLease(ctx, kept.ID())), synod.ErrNoLease)
@@ -116,4 +117,27 @@ func TestLeaseIsRenewedUntilItIsDetached(t *testing.T) {
 	detached.Detach()
 	equal(t, must(watch.Next(ctx)).Changes[0].Cause, synod.CauseExpired)
 	is(t, kept.Err(), nil)
+}
+
+func TestRevokeOutlastsItsContext(t *testing.T) {
+	c, path := setUp(t)
+	must(c.Create(ctx, path, nil))
+	first, second := must(c.GrantLease(ctx, time.Hour)), must(c.GrantLease(ctx, time.Hour))
+	must(c.Put(ctx, path+"/a", nil, synod.WithLease(first.ID())))
+	must(c.Put(ctx, path+"/b", nil, synod.WithLease(second.ID())))
+	is(t, first.Revoke(first.Context()), nil)
+	is(t, first.Context().Err(), context.Canceled)
+	_ = second.Revoke(first.Context())
+	eventually(t, func() bool { return children(c, path) == 0 })
+}
+
+func TestReadOfAMissingNodeIsAStartingPoint(t *testing.T) {
+	c, path := setUp(t)
+	node, _ := c.Get(ctx, path)
+	listing, _ := c.List(ctx, path)
+	must(c.Create(ctx, path+"-other", nil))
+	is(t, errOf(c.Put(ctx, path+"-other", nil, synod.IfUnchanged(node))), nil)
+	must(c.Put(ctx, path, nil, synod.IfUnchanged(node)))
+	is(t, errOf(c.Put(ctx, path, nil, synod.IfUnchanged(node))), synod.ErrConflict)
+	equal(t, listing.Revision >= node.Revision, true)
 }

@@ -245,6 +245,17 @@ func TestProposedExpiryEndsLocksButSettlesNoWrite(t *testing.T) {
 	}
 }
 
+func TestCloseKeepsTheOutcomesOfEarlierWrites(t *testing.T) {
+	c := busyClient()
+	write := c.session.numbered[0]
+	c.locked(func() { c.beginClose() })
+	_ = c.onFrame(wire.Ended, wire.Array(1).Uint(6))
+	_ = c.onFrame(wire.Response, wire.Array(3).Uint(write.xid).Uint(0).Uint(9))
+	if write.isPending() || write.err != nil {
+		t.Error(write.err)
+	}
+}
+
 func TestReleaseOutlastsARefusedLogin(t *testing.T) {
 	c := busyClient()
 	c.refuse(ErrWrongLogin)

@@ -65,6 +65,9 @@ func (r *Registration) prepare(ctx context.Context, service string, in Instance)
 		if i >= 8 || k.Run == nil || k.Interval < 0 || k.Timeout < 0 || k.Rise < 0 || k.Fall < 0 {
 			return errorf(ErrBadArgument, "there may be 8 checks, each with a function and without negative numbers")
 		}
+		if k.invalid != nil {
+			return k.invalid
+		}
 	}
 	if in.Address == "" || isWildcard(in.Address) {
 		if in.Address, err = c.localAddress(ctx, in.Address); err != nil {
@@ -105,11 +108,15 @@ func (r *Registration) start(ctx context.Context) error {
 }
 
 func (r *Registration) report(ctx context.Context, k *checker, err error) {
+	old := k.result.Status // only this goroutine changes it
 	r.client.locked(func() {
 		if ctx.Err() == nil && k.take(err) {
 			r.wake.notify()
 		}
 	})
+	if k.result.Status != old && err != nil {
+		r.client.settings.Logf("synod: %s: %s is %s: %v", r.path, k.result.ID, k.result.Status, err)
+	}
 }
 
 func (r *Registration) setInstance(in Instance) error {
@@ -194,7 +201,7 @@ func (r *Registration) Deregister(ctx context.Context) error {
 	}
 	var s *session
 	r.client.locked(func() { s = r.removal.session })
-	err := r.client.confirm(ctx, r.removal, &s.owner)
+	err := r.client.confirm(ctx, r.removal, s.remaining(r.client.uptime()))
 	if isAny(err, ErrNotFound, ErrConflict, ErrSessionEnded, ErrClosed) {
 		return nil
 	}

@@ -96,3 +96,28 @@ func TestClientMovesToItsSite(t *testing.T) {
 	eventually(t, func() bool { return c.Status().Endpoint == s.endpoints[2] })
 	is(t, lock.Unlock(ctx), nil)
 }
+
+func TestServicePresetIsEnoughForDiscovery(t *testing.T) {
+	s := setUpSecured(t)
+	s.command(t, "role", "preset", "service", "shop", "--resolve", "db")
+	c := dial(t, s.withFile(t, "token = "+s.command(t, "user", "token", "shop")))
+	must(c.NewResolver(ctx, "db"))
+	shop, r := must(c.NewResolver(ctx, "shop")), must(c.Register(ctx, "shop", synod.Instance{ID: "a", Port: 1}))
+	resolves(t, shop, "a")
+	must(c.Delete(ctx, "/services/shop/a"))
+	receive(t, r.Done())
+	is(t, r.Err(), synod.ErrRemoved)
+}
+
+func TestClientReconnectsWithoutItsCertificateFiles(t *testing.T) {
+	s := setUpSecured(t)
+	link := t.TempDir() + "/admin"
+	is(t, os.Symlink(s.dir+"/pki/admin", link), nil)
+	removeLink := func(format string, _ ...any) {
+		if strings.Contains(format, "connected") {
+			os.Remove(link)
+		}
+	}
+	c := dial(t, synod.Config{Endpoints: s.endpoints[:1], Site: "c", CredentialsFile: link + "/credentials", Logf: removeLink})
+	eventually(t, func() bool { return c.Status().Endpoint == s.endpoints[2] })
+}
