@@ -7,7 +7,7 @@ NEEDS_all := libuv zsh=zsh abigail-tools=abidiff valgrind=valgrind python3-consu
              python3-grpcio=python:grpc bind9-dnsutils=dig sqlite3=sqlite3 procps=pgrep pkg-config=pkg-config \
              zookeeper=/usr/share/zookeeper/bin/zkServer.sh python3-kazoo=python:kazoo \
              python3-pytest=python:pytest gunicorn=python:gunicorn python3-venv=python:ensurepip nodejs=node \
-             python3-dnslib=python:dnslib python3-gevent=python:gevent etcd-server=etcd etcd-client=etcdctl \
+             python3-dnslib=python:dnslib python3-gevent=python:gevent etcd-client=etcdctl \
              nftables=nft golang-go=go git=git
 $(eval $(call dependency_rule,all,deps-test))
 

@@ -16,10 +16,6 @@ need_tool dig bind9-dnsutils
 need_tool ip iproute2
 need_tool pytest-3 python3-pytest
 need_tool /usr/share/zookeeper/bin/zkCli.sh zookeeper
-if [[ ${MANUAL_PAGES:-comparison} == *comparison* ]]; then
-	need_tool etcd etcd-server
-	need_tool etcdctl etcd-client
-fi
 
 # The pages name fixed addresses and ports, so each gets a network namespace of its own.
 isolated=(unshare --net)
@@ -39,6 +35,10 @@ run_page() {
 
 for page in ${MANUAL_PAGES:-deployment backup security libraries certificates upgrades monitoring troubleshooting comparison \
 	getting-started service-discovery leader-election locks configuration limits zookeeper python python-testing README}; do
+	if [ "$page" = comparison ]; then
+		have_tool etcd etcd-server || continue
+		have_tool etcdctl etcd-client || continue
+	fi
 	[ "$(jobs -pr | wc -l)" -lt 3 ] || wait -n || true
 	run_page "$page" &
 done
