@@ -138,6 +138,20 @@ def test_a_thread_is_deposed_while_on_elected_runs(client, other, path):
     assert stopped == [False, True]  # it neither campaigns nor withdraws before the work has stopped
 
 
+def test_other_callbacks_wait_for_on_elected(client, other, path):
+    def on_elected(_):
+        with client.candidate(path + "-ended", on_elected=events.append, on_deposed=lambda *_: events.append("end")):
+            assert wait_for_leader(other, path + "-ended", WAIT)
+        client.observe(path, lambda _: events.append(threading.current_thread()))
+        threading.Event().wait(0.5)
+        events.extend(["elected", threading.current_thread()])
+
+    events = []
+    with client.candidate(path, on_elected=on_elected, on_deposed=lambda *_: None):
+        until(lambda: len(events) >= 3 and contenders(other, path + "-ended") == 0)
+        assert events == ["elected", events[1], events[1]]
+
+
 def test_a_candidate_can_be_closed_in_its_callback(client, path):
     def on_elected(_):
         opened.wait()

@@ -19,7 +19,7 @@ Times are in seconds.  Data is bytes; a str is written as UTF-8.
 
 Threads.  A client is thread-safe, releases the GIL while it waits, and may be closed at any time.  Its callbacks run
 one at a time in its own daemon thread, and may make blocking calls.  Their exceptions are logged.  Only a
-candidate's on_elected has a thread of its own.
+candidate's on_deposed can overlap another callback: the on_elected of the same term.
 
 Signals.  Ctrl-C, or any signal whose handler raises, interrupts the main thread's call.  A write that was
 already sent may still be applied.  Cancel interrupts the calls of other threads.

@@ -76,6 +76,7 @@ class BlockingBase(ClientCore):
     """The base of the mixins of synod.Client."""
 
     _callback_thread: Optional[threading.Thread] = None
+    _deposing_thread: Optional[threading.Thread] = None  # calls on_deposed while that thread is in on_elected
     _is_green = False
     _reports_while_closing = True
     _id_in_delivery = 0  # the object whose events the callback thread is taking and passing on
@@ -221,9 +222,13 @@ class BlockingBase(ClientCore):
         await_closed(self._client_id)
         release_client(self._client_id)
 
+    def _is_in_callback(self) -> bool:
+        threads = self._callback_thread, self._deposing_thread
+        return any(thread is not None and thread.ident == threading.get_ident() and thread.is_alive()
+                   for thread in threads)
+
     def _can_await_callbacks(self) -> bool:
-        thread = self._callback_thread
-        return thread is not None and thread.ident != threading.get_ident() and not self._is_inherited()
+        return self._callback_thread is not None and not self._is_in_callback() and not self._is_inherited()
 
     def _is_undelivered(self, id: int) -> bool:
         """A fetch without a buffer takes no event.  The queue comes first, because an event moves on from there."""

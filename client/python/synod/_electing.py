@@ -17,9 +17,6 @@ from .errors import BadArgument, Closed, Error, Forked, error_for
 
 T = TypeVar("T", bound="TermBase")
 
-# Later callbacks wait this long for on_elected, so that a short one does not race with on_deposed.
-ELECTED_ALONE_S = 0.25
-
 _GRANTED, _DEPOSED = 1, 2  # as in client/binding/locks.h
 
 _leader = constructor("leader", c_char_p, c_uint)
@@ -129,7 +126,8 @@ class CandidateBase(Resource, Generic[T]):
         self._on_elected, self._on_deposed, self._on_error = on_elected, on_deposed, on_error
         self._has_callbacks = on_elected is not None or on_deposed is not None
         self._term: Optional[T] = None
-        self._work: "Optional[Future[None]]" = None  # done when on_elected has returned
+        self._work: "Optional[Future[None]]" = None  # done when a coroutine on_elected has returned
+        self._owes_on_deposed = False
         self._handle = Handle(client, path)
         try:
             self._handle.open(_candidate, _arguments.text(path, "path"), data, len(data or b""), delay_ms)
@@ -176,8 +174,13 @@ class CandidateBase(Resource, Generic[T]):
     # With callbacks.  The final event of a term is delivered after on_deposed has finished.
 
     def _start_work(self, on_elected: Callable[[T], object], term: T) -> object:
-        """Call ON_ELECTED so that it delays later callbacks by at most ELECTED_ALONE_S, and set _work if it runs on."""
+        """Call ON_ELECTED so that on_deposed does not have to wait for it."""
         raise NotImplementedError
+
+    def _report_deposed(self, record: Record) -> None:
+        if self._owes_on_deposed:
+            self._owes_on_deposed = False
+            self._handle.client._invoke(self._on_deposed, self._term, _error(record.u32(), self.path))
 
     def _has_callbacks_due(self) -> bool:
         return self._handle.id in self._handle.client._event_listeners
@@ -192,10 +195,15 @@ class CandidateBase(Resource, Generic[T]):
             if record.kind == _GRANTED:
                 token = record.u64()
                 self._term = self._term_class(self._open_term(self._new_handle(), token), token)
-                if self._on_elected is not None:
+                self._owes_on_deposed = True
+                if self._on_elected is None or self._on_deposed is None:
+                    client._invoke(self._on_elected, self._term)
+                elif self._term.held:
                     client._invoke(self._start_work, self._on_elected, self._term)
+                else:  # on_deposed would race with the start of on_elected
+                    self._owes_on_deposed = False
             elif record.kind == _DEPOSED:
-                client._invoke(self._on_deposed, self._term, _error(record.u32(), self.path))
+                self._report_deposed(record)
             elif self._work is not None:
                 work, self._work = self._work, None
                 work.add_done_callback(lambda _: self._on_term_event(events, record))

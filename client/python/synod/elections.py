@@ -1,22 +1,19 @@
 """Candidates, which campaign again after each term, and observers of elections."""
 
+import contextlib
 import threading
-from concurrent.futures import Future
 from typing import Callable, Optional
 
 from . import _arguments
 from ._arguments import Data, Text
 from ._blocking import BlockingBase
-from ._electing import ELECTED_ALONE_S, CandidateBase, Leader, ObserverBase, TermBase, leader_request
+from ._decoding import FINAL
+from ._electing import CandidateBase, Leader, ObserverBase, TermBase, leader_request
 from ._resource import is_interruption
 from .errors import Closed, Error
 from .locks import await_loss
 
 __all__ = ["Candidate", "Leader", "Observer", "Term"]
-
-
-class _TermThread(threading.Thread):
-    """Runs one call of on_elected."""
 
 
 class Term(TermBase):
@@ -43,25 +40,25 @@ class Candidate(CandidateBase[Term]):
     _client: BlockingBase
 
     def _start_work(self, on_elected: Callable[[Term], object], term: Term) -> None:
-        def run() -> None:
-            try:
-                self._handle.client._invoke(on_elected, term)
-            finally:
-                work.set_result(None)
+        def watch() -> None:
+            with contextlib.suppress(Closed):
+                record = client._await_event(end, cancellable=False)
+                if record is not None and record.kind != FINAL:
+                    self._report_deposed(record)
 
-        work: "Future[None]" = Future()
-        self._work = work
-        thread = _TermThread(target=run, name="synod term", daemon=True)
+        client, end = self._handle.client, self._new_handle()
+        assert isinstance(client, BlockingBase)
+        thread = client._deposing_thread = threading.Thread(target=watch, name="synod term", daemon=True)
         try:
-            thread.start()
-        except RuntimeError:  # no thread can be started
-            run()
-        else:
-            thread.join(ELECTED_ALONE_S)
-
-    def _is_in_callback(self) -> bool:
-        thread = threading.current_thread()
-        return thread is self._client._callback_thread or isinstance(thread, _TermThread)
+            with contextlib.suppress(Closed, RuntimeError):  # without a thread, on_deposed follows on_elected
+                self._open_term(end, term.token)
+                thread.start()
+            client._invoke(on_elected, term)
+        finally:
+            end.release()
+            if thread.is_alive():
+                thread.join()
+            client._deposing_thread = None
 
     def next(self, timeout: Optional[float] = None) -> Optional[Term]:
         """End the previous term if it still lasts, and wait for the next.  Return None after TIMEOUT.
@@ -85,7 +82,7 @@ class Candidate(CandidateBase[Term]):
         If on_elected was called, on_deposed follows before the candidate withdraws.  Outside of callbacks this waits
         for that, and then up to TIMEOUT for the ensemble; withdrawing continues in the background after that."""
         operation = self._begin_close(timeout)
-        if operation is not None and not self._is_in_callback():
+        if operation is not None and not self._client._is_in_callback():
             self._client._outcome(operation, cancellable=False)
 
     def __iter__(self) -> "Candidate":
@@ -104,7 +101,7 @@ class Candidate(CandidateBase[Term]):
 
     def __exit__(self, kind: object, *_: object) -> None:
         operation = self._begin_close()
-        if operation is not None and not is_interruption(kind) and not self._is_in_callback():
+        if operation is not None and not is_interruption(kind) and not self._client._is_in_callback():
             while self._client._await_exit(operation) is None and self._has_callbacks_due():
                 pass
 
@@ -161,8 +158,8 @@ class ElectionsMixin(BlockingBase):
         follows the closing of the client, so close the candidate first.  Failures, such as Denied or NoQuorum, are
         retried with a backoff, and passed to on_error or else logged.
 
-        on_elected runs in its own thread, and may do the term's work.  After a quarter of a second, other callbacks,
-        including on_deposed, no longer wait for it."""
+        If the term ends while on_elected runs, on_deposed is called at once in another thread.  All other callbacks of
+        the client wait for both, so do long work in a loop over the candidate, or in a thread."""
         candidate = Candidate(self, path, value, delay, on_elected, on_deposed, on_error)
         candidate._client = self
         return candidate

@@ -10,7 +10,7 @@ from typing import Callable, Optional
 from .. import _arguments
 from .._arguments import Data, Text
 from .._core import log_exception
-from .._electing import ELECTED_ALONE_S, CandidateBase, Leader, ObserverBase, TermBase, leader_request
+from .._electing import CandidateBase, Leader, ObserverBase, TermBase, leader_request
 from .._handle import Operation
 from .._resource import is_interruption
 from ..errors import Closed, Error
@@ -60,7 +60,7 @@ class Candidate(CandidateBase[Term]):
         self._work, self._task = work, asyncio.ensure_future(returned)
         self._task.add_done_callback(finish)
         _term_tasks.add(self._task)
-        return asyncio.wait([self._task], timeout=ELECTED_ALONE_S)
+        return asyncio.sleep(0)  # the task starts before on_deposed can
 
     def _is_in_callback(self) -> bool:
         pump, task = self._client._pump, asyncio.current_task()
