@@ -209,6 +209,12 @@ command_txn(struct cli *cli)
 		         script.line, script.problem);
 		code = EXIT_USAGE;
 	} else {
+		if (script.comment_line != 0)
+			cli_warn(source,
+			         "line %zu: '#' starts a comment, so the statement has no value\n"
+			         "  quote a value that begins with '#', or end the statement with "
+			         "' ;'",
+			         script.comment_line);
 		code = cli_open(cli);
 		if (code == 0)
 			code = execute(cli, source, &script);

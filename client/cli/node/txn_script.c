@@ -34,6 +34,8 @@ txn_script_keep(struct txn_script *script, size_t size)
 static int
 check_omitted_value(struct parser *parser)
 {
+	if (parser->words.has_comment && parser->words.script->comment_line == 0)
+		parser->words.script->comment_line = parser->words.line;
 	if (!parser->words.may_end_in_value)
 		return 0;
 	return mistake(parser, "ambiguous value: quote a value that begins with '#' or is 'else', "

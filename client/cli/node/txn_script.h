@@ -39,7 +39,8 @@ struct txn_script {
 	void **memory; /* everything the above points to */
 	size_t memory_count;
 	size_t memory_capacity;
-	size_t line; /* of the first mistake, when parsing failed */
+	size_t comment_line; /* the first with a comment in place of a value; 0: none */
+	size_t line;         /* of the first mistake, when parsing failed */
 	char problem[256];
 };
 

@@ -209,6 +209,7 @@ words_read_statement(struct words *words)
 	bool ended = false;
 
 	words->count = 0;
+	words->has_comment = false;
 	words->may_end_in_value = false;
 	while (!at_end(words) && !ended) {
 		char letter = peek(words, 0);
@@ -221,8 +222,10 @@ words_read_statement(struct words *words)
 		} else if (is_space(letter)) {
 			words->position++;
 		} else if (letter == '#') {
-			words->may_end_in_value = words->count > 0 && (!is_space(peek(words, 1)) ||
-			                                               is_rest_blank(words, 1));
+			words->has_comment = words->count > 0;
+			words->may_end_in_value =
+				words->has_comment &&
+				(!is_space(peek(words, 1)) || is_rest_blank(words, 1));
 			if (skip_comment(words) != 0)
 				return -1;
 		} else if (letter == ';' && ends_word(peek(words, 1))) {

@@ -257,6 +257,7 @@ a_value_is_not_mistaken_for_a_comment_or_a_keyword(void **state)
 	parse(&script, "#a\ncreate /a\ncreate /b # b\nput /c ; #c\nget /d #d\nput /e \"#e\" #e");
 	assert_int_equal(script.transaction.then_count, 5);
 	assert_string_equal(script.transaction.then_operations[4].data, "#e");
+	assert_int_equal(script.comment_line, 3);
 	txn_script_fini(&script);
 }
 
