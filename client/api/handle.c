@@ -114,6 +114,7 @@ open_session(struct synod *synod, const struct synod_options *options,
 		/* A gateway stays with its own member, and so does a member's key. */
 		.may_move = preferences->moves != SYNOD_MOVES_OFF && synod->network == NULL &&
 	                    !synod->login_has_key,
+		.is_shared = synod->network != NULL,
 		.may_move_anywhere = preferences->moves == SYNOD_MOVES_ANY,
 		.site = preferences->site,
 		.client_name = preferences->client_name,

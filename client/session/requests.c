@@ -614,7 +614,7 @@ expire(struct session *session, struct backlog *backlog, struct call *call, bool
 		reason_of(session, is_held ? &session->backlogs[BACKLOG_WRITES] : backlog, call);
 
 	if (is_write(call) && call->attempts > 0) {
-		if (call->seq > session->unknown_seq)
+		if (call->seq > session->unknown_seq && !session->options.is_shared)
 			session->unknown_seq = call->seq;
 		outcomes_tell_error(session, call,
 		                    PLANTED(UNKNOWN_TOLD_AS_TIMEOUT) ? SYNOD_TIMEOUT

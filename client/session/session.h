@@ -77,7 +77,8 @@ struct session_options {
 	struct endpoints *endpoints;
 	struct slice login; /* see uplink.h */
 	bool login_has_key, is_rejection_final;
-	bool stays; /* with the endpoints that were given: others would not believe its key */
+	bool stays;     /* with the endpoints that were given: others would not believe its key */
+	bool is_shared; /* by unrelated callers, so reads do not wait for unknown writes */
 	bool may_move, may_move_anywhere; /* see enum synod_moves */
 	const char *site;                 /* may be empty; read by session_new() only */
 	const char *client_name;          /* may be NULL or empty; outlives the session */

@@ -477,6 +477,21 @@ a_linearizable_read_waits_until_an_unknown_write_is_decided(void **state)
 }
 
 static void
+a_gateway_reads_while_a_write_is_unknown(void **state)
+{
+	struct reply write, read;
+
+	(void)state;
+	open_with_session();
+	setting->synod->session->options.is_shared = true;
+	fault(0, (struct fake_fault){OP_PUT, 1, FAKE_IGNORE, 0, NULL, {NULL, 0}, 0});
+	setting_put(setting, "/a", 100, &write);
+	assert_int_equal(setting_await(setting, &write, 200), SYNOD_UNKNOWN);
+	setting_get(setting, "/a", SYNOD_LINEARIZABLE, 100, &read);
+	assert_int_equal(setting_await(setting, &read, 200), SYNOD_OK);
+}
+
+static void
 a_cancelled_write_holds_reads_even_past_the_deadline_of_its_session(void **state)
 {
 	struct synod_cancel *cancel;
@@ -840,6 +855,7 @@ main(void)
 		TEST(does_not_repeat_a_write_whose_time_ran_out_but_keeps_the_order),
 		TEST(fetches_the_kept_answer_of_a_write_whose_time_ran_out_after_it_was_executed),
 		TEST(a_linearizable_read_waits_until_an_unknown_write_is_decided),
+		TEST(a_gateway_reads_while_a_write_is_unknown),
 		TEST(a_cancelled_write_holds_reads_even_past_the_deadline_of_its_session),
 		TEST(says_timeout_when_nobody_is_there),
 		TEST(says_no_quorum_when_members_answer_but_cannot_serve),
