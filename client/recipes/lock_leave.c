@@ -149,7 +149,8 @@ check_turn(struct synod_lock *lock, const struct lock_queue *queue)
 
 		if (refusal == SYNOD_EXISTS)
 			return refusal;
-		if (refusal != SYNOD_OK && ++ahead >= turns_max(lock, other))
+		if (refusal != SYNOD_OK && (++ahead >= turns_max(lock, other) ||
+		                            (other->needs_session && !other->has_turn)))
 			error = refusal;
 	}
 	return error;

@@ -848,6 +848,23 @@ a_request_that_gets_no_lease_waits_for_the_session(void **state)
 }
 
 static void
+try_only_does_not_queue_behind_a_request_without_a_lease(void **state)
+{
+	struct synod_lock_options options = {
+		.shared = true, .concurrent = 1, .on_acquired = ignore_grant};
+
+	(void)state;
+	for (unsigned i = 0; i < 2; i++)
+		assert_int_equal(synod_lock_acquire(&fake.handle, "/lock", &options, &lock),
+		                 SYNOD_OK);
+	answer(0, SYNOD_OK, 100);
+	answer(1, SYNOD_LIMIT, 0);
+	options.try_only = true;
+	assert_int_equal(synod_lock_acquire(&fake.handle, "/lock", &options, &lock), SYNOD_HELD);
+	fake_close();
+}
+
+static void
 a_member_of_the_first_release_gets_no_contender_with_a_lease(void **state)
 {
 	struct synod_lock *first = ask_twice();
@@ -912,6 +929,7 @@ main(void)
 		TEST(try_only_waits_for_a_lock_of_its_handle_that_is_being_released),
 		TEST(a_second_holder_counts_only_while_its_lease_is_certain),
 		TEST(a_request_that_gets_no_lease_waits_for_the_session),
+		TEST(try_only_does_not_queue_behind_a_request_without_a_lease),
 		TEST(a_member_of_the_first_release_gets_no_contender_with_a_lease),
 		TEST(a_request_whose_lease_cannot_contend_waits_for_the_session),
 	};
