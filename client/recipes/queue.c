@@ -151,10 +151,10 @@ first_available(const struct synod_result *listing)
 }
 
 static bool
-ends_among_claims(const struct synod_result *listing)
+may_have_more_items(const struct synod_result *listing)
 {
 	return listing->more && listing->child_count > 0 &&
-	       strcmp(listing->children[listing->child_count - 1].path, ITEM) < 0;
+	       strncmp(listing->children[listing->child_count - 1].path, ITEM, strlen(ITEM)) <= 0;
 }
 
 static void
@@ -286,20 +286,13 @@ claim_request(struct take *take, synod_done *done)
 static void
 on_item_read(void *context, const struct synod_result *result)
 {
-	/* The copy that a claim makes would have neither. */
-	static const struct synod_result not_plain = {
-		.error = SYNOD_BAD_ARGUMENT,
-		.message = "the first item has an ACL or a lifetime, so it can only be taken",
-		.failed_index = -1,
-	};
-	const struct synod_stat *stat = &result->node.stat;
 	struct synod_result *refusal = NULL;
 	struct take *take = context;
 	struct synod_call call;
 	int error = SYNOD_NO_MEMORY;
 
-	if (result->error != SYNOD_OK || stat->acl_summary != 0 || stat->kind != SYNOD_PERSISTENT) {
-		on_attempted(take, result->error != SYNOD_OK ? result : &not_plain);
+	if (result->error != SYNOD_OK) {
+		on_attempted(take, result);
 		return;
 	}
 	take->read = result_duplicate(result);
@@ -403,9 +396,9 @@ on_listed(void *context, const struct synod_result *result)
 		size_t first = first_available(result);
 
 		children_on_listing(&queue->children, result->revision, take->events);
-		if (ends_among_claims(result) && first == result->child_count)
+		if (may_have_more_items(result) && first == result->child_count)
 			queue->claim_names = 8 * first;
-		if (ends_among_claims(result) || first < result->child_count)
+		if (may_have_more_items(result) || first < result->child_count)
 			on_items(take, result);
 		else
 			on_empty(take, result);

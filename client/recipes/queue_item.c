@@ -31,9 +31,9 @@ queue_item_is_available(const struct synod_result *listing, size_t index)
 	const char *number = after_prefix(name, ITEM_DATA);
 
 	if (number == NULL)
-		return after_prefix(name, ITEM) != NULL;
-	return bsearch(number, listing->children, index, sizeof *listing->children,
-	               compare_with_claim) == NULL;
+		number = after_prefix(name, ITEM);
+	return number != NULL && bsearch(number, listing->children, index,
+	                                 sizeof *listing->children, compare_with_claim) == NULL;
 }
 
 static struct queue_item *
@@ -86,8 +86,7 @@ queue_item_take(struct synod *synod, const struct queue_item *item, const struct
 	                                          .path = item->claim_path};
 	const struct synod_write_options options = {.call = *call,
 	                                            .conditions = &unclaimed,
-	                                            .condition_count =
-	                                                    item->source == item->data_path,
+	                                            .condition_count = 1,
 	                                            .want_previous = true};
 
 	return synod_delete(synod, item->source, &options, refusal);
@@ -97,29 +96,27 @@ int
 queue_item_claim(struct synod *synod, const struct queue_item *item, const struct synod_node *node,
                  const struct synod_call *call, struct synod_result **refusal)
 {
-	bool is_moved = item->source == item->data_path;
+	bool stays = item->source == item->data_path || node->stat.acl_summary != 0 ||
+	             node->stat.kind != SYNOD_PERSISTENT;
 	const struct synod_condition conditions[] = {
 		{.kind = SYNOD_IF_MODIFIED, .number = node->stat.modified},
 		{.kind = SYNOD_IF_EXISTS, .path = item->claim_path},
 	};
 	const struct synod_write_options unchanged = {.conditions = conditions,
-	                                              .condition_count = is_moved ? 2 : 1};
+	                                              .condition_count = 2};
 	const struct synod_write_options ephemeral = {.kind = SYNOD_EPHEMERAL};
 	const struct synod_operation operations[] = {
-		{.op = is_moved ? SYNOD_OP_CHECK : SYNOD_OP_DELETE,
+		{.op = stays ? SYNOD_OP_CHECK : SYNOD_OP_DELETE,
 	         .path = item->source,
 	         .write = &unchanged},
-		{.op = SYNOD_OP_CREATE,
-	         .path = item->claim_path,
-
-	         .write = &ephemeral},
+		{.op = SYNOD_OP_CREATE, .path = item->claim_path, .write = &ephemeral},
 		{.op = SYNOD_OP_CREATE,
 	         .path = item->data_path,
 	         .data = node->data,
 	         .size = node->size},
 	};
 	const struct synod_transaction transaction = {.then_operations = operations,
-	                                              .then_count = is_moved ? 2 : 3};
+	                                              .then_count = stays ? 2 : 3};
 
 	return synod_txn(synod, &transaction, &(struct synod_write_options){.call = *call},
 	                 refusal);
@@ -163,12 +160,20 @@ end_claim(const struct claim_end *end, bool acknowledges, const struct synod_cal
 {
 	const struct synod_condition current = {.kind = SYNOD_IF_CREATED, .number = end->token};
 	const struct synod_write_options fenced = {.conditions = &current, .condition_count = 1};
-	const struct synod_operation operations[] = {
-		{.op = SYNOD_OP_DELETE, .path = end->item->claim_path, .write = &fenced},
-		{.op = SYNOD_OP_DELETE, .path = end->item->data_path},
-	};
-	const struct synod_transaction transaction = {.then_operations = operations,
-	                                              .then_count = acknowledges ? 2 : 1};
+	const struct synod_operation unclaim = {
+		.op = SYNOD_OP_DELETE, .path = end->item->claim_path, .write = &fenced};
+	const struct synod_condition is_moved = {
+		.kind = SYNOD_IF_EXISTS, .path = end->item->data_path, .number = 1};
+	const struct synod_operation moved[] = {
+		unclaim, {.op = SYNOD_OP_DELETE, .path = end->item->data_path}};
+	const struct synod_operation in_place[] = {
+		unclaim, {.op = SYNOD_OP_DELETE, .path = end->item->path}};
+	const struct synod_transaction transaction = {.conditions = &is_moved,
+	                                              .condition_count = 1,
+	                                              .then_operations = moved,
+	                                              .then_count = acknowledges ? 2 : 1,
+	                                              .else_operations = in_place,
+	                                              .else_count = acknowledges ? 2 : 1};
 	struct synod_cancel *cancel = synod_cancel_use(NULL);
 	int error = synod_txn(end->synod, &transaction,
 	                      &(struct synod_write_options){.call = *call}, NULL);
@@ -197,6 +202,9 @@ on_claim_ended(void *context, const struct synod_result *result)
 		end_claim(end, end->acknowledges, &in_background);
 	} else if (error != SYNOD_OK) {
 		end_claim(end, false, &in_background);
+		if (error == SYNOD_NOT_FOUND) /* the item has expired or was deleted */
+			outcome = (struct synod_result){.revision = result->revision,
+			                                .failed_index = -1};
 	}
 	end->call.done(end->call.context, &outcome);
 	claim_end_free(end);

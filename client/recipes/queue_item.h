@@ -6,6 +6,7 @@
  *     item+claim-N   ephemeral: the current claim, whose token is the revision of its creation
  *
  * Libraries before 0.4.0 list only the names after "item-", so they never take a claimed item.
+ * But an item with an ACL or a lifetime stays at item-N, because a copy would lose them.
  */
 #ifndef CLIENT_RECIPES_QUEUE_ITEM_H
 #define CLIENT_RECIPES_QUEUE_ITEM_H

@@ -60,10 +60,30 @@ def test_items_are_found_behind_many_claims(ensemble: Ensemble, client: synod.Cl
     assert queue.take(0).path == paths[65]
 
 
-def test_an_item_does_not_lose_its_lifetime(client: synod.Client, path: str) -> None:
-    client.create(path + "/item-", "x", sequential=True, parents=True, ttl=3600)
-    with pytest.raises(synod.BadArgument, match="lifetime"):
-        client.queue(path).claim(0)
+@pytest.mark.parametrize("options", [{"ttl": 3600}, {"kind": "ephemeral"}, {"acl": [("world", "anyone", "ra")]}])
+def test_an_item_keeps_its_lifetime_and_acl(client: synod.Client, path: str, options: dict) -> None:
+    queue = client.queue(path)
+    for _ in range(20):
+        client.create(path + "/item-", "x", sequential=True, parents=True, **options)
+    before, last = client.list(path), queue.put("plain")
+    claims = [queue.claim(0) for _ in before]
+    assert queue.take(0).path == last
+    claims.pop(0).release()
+    claims.append(queue.claim(0))
+    assert [node.stat for node in client.list(path, after="item-")] == [node.stat for node in before]
+    client.delete(claims[0].path)  # as if it had expired
+    for claim in claims:
+        claim.ack()
+    until(lambda: client.names(path) == [])
+
+
+def test_a_full_node_quota_loses_no_item(ensemble: Ensemble, client: synod.Client, path: str) -> None:
+    queue = client.queue(path)
+    paths = [queue.put("x") for _ in range(2)]
+    ensemble.run("quota", "set", path, "--nodes", "3")
+    with pytest.raises(synod.Quota):
+        queue.claim(0)
+    assert [queue.take(0).path, queue.claim(0).path] == paths
 
 
 @pytest.mark.parametrize("is_accepted", [False, True])
