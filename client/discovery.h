@@ -8,7 +8,7 @@
  *    "zone": "a", "version": "1.4.2", "tags": ["blue"], "metadata": {"team": "x"}}
  *
  * A record with a wildcard address such as 0.0.0.0 is malformed.  Registering one uses the local
- * address that reaches the ensemble instead.  Finding that can block, even in an asynchronous call.
+ * address that reaches the ensemble instead.
  *
  * Only address and port are required.  The state defaults to passing, the weight to 100, and the
  * rest to empty.  Unknown fields are ignored.  A malformed record is counted, but never returned to
@@ -230,6 +230,8 @@ SYNOD_API int synod_service_register(struct synod *synod, const char *service,
                                      const struct synod_service_options *options,
                                      struct synod_service **registration);
 
+/* Return the instance's id, or its status.  With a wildcard address, a default id is final only
+ * once the instance has been registered.  The string stays valid as long as the registration. */
 SYNOD_API const char *synod_service_id(struct synod_service *service);
 SYNOD_API enum synod_service_status synod_service_status(struct synod_service *service);
 
@@ -255,6 +257,11 @@ SYNOD_API enum synod_health synod_service_health(struct synod_service *service);
  * timeout; the record is then deleted with the session.
  */
 SYNOD_API int synod_service_deregister(struct synod_service *service, unsigned drain_ms);
+
+/* Like synod_service_deregister(), but wait at most TIMEOUT_MS (0: the call timeout) for the
+ * deletion.  After SYNOD_UNKNOWN the library keeps trying. */
+SYNOD_API int synod_service_close(struct synod_service *service, unsigned drain_ms,
+                                  unsigned timeout_ms);
 
 /* ---- instances with checks that the ensemble runs ---- */
 

@@ -1399,10 +1399,12 @@ SYNOD_API int synod_queue_claim(struct synod *synod, const char *path, unsigned 
  * synod_queue_release() returns it to the queue.  Cancellation does not affect them.
  *
  * They return SYNOD_OK, SYNOD_FENCED (the claim had ended; nothing was changed) or SYNOD_UNKNOWN
- * (no response in time; the library keeps trying).
+ * (no response within TIMEOUT_MS, where 0 is the handle's timeout; the library keeps trying).
  */
-SYNOD_API int synod_queue_ack(struct synod *synod, const char *item, uint64_t token);
-SYNOD_API int synod_queue_release(struct synod *synod, const char *item, uint64_t token);
+SYNOD_API int synod_queue_ack(struct synod *synod, const char *item, uint64_t token,
+                              unsigned timeout_ms);
+SYNOD_API int synod_queue_release(struct synod *synod, const char *item, uint64_t token,
+                                  unsigned timeout_ms);
 
 /* ---- tree caches ---- */
 

@@ -119,7 +119,10 @@ public:
 private:
 	using entry = detail::entry_with<callbacks>;
 	struct closer {
-		void operator()(synod_candidate *opened) const noexcept { synod_candidate_close(opened, 0); }
+		void operator()(synod_candidate *opened) const noexcept
+		{
+			synod_candidate_close(opened, detail::destructor_wait_ms);
+		}
 	};
 	detail::handle<synod_candidate, closer> opened_;
 

@@ -13,6 +13,11 @@
 
 namespace synodpp {
 
+namespace detail {
+/* How long a destructor waits for the ensemble.  The library then completes the clean-up itself. */
+inline constexpr unsigned destructor_wait_ms = 2000;
+} /* namespace detail */
+
 struct result_deleter {
 	void operator()(synod_result *result) const noexcept { synod_result_free(result); }
 };

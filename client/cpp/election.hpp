@@ -82,7 +82,10 @@ public:
 private:
 	using entry = detail::entry_with<callbacks>;
 	struct resigner {
-		void operator()(synod_election *won) const noexcept { synod_election_resign(won, 0); }
+		void operator()(synod_election *won) const noexcept
+		{
+			synod_election_resign(won, detail::destructor_wait_ms);
+		}
 	};
 	detail::handle<synod_election, resigner> won_;
 	synod_guard last_guard_ = {};

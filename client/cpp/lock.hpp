@@ -35,7 +35,10 @@ public:
 
 private:
 	struct releaser {
-		void operator()(synod_lock *held) const noexcept { synod_lock_release(held, 0); }
+		void operator()(synod_lock *held) const noexcept
+		{
+			synod_lock_release(held, detail::destructor_wait_ms);
+		}
 	};
 	std::unique_ptr<synod_lock, releaser> held_;
 };

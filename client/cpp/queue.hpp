@@ -28,7 +28,7 @@ public:
 	~claimed_item()
 	{
 		if (owner_ != nullptr)
-			synod_queue_release(owner_, item_->node.path, item_->token);
+			synod_queue_release(owner_, item_->node.path, item_->token, detail::destructor_wait_ms);
 	}
 
 	/* The same for every delivery of the item. */
@@ -37,9 +37,9 @@ public:
 
 	/* Delete the item; call it once.  Return true if that is confirmed, and false if the item may be
 	 * delivered again (SYNOD_FENCED or SYNOD_UNKNOWN). */
-	bool ack()
+	bool ack(unsigned timeout_ms = 0)
 	{
-		const int code = synod_queue_ack(owner_, item_->node.path, item_->token);
+		const int code = synod_queue_ack(owner_, item_->node.path, item_->token, timeout_ms);
 
 		if (code != SYNOD_FENCED && code != SYNOD_UNKNOWN)
 			check(code, item_->node.path);

@@ -121,7 +121,10 @@ public:
 private:
 	using entry = detail::entry_with<callbacks>;
 	struct remover {
-		void operator()(synod_service *made) const noexcept { synod_service_deregister(made, 0); }
+		void operator()(synod_service *made) const noexcept
+		{
+			synod_service_close(made, 0, detail::destructor_wait_ms);
+		}
 	};
 	struct check_function {
 		std::function<synod_health()> run;

@@ -110,10 +110,11 @@ synod_queue_claim(struct synod *synod, const char *path, unsigned timeout_ms,
 }
 
 static int
-end_claim(struct synod *synod, const char *item, uint64_t token, bool acknowledges)
+end_claim(struct synod *synod, const char *item, uint64_t token, bool acknowledges,
+          unsigned timeout_ms)
 {
 	struct blocked blocked = {0};
-	int error = begin(&blocked, synod, item, 0);
+	int error = begin(&blocked, synod, item, timeout_ms);
 
 	if (error != SYNOD_OK)
 		return error;
@@ -122,15 +123,15 @@ end_claim(struct synod *synod, const char *item, uint64_t token, bool acknowledg
 }
 
 int
-synod_queue_ack(struct synod *synod, const char *item, uint64_t token)
+synod_queue_ack(struct synod *synod, const char *item, uint64_t token, unsigned timeout_ms)
 {
-	return end_claim(synod, item, token, true);
+	return end_claim(synod, item, token, true, timeout_ms);
 }
 
 int
-synod_queue_release(struct synod *synod, const char *item, uint64_t token)
+synod_queue_release(struct synod *synod, const char *item, uint64_t token, unsigned timeout_ms)
 {
-	return end_claim(synod, item, token, false);
+	return end_claim(synod, item, token, false, timeout_ms);
 }
 
 int

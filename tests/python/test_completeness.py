@@ -98,6 +98,7 @@ service_health                           Registration.health
 service_set_health                       Registration.set_health
 service_set_weight                       Registration.set_weight
 service_set_metadata                     Registration.set_metadata
+service_close                            Registration.close
 service_deregister                       Registration.close
 instance_register                        Client.add_instance
 instance_deregister                      Client.remove_instance

@@ -10,6 +10,7 @@ import re
 import subprocess
 import sys
 import textwrap
+import urllib.error
 import urllib.request
 from collections.abc import Iterator
 
@@ -165,3 +166,27 @@ def test_an_item_is_delivered_again(examples: "dict[str, Example]", client: syno
 def test_an_instance_returns(examples: "dict[str, Example]", client: synod.Client, name: str) -> None:
     until(lambda: any(node.stat.owner for node in client.list("/services/" + name)))
     assert examples[name].process.poll() is None
+
+
+def test_an_election_over_http_is_shared_with_the_libraries(ensemble: Ensemble, client: synod.Client) -> None:
+    def send(method: str, route: str, body: "bytes | None" = None) -> "tuple[int, dict]":
+        request = urllib.request.Request(f"http://{ensemble.members[0].gateways['http']}/v1/{route}", body,
+                                         method=method)
+        try:
+            response = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=WAIT)
+        except urllib.error.HTTPError as error:
+            response = error
+        with response:
+            return response.status, json.loads(response.read() or "{}")
+
+    lease = send("POST", "leases?ttl=600")[1]["id"]
+    campaign, renewal = f"locks/leaders/mail?lease={lease}", f"leases/{lease}?ttl=600"
+    with client.lead("/leaders/mail", "library"):
+        assert send("PUT", campaign + "&wait=1", b"host-2")[0] == 202
+    status, grant = send("PUT", campaign, b"host-2")
+    write = f"tree/last?lock=/leaders/mail&token={grant['token']}"
+    assert status == 200 and client.leader("/leaders/mail") == b"host-2"
+    assert "host-2" in str(send("GET", "locks/leaders/mail"))
+    assert send("PUT", renewal)[0] == 200 and send("PUT", write, b"now")[0] < 300
+    client.revoke_lease(lease)
+    assert send("PUT", renewal)[0] == 404 and send("PUT", write, b"late")[1]["error"] == "FENCED"

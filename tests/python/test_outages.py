@@ -1,12 +1,15 @@
 """What clients do while their only member is frozen."""
 
 import asyncio
+import contextlib
 import math
+import os
+import subprocess
 
 import pytest
 
 import synod
-from harness import WAIT, run_python, until
+from harness import WAIT, async_until, run_python, until
 from synod.testing import Ensemble
 
 ENSEMBLE = {"size": 1}
@@ -44,6 +47,52 @@ async def test_blocks_end_during_an_outage(ensemble: Ensemble, path: str, name: 
         ensemble.members[0].resume()
         until(lambda: not client.owned(client.session) and not client.owned(aio_client.session))
     assert not [child for child in client.names(path) if child.startswith("item")]
+
+
+async def test_a_wildcard_is_registered_after_an_outage(ensemble: Ensemble, name: str) -> None:
+    member = ensemble.members[0]
+    options = {"endpoints": member.endpoint + ",localhost:" + member.endpoint.rpartition(":")[2], "timeout": WAIT}
+    member.pause()
+    with ensemble.client(**options) as closed:
+        closed.register(name, "0.0.0.0", 9, background=True)
+    async with ensemble.aio_client(**options) as client:
+        await (await client.register(name, "0.0.0.0", 1, background=True)).close()
+        registration = await client.register(name, "0.0.0.0", 1, background=True)
+        registration.set_weight(7)
+        added, cancelled = (asyncio.create_task(client.add_instance(name, id, "0", 2, weight=8)) for id in ("a", "b"))
+        with pytest.raises(synod.Timeout):
+            await client.add_instance(name, None, "0.0.0.0", 3, timeout=0.1)
+        assert registration.status == "pending" and cancelled.cancel()
+        await asyncio.wait([cancelled])
+        member.resume()
+        await added
+        await async_until(lambda: registration.id == "127.0.0.1-1")
+        with ensemble.client().resolver(name) as resolver:
+            until(lambda: len(resolver.instances()) >= 2)
+            assert {(each.id, each.address, each.weight) for each in resolver.instances()} == {
+                (registration.id, "127.0.0.1", 7), ("a", "127.0.0.1", 8)}
+        await client.drain(name, registration.id)
+        assert await registration.wait_drained(WAIT) == "drained"
+
+
+async def test_access_check_outwaits_slow_logins(ensemble: Ensemble) -> None:
+    async def copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with contextlib.closing(writer), contextlib.suppress(OSError):
+            while data := await reader.read(65536):
+                writer.write(data)
+
+    async def relay(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        relays.append(asyncio.current_task())
+        await asyncio.sleep(2.1)  # longer than the first attempt
+        member_reader, member_writer = await asyncio.open_connection(*ensemble.members[0].endpoint.split(":"))
+        await asyncio.gather(copy(reader, member_writer), copy(member_reader, writer))
+
+    relays: list = []
+    async with await asyncio.start_server(relay, "127.0.0.1") as server:
+        environment = dict(ensemble.environment(), SYNOD_ENDPOINTS="%s:%d" % server.sockets[0].getsockname())
+        await asyncio.to_thread(subprocess.run, [os.environ["SYNOD_BIN"] + "/synod", "access", "check", "/"],
+                                env=environment, check=True)
+        await asyncio.gather(*relays)
 
 
 @pytest.mark.parametrize("patches_threads", [True, False])

@@ -145,10 +145,13 @@ int
 offer_replace_wildcard(const struct cli *cli, struct offer *offer)
 {
 	char why[RECORD_WHY_SIZE] = "";
-	int error = handle_replace_wildcard(cli->synod, &offer->options.instance.address,
-	                                    offer->address, why, sizeof why);
+	int error = own_address_replace(cli->synod, cli_timeout_ms(cli),
+	                                &offer->options.instance.address, offer->address, why,
+	                                sizeof why);
 
-	return error != SYNOD_OK ? cli_refuse(offer->service, error, why, NULL) : 0;
+	return error != SYNOD_OK ? cli_refuse(offer->service, error,
+	                                      why[0] != '\0' ? why : synod_error_text(error), NULL)
+	                         : 0;
 }
 
 static int

@@ -6,6 +6,7 @@
 #include "client/own_address.h"
 #include "client/record/instance_error.h"
 #include "client/record/record.h"
+#include "shared/net/wildcard.h"
 
 static const struct synod_update_options default_options;
 
@@ -122,7 +123,7 @@ instance_register_from(struct synod *synod, const char *service,
                        instance_admit *admit, const struct synod_update_options *options)
 {
 	struct instance_update_options update = update_options(options, edit_registration);
-	char id[INSTANCE_ID_SIZE], own[OWN_ADDRESS_SIZE], why[INSTANCE_WHY_SIZE] = "";
+	char id[INSTANCE_ID_SIZE], why[INSTANCE_WHY_SIZE] = "";
 	struct saved_registration *saved;
 	struct synod_instance instance;
 	int error;
@@ -133,9 +134,6 @@ instance_register_from(struct synod *synod, const char *service,
 		return refuse(options, SYNOD_BAD_PATH,
 		              "service: must be 1 to 63 characters from a-z A-Z 0-9 . _ -");
 	instance = registration->instance;
-	error = handle_replace_wildcard(synod, &instance.address, own, why, sizeof why);
-	if (error != SYNOD_OK)
-		return refuse(options, error, why);
 	if (instance.id == NULL) {
 		instance_default_id(instance.address != NULL ? instance.address : "", instance.port,
 		                    id);
@@ -157,12 +155,102 @@ instance_register_from(struct synod *synod, const char *service,
 	return instance_update(synod, service, instance.id, &update);
 }
 
+/* ---- registration with a wildcard address ---- */
+
+/* An asynchronous registration while its address is being found. */
+struct deferred {
+	struct saved_registration saved; /* first, for free_registration(); it has the checks */
+	struct synod *synod;
+	char service[RECORD_NAME_MAX + 1];
+	struct synod_registration registration;
+	struct record *record; /* owns the strings of the instance */
+	struct synod_call call;
+};
+
+static void
+free_deferred(struct deferred *deferred)
+{
+	record_release(deferred->record);
+	free_registration(deferred);
+}
+
+static void
+on_address(void *context, const struct synod_result *found)
+{
+	struct deferred *deferred = context;
+	char why[INSTANCE_WHY_SIZE] = "";
+	const struct synod_update_options options = {
+		.call = deferred->call, .message = why, .message_size = sizeof why};
+	struct synod_result failure = {
+		.error = found->error, .message = found->message, .failed_index = -1};
+
+	if (found->error == SYNOD_OK) {
+		deferred->registration.instance.address = found->node.path;
+		failure.error =
+			instance_register_from(deferred->synod, deferred->service,
+		                               &deferred->registration, NULL, NULL, &options);
+		failure.message = why[0] != '\0' ? why : NULL;
+	}
+	free_deferred(deferred);
+	synod_cancel_use(NULL);
+	if (failure.error != SYNOD_OK)
+		options.call.done(options.call.context, &failure);
+}
+
+static int
+defer(struct synod *synod, const char *service, const struct synod_registration *source,
+      const struct synod_call *call, char *why)
+{
+	struct deferred *deferred = malloc(sizeof *deferred);
+	struct synod_instance instance = source->instance;
+	int error;
+
+	if (deferred == NULL)
+		return SYNOD_NO_MEMORY;
+	*deferred = (struct deferred){.synod = synod, .registration = *source, .call = *call};
+	stpcpy(deferred->service, service);
+	instance.address = OWN_ADDRESS_PENDING;
+	instance.id = instance.id != NULL ? instance.id : OWN_ADDRESS_PENDING;
+	error = record_make(&instance, &deferred->record, why);
+	if (error == SYNOD_OK)
+		error = save_checks(&deferred->saved, source, why);
+	if (error == SYNOD_OK) {
+		deferred->registration.checks = deferred->saved.checks;
+		deferred->registration.instance = deferred->record->instance;
+		if (source->instance.id == NULL)
+			deferred->registration.instance.id = NULL;
+		error = own_address_find(
+			synod, wildcard_accepts_ipv6(source->instance.address),
+			&(struct synod_call){on_address, deferred, call->timeout_ms});
+	}
+	if (error != SYNOD_OK)
+		free_deferred(deferred);
+	return error;
+}
+
 int
 synod_instance_register(struct synod *synod, const char *service,
                         const struct synod_registration *registration,
                         const struct synod_update_options *options)
 {
-	return instance_register_from(synod, service, registration, NULL, NULL, options);
+	const struct synod_call *call = options != NULL ? &options->call : &default_options.call;
+	char own[OWN_ADDRESS_SIZE], why[INSTANCE_WHY_SIZE] = "";
+	struct synod_registration replaced;
+	int error;
+
+	if (registration == NULL || !record_name_is_valid(service) ||
+	    !address_is_wildcard(registration->instance.address))
+		return instance_register_from(synod, service, registration, NULL, NULL, options);
+	if (call->done != NULL) {
+		error = defer(synod, service, registration, call, why);
+		return error != SYNOD_OK ? refuse(options, error, why) : SYNOD_OK;
+	}
+	replaced = *registration;
+	error = own_address_replace(synod, call->timeout_ms, &replaced.instance.address, own, why,
+	                            sizeof why);
+	if (error != SYNOD_OK)
+		return refuse(options, error, why);
+	return instance_register_from(synod, service, &replaced, NULL, NULL, options);
 }
 
 /* ---- changes of a registered instance ---- */

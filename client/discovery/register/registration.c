@@ -9,6 +9,7 @@
 #include "client/base/cancel.h"
 #include "client/own_address.h"
 #include "shared/base/descriptor.h"
+#include "shared/net/wildcard.h"
 
 #define HANDOVER_MAX_MS 60000
 
@@ -46,7 +47,8 @@ find(const struct synod_service *service)
 
 	LIST_FOREACH(other, &registrations, link)
 	{
-		if (other->synod == service->synod && strcmp(other->path, service->path) == 0)
+		if (other->synod == service->synod && strcmp(other->id, service->id) == 0 &&
+		    strcmp(other->service, service->service) == 0)
 			return other;
 	}
 	return NULL;
@@ -353,14 +355,14 @@ check_options(const struct synod_service_options *options, char *why)
 
 static int
 make_record(struct synod *synod, const struct synod_service_options *options,
-            struct record **record, char *why)
+            struct record **record, bool *lacks_address, char *why)
 {
 	struct synod_instance instance = options->instance;
 	char id[RECORD_NAME_MAX + 1], own[OWN_ADDRESS_SIZE];
-	int error = handle_replace_wildcard(synod, &instance.address, own, why, RECORD_WHY_SIZE);
 
-	if (error != SYNOD_OK)
-		return error;
+	if (address_is_wildcard(instance.address) &&
+	    own_address_now(synod, wildcard_accepts_ipv6(instance.address), own))
+		instance.address = own;
 	if (instance.id == NULL) {
 		if (instance.address == NULL) {
 			snprintf(why, RECORD_WHY_SIZE, "an instance needs an address");
@@ -369,6 +371,9 @@ make_record(struct synod *synod, const struct synod_service_options *options,
 		instance_default_id(instance.address, instance.port, id);
 		instance.id = id;
 	}
+	*lacks_address = address_is_wildcard(instance.address);
+	if (*lacks_address)
+		instance.address = OWN_ADDRESS_PENDING;
 	return record_make(&instance, record, why);
 }
 
@@ -396,10 +401,11 @@ service_new(struct synod *synod, const char *name, const struct synod_service_op
 	struct synod_service *service;
 	struct record *wish;
 	char why[RECORD_WHY_SIZE] = "";
+	bool lacks_address = false;
 	int error = check_options(options, why);
 
 	if (error == SYNOD_OK)
-		error = make_record(synod, options, &wish, why);
+		error = make_record(synod, options, &wish, &lacks_address, why);
 	if (options->message != NULL)
 		snprintf(options->message, options->message_size, "%s", why);
 	if (error != SYNOD_OK)
@@ -411,6 +417,8 @@ service_new(struct synod *synod, const char *name, const struct synod_service_op
 		return SYNOD_NO_MEMORY;
 	}
 	service->synod = synod;
+	service->lacks_address = lacks_address;
+	service->accepts_ipv6 = lacks_address && wildcard_accepts_ipv6(options->instance.address);
 	service_init(service, name, options, wish);
 	*result = service;
 	return SYNOD_OK;
@@ -451,7 +459,7 @@ attach(struct synod_service *service)
 static int
 start(struct synod_service *service)
 {
-	int error = registration_watch(service);
+	int error = service->lacks_address ? SYNOD_OK : registration_watch(service);
 
 	if (error != SYNOD_OK) {
 		synod_hook_remove(service->verdict_hook);
@@ -609,12 +617,15 @@ await_leaving(struct synod_service *service)
 }
 
 static int
-deregister(struct synod_service *service, unsigned drain_ms, bool may_wait)
+deregister(struct synod_service *service, unsigned drain_ms, unsigned timeout_ms, bool may_wait)
 {
 	int error = SYNOD_OK;
 	bool is_ours;
 
 	registration_refer(service); /* a callback may deregister it while it drains */
+	monitor_lock(&service->monitor);
+	service->leave_timeout_ms = timeout_ms;
+	monitor_unlock(&service->monitor);
 	if (may_wait)
 		registration_stop_checks(service);
 	is_ours = let_go(service, may_wait ? drain_ms : 0, may_wait);
@@ -631,6 +642,12 @@ deregister(struct synod_service *service, unsigned drain_ms, bool may_wait)
 int
 synod_service_deregister(struct synod_service *service, unsigned drain_ms)
 {
+	return synod_service_close(service, drain_ms, 0);
+}
+
+int
+synod_service_close(struct synod_service *service, unsigned drain_ms, unsigned timeout_ms)
+{
 	struct synod *synod;
 	int error;
 
@@ -639,12 +656,12 @@ synod_service_deregister(struct synod_service *service, unsigned drain_ms)
 	if (registration_is_inherited(service))
 		return SYNOD_FORKED;
 	if (!registration_may_wait())
-		return deregister(service, drain_ms, false);
+		return deregister(service, drain_ms, 0, false);
 	synod = service->synod;
 	error = synod_enter(synod);
 	if (error != SYNOD_OK)
 		return error;
-	error = deregister(service, drain_ms, true);
+	error = deregister(service, drain_ms, timeout_ms, true);
 	synod_leave(synod);
 	return error;
 }

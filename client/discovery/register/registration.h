@@ -4,6 +4,7 @@
  * A registration is a small state machine.  Each phase has one call to the ensemble,
  * and the answer says which phase is next (registration_life.c):
  *
+ *     ADDRESS                 first, for a wildcard: find the address that replaces it
  *     CLAIM --> HOLD          the first time: put, whoever has the record
  *     LOOK --> CREATE, TAKE   later: whose is it?  Nobody's: create.  Ours, or without an owner:
  *       --> HOLD              put, on condition that it still is.  Another's: taken over.
@@ -34,6 +35,7 @@
 #ifndef CLIENT_DISCOVERY_REGISTRATION_H
 #define CLIENT_DISCOVERY_REGISTRATION_H
 
+#include <stdatomic.h>
 #include <sys/queue.h>
 
 #include "client/discovery/health/check.h"
@@ -49,6 +51,7 @@
 
 enum phase {
 	PHASE_NEW, /* not begun; as a call: none is under way */
+	PHASE_ADDRESS,
 	PHASE_CLAIM,
 	PHASE_LOOK,
 	PHASE_CREATE,
@@ -111,6 +114,13 @@ struct synod_service {
 	unsigned generation;             /* process_generation() of the process that registered */
 	void (*on_freed)(void *context); /* see registration_start() */
 
+	/* ---- a wildcard address; `path` changes with the default id ---- */
+	bool lacks_address; /* until the phase ADDRESS has succeeded */
+	bool accepts_ipv6;
+	bool is_watch_due;                  /* in callbacks only: the path has just become final */
+	char found_id[RECORD_NAME_MAX + 1]; /* the default id of the address that was found */
+	atomic_bool has_found_id;
+
 	/* ---- the life ---- */
 	enum phase phase;
 	enum phase asked;                 /* the call that is under way */
@@ -154,7 +164,8 @@ struct synod_service {
 	enum departure departure;
 	unsigned departure_ms; /* not 0: drain_hook is to be set to this */
 	unsigned drain_ms;
-	bool is_mark_refused;                       /* for lack of space: see on_marked() */
+	unsigned leave_timeout_ms; /* not 0: how long the caller waits for the deletion */
+	bool is_mark_refused;      /* for lack of space: see on_marked() */
 	void (*on_ended)(void *context, int error); /* see registration_end() */
 	struct synod_service *next_closing;         /* private to the thread in synod_close() */
 
@@ -257,6 +268,11 @@ void registration_leave(struct synod_service *service);
 /* The time to try again has come. */
 void registration_on_time(void *context);
 void registration_on_state(void *context, enum synod_state state, unsigned remaining_ms);
+
+/* ---- registration_change.c ---- */
+
+/* Held.  Replace the wildcard by ADDRESS, also in a default id. */
+int registration_set_address(struct synod_service *service, const char *address);
 
 /* ---- registration_call.c ---- */
 

@@ -1,6 +1,8 @@
 /* The calls of a registration: what each phase asks of the ensemble. */
 #include "client/discovery/register/registration.h"
 
+#include "client/own_address.h"
+
 #define LOOK_MS 5000 /* who deregisters may have to wait for it */
 
 /* The record becomes this session's. */
@@ -21,6 +23,14 @@ demand_owner(struct synod_write_options *options, struct synod_condition conditi
 		(struct synod_condition){.kind = SYNOD_IF_MODIFIED, .number = attempt->modified};
 	options->conditions = conditions;
 	options->condition_count = attempt->modified != 0 ? 2 : 1;
+}
+
+static int
+call_address(struct synod_service *service, const struct attempt *attempt,
+             const struct synod_call *call)
+{
+	(void)attempt;
+	return own_address_find(service->synod, service->accepts_ipv6, call);
 }
 
 static int
@@ -115,7 +125,7 @@ static const struct {
 	[PHASE_PARENT] = {call_parent, false}, [PHASE_HOLD] = {call_update, true},
 	[PHASE_STANDBY] = {NULL, false},       [PHASE_ANNOUNCE] = {call_update, false},
 	[PHASE_MARK] = {call_update, true},    [PHASE_LEAVE] = {call_leave, false},
-	[PHASE_OVER] = {NULL, false},
+	[PHASE_OVER] = {NULL, false},          [PHASE_ADDRESS] = {call_address, false},
 };
 
 bool

@@ -8,7 +8,9 @@
 const char *
 synod_service_id(struct synod_service *service)
 {
-	return service != NULL ? service->id : NULL;
+	if (service == NULL)
+		return NULL;
+	return atomic_load(&service->has_found_id) ? service->found_id : service->id;
 }
 
 enum synod_service_status
@@ -84,6 +86,28 @@ wish(struct synod_service *service, change_instance *change, const void *with)
 		registration_unrefer(service);
 	}
 	return error;
+}
+
+static void
+change_address(struct synod_instance *instance, const void *with)
+{
+	instance->address = with;
+}
+
+int
+registration_set_address(struct synod_service *service, const char *address)
+{
+	int error = change_wish(service, change_address, address);
+
+	if (error != SYNOD_OK)
+		return error;
+	service->lacks_address = false;
+	if (service->options.instance.id == NULL) {
+		instance_default_id(address, service->wish->instance.port, service->found_id);
+		record_path(service->path, service->service, service->found_id);
+		atomic_store(&service->has_found_id, true);
+	}
+	return SYNOD_OK;
 }
 
 static void

@@ -74,6 +74,15 @@ registration_review_departure(struct synod_service *service)
 
 /* ---- time ---- */
 
+/* The deletion continues without its caller. */
+static void
+end_wait(struct synod_service *service)
+{
+	service->leave_error = SYNOD_UNKNOWN;
+	service->is_left_open = true;
+	registration_signal(service);
+}
+
 void
 registration_on_departure_time(void *context)
 {
@@ -84,6 +93,8 @@ registration_on_departure_time(void *context)
 		drain_or_leave(service);
 	else if (service->departure == DEPARTURE_DRAINING)
 		registration_leave(service);
+	else if (service->leave_timeout_ms != 0 && service->phase != PHASE_OVER)
+		end_wait(service);
 	monitor_unlock(&service->monitor);
 	registration_go_on(service);
 }

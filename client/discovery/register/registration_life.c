@@ -71,6 +71,8 @@ beginning(const struct synod_service *service)
 {
 	bool may_join = service->options.shared != 0 && !service->cannot_look;
 
+	if (service->lacks_address)
+		return PHASE_ADDRESS;
 	return service->may_be_ours || service->is_standby || may_join ? PHASE_LOOK : PHASE_CLAIM;
 }
 
@@ -173,6 +175,8 @@ registration_succeed(struct synod_service *service, struct synod_service *heir)
 	heir->is_awaiting = true; /* nobody else knows it yet */
 	registration_refer(heir);
 	monitor_lock(&service->monitor);
+	if (heir->lacks_address) /* it may have to delete this record before it has one */
+		memcpy(heir->path, service->path, sizeof heir->path);
 	service->is_succeeded = true;
 	service->departure = DEPARTURE_DONE;
 	must_wait = registration_makes_record(service->asked) || service->is_awaiting;
@@ -233,7 +237,7 @@ is_final(int error)
 static void
 fail(struct synod_service *service, int error)
 {
-	if (is_final(error)) {
+	if (is_final(error) && service->phase != PHASE_ADDRESS) { /* a route may appear */
 		registration_finish(service, SYNOD_SERVICE_REFUSED, error);
 	} else if (service->is_blocking && !service->is_settled) {
 		settle(service, error);
@@ -258,6 +262,21 @@ is_transient(int error)
 {
 	return is_uncertain(error) || error == SYNOD_TIMEOUT || error == SYNOD_NO_QUORUM ||
 	       error == SYNOD_BUSY || error == SYNOD_NO_MEMORY;
+}
+
+static void
+on_address(struct synod_service *service, const struct answer *answer)
+{
+	int error = answer->error;
+
+	if (error == SYNOD_OK)
+		error = registration_set_address(service, answer->result->node.path);
+	if (error != SYNOD_OK) {
+		fail(service, error);
+		return;
+	}
+	service->is_watch_due = true;
+	enter(service, beginning(service));
 }
 
 static void
@@ -490,9 +509,10 @@ on_marked(struct synod_service *service, const struct answer *answer)
 typedef void on_phase_answer(struct synod_service *service, const struct answer *answer);
 
 static on_phase_answer *const on_answers[] = {
-	[PHASE_CLAIM] = on_written, [PHASE_LOOK] = on_looked,   [PHASE_CREATE] = on_written,
-	[PHASE_TAKE] = on_written,  [PHASE_PARENT] = on_parent, [PHASE_HOLD] = on_updated,
-	[PHASE_LEAVE] = on_left,    [PHASE_MARK] = on_marked,   [PHASE_ANNOUNCE] = on_announced,
+	[PHASE_CLAIM] = on_written,   [PHASE_LOOK] = on_looked,   [PHASE_CREATE] = on_written,
+	[PHASE_TAKE] = on_written,    [PHASE_PARENT] = on_parent, [PHASE_HOLD] = on_updated,
+	[PHASE_LEAVE] = on_left,      [PHASE_MARK] = on_marked,   [PHASE_ANNOUNCE] = on_announced,
+	[PHASE_ADDRESS] = on_address,
 };
 
 /* ---- one call at a time ---- */
@@ -506,7 +526,9 @@ is_leaving(enum phase phase)
 static void
 begin_leaving(struct synod_service *service)
 {
-	enter(service, registration_may_be_watched(service) ? PHASE_MARK : PHASE_LEAVE);
+	bool marks = registration_may_be_watched(service) && !service->lacks_address;
+
+	enter(service, marks ? PHASE_MARK : PHASE_LEAVE);
 }
 
 /* What is under way, and would leave a record, is waited for. */
@@ -517,6 +539,7 @@ registration_leave(struct synod_service *service)
 	bool may_be_there = service->may_be_ours || registration_writes(service->asked);
 
 	settle(service, SYNOD_CLOSED);
+	service->departure_ms = service->leave_timeout_ms;
 	service->departure = DEPARTURE_DONE;
 	registration_signal(service);
 	if (is_leaving(service->phase) || service->phase == PHASE_OVER)
@@ -653,6 +676,9 @@ on_answer(void *context, const struct synod_result *result)
 	struct synod_service *service = context;
 
 	take_answer(service, result, false);
+	if (service->is_watch_due)
+		registration_watch(service);
+	service->is_watch_due = false;
 	registration_go_on(service);
 	registration_unrefer(service);
 }

@@ -1,5 +1,6 @@
 """Registering an instance of a service for as long as the process lives."""
 
+import contextlib
 import ctypes
 import threading
 from collections.abc import Iterable
@@ -66,7 +67,7 @@ class RegistrationBase(Resource):
     """What the registrations of both APIs share."""
 
     id: str
-    """The id of the instance."""
+    """The id of the instance.  With a wildcard address, the default is final once the instance is registered."""
     service: str
     """The name of the service."""
 
@@ -99,8 +100,11 @@ class RegistrationBase(Resource):
         message = ctypes.create_string_buffer(512)
         self._options.message, self._options.message_size = ctypes.addressof(message), len(message)
         self._handle.open(_register, self._name, self._options, message=message)
-        self.id = self._state()[2]
-        self._handle.about = "%s/%s" % (self.service, self.id)
+        self._state()
+
+    def _update_id(self) -> None:
+        with contextlib.suppress(Closed):
+            self._state()
 
     def _begin_wait(self, wait: Operation, what: int) -> None:
         wait.open(create_wait, what, parent=self._handle)
@@ -114,6 +118,7 @@ class RegistrationBase(Resource):
         was_registered = record.flag()
         if not was_registered:
             _handle.check(code, self.service, message)
+        self._update_id()
         return status
 
     def _begin_close(self, drain: Optional[float]) -> bool:
@@ -135,6 +140,7 @@ class RegistrationBase(Resource):
         if record.kind == _STATUS and not self._is_closed:
             status, code, message = word(_STATUSES, record.u32()), record.u32(), record.text()
             error = error_for(code, "", message) if code else None
+            self._update_id()
             self._log_status(status, error)
             self._handle.client._invoke(self._settings.on_status, self, status, error)
         elif record.kind == _CHECK and not self._is_closed:
@@ -157,9 +163,12 @@ class RegistrationBase(Resource):
 
     # These never block, and may be used from any thread.  They raise Closed, or Forked in a forked child.
 
-    def _state(self) -> "tuple[str, str, str]":
+    def _state(self) -> "tuple[str, str]":
         reader = self._handle.ask(_state)
-        return word(_STATUSES, reader.u32()), word(HEALTH, reader.u32()), reader.text()
+        status, health, id = word(_STATUSES, reader.u32()), word(HEALTH, reader.u32()), reader.text()
+        if status != "pending" or not self.id:
+            self.id, self._handle.about = id, "%s/%s" % (self.service, id)
+        return status, health
 
     @property
     def status(self) -> str:

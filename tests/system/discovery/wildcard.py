@@ -33,6 +33,7 @@ def check_registrations(client: synod.Client, web: Client, own: str) -> None:
         finally:
             process.terminate()
     assert found == expected, found
+    assert registrations[0].id == own + "-5"
     assert dns(PART + ".service") == [own]
 
 
@@ -58,13 +59,6 @@ def check_stored_records(web: Client) -> None:
 
 
 def check_refusals(web: Client) -> None:
-    for endpoints, reason in (("[::1]:1", "no IPv4 route"), ("127.0.0.1:1", "could not be asked")):
-        with synod.Client(endpoints) as client:
-            try:
-                client.register("refused", "0.0.0.0", 80, background=True)
-                raise AssertionError("a wildcard was accepted without an address to replace it")
-            except synod.Error as error:
-                assert reason in str(error), error
     for path, body in (("agent/service", {"Name": "refused", "Address": "::0"}),
                        ("catalog", {"Node": "refused", "Address": "0.0.0.0"})):
         assert web.request("PUT", f"/v1/{path}/register", body)[0] >= 400, body

@@ -25,7 +25,7 @@ for compiler in "${compilers[@]}"; do
 	"$compiler" -std=c++17 -Wall -Wextra -Wshadow -Wpedantic -Werror "${SANITIZER_FLAGS[@]}" -pthread \
 		-I"$SYNOD_BIN/include" -o "$program" tests/system/library/programs/cplusplus_api.cc \
 		"$SYNOD_BIN/libsynod.so" -Wl,-rpath,"$SYNOD_BIN"
-	"$program" "$credentials" 2>"$program.err" || { cat "$program.err"; exit 1; }
+	"$program" "$credentials" "${MEMBER_PID[a]}" 2>"$program.err" || { cat "$program.err"; exit 1; }
 	grep -qx 'synod: unhandled exception in a callback: from a callback' "$program.err"
 	grep -qx 'synod: unhandled exception in a callback: from a handler' "$program.err"
 	"$SYNOD_BIN/synod" delete -r /services -q

@@ -19,16 +19,19 @@ void fake_hook_after(struct synod_hook *hook, unsigned delay_ms);
 #include "tests/unit/client/fake_synod.h"
 #undef synod_hook_after
 
-int
-handle_replace_wildcard(struct synod *synod, const char **address, char own[OWN_ADDRESS_SIZE],
-                        char *why, size_t why_size)
+bool
+own_address_now(struct synod *synod, bool accepts_ipv6, char own[OWN_ADDRESS_SIZE])
 {
 	(void)synod;
-	(void)why;
-	(void)why_size;
-	if (*address != NULL && strcmp(*address, "::") == 0)
-		*address = strcpy(own, "10.0.0.9");
-	return SYNOD_OK;
+	strcpy(own, "10.0.0.9");
+	return accepts_ipv6;
+}
+
+int
+own_address_find(struct synod *synod, bool accepts_ipv6, const struct synod_call *call)
+{
+	(void)synod;
+	return fake_submit("address", "", call, accepts_ipv6);
 }
 
 #define PATH    "/services/web/10.0.0.7-8080"

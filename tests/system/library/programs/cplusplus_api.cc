@@ -1,9 +1,10 @@
-/* Tests synod.hpp against the ensemble of $SYNOD_CREDENTIALS.  The argument is the credentials file of a user who
- * has no permissions. */
+/* Tests synod.hpp against the ensemble of $SYNOD_CREDENTIALS.  The arguments are the credentials file of a user who
+ * has no permissions, and the process id of the only member. */
 #include <synod/synod.hpp>
 
 #include <atomic>
 #include <chrono>
+#include <csignal>
 #include <cstdlib>
 #include <cstring>
 #include <iostream>
@@ -533,12 +534,43 @@ a_path_is_not_cut_at_a_zero_byte()
 	THROWS(SYNOD_BAD_ARGUMENT, "zero byte", registration(admin, std::string("a\0b", 3), instance_at("a", 80)));
 }
 
+void
+destructors_return_during_an_outage(pid_t member)
+{
+	synod_options options = {};
+
+	options.session_timeout_ms = options.call_timeout_ms = 10 * WAIT_MS;
+	const client patient({}, options);
+	const work_queue jobs(patient, "/jobs");
+	std::vector<std::thread> threads;
+	std::atomic<unsigned> ended{0};
+
+	jobs.put("a");
+	std::shared_ptr<void> objects[] = {
+		std::make_shared<lock>(patient, "/outage"), std::make_shared<candidate>(patient, "/outage-2", "a"),
+		std::make_shared<leadership>(patient, "/outage-3", "a"), std::make_shared<claimed_item>(*jobs.claim()),
+		std::make_shared<registration>(patient, "outage", instance_info("0.0.0.0", 80))};
+	kill(member, SIGSTOP);
+	for (auto &object : objects)
+		threads.emplace_back([&] {
+			object.reset();
+			ended++;
+		});
+	UNTIL(ended == threads.size());
+	kill(member, SIGCONT);
+	for (auto &thread : threads)
+		thread.join();
+	for (const char *path : {"/outage", "/outage-2", "/outage-3", "/services/outage"})
+		UNTIL(patient.list(path).empty());
+	EXPECT(jobs.claim(WAIT_MS)->ack());
+}
+
 } /* namespace */
 
 int
 main(int count, char **arguments)
 {
-	EXPECT(count == 2);
+	EXPECT(count == 3);
 	stranger_credentials = arguments[1];
 	services_are_administered();
 	exceptions_have_the_reason();
@@ -556,4 +588,5 @@ main(int count, char **arguments)
 	callbacks_may_destroy_their_objects();
 	an_item_stays_queued_until_it_is_acknowledged();
 	a_path_is_not_cut_at_a_zero_byte();
+	destructors_return_during_an_outage(std::stoi(arguments[2]));
 }
