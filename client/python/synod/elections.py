@@ -40,7 +40,7 @@ class Candidate(CandidateBase[Term]):
     _client: BlockingBase
 
     def _start_work(self, on_elected: Callable[[Term], object], term: Term) -> None:
-        def watch() -> None:
+        def watch(client: BlockingBase) -> None:
             with contextlib.suppress(Closed):
                 record = client._await_event(end, cancellable=False)
                 if record is not None and record.kind != FINAL:
@@ -48,7 +48,8 @@ class Candidate(CandidateBase[Term]):
 
         client, end = self._handle.client, self._new_handle()
         assert isinstance(client, BlockingBase)
-        thread = client._deposing_thread = threading.Thread(target=watch, name="synod term", daemon=True)
+        thread = threading.Thread(target=watch, args=(client,), name="synod term", daemon=True)
+        client._deposing_thread = thread
         try:
             with contextlib.suppress(Closed, RuntimeError):  # without a thread, on_deposed follows on_elected
                 self._open_term(end, term.token)

@@ -330,6 +330,7 @@ a_resolver_filters_balances_and_breaks_circuits()
 	const resolver pool(admin, "pool", filter, options, given);
 
 	EXPECT(pool.wait(2, WAIT_MS) && !pool.wait(3, 1) && pool.list(filter).size() == 2);
+	EXPECT(pool.usable(filter).size() == 2);
 	UNTIL(known == 3);
 	filter = {};
 	filter.metadata = {{"c", std::nullopt}};
