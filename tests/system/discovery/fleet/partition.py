@@ -2,7 +2,7 @@
 import contextlib
 import sys
 
-from main import REMOVAL_S, Fleet, Member, partition, running_fleet, scale_in
+from main import DEADLINE_S, REMOVAL_S, Fleet, Member, partition, running_fleet, scale_in
 from servers import Server
 from waiting import wait_until
 
@@ -25,7 +25,9 @@ def partition_with(fleet: Fleet, *steps: str) -> None:
     fleet.observe_for(REMOVAL_S)
     for host in fleet.hosts:
         host.restore()
-    wait_until(lambda: fleet.lookups[0].resolver.status().suspects == 0, "the sessions return")
+    wait_until(lambda: all(instance.health == "passing" and not instance.is_suspect
+                           for lookups in fleet.lookups for instance in lookups.resolver.instances()),
+               "no instance is silent", DEADLINE_S)
 
 
 def upgrade(fleet: Fleet) -> None:

@@ -3,7 +3,9 @@ import http.client
 import http.server
 import itertools
 import os
+import socket
 import socketserver
+import struct
 import subprocess
 import threading
 
@@ -41,6 +43,8 @@ class Gateways:
                     return True
             except (OSError, http.client.HTTPException):
                 pass
+            if self.connections[0].sock:  # discard the request, which could otherwise arrive after a crash
+                self.connections[0].sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             self.connections[0].close()
             self.connections.append(self.connections.pop(0))
             return False
