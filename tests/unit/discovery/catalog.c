@@ -291,9 +291,9 @@ static void
 a_protected_instance_is_chosen_like_a_suspect(void **state)
 {
 	static const char protected[] = "{\"address\":\"x\",\"port\":1,\"zone\":\"z\",\"state\":"
-	                                "\"warning\",\"checks\":[{\"id\":\"c\","
+					"\"warning\",\"checks\":[{\"id\":\"c\","
 					"\"kind\":\"ttl\",\"source\":\"expiry\",\"status\":"
-	                                "\"critical\",\"protected\":true}]}";
+					"\"critical\",\"protected\":true}]}";
 
 	(void)state;
 	filter.zone = "z";
