@@ -196,13 +196,21 @@ struct census {
 	uint64_t held_ms;                /* when the latest held instance fell silent */
 };
 
+/* A failure after SILENT_MS must not revive instances that fell silent beside healthy ones. */
+static void
+count_loss(struct silence *silence, uint64_t failed_ms, uint64_t silent_ms)
+{
+	if (failed_ms <= silent_ms)
+		silence->loss_ms = MAX(silence->loss_ms, failed_ms);
+}
+
 static struct census
 take_census(const struct check_table *table, const struct tracked_service *service)
 {
-	struct census census = {
-		.silence = {.now_ms = table->uptime_ms, .loss_ms = service->loss_ms}};
+	struct census census = {.silence.now_ms = table->uptime_ms};
 	struct silence *silence = &census.silence;
 	struct tracked_instance *instance;
+	uint64_t silent_ms = 0; /* the latest */
 
 	for (instance = LIST_FIRST(&service->instances); instance != NULL;
 	     instance = LIST_NEXT(instance, link)) {
@@ -211,9 +219,13 @@ take_census(const struct check_table *table, const struct tracked_service *servi
 
 		silence->others += is_in_use;
 		census.failing += is_announced;
-		if (is_announced || fell_silent_within(table, instance, window_ms(instance)))
+		if (is_announced || fell_silent_within(table, instance, window_ms(instance))) {
 			silence->window_ms = MAX(silence->window_ms, window_ms(instance));
+			silent_ms = is_announced ? table->uptime_ms
+			                         : MAX(silent_ms, instance->state_ms);
+		}
 	}
+	count_loss(silence, service->loss_ms, silent_ms);
 	for (instance = LIST_FIRST(&service->instances); instance != NULL;
 	     instance = LIST_NEXT(instance, link)) {
 		if (fell_silent_within(table, instance, silence->window_ms)) {
@@ -223,7 +235,7 @@ take_census(const struct check_table *table, const struct tracked_service *servi
 			census.held_ms = MAX(census.held_ms, instance->state_ms);
 			silence->has_kept = !PLANTED(SURVIVORS_NOT_KEPT);
 		} else {
-			silence->loss_ms = MAX(silence->loss_ms, loss_ms(instance));
+			count_loss(silence, loss_ms(instance), silent_ms);
 		}
 	}
 	return census;

@@ -775,6 +775,19 @@ the_last_two_are_kept_after_the_others_were_deregistered(void **state)
 	assert_int_equal(count_usable(), 2);
 }
 
+static void
+a_definite_failure_of_the_others_revives_no_silent_instance(void **state)
+{
+	(void)state;
+	add(3, DEFAULTS);
+	settle();
+	set_targets(0, 1, PROBE_SILENT);
+	run_until_status(&world.instances[0], SYNOD_CRITICAL);
+	set_targets(1, 3, PROBE_BAD_RESPONSE);
+	run(3 * INTERVAL_MS);
+	assert_int_equal(count_usable(), 0);
+}
+
 /* Release 0.3.0 writes the first failures without a mark of silence, and protects them later. */
 static void
 a_partition_during_an_upgrade_does_not_empty_a_service(void **state)
@@ -949,6 +962,7 @@ main(void)
 		TEST(a_sole_survivor_neither_replaces_nor_prolongs_the_event),
 		TEST(the_last_two_are_kept_after_the_others_were_deregistered),
 		TEST(a_partition_during_an_upgrade_does_not_empty_a_service),
+		TEST(a_definite_failure_of_the_others_revives_no_silent_instance),
 		TEST(no_partition_empties_a_service),
 		TEST(successes_count_in_a_row_whichever_member_probes),
 		TEST(the_first_answer_decides_about_a_dormant_instance),
