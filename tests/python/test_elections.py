@@ -138,6 +138,19 @@ def test_a_thread_is_deposed_while_on_elected_runs(client, other, path):
     assert stopped == [False, True]  # it neither campaigns nor withdraws before the work has stopped
 
 
+def test_on_deposed_does_not_overtake_a_short_on_elected(client, path, monkeypatch):
+    def on_elected(term):
+        term.resign()
+        threading.Event().wait(0.2)
+        events.append("start")
+
+    monkeypatch.setattr(synod.Candidate, "_head_start_s", WAIT)
+    events = []
+    with client.candidate(path, on_elected=on_elected, on_deposed=lambda *_: events.append("stop")):
+        until(lambda: len(events) >= 2)
+    assert events[:2] == ["start", "stop"]
+
+
 def test_other_callbacks_wait_for_on_elected(client, other, path):
     def on_elected(_):
         with client.candidate(path + "-ended", on_elected=events.append, on_deposed=lambda *_: events.append("end")):
@@ -211,6 +224,19 @@ async def test_an_asyncio_candidate_keeps_its_place_when_a_wait_is_cancelled(aio
                 await candidate.close()
             assert await term.wait_lost()
     assert len(set(tokens)) == 2 and contenders(other, path) == 0
+
+
+async def test_on_deposed_does_not_overtake_a_short_coroutine(aio_client, path, monkeypatch):
+    async def on_elected(term):
+        term.resign()
+        await asyncio.sleep(0.2)
+        events.append("start")
+
+    monkeypatch.setattr(synod.aio.Candidate, "_head_start_s", WAIT)
+    events = []
+    async with aio_client.candidate(path, on_elected=on_elected, on_deposed=lambda *_: events.append("stop")):
+        await async_until(lambda: len(events) >= 2)
+    assert events[:2] == ["start", "stop"]
 
 
 async def test_a_coroutine_is_deposed_while_on_elected_runs(aio_client, other, path):

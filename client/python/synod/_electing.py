@@ -173,8 +173,10 @@ class CandidateBase(Resource, Generic[T]):
 
     # With callbacks.  The final event of a term is delivered after on_deposed has finished.
 
+    _head_start_s = 0.25  # of on_elected, so that one that only starts the work is not overtaken by on_deposed
+
     def _start_work(self, on_elected: Callable[[T], object], term: T) -> object:
-        """Call ON_ELECTED so that on_deposed does not have to wait for it."""
+        """Call ON_ELECTED so that on_deposed waits for it only during its head start."""
         raise NotImplementedError
 
     def _report_deposed(self, record: Record) -> None:

@@ -41,6 +41,8 @@ class Candidate(CandidateBase[Term]):
 
     def _start_work(self, on_elected: Callable[[Term], object], term: Term) -> None:
         def watch(client: BlockingBase) -> None:
+            if running.acquire(timeout=self._head_start_s):
+                return
             with contextlib.suppress(Closed):
                 record = client._await_event(end, cancellable=False)
                 if record is not None and record.kind != FINAL:
@@ -48,6 +50,8 @@ class Candidate(CandidateBase[Term]):
 
         client, end = self._handle.client, self._new_handle()
         assert isinstance(client, BlockingBase)
+        running = threading.Lock()
+        running.acquire()
         thread = threading.Thread(target=watch, args=(client,), name="synod term", daemon=True)
         client._deposing_thread = thread
         try:
@@ -56,6 +60,7 @@ class Candidate(CandidateBase[Term]):
                 thread.start()
             client._invoke(on_elected, term)
         finally:
+            running.release()
             end.release()
             if thread.is_alive():
                 thread.join()
@@ -159,8 +164,8 @@ class ElectionsMixin(BlockingBase):
         follows the closing of the client, so close the candidate first.  Failures, such as Denied or NoQuorum, are
         retried with a backoff, and passed to on_error or else logged.
 
-        If the term ends while on_elected runs, on_deposed is called at once in another thread.  All other callbacks of
-        the client wait for both, so do long work in a loop over the candidate, or in a thread."""
+        If the term ends while on_elected runs, on_deposed is called in another thread, but not in its first 0.25 s.
+        All other callbacks of the client wait for both, so do long work in a loop over the candidate or in a thread."""
         candidate = Candidate(self, path, value, delay, on_elected, on_deposed, on_error)
         candidate._client = self
         return candidate

@@ -60,7 +60,7 @@ class Candidate(CandidateBase[Term]):
         self._work, self._task = work, asyncio.ensure_future(returned)
         self._task.add_done_callback(finish)
         _term_tasks.add(self._task)
-        return asyncio.sleep(0)  # the task starts before on_deposed can
+        return asyncio.wait([self._task], timeout=self._head_start_s)
 
     def _is_in_callback(self) -> bool:
         pump, task = self._client._pump, asyncio.current_task()
