@@ -81,11 +81,11 @@ def test_move_keeps_locks_leases_watches_and_listings(ensemble, name, path, targ
         assert len(nodes) == CHILDREN and nodes[0].stat.version == nodes[-1].stat.version
 
     def has_moved():
-        for _ in range(50 if target == "leader" else 0):
-            mover.put(path + "/fenced", guard=held)
+        if target == "leader":  # concurrent writes reach a writer's rate even if each is slow
+            list(pool.map(lambda _: mover.put(path + "/fenced", guard=held), range(200)))
         return mover.statistics().moves > 0
 
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+    with concurrent.futures.ThreadPoolExecutor(32) as pool:
         with blocking:
             waiter = pool.submit(mover.lock, path + "/awaited", wait=2 * WAIT)
             until(lambda: other.count(path + "/awaited") == 2)

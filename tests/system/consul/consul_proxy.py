@@ -141,7 +141,8 @@ def the_proxy_adds_no_identity_and_verifies_members() -> None:
     for edit in ("verifyhost ", "verifyhost not-"), ("synod-members.crt", "pki/a/clients.crt"):
         with Machine(14) as host:
             host.start_proxy(*edit)
-            assert host.request("GET", KEY)[0] == 500, edit
+            # The proxy closes a request that is connecting to a member when it marks that member as down.
+            assert wait_until(lambda: host.request("GET", KEY)[0], "a response") == 500, edit
 
 
 def sessions() -> dict[str, dict]:
