@@ -1,6 +1,6 @@
 """The driver of tests/bench/discovery.sh: discovery.py BASELINE-DIRECTORY BUILD-DIRECTORY
 
-The builds alternate.  Costs are the CPU time of the whole member, and all figures are medians.
+The builds alternate.  Costs are the CPU time of the whole member, and all results are medians.
 """
 import contextlib
 import http.client

@@ -67,10 +67,8 @@ catalog_liveness(const struct catalog_instance *entry, const struct catalog_inst
 const struct catalog_instance *
 catalog_node_record_of(const struct catalog_view *view, const struct catalog_instance *entry)
 {
-	const struct catalog_node *node =
-		entry->is_consul && !entry->is_node ? catalog_get_node(view, entry->node) : NULL;
-
-	return node != NULL ? node->record : NULL;
+	return entry->is_consul && !entry->is_node ? catalog_get_node_record(view, entry->node)
+	                                           : NULL;
 }
 
 bool

@@ -457,6 +457,14 @@ catalog_get_node(const struct catalog_view *view, const char *name)
 	return treap_find(view->tables[TABLE_NODES], at_node, name);
 }
 
+const struct catalog_instance *
+catalog_get_node_record(const struct catalog_view *view, const char *name)
+{
+	const struct catalog_node *node = catalog_get_node(view, name);
+
+	return node != NULL ? node->record : NULL;
+}
+
 uint64_t
 catalog_node_changed(const struct catalog_view *view, const char *name)
 {

@@ -83,6 +83,9 @@ void catalog_each_at_address(const struct catalog_view *view, const struct catal
 /* ---- nodes and checks; names of nodes match in any letter case ---- */
 
 const struct catalog_node *catalog_get_node(const struct catalog_view *view, const char *name);
+/* Return the record of the node NAME, or NULL. */
+const struct catalog_instance *catalog_get_node_record(const struct catalog_view *view,
+                                                       const char *name);
 /* Return a revision after which neither the node NAME, which need not exist, nor its instances have
  * changed. */
 uint64_t catalog_node_changed(const struct catalog_view *view, const char *name);

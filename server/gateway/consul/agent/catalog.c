@@ -368,7 +368,7 @@ static void
 plan_node_removal(struct agent_request *request)
 {
 	const struct catalog_instance *record =
-		agent_node_record(request->view, request->node.name);
+		catalog_get_node_record(request->view, request->node.name);
 	bool is_removable =
 		record != NULL && agent_may(request, ACCESS_READ | ACCESS_DELETE, record);
 

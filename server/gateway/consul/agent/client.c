@@ -164,14 +164,6 @@ agent_check_of(const struct catalog_instance *instance, const char *id)
 	return NULL;
 }
 
-const struct catalog_instance *
-agent_node_record(const struct catalog_view *view, const char *name)
-{
-	const struct catalog_node *node = catalog_get_node(view, name);
-
-	return node != NULL ? node->record : NULL;
-}
-
 bool
 agent_has_shared_maintenance(const struct catalog_instance *record)
 {

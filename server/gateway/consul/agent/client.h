@@ -38,9 +38,6 @@ bool agent_owns_check(const struct agent_client *client, const struct catalog_ch
 /* Return the check of INSTANCE that has ID, or NULL. */
 const struct catalog_check *agent_check_of(const struct catalog_instance *instance, const char *id);
 
-/* Return the record of the node NAME, or NULL. */
-const struct catalog_instance *agent_node_record(const struct catalog_view *view, const char *name);
-
 /* Return true if the node's RECORD (may be NULL) is in a maintenance mode that names no host.  That
  * of release 0.3.0 covers all that the member took, so no instance moves from or to that node until
  * it ends. */

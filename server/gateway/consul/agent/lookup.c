@@ -251,7 +251,7 @@ agent_each_node_record(const struct agent_client *client, const struct catalog_v
 	size_t count = list_nodes(client, view, names);
 
 	for (size_t i = 0; i < count; i++) {
-		const struct catalog_instance *record = agent_node_record(view, names[i]);
+		const struct catalog_instance *record = catalog_get_node_record(view, names[i]);
 
 		if (record != NULL)
 			visit(context, record);

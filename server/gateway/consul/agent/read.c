@@ -94,7 +94,7 @@ take_entries(struct agent_view *agent)
 static const struct catalog_instance *
 node_record(const struct catalog_access *access, const char *name)
 {
-	const struct catalog_instance *record = agent_node_record(access->view, name);
+	const struct catalog_instance *record = catalog_get_node_record(access->view, name);
 
 	return record != NULL && !catalog_acl_hides(access->grant, record) ? record : NULL;
 }

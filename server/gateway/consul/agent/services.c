@@ -48,11 +48,11 @@ static void
 place(struct agent_request *request, const struct catalog_instance *old)
 {
 	const struct agent_client *client = &request->client;
-	bool stays =
-		old != NULL && strcasecmp(old->node, client->node.name) != 0 &&
-		agent_owns_instance(client, old) &&
-		(agent_node_record(request->view, old->node) != NULL ||
-	         agent_has_shared_maintenance(agent_node_record(request->view, client->node.name)));
+	bool stays = old != NULL && strcasecmp(old->node, client->node.name) != 0 &&
+	             agent_owns_instance(client, old) &&
+	             (catalog_get_node_record(request->view, old->node) != NULL ||
+	              agent_has_shared_maintenance(
+			      catalog_get_node_record(request->view, client->node.name)));
 
 	request->placement = (struct service_placement){
 		.node = stays ? old->node : client->node.name,

@@ -210,7 +210,7 @@ plan_move_home(void *context, const struct catalog_instance *instance)
 	bool is_on_node = strcasecmp(instance->node, request->client.node.name) == 0;
 
 	if (instance->is_consul && is_on_node != agent_owns_instance(&request->client, instance) &&
-	    !agent_has_shared_maintenance(agent_node_record(request->view, instance->node)))
+	    !agent_has_shared_maintenance(catalog_get_node_record(request->view, instance->node)))
 		agent_add_step_on(request, instance, move_home, NULL)->is_privileged = true;
 	return true;
 }

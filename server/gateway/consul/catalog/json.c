@@ -52,8 +52,7 @@ struct consul_node
 consul_node_of(const struct catalog_view *view, const struct catalog_grant *grant,
                const struct catalog_instance *instance)
 {
-	const struct catalog_node *found = catalog_get_node(view, instance->node);
-	const struct catalog_instance *record = found != NULL ? found->record : NULL;
+	const struct catalog_instance *record = catalog_get_node_record(view, instance->node);
 	const struct catalog_instance *source;
 
 	if (record != NULL && grant != NULL && catalog_acl_hides(grant, record))
