@@ -55,22 +55,34 @@ memory_kib() {
 	awk '/^VmRSS/ { print $2 }' "/proc/${MEMBER_PID[a]}/status"
 }
 
+# A member may still be closing the connections of the last run, and would refuse as many again.
+await_closed_connections() {
+	local deadline=$((SECONDS + 60))
+	until [ "$(find "/proc/${MEMBER_PID[a]}/fd" | wc -l)" -lt 500 ]; do
+		[ "$SECONDS" -lt "$deadline" ] || { echo "the member keeps closed connections" >&2; return 1; }
+		sleep 0.1
+	done
+}
+
 # measure_waiting wait|watch: the memory is that of the first run after a start, since later ones find it freed.
 measure_waiting() {
 	local before during each count=5000
-	curl -fsS -X PUT -d x "http://127.0.0.1:$http/v1/kv/waited" >/dev/null
 	for ((run = 0; run < BENCH_RUNS; run++)); do
+		await_closed_connections || exit 1
+		# Every run writes the same value, and an unchanged key wakes no query.
+		curl -fsS -X PUT -d reset "http://127.0.0.1:$http/v1/kv/waited" >/dev/null || exit 1
 		before=$(memory_kib)
 		coproc "$doors" "$1" "$http" waited "$count"
 		local pid=$COPROC_PID
-		read -r _ <&"${COPROC[0]}"
+		read -r _ <&"${COPROC[0]}" || exit 1
 		during=$(memory_kib)
 		: "${each:=$(((during - before) * 1024 / count))}"
 		echo >&"${COPROC[1]}"
 		read -r line <&"${COPROC[0]}"
-		wait "$pid"
+		wait "$pid" || exit 1
 		echo "$(grep -o '[0-9]* us' <<<"$line") until the last of $count was told; $each bytes each"
-	done | median_and_range
+	done >"$ENSEMBLE_DIR/waiting"
+	median_and_range <"$ENSEMBLE_DIR/waiting"
 }
 
 measure_metrics() {
@@ -107,11 +119,13 @@ p99_beside() {
 for part in $BENCH_PARTS; do
 	case $part in
 	waiting)
-		echo "blocking queries: $(measure_waiting wait)"
+		printf 'blocking queries: '
+		measure_waiting wait
 		member_stop a
 		member_start a
 		ensemble_agrees 30 || exit 1
-		echo "event streams: $(measure_waiting watch)"
+		printf 'event streams: '
+		measure_waiting watch
 		;;
 	dns)
 		register web 3
