@@ -5,6 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* An integer below this is exact as a JSON number. */
+#define INTEGER_MAX 9007199254740992.0 /* 2^53 */
+
 static bool
 name_matches(const char *given, const char *name)
 {
@@ -50,6 +53,15 @@ definition_is_zero(const cJSON *value)
 	return !cJSON_IsTrue(value);
 }
 /* NOLINTEND(misc-no-recursion) */
+
+uint64_t
+consul_stored_number(const cJSON *value)
+{
+	double number =
+		cJSON_IsRaw(value) ? strtod(value->valuestring, NULL) : cJSON_GetNumberValue(value);
+
+	return number >= 0 && number < INTEGER_MAX ? (uint64_t)number : 0;
+}
 
 static const struct {
 	const char *id;

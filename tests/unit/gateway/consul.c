@@ -116,6 +116,19 @@ parses_durations(void **state)
 }
 
 static void
+stored_numbers_out_of_range_count_as_absent(void **state)
+{
+	static const uint64_t expected[] = {30000, 9007199254740991, 0, 0, 0, 0, 0};
+	cJSON *values = cJSON_Parse("[30000, 9007199254740991, -1, 1e19, 1e999, \"5\"]");
+
+	(void)state;
+	for (size_t i = 0; i < sizeof expected / sizeof expected[0]; i++)
+		assert_int_equal(consul_stored_number(cJSON_GetArrayItem(values, (int)i)),
+		                 expected[i]);
+	cJSON_Delete(values);
+}
+
+static void
 session_ids_encode_leases(void **state)
 {
 	static const uint64_t leases[] = {1, 4711, UINT64_C(0x123456789abcdef0), UINT64_MAX};
@@ -139,6 +152,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(manual_lists_every_route),
 		cmocka_unit_test(parses_durations),
+		cmocka_unit_test(stored_numbers_out_of_range_count_as_absent),
 		cmocka_unit_test(session_ids_encode_leases),
 	};
 

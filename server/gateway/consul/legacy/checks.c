@@ -5,6 +5,7 @@
 
 #include "server/gateway/consul/agent/steps.h"
 #include "server/gateway/consul/legacy/update.h"
+#include "server/gateway/consul_format/values.h"
 #include "server/gateway/http/lease_renewal.h"
 #include "shared/base/error.h"
 
@@ -80,7 +81,7 @@ apply_check_status(struct service_update *update)
 		return;
 	}
 	update->record = cJSON_Duplicate(update->old, true);
-	error = lease_renew_once(update->exchange->user, update->lease, (uint64_t)ttl->valuedouble,
+	error = lease_renew_once(update->exchange->user, update->lease, consul_stored_number(ttl),
 	                         on_renewed, update, NULL);
 	if (error != SYNOD_OK)
 		on_renewed(update, error, 0, 0);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "client/record/record.h"
+#include "server/gateway/consul_format/values.h"
 #include "server/gateway/http/lease_grant.h"
 #include "shared/base/check.h"
 #include "shared/base/error.h"
@@ -55,7 +56,7 @@ number_of(const cJSON *record, const char *field)
 {
 	const cJSON *number = cJSON_GetObjectItemCaseSensitive(legacy_consul_fields(record), field);
 
-	return cJSON_IsNumber(number) ? (uint64_t)number->valuedouble : 0;
+	return consul_stored_number(number);
 }
 
 static uint64_t

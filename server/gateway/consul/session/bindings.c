@@ -8,25 +8,14 @@
 #include <string.h>
 
 #include "server/gateway/consul/session/session.h"
+#include "server/gateway/consul_format/values.h"
 #include "shared/base/check.h"
 #include "shared/protocol/protocol.h"
-
-/* An integer below this is exact as a JSON number. */
-#define INTEGER_MAX 9007199254740992.0 /* 2^53 */
-
-static uint64_t
-integer_of(const cJSON *json)
-{
-	double number =
-		cJSON_IsRaw(json) ? strtod(json->valuestring, NULL) : cJSON_GetNumberValue(json);
-
-	return number >= 0 && number < INTEGER_MAX ? (uint64_t)number : 0;
-}
 
 static uint64_t
 bound_at(const cJSON *session)
 {
-	return integer_of(cJSON_GetObjectItem(session, SESSION_BOUND_AT));
+	return consul_stored_number(cJSON_GetObjectItem(session, SESSION_BOUND_AT));
 }
 
 /* cJSON may round a number to 15 digits when it prints it, and a revision can have 16. */
@@ -126,7 +115,7 @@ session_bindings_add(struct hash_map *table, const cJSON *session, const struct 
 			.name = copy_element(json, 1),
 			.check = copy_element(json, 2),
 			.revision = bound_at(session),
-			.since_ms = integer_of(cJSON_GetArrayItem(json, 3)),
+			.since_ms = consul_stored_number(cJSON_GetArrayItem(json, 3)),
 			.lease = stat->owner,
 		};
 		hash_map_insert(table, &binding->by_record,
