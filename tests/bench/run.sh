@@ -3,6 +3,7 @@
 #
 #   BENCH_SECONDS  of each run (5)     BENCH_RUNS  of which the median is printed (5)
 #   BENCH_PARTS    rates discovery failover
+#   BENCH_MEMBERS  a b c, and any further voters     BENCH_TLS  yes or no (no)
 #   TMPDIR         where the members write: a real disk, if the figures are to mean anything
 #
 # Nothing here passes or fails by time; it fails only when something does not work.
@@ -13,7 +14,8 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/support/ensemble.sh
 # shellcheck source=tests/bench/statistics.sh
 . tests/bench/statistics.sh
-ENSEMBLE_SECURE=no # the published results are those of an open ensemble
+ENSEMBLE_SECURE=${BENCH_TLS:-no}
+read -ra members <<<"${BENCH_MEMBERS:-a b c}"
 
 median() {
 	sort -n | awk '{ v[NR] = $1 } END { print v[int((NR + 1) / 2)] }'
@@ -92,8 +94,8 @@ part_failover() {
 	measure_gap 'after load' load
 }
 
-ensemble_start a b c || exit 1
-echo "three members on $(nproc) processors, $(uname -sr), $(stat -f -c %T "$ENSEMBLE_DIR") at ${ENSEMBLE_DIR%/*};" \
+ensemble_start "${members[@]}" || exit 1
+echo "${#members[@]} members on $(nproc) processors, $(uname -sr), $(stat -f -c %T "$ENSEMBLE_DIR") at ${ENSEMBLE_DIR%/*};" \
 	"256-byte values over 1,000 nodes; medians of $BENCH_RUNS runs of $BENCH_SECONDS s"
 echo "idle: $(memory_mib a) MiB resident a member"
 for part in $BENCH_PARTS; do
