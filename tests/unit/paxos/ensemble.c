@@ -547,6 +547,7 @@ main(void)
 	if (getenv("SEEDS") == NULL)
 		alarm(120);
 	signal(SIGABRT, tell_seed);
-	signal(SIGALRM, tell_seed);
+	if (signal(SIGALRM, tell_seed) == SIG_IGN)
+		signal(SIGALRM, SIG_IGN); /* under an emulator */
 	return cmocka_run_group_tests_name("paxos/ensemble", tests, NULL, NULL);
 }
