@@ -596,7 +596,7 @@ epoll_progress(struct stream *base, bool *awaits_peer)
 	return progress;
 }
 
-/* The kernel counts its overhead against the buffer too. */
+/* The kernel counts its overhead against the buffer too, and allows half for it: socket(7). */
 size_t
 epoll_room(struct stream *base)
 {
@@ -610,7 +610,7 @@ epoll_room(struct stream *base)
 	pthread_mutex_unlock(&stream->mutex);
 	if (memory[SK_MEMINFO_SNDBUF] < memory[SK_MEMINFO_WMEM_QUEUED])
 		return 0;
-	return (size_t)(memory[SK_MEMINFO_SNDBUF] - memory[SK_MEMINFO_WMEM_QUEUED]) / 8 * 7;
+	return (size_t)(memory[SK_MEMINFO_SNDBUF] - memory[SK_MEMINFO_WMEM_QUEUED]) / 2;
 }
 
 static void

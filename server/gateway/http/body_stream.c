@@ -101,7 +101,8 @@ on_body_sent(struct http_connection *connection)
 }
 
 /* The stream keeps what the socket does not take.  So a chunk is as large as the room in the
- * socket, or as this connection's part of COPIES_SIZE. */
+ * socket, or as this connection's part of COPIES_SIZE.  The room is only an estimate, which
+ * is not used while memory is short. */
 static size_t
 chunk_size(const struct http_connection *connection)
 {
@@ -110,7 +111,7 @@ chunk_size(const struct http_connection *connection)
 
 	if (account == NULL)
 		return BODY_CHUNK_SIZE;
-	if (size < BODY_CHUNK_SIZE)
+	if (size < BODY_CHUNK_SIZE && budget_level() == BUDGET_AMPLE)
 		size += epoll_room(account->socket);
 	return size < BODY_CHUNK_SIZE ? size : BODY_CHUNK_SIZE;
 }

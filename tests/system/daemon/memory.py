@@ -19,7 +19,7 @@ import ssl
 import struct
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from waiting import wait_until
@@ -279,8 +279,13 @@ def bystander() -> Iterator[list[float]]:
         future.result()
 
 
-def wait_for_use(limit: float) -> None:
-    wait_until(lambda: metrics()["connection_memory_bytes"] < limit or time.sleep(0.3),
+def wait_for_use(limit: float, readers: Sequence[Client] = ()) -> None:
+    def is_below() -> bool:
+        for client in readers:  # a response may be longer than the required minimum
+            client.receive()
+        return metrics()["connection_memory_bytes"] < limit
+
+    wait_until(lambda: is_below() or time.sleep(0.1),
                lambda: {name: value for name, value in metrics().items() if "memory" in name})
 
 
@@ -305,7 +310,7 @@ def load(names: str) -> None:
         if options.resident:
             time.sleep(8)  # the member closes stalled connections, and serves the next ones
         elif any(kind.reads for kind in kinds):
-            wait_for_use(MIB / 4)  # open connections keep nothing of what they have sent
+            wait_for_use(MIB / 4, clients)  # open connections keep nothing of what they have sent
         else:
             closed = "memory_closed_connections_total"
             wait_until(lambda: time.sleep(0.5) or metrics()[closed] > before[closed], "connections are closed")
