@@ -510,7 +510,9 @@ agent_record_follow_node(struct instance_record *record, const char *address, ch
 static uint64_t
 number_of(const cJSON *json, const char *name)
 {
-	return consul_stored_number(get(json, name));
+	double number = cJSON_GetNumberValue(get(json, name));
+
+	return number > 0 && number < 1e15 ? (uint64_t)number : 0;
 }
 
 /* Copy TEXT to COPY, cut after a whole character if it does not fit. */
