@@ -135,7 +135,7 @@ $(B)/synod: $(B)/obj/client/cli/main.o $(call archives,cli json $(LIBRARY_LAYERS
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_client) $(LIBS_cli) $(LIBS_shared)
 
 .PHONY: demo
-demo: programs ## start three members, kill the leader, and show that no write is lost
+demo: deps-demo programs ## start three members, kill the leader, and show that no write is lost
 	+$(Q)SYNOD_BIN=$(abspath $(B)) bash examples/demo.sh
 
 .PHONY: clean

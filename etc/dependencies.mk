@@ -20,13 +20,16 @@ LIBS_private = $(call flags,private,static-libs $(LIBRARIES_client) $(LIBRARIES_
 
 # The target deps-NAME provides NEEDS_NAME: libraries and DEBIAN_PACKAGE=PROGRAM, as etc/dependencies.sh describes.
 # DEPS=no skips the check, and DEPS=check names what is missing without installing it.
+# Prerequisites inherit NEEDED, so the first of them installs or reports everything at once.
 #
 #     $(eval $(call dependency_rule,NAME,PREREQUISITES))
+NEEDED :=
 define dependency_rule
 .PHONY: deps-$(1)
+deps-$(1): NEEDED += $$(NEEDS_$(1))
 deps-$(1): $(2)
 ifneq ($(DEPS),no)
-	+@$$(DEPENDENCIES) $(if $(filter check,$(DEPS)),check,require) $$(NEEDS_$(1))
+	+@$$(DEPENDENCIES) $(if $(filter check,$(DEPS)),check,require) $$(sort $$(NEEDED))
 endif
 	@:
 endef
@@ -36,3 +39,6 @@ NEEDS_library := $(if $(findstring clang,$(CC)),clang,gcc)=$(firstword $(filter-
 is_library    := $(if $(MAKECMDGOALS),$(if $(filter-out libraries shared-library install-library wheel,$(MAKECMDGOALS)),,yes))
 NEEDS_build   := $(NEEDS_library) $(if $(is_library),,$(LIBRARIES_server))
 $(eval $(call dependency_rule,build,))
+
+NEEDS_demo := python3=python3 curl=curl
+$(eval $(call dependency_rule,demo,deps-build))

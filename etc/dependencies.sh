@@ -3,8 +3,8 @@
 #
 #     dependencies.sh cflags|libs|static-libs LIBRARY...   print compiler or linker flags
 #     dependencies.sh packages LIBRARY...                  print the names of their Debian packages
-#     dependencies.sh require LIBRARY|TOOL...              install what is missing, or name it and fail
-#     dependencies.sh check LIBRARY|TOOL...                name what is missing and fail
+#     dependencies.sh require LIBRARY|TOOL...              install what is missing with apt, or else act like check
+#     dependencies.sh check LIBRARY|TOOL...                print the command that installs what is missing, and fail
 #
 # A LIBRARY is a name from the table below.  It is found through pkg-config; without a .pc file (nng has
 # none) or without pkg-config, through the compiler's search paths and CPPFLAGS and LDFLAGS.
@@ -29,6 +29,31 @@ libconfuse libconfuse         confuse             -    confuse.h      libconfuse
 ldns       ldns,libldns       ldns                -    ldns/ldns.h    libldns-dev
 cmocka     cmocka             cmocka              -    cmocka.h       libcmocka-dev
 libuv      libuv              uv                  -    uv.h           libuv1-dev
+'
+
+# The packages of `make`, `make demo` and `make check`: their names for apt (Debian), dnf (Fedora) and pacman (Arch).
+package_names='
+clang                 clang             clang
+curl                  curl              curl
+g++                   gcc-c++           gcc
+gcc                   gcc               gcc
+iproute2              iproute           iproute2
+jq                    jq                jq
+ldnsutils             ldns-utils        ldns
+libc6-dev             glibc-devel       glibc
+libcjson-dev          cjson-devel       cjson
+libcmocka-dev         libcmocka-devel   cmocka
+libconfuse-dev        libconfuse-devel  confuse
+libcurl4-openssl-dev  libcurl-devel     curl
+libldns-dev           ldns-devel        ldns
+libmsgpack-dev        msgpack-devel     msgpack-c
+libnng-dev            nng-devel         nng
+libsodium-dev         libsodium-devel   libsodium
+libsqlite3-dev        sqlite-devel      sqlite
+libssl-dev            openssl-devel     openssl
+libxxhash-dev         xxhash-devel      xxhash
+openssl               openssl           openssl
+python3               python3           python
 '
 
 # look_up LIBRARY: sets the columns of its row, and $module to its pkg-config module or to nothing.
@@ -101,42 +126,93 @@ describe_tool() {
 	esac
 }
 
-require() {
-	local need packages=() descriptions=()
+# shellcheck disable=SC2086
+refuse_other_libc() {
+	local macros
+	macros=$(echo '#include <stdio.h>' | $CC $CPPFLAGS -dM -E -x c - 2>/dev/null) || return 0
+	[[ $macros != *'define __GLIBC__ '* ]] || return 0
+	echo "Synod needs Linux with glibc, but $CC uses another C library, such as musl." >&2
+	exit 1
+}
+
+find_package_manager() {
+	for manager in apt-get dnf pacman; do
+		! command -v "$manager" >/dev/null || return 0
+	done
+	manager=
+}
+
+# local_name DEBIAN_PACKAGE: prints its name for $manager, if that is known.
+local_name() {
+	local apt dnf pacman
+	[ "$manager" != apt-get ] || echo "$1"
+	while read -r apt dnf pacman; do
+		case $manager:$apt in
+		"dnf:$1") echo "$dnf" ;;
+		"pacman:$1") echo "$pacman" ;;
+		esac
+	done <<<"$package_names"
+}
+
+# add_missing DEBIAN_PACKAGE DESCRIPTION: to $packages, or without a known package to $descriptions.
+add_missing() {
+	local name
+	name=$(local_name "$1")
+	if [ -z "$name" ]; then
+		descriptions+=("$2")
+	elif [[ " ${packages[*]} " != *" $name "* ]]; then
+		packages+=("$name")
+	fi
+}
+
+find_missing() {
+	local need
 	for need; do
 		if [[ $need == *=* ]]; then
-			has_tool "${need#*=}" && continue
-			packages+=("${need%%=*}")
-			descriptions+=("$(describe_tool "${need#*=}")")
+			has_tool "${need#*=}" || add_missing "${need%%=*}" "$(describe_tool "${need#*=}")"
 			continue
 		fi
+		[ "$need" != libc ] || refuse_other_libc
 		look_up "$need"
 		if [ -z "$module" ]; then
-			has_header && continue
-			packages+=("$package")
-			descriptions+=("the development files of $need (<$header>)")
+			has_header || add_missing "$package" "the development files of $need (<$header>)"
 		elif [ "$minimum" != - ] && ! $PKG_CONFIG --atleast-version="$minimum" "$module"; then
 			echo "$need $($PKG_CONFIG --modversion "$module") is too old: Synod needs $minimum or later." >&2
 			echo "Set PKG_CONFIG_PATH to the directory with the $module.pc of a newer version." >&2
-			return 1
+			exit 1
 		fi
 	done
-	[ ${#packages[@]} != 0 ] || return 0
-	if command -v apt-get >/dev/null && [ "$command" = check ]; then
-		echo "These Debian packages are missing: ${packages[*]}" >&2
-		echo "Install them with: apt-get install --no-install-recommends ${packages[*]}" >&2
-		return 1
-	fi
-	if command -v apt-get >/dev/null; then
-		"${0%/*}/../tests/install-packages.sh" "${packages[@]}"
-		return
-	fi
-	{
-		echo "These dependencies are missing:"
+}
+
+print_install_command() {
+	local sudo='' user=' as root'
+	[ "$(id -u)" = 0 ] || ! command -v sudo >/dev/null || sudo='sudo ' user=''
+	echo "Packages are missing.  Install them$user with:"
+	case $manager in
+	apt-get) echo "    ${sudo}apt-get update && ${sudo}apt-get install --no-install-recommends ${packages[*]}" ;;
+	dnf) echo "    ${sudo}dnf install ${packages[*]}" ;;
+	pacman) echo "    ${sudo}pacman -S --needed ${packages[*]}" ;;
+	esac
+}
+
+report_missing() {
+	[ ${#packages[@]} = 0 ] || print_install_command
+	if [ ${#descriptions[@]} != 0 ]; then
+		echo "Install these missing dependencies with this system's package manager:"
 		printf '    %s\n' "${descriptions[@]}"
-		echo "Install them with this system's package manager.  For libraries in other places, set"
-		echo "PKG_CONFIG_PATH, or CPPFLAGS and LDFLAGS.  make DEPS=no skips this check."
-	} >&2
+	fi
+	echo "For libraries in other places, set PKG_CONFIG_PATH, or CPPFLAGS and LDFLAGS.  make DEPS=no skips this check."
+}
+
+require() {
+	local manager packages=() descriptions=()
+	find_package_manager
+	find_missing "$@"
+	[ -n "${packages[*]}${descriptions[*]}" ] || return 0
+	if [ "$command" = require ] && [ "$manager" = apt-get ]; then
+		"${0%/*}/../tests/install-packages.sh" "${packages[@]}" && return
+	fi
+	report_missing >&2
 	return 1
 }
 

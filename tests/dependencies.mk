@@ -14,7 +14,7 @@ $(eval $(call dependency_rule,all,deps-test))
 ZOOKEEPER_C := libzookeeper-mt-dev=file:/usr/include/zookeeper/zookeeper.h
 
 .PHONY: deps
-deps: deps-all ## install the Debian packages needed to build and test (as root)
+deps: deps-all ## install the Debian packages needed to build and test
 
 # $(call conda_install,PACKAGES): recipe lines that install what Debian lacks into the target's directory.
 define conda_install

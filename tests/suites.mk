@@ -11,7 +11,7 @@ system_tests = $(foreach name,$(1),$(or $(filter %/$(name),$(SYSTEM_TESTS)),$(er
 # `make check`: one secured system test for each interface, failover and restore.
 SHORT_TESTS = $(IN_PROCESS) tests/sim/check.sh $(call system_tests,cli_files.sh instances.sh python.sh idempotency.sh \
               gateway_requests.sh consul_kv.sh dns_names.sh zookeeper_access.sh fast_failover.sh restore.sh failure_report.sh \
-              record_formats.sh callbacks refusals)
+              record_formats.sh dependencies.sh callbacks refusals)
 
 # The gate runs every system test under ASan, and repeats these in the release build.
 LIFECYCLE_TESTS = $(filter tests/system/lifecycle/%,$(SYSTEM_SCRIPTS))

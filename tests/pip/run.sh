@@ -84,7 +84,7 @@ use editable
 
 if git rev-parse HEAD >/dev/null 2>&1; then
 	url="git+file://$PWD@$(git rev-parse HEAD)#subdirectory=client/python"
-	CC=missing-compiler refused 'missing: gcc\|program missing-compiler' pip_in git install "$url"
+	CC=missing-compiler refused ' gcc\b\|program missing-compiler' pip_in git install "$url"
 	SYNOD_LIBRARY=$library quietly pip_in git install "$url"
 	use git
 else
