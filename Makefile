@@ -135,8 +135,8 @@ $(B)/synod: $(B)/obj/client/cli/main.o $(call archives,cli json $(LIBRARY_LAYERS
 	$(Q)$(CC) $(REAL_LDFLAGS) -o $@ $(call group,$^) $(LIBS_client) $(LIBS_cli) $(LIBS_shared)
 
 .PHONY: demo
-demo: deps-demo programs ## start three members, kill the leader, and show that no write is lost
-	+$(Q)SYNOD_BIN=$(abspath $(B)) bash examples/demo.sh
+demo: deps-demo programs shared-library ## run a small system through failures; KEEP=1 leaves it running
+	+$(Q)SYNOD_BIN=$(B) KEEP=$(KEEP) bash examples/demo/run.sh
 
 .PHONY: clean
 clean: ## remove everything that was built

@@ -1,4 +1,4 @@
-# An ensemble of real members on loopback, for the demo, the benchmark and the tests: sourced, not run.
+# An ensemble of real members on loopback, for the benchmarks and the tests: sourced, not run.
 # shellcheck shell=bash
 #
 #     ensemble_start a b c      choose ports, start the members, wait until they serve
