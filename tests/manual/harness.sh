@@ -15,8 +15,8 @@
 #     printed REGEX                the output of the last block has a matching line
 #     eventually COMMAND...        wait until COMMAND succeeds
 #
-# A page fails if one of its blocks was not used, unless the block is output (language `text`) or follows a line
-# `<!-- not run: REASON -->`.
+# A page fails if one of its blocks was not used, unless the block is output (language `text`), is a diagram
+# (`mermaid`) or follows a line `<!-- not run: REASON -->`.
 #
 # A machine is a directory that replaces /etc, /var/lib and /var/log in the blocks' paths.  `systemctl` is a
 # function that runs the commands of the units in etc/systemd there, and `ssh` one that selects the machine.
@@ -77,7 +77,7 @@ open_page() {
 			indent = index($0, "`")
 			language = substr($0, indent + 3)
 			count++
-			if (language != "text" && previous !~ /^ *<!-- not run: .+ -->$/)
+			if (language != "text" && language != "mermaid" && previous !~ /^ *<!-- not run: .+ -->$/)
 				print count "\t" language "\t" heading
 			next
 		}
