@@ -1,13 +1,19 @@
-"""Report Markdown links, and paths of sources and pages, that lead nowhere.  Run by tests/lint.sh."""
+"""Report Markdown links, and paths of sources and pages, that lead nowhere.  Run by tests/lint.sh.
+
+Also report pages of the manual that name a release or a feature level, which only the upgrade pages may do.
+"""
 import os
 import re
 import sys
+from typing import Iterator
 
 FOLDERS = (".github", "client", "docs", "etc", "examples", "server", "shared", "tests")
 SUFFIXES = (".md", ".c", ".h", ".def", ".sh", ".py", ".conf", ".json", ".yml", ".1", ".5", ".8", ".js", ".html",
             ".go")
 PATH = re.compile(r"(?<![\w/.$}-])(?:client|docs|server|shared|tests)/[\w/-]+\.(?:c|h|def|sql|sh|py|md|go)\b")
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)")
+MANUAL = ("docs/", "etc/man/", "etc/synod.conf")
+MAY_NAME_RELEASES = ("docs/reference/versions.md", "docs/operating/upgrades.md", "docs/internals/benchmarks.md")
 
 
 def read(path):
@@ -42,5 +48,19 @@ def broken(path):
             yield target + ("#" + anchor if anchor else "")
 
 
+def named_releases(path: str) -> Iterator[str]:
+    if not path.startswith(MANUAL) or path in MAY_NAME_RELEASES:
+        return
+    text = read(path)
+    if path == "docs/reference/protocol.md":
+        text = re.sub(r"^## Compatibility\n.*?^## ", "", text, flags=re.M | re.S)
+    releases = "|".join(map(re.escape, re.findall(r"^## (\d+\.\d+\.\d+)", read("CHANGELOG.md"), re.M)))
+    yield from re.findall(rf"(?<![\w.:])(?:{releases})(?!\.?\d)", text)  # not in an IP address or an image tag
+    if path.endswith(".md"):
+        yield from (f"level {number}" for number in re.findall(r"\b[Ll]evel(?:\]\(\S+\))?\s+(\d+)\b", text))
+
+
 findings = sorted({f"{path}: {name} does not exist" for path in files() for name in broken(path)})
+findings += sorted({f"{path}: move the text about {name} to docs/reference/versions.md"
+                    for path in files() for name in named_releases(path)})
 sys.exit("\n".join(findings) or None)
