@@ -166,7 +166,7 @@ run_command(struct cli *cli)
 	if (cli->options.given[OPTION_VERSION])
 		return command_version(cli);
 	if (cli->options.given[OPTION_HELP]) {
-		help_print_command(command);
+		help_print_command(stdout, command, cli->word_count > 0 ? cli->words[0] : "");
 		return 0;
 	}
 	if (cli->options.given[OPTION_TIMEOUT] && cli->options.number[OPTION_TIMEOUT] == 0)

@@ -9,8 +9,8 @@
 /* Print the list of commands and the global options. */
 void help_print_overview(FILE *to);
 
-/* Print the usage, options and examples of COMMAND on standard output. */
-void help_print_command(const struct command *command);
+/* Print the usage, options and examples of COMMAND, or of its subcommand if WORD names one. */
+void help_print_command(FILE *to, const struct command *command, const char *word);
 
 /* Report that no command is called NAME, suggest a similar one, and return EXIT_USAGE. */
 int help_unknown_command(const struct cli *cli, const char *name);

@@ -278,8 +278,27 @@ options_list(const struct options *options, enum option_name option, const char 
 	return count;
 }
 
+static const char *
+option_help(int option, const char *page)
+{
+	static const struct {
+		const char *page;
+		int option;
+		const char *help;
+	} specific[] = {
+#define DESCRIBE(page, name, help) {page, OPTION_##name, help},
+#include "client/cli/option_help.def"
+#undef DESCRIBE
+	};
+
+	for (size_t i = 0; i < sizeof specific / sizeof *specific; i++)
+		if (specific[i].option == option && strcmp(specific[i].page, page) == 0)
+			return specific[i].help;
+	return rows[option].help;
+}
+
 void
-options_print_help(FILE *out, option_set allowed)
+options_print_help(FILE *out, option_set allowed, const char *page)
 {
 	for (int i = 0; i < OPTION_COUNT; i++) {
 		const struct option_row *row = &rows[i];
@@ -293,8 +312,8 @@ options_print_help(FILE *out, option_set allowed)
 		                  row->word, row->argument ? " " : "",
 		                  row->argument ? row->argument : "");
 		if (length > 30)
-			fprintf(out, "%s\n%31s%s\n", left, "", row->help);
+			fprintf(out, "%s\n%31s%s\n", left, "", option_help(i, page));
 		else
-			fprintf(out, "%-31s%s\n", left, row->help);
+			fprintf(out, "%-31s%s\n", left, option_help(i, page));
 	}
 }

@@ -66,7 +66,7 @@ size_t options_list(const struct options *options, enum option_name option, cons
 /* Return the long name of OPTION, without the dashes. */
 const char *option_word(enum option_name option);
 
-/* Print one line of help for each option of the set. */
-void options_print_help(FILE *out, option_set allowed);
+/* Print one line of help for each option of the set, as it works in PAGE, such as "cert renew". */
+void options_print_help(FILE *out, option_set allowed, const char *page);
 
 #endif

@@ -4,9 +4,13 @@
 # Node names are untrusted: here they are never expanded, and what is put on the command
 # line is quoted.  So `compgen -W` has no place here: it would run a node called "$(reboot)".
 
+# _synod_options [COMMAND [FIRST_ARGUMENT]]: the global options, and those of the command or subcommand.
 _synod_options()
 {
-	synod ${1:+"$1"} --help 2>/dev/null | grep -oE '^ +(-[a-z], )? *--[a-z-]+' | grep -oE -- '-(-[a-z-]+|[a-z])\b'
+	{
+		synod --help
+		[[ ! ${1-} ]] || synod "$1" --help -- "${2-}"
+	} 2>/dev/null | grep -oE '^ +(-[a-z], )? *--[a-z-]+' | grep -oE -- '-(-[a-z-]+|[a-z])\b'
 }
 
 _synod_commands()
@@ -155,13 +159,10 @@ _synod_files()
 	_synod_offer _synod_list_files
 }
 
-# Test whether an option takes an argument, which the help shows in capitals.
+# Test whether an option takes an argument.  With --help, the command does not run.
 _synod_takes()
 {
-	case "$1" in
-	-e | --endpoints | --timeout | --color | --client-name | --site | --moves | \< | \>) return 0 ;;
-	esac
-	[[ $command && $(synod "$command" --help 2>/dev/null) == *" $1 "[[:upper:]]* ]]
+	[[ $1 == [\<\>] || $(synod --help ${command:+"$command"} "$1" 2>&1) == *"requires an argument"* ]]
 }
 
 # Complete the argument of an option.
@@ -274,7 +275,7 @@ _synod()
 		word="${typed%%=*}" typed="${typed#*=}"
 		_synod_value "$word"
 		;;
-	-*) _synod_offer _synod_options "$command" ;;
+	-*) _synod_offer _synod_options "$command" "${arguments[0]-}" ;;
 	*) _synod_argument ${#arguments[@]} ;;
 	esac
 }

@@ -8,8 +8,11 @@ function __synod_commands
     synod --help 2>/dev/null | sed -n '/^commands:/,/^$/s/^  \([a-z]*\)  *\(.*\)$/\1\t\2/p'
 end
 
-function __synod_options # __synod_options [COMMAND]
-    synod $argv --help 2>/dev/null |
+function __synod_options # __synod_options [COMMAND [ARGUMENT...]]
+    begin
+        synod --help
+        set -q argv[1]; and synod $argv[1] --help -- $argv[2]
+    end 2>/dev/null |
         sed -n 's/^ *\(-[a-z0-9], \)\{0,1\} *\(--[a-z-]*\)\( [^ ]*\)\{0,1\}  *\(.*\)$/\2\t\4/p'
 end
 
@@ -131,9 +134,9 @@ function __synod_argument # __synod_argument COMMAND COUNT FIRST SECOND TYPED SY
     end
 end
 
-# Test whether an option takes an argument, which the help shows in capitals.
+# Test whether an option takes an argument.  With --help, the command does not run.
 function __synod_takes # __synod_takes OPTION [COMMAND]
-    synod $argv[2..-1] --help 2>/dev/null | string match -q -r -- "(^| )"(string escape --style=regex -- $argv[1])" [A-Z]"
+    synod --help $argv[2] $argv[1] 2>&1 | string match -q -- '*requires an argument*'
 end
 
 # The word at the cursor as it is meant; a quote may still be open.
@@ -183,7 +186,7 @@ function __synod_complete
             set -l parts (string split -m 1 = -- $typed)
             __synod_value $parts[1] "$command" "$parts[2]" $synod | string replace -r -- '^' "$parts[1]="
         case '-*'
-            __synod_options $command
+            __synod_options $command $arguments
         case '*'
             __synod_argument "$command" (count $arguments) "$arguments[1]" "$arguments[2]" "$typed" $synod
     end

@@ -104,6 +104,9 @@ every_name() {
 second_words() {
 	completes $'synod role pre\tpro\t' 'synod role preset prometheus '
 	completes $'synod cert rot\tsw\t' 'synod cert rotate switch '
+	completes $'synod bench gap --r\t' 'synod bench gap --record ' # --rounds belongs to other workloads
+	completes $'synod bench gap --js\t' 'synod bench gap --json '
+	completes $'synod bench -c 4 --seconds 5 mi\t' 'synod bench -c 4 --seconds 5 mixed '
 	completes "synod cert show $completions/synod.fi"$'\t' "synod cert show $completions/synod.fish "
 }
 

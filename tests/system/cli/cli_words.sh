@@ -133,9 +133,10 @@ manual() {
 	mkdir "$out/place"
 	sed -n '/^\.Sh EXAMPLES/,/^\.Ed/s/^\([^.].*\)/\1/p' etc/man/synod.1 >"$out/manual"
 	[ "$(wc -l <"$out/manual")" -gt 8 ]
+	mkdir "$out/place/defaults"
 	while IFS= read -r line; do
 		case $line in
-		*' -e '* | curl* | *' run '* | *' bench '* | *'/etc'*) continue ;;
+		*' -e '* | curl* | *' run '* | *' bench '*) continue ;;
 		esac
 		code=0
 		(cd "$out/place" && exec timeout 60 bash -c "$line") >"$out/ran" 2>&1 </dev/null || code=$?
@@ -147,17 +148,24 @@ manual() {
 
 # The manual has every command, and every option by its long name or its letter.
 whole_manual() {
-	local command line long
+	local command word line long
 	for command in $(synod --help | sed -n '/^commands:/,/^$/s/^  \([a-z]*\) .*/\1/p'); do
 		grep -q "Cm $command\b" etc/man/synod.1 || fail "$command is not in synod(1)"
-		synod "$command" --help | grep -oE '^  (-[a-zA-Z0-9],|   ) --[a-z-]+' >"$out/options"
-		while read -r line; do
-			long=${line##*--}
-			grep -q "Fl $long\b" etc/man/synod.1 || { [[ $line == -?,* ]] &&
-				grep -q "Fl [a-z]*${line:1:1}[a-z]*\b" etc/man/synod.1; } ||
-				fail "--$long of $command is not in synod(1)"
-		done <"$out/options"
+		for word in $(synod "$command" --help | tee -a "$out/pages" | sed -n '/^subcommands:/,/^$/s/^  \([a-z]*\) .*/\1/p'); do
+			synod "$command" "$word" --help >>"$out/pages"
+			has "$out/pages" "^usage: synod $command $word "
+		done
 	done
+	[ "$(synod help cert renew)" = "$(synod cert renew --help)" ]
+	refuses 2 "cert has no subcommand 'extend'" help cert extend
+	synod --help >>"$out/pages"
+	grep -oE '^  (-[a-zA-Z0-9],|   ) --[a-z-]+' "$out/pages" | sort -u >"$out/options"
+	while read -r line; do
+		long=${line##*--}
+		grep -q "Fl $long\b" etc/man/synod.1 || { [[ $line == -?,* ]] &&
+			grep -q "Fl [a-z]*${line:1:1}[a-z]*\b" etc/man/synod.1; } ||
+			fail "--$long is not in synod(1)"
+	done <"$out/options"
 }
 
 # Every example of the help is a command line that is understood, whatever there is to be found.
@@ -166,7 +174,8 @@ help_examples() {
 	local -A running=()
 	for command in $(synod --help | sed -n '/^commands:/,/^$/s/^  \([a-z]*\) .*/\1/p'); do
 		synod "$command" --help | sed '1,/^examples:/d'
-	done | sed -n 's/^  \(.*synod .*\)/\1/p' | grep -v ' -e \|^curl\|synod bench\|/etc' >"$out/examples"
+	done | sed -n 's/^  \(.*synod .*\)/\1/p' | grep -v ' -e \|^curl\|synod bench' |
+		sed "s/\b10\.\([01]\.0\.\)/127.\1/g; s/zk1,zk2,zk3/127.0.0.1:$(free_port)/" >"$out/examples"
 	[ "$(wc -l <"$out/examples")" -gt 40 ]
 	echo 'get /hello' >"$out/place/transaction.txt"
 	echo '{}' >"$out/place/config.json"
