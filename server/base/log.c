@@ -111,7 +111,8 @@ flush_repeated(void)
 	if (destination.repeated == 1)
 		snprintf(text, sizeof text, "last message repeated once");
 	else
-		snprintf(text, sizeof text, "last message repeated %u times", destination.repeated);
+		snprintf(text, sizeof text, "last message repeated %u time%s", destination.repeated,
+		         destination.repeated == 1 ? "" : "s");
 	destination.repeated = 0;
 	write_line(destination.last_level, text);
 }

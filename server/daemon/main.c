@@ -672,10 +672,11 @@ start(const struct config *config)
 	notify_starting("Opening the data directory");
 	if (!process_has_room_for_threads(transport_nng_threads(cpus < 1 ? 1 : (unsigned)cpus),
 	                                  &wanted, &found)) {
-		snprintf(why, sizeof why,
-		         "this process can create only %u more threads, but a member needs %u on a "
-		         "host with %ld CPUs",
-		         found, wanted, cpus);
+		snprintf(
+			why, sizeof why,
+			"this process can create only %u more thread%s, but a member needs %u on a "
+			"host with %ld CPU%s",
+			found, found == 1 ? "" : "s", wanted, cpus, cpus == 1 ? "" : "s");
 		return fail_to_start(SYNOD_LIMIT, why,
 		                     "raise the limit of the container (pids.max), of the service "
 		                     "(TasksMax=) or of the user (ulimit -u)");

@@ -59,12 +59,12 @@ struct limits {
 
 /* The words of people, and what a refusal calls them. */
 static const struct {
-	const char *word, *text;
+	const char *word, *singular, *scope;
 } words[LIMIT_COUNT] = {
-	[LIMIT_CONNECTIONS] = {"connections", "connections to this member"},
-	[LIMIT_SESSIONS] = {"sessions", "sessions opened at this member"},
-	[LIMIT_WATCHES] = {"watches", "watches at this member"},
-	[LIMIT_REQUESTS] = {"requests", "requests per second"},
+	[LIMIT_CONNECTIONS] = {"connections", "connection", "to this member"},
+	[LIMIT_SESSIONS] = {"sessions", "session", "opened at this member"},
+	[LIMIT_WATCHES] = {"watches", "watch", "at this member"},
+	[LIMIT_REQUESTS] = {"requests", "request", "per second"},
 };
 
 /* ---- what users may have ---- */
@@ -310,13 +310,14 @@ refuse(const struct payer *payer, enum limit limit, char *why)
 	    payer->limits->most[limit] == 0) {
 		snprintf(why, LIMITS_WHY_SIZE,
 		         "address %.100s is limited to %" PRIu64
-		         " connections (90%% of connections_max)",
-		         payer->name + 1, payer->may[limit]);
+		         " connection%s (90%% of connections_max)",
+		         payer->name + 1, payer->may[limit], payer->may[limit] == 1 ? "" : "s");
 		return;
 	}
-	snprintf(why, LIMITS_WHY_SIZE, "%s %.100s is limited to %" PRIu64 " %s (limit_%s)",
+	snprintf(why, LIMITS_WHY_SIZE, "%s %.100s is limited to %" PRIu64 " %s %s (limit_%s)",
 	         payer->name[0] == 'u' ? "user" : "address", payer->name + 1, payer->may[limit],
-	         words[limit].text, words[limit].word);
+	         payer->may[limit] == 1 ? words[limit].singular : words[limit].word,
+	         words[limit].scope, words[limit].word);
 }
 
 static bool

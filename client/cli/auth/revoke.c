@@ -15,6 +15,7 @@
 #include "client/cli/util/denied.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
+#include "client/cli/util/units.h"
 #include "client/local.h"
 #include "shared/base/error.h"
 #include "shared/tls/tls_member.h"
@@ -164,9 +165,9 @@ check_voters(const struct synod_members *members, const struct revoke_list *list
 	if (target == NULL || remaining > voters / 2)
 		return 0;
 	snprintf(what, sizeof what,
-	         "the quorum needs this voter: without it %u of %u voters would be up, and the "
+	         "the quorum needs this voter: without it %u of %u voter%s would be up, and the "
 	         "revocation could not be undone",
-	         remaining, voters);
+	         remaining, voters, plural(voters));
 	return cli_refuse(target, SYNOD_NOT_READY, what,
 	                  "start the other voters or replace this member first, or use --force");
 }

@@ -15,6 +15,7 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
+#include "client/cli/util/units.h"
 #include "client/record/record.h"
 
 #define SERVICE           "synod-bench"
@@ -361,18 +362,21 @@ report(const struct discovery_bench *bench)
 		return;
 	}
 	for (size_t i = 0; i < sizeof picks / sizeof picks[0]; i++)
-		printf("pick from %zu instances: %.0f ns; with %u concurrent threads %.0f ns\n",
-		       picks[i]->instances, picks[i]->one_ns, bench->threads, picks[i]->many_ns);
+		printf("pick from %zu instance%s: %.0f ns; with %u concurrent thread%s %.0f ns\n",
+		       picks[i]->instances, plural_of_report(picks[i]->instances), picks[i]->one_ns,
+		       bench->threads, plural_of_report(bench->threads), picks[i]->many_ns);
 	for (size_t i = 0; i < sizeof picks / sizeof picks[0]; i++)
-		printf("a change among %zu instances reaches the picker after %.3f ms (median), "
+		printf("a change among %zu instance%s reaches the picker after %.3f ms (median), "
 		       "%.3f ms (p99)\n",
-		       picks[i]->instances, picks[i]->changes.median_ms, picks[i]->changes.p99_ms);
-	printf("a resolver of %zu instances starts in %.1f ms (median), %.1f ms (max)\n",
-	       bench->instances, bench->starts.median_ms, bench->starts.max_ms);
+		       picks[i]->instances, plural_of_report(picks[i]->instances),
+		       picks[i]->changes.median_ms, picks[i]->changes.p99_ms);
+	printf("a resolver of %zu instance%s starts in %.1f ms (median), %.1f ms (max)\n",
+	       bench->instances, plural_of_report(bench->instances), bench->starts.median_ms,
+	       bench->starts.max_ms);
 	printf("registered at one member, visible at %s after %.2f ms (median), %.2f ms (p99), %zu "
-	       "rounds\n",
+	       "round%s\n",
 	       bench->is_one_member ? "the same member" : "another", bench->told.median_ms,
-	       bench->told.p99_ms, bench->rounds);
+	       bench->told.p99_ms, bench->rounds, plural_of_report(bench->rounds));
 }
 
 int

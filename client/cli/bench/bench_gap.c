@@ -135,10 +135,10 @@ gap_report(struct gap *gap)
 		json_raw(&json, "gaps", json_slice(&gap->gaps));
 		json_end(&json, '}');
 	} else {
-		printf("longest gap %.0f ms; %s writes acknowledged, %" PRIu64
+		printf("longest gap %.0f ms; %s write%s acknowledged, %" PRIu64
 		       " failed, in %.1f s below %s\n",
 		       milliseconds(gap->longest_ns), format_count(text, gap->acknowledged),
-		       gap->errors, seconds, gap->directory);
+		       plural_of_report(gap->acknowledged), gap->errors, seconds, gap->directory);
 	}
 	return gap->acknowledged > 0 ? EXIT_DONE : EXIT_ERROR;
 }
@@ -286,9 +286,10 @@ check_report(const struct check *check, uint64_t count)
 		json_number(&json, "unread", check->unread);
 		json_end(&json, '}');
 	} else {
-		printf("%s acknowledged writes checked: %" PRIuFAST64 " lost, %" PRIuFAST64
+		printf("%s acknowledged write%s checked: %" PRIuFAST64 " lost, %" PRIuFAST64
 		       " different, %" PRIuFAST64 " could not be read\n",
-		       format_count(text, count), check->lost, check->different, check->unread);
+		       format_count(text, count), plural_of_report(count), check->lost,
+		       check->different, check->unread);
 	}
 	return check->lost + check->different + check->unread == 0 ? EXIT_DONE : EXIT_ERROR;
 }

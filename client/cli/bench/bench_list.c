@@ -7,6 +7,7 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
+#include "client/cli/util/units.h"
 
 #define CHILDREN_DEFAULT 10000
 #define ROUNDS_DEFAULT   10
@@ -63,8 +64,8 @@ list_rounds(struct cli *cli, const char *parent, size_t count, size_t rounds, bo
 		if (error)
 			code = cli_fail(cli, parent, error, result);
 		else if (result->child_count < count) {
-			cli_warn(parent, "%zu of %zu children were listed", result->child_count,
-			         count);
+			cli_warn(parent, "listed %zu of %zu node%s", result->child_count, count,
+			         plural(count));
 			code = EXIT_ERROR;
 		}
 		synod_result_free(result);
@@ -111,9 +112,10 @@ bench_list(struct cli *cli)
 		json_real(&json, "with_data_ms_median", values.median_ms);
 		json_end(&json, '}');
 	} else {
-		printf("%zu children of %zu bytes: names in %.2f ms (median), with data in %.2f "
+		printf("%zu %s of %zu byte%s: names in %.2f ms (median), with data in %.2f "
 		       "ms\n",
-		       count, size, names.median_ms, values.median_ms);
+		       count, plural_of_report(count)[0] ? "children" : "child", size,
+		       plural_of_report(size), names.median_ms, values.median_ms);
 	}
 	return 0;
 }

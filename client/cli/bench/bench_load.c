@@ -141,8 +141,9 @@ report_print(const struct load *load, const struct report *report)
 	       format_count(text[2], quantile_us(report, 0.99)),
 	       format_count(text[3], quantile_us(report, 0.999)),
 	       format_count(text[4], quantile_us(report, 1)));
-	printf("%s operations in %.1f s; outstanding %s, connections %s, size %s, nodes %s\n",
-	       format_count(text[0], report->histogram.count), (double)load->seconds_ms / 1000,
+	printf("%s operation%s in %.1f s; outstanding %s, connections %s, size %s, nodes %s\n",
+	       format_count(text[0], report->histogram.count),
+	       plural_of_report(report->histogram.count), (double)load->seconds_ms / 1000,
 	       format_count(text[1], load->outstanding), format_count(text[2], load->connections),
 	       format_size(text[3], load->size_bytes),
 	       format_count(text[4], node_count(load, report)));

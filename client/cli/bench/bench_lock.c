@@ -13,6 +13,7 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
+#include "client/cli/util/units.h"
 
 struct lock_bench {
 	struct cli *cli;
@@ -84,8 +85,8 @@ report(const struct lock_bench *bench, uint64_t handoffs, double seconds)
 		json_end(&json, '}');
 		return;
 	}
-	printf("%zu contenders: %.0f hand-offs per second\n", bench->fleet.count,
-	       (double)handoffs / seconds);
+	printf("%zu contender%s: %.0f hand-offs per second\n", bench->fleet.count,
+	       plural_of_report(bench->fleet.count), (double)handoffs / seconds);
 }
 
 static int

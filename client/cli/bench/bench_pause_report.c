@@ -39,13 +39,16 @@ print_probe(const char *load, const struct probe *probe, const struct culprit *c
 	printf(" %6" PRIu64 "  ", probe->waits.count - before);
 	if (culprit->member[0]) {
 		cli_print_name(culprit->member);
-		printf(": %s %s\n", culprit->cause, format_us(text, culprit->duration_us));
+		printf(": %s %s\n", format_stall_cause(culprit->cause),
+		       format_us(text, culprit->duration_us));
 	} else {
 		puts("-");
 	}
 	if (probe->failures > 0)
-		printf("%-9s %" PRIu64 " requests failed and were retried: %s\n", "",
-		       probe->failures, error_name(probe->error));
+		printf("%-9s %" PRIu64 " %s retried: %s\n", "", probe->failures,
+		       plural_of_report(probe->failures)[0] ? "requests failed and were"
+		                                            : "request failed and was",
+		       error_name(probe->error));
 	fflush(stdout);
 }
 

@@ -9,6 +9,7 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
+#include "client/cli/util/units.h"
 
 #define ROUNDS_DEFAULT 5
 
@@ -65,9 +66,11 @@ sessions_report(const struct cli *cli, size_t count, size_t rounds, struct sessi
 		json_end(&json, '}');
 		return;
 	}
-	printf("%zu sessions, %zu rounds: opened in %.1f ms (median; max %.1f), closed in %.1f ms "
+	printf("%zu session%s, %zu round%s: opened in %.1f ms (median; max %.1f), closed in %.1f "
+	       "ms "
 	       "(max %.1f)\n",
-	       count, rounds, opened.median_ms, opened.max_ms, closed.median_ms, closed.max_ms);
+	       count, plural_of_report(count), rounds, plural_of_report(rounds), opened.median_ms,
+	       opened.max_ms, closed.median_ms, closed.max_ms);
 }
 
 int
@@ -146,8 +149,9 @@ check_gone(struct ephemeral_bench *bench)
 	if (error)
 		code = cli_fail(bench->cli, bench->parent, error, result);
 	else if (result->node.stat.children > 0) {
-		cli_warn(bench->parent, "%" PRIu64 " ephemeral nodes outlived their sessions",
-		         result->node.stat.children);
+		cli_warn(bench->parent,
+		         "%" PRIu64 " ephemeral node%s remained after the sessions ended",
+		         result->node.stat.children, plural(result->node.stat.children));
 		code = EXIT_ERROR;
 	}
 	synod_result_free(result);
@@ -189,9 +193,10 @@ ephemeral_run(struct ephemeral_bench *bench)
 		json_real(&json, "gone_ms", gone_ms);
 		json_end(&json, '}');
 	} else {
-		printf("%zu ephemeral nodes of %zu sessions: created in %.1f ms, deleted %.1f ms "
+		printf("%zu ephemeral node%s of %zu session%s: created in %.1f ms, deleted %.1f ms "
 		       "after closing began\n",
-		       bench->nodes, bench->sessions, made_ms, gone_ms);
+		       bench->nodes, plural_of_report(bench->nodes), bench->sessions,
+		       plural_of_report(bench->sessions), made_ms, gone_ms);
 	}
 	return 0;
 }

@@ -12,6 +12,7 @@
 #include "client/cli/util/json.h"
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
+#include "client/cli/util/units.h"
 
 #define ROUNDS_DEFAULT 20
 #define ROUNDS_MAX     100000
@@ -137,9 +138,11 @@ report(const struct watch_bench *bench)
 		json_end(&json, '}');
 		return;
 	}
-	printf("%zu watchers of %zu nodes, %zu rounds: the last is notified after %.2f ms "
+	printf("%zu watcher%s of %zu node%s, %zu round%s: the last is notified after %.2f ms "
 	       "(median), %.2f ms (max)\n",
-	       bench->watchers, bench->nodes, bench->rounds, times.median_ms, times.max_ms);
+	       bench->watchers, plural_of_report(bench->watchers), bench->nodes,
+	       plural_of_report(bench->nodes), bench->rounds, plural_of_report(bench->rounds),
+	       times.median_ms, times.max_ms);
 }
 
 static void

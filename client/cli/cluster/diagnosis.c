@@ -109,8 +109,9 @@ judge_quorum(struct diagnosis *diagnosis, const struct verdict *verdict, int ref
 		    "start the members that are down, with the new addresses in peers if those "
 		    "have changed; if a majority is permanently lost, see "
 		    "--recover in synodd(8)",
-		    "%" PRIu64 " of %" PRIu64 " voters are active: writes cannot be accepted",
-		    verdict->taking_part, verdict->voters);
+		    "%" PRIu64 " of %" PRIu64 " voter%s %s active: writes cannot be accepted",
+		    verdict->taking_part, verdict->voters, plural(verdict->voters),
+		    is_or_are(verdict->taking_part));
 	else if (!verdict->leader)
 		add(diagnosis, "ensemble", "quorum",
 		    "try again; if this persists, check the network between the members",
@@ -123,9 +124,10 @@ judge_quorum(struct diagnosis *diagnosis, const struct verdict *verdict, int ref
 		    verdict->taking_part, verdict->voters);
 	else
 		add(diagnosis, "ensemble", "quorum", NULL,
-		    "%" PRIu64 " of %" PRIu64 " voters are active, %s is the leader, %" PRIu64
+		    "%" PRIu64 " of %" PRIu64 " voter%s %s active, %s is the leader, %" PRIu64
 		    " more may fail",
-		    verdict->taking_part, verdict->voters, verdict->leader, verdict->more_may_fail);
+		    verdict->taking_part, verdict->voters, plural(verdict->voters),
+		    is_or_are(verdict->taking_part), verdict->leader, verdict->more_may_fail);
 }
 
 static void
@@ -325,7 +327,7 @@ judge_speed(struct diagnosis *diagnosis, const struct synod_member_status *membe
 		add(diagnosis, member->name, "stalls", NULL, "no stalls of a second or more");
 	else
 		add(diagnosis, member->name, "stalls", next_of_stall(member->stalls[0].cause),
-		    "longest stall: %s for %s", member->stalls[0].cause,
+		    "longest stall: %s for %s", format_stall_cause(member->stalls[0].cause),
 		    format_us(text, member->stalls[0].duration_us));
 }
 

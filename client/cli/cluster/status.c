@@ -73,10 +73,10 @@ add_load(struct table *table, const struct synod_member_status *member)
 	/* Short: the lines of a narrow terminal are full. */
 	if (member->stall_count > 0 && member->stalls[0].duration_us >= 999500)
 		table_add(table, "%s %s", format_us(text, member->stalls[0].duration_us),
-		          member->stalls[0].cause);
+		          format_stall_cause(member->stalls[0].cause));
 	else if (member->stall_count > 0)
 		table_add(table, "%" PRIu64 " ms %s", (member->stalls[0].duration_us + 500) / 1000,
-		          member->stalls[0].cause);
+		          format_stall_cause(member->stalls[0].cause));
 	else
 		table_add(table, "-");
 }
@@ -150,8 +150,8 @@ print_summary(const struct cli *cli, const struct verdict *verdict)
 		       "other ensemble, or remove their addresses; the next line describes "
 		       "ensemble %.32s%s\n",
 		       cli_red(cli), verdict->reference->cluster_id, cli_plain(cli));
-	printf("%" PRIu64 " of %" PRIu64 " members reachable; ", verdict->reachable,
-	       verdict->voters);
+	printf("%" PRIu64 " of %" PRIu64 " member%s reachable; ", verdict->reachable,
+	       verdict->voters, plural_of_report(verdict->voters));
 	if (verdict->taking_part < verdict->reachable)
 		printf("%s%" PRIu64 " not participating%s; ", cli_red(cli),
 		       verdict->reachable - verdict->taking_part, cli_plain(cli));

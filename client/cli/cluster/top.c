@@ -151,7 +151,7 @@ add_member(struct table *table, const struct sample *before, const struct sample
 	table_add(table, "%" PRIu64, member->pending);
 	if (member->stall_count > 0)
 		table_add(table, "%s %s", format_us(text, member->stalls[0].duration_us),
-		          member->stalls[0].cause);
+		          format_stall_cause(member->stalls[0].cause));
 	else
 		table_add(table, "-");
 }
@@ -162,8 +162,9 @@ write_summary(const struct cli *cli, const struct verdict *verdict, FILE *out)
 	char *leader = escape_line(verdict->leader ? verdict->leader : "none");
 	bool is_fine = verdict->has_quorum && verdict->leader;
 
-	fprintf(out, "%s%" PRIu64 " of %" PRIu64 " voters are active, leader: %s%s%s\n\n",
-	        is_fine ? "" : cli_red(cli), verdict->taking_part, verdict->voters, leader,
+	fprintf(out, "%s%" PRIu64 " of %" PRIu64 " voter%s %s active, leader: %s%s%s\n\n",
+	        is_fine ? "" : cli_red(cli), verdict->taking_part, verdict->voters,
+	        plural(verdict->voters), is_or_are(verdict->taking_part), leader,
 	        is_fine ? "" : "; writes cannot be accepted", is_fine ? "" : cli_plain(cli));
 	free(leader);
 }

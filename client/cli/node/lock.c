@@ -141,6 +141,13 @@ fail_acquire(const struct hold *hold, int error)
 		return cli_fail(hold->cli, hold->path, SYNOD_HELD, NULL);
 	if (error == SYNOD_CONFLICT)
 		more.message = "other contenders use this lock with a different --holders value";
+	/* These replicated messages (the second is from below level 2) give advice for a create. */
+	if (strstr(hold->message, "a node below a lock") ||
+	    strstr(hold->message, "children of a lock"))
+		return cli_refuse(
+			hold->path, error,
+			"an ancestor of this path is a lock, and locks cannot be nested",
+			"choose another path; a released lock remains a lock for about a minute");
 	return cli_fail(hold->cli, hold->path, error, &more);
 }
 

@@ -173,9 +173,10 @@ fail_none(const struct lookup *lookup)
 	if (status.instances == 0)
 		return fail_missing(lookup->cli, lookup->service, NULL);
 	how = census(lookup, &status);
-	what = must_format(
-		"no instance %s; there are %s",
-		asks_for_some(&lookup->cli->options) ? "matches the filters" : "is available", how);
+	what = must_format("no instance %s; there %s %s",
+	                   asks_for_some(&lookup->cli->options) ? "matches the filters"
+	                                                        : "is available",
+	                   is_or_are(status.instances), how);
 	hint = must_format("`synod service show %s` lists them; --wait waits for one",
 	                   lookup->service);
 	code = cli_refuse(lookup->service, SYNOD_NOT_FOUND, what, hint);

@@ -129,7 +129,7 @@ print_services(const struct cli *cli, const struct synod_services *services)
 	else if (!cli->quiet && left_out == 0)
 		puts("no services");
 	if (left_out > 0 && !cli->quiet)
-		printf("%zu without instances: `synod services | cat` lists them, `synod service "
+		printf("%zu without instances: `synod services | cat` lists all, `synod service "
 		       "remove NAME` removes one\n",
 		       left_out);
 	table_fini(&table);

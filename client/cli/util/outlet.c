@@ -15,6 +15,7 @@
 
 #include "client/cli/util/memory.h"
 #include "client/cli/util/monotonic.h"
+#include "client/cli/util/units.h"
 
 #define KEPT_MAX (256 * 1024)
 #define LAST_MS  500
@@ -59,7 +60,8 @@ tell_left_out(size_t count)
 	char text[96];
 
 	snprintf(text, sizeof text,
-	         "synod: %zu messages were dropped because the output was not being read\n", count);
+	         "synod: %zu message%s dropped because the output was not being read\n", count,
+	         plural(count));
 	write_all(STDERR_FILENO, text, strlen(text));
 }
 

@@ -167,3 +167,15 @@ plural_of_report(uint64_t count)
 {
 	return isatty(STDOUT_FILENO) ? plural(count) : "s";
 }
+
+const char *
+is_or_are(uint64_t count)
+{
+	return count == 1 ? "is" : "are";
+}
+
+const char *
+format_stall_cause(const char *cause)
+{
+	return strcmp(cause, "processor") == 0 ? "CPU" : cause;
+}

@@ -29,4 +29,10 @@ const char *plural(uint64_t count);
 /* The same on a terminal; elsewhere scripts find "1 nodes", as 0.1.0 has printed it. */
 const char *plural_of_report(uint64_t count);
 
+/* Return the verb for a subject of COUNT things. */
+const char *is_or_are(uint64_t count);
+
+/* Return the name of a stall's CAUSE in text output.  JSON and metrics have CAUSE itself. */
+const char *format_stall_cause(const char *cause);
+
 #endif

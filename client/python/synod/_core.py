@@ -341,7 +341,7 @@ class ClientCore:
 
     def _on_event(self, record: Record) -> None:
         if record.dropped:
-            log.warning("%d log lines or reports of lost nodes were dropped because callbacks are too slow",
+            log.warning("log lines or reports of lost nodes dropped because callbacks are too slow: %d",
                         record.dropped)
         if record.kind == _LOG:
             log.log(_LEVELS.get(record.u32(), logging.INFO), "%s", record.text())

@@ -136,7 +136,7 @@ class RegistrationBase(Resource):
 
     def _on_event(self, record: Record) -> None:
         if record.dropped:
-            log.warning("%s: %d events were dropped because callbacks are too slow", self._handle.about, record.dropped)
+            log.warning("%s: events dropped because callbacks are too slow: %d", self._handle.about, record.dropped)
         if record.kind == _STATUS and not self._is_closed:
             status, code, message = word(_STATUSES, record.u32()), record.u32(), record.text()
             error = error_for(code, "", message) if code else None

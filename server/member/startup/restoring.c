@@ -154,8 +154,8 @@ restoring_prepare(struct member *member, char *why)
 		return error == SYNOD_NO_SPACE || error == SYNOD_IO ? error : SYNOD_BAD_ARGUMENT;
 	}
 	tie_to_backup(&member->identity, &facts);
-	log_info("restored %" PRIu64 " nodes of revision %" PRIu64 " from %s", facts.nodes,
-	         facts.revision, options->restore);
+	log_info("restored %" PRIu64 " node%s of revision %" PRIu64 " from %s", facts.nodes,
+	         facts.nodes == 1 ? "" : "s", facts.revision, options->restore);
 	return SYNOD_OK;
 }
 

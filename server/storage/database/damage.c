@@ -183,8 +183,9 @@ damage_log(sqlite3 *db)
 	          damage_describe(db, text) ? text : "a page cannot be read");
 	uint64_t count = damage_each_node(db, log_node, &told);
 	if (count > NODES_TOLD_MAX)
-		log_error("the data of %lu more nodes is damaged",
-		          (unsigned long)(count - NODES_TOLD_MAX));
+		log_error("the data of %lu more node%s is damaged",
+		          (unsigned long)(count - NODES_TOLD_MAX),
+		          count - NODES_TOLD_MAX == 1 ? "" : "s");
 	if (is_deferred_log_damaged(db))
 		log_error(
 			"the write buffer is damaged: the latest changes of any node may be lost");

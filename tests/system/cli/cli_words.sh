@@ -77,7 +77,7 @@ narrow() {
 	kill "$pid"
 	ends 0 "$pid"
 	for words in "$out"/narrow-*; do
-		wide=$(sed '/^examples:/,$d; /^[0-9]* of [0-9]* members/d' "$words" | awk 'length > 70')
+		wide=$(sed '/^examples:/,$d; /^[0-9]* of [0-9]* member/d' "$words" | awk 'length > 70')
 		[ -z "$wide" ] || fail "$words: wider than 70: $wide"
 	done
 	[ "$(grep -c '^web ' "$out/narrow-services")" = 2 ]
@@ -146,6 +146,22 @@ manual() {
 	done <"$out/manual"
 }
 
+singular_counts() {
+	synod put -pq /services/broken/a 'not JSON'
+	refuses 3 'there is 1 malformed' resolve broken
+	synod top -n 1 >"$out/counts"
+	has "$out/counts" '^1 of 1 voter is active'
+	on_terminal 'synod status; synod bench watch -c 1 --rounds 1' >"$out/counts"
+	has "$out/counts" '^1 of 1 member reachable'
+	has "$out/counts" '1 watcher of 1 node, 1 round:'
+	synod status >"$out/counts" # scripts match one form for every count
+	has "$out/counts" '^1 of 1 members reachable'
+}
+
+nested_locks() {
+	refuses 2 'locks cannot be nested' lock /outer -- synod lock /outer/inner -- true
+}
+
 # The manual has every command, and every option by its long name or its letter.
 whole_manual() {
 	local command word line long
@@ -197,6 +213,8 @@ narrow
 dumps
 from_the_future
 text_stays_text
+singular_counts
+nested_locks
 manual
 whole_manual
 help_examples

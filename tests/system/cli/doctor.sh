@@ -49,7 +49,7 @@ member_kill b
 finds 1 "${MEMBER_CLIENTS[b]}: health: does not respond"
 finds 1 'ensemble: quorum: 2 of 3 voters are active'
 member_kill c
-finds 7 'ensemble: quorum: 1 of 3 voters are active'
+finds 7 'ensemble: quorum: 1 of 3 voters is active'
 
 # A member on a machine whose clock is an hour ahead.
 "${CC:=cc}" -D_GNU_SOURCE -shared -fPIC -o "$out/ahead.so" tests/preload/ahead.c -ldl

@@ -103,7 +103,7 @@ if have_root "the thread limit"; then
 	timeout -k 1 20 prlimit --nproc=20 setpriv --reuid 1235 --regid 1235 --clear-groups "$place/synodd" \
 		--data "$place/few" "${own[@]}" 2>"$place/out" || status=$?
 	[ "$status" = 1 ] || fail "with few threads the status was $status: $(cat "$place/out")"
-	grep -q "can create only [0-9]* more threads, but a member needs" "$place/out" || fail "$(cat "$place/out")"
+	grep -q "can create only [0-9]* more threads\?, but a member needs" "$place/out" || fail "$(cat "$place/out")"
 fi
 
 # nng starts threads for each CPU of the host.  The number that the member asks for must be enough.

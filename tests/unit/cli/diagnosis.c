@@ -15,6 +15,7 @@
 
 static const struct synod_stall long_stall = {.cause = "sync", .duration_us = 1500000};
 static const struct synod_stall long_wait = {.cause = "leader", .duration_us = 1500000};
+static const struct synod_stall long_cpu_wait = {.cause = "processor", .duration_us = 1500000};
 static const struct synod_stall short_stall = {.cause = "sync", .duration_us = 20000};
 
 /* c, a, b: they are to be reported by name. */
@@ -132,6 +133,11 @@ each_trouble_of_a_member_is_found(void **state)
 	diagnose();
 	only("b", "stalls", "longest stall: leader for");
 	assert_non_null(strstr(next_for("b", "stalls"), "network"));
+	end(NULL);
+	begin(NULL);
+	members[2].stalls = &long_cpu_wait;
+	diagnose();
+	only("b", "stalls", "longest stall: CPU for");
 	end(NULL);
 	begin(NULL);
 	members[2].problem = "disk nearly full: refusing growth";

@@ -75,6 +75,10 @@ a_user_has_one_limit_wherever_he_comes_from(void **state)
 	payers_give(&first, LIMIT_SESSIONS);
 	payers_give(&other, LIMIT_SESSIONS);
 	assert_true(payers_take(&second, LIMIT_SESSIONS, why));
+	set_users("ann", "watches=1");
+	assert_true(payers_take(&first, LIMIT_WATCHES, why));
+	assert_false(payers_take(&first, LIMIT_WATCHES, why));
+	assert_string_equal(why, "user ann is limited to 1 watch at this member (limit_watches)");
 }
 
 static void
