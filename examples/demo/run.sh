@@ -65,7 +65,7 @@ write_settings() {
 	done
 }
 
-# The logs and programs stay, so that the printed commands can be repeated.
+# The logs and programs stay, so that the printed commands can be repeated from an empty state.
 clean_up() {
 	local pid
 	trap '' INT TERM HUP QUIT PIPE
@@ -74,6 +74,7 @@ clean_up() {
 	done
 	wait
 	rm -rf "$directory/data"
+	mv "$directory/requests" "$directory/requests.log" || true
 } 2>/dev/null
 
 leave_running() {

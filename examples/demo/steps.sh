@@ -67,7 +67,8 @@ fence_frozen_holder() {
 	await_log holder "holding the lock"
 	run 'kill -STOP $holder'
 	run "synod lock /locks/report --wait 60 -- sh -c 'synod put -q /report fresh --guard \$SYNOD_LOCK:\$SYNOD_LOCK_TOKEN'"
-	run 'kill -CONT $holder; wait $holder; cat holder.log'
+	run 'kill -CONT $holder'
+	run 'wait $holder; cat holder.log'
 	check "the ensemble refused the former holder's write" printed 'write refused: FENCED'
 	check "/report still has the new holder's value" has_value /report fresh
 }
