@@ -1,6 +1,6 @@
 /*
  * Write the log of an invented ensemble to standard output: what clients of any version may ask for
- * at feature LEVEL, which is 0 or 2.  Each value stands behind its size, four bytes.
+ * at feature LEVEL.  Each value stands behind its size, four bytes.
  *
  *     commands SEED COUNT LEVEL
  */
@@ -56,13 +56,14 @@ open_session(struct author *author, unsigned which)
 	buffer_fini(&body);
 }
 
-/* Members refuse these at the door as long as the first release takes part:
- * server/member/request/requests.c. */
+/* Members refuse these at LEVEL: see server/member/request/requests.c. */
 static bool
-is_of_later_level(uint8_t op, struct slice body)
+is_of_later_level(unsigned level, uint8_t op, struct slice body)
 {
 	struct operation operation;
 
+	if (level > 0)
+		return level < 2 && (op_row(op)->traits & OP_OF_LEVEL_2) != 0;
 	if ((op_row(op)->traits & (OP_OF_LEVEL_1 | OP_OF_LEVEL_2)) != 0)
 		return true;
 	return (op == OP_ACQUIRE || op == OP_RELEASE) &&
@@ -85,11 +86,11 @@ write_operation(struct author *author, unsigned which)
 	    (command.op == OP_REVOKE && random_below(&author->random, 10) > 0))
 		command.op = OP_TXN;
 	/* Below its level, such a write reaches no log: see levels_check(). */
-	if ((op_row(command.op)->traits & OP_OF_LEVEL_3) != 0)
+	if (author->level < 3 && (op_row(command.op)->traits & OP_OF_LEVEL_3) != 0)
 		command.op = OP_PUT;
 	invent_body(&choices, command.op, &body);
 	command.body = buffer_slice(&body);
-	if (author->level == 2 || !is_of_later_level(command.op, command.body)) {
+	if (!is_of_later_level(author->level, command.op, command.body)) {
 		command.acknowledged = author->seqs[which]++;
 		command.seq = author->seqs[which];
 		write_value(author, &command);

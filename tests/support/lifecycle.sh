@@ -14,13 +14,15 @@
 . tests/support/cli.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
+# shellcheck source=tests/support/released.sh
+. tests/support/released.sh
 need_tool drill ldnsutils
 
 ENSEMBLE_SECURE=yes
 ENSEMBLE_GATEWAYS=yes
 MEMBER_OPTIONS=(--tls-passwords on --segment-bytes 1M)
 CURRENT=$SYNOD_BIN
-declare -A MEMBER_VERSION=() # of members that run an earlier release
+OLD_BIN=
 EVENT="the start"
 STATE_PROCESS=
 
@@ -54,7 +56,7 @@ members_changed() {
 	for name in $(running_members); do
 		member_runs "$name" || fail "member $name has ended"
 		endpoints+=,${MEMBER_CLIENTS[$name]}
-		descriptions+=("$name,${MEMBER_VERSION[$name]:-current},${MEMBER_CLIENTS[$name]},${MEMBER_HTTP[$name]:-},${MEMBER_DNS[$name]:-},${MEMBER_ZOOKEEPER[$name]:-}")
+		descriptions+=("$name,$(member_version "$name"),${MEMBER_CLIENTS[$name]},${MEMBER_HTTP[$name]:-},${MEMBER_DNS[$name]:-},${MEMBER_ZOOKEEPER[$name]:-}")
 	done
 	ENDPOINTS=${endpoints#,}
 	export SYNOD_ENDPOINTS=$ENDPOINTS
@@ -159,22 +161,33 @@ restore() {
 	agree
 }
 
+# use_release VERSION: members start with that release until SYNOD_BIN is set to CURRENT.
+# shellcheck disable=SC2034 # the variables are for the scripts
+use_release() {
+	released_build "$1" || skip "the git history does not contain $1"
+	OLD_VERSION=$1 OLD_BIN=${RELEASED_BIN[$1]} OLD_LEVEL=${RELEASED_LEVEL[$1]}
+	SYNOD_BIN=$OLD_BIN
+}
+
+# member_version NAME: prints a release, or "current".  This tree may have the version string of the latest release.
+member_version() {
+	if [ "/proc/${MEMBER_PID[$1]}/exe" -ef "$OLD_BIN/synodd" ]; then echo "$OLD_VERSION"; else echo current; fi
+}
+
 # upgrade NAME...: restarts them with the current programs, one after the other.
 upgrade() {
 	local name
 	for name in "$@"; do
 		stop_members "$name"
-		unset "MEMBER_VERSION[$name]"
 		start_members "$name"
 		agree
+		[ "$(member_version "$name")" = current ] || fail "$name still runs $OLD_VERSION"
 	done
 }
 
 # True if every running member is at the feature level of a new ensemble.
 level_is_current() {
-	local level
-	level=$(sed -n 's/^#define LEVEL_NEWEST *\([0-9]*\).*/\1/p' server/namespace/level.h)
-	[ "$(poll_synod status --json | grep -o '"level":[0-9]*' | sort -u)" = "\"level\":$level" ]
+	[ "$(poll_synod status --json | grep -o '"level":[0-9]*' | sort -u)" = "\"level\":$CURRENT_LEVEL" ]
 }
 
 state_start() {

@@ -2,7 +2,9 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154,SC2034,SC2004 # the variables belong to the script and to lifecycle.sh
 #
-# The script starts the members with the release, and sets OLD_BIN, OLD_VERSION, OLD_LEVEL and `out`.
+# The script calls use_release.  It then runs rollback_scenario, or starts the members itself and sets `out`.
+
+need_tool jq jq
 
 # The commands of the current version, also while SYNOD_BIN names the release.
 new_synod() {
@@ -36,9 +38,9 @@ roll_back() {
 	for name in "$@"; do
 		new_synod -q put /unfinished "$name"
 		if [ "$name" = "$1" ]; then kill_members "$name"; else stop_members "$name"; fi
-		MEMBER_VERSION[$name]=$OLD_VERSION
 		start_members "$name"
 		agree
+		[ "$(member_version "$name")" = "$OLD_VERSION" ] || fail "$name does not run $OLD_VERSION"
 	done
 	for name in "$@"; do
 		new_synod -e "${MEMBER_CLIENTS[$name]}" dump /bench | cmp - "$out/before" || fail "$name has other data"
@@ -67,4 +69,42 @@ finalize() {
 	! wait "${MEMBER_PID[a]}" || fail "the release has run on a finalized member"
 	tail -n 3 "$ENSEMBLE_DIR/a.log" | grep 'written by synod\|newer' || fail "the release has failed for another reason"
 	start_members a
+}
+
+# For releases from 0.3.0 on.  One that has the current level blocks nothing, and can also return after finalization.
+rollback_scenario() {
+	local blockers=
+	[ "$OLD_LEVEL" = "$CURRENT_LEVEL" ] || blockers="c is too old, l is too old"
+	lifecycle_start
+	out=$ENSEMBLE_DIR
+
+	event "the upgrade of all members under a hold, heavy writes, and the rollback"
+	synod upgrade hold
+	state forget_history # a restarted member takes the hold for a change of permissions
+	SYNOD_BIN=$CURRENT
+	upgrade a b
+	until_true upgrade_is "$OLD_LEVEL" true "$blockers"
+	upgrade l c
+	[ "$OLD_LEVEL" = "$CURRENT_LEVEL" ] ||
+		until_true grep "every member supports feature level $CURRENT_LEVEL, but level $OLD_LEVEL is held" "$out"/[abc].log
+	[ "$OLD_LEVEL" -lt 3 ] || build_level_3_state
+	write_heavily
+	synod -q backup "$out/held.db"
+	"$OLD_BIN/synodd" --data "$out/old" --prepare --restore "$out/held.db" ||
+		fail "$OLD_VERSION cannot restore a backup of level $OLD_LEVEL"
+	roll_back a b c l
+	check
+
+	event "the second upgrade and its finalization"
+	SYNOD_BIN=$CURRENT
+	upgrade a b c l
+	if [ "$OLD_LEVEL" = "$CURRENT_LEVEL" ]; then
+		synod upgrade finalize
+		upgrade_is "$OLD_LEVEL" false
+		roll_back a
+	else
+		finalize
+	fi
+	agree
+	lifecycle_end
 }

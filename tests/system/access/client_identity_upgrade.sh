@@ -12,7 +12,7 @@ ENSEMBLE_SECURE=no # client_identity.sh covers access control
 . tests/support/skip.sh
 
 released_build 0.2.0 || skip "the history does not contain 0.2.0"
-SYNOD_BIN=$RELEASED_0_2 ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[0.2.0]} ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 
 upgrade() {
@@ -50,7 +50,7 @@ ensemble_agrees 60
 MEMBER_PID[registration]=$! # so that it ends with the script
 until_true has_reason
 # An instance is starting until its check has passed once.
-"$RELEASED_0_2/synod" resolve web --health starting --json | jq -e 'map([.id, .port, .state]) == [["one", 80, "starting"]]'
+"${RELEASED_BIN[0.2.0]}/synod" resolve web --health starting --json | jq -e 'map([.id, .port, .state]) == [["one", 80, "starting"]]'
 synod service show web 2>&1 | grep -q 'check-1 .*critical .*broken'
 member_kill registration
 
@@ -60,7 +60,7 @@ until_true has_level_2
 for lease in "${leases[@]}"; do
 	[ "$(client_of "$lease")" = '[null,null,false]' ]
 done
-[ "$(client_of "$("$RELEASED_0_2/synod" lease grant 3600)")" = '["127.0.0.1",null,true]' ]
+[ "$(client_of "$("${RELEASED_BIN[0.2.0]}/synod" lease grant 3600)")" = '["127.0.0.1",null,true]' ]
 [ "$(client_of "$(synod --client-name late lease grant 3600)")" = '["127.0.0.1","late",true]' ]
-"$RELEASED_0_2/synod" lease ls --json | jq -e 'length == 4'
+"${RELEASED_BIN[0.2.0]}/synod" lease ls --json | jq -e 'length == 4'
 ensemble_agrees 60

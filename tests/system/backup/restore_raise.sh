@@ -42,7 +42,7 @@ restore() {
 }
 
 current=$SYNOD_BIN highest=0
-SYNOD_BIN=$RELEASED_0_3
+SYNOD_BIN=${RELEASED_BIN[0.3.0]}
 ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 member_kill c

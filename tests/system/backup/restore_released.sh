@@ -13,7 +13,7 @@ ENSEMBLE_SECURE=yes
 
 released_build 0.2.0 || skip "the git history does not contain 0.2.0"
 current=$SYNOD_BIN
-SYNOD_BIN=$RELEASED_0_2
+SYNOD_BIN=${RELEASED_BIN[0.2.0]}
 ensemble_start a
 out=$ENSEMBLE_DIR/out
 mkdir "$out"

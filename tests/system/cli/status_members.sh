@@ -11,7 +11,7 @@ ENSEMBLE_SECURE=no # 0.1.0 has neither TLS nor access control
 . tests/support/ensemble.sh
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
-{ released_build && released_build 0.2.0; } || skip "the git history does not contain the releases"
+{ released_build 0.1.0 && released_build 0.2.0; } || skip "the git history does not contain the releases"
 
 current=$SYNOD_BIN
 version=$(synod --version | grep -oE '[0-9]+\.[0-9]+\.[0-9]+' | head -n 1)
@@ -33,11 +33,11 @@ expect() {
 	(until_true shows "$@") || fail "not '$2' but $(cat "$out/table")"
 }
 
-SYNOD_BIN=$RELEASED ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[0.1.0]} ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 out=$ENSEMBLE_DIR
 member_stop b
-SYNOD_BIN=$RELEASED_0_2 member_start b
+SYNOD_BIN=${RELEASED_BIN[0.2.0]} member_start b
 member_stop c
 expect 0 'a=0.1.0 b=0.2.0 c=-' c
 member_start c

@@ -10,7 +10,7 @@ ENSEMBLE_GATEWAYS=yes
 . tests/support/skip.sh
 
 released_build 0.2.0 || skip "the history does not contain 0.2.0"
-SYNOD_BIN=$RELEASED_0_2 ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[0.2.0]} ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 ensemble_user team read,write,create,delete /services/team read,write,create,delete /consul/agents
 

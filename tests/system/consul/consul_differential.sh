@@ -138,7 +138,7 @@ setup_consul() {
 # A control: release 0.2.0 differs in every area.
 setup_released() {
 	released_build 0.2.0 || { skip_part "the history does not contain release 0.2.0"; return; }
-	SYNOD_BIN=$RELEASED_0_2 ENSEMBLE_SECURE=no
+	SYNOD_BIN=${RELEASED_BIN[0.2.0]} ENSEMBLE_SECURE=no
 	ensemble_start a
 	for area in kv txn session agent catalog; do
 		compare --synod "http://${MEMBER_HTTP[a]}" --area "$area" --sequences 1 --shrink 0 --repeatable \

@@ -39,7 +39,7 @@ upgrade() {
 	ensemble_agrees 60
 }
 
-SYNOD_BIN=$RELEASED_0_3 ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[0.3.0]} ensemble_start a b c
 ensemble_user ann all /services/checked all /services/@nodes/b
 run before_upgrade
 upgrade a

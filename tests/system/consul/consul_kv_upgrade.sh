@@ -12,7 +12,7 @@ ENSEMBLE_GATEWAYS=yes
 . tests/support/skip.sh
 
 released_build 0.2.0 || skip "the history does not contain 0.2.0"
-SYNOD_BIN=$RELEASED_0_2 ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[0.2.0]} ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS ENSEMBLE_PKI
 use=read,write,create,delete,watch
 ensemble_user team $use /team $use /consul/keys $use /consul/sessions

@@ -13,7 +13,7 @@ ENSEMBLE_GATEWAYS=yes
 . tests/support/skip.sh
 
 released_build 0.2.0 || skip "the history does not contain 0.2.0"
-SYNOD_BIN=$RELEASED_0_2 ensemble_start a b
+SYNOD_BIN=${RELEASED_BIN[0.2.0]} ensemble_start a b
 export SYNOD_ENDPOINTS=$ENDPOINTS
 
 # put MEMBER PATH [BODY]

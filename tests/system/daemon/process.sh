@@ -171,10 +171,10 @@ if have_namespaces "a private hosts file" --mount; then
 fi
 
 # A large database of the first release gets its checksums also where only the data directory can be written to.
-if ! released_build; then
+if ! released_build 0.1.0; then
 	skip_part "the history does not contain release 0.1.0"
 elif have_namespaces "a read-only /tmp" --mount; then
-	"$RELEASED/synodd" --data "$place/old" --name a "${own[@]}" 2>"$place/f.log" &
+	"${RELEASED_BIN[0.1.0]}/synodd" --data "$place/old" --name a "${own[@]}" 2>"$place/f.log" &
 	pid=$!
 	SYNOD_ENDPOINTS=$(address "$place/f.log")
 	head -c 1000000 /dev/zero >"$place/much"

@@ -11,7 +11,7 @@ set -eu
 . tests/support/skip.sh
 
 released_build 0.2.0 || skip "the history does not contain 0.2.0"
-SYNOD_BIN=$RELEASED_0_2 ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[0.2.0]} ensemble_start a b c
 out=$ENSEMBLE_DIR
 
 upgrade() {
@@ -32,8 +32,8 @@ below_level_2() {
 	add "$1" --check external
 	synod lease revoke "$lease"
 	synod service report "$1" a passing
-	[ "$("$RELEASED_0_2/synod" resolve "$1" --pick random)" = h:1 ]
-	"$RELEASED_0_2/synod" service drain "$1" a
+	[ "$("${RELEASED_BIN[0.2.0]}/synod" resolve "$1" --pick random)" = h:1 ]
+	"${RELEASED_BIN[0.2.0]}/synod" service drain "$1" a
 	synod service report "$1" a warning
 	exits 3 synod resolve "$1"
 	synod service undrain "$1" a
@@ -53,4 +53,4 @@ SYNOD_ENDPOINTS=${MEMBER_CLIENTS[a]} below_level_2 mixed
 upgrade b
 upgrade c
 until_true add old --check ttl:10m --initial-status passing --keep-checks
-"$RELEASED_0_2/synod" resolve old | grep warning
+"${RELEASED_BIN[0.2.0]}/synod" resolve old | grep warning

@@ -40,7 +40,7 @@ await_upgrade() {
 
 # old_add SERVICE CHECK
 old_add() {
-	"$RELEASED_0_3/synod" -q service add "$1" --id one --port 80 --check "$2" --initial-status passing --deregister-after 1
+	"${RELEASED_BIN[0.3.0]}/synod" -q service add "$1" --id one --port 80 --check "$2" --initial-status passing --deregister-after 1
 }
 
 is_dormant() {
@@ -49,7 +49,7 @@ is_dormant() {
 
 released_build 0.3.0 || skip "the history does not contain 0.3.0"
 ENSEMBLE_GATEWAYS=yes
-SYNOD_BIN=$RELEASED_0_3 ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[0.3.0]} ensemble_start a b c
 export ENSEMBLE_PKI ENSEMBLE_SYNOD SYNOD_ENDPOINTS=$ENDPOINTS
 ensemble_user server read,write,create,delete,watch /services
 ensemble_user caller read,watch /services
@@ -73,7 +73,7 @@ until_true is_dormant reported
 until_true is_dormant probed
 old_add reported ttl:10m
 old_add probed "tcp:${MEMBER_CLIENTS[c]}"
-"$RELEASED_0_3/synod" -q service report reported one passing
+"${RELEASED_BIN[0.3.0]}/synod" -q service report reported one passing
 until_true setup_synod resolve reported
 until_true setup_synod resolve probed
 for name in a b c; do

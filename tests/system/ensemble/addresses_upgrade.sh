@@ -16,14 +16,14 @@ released_build 0.2.0 || skip "the git history does not contain 0.2.0"
 
 set -x
 place a=127.0.0.1 b=127.0.0.2 c=127.0.0.3
-SYNOD_BIN=$RELEASED_0_2 restart a b c
+SYNOD_BIN=${RELEASED_BIN[0.2.0]} restart a b c
 ensemble_serves a b c
 synod -q --timeout 60 put /key one
 for name in a b c; do serves "$name" one; done
 
 place a=127.0.1.1 b=127.0.1.2 c=127.0.1.3
 restart a b
-SYNOD_BIN=$RELEASED_0_2 member_start c --listen 127.0.1.3:7401
+SYNOD_BIN=${RELEASED_BIN[0.2.0]} member_start c --listen 127.0.1.3:7401
 synod -q --timeout 60 put /key two
 serves c two
 until_true logs a 'not recorded yet: that needs feature level 2'

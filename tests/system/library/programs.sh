@@ -24,10 +24,10 @@ build() {
 }
 
 old=
-if released_build; then
+if released_build 0.1.0; then
 	old=$programs/old
-	"$CC" -std=c11 -D_GNU_SOURCE -w -pthread -I. -I"$RELEASED/include" -o "$old" tests/system/library/programs/workers.c \
-		"$RELEASED/libsynod.so.0" -Wl,-rpath,"$RELEASED"
+	"$CC" -std=c11 -D_GNU_SOURCE -w -pthread -I. -I"${RELEASED_BIN[0.1.0]}/include" -o "$old" tests/system/library/programs/workers.c \
+		"${RELEASED_BIN[0.1.0]}/libsynod.so.0" -Wl,-rpath,"${RELEASED_BIN[0.1.0]}"
 else
 	skip_part "the history does not contain release 0.1.0"
 fi

@@ -3,20 +3,14 @@
 set -eu
 # shellcheck source=tests/support/lifecycle.sh
 . tests/support/lifecycle.sh
-# shellcheck source=tests/support/released.sh
-. tests/support/released.sh
 # shellcheck source=tests/support/rollback.sh
 . tests/support/rollback.sh
-need_tool jq jq
-released_build 0.1.0 || skip "the git history does not contain 0.1.0"
-OLD_BIN=$RELEASED OLD_VERSION=0.1.0 OLD_LEVEL=0
+use_release 0.1.0
 
 # 0.1.0 has no TLS, access control, gateways, snapshots or learners.
 ENSEMBLE_SECURE=no
 ENSEMBLE_GATEWAYS=no
 MEMBER_OPTIONS=(--segment-bytes 1048576)
-SYNOD_BIN=$OLD_BIN
-MEMBER_VERSION=([a]=0.1.0 [b]=0.1.0 [c]=0.1.0)
 ensemble_start a b c
 out=$ENSEMBLE_DIR
 state_start

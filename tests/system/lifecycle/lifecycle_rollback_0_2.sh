@@ -3,16 +3,10 @@
 set -eu
 # shellcheck source=tests/support/lifecycle.sh
 . tests/support/lifecycle.sh
-# shellcheck source=tests/support/released.sh
-. tests/support/released.sh
 # shellcheck source=tests/support/rollback.sh
 . tests/support/rollback.sh
-need_tool jq jq
-released_build 0.2.0 || skip "the git history does not contain 0.2.0"
-OLD_BIN=$RELEASED_0_2 OLD_VERSION=0.2.0 OLD_LEVEL=1
+use_release 0.2.0
 
-SYNOD_BIN=$OLD_BIN
-MEMBER_VERSION=([a]=0.2.0 [b]=0.2.0 [c]=0.2.0)
 MEMBER_OPTIONS+=(--journal-keep 1M)
 ensemble_start a b c
 out=$ENSEMBLE_DIR
@@ -31,14 +25,14 @@ upgrade a b
 until_true upgrade_is 1 true "c is too old"
 new_refuses "stays at 1: c is too old" upgrade finalize
 upgrade c
-until_true grep 'every member supports feature level 3, but level 1 is held' "$out"/[abc].log
+until_true grep "every member supports feature level $CURRENT_LEVEL, but level 1 is held" "$out"/[abc].log
 
 as_user writer new_refuses DENIED upgrade finalize
 as_user writer new_refuses DENIED upgrade release
 as_user writer upgrade_is 1 true
 synod -q access revoke writer /
-synod status | grep '^feature level 1 is held; every member supports level 3'
-synod --json status | jq -e '[.members[] | .level == 1 and .level_held == 1 and .level_supported == 3] | all'
+synod status | grep "^feature level 1 is held; every member supports level $CURRENT_LEVEL"
+synod --json status | jq -e "[.members[] | .level == 1 and .level_held == 1 and .level_supported == $CURRENT_LEVEL] | all"
 synod doctor | grep '^note  ensemble: upgrade: feature level 1 is held'
 until_true eval 'member_curl a admin /metrics | grep -x "synod_member_level_held 1"'
 for name in a b c; do
@@ -85,7 +79,6 @@ new_synod --json upgrade release | jq -e '.held == false'
 # Last, because 0.2.0 does not keep the lineage: a client that connects gives up its leases.
 EVENT="a restore of such a backup by 0.2.0"
 SYNOD_BIN=$OLD_BIN
-MEMBER_VERSION=([a]=0.2.0 [b]=0.2.0 [c]=0.2.0)
 "$OLD_BIN/synod" backup --verify "$out/held-open.db"
 restore "$out/held-open.db"
 synod -q access enable

@@ -3,16 +3,12 @@
 set -eu
 # shellcheck source=tests/support/lifecycle.sh
 . tests/support/lifecycle.sh
-# shellcheck source=tests/support/released.sh
-. tests/support/released.sh
-released_build 0.1.0 || skip "the git history does not contain 0.1.0"
+use_release 0.1.0
 
 # 0.1.0 has no TLS, access control, gateways, quotas or learners.
 ENSEMBLE_SECURE=no
 ENSEMBLE_GATEWAYS=no
 MEMBER_OPTIONS=()
-SYNOD_BIN=$RELEASED
-MEMBER_VERSION=([a]=0.1.0 [b]=0.1.0 [c]=0.1.0)
 ensemble_start a b c
 state_start
 state build_core

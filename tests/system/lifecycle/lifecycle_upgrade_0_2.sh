@@ -3,12 +3,8 @@
 set -eu
 # shellcheck source=tests/support/lifecycle.sh
 . tests/support/lifecycle.sh
-# shellcheck source=tests/support/released.sh
-. tests/support/released.sh
-released_build 0.2.0 || skip "the git history does not contain 0.2.0"
+use_release 0.2.0
 
-SYNOD_BIN=$RELEASED_0_2
-MEMBER_VERSION=([a]=0.2.0 [b]=0.2.0 [c]=0.2.0 [l]=0.2.0)
 ensemble_start a b c
 state_start
 add_member l learner

@@ -9,7 +9,7 @@ set -eu
 . tests/support/skip.sh
 
 released_build 0.2.0 || skip "the history does not contain 0.2.0"
-SYNOD_BIN=$RELEASED_0_2 ensemble_start a b c
+SYNOD_BIN=${RELEASED_BIN[0.2.0]} ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 "${CC:-cc}" -std=c11 "${SANITIZER_FLAGS[@]}" -I. -I"$SYNOD_BIN/include" -o "$ENSEMBLE_DIR/read_txn" tests/system/namespace/programs/read_txn.c \
 	"$SYNOD_BIN/libsynod.so" -Wl,-rpath,"$SYNOD_BIN"

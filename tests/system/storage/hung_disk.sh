@@ -19,7 +19,7 @@ trap 'rm -rf "$out"' EXIT
 "${CC:-cc}" -D_GNU_SOURCE -shared -fPIC -o "$out/hang.so" tests/preload/hang.c -ldl
 programs=("$SYNOD_BIN")
 if released_build 0.2.0; then
-	programs+=("$RELEASED_0_2")
+	programs+=("${RELEASED_BIN[0.2.0]}")
 else
 	skip_part "the history has no earlier release"
 fi

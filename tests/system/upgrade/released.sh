@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# Programs of the first release, with the members of today: once with its headers and its libsynod.so.0, as
-# they were compiled then, and once from the same sources with today's headers and library.  Both do all
-# that tests/system/library/examples.sh asks of today's.  So do the examples, the library and the command of 0.3.0.
+# The examples of earlier releases pass tests/system/library/examples.sh in mixtures of headers, libraries, commands and
+# members of that release and of this version.
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
@@ -13,36 +12,51 @@ set -eu
 # shellcheck source=tests/support/sanitizer.sh
 . tests/support/sanitizer.sh
 ! is_sanitized || skip "it tests source and binary compatibility; examples.sh runs the examples under sanitizers"
-released_build || skip "the git history does not contain 0.1.0"
-released_build 0.3.0 || skip "the git history does not contain 0.3.0"
+for version in "${RELEASED_VERSIONS[@]}"; do
+	released_build "$version" || skip "the git history does not contain $version"
+done
 work=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX")
 trap 'rm -rf "$work"' EXIT
+declare -A mixtures=()
 
-# stage NAME VERSION LIBRARY [COMMAND]: the examples of VERSION with LIBRARY and the headers beside it.
-stage() {
-	local bin=$work/$1 library=$3 source name
-	mkdir "$bin"
-	git archive "${RELEASED_COMMITS[$2]}" examples | tar -x -C "$bin"
-	ln -s "$SYNOD_BIN/synodd" "${4:-$SYNOD_BIN/synod}" "$SYNOD_BIN/libsynod.so.1" "$bin"
-	for source in "$bin"/examples/*.c; do
+# run_examples NAME VERSION HEADERS CLIENT SERVER: the last three are build directories.  The examples of VERSION are
+# compiled and linked with HEADERS, and run with the library and the command of CLIENT.
+run_examples() {
+	local bin=$work/$1 headers=$3 client=$4 server=$5 source name
+	mkdir -p "$bin/examples"
+	# This libsynod.so.1 is for today's Python module.
+	ln -s "$server/synodd" "$client/synod" "$SYNOD_BIN/libsynod.so.1" "$bin"
+	for source in "$RELEASES/$2"/examples/*.c; do
 		name=${source##*/}
-		"$CC" -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -pthread -I"${library%/*}/include" \
-			-o "$bin/examples/${name%.c}" "$source" "$library" -Wl,-rpath,"${library%/*}"
+		"$CC" -std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -pthread -I"$headers/include" \
+			-o "$bin/examples/${name%.c}" "$source" "$headers/libsynod.so" -Wl,-rpath,"$client"
 	done
-	ldd "$bin/examples/quickstart" | grep -q "${library%/*}/libsynod.so" || { echo "$1: another library"; exit 1; }
+	ldd "$bin/examples/quickstart" | grep -q "$client/libsynod.so" || fail "the examples load another library"
 	# The library of 0.1.0 has no TLS.
 	SYNOD_BIN=$bin ENSEMBLE_SECURE=no bash tests/system/library/examples.sh
 }
 
-stage compiled 0.1.0 "$RELEASED/libsynod.so.0" >"$work/compiled.out" 2>&1 &
-compiled=$!
-stage sources 0.1.0 "$SYNOD_BIN/libsynod.so.1" >"$work/sources.out" 2>&1 &
-sources=$!
-stage previous 0.3.0 "$RELEASED_0_3/libsynod.so.1" "$RELEASED_0_3/synod" >"$work/previous.out" 2>&1 &
-previous=$!
+start_mixture() {
+	run_examples "$@" >"$work/$1.out" 2>&1 &
+	mixtures[$1]=$!
+}
+
+for version in "${RELEASED_VERSIONS[@]}"; do
+	start_mixture "clients-of-$version" "$version" "${RELEASED_BIN[$version]}" "${RELEASED_BIN[$version]}" "$SYNOD_BIN"
+done
+start_mixture sources-of-0.1.0 0.1.0 "$SYNOD_BIN" "$SYNOD_BIN" "$SYNOD_BIN"
+# Only the client package is upgraded: compiled programs load today's library, which talks to the release's members.
+latest=${RELEASED_BIN[$LATEST_RELEASE]}
+start_mixture "binaries-and-members-of-$LATEST_RELEASE" "$LATEST_RELEASE" "$latest" "$SYNOD_BIN" "$latest"
+
 status=0
-wait "$previous" || { status=1; echo "the programs of 0.3.0:"; cat "$work/previous.out"; }
-wait "$compiled" || { status=1; echo "compiled with the released library:"; cat "$work/compiled.out"; }
-wait "$sources" || { status=1; echo "compiled anew:"; cat "$work/sources.out"; }
-[ "$status" != 0 ] || echo "the released programs do all they did, compiled then and compiled now"
+for name in "${!mixtures[@]}"; do
+	if wait "${mixtures[$name]}"; then
+		echo "$name: passed"
+	else
+		status=1
+		echo "$name: failed"
+		cat "$work/$name.out"
+	fi
+done
 exit "$status"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Members of 0.1.0 or 0.3.0 and of this version make the same of the same log, to the bit, as long as both take
-# part: or their states would part in the middle of an upgrade.  Each applies what clients may ask for then.
+# At the feature level of each release, this version and that release compute the same responses, changes and state
+# hashes from the same log.  Otherwise the members would diverge during an upgrade.
 set -eu
 # shellcheck source=tests/support/failure.sh
 . tests/support/failure.sh
@@ -12,8 +12,6 @@ set -eu
 # shellcheck source=tests/support/sanitizer.sh
 . tests/support/sanitizer.sh
 ! is_sanitized || skip "it starts no member, and links with the archives of a build without sanitizers"
-released_build || skip "the git history does not contain 0.1.0"
-released_build 0.3.0 || skip "the git history does not contain 0.3.0"
 work=$(mktemp -d "${TMPDIR:-/tmp}/synod-XXXXXX")
 trap 'rm -rf "$work"' EXIT
 
@@ -30,24 +28,29 @@ build() {
 build commands "$PWD" "$SYNOD_BIN" tests/replay/commands.c tests/support/invent.c
 build current "$PWD" "$SYNOD_BIN" tests/replay/apply.c
 cp tests/replay/apply.c "$work" # beside no header of today
-build level-0 "${RELEASED%/build/release}" "$RELEASED" "$work/apply.c"
-build level-2 "${RELEASED_0_3%/build/release}" "$RELEASED_0_3" "$work/apply.c"
 
-for seed in {1..12}; do
-	level=$((seed <= 8 ? 0 : 2))
-	"$work/commands" "$seed" 8000 "$level" >"$work/log"
-	"$work/level-$level" <"$work/log" >"$work/expected"
+# compare VERSION SEED
+compare() {
+	local level=${RELEASED_LEVEL[$1]}
+	"$work/commands" "$2" 8000 "$level" >"$work/log"
+	"$work/$1" <"$work/log" >"$work/expected"
 	"$work/current" <"$work/log" >"$work/found"
-	[ "$(wc -l <"$work/expected")" = 8000 ] || { echo "seed $seed: the release stops"; exit 1; }
-	cmp -s "$work/expected" "$work/found" || {
-		echo "seed $seed: the first command of which this version makes something else (> this one):"
-		diff "$work/expected" "$work/found" >"$work/difference" || true
+	[ "$(wc -l <"$work/expected")" = 8000 ] || fail "$1, seed $2: the release stops"
+	diff "$work/expected" "$work/found" >"$work/difference" || {
 		grep -m 1 '^<' "$work/difference"
 		grep -m 1 '^>' "$work/difference"
-		exit 1
+		fail "$1, seed $2: the first difference is above (> is this version)"
 	}
-	# At level 2, the generated ACLs deny many commands.
-	[ "$(grep -c ' OK ' "$work/found")" -gt $((level == 0 ? 2000 : 1000)) ] ||
-		{ echo "seed $seed: hardly any command succeeds"; exit 1; }
+	# Later levels refuse more of the generated commands, for example through ACLs.
+	[ "$(grep -c ' OK ' "$work/found")" -gt $((level == 0 ? 2000 : 1000)) ] || fail "$1, seed $2: too few commands succeed"
+}
+
+for version in "${RELEASED_VERSIONS[@]}"; do
+	released_build "$version" || skip "the git history does not contain $version"
+	build "$version" "$RELEASES/$version" "${RELEASED_BIN[$version]}" "$work/apply.c"
+	# tests/property/released.sh also compares the levels from 2 on, so they need fewer seeds.
+	seeds=({1..8})
+	[ "${RELEASED_LEVEL[$version]}" -lt 2 ] || seeds=({9..12})
+	for seed in "${seeds[@]}"; do compare "$version" "$seed"; done
+	echo "$version: the same responses, changes and state hashes"
 done
-echo "the same answers, changes and states"

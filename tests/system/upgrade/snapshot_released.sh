@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# During an upgrade from 0.2.0, each version catches up with a snapshot of the other, although their schemas differ.
+# During an upgrade, each version catches up with a snapshot of the other.
 set -eu
 ENSEMBLE_SECURE=no # snapshots do not depend on it, and members start faster
 # shellcheck source=tests/support/ensemble.sh
@@ -10,7 +10,6 @@ ENSEMBLE_SECURE=no # snapshots do not depend on it, and members start faster
 . tests/support/released.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
-released_build 0.2.0 || skip "the git history does not contain 0.2.0"
 
 CURRENT=$SYNOD_BIN
 
@@ -42,8 +41,14 @@ is_trimmed() {
 }
 
 MEMBER_OPTIONS=(--segment-bytes 1M --journal-keep 1M)
-SYNOD_BIN=$RELEASED_0_2 ensemble_start a b c
-head -c 1000000 /dev/urandom >"$ENSEMBLE_DIR/filler"
-
-catch_up c "$CURRENT" "$RELEASED_0_2" a b
-catch_up a "$RELEASED_0_2" "$CURRENT" b c
+# The schema of 0.2.0 differs most from today's.
+for version in 0.2.0 "$LATEST_RELEASE"; do
+	released_build "$version" || skip "the git history does not contain $version"
+	echo "snapshots from and to $version"
+	old=${RELEASED_BIN[$version]}
+	SYNOD_BIN=$old ensemble_start a b c
+	head -c 1000000 /dev/urandom >"$ENSEMBLE_DIR/filler"
+	catch_up c "$CURRENT" "$old" a b
+	catch_up a "$old" "$CURRENT" b c
+	ensemble_cleanup
+done

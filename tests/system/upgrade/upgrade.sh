@@ -7,7 +7,7 @@ set -eu
 . tests/support/released.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
-released_build || skip "the git history does not contain 0.1.0"
+released_build 0.1.0 || skip "the git history does not contain 0.1.0"
 
 current=$SYNOD_BIN
 # shellcheck source=tests/support/ensemble.sh
@@ -29,7 +29,7 @@ large=0$(printf '%050000d' 0 | tr 0 x)
 # Both clients write and read, and all members have the same state.
 works() {
 	local client
-	for client in "$RELEASED" "$current"; do
+	for client in "${RELEASED_BIN[0.1.0]}" "$current"; do
 		written=$((written + 1))
 		"$client/synod" -e "$ENDPOINTS" put "/k$written" "v$written" >/dev/null || fail "$1: no write"
 		"$client/synod" -e "$ENDPOINTS" create -s /job- >/dev/null || fail "$1: no sequential node"
@@ -66,14 +66,14 @@ checksum_bytes() {
 	od -An -tu1 -j20 -N1 "$ENSEMBLE_DIR/$1/namespace.db" | tr -d ' '
 }
 
-SYNOD_BIN=$RELEASED
+SYNOD_BIN=${RELEASED_BIN[0.1.0]}
 ensemble_start a b c
 mkdir "$ENSEMBLE_DIR/tree"
 printf 'kind: persistent\nsequence: 9\n' >"$ENSEMBLE_DIR/tree/.synod-node"
-"$RELEASED/synod" -e "$ENDPOINTS" put /large "$large" >/dev/null
-"$RELEASED/synod" -e "$ENDPOINTS" put /kept "$large" >/dev/null
+"${RELEASED_BIN[0.1.0]}/synod" -e "$ENDPOINTS" put /large "$large" >/dev/null
+"${RELEASED_BIN[0.1.0]}/synod" -e "$ENDPOINTS" put /kept "$large" >/dev/null
 works "all old"
-load_start old "$RELEASED"
+load_start old "${RELEASED_BIN[0.1.0]}"
 load_start new "$current"
 # Old members cannot make a backup, and one new member is enough.
 ! "$current/synod" -e "$ENDPOINTS" backup "$ENSEMBLE_DIR/backup" 2>"$ENSEMBLE_DIR/refused" || fail "a backup of what?"
@@ -84,7 +84,7 @@ for name in a b; do
 	"$current/synod" -e "$ENDPOINTS" backup --force "$ENSEMBLE_DIR/backup" >/dev/null || fail "$name: no backup"
 done
 for name in b a; do
-	as "$RELEASED" "$name"
+	as "${RELEASED_BIN[0.1.0]}" "$name"
 	works "$name is old again"
 done
 for name in a b; do
@@ -105,13 +105,13 @@ done
 works "all new"
 load_end || fail "all new: clients were told something wrong"
 SYNOD_BIN=$current ensemble_status --timeout 30 --json >"$ENSEMBLE_DIR/status"
-[ "$(grep -o '"level":3' "$ENSEMBLE_DIR/status" | wc -l)" = 3 ] || fail "status does not show the new level"
+[ "$(grep -o "\"level\":$CURRENT_LEVEL" "$ENSEMBLE_DIR/status" | wc -l)" = 3 ] || fail "status does not show the new level"
 for name in a b c; do
 	[ "$(checksum_bytes "$name")" = 8 ] || fail "the database of $name has no checksums"
 done
 [ "$("$current/synod" -e "$ENDPOINTS" get /kept)" = "0${large#"$written"}" ] || fail "an old large value is another"
 member_stop c || fail "c did not stop"
-SYNOD_BIN=$RELEASED member_start c
+SYNOD_BIN=${RELEASED_BIN[0.1.0]} member_start c
 status=0
 wait "${MEMBER_PID[c]}" || status=$?
 MEMBER_PID[c]=
@@ -121,7 +121,7 @@ grep -q 'newer format; upgrade synodd' "$ENSEMBLE_DIR/c.log" || fail "no word ab
 # Nor do the others let it in with the directory as it was before.
 mv "$ENSEMBLE_DIR/c" "$ENSEMBLE_DIR/c.after"
 mv "$ENSEMBLE_DIR/c.before" "$ENSEMBLE_DIR/c"
-SYNOD_BIN=$RELEASED member_start c
+SYNOD_BIN=${RELEASED_BIN[0.1.0]} member_start c
 for _ in {1..200}; do
 	grep -q 'upgrade it to synod [0-9.]* or later' "$ENSEMBLE_DIR/c.log" && break
 	sleep 0.1

@@ -30,7 +30,7 @@ majority_aborts() {
 }
 
 current=$SYNOD_BIN
-SYNOD_BIN=$RELEASED_0_3
+SYNOD_BIN=${RELEASED_BIN[0.3.0]}
 ensemble_start a b c
 export SYNOD_ENDPOINTS=$ENDPOINTS
 until_true synod create --acl world:anyone:r /protected value
@@ -51,5 +51,5 @@ for name in a b c; do
 		[ "$(synod -e "${MEMBER_CLIENTS[$name]}" get "$path")" = value ] || fail "$name has lost $path"
 	done
 done
-until_true eval "synod --json upgrade | grep '\"level\":3'"
+until_true eval "synod --json upgrade | grep '\"level\":$CURRENT_LEVEL'"
 echo "an ensemble that 0.3.0 left in a crash loop starts"

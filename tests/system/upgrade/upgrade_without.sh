@@ -6,7 +6,7 @@ set -eu
 . tests/support/released.sh
 # shellcheck source=tests/support/skip.sh
 . tests/support/skip.sh
-released_build || skip "the git history does not contain 0.1.0"
+released_build 0.1.0 || skip "the git history does not contain 0.1.0"
 
 current=$SYNOD_BIN
 # shellcheck source=tests/support/ensemble.sh
@@ -15,7 +15,7 @@ ENSEMBLE_SECURE=no # 0.1.0 has neither TLS nor access control
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 
-SYNOD_BIN=$RELEASED
+SYNOD_BIN=${RELEASED_BIN[0.1.0]}
 ensemble_start a b c || fail "no ensemble"
 export SYNOD_ENDPOINTS=$ENDPOINTS
 SYNOD_BIN=$current
@@ -34,7 +34,7 @@ until_true synod put /b new
 
 synod member demote b 2>"$ENSEMBLE_DIR/refused" && fail "c may still come back as it was"
 grep -q 'a permanently failed member can be replaced' "$ENSEMBLE_DIR/refused" || fail "$(cat "$ENSEMBLE_DIR/refused")"
-SYNOD_BIN=$RELEASED member_start c
+SYNOD_BIN=${RELEASED_BIN[0.1.0]} member_start c
 ensemble_agrees 30 || fail "c did not come back as it was"
 member_kill c
 mv "$ENSEMBLE_DIR/c" "$ENSEMBLE_DIR/c.before"

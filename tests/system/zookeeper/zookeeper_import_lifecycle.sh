@@ -13,7 +13,7 @@ set -eu
 released_build 0.3.0 || skip "the git history does not contain 0.3.0"
 
 MEMBER_OPTIONS=(--journal-keep 1M --segment-bytes 1M)
-SYNOD_BIN=$RELEASED_0_3 ensemble_start a
+SYNOD_BIN=${RELEASED_BIN[0.3.0]} ensemble_start a
 out=$ENSEMBLE_DIR
 export SYNOD_ENDPOINTS=$ENDPOINTS XDG_STATE_HOME=$out/state
 
@@ -56,7 +56,7 @@ until_true has "$out/b.log" 'now using the snapshot from member'
 until_true is_exact_at b
 
 # The command line of 0.3.0 recomputes the state hash of its backups without knowing the zxids.
-"$RELEASED_0_3/synod" backup "$out/backup.db"
+"${RELEASED_BIN[0.3.0]}/synod" backup "$out/backup.db"
 member_kill a
 member_kill b
 rm -r "${out:?}/a"

@@ -15,7 +15,7 @@ ENSEMBLE_SECURE=no # the test enables access control later, without TLS
 # shellcheck source=tests/support/cli.sh
 . tests/support/cli.sh
 
-SYNOD_BIN=$RELEASED_0_2
+SYNOD_BIN=${RELEASED_BIN[0.2.0]}
 ensemble_start a b
 SYNOD_BIN=$current
 export SYNOD_ENDPOINTS=$ENDPOINTS
