@@ -1,0 +1,190 @@
+# The state in tests/data, and the queries that read it: sourced by generate.sh.
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # the variables belong to generate.sh and member.sh
+#
+# write_level_N stores what became possible at that feature level, and queries_level_N prints the queries for it.
+# Nothing may expire by the calendar, and a query must give the same result when it is repeated.
+
+WEEK_S=604800
+
+write_level_0() {
+	local value
+	synod -q put /sessions --no-data
+	for value in 100 200 300; do synod -q put -p /app/config/limit "$value"; done
+	printf 'binary \0\001\377 data' | synod -q put /app/binary
+	seq 5000 | synod -q put /large
+	synod -q put /app/ünïcödé 'naïve ☃'
+	synod -q put /app/empty ''
+	synod -q put /app/none --no-data
+	for value in 1 2 3; do synod -q create -p -s /queue/job- "$value"; done
+	synod -q delete /queue/job-0000000002 # the counter is now ahead of the names
+	synod -q put /app/ttl expires --ttl "$WEEK_S"
+	synod -q txn <<<'put /app/first 1 ; put /app/second 2 ; delete /app/first'
+	synod -q create /app/container --container
+	synod -q put /app/container/child 'keeps its parent'
+	lease=$(synod lease grant "$WEEK_S")
+	synod -q put /app/leased 'not renewed' --lease "$lease"
+}
+
+queries_level_0() {
+	cat <<-'END'
+		synod --json ls -l /app
+		for name in config/limit binary ünïcödé empty none ttl second container/child; do synod --json get /app/$name; done
+		synod get /large | cksum
+		synod --json stat /queue
+		synod --json lease ls | jq -c 'map(select(.timeout_ms == 604800000))'
+	END
+}
+
+write_level_1() {
+	local revoked session
+	synod -q user token admin >"$token"
+	use_token
+	synod -q access grant admin admin /
+	synod -q access enable
+	synod -q user add ann <<<'correct horse'
+	synod -q role add readers ann
+	synod -q access grant readers read,watch /app
+	synod -q access grant ann none /app/config
+	revoked=$(synod -q user token ann revoked)
+	synod -q user revoke -- "$revoked"
+	synod -q put /revoked-token -- "$revoked"
+	synod -q quota set /app --nodes 100 --bytes 100000
+	synod -q member add l 127.0.0.1:7411 --learner
+	http "locks/locks/leased?lease=$lease" -X PUT -d holder
+	http "locks/locks/leased?lease=$(synod lease grant "$WEEK_S")&wait=0.01" -X PUT -d waiter
+	http 'kv/kv/flagged?flags=42' -X PUT -d 'with flags'
+	session=$(http session/create -X PUT -d '{"Name": "holder", "TTL": "24h"}' | jq -r .ID)
+	http "kv/kv/locked?acquire=$session" -X PUT -d held
+	http agent/service/register -X PUT -d '{"Name": "db", "ID": "db1", "Address": "192.0.2.1", "Port": 5001,
+		"Tags": ["primary"], "Meta": {"engine": "sql"}, "Check": {"TTL": "24h", "Status": "passing"}}'
+	http catalog/register -X PUT -d '{"Node": "external", "Address": "192.0.2.2",
+		"Service": {"Service": "db", "ID": "db2", "Port": 5002}}'
+}
+
+# These omit what upgrades change on purpose: a Consul registration of 0.2.0 is rewritten and gets another node and
+# lease, and a session lists serfHealth only if that check can end it.
+queries_level_1() {
+	cat <<-'END'
+		synod --json access show
+		synod --json user ls
+		synod --json access check ann /app/config
+		env -u SYNOD_TOKEN SYNOD_USER=ann SYNOD_PASSWORD='correct horse' synod get /app/second
+		(SYNOD_TOKEN=$(synod get /revoked-token) http tree/app/second -w '%{http_code}' 2>/dev/null || true)
+		synod --json quota
+		synod --json member list | jq -c 'map(del(.matched, .lag))'
+		synod --json locks /locks/leased
+		synod --json resolve db --all | jq -c 'map(del(.owner, .modified))'
+		http 'kv/kv/?recurse'
+		http session/list | jq -c 'map(del(.NodeChecks))'
+		http catalog/service/db | jq -c 'map([.ServiceID, .ServiceAddress, .ServicePort, .ServiceTags, .ServiceMeta]) | sort'
+	END
+}
+
+write_level_2() {
+	synod -q create -p --acl world:anyone:ra /acl/protected secret
+	synod -q acl set /acl/protected 'ip:192.0.2.0/24:r,world:anyone:a'
+	synod -q put -p "/long/$(printf 'n%.0s' {1..300})" 'a long name'
+	synod -q settings set container_linger_ms 5000
+	synod -q service add jobs --id reported --address 192.0.2.3 --port 80 --check ttl:24h
+	synod -q service report jobs reported warning --reason 'disk 91% full'
+	synod -q service add jobs --id probed --address 127.0.0.1 --port 7400 --check tcp:127.0.0.1:7400 --check-interval 1 \
+		--fall 100
+	until_true eval 'synod resolve jobs | grep probed'
+	synod -q service drain jobs probed --reason 'kernel upgrade'
+	synod -q service brake jobs 75
+	http 'kv/kv/!lock' -X PUT -d 'an escaped key'
+	http tree/queue/job- -H 'Idempotency-Key: first' -d once
+}
+
+queries_level_2() {
+	cat <<-'END'
+		synod --json acl get /acl/protected
+		synod --json dump /long
+		synod --json settings | jq -c '.[] | select(.name == "container_linger_ms")'
+		synod --json service show jobs
+		http tree/queue/job- -H 'Idempotency-Key: first' -d once
+	END
+}
+
+write_level_3() {
+	local source=(synod -q -e 127.0.0.1:7420)
+	synod -q put /locks/leased 'a value at the path of a lock'
+	synod -q create --acl x509:CN=ann:r,world:anyone:a /acl/certified 'for ann'
+	http agent/check/register -X PUT -d '{"Name": "disk", "TTL": "24h", "Status": "passing"}'
+	# An import preserves the Stat, and raises the revision.
+	member_spawn source "$SYNOD_BIN/synodd" --data "$ENSEMBLE_DIR/source" --name source --zookeeper 127.0.0.1:2182 \
+		--peers source=127.0.0.1:7421 --clients 127.0.0.1:7420
+	SYNOD_TOKEN='' "${source[@]}" put /imported first
+	SYNOD_TOKEN='' "${source[@]}" put /imported second
+	ZOOKEEPER=127.0.0.1:2182 until_true zookeeper_stat /imported
+	XDG_STATE_HOME=$ENSEMBLE_DIR synod -q import --from-zookeeper 127.0.0.1:2182 /imported
+	member_kill source
+}
+
+queries_level_3() {
+	cat <<-'END'
+		synod get /locks/leased
+		synod --json acl get /acl/certified
+		http agent/checks
+		http catalog/service/db
+		http session/list
+		zookeeper_stat /imported
+	END
+}
+
+# hold COUNT COMMAND PATH [OPTION...]: a session becomes contender number COUNT.
+hold() {
+	start_client "${@:2}" -- sleep 3600
+	until_true eval "synod --json locks $3 | jq -e '.[0].contenders | length == $1'"
+}
+
+write_sessions() {
+	hold 1 lock /sessions/exclusive --value holder
+	hold 2 lock /sessions/exclusive --value waiter
+	hold 1 lock /sessions/shared --shared --value reader
+	hold 1 lock /sessions/semaphore --holders 2 --value worker
+	hold 1 elect /sessions/election --value leader
+	start_client register web --id web1 --address 192.0.2.4 --port 8080 --zone east --tag blue --meta rack=r1 --weight 7
+	synod resolve web --wait 60
+}
+
+# A restore ends the sessions and the change history.
+queries_directory() {
+	cat <<-'END'
+		synod stat /app/config/limit
+		synod --json locks /sessions
+		synod --json resolve web --all
+		synod --json log -r /app
+		synod --json log -r /app | jq -c '[.. | .revision? | numbers]'
+	END
+}
+
+queries_backup() {
+	echo "synod --json locks /sessions | jq -c '[.[].contenders[]]'"
+}
+
+# put_each PARENT VALUE SEQ-ARGUMENT...: one transaction.
+put_each() {
+	seq -f "put $1/%05g $2" "${@:3}" | synod -q txn
+}
+
+# Ends with a large subtree delete and, from level 2 on, the scattered writes to 10,000 nodes that fill the write buffer.
+write_before_kill() {
+	local first
+	synod -q txn <<<'put /bulk ; put /doomed'
+	for first in {1..1500..125}; do put_each /doomed x "$first" $((first + 124)); done
+	if [ "$level" -ge 2 ]; then
+		for first in {1..10000..1000}; do put_each /bulk "$(printf %0100d 0)" "$first" $((first + 999)); done
+		for first in {1..20}; do put_each /bulk "$(printf %0100d 1)" "$first" 40 10000; done
+	fi
+	synod -q txn <<<'delete -r /doomed ; put /doomed ; put /doomed/00007 new'
+}
+
+queries_killed() {
+	cat <<-'END'
+		synod --json ls -l /bulk | grep -Eo '"(version|modified)":[0-9]+|^\[' | cksum
+		synod --json ls -l /doomed
+		synod get /last
+	END
+}
