@@ -11,7 +11,8 @@ check_restore_by_release() {
 		return
 	fi
 	! "${command[@]}" >"$out/old.out" 2>&1 || fail "$OLD_VERSION has restored $1"
-	has "$out/old.out" 'needs synod [0-9]' || fail "$OLD_VERSION has failed for another reason: $(cat "$out/old.out")"
+	has "$out/old.out" 'needs synod 0.4.0\|comes from a newer version' ||
+		fail "$OLD_VERSION has failed for another reason: $(cat "$out/old.out")"
 	[ ! -e "$out/old/namespace.db" ] || fail "the refused restore has left a database"
 }
 
