@@ -234,8 +234,7 @@ everybody_knows(const struct member *member, unsigned level, bool are_all_awaite
 static unsigned
 common_level(const struct member *member, bool are_all_awaited)
 {
-	unsigned level =
-		member->options.level_limit > 0 ? member->options.level_limit : LEVEL_NEWEST;
+	unsigned level = LEVEL_NEWEST - member->options.levels_behind;
 
 	while (level > 0 && !everybody_knows(member, level, are_all_awaited))
 		level--;

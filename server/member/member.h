@@ -155,7 +155,7 @@ struct member_options {
 	unsigned in_flight_max; /* a power of two */
 	unsigned placement_slack;
 	unsigned crash_retry_ms;
-	unsigned level_limit; /* propose no higher feature level, as an earlier release */
+	unsigned levels_behind; /* propose at most LEVEL_NEWEST minus this, as an old release */
 	size_t watch_output_max;
 	unsigned keepalives_max;    /* that are not yet answered */
 	unsigned late_renewals;     /* in a second, that postpone expiry */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/namespace/level.h"
 #include "shared/base/check.h"
 #include "tests/sim/drills.h"
 #include "tests/sim/rejoin.h"
@@ -649,10 +650,15 @@ static void
 draw_upgrade(struct options *options, uint64_t seed)
 {
 	struct random random = random_for(seed, 4000);
+	bool needs_level_2 = options->living > 0 || options->zookeeper > 0 || options->sites > 0 ||
+	                     options->placement || options->renumber;
+	unsigned oldest = needs_level_2 ? 2 : 0;
 
-	options->upgrade = options->living == 0 && options->zookeeper == 0 && options->sites == 0 &&
-	                   options->drills == 0 && !options->put_back && !options->placement &&
-	                   !options->renumber && random_below(&random, 2) == 0;
+	/* Most seeds need level 2, and most of these are to meet their faults at the newest. */
+	options->upgrade = options->drills == 0 && !options->put_back &&
+	                   random_below(&random, needs_level_2 ? 16 : 2) == 0;
+	if (options->upgrade)
+		options->upgrade_from = oldest + random_below(&random, LEVEL_NEWEST - oldest);
 }
 
 void

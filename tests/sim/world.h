@@ -10,6 +10,7 @@
 
 #include <setjmp.h>
 
+#include "server/namespace/level.h"
 #include "tests/sim/options.h"
 #include "tests/support/agenda.h"
 #include "tests/support/random.h"
@@ -27,6 +28,7 @@ struct statistics {
 #define STATISTIC(name, text) uint64_t name;
 #include "tests/sim/statistics.def"
 #undef STATISTIC
+	uint64_t upgrades_from[LEVEL_NEWEST]; /* by the level that was held and then raised */
 };
 
 #define FAILURE_SIZE  2048

@@ -163,7 +163,7 @@ stage_start(struct stage *stage, unsigned index)
 		.link_silence_ms = 300,
 		.segment_bytes = 256 << 10,
 		.journal_keep = stage->journal_keep,
-		.level_limit = stage->level_limit,
+		.levels_behind = LEVEL_NEWEST - stage->level_limit,
 		.space_reserve = STAGE_RESERVE,
 		.cache_entries = stage->cache_entries,
 		.window_entries = stage->window_entries,
@@ -227,7 +227,7 @@ first_leads_all(void *context)
 	for (unsigned i = 0; i < stage->count; i++) {
 		const struct member *member = stage->members[i].member;
 
-		if (member->view.leader != 1)
+		if (member->view.leader != 1 || member->level != stage->level_limit)
 			return false;
 		for (unsigned k = 0; k < stage->count; k++)
 			if (k != i && !links_is_up(member->links, k + 1))
@@ -412,7 +412,7 @@ make_stage(unsigned count, bool is_on_files, const struct stage_zookeeper *zooke
 struct stage *
 stage_new(unsigned count)
 {
-	return make_stage(count, false, NULL, 0);
+	return make_stage(count, false, NULL, LEVEL_NEWEST);
 }
 
 struct stage *
@@ -424,13 +424,13 @@ stage_new_at_level(unsigned count, unsigned level)
 struct stage *
 stage_new_on_files(unsigned count)
 {
-	return make_stage(count, true, NULL, 0);
+	return make_stage(count, true, NULL, LEVEL_NEWEST);
 }
 
 struct stage *
 stage_new_with_zookeeper(unsigned count, const struct stage_zookeeper *zookeeper)
 {
-	return make_stage(count, zookeeper->is_on_files, zookeeper, 0);
+	return make_stage(count, zookeeper->is_on_files, zookeeper, LEVEL_NEWEST);
 }
 
 void

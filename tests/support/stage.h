@@ -56,7 +56,7 @@ struct stage {
 	struct stage_member members[STAGE_MEMBERS_MAX]; /* ids 1, 2, 3 */
 };
 
-/* COUNT members, linked with each other, the first of which leads and serves. */
+/* COUNT linked members at the newest feature level, the first of which leads and serves. */
 struct stage *stage_new(unsigned count);
 /* The same, but no leader raises the feature level above LEVEL. */
 struct stage *stage_new_at_level(unsigned count, unsigned level);

@@ -13,6 +13,7 @@
 
 #include "shared/protocol/kv_key.h"
 #include "shared/protocol/op.h"
+#include "tests/sim/check/check_upgrade.h"
 #include "tests/sim/workload/living_kv.h"
 
 struct key {
@@ -28,6 +29,8 @@ struct check {
 	struct living *living;
 	struct key keys[KEY_COUNT];
 	size_t next; /* change */
+	/* Level 2 allows two holders and collects locks with data.  Both outlast an upgrade. */
+	bool has_level_3;
 };
 
 static void
@@ -66,7 +69,7 @@ take_contender(struct check *check, struct key *key, const struct chronicled *ch
 	if (change->kind != SYNOD_GRANTED)
 		return;
 	key->native_holder = change->owner;
-	if (change->uptime_most_ms < key->free_at_ms)
+	if (check->has_level_3 && change->uptime_most_ms < key->free_at_ms)
 		fail(check, "granted during the lock delay", change->path, change->revision);
 }
 
@@ -110,7 +113,7 @@ check_revision(const struct check *check, uint64_t revision)
 
 		if (key->modified == 0 && (key->has_flags || key->has_lock))
 			fail(check, "a missing key has metadata", sim_keys[i].name, revision);
-		if (key->session != 0 && key->native_holder != 0)
+		if (check->has_level_3 && key->session != 0 && key->native_holder != 0)
 			fail(check, "a key has two holders", sim_keys[i].name, revision);
 		if (key->session_changed > key->changed)
 			fail(check, "the holder changed, but not the key", sim_keys[i].name,
@@ -159,7 +162,8 @@ compare_revisions(const void *a, const void *b)
 void
 check_kv(struct living *living)
 {
-	struct check check = {.living = living};
+	struct check check = {.living = living,
+	                      .has_level_3 = check_upgrade_first_level(living->world) >= 3};
 
 	if (living->world->options.l_kv == 0)
 		return;
@@ -175,5 +179,6 @@ check_kv(struct living *living)
 			fail(&check, "the index decreased", KEYS_ROOT, listing->revision);
 	}
 	replay_until(&check, UINT64_MAX);
-	check_lifetimes(living);
+	if (check.has_level_3)
+		check_lifetimes(living);
 }

@@ -4,17 +4,25 @@
 #include "client/synod.h"
 #include "server/member/state.h"
 #include "server/namespace/settings.h"
+#include "shared/base/check.h"
 #include "shared/base/error.h"
 #include "shared/protocol/upgrade_hold.h"
 #include "tests/sim/changes.h"
 
-#define OLD_LEVEL      1
 #define WRITE_EVERY_US SECOND_US
 
 unsigned
-check_upgrade_level_limit(const struct world *world)
+check_upgrade_first_level(const struct world *world)
 {
-	return world->options.upgrade && world->upgrade_step == UPGRADE_NOT_BEGUN ? OLD_LEVEL : 0;
+	return world->options.upgrade ? (unsigned)world->options.upgrade_from : LEVEL_NEWEST;
+}
+
+unsigned
+check_upgrade_levels_behind(const struct world *world)
+{
+	if (world->upgrade_step != UPGRADE_NOT_BEGUN)
+		return 0;
+	return LEVEL_NEWEST - check_upgrade_first_level(world);
 }
 
 static void
@@ -23,7 +31,7 @@ enter(struct world *world, enum upgrade_step step)
 	world->upgrade_step = step;
 	for (unsigned i = 0; i < world->options.members; i++)
 		if (world->hosts[i]->member != NULL)
-			world->hosts[i]->member->options.level_limit = 0;
+			world->hosts[i]->member->options.levels_behind = 0;
 }
 
 /* A member that is lost for good keeps the level down without any hold.  A newcomer is quarantined
@@ -56,6 +64,7 @@ write_next(struct world *world, void *argument, uint64_t number)
 {
 	const struct synod_write_options put = {.call.done = ignore_result, .make_parents = true};
 	const struct synod_write_options delete = {.call.done = ignore_result};
+	const char *path = upgrade_hold_path(world->options.upgrade_from);
 	struct host *client = world->hosts[MEMBERS_LIMIT];
 
 	if (check_upgrade_is_done(world))
@@ -65,9 +74,9 @@ write_next(struct world *world, void *argument, uint64_t number)
 	if (client->is_up && client->handle != NULL && world->upgrade_step != UPGRADE_HELD) {
 		world_trace(world, client, "%s the hold", world->is_quiet ? "releases" : "places");
 		if (world->is_quiet)
-			synod_delete(client->handle, UPGRADE_HOLD_PATH, &delete, NULL);
+			synod_delete(client->handle, path, &delete, NULL);
 		else
-			synod_put(client->handle, UPGRADE_HOLD_PATH, "", 0, &put, NULL);
+			synod_put(client->handle, path, "", 0, &put, NULL);
 		host_wake(client);
 	}
 	world_schedule(world, WRITE_EVERY_US, write_next, argument, number);
@@ -76,6 +85,8 @@ write_next(struct world *world, void *argument, uint64_t number)
 void
 check_upgrade_begin(struct world *world)
 {
+	CHECK(world->options.upgrade_from < LEVEL_NEWEST);
+
 	if (world->options.upgrade)
 		write_next(world, NULL, 0);
 }
@@ -83,8 +94,13 @@ check_upgrade_begin(struct world *world)
 void
 check_upgrade_on_run(struct host *host)
 {
-	if (host->world->upgrade_step == UPGRADE_HELD && host->member->identity.level > OLD_LEVEL)
-		world_fail(host->world, "upgrade", "%s has written feature level %u during a hold",
+	struct world *world = host->world;
+
+	if (world->statistics.level_holds > 0 && host->member->level == LEVEL_NEWEST)
+		world->statistics.upgrades_from[world->options.upgrade_from] = 1;
+	if (world->upgrade_step == UPGRADE_HELD &&
+	    host->member->identity.level > world->options.upgrade_from)
+		world_fail(world, "upgrade", "%s has written feature level %u during a hold",
 		           host->name, host->member->identity.level);
 }
 
@@ -94,7 +110,8 @@ check_upgrade_on_executor_run(struct host *host)
 	const struct namespace *namespace = executor_namespace(host->member->executor);
 	struct world *world = host->world;
 
-	if (check_upgrade_level_limit(world) == 0 || namespace == NULL ||
+	if (check_upgrade_levels_behind(world) == 0 || namespace == NULL ||
+	    namespace_level(namespace) != world->options.upgrade_from ||
 	    !settings_is_level_held(namespace))
 		return;
 	world_trace(world, host, "has applied the hold: all members are upgraded");

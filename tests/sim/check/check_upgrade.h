@@ -1,9 +1,10 @@
 /*
  * A held feature level does not rise, and rises once the hold is released (option `upgrade`).
  *
- * The members begin as an earlier release, which proposes no level above 1.  A client places the
- * hold.  As soon as one member has applied it, all members count as upgraded, so the hold alone
- * keeps the level down through the faults.  When these have ended, the client releases it.
+ * The members begin as an earlier release, which proposes no level above `upgrade_from`.  A client
+ * places the hold.  As soon as one member has applied it at that level, all members count as
+ * upgraded, so the hold alone keeps the level down through the faults.  When these have ended, the
+ * client releases it.
  */
 #ifndef TESTS_SIM_CHECK_UPGRADE_H
 #define TESTS_SIM_CHECK_UPGRADE_H
@@ -16,8 +17,11 @@ enum upgrade_step {
 	UPGRADE_RELEASED,
 };
 
-/* The value of member_options.level_limit for a member that starts now. */
-unsigned check_upgrade_level_limit(const struct world *world);
+/* The feature level at which the clients of this seed start. */
+unsigned check_upgrade_first_level(const struct world *world);
+
+/* The value of member_options.levels_behind for a member that starts now. */
+unsigned check_upgrade_levels_behind(const struct world *world);
 
 void check_upgrade_begin(struct world *world);
 void check_upgrade_on_run(struct host *host);

@@ -43,7 +43,6 @@ begin(unsigned count, bool audits_writes)
 	struct stage *stage = stage_new(count);
 
 	left_out = 0;
-	stage_run(stage, 2000); /* the level has risen */
 	for (unsigned i = 0; i < count; i++) {
 		stage->members[i].member->options.audit = take;
 		stage->members[i].member->options.audits_writes = audits_writes;

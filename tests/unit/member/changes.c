@@ -23,7 +23,7 @@ static void
 begin(unsigned count)
 {
 	stage = stage_new(count);
-	stage_run(stage, 2000); /* the level has risen, and the founders are recorded */
+	stage_run(stage, 2000); /* until the founders are recorded */
 	caller_open(&caller, stage, 0);
 	caller_open_session(&caller, 60000);
 }

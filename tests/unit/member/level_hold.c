@@ -17,7 +17,7 @@
 static void
 no_raise_follows_a_hold_that_is_not_applied_yet(void **state)
 {
-	struct stage *stage = stage_new_at_level(3, 1);
+	struct stage *stage = stage_new_at_level(3, LEVEL_NEWEST - 1);
 	struct stage_member *leader = &stage->members[0];
 	struct caller caller;
 	uint64_t xid;
@@ -32,13 +32,13 @@ no_raise_follows_a_hold_that_is_not_applied_yet(void **state)
 	leader->is_executor_stuck = true;
 	xid = caller_write(&caller, OP_CREATE, UPGRADE_HOLD_PATH, "");
 	stage_run(stage, 50);
-	leader->member->options.level_limit = 0;
+	leader->member->options.levels_behind = 0;
 	stage_run(stage, 200);
 	leader->is_executor_stuck = false;
 	assert_int_equal(caller_result(&caller, xid), SYNOD_OK);
 	stage_run(stage, 1000);
 	for (unsigned i = 0; i < 3; i++)
-		assert_int_equal(stage->members[i].member->level, 1);
+		assert_int_equal(stage->members[i].member->level, LEVEL_NEWEST - 1);
 
 	xid = caller_write(&caller, OP_DELETE, UPGRADE_HOLD_PATH, NULL);
 	assert_int_equal(caller_result(&caller, xid), SYNOD_OK);
@@ -52,7 +52,7 @@ no_raise_follows_a_hold_that_is_not_applied_yet(void **state)
 static void
 a_deposed_leader_that_missed_the_hold_writes_no_raise(void **state)
 {
-	struct stage *stage = stage_new_at_level(3, 1);
+	struct stage *stage = stage_new_at_level(3, LEVEL_NEWEST - 1);
 	struct stage_member *deposed = &stage->members[0];
 	struct caller caller;
 	uint64_t xid;
@@ -68,7 +68,7 @@ a_deposed_leader_that_missed_the_hold_writes_no_raise(void **state)
 	assert_int_equal(caller_result(&caller, xid), SYNOD_OK);
 
 	for (unsigned i = 0; i < 3; i++)
-		stage->members[i].member->options.level_limit = 0;
+		stage->members[i].member->options.levels_behind = 0;
 	assert_true(deposed->member->view.is_serving);
 	/* Its timer fires before it reads the new leader's messages. */
 	levels_tick(deposed->member);
@@ -76,7 +76,7 @@ a_deposed_leader_that_missed_the_hold_writes_no_raise(void **state)
 	deposed->is_asleep = false;
 	stage_run(stage, 2000);
 	for (unsigned i = 0; i < 3; i++)
-		assert_int_equal(stage->members[i].member->identity.level, 1);
+		assert_int_equal(stage->members[i].member->identity.level, LEVEL_NEWEST - 1);
 
 	xid = caller_write(&caller, OP_DELETE, UPGRADE_HOLD_PATH, NULL);
 	assert_int_equal(caller_result(&caller, xid), SYNOD_OK);

@@ -40,26 +40,6 @@ open_from(struct caller *caller, struct stage *stage, unsigned index, const char
 	peer = address;
 }
 
-static bool
-has_level_2(void *context)
-{
-	const struct stage *stage = context;
-
-	for (unsigned i = 0; i < stage->count; i++)
-		if (stage->members[i].member->level < 2)
-			return false;
-	return true;
-}
-
-static struct stage *
-stage_at_level_2(void)
-{
-	struct stage *stage = stage_new(3);
-
-	assert_true(stage_run_until(stage, PATIENCE_MS, has_level_2, stage));
-	return stage;
-}
-
 static struct namespace *
 namespace_of(struct stage *stage, unsigned index)
 {
@@ -128,7 +108,7 @@ keep_alive(struct caller *caller, uint64_t number)
 static void
 only_a_reconnection_from_another_host_is_written(void **state)
 {
-	struct stage *stage = stage_at_level_2();
+	struct stage *stage = stage_new(3);
 	struct caller first, later;
 	uint64_t applied;
 
@@ -161,7 +141,7 @@ only_a_reconnection_from_another_host_is_written(void **state)
 static void
 a_new_address_is_recorded_after_a_failover(void **state)
 {
-	struct stage *stage = stage_at_level_2();
+	struct stage *stage = stage_new(3);
 	struct caller first, later;
 
 	(void)state;
@@ -184,7 +164,7 @@ a_new_address_is_recorded_after_a_failover(void **state)
 static void
 taking_a_session_over_replaces_its_client_and_keeps_its_age(void **state)
 {
-	struct stage *stage = stage_at_level_2();
+	struct stage *stage = stage_new(3);
 	struct operation resume = {.op = OP_SESSION_RESUME};
 	struct caller first, later;
 	uint64_t opened_ms;
@@ -211,7 +191,7 @@ static void
 the_member_cleans_and_cuts_a_name(void **state)
 {
 	const struct operation grant = {.op = OP_LEASE_GRANT, .ttl_ms = TIMEOUT_MS};
-	struct stage *stage = stage_at_level_2();
+	struct stage *stage = stage_new(3);
 	char name[CLIENT_NAME_MAX + 3] = "";
 	struct caller caller;
 	uint64_t lease;

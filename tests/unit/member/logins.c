@@ -73,7 +73,6 @@ stage_with_ann(unsigned count)
 	struct buffer path = BUFFER_EMPTY;
 	struct caller caller;
 
-	stage_run(stage, 2000); /* the feature level has risen */
 	assert_int_equal(crypto_pwhash_str(stored, "right one", 9, crypto_pwhash_OPSLIMIT_MIN,
 	                                   crypto_pwhash_MEMLIMIT_MIN),
 	                 0);

@@ -23,7 +23,6 @@ set_up(void **state)
 		.super_digest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="};
 	struct stage *stage = stage_new_with_zookeeper(3, &options);
 
-	stage_run(stage, 2000); /* the feature level has risen */
 	*state = stage;
 	return 0;
 }

@@ -459,7 +459,7 @@ checkers_may_write_only_from_level_2(void **state)
 	pack_array(&txn, 2);
 	pack_u64(&txn, OP_PUT);
 	pack_raw(&txn, buffer_slice(&body));
-	for (member.level = 0; member.level <= 2; member.level++) {
+	for (member.level = 0; member.level <= LEVEL_NEWEST; member.level++) {
 		const struct request alone = {.op = OP_PUT, .body = buffer_slice(&body)};
 		const struct request inside = {.op = OP_TXN, .body = buffer_slice(&txn)};
 		int expected = member.level < 2 ? SYNOD_RESERVED : SYNOD_OK;

@@ -67,26 +67,6 @@ is_closed(void *context)
 	return ((const struct caller *)context)->is_closed;
 }
 
-static bool
-has_level_2(void *context)
-{
-	const struct stage *stage = context;
-
-	for (unsigned i = 0; i < stage->count; i++)
-		if (stage->members[i].member->level < 2)
-			return false;
-	return true;
-}
-
-static struct stage *
-stage_at_level_2(unsigned count)
-{
-	struct stage *stage = stage_new(count);
-
-	assert_true(stage_run_until(stage, PATIENCE_MS, has_level_2, stage));
-	return stage;
-}
-
 static uint64_t
 session_count(struct stage *stage)
 {
@@ -96,7 +76,7 @@ session_count(struct stage *stage)
 static void
 resuming_closes_the_older_connection_at_any_member(void **state)
 {
-	struct stage *stage = stage_at_level_2(3);
+	struct stage *stage = stage_new(3);
 
 	(void)state;
 	for (unsigned i = 0; i < 9; i++) {
@@ -119,7 +99,7 @@ resuming_closes_the_older_connection_at_any_member(void **state)
 static void
 writes_and_a_close_of_the_older_connection_have_no_effect(void **state)
 {
-	struct stage *stage = stage_at_level_2(3);
+	struct stage *stage = stage_new(3);
 	struct caller older, newer;
 	uint64_t close;
 
@@ -145,7 +125,7 @@ writes_and_a_close_of_the_older_connection_have_no_effect(void **state)
 static void
 of_two_simultaneous_resumptions_one_connection_stays(void **state)
 {
-	struct stage *stage = stage_at_level_2(3);
+	struct stage *stage = stage_new(3);
 
 	(void)state;
 	for (unsigned i = 0; i < 9; i++) {
@@ -170,7 +150,7 @@ static void
 a_failed_resumption_leaves_the_older_connection_alone(void **state)
 {
 	static const uint8_t wrong[CALLER_SECRET_SIZE] = "not the secret";
-	struct stage *stage = stage_at_level_2(1);
+	struct stage *stage = stage_new(1);
 	struct caller older, other;
 
 	(void)state;
@@ -193,7 +173,7 @@ a_failed_resumption_leaves_the_older_connection_alone(void **state)
 static void
 resuming_renews_the_session_with_its_new_timeout(void **state)
 {
-	struct stage *stage = stage_at_level_2(1);
+	struct stage *stage = stage_new(1);
 	struct caller older, newer;
 
 	(void)state;
@@ -214,7 +194,7 @@ resuming_renews_the_session_with_its_new_timeout(void **state)
 static void
 an_expiry_proposed_behind_a_resumption_has_no_effect(void **state)
 {
-	struct stage *stage = stage_at_level_2(1);
+	struct stage *stage = stage_new(1);
 	struct caller older, newer;
 	uint64_t xid;
 
@@ -241,7 +221,7 @@ an_expiry_proposed_behind_a_resumption_has_no_effect(void **state)
 static void
 the_fence_survives_a_restart(void **state)
 {
-	struct stage *stage = stage_at_level_2(1);
+	struct stage *stage = stage_new(1);
 	struct caller older, newer, again;
 
 	(void)state;

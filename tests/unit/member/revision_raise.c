@@ -28,7 +28,6 @@ set_up(void **state)
 {
 	(void)state;
 	stage = stage_new_on_files(3);
-	stage_run(stage, 1000); /* until the feature level is raised */
 	caller_open(&writer, stage, 0);
 	caller_open_session(&writer, TIMEOUT_MS);
 	caller_open(&reader, stage, 2);

@@ -38,7 +38,7 @@ static void
 an_overlong_prefix_delete_is_refused_only_below_level_3(void **state)
 {
 	(void)state;
-	for (unsigned level = 2; level <= 3; level++) {
+	for (unsigned level = 2; level <= LEVEL_NEWEST; level++) {
 		struct stage *stage = stage_new_at_level(3, level);
 		struct caller caller;
 
